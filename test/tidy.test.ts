@@ -349,9 +349,9 @@ describe('the import table', () => {
 
 describe('a filter language', () => {
   const names = readdirSync(join(ROOT, 'src/filter/dialect')).filter((name) => !name.endsWith('.ts'));
-  /** The list of languages, examples for people, `--where`, the client with its builders, and the console's editor. */
+  /** The list of languages, examples for people, the check of fields, `--where`, the client and the console. */
   const mayName =
-    /^src\/(filter\/dialect\/([a-z]+\/|dialect-list\.ts)|http\/routes\/openapi-examples\.ts|cli\/filter-options\.ts|client\/|console\/)/;
+    /^src\/(filter\/dialect\/([a-z]+\/|dialect-list\.ts)|http\/(routes\/openapi-examples|check\/record-findings)\.ts|cli\/filter-options\.ts|client\/|console\/)/;
 
   it('is named nowhere outside its folder but in the list', () => {
     const name = `(?:${names.join('|')})`;

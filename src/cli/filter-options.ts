@@ -11,7 +11,7 @@ import type { CelNode } from '../filter/dialect/cel/tree.js';
 import type { FilterTextSpec } from '../scan/plan/spec.js';
 import type { FilterEntryInput } from '../wire/scan-request.js';
 import { countOf, readText } from './command-output.js';
-import { type SchemasArgument, schemasOption } from './schemas-option.js';
+import { registryOptionsOf, type SchemasArgument, schemasOption } from './schemas-option.js';
 
 /** The language of `--where`. */
 export const EXPRESSION_DIALECT = 'cel';
@@ -68,6 +68,15 @@ export function filterOptions(command: Command): Command {
     )
     .option('--portable', 'iii: refuse filters beyond the limits of the language')
     .option('--net-compat', 'net: accept filters that the strict form refuses');
+}
+
+/**
+ * The same for a command that sends its filter to a service, which has its own registry. Those options are hidden, not
+ * left out, so that the refusal can name the service's setting.
+ */
+export function sentFilterOptions(command: Command): Command {
+  for (const option of registryOptionsOf(filterOptions(command))) option.hideHelp();
+  return command;
 }
 
 /** Adds `--validate`, and `--fast`, which sets it. */

@@ -26,6 +26,11 @@ export function schemasOption(command: Command): Command {
     );
 }
 
+/** Those that a service doesn't take from a command, because it has settings of its own. */
+export function registryOptionsOf({ options }: Command): Option[] {
+  return options.filter(({ long }) => long === '--schema-registry' || long === '--schema-id-bytes');
+}
+
 export interface TopicArgument {
   readonly topic?: string;
 }

@@ -1,7 +1,14 @@
 /**
  * Manages saved filters (docs/contract/catalog.md §2), and tries filters out before they are saved.
  */
-import type { TestReply, TestRequest, ValidateReply, ValidateRequest } from '../wire/filter-request.js';
+import type {
+  FilterCheck,
+  Finding,
+  TestReply,
+  TestRequest,
+  ValidateReply,
+  ValidateRequest,
+} from '../wire/filter-request.js';
 import type { DiffReply, PreviewReply, PreviewRequest, RangeRequest } from '../wire/preview.js';
 import {
   change,
@@ -13,6 +20,8 @@ import {
   type Warned,
 } from './change.js';
 import type { Connection } from './connection.js';
+import { ServiceError } from './errors.js';
+import { View, type ViewFilter } from './view.js';
 
 /** Selects a page of a list, newest first. For the next page, set `before_id` to the last id of this one. */
 export interface ListOptions {
@@ -50,6 +59,12 @@ export interface TestRecord {
 
 /** The records to preview, and how many of them to show (docs/contract/scan-protocol.md §2). */
 export type PreviewRange = RangeRequest & Pick<PreviewRequest, 'max_records' | 'explain'>;
+
+/** Who is to get a filter. A view that is to be created has a `topic`. */
+export type CheckTarget =
+  | { readonly view: string; readonly topic?: string | undefined }
+  | { readonly stream: string; readonly topic: string; readonly group: string }
+  | { readonly saved: string; readonly topic?: string | undefined };
 
 export class SavedFilters {
   private readonly connection: Connection;
@@ -129,6 +144,29 @@ export class SavedFilters {
     return this.post('/v1/filters/validate', { ...definitionBody(definition), ...source });
   }
 
+  /**
+   * Looks for the usual mistakes before `target` gets a filter, and changes nothing (docs/contract/filter-check.md).
+   * Throws if the change would be refused for its filter or its names. A check that can't be made is a finding.
+   */
+  async check(target: CheckTarget, filter?: ViewFilter): Promise<FilterCheck> {
+    const ofName =
+      'view' in target && target.topic !== undefined ? await this.checkName(target.view, target.topic) : [];
+    const body = { ...target, ...(filter && 'filter' in filter ? definitionBody(filter) : filter) };
+    const reply = await this.post<FilterCheck>('/v1/filters/check', body).catch((thrown: unknown) => ({
+      findings: [uncheckedOf(thrown, 'filter_not_checked', 'the filter')],
+    }));
+    return { ...reply, findings: [...ofName, ...reply.findings] };
+  }
+
+  private async checkName(name: string, topic: string): Promise<Finding[]> {
+    try {
+      const { warnings = [] } = await new View(this.connection, name).check(topic);
+      return warnings.map((warning) => ({ level: 'mistake', ...warning }));
+    } catch (thrown) {
+      return [uncheckedOf(thrown, 'name_not_checked', "the view's name")];
+    }
+  }
+
   /** Runs a filter on one record and explains every node. */
   test(definition: FilterDefinition, record: TestRecord, limits?: TestRequest['limits']): Promise<TestReply> {
     return this.post('/v1/filters/test', { ...definitionBody(definition), record, limits });
@@ -151,6 +189,15 @@ export class SavedFilters {
   private post<T>(path: string, body: object): Promise<T> {
     return this.connection.askAgain({ method: 'POST', path, body });
   }
+}
+
+/** Throws again unless the change itself might still work. */
+function uncheckedOf(thrown: unknown, reason: string, what: string): Finding {
+  if (!(thrown instanceof ServiceError)) throw thrown;
+  const isTooOld = thrown.message.startsWith('Unknown path');
+  if (!isTooOld && !['forbidden', 'unavailable', 'capacity_exhausted'].includes(thrown.code)) throw thrown;
+  const why = isTooOld ? 'The service is older than this check. Upgrade it.' : thrown.message;
+  return { level: 'unchecked', pointer: '', reason, hint: `Couldn't check ${what}. ${why}` };
 }
 
 /** Builds a query string from the options that are set. */

@@ -1,7 +1,8 @@
 /**
- * Schemas for `POST /v1/filters/validate` and `POST /v1/filters/test` (docs/contract/scan-protocol.md §2).
+ * Schemas for `POST /v1/filters/validate` and `POST /v1/filters/test` (docs/contract/scan-protocol.md §2), and
+ * for `POST /v1/filters/check` (docs/contract/filter-check.md).
  *
- * Both accept the members of a filter entry except `id`, `start`, `revision` and `group`. The test record stays JSON
+ * All accept the members of a filter entry except `id`, `start`, `revision` and `group`. The test record stays JSON
  * text, so that integers in its headers stay exact. A worker parses and validates it.
  */
 import * as Type from 'typebox';
@@ -93,6 +94,42 @@ export const ValidateReplySchema = Type.Object(
   { $id: 'ValidateReply' },
 );
 export type ValidateReply = Type.Static<typeof ValidateReplySchema>;
+
+const nameOf = (description: string): Type.TOptional<Type.TString> =>
+  Type.Optional(Type.String({ minLength: 1, maxLength: 255, pattern: '^[^\\u0000]*$', description }));
+
+export const CheckRequestSchema = Type.Object(
+  {
+    ...FILTER_MEMBERS,
+    schemas: Type.Optional(SchemasSchema),
+    filter_id: Type.Optional(Type.Integer({ minimum: 1, maximum: 0xffffffff, description: 'A saved filter.' })),
+    revision: Type.Optional(Type.Integer({ minimum: 1, maximum: 0xffffffff, description: 'Its revision.' })),
+    view: nameOf('The view that is to get the filter.'),
+    group: nameOf('The group that is to get the filter. It needs `stream` and `topic`.'),
+    saved: nameOf('The name of the saved filter whose latest revision it is to be.'),
+    stream: nameOf("The group's stream."),
+    topic: nameOf("The group's topic, the base of a new view, or a topic of the listener to try a saved filter on."),
+  },
+  { ...CLOSED, $id: 'CheckRequest', description: 'Without a filter, only the topic is checked.' },
+);
+export type CheckRequest = Type.Static<typeof CheckRequestSchema>;
+
+const FindingSchema = Type.Object({
+  level: words(['mistake', 'unchecked', 'note'], 'A likely mistake, a check that failed, or something to know.'),
+  ...WarningsSchema.items.properties,
+});
+export type Finding = Type.Static<typeof FindingSchema>;
+
+export const FilterCheckSchema = Type.Object(
+  {
+    findings: Type.Array(FindingSchema),
+    registry_url: Type.Optional(
+      Type.String({ description: "For a view: the service's schema registry, without its credentials." }),
+    ),
+  },
+  { $id: 'FilterCheck' },
+);
+export type FilterCheck = Type.Static<typeof FilterCheckSchema>;
 
 export const SpanSchema = Type.Object(
   { start: Type.Integer({ minimum: 0 }), end: Type.Integer({ minimum: 0 }) },

@@ -236,7 +236,9 @@ it('shows old and new text with --dry-run, to a key that may only read', async (
   expect(await apply(text, '--dry-run', '--exit-code', '--token', 'ci')).toEqual({
     code: 1,
     error:
-      "warning   Couldn't check the views of orders against recent records. " +
+      '[groups.s.t.g] warning   stream_missing. No broker or store of the service has the stream s. ' +
+      'The stream of the Kafka listener is kafka.\n' +
+      "[views.v] warning   records_not_checked. Couldn't check the filter against recent records of orders. " +
       'That needs these grants: scan stream:kafka/orders broker:kafka/orders\n',
     out:
       'change [groups.s.t.g]\n  - filter = "a == 1"\n  + filter = "a == 2"\n' +
@@ -251,44 +253,29 @@ it('shows old and new text with --dry-run, to a key that may only read', async (
   expect([await catalog.position(), broker.topics.has('v')]).toEqual([1, false]);
 });
 
-it("tries a view's filter on recent records if it is new or changed", async () => {
-  // The mock broker has no records, so the service gets one in their place.
-  const segments = [{ format: 'ndjson' as const, bytes: Buffer.from('{"mode":"nominal"}\n') }];
-  const real = winnow.filters.preview.bind(winnow.filters);
-  const spy = vi.spyOn(SavedFilters.prototype, 'preview').mockImplementation((filter) => real(filter, { segments }));
-  onTestFinished(() => spy.mockRestore());
-  const text = `[views.v]\ntopic = "orders"\nfilter = 'mdoe == "nominal"'`;
-  const hint = /^\[views\.v\] warning .*did you mean `mode`\?/m;
-  expect((await apply(text, '--dry-run')).error).toMatch(hint);
-  expect(spy.mock.lastCall![1]).toMatchObject({ broker: 'kafka', source: { stream: 'kafka', topic: 'orders' } });
-  expect((await apply(text.replace('mdoe', 'mode'))).error).toBe('');
-  expect((await apply(text)).error).toMatch(hint);
-  expect((await apply(text)).error).toBe('');
-});
-
-it("warns of a group whose topic the listener's broker lacks, with one question for all groups", async () => {
-  const right = `[groups.kafka.orders.a]\n[groups.kafka.orders.b]\n${own('g', 'a == 1')}`;
-  const [wrong, warning] = [right.replace('orders', 'ordres'), "The listener's broker has no topic ordres"];
-  const spy = vi.spyOn(Winnow.prototype, 'topics');
+it("warns of a group whose topic the listener's broker lacks, with one check for the groups of a topic", async () => {
+  const right = '[groups.kafka.orders.a]\n[groups.kafka.orders.b]\n';
+  const [wrong, warning] = [right.replace('orders', 'ordres'), 'Broker kafka has no topic ordres'];
+  const spy = vi.spyOn(SavedFilters.prototype, 'check');
   onTestFinished(() => spy.mockRestore());
   expect(await applied(right)).not.toContain('!');
   expect(spy).toHaveBeenCalledOnce();
   expect(await applied(wrong)).toContain(`create [groups.kafka.ordres.a]\n  ! ${warning}`);
-  expect((await apply(wrong, '--prune', '--dry-run')).error).toContain(`[groups.kafka.ordres.a] warning   ${warning}`);
-  for (const token of ['ci', 'brokerless'])
-    expect(await apply(wrong, '--prune', '--dry-run', '--token', token)).toMatchObject({
-      code: 0,
-      error: expect.stringMatching(/^warning .* topics exist\. .*: scan stream:kafka\/\* broker:kafka\/\*\n$/),
-    });
+  // A key that may not read the topic's records learns this too.
+  expect(await apply(wrong, '--prune', '--dry-run', '--token', 'ci')).toMatchObject({
+    code: 2,
+    error: expect.stringContaining(`[groups.kafka.ordres.a] warning   topic_missing. ${warning}`),
+  });
 });
 
 it('names the grants that the check of a view against recent records needs', async () => {
   const create = (token: string) =>
     runHere([...'view create v --topic orders --where a==1 --token'.split(' '), token, '--address', service.address]);
-  const start = "warning   Couldn't check the filter against recent records. That needs these grants:";
+  const start =
+    "warning   records_not_checked. Couldn't check the filter against recent records of orders. That needs these grants:";
   const grants = 'scan stream:kafka/orders broker:kafka/orders\n';
   expect(await create('admin')).toMatchObject({ code: 0, error: `${start} ${grants}` });
-  expect(await create('blind')).toMatchObject({ code: 0, error: `${start} filter:read:kafka/v/* ${grants}` });
+  expect(await create('blind')).toMatchObject({ code: 0, error: `${start} ${grants}` });
   const text = '[views.v]\ntopic = "orders"\nfilter = "a == 2"';
   expect(await apply(text, '--dry-run', '--token', 'advised')).toMatchObject({ code: 0, error: '' });
 });

@@ -8,13 +8,20 @@ import type { FilterDefinition, Revision } from '../../client/change.js';
 import type { SavedFilters } from '../../client/filters.js';
 import type { ViewFilter } from '../../client/view.js';
 import { refuse } from '../../core/error-codes.js';
+import { type CheckArguments, checkOptions } from '../check/check-first.js';
 import { countOf } from '../command-output.js';
-import { type FilterArguments, filterOptions, hasFilter, hasOptions, refuseWithoutFilter } from '../filter-options.js';
+import {
+  type FilterArguments,
+  sentFilterOptions,
+  hasFilter,
+  hasOptions,
+  refuseWithoutFilter,
+} from '../filter-options.js';
 import { definitionOf, filterIdOf } from './saved-filter.js';
 
 export const APPLIES_FROM_NOW = "The new filter applies from each consumer's position on. Nothing is read again.";
 
-export interface ChoiceArguments extends FilterArguments {
+export interface ChoiceArguments extends FilterArguments, CheckArguments {
   readonly saved?: string;
   readonly revision?: string;
   readonly resetOptions?: true;
@@ -22,7 +29,7 @@ export interface ChoiceArguments extends FilterArguments {
 
 /** Adds the argument for a file, and the options. */
 export function choiceOptions(command: Command): Command {
-  return filterOptions(command)
+  return checkOptions(sentFilterOptions(command))
     .argument('[file]', 'filter file, - for standard input')
     .option('--saved <filter>', 'name or id of a saved filter, instead of --where or a file')
     .option('--revision <number>', 'revision of the saved filter; default: the latest');

@@ -7,7 +7,13 @@ import { type Command, Option } from 'commander';
 import { refuse } from '../../core/error-codes.js';
 import type { IndexBuilt, IndexSize, IndexStatus } from '../../wire/column-index.js';
 import { countOf } from '../command-output.js';
-import { type FilterArguments, filterOf, filterOptions, hasFilter, refuseWithoutFilter } from '../filter-options.js';
+import {
+  type FilterArguments,
+  filterOf,
+  sentFilterOptions,
+  hasFilter,
+  refuseWithoutFilter,
+} from '../filter-options.js';
 import {
   EXIT_DONE,
   memberLines,
@@ -43,7 +49,7 @@ export function register(program: Command): void {
         return EXIT_DONE;
       }),
   );
-  filterOptions(
+  sentFilterOptions(
     serviceCommand(parent, 'build', 'build the columns that a filter or a group reads')
       .argument('<stream>')
       .argument('<topic>')

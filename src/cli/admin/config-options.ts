@@ -16,6 +16,7 @@ export interface ConfigArguments {
   readonly config?: string;
   readonly kafka?: string;
   readonly catalog?: string;
+  readonly schemaRegistry?: string;
 }
 
 export function configOption(): Option {
@@ -33,6 +34,10 @@ export function catalogOption(): Option {
   return new Option('--catalog <place>', 'SQLite file or postgres:// URL that keeps views, filters and groups');
 }
 
+export function registryOption(): Option {
+  return new Option('--schema-registry <url>', 'registry with the schemas of Avro and Protobuf (schemas.registry_url)');
+}
+
 /** An empty variable is how shells unset one for a single command. */
 export function configFileOf({ config }: ConfigArguments): string | undefined {
   return config ?? (process.env['WINNOW_CONFIG'] || undefined);
@@ -47,7 +52,7 @@ export async function readConfig(options: ConfigArguments): Promise<Config> {
 /** Collects the settings from the file, the variables and the options. */
 export async function readGiven(options: ConfigArguments): Promise<Given> {
   const { givenIn } = await import('../../config/load.js');
-  const { kafka, catalog } = options;
+  const { kafka, catalog, schemaRegistry } = options;
   const file = configFileOf(options);
   const given = givenIn(file === undefined ? '' : await textOf(file), process.env, file);
   const set = (origin: string, section: string, key: string, value: string): void =>
@@ -61,6 +66,7 @@ export async function readGiven(options: ConfigArguments): Promise<Given> {
     set('--kafka', 'kafka', 'broker', kafka);
     if ((given.value('kafka', 'listen') ?? '') === '') set('--kafka', 'kafka', 'listen', LISTEN);
   }
+  if (schemaRegistry !== undefined) set('--schema-registry', 'schemas', 'registry_url', schemaRegistry);
   return given;
 }
 

@@ -15,7 +15,14 @@ import { refuse } from '../../core/error-codes.js';
 import { masked } from '../../core/safe-text.js';
 import { guarded, STANDARD_OUTPUT } from '../command-output.js';
 import { schemasOf } from '../schemas-option.js';
-import { catalogOption, type ConfigArguments, configOption, kafkaOption, readGiven } from './config-options.js';
+import {
+  catalogOption,
+  type ConfigArguments,
+  configOption,
+  kafkaOption,
+  readGiven,
+  registryOption,
+} from './config-options.js';
 
 export function register(program: Command): void {
   program
@@ -26,6 +33,7 @@ export function register(program: Command): void {
     .addOption(configOption())
     .addOption(kafkaOption())
     .addOption(catalogOption())
+    .addOption(registryOption())
     .action(check);
 }
 

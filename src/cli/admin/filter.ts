@@ -7,8 +7,10 @@ import { type Command, Option } from 'commander';
 import type { FilterObject, Revision, Warned } from '../../client/change.js';
 import type { SavedFilters } from '../../client/filters.js';
 import { refuse } from '../../core/error-codes.js';
+import { type CheckArguments, checkFirst, checkOptions } from '../check/check-first.js';
+import { confirm, keyboardFor } from '../check/question.js';
 import { countOf } from '../command-output.js';
-import { type FilterArguments, filterOptions } from '../filter-options.js';
+import { type FilterArguments, sentFilterOptions } from '../filter-options.js';
 import { definitionOf, everyFilter, everyRevision, filterIdOf } from './saved-filter.js';
 import {
   EXIT_DONE,
@@ -22,7 +24,6 @@ import {
   withService,
 } from './service-command.js';
 import { aligned, cut, shown } from '../terminal-text.js';
-import { printWarnings } from '../warnings.js';
 
 const DESCRIPTION_WIDTH = 48;
 /** Digits of a digest that a table shows; `--json` has all. */
@@ -33,11 +34,15 @@ interface ListArguments extends ServiceArguments {
   readonly state?: FilterObject['state'];
 }
 
-interface RegisterArguments extends ServiceArguments, FilterArguments {
+interface SaveArguments extends ServiceArguments, FilterArguments, CheckArguments {
+  readonly topic?: string;
+}
+
+interface RegisterArguments extends SaveArguments {
   readonly description?: string;
 }
 
-interface ReviseArguments extends ServiceArguments, FilterArguments {
+interface ReviseArguments extends SaveArguments {
   readonly after?: string;
 }
 
@@ -66,21 +71,20 @@ export function register(program: Command): void {
     .action((name: string, options: ShowArguments) =>
       withService('filter show', options, (access) => show(access, name, options)),
     );
-  filterOptions(command('register', 'save a filter under a name'))
+  saveOptions(command('register', 'save a filter under a name'))
     .argument('<name>', 'name of the filter; it can never be used for another one')
     .argument('[file]', 'filter file, - for standard input')
     .option('--description <text>', 'what the filter is for')
     .action((name: string, file: string | undefined, options: RegisterArguments) =>
       withService('filter register', options, async (access) => {
         const about = options.description === undefined ? { name } : { name, description: options.description };
-        return printFilter(
-          access,
-          options,
-          await access.winnow.filters.register({ ...about, ...definitionOf(file, options) }),
-        );
+        const filter = definitionOf(file, options);
+        const proposal = { target: { saved: name, topic: options.topic }, filter, file };
+        const register = (): Promise<Warned<FilterObject>> => access.winnow.filters.register({ ...about, ...filter });
+        return printFilter(access, options, await checkFirst(access, proposal, options, register));
       }),
     );
-  filterOptions(named('revise', 'add a revision; groups keep the revision that they use'))
+  saveOptions(named('revise', 'add a revision; groups keep the revision that they use'))
     .argument('[file]', 'filter file, - for standard input')
     .option('--after <revision>', 'fail unless this is still the latest revision')
     .action((name: string, file: string | undefined, options: ReviseArguments) =>
@@ -88,9 +92,12 @@ export function register(program: Command): void {
         const { filters } = access.winnow;
         const definition = definitionOf(file, options);
         const id = await filterIdOf(filters, name);
-        const after =
-          options.after === undefined ? (await filters.one(id)).revision : countOf(options.after, '--after');
-        return printRevision(access, options, await filters.revise(id, after, definition));
+        const given = options.after === undefined ? undefined : countOf(options.after, '--after');
+        // With --after and an id, a key may revise a filter that it may not read.
+        const latest = await (given === undefined ? filters.one(id) : unless(filters.one(id), 'forbidden'));
+        const proposal = { target: { saved: latest?.name ?? name, topic: options.topic }, filter: definition, file };
+        const revise = (): Promise<Warned<Revision>> => filters.revise(id, given ?? latest!.revision, definition);
+        return printRevision(access, options, await checkFirst(access, proposal, options, revise));
       }),
     );
   named('describe', "change a filter's description")
@@ -126,6 +133,14 @@ export function register(program: Command): void {
         return printFilter(access, options, await dropFilter(access, id, options));
       }),
     );
+}
+
+/** The clients in `kafka.clients` run the latest revision of their saved filter, so saving one is checked too. */
+function saveOptions(command: Command): Command {
+  return checkOptions(sentFilterOptions(command)).option(
+    '--topic <name>',
+    'check the filter against this topic of the Kafka listener; default: those that its kafka.clients read',
+  );
 }
 
 function changeFilter(
@@ -185,12 +200,7 @@ async function show(access: ServiceAccess, name: string, options: ShowArguments)
   return EXIT_DONE;
 }
 
-function printFilter(
-  { output }: ServiceAccess,
-  { json, where }: ServiceArguments & FilterArguments,
-  filter: Warned<FilterObject>,
-): number {
-  printWarnings(output, filter.warnings, where);
+function printFilter({ output }: ServiceAccess, { json }: ServiceArguments, filter: FilterObject): number {
   const lines = memberLines([
     ['id', filter.id],
     ['name', filter.name],
@@ -205,8 +215,7 @@ function printFilter(
   return EXIT_DONE;
 }
 
-function printRevision({ output }: ServiceAccess, { json }: ServiceArguments, revision: Warned<Revision>): number {
-  printWarnings(output, revision.warnings, revision.filter_text);
+function printRevision({ output }: ServiceAccess, { json }: ServiceArguments, revision: Revision): number {
   const lines = memberLines([
     ['filter', revision.filter_id],
     ['revision', revision.revision],
@@ -237,7 +246,8 @@ async function dropFilter(
   id: number,
   { unused = false, yes = false }: DropArguments,
 ): Promise<FilterObject> {
-  if (unused || yes || !canAsk()) return filters.drop(id, { unused });
+  const keyboard = keyboardFor();
+  if (unused || yes || keyboard === undefined) return filters.drop(id, { unused });
   // Looking first would miss a group that is bound between the look and the drop.
   const dropped = await unless(filters.drop(id, { unused: true }), 'conflict');
   if (dropped !== undefined) return dropped;
@@ -246,7 +256,8 @@ async function dropFilter(
   // A filter that a view runs is never dropped, so there is nothing to ask. The service says why.
   if (filter?.view_count !== undefined) return filters.drop(id, { unused: true });
   if (filter !== undefined) for (const line of memberLines(groupMembers(filter))) output.error(line);
-  if (await confirm(`The groups that run filter ${id} will receive every record. Drop it?`)) return filters.drop(id);
+  if (await confirm(`The groups that run filter ${id} will receive every record. Drop it?`, keyboard))
+    return filters.drop(id);
   return refuse('conflict', `Filter ${id} was not dropped.`);
 }
 
@@ -256,19 +267,4 @@ function groupMembers({ state, groups = [], group_count = 0, views = [], view_co
   for (const { name } of views) names.push(`view ${name}`);
   if (group_count + view_count > names.length) names.push(`${group_count + view_count - names.length} not listed`);
   return names.map((name) => [state === 'dropped' ? 'released' : 'used by', name]);
-}
-
-/** True if somebody can both see a question and answer it. */
-function canAsk(): boolean {
-  return process.stderr.isTTY && process.stdin.isTTY;
-}
-
-/** Asks on standard error. Anything but `y` or `yes` means no, and so does the end of the input. */
-async function confirm(question: string): Promise<boolean> {
-  const { createInterface } = await import('node:readline');
-  const lines = createInterface({ input: process.stdin });
-  process.stderr.write(`${question} [y/N] `);
-  const answer = await new Promise<string>((resolve) => lines.once('line', resolve).once('close', () => resolve('')));
-  lines.close();
-  return /^y(es)?$/i.test(answer.trim());
 }

@@ -11,9 +11,10 @@ import type { GroupObject, Warned } from '../../client/change.js';
 import { pathNamed } from '../../client/group-address.js';
 import type { ConsumerGroup, ResetTo } from '../../client/group.js';
 import { refuse } from '../../core/error-codes.js';
+import { type CheckArguments, checkFirst, checkOptions } from '../check/check-first.js';
 import { countOf } from '../command-output.js';
 import { GROUP_ADVISER } from '../faults.js';
-import { type FilterArguments, filterOptions, hasFilter, refuseWithoutFilter } from '../filter-options.js';
+import { type FilterArguments, sentFilterOptions, hasFilter, refuseWithoutFilter } from '../filter-options.js';
 import { type RecordArguments, recordOf, recordOptions } from '../explain/record-options.js';
 import { APPLIES_FROM_NOW, type ChoiceArguments, choiceOptions, chosenFilter, resetOption } from './chosen-filter.js';
 import { definitionOf } from './saved-filter.js';
@@ -32,7 +33,6 @@ import {
 } from './service-command.js';
 import { aligned } from '../terminal-text.js';
 import { printTest } from '../explain/test.js';
-import { printWarnings } from '../warnings.js';
 import {
   commitsOf,
   groupSubject,
@@ -47,6 +47,8 @@ import {
 interface GenerationArguments extends ServiceArguments {
   readonly generation?: string;
 }
+
+interface CreateArguments extends GenerationArguments, FilterArguments, CheckArguments {}
 
 interface ConfigureArguments extends ServiceArguments, ChoiceArguments {
   readonly replace?: true;
@@ -92,14 +94,14 @@ export function register(program: Command): void {
   command('show', 'show a group and its filter').action((...[s, t, g, options]: [...Names, ServiceArguments]) =>
     withService('group show', options, (access) => show(access, [s, t, g], options)),
   );
-  filterOptions(command('create', 'create a group unless it exists, optionally with its own filter'))
+  checkOptions(sentFilterOptions(command('create', 'create a group unless it exists, optionally with its own filter')))
     .argument('[file]', 'filter file, - for standard input')
     .option('--generation <text>', 'generation of the source, the same as in scan requests')
-    .action((...[s, t, g, file, options]: [...Names, string | undefined, GenerationArguments & FilterArguments]) =>
-      changeGroup('create', [s, t, g], options, async (one) => {
-        if (hasFilter(file, options)) return one.create({ filter: definitionOf(file, options) });
-        refuseWithoutFilter(options);
-        return one.create({});
+    .action((...[s, t, g, file, options]: [...Names, string | undefined, CreateArguments]) =>
+      changeGroup('create', [s, t, g], options, (one, access) => {
+        const filter = hasFilter(file, options) ? definitionOf(file, options) : void refuseWithoutFilter(options);
+        const proposal = { target: { stream: s, topic: t, group: g }, filter, file };
+        return checkFirst(access, proposal, options, () => one.create(filter ? { filter } : {}));
       }),
     );
   choiceOptions(command('configure', 'give a group a filter of its own, or a saved one'))
@@ -110,7 +112,7 @@ export function register(program: Command): void {
         'configure',
         [s, t, g],
         options,
-        (one, access) => configure(one, access, file, options),
+        (_one, access) => configure(access, [s, t, g], file, options),
         (one) => [...groupLines(one), ...(options.replace === true ? ['', APPLIES_FROM_NOW] : [])],
       ),
     );
@@ -213,13 +215,12 @@ async function show(access: ServiceAccess, names: Names, { json }: ServiceArgume
 function changeGroup(
   command: string,
   names: Names,
-  options: GenerationArguments & FilterArguments,
+  options: GenerationArguments,
   change: (group: ConsumerGroup, access: ServiceAccess) => Promise<Warned<GroupObject>>,
   linesOf: (group: GroupObject) => string[] = groupLines,
 ): Promise<void> {
   return withService(`group ${command}`, options, async (access) => {
     const group = await change(groupOf(access.winnow, names, options.generation), access);
-    printWarnings(access.output, group.warnings, options.where);
     const lines = options.json === true ? [JSON.stringify(group)] : linesOf(group);
     for (const line of lines) access.output.out(line);
     return EXIT_DONE;
@@ -249,20 +250,24 @@ function groupLines(
 }
 
 async function configure(
-  group: ConsumerGroup,
-  { winnow: { filters } }: ServiceAccess,
+  access: ServiceAccess,
+  names: Names,
   file: string | undefined,
   options: ConfigureArguments,
 ): Promise<GroupObject> {
+  const [stream, topic, name] = names;
+  const group = groupOf(access.winnow, names);
   const { replace = false, saved } = options;
   const keepsText = replace || (options.validate !== undefined && !hasFilter(file, options));
   const before = keepsText && saved === undefined ? await group.info() : undefined;
   const present = before?.binding && (await group.filter().get()).revision;
-  const filter = await chosenFilter(filters, file, options, present);
+  const filter = await chosenFilter(access.winnow.filters, file, options, present);
   const how = { replace, ...(before && { ifChangedAt: before.changed_at }) };
-  return 'filter' in filter
-    ? group.filter().configure(filter, how)
-    : group.filter().configureWith(filter.filter_id, filter.revision, how);
+  return checkFirst(access, { target: { stream, topic, group: name }, filter, file }, options, () =>
+    'filter' in filter
+      ? group.filter().configure(filter, how)
+      : group.filter().configureWith(filter.filter_id, filter.revision, how),
+  );
 }
 
 async function offsets(access: ServiceAccess, names: Names, { json }: ServiceArguments): Promise<number> {

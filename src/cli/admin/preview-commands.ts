@@ -24,6 +24,7 @@ import { bytesOf } from '../input/bytes.js';
 import { formOf } from '../input/json-form.js';
 import { segmentOf } from '../input/segment-argument.js';
 import { headOfFile, wrappingOf } from '../input/segment-format.js';
+import { registryOptionsOf } from '../schemas-option.js';
 import { shown } from '../terminal-text.js';
 import { changedFilter, type ChoiceArguments } from './chosen-filter.js';
 import { sentSchemasOf } from './saved-filter.js';
@@ -42,6 +43,7 @@ export interface PreviewArguments extends ServiceArguments, RangeArguments, Show
 
 /** Adds the inputs and options that both commands have. */
 export function previewOptions(command: Command): Command {
+  for (const option of registryOptionsOf(command)) option.description = `only with inputs: ${option.description}`;
   return shownOptions(rangeOptions(command, 'its own topic')).option(
     '--partition <id>',
     'only this partition of its own topic',
@@ -121,8 +123,8 @@ async function segmentSent(
     const read = { sealed: options.unsealed !== true, verify_checksums: options.verify === true };
     return { segments: [{ format, store: options.store, path: file!, ...read, ...base }] };
   }
-  const stats =
-    others.length === 0 && options.schemaRegistry === undefined && statSync(file!, { throwIfNoEntry: false });
+  const isForService = others.length === 0 && (options.schemaRegistry ?? options.schemaIdBytes) === undefined;
+  const stats = isForService && statSync(file!, { throwIfNoEntry: false });
   if (!stats || !stats.isFile() || stats.size > SENT_BYTES_MAX) return undefined;
   const head = headOfFile(file!);
   const format = options.format ?? recogniseFormat(head);

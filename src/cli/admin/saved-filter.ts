@@ -20,7 +20,10 @@ export function definitionOf(file: string | undefined, options: FilterArguments,
 /** Reads the schemas of `--schemas` in the form that a request carries. */
 export function sentSchemasOf(options: FilterArguments): SchemaInput[] {
   if (options.schemaRegistry !== undefined)
-    refuse('invalid_request', 'A service uses its own setting schemas.registry_url. Leave out --schema-registry.');
+    refuse(
+      'invalid_request',
+      'A service uses its own setting schemas.registry_url. Leave out --schema-registry here, and give it to winnow serve.',
+    );
   if (options.schemaIdBytes !== undefined)
     refuse('invalid_request', 'A service uses its own setting schemas.id_bytes. Leave out --schema-id-bytes.');
   return schemasOf(options).map(({ id, source, file: name }): SchemaInput => {

@@ -11,7 +11,14 @@ import { refuse } from '../../core/error-codes.js';
 import { SHUTDOWN_GRACE_MS } from '../../core/limits/service-limits.js';
 import type { Log } from '../../http/log.js';
 import { messageOf, STANDARD_OUTPUT } from '../command-output.js';
-import { catalogOption, type ConfigArguments, configOption, kafkaOption, readConfig } from './config-options.js';
+import {
+  catalogOption,
+  type ConfigArguments,
+  configOption,
+  kafkaOption,
+  readConfig,
+  registryOption,
+} from './config-options.js';
 
 /** Exit code when the service could not start. */
 const EXIT_NOT_STARTED = 2;
@@ -24,7 +31,8 @@ Examples, in front of a Kafka broker, and with a folder of logs as the store "da
   winnow serve --kafka localhost:9092 --catalog catalog.db
   WINNOW_STORES_DATA=$PWD/logs WINNOW_HTTP_PORT=7373 winnow serve --catalog catalog.db
 
-Other users can see command lines. Put a URL with a password in WINNOW_KAFKA_BROKER or WINNOW_CATALOG_URL.`;
+Other users can see command lines. Put a URL with a password in WINNOW_KAFKA_BROKER, WINNOW_CATALOG_URL or
+WINNOW_SCHEMAS_REGISTRY_URL.`;
 
 export function register(program: Command): void {
   program
@@ -33,6 +41,7 @@ export function register(program: Command): void {
     .addOption(configOption())
     .addOption(kafkaOption())
     .addOption(catalogOption())
+    .addOption(registryOption())
     .addHelpText('after', EXAMPLE)
     .action(serve);
 }

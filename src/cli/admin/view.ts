@@ -8,13 +8,13 @@ import type { Warned } from '../../client/change.js';
 import type { View } from '../../client/view.js';
 import { refuse } from '../../core/error-codes.js';
 import type { ViewObject, ViewStatus } from '../../wire/views.js';
+import { checkFirst } from '../check/check-first.js';
+import { aliasLines } from '../check/registry-alias.js';
 import { countOf } from '../command-output.js';
 import { filterOptions } from '../filter-options.js';
 import { aligned } from '../terminal-text.js';
-import { printWarnings } from '../warnings.js';
 import { APPLIES_FROM_NOW, type ChoiceArguments, choiceOptions, chosenFilter, resetOption } from './chosen-filter.js';
-import { presentOf, type PreviewArguments, previewOptions, previewView } from './preview-commands.js';
-import { grantsText, notCheckedLine, recentRecordWarnings } from './recent-records.js';
+import { type PreviewArguments, previewOptions, previewView } from './preview-commands.js';
 import {
   EXIT_DONE,
   type ServiceAccess,
@@ -126,8 +126,14 @@ function list(options: ServiceArguments): Promise<void> {
 
 async function create(call: ViewCall): Promise<Result> {
   const { winnow, view, name, file, options } = call;
-  const created = await view.create(options.topic, await chosenFilter(winnow.filters, file, options));
-  return described(call, created, ({ address, ...status }) => {
+  const { topic } = options;
+  const filter = await chosenFilter(winnow.filters, file, options);
+  let alias: string[] = [];
+  const created = await checkFirst(call, { target: { view: name, topic }, filter, file }, options, (check) => {
+    if (check.registry_url !== undefined) alias = [...aliasLines(check.registry_url, name, topic), ''];
+    return view.create(topic, filter);
+  });
+  return described(call, created, alias, ({ address, ...status }) => {
     if (!isServed(status)) return `The view ${name} exists, but delivers nothing now.`;
     const where = address && `at ${address}, for example: kcat -C -b ${address} -t ${name}`;
     return `Consumers read the topic ${name} ${where ?? 'from the Kafka listener.'}`;
@@ -142,29 +148,23 @@ async function change(call: ViewCall): Promise<Result> {
   if (status !== undefined && status.revision === undefined && options.resetOptions !== true)
     refuse('forbidden', "Keeping the filter's options requires filter:read. Give them all, with --reset-options.");
   const filter = await chosenFilter(winnow.filters, file, options, status?.revision);
-  const changed = await view.change(filter, status && { ifChangedAt: status.changed_at });
+  const changed = await checkFirst(call, { target: { view: call.name }, filter, file }, options, () =>
+    view.change(filter, status && { ifChangedAt: status.changed_at }),
+  );
   const left =
     status?.saved_filter === undefined ? '' : `The view no longer runs the saved filter ${status.saved_filter}. `;
-  return described(call, changed, () => left + APPLIES_FROM_NOW);
+  return described(call, changed, [], () => left + APPLIES_FROM_NOW);
 }
 
 /** The change has been made, so the command succeeds even if the caller may not read the status. */
 async function described(
-  { winnow, view, output, options }: ViewCall,
+  { view }: ViewCall,
   reply: Warned<ViewObject>,
+  more: readonly string[],
   lastLine: (status: ViewObject & Partial<ViewStatus>) => string,
 ): Promise<Result> {
-  printWarnings(output, reply.warnings, options.where);
   const status: ViewObject & Partial<ViewStatus> = (await unless(view.status())) ?? reply;
-  const { stream, topic, name, revision } = status;
-  const what = 'the filter against recent records';
-  const lines = revision
-    ? await recentRecordWarnings(winnow, presentOf(revision), { stream, topic }, name).catch((thrown: unknown) => [
-        notCheckedLine(what, `${stream}/${topic}`, thrown),
-      ])
-    : [`warning   Couldn't check ${what}. ${grantsText(`${stream}/${topic}`, `filter:read:${stream}/${name}/*`)}`];
-  for (const line of lines) output.error(line);
-  return [{ ...reply, address: status.address }, [...definitionLines(status), '', lastLine(status)]];
+  return [{ ...reply, address: status.address }, [...definitionLines(status), '', ...more, lastLine(status)]];
 }
 
 async function skip({ view, options }: ViewCall): Promise<Result> {

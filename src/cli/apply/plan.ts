@@ -7,7 +7,7 @@
  * - A step fails with `conflict` if its object has changed since it was read.
  * - After any step, a new plan does the rest.
  */
-import { change, definitionBody, type FilterObject, type GroupObject } from '../../client/change.js';
+import { change, definitionBody, type FilterObject, type GroupObject, type Warned } from '../../client/change.js';
 import { pathNamed } from '../../client/group-address.js';
 import { refuse } from '../../core/error-codes.js';
 import type { Warning } from '../../wire/warnings.js';
@@ -24,9 +24,9 @@ export interface Step {
   /** What the lines of the difference don't show. */
   readonly note?: string | undefined;
   readonly warnings?: readonly Warning[] | undefined;
-  /** Of a view that gets another filter. */
-  readonly base?: { readonly stream: string; readonly topic: string } | undefined;
-  run(): Promise<unknown>;
+  /** True if consumers may get other records, or a group is new. */
+  readonly givesFilter?: boolean;
+  run(): Promise<{ readonly warnings?: readonly Warning[] } | void>;
 }
 
 export interface Plan {
@@ -48,7 +48,6 @@ export class Planner {
   /** The entries of the file. Those that have been checked have their definition, as canonical text. */
   readonly #wanted: Map<string, Entry>;
   readonly #warnings = new Map<string, readonly Warning[]>();
-  readonly #bases = new Map<string, Step['base']>();
   /** By the JSON of a saved filter's name and a definition. Steps add the revisions that they make. */
   readonly #revisions = new Map<string, { filter_id: number; revision: number }>();
   /** By saved filter: the definitions that groups and views are to move to. */
@@ -92,7 +91,6 @@ export class Planner {
   async #check(heading: string, entry: Entry, held: Held | undefined): Promise<void> {
     const { section, names, saved } = entry;
     const source = section === 'groups' ? { stream: names[0]!, topic: names[1]! } : await this.#baseOf(entry, held);
-    if (section === 'views') this.#bases.set(heading, source);
     const latest = saved === undefined ? undefined : this.#wanted.get(headingOf('filters', saved))?.definition;
     if (saved !== undefined && latest === undefined)
       refuse('not_found', `The file has no ${headingOf('filters', saved)}. Add it, or correct the name in saved.`);
@@ -108,7 +106,10 @@ export class Planner {
     this.#wanted.set(heading, { ...entry, definition: definition ?? latest });
   }
 
-  async #baseOf({ names: [name], topic }: Entry, held: Held | undefined): Promise<Step['base']> {
+  async #baseOf(
+    { names: [name], topic }: Entry,
+    held: Held | undefined,
+  ): Promise<Record<'stream' | 'topic', string> | undefined> {
     if (topic === undefined) return undefined;
     if (this.#wanted.has(headingOf('views', topic))) refuse('conflict', `${topic} is a view, so it can't be a base.`);
     const check = { method: 'POST', path: `/v1/views/${name}/check`, body: { topic } } as const;
@@ -141,7 +142,8 @@ export class Planner {
     const changedAt = held?.changedAt ?? (topic === undefined ? 0 : (this.#held.views.get(names[0]!)?.changed_at ?? 0));
     const source_generation = generation ?? '';
     if (definition === undefined) {
-      if (held === undefined) return { ...step, run: () => this.#send('PUT', path, 0, { source_generation }) };
+      if (held === undefined)
+        return { ...step, givesFilter: true, run: () => this.#send('PUT', path, 0, { source_generation }) };
       if (!this.#mayPrune)
         refuse('conflict', 'The group has a filter, and the file gives it none. Add one, or remove it with --prune.');
       const run = () => this.#send('DELETE', `${path}/filter?release=true`, changedAt);
@@ -166,7 +168,7 @@ export class Planner {
     };
     const endsPause = !isBound && held?.revision?.enabled === false;
     const note = endsPause ? 'Its filter is paused. Another filter ends that pause.' : undefined;
-    return { ...step, note, base: isBound ? undefined : this.#bases.get(heading), run };
+    return { ...step, note, givesFilter: !isBound, run };
   }
 
   /** Plans a saved filter: first the revisions that its users need, and last the file's text, as the latest. */
@@ -200,13 +202,21 @@ export class Planner {
       }
     };
     const note = missing.length > 0 ? 'It also gets a revision for each other text that its users have.' : undefined;
-    return { heading, before: held, after: { ...entry, archived: held?.archived }, note, run };
+    return {
+      heading,
+      before: held,
+      after: { ...entry, archived: held?.archived },
+      note,
+      givesFilter: added.length > 0,
+      run,
+    };
   }
 
   #archiving(heading: string, entry: Entry, held: Held | undefined): Step | undefined {
     if (!entry.archived || held?.archived) return undefined;
     const made = JSON.stringify([entry.names[0], entry.definition]);
-    const run = () => this.#access.winnow.filters.archive(held?.filter!.id ?? this.#revisions.get(made)!.filter_id);
+    const run = async (): Promise<void> =>
+      void (await this.#access.winnow.filters.archive(held?.filter!.id ?? this.#revisions.get(made)!.filter_id));
     return { heading, before: { ...entry, archived: false }, after: entry, note: "This can't be undone.", run };
   }
 
@@ -234,7 +244,7 @@ export class Planner {
   }
 
   /** `changedAt` is 0 for an object that must not exist. */
-  #send(method: 'PUT' | 'PATCH' | 'DELETE', path: string, changedAt: number, body = {}): Promise<GroupObject> {
+  #send(method: 'PUT' | 'PATCH' | 'DELETE', path: string, changedAt: number, body = {}): Promise<Warned<GroupObject>> {
     return change(this.#access.connection, { method, path, body }, { ifChangedAt: changedAt });
   }
 }

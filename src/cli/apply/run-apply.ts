@@ -1,18 +1,20 @@
 /** The work of `winnow apply` and `winnow export`, and what they print. */
-import { notCheckedLine, recentRecordWarnings } from '../admin/recent-records.js';
+import type { Warning } from '../../wire/warnings.js';
 import { EXIT_DONE, type ServiceAccess, type ServiceArguments } from '../admin/service-command.js';
+import { besides, type CheckArguments, decide, worthTelling } from '../check/check-first.js';
+import { keyboardFor } from '../check/question.js';
 import { readText } from '../command-output.js';
 import { figure } from '../terminal-text.js';
 import { warningLines } from '../warnings.js';
 import { entriesIn, exported, inOrder, linesOf, placed, tableOf } from './catalog-file.js';
-import { missingTopics } from './missing-topics.js';
+import { checkPlan, refuseMisspeltMove } from './check-plan.js';
 import { Planner, type Step } from './plan.js';
 import { readCatalog } from './read-catalog.js';
 
 /** As in `git diff --exit-code`. */
 const EXIT_DIFFERENT = 1;
 
-export interface ApplyArguments extends ServiceArguments {
+export interface ApplyArguments extends ServiceArguments, CheckArguments {
   readonly dryRun?: true;
   readonly prune?: true;
   readonly exitCode?: true;
@@ -31,45 +33,42 @@ export async function exportCatalog(access: ServiceAccess, { json }: ServiceArgu
 }
 
 export async function applyFile(access: ServiceAccess, file: string, options: ApplyArguments): Promise<number> {
-  const { output, winnow } = access;
+  const { output } = access;
   const { dryRun, json, prune = false } = options;
   const wanted = entriesIn(readText(file));
   const { steps, left } = await new Planner(access, await readCatalog(access), wanted, prune).plan();
-  const changesGroups = steps.some(({ before, after }) => (after ?? before)!.section === 'groups');
-  const missing = changesGroups ? await missingTopics(access, wanted) : new Map<string, string>();
-  // A misspelt group may exist since an earlier run. It has no step then, while the real one is about to be pruned.
-  const changed = new Set(steps.map(({ heading }) => heading));
-  for (const [heading, text] of missing) if (!changed.has(heading)) output.error(`${heading} warning   ${text}`);
-  const unreadBases = new Set<string>();
+  const findings = await checkPlan(access, steps, wanted);
+  const keyboard = keyboardFor(file);
+  const warn = (heading: string, warnings: readonly Warning[] = []): void => {
+    for (const line of warnings.flatMap((one) => warningLines(one, undefined))) output.error(`${heading} ${line}`);
+  };
+  const mayGoOn = async (): Promise<void> => {
+    if (!options.yes) refuseMisspeltMove(steps, wanted, findings);
+    await decide([...findings.values()].flat(), options, dryRun ? undefined : keyboard);
+  };
+  for (const [heading, found] of findings) warn(heading, worthTelling(found, options, keyboard));
+  if (!dryRun) await mayGoOn();
   for (const [done, step] of steps.entries()) {
-    try {
-      if (!dryRun) await step.run();
-    } catch (thrown) {
+    const { heading, before, after } = step;
+    const reply = await (dryRun ? undefined : step.run())?.catch((thrown: unknown) => {
       const advice = 'Once the cause is gone, the same command does the rest.';
-      output.error(`winnow apply: Stopped at ${step.heading}, after ${done} of ${changesText(steps)}. ${advice}`);
-      throw placed(step.heading, thrown);
-    }
-    const { heading, before, after, base, warnings = [] } = step;
-    const note = [step.note, missing.get(heading)].filter(Boolean).join(' ') || undefined;
+      output.error(`winnow apply: Stopped at ${heading}, after ${done} of ${changesText(steps)}. ${advice}`);
+      throw placed(heading, thrown);
+    });
+    const found = findings.get(heading) ?? [];
+    const note =
+      [step.note, found.find(({ reason }) => reason === 'topic_missing')?.hint].filter(Boolean).join(' ') || undefined;
     const tables = { before: before && tableOf(before), after: after && tableOf(after) };
     output.out(json ? JSON.stringify({ heading, action: actionOf(step), ...tables, note }) : differenceOf(step, note));
-    for (const line of warnings.flatMap((warning) => warningLines(warning, undefined)))
-      output.error(`${heading} ${line}`);
-    if (base === undefined || unreadBases.has(base.topic)) continue;
-    try {
-      const lines = await recentRecordWarnings(winnow, after!.definition!, base, dryRun ? undefined : after!.names[0]);
-      for (const line of lines) output.error(`${heading} ${line}`);
-    } catch (thrown) {
-      unreadBases.add(base.topic);
-      const what = `the views of ${base.topic} against recent records`;
-      output.error(notCheckedLine(what, `${base.stream}/${base.topic}`, thrown));
-    }
+    warn(heading, besides(found, after === undefined ? reply?.warnings : step.warnings));
   }
   for (const { heading, note } of left)
     output.out(
       json ? JSON.stringify({ heading, action: 'leave', note }) : `leave ${heading}: not in the file. ${note}`,
     );
   if (!json) output.out(steps.length === 0 ? 'No changes.' : `${changesText(steps)} ${dryRun ? 'to make' : 'made'}.`);
+  // A dry run shows the whole difference, and then ends as the real run would.
+  if (dryRun) await mayGoOn();
   return options.exitCode && steps.length > 0 ? EXIT_DIFFERENT : EXIT_DONE;
 }
 

@@ -10,12 +10,10 @@ import { Loaded, Notes, Problem } from '../parts/states.js';
 import { useLoad } from '../parts/use-load.js';
 import { definitionOf, optionsText, readRevision, textOf, withOptionsOf } from './definition.js';
 import { readDiff, ShownDiff } from './filter-diff.js';
+import { afterChecks, type CheckTarget, ShownFindings, toldBy, TYPING_MS, useFindings } from './findings.js';
 import { TextChange } from './revisions.js';
 import { Outlook, rangeOf, readPreview } from './sample.js';
-import { findPlace, readPresent, setFilter, type Target, targetText } from './target.js';
-
-/** Longer than the time between two keys, so that typing takes no samples. */
-const TYPING_MS = 300;
+import { checkTargetOf, findPlace, readPresent, setFilter, type Target, targetText } from './target.js';
 
 interface ChangeFilterProps {
   readonly target: Target;
@@ -72,6 +70,7 @@ export function ChangeFilterDialog({ target, proposed, place, onChanged, onClose
       {...frame}
       label="Change the filter"
       place={found}
+      checked={checkTargetOf(target)}
       {...{ before, start, apply, isView }}
       isFixed={!!saved}
     >
@@ -88,6 +87,8 @@ interface ReviewProps {
   readonly title: string;
   readonly label: string;
   readonly place: Place | undefined;
+  /** Who gets the filter. */
+  readonly checked: CheckTarget;
   readonly before: FilterDefinition | undefined;
   readonly start: FilterDefinition;
   readonly isFixed?: boolean;
@@ -99,7 +100,7 @@ interface ReviewProps {
 }
 
 export function ReviewDialog(props: ReviewProps): VNode {
-  const { place, before, start, isFixed, isView, label, apply, children, ...frame } = props;
+  const { place, checked, before, start, isFixed, isView, label, apply, children, ...frame } = props;
   const session = useSession();
   const [after, setAfter] = useState(start);
   const text = textOf(after);
@@ -114,6 +115,7 @@ export function ReviewDialog(props: ReviewProps): VNode {
   const onceValid = <T,>(read: () => Promise<T>): Promise<T> => (check.value ? read() : new Promise(() => {}));
   const diff = useLoad(() => onceValid(() => readDiff(session, { place, before, after })), [check.value]);
   const preview = useLoad(() => onceValid(() => readPreview(session, place, after)), [check.value]);
+  const findings = useFindings(checked, check.value ? after : undefined);
   const sample = useLoad(async () => session.winnow.fields(rangeOf(session, place)), []);
   const isBlind = diff.error !== undefined || diff.value?.examined === 0;
   const isDisabled = !(diff.value ?? diff.error) || !(preview.value ?? preview.error);
@@ -123,12 +125,14 @@ export function ReviewDialog(props: ReviewProps): VNode {
   const isInText = check.error instanceof ServiceError && 'position' in check.error.problem;
   const isInEditor = isInText && !isFixed && optionsText(after) === '';
   return (
-    <Dialog {...frame} isWide action={action}>
+    <Dialog {...frame} isWide action={afterChecks(action, findings)}>
       {!isFixed && (
         <FilterEditor {...editor} label="New filter" onChange={(filter) => setAfter({ ...after, filter })} />
       )}
       {text !== '' && <TextChange before={before} after={after} />}
+      <ShownFindings findings={findings} />
       <Outlook
+        told={toldBy(findings)}
         filter={after}
         isView={isView === true}
         preview={check.value && !diff.error ? preview : undefined}

@@ -13,9 +13,10 @@ import { findSaved, ReviseDialog } from '../saved/saved-filter.js';
 import { ChangeFilterDialog } from './change-filter.js';
 import { ConsumerLines } from './consumer-lines.js';
 import { EVERY_RECORD, suggestedName } from './definition.js';
+import { afterChecks, ShownFindings, toldBy, useFindings } from './findings.js';
 import { TextChange } from './revisions.js';
 import { Outlook, readPreview } from './sample.js';
-import { readPresent, setFilter, type Target, targetHref, targetText } from './target.js';
+import { checkTargetOf, readPresent, setFilter, type Target, targetHref, targetText } from './target.js';
 
 const KINDS = {
   view: {
@@ -96,6 +97,10 @@ function DeliverDialog({ kind, place, filter: searched, onClose }: Props & { kin
   const preview = useLoad(() => readPreview(session, place, filter), [filter]);
   const groups = useLoad(async () => (kind === 'group' ? listOf(winnow.groups({ stream, topic })) : []), []);
   const obstacle = kind === 'view' ? whyNoView(session, place) : undefined;
+  const target: Target = kind === 'view' ? { kind, name } : { kind: 'group', stream, topic, group: name };
+  const isAllowed = mayUse(session, kind, place, name);
+  const checked = kind === 'saved' ? { saved: name } : checkTargetOf(target, topic);
+  const findings = useFindings(isAllowed && name !== '' && !obstacle && !next ? checked : undefined, filter);
   if (obstacle)
     return (
       <Dialog title={title} onClose={onClose}>
@@ -104,7 +109,6 @@ function DeliverDialog({ kind, place, filter: searched, onClose }: Props & { kin
     );
   if (next) return next;
 
-  const target: Target = kind === 'view' ? { kind, name } : { kind: 'group', stream, topic, group: name };
   // Such a key can only save under a new name.
   const isUnseen = kind === 'saved' && !me.may('filter:read');
   const finish = (href: string, what: string, { warnings = [] }: Warned<object>): void =>
@@ -141,11 +145,10 @@ function DeliverDialog({ kind, place, filter: searched, onClose }: Props & { kin
       </Dialog>,
     );
   };
-  const isAllowed = mayUse(session, kind, place, name);
   const isKafka = kind === 'group' && !whyNoView(session, place);
   const action = { label, run: kind === 'saved' ? save : give, isDisabled: !isAllowed || name === '' };
   return (
-    <Dialog title={title} isWide onClose={onClose} action={action}>
+    <Dialog title={title} isWide onClose={onClose} action={afterChecks(action, findings)}>
       <TextChange after={searched} />
       <label class="labelled">
         Name
@@ -157,7 +160,9 @@ function DeliverDialog({ kind, place, filter: searched, onClose }: Props & { kin
         {!isUnseen && 'If Winnow has the name already, you first see what would change.'}
       </p>
       <Notes texts={[!isAllowed && name !== '' && `You may not give ${name} a filter. That needs filter:admin.`]} />
+      <ShownFindings findings={findings} />
       <Outlook
+        told={toldBy(findings)}
         isView={kind === 'view'}
         filter={filter}
         preview={preview}

@@ -55,11 +55,13 @@ interface OutlookProps {
   readonly filter: FilterDefinition;
   readonly isView: boolean;
   readonly preview: Load<Preview> | undefined;
+  /** The hints that the dialog shows elsewhere. */
+  readonly told: readonly string[];
   /** Without it, the policy can't be chosen. */
   readonly onPolicy: ((policy: Policy) => void) | undefined;
 }
 
-export function Outlook({ filter, isView, preview, onPolicy }: OutlookProps): VNode {
+export function Outlook({ filter, isView, preview, told, onPolicy }: OutlookProps): VNode {
   const { value, error } = preview ?? {};
   const policy = policyOf(useSession(), filter);
   const passes = [policy, filter.foreign_policy, filter.mismatch_policy].includes('pass');
@@ -74,14 +76,20 @@ export function Outlook({ filter, isView, preview, onPolicy }: OutlookProps): VN
       )}
       {policy && !parsesAll && <p class="muted">{ONLY_CANDIDATES}</p>}
       {error && <Notes texts={[`The filter wasn't tried on records. ${error.message}`]} />}
-      {value && <Delivered preview={value} policy={policy ?? 'drop'} parsesAll={parsesAll} />}
+      {value && <Delivered preview={value} policy={policy ?? 'drop'} parsesAll={parsesAll} told={told} />}
       {preview && !value && !error && <p class="muted">Trying the filter on the newest records…</p>}
     </>
   );
 }
 
+interface DeliveredProps extends Pick<OutlookProps, 'told'> {
+  readonly preview: Preview;
+  readonly policy: Policy;
+  readonly parsesAll: boolean;
+}
+
 /** A sample parses every record, so it may count broken ones that the consumer's filter would never parse. */
-function Delivered({ preview, policy, parsesAll }: { preview: Preview; policy: Policy; parsesAll: boolean }): VNode {
+function Delivered({ preview, policy, parsesAll, told }: DeliveredProps): VNode {
   const { examined, matched, dropped, unevaluated_count: passed, left_out = {}, hints = [], warnings = [] } = preview;
   const reasons = reasonsText(left_out);
   const rejected = sumOf(Object.values(left_out)) - dropped;
@@ -90,6 +98,7 @@ function Delivered({ preview, policy, parsesAll }: { preview: Preview; policy: P
     passed > 0 && `${countText(passed)} ${FATES.pass}`,
     rejected > 0 && `${countText(rejected)} would be left out for a wrong type or codec`,
   ].filter(Boolean);
+  const untold = [...warnings.map(({ hint }) => hint), ...hints].filter((hint) => !told.includes(hint));
   const why = reasons && ` (${reasons})`;
   const unjudged = fates.length > 0 && `The filter can't judge some sampled records${why}: ${fates.join(', and ')}.`;
   return (
@@ -102,7 +111,7 @@ function Delivered({ preview, policy, parsesAll }: { preview: Preview; policy: P
           {sampleText(preview)}.{!unjudged && !preview.fault && ' It can judge them all.'}
         </p>
       )}
-      <Notes texts={[unjudged, ...gapsOf(preview), ...warnings.map(({ hint }) => hint), ...hints]} />
+      <Notes texts={[unjudged, ...gapsOf(preview), ...untold]} />
     </>
   );
 }

@@ -13,6 +13,7 @@ import { hrefOf } from '../parts/address.js';
 import { type Place, placeOf } from '../parts/place.js';
 import type { Session } from '../parts/session.js';
 import { listOf } from '../parts/use-load.js';
+import type { CheckTarget } from './findings.js';
 
 type GroupName = Readonly<Record<'stream' | 'topic' | 'group', string>>;
 
@@ -35,6 +36,13 @@ export function targetHref({ kind, ...names }: Target): string {
 
 export function targetText(target: Target): string {
   return `${target.kind} ${target.kind === 'view' ? target.name : target.group}`;
+}
+
+/** For a view that is to be created, give its `base`. */
+export function checkTargetOf(target: Target, base?: string): CheckTarget {
+  if (target.kind === 'view') return { view: target.name, topic: base };
+  const { stream, topic, group } = target;
+  return { stream, topic, group };
 }
 
 export function groupOf(winnow: Winnow, { stream, topic, group }: GroupName, options?: TopicOptions): ConsumerGroup {

@@ -49,8 +49,16 @@ export function ReviseDialog({ filter, latest, place, proposed, onDone, onClose 
   const apply = (next: FilterDefinition): Promise<void> =>
     winnow.filters.revise(filter.id, latest.revision, next).then(onDone);
   return (
-    <ReviewDialog title={title} label="Add the revision" {...{ place, before, start, apply, onClose }}>
-      <p>Groups and views keep the revision that they run. You can move them afterwards.</p>
+    <ReviewDialog
+      title={title}
+      label="Add the revision"
+      checked={{ saved: filter.name }}
+      {...{ place, before, start, apply, onClose }}
+    >
+      <p>
+        Groups and views keep the revision that they run. You can move them afterwards. Clients in{' '}
+        <code>kafka.clients</code> get the new one at once.
+      </p>
     </ReviewDialog>
   );
 }

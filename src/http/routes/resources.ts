@@ -1,6 +1,7 @@
 /** All routes of the service, by resource, in the order of the page at `/docs`. */
 import type { Resource } from '../route.js';
 import { COLUMNS } from './columns.js';
+import { FILTER_CHECK } from './filter-check.js';
 import { FILTERS } from './filters.js';
 import { GROUPS } from './groups.js';
 import { OFFSETS } from './offsets.js';
@@ -18,6 +19,7 @@ export const RESOURCES: readonly Resource[] = [
   GROUPS,
   OFFSETS,
   VIEWS,
+  FILTER_CHECK,
   COLUMNS,
   SERVICE,
 ];

@@ -81,13 +81,14 @@ export class Selections {
       policies,
       groupMonitor,
     } = this.#options;
-    const named = async (filter: string | null): Promise<Selection> =>
-      filter === null
-        ? { is: 'everything' }
-        : {
-            is: 'filtered',
-            common: { stream, topic, entry: await policies.ofFilterNamed(filter, confirmed) },
-          };
+    const named = async (filter: string | null): Promise<Selection> => {
+      if (filter === null) return { is: 'everything' };
+      if (isFetched) groupMonitor.namedReads.note(filter, topic);
+      return {
+        is: 'filtered',
+        common: { stream, topic, entry: await policies.ofFilterNamed(filter, confirmed) },
+      };
+    };
     if (reader.is === 'named') return named(reader.filter);
     const group = reader.is === 'view' ? viewKey(stream, reader.view.name) : { stream, topic, group: reader.group };
     const unfiltered = async (): Promise<Selection> => {

@@ -17,6 +17,7 @@ import type { PageOut } from '../../scan/task.js';
 import type { ScanRequest } from '../../wire/scan-request.js';
 import type { PreparedScan, Rights } from '../run-request.js';
 import { GroupTallies, type Warn } from './group-tallies.js';
+import { NamedReads } from './named-reads.js';
 import { SentIdentities } from './sent-identities.js';
 import { UnknownReaders } from './unknown-readers.js';
 
@@ -43,6 +44,7 @@ export function logFaultEvent(log: Record<'info' | 'warn', Warn>, { group, fault
 
 export class GroupMonitor {
   readonly sent = new SentIdentities();
+  readonly namedReads = new NamedReads();
   readonly tallies: GroupTallies;
   readonly unknownReaders: UnknownReaders;
   readonly #options: GroupMonitorOptions;

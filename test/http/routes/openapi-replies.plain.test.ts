@@ -111,7 +111,7 @@ it('every route answers its first example request with its example reply', async
   await send('PUT', '/v1/groups/orbit/changes/archive/filter', SATELLITES);
   await check('removeGroupFilter', 'resetOffset');
   await send('PUT', '/v1/groups/orbit/changes/old%20dashboard', {});
-  await check('deleteGroup');
+  await check('deleteGroup', 'checkFilter');
   await check('buildIndex', 'getIndex', 'dropIndex');
   broker.add(VIEW.topic, { id: VIEW.base_id });
   broker.nextId = VIEW.topic_id;

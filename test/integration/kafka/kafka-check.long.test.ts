@@ -192,7 +192,7 @@ it('lists a view, and gives the commands that get it going', async () => {
   const view = (...words: string[]) => winnow(['view', ...words, '--address', service.address]);
   const created = await view('create', 'safe', '--topic', 'changes', '--where', SAFE.filter);
   expect(created).toMatchObject({ code: 0, out: expect.stringContaining(`kcat -C -b ${listen} -t safe\n`) });
-  expect(created.error).toMatch(/can't judge a recent record \(malformed: .*: winnow view preview safe\n/);
+  expect(created.error).toMatch(/can't judge 1 of \d+ recent records \(malformed: /);
   onTestFinished(async () => void (await client.view('safe').delete({ deleteTopic: true })));
   const offsets = await consume(listen, 'viewer', 'safe');
   await follow(await vi.waitUntil(async () => (await check()).problems[0], 30_000));

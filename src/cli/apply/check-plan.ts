@@ -1,0 +1,85 @@
+/** Checks the filters that a plan gives to consumers, and the deletions that a typo may have caused, before any step runs. */
+import type { CheckTarget } from '../../client/filters.js';
+import { refuse } from '../../core/error-codes.js';
+import type { Finding } from '../../wire/filter-request.js';
+import type { ServiceAccess } from '../admin/service-command.js';
+import type { Entry } from './entry.js';
+import type { Step } from './plan.js';
+
+/** After these findings, nobody knows whether the topic exists. */
+const HIDE_THE_TOPIC: readonly string[] = ['topic_not_checked', 'filter_not_checked'];
+
+/** By heading. */
+export type PlanFindings = ReadonlyMap<string, readonly Finding[]>;
+
+/** Checks the steps, and the topics of the file's groups whose namesakes are about to be deleted. */
+export async function checkPlan(
+  { winnow }: ServiceAccess,
+  steps: readonly Step[],
+  wanted: ReadonlyMap<string, Entry>,
+): Promise<PlanFindings> {
+  const findings = new Map<string, readonly Finding[]>();
+  const known = new Map<string, readonly Finding[]>();
+  const downByStream = new Map<string, readonly Finding[]>();
+  const check = async (heading: string, target: CheckTarget, definition?: Entry['definition']): Promise<void> => {
+    // Groups of one topic and filter share a check, and a broker that is down is waited for once.
+    const key = JSON.stringify([{ ...target, group: undefined }, definition]);
+    const stream = 'stream' in target ? target.stream : undefined;
+    const found =
+      known.get(key) ??
+      (stream === undefined ? undefined : downByStream.get(stream)) ??
+      (await winnow.filters.check(target, definition)).findings;
+    known.set(key, found);
+    const failures = found.filter(({ reason }) => reason === 'topic_not_checked');
+    if (stream !== undefined && failures.length > 0) downByStream.set(stream, failures);
+    findings.set(heading, found);
+  };
+  for (const { heading, before, after, givesFilter } of steps)
+    if (after && givesFilter) await check(heading, targetOf(after, before === undefined), after.definition);
+  // A misspelt group may exist since an earlier run. It has no step then, while the real one is about to be pruned.
+  const deleted = deletedByName(steps);
+  for (const [heading, entry] of wanted) {
+    if (entry.section === 'groups' && deleted.has(entry.names.at(-1)!) && !findings.has(heading))
+      await check(heading, targetOf(entry, false));
+  }
+  return findings;
+}
+
+function targetOf({ section, names, topic: base }: Entry, isNew: boolean): CheckTarget {
+  const [name = '', topic = '', group = ''] = names;
+  if (section === 'groups') return { stream: name, topic, group };
+  return section === 'filters' ? { saved: name } : { view: name, topic: isNew ? base : undefined };
+}
+
+/** The headings of the groups and views that the steps delete, by their own name. */
+function deletedByName(steps: readonly Step[]): Map<string, string> {
+  const deletions = steps.filter(({ before, after }) => after === undefined && before!.section !== 'filters');
+  return new Map(deletions.map(({ heading, before }) => [before!.names.at(-1)!, heading]));
+}
+
+/** True if the finding says that a topic or stream isn't there. */
+function isMissing({ reason }: Finding): boolean {
+  return reason === 'topic_missing' || reason === 'stream_missing';
+}
+
+/** Refuses to delete a group or view whose namesake in the file reads a topic that isn't known to exist. */
+export function refuseMisspeltMove(
+  steps: readonly Step[],
+  wanted: ReadonlyMap<string, Entry>,
+  all: PlanFindings,
+): void {
+  const deleted = deletedByName(steps);
+  const created = new Set(steps.filter(({ before }) => before === undefined).map(({ heading }) => heading));
+  for (const [heading, findings] of all) {
+    const { section, names } = wanted.get(heading)!;
+    const doomed = section === 'filters' ? undefined : deleted.get(names.at(-1)!);
+    const isUnknown = created.has(heading) && findings.some(({ reason }) => HIDE_THE_TOPIC.includes(reason));
+    if (doomed === undefined || !(isUnknown || findings.some(isMissing))) continue;
+    const state = findings.some(isMissing) ? "doesn't exist" : "couldn't be checked";
+    refuse(
+      'conflict',
+      `Nothing was changed. --prune would delete ${doomed}, and the topic of its namesake ${heading} ${state}. ` +
+        'If that name is misspelt, correct it. If not, add --yes.',
+    );
+  }
+}

@@ -1,0 +1,85 @@
+/**
+ * What a command does with the findings of the service's checks, before it gives consumers a filter
+ * (docs/command-line.md "Checks before a change").
+ *
+ * | finding     | `--strict` | a terminal, without `--yes` | otherwise |
+ * |-------------|------------|-----------------------------|-----------|
+ * | `mistake`   | refuses    | asks                        | warns     |
+ * | `unchecked` | refuses    | warns                       | warns     |
+ * | `note`      | warns      | warns                       | warns     |
+ */
+import type { Command } from 'commander';
+import type { CheckTarget } from '../../client/filters.js';
+import type { ViewFilter } from '../../client/view.js';
+import { refuse } from '../../core/error-codes.js';
+import type { FilterCheck, Finding } from '../../wire/filter-request.js';
+import type { Warning } from '../../wire/warnings.js';
+import type { ServiceAccess } from '../admin/service-command.js';
+import { printWarnings } from '../warnings.js';
+import { confirm, type Keyboard, keyboardFor } from './question.js';
+
+export interface CheckArguments {
+  readonly strict?: true;
+  readonly yes?: true;
+}
+
+export function checkOptions(command: Command, yes = "don't ask if a check finds a likely mistake"): Command {
+  return command
+    .option('--strict', "change nothing if a check finds a likely mistake, or can't be made")
+    .option('-y, --yes', `${yes}; only a terminal is ever asked`);
+}
+
+/** A filter that is about to be given. `file` is where the command has read it. */
+export interface Proposal {
+  readonly target: CheckTarget;
+  readonly filter: ViewFilter | undefined;
+  readonly file: string | undefined;
+}
+
+/**
+ * Checks a filter and then makes the `change`, unless the findings stop it. It prints the findings before, and the other
+ * warnings of the change after.
+ */
+export async function checkFirst<Reply extends { readonly warnings?: readonly Warning[] }>(
+  { winnow, output }: ServiceAccess,
+  { target, filter, file }: Proposal,
+  options: CheckArguments,
+  change: (check: FilterCheck) => Promise<Reply>,
+): Promise<Reply> {
+  const text = filter && 'filter' in filter && typeof filter.filter === 'string' ? filter.filter : undefined;
+  const keyboard = keyboardFor(file);
+  const check = await winnow.filters.check(target, filter);
+  printWarnings(output, worthTelling(check.findings, options, keyboard), text);
+  await decide(check.findings, options, keyboard);
+  const reply = await change(check);
+  printWarnings(output, besides(check.findings, reply.warnings), text);
+  return reply;
+}
+
+/** An empty topic is normal. It matters only to someone who relies on the checks. */
+export function worthTelling(findings: readonly Finding[], { strict }: CheckArguments, keyboard?: Keyboard): Finding[] {
+  return findings.filter(({ reason }) => reason !== 'no_records' || strict || keyboard !== undefined);
+}
+
+/** Leaves out the warnings that have been printed as findings. */
+export function besides(findings: readonly Finding[], warnings: readonly Warning[] = []): Warning[] {
+  return warnings.filter(({ hint }) => !findings.some((finding) => finding.hint === hint));
+}
+
+/** Refuses unless the command may go on. */
+export async function decide(
+  findings: readonly Finding[],
+  { strict, yes }: CheckArguments,
+  keyboard: Keyboard | undefined,
+): Promise<void> {
+  const has = (level: Finding['level']): boolean => findings.some((finding) => finding.level === level);
+  if (strict && has('mistake'))
+    refuse(
+      'conflict',
+      'Nothing was changed, because a check found a likely mistake. If it is none, leave out --strict.',
+    );
+  if (strict && has('unchecked'))
+    refuse('conflict', "Nothing was changed, because a check couldn't be made. To do without it, leave out --strict.");
+  if (has('mistake') && !yes && keyboard !== undefined && !(await confirm('Go on anyway?', keyboard)))
+    refuse('conflict', 'Nothing was changed.');
+}

@@ -1,0 +1,107 @@
+/**
+ * Tries a filter on the newest records of a topic. A misspelt field matches nothing and is no fault, so only records
+ * show it. The findings quote the records' fields, so the caller needs the grants of a preview.
+ */
+import { brokerGrantFor } from '../../core/access/scan-access.js';
+import { asRefusal } from '../../core/error-codes.js';
+import { causeOf, faultAdvice, faultText, maySkip, type NamedFault } from '../../core/record/fault-advice.js';
+import type { Finding, ValidateRequest } from '../../wire/filter-request.js';
+import type { PreviewReply } from '../../wire/preview.js';
+import type { Call } from '../route.js';
+import { explained } from '../routes/filters.js';
+import { mistake, note, unchecked } from './finding.js';
+import type { FoundLog } from './topic-findings.js';
+
+/** As many fields as the hints of a preview follow. */
+const PATHS_MAX = 32;
+
+/** The names with which a path begins, up to its end or its first index. */
+const LEADING_NAMES = /^[A-Za-z_][\w-]*(\.[A-Za-z_][\w-]*)*(?=$|\[|\.\d)/;
+
+type Filter = Omit<ValidateRequest, 'stream' | 'topic'>;
+
+/** `paths` are those that the filter reads, as its language spells them. */
+export async function recordFindings(
+  call: Call,
+  filter: Filter,
+  paths: readonly string[],
+  log: FoundLog,
+): Promise<Finding[]> {
+  const what = `the filter against recent records of ${log.source.topic}`;
+  const notChecked = (why: string): Finding => unchecked('records_not_checked', what, why);
+  const preview = (tried: Filter): Promise<PreviewReply> =>
+    explained(call, ['preview', { ...tried, ...log, max_records: 0 }]);
+  try {
+    // Only a record that stops the filter comes with the cause, and only a filter that goes on counts them all.
+    const hasPolicy = call.dialects.some(
+      ({ name, beside }) => name === filter.dialect && beside.includes('fault_policy'),
+    );
+    const first = await preview(hasPolicy ? { ...filter, fault_policy: 'stop' } : filter);
+    const whole = first.fault && hasPolicy ? await preview({ ...filter, fault_policy: 'drop' }) : first;
+    const probe = filter.dialect === 'cel' ? undefined : presenceTest(filter, paths);
+    const { hints = [] } = probe === undefined ? whole : await preview(probe);
+    const gap = gapOf(whole);
+    const findings = [
+      ...hints.map((hint) => mistake('no_record_fits', hint)),
+      ...faultFindings(first, whole),
+      ...(gap === undefined ? [] : [notChecked(gap)]),
+    ];
+    if (findings.length > 0 || whole.examined > 0) return findings;
+    return [note('no_records', `The topic ${log.source.topic} has no records yet, so the filter wasn't tried on any.`)];
+  } catch (thrown) {
+    const { code, detail } = asRefusal(thrown).problem;
+    return [notChecked(code === 'forbidden' ? `That needs these grants: ${grantsFor(log)}` : detail)];
+  }
+}
+
+/** Only CEL has hints. So for another language, they come from an expression that asks for the same fields. */
+function presenceTest(
+  { document, codec, schemas, schema_refs, reader_schema }: Filter,
+  paths: readonly string[],
+): Filter | undefined {
+  const inPayload = document === 'input' ? paths.flatMap((path) => /^input\.(.+)/.exec(path)?.[1] ?? []) : paths;
+  const tests = inPayload.flatMap((path) => {
+    const names = LEADING_NAMES.exec(path)?.[0].split('.');
+    return names ? `has(payload${names.map((name) => `["${name}"]`).join('')})` : [];
+  });
+  if (tests.length === 0) return undefined;
+  const reading = { ...(codec && { codec }), ...(schemas && { schemas }), ...(schema_refs && { schema_refs }) };
+  const filter_text = [...new Set(tests)].slice(0, PATHS_MAX).join(' && ');
+  const options = { ...reading, ...(reader_schema !== undefined && { reader_schema }) };
+  return { ...options, dialect: 'cel', filter_text, fault_policy: 'drop' };
+}
+
+/** A few broken records are the producer's mistake, not the filter's. `first` ended at the first record that stops it. */
+function faultFindings(first: PreviewReply, whole: PreviewReply): Finding[] {
+  const { unjudged } = whole.funnel;
+  const count = unjudged.reduce((sum, { records }) => sum + records, whole.fault ? 1 : 0);
+  const total = whole.examined + (whole.fault ? 1 : 0);
+  const stop = whole.fault ?? first.fault;
+  const reason = stop?.reason ?? unjudged.toSorted((a, b) => b.records - a.records)[0]?.reason;
+  if (reason === undefined || reason === 'schema_pending') return [];
+  const fault: NamedFault = { ...stop, reason };
+  const fact = `The filter can't judge ${count} of ${total} recent records (${faultText(fault)}).`;
+  const hint = `${fact} ${faultAdvice(fault)}`.trimEnd();
+  if (causeOf(fault) === 'noRegistry') return [mistake('registry_missing', hint)];
+  // A sample that a record has cut short says nothing about their share.
+  const isMost = whole.fault === undefined && count > total / 2;
+  const isMisread = reason === 'unknown_schema' || (whole.fault !== undefined && !maySkip(fault));
+  return [isMost || isMisread ? mistake('records_unreadable', hint) : note('some_records_unreadable', fact)];
+}
+
+/** Says why the sample has less than it should. */
+function gapOf({ sample, stop, fault, examined }: PreviewReply): string | undefined {
+  const [problem] = sample?.problems ?? [];
+  if (problem !== undefined) return `Partition ${problem.partition}: ${problem.detail}`;
+  if (fault?.reason === 'schema_pending')
+    return `A schema is missing (${faultText({ ...fault, reason: fault.reason })}).`;
+  if (examined > 0 || stop === 'end_of_visible') return undefined;
+  if (fault !== undefined)
+    return maySkip({ ...fault, reason: fault.reason ?? '' }) ? 'The first one stops it.' : undefined;
+  return 'None was read in time.';
+}
+
+function grantsFor(log: FoundLog): string {
+  const path = `${log.source.stream}/${log.source.topic}`;
+  return `scan stream:${path} ${'broker' in log ? brokerGrantFor(log.broker, log.source) : `store:${log.store}/${path}/*`}`;
+}

@@ -1,0 +1,69 @@
+/**
+ * Checks the topic that a filter is for: that it exists, and that it isn't compacted. Winnow asks with its own login, so
+ * whoever may give a filter to a topic's consumers learns both, even without the right to read its records.
+ */
+import type { LogPlace } from '../../catalog/catalog.js';
+import { readableBrokers } from '../../config/load.js';
+import { asRefusal, Refusal } from '../../core/error-codes.js';
+import { isCompacted } from '../../kafka/client/cleanup-policy.js';
+import { Cluster } from '../../kafka/client/cluster.js';
+import type { FoundTopic } from '../../run/topic-partitions.js';
+import { refuseMissing } from '../../search/ranges.js';
+import type { Finding } from '../../wire/filter-request.js';
+import type { Call } from '../route.js';
+import { mistake, note, unchecked } from './finding.js';
+
+export interface TopicName {
+  readonly stream: string;
+  readonly topic: string;
+}
+
+/** A topic with the broker or store that has it. */
+export type FoundLog = LogPlace & { readonly source: TopicName };
+
+/** Looks for the topic in `place`, or else wherever its stream can be. Returns a finding if it isn't there. */
+export async function findLog(call: Call, source: TopicName, place?: LogPlace): Promise<FoundLog | Finding> {
+  const { config, runner, trace } = call;
+  const { stream, topic } = source;
+  const brokers = Object.keys(readableBrokers(config));
+  const possible = brokers.filter((name) => name === stream || runner().topics.hasStreams(name));
+  const logs: LogPlace[] = place
+    ? [place]
+    : [...possible.map((broker) => ({ broker })), ...Object.keys(config.stores).map((store) => ({ store }))];
+  const list = (log: LogPlace, wanted: Partial<TopicName>): Promise<FoundTopic[]> =>
+    runner().topics.all(log, { ...wanted, grants: trace.rights?.stores }, trace.shard, trace.gone);
+  let failure: Refusal | undefined;
+  for (const log of logs) {
+    const found = await list(log, source).catch(asRefusal);
+    if (found instanceof Refusal) failure ??= found;
+    else if (found.length > 0) return { ...log, source };
+  }
+  if (failure) return unchecked('topic_not_checked', 'that the topic exists', failure.problem.detail);
+
+  let hasTopics = brokers.length > 0;
+  for (const log of logs) {
+    const isNamed = 'broker' in log && log.broker === stream;
+    const others = isNamed ? [] : await list(log, {}).catch((): FoundTopic[] => []);
+    hasTopics ||= others.length > 0;
+    if (!isNamed && !others.some((one) => one.stream === stream)) continue;
+    const { problem } = await refuseMissing(runner(), { ...log, source }, trace, trace.gone).catch(asRefusal);
+    return mistake('topic_missing', `${problem.detail} A filter for a misspelt topic leaves the real one unfiltered.`);
+  }
+  // Groups can also read segments that their requests carry or name.
+  if (!hasTopics) return note('no_records', `The service has no topics, so the filter wasn't tried on ${topic}.`);
+  const advice = config.kafka ? ` The stream of the Kafka listener is ${config.kafka.stream}.` : '';
+  return mistake('stream_missing', `No broker or store of the service has the stream ${stream}.${advice}`);
+}
+
+/** For a filter that reads more than the key. Only Kafka's brokers can say whether they compact a topic. */
+export async function compactionFindings({ runner, trace }: Call, log: FoundLog): Promise<Finding[]> {
+  const remote = 'broker' in log ? runner().topics.remoteOf(log.broker) : undefined;
+  const { topic } = log.source;
+  const answer = remote instanceof Cluster && (await isCompacted(remote, topic, trace.gone).catch(asRefusal));
+  if (answer instanceof Refusal)
+    return [unchecked('compaction_not_checked', `whether ${topic} is compacted`, answer.problem.detail)];
+  const hint =
+    `The topic ${topic} is compacted, and the filter reads more than the key. Consumers miss a key's tombstone and ` +
+    "its later versions that don't match, so they keep old values. Filter such a topic only by record.key.";
+  return answer ? [mistake('topic_compacted', hint)] : [];
+}
