@@ -3,7 +3,7 @@
 image:
   # Required. Winnow has no public image, so build config/deploy/Dockerfile and push it to your registry.
   repository: ''
-  # Empty takes the chart's appVersion.
+  # Empty takes the chart's appVersion. Quote a tag that looks like a number, such as '1.10', or use --set-string.
   tag: ''
   # Such as [{name: registry-login}].
   pullSecrets: []
@@ -19,7 +19,7 @@ secrets:
   # The name of a Secret of yours, and the keys that the service should take from it.
   existing: ''
   existingKeys: []
-  # The chart makes a Secret of these. Helm also keeps them in its record of the release.
+  # The chart makes a Secret of these. Helm also keeps them in its record of the release. Quote any that look like numbers.
   values: {}
 
 # The Kafka listener (docs/kafka.md). It is on if `settings.kafka.broker` or the secret kafka_broker is set.
@@ -31,6 +31,9 @@ listener:
   advertisedHost: ''
   # ClusterIP or LoadBalancer.
   serviceType: ClusterIP
+  # For a LoadBalancer: Local or Cluster. With Cluster, each node puts its own address on a consumer's connections, and
+  # the filters of groups stop working.
+  externalTrafficPolicy: Local
   serviceAnnotations: {}
 
 # A pod starts one worker for each CPU that it requests, rounded up, unless you set `settings.pool.workers`.

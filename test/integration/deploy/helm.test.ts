@@ -146,6 +146,26 @@ it('forwards each port of the listener under its own number, apart from the HTTP
   expect(forwarded('winnow-kafka')).toEqual([9192, 9194, 9195].map((port) => [port, port]));
 });
 
+it("keeps the consumers' addresses behind a load balancer, unless it is told not to", async () => {
+  const policy = async (listener: object): Promise<string> =>
+    find(await render({ listener }), 'Service', 'winnow-kafka').spec.externalTrafficPolicy;
+  const outside = { serviceType: 'LoadBalancer', advertisedHost: 'winnow.example' };
+  expect(await policy(outside)).toBe('Local');
+  expect(await policy({ ...outside, externalTrafficPolicy: 'Cluster' })).toBe('Cluster');
+  // Kubernetes refuses the member on a Service that stays inside the cluster.
+  expect(await policy({})).toBeUndefined();
+});
+
+it.each([
+  ['--set-string', '1.10'],
+  ['--set', '1.10'],
+  ['--set', '20261227'],
+  ['--set', '0123'],
+  ['--set', '0'],
+])('keeps the tag of %s image.tag=%s', async (option, tag) => {
+  expect(await helm(['template', 'winnow', option, `image.tag=${tag}`])).toContain(`registry.example/winnow:${tag}"`);
+});
+
 it('gives a pod time to drain and stop, and lets a node be drained even with one replica', async () => {
   const objects = await render({ drainSeconds: 30 });
   const { containers, terminationGracePeriodSeconds } = podOf(objects).spec;
@@ -189,6 +209,16 @@ it('leaves the listener out if there is no broker', async () => {
 it.each<[string, object]>([
   ['Set image.repository', { image: { repository: '' } }],
   ['Move the tag', { image: { repository: 'registry.example:5000/winnow:0.3.0' } }],
+  ['image.tag must be text', { image: { tag: 20_261_227 } }],
+  ['image.tag must be text', { image: { tag: 1.1 } }],
+  [
+    'secrets.values.schemas_registry_token must be text',
+    { secrets: { values: { schemas_registry_token: 12_345_678 } } },
+  ],
+  ['secrets.values.brokers_main must be text', { secrets: { values: { brokers_main: ['a', 1e20] } } }],
+  ['podAnnotations.scrape must be text', { podAnnotations: { scrape: true } }],
+  ['nodeSelector.generation must be text', { nodeSelector: { generation: 5 } }],
+  ['externalTrafficPolicy', { listener: { externalTrafficPolicy: 'local' } }],
   ['pullSecrets', { image: { pullSecrets: ['registry-login'] } }],
   ['replicaCount', { replicaCount: 3 }],
   ['brokerPorts', { listener: { brokerPorts: [9193, 9194] } }],

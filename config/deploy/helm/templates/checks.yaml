@@ -2,6 +2,27 @@
 {{- $settings := include "winnow.settings" . | fromJson }}
 {{- $secrets := include "winnow.secretNames" . | fromJsonArray }}
 
+{{- /* YAML has already changed a number: 1.10 is 1.1, and 0123 is 83. Only --set keeps whole numbers as they were. */}}
+{{- $texts := dict "image.tag" .Values.image.tag }}
+{{- range $section, $map := dict
+  "secrets.values" .Values.secrets.values
+  "listener.serviceAnnotations" .Values.listener.serviceAnnotations
+  "serviceMonitor.labels" .Values.serviceMonitor.labels
+  "serviceMonitor.apiKeySecret" .Values.serviceMonitor.apiKeySecret
+  "podAnnotations" .Values.podAnnotations
+  "nodeSelector" .Values.nodeSelector
+}}
+  {{- range $key, $value := $map }}{{ $_ := set $texts (printf "%s.%s" $section $key) $value }}{{ end }}
+{{- end }}
+{{- range $name, $value := $texts }}
+  {{- range ternary $value (list $value) (kindIs "slice" $value) }}
+    {{- $isExact := and (kindIs "int64" .) (regexMatch "^(image|secrets)\\." $name) }}
+    {{- if not (or (kindIs "string" .) (kindIs "invalid" .) $isExact) }}
+      {{- fail (printf "%s must be text. Put it in quotes, or give it with --set-string." $name) }}
+    {{- end }}
+  {{- end }}
+{{- end }}
+
 {{- if not .Values.image.repository }}
   {{- fail "Set image.repository. Winnow has no public image, so build config/deploy/Dockerfile and push it." }}
 {{- end }}

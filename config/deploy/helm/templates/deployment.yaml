@@ -1,4 +1,5 @@
 {{- $name := include "winnow.name" . }}
+{{- $tag := list .Values.image.tag | join "" | default .Chart.AppVersion }}
 apiVersion: apps/v1
 kind: Deployment
 metadata:
@@ -36,7 +37,7 @@ spec:
             matchLabels: {{- include "winnow.selector" . | nindent 14 }}
       containers:
         - name: winnow
-          image: {{ printf "%s:%v" .Values.image.repository (.Values.image.tag | default .Chart.AppVersion) | quote }}
+          image: {{ printf "%s:%s" .Values.image.repository $tag | quote }}
           args: [serve]
           env:
             - { name: WINNOW_CONFIG, value: /etc/winnow/settings/winnow.toml }

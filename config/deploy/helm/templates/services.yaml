@@ -18,6 +18,9 @@ metadata:
   annotations: {{- toYaml $.Values.listener.serviceAnnotations | nindent 4 }}
 spec:
   type: {{ $.Values.listener.serviceType }}
+  {{- if eq $.Values.listener.serviceType "LoadBalancer" }}
+  externalTrafficPolicy: {{ $.Values.listener.externalTrafficPolicy | default "Local" }}
+  {{- end }}
   selector: {{- include "winnow.selector" $ | nindent 4 }}
   ports:
     {{- range . }}
