@@ -67,6 +67,7 @@ export async function buildApp(options: AppOptions): Promise<FastifyInstance> {
     },
   });
   connections.watch(app.server);
+  app.addHook('preClose', async () => connections.closeWhenIdle());
   // Delay "100 Continue" until `readBody` needs the body, so that a client never uploads a scan that we refuse.
   app.server.on('checkContinue', (request, reply) => {
     waiting.set(request, reply);

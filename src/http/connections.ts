@@ -22,6 +22,12 @@ const LATE_CHECK_MS_MAX = 1_000;
 /** The minimum time between log lines about dropped connections, so that a flood doesn't also flood the log. */
 const DROP_LOG_MS = 10_000;
 
+/**
+ * How long a shutdown leaves a connection open that has no request at work. That is time enough to read a refusal, or
+ * to end the headers and get one.
+ */
+const CLOSING_IDLE_MS = 250;
+
 export class Connections {
   private readonly config: Config['http'];
   private readonly clock: Clock;
@@ -30,7 +36,7 @@ export class Connections {
   private readonly atWork = new WeakMap<Socket, Set<RequestTrace>>();
   /** When a connection was opened, or its last reply ended. */
   private readonly idleSinceMs = new WeakMap<Socket, number>();
-  private open = 0;
+  private readonly open = new Set<Socket>();
   private dropped = 0;
   private dropsLoggedAtMs = -Infinity;
 
@@ -58,18 +64,32 @@ export class Connections {
   watch(server: Server): void {
     // `server.maxConnections` would miss the connections that `listen.ts` hands over from other addresses.
     server.on('connection', (socket) => {
-      if (this.open >= this.config.connections_max) {
+      if (this.open.size >= this.config.connections_max) {
         socket.destroy();
         this.noteDrop();
         return;
       }
-      this.open += 1;
+      this.open.add(socket);
       socket.once('close', () => {
-        this.open -= 1;
+        this.open.delete(socket);
         for (const trace of this.atWork.get(socket) ?? []) trace.closeIfQueued();
       });
       this.idleSinceMs.set(socket, this.clock.nowMs());
     });
+  }
+
+  /**
+   * For a shutdown: closes each connection once it has no request at work. Node closes only those that are between two
+   * requests, and waits for one that has sent nothing, half of its headers, or half of a body that was refused.
+   */
+  closeWhenIdle(): void {
+    const check = setInterval(() => {
+      for (const socket of this.open) {
+        const idleMs = this.clock.nowMs() - this.idleSinceMs.get(socket)!;
+        if (!this.atWork.get(socket)?.size && idleMs >= CLOSING_IDLE_MS) socket.destroy();
+      }
+      if (this.open.size === 0) clearInterval(check);
+    }, CLOSING_IDLE_MS).unref();
   }
 
   /** Tracks a request on its connection until its reply closes. */
