@@ -219,8 +219,14 @@ describe('an Avro container file', () => {
   });
 
   it('has its datums measured without believing counts', () => {
-    const endsOf = (schema: unknown, bytes: number[], count: number): number[] | undefined =>
-      datumEnds(compileAvro(JSON.stringify(schema)).root, Uint8Array.from(bytes), count);
+    const endsOf = (schema: unknown, bytes: number[], count: number): number[] | undefined => {
+      const ends = datumEnds(compileAvro(JSON.stringify(schema)).root, Uint8Array.from(bytes), count);
+      return ends && [...ends];
+    };
+    const many = Array.from({ length: 70_000 }, (_, index) => index + 1);
+    expect(endsOf('boolean', many, many.length)).toEqual(many);
+    expect(endsOf('boolean', many, many.length - 1)).toBeUndefined();
+    expect(endsOf('null', [], 2 ** 20 + 1)).toHaveLength(2 ** 20 + 1);
     expect(endsOf({ type: 'array', items: 'int' }, [3, 4, 7, 7, 2, 7, 0, 0], 2)).toEqual([7, 8]);
     expect(endsOf({ type: 'fixed', name: 'f', size: 2 }, [1, 2, 3, 4], 2)).toEqual([2, 4]);
     expect(endsOf('null', [], 2)).toEqual([0, 0]);

@@ -157,8 +157,10 @@ export async function* avroChunks(source: Bytes, baseOffset: number, isSealed: b
       if (!sync.equals(yield* take(SYNC_BYTES))) refuseDamage('a sync marker is wrong');
       const bytes = unpack(packed) ?? refuseDamage("a block doesn't unpack, or not to under 64 MiB");
       const ends = datumEnds(schema.root, bytes, datums) ?? refuseDamage("a block doesn't fit the schema");
-      for (const [index, end] of ends.entries()) {
-        const datum = bytes.subarray(ends[index - 1] ?? 0, end);
+      let start = 0;
+      for (const end of ends) {
+        const datum = bytes.subarray(start, end);
+        start = end;
         const frameBytes = PLAIN_HEADER_BYTES + prefix.length + datum.length;
         if (length + frameBytes > frames.length) {
           yield* flush();

@@ -2,7 +2,6 @@
  * Finds where the datums end that a block of a container file holds back to back. It reads only what tells a length.
  * The walkers validate each datum afterwards.
  */
-import { AVRO_FREE_VALUES_MAX } from '../../core/limits/limits.js';
 import type { AvroType } from './schema.js';
 
 /** Bounds the recursion. The walkers refuse far shallower datums, one by one. */
@@ -10,10 +9,13 @@ const DEPTH_MAX = 1000;
 /** Values can take no bytes, so the block's length doesn't bound the work. This many take a few seconds. */
 const VALUES_MAX = 2 ** 28;
 
+/** The ends that are kept from the check. Later ones are found again, since a block can hold 64 million datums. */
+const ENDS_KEPT = 2 ** 16;
+
 const FIXED_BYTES: Partial<Record<AvroType['kind'], number>> = { null: 0, boolean: 1, float: 4, double: 8 };
 
 /** Returns undefined unless exactly `count` datums of `root` fill `bytes`. */
-export function datumEnds(root: AvroType, bytes: Uint8Array, count: number): number[] | undefined {
+export function datumEnds(root: AvroType, bytes: Uint8Array, count: number): Iterable<number> | undefined {
   let at = 0;
   let values = 0;
   /** Inexact beyond 2^53, where no length is valid. */
@@ -58,8 +60,16 @@ export function datumEnds(root: AvroType, bytes: Uint8Array, count: number): num
         return pass(type.kind === 'fixed' ? type.size : FIXED_BYTES[type.kind]!);
     }
   };
-  if (count < 0 || count > bytes.length + AVRO_FREE_VALUES_MAX) return undefined;
-  const ends: number[] = [];
-  while (ends.length < count && skip(root, 0)) ends.push(at);
-  return ends.length === count && at === bytes.length ? ends : undefined;
+  if (count < 0 || count > VALUES_MAX) return undefined;
+  const kept: number[] = [];
+  for (let index = 0; index < count; index++) {
+    if (!skip(root, 0)) return undefined;
+    if (index < ENDS_KEPT) kept.push(at);
+  }
+  function* all(): Generator<number> {
+    yield* kept;
+    [at, values] = [kept.at(-1)!, 0];
+    for (let index = kept.length; index < count && skip(root, 0); index++) yield at;
+  }
+  return at === bytes.length ? all() : undefined;
 }
