@@ -3,14 +3,15 @@
  * JSON, turns refusals into errors, and retries temporary failures. No other part of the client uses the network.
  *
  * Invariants: an incomplete reply is an error, never a short answer. Every attempt of a change has the same operation
- * id. Every wait is bounded.
+ * id. Every wait is bounded. If a change fails but may have been made, its error says so.
  */
 import { masked } from '../core/safe-text.js';
 import { ERROR_CATALOGUE } from '../core/error-codes.js';
-import { HTTPS_ADVICE, tlsTrouble } from '../core/tls/diagnosis.js';
 import type { LeftOut } from '../wire/page.js';
 import type { ProblemDocument } from '../wire/problem.js';
 import { ConnectionError, ReplyError, ServiceError, WinnowError } from './errors.js';
+import { mayHaveArrived, networkFaultText } from './network/fault.js';
+import { LIVE_CHECK_MS, type Patience } from './network/patience.js';
 import { retryAfterMsOf, SYSTEM_TIMER, type Timer } from './timer.js';
 import { wireText } from './wire-text.js';
 
@@ -31,6 +32,11 @@ export interface WinnowOptions {
   readonly fetch?: typeof fetch;
   /** Replaces the system clock and timers, e.g. in tests. */
   readonly timer?: Timer;
+}
+
+/** What the command line adds. */
+export interface ConnectionOptions extends WinnowOptions {
+  readonly patience?: Patience;
 }
 
 export interface Ask {
@@ -54,6 +60,8 @@ const WARNING_PAUSE_MS = 60_000;
 /** No step of the service takes more than seconds, and a streamed scan sends a frame every second. */
 const SILENCE_MS_MAX = 30_000;
 
+const OUTCOME_UNKNOWN = 'The change may have been made, or may still be. Look before you repeat it.';
+
 export class Connection {
   readonly timer: Timer;
   /**
@@ -65,10 +73,10 @@ export class Connection {
   /** For messages. It has no password. */
   private readonly origin: string;
   private readonly headers: Readonly<Record<string, string>>;
-  private readonly options: WinnowOptions;
+  private readonly options: ConnectionOptions;
   private quietUntilMs = -Infinity;
 
-  constructor(options: WinnowOptions) {
+  constructor(options: ConnectionOptions) {
     const { address, token, shard, timer = SYSTEM_TIMER } = options;
     if (!/^https?:\/\//.test(address) || !URL.canParse(address)) {
       throw new WinnowError(
@@ -91,6 +99,7 @@ export class Connection {
     const exchange = await this.open(ask, 'application/json');
     try {
       const text = await exchange.wait(exchange.response.text());
+      this.options.patience?.noteAnswer();
       return JSON.parse(text) as T;
     } catch (cause) {
       if (!(cause instanceof SyntaxError)) throw cause;
@@ -104,18 +113,36 @@ export class Connection {
   }
 
   /** Like {@link ask}, but retries temporary failures with doubling waits. The request must be safe to repeat. */
-  askAgain<T>(ask: Ask): Promise<T> {
-    return this.retried(() => this.ask<T>(ask), ask.signal);
+  async askAgain<T>(ask: Ask): Promise<T> {
+    let isOutcomeUnknown = false;
+    const attempt = (): Promise<T> =>
+      this.ask<T>(ask).catch((error: unknown) => {
+        isOutcomeUnknown ||= error instanceof ConnectionError && mayHaveArrived(error.cause);
+        throw error;
+      });
+    try {
+      return await this.retried(attempt, ask.signal);
+    } catch (error) {
+      // A final refusal is the outcome, since all attempts are one operation.
+      if (isOutcomeUnknown && isChange(ask) && isRetryable(error)) error.message += ` ${OUTCOME_UNKNOWN}`;
+      throw error;
+    }
   }
 
   async retried<T>(call: () => Promise<T>, signal: AbortSignal | undefined): Promise<T> {
+    const { patience } = this.options;
+    if (patience?.leftMs === 0)
+      throw new ConnectionError(`The service at ${this.origin} has stopped answering, so nothing more was sent to it.`);
+    const startedAtMs = this.timer.nowMs();
     for (let attempt = 1; ; attempt++) {
       try {
         return await call();
       } catch (error) {
         if (attempt === ATTEMPTS_MAX || !isRetryable(error) || signal?.aborted === true) throw error;
+        const pauseMs = backOffMs(attempt, error);
+        if (patience?.allowsRetry(this.timer.nowMs() + pauseMs - startedAtMs) === false) throw error;
         this.noteRetry(error);
-        await this.timer.sleep(backOffMs(attempt, error), signal);
+        await this.timer.sleep(pauseMs, signal);
       }
     }
   }
@@ -147,7 +174,18 @@ export class Connection {
     if (/\/\.\.?(?:[/?]|$)/.test(path))
       throw new WinnowError('invalid_request', 'A name cannot be "." or "..". Choose another name.');
     const cut = new AbortController();
-    const exchange = new Exchange(`${method} ${path} at ${this.origin}`, this.timer, silenceMs, cut, signal);
+    const { timer } = this;
+    const { patience } = this.options;
+    const silence = (over: AbortSignal): Promise<void> => this.silence(silenceMs, over);
+    const exchange = new Exchange({
+      name: `${method} ${path} at ${this.origin}`,
+      timer,
+      patience,
+      silence,
+      cut,
+      signal,
+    });
+    const openedAtMs = timer.nowMs();
     try {
       exchange.response = await exchange.wait(
         (this.options.fetch ?? fetch)(`${this.base}${path}`, {
@@ -164,52 +202,82 @@ export class Connection {
           redirect: 'error',
         }),
       );
-      if (!exchange.response.ok) throw refusalOf(exchange.response, await exchange.wait(exchange.response.text()));
-      return exchange;
+      if (exchange.response.ok) return exchange;
+      const refusal = refusalOf(exchange.response, await exchange.wait(exchange.response.text()));
+      // A proxy has waited in our place.
+      if (refusal instanceof ConnectionError) patience?.noteUnanswered(timer.nowMs() - openedAtMs);
+      else patience?.noteAnswer();
+      throw refusal;
     } catch (error) {
       exchange.end();
       throw error;
     }
   }
+
+  /**
+   * Resolves when the service has been silent for too long, or the wait is `over`. A command waits longer than usual
+   * only while the service shows that it is alive.
+   */
+  private async silence(silenceMs: number, over: AbortSignal): Promise<void> {
+    const { patience } = this.options;
+    if (patience === undefined || silenceMs <= SILENCE_MS_MAX)
+      return this.timer.sleep(Math.min(silenceMs, patience?.leftMs ?? Infinity), over);
+    const untilMs = this.timer.nowMs() + silenceMs;
+    while (!over.aborted && this.timer.nowMs() < untilMs) {
+      await this.timer.sleep(LIVE_CHECK_MS, over);
+      const fault = await this.askAgain({ path: '/livez', signal: over }).catch((error: unknown) => error);
+      if (fault instanceof ConnectionError) return;
+    }
+  }
+}
+
+/** A POST may also be a question, such as a scan. Skips and acknowledgments can be repeated without an operation id. */
+function isChange({ method = 'GET', path, headers = {} }: Ask): boolean {
+  return method === 'POST' ? 'idempotency-key' in headers || /\/(?:skip|acks)$/.test(path) : method !== 'GET';
+}
+
+interface ExchangeParts {
+  readonly name: string;
+  readonly timer: Timer;
+  readonly patience: Patience | undefined;
+  /** Resolves when one step has taken too long, or once `over` aborts. */
+  readonly silence: (over: AbortSignal) => Promise<void>;
+  readonly cut: AbortController;
+  readonly signal: AbortSignal | undefined;
 }
 
 /** A request on its way and the reply to it. */
 export class Exchange {
   response!: Response;
-  private readonly name: string;
-  private readonly timer: Timer;
-  private readonly silenceMs: number;
-  private readonly cut: AbortController;
-  private readonly signal: AbortSignal | undefined;
-  private readonly stop = (): void => this.cut.abort();
+  private readonly parts: ExchangeParts;
+  private readonly stop = (): void => this.parts.cut.abort();
 
-  constructor(name: string, timer: Timer, silenceMs: number, cut: AbortController, signal: AbortSignal | undefined) {
-    this.name = name;
-    this.timer = timer;
-    this.silenceMs = silenceMs;
-    this.cut = cut;
-    this.signal = signal;
-    signal?.addEventListener('abort', this.stop, { once: true });
+  constructor(parts: ExchangeParts) {
+    this.parts = parts;
+    parts.signal?.addEventListener('abort', this.stop, { once: true });
   }
 
-  /** Waits for one step of the exchange, and aborts it after `silenceMs`. A failure becomes a `ConnectionError`. */
+  /** Waits for one step of the exchange, and aborts it if the service is silent. A failure becomes a `ConnectionError`. */
   async wait<T>(part: Promise<T>): Promise<T> {
+    const { name, timer, patience, silence, cut, signal } = this.parts;
     const over = new AbortController();
+    const startedAtMs = timer.nowMs();
     let isSilent = false;
-    void this.timer.sleep(this.silenceMs, over.signal).then(() => {
+    void silence(over.signal).then(() => {
       if (over.signal.aborted) return;
       isSilent = true;
-      this.cut.abort();
+      cut.abort();
     });
     try {
       return await part;
     } catch (cause) {
-      this.signal?.throwIfAborted();
-      const trouble = tlsTrouble(cause, HTTPS_ADVICE);
-      if (trouble !== undefined) throw new ConnectionError(`The service (${this.name}) ${trouble.text}.`, { cause });
-      const what = isSilent ? 'was not reached, or closed the connection' : 'was not reached, or broke off';
+      signal?.throwIfAborted();
+      const ms = timer.nowMs() - startedAtMs;
+      patience?.noteUnanswered(ms);
+      if (!isSilent) throw new ConnectionError(networkFaultText(cause, name), { cause });
+      const what = this.response === undefined ? 'did not answer within' : 'began its reply, but did not go on within';
       throw new ConnectionError(
-        `The service ${what} (${this.name}). Check the address and that the service is running.`,
+        `The service ${what} ${Math.round(ms / 1000)} s (${name}). It may hang, or wait for its catalog or a broker. See its log.`,
         { cause },
       );
     } finally {
@@ -219,8 +287,8 @@ export class Exchange {
 
   /** Releases the connection and cancels any unread part of the reply. */
   end(): void {
-    this.signal?.removeEventListener('abort', this.stop);
-    this.cut.abort(OVER);
+    this.parts.signal?.removeEventListener('abort', this.stop);
+    this.parts.cut.abort(OVER);
   }
 }
 

@@ -1,7 +1,7 @@
 /**
  * The shared part of commands that call a running service over HTTP: address, token, and printing of refusals.
  *
- * Exit codes: 0 success, 2 the service refused or was unreachable, or the command line is wrong. Commands that give a
+ * Exit codes: 0 success, 2 the service refused, was unreachable or hung, or the command line is wrong. Commands that give a
  * verdict document their own.
  */
 import { type Command, Option } from 'commander';
@@ -54,11 +54,17 @@ export async function withService(
   process.exitCode = await guarded(command, output, async () => {
     const { Connection } = await import('../../client/connection.js');
     const { Winnow } = await import('../../client/winnow.js');
+    const { Patience } = await import('../../client/network/patience.js');
     const { ServiceError, WinnowError } = await import('../../client/errors.js');
     try {
       const onRetry = ({ message }: Error): void => output.error(`winnow ${command}: ${message} Trying again.`);
       // An empty variable is how shells unset one for a single command.
-      const options = { address, onRetry, ...(token === undefined || token === '' ? {} : { token }) };
+      const options = {
+        address,
+        onRetry,
+        patience: new Patience(),
+        ...(token === undefined || token === '' ? {} : { token }),
+      };
       return await work({ winnow: new Winnow(options), connection: new Connection(options), output });
     } catch (error) {
       if (!(error instanceof WinnowError)) throw error;

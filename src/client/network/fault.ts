@@ -1,0 +1,30 @@
+/** Explains why `fetch` failed. Node names the cause in a code, and a browser doesn't. */
+import { HTTPS_ADVICE, tlsTrouble } from '../../core/tls/diagnosis.js';
+
+const ADVICE = 'Check the address and that the service is running.';
+
+/** The faults that come before any byte of the request is sent. */
+const NOT_CONNECTED = new Map([
+  ['ECONNREFUSED', 'the connection was refused'],
+  ['ENOTFOUND', 'its host name is unknown'],
+  ['EAI_AGAIN', 'its host name could not be looked up'],
+  ['UND_ERR_CONNECT_TIMEOUT', 'the connection or its TLS handshake timed out'],
+]);
+
+/** `request` is such as `GET /v1/views at http://127.0.0.1:7373`. */
+export function networkFaultText(cause: unknown, request: string): string {
+  const trouble = tlsTrouble(cause, HTTPS_ADVICE);
+  if (trouble !== undefined) return `The service (${request}) ${trouble.text}.`;
+  const why = whyNotConnected(cause);
+  if (why === undefined) return `The service was not reached, or broke off (${request}). ${ADVICE}`;
+  return `The service was not reached (${request}): ${why}. ${ADVICE}`;
+}
+
+/** False only if the request is known not to have been sent. */
+export function mayHaveArrived(cause: unknown): boolean {
+  return whyNotConnected(cause) === undefined && tlsTrouble(cause, HTTPS_ADVICE)?.isFinal !== true;
+}
+
+function whyNotConnected(cause: unknown): string | undefined {
+  return NOT_CONNECTED.get((cause as { cause?: { code?: string } } | undefined)?.cause?.code ?? '');
+}
