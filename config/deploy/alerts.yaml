@@ -26,7 +26,7 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: Partition {{ $labels.partition }} of the view {{ $labels.view }} is stuck at offset {{ $value | printf "%.0f" }}
-          description: The filter can't judge that record. "winnow view show {{ $labels.view }}" says why, and how to get past it.
+          description: Its consumers get no further. "winnow view show {{ $labels.view }}" says why, and how to get past it.
 
       - alert: WinnowGroupStuck
         expr: max without (instance, pod) (winnow_group_stuck_offset)
@@ -34,7 +34,7 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: The group {{ $labels.group }} is stuck at offset {{ $value | printf "%.0f" }} of {{ $labels.topic }}, partition {{ $labels.partition }}
-          description: The filter can't judge that record. "winnow group show {{ $labels.stream }} {{ $labels.topic }} {{ $labels.group }}" says why, and how to get past it.
+          description: Its consumers get no further. "winnow group show {{ $labels.stream }} {{ $labels.topic }} {{ $labels.group }}" says why, and how to get past it.
 
       - alert: WinnowViewBroken
         expr: max without (instance, pod) (winnow_views{state="broken"}) > 0

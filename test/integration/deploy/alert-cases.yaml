@@ -70,7 +70,7 @@ tests:
           - exp_labels: { severity: critical, view: eu, partition: '2' }
             exp_annotations:
               summary: Partition 2 of the view eu is stuck at offset 12345678901
-              description: The filter can't judge that record. "winnow view show eu" says why, and how to get past it.
+              description: Its consumers get no further. "winnow view show eu" says why, and how to get past it.
 
   - name: the first record that is left out fires, and so do later ones
     interval: 1m
