@@ -33,7 +33,12 @@ export class RecentlyUsed<T> {
     this.weight += weight - (this.entries.get(key)?.weight ?? 0);
     this.entries.delete(key);
     this.entries.set(key, { value, weight });
-    while (this.entries.size > this.countMax || (this.weight > this.weightMax && this.entries.size > 1)) {
+    this.trim(this.weightMax);
+  }
+
+  /** Drops the oldest entries until the rest weighs at most `weightMax`, or only the newest is left. */
+  trim(weightMax: number): void {
+    while (this.entries.size > this.countMax || (this.weight > weightMax && this.entries.size > 1)) {
       const [oldest, entry] = this.entries.entries().next().value!;
       this.entries.delete(oldest);
       this.weight -= entry.weight;
@@ -47,6 +52,10 @@ export class RecentlyUsed<T> {
 
   keys(): string[] {
     return [...this.entries.keys()];
+  }
+
+  get totalWeight(): number {
+    return this.weight;
   }
 
   get size(): number {

@@ -59,8 +59,9 @@ export interface ReaderPlace {
 }
 
 /** Returns the identity to keep beside an offset, or undefined if the log has none for it. */
-export function identityAt({ topicId, stamps }: LogState, offset: number): string | undefined {
-  if (topicId !== undefined) return identityOfTopic(topicId);
+export function identityAt({ topicId, stamps, epochs }: LogState, offset: number): string | undefined {
+  const run = epochs?.find(({ first, last }) => first <= offset && offset <= last);
+  if ((topicId ?? run) !== undefined) return identityOfTopic(topicId ?? '', run && { ...run, last: offset });
   const stamp = stamps?.find((one) => one.offset === offset);
   return stamp === undefined ? undefined : identityOfStamp(stamp);
 }

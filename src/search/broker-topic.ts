@@ -2,12 +2,12 @@
 import { asRefusal, type Problem, Refusal, refuse } from '../core/error-codes.js';
 import { BROKER_CHUNK_BYTES } from '../core/limits/broker-limits.js';
 import { RecentlyUsed } from '../core/recently-used.js';
-import { changeOf, type LogState, type ReaderPlace } from '../core/same-log.js';
+import { changeOf, kafkaIdentityAt, type LogState, type ReaderPlace } from '../core/same-log.js';
 import type { BrokerLog } from '../run/broker-log.js';
 import type { LogChunk } from '../source/remote/log-chunk.js';
 import type { LogSurvey, RemoteLog, RemotePartition, RemoteTopic } from '../source/remote/remote-log.js';
 import type { Cursor, Window } from './cursor.js';
-import { KEPT_CHUNKS_BYTES_MAX, PARTITIONS_MAX, RECORD_BYTES_GUESS } from './limits.js';
+import { PARTITIONS_MAX, RECORD_BYTES_GUESS, ROOM_BYTES_MAX } from './limits.js';
 
 /** A fetch asks for a little more than the estimate, because a batch that is cut off has to be fetched again. */
 const FETCH_MARGIN = 1.1;
@@ -23,7 +23,7 @@ export class BrokerTopic {
   readonly #name: RemoteTopic;
   readonly #partitions = new Map<number, { readonly log: RemotePartition; bytesPerOffset: number }>();
   /** By partition. */
-  readonly #kept = new RecentlyUsed<Chunk>(PARTITIONS_MAX, KEPT_CHUNKS_BYTES_MAX);
+  readonly #kept = new RecentlyUsed<Chunk>(PARTITIONS_MAX, ROOM_BYTES_MAX);
   #survey: LogSurvey | undefined;
 
   constructor(remote: RemoteLog, name: RemoteTopic) {
@@ -31,8 +31,12 @@ export class BrokerTopic {
     this.#name = name;
   }
 
+  get keptBytes(): number {
+    return this.#kept.totalWeight;
+  }
+
   /** Returns the log as the scan of a window sees it. Forwards it ends with the first chunk, so no chunk is cut up. */
-  async logOf({ cursor, from, to, offsets }: Window, signal: AbortSignal): Promise<BrokerLog> {
+  async logOf({ cursor, from, to, offsets, roomBytes }: Window, signal: AbortSignal): Promise<BrokerLog> {
     const { partition, isNewest } = cursor;
     const key = String(partition);
     const known = this.#partitions.get(partition) ?? {
@@ -45,7 +49,8 @@ export class BrokerTopic {
 
     const fetch = async (offset: number, ending: AbortSignal) => {
       const upTo = Math.min(to, from + offsets, kept !== undefined && kept.first > offset ? kept.first : to);
-      const bytesMax = Math.min(Math.ceil((upTo - offset) * known.bytesPerOffset * FETCH_MARGIN), BROKER_CHUNK_BYTES);
+      const wanted = Math.ceil((upTo - offset) * known.bytesPerOffset * FETCH_MARGIN);
+      const bytesMax = Math.min(wanted, roomBytes, BROKER_CHUNK_BYTES);
       const chunk = await known.log.read(offset, bytesMax, ending).catch(marked);
       const { bytes, firstOffset: first, nextOffset, logStart } = chunk;
       // A scan would count those offsets, but not say where they are. The next try finds them at the window's start.
@@ -65,6 +70,7 @@ export class BrokerTopic {
       const fits = kept && (kept.mayOverlap === true || offset === from ? kept.first <= offset : kept.first === offset);
       const chunk = fits && offset < kept.nextOffset ? kept : await fetch(offset, ending);
       if (offset === from) this.#kept.set(key, chunk, chunk.bytes.buffer.byteLength);
+      this.#kept.trim(roomBytes);
       return { ...chunk, end: isNewest ? to : Math.min(to, chunk.nextOffset) };
     };
     return { reading: { next }, state: await known.log.stateFor([], [cursor.identity], signal).catch(marked) };
@@ -80,6 +86,16 @@ export class BrokerTopic {
     return changeProblem(state, { offset: read - 1, log_identity: identity ?? null });
   }
 
+  /** Returns the cursor's identity with the leader epoch of its place, or as it is if that can't be found. */
+  async markOf({ partition, read, identity }: Cursor, signal: AbortSignal): Promise<string | undefined> {
+    const state = await this.#remote
+      .open(this.#name, partition, signal)
+      .then((log) => log.stateFor([{ offset: read - 1, log_identity: null }], [], signal))
+      .catch(asRefusal);
+    if (state instanceof Refusal || changeOf(state, { offset: -1, log_identity: identity ?? null })) return identity;
+    return kafkaIdentityAt(state, read - 1) ?? identity;
+  }
+
   /** True if the broker's quota has held Winnow back since that time. */
   wasThrottledSince(atMs: number): boolean {
     return this.#remote.throttledUntilMs > atMs;
@@ -89,6 +105,10 @@ export class BrokerTopic {
   keepOnly(partition: number, offset: number): void {
     const kept = this.#kept.get(String(partition));
     if (kept && (offset < kept.first || offset >= kept.nextOffset)) this.#kept.delete(String(partition));
+  }
+
+  dropChunks(): void {
+    for (const key of this.#kept.keys()) this.#kept.delete(key);
   }
 
   /** See {@link LogSurvey.ends}. A search passes the same signal each time. */

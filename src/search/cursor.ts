@@ -30,6 +30,8 @@ export interface Window {
   readonly examined: number;
   readonly bytes: number;
   readonly findings: number;
+  /** The search's room when the window was planned. */
+  readonly roomBytes: number;
   readonly bucketUs: number | undefined;
 }
 
@@ -117,11 +119,13 @@ export class Cursor {
       kept += 1;
     }
     this.held = findings.slice(0, kept).toReversed().concat(this.held);
-    const dropped = findings[kept];
-    if (dropped === undefined) return;
-    this.read = this.#before(dropped);
-    this.bound = dropped.rank;
-    this.#stretch = [];
+    this.#fallBackTo(findings[kept]);
+  }
+
+  /** What it holds will be read again. */
+  dropHeld(): void {
+    this.#fallBackTo(this.held.at(-1));
+    [this.held, this.heldBytes] = [[], 0];
   }
 
   /** Sets `bound` from the times of a window's records. Call it before `advance`. */
@@ -153,6 +157,13 @@ export class Cursor {
       ...(deleted > 0 && { deleted }),
       ...(problem && { problem }),
     };
+  }
+
+  #fallBackTo(dropped: Finding | undefined): void {
+    if (dropped === undefined) return;
+    this.read = this.#before(dropped);
+    this.bound = dropped.rank;
+    this.#stretch = [];
   }
 
   #before({ from, to }: Finding): number {

@@ -12,18 +12,33 @@ export const WINDOWS_AT_ONCE = 4;
 export const FIRST_WINDOW_OFFSETS = 256;
 export const WINDOW_GROWTH = 4;
 
-/** The most that one window examines. It bounds the matches in memory before they are cut down to their room. */
-export const WINDOW_BYTES_MAX = 16 * MIB;
-export const WINDOW_RECORDS_MAX = 2 ** 17;
+/**
+ * A search's room (`room.ts`) when it is alone, and when memory is short. It bounds what one window examines, the
+ * matches that wait for their turn, and the fetched chunks that are kept for the next window.
+ */
+export const ROOM_BYTES_MAX = 16 * MIB;
+export const ROOM_BYTES_MIN = MIB / 2;
 
-/** The room for matches that wait for their turn, in all partitions together. The others are read again. */
-export const HELD_BYTES_MAX = 16 * MIB;
+/** With less room than one fetch, a search takes that of stalled ones. */
+export const ROOM_BYTES_AMPLE = 4 * MIB;
+
+/** A reader that takes nothing for this long has stalled. To read its matches again costs little beside that. */
+export const STALLED_MS = 2000;
+
+/** Two rooms of matches, one of chunks, and five for the four windows, whose payloads are in base64. */
+export const ROOMS_PER_SEARCH = 8;
+
+/** What all searches share. Two thirds of it give one search its full room. docs/performance.md has the whole sum. */
+export const SEARCHES_BYTES_MAX = 192 * MIB;
+
+/** A window holds at least one batch, which has up to 1 MiB by Kafka's default. A smaller room reads one at a time. */
+export const WINDOW_BYTES_LEAST = MIB;
+
+/** A window examines at most one record for so many bytes of room, since even an empty match takes memory. */
+export const ROOM_BYTES_PER_RECORD = 128;
 
 /** What a match takes in memory besides its texts. Also the guess for a record's size, until one was read. */
 export const RECORD_BYTES_GUESS = 256;
-
-/** The fetched chunks that are kept because the next window needs a part of them, in all partitions together. */
-export const KEPT_CHUNKS_BYTES_MAX = 16 * MIB;
 
 /**
  * A match doesn't wait for a partition once so many of its records in a row lie beyond the match's time. Times go back
@@ -33,6 +48,9 @@ export const STRETCH_RECORDS = 4096;
 
 /** How often one search asks a broker's time index. It pays for the first rare matches, and costs the broker CPU. */
 export const TIME_LOOKUPS_MAX = 8;
+
+/** The idle partitions whose last batch a live search fetches at once. Batches have up to 1 MiB by Kafka's default. */
+export const MARKS_AT_ONCE = 16;
 
 /** The size of a `records` event. A reader that stops after any of them has wasted little. */
 export const EVENT_BYTES = MIB / 2;

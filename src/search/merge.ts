@@ -4,14 +4,15 @@
  * The cursor with the lowest rank is next. If it holds a finding, that is delivered. Otherwise it has to be read first.
  *
  * Invariants:
- * - The held findings take at most twice HELD_BYTES_MAX, and the one that is next.
+ * - The held findings take at most twice the search's room, and the one that is next.
  * - A window that is read backwards counts only if it was read whole.
  */
 import { Histogram } from '../core/histogram.js';
 import { identityOfPage, markOfIdentity, stampOfIdentity } from '../core/log-identity.js';
 import { AT_ONCE, type Cursor, type Finding, type Window } from './cursor.js';
-import { HELD_BYTES_MAX, WINDOW_BYTES_MAX, WINDOW_GROWTH, WINDOW_RECORDS_MAX, WINDOWS_AT_ONCE } from './limits.js';
+import { ROOM_BYTES_PER_RECORD, WINDOW_GROWTH, WINDOWS_AT_ONCE } from './limits.js';
 import type { SearchQuery, SearchStatus, SearchTotals } from './query.js';
+import type { Room } from './room.js';
 import { replyOf, sumOf, type WindowRead } from './window-scans.js';
 
 /** A window looks for at least so many findings, whatever the limit, and for more once broken records were many. */
@@ -26,6 +27,7 @@ const WIDTH_MAX = 2 ** 30;
 export class Merge {
   readonly totals: SearchTotals = { examined: 0, examinedBytes: 0, matched: 0, broken: 0, deleted: 0, leftOut: {} };
   readonly #query: SearchQuery;
+  readonly #room: Room;
   readonly #histogram: Histogram | undefined;
   /** The cursors that have something left to read or tell. The next one is the last. */
   #queue: Cursor[] = [];
@@ -36,14 +38,19 @@ export class Merge {
   /** What is left of the budgets. Windows that are thrown away or read again use them up too. */
   readonly #left: { examined: number; bytes: number };
 
-  constructor(query: SearchQuery) {
+  constructor(query: SearchQuery, room: Room) {
     this.#query = query;
+    this.#room = room;
     this.#histogram = query.wantsHistogram === true ? new Histogram() : undefined;
     this.#left = { examined: query.budgets?.examined ?? Infinity, bytes: query.budgets?.bytes ?? Infinity };
   }
 
   get next(): Cursor | undefined {
     return this.#queue.at(-1);
+  }
+
+  get heldBytes(): number {
+    return this.#heldBytes;
   }
 
   /** The rank of the first match that waits for its turn. */
@@ -82,10 +89,10 @@ export class Merge {
     const least = hasMoved ? 0 : 1;
     const left = (name: 'examined' | 'bytes'): number => Math.max(this.#left[name] - sumOf(running, name), least);
     const [examined, bytes] = [
-      Math.min(left('examined'), WINDOW_RECORDS_MAX),
-      Math.min(left('bytes'), WINDOW_BYTES_MAX),
+      Math.min(left('examined'), Math.floor(this.#room.bytes / ROOM_BYTES_PER_RECORD)),
+      Math.min(left('bytes'), this.#room.bytes),
     ];
-    const mayReadAhead = hasMoved && this.#heldBytes < HELD_BYTES_MAX;
+    const mayReadAhead = hasMoved && this.#heldBytes < this.#room.bytes;
     const cursor = this.#queue
       .slice(mayReadAhead ? -LOOK_AHEAD : -1)
       .findLast((one) => this.#wantsMore(one) && !running.some((window) => window.cursor === one));
@@ -95,7 +102,14 @@ export class Merge {
     // Where the last window had no record, the budgets say nothing about offsets.
     const affordable = bytesPerOffset === 0 ? Infinity : Math.min(examined, Math.ceil(bytes / 2 / bytesPerOffset));
     const offsets = Math.min(cursor.width, affordable);
-    const window = { cursor, offsets, bytes, bucketUs: this.#histogram?.widthUs, findings: Infinity };
+    const window = {
+      cursor,
+      offsets,
+      bytes,
+      roomBytes: this.#room.bytes,
+      bucketUs: this.#histogram?.widthUs,
+      findings: Infinity,
+    };
     if (cursor.isNewest) {
       const from = Math.max(read - offsets, counted < read ? counted : start);
       return { ...window, from, to: read, examined: Math.min(examined, read - from) };
@@ -149,7 +163,7 @@ export class Merge {
     cursor.isClosed ||= stop === 'until';
     if (stop === 'until' || (stop === 'end_of_visible' && to === Infinity)) cursor.end = reached;
 
-    const keepsOne = cursor.held.length === 0 && (cursor === this.next || this.#heldBytes < HELD_BYTES_MAX);
+    const keepsOne = cursor.held.length === 0 && (cursor === this.next || this.#heldBytes < this.#room.bytes);
     const [room, heldBefore] = [this.#roomOf(cursor), cursor.heldBytes];
     this.#queue.splice(this.#queue.lastIndexOf(cursor), 1);
     cursor.noteTimes(times);
@@ -157,6 +171,15 @@ export class Merge {
     this.#heldBytes += cursor.heldBytes - heldBefore;
     this.#insert(cursor);
     return true;
+  }
+
+  /** Drops the held findings, but for those of partitions that can't be read again. Call `gather` afterwards. */
+  dropHeld(): void {
+    for (const cursor of this.#queue) {
+      if (cursor.problem !== undefined) continue;
+      this.#heldBytes -= cursor.heldBytes;
+      cursor.dropHeld();
+    }
   }
 
   status(cursors: readonly Cursor[]): SearchStatus {
@@ -185,8 +208,8 @@ export class Merge {
 
   /** Every partition has an equal share. Often only a few are busy, so they may also take a part of what is free. */
   #roomOf({ heldBytes }: Cursor): number {
-    const free = HELD_BYTES_MAX - this.#heldBytes + heldBytes;
-    return Math.max(HELD_BYTES_MAX / this.#partitions, free / (2 * WINDOWS_AT_ONCE));
+    const free = this.#room.bytes - this.#heldBytes + heldBytes;
+    return Math.max(this.#room.bytes / this.#partitions, free / (2 * WINDOWS_AT_ONCE));
   }
 
   /** It leaves some room free, because windows differ. */

@@ -4,12 +4,12 @@
  * Invariant: a partition that can't be measured gets a problem, and never an empty range.
  */
 import { asRefusal, type Problem, Refusal, refuse } from '../core/error-codes.js';
-import { areOfTwoLogs } from '../core/log-identity.js';
+import { areOfTwoLogs, markOfIdentity, stampOfIdentity } from '../core/log-identity.js';
 import type { Asker } from '../run/run-request.js';
 import type { Runner } from '../run/runner.js';
 import type { BrokerTopic } from './broker-topic.js';
 import { Cursor } from './cursor.js';
-import { PARTITIONS_MAX, TIME_LOOKUPS_MAX } from './limits.js';
+import { MARKS_AT_ONCE, PARTITIONS_MAX, TIME_LOOKUPS_MAX } from './limits.js';
 import type { SearchQuery } from './query.js';
 import { rangesOf, type TimeRange } from './ranges.js';
 import { isOfPartition } from './window-scans.js';
@@ -22,11 +22,14 @@ export class Partitions {
   readonly #cursors: Map<number, Cursor>;
   /** The ranks that the time index was asked about. */
   readonly #lookedUp = new Set<number>();
+  /** The cursors that {@link mark} has yet to look at. */
+  readonly #unmarked: Cursor[];
 
   /** `cursors` are those of a continuation. */
   constructor(runner: Runner, query: SearchQuery, asker: Asker, signal: AbortSignal, cursors: readonly Cursor[]) {
     [this.#runner, this.#query, this.#asker, this.#signal] = [runner, query, asker, signal];
     this.#cursors = new Map(cursors.map((cursor) => [cursor.partition, cursor]));
+    this.#unmarked = [...cursors];
   }
 
   /** Ascending. */
@@ -55,7 +58,23 @@ export class Partitions {
         cursor.measure(Math.min(Math.max(range.start, offsets?.start ?? 0), end), end);
       } else if (range.problem.code === 'source_corrupt' && isFromStart) cursor.measure(0, Infinity);
       else cursor.problem = range.problem;
+      this.#unmarked.push(cursor);
     }
+  }
+
+  /**
+   * Finds the leader epochs of some partitions in which a live search only waits. It has read nothing there, so it
+   * wouldn't notice a cut otherwise.
+   */
+  async mark(broker: BrokerTopic | undefined): Promise<void> {
+    const some: Cursor[] = [];
+    while (this.#unmarked.length > 0 && some.length < MARKS_AT_ONCE) {
+      const cursor = this.#unmarked.pop()!;
+      const isKnown = (markOfIdentity(cursor.identity) ?? stampOfIdentity(cursor.identity)) !== undefined;
+      if (!isKnown && isOpen(cursor) && cursor.read > 0 && !cursor.hasUnread) some.push(cursor);
+    }
+    if (broker === undefined || this.#query.follow !== true) return;
+    await Promise.all(some.map(async (cursor) => (cursor.identity = await broker.markOf(cursor, this.#signal))));
   }
 
   /** Moves the ends to where the logs end now, adds new partitions, and takes up those that can be reached again. */

@@ -2,8 +2,9 @@
  * Searches all partitions of a topic with ordinary scans (docs/contract/search.md).
  *
  * Invariants:
- * - While its reader doesn't read, a search starts no scan and holds no slot.
- * - Cursors change only between two events, so a continuation covers exactly the events before it.
+ * - While its reader doesn't read, a search starts no scan and holds no slot. It may lose its room (`room.ts`).
+ * - Cursors change only between two events, so a continuation covers exactly the events before it. Dropping what
+ *   they hold doesn't move them.
  * - Whatever the budgets and the deadline, a search moves before it stops. Failing at a partition is no move, or a
  *   continuation might never get to the others.
  */
@@ -17,12 +18,13 @@ import { REVOKED } from '../run/slice-driver.js';
 import { BROKER_FIELD } from './broker-topic.js';
 import { CONTINUATION_FIELD, readPlace, writePlace } from './continuation.js';
 import type { Cursor, Window } from './cursor.js';
-import { BUSY_START_MS_MAX, EVENT_BYTES, PROGRESS_MS, WINDOWS_AT_ONCE } from './limits.js';
+import { BUSY_START_MS_MAX, EVENT_BYTES, PROGRESS_MS, WINDOW_BYTES_LEAST, WINDOWS_AT_ONCE } from './limits.js';
 import { POLL_MS, POLL_MS_PER_STORED_PARTITION } from './limits.js';
 import { Merge } from './merge.js';
 import { isOpen, Partitions } from './partitions.js';
 import type { FoundRecord, SearchEnd, SearchEvent, SearchQuery } from './query.js';
-import { isOfPartition, whenFree, type WindowRead, WindowScans } from './window-scans.js';
+import { type GiveUp, PROCESS_ROOMS, Room, type Rooms } from './room.js';
+import { isOfPartition, sumOf, whenFree, type WindowRead, WindowScans } from './window-scans.js';
 
 /**
  * Throws a `Refusal` only before `begin`. After that the last event is `end`, also if `signal` aborts or the runner
@@ -33,6 +35,7 @@ export async function* search(
   given: SearchQuery,
   asker: Asker,
   signal: AbortSignal,
+  rooms: Rooms = PROCESS_ROOMS,
 ): AsyncGenerator<SearchEvent, void, void> {
   if (given.follow === true && (given.order === 'newest' || given.offsets?.end !== undefined))
     refuse('invalid_request', 'A live search goes from old to new, and has no last offset.', { field: '/follow' });
@@ -41,12 +44,14 @@ export async function* search(
   const { sinceUs, untilUs } = earlier ?? given;
   const query = { ...given, sinceUs, untilUs };
   const stop = abortedBy([signal, runner.stopped]);
+  const room = new Room(rooms);
   try {
     const scans = new WindowScans(runner, query, asker);
     const partitions = new Partitions(runner, query, asker, stop.signal, earlier?.cursors ?? []);
     const { begin, token } = await whenFree(PROCESS_CLOCK.nowMs() + BUSY_START_MS_MAX, stop.signal, async () => {
       const checked = await scans.check(earlier?.scanToken, stop.signal).catch(pointAtContinuation);
       await partitions.measure();
+      await partitions.mark(scans.broker);
       return checked;
     }).catch((thrown: unknown) => {
       if (runner.stopped.aborted) refuseShutdown();
@@ -57,6 +62,7 @@ export async function* search(
       query,
       scans,
       partitions,
+      room,
       stop,
       // Half of the shard's slots stay free for its other work.
       windowsMax: Math.min(WINDOWS_AT_ONCE, Math.ceil(scansPerShard / 2)),
@@ -65,6 +71,7 @@ export async function* search(
     }).events();
   } finally {
     stop.abort();
+    room.keep(0);
   }
 }
 
@@ -77,6 +84,7 @@ interface SearchParts {
   readonly query: SearchQuery;
   readonly scans: WindowScans;
   readonly partitions: Partitions;
+  readonly room: Room;
   readonly stop: AbortController;
   readonly windowsMax: number;
   readonly deadlineAtMs: number;
@@ -99,13 +107,13 @@ class Search {
 
   constructor(parts: SearchParts) {
     this.#parts = parts;
-    this.#merge = new Merge(parts.query);
+    this.#merge = new Merge(parts.query, parts.room);
     this.#merge.gather(parts.partitions.all, this.#told);
     parts.stop.signal.addEventListener('abort', () => this.#wake());
   }
 
   async *events(): AsyncGenerator<SearchEvent, void, void> {
-    const { stop, partitions, continuation } = this.#parts;
+    const { stop, partitions, room, continuation } = this.#parts;
     let ending: Pick<SearchEnd, 'stop' | 'problem'>;
     try {
       ending = { stop: yield* this.#untilStop() };
@@ -120,7 +128,7 @@ class Search {
     const { all } = partitions;
     const isWhole = (cursor: Cursor): boolean =>
       cursor.held.length === 0 && !cursor.hasUnread && cursor.problem === undefined && cursor.deleted === 0;
-    yield {
+    const end: SearchEvent = {
       kind: 'end',
       ...ending,
       ...this.#merge.status(all),
@@ -128,16 +136,17 @@ class Search {
       partitions: all.map((cursor) => cursor.report()),
       continuation: continuation(),
     };
+    yield* room.offer(end, this.#giveUp);
   }
 
   async *#untilStop(): AsyncGenerator<SearchEvent, SearchEnd['stop'], void> {
-    const { query, partitions, stop, deadlineAtMs, continuation } = this.#parts;
+    const { query, scans, partitions, room, stop, deadlineAtMs, continuation } = this.#parts;
     const merge = this.#merge;
     for (;;) {
       while (this.#finished.length > 0 && !stop.signal.aborted) await this.#apply(...this.#finished.shift()!);
       if (stop.signal.aborted) return 'cancelled';
       if (query.mayRead?.() === false) throw new Refusal(REVOKED);
-      yield* this.#deliver();
+      for (const event of this.#deliver()) yield* room.offer(event, this.#giveUp);
 
       const { next } = merge;
       const nowMs = PROCESS_CLOCK.nowMs();
@@ -145,11 +154,12 @@ class Search {
       if (merge.totals.matched >= (query.limit ?? Infinity)) return 'limit';
       if (nowMs >= deadlineAtMs && this.#hasMoved) return 'deadline';
       if (nowMs >= this.#progressAtMs) {
-        yield { kind: 'progress', ...merge.status(partitions.all), continuation };
+        yield* room.offer({ kind: 'progress', ...merge.status(partitions.all), continuation }, this.#giveUp);
         this.#progressAtMs = PROCESS_CLOCK.nowMs() + PROGRESS_MS;
       }
       if (next?.isBarren === true && (await this.#lookUp())) continue;
       this.#launch();
+      await partitions.mark(scans.broker);
       if (next === undefined) await this.#poll();
       else if (next.held.length > 0 || next.problem !== undefined) continue;
       else if (this.#running.size === 0) return 'budget';
@@ -180,9 +190,27 @@ class Search {
     if (records.length > 0) yield { kind: 'records', records };
   }
 
+  get #usedBytes(): number {
+    const keptBytes = this.#parts.scans.broker?.keptBytes ?? 0;
+    return this.#merge.heldBytes + keptBytes + sumOf([...this.#running.keys()], 'bytes');
+  }
+
+  readonly #giveUp: GiveUp = () => {
+    const { scans, partitions } = this.#parts;
+    if (this.#running.size > this.#finished.length) return undefined;
+    this.#running.clear();
+    this.#finished.length = 0;
+    scans.broker?.dropChunks();
+    this.#merge.dropHeld();
+    this.#merge.gather(partitions.all, this.#told);
+    return this.#usedBytes;
+  };
+
   #launch(): void {
-    const { scans, stop, windowsMax, deadlineAtMs } = this.#parts;
-    while (this.#running.size < windowsMax) {
+    const { scans, room, stop, windowsMax, deadlineAtMs } = this.#parts;
+    if (this.#merge.next === undefined) return room.keep(this.#usedBytes);
+    room.claim(this.#usedBytes);
+    while (this.#running.size < Math.min(windowsMax, room.bytes / WINDOW_BYTES_LEAST)) {
       const window = this.#merge.plan([...this.#running.keys()], this.#hasMoved);
       if (window === undefined) return;
       const finish = (outcome: Outcome): void => {

@@ -28,7 +28,10 @@ it.each([
   const topic = new BrokerTopic(remote as unknown as RemoteLog, { stream: 's', topic: 't', isCommitted: true });
   const cursor = new Cursor(0, true);
   const scan = async (from: number, to: number): Promise<void> => {
-    const { reading } = await topic.logOf({ cursor, from, to, offsets: to - from } as Window, signal);
+    const { reading } = await topic.logOf(
+      { cursor, from, to, offsets: to - from, roomBytes: Infinity } as Window,
+      signal,
+    );
     for (let offset = from; offset < to;)
       offset = (await reading.next({ offset, bytesMax: Infinity }, signal)).nextOffset;
   };

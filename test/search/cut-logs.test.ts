@@ -2,7 +2,7 @@
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { PROCESS_CLOCK } from '../../src/core/clock.js';
 import { areOfTwoLogs } from '../../src/core/log-identity.js';
-import { checkStoredOffset } from '../../src/core/same-log.js';
+import { checkStoredOffset, identityAt } from '../../src/core/same-log.js';
 import type { SearchQuery } from '../../src/search/query.js';
 import { SentIdentities } from '../../src/run/groups/sent-identities.js';
 import { scanPage } from '../../src/run/scan-page.js';
@@ -41,6 +41,38 @@ describe('a scan', () => {
     for (const { continuation } of [past, idle])
       await expect(scan(log, { continue: continuation })).rejects.toMatchObject({ problem: cutAt(4) });
     expect((await scan(log, { continue: before.continuation })).offsets).toEqual([4, 5, 6]);
+  });
+
+  it.each([1, 9])('that has only waited is told of a cut, after which %i records came', async (count) => {
+    const partition = grow(new ModelPartition(), 6);
+    const log = stage.topic([partition]);
+    const waited = await scan(log, { continue: (await scan(log, { offset: 6 })).continuation });
+    expect(stage.asked.filter((one) => one.startsWith('Fetch'))).toHaveLength(3);
+    grow(partition.elect(3), count);
+    await expect(scan(log, { continue: waited.continuation })).rejects.toMatchObject({ problem: cutAt(3) });
+  });
+
+  it('that has only waited goes on after leaders that wrote nothing, and after a cut behind it', async () => {
+    const partition = grow(new ModelPartition(), 6).elect();
+    const log = stage.topic([partition]);
+    const { continuation } = await scan(log, { offset: 6 });
+    grow(grow(partition.elect(), 3).elect(6), 1);
+    expect((await scan(log, { continue: continuation })).offsets).toEqual([6]);
+  });
+
+  it('that has only waited is told if an earlier leader comes back with a longer log', async () => {
+    const log = stage.topic([grow(grow(new ModelPartition(), 2).elect(), 1)]);
+    const { continuation } = await scan(log, { offset: 3 });
+    stage.partitions = [grow(new ModelPartition(), 9).elect().elect()];
+    await expect(scan(log, { continue: continuation })).rejects.toMatchObject({ problem: cutAt(2) });
+  });
+
+  it('that waits for a time gets all records from that time on after a cut', async () => {
+    const partition = grow(new ModelPartition(), 6);
+    const log = stage.topic([partition]);
+    const { continuation } = await scan(log, { timestamp: 3_000_000 });
+    partition.elect(3).append([{ timeMs: 4000, value: '{}' }]);
+    expect((await scan(log, { continue: continuation })).offsets).toEqual([3]);
   });
 
   it('goes on through ordinary changes of leader, and asks about epochs only after one', async () => {
@@ -123,9 +155,37 @@ describe('a search', () => {
     expect(problems).toMatchObject([{ problem: cutAt(3) }]);
     expect(end.isComplete).toBe(false);
   });
+
+  it.each([1, 9])('that has only waited is told of a cut, after which %i records came', async (count) => {
+    const partition = grow(new ModelPartition(), 6);
+    const query = { log: stage.topic([partition]), filter, follow: true, sinceUs: 3_000_000 };
+    const { continuation } = (await stage.search(query, () => true)).end;
+    const live = await stage.search(query, ({ kind }) => void (kind === 'begin' && grow(partition.elect(3), count)));
+    for (const { problems } of [live, await stage.search({ ...query, continuation })])
+      expect(problems).toMatchObject([{ problem: cutAt(3) }]);
+  });
+
+  it('that waits in many partitions is told of a cut in each', async () => {
+    const partitions = Array.from({ length: 40 }, () => grow(new ModelPartition(), 2));
+    const query = { log: stage.topic(partitions), filter, follow: true, sinceUs: 3_000_000 };
+    const fetches = (): number => stage.asked.filter((one) => one.startsWith('Fetch')).length;
+    const { continuation } = (await stage.search(query, () => fetches() === partitions.length)).end;
+    for (const partition of partitions) grow(partition.elect(1), 2);
+    const { problems } = await stage.search({ ...query, continuation });
+    expect(problems).toMatchObject(partitions.map(() => ({ problem: cutAt(1) })));
+  });
 });
 
 describe('a stored offset', () => {
+  it('without an epoch is given that of its record', async () => {
+    const { topic } = stage.topic([grow(grow(new ModelPartition(), 2).elect(), 2)]).source;
+    const { signal } = new AbortController();
+    const remote = stage.runtime.runner.topics.remoteOf('main');
+    const opened = await remote.open({ stream: 'main', topic, isCommitted: true }, 0, signal);
+    const state = await opened.stateFor([{ offset: 1, log_identity: null }], [], signal);
+    expect(identityAt(state, 1)).toMatch(/\/0@1-1$/);
+  });
+
   const log = { topicId: 'a', epochEnds: [{ asked: 1, epoch: 1, end: 10 }] };
   const check = (offset: number, log_identity: string) => () =>
     checkStoredOffset(log, { offset, log_identity }, 'g', '');

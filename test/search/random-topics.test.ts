@@ -1,7 +1,9 @@
 /** Searches of random topics, in random steps, give what a plain read of each partition gives. */
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { Histogram } from '../../src/core/histogram.js';
+import { SEARCHES_BYTES_MAX, STALLED_MS } from '../../src/search/limits.js';
 import type { SearchQuery } from '../../src/search/query.js';
+import { Room } from '../../src/search/room.js';
 import { FUZZ_SUITE, fuzzScale, fuzzSeed } from '../support/fuzz-mode.js';
 import { Seeded } from '../support/random/seeded.js';
 import { ModelPartition, type ModelRecord } from '../support/search/model-partition.js';
@@ -99,10 +101,18 @@ async function trial(random: Seeded, place: 'broker' | 'kafka' | 'iggy'): Promis
     value !== BROKEN && (JSON.parse(value) as { n: number }).n < below !== query.isInverted;
   const plain = partitions.map((log, partition) => plainRead(log, partition, query));
   const deletes = random.chance(0.3);
+  const others = random.chance(0.5) ? new Room(stage.rooms) : undefined;
   const steps = await inSteps(random, query, () => {
+    // Other searches take memory and give it back, and the reader stalls.
+    others?.keep(random.pick([0, SEARCHES_BYTES_MAX]));
+    stage.nowMs += random.pick([0, STALLED_MS]);
+    if (others !== undefined) stage.rooms.takeFromStalled();
     const log = random.pick(partitions);
     if (deletes && random.chance(0.3)) log.retain(random.below(log.end + 1));
   });
+
+  others?.keep(0);
+  expect(stage.rooms.claimedBytes).toBe(0);
 
   const problems = steps.flatMap((step) => step.problems);
   expect(problems.filter((one) => 'problem' in one)).toEqual([]);

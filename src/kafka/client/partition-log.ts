@@ -4,6 +4,7 @@
  * Invariants:
  * - All chunks come from the same log. If the topic is recreated, or a new leader cuts off what was read, further reads
  *   are refused with `source_changed`. Each fetch names the leader's epoch, so no change of leader passes unnoticed.
+ * - A reader that finds nothing new learns the epoch of the record before it, so it notices a cut like any other.
  * - A read waits for a quota as long as its signal allows. That is neither a fault nor the end of the log.
  */
 import { setTimeout as pause } from 'node:timers/promises';
@@ -42,6 +43,9 @@ interface Leader {
   /** Its answers, by earlier epoch. They can't change while it leads. */
   readonly ends: Map<number, EpochEnd | undefined>;
 }
+
+/** Undefined if the log doesn't hold the offset. */
+type FetchOutcome = LogChunk | { readonly throttleMs: number } | undefined;
 
 export class PartitionLog implements RemotePartition {
   /** As Kafka prints it; empty if the cluster gives topics none. */
@@ -87,6 +91,9 @@ export class PartitionLog implements RemotePartition {
         return last < run.first ? [] : { ...run, last };
       }),
     );
+    for (const { offset, log_identity } of stored)
+      if (offset >= 0 && markOfIdentity(log_identity) === undefined)
+        this.remember(await this.asked(signal, (leader) => this.epochAt(leader, offset)));
     const epochEnds = [...ends.values()].filter((found) => found !== undefined);
     const end = stored.length > 0 && { end: await this.highWatermark(signal) };
     return { ...(this.topicId !== '' && { topicId: this.topicId }), epochs: this.epochs, epochEnds, ...end };
@@ -121,7 +128,12 @@ export class PartitionLog implements RemotePartition {
    */
   async read(fromOffset: number, bytesMax: number, signal: AbortSignal): Promise<LogChunk> {
     const fetch = (bytes: number) =>
-      this.asked(signal, (leader) => this.checkUncut(leader).then(() => this.fetch(leader, fromOffset, bytes)));
+      this.asked(signal, async (leader) => {
+        await this.checkUncut(leader);
+        const found = await this.fetch(leader, fromOffset, bytes);
+        if (found === undefined || 'throttleMs' in found || found.bytes.length > 0) return found;
+        return fromOffset > found.logStart ? { ...found, epochs: await this.epochAt(leader, fromOffset - 1) } : found;
+      });
     let chunk = await fetch(bytesMax);
     // A broker sends nothing unless the whole reply fits the quota, so smaller ones keep the records coming.
     for (let bytes = bytesMax; chunk !== undefined && 'throttleMs' in chunk;) {
@@ -141,12 +153,25 @@ export class PartitionLog implements RemotePartition {
     );
   }
 
-  /** Undefined if the log doesn't hold that offset. */
-  private async fetch(
-    leader: Leader,
-    fromOffset: number,
-    bytesMax: number,
-  ): Promise<LogChunk | { throttleMs: number } | undefined> {
+  /** Like {@link fetchOnce}, but an empty chunk means the end of the log. */
+  private async fetch(leader: Leader, fromOffset: number, bytesMax: number): Promise<FetchOutcome> {
+    const chunk = await this.fetchOnce(leader, fromOffset, bytesMax);
+    if (chunk === undefined || 'throttleMs' in chunk || chunk.bytes.length > 0 || fromOffset >= chunk.end) return chunk;
+    // An empty reply doesn't prove that those offsets are empty, and must not be mistaken for the end of the log.
+    const localStart = await this.listOffsets(leader, LOCAL_START);
+    if (fromOffset < localStart) throw new BrokerFault("doesn't get the records from its remote storage in time");
+    throw new BrokerFault(`sends nothing from offset ${fromOffset} on, although its log goes up to ${chunk.end - 1}`);
+  }
+
+  /** Fetches the batch that has `offset`, unless its epoch is known. Returns no run if the broker doesn't send it. */
+  private async epochAt(leader: Leader, offset: number): Promise<readonly EpochRun[]> {
+    if (leader.epoch < 0 || this.epochs.some(({ first, last }) => first <= offset && offset <= last)) return [];
+    const chunk = await this.fetchOnce(leader, offset, 1);
+    const run = chunk !== undefined && 'epochs' in chunk ? chunk.epochs?.[0] : undefined;
+    return run === undefined || run.first > offset ? [] : [{ ...run, last: Math.min(run.last, offset) }];
+  }
+
+  private async fetchOnce(leader: Leader, fromOffset: number, bytesMax: number): Promise<FetchOutcome> {
     const { cluster, name, topicId } = this;
     const question = batchesFrom({ ...name, topicId }, fromOffset, bytesMax, leader.epoch);
     // A quota mutes the connection of the fetch, and other requests must not wait for that.
@@ -157,12 +182,7 @@ export class PartitionLog implements RemotePartition {
     if (fetched.error !== KAFKA_ERRORS.none || !('records' in fetched)) throw faultOf(fetched.error);
     const chunk = chunkOf(fetched, fromOffset, name.isCommitted);
     // Files that were copied from another cluster may have epochs that this leader has never reached.
-    const epochs = (chunk.epochs ?? []).filter(({ epoch }) => epoch <= leader.epoch);
-    if (chunk.bytes.length > 0 || fromOffset >= chunk.end) return { ...chunk, epochs };
-    // An empty reply doesn't prove that those offsets are empty, and must not be mistaken for the end of the log.
-    const localStart = await this.listOffsets(leader, LOCAL_START);
-    if (fromOffset < localStart) throw new BrokerFault("doesn't get the records from its remote storage in time");
-    throw new BrokerFault(`sends nothing from offset ${fromOffset} on, although its log goes up to ${chunk.end - 1}`);
+    return { ...chunk, epochs: (chunk.epochs ?? []).filter(({ epoch }) => epoch <= leader.epoch) };
   }
 
   private async checkUncut(leader: Leader): Promise<void> {

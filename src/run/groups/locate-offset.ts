@@ -27,10 +27,12 @@ export interface WantedPlace {
  */
 export async function locateOffset(
   runner: Pick<Runner, 'run'>,
-  { group: { stream, topic, group }, partitionId, log, to }: WantedPlace,
+  wanted: WantedPlace,
   asker: Asker,
   gone: AbortSignal,
 ): Promise<StoredOffset | null> {
+  const { partitionId, log, to } = wanted;
+  const { stream, topic, group } = wanted.group;
   const request: ScanRequest = {
     v: 1,
     source: { stream, topic },
@@ -43,7 +45,11 @@ export async function locateOffset(
     // Records before the time are skipped without being counted, so only the deadline limits the search.
     deadline_ms: DEADLINE_MS_MAX,
   };
-  return storedBefore(to, await scanPage(runner, { request, resolved: new Map([[0, UNFILTERED]]) }, asker, gone));
+  const page = await scanPage(runner, { request, resolved: new Map([[0, UNFILTERED]]) }, asker, gone);
+  const stored = storedBefore(to, page);
+  // A time after the last record has read none, so its page can't identify the log up to there.
+  const isAfterEnd = stored !== null && to !== 'latest' && 'timestamp' in to && page.examined === 0;
+  return isAfterEnd ? locateOffset(runner, { ...wanted, to: { offset: stored.offset + 1 } }, asker, gone) : stored;
 }
 
 function storedBefore(to: WantedPlace['to'], page: Page): StoredOffset | null {

@@ -15,6 +15,7 @@ import { indexTopics, type KafkaTopics } from '../../catalog/views/views.js';
 import { LIST_PAGE_MAX } from '../../core/limits/catalog-limits.js';
 import type { Clock } from '../../core/clock.js';
 import { Refusal, refuse } from '../../core/error-codes.js';
+import { identityOfTopic } from '../../core/log-identity.js';
 import type { Metrics } from '../../metrics/metrics.js';
 import { type ResolvedEntry, catalogNameOf, startInputOf } from '../../scan/plan/plan-resolved.js';
 import { refuseWithoutCatalog } from '../../scan/plan/plan.js';
@@ -140,8 +141,8 @@ export class Policies {
       checkStoredOffset(log, stored, group, field);
       const log_identity = identityAt(log, stored.offset);
       if (log_identity === undefined || log_identity === stored.log_identity) continue;
-      // The stored one also has a leader epoch.
-      if (stored.log_identity?.startsWith(`${log_identity}/`)) continue;
+      // The stored one already has a leader epoch. It only lacks something if the topic has been given an id since.
+      if (stored.log_identity?.startsWith(`${identityOfTopic(log.topicId ?? '')}/`)) continue;
       const finding = {
         group: { stream: source.stream, topic: source.topic, group },
         partition_id,

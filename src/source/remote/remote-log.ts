@@ -90,7 +90,7 @@ export interface Range {
 export interface RemotePartition {
   /**
    * Returns what is needed to check the groups that have `stored` offsets, and the tokens that have `continued`
-   * identities (`core/same-log.ts`). It has the log's `end` at least if an offset is stored. If records identify the
+   * identities (`core/same-log.ts`). It has the log's `end` at least if an offset is stored, and its epoch. If records identify the
    * log, it also has the stamps of the offsets `before` the starts, so that a token which has read nothing has one.
    */
   stateFor(

@@ -13,6 +13,7 @@ import { PROCESS_CLOCK } from '../../core/clock.js';
 import { copyBytes } from '../../core/copy-bytes.js';
 import { BROKER_ANSWER_MS_MAX, BROKER_CONNECT_MS_MAX } from '../../core/limits/broker-limits.js';
 import { type TlsAdvice, tlsTrouble } from '../../core/tls/diagnosis.js';
+import { replyMemory } from './reply-memory.js';
 import { BrokerFault } from './retries.js';
 
 export interface SocketOptions {
@@ -156,7 +157,7 @@ export abstract class ReplySocket {
   private begin(header: Buffer): void {
     const bytes = this.waiting.length === 0 ? new BrokerFault('sent an unexpected reply') : this.bodyBytesOf(header);
     if (bytes instanceof BrokerFault) return void this.end(bytes);
-    this.body = Buffer.from(new SharedArrayBuffer(bytes));
+    this.body = replyMemory(bytes);
     if (bytes === 0) this.answer({ header, body: this.body });
   }
 

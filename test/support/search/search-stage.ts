@@ -12,6 +12,7 @@ import { ScanPool } from '../../../src/pool/scan-pool.js';
 import { NO_METRICS } from '../../../src/run/run-metrics.js';
 import { type Runtime, startRuntime } from '../../../src/runtime.js';
 import type { FoundRecord, SearchEnd, SearchEvent, SearchProblem, SearchQuery } from '../../../src/search/query.js';
+import { Rooms } from '../../../src/search/room.js';
 import { search } from '../../../src/search/search.js';
 import { BrokerFault } from '../../../src/source/remote/retries.js';
 import { TEST_SETTINGS } from '../test-settings.js';
@@ -47,6 +48,9 @@ export class SearchStage {
   asked: string[] = [];
   fetchedBytes = 0;
   onFetch = (): void => {};
+  /** The time by which readers stall. */
+  nowMs = 0;
+  readonly rooms = new Rooms({ nowMs: () => this.nowMs });
   private topics = 0;
 
   static async start(settings: Record<string, string> = {}): Promise<SearchStage> {
@@ -98,7 +102,7 @@ export class SearchStage {
 
   events(query: SearchQuery, signal = new AbortController().signal): AsyncGenerator<SearchEvent, void, void> {
     const asker = { shard: 'default', arrivedAtMs: PROCESS_CLOCK.nowMs(), requestId: 'test' };
-    return search(this.runtime.runner, query, asker, signal);
+    return search(this.runtime.runner, query, asker, signal, this.rooms);
   }
 
   /** Runs a search to its end. It is cancelled once `onEvent` returns true. */

@@ -1,0 +1,80 @@
+/**
+ * Shares memory among the searches of a process. The limits of one search alone would multiply by the open ones.
+ *
+ * A search's room is the size of each of its parts: its held matches (which may reach twice that), its kept chunks, and
+ * each of its windows. With less room it reads in smaller steps, and reads more again. When room is short, a search
+ * whose reader has stalled gives up all that it can read again.
+ *
+ * Invariant: all searches together claim at most SEARCHES_BYTES_MAX, plus the least room for each.
+ */
+import { type Clock, PROCESS_CLOCK } from '../core/clock.js';
+import { ROOM_BYTES_AMPLE, ROOM_BYTES_MAX, ROOM_BYTES_MIN, ROOMS_PER_SEARCH } from './limits.js';
+import { SEARCHES_BYTES_MAX, STALLED_MS } from './limits.js';
+
+/** Drops what a search can read again, and returns the bytes that it still uses. Undefined if it can't yet. */
+export type GiveUp = () => number | undefined;
+
+export class Rooms {
+  claimedBytes = 0;
+  readonly clock: Clock;
+  /** The searches that wait for their readers, the longest first. */
+  readonly waiting = new Map<Room, { readonly sinceMs: number; readonly giveUp: GiveUp }>();
+
+  constructor(clock: Clock = PROCESS_CLOCK) {
+    this.clock = clock;
+  }
+
+  takeFromStalled(): void {
+    const nowMs = this.clock.nowMs();
+    for (const [room, { sinceMs, giveUp }] of this.waiting) {
+      if (nowMs - sinceMs < STALLED_MS) return;
+      const usedBytes = giveUp();
+      if (usedBytes === undefined) continue;
+      room.keep(usedBytes);
+      this.waiting.delete(room);
+    }
+  }
+}
+
+/** Memory belongs to the process, so its searches share this. */
+export const PROCESS_ROOMS = new Rooms();
+
+export class Room {
+  bytes = ROOM_BYTES_MIN;
+  readonly #all: Rooms;
+  #claimedBytes = 0;
+
+  constructor(all: Rooms) {
+    this.#all = all;
+  }
+
+  /** Sets `bytes` to what is free now. `usedBytes` stay claimed even if the room shrinks. */
+  claim(usedBytes: number): void {
+    if (this.#share < ROOM_BYTES_AMPLE) this.#all.takeFromStalled();
+    this.bytes = Math.max(ROOM_BYTES_MIN, Math.min(this.#share, ROOM_BYTES_MAX));
+    this.keep(Math.max(usedBytes, this.bytes * ROOMS_PER_SEARCH));
+  }
+
+  /** Claims only these bytes: for a search that waits, or has ended. */
+  keep(usedBytes: number): void {
+    this.#all.claimedBytes += usedBytes - this.#claimedBytes;
+    this.#claimedBytes = usedBytes;
+  }
+
+  /** Yields an event. Until the reader asks for the next one, another search may call `giveUp`. */
+  *offer<Event>(event: Event, giveUp: GiveUp): Generator<Event, void, void> {
+    const { waiting, clock } = this.#all;
+    waiting.set(this, { sinceMs: clock.nowMs(), giveUp });
+    try {
+      yield event;
+    } finally {
+      waiting.delete(this);
+    }
+  }
+
+  /** Two thirds of what the others leave, so that the next search finds some too. */
+  get #share(): number {
+    const free = SEARCHES_BYTES_MAX - this.#all.claimedBytes + this.#claimedBytes;
+    return Math.floor((free * 2) / 3 / ROOMS_PER_SEARCH);
+  }
+}
