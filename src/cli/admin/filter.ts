@@ -78,10 +78,10 @@ export function register(program: Command): void {
     .action((name: string, file: string | undefined, options: RegisterArguments) =>
       withService('filter register', options, async (access) => {
         const about = options.description === undefined ? { name } : { name, description: options.description };
-        const filter = definitionOf(file, options);
-        const proposal = { target: { saved: name, topic: options.topic }, filter, file };
-        const register = (): Promise<Warned<FilterObject>> => access.winnow.filters.register({ ...about, ...filter });
-        return printFilter(access, options, await checkFirst(access, proposal, options, register));
+        const definition = definitionOf(file, options);
+        const proposal = { target: { saved: name, topic: options.topic }, filter: definition, file };
+        const save = (): Promise<Warned<FilterObject>> => access.winnow.filters.register({ ...about, ...definition });
+        return printFilter(access, options, await checkFirst(access, proposal, options, save));
       }),
     );
   saveOptions(named('revise', 'add a revision; groups keep the revision that they use'))

@@ -41,6 +41,8 @@ const REMOVAL_NOTES = {
   views: "Its consumers wait. Its empty topic stays, with the groups' offsets.",
 };
 
+const GIVEN_BACK_NOTE = 'Its consumers get no more matches. Its topic is given back, unless groups have offsets there.';
+
 export class Planner {
   readonly #access: ServiceAccess;
   readonly #held: HeldCatalog;
@@ -234,7 +236,9 @@ export class Planner {
       } else {
         const path = section === 'filters' ? `/v1/filters/${filter!.id}?unused=true` : pathOf(before);
         const run = () => this.#send('DELETE', path, changedAt);
-        steps.push({ heading, before, after: undefined, note: revision && REMOVAL_NOTES[section], run });
+        const isGivenBack = section === 'views' && this.#held.views.get(before.names[0]!)!.taken_over !== undefined;
+        const note = isGivenBack ? GIVEN_BACK_NOTE : REMOVAL_NOTES[section];
+        steps.push({ heading, before, after: undefined, note: revision && note, run });
       }
     }
     if (steps.length > 0 && this.#wanted.size === 0)

@@ -12,24 +12,41 @@ type Findings = Awaited<ReturnType<SavedFilters['check']>>['findings'];
 /** Longer than the time between two keys, so that typing takes no samples. */
 export const TYPING_MS = 300;
 
-/** Checks again whenever the target or the filter changes. Without either, it never ends. */
-export function useFindings(target: CheckTarget | undefined, filter: ViewFilter | undefined): Load<Findings> {
+interface Checking extends Load<Findings> {
+  /** Asks without the pause for typing. Without a target or a filter, it never ends. */
+  readonly askNow: () => Promise<Findings>;
+}
+
+/** Checks again whenever the target or the filter changes. */
+export function useFindings(target: CheckTarget | undefined, filter: ViewFilter | undefined): Checking {
   const { winnow } = useSession();
-  return useLoad(
+  const askNow = async (): Promise<Findings> =>
+    target && filter ? (await winnow.filters.check(target, filter)).findings : new Promise<never>(() => {});
+  const load = useLoad(
     async (signal) => {
       await new Promise((resolve) => setTimeout(resolve, TYPING_MS));
-      if (signal.aborted || target === undefined || filter === undefined) return new Promise<never>(() => {});
-      return (await winnow.filters.check(target, filter)).findings;
+      return signal.aborted ? [] : askNow();
     },
     [JSON.stringify(target), filter],
   );
+  return { ...load, askNow };
 }
 
-/** The button waits for the checks. After a likely mistake it says "anyway". */
-export function afterChecks(action: Action, { value, error }: Load<Findings>): Action {
-  const isRisky = value?.some(({ level }) => level === 'mistake') === true;
-  const isDisabled = action.isDisabled === true || (value ?? error) === undefined;
-  return { ...action, label: isRisky ? `${action.label} anyway` : action.label, isRisky, isDisabled };
+/**
+ * After a likely mistake, the button says "anyway". If it is pressed before the checks are done, it waits for them, and
+ * goes on only if they find none.
+ */
+export function afterChecks(action: Action, { value, error, askNow }: Checking): Action {
+  const isRisky = value !== undefined && hasMistake(value);
+  const run = async (): Promise<unknown> => {
+    const isStopped = (value ?? error) === undefined && (await askNow().then(hasMistake, () => true));
+    return isStopped ? undefined : action.run();
+  };
+  return { ...action, label: isRisky ? `${action.label} anyway` : action.label, isRisky, run };
+}
+
+function hasMistake(findings: Findings): boolean {
+  return findings.some(({ level }) => level === 'mistake');
 }
 
 /** The texts that {@link ShownFindings} has, so that no other part of the dialog repeats them. */

@@ -182,3 +182,15 @@ it('lists saved filters in pages, finds them by name, and searches with one', as
   await press(page.getByRole('dialog'), 'over-20');
   await expectSoon(() => new URLSearchParams(new URL(page.url()).hash).get('q')).toBe('id > 20');
 });
+
+it('shows a misspelt field before a group gets the filter, even if Enter comes first', async () => {
+  const dialog = await begin('Give to a group', 'hasty', 'regoin == "eu"');
+  await dialog.getByLabel('Name').press('Enter');
+  await dialog.getByRole('alert').getByText('did you mean').waitFor();
+  expect(await dialog.getByText('did you mean').count()).toBe(1);
+  await expect(group('hasty').info()).rejects.toMatchObject({ code: 'not_found' });
+  await expectAccessible(dialog.page());
+  await shoot(dialog.page(), 'deliver-mistake');
+  await press(dialog, 'Give the filter anyway');
+  await dialog.getByText('The group hasty is ready').waitFor();
+});
