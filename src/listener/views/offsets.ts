@@ -24,7 +24,7 @@ export async function askBases(call: ViewCall, body: Buffer, catalog?: KafkaTopi
   const messages = (name === 'ListOffsets' ? LIST_OFFSETS : OFFSET_FOR_LEADER_EPOCH) as typeof LIST_OFFSETS;
   const reply = messages.reply.read(Buffer.from(body), version);
   const views = reply.topics.flatMap((topic) => catalog?.viewNamed(topic.name) ?? []);
-  const doubted = reply.topics.filter(({ partitions }) => mayBeEmpty(partitions)).map(({ name }) => name);
+  const doubted = reply.topics.filter(({ partitions }) => mayBeEmpty(partitions)).map((topic) => topic.name);
   if (catalog !== undefined && views.length === 0 && doubted.length === 0) return undefined;
   const request = messages.request.read(call.request.body, version);
   const wanted = request.topics.flatMap((topic) => {
@@ -52,7 +52,7 @@ export async function askBases(call: ViewCall, body: Buffer, catalog?: KafkaTopi
   }
   // This comes last, so that no answer can be from a topic that has replaced the base.
   const bases = await findBases(call, views);
-  const others = catalog === undefined ? [] : doubted.filter((name) => !bases.has(name));
+  const others = catalog === undefined ? [] : doubted.filter((topic) => !bases.has(topic));
   const lost = await call.lostViews.withheld(others, call.request.clientId);
   const topics = reply.topics.map((topic) => {
     const base = catalog === undefined || lost.has(topic.name) ? { error: TRY_AGAIN } : bases.get(topic.name);

@@ -117,10 +117,10 @@ async function expectAllMatches(client: Client): Promise<void> {
   }
 }
 
-/** Adds up the listener's series that begin with `start`. */
-async function metric(start: string): Promise<number> {
+/** Adds up the listener's series that begin with `prefix`. */
+async function metric(prefix: string): Promise<number> {
   const lines = (await (await fetch(`${scene.httpAddress}/metrics`)).text()).split('\n');
-  const series = lines.filter((line) => line.startsWith(`winnow_kafka_${start}`));
+  const series = lines.filter((line) => line.startsWith(`winnow_kafka_${prefix}`));
   return series.reduce((sum, line) => sum + Number(line.split(' ').at(-1)), 0);
 }
 
