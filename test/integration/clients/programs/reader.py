@@ -39,11 +39,18 @@ def show_batches(batches):
 
 
 def read_kafka_python():
-    from kafka import KafkaConsumer
+    from kafka import KafkaConsumer, __version__
+    from kafka.errors import KafkaConnectionError
 
+    # If 3.0 finds no coordinator, it asks for metadata, and `poll` raises a failure of that request. A broker's
+    # restart has the same effect. The guide says to poll again.
+    passing = KafkaConnectionError if __version__.startswith("3.") else ()
     consumer = KafkaConsumer(*topics, bootstrap_servers=address, group_id=group, auto_offset_reset="earliest")
     while not ending.is_set():
-        show_batches(consumer.poll(500))
+        try:
+            show_batches(consumer.poll(500))
+        except passing as error:
+            logging.error(error)
     consumer.close()
 
 
