@@ -17,6 +17,7 @@ import { domainDigest } from './core/digest.js';
 import { PageMemory } from './core/page-memory.js';
 import type { ColumnSetup } from './column-cache/worker-view.js';
 import type { PoolOptions, TaskPool } from './pool/scan-pool.js';
+import { isApicurio } from './registry/apicurio.js';
 import { SchemaRegistry } from './registry/schema-registry.js';
 import { checkSchemas } from './run/check-schemas.js';
 import { FetchedSchemas } from './run/fetched-schemas.js';
@@ -79,6 +80,7 @@ export async function startRuntime<Pool extends TaskPool>(options: RuntimeOption
   const schemaOptions = {
     hasRegistry: registry !== undefined,
     idBytes: config.schemas.id_bytes,
+    ...(options.registry && isApicurio(options.registry.url) && { hasIdKinds: true }),
     origin: options.registry === undefined ? '' : domainDigest('winnow.schema-registry', options.registry.url),
   };
   // Workers see how many tasks wait for a turn. While none does, a scan with nothing to send needn't return to the main

@@ -30,7 +30,7 @@ import type { SchemaDecoder } from './schema-decoders.js';
 import { SchemaPrefix } from './schema-prefix.js';
 import { addingLength, asConfluentWrites, messageNamed, namedTypeOf, type RootedAvro } from './schema-roots.js';
 import type { PathShape } from './schema-shape.js';
-import type { SchemaFinder, SchemaSource } from './schema-source.js';
+import type { Encryption, SchemaFinder, SchemaSource } from './schema-source.js';
 import { decodeText } from './text/decode.js';
 import { TextWalker } from './text/walker.js';
 import type { PayloadDecoder } from './value.js';
@@ -130,11 +130,16 @@ function lacksLength(schema: WriterSchema): boolean {
 }
 
 /** Returns all that the obvious evaluator needs to read payloads of `writer`, with or without a prefix. */
-export function decodersOfSchema(writer: WriterSchema, reader?: WriterSchema): SchemaDecoder {
+export function decodersOfSchema(
+  writer: WriterSchema,
+  reader?: WriterSchema,
+  encryption?: Encryption<WriterSchema>,
+): SchemaDecoder {
   const common = {
     family: writer.family,
     decode: schemaDecoder(reader === undefined ? writer : resolveSchema(writer, reader)),
     describe: (path: Path) => describeSchemaPath(reader?.family === writer.family ? reader : writer, path, true),
+    encrypted: encryption?.fieldsOf(writer, reader),
     typeName: (datum: Uint8Array) => namedTypeOf(writer, datum, 0)?.name,
   };
   if (writer.family === 'avro') {
@@ -142,7 +147,7 @@ export function decodersOfSchema(writer: WriterSchema, reader?: WriterSchema): S
     return {
       ...common,
       fingerprint: () => fingerprintOf(writer),
-      ...(confluent !== writer && { asConfluentWrites: () => decodersOfSchema(confluent, reader) }),
+      ...(confluent !== writer && { asConfluentWrites: () => decodersOfSchema(confluent, reader, encryption) }),
     };
   }
   const messageAt = (indexes: readonly number[]): WriterSchema | null | undefined => {
@@ -154,7 +159,7 @@ export function decodersOfSchema(writer: WriterSchema, reader?: WriterSchema): S
     ...common,
     message(named) {
       const schema = named instanceof Uint8Array ? messageNamed(writer, named, 0, named.length) : messageAt(named);
-      return schema ? decodersOfSchema(schema) : undefined;
+      return schema ? decodersOfSchema(schema, undefined, encryption) : undefined;
     },
   };
 }

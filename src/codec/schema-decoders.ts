@@ -1,6 +1,6 @@
 /** What the obvious evaluator needs to decode the payloads and keys of one filter. */
 import type { DescribePath } from './schema-shape.js';
-import type { SchemaFinder } from './schema-source.js';
+import type { EncryptedFields, SchemaFinder } from './schema-source.js';
 import type { PayloadDecoder, SchemaFamily } from './value.js';
 
 /** Decodes the datums written with one schema. */
@@ -8,6 +8,8 @@ export interface SchemaDecoder {
   readonly family: SchemaFamily;
   readonly decode: PayloadDecoder;
   readonly describe?: DescribePath;
+  /** Set if some fields hold ciphertext. */
+  readonly encrypted?: EncryptedFields | undefined;
   /** Returns the full name of a valid datum's record, message or union branch. */
   readonly typeName?: (datum: Uint8Array) => string | undefined;
   /** Avro: returns the eight bytes by which a single-object prefix names the schema. */

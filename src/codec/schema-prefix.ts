@@ -5,7 +5,8 @@
  *     Confluent's header  00 id(4) [message]       |  01 guid(16) [message]
  *     Apicurio's header   id(8); another header has the name of a Protobuf message
  *     message             count index…             zigzag varints; a count of 0 stands for the one index 0
- *                         | n+2 0a n name(n)       Apicurio's form
+ *                         | n+2 0a n name(n)       Apicurio's form. Version 3 also puts it in front of the payload
+ *                                                  if the name is in a header.
  */
 import { SCHEMA_DEPTH_MAX } from '../core/limits/limits.js';
 import { GUIDS_KEPT_MAX } from '../core/limits/schema-limits.js';
@@ -18,13 +19,14 @@ import {
   NO_REASON,
   type Reason,
   SCHEMA_MISMATCH,
+  SCHEMA_PENDING,
   UNKNOWN_SCHEMA,
 } from '../core/record/verdict.js';
 import { fingerprintOf } from './avro/fingerprint.js';
 import type { AvroSchema } from './avro/schema.js';
 import type { IndexedMessage, ProtobufSchema } from './protobuf/message.js';
 import { asConfluentWrites, messageNamed, namedTypeOf } from './schema-roots.js';
-import type { FoundSchema, SchemaFinder, SchemaName } from './schema-source.js';
+import type { EncryptedFields, Encryption, FoundSchema, IdKind, SchemaFinder, SchemaName } from './schema-source.js';
 import { type NameReader, type NameRules, NO_ID } from './walker.js';
 
 type Schema = AvroSchema | ProtobufSchema;
@@ -36,6 +38,8 @@ const FINGERPRINT_BYTES = 8;
 const VARINT_BYTES_MAX = 5;
 /** The tag of the name in Apicurio's message. */
 const NAME_TAG = 0x0a;
+/** The longest name whose two lengths take a byte each. */
+const NAME_BYTES_MAX = 125;
 
 // Where the last name was.
 const IN_PREFIX = 0;
@@ -48,6 +52,10 @@ export class SchemaPrefix implements NameReader<Schema> {
   id = NO_ID;
   datumStart = 0;
   private form = IN_PREFIX;
+  /** Which of Apicurio's headers had the name. */
+  private kind: IdKind = 'globalId';
+  /** That of the schema that was found last. */
+  private encryption: Encryption<Schema> | undefined;
   /** The end of what may follow the name, from `datumStart` on. */
   private end = 0;
   private readonly rules: NameRules;
@@ -80,7 +88,8 @@ export class SchemaPrefix implements NameReader<Schema> {
       this.form = IN_CONFLUENT_HEADER;
       return this.readName(bytes, this.datumStart, this.end, ID_BYTES) ? NO_REASON : MALFORMED;
     }
-    if (!this.takeHeader(slots, headers.globalId) && !this.takeHeader(slots, headers.contentId)) return MISSING_SCHEMA;
+    this.kind = this.takeHeader(slots, headers.globalId) ? 'globalId' : 'contentId';
+    if (this.kind === 'contentId' && !this.takeHeader(slots, headers.contentId)) return MISSING_SCHEMA;
     if (this.end - this.datumStart !== LONG_ID_BYTES) return MALFORMED;
     this.form = IN_APICURIO_HEADER;
     this.name = idAt(bytes, this.datumStart, LONG_ID_BYTES);
@@ -90,23 +99,49 @@ export class SchemaPrefix implements NameReader<Schema> {
 
   resolve(bytes: Uint8Array): Schema | null | Reason {
     const { form } = this;
-    const schema = this.schemaOf(form === AS_FINGERPRINT ? this.fingerprinted(bytes) : this.name);
+    const schema = this.schemaOf(
+      form === AS_FINGERPRINT ? this.fingerprinted(bytes) : this.name,
+      form === IN_APICURIO_HEADER ? this.kind : undefined,
+    );
     if (schema === null || typeof schema === 'number') return schema;
     if (schema.family === 'protobuf') return this.messageOf(schema, bytes);
     const isConfluent = form === IN_CONFLUENT_HEADER || (form === IN_PREFIX && this.idBytes === ID_BYTES);
     return isConfluent && this.rules.findsSchemas === true ? asConfluentWrites(schema) : schema;
   }
 
-  schemaOf(name: SchemaName): Schema | null | Reason {
+  schemaOf(name: SchemaName, kind?: IdKind): Schema | null | Reason {
     const { listed } = this;
-    const found = this.find(name);
+    const found = this.find(name, kind);
     if (typeof found === 'number') return found;
+    this.encryption = found.encryption;
     this.id = found.id ?? NO_ID;
     if (found.mistake !== undefined) return UNKNOWN_SCHEMA;
     // A listed schema is the request's, also if only the registry could tell its GUID.
     if (listed !== null && typeof name === 'string') return this.schemaOf(this.id);
     const { codec } = this.rules;
     return codec === 'auto' || found.schema?.family === codec ? found.schema : SCHEMA_MISMATCH;
+  }
+
+  pastRepeatedName(bytes: Uint8Array, start: number, end: number): number {
+    const { form, datumStart: nameStart } = this;
+    const length = this.end - nameStart;
+    if (form !== IN_APICURIO_HEADER || length === 0 || length > NAME_BYTES_MAX || start + 3 + length > end)
+      return start;
+    if (bytes[start] !== length + 2 || bytes[start + 1] !== NAME_TAG || bytes[start + 2] !== length) return start;
+    for (let at = 0; at < length; at++) if (bytes[start + 3 + at] !== bytes[nameStart + at]) return start;
+    return start + 3 + length;
+  }
+
+  encryptedFields(schema: Schema | null, reader: Schema | undefined): EncryptedFields | null {
+    return this.encryption?.fieldsOf(schema, reader) ?? null;
+  }
+
+  encryptedInJson(bytes: Uint8Array, slots: Slots, headers: SchemaHeaders<number>): EncryptedFields | null | Reason {
+    if (!this.takeHeader(slots, headers.confluent) || this.readHeaders(bytes, slots, headers) !== NO_REASON)
+      return null;
+    const found = this.finder.named(this.name);
+    if (typeof found === 'number') return found === SCHEMA_PENDING ? found : null;
+    return found.schema === null ? (found.encryption?.fieldsOf(null, undefined) ?? null) : null;
   }
 
   typeName(schema: Schema, bytes: Uint8Array, start: number): Uint8Array | null {
@@ -116,9 +151,10 @@ export class SchemaPrefix implements NameReader<Schema> {
     return TYPE_NAMES.get(type)!;
   }
 
-  private find(name: SchemaName): FoundSchema<Schema> | Reason {
+  private find(name: SchemaName, kind?: IdKind): FoundSchema<Schema> | Reason {
     if (name === NO_ID) return UNKNOWN_SCHEMA;
-    if (this.listed === null || typeof name === 'string') return this.finder.named(name);
+    if (this.listed === null || typeof name === 'string') return this.finder.named(name, kind);
+    if (kind !== undefined && this.listed.has(name)) return this.finder.named(name, kind);
     return this.listed.get(name) ?? UNKNOWN_SCHEMA;
   }
 

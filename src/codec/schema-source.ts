@@ -33,8 +33,44 @@ export interface IdentifiedSchema {
   readonly source: SchemaSource;
 }
 
-/** How a record names its schema to a registry: an id, or a GUID in lower case with its hyphens. */
+/**
+ * How a record names its schema to a registry: an id, or a GUID in lower case with its hyphens. Apicurio is also asked
+ * for an id with its kind, as in `globalId:7`.
+ */
 export type SchemaName = number | string;
+
+/** Apicurio counts versions and contents separately, and the name of a header says which it has. */
+export type IdKind = 'globalId' | 'contentId';
+
+export function kindAndIdOf(name: SchemaName): readonly [IdKind, number] | undefined {
+  const [, kind, id] = /^(globalId|contentId):(\d+)$/.exec(String(name)) ?? [];
+  return kind === undefined ? undefined : [kind as IdKind, Number(id)];
+}
+
+/** What the rules of a registry's schema encrypt. */
+export interface EncryptionRules {
+  /** True if the whole payload is ciphertext. */
+  readonly isWhole: boolean;
+  /** A field is encrypted if it has one of these tags, or if its full name matches one of these patterns. */
+  readonly tags: readonly string[];
+  readonly names: readonly string[];
+  /** A JSON Schema has no `source`, so its text is here, followed by its references. */
+  readonly jsonSchema?: readonly SchemaReference[];
+}
+
+/** A value that a filter reads. Null stands for any step. With `isDeep`, all that is inside the value counts too. */
+export interface ValueRead {
+  readonly path: readonly (string | number | null)[];
+  readonly isDeep: boolean;
+}
+
+/** Returns the full name of an encrypted field that is read, if there is one. Asking again allocates nothing. */
+export type EncryptedFields = (read: ValueRead) => string | undefined;
+
+export interface Encryption<Schema> {
+  /** A null `writer` stands for the JSON Schema. `reader` must be able to read it, and paths are then the reader's. */
+  fieldsOf(writer: Schema | null, reader: Schema | undefined): EncryptedFields;
+}
 
 /** What a schema registry has under a name. */
 export interface RegistrySchema {
@@ -45,8 +81,7 @@ export interface RegistrySchema {
   readonly source: SchemaSource | null;
   /** The size of the schema with its references. */
   readonly bytes: number;
-  /** True if it has an `ENCRYPT` rule, so some fields hold ciphertext. */
-  readonly isEncrypted?: boolean;
+  readonly encryption?: EncryptionRules;
 }
 
 /** What the main thread tells a worker about the schemas that records named. */
@@ -69,6 +104,8 @@ export interface SchemaOptions {
   readonly hasRegistry: boolean;
   /** The length of the id in a prefix. */
   readonly idBytes: 4 | 8;
+  /** True if the registry is Apicurio, and can be asked for each kind of id. */
+  readonly hasIdKinds?: boolean;
   /** A digest of the registry's URL, for the keys of columns. */
   readonly origin: string;
 }
@@ -82,15 +119,17 @@ export interface FoundSchema<Schema> {
   readonly schema: Schema | null;
   /** Why the schema can't be used, in whole sentences. */
   readonly mistake?: string;
+  /** Set if some fields of its records are ciphertext. */
+  readonly encryption?: Encryption<Schema>;
 }
 
 /** Finds the schemas that records name. Programs and the obvious evaluator ask it for each record. */
 export interface SchemaFinder<Schema> {
   readonly options: SchemaOptions;
   /** Returns the schema, or else UNKNOWN_SCHEMA or SCHEMA_PENDING. Finding a schema again allocates nothing. */
-  named(name: SchemaName): FoundSchema<Schema> | Reason;
+  named(name: SchemaName, kind?: IdKind): FoundSchema<Schema> | Reason;
   /** For a name that gave UNKNOWN_SCHEMA: true if the registry wasn't asked, because of a flood. */
-  isUnasked?(name: SchemaName): boolean;
+  isUnasked?(name: SchemaName, kind?: IdKind): boolean;
   /** The ids of the schemas that need no registry: those of the request and the folder. */
   localIds(): readonly number[];
 }

@@ -8,7 +8,7 @@ import type { SchemaHeaders } from '../core/record/schema-headers.js';
 import type { Slots } from '../core/record/slots.js';
 import type { ValueTape } from '../core/record/value-tape.js';
 import type { Reason } from '../core/record/verdict.js';
-import type { SchemaName } from './schema-source.js';
+import type { EncryptedFields, SchemaName } from './schema-source.js';
 
 /** Limits on a payload (docs/contract/laser-filter.md §4). They are passed with each scan, so tests can lower them. */
 export interface DecoderLimits {
@@ -105,6 +105,12 @@ export interface NameReader<Schema> {
   resolve(bytes: Uint8Array): Schema | null | Reason;
   /** Returns the schema with a name, or why the filter can't use it. */
   schemaOf(name: SchemaName): Schema | null | Reason;
+  /** Returns the position behind the message's name, if Apicurio has put it both in a header and in the payload. */
+  pastRepeatedName(bytes: Uint8Array, start: number, end: number): number;
+  /** Returns the encrypted fields of `schema`, which was returned last, or null if it has none. */
+  encryptedFields(schema: Schema | null, reader: Schema | undefined): EncryptedFields | null;
+  /** The same for a JSON object, which only Confluent's header can give a schema. It may return SCHEMA_PENDING. */
+  encryptedInJson(bytes: Uint8Array, slots: Slots, headers: SchemaHeaders<number>): EncryptedFields | null | Reason;
   /** Returns the full name, in UTF-8, of the type of the valid datum at `start`. Null if the type has no name. */
   typeName(schema: Schema, bytes: Uint8Array, start: number): Uint8Array | null;
 }

@@ -92,6 +92,12 @@ export class Given {
     return text.split('\n').flatMap((line) => line.trim() || []);
   }
 
+  /** Returns the path of the file that holds a secret, if it was given that way. */
+  fileOf(section: string, key: string): string | undefined {
+    const { value, isInFile } = this.sections.get(section)!.get(key) ?? {};
+    return isInFile === true ? String(value) : undefined;
+  }
+
   /** `name` is the key as the operator wrote it. `place` collects the values of one place: the file, or the variables. */
   private add(name: string, section: string, key: string, given: GivenValue, place: Set<GivenValue>): void {
     const secret = secretBehind(section, key, given.value);

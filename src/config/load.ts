@@ -60,7 +60,7 @@ export function configFrom(given: Given): Config {
   const { kafka: _kafka, ...others } = settings;
   const kafka = readListener(settings, faults);
   const auth = { ...settings.auth, jwt: readJwt(settings.auth, faults) };
-  const schemas = { ...settings.schemas, registry: readSchemaRegistry(settings.schemas, faults) };
+  const schemas = { ...settings.schemas, registry: readSchemaRegistry(settings.schemas, given) };
   checkExposure(settings, faults);
   checkCatalog(settings.catalog, faults);
   if (faults.length > 0) refuse('invalid_request', `configuration refused: ${faults.join('; ')}`);
@@ -149,10 +149,10 @@ function readJwt(auth: Settings['auth'], faults: string[]): TokenSettings | unde
   return { algorithm, key, issuer, audience, clockToleranceMs: auth.jwt_clock_tolerance };
 }
 
-function readSchemaRegistry(schemas: Settings['schemas'], faults: string[]): RegistrySettings | undefined {
+function readSchemaRegistry(schemas: Settings['schemas'], given: Given): RegistrySettings | undefined {
   const { registry_url: url, registry_token: token, registry_cluster: cluster, registry_identity_pool: pool } = schemas;
-  const registry = readRegistry(url, token, cluster, pool);
-  return isFault(registry) ? void faults.push(`schemas.registry_url: ${registry.fault}`) : registry;
+  const registry = readRegistry(url, token, cluster, pool, given.fileOf('schemas', 'registry_token'));
+  return isFault(registry) ? void given.faults.push(`schemas.registry_url: ${registry.fault}`) : registry;
 }
 
 /** Allows at most one of `file` and `url`. Messages never repeat the URL, which may contain a password. */

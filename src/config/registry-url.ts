@@ -1,12 +1,23 @@
 /** Parses the address and the credentials of a schema registry. Messages repeat neither, because of the password. */
+import { readSecretFile } from './secret-file.js';
 
 export interface RegistrySettings {
   /** Without credentials, and without a slash at the end. */
   readonly url: string;
   /** The value of the `Authorization` header. */
   readonly authorization?: string;
+  /** The file that the token came from. Another program may renew it. */
+  readonly tokenFile?: string;
   /** What Confluent Cloud needs beside a bearer token. */
   readonly tokenHeaders?: Readonly<Record<string, string>>;
+}
+
+const VISIBLE_ASCII = /^[!-~]*$/;
+
+/** Reads the token's file again. While that has no token, as when it is being replaced, the first token counts. */
+export function authorizationNow({ authorization, tokenFile }: RegistrySettings): string | undefined {
+  const token = tokenFile === undefined ? undefined : readSecretFile(tokenFile);
+  return typeof token === 'string' && VISIBLE_ASCII.test(token) ? `Bearer ${token}` : authorization;
 }
 
 /** Returns undefined if no registry is configured. */
@@ -15,19 +26,23 @@ export function readRegistry(
   token: string,
   cluster = '',
   identityPool = '',
+  tokenFile?: string,
 ): RegistrySettings | { readonly fault: string } | undefined {
   if (text === '') return undefined;
   if (!/^https?:\/\/[^?#]+$/.test(text) || !URL.canParse(text) || new URL(text).pathname.includes('@'))
     return { fault: 'expected http://HOST:PORT or https://USER:PASSWORD@HOST/PATH; write a / in the password as %2F' };
   const { origin, pathname, username, password } = new URL(text);
   const url = origin + pathname.replace(/\/$/, '');
-  if (!/^[!-~]*$/.test(token + cluster + identityPool))
+  if (!VISIBLE_ASCII.test(token + cluster + identityPool))
     return { fault: 'the token, cluster and identity pool may only contain visible ASCII characters' };
   const given = Object.entries({ 'target-sr-cluster': cluster, 'confluent-identity-pool-id': identityPool }).filter(
     ([, value]) => value !== '',
   );
   if (token === '' && given.length > 0) return { fault: 'a cluster or an identity pool needs a token' };
-  const more = given.length > 0 && { tokenHeaders: Object.fromEntries(given) };
+  const more = {
+    ...(given.length > 0 && { tokenHeaders: Object.fromEntries(given) }),
+    ...(tokenFile !== undefined && { tokenFile }),
+  };
   if (username === '' && password === '')
     return token === '' ? { url } : { url, authorization: `Bearer ${token}`, ...more };
   if (token !== '') return { fault: 'give either USER:PASSWORD or a token, but not both' };

@@ -16,7 +16,8 @@ export function readSchemaVariables(
   const given = new Given().addVariables(Object.fromEntries(variables));
   // SAFETY: the value of a variable is text.
   const part = (key: string): string => (given.value('schemas', `registry_${key}`) ?? '') as string;
-  const registry = readRegistry(url ?? part('url'), part('token'), part('cluster'), part('identity_pool'));
+  const tokenFile = given.fileOf('schemas', 'registry_token');
+  const registry = readRegistry(url ?? part('url'), part('token'), part('cluster'), part('identity_pool'), tokenFile);
   if (given.faults.length > 0) refuse('invalid_request', `${given.faults.join('; ')}.`);
   if (isFault(registry)) refuse('invalid_request', `Schema registry: ${registry.fault}.`);
   const setting = SETTINGS.schemas.id_bytes;

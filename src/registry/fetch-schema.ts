@@ -7,11 +7,20 @@
  * Invariant: an id is one of the context that the URL names. Another context may use that id for another schema, so
  * `?subject=`, which searches there, is never sent.
  */
-import type { RegistrySchema, SchemaName, SchemaReference, SchemaSource } from '../codec/schema-source.js';
+import {
+  type IdKind,
+  kindAndIdOf,
+  type RegistrySchema,
+  type SchemaName,
+  type SchemaSource,
+} from '../codec/schema-source.js';
 import { refuse } from '../core/error-codes.js';
-import { SCHEMA_BYTES_MAX } from '../core/limits/limits.js';
-import { REGISTRY_REFERENCES_MAX } from '../core/limits/registry-limits.js';
+import { ApicurioApi, isApicurio } from './apicurio.js';
+import { encryptionRulesIn } from './encryption-rules.js';
 import { type Connection, getJson, refuseUnavailable, type ReplyBody } from './request.js';
+import { collectTexts, isUrlStep, type LinkedText, quoted, type SchemaTexts } from './schema-texts.js';
+
+type SchemaType = 'AVRO' | 'PROTOBUF' | 'JSON';
 
 /** Confluent's ids are Java's `int`. It answers a larger one like a path that it doesn't have. */
 const JAVA_INT_MAX = 2 ** 31 - 1;
@@ -33,6 +42,8 @@ interface Place {
 }
 
 export async function fetchSchema(connection: Connection, name: SchemaName): Promise<RegistrySchema | undefined> {
+  const kindAndId = kindAndIdOf(name);
+  if (kindAndId !== undefined) return fetchFromApicurio(connection, ...kindAndId);
   const which = `Schema ${name} of the schema registry`;
   // This route is in every registry, so it throws if the URL is wrong.
   const checkUrl = async (): Promise<undefined> => void (await getJson(connection, `/schemas/ids/${JAVA_INT_MAX}`));
@@ -49,7 +60,7 @@ export async function fetchSchema(connection: Connection, name: SchemaName): Pro
 }
 
 export async function fetchLatest(connection: Connection, subject: string): Promise<RegistrySchema | undefined> {
-  if (!isSubject(subject)) return undefined;
+  if (!isUrlStep(subject)) return undefined;
   const root = await getJson(connection, `/subjects/${encodeURIComponent(subject)}/versions/latest`);
   if (root === undefined) return undefined;
   const place = { ...(typeof root['id'] === 'number' && { id: root['id'] }), context: '' };
@@ -60,7 +71,7 @@ export async function fetchLatest(connection: Connection, subject: string): Prom
 async function placeOfGuid(connection: Connection, path: string): Promise<Place> {
   const reply: unknown = await getJson(connection, `${path}/ids`, async () => undefined);
   const places = (Array.isArray(reply) ? reply : []).filter(
-    (place): place is Required<Place> => Number.isInteger(place?.id) && isSubject(`:${place.context}:`),
+    (place): place is Required<Place> => Number.isInteger(place?.id) && isUrlStep(`:${place.context}:`),
   );
   const ownContext = /\/contexts\/:?\.?([^/:]*):?$/.exec(connection.url)?.[1] ?? '';
   const own = places.find(({ context }) => context === `.${ownContext}`);
@@ -70,74 +81,73 @@ async function placeOfGuid(connection: Connection, path: string): Promise<Place>
 
 /** Turns the registry's reply into a schema, and fetches its references. `which` names it in messages. */
 async function complete(connection: Connection, root: ReplyBody, place: Place, which: string): Promise<RegistrySchema> {
+  const encryption = encryptionRulesIn(root);
   const facts = {
     ...(place.id !== undefined && { id: place.id }),
     ...(typeof root['guid'] === 'string' && { guid: root['guid'].slice(0, 36).toLowerCase() }),
-    ...(encrypts(root['ruleSet']) && { isEncrypted: true }),
+    ...(encryption && { encryption }),
   };
-  const type = root['schemaType'] ?? 'AVRO';
-  if (type === 'JSON') return { ...facts, source: null, bytes: 0 };
-  if (type !== 'AVRO' && type !== 'PROTOBUF')
-    refuse('invalid_request', `${which} is neither Avro, Protobuf nor JSON Schema.`);
-  const references: SchemaReference[] = [];
-  const names = new Set<string>();
-  let bytes = 0;
+  const type = checkedType(root['schemaType'] ?? 'AVRO', which);
+  if (type === 'JSON' && encryption === undefined) return { ...facts, source: null, bytes: 0 };
+  const linked = linkedText(connection, root, place.context, which);
+  const mayCrossGroups = isApicurio(connection.url) && linked.links.length > 0 && place.id !== undefined;
+  const across = mayCrossGroups ? await new ApicurioApi(connection, which).acrossGroups(place.id, linked) : undefined;
+  const texts = across ?? (await collectTexts(linked, which));
+  const schema = { ...facts, source: sourceOf(type, texts), bytes: texts.bytes };
+  if (type !== 'JSON') return schema;
+  // A JSON Schema is only needed for its tags.
+  return {
+    ...schema,
+    encryption: { ...encryption!, jsonSchema: [{ name: '', text: texts.text }, ...texts.references] },
+  };
+}
 
-  /** Adds what the reply refers to, each after its own references, and returns the reply's text. */
-  async function follow(reply: ReplyBody, ownName: string, context: string): Promise<string> {
-    const text = reply['schema'];
-    const links = reply['references'] ?? [];
-    if (typeof text !== 'string')
-      return refuseUnavailable('answered with something other than a schema. Check its URL');
-    if (!Array.isArray(links) || !links.every(isLink))
-      refuse('invalid_request', `${which} refers to something other than a schema.`);
-    bytes += Buffer.byteLength(ownName + text);
-    if (bytes > SCHEMA_BYTES_MAX)
-      refuse('too_large', `${which} has more than ${SCHEMA_BYTES_MAX} bytes with its references.`);
-    for (const { name, subject: written, version } of links) {
-      if (names.has(name)) continue;
-      if (names.add(name).size > REGISTRY_REFERENCES_MAX)
-        refuse('too_large', `${which} has more than ${REGISTRY_REFERENCES_MAX} references.`);
-      // A reference without a context is in the context of the schema that has it.
-      const subject = CONTEXT_PREFIX.test(written) ? written : context + written;
+async function fetchFromApicurio(
+  connection: Connection,
+  kind: IdKind,
+  id: number,
+): Promise<RegistrySchema | undefined> {
+  const which = `Schema ${id} of the schema registry`;
+  const found = await new ApicurioApi(connection, which).schema(kind, id);
+  return found && { id, source: sourceOf(checkedType(found.type, which), found.texts), bytes: found.texts.bytes };
+}
+
+function checkedType(type: unknown, which: string): SchemaType {
+  if (type === 'AVRO' || type === 'PROTOBUF' || type === 'JSON') return type;
+  return refuse('invalid_request', `${which} is neither Avro, Protobuf nor JSON Schema.`);
+}
+
+function sourceOf(type: SchemaType, { text, references }: SchemaTexts): SchemaSource | null {
+  if (type === 'JSON') return null;
+  return type === 'AVRO'
+    ? { kind: 'avro', schema: text, references }
+    : { kind: 'proto_text', text, messageType: '', references };
+}
+
+/** `context` is that of the schema in the reply. */
+function linkedText(connection: Connection, reply: ReplyBody, context: string, which: string): LinkedText {
+  const text = reply['schema'];
+  const references = reply['references'] ?? [];
+  if (typeof text !== 'string') return refuseUnavailable('answered with something other than a schema. Check its URL');
+  if (!Array.isArray(references) || !references.every(isLink))
+    refuse('invalid_request', `${which} refers to something other than a schema.`);
+  const links = references.map(({ name, subject: written, version }) => {
+    // A reference without a context is in the context of the schema that has it.
+    const subject = CONTEXT_PREFIX.test(written) ? written : context + written;
+    const fetch = async (): Promise<LinkedText | undefined> => {
       // Records outlive a version that was deleted.
       const next = await getJson(
         connection,
         `/subjects/${encodeURIComponent(subject)}/versions/${version}?deleted=true`,
       );
-      if (next === undefined)
-        refuse('invalid_request', `${which} refers to version ${version} of ${quoted(subject)}, which is gone.`);
-      references.push({ name, text: await follow(next, name, CONTEXT_PREFIX.exec(subject)?.[0] ?? '') });
-    }
-    return text;
-  }
-
-  const text = await follow(root, '', place.context);
-  const source: SchemaSource =
-    type === 'AVRO'
-      ? { kind: 'avro', schema: text, references }
-      : { kind: 'proto_text', text, messageType: '', references };
-  return { ...facts, source, bytes };
-}
-
-/** A rule set has lists of rules. `ENCRYPT` hides some fields, and `ENCRYPT_PAYLOAD` all. */
-function encrypts(ruleSet: unknown): boolean {
-  const rules: ({ readonly type?: unknown; readonly disabled?: unknown } | null)[] = Object.values(
-    ruleSet ?? {},
-  ).flat();
-  return rules.some((rule) => (rule?.type === 'ENCRYPT' || rule?.type === 'ENCRYPT_PAYLOAD') && rule.disabled !== true);
+      return next && linkedText(connection, next, CONTEXT_PREFIX.exec(subject)?.[0] ?? '', which);
+    };
+    return { name, version: String(version), place: `version ${version} of ${quoted(subject)}`, fetch };
+  });
+  return { text, links };
 }
 
 function isLink(link: Partial<Link> | null): link is Link {
   const { name, subject, version } = link ?? {};
-  return isSubject(subject) && typeof name === 'string' && Number.isInteger(version);
-}
-
-/** No URL can hold a lone surrogate, or a step that is `.` or `..`. */
-function isSubject(subject: unknown): boolean {
-  return typeof subject === 'string' && !/^\.{0,2}$|\p{Surrogate}/u.test(subject);
-}
-
-function quoted(subject: string): string {
-  return JSON.stringify(subject.slice(0, 64));
+  return isUrlStep(subject) && typeof name === 'string' && Number.isInteger(version);
 }

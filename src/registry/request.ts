@@ -5,7 +5,7 @@
  * they repeat neither the address nor a reply.
  */
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { RegistrySettings } from '../config/registry-url.js';
+import { authorizationNow, type RegistrySettings } from '../config/registry-url.js';
 import { Refusal, refuse } from '../core/error-codes.js';
 import { REGISTRY_REPLY_BYTES_MAX } from '../core/limits/registry-limits.js';
 import { HTTPS_ADVICE, tlsTrouble } from '../core/tls/diagnosis.js';
@@ -23,6 +23,8 @@ const REGISTRY_ANSWER_MS_MAX = 5000;
 const RETRIED_STATUSES: readonly number[] = [408, 429, 500, 502, 503, 504];
 /** No such subject, version or schema. A 404 without one of these codes doesn't come from a registry. */
 const NOT_FOUND_CODES: readonly unknown[] = [40_401, 40_402, 40_403];
+/** The same in Apicurio's own API, which answers an unknown route with a plain `NotFoundException`. */
+const NOT_FOUND_NAME = /^(Artifact|Content|Group|Version)NotFoundException$/;
 const ACCEPT = 'application/vnd.schemaregistry.v1+json, application/json';
 
 export interface Connection extends RegistrySettings {
@@ -39,7 +41,7 @@ export type ReplyBody = Readonly<Record<string, unknown>>;
 
 /** `retryAfterMs` is Infinity if a retry can't help. */
 type Attempt =
-  | { readonly body: ReplyBody | undefined }
+  | { readonly text: string | undefined }
   | { readonly failure: string; readonly retryAfterMs: number; readonly status?: number };
 
 /**
@@ -48,19 +50,25 @@ type Attempt =
  * A 404 that lacks a registry's error code comes from a wrong URL or a proxy, or from a registry that doesn't have the
  * route. It is a failure, unless `withoutRoute` is given and decides instead.
  */
-export async function getJson(
+export async function getText(
   connection: Connection,
   path: string,
   withoutRoute?: () => Promise<undefined>,
-): Promise<ReplyBody | undefined> {
+): Promise<string | undefined> {
   const { closed, retriesMax = REGISTRY_RETRIES, wait = (ms) => sleep(ms, undefined, { signal: closed }) } = connection;
   for (let retries = 0; ; retries++) {
     const attempt = await send(connection, path);
-    if ('body' in attempt) return attempt.body;
+    if ('text' in attempt) return attempt.text;
     if (attempt.status === 404 && withoutRoute !== undefined) return withoutRoute();
     if (retries === retriesMax || attempt.retryAfterMs > REGISTRY_WAIT_MS_MAX) refuseUnavailable(attempt.failure);
     await wait(Math.max(attempt.retryAfterMs, Math.random() * REGISTRY_WAIT_MS * 2 ** retries));
   }
+}
+
+/** Like {@link getText}, for a reply in JSON. */
+export async function getJson(...request: Parameters<typeof getText>): Promise<ReplyBody | undefined> {
+  const text = await getText(...request);
+  return text === undefined ? undefined : bodyIn(text);
 }
 
 export function refuseUnavailable(failure: string): never {
@@ -68,16 +76,17 @@ export function refuseUnavailable(failure: string): never {
 }
 
 async function send(connection: Connection, path: string): Promise<Attempt> {
-  const { url, authorization, tokenHeaders, closed, answerMsMax = REGISTRY_ANSWER_MS_MAX } = connection;
+  const { url, tokenHeaders, closed, answerMsMax = REGISTRY_ANSWER_MS_MAX } = connection;
   closed.throwIfAborted();
   const ended = new AbortController();
   const end = (): void => ended.abort();
   const timer = setTimeout(end, answerMsMax);
   closed.addEventListener('abort', end);
   try {
+    const authorization = authorizationNow(connection);
     const headers = { accept: ACCEPT, ...tokenHeaders, ...(authorization === undefined ? {} : { authorization }) };
     const reply = await fetch(url + path, { headers, redirect: 'manual', signal: ended.signal });
-    return attemptOf(reply, await bodyOf(reply));
+    return attemptOf(reply, await textOf(reply));
   } catch (thrown) {
     if (thrown instanceof Refusal) throw thrown;
     const trouble = tlsTrouble(thrown, HTTPS_ADVICE);
@@ -91,9 +100,11 @@ async function send(connection: Connection, path: string): Promise<Attempt> {
   }
 }
 
-function attemptOf({ status, headers }: Response, body: ReplyBody): Attempt {
-  if (status === 200) return { body };
-  if (status === 404 && NOT_FOUND_CODES.includes(body['error_code'])) return { body: undefined };
+function attemptOf({ status, headers }: Response, text: string): Attempt {
+  if (status === 200) return { text };
+  const { error_code: code, name } = bodyIn(text);
+  if (status === 404 && (NOT_FOUND_CODES.includes(code) || NOT_FOUND_NAME.test(String(name))))
+    return { text: undefined };
   const failure = `answered with status ${status}`;
   if (RETRIED_STATUSES.includes(status))
     return { failure, retryAfterMs: Number(headers.get('retry-after')) * 1000 || 0 };
@@ -101,8 +112,7 @@ function attemptOf({ status, headers }: Response, body: ReplyBody): Attempt {
   return { failure: `${failure}. Check ${suspect}`, retryAfterMs: Infinity, status };
 }
 
-/** A body that isn't JSON, such as a proxy's error page, has no members. */
-async function bodyOf(reply: Response): Promise<ReplyBody> {
+async function textOf(reply: Response): Promise<string> {
   const chunks: Uint8Array[] = [];
   let bytes = 0;
   for await (const chunk of reply.body ?? []) {
@@ -111,8 +121,13 @@ async function bodyOf(reply: Response): Promise<ReplyBody> {
       refuse('too_large', `A reply of the schema registry has more than ${REGISTRY_REPLY_BYTES_MAX} bytes.`);
     chunks.push(chunk);
   }
+  return Buffer.concat(chunks).toString();
+}
+
+/** A body that isn't JSON, such as a proxy's error page, has no members. */
+function bodyIn(text: string): ReplyBody {
   try {
-    return JSON.parse(Buffer.concat(chunks).toString()) ?? {};
+    return JSON.parse(text) ?? {};
   } catch {
     return {};
   }

@@ -128,7 +128,11 @@ describe('a secret in a file', () => {
 
   it('reaches commands that use a schema registry', () => {
     const env = { WINNOW_SCHEMAS_REGISTRY_URL: 'http://r', WINNOW_SCHEMAS_REGISTRY_TOKEN_FILE: fileWith('t\n') };
-    expect(readSchemaVariables(env).registry).toEqual({ url: 'http://r', authorization: 'Bearer t' });
+    expect(readSchemaVariables(env).registry).toEqual({
+      url: 'http://r',
+      authorization: 'Bearer t',
+      tokenFile: env.WINNOW_SCHEMAS_REGISTRY_TOKEN_FILE,
+    });
   });
 
   it('is refused beside the plain form, in either order', () => {

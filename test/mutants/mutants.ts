@@ -39,8 +39,8 @@ export const MUTANTS: Readonly<Record<string, readonly Mutant[]>> = {
     {
       rule: 'a type mismatch does not carry over to the next record',
       file: 'src/filter/engine/program.ts',
-      from: 'record.mismatch = false; const result',
-      to: 'const result',
+      from: 'record.mismatch = false; let truth',
+      to: 'let truth',
     },
     {
       rule: 'a type mismatch counts only if the truth is unknown',

@@ -161,10 +161,10 @@ describe('the schemas that records name', () => {
   it.each([
     [{ domainRules: [{ type: 'CEL' }, { type: 'ENCRYPT' }] }, true],
     [{ encodingRules: [{ type: 'ENCRYPT_PAYLOAD' }] }, true],
-    [{ domainRules: [{ type: 'ENCRYPT', disabled: true }, null], migrationRules: null }, undefined],
+    [{ domainRules: [{ type: 'ENCRYPT', disabled: true }, null], migrationRules: null }, false],
   ])('are encrypted or not by their rules: %j', async (ruleSet, isEncrypted) => {
     mock.add(8, '"long"', [], undefined, { ruleSet });
-    expect((await registry.lookUp(8))!.isEncrypted).toBe(isEncrypted);
+    expect((await registry.lookUp(8))!.encryption !== undefined).toBe(isEncrypted);
   });
 
   it('get no answer while the registry is down', async () => {

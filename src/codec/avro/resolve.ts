@@ -87,7 +87,13 @@ class Resolver {
       const own = readers.get(field.name);
       const shown = own ?? field;
       const type = this.type(field.type, shown.type, placeOf(shown), level + 1);
-      fields.push({ name: shown.name, type: own === undefined ? { kind: 'hidden', type } : type });
+      const isRenamed = shown.name !== field.name || reader.name !== writer.name;
+      fields.push({
+        name: shown.name,
+        type: own === undefined ? { kind: 'hidden', type } : type,
+        ...(field.tags && { tags: field.tags }),
+        ...(isRenamed && { writtenName: `${writer.name}.${field.name}` }),
+      });
     }
     const written = new Set(readers.values());
     for (const field of reader.fields) {

@@ -10,6 +10,7 @@
  * Invariants: types are shared by reference, so a recursive type is a cycle. A union contains neither another union nor
  * two indistinguishable branches. The schema depth limit bounds recursion.
  */
+import { isDeepStrictEqual } from 'node:util';
 import { type JsonDocument, readJson } from '../../core/json/exact-json.js';
 import type { JsonArray, JsonNode, JsonObject, JsonString } from '../../core/json/json-node.js';
 import { pointerToken } from '../../core/json/json-pointer.js';
@@ -77,6 +78,8 @@ class SchemaReader {
   private readonly document: JsonDocument;
   private readonly primitives = new Map<string, AvroPrimitive>(PRIMITIVES.map((kind) => [kind, { kind }]));
   private readonly named: Map<string, AvroNamed>;
+  /** The names that this text defines. */
+  private readonly defined = new Set<string>();
 
   constructor(document: JsonDocument, named: Map<string, AvroNamed>) {
     this.named = named;
@@ -146,11 +149,9 @@ class SchemaReader {
     if (type.kind !== 'string') return this.type(type, inner);
     switch (type.value) {
       case 'record':
-        return this.record(node, around);
       case 'enum':
-        return this.enumeration(node, around);
       case 'fixed':
-        return this.fixed(node, around);
+        return this.namedType(type.value, node, around);
       case 'array':
         return {
           kind: 'array',
@@ -166,6 +167,24 @@ class SchemaReader {
     }
   }
 
+  /** Apicurio's serializers write a shared `fixed` out in every text that uses it. So another text may have an equal type. */
+  private namedType(kind: AvroNamed['kind'], node: JsonObject, around: Around): AvroNamed {
+    const { name, namespace } = this.newName(node, around);
+    const earlier = this.named.get(name);
+    const type =
+      kind === 'record'
+        ? this.record(node, around, name, namespace)
+        : kind === 'enum'
+          ? this.enumeration(node, around, name)
+          : this.fixed(node, around, name);
+    if (earlier !== undefined && !isDeepStrictEqual(earlier, type)) {
+      const detail = `${quoted(name)} is defined differently in a reference. Rename one of the two.`;
+      this.fail(node, around.pointer, detail, { given: shown(name) });
+    }
+    this.named.set(name, earlier ?? type);
+    return earlier ?? type;
+  }
+
   /** Returns what the `logicalType` of a definition means, if it fits the type. */
   private meaning(node: JsonObject, type: string): Meaning | undefined {
     const logical = lastMember(node, 'logicalType');
@@ -177,8 +196,7 @@ class SchemaReader {
     return isValid && (type === 'bytes' || type === 'fixed') ? new Meaning('decimal', { scale }) : undefined;
   }
 
-  private record(node: JsonObject, around: Around): AvroRecord {
-    const { name, namespace } = this.newName(node, around);
+  private record(node: JsonObject, around: Around, name: string, namespace: string): AvroRecord {
     const fields: AvroField[] = [];
     const record: AvroRecord = { kind: 'record', name, fields, ...aliasesOf(node) };
     // Register the record first, because its fields may refer to it.
@@ -199,25 +217,21 @@ class SchemaReader {
       });
       const byDefault = lastMember(item, 'default');
       const defaulted = byDefault && { defaultText: this.document.sourceOf(byDefault) };
-      fields.push({ name: fieldName, type, ...aliasesOf(item), ...defaulted });
+      fields.push({ name: fieldName, type, ...aliasesOf(item), ...tagsOf(item), ...defaulted });
     }
     return record;
   }
 
-  private enumeration(node: JsonObject, around: Around): AvroEnum {
-    const { name } = this.newName(node, around);
+  private enumeration(node: JsonObject, around: Around, name: string): AvroEnum {
     const { items, pointer } = this.list(node, 'symbols', around.pointer);
     const seen = new Set<string>();
     const symbols = items.map((item, index) => this.plainName(item, `${pointer}/${index}`, 'A symbol', seen));
     const byDefault = lastMember(node, 'default');
     const defaulted = byDefault?.kind === 'string' && { defaultSymbol: byDefault.value };
-    const type: AvroEnum = { kind: 'enum', name, symbols, ...aliasesOf(node), ...defaulted };
-    this.named.set(name, type);
-    return type;
+    return { kind: 'enum', name, symbols, ...aliasesOf(node), ...defaulted };
   }
 
-  private fixed(node: JsonObject, around: Around): AvroFixed {
-    const { name } = this.newName(node, around);
+  private fixed(node: JsonObject, around: Around, name: string): AvroFixed {
     const size = this.attribute(node, 'size', around.pointer);
     const value = size.kind === 'number' && size.isInteger ? this.document.doubleOf(size) : -1;
     if (!Number.isSafeInteger(value) || value < 0) {
@@ -231,9 +245,7 @@ class SchemaReader {
       );
     }
     const plain: AvroFixed = { kind: 'fixed', name, size: value, ...aliasesOf(node) };
-    const type = withMeaning(plain, this.meaning(node, 'fixed'));
-    this.named.set(name, type);
-    return type;
+    return withMeaning(plain, this.meaning(node, 'fixed'));
   }
 
   /** Returns the full name of the type that `node` defines, and the namespace for names inside it. */
@@ -255,7 +267,7 @@ class SchemaReader {
       });
     }
     const name = namespace === '' ? simple : `${namespace}.${simple}`;
-    if (this.named.has(name)) {
+    if (this.defined.has(name)) {
       this.fail(
         given,
         `${pointer}/name`,
@@ -263,6 +275,7 @@ class SchemaReader {
         { given: shown(name) },
       );
     }
+    this.defined.add(name);
     return { name, namespace };
   }
 
@@ -332,7 +345,16 @@ function lastMember({ members }: JsonObject, name: string): JsonNode | undefined
 function aliasesOf(node: JsonObject): Aliased {
   const list = lastMember(node, 'aliases');
   if (list?.kind !== 'array') return {};
-  return { aliases: new Set(list.items.flatMap((item) => (item.kind === 'string' ? [item.value] : []))) };
+  return { aliases: new Set(textsIn(list)) };
+}
+
+function tagsOf(node: JsonObject): Pick<AvroField, 'tags'> {
+  const list = lastMember(node, 'confluent:tags');
+  return list?.kind === 'array' ? { tags: textsIn(list) } : {};
+}
+
+function textsIn({ items }: JsonArray): string[] {
+  return items.flatMap((item) => (item.kind === 'string' ? [item.value] : []));
 }
 
 function inside(around: Around, token: string): Around {

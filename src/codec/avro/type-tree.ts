@@ -53,6 +53,10 @@ export interface AvroField extends Aliased {
   readonly type: AvroType;
   /** The default as JSON. It is only checked if it is needed. */
   readonly defaultText?: string;
+  /** Its `confluent:tags`. */
+  readonly tags?: readonly string[];
+  /** Its full name in the writer's schema, if a reader schema calls it otherwise. */
+  readonly writtenName?: string;
 }
 
 /** The fields have distinct names and are listed in the order they are encoded. */

@@ -53,6 +53,8 @@ export interface DeclaredField {
   readonly presence: Presence;
   /** The index of the field's oneof in its message, or −1. A proto3 `optional` field has −1. */
   readonly oneof: number;
+  /** The tags in its option `confluent.field_meta`. */
+  readonly tags?: readonly string[];
 }
 
 export interface DeclaredEnum {

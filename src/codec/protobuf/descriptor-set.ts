@@ -26,7 +26,7 @@ import {
   type FieldType,
   type Presence,
 } from './declaration.js';
-import { runtime, wellKnown } from './libraries.js';
+import { parser, runtime, wellKnown } from './libraries.js';
 import { shown } from './shown.js';
 
 /** The features that affect how payloads are read. */
@@ -48,15 +48,17 @@ export function readDescriptorSet(bytes: Uint8Array): DeclaredFile[] {
 /** Reads the descriptor of one file, which a schema registry may give in place of its text. */
 export function readFileDescriptor(bytes: Uint8Array): DeclaredFile {
   const mistake = (why: string): string => `The schema is neither .proto text nor a descriptor in base64: ${why}.`;
-  return declaredFile(decoded(wellKnown().FileDescriptorProtoSchema, bytes, mistake));
+  return declaredFile(decoded(wellKnown().FileDescriptorProtoSchema, bytes, mistake, true));
 }
 
+/** Custom options are unknown fields. Only a registry's schemas need them, for their tags. */
 function decoded<Type extends DescMessage>(
   type: Type,
   bytes: Uint8Array,
   mistake: (why: string) => string,
+  readUnknownFields = false,
 ): MessageShape<Type> {
-  const options = { recursionLimit: SCHEMA_DEPTH_MAX + LEVELS_AROUND, readUnknownFields: false };
+  const options = { recursionLimit: SCHEMA_DEPTH_MAX + LEVELS_AROUND, readUnknownFields };
   try {
     return runtime().fromBinary(type, bytes, options);
   } catch (thrown) {
@@ -163,7 +165,33 @@ function declaredField(field: FieldDescriptorProto, inherited: Features): Declar
     presence: presenceOf(field, features, hasOneof),
     // A negative index is invalid. As an unsigned number it is out of range, so the linker refuses it.
     oneof: hasOneof ? field.oneofIndex >>> 0 : -1,
+    ...tagsOf(field),
   };
+}
+
+/** The number of the option `confluent.field_meta`, and that of `tags` in it. */
+const FIELD_META = 1088;
+const META_TAGS = 3;
+
+function tagsOf({ options }: FieldDescriptorProto): Pick<DeclaredField, 'tags'> {
+  const tags = (options?.$unknown ?? []).flatMap(({ no, data }) => (no === FIELD_META ? tagsIn(data) : []));
+  return tags.length === 0 ? {} : { tags };
+}
+
+/** `option` begins with its length. If it can't be read, it is somebody else's option with the same number. */
+function tagsIn(option: Uint8Array): string[] {
+  const { Reader } = parser();
+  const tags: string[] = [];
+  try {
+    for (const meta = Reader.create(Reader.create(option).bytes()); meta.pos < meta.len;) {
+      const key = meta.uint32();
+      if (key >>> 3 === META_TAGS) tags.push(meta.string());
+      else meta.skipType(key & 7);
+    }
+    return tags;
+  } catch {
+    return [];
+  }
 }
 
 function typeOf(field: FieldDescriptorProto): FieldType | 'named' | undefined {

@@ -47,6 +47,8 @@ export interface ProtobufField {
   readonly presence: Presence;
   /** The index of the field's oneof in its message, or −1. */
   readonly oneof: number;
+  /** The tags in its option `confluent.field_meta`. */
+  readonly tags?: readonly string[];
   /** Default of an enum: its first value. 0 for every other type. */
   readonly firstNumber: number;
   /** The names of an enum's numbers. */

@@ -1,14 +1,14 @@
 /**
  * Compiles the text of one `.proto` file (proto2, proto3 or editions) into the same schema as its descriptor set.
  *
- * The library only parses. Names are linked and checked by the same code as for descriptor sets. The file may import
- * only its references and the built-in files. The parser has limits of its own; for example, like other compilers it
+ * The library only parses. Names are linked and checked by the same code as for descriptor sets. The file may use
+ * only the types of its references and the built-in files. The parser has limits of its own; for example, like other compilers it
  * refuses a message nested in more than 32 others.
  *
  * Wherever a schema registry can give a file's text, it can give the file's descriptor in base64 instead.
  */
 import type protobuf from 'protobufjs';
-import { refuse } from '../../core/error-codes.js';
+import { Refusal, refuse } from '../../core/error-codes.js';
 import { SCHEMA_BYTES_MAX } from '../../core/limits/limits.js';
 import type { SchemaReference } from '../schema-source.js';
 import { builtInText, wellKnownFile } from './built-in-files.js';
@@ -50,13 +50,27 @@ export function compileProtoText(
   }
   const used = references.filter(({ name }) => wellKnownFile(name) === undefined);
   const names = new Set(used.map(({ name }) => name));
-  const own = readFile({ name: names.has(FILE_NAME) ? '' : FILE_NAME, text }, names);
-  const files = new Map([own, ...used.map((reference) => readFile(reference, names))].map((file) => [file.name, file]));
+  const texts = [{ name: names.has(FILE_NAME) ? '' : FILE_NAME, text }, ...used];
+  const read = texts.map(readFile);
+  const isThere = (path: string): boolean =>
+    names.has(path) || (builtInText(path) ?? wellKnownFile(path)) !== undefined;
+  // A registry may have more files built in, such as `buf/validate/validate.proto`. Most declare only options.
+  const files = new Map<string, DeclaredFile>(
+    read.map((file) => [file.name, { ...file, imports: file.imports.filter(isThere) }]),
+  );
+  const own = files.get(texts[0]!.name)!;
   // The map grows during the loop.
   for (const { imports } of files.values()) {
     for (const name of imports) if (!files.has(name)) files.set(name, builtInFile(name));
   }
-  return linkSchema([...files.values()], messageType === '' ? firstMessage(own, files) : messageType);
+  try {
+    return linkSchema([...files.values()], messageType === '' ? firstMessage(own, files) : messageType);
+  } catch (thrown) {
+    const at = read.findIndex(({ imports }) => !imports.every(isThere));
+    if (!(thrown instanceof Refusal) || at < 0) throw thrown;
+    const path = read[at]!.imports.find((one) => !isThere(one))!;
+    return refuseImport(texts[at]!.text, path, thrown.problem.detail);
+  }
 }
 
 /** Returns the full name of the file's first message. A file with nothing but one import stands for the imported file. */
@@ -75,17 +89,19 @@ function builtInFile(name: string): DeclaredFile {
   return text === undefined ? declaredFile(wellKnownFile(name)!) : parsedFile(name, text);
 }
 
-/** Reads a text or a descriptor, and refuses it if it imports a file that is neither a reference nor built in. */
-function readFile({ name, text }: SchemaReference, references: ReadonlySet<string>): DeclaredFile {
-  const isDescriptor = BASE64.test(text.trim()) && text.trim().length % 4 === 0;
-  const file = isDescriptor ? { ...readFileDescriptor(Buffer.from(text, 'base64')), name } : parsedFile(name, text);
-  for (const path of file.imports) {
-    if (references.has(path) || builtInText(path) !== undefined || wellKnownFile(path) !== undefined) continue;
-    const place = isDescriptor ? 'A descriptor' : `Line ${importLine(text, path)}`;
-    const detail = `${place} imports ${shown(path)}, but only the files of google/protobuf, google/type and confluent are built in. Register it as a reference, or use a descriptor set made with protoc --include_imports.`;
-    refuse('invalid_request', detail, { given: shown(path) });
-  }
-  return file;
+function isDescriptor(text: string): boolean {
+  return BASE64.test(text.trim()) && text.trim().length % 4 === 0;
+}
+
+function readFile({ name, text }: SchemaReference): DeclaredFile {
+  return isDescriptor(text) ? { ...readFileDescriptor(Buffer.from(text, 'base64')), name } : parsedFile(name, text);
+}
+
+/** `failure` says what couldn't be linked without the file. */
+function refuseImport(text: string, path: string, failure: string): never {
+  const place = isDescriptor(text) ? 'A descriptor' : `Line ${importLine(text, path)}`;
+  const detail = `${place} imports ${shown(path)}, but only the files of google/protobuf, google/type and confluent are built in. Register it as a reference, or use a descriptor set made with protoc --include_imports. ${failure}`;
+  return refuse('invalid_request', detail, { given: shown(path) });
 }
 
 function parsedFile(name: string, text: string): DeclaredFile {
@@ -274,7 +290,17 @@ function declaredField(field: protobuf.Field, features: Features, parent: protob
     isRepeated: isMap || field.repeated,
     presence: field.rule === 'required' ? 'required' : oneof >= 0 || isOptional ? 'explicit' : presence,
     oneof,
+    ...tagsOf(field),
   };
+}
+
+/** The option is written as `(confluent.field_meta).tags = "PII"` or as `(confluent.field_meta) = { tags: ["PII"] }`. */
+function tagsOf({ parsedOptions }: protobuf.Field): Pick<DeclaredField, 'tags'> {
+  const options: [string, { tags?: unknown } | null][] = (parsedOptions ?? []).flatMap(Object.entries);
+  const tags = options.flatMap(([name, meta]) =>
+    /^\(\.?(confluent\.)?field_meta\)$/.test(name) ? (meta?.tags ?? []) : [],
+  );
+  return tags.length === 0 ? {} : { tags: tags.map(String) };
 }
 
 /** Builds the entry message that a descriptor would declare next to a map field, for example `TagsEntry` for `tags`. */

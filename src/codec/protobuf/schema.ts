@@ -248,6 +248,7 @@ class Linker {
       shape: holdsEntry ? 'map' : field.isRepeated ? 'repeated' : 'singular',
       presence: isImplicit ? 'implicit' : field.presence === 'implicit' ? 'explicit' : field.presence,
       oneof: field.oneof,
+      ...(field.tags && { tags: field.tags }),
       firstNumber: target?.kind === 'enum' ? target.declared.values[0]!.number : 0,
       ...(target?.kind === 'enum' && { enumeration: target.meaning }),
       message: target?.kind === 'message' ? target.linked : null,

@@ -3,6 +3,7 @@
  *
  * Keys are read by the adapter. They are short, and the kernel still holds the payloads of the batch.
  */
+import type { ValueRead } from '../../codec/schema-source.js';
 import { NO_ID } from '../../codec/walker.js';
 import { comparePaths, type Path, pathKey } from '../../core/record/path.js';
 import { MARK_KEY_LAST } from '../../core/record/record-marks.js';
@@ -25,6 +26,8 @@ export interface KeyValues {
   readonly state: KeyState;
   /** Reads the key, once for each record. Returns the fault, or else NO_REASON and sets `state`. */
   load(): Reason;
+  /** True if the loaded key has ciphertext there. */
+  isEncrypted(read: ValueRead): boolean;
   /** Takes the range of the key. The headers must be valid. */
   namesSchema(start: number, end: number): boolean;
 }
@@ -70,6 +73,7 @@ export function keyValues<Schema extends FamilySchema>(
     slots: new Map(paths.map((path, slot) => [pathKey(path), slot])),
     state: 'none' as KeyState,
     namesSchema: (start: number, end: number) => reading.namesSchema(start, end),
+    isEncrypted: (read: ValueRead): boolean => key.state === 'structured' && reading.encrypted?.(read) !== undefined,
     load(): Reason {
       if (serial === record.serial) return fault;
       serial = record.serial;

@@ -7,7 +7,7 @@
  * `SlotSource`. Only another schema, or rules and limits that a walker has to check itself, can cost another walk.
  * `auto` shares the walk and the slots of `json`, and copies the values of Avro and Protobuf into them.
  */
-import type { SchemaFinder } from '../../codec/schema-source.js';
+import type { SchemaFinder, ValueRead } from '../../codec/schema-source.js';
 import { needsSchema, type PlainCodec } from '../../core/codecs.js';
 import { comparePaths, type Path, pathKey } from '../../core/record/path.js';
 import { PAYLOAD_SCHEMA_HEADERS, type SchemaHeaders } from '../../core/record/schema-headers.js';
@@ -30,6 +30,8 @@ export interface Payload {
   readonly named: Pick<SchemaReading, 'id' | 'findId' | 'typeName' | 'lacksSchemas'> | null;
   /** Returns null if the current record has no payload, is foreign, or has headers or a schema that can't be read. */
   envelope(): Envelope | null;
+  /** True if the payload is loaded, and has ciphertext there. */
+  isEncrypted(read: ValueRead): boolean;
 }
 
 /** What the readings of one program have in common. */
@@ -96,7 +98,9 @@ export function payloadSources<Schema extends FamilySchema>(
           const found = named === null ? { encoding: codec, datumStart, allows: ANY_BYTE } : named.envelope();
           return found && found.datumStart < payloadEnd && found.allows[bytes[found.datumStart]!] ? found : null;
         };
-        payloads.set(key, { source, slots, values, named, envelope });
+        const isEncrypted = (read: ValueRead): boolean =>
+          source.isReady && !record.isPayloadNull && named?.encrypted?.(read) !== undefined;
+        payloads.set(key, { source, slots, values, named, envelope, isEncrypted });
       }
     }
   }

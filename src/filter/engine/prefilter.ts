@@ -113,6 +113,14 @@ export class EqualityIndex {
     return this.count;
   }
 
+  /** Like `select`, but returns every active filter. */
+  selectAll(): number {
+    this.count = 0;
+    for (let filter = 0; filter < this.isActive.length; filter++)
+      if (this.isActive[filter] === 1) this.candidates[this.count++] = filter;
+    return this.count;
+  }
+
   /**
    * Skips the rows in `[from, end)` that all filters reject by headers alone, and returns the first row not skipped.
    * Returns `from` if header blocks can't be read in rows. It may stop early, for example so that the caller can check

@@ -38,6 +38,7 @@ import {
   forEachLeaf,
   headerFirst,
   judgesHeaders,
+  type Leaf,
   type LoweredFilter,
   type Predicate,
   readsNames,
@@ -48,6 +49,7 @@ import {
 } from '../ir.js';
 import { finderOf } from '../listed-schemas.js';
 import { requirementOf } from '../requirement.js';
+import { guardedTest } from './ciphertext-guard.js';
 import { compareTest } from './compare-tests.js';
 import type { FamilySchema, ProgramDeps } from './deps.js';
 import { isQuickOnHeaders } from './equality.js';
@@ -185,10 +187,14 @@ export function compileProgram<Schema extends FamilySchema>(
   const tapeTests = new TapeTests(filters, payloadOf, record, deps);
   const parts = { record, placeOf, payloadOf, keyOf, tapeTests, deps };
   const compiled = filters.map((filter) => {
-    const compile = (node: Predicate) => compileNode(filter, node, parts);
+    const leafTest = (leaf: Leaf): Test => compileLeaf(filter, leaf, parts);
+    const compile = (node: Predicate) => compileNode(node, leafTest);
+    const guarded = lazyTest(() =>
+      compileNode(filter.root, (leaf) => guardedTest(filter, leaf, leafTest(leaf), parts)),
+    );
     const mayHideMismatch = isCounting && filter.mismatchPolicy === 'reject';
     const requirement = mayHideMismatch ? lazyTest(() => compile(requirementOf(filter.root))) : null;
-    return new RunnableFilter(filter, compile(filter.root), requirement);
+    return new RunnableFilter(filter, compile(filter.root), guarded, requirement);
   });
   const rejectsByHeaders = (filter: number, bytes: Uint8Array) => compiled[filter]!.rejectsByHeaders(record, bytes);
   const indexOf = (members: Iterable<number>) =>
@@ -221,11 +227,8 @@ function wantedKeys(filters: readonly LoweredFilter[], readsKeys: boolean): stri
 
 const NO_SLOT = -1;
 
-function compileNode(filter: LoweredFilter, node: Predicate, parts: ProgramParts): Test {
-  const compile = (child: Predicate) => compileNode(filter, child, parts);
-  const place = (leaf: ValueLeaf) => parts.placeOf(filter, leaf.source);
-  const onTape = (leaf: ValueLeaf) => parts.tapeTests.test(filter, leaf);
-  const typed = (leaf: ValueLeaf) => parts.tapeTests.typedReader(filter, leaf.source);
+function compileNode(node: Predicate, leafTest: (leaf: Leaf) => Test): Test {
+  const compile = (child: Predicate) => compileNode(child, leafTest);
   switch (node.node) {
     case 'all':
       return allTest(headerFirst(node.children).map(compile));
@@ -233,6 +236,16 @@ function compileNode(filter: LoweredFilter, node: Predicate, parts: ProgramParts
       return anyTest(headerFirst(node.children).map(compile));
     case 'not':
       return notTest(compile(node.child));
+    default:
+      return leafTest(node);
+  }
+}
+
+function compileLeaf(filter: LoweredFilter, node: Leaf, parts: ProgramParts): Test {
+  const place = (leaf: ValueLeaf) => parts.placeOf(filter, leaf.source);
+  const onTape = (leaf: ValueLeaf) => parts.tapeTests.test(filter, leaf);
+  const typed = (leaf: ValueLeaf) => parts.tapeTests.typedReader(filter, leaf.source);
+  switch (node.node) {
     case 'compare':
       return needsTape(node) ? onTape(node) : compareTest(...place(node), node, typed(node));
     case 'coerce':
@@ -301,6 +314,8 @@ function lazyTest(compile: () => Test): Test {
 
 class RunnableFilter {
   readonly test: Test;
+  /** The same test for a record with ciphertext. */
+  readonly guarded: Test;
   /** Whether the filter validates the whole header block, or only needs the content type. */
   readonly needsAllHeaders: boolean;
   readonly needsContentType: boolean;
@@ -310,7 +325,8 @@ class RunnableFilter {
   /** What a record has to meet for its mismatch to be reported, or null if it always is. */
   private readonly requirement: Test | null;
 
-  constructor(filter: LoweredFilter, test: Test, requirement: Test | null) {
+  constructor(filter: LoweredFilter, test: Test, guarded: Test, requirement: Test | null) {
+    this.guarded = guarded;
     this.requirement = requirement;
     this.test = test;
     this.needsAllHeaders = judgesHeaders(filter);
@@ -405,8 +421,10 @@ class FilterProgram implements InspectableProgram {
       if (this.ruleOut(sieve, this.record.marks & MARK_RULED_OUT ? 1 : 0) > 0) return 0;
       sieve.letThrough();
     }
-    const count = rows === null ? NOT_JUDGED : rows.select(index.candidates);
-    return count === NOT_JUDGED ? index.select() : count;
+    const judged = rows === null ? NOT_JUDGED : rows.select(index.candidates);
+    const count = judged === NOT_JUDGED ? index.select() : judged;
+    // Both may have compared ciphertext.
+    return this.record.hasCiphertext ? index.selectAll() : count;
   }
 
   get work(): number {
@@ -479,7 +497,7 @@ class FilterProgram implements InspectableProgram {
 
   evaluate(i: number): Outcome {
     this.record.work = 0;
-    if (this.rows !== null && this.rows.selects(i)) return outcome(SELECTED, NO_REASON);
+    if (this.rows !== null && this.rows.selects(i) && !this.record.hasCiphertext) return outcome(SELECTED, NO_REASON);
     const filter = this.filters[i]!;
     const { record } = this;
     if (filter.needsAllHeaders) {
@@ -488,7 +506,13 @@ class FilterProgram implements InspectableProgram {
       if (!record.isContentTypeJudged()) return MALFORMED_BLOCK;
     }
     record.mismatch = false;
-    const result = filter.outcomeOf(filter.test(), record);
+    // Whether the record has ciphertext may only show while the first test reads it.
+    let truth: TestResult = record.hasCiphertext ? FAULTED : filter.test();
+    if (record.hasCiphertext) {
+      record.mismatch = false;
+      truth = filter.guarded();
+    }
+    const result = filter.outcomeOf(truth, record);
     const isExcused = verdictOf(result) === FAULT && this.sieves.excuses(i, reasonOf(result));
     return isExcused ? outcome(REJECTED, reasonOf(result)) : result;
   }

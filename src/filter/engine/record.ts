@@ -60,6 +60,8 @@ export class ProgramRecord {
   entry: LogEntry | undefined;
   /** The partition of the records, or −1 if they have none. */
   partition = -1;
+  /** True once the payload or the key was read with a schema that encrypts some fields. */
+  hasCiphertext = false;
   readonly headerSlots: Slots;
   /** How often a payload was read, within COUNT_MASK. */
   payloadReads = 0;
@@ -105,6 +107,7 @@ export class ProgramRecord {
     this.headersEnd = headersEnd;
     this.isPayloadNull = (marks & MARK_NULL_PAYLOAD) !== 0;
     this.hasOddHeaders = (marks & MARK_ODD_HEADERS) !== 0;
+    this.hasCiphertext = false;
     this.allState = UNREAD;
     this.contentTypeState = UNREAD;
   }

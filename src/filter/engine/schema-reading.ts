@@ -4,7 +4,7 @@
  *
  * Invariant: a result never depends on what the worker has cached, unless it is SCHEMA_PENDING.
  */
-import type { SchemaFinder } from '../../codec/schema-source.js';
+import type { EncryptedFields, SchemaFinder } from '../../codec/schema-source.js';
 import { type NameReader, type NameRules, NO_ID } from '../../codec/walker.js';
 import type { SchemaHeaders } from '../../core/record/schema-headers.js';
 import {
@@ -51,6 +51,8 @@ export interface ReadingParts<Schema extends FamilySchema> {
 export class SchemaReading<Schema extends FamilySchema = FamilySchema> {
   /** The id of the schema that was read with, or NO_ID. If none was looked up, only `findId` sets it. */
   id = NO_ID;
+  /** The encrypted fields of what was read, or null if it has none. */
+  encrypted: EncryptedFields | null = null;
   private isLookedUp = false;
   /** The schema that was read with, or null for JSON, and where its datum begins. */
   private schema: Schema | null = null;
@@ -77,11 +79,12 @@ export class SchemaReading<Schema extends FamilySchema = FamilySchema> {
   read(start: number, end: number): Reason {
     const { record, readJson } = this.parts;
     this.isLookedUp = false;
+    this.encrypted = null;
     if (readJson !== null) {
       if (this.isJsonOnly) return readJson(this.jsonStart(start, end), end);
       if (firstToken(record.bytes, start, end) === OPEN_OBJECT) {
         const result = readJson(start, end);
-        if (result === NO_REASON) return result;
+        if (result === NO_REASON) return this.hasRegistry ? this.askRulesOfJson() : result;
       }
       record.expectHeaders();
     }
@@ -108,13 +111,19 @@ export class SchemaReading<Schema extends FamilySchema = FamilySchema> {
     const inHeader = findsSchemas ? names.readHeaders(bytes, record.headerSlots, headers) : MISSING_SCHEMA;
     let schema: Schema | null | Reason = readJson === null ? MISSING_SCHEMA : null;
     let datumStart = start;
+    let isNamed = true;
     if (record.schemaId !== NO_ID) schema = names.schemaOf(record.schemaId);
-    else if (inHeader !== MISSING_SCHEMA) schema = inHeader === NO_REASON ? names.resolve(bytes) : inHeader;
-    else if (isLenient && names.readPrefix(bytes, start, end))
+    else if (inHeader !== MISSING_SCHEMA) {
+      schema = inHeader === NO_REASON ? names.resolve(bytes) : inHeader;
+      datumStart = this.startBehindHeaders(schema, start, end);
+    } else if (isLenient && names.readPrefix(bytes, start, end))
       [schema, datumStart] = [names.resolve(bytes), names.datumStart];
     else if (this.onlyId !== NO_ID) schema = names.schemaOf(this.onlyId);
+    else isNamed = false;
     if (typeof schema === 'number' || (schema !== null && walks.of(schema) === null)) return null;
-    if (schema === null) return { encoding: 'json', datumStart, allows: datumStart > start ? ANY_BYTE : NO_PREFIX };
+    const encrypted = isNamed ? names.encryptedFields(schema, walks.reader) : null;
+    if (schema === null)
+      return { encoding: 'json', encrypted, datumStart, allows: datumStart > start ? ANY_BYTE : NO_PREFIX };
     let bare = readJson !== null ? NEITHER_PREFIX_NOR_JSON : isLenient ? NO_PREFIX : ANY_BYTE;
     // Such a payload gets no second try, so it may begin like a prefix, as Avro does with a null first field.
     if (record.schemaId === NO_ID && inHeader === NO_REASON) bare = readJson !== null ? NO_JSON_OBJECT : ANY_BYTE;
@@ -122,6 +131,7 @@ export class SchemaReading<Schema extends FamilySchema = FamilySchema> {
       encoding: schema.family,
       schema,
       reader: walks.reader,
+      encrypted,
       datumStart,
       allows: datumStart > start ? ANY_BYTE : bare,
     };
@@ -169,13 +179,42 @@ export class SchemaReading<Schema extends FamilySchema = FamilySchema> {
     const id = isKey ? NO_ID : record.schemaId;
     if (id !== NO_ID) return this.readById(id, start, end);
     const inHeader = findsSchemas ? names.readHeaders(record.bytes, record.headerSlots, headers) : MISSING_SCHEMA;
-    if (inHeader === NO_REASON) return this.readWith(names.resolve(record.bytes), start, end);
+    if (inHeader === NO_REASON) return this.readWithHeaders(start, end);
     if (inHeader === MALFORMED) return MALFORMED;
     if (isLenient && names.readPrefix(record.bytes, start, end)) return this.readBehindPrefix(start, end);
     const bare = this.readBare(start, end);
     if (bare === NO_REASON || readJson === null) return bare;
     const json = readJson(start, end);
     return json === NO_REASON || bare === MISSING_SCHEMA_FAULT ? json : bare;
+  }
+
+  private readWithHeaders(start: number, end: number): Reason {
+    const { names, record } = this.parts;
+    const schema = names.resolve(record.bytes);
+    return this.readWith(schema, this.startBehindHeaders(schema, start, end), end);
+  }
+
+  private startBehindHeaders(schema: Schema | null | Reason, start: number, end: number): number {
+    const { names, record } = this.parts;
+    const isProtobuf = typeof schema === 'object' && schema?.family === 'protobuf';
+    return isProtobuf ? names.pastRepeatedName(record.bytes, start, end) : start;
+  }
+
+  /** A JSON object needs no schema, but the one in Confluent's header may encrypt its fields. */
+  private askRulesOfJson(): Reason {
+    const { record, names, headers, isKey } = this.parts;
+    if (record.headersStart === record.headersEnd) return NO_REASON;
+    record.expectHeaders();
+    if (!record.hasHeaders() || (!isKey && record.schemaId !== NO_ID)) return NO_REASON;
+    const encrypted = names.encryptedInJson(record.bytes, record.headerSlots, headers);
+    if (typeof encrypted === 'number') return encrypted;
+    this.noteEncrypted(encrypted);
+    return NO_REASON;
+  }
+
+  private noteEncrypted(encrypted: EncryptedFields | null): void {
+    this.encrypted = encrypted;
+    if (encrypted !== null) this.parts.record.hasCiphertext = true;
   }
 
   /** Reads a record that has `agdx.sid`. A prefix counts only if the payload is no valid datum of that schema. */
@@ -224,6 +263,7 @@ export class SchemaReading<Schema extends FamilySchema = FamilySchema> {
       this.schema = schema;
       this.id = names.id;
       this.datumStart = start;
+      this.noteEncrypted(names.encryptedFields(schema, walks.reader));
     }
     return reason;
   }

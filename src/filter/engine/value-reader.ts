@@ -1,8 +1,9 @@
 /** Shows one value of a program's current record exactly as a filter's leaves get it, so that it can be kept. */
+import type { ValueRead } from '../../codec/schema-source.js';
 import { pathKey } from '../../core/record/path.js';
 import { SLOT_MISSING, type Slots } from '../../core/record/slots.js';
 import type { ValueTape } from '../../core/record/value-tape.js';
-import { NO_REASON, type Reason } from '../../core/record/verdict.js';
+import { NO_REASON, type Reason, UNKNOWN_SCHEMA } from '../../core/record/verdict.js';
 import { EVERYTHING, judgesHeaders, type LoweredFilter, type ValueSource } from '../ir.js';
 import type { Payload } from './payloads.js';
 import type { SlotSource, Texts } from './record.js';
@@ -28,6 +29,7 @@ export class ValueReader {
   private readonly source: SlotSource;
   private readonly payload: Payload | null;
   private readonly slot: number;
+  private readonly wanted: ValueRead | null;
   private readonly needsAllHeaders: boolean;
   private readonly needsContentType: boolean;
 
@@ -41,6 +43,7 @@ export class ValueReader {
       this.slot = source === null ? -1 : this.payload.slots.get(pathKey(source.path))!;
     }
     this.source = this.payload?.source ?? places.headers;
+    this.wanted = source?.from === 'payload' ? { path: source.path, isDeep: true } : null;
     this.tape = places.tape;
     this.slots = this.source.slots;
     this.texts = this.source.texts;
@@ -54,7 +57,10 @@ export class ValueReader {
     const { record } = source;
     if (this.needsAllHeaders ? !record.hasHeaders() : this.needsContentType && !record.isContentTypeJudged())
       return BROKEN_HEADERS;
-    return source.isReady || source.load() ? NO_REASON : record.fault;
+    if (!source.isReady && !source.load()) return record.fault;
+    return record.hasCiphertext && this.wanted !== null && this.payload!.isEncrypted(this.wanted)
+      ? UNKNOWN_SCHEMA
+      : NO_REASON;
   }
 
   /** The value's index in `slots`. */

@@ -3,7 +3,7 @@
  * shares no code with the program's reader of names, so that tests can compare the two.
  */
 import type { RecordDecoders, SchemaDecoder } from '../../codec/schema-decoders.js';
-import type { FoundSchema, SchemaFinder, SchemaName } from '../../codec/schema-source.js';
+import type { EncryptedFields, FoundSchema, IdKind, SchemaFinder, SchemaName } from '../../codec/schema-source.js';
 import type { Decoded } from '../../codec/value.js';
 import type { DecoderLimits, NameRules } from '../../codec/walker.js';
 import { SCHEMA_DEPTH_MAX } from '../../core/limits/limits.js';
@@ -37,6 +37,8 @@ export interface Datum {
   };
   /** The JSON Schema that was looked up for it. */
   readonly jsonSchema?: { readonly id: number | undefined };
+  /** Set if some of its fields are ciphertext. */
+  readonly encrypted?: EncryptedFields | undefined;
   /** The bytes after the prefix. */
   readonly bytes?: Uint8Array;
   /** True if it names a schema, but was read as JSON because none can be had. */
@@ -81,7 +83,7 @@ export class DatumReader {
       return json.decoded.ok || !this.namesSchema ? json : { ...json, lacksSchemas: true };
     }
     const json = codec === 'auto' && firstToken(this.#bytes) === '{' ? this.#asJson(this.#bytes) : undefined;
-    if (json?.decoded.ok === true) return { ...json, name: this.#nameOfJson() };
+    if (json?.decoded.ok === true) return { ...this.#withRules(json), name: this.#nameOfJson() };
     if (this.#setting.headers() === undefined) return failure(MALFORMED);
     const id = this.#idInHeaders();
     if (id !== undefined) return this.#byId(id);
@@ -116,6 +118,16 @@ export class DatumReader {
   #nameOfJson(): SchemaName | undefined {
     const inHeader = this.#inHeaders();
     return (typeof inHeader === 'object' ? inHeader : this.#prefix)?.name;
+  }
+
+  /** A JSON object needs no schema, but the one in Confluent's header may encrypt its fields. */
+  #withRules(json: Datum): Datum {
+    const naming =
+      this.#finder.options.hasRegistry && this.#idInHeaders() === undefined ? this.#inHeaders() : undefined;
+    if (typeof naming !== 'object' || naming.form !== 'confluent') return json;
+    const found = this.#finder.named(naming.name!);
+    if (typeof found === 'number') return found === SCHEMA_PENDING ? failure(found) : json;
+    return found.schema === null ? { ...json, encrypted: found.encryption?.fieldsOf(null, undefined) } : json;
   }
 
   #asJson(bytes: Uint8Array): Datum {
@@ -192,7 +204,7 @@ export class DatumReader {
           : `${naming.place} has an id above ${SCHEMA_ID_MAX}${this.#otherIdLength()}`;
       return failure(UNKNOWN_SCHEMA, detail);
     }
-    const found = this.#find(name, naming.place);
+    const found = this.#find(name, naming.place, naming.kind);
     return { ...('decoded' in found ? found : this.#behind(naming, name, found)), name };
   }
 
@@ -205,16 +217,16 @@ export class DatumReader {
   }
 
   /** Returns the schema if the filter may read with it, and otherwise the fault. `place` is what names it. */
-  #find(name: SchemaName, place: string): FoundSchema<SchemaDecoder> | Datum {
+  #find(name: SchemaName, place: string, kind?: IdKind): FoundSchema<SchemaDecoder> | Datum {
     const { codec, schemaRefs } = this.#rules;
     const unknown = (why: string): Datum =>
       failure(UNKNOWN_SCHEMA, `${place} names schema ${name}, which ${why}${this.#otherIdLength()}`);
     const isListed = (id: number | undefined): boolean => schemaRefs.some((listed) => listed === id);
     if (schemaRefs.length > 0 && typeof name === 'number' && !isListed(name)) return unknown(CAUSE_WORDS.notListed);
-    const found = this.#finder.named(name);
+    const found = this.#finder.named(name, kind);
     if (found === SCHEMA_PENDING) return failure(SCHEMA_PENDING);
     if (typeof found === 'number') {
-      if (this.#finder.isUnasked?.(name) === true) return unknown(CAUSE_WORDS.notLookedUp);
+      if (this.#finder.isUnasked?.(name, kind) === true) return unknown(CAUSE_WORDS.notLookedUp);
       const { hasRegistry } = this.#finder.options;
       return unknown(hasRegistry ? CAUSE_WORDS.notInRegistry : CAUSE_WORDS.noRegistry);
     }
@@ -250,7 +262,10 @@ export class DatumReader {
     if (isInHeader && rest.length === 0) return decode(schema, rest);
     if (form === 'apicurio') {
       const message = schema.message?.(rest);
-      return message === undefined ? noMessage('with the name in the headers') : decode(message, rest);
+      if (message === undefined) return noMessage('with the name in the headers');
+      const repeated = [rest.length + 2, 0x0a, rest.length, ...rest];
+      const isRepeated = repeated[0]! < 0x80 && repeated.every((byte, at) => byte === this.#bytes[at]);
+      return this.#decode(found, message, this.#bytes.subarray(isRepeated ? repeated.length : 0));
     }
     const [length = 0, tag, nameLength = 0] = rest;
     const isName = findsSchemas && tag === 0x0a && length === nameLength + 2 && length < rest.length;
@@ -267,11 +282,13 @@ export class DatumReader {
       : decode(message, read.rest);
   }
 
-  #decode({ id }: FoundSchema<SchemaDecoder>, decoder: SchemaDecoder | null, bytes: Uint8Array): Datum {
-    if (decoder === null) return { ...this.#asJson(bytes), jsonSchema: { id } };
+  #decode({ id, encryption }: FoundSchema<SchemaDecoder>, decoder: SchemaDecoder | null, bytes: Uint8Array): Datum {
+    if (decoder === null)
+      return { ...this.#asJson(bytes), jsonSchema: { id }, encrypted: encryption?.fieldsOf(null, undefined) };
     const decoded = decoder.decode(bytes, this.#setting.limits);
     if (!decoded.ok) return { decoded };
-    return { decoded, bytes, writer: { id, typeName: decoder.typeName?.(bytes), describe: decoder.describe } };
+    const writer = { id, typeName: decoder.typeName?.(bytes), describe: decoder.describe };
+    return { decoded, bytes, writer, encrypted: decoder.encrypted };
   }
 }
 

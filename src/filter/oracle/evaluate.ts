@@ -16,6 +16,7 @@ import type { SchemaName } from '../../codec/schema-source.js';
 import { childOf, type Decoded, type Value } from '../../codec/value.js';
 import type { DecoderLimits, NameRules } from '../../codec/walker.js';
 import { contentTypesOf } from '../../core/codecs.js';
+import { CAUSE_WORDS } from '../../core/record/fault-advice.js';
 import { CONTENT_TYPE_KEY, CONTENT_TYPE_NAMES } from '../../core/record/header-value.js';
 import type { HeaderValue } from '../../core/record/header-value.js';
 import type { Path } from '../../core/record/path.js';
@@ -35,6 +36,7 @@ import {
   SELECTED,
   TOO_LARGE,
   TYPE_MISMATCH,
+  UNKNOWN_SCHEMA,
 } from '../../core/record/verdict.js';
 import type { Outcome, Reason } from '../../core/record/verdict.js';
 import {
@@ -52,7 +54,7 @@ import type { EvaluationLimits, Leaf, LoweredFilter, Predicate, ValueSource } fr
 import { finderOf } from '../listed-schemas.js';
 import { requirementOf } from '../requirement.js';
 import type { RegexEngine } from '../text/regex.js';
-import { type ExpressionLeaf, needsValidPayload, type TermInput } from '../term.js';
+import { type ExpressionLeaf, loneSearchOf, needsValidPayload, type TermInput } from '../term.js';
 import { type Datum, DatumReader } from './decode-by-schema.js';
 import { stepInto } from './evaluate-element.js';
 import { leafJudge, SUBJECT_TOO_LARGE } from './evaluate-leaf.js';
@@ -60,6 +62,7 @@ import type { LeafJudge, Subject } from './evaluate-leaf.js';
 import { searchRecord } from './evaluate-search.js';
 import { type ExpressionJudge, expressionJudge } from './evaluate-term.js';
 import type { TermValue } from '../typed-values.js';
+import { type LeafRead, readsBelow, readsOf } from '../term-reads.js';
 
 /** How much of a header block a filter needs (docs/contract/laser-filter.md §4). */
 export type HeaderNeed = 'all' | 'content_type' | 'nothing';
@@ -153,6 +156,13 @@ export class Evaluator {
 
   /** Evaluates one leaf, and flags any mismatch in `reading`. */
   truthOfLeaf(leaf: Leaf, reading: Reading): Truth | Unjudged {
+    const truth = this.#truthAsStored(leaf, reading);
+    const isFound = truth === MATCH && leaf.node === 'expression' && loneSearchOf(leaf) !== undefined;
+    if (isUnjudged(truth) || isFound) return truth;
+    return reading.ciphertextIn(readsOf(leaf)) === undefined ? truth : { unjudged: UNKNOWN_SCHEMA };
+  }
+
+  #truthAsStored(leaf: Leaf, reading: Reading): Truth | Unjudged {
     if (leaf.node === 'expression') return this.#truthOfExpression(leaf, reading);
     const found = reading.find(leaf.source);
     if ('unjudged' in found) return found;
@@ -357,10 +367,20 @@ export class Reading {
     return this.#filter.codec === 'auto' || this.#filter.codec === 'json';
   }
 
+  /** Returns the first encrypted field among what is read, and the payload or key that has it. */
+  ciphertextIn(reads: readonly LeafRead[]): { readonly field: string; readonly datum: Datum } | undefined {
+    for (const read of reads) {
+      const datum = read.part === 'key' ? this.keyDatum : this.datum;
+      const field = datum?.decoded.ok === true ? datum.encrypted?.(read) : undefined;
+      if (field !== undefined) return { field, datum: datum! };
+    }
+    return undefined;
+  }
+
   /** What the decoder finds wrong with the payload or the key, if the filter reads it. */
   get faultDetail(): string | undefined {
     const datum = this.#faulty;
-    if (datum === undefined || datum.decoded.ok) return undefined;
+    if (datum === undefined || datum.decoded.ok) return this.#ciphertextDetail;
     const { reason, detail } = datum.decoded;
     if (datum === this.#keyDatum) return detail && `in the key, ${detail}`;
     const mayBeOther = (reason === MALFORMED || reason === MISSING_SCHEMA_FAULT) && datum.name === undefined;
@@ -370,7 +390,17 @@ export class Reading {
 
   /** The schema that the record names: that of the key if the fault is there. */
   get schema(): SchemaName | undefined {
-    return (this.#faulty ?? (readsPayload(this.#filter.root) ? this.datum : null))?.name;
+    return (this.#faulty ?? this.#ciphertext?.datum ?? (readsPayload(this.#filter.root) ? this.datum : null))?.name;
+  }
+
+  get #ciphertext(): ReturnType<Reading['ciphertextIn']> {
+    return this.ciphertextIn(readsBelow(this.#filter.root));
+  }
+
+  get #ciphertextDetail(): string | undefined {
+    const { field, datum } = this.#ciphertext ?? {};
+    const place = datum === this.#keyDatum ? 'in the key, ' : '';
+    return datum && `${place}the field ${field} ${CAUSE_WORDS.encrypted} ${datum.name ?? datum.writer?.id}`;
   }
 
   get #faulty(): Datum | undefined {

@@ -1,5 +1,5 @@
 /** Reads the name of a schema in a prefix or in headers, the obvious way (docs/contract/schema-payloads.md §1). */
-import type { SchemaName } from '../../codec/schema-source.js';
+import type { IdKind, SchemaName } from '../../codec/schema-source.js';
 import type { NameRules } from '../../codec/walker.js';
 import { type HeaderValue, SCHEMA_ID_MAX } from '../../core/record/header-value.js';
 import type { SchemaHeaders } from '../../core/record/schema-headers.js';
@@ -8,6 +8,7 @@ export interface Naming {
   readonly form: 'prefix' | 'fingerprint' | 'confluent' | 'apicurio';
   /** Words for where it is. */
   readonly place: string;
+  readonly kind?: IdKind;
   /** Undefined for a fingerprint, and for an id that no schema can have. */
   readonly name: SchemaName | undefined;
   readonly fingerprint?: Uint8Array;
@@ -49,7 +50,8 @@ export function namingInHeaders(
     return named ? { form: 'confluent', place, ...named } : `${place} must be 00 and an id, or 01 and a GUID`;
   }
   if (value.length !== 8) return `${place} must have 8 bytes`;
-  return { form: 'apicurio', place, name: idOf(value), rest: bytesOf(keys.messageType) ?? new Uint8Array(0) };
+  const kind = key === keys.globalId ? 'globalId' : 'contentId';
+  return { form: 'apicurio', place, kind, name: idOf(value), rest: bytesOf(keys.messageType) ?? new Uint8Array(0) };
 }
 
 function nameIn(bytes: Uint8Array, idBytes: number): Pick<Naming, 'name' | 'rest'> | undefined {

@@ -232,7 +232,8 @@ export class ScanCompiler {
       filters: lowered,
       deps: inputs,
       finder: schemas,
-      schemaHash: (id) => schemas.find(id)?.hash ?? '',
+      schemaHash: (id) =>
+        `${schemas.find(id)?.hash ?? ''}${schemas.find(id)?.isEncrypted === true ? ' encrypted' : ''}`,
     });
     return { filters, program, stages, columns };
   }

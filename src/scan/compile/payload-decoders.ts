@@ -37,12 +37,16 @@ export function sharedDecoders(schemas: SchemaFinder<WriterSchema>): (filter: Lo
 function decoderFinder(schemas: SchemaFinder<WriterSchema>, readerId: number | undefined): SchemaFinder<SchemaDecoder> {
   const made = new WeakMap<FoundSchema<WriterSchema>, FoundSchema<SchemaDecoder>>();
   const make = (found: FoundSchema<WriterSchema>): FoundSchema<SchemaDecoder> => {
-    if (found.schema === null) return { ...found, schema: null };
+    const { encryption, ...facts } = found;
+    if (found.schema === null) {
+      const ofJson = encryption && { fieldsOf: () => encryption.fieldsOf(null, undefined) };
+      return { ...facts, schema: null, ...(ofJson && { encryption: ofJson }) };
+    }
     // An unknown reader schema was refused when the filter was compiled.
     const reader = readerId === undefined ? undefined : (schemas.named(readerId) as FoundSchema<WriterSchema>).schema!;
     try {
-      const decoders = decodersOfSchema(found.schema, reader);
-      return { id: found.id, schema: { ...decoders, decode: decodingOnce(decoders.decode) } };
+      const decoders = decodersOfSchema(found.schema, reader, encryption);
+      return { ...facts, schema: { ...decoders, decode: decodingOnce(decoders.decode) } };
     } catch (thrown) {
       if (!(thrown instanceof Refusal)) throw thrown;
       const mistake = `Reader schema ${readerId} can't read the record's schema. ${thrown.problem.detail}`;
@@ -52,9 +56,9 @@ function decoderFinder(schemas: SchemaFinder<WriterSchema>, readerId: number | u
   return {
     options: schemas.options,
     localIds: () => schemas.localIds(),
-    isUnasked: (name) => schemas.isUnasked?.(name) === true,
-    named(name) {
-      const found = schemas.named(name);
+    isUnasked: (name, kind) => schemas.isUnasked?.(name, kind) === true,
+    named(name, kind) {
+      const found = schemas.named(name, kind);
       if (typeof found === 'number') return found;
       if (!made.has(found)) made.set(found, make(found));
       return made.get(found)!;

@@ -10,7 +10,9 @@
  * points at the schema in the request, and reveals nothing about the folder but the id.
  */
 import {
+  type EncryptionRules,
   type FoundSchema,
+  type IdKind,
   type IdentifiedSchema,
   NO_REGISTRY,
   type RegistrySchema,
@@ -22,10 +24,12 @@ import {
   type SchemaSource,
 } from '../../codec/schema-source.js';
 import { compileSchema, describeSchemaPath, messagesOf, type WriterSchema } from '../../codec/codecs.js';
+import { SchemaEncryption } from '../../codec/encrypted-fields.js';
 import { domainDigest } from '../../core/digest.js';
 import { type Problem, Refusal, refuse } from '../../core/error-codes.js';
 import { SCHEMAS_CACHED_BYTES_MAX, SCHEMAS_PER_SCAN_MAX } from '../../core/limits/limits.js';
 import { SCHEMAS_WANTED_MAX } from '../../core/limits/schema-limits.js';
+import { CAUSE_WORDS } from '../../core/record/fault-advice.js';
 import type { Path } from '../../core/record/path.js';
 import { type Reason, SCHEMA_PENDING, UNKNOWN_SCHEMA } from '../../core/record/verdict.js';
 import type { PathShape } from '../../codec/schema-shape.js';
@@ -75,7 +79,7 @@ export interface SeenSchemas extends SchemaFinder<WriterSchema> {
 }
 
 /** A schema of a request. A registry may also tell its GUID, and that it is a JSON Schema, which has no source. */
-type BroughtSchema = Omit<SchemaSpec, 'source'> & Pick<RegistrySchema, 'source' | 'guid' | 'isEncrypted'>;
+type BroughtSchema = Omit<SchemaSpec, 'source'> & Pick<RegistrySchema, 'source' | 'guid' | 'encryption'>;
 
 type Found = FoundSchema<WriterSchema>;
 
@@ -100,6 +104,10 @@ export class SchemaCache {
   /** What the current task was told or has used. Null means that the registry has no such schema. */
   private readonly pinned = new Map<SchemaName, Pick<Learned, 'found'> | null>();
   private readonly wanted = new Set<SchemaName>();
+  private readonly namesWithKind = {
+    globalId: new Map<SchemaName, string>(),
+    contentId: new Map<SchemaName, string>(),
+  };
   /** Set in a flood, to the names that are still worth asking for. */
   private flood: { readonly cached: ReadonlySet<string>; readonly idMax: number } | undefined;
 
@@ -138,29 +146,41 @@ export class SchemaCache {
     const byName = new Map<SchemaName, Found>();
     specs.forEach(({ source, guid, ...spec }, index) => {
       const compiled = source && this.compileBrought({ ...spec, source }, `/schemas/${index}`);
-      const found = { id: spec.id, schema: compiled?.schema ?? null };
+      const found = withRules({ id: spec.id, schema: compiled?.schema ?? null }, spec.encryption);
       if (compiled !== null) own.set(spec.id, compiled);
       for (const name of guid === undefined ? [spec.id] : [spec.id, guid]) byName.set(name, found);
     });
     const fetched = new Set(specs.filter(({ isFetched }) => isFetched).map(({ id }) => id));
     const local = [...own.keys()].filter((id) => !fetched.has(id));
+    const isLocal = (name: SchemaName): boolean =>
+      typeof name === 'number' && (this.registered.has(name) || (own.has(name) && !fetched.has(name)));
+    const named = (name: SchemaName): Found | Reason => this.named(name);
+    const askedAs = (name: SchemaName, kind: IdKind | undefined): SchemaName =>
+      kind === undefined || this.options.hasIdKinds !== true || isLocal(name) ? name : this.withKind(name, kind);
     return {
       options: this.options,
       fetched,
       brought: local.filter((id) => !this.registered.has(id)),
       find: (id) => own.get(id) ?? this.find(id),
-      named: (name) => byName.get(name) ?? this.named(name),
-      isUnasked: (name) => this.isUnasked(name),
+      named(name, kind) {
+        const asked = askedAs(name, kind);
+        return byName.get(asked) ?? named(asked);
+      },
+      isUnasked: (name, kind) => this.isUnasked(askedAs(name, kind)),
       localIds: () => [...local, ...this.registered.keys()],
       localKey: JSON.stringify([this.folderKey, local.map((id) => [id, own.get(id)!.hash])]),
-      key: JSON.stringify(specs.map(({ id, guid }) => [id, own.get(id)?.hash, fetched.has(id), guid])),
+      key: JSON.stringify(
+        specs.map(({ id, guid, encryption }) => [id, own.get(id)?.hash, fetched.has(id), guid, encryption]),
+      ),
     };
   }
 
   /** Compiles a schema of the registry that no filter lists. Returns undefined if that fails, or if it has no source. */
-  compileFetched({ source, bytes, isEncrypted = false }: RegistrySchema): KnownSchema | undefined {
+  compileFetched({ source, bytes, encryption }: RegistrySchema): KnownSchema | undefined {
     try {
-      return source === null ? undefined : this.compile(schemaHash(source), { id: 0, source, bytes, isEncrypted }, '');
+      return source === null
+        ? undefined
+        : this.compile(schemaHash(source), { id: 0, source, bytes, ...(encryption && { encryption }) }, '');
     } catch (thrown) {
       if (thrown instanceof Refusal) return undefined;
       throw thrown;
@@ -175,11 +195,14 @@ export class SchemaCache {
   }
 
   private remember(name: SchemaName, schema: RegistrySchema): Learned {
-    const hash = schema.source === null ? '' : schemaHash(schema.source);
+    const hash = JSON.stringify([schema.source && schemaHash(schema.source), schema.encryption]);
     const known = this.learned.get(String(name));
-    const { id, source } = schema;
+    const { id, source, encryption } = schema;
     const find = (): Found =>
-      source === null ? { id, schema: null } : tryToCompile(name, id, () => compileSchema(source));
+      withRules(
+        source === null ? { id, schema: null } : tryToCompile(name, id, () => compileSchema(source)),
+        encryption,
+      );
     const learned = known?.hash === hash && known.id === id ? known : { id, hash, found: once(find) };
     this.learned.set(String(name), learned, schema.bytes);
     return learned;
@@ -195,6 +218,16 @@ export class SchemaCache {
       this.pinned.set(name, learned);
     }
     return learned === null ? UNKNOWN_SCHEMA : learned.found();
+  }
+
+  /** Keeps the names, so that a record doesn't allocate one. */
+  private withKind(id: SchemaName, kind: IdKind): string {
+    const names = this.namesWithKind[kind];
+    if (!names.has(id)) {
+      if (names.size === SCHEMAS_PER_SCAN_MAX) names.clear();
+      names.set(id, `${kind}:${id}`);
+    }
+    return names.get(id)!;
   }
 
   private takeUp(id: number): Found {
@@ -239,9 +272,10 @@ export class SchemaCache {
 
   private compile(
     hash: string,
-    { id, source, bytes, isFetched, isEncrypted = false }: BroughtSchema & { readonly source: SchemaSource },
+    { id, source, bytes, isFetched, encryption }: BroughtSchema & { readonly source: SchemaSource },
     field: string,
   ): CachedSchema {
+    const isEncrypted = encryption !== undefined;
     const known = this.brought.get(hash);
     if (known?.isEncrypted === isEncrypted) return known;
     try {
@@ -256,6 +290,13 @@ export class SchemaCache {
       });
     }
   }
+}
+
+/** A payload that is ciphertext as a whole can't be read at all. */
+function withRules(found: Found, rules: EncryptionRules | undefined): Found {
+  if (rules === undefined) return found;
+  if (!rules.isWhole) return { ...found, encryption: new SchemaEncryption(rules) };
+  return { ...found, mistake: `the whole payload ${CAUSE_WORDS.encrypted} ${found.id ?? 'with this GUID'}` };
 }
 
 function once(find: () => Found): () => Found {

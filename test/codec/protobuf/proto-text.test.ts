@@ -153,11 +153,13 @@ describe('text that does not compile', () => {
     }
   });
 
-  it('is refused with the line of an import that is no well-known type', () => {
+  it('is refused with the line of an unknown import, if a type is missing', () => {
     const text =
-      'syntax = "proto3";\n// import "other.proto";\n/* import\n "other.proto"; */\nimport weak\n  "other.proto";\nmessage M {}';
+      'syntax = "proto3";\n// import "other.proto";\n/* import\n "other.proto"; */\nimport weak\n  "other.proto";\nmessage M { Other o = 1; }';
     expect(refusal(text)).toMatchObject({ given: '"other.proto"', detail: expect.stringMatching(/^Line 6 imports/) });
-    expect(refusal('import "google/protobuf/nothing.proto"; message M {}').detail).toMatch(/^Line 1 imports/);
+    expect(refusal('import "google/protobuf/nothing.proto"; message M { optional Nothing n = 1; }').detail).toMatch(
+      /^Line 1 imports/,
+    );
   });
 
   it('is refused with message and field where a type is missing, and where there is no such message', () => {

@@ -61,10 +61,14 @@ describe('a filter that follows the registry', () => {
     expect(verdict(REGISTRY, given)).toBe('selected');
   });
 
-  it('asks for no schema of a JSON object, and for any other only once', () => {
-    const records = [headed(JSON_ORDER, confluent(prefixed(4, ''))), prefixed(1, ORDER), prefixed(1, ORDER)];
+  it("asks for each schema only once, and for that of a JSON object only if Confluent's header names it", () => {
+    const objects = [
+      headed(JSON_ORDER, ['apicurio.value.globalId', hexId(2, 8)]),
+      headed(JSON_ORDER, confluent(prefixed(4, ''))),
+    ];
+    const records = [...objects, prefixed(1, ORDER), prefixed(1, ORDER)];
     const { asked } = agreedIn(REGISTRY, [loweredIn('cel', 'qty == 7')], records.map(recordOf));
-    expect(asked).toEqual(asked.map(() => [1]));
+    expect(asked).toEqual(asked.map(() => [4, 1]));
   });
 
   it.each<[string, Given, Options, string]>([

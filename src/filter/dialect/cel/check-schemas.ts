@@ -70,7 +70,7 @@ export function checkSchemas(
   const check = new SchemaCheck(text, schemas, new Set(soughtFields(tree)), areAll ? refuseAt : null);
   check.visit(tree, []);
   for (const { id } of schemas.filter(({ schema }) => schema.isEncrypted === true)) {
-    const hint = `Schema ${id} has an ENCRYPT rule. Its tagged fields hold ciphertext, so test only other fields.`;
+    const hint = `Schema ${id} has an ENCRYPT rule. Its tagged fields hold ciphertext, and a test of one is a fault. Test only other fields.`;
     check.findings.push({ at: 0, reason: 'encrypted_fields', hint });
   }
   return [...check.findings, ...entryMistakes(tree, filter.entryLists ?? [], schemas)];

@@ -2,6 +2,7 @@
  * A record's *envelope* is what decides how its payload is read: the headers that name a codec or a schema, a prefix
  * such as Confluent's, and the byte after that. Records with the same envelope have the same probes.
  */
+import type { EncryptedFields } from '../../../codec/schema-source.js';
 import type { FamilySchema } from '../deps.js';
 import type { Encoding } from './probes.js';
 
@@ -10,6 +11,7 @@ export interface Envelope {
   /** The writer's schema and the reader's, for Avro and Protobuf. */
   readonly schema?: FamilySchema;
   readonly reader?: FamilySchema | undefined;
+  readonly encrypted?: EncryptedFields | null;
   /** Where the prefix ends in the record's bytes. */
   readonly datumStart: number;
   /** For each byte: true if a payload that goes on with it is read in the same way. */

@@ -1,9 +1,11 @@
 /** One filter's part in a sieve: its legs as probes for the current record, and whether that record lacks them. */
+import type { ValueRead } from '../../../codec/schema-source.js';
 import { FILTER_WORK_MAX, PRINT_WORK } from '../../../core/limits/expression-limits.js';
 import { REGEX_SUBJECT_BYTES_FLOOR } from '../../../core/limits/limits.js';
 import { type Reason, UNKNOWN_SCHEMA } from '../../../core/record/verdict.js';
 import { forEachLeaf, limitsFor, type LoweredFilter, sourcesOf } from '../../ir.js';
 import type { SearchInput } from '../../term.js';
+import { readsBelow } from '../../term-reads.js';
 import type { ProgramDeps } from '../deps.js';
 import type { Payload } from '../payloads.js';
 import type { ProgramRecord } from '../record.js';
@@ -15,7 +17,6 @@ import { type Encoding, holdsSome, type Probe, probeOf } from './probes.js';
 export class FilterProbes {
   /** Empty if the filter gains nothing from a sieve. */
   readonly legs: readonly Leg[];
-  readonly payload: Payload;
   /** True if the filter wants every record validated. */
   readonly validates: boolean;
   readonly depthMax: number;
@@ -25,6 +26,8 @@ export class FilterProbes {
   /** Its `search` calls, and the probes for them in a header block. */
   readonly searches: SearchInput[] = [];
   readonly inHeaders: readonly Probe[];
+  private readonly payload: Payload;
+  private readonly reads: readonly ValueRead[];
   private readonly record: ProgramRecord;
   private readonly deps: ProgramDeps;
   /** By schema, or by the filter itself for payloads without one. */
@@ -37,6 +40,7 @@ export class FilterProbes {
       .sort((one, other) => rankOf(one) - rankOf(other))
       .slice(0, LEGS_MAX);
     this.payload = payload;
+    this.reads = readsBelow(filter.root).filter(({ part }) => part === 'payload');
     this.record = record;
     this.deps = deps;
     this.validates = filter.validate !== 'candidates';
@@ -49,6 +53,13 @@ export class FilterProbes {
     // No byte of a header block costs a search more than PRINT_WORK.
     const work = Math.min(...this.searches.map(({ workMax }) => workMax - REGEX_SUBJECT_BYTES_FLOOR));
     this.headerBytesMax = this.validates ? Math.max(0, Math.min(work / PRINT_WORK, searchable)) : searchable;
+  }
+
+  /** Returns the current record's envelope. Null if it has none, or if ciphertext could hide what the filter wants. */
+  envelope(): Envelope | null {
+    const envelope = this.payload.envelope();
+    const encrypted = envelope?.encrypted;
+    return encrypted && this.reads.some((read) => encrypted(read) !== undefined) ? null : envelope;
   }
 
   /** Returns the legs that have probes in payloads with this envelope. */
@@ -74,7 +85,7 @@ export class FilterProbes {
   excuses(fault: Reason): boolean {
     const { bytes, payloadStart, payloadEnd, headersStart, headersEnd } = this.record;
     if (payloadEnd - payloadStart > this.payloadBytesMax) return false;
-    const envelope = this.payload.envelope();
+    const envelope = this.envelope();
     if (envelope === null) return false;
     // The text may be in a key whose schema is unknown.
     const mayBeBeside = fault === UNKNOWN_SCHEMA || headersEnd - headersStart > this.headerBytesMax;

@@ -119,7 +119,7 @@ export class PassSieve implements Sieve {
 
   /** Returns the record's envelope for each filter, or null unless all read it in the same way. */
   private envelopes(): Envelope[] | null {
-    const envelopes = this.filters.map(({ payload }) => payload.envelope());
+    const envelopes = this.filters.map((filter) => filter.envelope());
     const [first] = envelopes;
     const isSame = (other: Envelope | null): other is Envelope =>
       other !== null &&

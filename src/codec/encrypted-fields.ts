@@ -1,0 +1,119 @@
+/**
+ * Finds the fields that a schema's rules encrypt (docs/contract/schema-payloads.md §6).
+ *
+ * A rule names tags. A field has the tags that its schema gives it, and those that the registry's metadata gives to
+ * its full name. Its text or bytes are then ciphertext, also inside unions, lists and maps. The fields of a nested
+ * record have their own tags.
+ *
+ * Invariant: in doubt a field counts as encrypted, because a fault is seen and a wrong "no" is not.
+ */
+import { resolveAvro } from './avro/resolve.js';
+import type { AvroSchema } from './avro/schema.js';
+import type { ProtobufSchema } from './protobuf/message.js';
+import { ANY_STEP, avroTree, jsonSchemaTree, protobufTree, type SchemaTree } from './schema-trees.js';
+import type { EncryptedFields, Encryption, EncryptionRules, ValueRead } from './schema-source.js';
+
+type Schema = AvroSchema | ProtobufSchema;
+
+/** A schema of 1 MiB has about 40,000 types. Only a JSON Schema whose references multiply needs more steps. */
+const STEPS_MAX = 200_000;
+
+/** In a JSON Schema a field's name is its path, so recursion gives endless names. Nobody tags one of this length. */
+const NAME_LENGTH_MAX = 512;
+
+export class SchemaEncryption implements Encryption<Schema> {
+  private readonly rules: EncryptionRules;
+  /** By writer, and then by reader. The rules stand for a writer or reader that is missing. */
+  private readonly known = new WeakMap<object, WeakMap<object, EncryptedFields>>();
+
+  constructor(rules: EncryptionRules) {
+    this.rules = rules;
+  }
+
+  fieldsOf(writer: Schema | null, reader: Schema | undefined): EncryptedFields {
+    const { rules, known } = this;
+    if (!known.has(writer ?? rules)) known.set(writer ?? rules, new WeakMap());
+    const byReader = known.get(writer ?? rules)!;
+    if (!byReader.has(reader ?? rules)) byReader.set(reader ?? rules, this.find(writer, reader));
+    return byReader.get(reader ?? rules)!;
+  }
+
+  private find(writer: Schema | null, reader: Schema | undefined): EncryptedFields {
+    const { rules } = this;
+    if (writer === null) return fieldsIn(jsonSchemaTree(rules.jsonSchema ?? [], rules.names.length > 0), rules);
+    if (writer.family === 'protobuf') return fieldsIn(protobufTree(writer), rules);
+    return fieldsIn(avroTree(reader?.family === 'avro' ? resolveAvro(writer, reader) : writer), rules);
+  }
+}
+
+function fieldsIn<Type>(tree: SchemaTree<Type>, rules: EncryptionRules): EncryptedFields {
+  const answers = new WeakMap<ValueRead, string | undefined>();
+  return (read) => {
+    if (!answers.has(read)) answers.set(read, firstEncrypted(tree, rules, read));
+    return answers.get(read);
+  };
+}
+
+/** A type that the search has come to, `depth` steps into the path, inside the field `name`. */
+interface Visit<Type> {
+  readonly type: Type;
+  readonly depth: number;
+  readonly name: string;
+  readonly isTagged: boolean;
+}
+
+function firstEncrypted<Type>(
+  tree: SchemaTree<Type>,
+  rules: EncryptionRules,
+  { path, isDeep }: ValueRead,
+): string | undefined {
+  const seen = new Map<Type, Set<string>>();
+  const visits: Visit<Type>[] = [{ type: tree.root, depth: 0, name: '$', isTagged: false }];
+  // The list grows during the loop.
+  for (const { type, depth, name, isTagged } of visits) {
+    const parts = tree.partsOf(type, name);
+    if (parts === 'unknown' || visits.length > STEPS_MAX || (parts === 'scalar' && isTagged)) return name;
+    if (parts === 'scalar') continue;
+    for (const part of parts) {
+      const { step, name: ownName = name, tags = [] } = part;
+      const isBelow = step !== undefined && depth === path.length;
+      if (isBelow ? !isDeep : step !== undefined && !fits(step, path[depth])) continue;
+      const isField = typeof step === 'string';
+      const visit = {
+        type: part.type,
+        depth: step === undefined || isBelow ? depth : depth + 1,
+        name: ownName,
+        isTagged: (isField ? isNamed(rules, ownName) : isTagged) || tags.some((tag) => rules.tags.includes(tag)),
+      };
+      const key = `${visit.depth} ${visit.isTagged} ${tree.namesArePaths ? ownName : ''}`;
+      const keys = seen.get(visit.type) ?? new Set<string>();
+      if (keys.has(key) || (tree.namesArePaths && ownName.length > NAME_LENGTH_MAX)) continue;
+      seen.set(visit.type, keys.add(key));
+      visits.push(visit);
+    }
+  }
+  return undefined;
+}
+
+function fits(step: string | typeof ANY_STEP, wanted: ValueRead['path'][number] | undefined): boolean {
+  return step === ANY_STEP || wanted === null || step === wanted;
+}
+
+function isNamed({ names }: EncryptionRules, name: string): boolean {
+  return names.some((pattern) => matches(pattern, name));
+}
+
+/** In Confluent's patterns `?` is one character and `*` any number, but no dot. `**` takes dots too. */
+function matches(pattern: string, name: string): boolean {
+  // For each length: whether the pattern so far matches that much of the name.
+  let reached = Array.from({ length: name.length + 1 }, (_, length) => length === 0);
+  for (const [token] of pattern.replaceAll('**.*', '**').matchAll(/\*\*|[^]/g)) {
+    const next = [token[0] === '*' && reached[0]!];
+    for (let at = 0; at < name.length; at++) {
+      const takes = token === '**' || (token === '*' || token === '?' ? name[at] !== '.' : name[at] === token);
+      next.push(token[0] === '*' ? reached[at + 1]! || (takes && next[at]!) : takes && reached[at]!);
+    }
+    reached = next;
+  }
+  return reached[name.length]!;
+}

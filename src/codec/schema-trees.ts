@@ -1,0 +1,137 @@
+/**
+ * Shows Avro, Protobuf and JSON Schemas in one form: types, their parts, and the names and tags of their fields.
+ * `encrypted-fields.ts` searches it. A field's name is the one by which Confluent's metadata tags it.
+ */
+import type { AvroSchema, AvroType } from './avro/schema.js';
+import type { ProtobufField, ProtobufMessage, ProtobufSchema } from './protobuf/message.js';
+import type { SchemaReference } from './schema-source.js';
+
+/** The step to any element of a list, or any value of a map. */
+export const ANY_STEP = 0;
+
+interface Part<Type> {
+  readonly type: Type;
+  /** A field's key, or ANY_STEP. A branch of a union takes no step. */
+  readonly step?: string | typeof ANY_STEP;
+  /** The full name, if it differs from that of the field around it. */
+  readonly name?: string;
+  readonly tags?: readonly string[] | undefined;
+}
+
+export interface SchemaTree<Type> {
+  readonly root: Type;
+  /** True if a type's fields have other names wherever the type is used, and the names matter. */
+  readonly namesArePaths: boolean;
+  /** `name` is that of the field around the type. */
+  partsOf(type: Type, name: string): readonly Part<Type>[] | 'scalar' | 'unknown';
+}
+
+export function avroTree({ root }: AvroSchema): SchemaTree<AvroType> {
+  return {
+    root,
+    namesArePaths: false,
+    partsOf(type) {
+      switch (type.kind) {
+        case 'record':
+          return type.fields.map(({ name, type: own, tags, writtenName = `${type.name}.${name}` }) => ({
+            type: own,
+            step: name,
+            name: writtenName,
+            tags,
+          }));
+        case 'union':
+          return type.branches.map((branch) => ({ type: branch }));
+        case 'array':
+        case 'map':
+          return [{ type: type.kind === 'array' ? type.items : type.values, step: ANY_STEP }];
+        default:
+          return type.kind === 'string' || type.kind === 'bytes' || type.kind === 'fixed' ? 'scalar' : [];
+      }
+    },
+  };
+}
+
+/** A field stands for its whole value: a list, a map or a single one. Null is text or bytes. */
+type ProtobufType = ProtobufMessage | ProtobufField | null;
+
+export function protobufTree({ root }: ProtobufSchema): SchemaTree<ProtobufType> {
+  return {
+    root,
+    namesArePaths: false,
+    partsOf(type) {
+      if (type === null) return 'scalar';
+      if ('fields' in type) {
+        // `cel` sees a wrapper such as `StringValue` as its value.
+        if (type.name.startsWith('google.protobuf.')) return 'scalar';
+        return type.fields.map((field) => ({
+          type: field,
+          step: field.name,
+          name: `${type.name}.${field.name}`,
+          tags: field.tags,
+        }));
+      }
+      const { message, shape } = type;
+      if (message === null && type.type !== 'string' && type.type !== 'bytes') return [];
+      if (shape === 'singular') return [{ type: message }];
+      const value = message?.isMapEntry || message?.isWrittenEntry ? message.byNumber.get(2) : undefined;
+      // A filter sees entries as a map or as a list.
+      const asMap = value && ({ type: value, step: ANY_STEP, tags: value.tags } as const);
+      return [{ type: message, step: ANY_STEP }, ...(asMap ? [asMap] : [])];
+    },
+  };
+}
+
+type JsonObject = Readonly<Record<string, unknown>>;
+
+/** The first document is the schema, and the others are its references. */
+export function jsonSchemaTree(texts: readonly SchemaReference[], namesArePaths: boolean): SchemaTree<unknown> {
+  const documents = texts.map(({ name, text }) => ({ name, root: parsed(text) }));
+  /** The document of each schema that was reached, for its `$ref`. */
+  const rootOf = new Map<unknown, unknown>(documents.map(({ root }) => [root, root]));
+
+  function referredBy(ref: string, from: unknown): Part<unknown> | undefined {
+    const [file = '', pointer = ''] = ref.split('#');
+    const root =
+      file === '' ? from : documents.find((one) => one.name === file || memberOf(one.root, '$id') === file)?.root;
+    const steps = pointer.split('/').map((step) => step.replaceAll('~1', '/').replaceAll('~0', '~'));
+    const type = steps[0] === '' ? steps.slice(1).reduce(memberOf, root) : undefined;
+    if (type === undefined) return undefined;
+    rootOf.set(type, root);
+    return { type };
+  }
+
+  function partsOf(type: unknown, name: string): ReturnType<SchemaTree<unknown>['partsOf']> {
+    if (type === undefined) return 'unknown';
+    const listed = (...keys: string[]): unknown[] => keys.flatMap((key) => memberOf(type, key) ?? []);
+    const parts: Part<unknown>[] = [
+      ...Object.entries(memberOf(type, 'properties') ?? {}).map(([step, own]) => ({
+        type: own,
+        step,
+        name: `${name}.${step}`,
+      })),
+      ...listed('items', 'prefixItems').map((own) => ({ type: own, step: ANY_STEP, name: `${name}[0]` }) as const),
+      ...listed('allOf', 'anyOf', 'oneOf').map((own) => ({ type: own })),
+    ];
+    for (const part of parts) rootOf.set(part.type, rootOf.get(type));
+    const ref = memberOf(type, '$ref');
+    if (typeof ref === 'string') parts.push(referredBy(ref, rootOf.get(type)) ?? { type: undefined });
+    if (parts.length === 0) return 'scalar';
+    return parts.map((part) => ({ ...part, tags: [memberOf(part.type, 'confluent:tags') ?? []].flat().map(String) }));
+  }
+
+  return { root: documents[0]?.root, namesArePaths, partsOf };
+}
+
+function parsed(text: string): unknown {
+  try {
+    return JSON.parse(text);
+  } catch {
+    return undefined;
+  }
+}
+
+function memberOf(value: unknown, key: string): unknown {
+  return typeof value === 'object' && value !== null && Object.hasOwn(value, key)
+    ? (value as JsonObject)[key]
+    : undefined;
+}

@@ -1,0 +1,98 @@
+/**
+ * Says which values of a payload and a key decide a leaf, so that a leaf on ciphertext can be a fault
+ * (docs/contract/schema-payloads.md §6).
+ *
+ * `items.exists(i, i.sku == "A")` reads the list `items` and every `items[].sku`, but no other field of an item. A test
+ * for presence or null reads nothing, because encryption changes neither.
+ */
+import type { ValueRead } from '../codec/schema-source.js';
+import { forEachLeaf, type Leaf, type Predicate, type ValueLeaf } from './ir.js';
+import { type ExpressionLeaf, operandsOf, type Term } from './term.js';
+
+export interface LeafRead extends ValueRead {
+  readonly part: 'payload' | 'key';
+}
+
+type Place = Omit<LeafRead, 'isDeep'>;
+
+const READS = new WeakMap<Leaf, readonly LeafRead[]>();
+
+/** Returns the same objects for the same leaf. */
+export function readsOf(leaf: Leaf): readonly LeafRead[] {
+  if (!READS.has(leaf)) READS.set(leaf, leaf.node === 'expression' ? readsOfExpression(leaf) : readsOfValue(leaf));
+  return READS.get(leaf)!;
+}
+
+export function readsBelow(predicate: Predicate): LeafRead[] {
+  const reads: LeafRead[] = [];
+  forEachLeaf(predicate, (leaf) => reads.push(...readsOf(leaf)));
+  return reads;
+}
+
+/** `element` is the path of the elements of the innermost `some`. */
+function readsOfValue(leaf: ValueLeaf, element: ValueRead['path'] = []): LeafRead[] {
+  const { source } = leaf;
+  if (leaf.node === 'presence' || leaf.node === 'constant') return [];
+  if (leaf.node === 'compare' && leaf.literals.every(({ kind }) => kind === 'null')) return [];
+  if (source.from === 'header' || source.from === 'metadata') return [];
+  const steps = 'steps' in source ? source.steps.map(({ key, index }) => (index < 0 ? key : null)) : [];
+  const path = [...(source.from === 'element' ? element : source.path), ...steps];
+  const reads: LeafRead[] = [{ part: 'payload', path, isDeep: leaf.node !== 'some' }];
+  if (leaf.node === 'some' && leaf.where !== null)
+    forEachLeaf(leaf.where, (inner) => reads.push(...readsOfValue(inner as ValueLeaf, [...path, null])));
+  return reads;
+}
+
+function readsOfExpression({ inputs, term: whole }: ExpressionLeaf): LeafRead[] {
+  const reads: LeafRead[] = [];
+  /** Where the elements of each enclosing loop are. */
+  const variables: (Place | undefined)[] = [];
+
+  function read(term: Term, isDeep: boolean): Place | undefined {
+    const place = placeOf(term);
+    if (place !== undefined) reads.push({ ...place, isDeep });
+    return place;
+  }
+
+  /** Returns where a term's value is if it is only looked up. Otherwise notes what it is computed from. */
+  function placeOf(term: Term): Place | undefined {
+    switch (term.term) {
+      case 'input': {
+        const input = inputs[term.index]!;
+        if (input.from === 'key') return { part: 'key', path: input.keyPath };
+        if (input.from === 'search') reads.push({ part: 'key', path: [], isDeep: true });
+        return 'path' in input ? { part: 'payload', path: input.path } : undefined;
+      }
+      case 'variable':
+        return variables[term.level];
+      case 'member': {
+        const { key } = term;
+        read(key, true);
+        return inside(placeOf(term.of), key.term === 'constant' && typeof key.value === 'string' ? key.value : null);
+      }
+      case 'quantify':
+        variables[term.level] = inside(read(term.of, false), null);
+        return void read(term.where, true);
+      case 'has':
+      case 'size':
+        return void read(term.of, false);
+      default: {
+        const operands = operandsOf(term);
+        const testsNull =
+          term.term === 'relation' && operands.some((one) => one.term === 'constant' && one.value === null);
+        for (const operand of operands) {
+          if (testsNull) placeOf(operand);
+          else read(operand, true);
+        }
+        return undefined;
+      }
+    }
+  }
+
+  read(whole, true);
+  return reads;
+}
+
+function inside(place: Place | undefined, step: string | null): Place | undefined {
+  return place && { part: place.part, path: [...place.path, step] };
+}
