@@ -12,6 +12,7 @@ export { ConsumerGroup, ConsumerGroupSetupError, type CreateGroupOptions, type R
 export { GroupFilter, type BoundFilter, type ConfigureOptions, type GroupPreview } from './group-filter.js';
 export {
   SavedFilters,
+  type CheckTarget,
   type DropOptions,
   type FilterListOptions,
   type ListOptions,
@@ -68,6 +69,7 @@ export type {
   PartitionWait,
   ViewReader,
 } from '../wire/group-status.js';
+export type { FilterCheck, Finding } from '../wire/filter-request.js';
 export type { OffsetFall, ViewCheck, ViewObject, ViewProblem, ViewStatus } from '../wire/views.js';
 export type { DeclaredField, Field, FieldsReply, FieldsRequest, TopValue } from '../wire/browse/fields.js';
 export type { Source, TopicEntry, TopicPartition } from '../wire/browse/topics.js';
@@ -75,7 +77,7 @@ export type { LeftOut } from '../wire/page.js';
 export type { Warning } from '../wire/warnings.js';
 export type { PayloadCodec } from '../core/codecs.js';
 export type { ErrorCode } from '../core/error-codes.js';
-export { faultAdvice, faultText } from '../core/record/fault-advice.js';
+export { faultAdvice, faultText, maySkip } from '../core/record/fault-advice.js';
 export { cel, celField, type Expression, type ExpressionValue } from '../filter/dialect/cel/build.js';
 export * as iii from '../filter/dialect/iii/build.js';
 export * as laser from '../filter/dialect/laser/build.js';

@@ -142,3 +142,44 @@ it(`a backup of release 0.2.0 is restored into ${kind} whole`, async () => {
   expect(await catalog.offset(BILLING, 0)).toEqual({ offset: 7, log_identity: 'iggy@7=00000000-0/693' });
   await catalog.close();
 });
+
+describe('release 0.3.0, with an active, a paused and a deleted view', () => {
+  const backup = resolve(RELEASE, '../release-0.3.0/catalog-backup.jsonl');
+
+  it('has its catalog backed up as it is', async () => {
+    const [place, file] = [inFile(), newFile()];
+    copyFileSync(resolve(backup, '../catalog.db'), place.file);
+    expect(await checkCatalog(place)).toEqual([]);
+    await backupCatalog(place, file);
+    expect(readFileSync(file, 'utf8')).toBe(readFileSync(backup, 'utf8'));
+  });
+
+  it.each([
+    ['its catalog', inFile, (place: CatalogPlace) => copyFileSync(resolve(backup, '../catalog.db'), place.file)],
+    [`its backup in ${kind}`, () => databases.createPlace(), (place: CatalogPlace) => restoreCatalog(place, backup)],
+  ])('has %s migrated, and a later backup keeps take-overs but no commits', async (_, newPlace, fill) => {
+    const [place, copy, file] = [newPlace(), databases.createPlace(), newFile()];
+    await fill(place);
+    const catalog = (await openCatalog({ ...place, ...DEFAULT_SETTINGS }))!;
+    const views = await catalog.views('kafka');
+    expect(views.map(({ name, state }) => `${name} ${state}`)).toEqual(['eu active', 'uk paused', 'us deleted']);
+    const ids = views.map(({ topic_id }) => topic_id);
+    await catalog.topicNotes.noteTakeOver(ids[0]!, { formerLimit: '5000' });
+    await catalog.topicNotes.noteTakeOver(ids[1]!, { formerLimit: null });
+    const change = { topicId: ids[0]!, group: 'billing', before: [], offsets: [{ partition: 0, offset: 7 }] };
+    expect(await catalog.topicNotes.noteGroups([change, change])).toEqual([change]);
+    await catalog.close();
+
+    await backupCatalog(place, file);
+    await restoreCatalog(copy, file);
+    const again = (await openCatalog({ ...copy, ...DEFAULT_SETTINGS }))!;
+    expect(await again.views('kafka')).toEqual(views);
+    expect(await Promise.all(ids.map((id) => again.topicNotes.takeOverOf(id)))).toEqual([
+      { formerLimit: '5000' },
+      { formerLimit: null },
+      undefined,
+    ]);
+    expect(await again.topicNotes.groupsOf(ids)).toEqual([]);
+    await again.close();
+  });
+});

@@ -4,7 +4,15 @@
  */
 import type { VNode } from 'preact';
 import { useState } from 'preact/hooks';
-import { faultText, type GroupFault, type GroupStatus, type ViewStatus, type Winnow } from '../../client/client.js';
+import {
+  faultAdvice,
+  faultText,
+  type GroupFault,
+  type GroupStatus,
+  maySkip,
+  type ViewStatus,
+  type Winnow,
+} from '../../client/client.js';
 import { definitionOf } from '../deliver/definition.js';
 import { FilterDiff } from '../deliver/filter-diff.js';
 import { groupOf } from '../deliver/target.js';
@@ -12,7 +20,7 @@ import { go } from '../parts/address.js';
 import { type Action, Dialog, type DialogProps } from '../parts/dialog.js';
 import { counted } from '../parts/format.js';
 import { useSession } from '../parts/session.js';
-import { Loaded } from '../parts/states.js';
+import { Loaded, Notes } from '../parts/states.js';
 import { listOf, useLoad } from '../parts/use-load.js';
 import { isView, nameOf, type Status } from './standing.js';
 import { groupAt, placeOfStatus } from './watched.js';
@@ -53,17 +61,20 @@ export function SkipDialog({ fault, ...asked }: Asked & { fault: GroupFault }): 
   const run = (): Promise<unknown> =>
     (isView(status) ? winnow.view(status.name) : groupAt(winnow, status)).skip(partition, offset);
   return (
-    <Confirm {...asked} title={`Skip ${record}?`} label="Skip" isRisky run={run} done={`Skipped ${record}.`}>
+    <Confirm
+      {...asked}
+      title={`Skip ${record}?`}
+      label={maySkip(fault) ? 'Skip' : 'Skip anyway'}
+      isRisky
+      run={run}
+      done={`Skipped ${record}.`}
+    >
       <p>
         The consumers of <b>{nameOf(status)}</b> won't receive this record, and go on behind it without a restart. The
         record stays in the topic.
       </p>
       <pre class="muted">{faultText(fault)}</pre>
-      {/^(missing|unknown)_schema$/.test(fault.reason) && (
-        <p class="note warn">
-          This record only lacks its schema. It may match, and the next ones probably lack it too.
-        </p>
-      )}
+      <Notes texts={[!maySkip(fault) && `This record is probably not broken, and may match. ${faultAdvice(fault)}`]} />
     </Confirm>
   );
 }

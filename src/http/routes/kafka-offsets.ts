@@ -1,6 +1,6 @@
 /**
  * Keeps acknowledgments and resets from reporting a move of a group whose offsets are in Kafka (docs/contract/catalog.md
- * §8). Winnow doesn't write to Kafka's groups: it would do that with its own login, not with the caller's.
+ * §8). Winnow doesn't move Kafka's groups for a caller: it would do that with its own login, not with the caller's.
  */
 import type { Progress, ResetTarget } from '../../catalog/catalog.js';
 import { addressText } from '../../config/broker-url.js';

@@ -46,6 +46,20 @@ beforeAll(async () => {
   await admin.createAcls({
     acl: [
       ...seeing.map((operation) => ({ ...allowed, resourceName: '*', resourcePatternType: LITERAL, operation })),
+      {
+        ...allowed,
+        resourceType: AclResourceTypes.GROUP,
+        resourceName: '*',
+        resourcePatternType: LITERAL,
+        operation: AclOperationTypes.DESCRIBE,
+      },
+      {
+        ...allowed,
+        resourceType: AclResourceTypes.GROUP,
+        resourceName: 'free',
+        resourcePatternType: PREFIXED,
+        operation: AclOperationTypes.READ,
+      },
       { ...allowed, resourceName: 'free', resourcePatternType: PREFIXED, operation: AclOperationTypes.ALL },
     ],
   });
@@ -156,6 +170,27 @@ it('an ordinary empty topic is closed and grown, but is open again if the catalo
   await expect(one.view('free-refused').create('orders', { filter_id: id, revision: 1 })).rejects.toThrow('archived');
   await write('free-refused');
   expect(await partitionsOf('free-refused')).toBe(1);
+});
+
+it('a topic is given back only with its groups at 0, and the login moves those that it may', async () => {
+  const topic = 'free-retry';
+  await createTopic(topic, 1, { configEntries: [{ name: 'max.message.bytes', value: '5000' }] });
+  const view = one.view(topic);
+  await view.create('orders', EU);
+  const commit = (groupId: string, offset: string) =>
+    admin.setOffsets({ groupId, topic, partitions: [{ partition: 1, offset }] });
+  for (const group of ['free-billing', 'audit']) await commit(group, '500');
+  expect(await view.delete()).toMatchObject({ warnings: [{ reason: 'topic_kept' }] });
+  expect(await adviceOf(view.delete({ giveBack: true }))).toContain('may not move the group audit');
+  await expect(write(topic)).rejects.toMatchObject({ type: 'MESSAGE_TOO_LARGE' });
+
+  await commit('audit', '0');
+  expect(await other.view(topic).delete({ giveBack: true })).toMatchObject({
+    warnings: [{ reason: 'topic_given_back' }],
+  });
+  await write(topic);
+  const [found] = await admin.fetchOffsets({ groupId: 'free-billing', topics: [topic] });
+  expect(found!.partitions).toContainEqual(expect.objectContaining({ partition: 1, offset: '0' }));
 });
 
 it('a topic whose records were all deleted is not adopted', async () => {

@@ -1,0 +1,59 @@
+/** What the console says and does about the empty topic of a view, against a mock cluster. */
+import { afterAll, beforeAll, expect, it } from 'vitest';
+import { cel } from '../../../src/client/client.js';
+import { AdminBroker } from '../../support/kafka/admin-broker.js';
+import { expectAccessible, shoot, Stage } from './stage.js';
+
+let broker: AdminBroker;
+beforeAll(async () => {
+  broker = await AdminBroker.start();
+  broker.add('orders', { end: 100 });
+});
+afterAll(() => broker.stop());
+const stage = new Stage(() => broker.env);
+
+async function takeOver(name: string, offsets: number[]): Promise<void> {
+  broker.add(name, { limit: '5000' });
+  await stage.winnow.view(name).create('orders', cel`region == "eu"`);
+  broker.commits.set('billing', name);
+  broker.offsets.set('billing', offsets);
+}
+
+it('keeps a topic that has offsets, says so, and gives it back when asked again', async () => {
+  await takeOver('retry', [0, 0, 7]);
+  const page = await stage.open('view', { name: 'retry' });
+  const dialog = page.getByRole('dialog');
+  await page.getByRole('button', { name: 'Delete' }).click();
+  await dialog.getByText('The topic retry existed before the view.').waitFor();
+  await dialog.getByRole('button', { name: 'Delete' }).click();
+  await page.getByRole('status').getByText('it holds the offsets of the group billing').waitFor();
+  await page.getByText('deleted', { exact: true }).waitFor();
+  await shoot(page, 'view-topic-kept');
+  expect(broker.topics.get('retry')).toMatchObject({ limit: '1' });
+
+  await page.getByRole('button', { name: 'Delete' }).click();
+  await dialog.getByText('Its groups are moved to offset 0').waitFor();
+  await expectAccessible(page);
+  await shoot(page, 'view-give-back');
+  await dialog.getByRole('button', { name: 'Delete' }).click();
+  await page.getByRole('heading', { name: 'Views and groups' }).waitFor();
+  expect([broker.topics.get('retry')!.limit, broker.offsets.get('billing')]).toEqual(['5000', [0, 0, 0]]);
+});
+
+it('shows a group that fell to 0 with the command that restores it', async () => {
+  await takeOver('eu', [0, 0, 50]);
+  await stage.winnow.view('eu').status();
+  broker.offsets.set('billing', [0, 0, 0]);
+  const page = await stage.open('view', { name: 'eu' });
+  await page.getByText('a group fell to 0').waitFor();
+  expect(await page.getByRole('region', { name: 'Consumer groups' }).innerText()).toMatch(
+    /from 50 in partition 2\.[^]*--topic eu:2 --to-offset 50 --execute/,
+  );
+  await shoot(page, 'view-fell-to-zero');
+});
+
+it("doesn't show a search of a view's name as one without matches", async () => {
+  await takeOver('uk', []);
+  const page = await stage.open('search', { broker: 'kafka', stream: 'kafka', topic: 'uk' });
+  expect(await page.getByText("Topic uk is a view's empty topic.").first().innerText()).toContain('its base orders');
+});
