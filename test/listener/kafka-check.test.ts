@@ -13,13 +13,15 @@ function problemsOf(status: Partial<GroupStatus>): string[] {
   return readerProblems(whole, groupSubject(whole));
 }
 
-function stuckAt(reason: string): string {
-  const last_fault = { partition_id: 2, offset: 9, at_micros: 0, reason, schema_id: 7, detail: 'why' };
+function stuckAt(reason: string, named: object = { schema_id: 7 }): string {
+  const last_fault = { partition_id: 2, offset: 9, at_micros: 0, reason, ...named, detail: 'why' };
   return problemsOf({ partitions: [{ partition_id: 2, stuck: true, last_fault }] }).join();
 }
 
 it('gives the command that skips a broken record', () => {
-  expect(stuckAt('malformed')).toMatch(/winnow group skip s t g --partition 2 --offset 9$/);
+  expect(stuckAt('malformed', {})).toMatch(/winnow group skip s t g --partition 2 --offset 9$/);
+  // A serializer that names a schema writes sound records, so the schema is more likely wrong.
+  expect(stuckAt('malformed')).not.toContain('skip');
 });
 
 it.each([

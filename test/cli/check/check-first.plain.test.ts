@@ -164,6 +164,17 @@ describe('--strict', () => {
     await expectFinding(/compaction_not_checked.*DescribeConfigs/, `group create kafka orders ${name} --where a==1`);
   });
 
+  it('refuses if the broker fails, and --prune then keeps the namesake of a new group', async () => {
+    await expectPass(`group create shop orders ${name} --where has(region)`);
+    const down = await AdminBroker.start();
+    const other = await serviceWith({ ...down.env, WINNOW_STORES_DATA: store }, { catalog });
+    down.stop();
+    const path = file(`[groups.kafka.orders.${name}]`);
+    const pruned = await run('apply --prune', path, '--address', other.address);
+    expect(pruned).toMatchObject({ code: 2, error: expect.stringContaining("couldn't be checked") });
+    await expectFinding(/topic_not_checked/, `group create kafka orders ${name}`, '--address', other.address);
+  });
+
   it('refuses if the service is older than the check', async () => {
     const real = globalThis.fetch;
     const spy = vi
