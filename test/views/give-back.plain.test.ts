@@ -10,6 +10,7 @@ import { Refusal } from '../../src/core/error-codes.js';
 import { runHere } from '../cli/run-here.js';
 import { PAID } from '../support/catalog/catalog-scene.js';
 import { testDatabases } from '../support/catalog/databases.js';
+import type { Ended } from '../support/command.js';
 import { ask, serviceWith, stopServices, type TestService } from '../support/http-service.js';
 import { AdminBroker } from '../support/kafka/admin-broker.js';
 import { newFolder, removeFolders } from '../support/scan/column-store.js';
@@ -65,6 +66,14 @@ const reasonsOf = async (options?: DeleteViewOptions) =>
   (await view.delete(options)).warnings?.map((one) => one.reason);
 const command = (...words: string[]) => runHere([...words, '--address', service.address]);
 
+/** Applies a file that has all views but this test's. */
+async function prune(): Promise<Ended> {
+  const others = (await command('export')).out.replace(new RegExp(`\\[views\\.${name}\\][^[]*`), '');
+  const file = join(newFolder(), 'winnow.toml');
+  writeFileSync(file, others || '[filters.kept]\nfilter = "a == 1"\n');
+  return command('apply', file, '--prune');
+}
+
 describe('a topic on which no group has offsets', () => {
   it.each([null, '5000'])('gets its limit %s back, however often it is taken over', async (limit) => {
     await takeOver(limit);
@@ -116,13 +125,7 @@ describe('a topic on which no group has offsets', () => {
 
   it('is given back by apply --prune', async () => {
     await takeOver();
-    const { out } = await command('export');
-    const file = join(newFolder(), 'winnow.toml');
-    writeFileSync(
-      file,
-      `${out.replace(new RegExp(`\\[views\\.${name}\\][^[]*`), '')}\n[filters.kept]\nfilter = "a == 1"\n`,
-    );
-    expect(await command('apply', file, '--prune')).toMatchObject({ code: 0 });
+    expect(await prune()).toMatchObject({ code: 0 });
     expect(await standing()).toEqual(['5000', 'forgotten']);
   });
 });
@@ -136,6 +139,7 @@ describe('a topic on which groups have offsets', () => {
   it('stays as it is until the command that is named moves them to 0 and gives it back', async () => {
     const { out } = await command('view', 'delete', name);
     expect(out).toContain('the offsets of the group billing');
+    expect((await command('view', 'show', name)).out).toContain(`winnow view delete ${name} --give-back`);
     expect([await standing(), broker.offsets.get('billing')]).toEqual([
       ['1', 'deleted'],
       [50, 0, 7],
@@ -151,6 +155,12 @@ describe('a topic on which groups have offsets', () => {
       { partition_id: 2, offset: 7 },
     ];
     expect(service.lines).toContainEqual(expect.objectContaining({ view: name, group: 'billing', partitions }));
+  });
+
+  it('stays locked after apply --prune, which names that command too', async () => {
+    const { out, error } = await prune();
+    expect(out + error).toContain(`run: winnow view delete ${name} --give-back`);
+    expect(await standing()).toEqual(['1', 'deleted']);
   });
 
   it('keeps its former limit in mind while the view is deleted and created again', async () => {

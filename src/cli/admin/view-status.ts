@@ -41,6 +41,8 @@ function stateText(view: ViewObject & Partial<ViewStatus>): string {
 export function definitionLines(view: ViewObject & Partial<ViewStatus>, more: readonly Member[] = []): string[] {
   const { name, topic, revision, saved_filter, validate, problems = [] } = view;
   const resume = resumeHint(view);
+  const isKept = view.state === 'deleted' && view.taken_over === true;
+  const giveBack = commandText('winnow view delete', [name], '--give-back');
   const options = Object.entries({ ...revision?.beside, ...(validate && { validate }) }).map(
     ([option, value]) => `${option}=${String(value)}`,
   );
@@ -51,6 +53,7 @@ export function definitionLines(view: ViewObject & Partial<ViewStatus>, more: re
     ['saved as', saved_filter && `${saved_filter}, revision ${revision?.revision}`],
     ['options', options.join(' ')],
     ['state', stateText(view) + (resume === undefined ? '' : `. ${resume}`)],
+    ['locked', isKept ? `Its topic existed before the view. To give it back: ${giveBack}` : undefined],
     ...problems.map(({ detail }): Member => ['problem', detail]),
     ...more,
   ]);
