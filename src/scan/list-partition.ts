@@ -38,6 +38,7 @@ export function wantedRecords(
 ): WantedRecords {
   const offsets: number[] = [];
   const timestamps: number[] = [];
+  const before = new Set<number>();
   let isLast = false;
   let isContinued = false;
   // Keyed by offset, because many groups are often at the same record.
@@ -57,12 +58,15 @@ export function wantedRecords(
     else if (typeof real === 'string') offsets.push(0);
     else if ('offset' in real) offsets.push(Number(real.offset));
     else timestamps.push(millisecondsOf(real.timestamp));
+    if (typeof start === 'object' && 'offset' in start) before.add(Number(start.offset) - 1);
   }
+  for (const offset of [-1, ...stamps.keys()]) before.delete(offset);
   return {
     isolation,
     isLast,
     isContinued,
     stamps: [...stamps.values()],
+    ...(before.size > 0 && { before: [...before] }),
     ...(offsets.length === 0 ? {} : { offset: Math.min(...offsets) }),
     ...(timestamps.length === 0 ? {} : { timestamp: Math.min(...timestamps) }),
   };

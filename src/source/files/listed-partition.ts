@@ -38,6 +38,8 @@ export interface WantedRecords {
   readonly isContinued?: boolean;
   /** The records that identify the log to its readers. Kafka logs have an id instead. */
   readonly stamps?: readonly WantedStamp[];
+  /** The offsets just before starts that have no stamp yet. A reader that finds nothing new is known by that record. */
+  readonly before?: readonly number[];
 }
 
 /** A record to stamp, given by its last known stamp or just its offset. */

@@ -32,6 +32,7 @@ import type {
   SegmentFile,
   TopicName,
   WantedRecords,
+  WantedStamp,
 } from './listed-partition.js';
 import { searchStamps } from './record-stamps.js';
 import { fileNameOf, offsetsNamed } from './segment-name.js';
@@ -73,7 +74,7 @@ export function listPartitionFolder(
   if (segments.length === 0) return { seen, partition: { ...listed, segments: [] } };
   const files = { folder: new FileFolder(path, `partition ${folder}`, field), names, segments };
   if (layout !== 'kafka') {
-    const { stamps: sought = [] } = wanted;
+    const sought = [...(wanted.stamps ?? []), ...mayBeLast(segments, wanted.before ?? [])];
     const search = searchStamps({ ...files, isGapless: layout === 'iggy' }, cursor, sought, seen.stamps, isOver);
     if (search.done < sought.length) return { seen: { stamps: search } };
     const { stamps, end } = search;
@@ -101,6 +102,16 @@ function segmentsIn(path: string, names: readonly string[], field: string): Segm
     if (found !== undefined) segments.push({ baseOffset, ...fileSeen(found) });
   }
   return segments;
+}
+
+/** Iggy's files have about 1 GiB. A search in a much larger one might outlast the listing's 10 s every time. */
+const SEARCHED_FILE_BYTES_MAX = 2 ** 31;
+
+/** A reader can only wait behind a record of the last file that has any. */
+function mayBeLast(segments: readonly SegmentFile[], offsets: readonly number[]): WantedStamp[] {
+  const last = segments.findLast(({ length }) => length > 0);
+  if (last === undefined || last.length > SEARCHED_FILE_BYTES_MAX) return [];
+  return offsets.filter((offset) => offset >= last.baseOffset).map((offset) => ({ offset }));
 }
 
 /** The segments that may hold a wanted record, as far as their names tell. */

@@ -107,6 +107,13 @@ describe.each([
     expect((await read()).offsets).toEqual(runs.flat().map(({ offset }) => offset));
   });
 
+  it('is refused if it has only waited at the end of a log that then lost its tail', async () => {
+    const { read, replace } = await setUp();
+    const { continuation } = await read({ offset: 10 });
+    replace(records(0, 4), records(5, 20, 2));
+    expect(await read({ continue: continuation })).toMatchObject({ code: 'source_changed' });
+  });
+
   it('is refused if the purge comes between its read and its acknowledgment', async () => {
     const { read, ack, replace } = await setUp();
     await read();

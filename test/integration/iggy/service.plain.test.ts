@@ -126,6 +126,25 @@ describe.each(IGGY_VERSIONS)('on Iggy %s', (version) => {
     await expect(next()).rejects.toMatchObject({ code: 'source_changed' });
   });
 
+  it('a scan and a live search that have only waited are told of a purge', async () => {
+    const topic = newTopic(3);
+    const post = async (path: string, members: object) => {
+      const body = JSON.stringify({ broker: 'main', source: { stream: STREAM, topic }, ...members });
+      return (await ask(service, { path, body, headers: { authorization: 'Bearer all' } })).text;
+    };
+    const filter = { dialect: 'cel', filter_text: 'true' };
+    const scan = (start: object) =>
+      post('/v1/scan', { v: 1, partition_id: 0, filters: [{ id: 'f', ...filter }], start });
+    const live = (continuation?: string) =>
+      post('/v1/search', { ...filter, follow: true, offsets: { start: 3 }, deadline_ms: 100, continuation });
+    const tokenIn = (text: string): string => JSON.parse(text.trimEnd().split('\n').at(-1)!).continuation;
+    const [ofScan, ofSearch] = [tokenIn(await scan({ offset: 3 })), tokenIn(await live())];
+    iggy.purge(STREAM, topic);
+    write(topic, upTo(20).slice(10));
+    expect(await scan({ continue: ofScan })).toContain('source_changed');
+    expect(await live(ofSearch)).toContain('source_changed');
+  });
+
   it('a waiting scan wakes for a new record', async () => {
     const topic = newTopic(0);
     const filters = [{ id: 'f', filter_text: 'n >= 0', dialect: 'cel' }];
@@ -184,7 +203,7 @@ describe.each(IGGY_VERSIONS)('on Iggy %s', (version) => {
     expect(await nextOffsets(group)).toEqual(upTo(count));
   });
 
-  it.each(['latest', 2] as const)(
+  it.each(['latest', 2, new Date(START_US / 1000 + 1000)] as const)(
     'a group that was reset to %s is told of a purge before its first read',
     async (to) => {
       const topic = newTopic(3);

@@ -1,10 +1,11 @@
 /** Readers of a real partition whose leader changes. Node 1 is the controller, so the partition lives on nodes 2 and 3. */
 import { afterAll, beforeAll, expect, it, vi } from 'vitest';
+import { Winnow } from '../../../src/client/client.js';
 import { type BrokerSettings, readBrokerUrl } from '../../../src/config/broker-url.js';
 import { Cluster } from '../../../src/kafka/client/cluster.js';
 import { PartitionLog } from '../../../src/kafka/client/partition-log.js';
 import { newCatalog } from '../../support/catalog/catalog.js';
-import { serviceWith, stopServices, type TestService } from '../../support/http-service.js';
+import { ask, serviceWith, stopServices, type TestService } from '../../support/http-service.js';
 import { KafkaClient } from '../../support/kafka/kafka-broker-client.js';
 import { type KafkaBroker, startKafkaBroker } from '../../support/kafka/kafka-broker.js';
 import { KafkaGroup } from '../../support/kafka/kafka-group.js';
@@ -72,6 +73,20 @@ it('tells each reader where an unclean election cut the log, and minds no other'
   await group.follow(7);
   expect(await log.read(2, 2 ** 20, signal)).toMatchObject({ nextOffset: 7 });
   const late = { continue: group.lastPage!.continuation };
+  // These have only waited at the end. One group is reset there, and one stores an offset without an epoch.
+  const winnow = new Winnow({ address: service.address });
+  for (const name of ['reset', 'plain'])
+    await winnow.stream('main').topic(topic, { broker: 'main' }).consumerGroup(name).create();
+  const post = async (path: string, body: object) =>
+    JSON.parse((await ask(service, { path, body: JSON.stringify(body) })).text);
+  const request = { v: 1, source: { stream: 'main', topic }, broker: 'main', partition_id: 0 };
+  const read = (name: string, start: unknown) =>
+    post('/v1/scan', { ...request, filters: [{ id: 'f', group: name, start }] });
+  const waited = await read('plain', { offset: 7 });
+  const { mode, group_id, policy_generation } = waited.policy;
+  await post(`/v1/groups/main/${topic}/plain/acks`, { partition_id: 0, offset: 6, mode, group_id, policy_generation });
+  await read('plain', 'next');
+  await winnow.stream('main').topic(topic, { broker: 'main' }).consumerGroup('reset').reset(0, new Date('2200-01-01'));
 
   await second.kill();
   await third.restart();
@@ -80,6 +95,7 @@ it('tells each reader where an unclean election cut the log, and minds no other'
   const cut = { code: 'source_changed', detail: expect.stringContaining('at offset 3') };
   await expect(log.read(7, 2 ** 20, signal)).rejects.toMatchObject({ problem: cut });
   for (const start of ['next', late] as const) expect(JSON.parse((await group.read(start)).text)).toMatchObject(cut);
+  for (const name of ['reset', 'plain']) expect(await read(name, 'next')).toMatchObject(cut);
   expect(JSON.parse((await group.read(early)).text)).toMatchObject({ examined: 10 });
 
   await group.inClient().reset(0, { offset: 3 });

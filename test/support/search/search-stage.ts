@@ -6,6 +6,7 @@ import { loadConfig } from '../../../src/config/load.js';
 import { PROCESS_CLOCK } from '../../../src/core/clock.js';
 import type { KafkaLog } from '../../../src/kafka/client/kafka-log.js';
 import { LOG_END, LOG_START } from '../../../src/kafka/client/questions.js';
+import { DESCRIBE_CONFIGS } from '../../../src/kafka/protocol/admin-messages.js';
 import { FETCH, LIST_OFFSETS, METADATA, OFFSET_FOR_LEADER_EPOCH } from '../../../src/kafka/protocol/messages.js';
 import { loadModules } from '../../../src/pool/modules.js';
 import { ScanPool } from '../../../src/pool/scan-pool.js';
@@ -127,6 +128,13 @@ export class SearchStage {
       const topics = asked.map((topic) => ({ name: topic.name, id: this.topicId, partitions }));
       const brokers = [1, 2].map((nodeId) => ({ nodeId, host: 'broker.invalid', port: nodeId }));
       return METADATA.reply.write({ brokers, topics }, version);
+    }
+    if (name === 'DescribeConfigs') {
+      const { resources } = DESCRIBE_CONFIGS.request.read(body, version);
+      return DESCRIBE_CONFIGS.reply.write(
+        { results: resources.map((one) => ({ name: one.name, settings: [] })) },
+        version,
+      );
     }
     if (name === 'ListOffsets') {
       const partitions = LIST_OFFSETS.request.read(body, version).topics[0]!.partitions.map(({ index, timeMs }) => {
