@@ -294,7 +294,10 @@ async function openKafka(
     warn: (fields: object, message: string) => log.warn(fields, message),
     onFault: (fault: unknown) => log.error({ fault: faultPlace(fault) }, 'Kafka listener fault'),
   };
-  const onWithheld = (): void => filtering.metrics.fetches.recordWithheld('view_lost');
+  const onWithheld = (clientId: string, view: string): void => {
+    filtering.metrics.fetches.recordWithheld('view_lost');
+    filtering.groupMonitor.lostViewReaders.note(clientId, view);
+  };
   return KafkaListener.open({
     ...shared,
     settings,

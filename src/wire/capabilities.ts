@@ -90,6 +90,9 @@ export const MeSchema = Type.Object(
 );
 export type MeReply = Type.Static<typeof MeSchema>;
 
+const waitingClients = (description: string) =>
+  Type.Array(Type.Object({ client_id: Type.String(), topic: Type.String() }), { description });
+
 export const KafkaSummarySchema = Type.Object(
   {
     address: Type.String({ description: 'The `HOST:PORT` that clients connect to.' }),
@@ -99,9 +102,10 @@ export const KafkaSummarySchema = Type.Object(
     clients: Type.Array(Type.Object({ client_id: Type.String(), filter: Type.Optional(Type.String()) }), {
       description: 'The entries of `kafka.clients`. One without a filter reads everything.',
     }),
-    unknown_readers: Type.Array(Type.Object({ client_id: Type.String(), topic: Type.String() }), {
-      description: 'Up to 64 clients that wait for a topic because their group is unknown.',
-    }),
+    unknown_readers: waitingClients('Up to 64 clients that wait for a topic because their group is unknown.'),
+    lost_view_readers: Type.Optional(
+      waitingClients("Up to 64 clients that wait for a view that the catalog doesn't have."),
+    ),
   },
   { $id: 'KafkaSummary' },
 );

@@ -54,9 +54,10 @@ interface Scene {
   readonly members?: Readonly<Record<string, string>>;
   readonly clients?: readonly string[];
   readonly waiting?: readonly string[];
+  readonly lost?: readonly string[];
 }
 
-async function check({ views = [], filtered = [], members = {}, clients = [], waiting = [] }: Scene) {
+async function check({ views = [], filtered = [], members = {}, clients = [], waiting = [], lost = [] }: Scene) {
   const view = {
     name: 'v',
     topic: 't',
@@ -73,7 +74,11 @@ async function check({ views = [], filtered = [], members = {}, clients = [], wa
       filters: { revisions: async () => [{ enabled: true, filter_text: 'b' }] },
     },
     connection: {
-      askAgain: async () => ({ groups: [], unknown_readers: waiting.map((client_id) => ({ client_id, topic: 't' })) }),
+      askAgain: async () => ({
+        groups: [],
+        unknown_readers: waiting.map((client_id) => ({ client_id, topic: 't' })),
+        lost_view_readers: lost.map((topic) => ({ client_id: 'c', topic })),
+      }),
     },
   } as unknown as ServiceAccess;
   const settings = { stream: 's', require_filter: false, clients: new Map(clients.map((key) => [key, null])) };
@@ -98,6 +103,12 @@ describe('views', () => {
       problems: [],
       warnings: [],
     });
+  });
+
+  it("are a problem if clients wait for one that the catalog doesn't have", async () => {
+    expect((await check({ views: [{}], lost: ['v', 'gone', 'gone'] })).problems).toEqual([
+      expect.stringMatching(/^Clients wait for the view gone.*winnow view create gone --topic BASE/),
+    ]);
   });
 
   it('have a warning for a group that reads the base too', async () => {

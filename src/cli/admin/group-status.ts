@@ -160,6 +160,8 @@ export function readerProblems(status: Figures, subject: Subject): string[] {
     if (!stuck || fault === undefined) continue;
     const skip = skipCommand(subject, fault);
     const place = `${topic}, partition ${partition}, offset ${fault.offset}`;
+    // Its wait, below, says the same.
+    if (fault.reason === 'stalled' && waiting.some((wait) => wait.partition_id === partition)) continue;
     problems.push(
       fault.reason === 'source_corrupt'
         ? `${title} is stuck at a damaged batch (${place}). Move ${kind === 'view' ? "its groups' offsets" : 'its offset'} in Kafka.`

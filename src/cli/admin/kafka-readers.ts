@@ -4,6 +4,7 @@
  * Invariant: if the catalog can't be read, no reader is listed, because "everything" would be a guess.
  */
 import type { KafkaGroup } from '../../kafka/client/group-members.js';
+import { lostViewAdvice } from '../../kafka/client/view-topics.js';
 import type { Revision } from '../../client/change.js';
 import { WinnowError } from '../../client/errors.js';
 import type { SavedFilters } from '../../client/filters.js';
@@ -30,6 +31,15 @@ export function summaryOf({ connection }: ServiceAccess, ...codes: string[]): Pr
   return unless(connection.askAgain<KafkaSummary>({ path: '/v1/kafka' }), ...codes);
 }
 
+/** Returns the views that clients wait for although the catalog doesn't have them. */
+export function lostViewsIn(summary: KafkaSummary | undefined): ReadonlySet<string> {
+  return new Set(summary?.lost_view_readers?.map(({ topic }) => topic));
+}
+
+export function lostViewText(view: string): string {
+  return `Clients wait for the view ${view}, which the catalog doesn't have. ${lostViewAdvice(view)}`;
+}
+
 export async function checkReaders(
   { stream, clients, require_filter }: Pick<ListenerSettings, 'stream' | 'clients' | 'require_filter'>,
   inKafka: readonly KafkaGroup[],
@@ -47,7 +57,12 @@ export async function checkReaders(
     const guessed = inKafka.filter(({ group }) => names.has(group));
     for (const warning of [...sharedClientIds(guessed, clients), ...memberWarnings(guessed, ofGroups, clients)])
       findings.warnings.push(warning);
-    for (const { client_id, topic } of (await summaryOf(access))?.unknown_readers ?? []) {
+    const summary = await summaryOf(access);
+    for (const view of lostViewsIn(summary)) {
+      // A client is listed for a few seconds after its view has come back.
+      if (!ofViews.some((reader) => reader.view === view)) findings.problems.push(lostViewText(view));
+    }
+    for (const { client_id, topic } of summary?.unknown_readers ?? []) {
       findings.problems.push(
         `Client "${client_id}" waits for ${topic}, because its group is unknown. Let it read a view. Or list it in kafka.clients, which takes patterns such as "flink-*=SAVED_FILTER". If it has a group, give it a client.id of its own.`,
       );

@@ -14,6 +14,7 @@ import { countOf } from '../command-output.js';
 import { filterOptions } from '../filter-options.js';
 import { aligned } from '../terminal-text.js';
 import { APPLIES_FROM_NOW, type ChoiceArguments, choiceOptions, chosenFilter, resetOption } from './chosen-filter.js';
+import { lostViewsIn, lostViewText, summaryOf } from './kafka-readers.js';
 import { type PreviewArguments, previewOptions, previewView } from './preview-commands.js';
 import {
   EXIT_DONE,
@@ -94,10 +95,7 @@ export function register(program: Command): void {
       withService('view preview', options, (access) => previewView(access, name, names, options)),
     );
   serviceCommand(parent, 'list', 'list views with their filters and what stops them').action(list);
-  command('show', 'show a view with its filter, counts, problems, and the lag of its groups', async ({ view }) => {
-    const status = await view.status();
-    return [status, viewLines(status)];
-  });
+  command('show', 'show a view with its filter, counts, problems, and the lag of its groups', show);
   command('pause', 'stop a view from delivering records', async ({ view, name }) => [
     await view.pause(),
     [`View ${name} is paused. Its consumers wait, and keep their positions.`],
@@ -171,4 +169,14 @@ async function skip({ view, options }: ViewCall): Promise<Result> {
   const [partition_id, offset] = [countOf(options.partition, '--partition'), countOf(options.offset, '--offset')];
   await view.skip(partition_id, offset);
   return [{ partition_id, offset }, [`partition ${partition_id} goes on at offset ${offset + 1}`]];
+}
+
+async function show(call: ViewCall): Promise<Result> {
+  const status = await call.view.status().catch(async (error: unknown) => {
+    const isLost =
+      (error as { code?: string }).code === 'not_found' && lostViewsIn(await summaryOf(call)).has(call.name);
+    if (isLost) refuse('not_found', lostViewText(call.name));
+    throw error;
+  });
+  return [status, viewLines(status)];
 }

@@ -9,7 +9,7 @@ export const KAFKA_ROUTE = route({
   url: '/v1/kafka',
   label: 'kafka',
   access: ['filter:read'],
-  summary: "Get the Kafka listener's address, and the clients that wait for their group",
+  summary: "Get the Kafka listener's address, and the clients that wait for their group or view",
   reply: {
     description: 'The listener of the replica that answers.',
     schema: KafkaSummarySchema,
@@ -20,6 +20,7 @@ export const KAFKA_ROUTE = route({
       require_filter: false,
       clients: [],
       unknown_readers: [],
+      lost_view_readers: [],
     },
   },
   handle: ({ kafka, groupMonitor, trace }): KafkaSummary => {
@@ -34,6 +35,7 @@ export const KAFKA_ROUTE = route({
       require_filter,
       clients: Array.from(clients, ([client_id, filter]) => ({ client_id, ...(filter !== null && { filter }) })),
       unknown_readers: groupMonitor?.unknownReaders.list() ?? [],
+      lost_view_readers: groupMonitor?.lostViewReaders.list() ?? [],
     };
   },
 });

@@ -6,7 +6,9 @@ import { KAFKA_ERRORS } from '../protocol/error-codes.js';
 const COORDINATOR_ERRORS: readonly number[] = [14, 15, 16];
 
 const { leaderNotAvailable, notLeader, olderLeaderEpoch, newerLeaderEpoch } = KAFKA_ERRORS;
-const LEADER_ERRORS: readonly number[] = [leaderNotAvailable, notLeader, olderLeaderEpoch, newerLeaderEpoch];
+const LEADER_ERRORS: readonly number[] = [notLeader, olderLeaderEpoch, newerLeaderEpoch];
+
+export const HELD_BACK = `holds the partition back, as Winnow's listener does with a paused or lost view. "winnow kafka check" says why`;
 
 /** Only a missing right or feature is final. Other errors go away once a leader is elected or a broker has caught up. */
 export function faultOf(error: number): BrokerFault {
@@ -19,6 +21,8 @@ export function faultOf(error: number): BrokerFault {
     );
   if (error === KAFKA_ERRORS.unsupportedCompression)
     return new BrokerFault('speaks no version of Fetch that can carry the zstd batches of this topic', true);
+  if (error === leaderNotAvailable)
+    return new BrokerFault(`has no leader for this partition just now, or ${HELD_BACK}`);
   if (LEADER_ERRORS.includes(error)) return new BrokerFault('has no leader for this partition just now. Try again');
   if (COORDINATOR_ERRORS.includes(error)) return new BrokerFault("isn't ready to tell a group's offsets. Try again");
   return new BrokerFault(`answers with Kafka's error ${error}`);

@@ -17,7 +17,7 @@ import type { LogChunk } from '../../source/remote/log-chunk.js';
 import type { RemotePartition } from '../../source/remote/remote-log.js';
 import { BrokerFault } from '../../source/remote/retries.js';
 import { KAFKA_ERRORS } from '../protocol/error-codes.js';
-import { faultOf } from './broker-fault.js';
+import { faultOf, HELD_BACK } from './broker-fault.js';
 import type { Cluster } from './cluster.js';
 import { chunkOf, placeOfLast } from './log-chunk.js';
 import {
@@ -180,6 +180,8 @@ export class PartitionLog implements RemotePartition {
     const isEmpty = !('records' in fetched) || (fetched.error === KAFKA_ERRORS.none && fetched.records.length === 0);
     if (fetched.throttleMs > 0 && isEmpty) return { throttleMs: fetched.throttleMs };
     if (fetched.error !== KAFKA_ERRORS.none || !('records' in fetched)) throw faultOf(fetched.error);
+    // A broker always tells the log's end. Taken for an empty log, this answer would mean "no match".
+    if (fetched.highWatermark < 0) throw new BrokerFault(HELD_BACK);
     const chunk = chunkOf(fetched, fromOffset, name.isCommitted);
     // Files that were copied from another cluster may have epochs that this leader has never reached.
     return { ...chunk, epochs: (chunk.epochs ?? []).filter(({ epoch }) => epoch <= leader.epoch) };

@@ -3,6 +3,7 @@
  * topic refuses every write, and has never held a record.
  */
 import type { BrokerAddress } from '../../config/broker-url.js';
+import { commandText } from '../../core/shell-word.js';
 import { RECORDS_AT } from '../../segment/kafka/layout.js';
 import { BrokerFault } from '../../source/remote/retries.js';
 import { DESCRIBE_CONFIGS } from '../protocol/admin-messages.js';
@@ -125,4 +126,13 @@ function endsAt(leader: BrokerAddress, names: readonly string[], outlines: reado
     ),
   }));
   return LIST_OFFSETS.question({ topics }, (reply) => reply.topics);
+}
+
+/** What to do about an empty topic whose view the catalog doesn't have. */
+export function lostViewAdvice(view: string): string {
+  const create = commandText('winnow view create', [view], '--topic BASE --where EXPRESSION');
+  return (
+    `Start with the catalog and kafka.stream that have the view, or create it again with the same base: ${create}. ` +
+    `Its groups then go on from their offsets. If the topic is no view, remove its setting ${WRITE_LIMIT}.`
+  );
 }

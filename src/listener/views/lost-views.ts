@@ -10,10 +10,9 @@ import type { Clock } from '../../core/clock.js';
 import { Refusal } from '../../core/error-codes.js';
 import { WARNING_REPEAT_MS } from '../../core/limits/fetch-limits.js';
 import { RecentlyUsed } from '../../core/recently-used.js';
-import { commandText } from '../../core/shell-word.js';
 import type { Cluster } from '../../kafka/client/cluster.js';
 import { topicsNamed } from '../../kafka/client/questions.js';
-import { isWriteLock, WRITE_LIMIT, writeLimitsOf, writtenTopics } from '../../kafka/client/view-topics.js';
+import { isWriteLock, lostViewAdvice, writeLimitsOf, writtenTopics } from '../../kafka/client/view-topics.js';
 import { KAFKA_ERRORS } from '../../kafka/protocol/error-codes.js';
 import { LOST_VIEW_LIMITS, TOPIC_NAME_CHARACTERS_MAX, TOPIC_NAMES_MAX } from '../limits.js';
 
@@ -38,7 +37,7 @@ export interface LostViewOptions {
   readonly stopped: AbortSignal;
   readonly clock: Clock;
   /** Called each time that a reader is held back. */
-  onWithheld(): void;
+  onWithheld(clientId: string, view: string): void;
   warn(fields: object, message: string): void;
   /** Gets what only a mistake in Winnow can throw. */
   onFault(fault: unknown): void;
@@ -139,14 +138,11 @@ export class LostViews {
 
   #report(view: string, client_id: string): void {
     const { clock, onWithheld, warn } = this.#options;
-    onWithheld();
+    onWithheld(client_id, view);
     const finding = this.#findingOf(view);
     if (clock.nowMs() < finding.warningDueAtMs) return;
     finding.warningDueAtMs = clock.nowMs() + WARNING_REPEAT_MS;
-    const create = commandText('winnow view create', [view], '--topic BASE --where EXPRESSION');
-    const advice =
-      `Start with the catalog and kafka.stream that have the view, or create it again with the same base: ${create}. ` +
-      `Its groups then go on from their offsets. If the topic is no view, remove its setting ${WRITE_LIMIT}.`;
+    const advice = lostViewAdvice(view);
     warn({ client_id, view, advice }, "a Kafka client waits for a view that the catalog doesn't have");
   }
 }

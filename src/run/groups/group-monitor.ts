@@ -19,7 +19,7 @@ import type { PreparedScan, Rights } from '../run-request.js';
 import { GroupTallies, type Warn } from './group-tallies.js';
 import { NamedReads } from './named-reads.js';
 import { SentIdentities } from './sent-identities.js';
-import { UnknownReaders } from './unknown-readers.js';
+import { WaitingClients } from './waiting-clients.js';
 
 export interface GroupMonitorOptions {
   readonly progress: GroupProgress;
@@ -46,7 +46,10 @@ export class GroupMonitor {
   readonly sent = new SentIdentities();
   readonly namedReads = new NamedReads();
   readonly tallies: GroupTallies;
-  readonly unknownReaders: UnknownReaders;
+  /** The listener's clients that wait because their group is unknown. */
+  readonly unknownReaders: WaitingClients;
+  /** Those that wait for a view that the catalog doesn't have. */
+  readonly lostViewReaders: WaitingClients;
   readonly #options: GroupMonitorOptions;
   /** When each note is news again. */
   readonly #dueAtMs = new RecentlyUsed<number>(NOTES_KEPT, Infinity);
@@ -58,7 +61,8 @@ export class GroupMonitor {
   constructor(options: GroupMonitorOptions) {
     this.#options = options;
     this.tallies = new GroupTallies(options.clock, options.warn ?? (() => undefined));
-    this.unknownReaders = new UnknownReaders(options.clock);
+    this.unknownReaders = new WaitingClients(options.clock);
+    this.lostViewReaders = new WaitingClients(options.clock);
   }
 
   start(): void {

@@ -7,7 +7,7 @@ export interface Client extends Install {
   /** More arguments, each as NAME=VALUE. */
   readonly settings?: readonly string[];
   /** What it commits if the log ends with rejected records: that end, the offset after the last match, or nothing. */
-  readonly commits: 'end' | 'match' | 'nothing';
+  readonly commits: 'end' | 'match' | 'match or end' | 'nothing';
   /** What it puts before the group's name. */
   readonly groupPrefix?: string;
   /** True if it ends when it can't reach any broker. The others read on after a restart of Winnow. */
@@ -36,8 +36,8 @@ const LIGHT: readonly Client[] = [
   LIBRDKAFKA_848,
   FRANZ,
   FRANZ_848,
-  // It moves past rejected records, but commits that only when it delivers another record.
-  { name: 'kafkajs', ...node('kafkajs'), commits: 'match' },
+  // It moves past rejected records, but commits that only when it delivers another record, of any partition.
+  { name: 'kafkajs', ...node('kafkajs'), commits: 'match or end' },
   { name: '@platformatic/kafka', ...node('platformatic'), commits: 'end', endsInOutage: true },
   { name: '@platformatic/kafka with KIP-848', ...node('platformatic-848'), commits: 'end', endsInOutage: true },
   { name: 'sarama', ...go('sarama'), commits: 'match' },

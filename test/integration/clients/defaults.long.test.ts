@@ -101,8 +101,10 @@ async function expectMatches(client: Client, records: readonly Written[] = writt
 
 async function expectCommits(client: Client): Promise<void> {
   for (const { view, group } of readings.get(client)!) {
-    const covered = { end: written, match: matchesOf(view), nothing: [] }[client.commits];
-    await scene.expectCommitted(`${client.groupPrefix ?? ''}${group}`, endsOf(covered));
+    const name = `${client.groupPrefix ?? ''}${group}`;
+    const [end, match] = [endsOf(written), endsOf(matchesOf(view))];
+    const either = Object.fromEntries(base.partitions.map((id) => [id, expect.toBeOneOf([match[id], end[id]])]));
+    await scene.expectCommitted(name, { end, match, 'match or end': either, nothing: {} }[client.commits]);
   }
 }
 

@@ -1,5 +1,6 @@
 /** Real consumers whose partitions have to wait: they see no error, and lose nothing. */
-import { afterAll, afterEach, beforeAll, expect, it } from 'vitest';
+import { join } from 'node:path';
+import { afterAll, afterEach, beforeAll, expect, it, onTestFinished } from 'vitest';
 import { winnow } from '../../support/command.js';
 import { LIBRARIES } from '../../support/consumers/driver.js';
 import { eventually, isWanted, Scene, type Topic } from './scene.js';
@@ -78,3 +79,30 @@ it('a share group outlasts a pause, a fault and a restart', { timeout: TIMEOUT_M
   expect((await command('list')).out).toMatch(/last fault at 2.*offsets are in Kafka/);
   expect(await metric('groups{state="unmeasured"}')).toBe(0);
 });
+
+it(
+  'commands say why a paused or lost view gives nothing, and report no "no match"',
+  { timeout: TIMEOUT_MS },
+  async () => {
+    const base = await scene.topic();
+    await scene.write(base, '.x');
+    const lost = await scene.view(base);
+    await scene.listen({ WINNOW_CATALOG_FILE: join(scene.folder, 'other.db') });
+    onTestFinished(() => scene.listen());
+    const paused = await scene.view(base);
+    await scene.winnow.view(paused.name).pause();
+    const reads = [paused, lost].flatMap(({ name }) => [
+      winnow(['scan', `kafka://${scene.address}/${name}/0`, '--where', 'true']),
+      winnow(['grep', 'true', `kafka://${scene.address}/${name}`]),
+    ]);
+    const advice = expect.stringContaining(`Clients wait for the view ${lost.name}, which the catalog doesn't have`);
+    scene.open('java', lost, { group: 'of-lost-view' });
+    await eventually(async () => {
+      const address = ['--address', scene.httpAddress];
+      expect(await winnow(['kafka', 'check', ...address])).toMatchObject({ code: 1, out: advice });
+      expect(await winnow(['view', 'show', lost.name, ...address])).toMatchObject({ code: 2, error: advice });
+    });
+    for (const ended of await Promise.all(reads))
+      expect(ended).toMatchObject({ code: 2, error: expect.stringContaining('holds the partition back') });
+  },
+);

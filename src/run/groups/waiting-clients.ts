@@ -1,4 +1,4 @@
-/** Remembers which clients of this replica's Kafka listener wait because their group is unknown. */
+/** Remembers which clients of this replica's Kafka listener wait for which topics, all for the same reason. */
 import type { Clock } from '../../core/clock.js';
 import { RecentlyUsed } from '../../core/recently-used.js';
 
@@ -11,7 +11,7 @@ const FORGOTTEN_AFTER_MS = 5000;
 /** A client id may have 32 KiB, but the ids of real programs, and all names of topics, are shorter than this. */
 const NAME_CHARS_MAX = 256;
 
-export class UnknownReaders {
+export class WaitingClients {
   readonly #clock: Clock;
   /** When each last waited, by its JSON. */
   readonly #atMs = new RecentlyUsed<number>(READERS_MAX, Infinity);
