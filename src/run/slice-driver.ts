@@ -16,6 +16,7 @@ import type { PageMemory } from '../core/page-memory.js';
 import { SHARED_BODY_SEGMENTS_SHARE_MIN } from '../core/limits/service-limits.js';
 import type { TaskPool } from '../pool/scan-pool.js';
 import type { ScanSpec } from '../scan/plan/spec.js';
+import { distrustsSchemas } from '../scan/plan/plan-schemas.js';
 import {
   type BlockTask,
   CONTROL_CANCEL,
@@ -116,6 +117,11 @@ export const REVOKED: Problem = {
   detail: 'Your API key or token no longer allows reading this source. It may have expired or been revoked.',
 };
 
+const FLOODED: Problem = {
+  code: 'unavailable',
+  detail: 'Too many records that were sent inline name unknown schemas. Scan the stored segments without them.',
+};
+
 /** Calls `use` with a driver for the scan. Until `use` is done, `signals.stop` sets the workers' cancel flag. */
 export async function driveSlices<Result>(
   scan: PlannedScan,
@@ -124,7 +130,10 @@ export async function driveSlices<Result>(
   use: (driver: SliceDriver) => Promise<Result>,
 ): Promise<Result> {
   const compileMs = compileMsOf(scan.spec);
-  const met = fetched?.metIn(scan.spec.topic);
+  const { topic, segments, isRestricted = false } = scan.spec;
+  // In a flood of unknown ids, the policy `pass` delivers records unjudged. A group's reader must not cause one.
+  const mayFlood = isRestricted && segments.some(({ place }) => 'inline' in place);
+  const met = fetched?.metIn(mayFlood ? `bytes sent for ${topic}` : topic);
   const driver: SliceDriver = {
     first: firstSliceTask(scan),
     chunk: scan.chunk,
@@ -147,7 +156,7 @@ export async function driveSlices<Result>(
         if (!(thrown instanceof Refusal)) throw thrown;
         if (!signals.stop.aborted) return thrown.problem;
       }
-      return undefined;
+      return mayFlood && met?.answers?.isFlooded && distrustsSchemas(scan.spec) ? FLOODED : undefined;
     },
     async fetchChunk(wanted) {
       if (wanted === undefined) return undefined;

@@ -183,9 +183,14 @@ const SEARCH: Makers<SearchRequest> = {
   json_as_text: flag,
 };
 
+/** Without the registry it delivers every record, so it is not among the groups that are picked at random. */
+const PASSES = ['avro', { ...OF_A, fault_policy: 'pass' }, [0, 2]] as const;
+const ALL_GROUPS: typeof GROUPS = { ...GROUPS, passes: PASSES };
+
 const root = mkdtempSync(join(tmpdir(), 'winnow-restricted-'));
 const registry = new MockRegistry();
 const services = {} as Record<'registry' | 'no registry', TestService>;
+let env: Record<string, string>;
 let made: Awaited<ReturnType<typeof newCatalog>>;
 
 async function as(key: string, service: TestService, path: string, body: object, method = 'POST') {
@@ -195,7 +200,7 @@ async function as(key: string, service: TestService, path: string, body: object,
 
 function scanOf(group: string, more: object = {}): object {
   const place = 'segments' in more ? {} : { store: 'shop' };
-  const topic = GROUPS[group]![0];
+  const topic = ALL_GROUPS[group]![0];
   return { v: 1, source: { stream: 'shop', topic }, partition_id: 0, filters: [{ id: 'f', group }], ...place, ...more };
 }
 
@@ -214,20 +219,20 @@ beforeAll(async () => {
   await registry.start();
   for (const id of [1, 2]) registry.add(id, PAYMENT);
   made = await newCatalog();
-  const reads = Object.entries(GROUPS).map(([group, [topic]]) => `source:read:shop/${topic}/${group}`);
+  const reads = Object.entries(ALL_GROUPS).map(([group, [topic]]) => `source:read:shop/${topic}/${group}`);
   const keys = Object.entries({
     operator: 'scan stream:*/* store:*/* filter:admin:*/*/*',
     reader: `${reads.join(' ')} store:shop/*`,
     // It may send filters, but not to the store.
     scanner: `${reads.join(' ')} scan stream:shop/*`,
   }).map(([name, grants]) => `${name} sha256:${createHash('sha256').update(name).digest('hex')} ${grants}`);
-  const env = { WINNOW_STORES_SHOP: `kafka ${root}`, WINNOW_AUTH_KEYS: keys.join(',') };
+  env = { WINNOW_STORES_SHOP: `kafka ${root}`, WINNOW_AUTH_KEYS: keys.join(',') };
   services['no registry'] = await serviceWith(env, { catalog: made.catalog });
   services.registry = await serviceWith(
     { ...env, WINNOW_SCHEMAS_REGISTRY_URL: registry.url },
     { catalog: made.catalog },
   );
-  for (const [group, [topic, filter]] of Object.entries(GROUPS)) {
+  for (const [group, [topic, filter]] of Object.entries(ALL_GROUPS)) {
     const path = `/v1/groups/shop/${topic}/${group}/filter?create=true`;
     const { status, text } = await as('operator', services.registry, path, { dialect: 'cel', ...filter }, 'PUT');
     if (status >= 300) throw new Error(text);
@@ -325,6 +330,19 @@ describe('a caller that may only read through groups', FUZZ_SUITE, () => {
     const { text } = await as('reader', services['no registry'], '/v1/scan', request);
     expect(JSON.parse(text)).toMatchObject({ code: 'forbidden', field });
     expect((await as('operator', services['no registry'], '/v1/scan', request)).status).toBe(200);
+  });
+
+  it("can't use up the registry's patience, so that the policy `pass` delivers stored records unjudged", async () => {
+    const service = await serviceWith({ ...env, WINNOW_SCHEMAS_REGISTRY_URL: registry.url }, { catalog: made.catalog });
+    const garbage = (from: number) => {
+      const records = Array.from({ length: 200 }, (_, at) => ({ value: Buffer.from([0, 0, 0, 1 + from, at, 2]) }));
+      return { bytes: Buffer.from(kafkaBatch({ records })).toString('base64') };
+    };
+    const scan = async (more: object) => (await as('reader', service, '/v1/scan', scanOf('passes', more))).text;
+    const stored = { store: 'shop', path: pathOf('avro') };
+    expect(await scan({ segments: [garbage(0), stored] })).toContain('Too many records that were sent inline');
+    expect(await scan({ segments: [garbage(1)], count: 200 })).toContain('"unevaluated_count":200');
+    expect(shownIn(await scan({}))).toEqual([0, 2]);
   });
 
   it("can't have a position signed in bytes of its own, to start there in a stored file", async () => {
