@@ -1,4 +1,4 @@
 /**
  * The version that `build_info`, OpenAPI and the command line show. A test checks that it matches `package.json`.
  */
-export const VERSION = '0.3.0';
+export const VERSION = '0.4.0';
