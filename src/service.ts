@@ -47,7 +47,7 @@ import { Policies } from './run/groups/policies.js';
 import { type Runtime, type RuntimeOptions, startRuntime } from './runtime.js';
 import { optionMembers } from './scan/plan/plan-options.js';
 import { TopicAdmin } from './views/topic-admin.js';
-import { ViewKeeper } from './views/view-keeper.js';
+import { ViewReconciler } from './views/view-reconciler.js';
 import { type DialectDetails, EVALUATOR_VERSION } from './wire/capabilities.js';
 
 /** The HTTP instance, with its routes built. */
@@ -215,14 +215,14 @@ async function startWithCatalog(config: Config, options: ServiceOptions): Promis
       'no API keys are configured: anyone who can reach this address can scan and read every store',
     );
   }
-  const keeping = kafkaSide?.keeper.run(stopping.signal);
+  const reconciling = kafkaSide?.reconciler.run(stopping.signal);
   const listener = new Listener(app, log);
   let kafka: KafkaListener | undefined;
   const stop = async (graceMs: number): Promise<void> => {
     await stopService(app, listener, runtime, graceMs, kafka);
     groupMonitor?.stop();
     stopping.abort();
-    await keeping;
+    await reconciling;
     await kafkaSide?.cluster.close();
     await runtime.close();
     await cache.close();
@@ -265,7 +265,7 @@ function brokerSideOf(
   const cluster = new Cluster('kafka.broker', settings.broker, ADMIN_ANSWER_MS_MAX);
   const admin = new TopicAdmin(cluster, settings.broker, stopped);
   const topics = () => policies.kafkaTopics(settings.stream);
-  const keeper = new ViewKeeper({
+  const reconciler = new ViewReconciler({
     admin,
     catalog,
     views: async () => (await topics()).views,
@@ -273,7 +273,7 @@ function brokerSideOf(
     warn: (fields, message) => log.warn(fields, message),
     onFault: (fault) => log.error({ fault: faultPlace(fault) }, 'fault in the check of views'),
   });
-  return { settings, cluster, admin, keeper, topics };
+  return { settings, cluster, admin, reconciler, topics };
 }
 
 /** Loads the listener's code only for a service that uses it. */

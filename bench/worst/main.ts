@@ -17,7 +17,7 @@ import { AVRO_CASES } from './avro.js';
 import { CBOR_CASES } from './cbor.js';
 import { JSON_CASES } from './json.js';
 import { PROTOBUF_CASES } from './protobuf.js';
-import { SIEVE_CASES } from './sieve.js';
+import { PREFILTER_CASES } from './prefilter.js';
 import type { WorstCase } from './worst-case.js';
 
 const CASES: Record<string, readonly WorstCase[]> = {
@@ -27,10 +27,10 @@ const CASES: Record<string, readonly WorstCase[]> = {
   avro: AVRO_CASES,
 
   protobuf: PROTOBUF_CASES,
-  sieve: SIEVE_CASES,
+  prefilter: PREFILTER_CASES,
 };
 
-/** Enough to wake a sieve and to give it its sample. */
+/** Enough to wake a prefilter and to give it its sample. */
 const USUAL_RECORDS = 200;
 
 const { values: options, positionals } = parseArgs({
@@ -55,7 +55,7 @@ function measure(worst: WorstCase): (string | number)[] {
   const schemas = new Map(worst.schema === undefined ? [] : [[1, compileSchema(worst.schema)]]);
   const inputs = programInputs(regex, { maxPayloadBytes, maxDepth: DEPTH_MAX }, kernel);
   const program = compileProgram(filters, inputs, { schemas, kernel });
-  const sieve = worst.usual === undefined ? null : program.sieveFor();
+  const prefilter = worst.usual === undefined ? null : program.prefilterFor();
   const payload = worst.payload(maxPayloadBytes);
   const headers = encodeHeaders(
     worst.schema === undefined ? [] : [{ key: 'agdx.sid', value: { kind: 'u32', value: 1 } }],
@@ -69,10 +69,10 @@ function measure(worst: WorstCase): (string | number)[] {
     frames.payloadStarts[0] = frames.marks[0] = 0;
     frames.payloadEnds[0] = length;
     frames.frameEnds[0] = length + headers.length;
-    kernel.useSieve(sieve);
+    kernel.usePrefilter(prefilter);
     kernel.exports.siftRows(1);
     program.begin(window, 0, length, length, length + headers.length, frames.marks[0]);
-    if (sieve !== null) program.select();
+    if (prefilter !== null) program.select();
     return frames.marks[0] === 0 ? filters.map((_, filter) => program.evaluate(filter)) : [];
   };
   if (worst.usual !== undefined) {

@@ -8,6 +8,6 @@ export interface WorstCase {
   /** Filter documents, which run as one program. Those that need a schema refer to the id 1. */
   readonly filters: readonly { readonly dialect: string; readonly document: unknown }[];
   readonly schema?: SchemaSource;
-  /** If it is set, the filters validate only candidates, and first see this payload until their sieve is on. */
+  /** If it is set, the filters validate only candidates, and first see this payload until their prefilter is on. */
   readonly usual?: Uint8Array;
 }

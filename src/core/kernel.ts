@@ -55,8 +55,8 @@ export interface KernelExports {
   readonly PART_CELLS: KernelPlace;
   readonly PART_ENDS_AT: KernelPlace;
   readonly PART_ENDS_BYTES: KernelPlace;
-  readonly SIEVE_AT: KernelPlace;
-  readonly SIEVE_BYTES: KernelPlace;
+  readonly PREFILTER_AT: KernelPlace;
+  readonly PREFILTER_BYTES: KernelPlace;
   readonly NAMES_AT: KernelPlace;
   readonly PACKED_AT: KernelPlace;
   readonly PACKED_BYTES: KernelPlace;
@@ -137,7 +137,7 @@ export interface KernelExports {
   readonly writeProtobufTapePart: (base: number) => number;
   /** Writes the integer or boolean map key at address `key` as text to PROTOBUF_KEY, and returns its length. */
   printProtobufKey(type: number, key: number): number;
-  /** Gives MARK_RULED_OUT to those of the first `count` rows that the sieve rules out. */
+  /** Gives MARK_RULED_OUT to those of the first `count` rows that the prefilter rules out. */
   siftRows(count: number): void;
   /** Copies the naming headers of the block at these addresses to NAMES_AT. Returns their length, or −1. */
   readNames(start: number, end: number, isStored: number): number;
@@ -244,14 +244,14 @@ class BatchMemory {
   }
 }
 
-/** Rules out records while their frames are read (`filter/engine/sieve/`). */
-export interface Sieve {
-  /** For SIEVE_AT, or null while the sieve is off. An image never changes; it is replaced. */
+/** Rules out records while their frames are read (`filter/engine/prefilter/`). */
+export interface Prefilter {
+  /** For PREFILTER_AT, or null while the prefilter is off. An image never changes; it is replaced. */
   readonly image: Uint8Array | null;
 }
 
-/** The image of no sieve. */
-const NO_ENVELOPES = new Uint8Array(4);
+/** The image of no prefilter. */
+const NO_FORMATS = new Uint8Array(4);
 
 /** One instance of the kernel, with views of its memory. */
 export class Kernel {
@@ -271,7 +271,7 @@ export class Kernel {
   avroOwner: object | null = null;
   protobufOwner: object | null = null;
   #batches: BatchMemory | null = null;
-  #sieveImage: Uint8Array = NO_ENVELOPES;
+  #prefilterImage: Uint8Array = NO_FORMATS;
 
   constructor(module: WebAssembly.Module) {
     this.exports = new WebAssembly.Instance(module).exports as unknown as KernelExports;
@@ -287,11 +287,11 @@ export class Kernel {
   }
 
   /** Call it before the kernel makes frames or sifts rows. */
-  useSieve(sieve: Sieve | null): void {
-    const image = sieve?.image ?? NO_ENVELOPES;
-    if (image === this.#sieveImage) return;
-    new Uint8Array(this.buffer, this.exports.SIEVE_AT.value, this.exports.SIEVE_BYTES.value).set(image);
-    this.#sieveImage = image;
+  usePrefilter(prefilter: Prefilter | null): void {
+    const image = prefilter?.image ?? NO_FORMATS;
+    if (image === this.#prefilterImage) return;
+    new Uint8Array(this.buffer, this.exports.PREFILTER_AT.value, this.exports.PREFILTER_BYTES.value).set(image);
+    this.#prefilterImage = image;
   }
 
   /** Made for the first segment that needs it. */

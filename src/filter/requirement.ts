@@ -2,7 +2,7 @@
  * Derives a filter's *requirement*: the texts and fields that a record must have in order to match. For
  * `table == "orders" && region == 7 && qty > 5`, `table` must be "orders" and `region` must have a value.
  *
- * The index and the sieve reject a record that fails the requirement without looking at its other fields, so they
+ * The index and the prefilter reject a record that fails the requirement without looking at its other fields, so they
  * can't know whether `qty` has the wrong type. Therefore a mismatch is counted in `left_out` only if the record meets
  * the requirement. Both evaluators test it as this file derives it, so no count depends on a shortcut.
  */

@@ -13,7 +13,7 @@ import type { Metrics } from '../metrics/metrics.js';
 import type { GroupMonitor } from '../run/groups/group-monitor.js';
 import type { Runner } from '../run/runner.js';
 import type { TopicAdmin } from '../views/topic-admin.js';
-import type { ViewKeeper } from '../views/view-keeper.js';
+import type { ViewReconciler } from '../views/view-reconciler.js';
 import type { DialectDetails } from '../wire/capabilities.js';
 import type { SchemaList } from '../wire/schema-list.js';
 import type { KeyRing } from './auth/key-ring.js';
@@ -49,7 +49,7 @@ export interface KafkaSide {
   /** The broker behind the listener, with Winnow's own login. */
   readonly cluster: Cluster;
   readonly admin: TopicAdmin;
-  readonly keeper: ViewKeeper;
+  readonly reconciler: ViewReconciler;
   /** Returns the `HOST:PORT` that clients are told. */
   address(): string;
   topics(): Promise<KafkaTopics>;

@@ -67,7 +67,7 @@ export class GroupGauges {
       }
       for (const view of kafka === undefined ? [] : await catalog.views(kafka.settings.stream)) {
         if (view.state === 'deleted') continue;
-        const state = kafka!.keeper.broken.has(view.name) ? 'broken' : view.state;
+        const state = kafka!.reconciler.broken.has(view.name) ? 'broken' : view.state;
         figures.addView(
           { ...view, state },
           await lags.ofView(await progress.of(viewKey(view.stream, view.name)), view),

@@ -1,13 +1,13 @@
 /** An Iggy server as a {@link RemoteLog}. Its streams and topics go by name. */
 import { setTimeout as pause } from 'node:timers/promises';
-import { SURVEY_RETRY_MS_MAX } from '../core/limits/status-limits.js';
+import { LOOKUP_RETRY_MS_MAX } from '../core/limits/status-limits.js';
 import type { FoundTopic, TopicName } from '../source/files/listed-partition.js';
 import type { RemoteLog } from '../source/remote/remote-log.js';
 import { unlessAborted } from '../source/remote/retries.js';
 import { type Command, type PartitionSize, STREAMS, topicsOf } from './messages.js';
 import { IggyPartition } from './partition.js';
 import { IggyServer, isName } from './server.js';
-import { IggySurvey } from './survey.js';
+import { IggyOffsetLookup } from './offset-lookup.js';
 
 /** A poll can't wait for records, so the server is asked for a topic's ends this often while anybody waits. */
 const WAIT_STEP_MS = 100;
@@ -21,7 +21,7 @@ export class IggyLog extends IggyServer implements RemoteLog {
 
   async topics(_only: string | undefined, signal: AbortSignal, onlyStream?: string): Promise<FoundTopic[]> {
     const ask = <Answer>(command: Command<Answer>): Promise<Answer> =>
-      this.settled(signal, () => this.ask(command), SURVEY_RETRY_MS_MAX);
+      this.settled(signal, () => this.ask(command), LOOKUP_RETRY_MS_MAX);
     const found: FoundTopic[] = [];
     for (const stream of onlyStream === undefined ? await ask(STREAMS) : [onlyStream].filter(isName)) {
       for (const { topic, partitions } of await ask(topicsOf(stream)))
@@ -34,8 +34,8 @@ export class IggyLog extends IggyServer implements RemoteLog {
     return (await this.settled(signal, () => this.partitions(topic)))?.length ?? 0;
   }
 
-  survey(signal: AbortSignal): IggySurvey {
-    return new IggySurvey(this, signal);
+  offsetLookup(signal: AbortSignal): IggyOffsetLookup {
+    return new IggyOffsetLookup(this, signal);
   }
 
   open({ stream, topic }: TopicName, partition: number, signal: AbortSignal): Promise<IggyPartition> {

@@ -186,7 +186,7 @@ export class ScanPass {
     this.source = this.deps.openSegment(this.segment);
     this.records.begin(this.segment, this.source, this.isInChunks);
     openCursor(cursor, context.spec, this.segment, this.source, opened, this.mark, lowest);
-    cursor.sieve = this.deps.program.sieveFor();
+    cursor.prefilter = this.deps.program.prefilterFor();
     const keyed = this.phase === 'scan' ? columns?.keyed(context.spec, this.segment, this.source, opened) : undefined;
     this.records.blocks = keyed ? new SegmentBlocks(columns!, keyed, cursor, this.mark, this.source.length) : null;
     context.frontier = Math.max(context.frontier, cursor.announcedOffset);

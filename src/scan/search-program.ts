@@ -3,7 +3,7 @@
  * times of the examined records. Other scans don't run through it, so they pay nothing for either.
  */
 import { Histogram } from '../core/histogram.js';
-import type { FrameTable, Sieve } from '../core/kernel.js';
+import type { FrameTable, Prefilter } from '../core/kernel.js';
 import { FAULT, type Outcome, REJECTED, SELECTED, verdictOf } from '../core/record/verdict.js';
 import type { Program } from '../filter/engine/program.js';
 import type { LogEntry } from '../filter/engine/record.js';
@@ -46,9 +46,9 @@ export class SearchProgram implements Program {
     return this.#program.unvalidated;
   }
 
-  /** An inverted search delivers the records that a sieve would rule out, so it needs their bytes. */
-  sieveFor(): Sieve | null {
-    return this.#program.sieveFor(this.#isInverted ? [] : undefined);
+  /** An inverted search delivers the records that a prefilter would rule out, so it needs their bytes. */
+  prefilterFor(): Prefilter | null {
+    return this.#program.prefilterFor(this.#isInverted ? [] : undefined);
   }
 
   setActive(filter: number, isActive: boolean): void {

@@ -5,7 +5,7 @@ import { RecentlyUsed } from '../core/recently-used.js';
 import { changeOf, kafkaIdentityAt, type LogState, type ReaderPlace } from '../core/same-log.js';
 import type { BrokerLog } from '../run/broker-log.js';
 import type { LogChunk } from '../source/remote/log-chunk.js';
-import type { LogSurvey, RemoteLog, RemotePartition, RemoteTopic } from '../source/remote/remote-log.js';
+import type { OffsetLookup, RemoteLog, RemotePartition, RemoteTopic } from '../source/remote/remote-log.js';
 import type { Cursor, Window } from './cursor.js';
 import { PARTITIONS_MAX, RECORD_BYTES_GUESS, ROOM_BYTES_MAX } from './limits.js';
 
@@ -24,7 +24,7 @@ export class BrokerTopic {
   readonly #partitions = new Map<number, { readonly log: RemotePartition; bytesPerOffset: number }>();
   /** By partition. */
   readonly #kept = new RecentlyUsed<Chunk>(PARTITIONS_MAX, ROOM_BYTES_MAX);
-  #survey: LogSurvey | undefined;
+  #lookup: OffsetLookup | undefined;
 
   constructor(remote: RemoteLog, name: RemoteTopic) {
     this.#remote = remote;
@@ -111,9 +111,9 @@ export class BrokerTopic {
     for (const key of this.#kept.keys()) this.#kept.delete(key);
   }
 
-  /** See {@link LogSurvey.ends}. A search passes the same signal each time. */
+  /** See {@link OffsetLookup.ends}. A search passes the same signal each time. */
   ends(identity: string | undefined, signal: AbortSignal): Promise<(number | undefined)[]> {
-    return (this.#survey ??= this.#remote.survey(signal)).ends(this.#name, identity);
+    return (this.#lookup ??= this.#remote.offsetLookup(signal)).ends(this.#name, identity);
   }
 }
 

@@ -89,7 +89,7 @@ export class Cursor {
   }
 
   /** True if it was searched backwards without a match, but not yet for a whole stretch. */
-  get isBarren(): boolean {
+  get hasFoundNothingYet(): boolean {
     return this.isNewest && this.read < this.end && !this.#hasFound && this.bound === AT_ONCE;
   }
 

@@ -92,7 +92,7 @@ export class Partitions {
     }
     const known = this.all;
     const ends = await broker.ends(known[0]?.identity, this.#signal);
-    if (known.some((cursor) => isOpen(cursor) && ends[cursor.partition] === undefined)) await this.survey(isOpen);
+    if (known.some((cursor) => isOpen(cursor) && ends[cursor.partition] === undefined)) await this.lookUpRanges(isOpen);
     // A log that was cut is read again only once it has outgrown its old end, which may take long.
     for (const cursor of known)
       if (isOpen(cursor) && (ends[cursor.partition] ?? Infinity) < cursor.read)
@@ -111,7 +111,7 @@ export class Partitions {
    * Asks the broker about all partitions at once, and gives a problem to those that `areNeeded` and can't be reached. So
    * a dead broker costs one wait, and not one for each partition.
    */
-  async survey(areNeeded: (cursor: Cursor) => boolean): Promise<void> {
+  async lookUpRanges(areNeeded: (cursor: Cursor) => boolean): Promise<void> {
     const needed = this.all.filter((cursor) => cursor.problem === undefined && areNeeded(cursor));
     if (needed.length === 0) return;
     const found = await this.#ranges(

@@ -73,7 +73,7 @@ export async function rangesOf(
   }
   const remote = runner.topics.remoteOf(broker, source.stream);
   const found = await remote
-    .survey(signal)
+    .offsetLookup(signal)
     .ranges(remoteTopicOf(log), { ...times, indexes: log.partitions })
     .then((ranges) => runner.emptyTopics.unlessView(ranges, { ...asker, remote, topic: source.topic, signal }))
     .catch(asRefusal);

@@ -157,7 +157,7 @@ class Search {
         yield* room.offer({ kind: 'progress', ...merge.status(partitions.all), continuation }, this.#giveUp);
         this.#progressAtMs = PROCESS_CLOCK.nowMs() + PROGRESS_MS;
       }
-      if (next?.isBarren === true && (await this.#lookUp())) continue;
+      if (next?.hasFoundNothingYet === true && (await this.#lookUp())) continue;
       this.#launch();
       await partitions.mark(scans.broker);
       if (next === undefined) await this.#poll();
@@ -243,7 +243,7 @@ class Search {
     }
     cursor.problem = problem;
     if (scans.broker !== undefined && problem.field === BROKER_FIELD)
-      await partitions.survey(({ hasUnread }) => hasUnread);
+      await partitions.lookUpRanges(({ hasUnread }) => hasUnread);
     this.#merge.gather(partitions.all, this.#told);
   }
 

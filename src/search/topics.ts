@@ -30,11 +30,11 @@ export async function* measureTopics(
   signal: AbortSignal,
 ): AsyncGenerator<TopicEntry> {
   const remote = 'broker' in log ? runner.topics.remoteOf(log.broker) : undefined;
-  const survey = remote?.survey(signal);
+  const lookup = remote?.offsetLookup(signal);
   const measure = async (found: FoundTopic): Promise<TopicEntry> => {
     const { ids, ...source } = found;
-    if (survey !== undefined) {
-      const measured = survey.ranges({ ...source, isCommitted: true }, { wantsNewest: true });
+    if (lookup !== undefined) {
+      const measured = lookup.ranges({ ...source, isCommitted: true }, { wantsNewest: true });
       const asked = { ...asker, remote, topic: source.topic, signal };
       const ranges = await measured.then((all) => runner.emptyTopics.unlessView(all, asked)).catch(asRefusal);
       if (ranges instanceof Refusal) return { ...entryOf(found), ...problemFor(ranges) };
@@ -53,7 +53,7 @@ export async function* measureTopics(
     }
     return summed(found, partitions);
   };
-  const atOnce = survey === undefined ? 1 : TOPICS_AT_ONCE;
+  const atOnce = lookup === undefined ? 1 : TOPICS_AT_ONCE;
   for (let at = 0; at < topics.length && !signal.aborted; at += atOnce)
     yield* await Promise.all(topics.slice(at, at + atOnce).map(measure));
 }

@@ -59,7 +59,7 @@ export interface BatchReader {
    * able to go back to an earlier one.
    */
   readonly hasUncheckedOffsets?: boolean;
-  /** True if `write` asks the kernel's sieve about each record. Otherwise the cursor does. */
+  /** True if `write` asks the kernel's prefilter about each record. Otherwise the cursor does. */
   readonly sifts?: boolean;
 
   /** Reads the prefix in `bytes[0, end)`, where `end` ≥ prefixBytes unless the segment is shorter. OK or CORRUPT. */

@@ -13,7 +13,7 @@
  * positions are valid until the following `next`. After END, TORN or DAMAGED, `next` keeps returning that status.
  * Damage is a status; only a failing store throws (a `Refusal`).
  */
-import type { Kernel, Sieve } from '../core/kernel.js';
+import type { Kernel, Prefilter } from '../core/kernel.js';
 import { BATCH_BYTES_MAX } from '../core/limits/limits.js';
 import { MARKS } from '../core/record/record-marks.js';
 import type { BatchReader } from '../segment/batch.js';
@@ -82,7 +82,7 @@ export class FrameCursor {
    * Marks the records that no filter can match, whose bytes may then be missing. `open` sets it to null. A change
    * doesn't affect frames that were read ahead.
    */
-  sieve: Sieve | null = null;
+  prefilter: Prefilter | null = null;
 
   /** Bytes that a crash left behind in this segment and that were skipped. */
   skippedBytes = 0;
@@ -136,7 +136,7 @@ export class FrameCursor {
   #start(source: SegmentSource, reader: FrameReader | BatchReader, options: CursorOptions, mark: CursorMark): void {
     this.#loaded.open(source);
     this.options = options;
-    this.sieve = null;
+    this.prefilter = null;
     this.#siftsRows = !(reader.unpacks === true && reader.sifts === true);
     const named = mark.position === 0 ? options.firstOffset : undefined;
     this.#gapless.begin(options.isGapless === true && reader.unpacks !== true, named);
@@ -328,17 +328,17 @@ export class FrameCursor {
   }
 
   #readRows(): boolean {
-    const { rows, kernel, sieve } = this;
+    const { rows, kernel, prefilter } = this;
     const { at, end } = this.#loaded;
     const marks = this.#feed === null ? 0 : MARKS;
     const { isChecked } = this.#gapless;
-    if (!this.#siftsRows || !sieve?.image) return rows.read(this.#reader, this.bytes, at, end, marks, isChecked);
-    // The sieve may validate all that it is given, which is wasted if the scan stops. So it gets little at a time.
+    if (!this.#siftsRows || !prefilter?.image) return rows.read(this.#reader, this.bytes, at, end, marks, isChecked);
+    // The prefilter may validate all that it is given, which is wasted if the scan stops. So it gets little at a time.
     for (let bytes = INLINE_CHUNK_BYTES; ; bytes *= 2) {
       if (rows.read(this.#reader, this.bytes, at, Math.min(end, at + bytes), marks, isChecked)) break;
       if (at + bytes >= end) return false;
     }
-    kernel!.useSieve(sieve);
+    kernel!.usePrefilter(prefilter);
     kernel!.exports.siftRows(rows.count);
     return true;
   }
@@ -359,7 +359,7 @@ export class FrameCursor {
   #fill(feed: BatchFeed): CursorStatus {
     this.rows.forget(this.#reader);
     this.#loaded.window.reserve(0, 0, 0);
-    this.kernel?.useSieve(this.sieve);
+    this.kernel?.usePrefilter(this.prefilter);
     const { bytes, capacity } = this.#loaded.window;
     let status = feed.next(bytes, Math.min(capacity, INLINE_CHUNK_BYTES), capacity);
     if (feed.needed > 0) {

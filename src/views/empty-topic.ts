@@ -52,7 +52,7 @@ export async function provideTopic<Saved>(
     if (undo !== undefined) await saving.abandon(id, undo);
     throw thrown;
   }
-  // Growing can't be undone, so it comes last. If it fails, the keeper tries again and reports it.
+  // Growing can't be undone, so it comes last. If it fails, the reconciler tries again and reports it.
   if (made === undefined) await Promise.allSettled([admin.grow([size])]);
   await admin.spread(name, (one) => one.id === id && one.leaders.length >= size.partitions);
   return saved;

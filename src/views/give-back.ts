@@ -10,7 +10,7 @@ import type { TopicNotes, ViewObject } from '../catalog/views/view.js';
 import { asRefusal, refuse } from '../core/error-codes.js';
 import { commandText, shellWord } from '../core/shell-word.js';
 import type { Commits } from '../kafka/client/questions.js';
-import type { Survey } from '../kafka/client/survey.js';
+import type { KafkaOffsetLookup } from '../kafka/client/offset-lookup.js';
 import { isWriteLock, WRITE_LIMIT, WRITE_LOCK } from '../kafka/client/view-topics.js';
 import { KAFKA_ERRORS } from '../kafka/protocol/error-codes.js';
 import type { Warning } from '../wire/warnings.js';
@@ -33,9 +33,9 @@ export interface Giving {
 export async function checkGivable(giving: Giving, view: ViewObject): Promise<void> {
   if (!(await isThere(giving.admin, view))) return;
   await unlock(giving, view, { isTrial: true });
-  const survey = giving.admin.survey();
-  const names = [...(await groupsPastZero(survey, view)).keys()];
-  const described = await survey.describe(names);
+  const lookup = giving.admin.offsetLookup();
+  const names = [...(await groupsPastZero(lookup, view)).keys()];
+  const described = await lookup.describe(names);
   const running = names.filter((_, at) => 'members' in described[at]! && described[at].members.length > 0);
   if (running.length === 0) return;
   const why = `Kafka moves a group to offset 0 only while it has no members. Stop the consumers of ${listed(running)}`;
@@ -46,7 +46,7 @@ export async function checkGivable(giving: Giving, view: ViewObject): Promise<vo
 export async function giveBack(giving: Giving, view: ViewObject): Promise<Warning[]> {
   const { admin } = giving;
   if (!(await isThere(admin, view))) return giving.forget(view).then(() => []);
-  const groups = await groupsPastZero(admin.survey(), view);
+  const groups = await groupsPastZero(admin.offsetLookup(), view);
   for (const [group, commits] of groups) {
     await moveToZero(admin, view.name, group, commits);
     giving.onMoved(group, commits);
@@ -74,7 +74,7 @@ export async function giveBackIfUnused(giving: Giving, view: ViewObject): Promis
   try {
     if (!(await isThere(admin, view))) return [];
     const fallen = (await notes.groupsOf([topic_id])).filter(({ offsets }) => offsets.some((one) => one.hasFallen));
-    const past = await groupsPastZero(admin.survey(), view);
+    const past = await groupsPastZero(admin.offsetLookup(), view);
     const groups = [...new Set([...past.keys(), ...fallen.map(({ group }) => group)])];
     if (groups.length > 0)
       return kept(
@@ -95,8 +95,8 @@ export function givenBack(name: string, moved: readonly string[] = []): Warning 
 }
 
 /** Returns the groups that have an offset above 0 on the view, with those offsets. Refuses if some may be missing. */
-async function groupsPastZero(survey: Survey, { name }: ViewObject): Promise<Map<string, Commits>> {
-  const { commits, refusal } = await survey.readers();
+async function groupsPastZero(lookup: KafkaOffsetLookup, { name }: ViewObject): Promise<Map<string, Commits>> {
+  const { commits, refusal } = await lookup.readers();
   if (refusal !== undefined) throw refusal;
   const groups = new Map<string, Commits>();
   for (const [group, read] of commits.get(name) ?? []) {

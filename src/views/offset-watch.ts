@@ -10,7 +10,7 @@ import { asRefusal, Refusal } from '../core/error-codes.js';
 import { NOTES_PER_WRITE } from '../core/limits/status-limits.js';
 import { commandText, shellWord } from '../core/shell-word.js';
 import type { Commits } from '../kafka/client/questions.js';
-import type { TopicReaders } from '../kafka/client/survey.js';
+import type { TopicReaders } from '../kafka/client/offset-lookup.js';
 import type { OffsetFall } from '../wire/views.js';
 
 const CAUSE =

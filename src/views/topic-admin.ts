@@ -9,7 +9,7 @@ import { shellWord } from '../core/shell-word.js';
 import type { Cluster } from '../kafka/client/cluster.js';
 import { coordinatorOf, METADATA_WITH_IDS, OUTLINE, speak, topicsNamed } from '../kafka/client/questions.js';
 import type { Question, TopicOutline } from '../kafka/client/questions.js';
-import { Survey } from '../kafka/client/survey.js';
+import { KafkaOffsetLookup } from '../kafka/client/offset-lookup.js';
 import { answersOf, TOPIC_RESOURCE, WRITE_LIMIT, WRITE_LOCK } from '../kafka/client/view-topics.js';
 import { type WriteLimit, writeLimitsOf, writtenTopics } from '../kafka/client/view-topics.js';
 import * as admin from '../kafka/protocol/admin-messages.js';
@@ -108,9 +108,9 @@ export class TopicAdmin {
     return verdict!;
   }
 
-  /** Returns a new survey, which knows nothing yet. */
-  survey(): Survey {
-    return new Survey(this.#cluster, this.#signal);
+  /** Returns a new lookup, which knows nothing yet. */
+  offsetLookup(): KafkaOffsetLookup {
+    return new KafkaOffsetLookup(this.#cluster, this.#signal);
   }
 
   /** Moves a group to offset 0 in some partitions, and returns Kafka's error code. It fails if the group has members. */

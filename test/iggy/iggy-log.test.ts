@@ -30,14 +30,14 @@ describe.each(IGGY_VERSIONS)('the topics of Iggy %s', (version) => {
     for (let step = 0; step < 6; step += 1)
       iggy.append('fleet', 'changes', 0, [{ payload: 'r', timestamp: BigInt(START_US + step) }]);
     iggy.partition('fleet', 'changes').deleteBefore(1);
-    const survey = logAt(iggy.url()).survey(NEVER);
+    const lookup = logAt(iggy.url()).offsetLookup(NEVER);
     const empty = { start: 0, end: 0 };
-    expect((await survey.ranges(TOPIC)).partitions).toEqual([{ start: 1, end: 6 }, empty]);
-    const part = await survey.ranges(TOPIC, { sinceUs: START_US + 2, untilUs: START_US + 4, wantsNewest: true });
+    expect((await lookup.ranges(TOPIC)).partitions).toEqual([{ start: 1, end: 6 }, empty]);
+    const part = await lookup.ranges(TOPIC, { sinceUs: START_US + 2, untilUs: START_US + 4, wantsNewest: true });
     expect(part.partitions).toEqual([{ start: 2, end: 4, newestUs: BigInt(START_US + 5) }, empty]);
-    expect((await survey.ranges(TOPIC, { sinceUs: START_US + 6 })).partitions[0]).toEqual({ start: 6, end: 6 });
-    expect(await survey.ends(TOPIC)).toEqual([6, 0]);
-    await expect(survey.ranges({ ...TOPIC, topic: 'other' })).rejects.toMatchObject({ code: 'not_found' });
+    expect((await lookup.ranges(TOPIC, { sinceUs: START_US + 6 })).partitions[0]).toEqual({ start: 6, end: 6 });
+    expect(await lookup.ends(TOPIC)).toEqual([6, 0]);
+    await expect(lookup.ranges({ ...TOPIC, topic: 'other' })).rejects.toMatchObject({ code: 'not_found' });
   });
 
   it('wake all who wait for a record, who share their requests', async () => {

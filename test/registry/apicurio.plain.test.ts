@@ -61,7 +61,7 @@ async function scan(service: TestService, records: typeof RECORDS, entry: object
 const recordsOf = (name: string): typeof RECORDS => RECORDS.filter(({ topic }) => topic === name);
 
 describe("the records of Apicurio's serializers", () => {
-  it.each(['kernel', 'walker'])('are read in one topic, also by the sieve: %s', async (engine) => {
+  it.each(['kernel', 'walker'])('are read in one topic, also by the prefilter: %s', async (engine) => {
     const records = TOPICS.flatMap((topic) => Array.from({ length: 99 }, () => recordsOf(topic)).flat());
     const offsets = [...records.keys()].filter((offset) => records[offset]!.status === 'PAID');
     for (const validate of ['all', 'candidates'])

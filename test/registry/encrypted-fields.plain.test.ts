@@ -248,8 +248,8 @@ describe('a field that the schema encrypts', () => {
     expect(passing).toMatchObject({ offsets: [0, 1], unevaluated: [{ offset: 1 }] });
   });
 
-  // A search goes on after a fault, so its sieve meets many of these records.
-  it.each(Object.entries(ENCRYPTED))('is not ruled out by the sieve: %s', async (name, record) => {
+  // A search goes on after a fault, so its prefilter meets many of these records.
+  it.each(Object.entries(ENCRYPTED))('is not ruled out by the prefilter: %s', async (name, record) => {
     const topic = name.replaceAll(' ', '_');
     const records = Array.from({ length: 900 }, (_, at) => (at < 300 ? { value: inAvro(1, 'OPEN') } : record));
     mkdirSync(join(root, `${topic}-0`));

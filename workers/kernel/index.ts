@@ -50,8 +50,8 @@ export {
   ROW_ANSWERS_BYTES,
   ROW_IMAGE_AT,
   ROW_IMAGE_BYTES,
-  SIEVE_AT,
-  SIEVE_BYTES,
+  PREFILTER_AT,
+  PREFILTER_BYTES,
   TAPE_AT,
   TAPE_BYTES,
   TAPE_CELLS,
@@ -80,6 +80,6 @@ export { walkProtobuf } from './protobuf/protobuf';
 export { printProtobufKey } from './protobuf/protobuf-maps';
 export { beginProtobufValue, writeProtobufTape, writeProtobufTapePart } from './protobuf/protobuf-tape';
 export { judgeRows } from './row-filters';
-export { readNames, siftRows } from './sieve/sieve';
+export { readNames, siftRows } from './prefilter/prefilter';
 export { unpackSnappy } from './snappy';
 export { hasXxh3 } from './xxh3';

@@ -9,13 +9,13 @@
  *     next record, and the end of the last, from the start of the memory | records left | offset before the next |
  *     lowest and highest offset of the batch | lowest wanted offset | base timestamp | timestamp of all records, or −1
  *
- * A record that the sieve rules out gets its frame, but its payload isn't copied, nor most of its headers.
+ * A record that the prefilter rules out gets its frame, but its payload isn't copied, nor most of its headers.
  *
  * Invariant: up to 16 bytes outside the records may be loaded, but they never affect the result.
  */
 import { copySpan } from './byte-spans';
 import { BATCH_FIELDS_AT, WINDOW_AT } from './layout';
-import { isNamingKey, isSifting, MARK_RULED_OUT, rulesOut, siftsAllHeaders } from './sieve/sieve';
+import { isNamingKey, isSifting, MARK_RULED_OUT, rulesOut, siftsAllHeaders } from './prefilter/prefilter';
 import { isText } from './texts';
 
 const HEADER_BYTES: usize = 64;

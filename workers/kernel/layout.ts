@@ -91,11 +91,11 @@ const PROTOBUF_LINKS_BYTES: usize = 2 * PAYLOAD_BYTES + 4 * KIB;
 export const PROTOBUF_HASHES_AT: usize = PROTOBUF_LINKS_AT + PROTOBUF_LINKS_BYTES;
 const PROTOBUF_HASHES_BYTES: usize = 2 * PAYLOAD_BYTES + 4 * KIB;
 
-/** What the sieve looks for (see `sieve/sieve.ts`), sized for `src/filter/engine/sieve/limits.ts`. */
-export const SIEVE_AT: usize = PROTOBUF_HASHES_AT + PROTOBUF_HASHES_BYTES;
-export const SIEVE_BYTES: usize = 320 * KIB;
+/** What the prefilter looks for (see `prefilter/prefilter.ts`), sized for `src/filter/engine/prefilter/limits.ts`. */
+export const PREFILTER_AT: usize = PROTOBUF_HASHES_AT + PROTOBUF_HASHES_BYTES;
+export const PREFILTER_BYTES: usize = 320 * KIB;
 /** The headers of one record that name a codec or a schema, and room to write past them. */
-export const NAMES_AT: usize = SIEVE_AT + SIEVE_BYTES;
+export const NAMES_AT: usize = PREFILTER_AT + PREFILTER_BYTES;
 export const NAMES_BYTES: usize = 320;
 
 /**

@@ -57,8 +57,8 @@ export const LEFT_OUT_SHARE_LOW = 0.5;
 export const LEFT_OUT_REPEAT_MS = 600_000;
 
 /** How long a list or scrape retries a broker, and waits for one answer. It goes on without that broker then. */
-export const SURVEY_RETRY_MS_MAX = 2000;
-export const SURVEY_ANSWER_MS_MAX = 5000;
+export const LOOKUP_RETRY_MS_MAX = 2000;
+export const LOOKUP_ANSWER_MS_MAX = 5000;
 
 /** The groups whose commits one request asks for. With 1,000 partitions each, the reply has 2 MB. */
 export const GROUPS_PER_QUESTION = 100;

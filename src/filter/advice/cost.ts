@@ -73,7 +73,7 @@ const ELEMENTS_EXPECTED = 4;
 const STEP_UNITS = 15;
 /** Searching a text or an array of about 150 bytes, the length of a remark in `orbit`. */
 const SEARCH_UNITS = 250;
-/** `search` on a payload that the sieve doesn't rule out. */
+/** `search` on a payload that the prefilter doesn't rule out. */
 const RECORD_SEARCH_UNITS = 1500;
 /** Searching a header value, which is short. */
 const HEADER_SEARCH_UNITS = 50;

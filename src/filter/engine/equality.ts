@@ -1,5 +1,5 @@
 /**
- * Finds the equalities that let `prefilter.ts` reject a record without evaluating the filter.
+ * Finds the equalities that let `equality-index.ts` reject a record without evaluating the filter.
  *
  * An equality is an `eq` or `in` leaf whose literals are all of one kind. It must be the root or a child of a root
  * `all`. For example, `all(mode eq "safe", …)` can't match if `mode` is any other text, even if a sibling is unknown or

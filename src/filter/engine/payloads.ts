@@ -19,7 +19,7 @@ import { PayloadValues, type Walk, walkBy } from './payload-values.js';
 import { type ProgramRecord, SlotSource } from './record.js';
 import { SchemaReading } from './schema-reading.js';
 import { SchemaWalks } from './schema-walks.js';
-import { ANY_BYTE, type Envelope } from './sieve/envelope.js';
+import { ANY_BYTE, type PayloadFormat } from './prefilter/payload-format.js';
 
 export interface Payload {
   readonly source: SlotSource;
@@ -29,7 +29,7 @@ export interface Payload {
   /** Knows the schema of the loaded payload. Null if the filters don't look for one. */
   readonly named: Pick<SchemaReading, 'id' | 'findId' | 'typeName' | 'lacksSchemas'> | null;
   /** Returns null if the current record has no payload, is foreign, or has headers or a schema that can't be read. */
-  envelope(): Envelope | null;
+  format(): PayloadFormat | null;
   /** True if the payload is loaded, and has ciphertext there. */
   isEncrypted(read: ValueRead): boolean;
 }
@@ -92,15 +92,15 @@ export function payloadSources<Schema extends FamilySchema>(
         const contentType = reader.heedsHeaders ? (reader.codec as typeof codec) : null;
         const source = new SlotSource(values.slots, values.texts, reading, contentType, values);
         values.sources.push(source);
-        const envelope = (): Envelope | null => {
+        const format = (): PayloadFormat | null => {
           const { bytes, payloadStart: datumStart, payloadEnd } = record;
           if (!record.hasHeaders() || source.isForeign) return null;
-          const found = named === null ? { encoding: codec, datumStart, allows: ANY_BYTE } : named.envelope();
+          const found = named === null ? { encoding: codec, datumStart, allows: ANY_BYTE } : named.format();
           return found && found.datumStart < payloadEnd && found.allows[bytes[found.datumStart]!] ? found : null;
         };
         const isEncrypted = (read: ValueRead): boolean =>
           source.isReady && !record.isPayloadNull && named?.encrypted?.(read) !== undefined;
-        payloads.set(key, { source, slots, values, named, envelope, isEncrypted });
+        payloads.set(key, { source, slots, values, named, format, isEncrypted });
       }
     }
   }

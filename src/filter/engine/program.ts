@@ -13,7 +13,7 @@
  */
 import type { SchemaFinder } from '../../codec/schema-source.js';
 import { CONTENT_TYPE_KEY, SCHEMA_ID_KEY } from '../../core/record/header-value.js';
-import type { FrameTable, Kernel, Sieve } from '../../core/kernel.js';
+import type { FrameTable, Kernel, Prefilter } from '../../core/kernel.js';
 import { pathKey } from '../../core/record/path.js';
 import { MARK_RULED_OUT } from '../../core/record/record-marks.js';
 import { KEY_SCHEMA_HEADERS, PAYLOAD_SCHEMA_HEADERS } from '../../core/record/schema-headers.js';
@@ -57,13 +57,13 @@ import { expressionTest, type ProgramParts } from './expression/expression-test.
 import { keyPathsOf, type KeyValues, keyValues } from './key-values.js';
 import { coerceTest, constantTest, presenceTest, type Test, type TestResult, textTest } from './leaf-tests.js';
 import { type Payload, payloadKey, payloadSources } from './payloads.js';
-import { EqualityIndex, type PlaceOf } from './prefilter.js';
+import { EqualityIndex, type PlaceOf } from './equality-index.js';
 import type { ProgramPlaces } from './value-reader.js';
 import { FAULTED, type LogEntry, ProgramRecord, SlotSource } from './record.js';
 import { rowImage } from './row-image.js';
 import { NOT_JUDGED, RowSelector } from './row-selector.js';
-import { ProgramSieves } from './sieve/program-sieves.js';
-import type { PassSieve } from './sieve/sieve.js';
+import { ProgramPrefilters } from './prefilter/program-prefilters.js';
+import type { PassPrefilter } from './prefilter/prefilter.js';
 import { needsTape, TapeTests } from './tape-tests.js';
 
 /** Compiled filters that are evaluated on one record at a time. */
@@ -88,7 +88,7 @@ export interface Program {
   ): void;
   /**
    * Evaluates filter `i` on the current record and returns the packed verdict and reason. With `validate: "candidates"`,
-   * a fault in a record that lacks the filter's probes (see `sieve/`) is only the reason of a rejection.
+   * a fault in a record that lacks the filter's probes (see `prefilter/`) is only the reason of a rejection.
    */
   evaluate(i: number): Outcome;
   /** The work of the expressions in the last evaluation (`core/limits/expression-limits.ts`). */
@@ -111,10 +111,10 @@ export interface Program {
   /** How many evaluations the last `skipRejected` made on the records that it skipped. */
   readonly evaluatedInSkipping: number;
   /**
-   * Returns the sieve for a pass in which only these filters are ever active (by default all), or null if they have
+   * Returns the prefilter for a pass in which only these filters are ever active (by default all), or null if they have
    * none. `select` gives no candidates for a record that it ruled out. Call it for each task.
    */
-  sieveFor(filters?: readonly number[]): Sieve | null;
+  prefilterFor(filters?: readonly number[]): Prefilter | null;
   /** How many records of the last `select` (0 or 1) or `skipRejected` were rejected without being validated. */
   readonly unvalidated: number;
 }
@@ -136,7 +136,7 @@ export interface ProgramOptions<Schema extends FamilySchema = FamilySchema> {
   readonly finder?: SchemaFinder<Schema>;
   /** If false, `select` returns every active filter. Defaults to true; tests compare both settings. */
   readonly isIndexed?: boolean;
-  /** The kernel that its sieves run in. Without one it has none. */
+  /** The kernel that its prefilters run in. Without one it has none. */
   readonly kernel?: Kernel | undefined;
   /**
    * If true, a rejection has a reason only if `left_out` counts it (see `../requirement.ts`). Scans need that. By
@@ -206,7 +206,7 @@ export function compileProgram<Schema extends FamilySchema>(
     compiled,
     indexOf(filters.keys()),
     image === null ? null : new RowSelector(record, image, filters.length, indexOf),
-    new ProgramSieves(filters, payloadOf, record, deps, kernel),
+    new ProgramPrefilters(filters, payloadOf, record, deps, kernel),
     { tape: deps.tape, headers: headerSource, keySlots, payloadOf },
   );
 }
@@ -374,9 +374,9 @@ class FilterProgram implements InspectableProgram {
   private readonly filters: readonly RunnableFilter[];
   private readonly index: EqualityIndex;
   private readonly rows: RowSelector | null;
-  private readonly sieves: ProgramSieves;
+  private readonly prefilters: ProgramPrefilters;
   /** That of the current pass. */
-  private sieve: PassSieve | null = null;
+  private prefilter: PassPrefilter | null = null;
   unvalidated = 0;
 
   constructor(
@@ -385,10 +385,10 @@ class FilterProgram implements InspectableProgram {
     filters: readonly RunnableFilter[],
     index: EqualityIndex,
     rows: RowSelector | null,
-    sieves: ProgramSieves,
+    prefilters: ProgramPrefilters,
     places: ProgramPlaces,
   ) {
-    this.sieves = sieves;
+    this.prefilters = prefilters;
     this.places = places;
     this.record = record;
     this.sources = sources;
@@ -416,10 +416,10 @@ class FilterProgram implements InspectableProgram {
   }
 
   select(): number {
-    const { index, rows, sieve } = this;
-    if (sieve !== null) {
-      if (this.ruleOut(sieve, this.record.marks & MARK_RULED_OUT ? 1 : 0) > 0) return 0;
-      sieve.letThrough();
+    const { index, rows, prefilter } = this;
+    if (prefilter !== null) {
+      if (this.ruleOut(prefilter, this.record.marks & MARK_RULED_OUT ? 1 : 0) > 0) return 0;
+      prefilter.letThrough();
     }
     const judged = rows === null ? NOT_JUDGED : rows.select(index.candidates);
     const count = judged === NOT_JUDGED ? index.select() : judged;
@@ -431,9 +431,9 @@ class FilterProgram implements InspectableProgram {
     return this.record.work;
   }
 
-  sieveFor(filters?: readonly number[]): Sieve | null {
+  prefilterFor(filters?: readonly number[]): Prefilter | null {
     this.unvalidated = 0;
-    return (this.sieve = this.sieves.of(filters));
+    return (this.prefilter = this.prefilters.of(filters));
   }
 
   get evaluatedInSkipping(): number {
@@ -441,21 +441,21 @@ class FilterProgram implements InspectableProgram {
   }
 
   skipRejected(frames: FrameTable, bytes: Uint8Array, from: number, end: number): number {
-    const { index, rows, sieve } = this;
-    if (sieve !== null) {
+    const { index, rows, prefilter } = this;
+    if (prefilter !== null) {
       // Take a run of rows that are ruled out, or a run of others.
       const { marks } = frames;
       const mark = marks[from]! & MARK_RULED_OUT;
       let past = from + 1;
       while (past < end && (marks[past]! & MARK_RULED_OUT) === mark) past += 1;
       index.evaluations = 0;
-      if (this.ruleOut(sieve, mark === 0 ? 0 : past - from) > 0) return past - from;
+      if (this.ruleOut(prefilter, mark === 0 ? 0 : past - from) > 0) return past - from;
       end = past;
     }
     if (!(rows ?? index).maySkipRejected) return 0;
     if (rows === null && index.asksHeadersOnly) {
       const count = index.skipRejected(frames, bytes, from, end) - from;
-      sieve?.passed(count, 0);
+      prefilter?.passed(count, 0);
       return count;
     }
     const { payloadStarts, payloadEnds, frameEnds, marks } = frames;
@@ -468,9 +468,9 @@ class FilterProgram implements InspectableProgram {
     return row - from;
   }
 
-  private ruleOut(sieve: PassSieve, count: number): number {
-    this.unvalidated = sieve.validates ? 0 : count;
-    sieve.passed(count, count);
+  private ruleOut(prefilter: PassPrefilter, count: number): number {
+    this.unvalidated = prefilter.validates ? 0 : count;
+    prefilter.passed(count, count);
     return count;
   }
 
@@ -513,7 +513,7 @@ class FilterProgram implements InspectableProgram {
       truth = filter.guarded();
     }
     const result = filter.outcomeOf(truth, record);
-    const isExcused = verdictOf(result) === FAULT && this.sieves.excuses(i, reasonOf(result));
+    const isExcused = verdictOf(result) === FAULT && this.prefilters.excuses(i, reasonOf(result));
     return isExcused ? outcome(REJECTED, reasonOf(result)) : result;
   }
 }

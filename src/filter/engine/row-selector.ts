@@ -7,7 +7,7 @@
  * so no policy is applied here.
  */
 import type { RowJudge } from '../../codec/walker.js';
-import type { EqualityIndex } from './prefilter.js';
+import type { EqualityIndex } from './equality-index.js';
 import type { ProgramRecord } from './record.js';
 import type { FilterGroup, RowImage } from './row-image.js';
 

@@ -26,11 +26,11 @@ import type { SchemaWalks } from './schema-walks.js';
 import {
   ANY_BYTE,
   CONTAINER_START,
-  type Envelope,
+  type PayloadFormat,
   NEITHER_PREFIX_NOR_JSON,
   NO_JSON_OBJECT,
   NO_PREFIX,
-} from './sieve/envelope.js';
+} from './prefilter/payload-format.js';
 
 const OPEN_OBJECT = 0x7b;
 const OPEN_ARRAY = 0x5b;
@@ -92,10 +92,10 @@ export class SchemaReading<Schema extends FamilySchema = FamilySchema> {
   }
 
   /**
-   * Says how `read` takes every payload with the current record's envelope, without reading one. Returns null if it has
+   * Says how `read` takes every payload with the current record's payload format, without reading one. Returns null if it has
    * no schema for them. The headers must be valid.
    */
-  envelope(): Envelope | null {
+  format(): PayloadFormat | null {
     const { record, names, headers, walks, readJson } = this.parts;
     const { bytes, payloadStart: start, payloadEnd: end } = record;
     const { codec, findsSchemas = false, isLenient = false } = this.rules;

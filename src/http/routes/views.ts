@@ -199,7 +199,7 @@ async function putView(call: Call, body: wire.PutViewRequest, isReplacing: boole
     changeView(call, operationId, ADMIN, { kind: 'put_view', ...view, topic, base_id, topic_id, ...use });
   // A living view keeps its topics: its groups' offsets would mean other records in a base that was created again.
   const living = stored?.state === 'deleted' ? undefined : stored;
-  const [problems = []] = living && !first && !isReplacing ? await kafkaOf(call).keeper.problemsOf([living]) : [];
+  const [problems = []] = living && !first && !isReplacing ? await kafkaOf(call).reconciler.problemsOf([living]) : [];
   const loss = problems.find(({ code }) => /_(?:missing|replaced)$/.test(code));
   if (loss !== undefined) refuse('conflict', loss.detail);
   const outcome = await (living ? save(living) : createView(call, topic, use, save));
@@ -240,7 +240,7 @@ async function createView(call: Call, topic: string, { use }: FilterUse, save: S
 }
 
 async function deleteView(call: Call, inBody: string | number | undefined, fate: TopicFate): Promise<Outcome> {
-  const { admin, keeper } = kafkaOf(call);
+  const { admin, reconciler } = kafkaOf(call);
   const operationId = operationIdOf(call.request, inBody);
   const isChecked = fate !== 'unsaid' && (await firstOutcome(call, operationId)) === undefined;
   const doomed = isChecked ? await storedView(call) : undefined;
@@ -261,7 +261,7 @@ async function deleteView(call: Call, inBody: string | number | undefined, fate:
     return warned(await (fate === 'give_back' ? giveBack : giveBackIfUnused)(givingOf(call), view));
   await checkDeletable(admin, view);
   await deleteTopic(admin, view);
-  await keeper.forget(view);
+  await reconciler.forget(view);
   return outcome;
 }
 
@@ -271,13 +271,13 @@ function fateOf(deletes: boolean, givesBack: boolean): TopicFate {
 }
 
 function givingOf(call: Call): Giving {
-  const { admin, keeper } = kafkaOf(call);
+  const { admin, reconciler } = kafkaOf(call);
   const { stream, name } = viewOf(call);
   return {
     admin,
     notes: call.catalog().topicNotes,
     forget: async (view) => {
-      await keeper.forget(view);
+      await reconciler.forget(view);
       return (await storedView(call)) === undefined;
     },
     onMoved: (group, before) => {
@@ -302,7 +302,7 @@ async function statusesOf(
   views: readonly ViewObject[],
   { hasMembers = false } = {},
 ): Promise<wire.ViewStatus[]> {
-  const { keeper, address, settings } = kafkaOf(call);
+  const { reconciler, address, settings } = kafkaOf(call);
   const lags = lagMeasurementOf(call, { gone: call.trace.gone, groupMsMax: STATUS_LIST_MS });
   await call.groupMonitor?.saved();
   const measured = async (view: ViewObject) => {
@@ -322,12 +322,12 @@ async function statusesOf(
     };
   };
   const inTurn = async () => {
-    const known = await keeper.follow(views, () => lags.kafkaReaders(settings.stream));
+    const known = await reconciler.follow(views, () => lags.kafkaReaders(settings.stream));
     const statuses = [];
     for (const view of views) statuses.push(await measured(view));
     return [known, statuses] as const;
   };
-  const [problems, [known, statuses]] = await Promise.all([keeper.problemsOf(views), inTurn()]);
+  const [problems, [known, statuses]] = await Promise.all([reconciler.problemsOf(views), inTurn()]);
   const byGroup = new Map(known.map((one) => [one.topicId + one.group, one]));
   return statuses.map((status, at) => {
     const groups = status.groups.map((reader) => {

@@ -1,5 +1,5 @@
 /** Asks a broker whether it compacts a topic. */
-import { SURVEY_RETRY_MS_MAX } from '../../core/limits/status-limits.js';
+import { LOOKUP_RETRY_MS_MAX } from '../../core/limits/status-limits.js';
 import { BrokerFault } from '../../source/remote/retries.js';
 import { DESCRIBE_CONFIGS } from '../protocol/admin-messages.js';
 import { KAFKA_ERRORS } from '../protocol/error-codes.js';
@@ -24,5 +24,5 @@ export function isCompacted(cluster: Cluster, name: string, signal: AbortSignal)
     if (error !== KAFKA_ERRORS.none) throw faultOf(error);
     return settings.some((one) => one.name === CLEANUP_POLICY && one.value?.includes('compact') === true);
   };
-  return cluster.settled(signal, ask, SURVEY_RETRY_MS_MAX);
+  return cluster.settled(signal, ask, LOOKUP_RETRY_MS_MAX);
 }

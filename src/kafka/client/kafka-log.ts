@@ -1,5 +1,5 @@
 /** A Kafka cluster as a {@link RemoteLog}. Its topics are in one stream, which has the cluster's name. */
-import { SURVEY_RETRY_MS_MAX } from '../../core/limits/status-limits.js';
+import { LOOKUP_RETRY_MS_MAX } from '../../core/limits/status-limits.js';
 import type { FoundTopic, TopicName } from '../../source/files/listed-partition.js';
 import type { RemoteLog, RemoteTopic } from '../../source/remote/remote-log.js';
 import { unlessAborted } from '../../source/remote/retries.js';
@@ -9,7 +9,7 @@ import { faultOf } from './broker-fault.js';
 import { Cluster } from './cluster.js';
 import { PartitionLog } from './partition-log.js';
 import { isNoTopic, topicList } from './questions.js';
-import { Survey } from './survey.js';
+import { KafkaOffsetLookup } from './offset-lookup.js';
 import { areViewTopics, writtenTopics } from './view-topics.js';
 
 export class KafkaLog extends Cluster implements RemoteLog {
@@ -19,7 +19,7 @@ export class KafkaLog extends Cluster implements RemoteLog {
   readonly #arrivals = new Arrivals(this);
 
   async topics(only: string | undefined, signal: AbortSignal): Promise<FoundTopic[]> {
-    const listed = await this.settled(signal, () => this.ask(undefined, topicList(only)), SURVEY_RETRY_MS_MAX);
+    const listed = await this.settled(signal, () => this.ask(undefined, topicList(only)), LOOKUP_RETRY_MS_MAX);
     return listed.map(({ name, partitions }) => ({
       stream: this.name,
       topic: name,
@@ -36,8 +36,8 @@ export class KafkaLog extends Cluster implements RemoteLog {
     });
   }
 
-  survey(signal: AbortSignal): Survey {
-    return new Survey(this, signal);
+  offsetLookup(signal: AbortSignal): KafkaOffsetLookup {
+    return new KafkaOffsetLookup(this, signal);
   }
 
   open({ topic, isCommitted }: RemoteTopic, partition: number, signal: AbortSignal): Promise<PartitionLog> {

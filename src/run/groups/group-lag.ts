@@ -12,7 +12,7 @@ import { SAMPLE_BYTES, SAMPLE_RECORDS, SAMPLE_SCANS_MAX } from '../../core/limit
 import { checkStoredOffset, type LogState } from '../../core/same-log.js';
 import type { Cluster } from '../../kafka/client/cluster.js';
 import type { Commits } from '../../kafka/client/questions.js';
-import { Survey, type TopicReaders } from '../../kafka/client/survey.js';
+import { KafkaOffsetLookup, type TopicReaders } from '../../kafka/client/offset-lookup.js';
 import type { FetchMetrics } from '../../metrics/fetch-metrics.js';
 import type { ResolvedEntry } from '../../scan/plan/plan-resolved.js';
 import type { Range } from '../../source/remote/remote-log.js';
@@ -69,7 +69,7 @@ interface Ranged extends Pick<Measurable, 'ids'> {
 
 /** The cluster behind the Kafka listener. */
 interface Listener {
-  readonly survey: Survey;
+  readonly lookup: KafkaOffsetLookup;
   readonly rangesOf: KnownRanges;
 }
 
@@ -128,13 +128,13 @@ export class LagMeasurement {
 
   /** Returns the commits of all Kafka groups, from which {@link ofView} takes its figures. */
   async kafkaReaders(stream: string): Promise<TopicReaders> {
-    return this.#listenerOf(stream).survey.readers();
+    return this.#listenerOf(stream).lookup.readers();
   }
 
   /** Returns the members of Kafka groups that have just been measured on `topic`, in their order. */
   async kafkaMembers(stream: string, topic: string, groups: readonly string[]): Promise<Membership[]> {
     try {
-      return (await this.#listenerOf(stream).survey.describe(groups)).map((one) => membershipOf(one, topic));
+      return (await this.#listenerOf(stream).lookup.describe(groups)).map((one) => membershipOf(one, topic));
     } catch (thrown) {
       return groups.map(() => ({ members_problem: problemFor(thrown).problem }));
     }
@@ -148,8 +148,8 @@ export class LagMeasurement {
   }
 
   async #readersOf(view: ViewObject): Promise<Pick<ViewFigures, 'groups' | 'groups_problem'>> {
-    const { survey, rangesOf } = this.#listenerOf(view.stream);
-    const { commits, refusal } = await survey.readers();
+    const { lookup, rangesOf } = this.#listenerOf(view.stream);
+    const { commits, refusal } = await lookup.readers();
     const groups: ViewReader[] = [];
     for (const [group, read] of [...(commits.get(view.name) ?? [])].toSorted(([a], [b]) => (a < b ? -1 : 1))) {
       const committed = read();
@@ -165,8 +165,8 @@ export class LagMeasurement {
 
   /** Like Kafka's own tools, this counts up to the high watermark: the broker doesn't know a group's isolation. */
   async #inKafka({ group: { stream, topic, group } }: Progress): Promise<Measurable> {
-    const { survey, rangesOf } = this.#listenerOf(stream);
-    const commits = await survey.commits(group, topic);
+    const { lookup, rangesOf } = this.#listenerOf(stream);
+    const commits = await lookup.commits(group, topic);
     const { partitions } = await rangesOf({ stream, topic, isCommitted: false }, commits);
     return { ids: partitions.keys(), figuresOf: (id) => committedFigures(partitions[id], commits, id) };
   }
@@ -212,7 +212,7 @@ export class LagMeasurement {
     place: LogPlace & { broker: string },
   ): Promise<Ranged> {
     const remote = this.#options.runner.topics.remoteOf(place.broker, stream);
-    const rangesOf = kept(this.#known, place.broker, () => knownRanges(remote.survey(this.#options.gone)));
+    const rangesOf = kept(this.#known, place.broker, () => knownRanges(remote.offsetLookup(this.#options.gone)));
     const reached = new Map([...offsets].map(([id, { offset }]) => [id, offset + 1]));
     const { log, partitions } = await rangesOf(remoteTopicOf({ ...place, source: { stream, topic } }), reached);
     const rangeOf: Ranged['rangeOf'] = ({ partition_id }) => {
@@ -244,8 +244,8 @@ export class LagMeasurement {
     const { kafka, gone } = this.#options;
     if (kafka?.stream !== stream)
       refuse('unsupported', 'Kafka has these offsets. Ask a replica that runs the Kafka listener for this stream.');
-    const survey = this.#listener?.survey ?? new Survey(kafka.cluster, gone);
-    return (this.#listener ??= { survey, rangesOf: knownRanges(survey) });
+    const lookup = this.#listener?.lookup ?? new KafkaOffsetLookup(kafka.cluster, gone);
+    return (this.#listener ??= { lookup, rangesOf: knownRanges(lookup) });
   }
 
   /** Runs the group's filter on its next records. The scan also checks that the stored offset fits the log. */

@@ -51,7 +51,7 @@ export class BlockJumps {
 
   /** The only filter that may not reject the row that was read last, or ANY_FILTER. */
   get filterOfLast(): number {
-    // A frame that was read ahead with the sieve may lack its bytes. Only the program knows what to do with it.
+    // A frame that was read ahead with the prefilter may lack its bytes. Only the program knows what to do with it.
     return this.cursor.frame.marks & MARK_RULED_OUT ? ANY_FILTER : (this.filters[this.row - 1] ?? ANY_FILTER);
   }
 

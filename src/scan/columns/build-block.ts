@@ -36,7 +36,7 @@ export function buildBlock(
   cursor.readAheadBytes = columns.spanBytes / 8;
   openCursor(cursor, { ...scan.spec, segments }, segment, source, opened, leadIn, 0);
 
-  // The cursor has no sieve now, so every record has its bytes and is validated, whatever the filters ask for.
+  // The cursor has no prefilter now, so every record has its bytes and is validated, whatever the filters ask for.
   const { program } = scan;
   const recorder = new BlockRecorder(plan, scan.columns.places);
   const made = (): MadeBlock => columns.finish(keyed, index, recorder);

@@ -45,10 +45,10 @@ export const CANDIDATES_NEAR_BYTES = 8 * KIB;
 export const CANDIDATES_READ_BYTES_MAX = 256 * KIB;
 
 /**
- * A sieve that validates nothing rules out about ten records in the time of one jump. So a scan with such a sieve doesn't
+ * A prefilter that validates nothing rules out about ten records in the time of one jump. So a scan with such a prefilter doesn't
  * use a block whose columns leave a larger share of its records open.
  */
-export const SIEVED_OPEN_SHARE_MAX = 0.1;
+export const PREFILTERED_OPEN_SHARE_MAX = 0.1;
 
 /** What a worker keeps of the blocks that it has tested, and what a record takes. The next page needs them again. */
 export const PRUNED_BLOCKS_MAX = 1024;

@@ -1,12 +1,12 @@
 /**
  * Follows the cursor through the blocks of one segment, for one slice. Where a block exists, it hands out a
  * `BlockJumps`. Where none does, it reports that. A scan makes no block itself, because that takes the values of
- * the records that its sieve spares it.
+ * the records that its prefilter spares it.
  */
-import type { Sieve } from '../../core/kernel.js';
+import type { Prefilter } from '../../core/kernel.js';
 import type { ColumnReport } from './exchange.js';
 import type { FilterColumns } from './filter-columns.js';
-import { SIEVED_OPEN_SHARE_MAX } from './limits.js';
+import { PREFILTERED_OPEN_SHARE_MAX } from './limits.js';
 import { startMark, type CursorMark } from '../../source/cursor-place.js';
 import type { FrameCursor } from '../../source/frame-cursor.js';
 import { ANY_FILTER } from './block-pruner.js';
@@ -40,7 +40,7 @@ export class SegmentBlocks {
   private readonly columns: SliceColumns;
   private readonly segment: KeyedSegment;
   private readonly cursor: FrameCursor;
-  private readonly sieve: Sieve | null;
+  private readonly prefilter: Prefilter | null;
   private readonly length: number;
   private readonly isFromStart: boolean;
   /** Where the current block's span ends, or 0 before the first call of `follow`. */
@@ -48,14 +48,14 @@ export class SegmentBlocks {
   /** The cursor's place at the last call of `follow`. */
   private readonly before = startMark();
 
-  /** `cursor` has just been opened at `mark`, in a segment of `length` bytes, and has its sieve. */
+  /** `cursor` has just been opened at `mark`, in a segment of `length` bytes, and has its prefilter. */
   constructor(columns: SliceColumns, segment: KeyedSegment, cursor: FrameCursor, mark: CursorMark, length: number) {
     this.isFromStart = mark.position === 0 && mark.ordinal === 0;
     this.columns = columns;
     this.report = columns.report;
     this.segment = segment;
     this.cursor = cursor;
-    this.sieve = cursor.sieve;
+    this.prefilter = cursor.prefilter;
     this.length = length;
   }
 
@@ -65,8 +65,8 @@ export class SegmentBlocks {
     const { jumps } = this;
     if (cursor.nextPosition >= this.end) this.enter();
     if (this.jumps?.isOver === true) this.jumps = null;
-    // Jumps read only candidates, so a sieve would find nothing to rule out.
-    cursor.sieve = this.jumps === null ? this.sieve : null;
+    // Jumps read only candidates, so a prefilter would find nothing to rule out.
+    cursor.prefilter = this.jumps === null ? this.prefilter : null;
     cursor.endRunsAt(this.jumps === null ? this.end : 0);
     cursor.saveNext(this.before);
     // A build begins at `before`, so that should be near the next block. A batch may be far longer than this margin.
@@ -101,7 +101,7 @@ export class SegmentBlocks {
     this.end = Math.min((index + 1) * worker.spanBytes, this.length);
     const pruned = worker.prune(name, filters);
     if (pruned !== undefined) {
-      if (pruned.openShare > SIEVED_OPEN_SHARE_MAX && filters.skipsValidation && this.sieve !== null) return;
+      if (pruned.openShare > PREFILTERED_OPEN_SHARE_MAX && filters.skipsValidation && this.prefilter !== null) return;
       report.used.push(name);
       this.jumps = new BlockJumps(pruned, cursor);
     } else if (isCrossing || this.isFromStart) {

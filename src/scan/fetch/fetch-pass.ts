@@ -166,7 +166,7 @@ class FetchPass implements FetchPlace {
     // The ordinal says that the first batch may begin below `from`.
     const mark = { position: 0, ordinal: 1, previousOffset: from - 1 };
     this.cursor.open(inlineSource(records), reader, { lastOffset: Infinity, mayBeTorn: false, wantedFrom: from }, mark);
-    this.cursor.sieve = this.program.sieveFor(this.job.filters);
+    this.cursor.prefilter = this.program.prefilterFor(this.job.filters);
   }
 
   private step(): void {

@@ -36,7 +36,7 @@ export abstract class ExplainingProgram implements Program {
     this.isActive = isActive;
   }
 
-  sieveFor(): null {
+  prefilterFor(): null {
     return null;
   }
 

@@ -25,7 +25,7 @@ export interface RemoteLog {
   topics(only: string | undefined, signal: AbortSignal, stream?: string): Promise<FoundTopic[]>;
   /** A topic that isn't there yet has none. */
   partitionCount(topic: TopicName, signal: AbortSignal): Promise<number>;
-  survey(signal: AbortSignal): LogSurvey;
+  offsetLookup(signal: AbortSignal): OffsetLookup;
   /** Refuses `not_found` where there is no such partition. */
   open(topic: RemoteTopic, partition: number, signal: AbortSignal): Promise<RemotePartition>;
   /**
@@ -47,7 +47,7 @@ export interface RemoteTopic extends TopicName {
 }
 
 /** Measures topics for one list, scrape or search. A broker that is down delays it once, and briefly. */
-export interface LogSurvey {
+export interface OffsetLookup {
   /** Refuses `not_found` for a missing topic. With `wanted`, it asks again for a moment about what has failed. */
   ranges(topic: RemoteTopic, wanted?: WantedRanges): Promise<TopicRanges>;
   /**

@@ -75,7 +75,7 @@ it.each(IGGY_VERSIONS)('a group receives exactly the matches from a real Iggy %s
 
   // Times, which records of one batch may share.
   const [sinceUs, untilUs] = [written[5]!.timestamp, written[9]!.timestamp];
-  const { partitions } = await log.survey(NEVER).ranges(TOPIC, { sinceUs, untilUs });
+  const { partitions } = await log.offsetLookup(NEVER).ranges(TOPIC, { sinceUs, untilUs });
   expect(partitions).toEqual([
     { start: 5, end: 9 },
     { start: 0, end: 0 },

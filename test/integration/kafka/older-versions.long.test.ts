@@ -6,7 +6,7 @@ import { afterAll, beforeAll, describe, expect, it, onTestFinished, vi } from 'v
 import { cel, Winnow } from '../../../src/client/client.js';
 import { type BrokerSettings, readBrokerUrl } from '../../../src/config/broker-url.js';
 import { Cluster } from '../../../src/kafka/client/cluster.js';
-import { Survey } from '../../../src/kafka/client/survey.js';
+import { KafkaOffsetLookup } from '../../../src/kafka/client/offset-lookup.js';
 import { type ApiName, APIS } from '../../../src/kafka/protocol/apis.js';
 import { API_VERSIONS } from '../../../src/kafka/protocol/messages.js';
 import { newCatalog } from '../../support/catalog/catalog.js';
@@ -104,9 +104,9 @@ describe.each([
   it("the commits of Kafka's groups are found", async () => {
     const cluster = new Cluster('main', readBrokerUrl(`kafka://${address}`) as BrokerSettings);
     onTestFinished(() => cluster.close());
-    const survey = new Survey(cluster, new AbortController().signal);
-    expect(await survey.commits('billing', 'orders')).toEqual(new Map([[0, 2]]));
-    expect((await survey.readers()).commits.get('orders')!.get('billing')!()).toEqual(new Map([[0, 2]]));
+    const lookup = new KafkaOffsetLookup(cluster, new AbortController().signal);
+    expect(await lookup.commits('billing', 'orders')).toEqual(new Map([[0, 2]]));
+    expect((await lookup.readers()).commits.get('orders')!.get('billing')!()).toEqual(new Map([[0, 2]]));
   });
 
   it('a group reads and has its lag, and a view is refused with the reason', async () => {

@@ -1,4 +1,4 @@
-/** Columns with many filters, with values at and around their literals, and with the sieve. */
+/** Columns with many filters, with values at and around their literals, and with the prefilter. */
 import { mkdtempSync, realpathSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -88,7 +88,7 @@ describe.each([
         ),
       ),
   ],
-])('with the sieve, in %s', (_name, logOf) => {
+])('with the prefilter, in %s', (_name, logOf) => {
   /** Every 250th record has the wanted mode. Record 901 is broken, and lacks it. */
   const payloads = (otherMode: (id: number) => string) =>
     Array.from({ length: 1000 }, (_, id) => JSON.stringify({ id, mode: id % 250 === 0 ? 'safe' : otherMode(id) })).with(

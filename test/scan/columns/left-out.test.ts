@@ -21,7 +21,7 @@ function firstPage(result: ReturnType<ColumnStage['with']>) {
 
 describe('what is left out', () => {
   const CBOR = encodeHeaders([{ key: 'agdx.ct', value: { kind: 'u8', value: 3 } }]);
-  /** Each comes 10 times, among 290 records that turn the sieve on. The last is marked as CBOR. */
+  /** Each comes 10 times, among 290 records that turn the prefilter on. The last is marked as CBOR. */
   const ODD = [
     '{"table":"orders","id":1,"paid":true,"qty":"7"}',
     '{"table":"orders","id":1,"paid":"yes","qty":true}',

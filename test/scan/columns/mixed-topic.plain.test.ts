@@ -17,7 +17,7 @@ import { requestOf } from '../../support/scan/scan-requests.js';
 
 const LOGS = fuzzScale(10, 400);
 const SCANS_PER_LOG = 8;
-/** Enough for the sieve to turn on. */
+/** Enough for the prefilter to turn on. */
 const BATCHES = 5;
 const BATCH_RECORDS = 40;
 
@@ -49,7 +49,7 @@ describe('the oracle, both engines and columns', { timeout: FUZZ_SUITE.timeout }
       });
       writeFileSync(join(folder, path), Buffer.concat(batches));
       for (let turn = 0; turn < SCANS_PER_LOG; turn++) {
-        // A lone filter is the most likely to have a sieve and columns, and only several are judged in batches.
+        // A lone filter is the most likely to have a prefilter and columns, and only several are judged in batches.
         const filters = Array.from({ length: random.pick([1, 1, 1, 2, 6]) }, (_, at) => ({
           id: `f${at}`,
           ...topicFilter(random, codec),

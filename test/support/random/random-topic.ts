@@ -186,7 +186,7 @@ export function topicRecord(random: Seeded, codec: TopicCodec, strayShare: numbe
 
 const lines = (text: string): string[] => text.split(/ *[;\n] */);
 
-/** Those that the index and the sieve can use. */
+/** Those that the index and the prefilter can use. */
 const REQUIRED = lines(`kind == "order"; kind == "refund"; kind in ["refund", "offer"]; kind.startsWith("of")
   status == "PAID"; status == 1; status in ["NEW", "SENT"]; status in [0, 2]; region == "north"; region == null
   amount == 10; amount == 12.5; amount in [0, 10]; price == 10; price == 2.5; qty == 7; qty == "7"; paid

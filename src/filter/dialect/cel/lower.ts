@@ -1,6 +1,6 @@
 /**
  * Lowers a checked expression to the IR. A test of one field or header against literals becomes one of the leaves that
- * all languages share, so that the index, the sieve, the kernel and columns can answer it. Every other condition
+ * all languages share, so that the index, the prefilter, the kernel and columns can answer it. Every other condition
  * becomes an `expression` leaf.
  *
  * | test | missing | null | another type |

@@ -42,7 +42,7 @@ import {
   YES,
 } from './operand.js';
 import type { Payload } from '../payloads.js';
-import type { PlaceOf } from '../prefilter.js';
+import type { PlaceOf } from '../equality-index.js';
 import { FAULTED, type ProgramRecord } from '../record.js';
 import type { TapeTests } from '../tape-tests.js';
 import { RecordSearch, type SearchParts } from './record-search.js';

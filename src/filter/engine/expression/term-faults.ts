@@ -21,7 +21,7 @@ export function expressionMayFault(
   // Even `has` of these needs the record's schema, which may be unknown.
   if (inputs.some((input) => input.from === 'key' || (input.from === 'record' && input.field === 'schema_id')))
     return true;
-  // A search can fault on the key too. A caller that bounds the payload must see to that (`../sieve/`).
+  // A search can fault on the key too. A caller that bounds the payload must see to that (`../prefilter/`).
   if (inputs.some((input) => input.from === 'search' && payloadBytes > input.workMax)) return true;
   let terms = 0;
   let calls = 0;

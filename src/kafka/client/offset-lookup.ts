@@ -1,0 +1,238 @@
+/**
+ * Asks a cluster where its logs begin and end, and what its groups have committed. One lookup serves one list, scrape or
+ * search. The cost is one request for each topic or broker, not one for each partition.
+ *
+ * Invariant: a broker that is down delays a lookup once. After that its part of each answer is missing at once, and the
+ * other brokers' parts are still there.
+ */
+import { setMaxListeners } from 'node:events';
+import { setTimeout as pause } from 'node:timers/promises';
+import type { BrokerAddress } from '../../config/broker-url.js';
+import { PROCESS_CLOCK } from '../../core/clock.js';
+import { asRefusal, Refusal, refuse } from '../../core/error-codes.js';
+import { GROUPS_PER_QUESTION, LOOKUP_ANSWER_MS_MAX, LOOKUP_RETRY_MS_MAX } from '../../core/limits/status-limits.js';
+import { areOfTwoLogs, identityOfTopic } from '../../core/log-identity.js';
+import type { OffsetLookup, Range, RemoteTopic, TopicRanges, WantedRanges } from '../../source/remote/remote-log.js';
+import { BrokerFault, unlessAborted } from '../../source/remote/retries.js';
+import { KAFKA_ERRORS } from '../protocol/error-codes.js';
+import { faultOf } from './broker-fault.js';
+import type { Cluster } from './cluster.js';
+import { askGroups, type KafkaGroup } from './group-members.js';
+import {
+  type Ask,
+  type Commits,
+  commitsOf,
+  coordinatorOf,
+  GROUP_NAMES,
+  LOG_END,
+  LOG_START,
+  offsetsAt,
+} from './questions.js';
+import {
+  isNoTopic,
+  type ListedOffset,
+  NEWEST,
+  OUTLINE,
+  printedId,
+  type Question,
+  type TopicOutline,
+} from './questions.js';
+
+const PAUSE_MS = LOOKUP_RETRY_MS_MAX / 10;
+
+/** How long a live search believes that it knows all partitions and their leaders, and waits for a leader's answer. */
+const LEADERS_AGE_MS_MAX = 2000;
+
+const HIDDEN = new BrokerFault(
+  "doesn't show Winnow these members. It is a share or streams group, or reads a topic that Winnow may not describe",
+  true,
+);
+
+export interface TopicReaders {
+  /** By topic, then by group. */
+  readonly commits: Map<string, Map<string, () => Commits>>;
+  /** Why some groups may be missing. */
+  refusal?: Refusal;
+}
+
+type Topic = Omit<RemoteTopic, 'stream'>;
+
+export class KafkaOffsetLookup implements OffsetLookup {
+  readonly #cluster: Cluster;
+  readonly #gone: AbortSignal;
+  readonly #outlines = new Map<string, TopicOutline & { readonly staleAtMs: number }>();
+  #readers: Promise<TopicReaders> | undefined;
+  readonly #coordinators = new Map<string, BrokerAddress | Refusal>();
+  #pausedMs = 0;
+  /** The brokers that didn't answer, by address. */
+  readonly #down = new Map<string, Refusal>();
+
+  constructor(cluster: Cluster, gone: AbortSignal) {
+    this.#cluster = cluster;
+    this.#gone = gone;
+    // Each open question adds a listener, and so does each fetch of a sample that follows.
+    setMaxListeners(0, gone);
+  }
+
+  /** With `wanted`, it asks again for a moment while a leader is missing or has moved. */
+  async ranges(name: Topic, wanted?: WantedRanges): Promise<TopicRanges> {
+    const found = await this.#findRanges(name, wanted);
+    const ranges = wanted?.indexes?.map((index) => found.partitions[index]) ?? found.partitions;
+    const mayPass = wanted && ranges.some((range) => range instanceof Refusal && range.problem.retryable !== false);
+    if (!mayPass || this.#gone.aborted || (this.#pausedMs += PAUSE_MS) > LOOKUP_RETRY_MS_MAX) return found;
+    return pause(PAUSE_MS).then(() => this.ranges(name, wanted));
+  }
+
+  /** Asks each leader once. */
+  async ends(name: Topic, identity: string | undefined): Promise<(number | undefined)[]> {
+    const known = this.#outlines.get(name.topic);
+    if (known === undefined || known.staleAtMs <= PROCESS_CLOCK.nowMs()) {
+      const topic = await briefly(this.#cluster.topic(name.topic));
+      if (topic === undefined || topic.error !== KAFKA_ERRORS.none) return [];
+      this.#outlines.set(name.topic, { ...topic, staleAtMs: PROCESS_CLOCK.nowMs() + LEADERS_AGE_MS_MAX });
+    }
+    const { leaders, id: topicId } = this.#outlines.get(name.topic)!;
+    if (identity !== undefined && areOfTwoLogs(identity, identityOfTopic(printedId(topicId)))) return [];
+    const ends = leaders.map((): number | undefined => undefined);
+    const asked = [...new Set(leaders)].map(async (leader) => {
+      const ids = [...leaders.keys()].filter((id) => leaders[id] === leader);
+      const endOf = leader && (await briefly(this.#cluster.ask(leader, offsetsAt(name, ids, LOG_END))));
+      for (const id of ids) if (endOf?.(id).error === KAFKA_ERRORS.none) ends[id] = endOf(id).offset;
+    });
+    await unlessAborted(this.#gone, Promise.all(asked));
+    return ends;
+  }
+
+  /** Returns a group's commits on one topic. An unknown group has none, and so has a share group. */
+  async commits(group: string, topic: string): Promise<Commits> {
+    const coordinator = await this.#ask(undefined, coordinatorOf(group));
+    this.#coordinators.set(group, coordinator.error ? this.#refusal(coordinator.error) : coordinator);
+    const [answer] = coordinator.error ? [] : await this.#ask(coordinator, commitsOf([group]));
+    const error = coordinator.error || (answer?.error ?? KAFKA_ERRORS.unknownServerError);
+    if (error === KAFKA_ERRORS.none) return answer!.topics.get(topic)?.() ?? new Map();
+    // A new cluster makes its coordinators only when it is first asked for one.
+    if (faultOf(error).isFinal || (this.#pausedMs += PAUSE_MS) > LOOKUP_RETRY_MS_MAX) throw this.#refusal(error);
+    return pause(PAUSE_MS).then(() => this.commits(group, topic));
+  }
+
+  /** Returns the commits of all groups. Kafka can't be asked for the groups of one topic. */
+  readers(): Promise<TopicReaders> {
+    return (this.#readers ??= this.#findReaders());
+  }
+
+  /** Describes groups whose commits this lookup has asked for, in their order. */
+  async describe(groups: readonly string[]): Promise<(KafkaGroup | Refusal)[]> {
+    const found = new Map<string, KafkaGroup | Refusal>();
+    const askNode = async (node: BrokerAddress | Refusal): Promise<void> => {
+      if (node instanceof Refusal) throw node;
+      const ask: Ask = (question) => this.#ask(node, question);
+      const names = groups.filter((name) => this.#coordinators.get(name) === node);
+      let listed: readonly string[] | undefined;
+      for (let at = 0; at < names.length; at += GROUPS_PER_QUESTION) {
+        for (const one of await askGroups(ask, names.slice(at, at + GROUPS_PER_QUESTION))) {
+          const isHidden = one.state === 'Dead' && (listed ??= await ask(GROUP_NAMES)).includes(one.group);
+          found.set(one.group, one.error ? this.#refusal(one.error) : isHidden ? this.#cluster.refusalOf(HIDDEN) : one);
+        }
+      }
+    };
+    let refusal = this.#cluster.refusalOf(new BrokerFault("didn't say which broker has this group. Try again"));
+    const nodes = new Set(groups.flatMap((name) => this.#coordinators.get(name) ?? []));
+    await Promise.all([...nodes].map((node) => askNode(node).catch((thrown) => (refusal = asRefusal(thrown)))));
+    return groups.map((name) => found.get(name) ?? refusal);
+  }
+
+  async #findRanges({ topic, isCommitted }: Topic, wanted: WantedRanges = {}): Promise<TopicRanges> {
+    const [sinceMs, untilMs] = [wanted.sinceUs, wanted.untilUs].map((us) => us && Math.max(Math.ceil(us / 1000), 0));
+    const { error, id, leaders } = await this.#reach('', () => this.#cluster.topic(topic));
+    if (isNoTopic(error)) refuse('not_found', 'No partition of this topic was found.');
+    if (error !== KAFKA_ERRORS.none) throw this.#refusal(error);
+    const noLeader = this.#cluster.refusalOf(new BrokerFault('has no leader for this partition'));
+    const partitions = leaders.map((): Range | Refusal => noLeader);
+    const asked = [...new Set(wanted.indexes ?? leaders.keys())];
+    const askLeader = async (leader: BrokerAddress): Promise<void> => {
+      const indexes = asked.filter((index) => leaders[index] === leader);
+      // Kafka refuses a request that names a partition twice.
+      const ask = (...times: (number | undefined)[]) =>
+        Promise.all(
+          times.map(async (time) =>
+            time === undefined ? time : this.#ask(leader, offsetsAt({ topic, isCommitted }, indexes, time)),
+          ),
+        );
+      // The end is asked for first, so that a record which arrives between two answers isn't skipped.
+      const answers = await ask(LOG_START, LOG_END)
+        .then(async (bounds) => [...bounds, ...(await ask(sinceMs, untilMs, wanted.wantsNewest && NEWEST))])
+        .catch(asRefusal);
+      for (const index of indexes)
+        partitions[index] = answers instanceof Refusal ? answers : this.#rangeOf(answers.map((of) => of?.(index)));
+    };
+    await Promise.all([...new Set(asked.flatMap((index) => leaders[index] ?? []))].map(askLeader));
+    return { id, log: { topicId: printedId(id) || undefined }, partitions };
+  }
+
+  #rangeOf(answers: readonly (ListedOffset | undefined)[]): Range | Refusal {
+    const error = answers.slice(0, -1).find((one) => one?.error)?.error;
+    if (error !== undefined) return this.#refusal(error);
+    const [first, last, since, until] = answers.map((one) => one?.offset);
+    // Kafka answers −1 if all records are older.
+    const within = (offset: number, least: number) => (offset < 0 ? last! : Math.min(Math.max(offset, least), last!));
+    const start = within(since ?? first!, first!);
+    const newestMs = answers.at(-1)?.timeMs;
+    return { start, end: within(until ?? last!, start), ...(newestMs !== undefined && { newestUs: newestMs * 1000n }) };
+  }
+
+  /** Each broker lists the groups that it coordinates. */
+  async #findReaders(): Promise<TopicReaders> {
+    const readers: TopicReaders = { commits: new Map() };
+    const { commits } = readers;
+    const askNode = async (node: BrokerAddress): Promise<void> => {
+      const names = await this.#ask(node, GROUP_NAMES);
+      for (const name of names) this.#coordinators.set(name, node);
+      for (let at = 0; at < names.length; at += GROUPS_PER_QUESTION) {
+        const answers = await this.#ask(node, commitsOf(names.slice(at, at + GROUPS_PER_QUESTION)));
+        for (const { group, error, topics } of answers) {
+          if (error !== KAFKA_ERRORS.none) readers.refusal ??= this.#refusal(error);
+          for (const [topic, read] of topics) commits.set(topic, (commits.get(topic) ?? new Map()).set(group, read));
+        }
+      }
+    };
+    const { nodes } = await this.#ask(undefined, OUTLINE);
+    await Promise.all(
+      [...nodes.values()].map((node) => askNode(node).catch((thrown) => (readers.refusal = asRefusal(thrown)))),
+    );
+    return readers;
+  }
+
+  #ask<Answer>(address: BrokerAddress | undefined, question: Question<Answer>): Promise<Answer> {
+    const key = address === undefined ? '' : `(${address.host}:${address.port}) `;
+    return this.#reach(key, () => this.#cluster.ask(address, question));
+  }
+
+  /** Retries only a broker that doesn't answer. */
+  async #reach<Answer>(key: string, ask: () => Promise<Answer>): Promise<Answer> {
+    if (this.#down.has(key)) throw this.#down.get(key)!;
+    const late = AbortSignal.timeout(LOOKUP_ANSWER_MS_MAX);
+    try {
+      return await unlessAborted(late, this.#cluster.settled(this.#gone, ask, LOOKUP_RETRY_MS_MAX));
+    } catch (thrown) {
+      const isLate = late.aborted || this.#gone.aborted;
+      this.#down.set(
+        key,
+        isLate ? this.#cluster.refusalOf(new BrokerFault(`${key}didn't answer in time`)) : asRefusal(thrown),
+      );
+      throw this.#down.get(key)!;
+    }
+  }
+
+  #refusal(error: number): Refusal {
+    return this.#cluster.refusalOf(faultOf(error));
+  }
+}
+
+/** Returns undefined if the broker fails or is slow. */
+function briefly<Answer>(asked: Promise<Answer>): Promise<Answer | undefined> {
+  const late = AbortSignal.timeout(LEADERS_AGE_MS_MAX);
+  return unlessAborted(late, asked).catch((thrown: unknown) => {
+    if (thrown instanceof BrokerFault || late.aborted) return undefined;
+    throw thrown;
+  });
+}

@@ -1,0 +1,156 @@
+/**
+ * Compares the views with their topics on the broker, every few seconds and for each status (docs/contract/views.md).
+ * It grows an empty topic whose base has gained partitions, forgets a deleted view whose topic is gone, and reports
+ * what it can't mend. It also follows the groups' offsets. Every replica does this; the broker and the catalog let only one of them succeed.
+ *
+ * Invariant: a view that couldn't be compared has the problem `unknown`.
+ */
+import { randomUUID } from 'node:crypto';
+import { setTimeout as pause } from 'node:timers/promises';
+import type { Catalog } from '../catalog/catalog.js';
+import type { KnownGroup, ViewObject } from '../catalog/views/view.js';
+import { PROCESS_CLOCK } from '../core/clock.js';
+import { Refusal } from '../core/error-codes.js';
+import type { TopicReaders } from '../kafka/client/offset-lookup.js';
+import type { ViewProblem } from '../wire/views.js';
+import { watchOffsets } from './offset-watch.js';
+import type { TopicAdmin, TopicSize } from './topic-admin.js';
+import { isGone, mismatchesOf, recordsProblem, type Sighting } from './view-problems.js';
+
+/** Small beside the 5 minutes that Java's client takes to notice a new partition. */
+const ROUND_MS = 3000;
+
+/**
+ * Kafka tells the commits of all groups or none, which takes long on a large cluster. So the watch rests 19 times as long
+ * as it has worked, and asks at most 5% of the time. After a broker's failure it still goes on within 5 minutes.
+ */
+const WATCH_REST_FACTOR = 19;
+const WATCH_REST_MS_MAX = 300_000;
+
+/** Half of the time after which our client gives a request up. */
+const STATUS_MS_MAX = 15_000;
+
+export interface ReconcilerOptions {
+  readonly admin: TopicAdmin;
+  readonly catalog: Pick<Catalog, 'apply' | 'topicNotes'>;
+  /** Must be cheap while the catalog doesn't change. */
+  views(): Promise<readonly ViewObject[]>;
+  info(fields: object, message: string): void;
+  warn(fields: object, message: string): void;
+  /** Gets what only a mistake in Winnow can throw. */
+  onFault(fault: unknown): void;
+}
+
+export class ViewReconciler {
+  /** The names of the views in which the last round found a problem. */
+  broken: ReadonlySet<string> = new Set();
+  readonly #options: ReconcilerOptions;
+  /** The problems of the last round. The log names each only when it appears. */
+  #logged: ReadonlySet<string> = new Set();
+
+  constructor(options: ReconcilerOptions) {
+    this.#options = options;
+  }
+
+  /** Runs until `stopped` aborts. */
+  async run(stopped: AbortSignal): Promise<void> {
+    const watchRestMs = (tookMs: number): number =>
+      Math.min(Math.max(tookMs * WATCH_REST_FACTOR, ROUND_MS), WATCH_REST_MS_MAX);
+    await Promise.all([
+      this.#repeat(
+        stopped,
+        () => this.round(),
+        () => ROUND_MS,
+      ),
+      this.#repeat(stopped, async () => this.follow(await this.#options.views()), watchRestMs),
+    ]);
+  }
+
+  /** Costs one question to the broker while all is well, and none if there are no views. */
+  async round(): Promise<void> {
+    const views = await this.#options.views();
+    const problems = await this.#problemsOf(views, false);
+    this.broken = new Set(
+      views.flatMap(({ name }, at) => (problems[at]!.some(({ code }) => code !== 'unknown') ? name : [])),
+    );
+    const codes = new Map(problems.flat().map(({ code, detail }) => [detail, code]));
+    for (const [detail, code] of codes)
+      if (!this.#logged.has(detail)) this.#options.warn({ code, detail }, 'a view has a problem');
+    this.#logged = new Set(codes.keys());
+  }
+
+  /** Returns the problems of each view as they are now. Unlike a round, it also looks for records. */
+  problemsOf(views: readonly ViewObject[]): Promise<ViewProblem[][]> {
+    const late = views.map(() => [unknown("The broker doesn't answer in time.")]);
+    return Promise.race([this.#problemsOf(views, true), pause(STATUS_MS_MAX, late, { ref: false })]);
+  }
+
+  /** Notes the offsets that groups have on the views, logs those that fell to 0, and returns what is known. */
+  follow(views: readonly ViewObject[], readers?: () => Promise<TopicReaders>): Promise<readonly KnownGroup[]> {
+    const { admin, catalog, warn } = this.#options;
+    return watchOffsets({ notes: catalog.topicNotes, warn }, views, readers ?? (() => admin.offsetLookup().readers()));
+  }
+
+  /** Forgets a deleted view, unless it has changed since it was read. */
+  async forget({ stream, name, changed_at }: ViewObject): Promise<void> {
+    const mutation = { kind: 'delete_view', stream, name, forget: true } as const;
+    const operation = { operation_id: String(BigInt(`0x${randomUUID().replaceAll('-', '')}`)), caller: 'winnow' };
+    const log = (fields: object, message: string) =>
+      this.#options.info({ caller: operation.caller, ...fields }, message);
+    await this.#options.catalog.apply({ ...operation, mutation, if_changed_at: [changed_at] }, () => {}, log);
+  }
+
+  /** `restMs` gets the time that the last round took. */
+  async #repeat(
+    stopped: AbortSignal,
+    round: () => Promise<unknown>,
+    restMs: (tookMs: number) => number,
+  ): Promise<void> {
+    for (let tookMs = 0; await pause(restMs(tookMs), true, { signal: stopped }).catch(() => false);) {
+      const startedAtMs = PROCESS_CLOCK.nowMs();
+      await round().catch((thrown: unknown) => {
+        if (!(thrown instanceof Refusal) && !stopped.aborted) this.#options.onFault(thrown);
+      });
+      tookMs = PROCESS_CLOCK.nowMs() - startedAtMs;
+    }
+  }
+
+  async #problemsOf(views: readonly ViewObject[], seeksRecords: boolean): Promise<ViewProblem[][]> {
+    const { admin } = this.#options;
+    if (views.length === 0) return [];
+    try {
+      const topics = await admin.topics(views.flatMap(({ name, topic }) => [name, topic]));
+      const all = views.map((view, at) => ({ view, own: topics[2 * at]!, base: topics[2 * at + 1]! }));
+      const refusals = await admin.grow(all.flatMap(growthOf));
+      for (const one of all) await this.#forgetIfGone(one);
+      const sought = all.flatMap(({ view, own }) => (seeksRecords && own.id === view.topic_id ? [view.name] : []));
+      const written = await admin.written(sought);
+      return all.map((one) => {
+        const { name, state } = one.view;
+        const problems = state === 'deleted' ? [] : [...mismatchesOf(admin, one, refusals.get(name))];
+        const isDoubtful = sought.includes(name) && written.get(name) !== false;
+        return isDoubtful ? [...problems, recordsProblem(admin, one.view, written.get(name))] : problems;
+      });
+    } catch (thrown) {
+      if (!(thrown instanceof Refusal)) throw thrown;
+      return views.map(() => [unknown(thrown.problem.detail)]);
+    }
+  }
+
+  async #forgetIfGone({ view, own }: Sighting): Promise<void> {
+    if (view.state !== 'deleted' || !isGone(own, view.topic_id)) return;
+    // One broker may be behind, so all must agree.
+    if (await this.#options.admin.spread(view.name, (topic) => isGone(topic, view.topic_id))) await this.forget(view);
+  }
+}
+
+function growthOf({ view, own, base }: Sighting): TopicSize[] {
+  const isServed = view.state !== 'deleted' && own.id === view.topic_id && base.id === view.base_id;
+  return isServed && own.leaders.length < base.leaders.length
+    ? [{ name: view.name, partitions: base.leaders.length }]
+    : [];
+}
+
+function unknown(reason: string): ViewProblem {
+  return { code: 'unknown', detail: `The topics of views can't be checked. ${reason}` };
+}

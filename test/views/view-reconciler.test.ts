@@ -1,0 +1,167 @@
+/** The reconciler's rounds, one by one, against a mock cluster of two nodes. */
+import { afterEach, beforeEach, expect, it } from 'vitest';
+import type { Mutation, Outcome } from '../../src/catalog/catalog.js';
+import type { ViewObject } from '../../src/catalog/views/view.js';
+import { type BrokerSettings, readBrokerUrl } from '../../src/config/broker-url.js';
+import { Cluster } from '../../src/kafka/client/cluster.js';
+import { TopicAdmin } from '../../src/views/topic-admin.js';
+import { ViewReconciler } from '../../src/views/view-reconciler.js';
+import { FakeCatalog } from '../support/catalog/fake-catalog.js';
+import { AdminBroker } from '../support/kafka/admin-broker.js';
+
+let broker: AdminBroker;
+let cluster: Cluster;
+let reconciler: ViewReconciler;
+let views: ViewObject[];
+let changes: [Mutation, unknown][];
+let warnings: object[];
+
+function adminAt(url: string): TopicAdmin {
+  const settings = readBrokerUrl(url) as BrokerSettings;
+  cluster = new Cluster('test', settings);
+  return new TopicAdmin(cluster, settings, new AbortController().signal);
+}
+
+beforeEach(async () => {
+  [views, changes, warnings] = [[], [], []];
+  broker = await AdminBroker.start(2);
+  broker.add('orders');
+  reconciler = new ViewReconciler({
+    admin: adminAt(`kafka://${broker.address}`),
+    catalog: {
+      topicNotes: new FakeCatalog().topicNotes,
+      apply: async ({ mutation, if_changed_at }) => {
+        changes.push([mutation, if_changed_at]);
+        return {} as Outcome;
+      },
+    },
+    views: async () => views,
+    info: () => {},
+    warn: (fields) => warnings.push(fields),
+    onFault: (fault) => expect.unreachable(String(fault)),
+  });
+});
+afterEach(async () => {
+  await cluster.close();
+  broker.stop();
+});
+
+function addView(name: string, state: ViewObject['state'] = 'active'): void {
+  broker.add(name, { limit: '0' });
+  const [base_id, topic_id] = [broker.topics.get('orders')!.id, broker.topics.get(name)!.id];
+  views.push({ stream: 'kafka', name, topic: 'orders', base_id, topic_id, state, policy_generation: 1, changed_at: 7 });
+}
+
+it('asks nothing without views, and one question for a thousand', async () => {
+  await reconciler.round();
+  expect(broker.asked).toEqual([]);
+  for (let index = 0; index < 1000; index += 1) addView(`view-${index}`);
+  await reconciler.round();
+  expect([broker.asked, warnings]).toEqual([['ApiVersions', 'Metadata'], []]);
+});
+
+it('grows the topics of active and paused views in one request, but no topic of anyone else', async () => {
+  for (const state of ['active', 'paused', 'deleted'] as const) addView(state, state);
+  addView('replaced');
+  broker.add('replaced');
+  broker.alter('orders', { partitions: 5 });
+  await reconciler.round();
+  expect(views.map(({ name }) => broker.topics.get(name)!.partitions)).toEqual([5, 5, 3, 3]);
+  expect(broker.asked.filter((request) => request === 'CreatePartitions')).toHaveLength(1);
+});
+
+it("doesn't grow a topic for a base that was created again", async () => {
+  addView('eu');
+  broker.add('orders', { partitions: 5 });
+  await reconciler.round();
+  expect([broker.topics.get('eu')!.partitions, warnings]).toMatchObject([3, [{ code: 'base_replaced' }]]);
+});
+
+it('names the views that are broken, but none that it could not check', async () => {
+  for (const name of ['sound', 'gone']) addView(name);
+  broker.topics.delete('gone');
+  await reconciler.round();
+  expect([...reconciler.broken]).toEqual(['gone']);
+  broker.denied.add('Metadata');
+  await reconciler.round();
+  expect([...reconciler.broken]).toEqual([]);
+});
+
+it('gets past a configured broker that is down, also with two questions at once', async () => {
+  const down = await AdminBroker.start();
+  down.stop();
+  const admin = adminAt(`kafka://${down.address},${broker.address}`);
+  const answers = await Promise.all([admin.topics(['orders']), admin.topics(['orders'])]);
+  expect(answers.flat().map(({ error }) => error)).toEqual([0, 0]);
+});
+
+it('finds no problem if another replica has grown the topic first', async () => {
+  addView('eu');
+  broker.alter('orders', { partitions: 5 });
+  broker.onRequest = (request) => void (request === 'CreatePartitions' && broker.alter('eu', { partitions: 5 }));
+  await reconciler.round();
+  expect(warnings).toEqual([]);
+});
+
+it('logs a problem once, keeps trying, and logs it again if it comes back', async () => {
+  addView('eu');
+  for (const partitions of [4, 5]) {
+    broker.denied.add('CreatePartitions');
+    broker.alter('orders', { partitions });
+    await reconciler.round();
+    await reconciler.round();
+    broker.denied.clear();
+    await reconciler.round();
+    expect(broker.topics.get('eu')).toMatchObject({ partitions });
+  }
+  expect(warnings).toMatchObject([{ code: 'topic_too_small' }, { code: 'topic_too_small' }]);
+});
+
+it('forgets only deleted views whose topic is gone or is another one', async () => {
+  for (const name of ['kept', 'gone', 'replaced']) addView(name, 'deleted');
+  addView('living');
+  for (const name of ['gone', 'living']) broker.topics.delete(name);
+  broker.add('replaced');
+  await reconciler.round();
+  expect(changes).toEqual(
+    ['gone', 'replaced'].map((name) => [{ kind: 'delete_view', stream: 'kafka', name, forget: true }, [7]]),
+  );
+});
+
+it("doesn't forget a view whose topic the login can't see", async () => {
+  addView('eu', 'deleted');
+  broker.denied.add('Metadata');
+  await reconciler.round();
+  expect(changes).toEqual([]);
+});
+
+it("doesn't forget a view while another broker still has its topic", async () => {
+  addView('eu', 'deleted');
+  broker.behind.set(0, new Map(broker.topics));
+  broker.topics.delete('eu');
+  const changesAtQuestion: number[] = [];
+  broker.onRequest = (request, node) => {
+    if (request === 'Metadata' && node === 0 && changesAtQuestion.push(changes.length) === 2) broker.behind.clear();
+  };
+  await reconciler.round();
+  expect([changesAtQuestion, changes.length]).toEqual([[0, 0], 1]);
+});
+
+it.each([
+  ['kafka://[::1]:9092', "Run this: kafka-topics --bootstrap-server '[::1]:9092' --topic eu --delete"],
+  [
+    'kafka://me:secret@one,two?sasl=plain',
+    "Run this, with an administrator's login in --command-config FILE: kafka-topics --bootstrap-server one:9092 --topic eu --delete",
+  ],
+])('advice for %s can be pasted, and has no password', (url, advice) => {
+  expect(adminAt(url).advice('topics', 'eu', '--delete')).toBe(advice);
+});
+
+it.each([
+  ['topics', '--delete', "'eu[.]x'"],
+  ['topics', '--alter --partitions 2', "'eu[.]x'"],
+  ['topics', '--create', 'eu.x'],
+  ['configs', '--alter', 'eu.x'],
+] as const)('advice for kafka-%s %s names no topic but eu.x', (tool, options, word) => {
+  expect(adminAt('kafka://one').advice(tool, 'eu.x', options)).toContain(` --topic ${word} ${options}`);
+});
