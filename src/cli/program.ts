@@ -6,6 +6,7 @@
 import { Command, CommanderError } from 'commander';
 import { VERSION } from '../core/version.js';
 import { EXIT_TROUBLE, STANDARD_OUTPUT } from './command-output.js';
+import { HELP_LAYOUT } from './help.js';
 import { register as registerApply } from './apply/apply.js';
 import { register as registerCatalog } from './admin/catalog.js';
 import { register as registerIndex } from './admin/column-index.js';
@@ -29,40 +30,49 @@ import { register as registerUi } from './ui/ui.js';
 import { register as registerValidate } from './explain/validate.js';
 import { register as registerView } from './admin/view.js';
 
+const ABOUT = `Winnow finds and filters records in event logs: Kafka and Iggy topics, JSON
+lines and other files. It searches them from here, and gives Kafka consumers
+views, which hold only the records that match a filter.
+
+Examples:
+  winnow grep 'level == "error"' app.ndjson
+  winnow grep 'customer.id == 42' kafka://localhost:9092/orders --newest -m 1
+  winnow view create eu-orders --topic orders --where 'region == "eu"'`;
+
+const WHICH_COMMAND = `
+Which command?
+  To find records, take grep. It skips and counts those that it can't read.
+  To judge them as a view or group would, with exact counts, take scan.
+  If a filter matches too little or too much, take preview.
+  To see why one record matches or not, take test.
+  To check a filter without any records, take validate.
+  Before you replace a filter, take diff.
+
+winnow COMMAND --help shows a command's options. Views need winnow serve.`;
+
+/** The commands under each heading of the help, with the most used first. */
+const COMMANDS_BY_TASK: Readonly<Record<string, readonly ((program: Command) => void)[]>> = {
+  'Find records:': [registerGrep, registerUi, registerTopics, registerFields, registerScan, registerInspect],
+  'Write a filter:': [registerPreview, registerTest, registerValidate, registerDiff, registerConvert],
+  'Filter for consumers:': [registerView, registerGroup, registerFilter, registerApply],
+  'Run the service:': [registerServe, registerConfig, registerKafka, registerCatalog, registerSchema, registerIndex],
+  'Get help:': [registerCompletion],
+};
+
 export function newProgram(): Command {
-  const program = new Command('winnow')
-    .description('filters partition segments and says exactly how far it looked')
-    .version(VERSION);
+  const program = new Command('winnow').description(ABOUT).version(VERSION).addHelpText('after', WHICH_COMMAND);
 
   // This must come first, because commands inherit it when they are created.
-  program.exitOverride().configureOutput({ writeErr: (text) => STANDARD_OUTPUT.error(text.replace(/\n$/, '')) });
-  for (const register of [
-    registerGrep,
-    registerUi,
-    registerTopics,
-    registerFields,
-    registerServe,
-    registerConfig,
-    registerScan,
-    registerPreview,
-    registerDiff,
-    registerValidate,
-    registerTest,
-    registerConvert,
-    registerInspect,
-    registerSchema,
-    registerView,
-    registerFilter,
-    registerGroup,
-    registerApply,
-    registerKafka,
-    registerCatalog,
-    registerIndex,
-    registerCompletion,
-  ]) {
-    register(program);
+  program
+    .exitOverride()
+    .configureHelp(HELP_LAYOUT)
+    .configureOutput({ writeErr: (text) => STANDARD_OUTPUT.error(text.replace(/\n$/, '')) });
+  for (const [heading, registers] of Object.entries(COMMANDS_BY_TASK)) {
+    program.commandsGroup(heading);
+    for (const register of registers) register(program);
   }
-  return program;
+  // It goes under the last heading.
+  return program.helpCommand('help [command]', "show a command's options and examples");
 }
 
 /** Runs the command that the process's arguments name, and sets the exit code. */

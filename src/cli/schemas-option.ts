@@ -4,6 +4,7 @@
 import { type Command, Option } from 'commander';
 import { readSchemaFolder, type RegisteredSchema } from '../registry/schema-folder.js';
 import { readSchemaVariables } from '../config/schema-variables.js';
+import { addOptions } from './help.js';
 import type { LocalDeps } from './local-engine.js';
 
 /** The options as the command line gives them. */
@@ -15,15 +16,17 @@ export interface SchemasArgument {
 
 /** Adds the options to a command. */
 export function schemasOption(command: Command): Command {
-  return command
-    .option('--schemas <folder>', 'folder of writer schemas for Avro and Protobuf payloads (see winnow schema)')
-    .option('--schema-registry <url>', 'fetch other schemas from there (default: WINNOW_SCHEMAS_REGISTRY_URL)')
-    .addOption(
-      new Option(
-        '--schema-id-bytes <count>',
-        'length of the id in a prefix (default: WINNOW_SCHEMAS_ID_BYTES, or 4)',
-      ).choices(['4', '8']),
-    );
+  return addOptions(command, 'reading', [
+    new Option(
+      '--schema-registry <url>',
+      'registry with the schemas that records name; default: WINNOW_SCHEMAS_REGISTRY_URL',
+    ),
+    new Option('--schemas <folder>', 'folder of Avro and Protobuf schemas, which is asked first (see winnow schema)'),
+    new Option(
+      '--schema-id-bytes <count>',
+      'length of the schema id in a payload; default: WINNOW_SCHEMAS_ID_BYTES, or 4',
+    ).choices(['4', '8']),
+  ]);
 }
 
 /** Those that a service doesn't take from a command, because it has settings of its own. */

@@ -2,12 +2,13 @@
  * The segment file argument and the options for reading it, shared by all commands that take one.
  */
 import { basename, dirname, resolve } from 'node:path';
-import type { Command } from 'commander';
+import { type Command, Option } from 'commander';
 import type { StoreRoot } from '../../core/store-root.js';
 import { SEGMENT_FORMAT_NAMES, SEGMENT_FORMATS, type SegmentFormatName } from '../../segment/formats.js';
 import { openFile } from '../../source/files/stored-file.js';
 import type { SegmentInput } from '../../wire/scan-request.js';
 import { countOf } from '../command-output.js';
+import { addOptions } from '../help.js';
 import { formatOf, partitionOf } from './segment-format.js';
 
 /** The parsed options. */
@@ -26,11 +27,15 @@ export function segmentCommand(program: Command, name: string): Command {
 /** Adds the options for reading a segment to a command. */
 export function segmentOptions(command: Command): Command {
   const counted = SEGMENT_FORMAT_NAMES.filter((name) => SEGMENT_FORMATS[name].countsOffsets === true);
-  return command
-    .option('--format <name>', `${SEGMENT_FORMAT_NAMES.toSorted().join(', ')}; default: detected from the first bytes`)
-    .option('--base-offset <offset>', `${counted.join(', ')}: offset of the first record`, '0')
-    .option('--verify', 'verify checksums, if the file has them')
-    .option('--unsealed', "a broker is still writing to the file, so an unfinished end isn't damage");
+  return addOptions(command, 'files', [
+    new Option(
+      '--format <name>',
+      `${SEGMENT_FORMAT_NAMES.toSorted().join(', ')}; default: detected from the first bytes`,
+    ),
+    new Option('--base-offset <offset>', `${counted.join(', ')}: offset of the first record`).default('0'),
+    new Option('--verify', 'verify checksums, if the file has them'),
+    new Option('--unsealed', "a broker is still writing to the file, so an unfinished end isn't damage"),
+  ]);
 }
 
 /** The parsed options of a command that reads every form of input. */
@@ -40,7 +45,9 @@ export interface InputArguments extends SegmentArguments {
 
 /** Adds the option that only such a command has. */
 export function prefixOption(command: Command): Command {
-  return command.option('--skip-prefix', 'skip the text that Docker, Kubernetes or syslog put before each line');
+  return addOptions(command, 'files', [
+    new Option('--skip-prefix', 'skip the text that Docker, Kubernetes or syslog put before each line'),
+  ]);
 }
 
 /** The store under which a local engine finds the file. */

@@ -2,6 +2,7 @@
 import { type Command, Option } from 'commander';
 import { guarded, STANDARD_OUTPUT } from '../command-output.js';
 import { codecOptions, validateOptions } from '../filter-options.js';
+import { addOptions } from '../help.js';
 import type { GrepArguments } from './grep-arguments.js';
 import { prefixOption, segmentOptions } from '../input/segment-argument.js';
 import { untilOption } from './time-options.js';
@@ -11,7 +12,7 @@ const OUTPUTS = ['json', 'count', 'filesWithMatches'];
 const PREFIXES = ['withFilename', 'lineNumber'];
 
 const EXAMPLES = `
-Files and pipes:
+Examples with files and pipes:
   winnow grep -m 3 true fleet.ndjson        # see what the records look like
   winnow grep 'mode == "safe" && battery.percent < 20' fleet.ndjson
   winnow grep -c 'has(refund) && items.exists(i, i.qty > 10)' orders/*.gz
@@ -21,7 +22,7 @@ Files and pipes:
   winnow grep 'level == "error"' logs/ --select ts,user.id,msg --csv
   curl -sN "$URL" | winnow grep 'level in ["warn", "error"] || msg.contains("timeout")'
 
-Kafka and Iggy topics:
+Examples with topics:
   export WINNOW_SCHEMAS_REGISTRY_URL=http://localhost:8081   # for Avro, Protobuf or JSON Schema
   winnow topics kafka://localhost:9092           # which topics there are
   winnow fields kafka://localhost:9092/orders    # which fields a topic has
@@ -40,6 +41,7 @@ Exit code: 0 if a record was selected, 1 if none was, 2 if a record, file or par
 export function register(program: Command): void {
   const command = program
     .command('grep')
+    .summary('print the records that match an expression')
     .description('print the records that match an expression, from files, folders, pipes, and Kafka and Iggy topics')
     .argument('<expression>', `a condition in CEL, such as 'mode == "safe" && severity >= 2'; true selects all`)
     .argument(
@@ -50,43 +52,38 @@ export function register(program: Command): void {
     .option('-i, --ignore-case', 'with -F: ignore letter case')
     .option('-v, --invert-match', "select the records that don't match, also those that lack the field")
     .option('-m, --max-count <count>', 'stop reading a file or topic after this many matches')
-    .addOption(new Option('--newest', 'Kafka, Iggy: read backwards, so the newest match is first').conflicts('follow'))
-    .option('--since <time>', 'Kafka, Iggy: start at a time (2026-01-31T08:00:00Z), a while ago (15m, 2d) or now');
-  untilOption(command)
-    .option('--follow', 'wait for more records at the end, also if a file is rotated')
-    .addOption(
-      new Option('--select <paths>', 'print only these fields, such as id,user.name,record.time').conflicts(OUTPUTS),
-    )
-    .addOption(
-      new Option(
-        '--count-by <path>',
-        'print how many matches have each value of a field, most frequent first',
-      ).conflicts([...OUTPUTS, ...PREFIXES, 'select', 'follow']),
-    )
-    .addOption(new Option('--csv', 'with --select or --count-by: print a table with a header row').conflicts(PREFIXES))
-    .option('--json', 'print objects with the place, time, key and headers of each record, and its payload')
     .addOption(
       new Option('-c, --count', 'print only the number of matches in each file or topic').conflicts(['json', 'follow']),
     )
-    .addOption(
-      new Option('-l, --files-with-matches', 'print only the names of inputs with a match').conflicts([
-        'json',
-        'count',
-      ]),
-    )
-    .option('-H, --with-filename', 'print the name of the input before each record')
-    .option('-n, --line-number', "print the line number, the offset, or a topic's PARTITION:OFFSET before each record")
-    .addOption(
-      new Option('-q, --quiet', 'print nothing, and exit with 0 at the first match').conflicts(['select', 'countBy']),
-    )
-    .option('-s, --no-messages', "say nothing about records and inputs that can't be read")
-    .option('--strict', "stop at the first record or file that can't be read, instead of skipping it")
-    .addOption(
-      new Option('--color <when>', 'auto: on a terminal, unless NO_COLOR is set')
-        .choices(['auto', 'always', 'never'])
-        .default('auto'),
-    );
-  segmentOptions(prefixOption(validateOptions(codecOptions(command))))
+    .option('--follow', 'wait for more records at the end, also if a file is rotated');
+  addOptions(command, 'output', [
+    new Option('--select <paths>', 'print only these fields, such as id,user.name,record.time').conflicts(OUTPUTS),
+    new Option('--count-by <path>', 'print how many matches have each value of a field, most frequent first').conflicts(
+      [...OUTPUTS, ...PREFIXES, 'select', 'follow'],
+    ),
+    new Option('--csv', 'with --select or --count-by: print a table with a header row').conflicts(PREFIXES),
+    new Option('--json', 'print objects with the place, time, key and headers of each record, and its payload'),
+    new Option('-l, --files-with-matches', 'print only the names of inputs with a match').conflicts(['json', 'count']),
+    new Option('-H, --with-filename', 'print the name of the input before each record'),
+    new Option(
+      '-n, --line-number',
+      "print the line number, the offset, or a topic's PARTITION:OFFSET before each record",
+    ),
+    new Option('-q, --quiet', 'print nothing, and exit with 0 at the first match').conflicts(['select', 'countBy']),
+    new Option('--color <when>', 'auto: on a terminal, unless NO_COLOR is set')
+      .choices(['auto', 'always', 'never'])
+      .default('auto'),
+  ]);
+  addOptions(command, 'topics', [
+    new Option('--newest', 'read backwards, so the newest match is first').conflicts('follow'),
+    new Option('--since <time>', 'start at a time (2026-01-31T08:00:00Z), a while ago (15m, 2d) or now'),
+  ]);
+  untilOption(command);
+  addOptions(command, 'faults', [
+    new Option('--strict', "stop at the first record or file that can't be read, instead of skipping it"),
+    new Option('-s, --no-messages', "say nothing about records and inputs that can't be read"),
+  ]);
+  prefixOption(segmentOptions(validateOptions(codecOptions(command))))
     .addHelpText('after', EXAMPLES)
     .action(async (expression: string, files: string[], options: GrepArguments) => {
       const { runGrep } = await import('./grep-run.js');

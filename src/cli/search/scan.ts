@@ -6,7 +6,7 @@
  * `stop`, damage, an invalid filter).
  */
 import { existsSync, statSync } from 'node:fs';
-import type { Command } from 'commander';
+import { type Command, Option } from 'commander';
 import { refuse } from '../../core/error-codes.js';
 import { OFFSET_MAX } from '../../core/limits/limits.js';
 import { BYTES_PER_THREAD, SCAN_THREADS_MAX } from './span-limits.js';
@@ -17,6 +17,7 @@ import { type BrokerArgument, brokerOf } from '../input/broker-argument.js';
 import { type CommandOutput, countOf, EXIT_TROUBLE, guarded, STANDARD_OUTPUT } from '../command-output.js';
 import { hintsFor, rethrowWithHints } from '../input/file-hints.js';
 import { type FilterArguments, filterOf, filterOptions, type GivenFilter } from '../filter-options.js';
+import { addOptions } from '../help.js';
 import type { Place } from '../input/list.js';
 import { lineSpans } from './line-spans.js';
 import { localAdviser } from '../faults.js';
@@ -47,20 +48,36 @@ export interface ScanArguments extends SegmentArguments, FilterArguments, UntilA
   readonly threads?: string;
 }
 
+const EXAMPLES = `
+Examples:
+  winnow scan kafka://localhost:9092/orders/0 --where 'total > 100' --from 5000 --limit 20
+  winnow scan 00000000000000000000.log --filter filter.json --count
+
+scan judges records as a view or group does: by default it stops at the first
+that it can't read. To search past such records, use winnow grep.
+
+Exit code: 0 if a record matched, 1 if none did, 2 if the scan couldn't finish.`;
+
 /** Adds the command to the program. */
 export function register(program: Command): void {
-  untilOption(filterOptions(segmentOptions(program.command('scan'))))
+  const command = untilOption(filterOptions(segmentOptions(program.command('scan'))))
     .argument(
       '[files...]',
       'segment files (also gzip, zstd), folders, kafka:// or iggy:// addresses; default: standard input',
     )
-    .description('print the matching records of a segment file or of a Kafka or Iggy topic')
-    .option('--filter <file>', 'filter document (JSON), - for standard input')
+    .summary('print the matches with their offsets, and exact counts')
+    .description(
+      'print the matching records of files or topics with their offsets, and count exactly what was examined',
+    )
+    .option('--filter <file>', 'filter file, - for standard input')
     .option('--json', 'one JSON object per record instead of a table')
     .option('--count', 'print only the number of records')
     .option('--from <offset>', 'start at this offset')
-    .option('--limit <count>', 'stop after this many records')
-    .option('--threads <count>', `ndjson: most threads; default: one per processor, up to ${SCAN_THREADS_MAX}`)
+    .option('--limit <count>', 'stop after this many records');
+  addOptions(command, 'files', [
+    new Option('--threads <count>', `ndjson: most threads; default: one per processor, up to ${SCAN_THREADS_MAX}`),
+  ])
+    .addHelpText('after', EXAMPLES)
     .action(async (files: string[], options: ScanArguments) => {
       process.exitCode = await guarded('scan', STANDARD_OUTPUT, () => runScanCommand(files, options, STANDARD_OUTPUT));
     });

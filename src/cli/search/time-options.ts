@@ -1,8 +1,9 @@
 /** Times on the command line, and the `--until` option of `scan` and `grep`. */
-import type { Command } from 'commander';
+import { type Command, Option } from 'commander';
 import { refuse } from '../../core/error-codes.js';
 import { Instant, parseRfc3339 } from '../../filter/coerce-instant.js';
 import type { ScanRequest } from '../../wire/scan-request.js';
+import { addOptions } from '../help.js';
 
 export interface UntilArgument {
   readonly until?: string;
@@ -11,7 +12,9 @@ export interface UntilArgument {
 const UNIT_MS: Readonly<Record<string, number>> = { s: 1000, m: 60_000, h: 3_600_000, d: 86_400_000, w: 604_800_000 };
 
 export function untilOption(command: Command): Command {
-  return command.option('--until <time>', 'Kafka, Iggy: stop before the first record of this time or later');
+  return addOptions(command, 'topics', [
+    new Option('--until <time>', 'stop before the first record of this time or later'),
+  ]);
 }
 
 /** Returns the request's member. */

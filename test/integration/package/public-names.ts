@@ -22,14 +22,15 @@ export async function publicNames(root: string): Promise<string[]> {
 
 async function flagsOf(main: string, command: string[]): Promise<string[]> {
   const { stdout } = await promisify(execFile)(process.execPath, [main, ...command, '--help']);
-  const entries = (heading: string): string[] =>
-    stdout
-      .split(`\n${heading}:\n`)[1]
-      ?.split('\n\n')[0]!
-      .match(/(?<=^ {2})\S.*?(?= {2}|$)/gm) ?? [];
-  const flags = entries('Options').flatMap((entry) => entry.match(/(?<=^|, )-[\w-]+/g) ?? []);
+  // Lists follow the usage and the description. Their entries are a term, a gap and a text.
+  const lists = stdout.split('\n\n').filter((block) => !block.startsWith('Arguments:') && /^\S.*:\n {2}\S/.test(block));
+  const terms = lists.flatMap((list) => list.match(/(?<=^ {2})(?!winnow )\S.*?(?= {2})/gm) ?? []);
+  const flags = terms.flatMap((term) => term.match(/(?<=^|, )-[\w-]+/g) ?? []);
+  const commands = /^Usage: .* \[command]$/m.test(stdout)
+    ? terms.flatMap((term) => term.match(/^[a-z][\w-]*/) ?? [])
+    : [];
   const names = flags.map((flag) => ['flag', ...command, flag].join(' '));
-  for (const name of entries('Commands').flatMap((entry) => entry.split(' ')[0]!.split('|'))) {
+  for (const name of commands) {
     if (name !== 'help') names.push(...(await flagsOf(main, [...command, name])));
   }
   return names;
