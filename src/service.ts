@@ -1,5 +1,6 @@
 /**
- * Starts the service: puts HTTP, metrics and the catalog around the runtime of `runtime.ts` (docs/architecture.md).
+ * Starts the service: puts HTTP, metrics and the catalog around the runtime of `runtime.ts`
+ * (docs/internals/architecture.md).
  *
  * The order matters. The HTTP router generates code when its routes are built, but the workers must never be able to.
  * So the routes come first. Then the runtime forbids code generation from strings and starts the workers, each of which

@@ -66,7 +66,7 @@ const examples = filesBelow('examples').map(load);
 const product = [...source, ...workers];
 const everything = [...product, ...kernel, ...tests, ...benches, ...examples];
 
-/** docs/architecture.md. A folder may always import itself, and `core`. */
+/** docs/internals/architecture.md. A folder may always import itself, and `core`. */
 const MAY_IMPORT: Record<string, readonly string[]> = {
   core: [],
   wire: [],
@@ -215,7 +215,7 @@ const ENTRY_POINTS = [
 /** They put the parts together, and may import anything. */
 const ROOTS = ['service.ts', 'runtime.ts', 'open-remote-log.ts', 'cli'];
 
-/** Pure folders: time, processes and timers come in as values (docs/architecture.md). */
+/** Pure folders: time, processes and timers come in as values (docs/internals/architecture.md). */
 const PURE = ['core', 'wire', 'segment', 'codec', 'filter', 'admission'];
 
 describe('the import table', () => {

@@ -1,5 +1,5 @@
 /**
- * Chooses the files of the suite that `TEST_SUITE` names. docs/development.md has the commands.
+ * Chooses the files of the suite that `TEST_SUITE` names. docs/internals/development.md has the commands.
  *
  *   long          `*.long.test.ts` and test/bench/, and the quick suite's random tests at full size
  *   integration   the rest of test/integration/, and the quick suite's catalog tests on PostgreSQL

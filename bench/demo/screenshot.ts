@@ -18,7 +18,7 @@ async function takePicture(url: string): Promise<void> {
     await page.getByRole('grid', { name: 'Records' }).getByRole('row').nth(3).getByRole('gridcell').first().click();
     await page.getByText('The filter selects it').waitFor();
     await page.getByText(/^In a sample/).waitFor();
-    await page.screenshot({ path: 'docs/console.png' });
+    await page.screenshot({ path: 'docs/guides/console.png' });
   } finally {
     await browser.close();
   }

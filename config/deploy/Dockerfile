@@ -1,4 +1,4 @@
-# Winnow's image. Build it in the root of a clone (see docs/deploy.md):
+# Winnow's image. Build it in the root of a clone (see docs/operating/deploy.md):
 #   docker build -f config/deploy/Dockerfile -t winnow:0.4.0 .
 ARG NODE_IMAGE=node:22-bookworm-slim
 

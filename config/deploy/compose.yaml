@@ -1,4 +1,4 @@
-# Kafka, Winnow and Prometheus on one machine, to try views (see docs/deploy.md):
+# Kafka, Winnow and Prometheus on one machine, to try views (see docs/operating/deploy.md):
 #   docker compose -f config/deploy/compose.yaml up --build --wait
 # Nothing here asks for a key or a password, so every port is published on loopback only.
 name: winnow

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { ROOT } from './paths.js';
 import { defaultToml, withSettingsTable } from './settings-reference.js';
 
-const PAGE = join(ROOT, 'docs/configuration.md');
+const PAGE = join(ROOT, 'docs/reference/configuration.md');
 
 writeFileSync(join(ROOT, 'config/default.toml'), defaultToml());
 writeFileSync(PAGE, withSettingsTable(readFileSync(PAGE, 'utf8')));

@@ -1,11 +1,14 @@
-/** Derives `config/default.toml` and the table in `docs/configuration.md` from the declarations of the settings. */
+/**
+ * Derives `config/default.toml` and the table in `docs/reference/configuration.md` from the declarations of the
+ * settings.
+ */
 import type { Setting } from '../config/setting.js';
 import { NAMED_SECTIONS, SETTINGS } from '../config/settings.js';
 
 const SECTIONS: [string, Readonly<Record<string, Setting<unknown>>>][] = Object.entries(SETTINGS);
 const LINK = /\[([^\]]+)\]\(([^)#]+)[^)]*\)/g;
 
-const OPENING = `# Winnow's built-in defaults. See docs/configuration.md for ranges and examples.
+const OPENING = `# Winnow's built-in defaults. See docs/reference/configuration.md for ranges and examples.
 # Write sizes as "64 MiB" (B, KiB, MiB, GiB, TiB) and durations as "10s" (ms, s, m, h).
 # The environment variable WINNOW_<SECTION>_<KEY> overrides a key.
 `;
@@ -28,15 +31,20 @@ export function withSettingsTable(page: string): string {
   const fixed = SECTIONS.flatMap(([section, settings]) =>
     Object.entries(settings).map(([key, { fallback, range = '', doc }]) => {
       const written = fallback === '' ? 'empty' : `\`${Array.isArray(fallback) ? '[]' : String(fallback)}\``;
-      return [`\`${section}.${key}\``, written, range, doc];
+      return [`\`${section}.${key}\``, written, range, withLinksFromReference(doc)];
     }),
   );
   const named = Object.entries(NAMED_SECTIONS).map(([section, entries]) => {
     const range = `${'range' in entries ? `${entries.range}, ` : ''}at most ${entries.max}`;
-    return [`\`${section}.NAME\``, 'none', range, entries.doc];
+    return [`\`${section}.NAME\``, 'none', range, withLinksFromReference(entries.doc)];
   });
   const rows = [...fixed, ...named].map((cells) => `| ${cells.join(' | ')} |\n`).join('');
   return page.replace(/(?<=^\| Key \|.*\n.*\n)(?:\|.*\n)*/m, () => rows);
+}
+
+/** The links in a setting's text start from `docs/`, and the table is one folder further down. */
+function withLinksFromReference(doc: string): string {
+  return doc.replaceAll('](', '](../');
 }
 
 /** Turns Markdown into comment lines of at most 120 characters. Each link becomes a "See …" at the end. */

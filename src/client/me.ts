@@ -1,6 +1,7 @@
 /**
- * Tells a program what its key or token allows, so that it offers only that (docs/client.md). The answers come from the
- * service's own rules and the grants at the time of `winnow.me()`. A task that the service doesn't offer is false too.
+ * Tells a program what its key or token allows, so that it offers only that (docs/reference/client.md). The answers
+ * come from the service's own rules and the grants at the time of `winnow.me()`. A task that the service doesn't offer
+ * is false too.
  */
 import { type Caller, mayDo, permit, type Permit, SCOPES, SEE_VIEW } from '../core/access/caller.js';
 import { type GrantPattern, readPattern } from '../core/access/grant-pattern.js';

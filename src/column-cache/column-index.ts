@@ -1,4 +1,7 @@
-/** What the service does with columns: it follows the slices of scans, and answers `/v1/index` (docs/columns.md). */
+/**
+ * What the service does with columns: it follows the slices of scans, and answers `/v1/index`
+ * (docs/operating/columns.md).
+ */
 import type { ColumnReport } from '../scan/columns/exchange.js';
 import { Refusal, refuse } from '../core/error-codes.js';
 import { refusePermit, refuseClientGone } from '../run/acquire.js';

@@ -1,6 +1,7 @@
 /**
  * Every setting, declared once (docs/contract/scan-protocol.md §5). The loader and the type `Config` follow from these
- * tables, and `npm run generate` writes `config/default.toml` and the table in `docs/configuration.md` from them.
+ * tables, and `npm run generate` writes `config/default.toml` and the table in `docs/reference/configuration.md` from
+ * them.
  *
  * Code uses the operator's names, such as `config.http.headers_timeout`. Sizes are bytes and durations milliseconds.
  * Section names contain no underscore, so `WINNOW_<SECTION>_<KEY>` is unambiguous. Rules between several settings are
@@ -62,11 +63,15 @@ const NAMED_ENTRIES_MAX = 64;
 
 export const SETTINGS = {
   http: {
-    host: text('127.0.0.1', { doc: 'Address to listen on. Anything but loopback needs [access control](access.md).' }),
+    host: text('127.0.0.1', {
+      doc: 'Address to listen on. Anything but loopback needs [access control](operating/access-control.md).',
+    }),
     port: integer(7373, { min: 0, max: 65_535, doc: 'Port to listen on. 0 picks a free one.' }),
     allowed_hosts: list(readAllowedHosts, {
       range: '`NAME`, `NAME:PORT`, `*.DOMAIN`',
-      doc: 'Names under which [browsers](access.md) may reach the service, besides `localhost` and its addresses.',
+      doc:
+        'Names under which [browsers](operating/access-control.md) may reach the service, ' +
+        'besides `localhost` and its addresses.',
     }),
     json_body_max: size('8 MiB', { min: '1 KiB', max: JSON_BODY_BYTES_MAX, doc: 'Largest JSON body.' }),
     msgpack_body_max: size('65 MiB', { min: '1 KiB', max: MSGPACK_BODY_BYTES_MAX, doc: 'Largest MessagePack body.' }),
@@ -116,8 +121,8 @@ export const SETTINGS = {
     engine: choice('auto', {
       of: ENGINE_CHOICES,
       doc:
-        'The [engine](operations.md#engines) that reads records. `auto` picks `kernel` if the machine has SIMD. ' +
-        '`walker` gives the same results many times slower.',
+        'The [engine](operating/run-the-service.md#engines) that reads records. ' +
+        '`auto` picks `kernel` if the machine has SIMD. `walker` gives the same results many times slower.',
     }),
   },
   admission: {
@@ -163,7 +168,7 @@ export const SETTINGS = {
     count: integer(1000, {
       min: 1,
       max: COUNT_MAX,
-      doc: "Cap on a request's `count`. Higher [budgets](http.md#budgets) are lowered to their caps.",
+      doc: "Cap on a request's `count`. Higher [budgets](reference/http.md#budgets) are lowered to their caps.",
     }),
     max_reply_bytes: size('8 MiB', { min: 1, max: MAX_REPLY_BYTES_MAX, doc: 'Cap on `max_reply_bytes`.' }),
     max_examined: integer(1_000_000_000, { min: 1, max: MAX_EXAMINED_CAP, doc: 'Cap on `max_examined`.' }),
@@ -197,11 +202,11 @@ export const SETTINGS = {
   auth: {
     keys: list(readApiKeys, {
       range: `secret, at most ${API_KEYS_MAX}`,
-      doc: '[API keys](access.md#api-keys), each written as `NAME sha256:HEX GRANT…`.',
+      doc: '[API keys](operating/access-control.md#api-keys), each written as `NAME sha256:HEX GRANT…`.',
     }),
     jwt_algorithm: choice('', {
       of: ['HS256', 'RS256', 'ES256'],
-      doc: 'The only algorithm accepted for [tokens](access.md#tokens). Empty turns tokens off.',
+      doc: 'The only algorithm accepted for [tokens](operating/access-control.md#tokens). Empty turns tokens off.',
     }),
     jwt_key: text('', {
       range: 'secret',
@@ -282,7 +287,7 @@ export const SETTINGS = {
   },
   columns: {
     enabled: flag(true, {
-      doc: 'Keeps [columns](columns.md) of sealed segments, so that later scans skip most records.',
+      doc: 'Keeps [columns](operating/columns.md) of sealed segments, so that later scans skip most records.',
     }),
     memory_max: size('64 MiB', {
       min: '16 KiB',
@@ -298,11 +303,11 @@ export const SETTINGS = {
     }),
   },
   schemas: {
-    folder: path('folder', { doc: 'Folder of [writer schemas](payloads.md#writer-schemas).' }),
+    folder: path('folder', { doc: 'Folder of [writer schemas](reference/payloads.md#writer-schemas).' }),
     registry_url: text('', {
       range: 'secret',
       doc:
-        'A [schema registry](schema-registry.md) for the ids that the folder lacks, as ' +
+        'A [schema registry](guides/schema-registry.md) for the ids that the folder lacks, as ' +
         '`https://USER:PASSWORD@HOST`.',
     }),
     registry_token: text('', { range: 'secret', doc: 'A bearer token for the registry, instead of `USER:PASSWORD`.' }),
@@ -320,8 +325,8 @@ export const SETTINGS = {
   catalog: {
     file: path('file', {
       doc:
-        'SQLite file of the [catalog](operations.md#catalog), in an existing folder on a local disk. Without a ' +
-        'file or a URL there is no catalog.',
+        'SQLite file of the [catalog](operating/run-the-service.md#catalog), in an existing folder on a local ' +
+        'disk. Without a file or a URL there is no catalog.',
     }),
     url: text('', {
       range: 'secret',
@@ -389,7 +394,9 @@ export const NAMED_SECTIONS = {
     max: NAMED_ENTRIES_MAX,
     read: readStoreRoot,
     anchor: anchorStore,
-    doc: 'A [store](configuration.md#stores): a folder that scans may read, such as the data folder of Kafka or Iggy.',
+    doc:
+      'A [store](reference/configuration.md#stores): a folder that scans may read, ' +
+      'such as the data folder of Kafka or Iggy.',
     example: 'data = "/var/lib/kafka/data"',
   },
   brokers: {
@@ -398,7 +405,7 @@ export const NAMED_SECTIONS = {
     read: (given: unknown) => readRemoteUrl(typeof given === 'string' ? given : ''),
     anchor: anchorBrokerUrl,
     range: 'secret',
-    doc: 'The URL of a [Kafka cluster or an Iggy server](configuration.md#brokers) that scans may read.',
+    doc: 'The URL of a [Kafka cluster or an Iggy server](reference/configuration.md#brokers) that scans may read.',
     example: 'main = "kafka://localhost:9092"',
   },
 } satisfies Record<string, NamedEntries<unknown>>;

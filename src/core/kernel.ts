@@ -1,7 +1,7 @@
 /**
- * The TypeScript side of the WebAssembly kernel (docs/architecture.md). The kernel has one fixed-size memory, which
- * includes a window for segment bytes and a table of the frames in that window. Its source is in `workers/kernel/`,
- * where `layout.ts` defines the memory layout.
+ * The TypeScript side of the WebAssembly kernel (docs/internals/architecture.md). The kernel has one fixed-size memory,
+ * which includes a window for segment bytes and a table of the frames in that window. Its source is in
+ * `workers/kernel/`, where `layout.ts` defines the memory layout.
  *
  * `workers/` or `test/support` passes in the compiled module. An instance belongs to one worker and serves one slice at
  * a time. One scan never sees another's data, because every user of a region loads it first (see `headerOwner`).

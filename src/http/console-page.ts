@@ -1,5 +1,5 @@
 /**
- * Serves the files of the console (docs/console.md) below `/console/`. They hold no data, so they need no key.
+ * Serves the files of the console (docs/guides/console.md) below `/console/`. They hold no data, so they need no key.
  *
  * All their links are relative, so a proxy may put the service below a path.
  */

@@ -1,5 +1,6 @@
 /**
- * Decides whether a load balancer should send clients to this replica (docs/operations.md, "Health checks").
+ * Decides whether a load balancer should send clients to this replica (docs/operating/run-the-service.md, "Health
+ * checks").
  *
  * A catalog that is only down doesn't count. All replicas share it, and they can still serve what needs no catalog.
  */

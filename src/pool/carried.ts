@@ -1,7 +1,7 @@
 /**
- * Lists the buffers that are transferred with a task or a reply instead of being copied (docs/architecture.md). Cloning
- * a page of 64 MiB takes 876 ms; transferring it takes 16. The sender's views are empty afterwards. Pages in shared
- * memory stay where they are.
+ * Lists the buffers that are transferred with a task or a reply instead of being copied
+ * (docs/internals/architecture.md). Cloning a page of 64 MiB takes 876 ms; transferring it takes 16. The sender's views
+ * are empty afterwards. Pages in shared memory stay where they are.
  */
 import { FETCH_TRANSFER_BYTES_MIN } from '../core/limits/fetch-filter-limits.js';
 import type { ScanState, SliceReply, WorkerReply, WorkerTask } from '../scan/task.js';

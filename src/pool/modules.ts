@@ -1,7 +1,8 @@
 /**
  * Gets the compiled WebAssembly that workers start with.
  *
- * The loader is in `workers/`, which `src/` may not import (docs/architecture.md), so it is loaded by its URL.
+ * The loader is in `workers/`, which `src/` may not import (docs/internals/architecture.md), so it is loaded by its
+ * URL.
  */
 import { createRequire } from 'node:module';
 import { fileURLToPath } from 'node:url';

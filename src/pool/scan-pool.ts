@@ -1,6 +1,7 @@
 /**
  * The pool of worker threads. Each runs one task at a time, is killed if that task gets stuck, and is replaced if it is
- * lost (docs/architecture.md). Fairness is up to admission, which never hands out more turns than there are workers.
+ * lost (docs/internals/architecture.md). Fairness is up to admission, which never hands out more turns than there are
+ * workers.
  *
  * Invariants:
  * - Whatever happens to a worker, `run` resolves with a value or a problem. It never rejects.

@@ -1,6 +1,6 @@
 /**
  * Everything between a request and the workers: slots, inline bytes, turns, cancellation and draining
- * (docs/architecture.md). Both HTTP and the command line run their scans through it.
+ * (docs/internals/architecture.md). Both HTTP and the command line run their scans through it.
  *
  * Invariants:
  * - The owner of a `ScanSlot` releases it exactly once, on every path.

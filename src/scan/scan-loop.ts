@@ -1,5 +1,6 @@
 /**
- * The pass: reads frames and hands outcomes to the filters, for the length of one slice (docs/architecture.md).
+ * The pass: reads frames and hands outcomes to the filters, for the length of one slice
+ * (docs/internals/architecture.md).
  *
  * All filters share one pass, which begins at the lowest start. This file moves from segment to segment, and
  * `record-loop.ts` reads the records of each.

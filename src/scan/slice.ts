@@ -1,6 +1,6 @@
 /**
- * Runs one slice of a scan: takes a task, and returns finished pages and the next state (docs/architecture.md). Workers
- * call it, but it doesn't depend on threads.
+ * Runs one slice of a scan: takes a task, and returns finished pages and the next state
+ * (docs/internals/architecture.md). Workers call it, but it doesn't depend on threads.
  *
  * The first slice compiles the filters, checks the continuations and opens every segment once, so a bad request is
  * refused before the first byte of the reply. A later slice may run on another worker, so the task carries all it

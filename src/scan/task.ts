@@ -1,5 +1,5 @@
 /**
- * The messages between the main thread and the workers. They are plain data only (docs/architecture.md).
+ * The messages between the main thread and the workers. They are plain data only (docs/internals/architecture.md).
  *
  * The main thread plans a scan once, encodes the `ScanSpec` as MessagePack into shared memory, and passes that buffer
  * with every slice. A worker compiles it on first sight and caches it by `scanKey`. A slice may run on any worker, so

@@ -28,7 +28,10 @@ export const STALLED_MS = 2000;
 /** Two rooms of matches, one of chunks, and five for the four windows, whose payloads are in base64. */
 export const ROOMS_PER_SEARCH = 8;
 
-/** What all searches share. Two thirds of it give one search its full room. docs/performance.md has the whole sum. */
+/**
+ * What all searches share. Two thirds of it give one search its full room. docs/operating/performance.md has the whole
+ * sum.
+ */
 export const SEARCHES_BYTES_MAX = 192 * MIB;
 
 /** A window holds at least one batch, which has up to 1 MiB by Kafka's default. A smaller room reads one at a time. */

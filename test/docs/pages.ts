@@ -16,11 +16,15 @@ export interface Block {
 const BLOCK = /^```(\w*)(?: file=(\S+))?(?: source=(\S+))?\n([\s\S]*?)^```$/gm;
 
 /** The pages whose examples run. The contract is left out, because its blocks are grammars and fragments. */
-export const GUIDES: readonly string[] = ['README.md', 'bench/README.md', ...pagesIn('docs')];
+export const GUIDES: readonly string[] = [
+  'README.md',
+  'bench/README.md',
+  ...pagesIn('docs').filter((page) => !page.startsWith('docs/contract/')),
+];
 export const PAGES: readonly string[] = [...GUIDES, 'CHANGELOG.md', ...pagesIn('docs/contract')];
 
 function pagesIn(folder: string): string[] {
-  return readdirSync(join(ROOT, folder))
+  return readdirSync(join(ROOT, folder), { recursive: true, encoding: 'utf8' })
     .filter((name) => name.endsWith('.md'))
     .map((name) => `${folder}/${name}`);
 }

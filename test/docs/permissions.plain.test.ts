@@ -21,8 +21,8 @@ beforeAll(async () => {
 });
 afterAll(stopServices);
 
-it('accepts a token with the claims that docs/access.md shows', async () => {
-  const { text } = blocksOf('docs/access.md').find(({ file }) => file === 'claims.json')!;
+it('accepts a token with the claims that docs/operating/access-control.md shows', async () => {
+  const { text } = blocksOf('docs/operating/access-control.md').find(({ file }) => file === 'claims.json')!;
   const token = await new SignJWT(JSON.parse(text) as Record<string, unknown>)
     .setProtectedHeader({ alg: 'HS256' })
     .setExpirationTime('1h')
@@ -36,7 +36,9 @@ it('accepts a token with the claims that docs/access.md shows', async () => {
 });
 
 it('asks for the permissions that the docs list for each route', async () => {
-  const section = ['docs/groups.md', 'docs/contract/views.md'].map((page) => sectionOf(page, 'Routes')).join('\n');
+  const section = ['docs/guides/groups-over-http.md', 'docs/contract/views.md']
+    .map((page) => sectionOf(page, 'Routes'))
+    .join('\n');
   expect(section).toContain(`\`page_size\` (${LIST_PAGE_DEFAULT}, at most ${LIST_PAGE_MAX})`);
   const told = new Map<string, readonly string[]>();
   for (const [, routes, actions] of section.matchAll(/^\| (`[A-Z].*?) \| .* \| (.*?) \|$/gm)) {

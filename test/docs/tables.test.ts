@@ -16,8 +16,8 @@ import { cachedRegexEngine } from '../support/filter/regex-engine.js';
 import { newRunner } from '../support/scan/scan-harness.js';
 import { read, sectionOf } from './pages.js';
 
-const FILTERS = 'docs/filters.md';
-const HTTP = 'docs/http.md';
+const FILTERS = 'docs/reference/filters.md';
+const HTTP = 'docs/reference/http.md';
 const LIMITS = sectionOf(HTTP, 'Budgets') + sectionOf(FILTERS, 'Limits');
 
 /** Returns the code spans in the first column of a section's table, without its header. */
@@ -56,7 +56,7 @@ describe('the documentation', () => {
   });
 
   it('gives previews their limits', () => {
-    const line = read('docs/why-nothing-matched.md')
+    const line = read('docs/guides/why-nothing-matched.md')
       .split('\n')
       .find((text) => text.startsWith('A preview examines at most'))!;
     expect([...line.matchAll(/\d[\d,]*/g)].map(([number]) => Number(number.replaceAll(',', '')))).toEqual([
@@ -98,7 +98,7 @@ describe('the documentation', () => {
   });
 
   it('names only metrics that exist', () => {
-    const names = namesIn('docs/operations.md', 'Metrics');
+    const names = namesIn('docs/operating/run-the-service.md', 'Metrics');
     expect(names.length).toBeGreaterThan(8);
     expect(names.filter((name) => !(name in METRICS))).toEqual([]);
   });
@@ -207,7 +207,7 @@ describe('the documentation', () => {
   });
 
   it('shows every commit mode, with an argument if it takes one', () => {
-    const shown = namesIn('docs/client.md', 'Commit modes').map((option) => option.replace(/\d+/, ''));
+    const shown = namesIn('docs/reference/client.md', 'Commit modes').map((option) => option.replace(/\d+/, ''));
     const modes = Object.entries(Commit).map(
       ([name, mode]) => `commit: Commit.${name}${typeof mode === 'function' ? '()' : ''}`,
     );

@@ -1,4 +1,4 @@
-# docs/deploy.md has an example of these values.
+# docs/operating/deploy.md has an example of these values.
 
 image:
   # Required. Winnow has no public image, so build config/deploy/Dockerfile and push it to your registry.
@@ -10,7 +10,8 @@ image:
 
 replicas: 2
 
-# The sections of winnow.toml (docs/configuration.md), such as `log: {level: debug}`. They go into a ConfigMap.
+# The sections of winnow.toml (docs/reference/configuration.md), such as `log: {level: debug}`. They go into a
+# ConfigMap.
 settings: {}
 
 # Secret settings, each named SECTION_KEY: catalog_url, continuation_keys, auth_keys, kafka_broker, brokers_main and so
@@ -22,7 +23,8 @@ secrets:
   # The chart makes a Secret of these. Helm also keeps them in its record of the release. Quote any that look like numbers.
   values: {}
 
-# The Kafka listener (docs/kafka.md). It is on if `settings.kafka.broker` or the secret kafka_broker is set.
+# The Kafka listener (docs/guides/kafka-listener.md). It is on if `settings.kafka.broker` or the secret kafka_broker is
+# set.
 listener:
   port: 9192
   # A port for each broker, by node id, such as {0: 9193, 1: 9194, 2: 9195}. The Service forwards only these.
@@ -37,7 +39,7 @@ listener:
   serviceAnnotations: {}
 
 # A pod starts one worker for each CPU that it requests, rounded up, unless you set `settings.pool.workers`.
-# docs/performance.md says under "Sizing" what takes memory.
+# docs/operating/performance.md says under "Sizing" what takes memory.
 resources:
   requests: { cpu: 2, memory: 1Gi }
   limits: { memory: 1Gi }

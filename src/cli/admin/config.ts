@@ -1,6 +1,6 @@
 /**
  * `winnow config check` tells whether `winnow serve` would accept its configuration, and prints the settings
- * (docs/configuration.md). It opens no port, connection or catalog, and writes no file.
+ * (docs/reference/configuration.md). It opens no port, connection or catalog, and writes no file.
  *
  * Exit codes: 0 accepted, 2 refused.
  */

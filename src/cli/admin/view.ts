@@ -1,5 +1,5 @@
 /**
- * `winnow view …` manages the views of a running service (docs/views.md).
+ * `winnow view …` manages the views of a running service (docs/guides/views.md).
  *
  * Exit codes: 0 success, 2 the service refused or was unreachable. `preview` has its own (`preview-commands.ts`).
  */

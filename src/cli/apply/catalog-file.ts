@@ -1,5 +1,6 @@
 /**
- * Reads and writes entries as TOML (docs/apply.md). The names are in the headings, so TOML itself refuses a duplicate.
+ * Reads and writes entries as TOML (docs/guides/filters-in-git.md). The names are in the headings, so TOML itself
+ * refuses a duplicate.
  *
  * Invariant: equal entries are written as equal text.
  */

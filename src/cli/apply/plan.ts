@@ -1,6 +1,6 @@
 /**
- * Plans the steps that make a catalog equal to a file (docs/apply.md). Planning only reads, and refuses all that it can
- * tell would fail.
+ * Plans the steps that make a catalog equal to a file (docs/guides/filters-in-git.md). Planning only reads, and refuses
+ * all that it can tell would fail.
  *
  * Invariants:
  * - A group gets its filter in the change that creates it, and loses one only with `prune`.

@@ -1,6 +1,6 @@
 /**
  * What a command does with the findings of the service's checks, before it gives consumers a filter
- * (docs/command-line.md "Checks before a change").
+ * (docs/reference/command-line.md "Checks before a change").
  *
  * | finding     | `--strict` | a terminal, without `--yes` | otherwise |
  * |-------------|------------|-----------------------------|-----------|

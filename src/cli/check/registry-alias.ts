@@ -1,4 +1,4 @@
-/** Tells how readers that look up a schema by the topic's name find that of a view (docs/views.md). */
+/** Tells how readers that look up a schema by the topic's name find that of a view (docs/guides/views.md). */
 import { shellWord } from '../../core/shell-word.js';
 
 /** `registryUrl` has no credentials. The command comes last, so that it can be pasted. */

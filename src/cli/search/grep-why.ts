@@ -1,4 +1,4 @@
-/** Keeps the first records of a search, for the hints at its end (docs/why-nothing-matched.md). */
+/** Keeps the first records of a search, for the hints at its end (docs/guides/why-nothing-matched.md). */
 import { Hints } from '../../filter/advice/hints.js';
 import { dialectNamed } from '../../filter/dialect/dialects.js';
 import { SoughtText } from '../../filter/text/sought-text.js';

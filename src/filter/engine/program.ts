@@ -1,6 +1,6 @@
 /**
  * Compiles the filters of a scan into one program: closures over slots, which the scan loop runs (see
- * docs/architecture.md).
+ * docs/internals/architecture.md).
  *
  * The program extracts the union of all payload paths and header keys. For each record, the header block is read once
  * and the payload is walked once per codec. Each filter still behaves as if it ran alone

@@ -1,4 +1,4 @@
-/** The routes that show, build and delete columns (docs/columns.md). */
+/** The routes that show, build and delete columns (docs/operating/columns.md). */
 import {
   IndexBuildRequestSchema,
   IndexBuiltSchema,

@@ -1,4 +1,7 @@
-/** The limits of columns (docs/columns.md), each with its reason. Past any of them, scans read the records themselves. */
+/**
+ * The limits of columns (docs/operating/columns.md), each with its reason. Past any of them, scans read the records
+ * themselves.
+ */
 
 const KIB = 1024;
 const MIB = 1024 * KIB;

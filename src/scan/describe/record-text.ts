@@ -1,5 +1,5 @@
 /**
- * Writes a record as one JSON object, for `--json` and for the frames of a search (docs/grep.md "Output").
+ * Writes a record as one JSON object, for `--json` and for the frames of a search (docs/reference/grep.md "Output").
  *
  * Invariant: decoded payloads and keys are put in as the JSON text that they are, so no number loses a digit.
  */

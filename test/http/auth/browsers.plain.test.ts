@@ -1,4 +1,7 @@
-/** A foreign web page gets nothing from a service without keys, and programs use any name (docs/access.md). */
+/**
+ * A foreign web page gets nothing from a service without keys, and programs use any name
+ * (docs/operating/access-control.md).
+ */
 import { createHash } from 'node:crypto';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { loadConfig } from '../../../src/config/load.js';

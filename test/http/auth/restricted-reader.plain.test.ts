@@ -74,7 +74,9 @@ interface Round {
   readonly tokens: readonly string[];
 }
 
-/** How to make a value for each member. A new member needs a row, and a decision in docs/access.md. */
+/**
+ * How to make a value for each member. A new member needs a row, and a decision in docs/operating/access-control.md.
+ */
 type Makers<Request> = Record<keyof Request, (round: Round) => unknown>;
 
 const oneOf =

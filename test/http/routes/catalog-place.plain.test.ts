@@ -1,4 +1,7 @@
-/** The service opens the catalog that its configuration names, and closes it (docs/operations.md "Catalog"). */
+/**
+ * The service opens the catalog that its configuration names, and closes it (docs/operating/run-the-service.md
+ * "Catalog").
+ */
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';

@@ -1,4 +1,7 @@
-/** compose.yaml, with the commands of docs/deploy.md. No container runs: each service is a process on loopback. */
+/**
+ * compose.yaml, with the commands of docs/operating/deploy.md. No container runs: each service is a process on
+ * loopback.
+ */
 import { mkdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';

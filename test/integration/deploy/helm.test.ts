@@ -1,4 +1,7 @@
-/** The Helm chart, with the values of docs/deploy.md. No cluster runs: a pod is a process with its files and variables. */
+/**
+ * The Helm chart, with the values of docs/operating/deploy.md. No cluster runs: a pod is a process with its files and
+ * variables.
+ */
 import { symlinkSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';

@@ -11,7 +11,7 @@ import { blocksOf, ROOT } from '../../docs/pages.js';
 import { MAIN } from '../../support/command.js';
 
 export const DEPLOY = join(ROOT, 'config/deploy');
-export const PAGE_BLOCKS = blocksOf('docs/deploy.md');
+export const PAGE_BLOCKS = blocksOf('docs/operating/deploy.md');
 
 export type Variables = Readonly<Record<string, string>>;
 export type Command = readonly string[];
@@ -83,7 +83,7 @@ export class Host {
     return { cwd: this.root, env: { ...variables, PATH: `${this.path('/usr/local/bin')}:${process.env['PATH']}` } };
   }
 
-  /** Makes the files of docs/deploy.md "Keys" in the root. */
+  /** Makes the files of docs/operating/deploy.md "Keys" in the root. */
   async makeKeys(): Promise<void> {
     await run(['bash', '-ec', PAGE_BLOCKS.find(({ language }) => language === 'sh')!.text], { cwd: this.root });
   }

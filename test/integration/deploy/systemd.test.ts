@@ -1,4 +1,7 @@
-/** The unit, with the files of docs/deploy.md. No systemd runs: the test runs the unit's commands, without a sandbox. */
+/**
+ * The unit, with the files of docs/operating/deploy.md. No systemd runs: the test runs the unit's commands, without a
+ * sandbox.
+ */
 import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, it } from 'vitest';

@@ -1,4 +1,7 @@
-/** The counts of records that a filter didn't say no to, and that a client still doesn't get (docs/operations.md). */
+/**
+ * The counts of records that a filter didn't say no to, and that a client still doesn't get
+ * (docs/operating/run-the-service.md).
+ */
 import { expect, it } from 'vitest';
 import { groupSubject, readerProblems } from '../../../src/cli/admin/group-status.js';
 import { LEFT_OUT_RECENT_RECORDS } from '../../../src/core/limits/status-limits.js';

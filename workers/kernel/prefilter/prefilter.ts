@@ -1,5 +1,5 @@
 /**
- * Rules out records that no filter of the pass can match, before they are parsed (docs/architecture.md).
+ * Rules out records that no filter of the pass can match, before they are parsed (docs/internals/architecture.md).
  *
  * The probes depend on how a record is encoded. So a record is ruled out only if the host has approved its *payload format*:
  * the headers that name a codec or a schema, and the bytes that the payload begins with.

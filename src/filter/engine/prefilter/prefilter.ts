@@ -1,5 +1,5 @@
 /**
- * Decides what the kernel's prefilter looks for in a pass, and whether it is worth it (docs/architecture.md).
+ * Decides what the kernel's prefilter looks for in a pass, and whether it is worth it (docs/internals/architecture.md).
  *
  * It learns from the records that the kernel lets through. Their payload formats are approved one by one, and a sample of
  * their payloads shows which clauses and bytes are rare. It rests while it rules out too few records, or while the filters
