@@ -1,38 +1,29 @@
 /**
- * Chooses the files of the suite that `TEST_SUITE` names. docs/internals/development.md has the commands.
- *
- *   long          `*.long.test.ts` and test/bench/, and the quick suite's random tests at full size
- *   integration   the rest of test/integration/, and the quick suite's catalog tests on PostgreSQL
- *   clients       test/integration/clients/ once more, with the heavy clients too
- *   quick         every other file
- *   fuzz          the quick suite's random tests, larger and with a new seed
- *
- * It then sorts them into projects by what they need from their process:
+ * Runs the suite that `TEST_SUITE` names. suites.ts chooses its files, and they are sorted here into projects by what
+ * they need from their process:
  *
  *   no-eval   most files; `eval` and `new Function` are forbidden, as they are in the workers
  *   plain     `*.plain.test.ts` and the browser's tests: a library of theirs generates code, such as the HTTP router
- *   walker    the scan tests once more, with the adapter instead of the kernel; only in `long` and `fuzz`
- *   long      `*.long.test.ts`, each in its own process
+ *   walker    the scan tests once more, with the adapter instead of the kernel; only in `release` and `fuzz`
+ *   long      `*.long.test.ts` and `*.release.test.ts`, each in its own process
  *
  * The files of a project share their processes, because loading our modules takes longer than most tests do. So a test
  * must undo what it changes in the process. A file that can't share one runs in a twin, `-isolated` or `-mocking`.
  */
-import { readdirSync, readFileSync, statSync } from 'node:fs';
+import { statSync } from 'node:fs';
 import { dirname, join, relative, resolve } from 'node:path';
 import { defineConfig, type Plugin, type TestProjectInlineConfiguration } from 'vitest/config';
+import { contains, filesIn, filesOf, ROOT } from './suites.js';
 import { testSuite } from './support/fuzz-mode.js';
 
 type Options = NonNullable<TestProjectInlineConfiguration['test']>;
 
-const root = resolve(import.meta.dirname, '..');
-
 /** A mock needs freshly loaded modules, which Vitest must load itself. */
 const MOCKS_MODULES = /\bvi\.mock\(/;
-/** Memory figures depend on what the process has run before. Such tests are `longTest`s, so `npm test` has none. */
+/** Memory figures depend on what the process has run before. Such tests are `releaseTest`s, so `npm test` has none. */
 const MEASURES_MEMORY = /\bheapGrowth\b|\bmemoryUsage\b/;
 const GENERATES_CODE = /\.plain\.test\.ts$|^test\/integration\/console\//;
-const GROWS_WITH_TEST_SIZE = /\b(fuzzScale|fuzzSample|longTests?|testSize)\b/;
-const RUNS_ON_BOTH_DATABASES = /\btestDatabases\(/;
+const IS_LONG = /\.(long|release)\.test\.ts$/;
 const SCAN_TESTS = /^test\/scan\/(pages\/)?(continuation|flush|many-filters|pages\.property|preview|slice)\.test\.ts$/;
 
 const PLAIN: Options = {
@@ -45,25 +36,9 @@ const PLAIN: Options = {
 };
 const NO_EVAL: Options = { ...PLAIN, execArgv: ['--expose-gc', '--disallow-code-generation-from-strings'] };
 
-function contains(file: string, pattern: RegExp): boolean {
-  return pattern.test(readFileSync(join(root, file), 'utf8'));
-}
-
-function isInSuite(file: string): boolean {
-  if (testSuite === 'clients') return file.startsWith('test/integration/clients/');
-  if (file.endsWith('.long.test.ts') || file.startsWith('test/bench/')) return testSuite === 'long';
-  if (file.startsWith('test/integration/')) return testSuite === 'integration';
-  if (testSuite === 'quick') return true;
-  return contains(file, testSuite === 'integration' ? RUNS_ON_BOTH_DATABASES : GROWS_WITH_TEST_SIZE);
-}
-
-function filesIn(folder: string): string[] {
-  return readdirSync(join(root, folder), { recursive: true, encoding: 'utf8' }).map((name) => `${folder}/${name}`);
-}
-
 function isBuilt(file: string): boolean {
-  const built = statSync(join(root, 'dist', file.replace(/\.ts$/, '.js')), { throwIfNoEntry: false });
-  return built !== undefined && built.mtimeMs >= statSync(join(root, file)).mtimeMs;
+  const built = statSync(join(ROOT, 'dist', file.replace(/\.ts$/, '.js')), { throwIfNoEntry: false });
+  return built !== undefined && built.mtimeMs >= statSync(join(ROOT, file)).mtimeMs;
 }
 
 /** These have builds of their own, so tests load the console from source. */
@@ -82,36 +57,36 @@ const BUILT_MODULES: Plugin = {
   enforce: 'pre',
   resolveId(id, importer) {
     if (!isBuildCurrent || importer === undefined || !/^\..*\.js$/.test(id)) return undefined;
-    const file = relative(root, resolve(dirname(importer), id));
-    return /^(src|workers)\//.test(file) && !NOT_COMPILED.test(file) ? join(root, 'dist', file) : undefined;
+    const file = relative(ROOT, resolve(dirname(importer), id));
+    return /^(src|workers)\//.test(file) && !NOT_COMPILED.test(file) ? join(ROOT, 'dist', file) : undefined;
   },
 };
 
 /** The examples import the package by its name. They must get the same modules as their tests, not the bundle. */
-const CLIENT = join(root, isBuildCurrent ? 'dist/src/client/client.js' : 'src/client/client.ts');
+const CLIENT = join(ROOT, isBuildCurrent ? 'dist/src/client/client.js' : 'src/client/client.ts');
 
 function needsOwnProcess(file: string): boolean {
-  return file.endsWith('.long.test.ts') || (testSuite !== 'quick' && contains(file, MEASURES_MEMORY));
+  return IS_LONG.test(file) || (testSuite !== 'quick' && contains(file, MEASURES_MEMORY));
 }
 
 function projectsOf(name: string, files: readonly string[], options: Options): TestProjectInlineConfiguration[] {
   const mocking = files.filter((file) => contains(file, MOCKS_MODULES));
   const isolated = files.filter((file) => !mocking.includes(file) && needsOwnProcess(file));
   const shared = files.filter((file) => !mocking.includes(file) && !isolated.includes(file));
-  const built = { root, plugins: [BUILT_MODULES], resolve: { alias: { 'winnow/client': CLIENT } } };
+  const built = { root: ROOT, plugins: [BUILT_MODULES], resolve: { alias: { 'winnow/client': CLIENT } } };
   return [
     { ...built, test: { ...options, name, include: shared, isolate: false } },
     { ...built, test: { ...options, name: `${name}-isolated`, include: isolated } },
-    { root, test: { ...options, name: `${name}-mocking`, include: mocking } },
+    { root: ROOT, test: { ...options, name: `${name}-mocking`, include: mocking } },
   ].filter(({ test }) => test.include.length > 0);
 }
 
-const all = filesIn('test').filter((file) => file.endsWith('.test.ts'));
-const chosen = all.filter(isInSuite);
-const long = chosen.filter((file) => file.endsWith('.long.test.ts'));
+const isRandom = testSuite === 'release' || testSuite === 'fuzz';
+const chosen = filesOf(testSuite);
+const long = chosen.filter((file) => IS_LONG.test(file));
 const plain = chosen.filter((file) => !long.includes(file) && GENERATES_CODE.test(file));
 const noEval = chosen.filter((file) => !long.includes(file) && !plain.includes(file));
-const scans = testSuite === 'long' || testSuite === 'fuzz' ? all.filter((file) => SCAN_TESTS.test(file)) : [];
+const scans = isRandom ? filesOf('quick').filter((file) => SCAN_TESTS.test(file)) : [];
 
 const projects = [
   ...projectsOf('no-eval', noEval, NO_EVAL),
@@ -121,15 +96,15 @@ const projects = [
 ];
 
 // On Node 22 the command keeps a compile cache. The commands that tests start keep theirs inside the checkout.
-process.env['XDG_CACHE_HOME'] = join(root, 'node_modules/.cache');
+process.env['XDG_CACHE_HOME'] = join(ROOT, 'node_modules/.cache');
 
-if (testSuite === 'fuzz') {
+if (isRandom) {
   process.env['TEST_SEED'] ??= String(Date.now() % 2 ** 31);
   console.log(`To repeat this run, set TEST_SEED=${process.env['TEST_SEED']}`);
 }
 
 export default defineConfig({
-  root,
+  root: ROOT,
   test: {
     // The report lists every slow test. With the default of 300 ms, hundreds of such lines bury the failures.
     slowTestThreshold: 10_000,

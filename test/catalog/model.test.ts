@@ -11,7 +11,7 @@ import { CatalogProcess } from '../support/catalog/catalog-process.js';
 import { CatalogTrial, TIGHT_LIMITS } from '../support/catalog/catalog-trial.js';
 import { testDatabases } from '../support/catalog/databases.js';
 import { FUZZ_SUITE, fuzzScale, fuzzSeed } from '../support/fuzz-mode.js';
-import { longTest } from '../support/long-test.js';
+import { releaseTest } from '../support/release-test.js';
 import { Seeded } from '../support/random/seeded.js';
 
 const SEED = fuzzSeed(20261217);
@@ -37,7 +37,7 @@ describe.each(testDatabases())(`%s, seed ${SEED}`, FUZZ_SUITE, (name, { create, 
     await catalog.close();
   });
 
-  longTest(`has them after each of ${kills} kills`, async () => {
+  releaseTest(`has them after each of ${kills} kills`, async () => {
     const mortal = new CatalogProcess({ place: create(), limits: TIGHT_LIMITS });
     const random = new Seeded(SEED);
     const trial = new CatalogTrial(random, mortal.catalog);

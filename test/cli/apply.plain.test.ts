@@ -10,7 +10,7 @@ import { newCatalog } from '../support/catalog/catalog.js';
 import { FUZZ_SUITE, fuzzScale, fuzzSeed } from '../support/fuzz-mode.js';
 import { ask, serviceWith, stopServices, type TestService } from '../support/http-service.js';
 import { AdminBroker } from '../support/kafka/admin-broker.js';
-import { longTest } from '../support/long-test.js';
+import { releaseTest } from '../support/release-test.js';
 import { randomExpression } from '../support/random/random-expressions.js';
 import { randomFilter } from '../support/random/random-filter.js';
 import { randomIiiFilter } from '../support/random/random-iii-filter.js';
@@ -386,7 +386,7 @@ it("tells whether a base exists only to a key that may read the base's filters",
   expect(status).toBe(403);
 });
 
-longTest('reads more groups than a page holds', async () => {
+releaseTest('reads more groups than a page holds', async () => {
   const names = Array.from({ length: 201 }, (_, at) => `g${1000 + at}`);
   for (const [at, name] of names.entries()) {
     const mutation = {

@@ -1,5 +1,4 @@
-/** `winnow scan` on files that are large enough for several threads, and the benchmark that measures it. */
-import { execFileSync } from 'node:child_process';
+/** `winnow scan` on files that are large enough for several threads. */
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -31,16 +30,4 @@ it.each([
   });
   expect(await scan('--json', '--threads', '2')).toEqual(alone);
   expect(await scan('--count', '--threads', '2')).toEqual({ ...alone, out: `${matches}\n` });
-});
-
-it('the benchmark gets the same count from Winnow and its peers', () => {
-  const words = ['dist/bench/command-line.js', '--records=2000', '--rounds=1'];
-  const out = execFileSync(process.execPath, words, { encoding: 'utf8', stdio: 'pipe' });
-  expect(out).toMatch(/ [1-9]\d* matches.*`winnow scan --count` \| \d.*\| jq /s);
-});
-
-it('the benchmark of grep gets the same count with --fast, without it and from other tools', () => {
-  const words = ['dist/bench/grep/main.js', '--mb=3', '--rounds=1'];
-  const out = execFileSync(process.execPath, words, { encoding: 'utf8', stdio: 'pipe' });
-  expect(out.match(/ [1-9]\d* matches/g)).toHaveLength(3);
 });

@@ -9,7 +9,7 @@ import type { JsonNode } from '../../src/core/json/json-node.js';
 import { JSON_DEPTH_MAX, JSON_VALUES_MAX } from '../../src/core/limits/limits.js';
 import { plainJson } from '../../src/core/json/plain-json.js';
 import { fuzzScale } from '../support/fuzz-mode.js';
-import { longTest } from '../support/long-test.js';
+import { releaseTest } from '../support/release-test.js';
 import { problemFrom } from '../support/refused.js';
 import { Seeded } from '../support/random/seeded.js';
 
@@ -242,7 +242,7 @@ describe('refusals', () => {
     expect(problemFrom(() => readJson('{"a":'.repeat(1_000_000))).limit).toBe(JSON_DEPTH_MAX);
   });
 
-  longTest('accepts as many values as the bound and refuses one more', () => {
+  releaseTest('accepts as many values as the bound and refuses one more', () => {
     expect(readJson(items(JSON_VALUES_MAX - 1)).root.kind).toBe('array');
     expect(problemFrom(() => readJson(items(JSON_VALUES_MAX))).limit).toBe(JSON_VALUES_MAX);
   });

@@ -1,7 +1,7 @@
 /** How a tape grows, and when it gives its memory back. */
 import { describe, expect, it } from 'vitest';
 import { ValueTape } from '../../src/core/record/value-tape.js';
-import { longTest } from '../support/long-test.js';
+import { releaseTest } from '../support/release-test.js';
 
 const MIB = 1 << 20;
 
@@ -27,7 +27,7 @@ describe('a tape', () => {
     expect(tape.count).toBe(0);
   });
 
-  longTest('frees very large columns on release, without waiting for the garbage collector', () => {
+  releaseTest('frees very large columns on release, without waiting for the garbage collector', () => {
     const tape = new ValueTape();
     tape.reserve(4 * MIB);
     const { epoch } = tape;

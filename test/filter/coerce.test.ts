@@ -20,7 +20,7 @@ import { decimalLiteral, instantLiteral, literalCoerces } from '../../src/filter
 import type { TimestampFormat } from '../../src/filter/ir.js';
 import { heapGrowth } from '../support/allocation.js';
 import { fuzzScale } from '../support/fuzz-mode.js';
-import { longTest } from '../support/long-test.js';
+import { releaseTest } from '../support/release-test.js';
 import { Seeded } from '../support/random/seeded.js';
 
 const INTEGER_MIN = -(2n ** 63n);
@@ -342,7 +342,7 @@ test('instants are ordered by their microseconds', () => {
   }
 });
 
-longTest('coercing values allocates nothing', () => {
+releaseTest('coercing values allocates nothing', () => {
   const utf8 = new TextEncoder().encode('2031-03-09T14:15:16.123Z -00123.4500 1700000000123');
   const one = new Decimal();
   const other = new Decimal();

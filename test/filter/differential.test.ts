@@ -7,7 +7,7 @@ import { VERDICT_NAMES } from '../../src/core/record/verdict.js';
 import { runDifferential } from '../support/filter/differential.js';
 import { fuzzScale, fuzzSeed } from '../support/fuzz-mode.js';
 import { WALKER_ENGINES } from '../support/codec/walker-engines.js';
-import { longTest } from '../support/long-test.js';
+import { releaseTest } from '../support/release-test.js';
 
 const SEED = fuzzSeed(20_301);
 const PAIRS = fuzzScale(200_000, 250_000);
@@ -53,7 +53,7 @@ describe(`oracle, ${NAMES}, seed ${SEED},`, () => {
     expect(spread.hostile / spread.pairs).toBeGreaterThanOrEqual(0.1);
   });
 
-  longTest('put every operator to every type of value', () => {
+  releaseTest('put every operator to every type of value', () => {
     const payloadLeaves = [
       ...COMPARE_OPS,
       ...COERCED_OPS.flatMap((op) => [`${op} as number`, `${op} as timestamp`]),

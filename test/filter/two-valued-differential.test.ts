@@ -6,7 +6,7 @@ import { describe, expect, it } from 'vitest';
 import { VERDICT_NAMES } from '../../src/core/record/verdict.js';
 import { fuzzScale, fuzzSeed } from '../support/fuzz-mode.js';
 import { runLanguageDifferential } from '../support/filter/language-differential.js';
-import { longTest } from '../support/long-test.js';
+import { releaseTest } from '../support/release-test.js';
 
 const SEED = fuzzSeed(60_417);
 const PAIRS = fuzzScale(40_000, 250_000);
@@ -22,7 +22,7 @@ describe.each(['net', 'iii'] as const)(`oracle and engines on %s, seed ${SEED},`
     expect((spread.verdicts.get(verdict) ?? 0) / spread.pairs).toBeGreaterThanOrEqual(0.03);
   });
 
-  longTest('meet every fault of a payload', () => {
+  releaseTest('meet every fault of a payload', () => {
     expect([...spread.reasons.keys()]).toEqual(expect.arrayContaining(['malformed', 'too_large', 'too_deep']));
   });
 });

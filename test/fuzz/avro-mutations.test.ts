@@ -8,7 +8,7 @@ import { compileAvro } from '../../src/codec/avro/schema.js';
 import { MALFORMED, NO_REASON, type Reason, TOO_DEEP, TOO_LARGE } from '../../src/core/record/verdict.js';
 import { avroOnKernel } from '../support/codec/binary-engines.js';
 import { FUZZ_SUITE, fuzzScale, fuzzSeed } from '../support/fuzz-mode.js';
-import { longTests } from '../support/long-test.js';
+import { releaseTests } from '../support/release-test.js';
 import { randomAvroDatum, randomAvroSchema } from '../support/random/random-avro.js';
 import { AvroTrial, randomAvroPaths } from '../support/random/random-avro-trial.js';
 import { Seeded } from '../support/random/seeded.js';
@@ -55,7 +55,7 @@ describe('counts without bytes behind them', () => {
   const HOSTILE = Uint8Array.from(Buffer.from('80e2d72f00', 'hex'));
   const EMPTY = { type: 'record', name: 'Empty', fields: [] };
 
-  longTests('of items', () => {
+  releaseTests('of items', () => {
     it.each(['null', 'int', 'string', 'bytes', EMPTY, { type: 'array', items: 'null' }])(
       'of %j take no memory',
       (items) => {
@@ -78,7 +78,7 @@ describe('counts without bytes behind them', () => {
     );
   });
 
-  longTests('of bytes', () => {
+  releaseTests('of bytes', () => {
     it.each(['bytes', 'string'])('of a length of %s take no memory', (type) => {
       const compiled = compileAvro(JSON.stringify(type));
       const walker = avroOnKernel([[]], limits, [compiled]);

@@ -6,7 +6,7 @@ import { decodeJson } from '../../src/codec/json/decode.js';
 import { MALFORMED, NO_REASON, TOO_DEEP } from '../../src/core/record/verdict.js';
 import { FUZZ_SUITE, fuzzSample, fuzzScale, fuzzSeed, testSize } from '../support/fuzz-mode.js';
 import { corpusPayloads, datasetPayloads, pathsWithin, shortPayloads } from '../support/codec/payload-corpus.js';
-import { longTest } from '../support/long-test.js';
+import { releaseTest } from '../support/release-test.js';
 import { Seeded } from '../support/random/seeded.js';
 import { RANDOM_PATHS } from '../support/codec/walker-comparison.js';
 import { KERNEL_ENGINE } from '../support/codec/walker-engines.js';
@@ -18,7 +18,7 @@ const SAMPLED_CUTS = fuzzScale(500);
 /** The corpora supply about 320 of these, and the rest are random. */
 const CHANGED_PAYLOADS = 340 + fuzzScale(160);
 const CHANGED_BYTES_MAX = 256;
-const CHANGED_WHOLLY_BYTES_MAX = { quick: 16, long: 64, fuzz: Infinity }[testSize];
+const CHANGED_WHOLLY_BYTES_MAX = { quick: 16, full: 64, fuzz: Infinity }[testSize];
 const SEED = fuzzSeed(41);
 
 /** Bytes that mean something to JSON or begin, continue or break a character of UTF-8. */
@@ -47,7 +47,7 @@ describe('a payload cut short', FUZZ_SUITE, () => {
     for (const payload of payloads) cutEverywhere(payload);
   });
 
-  longTest('gives the same reason and slots at every byte of dataset payloads up to 4 KiB', () => {
+  releaseTest('gives the same reason and slots at every byte of dataset payloads up to 4 KiB', () => {
     const payloads = datasetPayloads(fuzzScale(40, 400), fuzzScale(60, 329));
     const short = payloads.filter(({ length }) => length <= CUT_WHOLLY_BYTES_MAX);
     expect(short.length).toBeGreaterThan(fuzzScale(40));
@@ -92,7 +92,7 @@ describe('a payload with one byte changed', FUZZ_SUITE, () => {
     for (const reason of [NO_REASON, MALFORMED]) expect(seen.get(reason)).toBeGreaterThan(fuzzScale(100_000));
   });
 
-  longTest(`gives the same reason and slots for random bytes of dataset payloads, seed ${SEED}`, () => {
+  releaseTest(`gives the same reason and slots for random bytes of dataset payloads, seed ${SEED}`, () => {
     const random = new Seeded(SEED + 1);
     const tight = { maxPayloadBytes: 1 << 20, maxDepth: 3 };
     const seen = new Set<number>();

@@ -8,7 +8,7 @@ import { BEHIND_FILLER } from '../support/codec/block-texts.js';
 import { FUZZ_SUITE, fuzzSample, fuzzScale, fuzzSeed } from '../support/fuzz-mode.js';
 import { DOUBLE_TEXTS, integerTexts, randomNumberText } from '../support/codec/number-texts.js';
 import { pathsInOrder } from '../support/codec/payload-corpus.js';
-import { longTest } from '../support/long-test.js';
+import { releaseTest } from '../support/release-test.js';
 import { Seeded } from '../support/random/seeded.js';
 import { RANDOM_PATHS } from '../support/codec/walker-comparison.js';
 import { WalkerTrial } from '../support/codec/walker-trial.js';
@@ -44,7 +44,7 @@ describe('a number', FUZZ_SUITE, () => {
     for (const reason of [NO_REASON, MALFORMED]) expect(seen.get(reason)).toBeGreaterThan(fuzzScale(300));
   });
 
-  longTest('at an edge is read exactly or refused behind any number of bytes', () => {
+  releaseTest('at an edge is read exactly or refused behind any number of bytes', () => {
     const trial = new WalkerTrial(RANDOM_PATHS, LIMITS);
     const texts = [...integerTexts().filter((_, index) => index % 13 === 0), ...DOUBLE_TEXTS];
     for (const [turn, text] of texts.entries()) {

@@ -7,7 +7,7 @@ import type { Path } from '../../src/core/record/path.js';
 import { MALFORMED, NO_REASON, TOO_DEEP, TOO_LARGE } from '../../src/core/record/verdict.js';
 import { FUZZ_SUITE, fuzzScale, fuzzSeed } from '../support/fuzz-mode.js';
 import { pathsInOrder } from '../support/codec/payload-corpus.js';
-import { longTest } from '../support/long-test.js';
+import { releaseTest } from '../support/release-test.js';
 import { breakJson, type DocumentShape, randomJson, randomScalar } from '../support/random/random-json.js';
 import { Seeded } from '../support/random/seeded.js';
 import { WalkerTrial } from '../support/codec/walker-trial.js';
@@ -161,7 +161,7 @@ describe('keys', FUZZ_SUITE, () => {
     }
   });
 
-  longTest('of a thousand are found among thousands, in any order', () => {
+  releaseTest('of a thousand are found among thousands, in any order', () => {
     const random = new Seeded(46);
     for (const [wide, wanted] of [
       [70, 64],

@@ -8,7 +8,7 @@ import { MALFORMED, NO_REASON } from '../../src/core/record/verdict.js';
 import { FUZZ_SUITE, fuzzSample, fuzzScale, fuzzSeed } from '../support/fuzz-mode.js';
 import { WELL_FORMED_TEXTS } from '../support/codec/json-texts.js';
 import { datasetPayloads, shortPayloads } from '../support/codec/payload-corpus.js';
-import { longTest } from '../support/long-test.js';
+import { releaseTest } from '../support/release-test.js';
 import { Seeded } from '../support/random/seeded.js';
 import { SURROUNDINGS } from '../support/random/surroundings.js';
 import { RANDOM_PATHS } from '../support/codec/walker-comparison.js';
@@ -94,7 +94,7 @@ describe('a payload at an end of the memory', FUZZ_SUITE, () => {
     }
   });
 
-  longTest('may fill the last MiB of it, or more', () => {
+  releaseTest('may fill the last MiB of it, or more', () => {
     const trial = new WalkerTrial(RANDOM_PATHS, { maxPayloadBytes: 2 * PAYLOAD_BYTES_MAX, maxDepth: 64 });
     const atEnd = { at: Infinity, before: 0, after: 0 };
     const document = (bytes: number) => utf8.encode(`{"a":"${'\\n'.repeat((bytes - 20) >> 1)}${'é'}","mode":[1]}`);

@@ -4,7 +4,7 @@ import { identityOfStamp } from '../../src/core/log-identity.js';
 import { changeOf } from '../../src/core/same-log.js';
 import { chunksOf, logAt, NEVER, numbered, payloadsOf, standInWith, TOPIC } from '../support/iggy/reading.js';
 import { CODES, IGGY_VERSIONS, type IggyStandIn } from '../support/iggy/stand-in.js';
-import { longTest } from '../support/long-test.js';
+import { releaseTest } from '../support/release-test.js';
 import { encodeReply } from '../support/segment/iggy-writer.js';
 
 const MIB = 1024 * 1024;
@@ -131,21 +131,21 @@ describe.each(IGGY_VERSIONS)('a partition of Iggy %s', (version) => {
     expect(await partition.offsetAt(start + 1, NEVER)).toBe(2);
   });
 
-  longTest('starts with a small poll, and then reads ordinary records in large ones', async () => {
+  releaseTest('starts with a small poll, and then reads ordinary records in large ones', async () => {
     const { partition } = await opened(numbered(30_000, 'x'.repeat(300)));
     const counts = (await chunksOf(partition)).map(({ firstOffset, nextOffset }) => nextOffset - firstOffset);
     expect([counts[0], Math.max(...counts)]).toEqual([16, 8192]);
     expect(counts.length).toBeLessThan(9);
   });
 
-  longTest('asks for fewer records when they suddenly become large', async () => {
+  releaseTest('asks for fewer records when they suddenly become large', async () => {
     const payloads = [...numbered(2000), ...numbered(24, 'x'.repeat(MIB)), ...numbered(2000)];
     const chunks = await chunksOf((await opened(payloads)).partition);
     expect(payloadsOf(chunks).join() === payloads.join()).toBe(true);
     expect(Math.max(...chunks.map(({ bytes }) => bytes.length))).toBeLessThanOrEqual(16 * MIB);
   });
 
-  longTest('names a record that is too large, and goes on behind it as advised', async () => {
+  releaseTest('names a record that is too large, and goes on behind it as advised', async () => {
     const { iggy, partition } = await opened(['before']);
     stored(iggy).append([{ payload: new Uint8Array(69 * MIB) }, 'after']);
     const detail = expect.stringMatching(/^Record 1 of partition 0 of topic fleet\/changes .* Go on at offset 2/);

@@ -11,7 +11,7 @@ import { runHere } from '../cli/run-here.js';
 import { type Ended, MAIN, winnow } from '../support/command.js';
 import { AdminBroker } from '../support/kafka/admin-broker.js';
 import { kafkaBatch } from '../support/kafka/kafka-writer.js';
-import { longTest } from '../support/long-test.js';
+import { releaseTest } from '../support/release-test.js';
 
 const GOOD = '--where a==1';
 const NAMED = `${GOOD} --codec avro --schema-ref 1`;
@@ -108,27 +108,27 @@ it.each(OF_SERVICE)('after a refused login: %s', async (command) => {
   expect(await faultsOf(command, await serverThat(401), runHere)).toEqual([]);
 });
 
-longTest('if the registry refuses the login', async () => expectTrouble(OF_REGISTRY, await serverThat(401)));
+releaseTest('if the registry refuses the login', async () => expectTrouble(OF_REGISTRY, await serverThat(401)));
 
-longTest('if the broker refuses to describe the topic', async () => {
+releaseTest('if the broker refuses to describe the topic', async () => {
   const broker = await AdminBroker.start();
   onTestFinished(() => broker.stop());
   broker.denied.add('Metadata');
   await expectTrouble(OF_BROKER, broker.address);
 });
 
-longTest('if the server is down', async () =>
+releaseTest('if the server is down', async () =>
   expectTrouble(
     [OF_SERVICE[0]!, ...OF_REGISTRY.slice(0, 3), ...OF_BROKER, ...OF_CATALOG],
     await serverThat('hangs up'),
   ),
 );
 
-longTest('if the server never answers', async () =>
+releaseTest('if the server never answers', async () =>
   expectTrouble([...OF_REGISTRY.slice(0, 3), ...OF_BROKER.slice(1, 4), OF_CATALOG[0]!], await serverThat('hangs')),
 );
 
-longTest('after an error that nobody catches', () => {
+releaseTest('after an error that nobody catches', () => {
   const crash = 'data:text/javascript,process.once("beforeExit", () => { throw new Error("lost") })';
   expect(spawnSync(process.execPath, ['--import', crash, MAIN, '--version']).status).toBe(2);
 });

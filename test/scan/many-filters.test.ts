@@ -5,7 +5,7 @@
 import { expect, test } from 'vitest';
 import { EVALUATIONS_BETWEEN_CHECKS } from '../../src/core/limits/limits.js';
 import type { SliceRunner } from '../../src/scan/slice.js';
-import { longTest } from '../support/long-test.js';
+import { releaseTest } from '../support/release-test.js';
 import { encodeIggySegment } from '../support/segment/iggy-frames.js';
 import type { Page } from '../../src/wire/page.js';
 import { fuzzScale, fuzzSeed, testSize } from '../support/fuzz-mode.js';
@@ -263,7 +263,7 @@ test('damage gives a page to every filter that examined a record, and none to th
   expect('problem' in alone && alone.problem).toMatchObject({ code: 'source_corrupt', offset_before: 0 });
 });
 
-longTest('many filters are compiled into one scan, each with its own start, up to the largest number', () => {
+releaseTest('many filters are compiled into one scan, each with its own start, up to the largest number', () => {
   const filters = Array.from({ length: 4096 }, (_, i) => ({
     id: `f${i}`,
     filter: filterText({ expr: { pred: { field: 'n', op: 'eq', value: integer(i % 64) } } }),
@@ -284,7 +284,7 @@ longTest('many filters are compiled into one scan, each with its own start, up t
   }
 });
 
-longTest('a slice whose time is used up ends within a record, and every filter judges every record once', () => {
+releaseTest('a slice whose time is used up ends within a record, and every filter judges every record once', () => {
   const timeMaxMs = 3;
   const filters = Array.from({ length: 1000 }, (_, i) => ({
     id: `f${i}`,

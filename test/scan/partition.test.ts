@@ -10,7 +10,7 @@ import { PARTITION_ENTRIES_MAX } from '../../src/core/limits/read-limits.js';
 import { SEGMENTS_PER_SCAN_MAX } from '../../src/core/limits/limits.js';
 import { openPlace } from '../../src/scan/segment-place.js';
 import { partitionName, planPartition } from '../../src/scan/plan/plan-partition.js';
-import { longTest } from '../support/long-test.js';
+import { releaseTest } from '../support/release-test.js';
 import { encodeIggySegment } from '../support/segment/iggy-frames.js';
 import { fileNameOf } from '../../src/source/files/segment-name.js';
 import { Stores } from '../../src/source/files/store.js';
@@ -133,7 +133,7 @@ describe('a partition in a store', () => {
     }
   });
 
-  longTest('has bounds: entries of its folder, and segments from the start on', () => {
+  releaseTest('has bounds: entries of its folder, and segments from the start on', () => {
     const partition = (count: number) =>
       ({
         store: 'data',

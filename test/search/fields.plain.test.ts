@@ -7,7 +7,7 @@ import { fuzzSample } from '../support/fuzz-mode.js';
 import { ask, framesOfText, serviceWith, stopServices, type TestService } from '../support/http-service.js';
 import { kafkaBatch, type KafkaRecordInput } from '../support/kafka/kafka-writer.js';
 import { RECORDED_RECORDS, startRecordedRegistry, writeTopic } from '../support/kafka/recorded-topics.js';
-import { longTest } from '../support/long-test.js';
+import { releaseTest } from '../support/release-test.js';
 import type { MockRegistry } from '../support/mock-registry.js';
 import { newFolder, removeFolders, writeUnder } from '../support/scan/column-store.js';
 
@@ -243,7 +243,7 @@ it('needs a grant on the records', async () => {
   await expect(fieldsOf('odd', {}, 'none')).rejects.toMatchObject({ code: 'forbidden' });
 });
 
-longTest('the command says what to pass for Avro without a registry, and that works', async () => {
+releaseTest('the command says what to pass for Avro without a registry, and that works', async () => {
   const without = await runHere(['fields', `${folder}/avro-0`]);
   expect(without).toMatchObject({ code: 2, error: expect.stringContaining('give --schema-registry URL') });
   const { code, out } = await runHere(['fields', `${folder}/avro-0`, '--schema-registry', registry.url]);

@@ -10,7 +10,7 @@ import { PARTITIONS_MAX } from '../../src/search/limits.js';
 import type { SearchQuery } from '../../src/search/query.js';
 import { heldBack } from '../../src/search/ranges.js';
 import { readSearchToken, SEARCH_CONTINUATION_CHARACTERS_MAX, writeSearchToken } from '../../src/wire/continuation.js';
-import { longTest, longTests } from '../support/long-test.js';
+import { releaseTest, releaseTests } from '../support/release-test.js';
 import { Seeded } from '../support/random/seeded.js';
 import { ModelPartition } from '../support/search/model-partition.js';
 import { cel, placeOf, SearchStage } from '../support/search/search-stage.js';
@@ -33,7 +33,7 @@ function count(request: string): number {
   return stage.asked.filter((asked) => asked.startsWith(request)).length;
 }
 
-longTests('what a search fetches', () => {
+releaseTests('what a search fetches', () => {
   let partitions: ModelPartition[];
   let bytes = 0;
   beforeAll(() => {
@@ -159,7 +159,7 @@ describe('a partition that cannot be read', () => {
   });
 });
 
-longTests('a record that cannot be judged', () => {
+releaseTests('a record that cannot be judged', () => {
   it.each(ORDERS)('is a problem, also with inversion and if it is too large to send: %s', async (order) => {
     const values = ['{"n":1}', '{"n":', `{"n":"${'x'.repeat(9 << 20)}"}`, '{"n":"text"}', '{}', '{"n":-1}'];
     const log = stage.topic([new ModelPartition().append(values.map((value) => ({ timeMs: 2000, value })))]);
@@ -233,7 +233,7 @@ describe('a continuation', () => {
     expect([records, problems]).toMatchObject([[], [{ problem: { code: 'source_changed' } }]]);
   });
 
-  longTest('is within its limit for the most partitions, with the longest offsets and identities', () => {
+  releaseTest('is within its limit for the most partitions, with the longest offsets and identities', () => {
     const random = new Seeded(1);
     const large = () => Math.floor(random.next() * 2 ** 25) * 2 ** 26 + random.below(2 ** 26);
     const cursors = Array.from({ length: PARTITIONS_MAX }, (_, partition) => {

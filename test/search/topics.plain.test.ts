@@ -12,7 +12,7 @@ import { ask, serviceWith, stopServices, type TestService } from '../support/htt
 import { AdminBroker } from '../support/kafka/admin-broker.js';
 import { layOut } from '../support/kafka/kafka-stores.js';
 import { kafkaBatch, sealBatch } from '../support/kafka/kafka-writer.js';
-import { longTest } from '../support/long-test.js';
+import { releaseTest } from '../support/release-test.js';
 import { newFolder, removeFolders, writeUnder } from '../support/scan/column-store.js';
 import { encodeIggySegment } from '../support/segment/iggy-frames.js';
 
@@ -167,7 +167,7 @@ describe('winnow topics', () => {
     expect(code).toBe(2);
   });
 
-  longTest('names a topic like one that is missing', async () => {
+  releaseTest('names a topic like one that is missing', async () => {
     expect(await runHere(['topics', `kafka://${broker.address}/ordres`])).toMatchObject({
       code: 2,
       error: expect.stringContaining('Did you mean orders?'),

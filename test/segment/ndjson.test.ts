@@ -10,7 +10,7 @@ import { CURSOR_END, CURSOR_FRAME, CURSOR_SKIPPED } from '../../src/source/curso
 import { FrameCursor } from '../../src/source/frame-cursor.js';
 import { inlineSource } from '../../src/source/inline.js';
 import { Window } from '../../src/source/window.js';
-import { longTest } from '../support/long-test.js';
+import { releaseTest } from '../support/release-test.js';
 import { drain } from '../support/segment/segment-drain.js';
 
 const utf8 = new TextEncoder();
@@ -69,7 +69,7 @@ describe('ndjson lines', () => {
     });
   });
 
-  longTest('refuses a line above frame_bytes_max and accepts one of exactly that size', () => {
+  releaseTest('refuses a line above frame_bytes_max and accepts one of exactly that size', () => {
     const bytes = new Uint8Array(FRAME_BYTES_MAX + 5).fill(0x31);
     bytes[1] = 0x0a;
     bytes[FRAME_BYTES_MAX + 2] = 0x0a;

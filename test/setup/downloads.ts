@@ -3,13 +3,13 @@ import { CLIENTS, MIRRORS } from '../integration/clients/clients.js';
 import { PLATFORMATIC_FOLDER } from '../support/consumers/libraries.js';
 import { IGGY_CLIENTS, IGGY_LIBRARY } from '../support/iggy/makers-client.js';
 import { cacheFolder, findOnPath, HELM_VERSION } from '../support/installed.js';
-import { fetchKafkaCommand, KAFKA_VERSIONS, kafkaFolder } from '../support/kafka/kafka-broker.js';
+import { fetchKafkaCommand, KAFKA_VERSION, kafkaFolder, testedKafkaVersions } from '../support/kafka/kafka-broker.js';
 import { type Download, pipDownload } from './download.js';
 
 export function downloads(): Download[] {
   const manifests = ['package.json', 'package-lock.json'].map((name) => `test/support/consumers/platformatic/${name}`);
   return [
-    ...KAFKA_VERSIONS.map((version): Download => ({
+    ...[...new Set([KAFKA_VERSION, ...testedKafkaVersions])].map((version): Download => ({
       what: `Kafka ${version}`,
       tool: 'Maven',
       folder: kafkaFolder(version),

@@ -4,26 +4,28 @@
  *   quick         `npm test`                   a twentieth of the rounds, with fixed seeds
  *   integration   `npm run test:integration`   all rounds, with the same seeds
  *   long          `npm run test:long`          the same
- *   clients       `npm run test:clients`       the same
+ *   release       `npm run test:release`       all rounds, from a new seed
  *   fuzz          `npm run fuzz`               many more rounds, from a new seed
  *
- * To repeat a failure, set the same suite. After `npm run fuzz`, also set `TEST_SEED` to the seed that it printed.
+ * To repeat a failure, set the same suite. If the run printed a seed, also set `TEST_SEED` to it.
  */
 
-const SUITES = ['quick', 'integration', 'long', 'clients', 'fuzz'] as const;
+const SUITES = ['quick', 'integration', 'long', 'release', 'fuzz'] as const;
+export type Suite = (typeof SUITES)[number];
+
 const given = process.env['TEST_SUITE'] ?? 'quick';
 const found = SUITES.find((name) => name === given);
 if (found === undefined) throw new Error(`TEST_SUITE must be one of ${SUITES.join(', ')}, but it is "${given}".`);
 
 export const testSuite = found;
 
-/** An integration test runs in no other suite, so it runs at full size. */
-export const testSize = testSuite === 'integration' || testSuite === 'clients' ? 'long' : testSuite;
+/** How many rounds a random test runs. */
+export const testSize = testSuite === 'quick' || testSuite === 'fuzz' ? testSuite : 'full';
 
 /** Options for tests that grow with the size. A timeout can't stop an endless loop; `watchdog.ts` does that. */
 export const FUZZ_SUITE = { timeout: testSize === 'fuzz' ? 3_600_000 : 240_000 };
 
-/** Returns `TEST_SEED` if it is set, and `usual` otherwise. For `npm run fuzz`, `vitest.config.ts` sets a new one. */
+/** Returns `TEST_SEED` if it is set, and `usual` otherwise. `vitest.config.ts` sets it where a suite takes a new seed. */
 export function fuzzSeed(usual: number): number {
   return Number(process.env['TEST_SEED'] ?? usual);
 }
@@ -32,8 +34,8 @@ export function fuzzSeed(usual: number): number {
  * Returns a count for the current size: `fuzzScale(400, 9000)` is 20 (a twentieth), 400 or 9000. Use it for the number
  * of rounds, and for how often a case must come up in them. A file that uses it or `testSize` runs at all three sizes.
  */
-export function fuzzScale(long: number, fuzz = long): number {
-  return { quick: Math.ceil(long / 20), long, fuzz }[testSize];
+export function fuzzScale(full: number, fuzz = full): number {
+  return { quick: Math.ceil(full / 20), full, fuzz }[testSize];
 }
 
 /** Returns all cases, but only every `step`th in `npm test`. For a test that tries every place or every value. */

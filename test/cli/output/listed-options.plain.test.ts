@@ -64,7 +64,7 @@ const ALL = leavesOf(newProgram(), [])
   })
   .filter(({ name, option }) => option.long !== '--help' && !ENDLESS.includes(name));
 
-/** A service has its own registry, so the quick suite always tries these. The long suite tries all. */
+/** A service has its own registry, so the quick suite always tries these. The release suite tries all. */
 const OF_REGISTRY = ALL.filter(({ name }) => /^(view|group|filter|index) .* --schema-(registry|id-bytes)$/.test(name));
 
 it.each([...new Set([...fuzzSample(ALL), ...OF_REGISTRY])])('winnow takes $name', async ({ path, command, option }) => {

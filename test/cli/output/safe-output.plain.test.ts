@@ -8,7 +8,7 @@ import { newProgram, runProgram } from '../../../src/cli/program.js';
 import { newCatalog } from '../../support/catalog/catalog.js';
 import { fuzzSample } from '../../support/fuzz-mode.js';
 import { serviceWith, stopServices, type TestService } from '../../support/http-service.js';
-import { longTest } from '../../support/long-test.js';
+import { releaseTest } from '../../support/release-test.js';
 import { newFolder, removeFolders, writeUnder } from '../../support/scan/column-store.js';
 
 const NAME = 'a\u001b[2J\u0007\u007f\u009b\u061c\u200f\u2028\u202e\u2066\r\tz';
@@ -126,7 +126,7 @@ it('lists and shows a name with control characters, and JSON keeps its value', a
   expect(JSON.parse(json)).toMatchObject({ group: name });
 });
 
-longTest('keeps the bytes of records that grep prints to a pipe', async () => {
+releaseTest('keeps the bytes of records that grep prints to a pipe', async () => {
   const record = '{"a":1,\t"b":"\u009b\u202e http://u:p@h"}';
   writeUnder('.', 'marks', `${record}\n`);
   expect(await printedBy(['grep', 'a == 1', 'marks'])).toBe(`${record}\n`);

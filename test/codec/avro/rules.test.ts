@@ -5,7 +5,7 @@ import { compileAvro } from '../../../src/codec/avro/schema.js';
 import type { Value } from '../../../src/codec/value.js';
 import { REASON_NAMES } from '../../../src/core/record/verdict.js';
 import type { Path } from '../../../src/core/record/path.js';
-import { longTest } from '../../support/long-test.js';
+import { releaseTest } from '../../support/release-test.js';
 import { AvroTrial } from '../../support/random/random-avro-trial.js';
 
 const LIMITS = { maxPayloadBytes: 1 << 20, maxDepth: 64 };
@@ -126,7 +126,7 @@ describe('text and bytes', () => {
     expect(read(type, hex)).toEqual(value);
   });
 
-  longTest('a fault of UTF-8 is found at every place of a text of every length', () => {
+  releaseTest('a fault of UTF-8 is found at every place of a text of every length', () => {
     for (let length = 1; length <= 40; length++) {
       for (let at = 0; at < length; at++) {
         const text = Buffer.alloc(length, 'x');
@@ -300,7 +300,7 @@ describe('the value budget', () => {
     expect(read(array('null'), '02', { maxPayloadBytes: 2, maxDepth: 0 })).toBe('too_deep');
   });
 
-  longTest('ends records that multiply without bytes', () => {
+  releaseTest('ends records that multiply without bytes', () => {
     // Each record holds two of the next: 2^40 of them.
     let next: unknown = EMPTY;
     for (let level = 0; level < 40; level++) {

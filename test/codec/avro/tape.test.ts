@@ -6,7 +6,7 @@ import { NO_REASON } from '../../../src/core/record/verdict.js';
 import { heapGrowth } from '../../support/allocation.js';
 import { avroOnKernel, kernel } from '../../support/codec/binary-engines.js';
 import { fuzzScale, fuzzSeed } from '../../support/fuzz-mode.js';
-import { longTests } from '../../support/long-test.js';
+import { releaseTests } from '../../support/release-test.js';
 import { randomAvroDatum, randomAvroSchema } from '../../support/random/random-avro.js';
 import { AvroTrial } from '../../support/random/random-avro-trial.js';
 import { Seeded } from '../../support/random/seeded.js';
@@ -79,7 +79,7 @@ describe('a walker of several schemas', () => {
   });
 });
 
-longTests('memory', () => {
+releaseTests('memory', () => {
   it('is not taken by writing the tape, once the tape has grown', () => {
     const random = new Seeded(5);
     const schema = compile(TREE);

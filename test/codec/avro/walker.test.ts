@@ -20,7 +20,7 @@ import { MALFORMED, NO_REASON, TOO_DEEP, TOO_LARGE } from '../../../src/core/rec
 import { heapGrowth } from '../../support/allocation.js';
 import { avroOnKernel, kernel } from '../../support/codec/binary-engines.js';
 import { fuzzScale, fuzzSeed } from '../../support/fuzz-mode.js';
-import { longTest } from '../../support/long-test.js';
+import { releaseTest } from '../../support/release-test.js';
 import { AvroTrial, runAvroTrials } from '../../support/random/random-avro-trial.js';
 import { Seeded } from '../../support/random/seeded.js';
 import { MISSING, slotValue } from '../../support/codec/slot-value.js';
@@ -308,7 +308,7 @@ describe('a walker', () => {
     }
   });
 
-  longTest('leaves nothing on the heap', () => {
+  releaseTest('leaves nothing on the heap', () => {
     const schema = record(
       'R',
       ['a', 'string'],
@@ -332,7 +332,7 @@ describe('a walker', () => {
     expect(growth).toBeLessThan(16 * 1024);
   });
 
-  longTest('reads records that stand in a chain of references as long as a schema can be', () => {
+  releaseTest('reads records that stand in a chain of references as long as a schema can be', () => {
     const records: unknown[] = [record('R0', ['f', 'int'])];
     for (let at = 1; at < 10_000; at++) records.push(record(`R${at}`, ['f', `R${at - 1}`]));
     const walker = walkerOf([['f', 'f']], records);
@@ -343,7 +343,7 @@ describe('a walker', () => {
     expect(walker.walk(deep, 0, deep.length)).toBe(TOO_DEEP);
   });
 
-  longTest('is refused where schemas and paths multiply', () => {
+  releaseTest('is refused where schemas and paths multiply', () => {
     // Every record under every path: 60 × 2^12 programs.
     const names = Array.from({ length: 60 }, (_, index) => `R${index}`);
     const branches = names.map((name) =>

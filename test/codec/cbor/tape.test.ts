@@ -8,7 +8,7 @@ import { heapGrowth } from '../../support/allocation.js';
 import { WELL_FORMED_ITEMS } from '../../support/codec/cbor-bytes.js';
 import { cborOnKernel, kernel } from '../../support/codec/binary-engines.js';
 import { fuzzScale, fuzzSeed } from '../../support/fuzz-mode.js';
-import { longTests } from '../../support/long-test.js';
+import { releaseTests } from '../../support/release-test.js';
 import { ANY_CBOR, encodeCbor, randomCborValue } from '../../support/random/random-cbor.js';
 import { CborTrial } from '../../support/random/random-cbor-trial.js';
 import { Seeded } from '../../support/random/seeded.js';
@@ -57,7 +57,7 @@ describe('a value on a tape', () => {
   });
 });
 
-longTests('memory of the kernel', () => {
+releaseTests('memory of the kernel', () => {
   it('is not taken by writing the tape, once the tape has grown', () => {
     const random = new Seeded(8);
     const payloads = Array.from({ length: 200 }, () => encodeCbor(randomCborValue(random, ANY_CBOR), random));

@@ -17,7 +17,7 @@ import { heapGrowth } from '../../support/allocation.js';
 import { CBOR_ENGINES, cborOnKernel } from '../../support/codec/binary-engines.js';
 import { AROUND_ITEM, fromHex, MALFORMED_ITEMS, WELL_FORMED_ITEMS } from '../../support/codec/cbor-bytes.js';
 import { fuzzSample, fuzzScale, fuzzSeed } from '../../support/fuzz-mode.js';
-import { longTests } from '../../support/long-test.js';
+import { releaseTests } from '../../support/release-test.js';
 import { ANY_CBOR, breakCbor, encodeCbor, randomCborValue } from '../../support/random/random-cbor.js';
 import { cborMap, KEY_SPELLINGS, keyLists, MAP_SIZES } from '../../support/random/random-cbor-trial.js';
 import { Seeded } from '../../support/random/seeded.js';
@@ -310,7 +310,7 @@ describe('only the kernel', () => {
     }
   });
 
-  longTests('memory', () => {
+  releaseTests('memory', () => {
     it('is not taken by records, whatever they hold', () => {
       const random = new Seeded(8);
       const payloads = Array.from({ length: 200 }, () => encodeCbor(randomCborValue(random, ANY_CBOR), random));

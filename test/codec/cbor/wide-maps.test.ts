@@ -4,7 +4,7 @@ import { MALFORMED, NO_REASON, TOO_DEEP } from '../../../src/core/record/verdict
 import { cborOnKernel } from '../../support/codec/binary-engines.js';
 import { fromHex } from '../../support/codec/cbor-bytes.js';
 import { fuzzScale } from '../../support/fuzz-mode.js';
-import { longTest } from '../../support/long-test.js';
+import { releaseTest } from '../../support/release-test.js';
 import { cborMap, CborTrial } from '../../support/random/random-cbor-trial.js';
 import { Seeded } from '../../support/random/seeded.js';
 
@@ -74,7 +74,7 @@ describe('a duplicate key in a wide map', () => {
     expect(reasonOf(bytes)).toBe(MALFORMED);
   });
 
-  longTest('is found among the most keys that 32 MiB can hold', () => {
+  releaseTest('is found among the most keys that 32 MiB can hold', () => {
     expect(reasonOf(mapOf((16 << 20) - 3, fromHex('6000')))).toBe(MALFORMED);
   });
 });

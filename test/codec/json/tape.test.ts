@@ -10,7 +10,7 @@ import { fuzzScale, fuzzSeed } from '../../support/fuzz-mode.js';
 import { AROUND, WELL_FORMED_TEXTS } from '../../support/codec/json-texts.js';
 import { DOUBLE_TEXTS, integerTexts } from '../../support/codec/number-texts.js';
 import { datasetPayloads, shortPayloads } from '../../support/codec/payload-corpus.js';
-import { longTest } from '../../support/long-test.js';
+import { releaseTest } from '../../support/release-test.js';
 import { ANY_DOCUMENT, randomJson } from '../../support/random/random-json.js';
 import { Seeded } from '../../support/random/seeded.js';
 import { bareRecords, gapsFor, stageBatch } from '../../support/codec/staged-batch.js';
@@ -51,7 +51,7 @@ describe('a value on a tape', () => {
     }
   });
 
-  longTest('may nest as deep and have as many cells as a payload has, also more than the kernel holds', () => {
+  releaseTest('may nest as deep and have as many cells as a payload has, also more than the kernel holds', () => {
     const trial = new WalkerTrial([['a']], LIMITS);
     expect(trial.check(utf8.encode(`{"a":${'['.repeat(126)}${']'.repeat(126)}}`))).toBe(NO_REASON);
     expect(trial.check(utf8.encode(`${'{"a":'.repeat(127)}1${'}'.repeat(127)}`))).toBe(NO_REASON);
@@ -164,7 +164,7 @@ describe('cells that the kernel writes', () => {
     }
   });
 
-  longTest('leave nothing on the heap', () => {
+  releaseTest('leave nothing on the heap', () => {
     const items = Array.from({ length: 50 }, (_, at) => {
       return `{"id":${at}.25,"é":"t\\n","w":1844674407370955161${at % 6},"h":9007199254740993e${at}}`;
     });

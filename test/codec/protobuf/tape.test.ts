@@ -8,7 +8,7 @@ import { ValueTape } from '../../../src/core/record/value-tape.js';
 import { NO_REASON } from '../../../src/core/record/verdict.js';
 import { heapGrowth } from '../../support/allocation.js';
 import { fuzzScale, fuzzSeed } from '../../support/fuzz-mode.js';
-import { longTests } from '../../support/long-test.js';
+import { releaseTests } from '../../support/release-test.js';
 import { fittingProtobufPaths, randomDescriptorSet, randomPayload } from '../../support/random/random-protobuf.js';
 import { ProtobufBytes } from '../../support/random/random-protobuf-bytes.js';
 import { EVERY_KIND, EVERY_KIND_MESSAGE } from '../../support/random/random-protobuf-messages.js';
@@ -142,7 +142,7 @@ describe('defaults', () => {
   });
 });
 
-longTests('memory', () => {
+releaseTests('memory', () => {
   it('is not taken by writing the tape', () => {
     const random = new Seeded(3);
     const schema = compileProtoText(EVERY_KIND, EVERY_KIND_MESSAGE);

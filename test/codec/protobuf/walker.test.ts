@@ -22,7 +22,7 @@ import {
 } from '../../../src/core/record/slots.js';
 import { MALFORMED, NO_REASON } from '../../../src/core/record/verdict.js';
 import { heapGrowth } from '../../support/allocation.js';
-import { longTest, longTests } from '../../support/long-test.js';
+import { releaseTest, releaseTests } from '../../support/release-test.js';
 import { ProtobufBytes } from '../../support/random/random-protobuf-bytes.js';
 import { CopyingWalker, kernelTape, ProtobufTrial } from '../../support/random/random-protobuf-trial.js';
 import { problemFrom } from '../../support/refused.js';
@@ -168,7 +168,7 @@ describe('elements', () => {
     expect(values).toEqual([[], [1n, 2n], new Map(Object.entries({ l: [], b: [], x: 0n }))]);
   });
 
-  longTest('are found in a hundred thousand runs', () => {
+  releaseTest('are found in a hundred thousand runs', () => {
     const count = 100_000;
     const bytes = new Uint8Array(count * 4);
     for (let index = 0; index < count; index++) bytes.set([0x08, index & 0x7f, 0x20, 0], index * 4);
@@ -177,7 +177,7 @@ describe('elements', () => {
   });
 });
 
-longTests('memory', () => {
+releaseTests('memory', () => {
   const schema = compileProtoText(
     `message M {
       required int32 id = 1; repeated M many = 2; map<string, M> map = 3; optional M one = 4; repeated int32 packed = 5;
@@ -311,7 +311,7 @@ describe('plans', () => {
     expect(isOnKernel(new CopyingWalker(elementPaths(5 * FILTERS_PER_SCAN_MAX), LIMITS, [schema]))).toBe(true);
   });
 
-  longTest(
+  releaseTest(
     'stay on the kernel with messages of any width, unless a payload could set all fields at every level',
     () => {
       const fields = Array.from({ length: 4200 }, (_, index) => `int32 f${index} = ${index + 1};`);
@@ -322,7 +322,7 @@ describe('plans', () => {
     },
   );
 
-  longTest('are bounded: paths through messages of many fields are refused together with their schema', () => {
+  releaseTest('are bounded: paths through messages of many fields are refused together with their schema', () => {
     const fields = Array.from({ length: 3000 }, (_, index) => `M f${index} = ${index + 1};`);
     const schema = compileProtoText(`syntax = "proto3"; message M { ${fields.join('')} }`, 'M');
     const few: Path[] = [['f0', 'f1', 'f2']];
@@ -332,7 +332,7 @@ describe('plans', () => {
     expect(problem).toMatchObject({ code: 'invalid_request', limit: PROTOBUF_PLAN_WORDS_MAX });
   });
 
-  longTest('are bounded for all schemas together', () => {
+  releaseTest('are bounded for all schemas together', () => {
     const schema = compileProtoText(
       `syntax = "proto3"; ${Array.from({ length: 3000 }, (_, index) => `message M${index} { M${index + 1} m = 1; }`).join('')} message M3000 {}`,
       'M0',

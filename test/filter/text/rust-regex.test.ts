@@ -3,7 +3,7 @@ import { expect, test } from 'vitest';
 import { Refusal } from '../../../src/core/error-codes.js';
 import { rustRegexEngine } from '../../../src/filter/text/rust-regex.js';
 import { loadRegexModule } from '../../../workers/regex-module.js';
-import { longTest } from '../../support/long-test.js';
+import { releaseTest } from '../../support/release-test.js';
 
 const module = loadRegexModule();
 const engine = rustRegexEngine(module);
@@ -60,7 +60,7 @@ test('a pattern that does not compile is refused in the words of the engine and 
   }
 });
 
-longTest('a pattern beyond the bound of the engine is refused', () => {
+releaseTest('a pattern beyond the bound of the engine is refused', () => {
   expect(refusalOf(() => engine.compile('(?:a{1000}){1000}', false)).problem.code).toBe('invalid_request');
   expect(refusalOf(() => engine.compile(String.raw`(?:\pL{1000}){1000}`, true)).problem.code).toBe('invalid_request');
 });
@@ -88,7 +88,7 @@ test('subjects of every size up to the bound are searched to their last byte', (
   }
 });
 
-longTest('hundreds of thousands of searches leave heap and engine memory where they were', () => {
+releaseTest('hundreds of thousands of searches leave heap and engine memory where they were', () => {
   const regex = engine.compile(String.raw`\bz\w+\d{3}$`, false);
   const bytes = utf8('some words and zebra12 and more words that never match at the end');
   const run = (times: number): number => {
@@ -114,7 +114,7 @@ async function compileAndDrop(times: number): Promise<NodeJS.MemoryUsage> {
   return process.memoryUsage();
 }
 
-longTest('patterns that are dropped give their memory back', async () => {
+releaseTest('patterns that are dropped give their memory back', async () => {
   const before = await compileAndDrop(20);
   let after = before;
   for (let round = 0; round < 10; round++) after = await compileAndDrop(50);

@@ -8,7 +8,7 @@ import { compileText, literalMatcher, TEXT_NO, TEXT_TOO_LARGE, TEXT_YES } from '
 import { loadRegexModule } from '../../../workers/regex-module.js';
 import { heapGrowth } from '../../support/allocation.js';
 import { fuzzScale } from '../../support/fuzz-mode.js';
-import { longTest } from '../../support/long-test.js';
+import { releaseTest } from '../../support/release-test.js';
 import { problemFrom } from '../../support/refused.js';
 
 const regex = rustRegexEngine(loadRegexModule());
@@ -196,7 +196,7 @@ test('a subject of regex is bounded, one of any other kind is not', () => {
   expect(literalMatcher('suffix', 'aa').match(bytes, 0, bytes.length)).toBe(TEXT_YES);
 });
 
-longTest('matching in place allocates nothing', () => {
+releaseTest('matching in place allocates nothing', () => {
   const subject = new TextEncoder().encode('a subject of ASCII characters with Some Capitals in it');
   const kinds: readonly [TextKind, string][] = [
     ['equals', 'other'],

@@ -6,7 +6,7 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { longTest } from '../../support/long-test.js';
+import { releaseTest } from '../../support/release-test.js';
 import { encodeIggySegment } from '../../support/segment/iggy-frames.js';
 import { checked } from '../../../src/wire/check.js';
 import { decodeMsgpack, encodeMsgpack } from '../../../src/wire/msgpack.js';
@@ -253,7 +253,7 @@ describe('admission and endings', () => {
     expect(JSON.parse(reply.text)).toMatchObject({ code: 'too_large', field: '/segments', limit: 2 ** 20 });
   });
 
-  longTest('inline bytes are given back, also after a refusal: many in a row find room', async () => {
+  releaseTest('inline bytes are given back, also after a refusal: many in a row find room', async () => {
     const small = await serviceWith({ WINNOW_ADMISSION_INLINE_BYTES_MAX: '1 MiB' });
     const good = JSON.stringify({ filter: FILTER, segments: lines('{"a":1}'.padEnd(900_000)) });
     const bad = JSON.stringify({ filter: { ...FILTER, expr: {} }, segments: lines('{"a":1}'.padEnd(900_000)) });

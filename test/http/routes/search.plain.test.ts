@@ -23,7 +23,7 @@ import {
   type TestService,
 } from '../../support/http-service.js';
 import { kafkaBatch, type KafkaRecordInput, sealBatch } from '../../support/kafka/kafka-writer.js';
-import { longTests } from '../../support/long-test.js';
+import { releaseTests } from '../../support/release-test.js';
 import { MockRegistry } from '../../support/mock-registry.js';
 
 const folder = mkdtempSync(join(tmpdir(), 'winnow-search-'));
@@ -349,7 +349,7 @@ describe('grants', () => {
   });
 });
 
-longTests('open searches', () => {
+releaseTests('open searches', () => {
   const env = { WINNOW_STORES_DATA: folder, WINNOW_CONTINUATION_KEYS: Buffer.alloc(32, 1).toString('hex') };
   let small: TestService;
   const [batches, each] = [100, 100];

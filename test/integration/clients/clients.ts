@@ -56,9 +56,9 @@ const HEAVY: readonly Client[] = [
   FLINK,
 ];
 
-const isFull = testSuite === 'clients';
+const isFull = testSuite === 'release';
 
-/** Only `npm run test:clients` has the heavy ones. */
+/** Only the release suite has the heavy ones. */
 export const CLIENTS = isFull ? [...LIGHT, ...HEAVY] : LIGHT;
 
 /** Readers that fetch without ever naming a group. */

@@ -10,7 +10,7 @@ import kafkajs, { type AclEntry, type Admin, type Kafka } from 'kafkajs';
 import { afterAll, afterEach, beforeAll, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { cel } from '../../../src/client/client.js';
 import type { ConsumedRecord } from '../../support/consumers/protocol.js';
-import { startKafkaBroker } from '../../support/kafka/kafka-broker.js';
+import { KAFKA_VERSION, startKafkaBroker, testedKafkaVersions } from '../../support/kafka/kafka-broker.js';
 import { KafkaClient } from '../../support/kafka/kafka-broker-client.js';
 import { KAFKA_PASSWORD, KAFKA_USER } from '../../support/kafka/kafka-broker-security.js';
 import { eventually, isWanted, type Log, Scene, type Topic } from '../listener/scene.js';
@@ -344,13 +344,13 @@ describe('Kafka 4.4', { timeout: 240_000 }, () => {
   });
 });
 
-describe('Kafka 3.9', { timeout: 240_000 }, () => {
-  it('serves a view', async () => {
-    scene = await Scene.start({ version: '3.9.2' });
+for (const version of testedKafkaVersions.filter((one) => one !== KAFKA_VERSION)) {
+  it(`Kafka ${version} serves a view`, { timeout: 240_000 }, async () => {
+    scene = await Scene.start({ version });
     onTestFinished(() => scene.stop());
     await scene.listen();
     const { view, log } = await newViewWithCommits();
     for (const client of [FRANZ, KCAT])
       await start(client, view.name).expectLines(linesOf(view.name, log.records.filter(isWanted)));
   });
-});
+}

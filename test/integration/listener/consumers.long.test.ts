@@ -1,4 +1,4 @@
-/** Unmodified consumers of four libraries read through the listener from real brokers of two versions. */
+/** Unmodified consumers of four libraries read through the listener from a real broker. */
 import { once } from 'node:events';
 import { connect } from 'node:net';
 import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
@@ -6,7 +6,7 @@ import { cel, laser, type Membership } from '../../../src/client/client.js';
 import { framed, requestOf, text } from '../../listener/relay/stage.js';
 import { type Consumer, LIBRARIES, type Library } from '../../support/consumers/driver.js';
 import { KafkaClient } from '../../support/kafka/kafka-broker-client.js';
-import { KAFKA_VERSIONS } from '../../support/kafka/kafka-broker.js';
+import { testedKafkaVersions } from '../../support/kafka/kafka-broker.js';
 import { eventually, FILTER, isWanted, type Reading, Scene, type Topic } from './scene.js';
 
 /** Batches with some, no and only matches. The log begins and ends with rejected records. */
@@ -14,7 +14,7 @@ const MIXED = `..x.x${'.'.repeat(90)}${'x'.repeat(32)}${'.....x'.repeat(5)}${'.'
 
 const CODECS = ['gzip', 'snappy', 'lz4', 'zstd', 'none'];
 
-describe.each(KAFKA_VERSIONS)('Kafka %s', (version) => {
+describe.each(testedKafkaVersions)('Kafka %s', (version) => {
   let scene: Scene;
 
   beforeAll(async () => {

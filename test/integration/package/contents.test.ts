@@ -1,6 +1,6 @@
 /**
  * The tarball's contents, and that they run. It needs no registry: the tarball is unpacked by hand, beside the required
- * dependencies from this checkout, as `--omit=optional` would install them. `install.long.test.ts` uses npm itself.
+ * dependencies from this checkout, as `--omit=optional` would install them. `install.release.test.ts` uses npm itself.
  */
 import { chmodSync, cpSync, existsSync, mkdirSync, readFileSync, symlinkSync } from 'node:fs';
 import { dirname, join } from 'node:path';

@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { gzipSync } from 'node:zlib';
 import { afterAll, describe, expect, it, vi } from 'vitest';
 import { BLOCK_WORK_MS_MAX, FILE_SETTLED_MS } from '../../../src/scan/columns/limits.js';
-import { longTest } from '../../support/long-test.js';
+import { releaseTest } from '../../support/release-test.js';
 import { encodeIggySegment } from '../../support/segment/iggy-frames.js';
 import { kafkaReader } from '../../../src/segment/kafka/reader.js';
 import { ColumnStage, replyOf } from '../../support/scan/column-stage.js';
@@ -168,7 +168,7 @@ describe('listed partitions give the same pages and log identities with columns'
     return stage.totals.skipped;
   }
 
-  longTest('as Kafka wrote them', () => {
+  releaseTest('as Kafka wrote them', () => {
     const skipped = KAFKA_PARTITIONS.filter(({ name }) => name !== 'tiered').map(({ name }) =>
       compare(join(folder, name), `data/${layOut(join(folder, name), name).topic}/0`),
     );

@@ -5,7 +5,7 @@
 import { describe, expect, test } from 'vitest';
 import { OPEN_PAGES_BYTES_MAX } from '../../../src/core/limits/limits.js';
 import { encodeHeaders } from '../../../src/segment/header-encode.js';
-import { longTests } from '../../support/long-test.js';
+import { releaseTests } from '../../support/release-test.js';
 import { encodeIggySegment } from '../../support/segment/iggy-frames.js';
 import { request } from '../../support/scan/number-scans.js';
 import {
@@ -94,7 +94,7 @@ describe('pages: 0', () => {
   });
 });
 
-longTests('open pages that together reach what a scan may hold', () => {
+releaseTests('open pages that together reach what a scan may hold', () => {
   test('leave at the end of a slice that ends there, even on one record, and every filter gets every record once', () => {
     const filters = 5;
     const records = 13;

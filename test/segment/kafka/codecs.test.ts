@@ -9,7 +9,7 @@ import { compressSync as compressSnappy } from 'snappy';
 import { beforeAll, describe, expect, it } from 'vitest';
 import { drainKafka } from '../../support/kafka/kafka-drain.js';
 import { kafkaBatch, type KafkaRecordInput, snappyInBlocks } from '../../support/kafka/kafka-writer.js';
-import { longTests } from '../../support/long-test.js';
+import { releaseTests } from '../../support/release-test.js';
 import { Seeded } from '../../support/random/seeded.js';
 
 beforeAll(init);
@@ -163,7 +163,7 @@ const BOMBS: readonly (readonly [string, number, () => Uint8Array])[] = [
   ['zstd that claims a size', 4, () => Uint8Array.from([...ZSTD_HEAD, 0xe0, 0, 0, 0, 0, 1, 0, 0, 0, 1, 0, 0])],
 ];
 
-longTests('a batch of a few kilobytes that claims or unpacks to gigabytes', () => {
+releaseTests('a batch of a few kilobytes that claims or unpacks to gigabytes', () => {
   it.each(BOMBS)('is refused in %s, and memory stays within the limit', (_name, codec, bomb) => {
     const batch = kafkaBatch({ records: [{ value: 'x' }], codec: [codec, bomb] });
     const before = process.memoryUsage().rss;

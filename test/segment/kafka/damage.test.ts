@@ -10,7 +10,7 @@ import { FUZZ_SUITE, fuzzSample, fuzzScale, fuzzSeed } from '../../support/fuzz-
 import { drainKafka, storedBatches } from '../../support/kafka/kafka-drain.js';
 import { KAFKA_PARTITIONS } from '../../support/kafka/kafka-fixtures.js';
 import { kafkaBatch, sealBatch, varint } from '../../support/kafka/kafka-writer.js';
-import { longTest } from '../../support/long-test.js';
+import { releaseTest } from '../../support/release-test.js';
 import { Seeded } from '../../support/random/seeded.js';
 
 const SEALED = { partitionId: 0, baseOffset: 0, sealed: true, verifyChecksums: true };
@@ -208,7 +208,7 @@ describe('a batch that lies', () => {
     expect(endingWith(Uint8Array.of(0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff))).toBe('length at 0');
   });
 
-  longTest('has no room for millions of headers in one record', () => {
+  releaseTest('has no room for millions of headers in one record', () => {
     const count = 7_000_000;
     const headers = Uint8Array.from({ length: 2 * count }, (_, index) => index % 2);
     const content = Buffer.concat([Uint8Array.of(0, 0, 0), varint(-1), varint(-1), varint(count), headers]);

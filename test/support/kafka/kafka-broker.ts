@@ -10,6 +10,7 @@ import { existsSync, mkdtempSync, renameSync, rmSync, writeFileSync } from 'node
 import { createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { testSuite } from '../fuzz-mode.js';
 import { cacheFolder, endingWithUs } from '../installed.js';
 import { type SecureListener, secureListener } from './kafka-broker-security.js';
 
@@ -19,6 +20,10 @@ export type KafkaVersion = (typeof KAFKA_VERSIONS)[number];
 
 /** The version that most tests use. */
 export const KAFKA_VERSION: KafkaVersion = '4.4.0';
+
+/** A file that loops over this runs on the newest version in CI, and once more in the release suite on the older ones. */
+export const testedKafkaVersions: readonly KafkaVersion[] =
+  testSuite === 'release' ? KAFKA_VERSIONS.filter((version) => version !== KAFKA_VERSION) : [KAFKA_VERSION];
 
 export interface KafkaBrokerOptions {
   readonly version?: KafkaVersion;

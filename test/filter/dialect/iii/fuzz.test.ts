@@ -2,7 +2,7 @@
 import { describe, expect, it } from 'vitest';
 import { compileIii } from '../../../../src/filter/dialect/iii/compile.js';
 import { fuzzScale } from '../../../support/fuzz-mode.js';
-import { longTest } from '../../../support/long-test.js';
+import { releaseTest } from '../../../support/release-test.js';
 import { randomIiiFilter } from '../../../support/random/random-iii-filter.js';
 import { problemFrom } from '../../../support/refused.js';
 import { cachedRegexEngine } from '../../../support/filter/regex-engine.js';
@@ -89,7 +89,7 @@ describe('hostile texts', () => {
     }
   });
 
-  longTest('of hostile size are refused', () => {
+  releaseTest('of hostile size are refused', () => {
     const equal = (literal: string): string => `{"input.a":{"$eq":${literal}}}`;
     const hostile = [
       `{"$and":[${'{},'.repeat(100_000)}{"x":1}]}`,

@@ -8,7 +8,7 @@ import { parseIii } from '../../../../src/filter/dialect/iii/parse.js';
 import type { IiiFilter, IiiOperator } from '../../../../src/filter/dialect/iii/tree.js';
 import { FilterReader } from '../../../../src/filter/dialect/filter-reader.js';
 import { fuzzScale } from '../../../support/fuzz-mode.js';
-import { longTest } from '../../../support/long-test.js';
+import { releaseTest } from '../../../support/release-test.js';
 import { randomIiiFilter } from '../../../support/random/random-iii-filter.js';
 import { cachedRegexEngine } from '../../../support/filter/regex-engine.js';
 import { Seeded } from '../../../support/random/seeded.js';
@@ -79,7 +79,7 @@ describe('random filters', () => {
     }
   });
 
-  longTest('cover every operator with every operand it allows, from a document and from an element', () => {
+  releaseTest('cover every operator with every operand it allows, from a document and from an element', () => {
     const met = new Set<string>();
     const meet = (from: string, operators: readonly IiiOperator[]): void => {
       for (const operator of operators) {

@@ -3,7 +3,7 @@ import { describe, expect, it } from 'vitest';
 import { readJsonBytes } from '../../../../src/core/json/exact-json.js';
 import { compileLaser } from '../../../../src/filter/dialect/laser/compile.js';
 import { fuzzScale } from '../../../support/fuzz-mode.js';
-import { longTest } from '../../../support/long-test.js';
+import { releaseTest } from '../../../support/release-test.js';
 import { randomFilter } from '../../../support/random/random-filter.js';
 import { problemFrom } from '../../../support/refused.js';
 import { cachedRegexEngine } from '../../../support/filter/regex-engine.js';
@@ -113,7 +113,7 @@ describe('damaged filters', () => {
     expect(refused).toBeGreaterThan(fuzzScale(4_000));
   });
 
-  longTest('of hostile size are refused', () => {
+  releaseTest('of hostile size are refused', () => {
     const hostile = [
       document(`{"all":[${'{"present":"a"},'.repeat(50_000)}{"present":"a"}]}`),
       document(`${'{"not":'.repeat(200)}{"present":"a"}${'}'.repeat(200)}`),

@@ -3,7 +3,7 @@ import { describe, expect, it } from 'vitest';
 import { forEachLeaf, type Leaf } from '../../../../src/filter/ir.js';
 import { compileLaser } from '../../../../src/filter/dialect/laser/compile.js';
 import { fuzzScale } from '../../../support/fuzz-mode.js';
-import { longTest } from '../../../support/long-test.js';
+import { releaseTest } from '../../../support/release-test.js';
 import { randomFilter } from '../../../support/random/random-filter.js';
 import { cachedRegexEngine } from '../../../support/filter/regex-engine.js';
 import { Seeded } from '../../../support/random/seeded.js';
@@ -37,7 +37,7 @@ describe('random filters', () => {
     expect(warned).toBeGreaterThan(fuzzScale(500));
   });
 
-  longTest('cover every operator with every literal it allows, on payload and header', () => {
+  releaseTest('cover every operator with every literal it allows, on payload and header', () => {
     const met = new Set<string>();
     const meet = (leaf: Leaf): void => {
       if (leaf.node === 'expression') throw new Error('a laser filter has no expressions');

@@ -1,16 +1,16 @@
 /**
- * Tests that `npm test` leaves to the long suite, although they stand in one of its files. They are slow and can't
+ * Tests that `npm test` leaves to the release suite, although they stand in one of its files. They are slow and can't
  * shrink, or they measure memory, which takes a process of their own.
  */
 import { describe, test } from 'vitest';
 import { testSize } from './fuzz-mode.js';
 
 /** Like `test`. */
-export function longTest(name: string, run: () => void | Promise<void>): void {
+export function releaseTest(name: string, run: () => void | Promise<void>): void {
   if (testSize !== 'quick') test(name, run);
 }
 
 /** Like `describe`. */
-export function longTests(name: string, define: () => void): void {
+export function releaseTests(name: string, define: () => void): void {
   if (testSize !== 'quick') describe(name, define);
 }

@@ -1,0 +1,39 @@
+/** No test is forgotten: every file runs in a suite, and every suite runs in CI or before a release. */
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { expect, it } from 'vitest';
+import { contains, filesIn, filesOf, ROOT } from './suites.js';
+
+const SCRIPTS = { quick: 'test', integration: 'test:integration', long: 'test:long', release: 'test:release' } as const;
+const SUITES = Object.keys(SCRIPTS) as (keyof typeof SCRIPTS)[];
+
+const read = (file: string): string => readFileSync(join(ROOT, file), 'utf8');
+
+it('runs every file that is named like a test', () => {
+  const run = new Set(SUITES.flatMap(filesOf));
+  const named = ['test', 'src', 'workers', 'bench', 'examples']
+    .flatMap(filesIn)
+    .filter((file) => /\.(test|spec)\.\w+$/.test(file));
+  expect(named.length).toBeGreaterThan(500);
+  expect(named.filter((file) => !run.has(file))).toEqual([]);
+});
+
+it('runs every file that keeps some of its tests for a release before a release', () => {
+  const released = filesOf('release');
+  const keeping = SUITES.flatMap(filesOf).filter((file) => contains(file, /\/release-test\.js'/));
+  expect(keeping.length).toBeGreaterThan(0);
+  expect(keeping.filter((file) => !released.includes(file))).toEqual([]);
+});
+
+it.each(SUITES)('has a script that runs all of the %s suite', (suite) => {
+  const choice = suite === 'quick' ? '' : `TEST_SUITE=${suite} `;
+  const script: string = JSON.parse(read('package.json')).scripts[SCRIPTS[suite]];
+  expect(script.split(' && ').at(-1)).toBe(`${choice}vitest run --config test/vitest.config.ts`);
+});
+
+it('runs all suites but the last in CI, and the real Kafka clients with them', () => {
+  const scripts = [...read('.ci/run').matchAll(/^npm (?:run )?(test\S*)$/gm)].map(([, script]) => script);
+  expect(scripts).toEqual([SCRIPTS.quick, SCRIPTS.integration, SCRIPTS.long]);
+  expect(filesOf('long')).toContain('test/integration/clients/defaults.long.test.ts');
+  expect(filesOf('long')).toContain('test/integration/listener/consumers.long.test.ts');
+});

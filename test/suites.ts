@@ -1,0 +1,57 @@
+/**
+ * Says which test files belong to which suite. Each file has one home, by its path:
+ *
+ *   release       `*.release.test.ts` and test/bench/
+ *   long          `*.long.test.ts`
+ *   integration   the rest of test/integration/
+ *   quick         every other file
+ *
+ * A suite also repeats files of other suites, where that tries something new. `REPEATS` lists those.
+ */
+import { readdirSync, readFileSync } from 'node:fs';
+import { join, resolve } from 'node:path';
+import type { Suite } from './support/fuzz-mode.js';
+
+export const ROOT = resolve(import.meta.dirname, '..');
+
+const GROWS_WITH_TEST_SIZE = /\b(fuzzScale|fuzzSample|releaseTests?|testSize)\b/;
+const RUNS_ON_BOTH_DATABASES = /\btestDatabases\(/;
+const RUNS_ON_EACH_KAFKA = /\btestedKafkaVersions\b/;
+
+const REPEATS: Partial<Record<Suite, (file: string) => boolean>> = {
+  // On PostgreSQL instead of SQLite.
+  integration: (file) => isQuickWith(file, RUNS_ON_BOTH_DATABASES),
+  // With all rounds, on the older broker, and with the heavy Kafka clients.
+  release: (file) =>
+    isQuickWith(file, GROWS_WITH_TEST_SIZE) ||
+    (homeOf(file) === 'long' && contains(file, RUNS_ON_EACH_KAFKA)) ||
+    file.startsWith('test/integration/clients/'),
+  // With many more rounds.
+  fuzz: (file) => isQuickWith(file, GROWS_WITH_TEST_SIZE),
+};
+
+/** Returns the files that a suite runs, as paths from the root. */
+export function filesOf(suite: Suite): string[] {
+  return filesIn('test')
+    .filter((file) => file.endsWith('.test.ts'))
+    .filter((file) => homeOf(file) === suite || REPEATS[suite]?.(file));
+}
+
+export function homeOf(file: string): Suite {
+  if (file.endsWith('.release.test.ts') || file.startsWith('test/bench/')) return 'release';
+  if (file.endsWith('.long.test.ts')) return 'long';
+  return file.startsWith('test/integration/') ? 'integration' : 'quick';
+}
+
+/** Returns all that lies in a folder, at any depth. */
+export function filesIn(folder: string): string[] {
+  return readdirSync(join(ROOT, folder), { recursive: true, encoding: 'utf8' }).map((name) => `${folder}/${name}`);
+}
+
+export function contains(file: string, pattern: RegExp): boolean {
+  return pattern.test(readFileSync(join(ROOT, file), 'utf8'));
+}
+
+function isQuickWith(file: string, pattern: RegExp): boolean {
+  return homeOf(file) === 'quick' && contains(file, pattern);
+}
