@@ -161,7 +161,10 @@ export class SavedFilters {
   private async checkName(name: string, topic: string): Promise<Finding[]> {
     try {
       const { warnings = [] } = await new View(this.connection, name).check(topic);
-      return warnings.map((warning) => ({ level: 'mistake', ...warning }));
+      return warnings.map((warning) => ({
+        level: warning.reason === 'base_not_checked' ? 'unchecked' : 'mistake',
+        ...warning,
+      }));
     } catch (thrown) {
       return [uncheckedOf(thrown, 'name_not_checked', "the view's name")];
     }

@@ -29,7 +29,7 @@ export class View {
 
   /**
    * Throws what {@link create} would throw about this name and `topic`, and changes nothing. It warns `topic_exists` if
-   * the view would take over a topic that accepts writes.
+   * the view would take over a topic that accepts writes, and `base_differs` if a lost view of this name had another base.
    */
   check(topic: string): Promise<ViewCheck> {
     return this.connection.askAgain({ method: 'POST', path: `${this.path}/check`, body: { topic } });

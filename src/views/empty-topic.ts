@@ -60,20 +60,21 @@ export async function provideTopic<Saved>(
 
 /**
  * Refuses what {@link provideTopic} would, as far as that shows without changing the broker. `isTakeOver` is true if it
- * would stop the writes to a topic that accepts them. `living` is the view of that name, unless it is missing or deleted.
+ * would stop the writes to a topic that accepts them, and `isLocked` if it would adopt one that refuses them already.
+ * `living` is the view of that name, unless it is missing or deleted.
  */
 export async function checkProvidable(
   admin: TopicAdmin,
   name: string,
   topic: string,
   living?: ViewTopics,
-): Promise<ViewTopics & { readonly isTakeOver: boolean }> {
+): Promise<ViewTopics & { readonly isTakeOver: boolean; readonly isLocked: boolean }> {
   const [outline, found] = await admin.topics([topic, name]);
   const base = usableBase(topic, outline);
   const topics = { topic, base_id: base.id, topic_id: found!.id };
-  if (!exists(name, found) || found.id === living?.topic_id) return { ...topics, isTakeOver: false };
+  if (!exists(name, found) || found.id === living?.topic_id) return { ...topics, isTakeOver: false, isLocked: false };
   const { limit } = await checkAdoptable(admin, { name, partitions: base.leaders.length });
-  return { ...topics, isTakeOver: !isWriteLock(limit) };
+  return { ...topics, isTakeOver: !isWriteLock(limit), isLocked: isWriteLock(limit) };
 }
 
 function usableBase(topic: string, base: TopicOutline | undefined): TopicOutline {
@@ -114,16 +115,21 @@ async function checkAdoptable(admin: TopicAdmin, size: TopicSize): Promise<{ id:
   const [found] = await admin.topics([name]);
   await checkEmpty(admin, name, OTHER_NAME);
   const { id, leaders } = found!;
+  const limit = await writeLimitOf(admin, name);
   if (leaders.length > partitions) {
     const why = `The topic ${name} exists, and has ${leaders.length} partitions where its base has ${partitions}.`;
+    // Deleting the topic of a lost view would lose its groups' offsets.
+    const ifLost = isWriteLock(limit)
+      ? ' If it is left from a view, name the base that the view had. If not, delete it.'
+      : '';
     refuse(
       'conflict',
-      `${why} Stop its clients, which might create it again. ${admin.advice('topics', name, '--delete')}`,
+      `${why}${ifLost} Stop its clients, which might create it again. ${admin.advice('topics', name, '--delete')}`,
     );
   }
   if (leaders.length < partitions)
     check((await admin.grow([size], true)).get(name), 'grow', name, growAdvice(admin, size));
-  return { id, limit: await writeLimitOf(admin, name) };
+  return { id, limit };
 }
 
 /** Returns null if the topic has no limit of its own. */

@@ -75,6 +75,9 @@ export const ValidateReplySchema = Type.Object(
     reads_payload: Type.Boolean(),
     reads_headers: Type.Boolean(),
     paths: Type.Array(Type.String()),
+    optional_paths: Type.Optional(
+      Type.Array(Type.String(), { description: 'Those of the paths whose presence a condition of its own tests.' }),
+    ),
     header_keys: Type.Array(Type.String()),
     cost: Type.Object({
       class: words(

@@ -228,6 +228,12 @@ export const PreviewReplySchema = Type.Object(
         description: 'For the hint with that index: a condition to write in place of `span`, which a record passed.',
       }),
     ),
+    optional_hints: Type.Optional(
+      Type.Array(Uint53, {
+        description:
+          'The indexes of the hints about a field that the filter treats as optional, and that has no near namesake.',
+      }),
+    ),
   },
   { $id: 'PreviewReply' },
 );

@@ -24,7 +24,10 @@ export const CheckViewReplySchema = Type.Object(
   {
     stream: Type.String(),
     warnings: Type.Optional(
-      Type.Array(WarningsSchema.items, { description: '`topic_exists` if the view would take over a topic.' }),
+      Type.Array(WarningsSchema.items, {
+        description:
+          '`topic_exists` if the view would take over a topic. `base_differs` or `base_not_checked` for the topic of a lost view.',
+      }),
     ),
   },
   { $id: 'CheckViewReply' },

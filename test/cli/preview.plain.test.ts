@@ -25,6 +25,7 @@ for (const id of [0, 1]) {
   const partition = new ModelPartition().fill(5, (n) => ({ timeMs: 1000, value: `{"n":${n}}` }));
   partition.write(join(store, `data/orders/${id}`), 'iggy', 1);
 }
+new ModelPartition().fill(5, () => ({ timeMs: 1000, value: '{' })).write(join(store, 'data/torn/0'), 'iggy', 1);
 writeUnder(files, 'a.gz', gzipSync('{"n":1}\n{"n":2}\n{"n":3}\n'));
 writeUnder(files, 'b.json', '[\n  {"n": 4},\n  {"n": 0}\n]\n');
 
@@ -66,6 +67,13 @@ it("previews a group on its own topic, and doesn't take a sample without a match
   expect(out).toMatch(/at offsets 0:4, 1:4\n[^]*Nothing in this sample matches, but other records may/);
   expect((await group('--partition', '1', '--from', '1', '--records', '1')).out).toContain('offset 1:1  selected');
   expect(await group('--from', '1')).toMatchObject({ code: 2, error: expect.stringContaining('Add --partition') });
+});
+
+it("doesn't say that nothing matches if it has examined no record", async () => {
+  await run('group', 'create', 'data', 'torn', 'g', '--where', 'n < 2');
+  const { code, out } = await run('group', 'preview', 'data', 'torn', 'g');
+  expect([code, out]).toEqual([2, expect.stringMatching(/^examined 0 [^]*No record was examined/)]);
+  expect(out).not.toContain('Nothing');
 });
 
 it('needs the grants for any filter on that topic, because it shows rejected records', async () => {

@@ -161,6 +161,7 @@ it('show says how to find out why nothing matched, and blames no codec for one b
     return viewLines({ ...plain, listener, left_out: { malformed: 1 } } as ViewStatus).join('\n');
   };
   expect(lines(0)).toContain(`: winnow view preview ${name}`);
+  expect(lines(1)).toMatch(/counts +records and bytes since the service started.*\nrecords +9 examined/);
   expect(lines(1)).not.toMatch(/view preview|Check that/);
 });
 

@@ -100,8 +100,16 @@ it("a filter comes back with its warnings, checked against the topic's schema", 
 
 it('group configure takes the same filter without its list of ids', async () => {
   await groupNamed('listed').create({ filter: { ...BIG, codec: 'avro', schema_refs: [1] } });
-  expect(await groupCommand('configure', 'listed', '--where', BIG.filter)).toMatchObject({ code: 0, error: '' });
-  expect((await consume('listed')).offsets).toEqual([0, 2, 3]);
+  const { code, error } = await groupCommand('configure', 'listed', '--where', BIG.filter);
+  expect(code).toBe(0);
+  // Its one warning is true: the group then stops at the record of schema 9.
+  expect(error.trim().split('\n')).toEqual([
+    expect.stringMatching(/records_unreadable.* of 5 .*unknown_schema, schema 9/),
+  ]);
+  expect(await consume('listed')).toMatchObject({
+    offsets: [0, 2, 3],
+    error: { reason: 'unknown_schema', schemaId: 9 },
+  });
 });
 
 it("a scan's first page has the filter's warnings", async () => {

@@ -1,5 +1,6 @@
 /** Formats a view's status for `winnow view` and `winnow kafka check`. */
 import { commandText } from '../../core/shell-word.js';
+import type { Finding } from '../../wire/filter-request.js';
 import type { ViewObject, ViewStatus } from '../../wire/views.js';
 import { cut, shown } from '../terminal-text.js';
 import { knownLag, lagText, membershipLines, readerProblems, statusMembers, type Subject } from './group-status.js';
@@ -9,6 +10,11 @@ export const VIEW_HEADINGS = ['view', 'topic', 'groups', 'highest lag', 'state',
 
 /** With the columns before it, a filter of this length fits a wide terminal. */
 const FILTER_CHARACTERS_SHOWN = 60;
+
+/** The findings that say that the filter can't judge records. */
+const UNJUDGED: readonly string[] = ['registry_missing', 'records_unreadable', 'some_records_unreadable'];
+
+const COUNTED_SINCE = 'records and bytes since the service started, on the replica that answered';
 
 export function viewRow(status: ViewStatus): string[] {
   const { name, topic, groups, groups_problem, revision } = status;
@@ -25,20 +31,25 @@ export function viewRow(status: ViewStatus): string[] {
   ];
 }
 
-function stateText(view: ViewObject & Partial<ViewStatus>): string {
+function stateText(view: ViewObject & Partial<ViewStatus>, findings: readonly Finding[] = []): string {
   const notes = [
     resumeHint(view) ? 'paused' : view.state === 'deleted' && 'deleted',
     view.stuck && 'stuck',
     view.waiting?.length && 'waits',
     view.mostly_left_out && 'leaves out nearly all records',
+    findings.some(({ reason }) => UNJUDGED.includes(reason)) && "can't judge some recent records",
     view.groups?.some(({ fell_to_zero }) => fell_to_zero) && 'a group fell to 0',
     ...(view.problems ?? []).map(({ code }) => code),
   ];
   return notes.filter(Boolean).join(', ') || 'ok';
 }
 
-/** What a view is and what is wrong with it, then `more`. */
-export function definitionLines(view: ViewObject & Partial<ViewStatus>, more: readonly Member[] = []): string[] {
+/** What a view is and what is wrong with it, then `more`. `findings` show what the status can't before anyone reads. */
+export function definitionLines(
+  view: ViewObject & Partial<ViewStatus>,
+  more: readonly Member[] = [],
+  findings: readonly Finding[] = [],
+): string[] {
   const { name, topic, revision, saved_filter, validate, problems = [] } = view;
   const resume = resumeHint(view);
   const isKept = view.state === 'deleted' && view.taken_over === true;
@@ -52,7 +63,7 @@ export function definitionLines(view: ViewObject & Partial<ViewStatus>, more: re
     ['filter', revision?.filter_text],
     ['saved as', saved_filter && `${saved_filter}, revision ${revision?.revision}`],
     ['options', options.join(' ')],
-    ['state', stateText(view) + (resume === undefined ? '' : `. ${resume}`)],
+    ['state', stateText(view, findings) + (resume === undefined ? '' : `. ${resume}`)],
     ['locked', isKept ? `Its topic existed before the view. To give it back: ${giveBack}` : undefined],
     ...problems.map(({ detail }): Member => ['problem', detail]),
     ...more,
@@ -68,6 +79,7 @@ export function viewLines(status: ViewStatus): string[] {
   ]);
   return definitionLines(status, [
     ['address', status.address],
+    ['counts', status.listener && COUNTED_SINCE],
     ...statusMembers(status, subjectOf(status)),
     ['no match', noMatchHint(status)],
     ...groups,

@@ -7,6 +7,7 @@ import type { Command } from 'commander';
 import type { Warned } from '../../client/change.js';
 import type { View } from '../../client/view.js';
 import { refuse } from '../../core/error-codes.js';
+import type { FilterCheck } from '../../wire/filter-request.js';
 import type { ViewObject, ViewStatus } from '../../wire/views.js';
 import { checkFirst } from '../check/check-first.js';
 import { aliasLines } from '../check/registry-alias.js';
@@ -126,11 +127,12 @@ async function create(call: ViewCall): Promise<Result> {
   const { winnow, view, name, file, options } = call;
   const { topic } = options;
   const filter = await chosenFilter(winnow.filters, file, options);
-  let alias: string[] = [];
-  const created = await checkFirst(call, { target: { view: name, topic }, filter, file }, options, (check) => {
-    if (check.registry_url !== undefined) alias = [...aliasLines(check.registry_url, name, topic), ''];
-    return view.create(topic, filter);
-  });
+  const created = await checkFirst(call, { target: { view: name, topic }, filter, file }, options, async (check) => ({
+    ...(await view.create(topic, filter)),
+    check,
+  }));
+  const { registry_url } = created.check;
+  const alias = registry_url === undefined ? [] : [...aliasLines(registry_url, name, topic), ''];
   return described(call, created, alias, ({ address, ...status }) => {
     if (!isServed(status)) return `The view ${name} exists, but delivers nothing now.`;
     const where = address && `at ${address}, for example: kcat -C -b ${address} -t ${name}`;
@@ -146,9 +148,10 @@ async function change(call: ViewCall): Promise<Result> {
   if (status !== undefined && status.revision === undefined && options.resetOptions !== true)
     refuse('forbidden', "Keeping the filter's options requires filter:read. Give them all, with --reset-options.");
   const filter = await chosenFilter(winnow.filters, file, options, status?.revision);
-  const changed = await checkFirst(call, { target: { view: call.name }, filter, file }, options, () =>
-    view.change(filter, status && { ifChangedAt: status.changed_at }),
-  );
+  const changed = await checkFirst(call, { target: { view: call.name }, filter, file }, options, async (check) => ({
+    ...(await view.change(filter, status && { ifChangedAt: status.changed_at })),
+    check,
+  }));
   const left =
     status?.saved_filter === undefined ? '' : `The view no longer runs the saved filter ${status.saved_filter}. `;
   return described(call, changed, [], () => left + APPLIES_FROM_NOW);
@@ -157,12 +160,15 @@ async function change(call: ViewCall): Promise<Result> {
 /** The change has been made, so the command succeeds even if the caller may not read the status. */
 async function described(
   { view }: ViewCall,
-  reply: Warned<ViewObject>,
+  { check, ...reply }: Warned<ViewObject> & { readonly check: FilterCheck },
   more: readonly string[],
   lastLine: (status: ViewObject & Partial<ViewStatus>) => string,
 ): Promise<Result> {
   const status: ViewObject & Partial<ViewStatus> = (await unless(view.status())) ?? reply;
-  return [{ ...reply, address: status.address }, [...definitionLines(status), '', ...more, lastLine(status)]];
+  return [
+    { ...reply, address: status.address },
+    [...definitionLines(status, [], check.findings), '', ...more, lastLine(status)],
+  ];
 }
 
 async function skip({ view, options }: ViewCall): Promise<Result> {

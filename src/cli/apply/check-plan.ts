@@ -3,6 +3,7 @@ import type { CheckTarget } from '../../client/filters.js';
 import { refuse } from '../../core/error-codes.js';
 import type { Finding } from '../../wire/filter-request.js';
 import type { ServiceAccess } from '../admin/service-command.js';
+import type { CheckArguments } from '../check/check-first.js';
 import type { Entry } from './entry.js';
 import type { Step } from './plan.js';
 
@@ -42,7 +43,31 @@ export async function checkPlan(
     if (entry.section === 'groups' && deleted.has(entry.names.at(-1)!) && !findings.has(heading))
       await check(heading, targetOf(entry, false));
   }
+  for (const [heading, finding] of renamings(steps)) findings.set(heading, [...(findings.get(heading) ?? []), finding]);
   return findings;
+}
+
+/** Finds the new groups and views that have the topic and filter of a deleted one, as after a typo in the name. */
+function* renamings(steps: readonly Step[]): Generator<[heading: string, Finding]> {
+  const deleted = new Map(
+    steps.flatMap(({ heading, before, after }) => (after ? [] : [[selectionOf(before!), heading]])),
+  );
+  for (const { heading, before, after } of steps) {
+    const selection = before === undefined ? selectionOf(after!) : undefined;
+    const old = selection && deleted.get(selection);
+    if (old === undefined) continue;
+    const fate = after!.section === 'views' ? 'would wait' : 'would lose their filter';
+    const hint =
+      `--prune deletes ${old}, which has the same topic and filter as this new entry. Consumers that use the old ` +
+      `name ${fate}, and the new name has none of their offsets. If the name is misspelt, correct it.`;
+    yield [heading, { level: 'mistake', pointer: '', reason: 'name_changed', hint }];
+  }
+}
+
+/** The same text for entries that give the same filter to one topic. Undefined for an entry that gives none. */
+function selectionOf({ section, names, topic, definition }: Entry): string | undefined {
+  if (section === 'filters' || definition === undefined) return undefined;
+  return JSON.stringify([section, topic ?? names.slice(0, 2), definition.dialect, definition.filter]);
 }
 
 function targetOf({ section, names, topic: base }: Entry, isNew: boolean): CheckTarget {
@@ -67,6 +92,7 @@ export function refuseMisspeltMove(
   steps: readonly Step[],
   wanted: ReadonlyMap<string, Entry>,
   all: PlanFindings,
+  { strict }: CheckArguments,
 ): void {
   const deleted = deletedByName(steps);
   const created = new Set(steps.filter(({ before }) => before === undefined).map(({ heading }) => heading));
@@ -79,7 +105,7 @@ export function refuseMisspeltMove(
     refuse(
       'conflict',
       `Nothing was changed. --prune would delete ${doomed}, and the topic of its namesake ${heading} ${state}. ` +
-        'If that name is misspelt, correct it. If not, add --yes.',
+        `If that name is misspelt, correct it. If not, add --yes${strict ? ' and leave out --strict' : ''}.`,
     );
   }
 }

@@ -43,7 +43,7 @@ export async function applyFile(access: ServiceAccess, file: string, options: Ap
     for (const line of warnings.flatMap((one) => warningLines(one, undefined))) output.error(`${heading} ${line}`);
   };
   const mayGoOn = async (): Promise<void> => {
-    if (!options.yes) refuseMisspeltMove(steps, wanted, findings);
+    if (!options.yes) refuseMisspeltMove(steps, wanted, findings, options);
     await decide([...findings.values()].flat(), options, dryRun ? undefined : keyboard);
   };
   for (const [heading, found] of findings) warn(heading, worthTelling(found, options, keyboard));

@@ -36,6 +36,7 @@ const PAYLOAD_WIDTH = 96;
 
 const FUNNEL_HINT = 'The column "mismatch" shows which one differs.';
 const NOT_ALL = 'Nothing in this sample matches, but other records may. "winnow grep" reads them all.';
+const NONE_EXAMINED = "No record was examined, so this sample doesn't show whether anything matches.";
 
 /** The options that choose which records a preview shows. */
 export interface ShownArguments {
@@ -99,7 +100,8 @@ export function printPreview(
 ): number {
   printWarnings(output, reply.warnings);
   const delivers = reply.matched + reply.unevaluated_count > 0;
-  const lines = [...replyLines(reply, unit), ...(!delivers && reply.sample?.is_whole === false ? ['', NOT_ALL] : [])];
+  const caveat = reply.examined === 0 ? NONE_EXAMINED : NOT_ALL;
+  const lines = [...replyLines(reply, unit), ...(!delivers && reply.sample?.is_whole === false ? ['', caveat] : [])];
   for (const line of json === true ? [jsonText(reply)] : lines) output.out(line);
   for (const line of leftOutLines(reply.left_out, advise)) output.error(line.replace(PREVIEW_HINT, FUNNEL_HINT));
   const trouble = troubleOf(reply);

@@ -47,6 +47,8 @@ export interface Symptom {
   readonly detail?: readonly [missing: string, others: string];
   /** True if it is only worth telling with a fix. */
   readonly needsFix?: boolean;
+  /** True if the filter itself asks whether the lacking part is there, and the record has nothing of a like name. */
+  readonly isExpected?: boolean;
 }
 
 export interface Fix {
@@ -131,6 +133,8 @@ export class Hints {
     }
     if (symptom.stage > known.symptom.stage) Object.assign(known, isSame ? { symptom } : caseOf(symptom));
     else if (!isSame) return;
+    else if (known.symptom.isExpected && !symptom.isExpected && symptom.stage === known.symptom.stage)
+      Object.assign(known, { symptom });
     known.count += 1;
     if (known.isProven) return;
     for (const fix of records <= SEARCHED_RECORDS_MAX ? fixes : []) {
@@ -159,6 +163,13 @@ export class Hints {
   provenFixes(): { hint: number; span: Omit<Span, 'text'>; condition: string }[] {
     return this.hints('', '').flatMap(({ isProven, suspect: { span }, fixes: [fix] }, hint) =>
       isProven ? [{ hint, span: { start: span.start, end: span.end }, condition: fix!.condition! }] : [],
+    );
+  }
+
+  /** The indexes of the sentences about a field that the filter treats as optional, and that has no near namesake. */
+  optionalFields(): number[] {
+    return this.hints('', '').flatMap(({ symptom, fixes }, hint) =>
+      symptom.isExpected && fixes.length === 0 ? hint : [],
     );
   }
 

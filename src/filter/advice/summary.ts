@@ -9,6 +9,8 @@ export interface FilterSummary {
   readonly readsHeaders: boolean;
   /** Paths as the filter's language spells them. */
   readonly paths: readonly string[];
+  /** Those of the paths whose presence a condition of its own tests. */
+  readonly optionalPaths: readonly string[];
   readonly headerKeys: readonly string[];
   readonly cost: FilterCost;
 }
@@ -16,19 +18,23 @@ export interface FilterSummary {
 /** Returns the cost of a predicate tree, and its distinct paths and header keys in written order. */
 export function summarize(root: Predicate): FilterSummary {
   const paths = new Set<string>();
+  const optionalPaths = new Set<string>();
   const headerKeys = new Set<string>();
   forEachLeaf(root, (leaf) => {
     for (const source of sourcesOf(leaf)) {
       if (source.from === 'header') headerKeys.add(source.key);
       else if (source.from === 'search') paths.add('payload');
-      else if (source.from !== 'record' && source.from !== 'key' && leaf.node !== 'constant')
+      else if (source.from !== 'record' && source.from !== 'key' && leaf.node !== 'constant') {
         paths.add(sourceText(source));
+        if (leaf.node === 'presence') optionalPaths.add(sourceText(source));
+      }
     }
   });
   return {
     readsPayload: readsPayload(root),
     readsHeaders: readsHeaders(root),
     paths: [...paths],
+    optionalPaths: [...optionalPaths],
     headerKeys: [...headerKeys],
     cost: filterCost(root),
   };

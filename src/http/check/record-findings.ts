@@ -5,7 +5,7 @@
 import { brokerGrantFor } from '../../core/access/scan-access.js';
 import { asRefusal } from '../../core/error-codes.js';
 import { causeOf, faultAdvice, faultText, maySkip, type NamedFault } from '../../core/record/fault-advice.js';
-import type { Finding, ValidateRequest } from '../../wire/filter-request.js';
+import type { Finding, ValidateReply, ValidateRequest } from '../../wire/filter-request.js';
 import type { PreviewReply } from '../../wire/preview.js';
 import type { Call } from '../route.js';
 import { explained } from '../routes/filters.js';
@@ -20,13 +20,10 @@ const LEADING_NAMES = /^[A-Za-z_][\w-]*(\.[A-Za-z_][\w-]*)*(?=$|\[|\.\d)/;
 
 type Filter = Omit<ValidateRequest, 'stream' | 'topic'>;
 
-/** `paths` are those that the filter reads, as its language spells them. */
-export async function recordFindings(
-  call: Call,
-  filter: Filter,
-  paths: readonly string[],
-  log: FoundLog,
-): Promise<Finding[]> {
+/** The fields that a filter reads, as its language spells them. */
+type Paths = Pick<ValidateReply, 'paths' | 'optional_paths'>;
+
+export async function recordFindings(call: Call, filter: Filter, paths: Paths, log: FoundLog): Promise<Finding[]> {
   const what = `the filter against recent records of ${log.source.topic}`;
   const notChecked = (why: string): Finding => unchecked('records_not_checked', what, why);
   const preview = (tried: Filter): Promise<PreviewReply> =>
@@ -39,10 +36,12 @@ export async function recordFindings(
     const first = await preview(hasPolicy ? { ...filter, fault_policy: 'stop' } : filter);
     const whole = first.fault && hasPolicy ? await preview({ ...filter, fault_policy: 'drop' }) : first;
     const probe = filter.dialect === 'cel' ? undefined : presenceTest(filter, paths);
-    const { hints = [] } = probe === undefined ? whole : await preview(probe);
+    const { hints = [], optional_hints: optional = [] } = probe === undefined ? whole : await preview(probe);
     const gap = gapOf(whole);
     const findings = [
-      ...hints.map((hint) => mistake('no_record_fits', hint)),
+      ...hints.map((hint, at) =>
+        optional.includes(at) ? note('optional_field_absent', hint) : mistake('no_record_fits', hint),
+      ),
       ...faultFindings(first, whole),
       ...(gap === undefined ? [] : [notChecked(gap)]),
     ];
@@ -57,12 +56,15 @@ export async function recordFindings(
 /** Only CEL has hints. So for another language, they come from an expression that asks for the same fields. */
 function presenceTest(
   { document, codec, schemas, schema_refs, reader_schema }: Filter,
-  paths: readonly string[],
+  { paths, optional_paths: optional = [] }: Paths,
 ): Filter | undefined {
-  const inPayload = document === 'input' ? paths.flatMap((path) => /^input\.(.+)/.exec(path)?.[1] ?? []) : paths;
-  const tests = inPayload.flatMap((path) => {
-    const names = LEADING_NAMES.exec(path)?.[0].split('.');
-    return names ? `has(payload${names.map((name) => `["${name}"]`).join('')})` : [];
+  const tests = paths.flatMap((path) => {
+    const inPayload = document === 'input' ? (/^input\.(.+)/.exec(path)?.[1] ?? '') : path;
+    const names = LEADING_NAMES.exec(inPayload)?.[0].split('.');
+    if (names === undefined) return [];
+    const field = `payload${names.map((name) => `["${name}"]`).join('')}`;
+    // Both take a value of any type, but only `has` says that the field may be missing.
+    return optional.includes(path) ? `has(${field})` : `!(${field} in [null])`;
   });
   if (tests.length === 0) return undefined;
   const reading = { ...(codec && { codec }), ...(schemas && { schemas }), ...(schema_refs && { schema_refs }) };

@@ -1,6 +1,6 @@
 /**
- * Checks the topic that a filter is for: that it exists, and that it isn't compacted. Winnow asks with its own login, so
- * whoever may give a filter to a topic's consumers learns both, even without the right to read its records.
+ * Checks the topic that a filter is for: that it exists, is no view's, and isn't compacted. Winnow asks with its own
+ * login, so whoever may give a filter to a topic's consumers learns this, even without the right to read its records.
  */
 import type { LogPlace } from '../../catalog/catalog.js';
 import { readableBrokers } from '../../config/load.js';
@@ -53,6 +53,20 @@ export async function findLog(call: Call, source: TopicName, place?: LogPlace): 
   if (!hasTopics) return note('no_records', `The service has no topics, so the filter wasn't tried on ${topic}.`);
   const advice = config.kafka ? ` The stream of the Kafka listener is ${config.kafka.stream}.` : '';
   return mistake('stream_missing', `No broker or store of the service has the stream ${stream}.${advice}`);
+}
+
+/** Returns a finding if the topic is a view's empty one. The broker also knows those that the catalog has lost. */
+export async function viewFinding(call: Call, log: FoundLog): Promise<Finding | undefined> {
+  if (!('broker' in log)) return undefined;
+  const { stream, topic } = log.source;
+  const isListed = (await call.catalog().views(stream)).some(({ name }) => name === topic);
+  const remote = call.runner().topics.remoteOf(log.broker, stream);
+  // If the broker fails, the checks of the records say so.
+  const isView = isListed || (await remote.isViewTopic?.(topic, false, call.trace.gone).catch(asRefusal));
+  if (isView !== true) return undefined;
+  const whose = isListed ? 'a view' : "a view that this catalog doesn't have";
+  const fact = `${topic} is the empty topic of ${whose}, so a filter on it gets no records.`;
+  return mistake('topic_is_view', `${fact} Name the topic that has the records, which is that view's base.`);
 }
 
 /** For a filter that reads more than the key. Only Kafka's brokers can say whether they compact a topic. */

@@ -17,7 +17,7 @@ import {
 } from '../../wire/filter-request.js';
 import { note, unchecked } from '../check/finding.js';
 import { recordFindings } from '../check/record-findings.js';
-import { compactionFindings, findLog, type TopicName } from '../check/topic-findings.js';
+import { compactionFindings, findLog, type TopicName, viewFinding } from '../check/topic-findings.js';
 import { type Call, type Resource, route } from '../route.js';
 import { filterUseOf, visibleEntry } from './groups.js';
 import { SATELLITES } from './openapi-examples.js';
@@ -162,14 +162,15 @@ async function findingsOf(call: Call, wanted: Filter, readings: readonly Reading
 
 async function findingsOn(call: Call, filter: ValidateRequest | undefined, reading: Reading): Promise<Finding[]> {
   const { source, group, place } = reading;
-  const log = await findLog(call, source, place);
+  const found = await findLog(call, source, place);
+  const log = 'level' in found ? found : ((await viewFinding(call, found)) ?? found);
   if (filter === undefined) return 'level' in log ? [log] : [];
   const summary = await validated(call, filter, { ...source, ...(group !== undefined && { group }) });
   if ('level' in log) return [...mistakesIn(summary), log];
   return [
     ...mistakesIn(summary),
     ...(summary.reads_payload || summary.reads_headers ? await compactionFindings(call, log) : []),
-    ...(await recordFindings(call, filter, summary.paths, log)),
+    ...(await recordFindings(call, filter, summary, log)),
   ];
 }
 

@@ -16,6 +16,7 @@ import { STATUS_LIST_MS } from '../../core/limits/status-limits.js';
 import { viewKey } from '../../core/view-key.js';
 import { checkDeletable, checkProvidable, deleteTopic, isThere, provideTopic } from '../../views/empty-topic.js';
 import { checkGivable, giveBack, giveBackIfUnused, givenBack, type Giving } from '../../views/give-back.js';
+import { wrongBaseWarnings } from '../../views/lost-view.js';
 import { fallOf } from '../../views/offset-watch.js';
 import { LIST_QUERY } from '../../wire/catalog.js';
 import { AcknowledgeReplySchema } from '../../wire/groups.js';
@@ -115,13 +116,16 @@ export const VIEWS: Resource = {
         await checkNames(call, topic);
         const stored = await storedView(call);
         const living = stored?.state === 'deleted' ? undefined : stored;
-        const topics = await checkProvidable(kafkaOf(call).admin, view.name, topic, living);
+        const { admin } = kafkaOf(call);
+        const topics = await checkProvidable(admin, view.name, topic, living);
         if (stored !== undefined) checkSameTopics(stored, topics);
         const hint =
           `A topic ${view.name} exists already, without records. The view would take it over, and its producers ` +
           'could no longer write. Choose another name, unless nobody writes to that topic.';
-        const warnings = [{ pointer: '', reason: 'topic_exists', hint }];
-        return { stream: view.stream, ...(topics.isTakeOver && { warnings }) };
+        const isLost = topics.isLocked && stored?.topic_id !== topics.topic_id;
+        const warnings = isLost ? await wrongBaseWarnings(admin, view.name, topic) : [];
+        if (topics.isTakeOver) warnings.push({ pointer: '', reason: 'topic_exists', hint });
+        return { stream: view.stream, ...(warnings.length > 0 && { warnings }) };
       },
     }),
     route({

@@ -110,6 +110,7 @@ class PreviewExplainer implements Explainer<PreviewFound, PreviewReply> {
     const { funnel, records } = this.judge;
     const hints = this.judge.hints.sentences();
     const fixes = this.judge.hints.provenFixes();
+    const optional_hints = this.judge.hints.optionalFields();
     return {
       policy: entries[0]!.policy.policy,
       ...progressMembers(spec, state),
@@ -118,6 +119,7 @@ class PreviewExplainer implements Explainer<PreviewFound, PreviewReply> {
       funnel: { unjudged: funnel.state.unjudged, root: wireNode(funnel.tree()) },
       ...(hints.length === 0 ? {} : { hints }),
       ...(fixes.length === 0 ? {} : { fixes }),
+      ...(optional_hints.length === 0 ? {} : { optional_hints }),
     };
   }
 }

@@ -3,6 +3,7 @@ import { createHash } from 'node:crypto';
 import { Readable } from 'node:stream';
 import { afterAll, beforeAll, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
 import type { Catalog } from '../../../src/catalog/catalog.js';
+import { SavedFilters } from '../../../src/client/filters.js';
 import { Winnow } from '../../../src/client/winnow.js';
 import { ACTIONS } from '../../../src/core/access/permission.js';
 import { newCatalog } from '../../support/catalog/catalog.js';
@@ -24,6 +25,7 @@ const TOPICS = {
   orders: [EU, '{"region":"US"}'],
   torn: [EU, '{"region":', EU],
   avro: ['\0\0\0\0\x01\x04EU', '\0\0\0\0\x01\x04US'],
+  sparse: ['{"region":"EU","n":1,"gift":null,"box":null}', '{"region":"US","n":2,"gift":null,"box":{"size":1}}'],
   text: ['EU,1', 'US,2'],
 };
 
@@ -111,6 +113,101 @@ describe('a misspelt field', () => {
   it('is found behind a broken record, which alone stops no change', async () => {
     expect(await expectPass(`group create shop torn ${name} --where region=="EU"`)).toMatch(/can't judge 1 of 3/);
     await expectFinding(MEANT, `group configure shop torn ${name} --replace --where regoin=="EU"`);
+  });
+});
+
+describe('a field that no record has', () => {
+  const create = (): string => `group create shop sparse ${name}`;
+
+  it.each([
+    '!has(payload.x)',
+    'has(payload.a) && payload.a.b == 1',
+    'payload.opt != null && payload.opt.a == 1',
+    'null == opt || opt.a == 1',
+    '!has(opt.a) || opt.a > 1',
+    '"opt" in payload && opt == region',
+    'has(opt) ? opt.a == 1 : true',
+    'has(opt) && opt.exists(one, one.a == 1)',
+    'gift != null && gift.price > 1',
+    'gift != null && gift > 1',
+    'has(box.weight) && box.weight > 1',
+    '!has(headers.trace) || headers.trace == "a"',
+  ])('is only a note if the filter treats it as optional: %s', async (cel) => {
+    expect(await expectPass(create(), '--where', cel)).toContain('optional_field_absent');
+  });
+
+  it.each([
+    '!has(regoin)',
+    'regoin != null && regoin == "EU"',
+    '!has(bxo.weight)',
+    '!has(size)',
+    'has(opt) && other == 1',
+    'box != null && box.weight > 1',
+    'gift > 1',
+  ])('is a mistake if it has a near namesake, or no guard of its own: %s', async (cel) => {
+    await expectFinding(/no_record_fits/, create(), '--where', cel);
+  });
+
+  it('is optional in a JSON language only if its presence is tested', async () => {
+    const line = (group: string, filter: object): string =>
+      `group create shop sparse ${group} ${file(JSON.stringify(filter))} --dialect iii --document input`;
+    await expectPass(line(`${name}a`, { 'input.opt': { $exists: false } }));
+    await expectFinding(/no_record_fits/, line(`${name}b`, { 'input.opt': { $eq: 1 } }));
+    await expectFinding(/no_record_fits/, line(`${name}c`, { 'input.regoin': { $exists: false } }));
+  });
+});
+
+describe("a view's empty topic", () => {
+  it('is a mistake as the topic of a group', async () => {
+    await expectPass(`view create ${name} --topic orders --where a==1`);
+    const { code, error } = await run(`group create kafka ${name} g --where a==1 --strict`);
+    expect([code, error]).toEqual([2, expect.stringMatching(/topic_is_view[^]*found a likely mistake/)]);
+    expect(error).not.toMatch(/couldn't/i);
+  });
+
+  it('is a mistake as a topic or a base if the catalog has lost the view', async () => {
+    broker.add(name, { limit: '1' });
+    const lost = /topic_is_view.*this catalog doesn't have/;
+    await expectFinding(lost, `group create kafka ${name} g`);
+    await expectFinding(lost, `view create ${name}b --topic ${name} --where a==1`);
+  });
+});
+
+describe('a lost view that is created again', () => {
+  const create = (base: string): string => `view create ${name} --topic ${name}-${base} --where record.key=="a"`;
+
+  beforeEach(() => {
+    broker.add(name, { limit: '1' });
+    broker.add(`${name}-right`, { end: 50 });
+    broker.commits.set(name, name);
+    broker.offsets.set(name, [0, 0, 50]);
+  });
+
+  it('passes on its own base', async () => {
+    await expectPass(create('right'));
+  });
+
+  it("is a mistake on a base that ends before a group's offset", async () => {
+    broker.add(`${name}-short`, { end: 49 });
+    const path = file(`[views.${name}]\ntopic = "${name}-short"\nfilter = "a == 1"`);
+    expect(await run('apply --strict', path)).toMatchObject({
+      code: 2,
+      error: expect.stringContaining('base_differs'),
+    });
+    await expectFinding(/base_differs.* offset 50 of partition 2, where \S+ ends at 49/, create('short'));
+  });
+
+  it('is a mistake on a base with more partitions, and is refused on one with fewer', async () => {
+    broker.add(`${name}-wide`, { partitions: 4 });
+    broker.add(`${name}-narrow`, { partitions: 2 });
+    const error = expect.stringContaining('name the base that the view had');
+    expect(await run(create('narrow'))).toMatchObject({ code: 2, error });
+    await expectFinding(/base_differs.* partitions are 3 and 4/, create('wide'));
+  });
+
+  it('is unchecked if the broker hides the groups', async () => {
+    broker.denied.add('ListGroups');
+    expect((await run(`${create('right')} --strict`)).error).toMatch(/base_not_checked[^]*couldn't be made/);
   });
 });
 
@@ -264,11 +361,44 @@ describe('apply --prune', () => {
     expect((await run('apply --prune', file(entry('kafka.ordres')))).error).toContain(`would delete [views.${name}]`);
   });
 
+  it('gives advice that works with --strict', async () => {
+    await expectPass('apply', file(entry('shop.orders')));
+    const path = file(entry('shop.ordres'));
+    expect((await run('apply --prune', path)).error).toContain('If not, add --yes.');
+    expect((await run('apply --prune --strict', path)).error).toContain('add --yes and leave out --strict.');
+    expect((await run('apply --prune --yes', path)).code).toBe(0);
+  });
+
+  it.each([
+    ['group', (own: string) => `[groups.shop.orders.${own}]`],
+    ['view', (own: string) => `[views.${own}]\ntopic = "orders"`],
+  ])('finds the misspelt name of a %s by its topic and filter', async (_, heading) => {
+    const named = (own: string, filter: string): string => file(`${heading(own)}\nfilter = '${filter}'`);
+    await expectPass('apply', named(name, `region != "${name}"`));
+    const warning = new RegExp(`name_changed.* deletes \\S+\\.${name}\\]`);
+    await expectFinding(warning, 'apply --prune', named(`${name}x`, `region!="${name}"`));
+    await expectPass('apply --prune', named(`${name}y`, 'region != "other"'));
+  });
+
   it('moves a group to a topic that exists', async () => {
     await expectPass('apply', file(entry('shop.orders')));
     await expectPass('apply --prune', file(entry('shop.torn')));
     expect(await exists()).toBe(false);
   });
+});
+
+it("view create and change don't call a view ok whose filter can't judge records", async () => {
+  expect((await run(`view create ${name}a --topic orders --where a==1`)).out).toMatch(/state +ok/);
+  // The mock broker has no records, so the findings come from a store.
+  const { filters } = new Winnow({ address: service.address, token: 'ops' });
+  const found = await filters.check(
+    { stream: 'shop', topic: 'avro', group: name },
+    { dialect: 'cel', filter: 'a == 1' },
+  );
+  const spy = vi.spyOn(SavedFilters.prototype, 'check').mockResolvedValue(found);
+  onTestFinished(() => spy.mockRestore());
+  for (const line of [`view create ${name} --topic orders --where a==1`, `view change ${name} --where a==2`])
+    expect((await run(line)).out).toMatch(/state +can't judge some recent records/);
 });
 
 it('view create prints the command for an alias only with a registry, and without its password', async () => {

@@ -20,6 +20,8 @@ export interface Site {
   /** The innermost condition around the node, and the variables of the loops around it. */
   readonly condition: CelNode;
   readonly variables: readonly string[];
+  /** True if the filter asks anywhere whether this field, or one inside it, is there or null. */
+  readonly isGuarded: (owner: CelNode, path: Path) => boolean;
   /** Takes a node in the same loops, or the text of what the record has of its own, such as `payload`. */
   readonly valuesOf: (record: Specimen, node: CelNode | string) => TermValue[];
 }
@@ -68,11 +70,16 @@ export function* nameFixes(record: Specimen, site: Site, owner: CelNode, path: P
   }
   // In `mode == safe`, the missing field is likely text that has lost its quotes, often to the shell.
   const [other] = parent?.kind === 'call' && parent.name in RELATIONS ? parent.args.filter((one) => one !== node) : [];
-  if (top !== 'payload' || other === undefined || other.kind === 'literal') return;
+  if (top !== 'payload' || other === undefined || other.kind === 'literal' || site.isGuarded(owner, path)) return;
   if (valuesOf(record, other).some((one) => typeof one === 'string')) {
     const quoted = JSON.stringify(written);
     yield* fix(quoted, `if it is text, write ${quoted}`, edited(site, [node, quoted]));
   }
+}
+
+/** Any letter is one edit away from any other, so a name of one letter has no misspelling. */
+export function nearName(name: string, keys: readonly string[]): string | undefined {
+  return nearestWord(name, name.length === 1 ? keys.filter((key) => key.length > 1) : keys);
 }
 
 function spotsIn(spot: Spot, site: Site, record: Specimen): Spot[] {
@@ -93,7 +100,7 @@ function spotsIn(spot: Spot, site: Site, record: Specimen): Spot[] {
   if (!(value instanceof Map) || !spend(value.size)) return [];
   // `amount` is no fix for `amount-1`.
   const keys = [...value.keys()].filter((key) => key.includes('-') || !String(step).includes('-'));
-  const near = spot.isDeeper === true ? undefined : nearestWord(String(step), keys);
+  const near = spot.isDeeper === true ? undefined : nearName(String(step), keys);
   // One key may hold several steps, as "log.level" does.
   const names = rest.map((_, at) => loosely(rest.slice(0, at + 1).join('')));
   const alike: Spot[] = [];

@@ -18,7 +18,7 @@ import { lowerCel } from '../lower.js';
 import { parseCel } from '../parse.js';
 import { Patterns } from '../patterns.js';
 import { type CelNode, childrenOf, isRecordKey, isRoot, type NodeOf, pathOf, TEXT_TESTS, textOf } from '../tree.js';
-import { caseFixes, conversionFixes, isLikelyTime, kindFixes, nameFixes, type Site } from './fixes.js';
+import { caseFixes, conversionFixes, isLikelyTime, kindFixes, nameFixes, nearName, type Site } from './fixes.js';
 import { validTree } from './habits.js';
 
 type Sighting = ReturnType<Suspect['symptomIn']>;
@@ -35,17 +35,25 @@ const known = new WeakMap<LoweredFilter, readonly Suspect[]>();
 export function suspectsOf(filter: LoweredFilter, regex: RegexEngine): readonly Suspect[] {
   if (known.has(filter)) return known.get(filter)!;
   const suspects: Suspect[] = [];
+  const guards = new Set<string>();
   const visit = (predicate: Predicate, wanted: Truth): void => {
     if ('children' in predicate) for (const child of predicate.children) visit(child, wanted);
     else if (predicate.node === 'not') visit(predicate.child, negate(wanted));
     else if (suspects.length < SUSPECTS_MAX)
-      suspects.push(...suspectsIn(filter.spans!.get(predicate)!, wanted, filter, regex));
+      suspects.push(...suspectsIn(filter.spans!.get(predicate)!, wanted, filter, regex, guards));
   };
   visit(filter.root, MATCH);
   return known.set(filter, suspects.slice(0, SUSPECTS_MAX)).get(filter)!;
 }
 
-function suspectsIn(span: Span, wanted: Truth, filter: LoweredFilter, regex: RegexEngine): Suspect[] {
+/** `guards` is shared by all conditions of the filter, and gets the fields that this one treats as optional. */
+function suspectsIn(
+  span: Span,
+  wanted: Truth,
+  filter: LoweredFilter,
+  regex: RegexEngine,
+  guards: Set<string>,
+): Suspect[] {
   // Fixes are made in the written text, because only that tells `a-b` from `a - b`. But they must fit on one line.
   const oneLine = /[\t\n\f\r]/.test(span.text) ? canonicalText(parsed(span.text)) : span.text;
   const text = oneLine.replace(/^("[^"\\]*"|'[^'\\]*')\s*in\s+headers$/, 'has(headers[$1])');
@@ -59,12 +67,17 @@ function suspectsIn(span: Span, wanted: Truth, filter: LoweredFilter, regex: Reg
       expressionLeaf(typeof one === 'string' ? parsed(one) : one, new Patterns(text, regex, refuseIn(text))),
     );
     const lists = (): ExpressionLeaf[] => loops.map(({ of }) => lower(of));
+    const variables = loops.map(({ variable }) => variable);
+    const keyOf = (owner: CelNode, path: Path): string => JSON.stringify([canonicalText(owner, variables), ...path]);
+    const guarded = guardedBy(node);
+    guarded?.path.forEach((_, at, path) => guards.add(keyOf(guarded.owner, path.slice(0, at + 1))));
     const site: Site = {
       text,
       node,
       parent,
       condition: [...above, node].findLast((one, at) => at === 0 || takesAsCondition(above[at - 1]!, one))!,
-      variables: loops.map(({ variable }) => variable),
+      variables,
+      isGuarded: (owner, path) => guards.has(keyOf(owner, path)),
       valuesOf: (record, one) => record.valuesOf(lower(one), typeof one === 'string' ? [] : lists()),
     };
     const isHyphenated = node.kind === 'call' && /^[\w.]+(?:-[\w.]+)+$/.test(text.slice(node.start, node.end));
@@ -86,6 +99,20 @@ function suspectsIn(span: Span, wanted: Truth, filter: LoweredFilter, regex: Reg
   };
   visit(parsed(text), [], undefined);
   return suspects;
+}
+
+/** Returns the field of `has(a.b)`, `"b" in a`, `a.b != null` or `a.b == null`. */
+function guardedBy(node: CelNode): { owner: CelNode; path: Path } | undefined {
+  if (node.kind !== 'call') return undefined;
+  const [left, right] = node.args as readonly [CelNode, CelNode];
+  if (node.name === 'has') return partsOf(left);
+  if (node.name === 'in') {
+    const [key, { owner, path }] = [textOf(left), partsOf(right)];
+    return key === undefined ? undefined : { owner, path: [...path, key] };
+  }
+  if (node.name !== '==' && node.name !== '!=') return undefined;
+  const isNull = (one: CelNode): boolean => one.kind === 'literal' && one.value === null;
+  return isNull(right) ? partsOf(left) : isNull(left) ? partsOf(right) : undefined;
 }
 
 /** In `request-id`, the name goes on where the first field ends. */
@@ -119,7 +146,7 @@ function ofConversion(record: Specimen, site: Site): Sighting {
 }
 
 function ofField(record: Specimen, site: Site, wanted: Truth): Sighting {
-  const { node, valuesOf, variables } = site;
+  const { node, valuesOf, variables, isGuarded } = site;
   const name = `\`${shown(canonicalText(node, variables))}\``;
   const { owner, path } = partsOf(node);
   const fixes = nameFixes(record, site, owner, path);
@@ -129,7 +156,7 @@ function ofField(record: Specimen, site: Site, wanted: Truth): Sighting {
   if (values.length > 0) return ofValues(values, site, name, wanted);
   if (isRoot(owner, 'headers') || isRoot(owner, 'record')) {
     const what = isRoot(owner, 'headers') ? `the header \`${shown(String(path[0]))}\`` : name;
-    return { symptom: { stage: 0, records: 'none', end: ` has ${what}` }, fixes };
+    return { symptom: { stage: 0, records: 'none', end: ` has ${what}`, isExpected: isGuarded(owner, path) }, fixes };
   }
   let holder = valuesOf(record, owner)[0] as Value | undefined;
   if (holder === undefined) return NOTHING;
@@ -143,8 +170,11 @@ function ofField(record: Specimen, site: Site, wanted: Truth): Sighting {
   const more = keys.length > KEYS_SHOWN ? ` and ${keys.length - KEYS_SHOWN} more` : '';
   const lacking = `${stage === 0 && top === 'payload' ? 'the payload' : 'its object'} has no \`${shown(String(path[stage]))}\``;
   const detail = [lacking, `it has ${others}${more}`] as const;
+  // Where `a` is null, it is `a` that `a.b` lacks.
+  const lacked = path.slice(0, plain === null ? stage : stage + 1);
+  const isExpected = isGuarded(owner, lacked) && nearName(String(path[stage]), keys) === undefined;
   return {
-    symptom: { stage, records: 'none', end: ` has the field ${name}`, ...(keys.length > 0 && { detail }) },
+    symptom: { stage, records: 'none', end: ` has the field ${name}`, isExpected, ...(keys.length > 0 && { detail }) },
     fixes,
   };
 }
@@ -160,7 +190,9 @@ function ofValues(values: TermValue[], site: Site, name: string, wanted: Truth):
   if (!kinds.includes(kind)) {
     const end = `, but is ${literals.length > 0 ? 'compared with' : 'used as'} ${kinds[0]}`;
     const stage = value === null ? STAGE_NULL : STAGE_VALUE;
-    const symptom = { stage, start: `${name} is ${kind} in `, records: 'all', end } as const;
+    const { owner, path } = partsOf(site.node);
+    const isExpected = value === null && site.isGuarded(owner, path);
+    const symptom = { stage, start: `${name} is ${kind} in `, records: 'all', end, isExpected } as const;
     return { symptom, fixes: kindFixes(site, value, kinds[0]!, literals) };
   }
   const operator = site.parent?.kind === 'call' ? site.parent.name : '';
