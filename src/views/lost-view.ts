@@ -26,10 +26,10 @@ export async function wrongBaseWarnings(admin: TopicAdmin, name: string, base: s
 async function misfitOf(admin: TopicAdmin, name: string, base: string): Promise<string | undefined> {
   const [has, needs] = (await admin.topics([name, base])).map(({ leaders }) => leaders.length);
   if (has !== needs) return `their numbers of partitions are ${has} and ${needs}`;
-  const survey = admin.survey();
-  const readers = await survey.readers();
+  const lookup = admin.offsetLookup();
+  const readers = await lookup.readers();
   // The ends are asked for second, so that no commit is newer than they are.
-  const { partitions } = await survey.ranges({ topic: base, isCommitted: false });
+  const { partitions } = await lookup.ranges({ topic: base, isCommitted: false });
   let { refusal } = readers;
   for (const [group, read] of readers.commits.get(name) ?? []) {
     for (const [partition, offset] of read()) {

@@ -106,6 +106,7 @@ export function statusMembers(status: Figures, subject: Subject): Member[] {
   const members: Member[] = [];
   if (listener !== undefined) {
     members.push(
+      ['counts', 'records and bytes since the service started, on the replica that answered'],
       ['records', `${listener.records_examined} examined, ${listener.records_matched} matched`],
       [
         'bytes',

@@ -14,8 +14,6 @@ const FILTER_CHARACTERS_SHOWN = 60;
 /** The findings that say that the filter can't judge records. */
 const UNJUDGED: readonly string[] = ['registry_missing', 'records_unreadable', 'some_records_unreadable'];
 
-const COUNTED_SINCE = 'records and bytes since the service started, on the replica that answered';
-
 export function viewRow(status: ViewStatus): string[] {
   const { name, topic, groups, groups_problem, revision } = status;
   const lags = groups.flatMap((reader) => knownLag(reader) ?? []);
@@ -79,7 +77,6 @@ export function viewLines(status: ViewStatus): string[] {
   ]);
   return definitionLines(status, [
     ['address', status.address],
-    ['counts', status.listener && COUNTED_SINCE],
     ...statusMembers(status, subjectOf(status)),
     ['no match', noMatchHint(status)],
     ...groups,

@@ -15,8 +15,8 @@ import { Scene } from './scene.js';
 const RUN_MS = 60_000 * Number(process.env['TEST_MINUTES'] ?? 0.4);
 const [VIEWS, PARTITIONS] = [20, 3];
 
-/** Far more than a reader needs, even on a busy machine. */
-const READER_MS_MAX = 90_000;
+/** Far longer than a reader waits for its next match, even on a busy machine. Its whole time depends on the producer. */
+const SILENCE_MS_MAX = 90_000;
 
 /** The number of the view that a record matches. */
 function kindOf(partition: number, offset: number): number {
@@ -27,12 +27,15 @@ function kindOf(partition: number, offset: number): number {
 async function read(address: string, view: number, from: number, until: number, bytesMax: number): Promise<number> {
   const settings = ['-X', `fetch.message.max.bytes=${bytesMax}`, '-u', '-q', '-f', '%p %o %s\n'];
   const parameters = ['-C', '-b', address, '-m', '60', '-t', `kind-${view}`, '-o', String(from), ...settings];
-  const kcat = spawn(...endingWithUs('KILL', 'kcat', parameters), { timeout: READER_MS_MAX });
+  const kcat = spawn(...endingWithUs('KILL', 'kcat', parameters));
+  const silence = setTimeout(() => kcat.kill(), SILENCE_MS_MAX);
   const next = Array.from({ length: PARTITIONS }, () => from);
   let count = 0;
   try {
     for await (const line of createInterface({ input: kcat.stdout })) {
       const partition = Number(line.split(' ')[0]);
+      // Matches of the other partitions must not hide one that has stalled.
+      if (next[partition] === Math.min(...next)) silence.refresh();
       let offset = next[partition]!;
       while (kindOf(partition, offset) !== view) offset += 1;
       expect(line).toBe(`${partition} ${offset} ${JSON.stringify({ offset, kind: view })}`);
@@ -42,6 +45,7 @@ async function read(address: string, view: number, from: number, until: number, 
     }
     throw new Error(`The reader of view ${view} from ${from} to ${until} got no further than ${next}.`);
   } finally {
+    clearTimeout(silence);
     kcat.kill('SIGKILL');
   }
 }
