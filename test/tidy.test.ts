@@ -450,7 +450,11 @@ describe('the files', () => {
         why: 'lists here grow with an installation, and a call with 125,000 arguments overflows the stack',
       },
       { pattern: /[iI]nnerHTML|outerHTML|insertAdjacentHTML/, where: product, why: 'user text never becomes markup' },
-      { pattern: /^import Type from/m, where: product, why: '`import * as Type` keeps 50 kB out of the bundle' },
+      {
+        pattern: /^import Type from/m,
+        where: product,
+        why: '`import * as Type` lets the bundler drop what we don’t use',
+      },
       { pattern: /catch\s*(\([^)]*\))?\s*\{\s*\}/, where: product, why: 'no error is swallowed' },
       {
         pattern: /\bprocess\.|\bsetTimeout\b|\bsetInterval\b|\bMath\.random\b/,

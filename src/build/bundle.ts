@@ -24,7 +24,7 @@ const GUARD = 'src/guard/guard.js';
 
 /**
  * The command and its workers are CommonJS, which saves each thread the start of Node's ES module loader. They share
- * the filter languages and the codecs, a sixth of the package. They run under different V8 flags, so they may overwrite
+ * the filter languages and the codecs. They run under different V8 flags, so they may overwrite
  * each other's entry for a shared file in Node's compile cache. The guard uses the same files.
  */
 const PARTS: readonly Part[] = [
@@ -64,7 +64,7 @@ export async function writeBundle(): Promise<string[]> {
       tsconfig: false,
       external: (id) =>
         id.startsWith('node:') || installed.some((library) => id === library || id.startsWith(`${library}/`)),
-      plugins: [ENTRY_URLS, PLAIN_MSGPACKR, SHORT_EXPORTS, LINE_PER_STATEMENT],
+      plugins: [ENTRY_URLS, PLAIN_MSGPACKR],
       // No module is imported just for its side effects, so one whose exports are unused can be left out.
       treeshake: { moduleSideEffects: false },
       checks: { pluginTimings: false, ineffectiveDynamicImport: false },
@@ -77,11 +77,11 @@ export async function writeBundle(): Promise<string[]> {
         entryFileNames: `[name]${EXTENSIONS[format]}`,
         chunkFileNames: `${name}-[name]${EXTENSIONS[format]}`,
         footer: ({ isEntry, isDynamicEntry }) => (format === 'cjs' && !isEntry && !isDynamicEntry ? QUICK_EXPORTS : ''),
-        // Only variables get shorter names. Node reads a file faster if it is all ASCII.
+        // Node reads a file faster if it is short and all ASCII. Lines stay, because Node prints that of an uncaught error.
         minify: {
           compress: { keepNames: { function: true, class: true } },
           mangle: { toplevel: true, keepNames: true },
-          codegen: { removeWhitespace: true, asciiOnly: true },
+          codegen: { removeWhitespace: false, asciiOnly: true },
         },
         comments: { legal: true, annotation: false, jsdoc: false },
       },
@@ -98,33 +98,6 @@ function installedLibraries(): string[] {
   const names = Object.keys({ ...manifest['dependencies'], ...manifest['optionalDependencies'] });
   return names.filter((name) => name !== INSTALLED_FOR_TYPES);
 }
-
-/** Shared files have over a thousand exports, so each gets a short form. Node finds those of an entry by their long form. */
-const SHORT_EXPORTS: Plugin = {
-  name: 'short-exports',
-  generateBundle(_options, files) {
-    const getter =
-      /Object\.defineProperty\(exports,"([\w$]+)",\{enumerable:!0,get:function\(\)\{return ([\w$]+)\}\}\)/g;
-    const getters = new RegExp(`(?:${getter.source},)+${getter.source}`, 'g');
-    const shortened = (list: string): string =>
-      `Object.entries({${list.replaceAll(getter, '$1:()=>$2')}}).forEach(e=>exports.__defineGetter__(...e))`;
-    for (const file of Object.values(files))
-      if (file.type === 'chunk' && !file.isEntry) file.code = file.code.replaceAll(getters, shortened);
-  },
-};
-
-/** Node prints the source line of an uncaught error, so a file must not be one line. */
-const LINE_PER_STATEMENT: Plugin = {
-  name: 'line-per-statement',
-  generateBundle(_options, files) {
-    for (const file of Object.values(files)) {
-      if (file.type !== 'chunk') continue;
-      const { code } = file;
-      const starts = [0, ...this.parse(code).body.map(({ end }) => end)];
-      file.code = starts.map((start, at) => code.slice(start, starts[at + 1])).join('\n');
-    }
-  },
-};
 
 /**
  * Points the URL of a file that is loaded at run time at its bundle: `../../workers/modules.js` → `modules.cjs`. A URL

@@ -11,11 +11,6 @@ const EXPORTS = ['src/client/client.d.ts', 'src/guard/guard.d.ts'];
 /** Matches both forms that `tsc` writes: `from './page.js'` and `import("./page.js")`. */
 const RELATIVE_IMPORT = /(?:from |import[ (])['"](\.[^'"]+)\.js['"]/g;
 
-/** Only these files keep their comments. The others describe the engine, and are there to make the types complete. */
-const SEEN_BY_USERS = /\b(client|guard|wire|build|error-codes|header-value)\b/;
-const DOC_COMMENT = /^ *\/\*\*(?:(?!\*\/)[^])*\*\/\n/gm;
-const PRIVATE_COMMENT = new RegExp(`${DOC_COMMENT.source}(?= *private )`, 'gm');
-
 export async function writeDeclarations(): Promise<void> {
   await promisify(execFile)(process.execPath, COMPILE, { cwd: ROOT });
   // The compiler also writes types that only function bodies use. The package gets those that the exports lead to.
@@ -25,12 +20,7 @@ export async function writeDeclarations(): Promise<void> {
     const text = readFileSync(join(COMPILED, file), 'utf8');
     const copy = join(BUNDLE, 'types', file);
     mkdirSync(dirname(copy), { recursive: true });
-    const kept = text.replaceAll(SEEN_BY_USERS.test(file) ? PRIVATE_COMMENT : DOC_COMMENT, '');
-    // The types of schemas nest deeply, so tabs make them much smaller.
-    writeFileSync(
-      copy,
-      kept.replaceAll(/^(?: {4})+/gm, (spaces) => '\t'.repeat(spaces.length / 4)),
-    );
+    writeFileSync(copy, text);
     for (const [, path] of text.matchAll(RELATIVE_IMPORT)) {
       files.add(join(file, '..', `${path}.d.ts`));
     }

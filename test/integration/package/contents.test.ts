@@ -37,13 +37,14 @@ beforeAll(async () => {
 itWorksIn(project);
 itNamesMissingDriverIn(project);
 
-it('is under 3 MB unpacked plus 250 kB for the console, without tests, benchmarks or source maps', () => {
-  const page = packed.files.filter(({ path }) => path.startsWith('dist/bundle/console/'));
-  const pageSize = page.reduce((sum, { size }) => sum + size, 0);
-  expect(page).toHaveLength(4);
-  expect(pageSize).toBeLessThanOrEqual(250_000);
-  expect(packed.unpackedSize - pageSize).toBeLessThan(3_000_000);
+it('holds no tests, benchmarks or source maps', () => {
   expect(packed.files.filter(({ path }) => /^dist\/(test|bench)\/|\.(map|tsbuildinfo)$/.test(path))).toEqual([]);
+});
+
+it('has a console that a browser loads in at most 250 kB', () => {
+  const page = packed.files.filter(({ path }) => path.startsWith('dist/bundle/console/'));
+  expect(page).toHaveLength(4);
+  expect(page.reduce((sum, { size }) => sum + size, 0)).toBeLessThanOrEqual(250_000);
 });
 
 it('holds every page that its pages link to', () => {

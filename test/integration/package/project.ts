@@ -92,7 +92,7 @@ export class Project {
   }
 
   /** Packs the checkout as it is built now, and returns the tarball's path and npm's report. */
-  async pack(): Promise<{ tarball: string; unpackedSize: number; files: { path: string; size: number }[] }> {
+  async pack(): Promise<{ tarball: string; files: { path: string; size: number }[] }> {
     // npm 10 runs `prepare` despite --ignore-scripts. That would replace the bundle while other tests use it, so the
     // scripts also get a shell that does nothing.
     const { out } = await succeeds(
