@@ -2,7 +2,8 @@
 import { once as event } from 'node:events';
 import { createInterface } from 'node:readline';
 import { hasJdk } from '../test/support/installed.js';
-import { kafkaJars, spawnJava } from '../test/support/kafka/kafka-broker.js';
+import { spawnJava } from '../test/support/kafka/java.js';
+import { kafkaJars } from '../test/support/kafka/kafka-broker.js';
 import type { Side } from './harness.js';
 
 const CONSUMER = new URL(

@@ -6,6 +6,7 @@
  *   plain     `*.plain.test.ts` and the browser's tests: a library of theirs generates code, such as the HTTP router
  *   walker    the scan tests once more, with the adapter instead of the kernel; only in `release` and `fuzz`
  *   long      `*.long.test.ts` and `*.release.test.ts`, each in its own process
+ *   kafka     the files that share a broker, each in its own process
  *
  * The files of a project share their processes, because loading our modules takes longer than most tests do. So a test
  * must undo what it changes in the process. A file that can't share one runs in a twin, `-isolated` or `-mocking`.
@@ -23,6 +24,7 @@ const MOCKS_MODULES = /\bvi\.mock\(/;
 /** Memory figures depend on what the process has run before. Such tests are `releaseTest`s, so `npm test` has none. */
 const MEASURES_MEMORY = /\bheapGrowth\b|\bmemoryUsage\b/;
 const GENERATES_CODE = /\.plain\.test\.ts$|^test\/integration\/console\//;
+const SHARES_BROKER = /\bsharedBroker\(/;
 const IS_LONG = /\.(long|release)\.test\.ts$/;
 const SCAN_TESTS = /^test\/scan\/(pages\/)?(continuation|flush|many-filters|pages\.property|preview|slice)\.test\.ts$/;
 
@@ -66,7 +68,9 @@ const BUILT_MODULES: Plugin = {
 const CLIENT = join(ROOT, isBuildCurrent ? 'dist/src/client/client.js' : 'src/client/client.ts');
 
 function needsOwnProcess(file: string): boolean {
-  return IS_LONG.test(file) || (testSuite !== 'quick' && contains(file, MEASURES_MEMORY));
+  return (
+    IS_LONG.test(file) || contains(file, SHARES_BROKER) || (testSuite !== 'quick' && contains(file, MEASURES_MEMORY))
+  );
 }
 
 function projectsOf(name: string, files: readonly string[], options: Options): TestProjectInlineConfiguration[] {
@@ -82,7 +86,8 @@ function projectsOf(name: string, files: readonly string[], options: Options): T
 }
 
 const isRandom = testSuite === 'release' || testSuite === 'fuzz';
-const chosen = filesOf(testSuite);
+const onSharedBroker = filesOf(testSuite).filter((file) => contains(file, SHARES_BROKER));
+const chosen = filesOf(testSuite).filter((file) => !onSharedBroker.includes(file));
 const long = chosen.filter((file) => IS_LONG.test(file));
 const plain = chosen.filter((file) => !long.includes(file) && GENERATES_CODE.test(file));
 const noEval = chosen.filter((file) => !long.includes(file) && !plain.includes(file));
@@ -93,6 +98,7 @@ const projects = [
   ...projectsOf('plain', plain, PLAIN),
   ...projectsOf('walker', scans, { ...NO_EVAL, env: { TEST_ENGINE: 'walker' } }),
   ...projectsOf('long', long, PLAIN),
+  ...projectsOf('kafka', onSharedBroker, { ...PLAIN, globalSetup: 'test/setup/shared-broker.ts' }),
 ];
 
 // On Node 22 the command keeps a compile cache. The commands that tests start keep theirs inside the checkout.

@@ -3,12 +3,10 @@ import { join } from 'node:path';
 import { type Download, pipDownload } from '../../setup/download.js';
 import { CONFLUENT_VERSION } from '../../support/consumers/libraries.js';
 import { cacheFolder } from '../../support/installed.js';
+import { JAVA_OPTIONS } from '../../support/kafka/java.js';
 import { KAFKA_VERSION } from '../../support/kafka/kafka-broker.js';
 
 const PROGRAMS = 'test/integration/clients/programs';
-
-/** Small and quick to compile, because a reader lives for seconds. */
-const JAVA = ['java', '-Xmx512m', '-XX:+UseSerialGC', '-XX:TieredStopAtLevel=1'];
 
 export interface Install {
   readonly download?: Download;
@@ -29,7 +27,7 @@ function java(name: string, version: string): Install {
   const options = ['-Dorg.slf4j.simpleLogger.defaultLogLevel=error', '-cp', `${folder}:${folder}/*`];
   return {
     download: { what: `the ${name} reader (${version})`, tool: 'Maven', folder, sources: [pom!, ...code], commands },
-    command: (scratch) => [...JAVA, `-Djava.io.tmpdir=${scratch}`, ...options, `${name}Reader`],
+    command: (scratch) => ['java', ...JAVA_OPTIONS, `-Djava.io.tmpdir=${scratch}`, ...options, `${name}Reader`],
   };
 }
 

@@ -4,6 +4,7 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { afterAll, beforeAll, expect, it } from 'vitest';
+import { sharedBroker } from '../../support/kafka/shared-broker.js';
 import { Scene, type Topic } from '../listener/scene.js';
 import { expectSoon, shoot, Tabs } from './stage.js';
 
@@ -13,7 +14,7 @@ let scene: Scene;
 let topic: Topic;
 
 beforeAll(async () => {
-  scene = await Scene.start({});
+  scene = await Scene.on(sharedBroker());
   await scene.listen();
   topic = await scene.topic();
   await scene.write(topic, '.x..x');

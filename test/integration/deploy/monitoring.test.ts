@@ -5,6 +5,7 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { freePorts } from '../../support/kafka/kafka-broker.js';
+import { sharedBroker } from '../../support/kafka/shared-broker.js';
 import { eventually, Scene } from '../listener/scene.js';
 
 const ALERTS = resolve('config/deploy/alerts.yaml');
@@ -42,7 +43,7 @@ describe('a Prometheus that scrapes a view and a group, each stuck at a broken r
   }
 
   beforeAll(async () => {
-    scene = await Scene.start({});
+    scene = await Scene.on(sharedBroker());
     await scene.listen();
     address = `127.0.0.1:${await freePorts(1)}`;
     const file = join(scene.folder, 'prometheus.json');

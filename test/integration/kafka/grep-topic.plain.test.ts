@@ -8,9 +8,9 @@ import { runHere } from '../../cli/run-here.js';
 import { MAIN, winnow } from '../../support/command.js';
 import { serviceWith, stopServices } from '../../support/http-service.js';
 import { KafkaClient } from '../../support/kafka/kafka-broker-client.js';
-import { type KafkaBroker, startKafkaBroker } from '../../support/kafka/kafka-broker.js';
+import { sharedBroker } from '../../support/kafka/shared-broker.js';
 
-let broker: KafkaBroker;
+const broker = sharedBroker();
 let client: KafkaClient;
 let address: string;
 
@@ -20,7 +20,6 @@ const send = (n: number, value = `{"n":${n}}`) =>
 const grep = (...words: string[]) => winnow(['grep', ...words, address]);
 
 beforeAll(async () => {
-  broker = await startKafkaBroker();
   client = KafkaClient.start(broker.address);
   address = `kafka://${broker.address}/orders`;
   await client.createTopic('orders', {}, 4);
@@ -29,7 +28,6 @@ beforeAll(async () => {
 
 afterAll(async () => {
   await client.stop();
-  await broker.stop();
 });
 
 it('counts and limits over the whole topic, and says where each record is', async () => {

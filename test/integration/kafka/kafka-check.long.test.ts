@@ -9,12 +9,13 @@ import type { CheckReport } from '../../../src/cli/admin/kafka-report.js';
 import { Winnow } from '../../../src/client/winnow.js';
 import { MAIN, winnow } from '../../support/command.js';
 import { KafkaClient } from '../../support/kafka/kafka-broker-client.js';
-import { freePorts, type KafkaBroker, startKafkaBroker } from '../../support/kafka/kafka-broker.js';
+import { freePorts } from '../../support/kafka/kafka-broker.js';
+import { sharedBroker } from '../../support/kafka/shared-broker.js';
 import { TEST_SETTINGS } from '../../support/test-settings.js';
 
 const SAFE = { dialect: 'cel', filter: 'mode == "safe"' } as const;
 const folder = mkdtempSync(join(tmpdir(), 'winnow-kafka-check-'));
-let broker: KafkaBroker;
+const broker = sharedBroker();
 let service: ServiceProcess;
 let client: Winnow;
 let listen: string;
@@ -22,7 +23,6 @@ let advertised: string;
 let closed: string;
 
 beforeAll(async () => {
-  broker = await startKafkaBroker();
   const official = KafkaClient.start(broker.address);
   await official.createTopic('changes');
   // The broken record holds the wanted value, so it stops a view too.
@@ -42,7 +42,7 @@ beforeAll(async () => {
 }, 180_000);
 
 afterAll(async () => {
-  await Promise.all([service?.stop(), broker?.stop()]);
+  await service?.stop();
   rmSync(folder, { recursive: true });
 }, 60_000);
 

@@ -3,7 +3,8 @@ import { once } from 'node:events';
 import { createInterface } from 'node:readline';
 import { afterAll, expect, it } from 'vitest';
 import { packRecords } from '../../../src/segment/kafka/pack.js';
-import { kafkaJars, spawnJava } from '../../support/kafka/kafka-broker.js';
+import { spawnJavaProgram } from '../../support/kafka/java.js';
+import { kafkaJars } from '../../support/kafka/kafka-broker.js';
 import { expectedOf, KAFKA_PARTITIONS, recordedBytes } from '../../support/kafka/kafka-fixtures.js';
 import { batchesOf, pagesOf } from '../../support/kafka/kafka-pages.js';
 import { kafkaBatch } from '../../support/kafka/kafka-writer.js';
@@ -11,7 +12,7 @@ import { newRunner } from '../../support/scan/scan-harness.js';
 import { FilterStage } from '../../support/kafka/fetch-filter-stage.js';
 
 const runner = newRunner();
-const reader = spawnJava(kafkaJars('4.4.0'), [new URL('ReadBatches.java', import.meta.url).pathname]);
+const reader = spawnJavaProgram(kafkaJars('4.4.0'), new URL('ReadBatches.java', import.meta.url).pathname);
 reader.stderr!.pipe(process.stderr, { end: false });
 const replies = createInterface({ input: reader.stdout! })[Symbol.asyncIterator]();
 

@@ -9,6 +9,7 @@ import { expect, it, onTestFinished } from 'vitest';
 import { cel } from '../../../src/client/client.js';
 import { fuzzSeed } from '../../support/fuzz-mode.js';
 import { endingWithUs } from '../../support/installed.js';
+import { sharedBroker } from '../../support/kafka/shared-broker.js';
 import { Seeded } from '../../support/random/seeded.js';
 import { Scene } from './scene.js';
 
@@ -51,7 +52,7 @@ async function read(address: string, view: number, from: number, until: number, 
 }
 
 it('each reader of twenty views gets exactly its matches', { timeout: RUN_MS + 300_000 }, async ({ annotate }) => {
-  const scene = await Scene.start({});
+  const scene = await Scene.on(sharedBroker());
   onTestFinished(() => scene.stop());
   await scene.listen();
   const { name: topic, partitions } = await scene.topic(PARTITIONS);

@@ -14,6 +14,7 @@ import type { ConsumedRecord, ConsumerOptions } from '../../support/consumers/pr
 import { KafkaClient, type KafkaRecordToSend, type ProduceRequest } from '../../support/kafka/kafka-broker-client.js';
 import {
   freePorts,
+  GROUP_SETTINGS,
   type KafkaBroker,
   type KafkaBrokerOptions,
   startKafkaBroker,
@@ -44,22 +45,6 @@ export interface Log {
 
 export type Reading = Omit<ConsumerOptions, 'address' | 'topic' | 'clientId'> & { readonly clientId?: string };
 
-/** Kafka's defaults would make tests wait, or need three brokers. */
-const BROKER_SETTINGS = [
-  'log.cleaner.backoff.ms=200',
-  'log.cleaner.dedupe.buffer.size=4000000',
-  'log.retention.ms=-1',
-  'group.consumer.min.heartbeat.interval.ms=500',
-  'group.consumer.heartbeat.interval.ms=500',
-  'group.share.min.heartbeat.interval.ms=500',
-  'group.share.heartbeat.interval.ms=500',
-  'share.coordinator.state.topic.replication.factor=1',
-  'share.coordinator.state.topic.min.isr=1',
-  'share.coordinator.state.topic.num.partitions=1',
-  // A broker that waits for the processor must not count as dead.
-  'broker.session.timeout.ms=6000',
-];
-
 const LOG_LINES_SHOWN = 20;
 
 export interface SceneOptions extends Omit<KafkaBrokerOptions, 'joins'> {
@@ -78,7 +63,8 @@ export class Scene {
   readonly #drivers = new Map<Library, Driver>();
   readonly #consumers: Consumer[] = [];
   #service: ServiceProcess | undefined;
-  #names = 0;
+  /** Scenes on a shared broker run in different processes, so their names differ. */
+  #names = process.pid * 1000;
   #written = 0;
 
   private constructor(broker: KafkaBroker, ports: readonly number[], options: KafkaBrokerOptions) {
@@ -90,8 +76,13 @@ export class Scene {
 
   /** Starts all but the listener. */
   static async start({ brokers = 1, settings = [], ...rest }: SceneOptions): Promise<Scene> {
-    const options = { ...rest, settings: [...BROKER_SETTINGS, ...settings] };
-    const scene = new Scene(await startKafkaBroker(options), await freePorts(4), options);
+    const options = { ...rest, settings: [...GROUP_SETTINGS, ...settings] };
+    return Scene.on(await startKafkaBroker(options), options, brokers);
+  }
+
+  /** Like `start`, on a broker that runs already. `options` are those that it was started with. */
+  static async on(broker: KafkaBroker, options: KafkaBrokerOptions = {}, brokers = 1): Promise<Scene> {
+    const scene = new Scene(broker, await freePorts(4), options);
     await scene.addBrokers(brokers - 1);
     // The first question about a group starts the coordinator. kafkajs would report its loading as a crash.
     await scene.official.committed('nobody');
@@ -274,8 +265,6 @@ export class Scene {
 
   async stop(): Promise<void> {
     await Promise.all([...this.#drivers.values(), this.official].map((program) => program.stop()));
-    // A broker that leaves in order waits for the others to take its partitions.
-    await Promise.all(this.brokers.slice(1).map((broker) => broker.kill()));
     await Promise.all([this.#service?.stop(), ...this.brokers.map((broker) => broker.stop())]);
     rmSync(this.folder, { recursive: true });
   }

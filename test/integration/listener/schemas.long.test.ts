@@ -4,6 +4,7 @@ import { join } from 'node:path';
 import kafkajs, { type Message } from 'kafkajs';
 import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest';
 import { winnow } from '../../support/command.js';
+import { sharedBroker } from '../../support/kafka/shared-broker.js';
 import { MockRegistry } from '../../support/mock-registry.js';
 import { eventually, Scene } from './scene.js';
 
@@ -14,7 +15,7 @@ const QUANTITIES = [1, 9, 5, 6];
 const registry = new MockRegistry();
 let scene: Scene;
 beforeAll(async () => {
-  scene = await Scene.start({});
+  scene = await Scene.on(sharedBroker());
   await scene.listen({ WINNOW_SCHEMAS_REGISTRY_URL: (await registry.start()).url });
 }, TIMEOUT_MS);
 afterAll(async () => {

@@ -3,6 +3,7 @@ import { join } from 'node:path';
 import { afterAll, afterEach, beforeAll, expect, it, onTestFinished } from 'vitest';
 import { winnow } from '../../support/command.js';
 import { LIBRARIES } from '../../support/consumers/driver.js';
+import { sharedBroker } from '../../support/kafka/shared-broker.js';
 import { eventually, isWanted, Scene, type Topic } from './scene.js';
 
 const TIMEOUT_MS = 300_000;
@@ -10,7 +11,7 @@ const STOPPING = { dialect: 'cel', filter: 'level == "alarm"', fault_policy: 'st
 
 let scene: Scene;
 beforeAll(async () => {
-  scene = await Scene.start({});
+  scene = await Scene.on(sharedBroker());
   await scene.listen();
 }, TIMEOUT_MS);
 afterEach(() => scene.closeConsumers(), TIMEOUT_MS);

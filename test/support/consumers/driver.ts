@@ -3,7 +3,8 @@ import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { createInterface } from 'node:readline';
 import { endingWithUs } from '../installed.js';
-import { KAFKA_VERSION, type KafkaVersion, kafkaJars, spawnJava } from '../kafka/kafka-broker.js';
+import { spawnJavaProgram } from '../kafka/java.js';
+import { KAFKA_VERSION, type KafkaVersion, kafkaJars } from '../kafka/kafka-broker.js';
 import { confluentFolder } from './libraries.js';
 import type { Command, ConsumedRecord, ConsumerOptions, Line, Report } from './protocol.js';
 
@@ -113,9 +114,7 @@ class Notes {
 
 function spawnDriver(library: Library, version: KafkaVersion): ChildProcess {
   const folder = 'test/support/consumers';
-  if (library === 'java') {
-    return spawnJava(kafkaJars(version), ['-Dorg.slf4j.simpleLogger.defaultLogLevel=off', `${folder}/JavaDriver.java`]);
-  }
+  if (library === 'java') return spawnJavaProgram(kafkaJars(version), `${folder}/JavaDriver.java`);
   if (library === 'librdkafka') {
     const env = { ...process.env, PYTHONPATH: confluentFolder() };
     return spawn(...endingWithUs('KILL', 'python3', [`${folder}/librdkafka_driver.py`]), { env });

@@ -6,7 +6,8 @@ import type { ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
-import { KAFKA_VERSION, kafkaJars, spawnJava } from './kafka-broker.js';
+import { spawnJavaProgram } from './java.js';
+import { KAFKA_VERSION, kafkaJars } from './kafka-broker.js';
 
 /** A benchmark runs this file from `dist/`, which has no Java. */
 const TESTS = join(import.meta.dirname, import.meta.url.endsWith('.ts') ? '../..' : '../../../../test');
@@ -54,13 +55,7 @@ export class KafkaClient {
 
   /** `settings` hold for each of its clients, such as `security.protocol=SASL_PLAINTEXT`. */
   static start(address: string, settings: readonly string[] = []): KafkaClient {
-    const child = spawnJava(kafkaJars(KAFKA_VERSION), [
-      // Its warnings would only repeat what the reply says.
-      '-Dorg.slf4j.simpleLogger.defaultLogLevel=off',
-      PROGRAM,
-      address,
-      ...settings,
-    ]);
+    const child = spawnJavaProgram(kafkaJars(KAFKA_VERSION), PROGRAM, [address, ...settings]);
     child.stderr!.pipe(process.stderr, { end: false });
     return new KafkaClient(child);
   }

@@ -2,16 +2,17 @@
  * Starts a real Kafka broker: one node, in a temporary folder, on a free loopback port. It ends on `stop` or when the
  * test's process dies. `npm run test:setup` fetches its jars, as listed in `test/integration/kafka/pom.xml`.
  *
- * A start takes about 6 seconds, so tests that can share a broker should: each takes topics of its own.
+ * A start takes seconds, so a test that needs no settings of its own uses `sharedBroker` instead.
  */
-import { type ChildProcess, spawn } from 'node:child_process';
+import type { ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
-import { existsSync, mkdtempSync, renameSync, rmSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { testSuite } from '../fuzz-mode.js';
-import { cacheFolder, endingWithUs } from '../installed.js';
+import { cacheFolder } from '../installed.js';
+import { hasClassArchive, spawnArchivingJava, spawnJava } from './java.js';
 import { type SecureListener, secureListener } from './kafka-broker-security.js';
 
 /** The newest version, and the last one that also runs with ZooKeeper. */
@@ -50,12 +51,25 @@ export interface KafkaBroker {
   kill(): Promise<void>;
   /** Kills the broker if it runs, and starts it on the same data and port. */
   restart(): Promise<void>;
-  /** A second time it does nothing. */
+  /** Ends the broker and removes its data. A second time it does nothing. */
   stop(): Promise<void>;
 }
 
-/** Small and quick to compile: a test's broker lives for seconds. */
-const JAVA_OPTIONS = ['-Xmx512m', '-XX:+UseSerialGC', '-XX:TieredStopAtLevel=1'];
+/** For tests with consumers. Kafka's defaults would make them wait, or need three brokers. */
+export const GROUP_SETTINGS = [
+  'log.cleaner.backoff.ms=200',
+  'log.cleaner.dedupe.buffer.size=4000000',
+  'log.retention.ms=-1',
+  'group.consumer.min.heartbeat.interval.ms=500',
+  'group.consumer.heartbeat.interval.ms=500',
+  'group.share.min.heartbeat.interval.ms=500',
+  'group.share.heartbeat.interval.ms=500',
+  'share.coordinator.state.topic.replication.factor=1',
+  'share.coordinator.state.topic.min.isr=1',
+  'share.coordinator.state.topic.num.partitions=1',
+  // A broker that waits for the processor must not count as dead.
+  'broker.session.timeout.ms=6000',
+];
 
 /** 16 bytes in base64, as every cluster has. */
 const CLUSTER_ID = 'd2lubm93LXRlc3RzLTAwMQ';
@@ -113,7 +127,8 @@ export async function startKafkaBroker({
       server = await startServer(jars, properties);
     },
     async stop() {
-      await end(server, 'SIGTERM');
+      // An orderly end takes seconds, and only the archive of its classes needs one.
+      await end(server, hasClassArchive(jars) || joins !== undefined ? 'SIGKILL' : 'SIGTERM');
       rmSync(folder, { recursive: true, force: true });
     },
   };
@@ -143,11 +158,6 @@ export function kafkaJars(version: KafkaVersion): string {
   throw new Error(`Kafka ${version} is not in ${jars}. Fetch it with: npm run test:setup`);
 }
 
-/** Starts Java with these jars. It ends when this process does. */
-export function spawnJava(jars: string, parameters: readonly string[]): ChildProcess {
-  return spawn(...endingWithUs('KILL', 'java', [...JAVA_OPTIONS, '-cp', `${jars}/*`, ...parameters]));
-}
-
 async function run(jars: string, parameters: readonly string[]): Promise<void> {
   const child = spawnJava(jars, parameters);
   let said = '';
@@ -157,19 +167,8 @@ async function run(jars: string, parameters: readonly string[]): Promise<void> {
   if (code !== 0) throw new Error(`${parameters[0]} failed: ${said}`);
 }
 
-/**
- * A broker loads thousands of classes. An archive of them, beside the jars, halves the time of a start; the first broker
- * that ends in order writes it.
- */
 async function startServer(jars: string, properties: string): Promise<ChildProcess> {
-  const archive = join(jars, 'classes.jsa');
-  const own = `${archive}.${process.pid}`;
-  const isArchived = existsSync(archive);
-  const option = isArchived ? `-XX:SharedArchiveFile=${archive}` : `-XX:ArchiveClassesAtExit=${own}`;
-  const server = spawnJava(jars, [option, 'kafka.Kafka', properties]);
-  server.once('exit', () => {
-    if (!isArchived && existsSync(own)) renameSync(own, archive);
-  });
+  const server = spawnArchivingJava(jars, ['kafka.Kafka', properties]);
   let log = '';
   // It says so once it answers, and goes on writing: the pipes have to stay open.
   await new Promise<void>((resolve, reject) => {
