@@ -93,7 +93,7 @@ const SCHEMA_ROWS: SchemaRows = TABLE;
 const COMPILERS: Compilers<WriterSchema> = { ...TABLE.avro.compilers, ...TABLE.protobuf.compilers };
 
 /**
- * Compiles a schema (docs/contract/laser-filter.md §5). An invalid one is refused with `invalid_request` and the
+ * Compiles a schema (docs/contract/codecs.md §2). An invalid one is refused with `invalid_request` and the
  * location of the error, plus `limit` and `given` if it exceeds a limit. The source is user input, so the service calls
  * this only in workers.
  */

@@ -1,6 +1,6 @@
 /**
  * Describes which values a writer schema allows at a path, if any. Filters are checked against this before any payload
- * is read (docs/contract/laser-filter.md §5, and `validate` in docs/contract/scan-protocol.md §2).
+ * is read (docs/contract/codecs.md §2, and `validate` in docs/contract/scan-protocol.md §2).
  */
 import type { Meaning } from '../core/record/meaning.js';
 import type { Path } from '../core/record/path.js';
@@ -8,7 +8,7 @@ import type { Path } from '../core/record/path.js';
 /** Returns what one schema allows at a path, as `cel` reads it. */
 export type DescribePath = (path: Path) => PathShape;
 
-/** A type in the common value model (docs/contract/laser-filter.md §5). `bytes` and `fixed` are arrays. */
+/** A type in the common value model (docs/contract/codecs.md §2). `bytes` and `fixed` are arrays. */
 export type ShapeType = 'null' | 'bool' | 'integer' | 'double' | 'string' | 'array' | 'object';
 
 /** The values that a schema allows at a path. */

@@ -1,4 +1,4 @@
-/** The values that every codec decodes to (docs/contract/laser-filter.md §5). The obvious evaluator works on these. */
+/** The values that every codec decodes to (docs/contract/codecs.md §2). The obvious evaluator works on these. */
 import type { SchemaCodec } from '../core/codecs.js';
 import { Meaning } from '../core/record/meaning.js';
 import type { Reason } from '../core/record/verdict.js';

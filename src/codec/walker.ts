@@ -10,7 +10,7 @@ import type { ValueTape } from '../core/record/value-tape.js';
 import type { Reason } from '../core/record/verdict.js';
 import type { EncryptedFields, SchemaName } from './schema-source.js';
 
-/** Limits on a payload (docs/contract/laser-filter.md §4). They are passed with each scan, so tests can lower them. */
+/** Limits on a payload (docs/contract/codecs.md §1). They are passed with each scan, so tests can lower them. */
 export interface DecoderLimits {
   /** Size of the largest payload that a walker reads. */
   readonly maxPayloadBytes: number;

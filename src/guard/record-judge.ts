@@ -1,6 +1,6 @@
 /**
  * Checks delivered records against the filter that supposedly selected them (docs/contract/catalog.md §7 "Local guard",
- * docs/contract/laser-filter.md §4). Each record must either match, or be impossible to evaluate for the reason that
+ * docs/contract/codecs.md §1). Each record must either match, or be impossible to evaluate for the reason that
  * the page gives.
  *
  * The judge runs the same program as the service, with the same kernel. That program reads records in their stored

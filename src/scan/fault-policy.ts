@@ -1,4 +1,4 @@
-/** Decides what happens to a record whose verdict is `fault` (docs/contract/laser-filter.md §4). */
+/** Decides what happens to a record whose verdict is `fault` (docs/contract/codecs.md §1). */
 import { isDataFault, type Reason, SCHEMA_PENDING, UNKNOWN_SCHEMA } from '../core/record/verdict.js';
 import type { FaultPolicy, LoweredFilter } from '../filter/ir.js';
 

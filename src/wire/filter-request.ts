@@ -140,7 +140,7 @@ export const SpanSchema = Type.Object(
 );
 
 /**
- * A node of the explanation tree, which mirrors the expression (docs/contract/laser-filter.md §6). `truth` is absent if
+ * A node of the explanation tree, which mirrors the expression (docs/contract/laser-filter.md §5). `truth` is absent if
  * the node has no result.
  */
 export interface ExplainNode {
@@ -150,7 +150,7 @@ export interface ExplainNode {
   readonly children?: readonly ExplainNode[];
 }
 
-/** The verdict on one record and the result of every node (docs/contract/laser-filter.md §6). */
+/** The verdict on one record and the result of every node (docs/contract/laser-filter.md §5). */
 export const ExplanationSchema = Type.Object({
   verdict: words(['rejected', 'selected', 'fault'], 'What a scan would decide for this record.'),
   fault: Type.Optional(

@@ -1,7 +1,7 @@
 /**
- * How a record finds its writer schema, in oracle and program alike (docs/contract/laser-filter.md §4): content type, size, schema id,
- * then the payload. Schemas here are no more than their family; a payload's first byte is the value of `n`, and 0xff is
- * malformed.
+ * How a record finds its writer schema, in oracle and program alike (docs/contract/codecs.md §1): content type, size,
+ * schema id, then the payload. Schemas here are no more than their family; a payload's first byte is the value of `n`,
+ * and 0xff is malformed.
  */
 import { describe, expect, it } from 'vitest';
 import type { SchemaDecoder } from '../../src/codec/schema-decoders.js';

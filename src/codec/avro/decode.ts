@@ -1,6 +1,6 @@
 /**
  * The obvious Avro decoder. It turns a datum into a `Value` using its writer schema, or returns why it can't
- * (docs/contract/laser-filter.md §4, §5).
+ * (docs/contract/codecs.md).
  *
  * It is meant to be read next to the contract and the Avro specification. Tests compare the walkers with it, so it
  * shares only the UTF-8 check with them. It checks the size first and then reports the first fault in reading order.

@@ -1,6 +1,6 @@
 /**
  * Parses an Avro schema from JSON text into a tree of types (Avro specification, "Schema Declaration";
- * docs/contract/laser-filter.md §5).
+ * docs/contract/codecs.md §2).
  *
  * Names follow the specification: a name without a dot belongs to the enclosing namespace, and must be defined before
  * it is used. It may also contain hyphens, which tools take from host and table names. Aliases and defaults are kept

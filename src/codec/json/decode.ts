@@ -1,6 +1,6 @@
 /**
  * The obvious JSON decoder. It turns a whole payload into a `Value`, or returns why it can't
- * (docs/contract/laser-filter.md §4, §5).
+ * (docs/contract/codecs.md).
  *
  * It is meant to be read next to the contract. Tests compare the walkers with it, so it shares no code with them. It
  * checks the size first, then the depth by counting brackets in all bytes. Any other error is `malformed`.

@@ -1,6 +1,6 @@
 /**
  * The obvious Protobuf decoder. It turns a whole message into a `Value`, or returns why it can't
- * (docs/contract/laser-filter.md §4, §5).
+ * (docs/contract/codecs.md).
  *
  * It is meant to be read next to the contract. Tests compare the walkers with it, so it shares only the schema with
  * them. It first reads the whole payload, merging messages that occur more than once. Only then does it check required

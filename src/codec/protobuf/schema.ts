@@ -1,6 +1,6 @@
 /**
  * Compiles a Protobuf schema. It links the declarations of its files by name, and checks everything that the decoder
- * and walkers rely on (docs/contract/laser-filter.md §5).
+ * and walkers rely on (docs/contract/codecs.md §2).
  *
  * A name with a leading dot is resolved from the root, any other from the innermost scope outwards. Every message in
  * the set must be valid. A group is refused only if it is reachable from the root message, because payloads with groups

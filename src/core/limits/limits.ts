@@ -9,7 +9,7 @@ const KIB = 1024;
 const MIB = 1024 * KIB;
 
 /**
- * The largest payload that is decoded by default (docs/contract/laser-filter.md §4). A worker holds one record at a
+ * The largest payload that is decoded by default (docs/contract/codecs.md §1). A worker holds one record at a
  * time, so this takes one window of memory. Validation runs at hundreds of MB/s, so it takes a few milliseconds.
  */
 export const PAYLOAD_BYTES_MAX = 1 * MIB;
@@ -88,9 +88,9 @@ export const PATTERN_NESTING_MAX = 64;
 export const FILTER_WARNINGS_MAX = 100;
 
 /**
- * The largest regex program in bytes (docs/contract/laser-filter.md §1 "Program size"), as `filter/text/pattern-size.ts`
- * computes it from `filter/text/regex-costs.ts`. For example, `a{8192}` is exactly at the limit and `\w{5}` (251,580) is accepted,
- * while `\w{90}` (4.5 MB) and `(?:a{1000}){1000}` (32 MB) are refused.
+ * The largest regex program in bytes (docs/contract/laser-filter.md §1 "Program size"), as
+ * `filter/text/pattern-size.ts` computes it from `filter/text/regex-costs.ts`. For example, `a{8192}` is exactly at the
+ * limit and `\w{5}` (251,580) is accepted, while `\w{90}` (4.5 MB) and `(?:a{1000}){1000}` (32 MB) are refused.
  */
 export const REGEX_PROGRAM_BYTES_MAX = 256 * KIB;
 
@@ -201,13 +201,13 @@ export const SCHEMAS_PER_SCAN_MAX = 1024;
 export const CBOR_BIGNUM_BYTES_MAX = 128;
 
 /**
- * Bytes of one writer schema (docs/contract/laser-filter.md §5): the text of an Avro schema or a `.proto` file, or a
+ * Bytes of one writer schema (docs/contract/codecs.md §2): the text of an Avro schema or a `.proto` file, or a
  * descriptor set. Real ones are a few KiB; compiling the largest takes under a second, before a worker is killed for
  * being late.
  */
 export const SCHEMA_BYTES_MAX = 1 * MIB;
 
-/** Nesting of a writer schema (docs/contract/laser-filter.md §5): as deep as payloads nest by default. */
+/** Nesting of a writer schema (docs/contract/codecs.md §2): as deep as payloads nest by default. */
 export const SCHEMA_DEPTH_MAX = 64;
 
 /**

@@ -15,7 +15,7 @@ export type HeaderValue =
   | { readonly kind: 'null'; readonly value: null };
 
 /**
- * Header keys of records that the service itself reads (docs/contract/laser-filter.md §4): content type and writer
+ * Header keys of records that the service itself reads (docs/contract/codecs.md §1): content type and writer
  * schema id.
  */
 export const CONTENT_TYPE_KEY = 'agdx.ct';
@@ -24,7 +24,7 @@ export const SCHEMA_ID_KEY = 'agdx.sid';
 export const SCHEMA_ID_MAX = 0xffff_ffff;
 
 /**
- * The values of `agdx.ct` that name a codec (docs/contract/laser-filter.md §4). A record with `255` (any) or an unknown
+ * The values of `agdx.ct` that name a codec (docs/contract/codecs.md §1). A record with `255` (any) or an unknown
  * number is decoded with the filter's codec.
  */
 export const CONTENT_TYPE_NAMES: ReadonlyMap<number, string> = new Map([

@@ -1,5 +1,5 @@
 /**
- * A filter's verdict on one record, and the reason if it couldn't evaluate it (docs/contract/laser-filter.md §4).
+ * A filter's verdict on one record, and the reason if it couldn't evaluate it (docs/contract/codecs.md §1).
  *
  * Both are packed into one small integer, the *outcome*, because the scan loop gets one per record and filter and must
  * not allocate. Faults in the data are numbers, never exceptions.

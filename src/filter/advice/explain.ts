@@ -1,5 +1,5 @@
 /**
- * Explains a filter's verdict on a record by giving the truth of every node (docs/contract/laser-filter.md §6).
+ * Explains a filter's verdict on a record by giving the truth of every node (docs/contract/laser-filter.md §5).
  *
  * The verdict comes from a normal evaluation. The tree is then evaluated again without short-circuiting, so that it
  * also shows the nodes that were skipped. The root's truth can therefore differ from the verdict.

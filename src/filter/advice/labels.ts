@@ -1,5 +1,5 @@
 /**
- * Builds the labels of the nodes in an explanation (docs/contract/laser-filter.md §6). For example:
+ * Builds the labels of the nodes in an explanation (docs/contract/laser-filter.md §5). For example:
  * `after.mode eq "safe"`, `number(amount) gte 12.5`, `header priority gte 2`, `fields.mode is present`,
  * `name glob "a*" ignoring case`.
  *

@@ -1,5 +1,5 @@
 /**
- * Reads the payload of the current record for all filters (docs/contract/laser-filter.md §4 gives the order of the
+ * Reads the payload of the current record for all filters (docs/contract/codecs.md §1 gives the order of the
  * checks).
  *
  * A payload is walked once per codec, however many filters read it. But filters of one codec can disagree on whether a

@@ -4,7 +4,7 @@
  *
  * The program extracts the union of all payload paths and header keys. For each record, the header block is read once
  * and the payload is walked once per codec. Each filter still behaves as if it ran alone
- * (docs/contract/laser-filter.md §4): it validates only as much of the header block as it reads, and if a header test
+ * (docs/contract/codecs.md §1): it validates only as much of the header block as it reads, and if a header test
  * decides, it never notices a broken payload.
  *
  * No code is generated from text, a record that doesn't match allocates nothing, and nothing throws after

@@ -2,7 +2,7 @@
  * The current record of a program: where its bytes are, what has been read so far, and how leaves get at the values.
  *
  * The header block, the content type and the payload (per codec) are each read on first use and only once, however many
- * filters need them. docs/contract/laser-filter.md §4 gives the order of the checks. Bad data is reported as a number,
+ * filters need them. docs/contract/codecs.md §1 gives the order of the checks. Bad data is reported as a number,
  * not thrown.
  *
  * Nothing is allocated per record. Slots are never used after a failed read.
@@ -19,7 +19,7 @@ import type { Unescaper } from './literal-table.js';
 /** Supplies the key `headers` for headers on the tape. It isn't in the record's bytes, so it poses as escaped text. */
 const HEADERS_KEY = { unescaped: new TextEncoder().encode('headers'), unescape: () => 7 } as const;
 
-/** `agdx.ct` codes that name a codec run 0…8 (docs/contract/laser-filter.md §4). */
+/** `agdx.ct` codes that name a codec run 0…8 (docs/contract/codecs.md §1). */
 const CONTENT_TYPE_CODE_MAX = 8;
 
 /** Where and when a record was logged. The time is in microseconds, and 0 if the log has none. A `Frame` fits. */
@@ -211,7 +211,7 @@ export class Texts {
 /** The record can't be evaluated. The reason is in `record.fault`. */
 export const FAULTED = 3;
 
-/** Returns a bit for each `agdx.ct` code that is foreign to the codec (docs/contract/laser-filter.md §4). */
+/** Returns a bit for each `agdx.ct` code that is foreign to the codec (docs/contract/codecs.md §1). */
 function foreignCodes(codec: PayloadCodec): number {
   const own = contentTypesOf(codec);
   return [...CONTENT_TYPE_NAMES].reduce((bits, [code, name]) => (own.includes(name) ? bits : bits | (1 << code)), 0);

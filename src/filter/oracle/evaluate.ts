@@ -1,6 +1,6 @@
 /**
  * The reference evaluator: slow, but easy to check against docs/contract/laser-filter.md §3 and
- * docs/contract/laser-filter.md §4. Explanations use it, and tests use it as the oracle for the fast program.
+ * docs/contract/codecs.md §1. Explanations use it, and tests use it as the oracle for the fast program.
  *
  * It follows the contract step by step: decode the headers that the filter needs, evaluate the tree with header tests
  * first, decode the payload only when a leaf needs it, then apply the policies. The caller supplies decoders and
@@ -64,7 +64,7 @@ import { type ExpressionJudge, expressionJudge } from './evaluate-term.js';
 import type { TermValue } from '../typed-values.js';
 import { type LeafRead, readsBelow, readsOf } from '../term-reads.js';
 
-/** How much of a header block a filter needs (docs/contract/laser-filter.md §4). */
+/** How much of a header block a filter needs (docs/contract/codecs.md §1). */
 export type HeaderNeed = 'all' | 'content_type' | 'nothing';
 
 /** A record as input to the evaluator. */
@@ -234,7 +234,7 @@ export class Evaluator {
     return result;
   }
 
-  /** Applies the policies to a record that can't be evaluated (see the table in docs/contract/laser-filter.md §4). */
+  /** Applies the policies to a record that can't be evaluated (see the table in docs/contract/codecs.md §1). */
   #outcomeOf(reason: Reason): Outcome {
     if (reason === MISSING_SCHEMA_FAULT && this.filter.foreignPolicy === 'pass') return outcome(FAULT, MISSING_SCHEMA);
     if (isDataFault(reason)) return outcome(FAULT, reason);

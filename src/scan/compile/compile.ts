@@ -98,7 +98,7 @@ export class ScanCompiler {
   private readonly kernel: Kernel | undefined;
   /** The writer schemas of this worker. */
   readonly schemaCache: SchemaCache;
-  /** The limits of every scan (docs/contract/laser-filter.md §4). The depth limit is the filter's own. */
+  /** The limits of every scan (docs/contract/codecs.md §1). The depth limit is the filter's own. */
   readonly limits: EvaluationLimits;
 
   /**

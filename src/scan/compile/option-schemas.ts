@@ -1,7 +1,7 @@
 /**
  * Checks the `schema_refs` and `reader_schema` that an entry gives next to its filter
- * (docs/contract/scan-protocol.md §3 "Nothing widens"). An unknown id refuses a scan and is a warning in `validate`, just
- * like an unknown id inside a filter (docs/contract/laser-filter.md §5).
+ * (docs/contract/scan-protocol.md §3 "Nothing widens"). An unknown id refuses a scan and is a warning in `validate`,
+ * just like an unknown id inside a filter (docs/contract/codecs.md §2).
  */
 import { resolveSchema } from '../../codec/codecs.js';
 import { needsSchema } from '../../core/codecs.js';

@@ -1,6 +1,6 @@
 /**
- * The rules for Protobuf payloads (docs/contract/laser-filter.md §5), one by one: what the decoder makes of bytes written by hand, and that
- * the walker finds the same at every path there is.
+ * The rules for Protobuf payloads (docs/contract/codecs.md §2), one by one: what the decoder makes of bytes written by
+ * hand, and that the walker finds the same at every path there is.
  */
 import { describe, expect, it } from 'vitest';
 import { protobufDecoder } from '../../../src/codec/protobuf/decode.js';

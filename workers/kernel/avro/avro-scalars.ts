@@ -1,5 +1,5 @@
 /**
- * Validates and skips consecutive Avro scalars, and reads integers (docs/contract/laser-filter.md §5).
+ * Validates and skips consecutive Avro scalars, and reads integers (docs/contract/codecs.md §2).
  *
  * The skip functions return the address after the last value, or 0 if a value is malformed. `valuesLeft` is then the
  * number of unread values, including that one. Bytes past `end` may be loaded but never affect the result.

@@ -1,5 +1,5 @@
 /**
- * Writes an Avro record, array, map or byte string to the tape, one cell per value (docs/contract/laser-filter.md §5). It
+ * Writes an Avro record, array, map or byte string to the tape, one cell per value (docs/contract/codecs.md §2). It
  * follows the image's type table, which `src/codec/avro/type-table.ts` describes.
  *
  * Invariants: the walk has validated the bytes with the same image, so lengths, counts and indexes are trusted. There is

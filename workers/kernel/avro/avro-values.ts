@@ -1,5 +1,5 @@
 /**
- * Stores validated Avro values in slots and tape cells (docs/contract/laser-filter.md §5). The slot of an array or object
+ * Stores validated Avro values in slots and tape cells (docs/contract/codecs.md §2). The slot of an array or object
  * keeps its entry of the type table in its low word, so that it can be written to the tape later.
  */
 import { BOOLEAN, FLOAT, LONG, nameAt, STRING } from './avro-image';

@@ -1,5 +1,5 @@
 /**
- * Detects duplicate keys in the small CBOR maps that are open during a walk (docs/contract/laser-filter.md §5).
+ * Detects duplicate keys in the small CBOR maps that are open during a walk (docs/contract/codecs.md §2).
  *
  * Each nesting level has a hash table with linear probing. A cell holds a key's address and the stamp of its map.
  * Stamps are unique, even across walks, so the table doesn't need clearing between maps.

@@ -1,5 +1,5 @@
 /**
- * Writes a CBOR array, map or byte string to the tape, one cell per value (docs/contract/laser-filter.md §5).
+ * Writes a CBOR array, map or byte string to the tape, one cell per value (docs/contract/codecs.md §2).
  *
  * Invariants: the walk has validated the bytes, so lengths and counts are trusted. There is at most one cell per byte.
  */

@@ -1,5 +1,5 @@
 /**
- * Stores validated CBOR items in slots (docs/contract/laser-filter.md §5). Integers are exact to 64 bits, all floats
+ * Stores validated CBOR items in slots (docs/contract/codecs.md §2). Integers are exact to 64 bits, all floats
  * become doubles, and byte strings become arrays.
  */
 import { argumentAt, ARRAY, BYTES, contentAt, MAP, NEGATIVE, SIMPLE, TEXT } from './cbor-heads';

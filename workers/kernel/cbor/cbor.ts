@@ -1,6 +1,6 @@
 /**
  * The kernel's CBOR walker. It reads a payload once, validates all of it, and fills the slots of the wanted paths
- * (docs/contract/laser-filter.md §5).
+ * (docs/contract/codecs.md §2).
  *
  * Invariants: bytes past the payload may be loaded but never affect the result. The walk is a single loop with one
  * stack entry per nesting level. It reports the first error in reading order: a duplicate key comes before its value,

@@ -1,6 +1,6 @@
 /**
  * Stage one of the JSON kernel. It validates a whole payload in blocks of 64 bytes and records where its structural
- * characters are (docs/contract/laser-filter.md §5).
+ * characters are (docs/contract/codecs.md §2).
  *
  * Each block is turned into bitmaps, with bit `i` for byte `i`, and the grammar becomes a few bit operations. "A is
  * followed by B" is a shift by one, plus an addition that carries across white space. For example, the bits after keys

@@ -1,6 +1,6 @@
 /**
  * Decodes the escapes of valid JSON strings (RFC 8259 §7), which never makes them longer. Keys are compared in decoded
- * form too (docs/contract/laser-filter.md §5). For example, `"\u0061"` is the key `a`.
+ * form too (docs/contract/codecs.md §2). For example, `"\u0061"` is the key `a`.
  */
 import { hexUnit } from './json-escapes';
 import { JSON_TEXT_AT, WINDOW_AT } from '../layout';

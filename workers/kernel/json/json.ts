@@ -1,5 +1,5 @@
 /**
- * The entry point of the JSON kernel (docs/contract/laser-filter.md §5). For each payload in a batch, it validates the
+ * The entry point of the JSON kernel (docs/contract/codecs.md §2). For each payload in a batch, it validates the
  * bytes (`json-bitmaps.ts`) and fills the slots (`json-values.ts`).
  */
 import { FRAME_ROWS, FRAMES_AT, WINDOW_AT } from '../layout';

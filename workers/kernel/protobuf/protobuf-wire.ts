@@ -1,6 +1,6 @@
 /**
  * Reads the less common parts of Protobuf's wire format: multi-byte varints, packed elements and unknown fields
- * (docs/contract/laser-filter.md §5).
+ * (docs/contract/codecs.md §2).
  *
  * Up to 16 bytes past a limit may be loaded, but they never affect the result.
  */

@@ -1,6 +1,6 @@
 /**
  * The kernel's Protobuf walker. It reads a message once, validates all of it, and fills the slots of the wanted paths
- * (docs/contract/laser-filter.md §5).
+ * (docs/contract/codecs.md §2).
  *
  * A value is skipped first and checked against the limit at the next field. Fewer than 64 bytes past the payload may
  * therefore be loaded, but the payload is then reported as malformed whatever they contain.

@@ -16,7 +16,7 @@ import { scalarOf } from './lower.js';
 import { shown } from '../filter-reader.js';
 import type { Comparison, LeafNode, ScalarLiteral, TextMatch } from './tree.js';
 
-/** The reserved header keys. Both have integer values (docs/contract/laser-filter.md §4). */
+/** The reserved header keys. Both have integer values (docs/contract/codecs.md §1). */
 export const RESERVED_KEYS: readonly string[] = [CONTENT_TYPE_KEY, SCHEMA_ID_KEY];
 
 /** Calls `warn` with each warning about one leaf. */
