@@ -104,7 +104,7 @@ const MAY_IMPORT: Record<string, readonly string[]> = {
   client: ['wire', 'filter'],
   console: ['client'],
   guard: ['wire', 'segment', 'codec', 'filter', 'scan'],
-  build: ['config'],
+  build: ['config', 'filter'],
   workers: ['wire', 'segment', 'codec', 'filter', 'source', 'scan', 'column-cache'],
 };
 
@@ -195,9 +195,9 @@ const FILTER_PARTS: Record<string, readonly string[]> = {
   dialect: ['advice/'],
 };
 
-/** The shared files: the tree and its paths, comparisons, and the rules for terms, schemas, text and patterns. */
+/** The shared files: the tree and its paths, comparisons, and the rules for terms, functions, schemas, text and patterns. */
 const FILTER_SHARED =
-  /\/(ir|paths|compare|requirement|typed-values|listed-schemas|text\/[a-z0-9-]+|(coerce|term)(-[a-z]+)?)\.ts$/;
+  /\/(ir|paths|compare|requirement|typed-values|listed-schemas|(text|functions)\/[a-z0-9-]+|(coerce|term)(-[a-z]+)?)\.ts$/;
 
 /** The files that nothing imports: programs, exports, declarations, and what is loaded by its URL. */
 const ENTRY_POINTS = [
@@ -330,7 +330,8 @@ describe('the import table', () => {
 
   it('keeps the parts of src/filter apart', () => {
     const prefix = 'src/filter/';
-    const partOf = (path: string): string => /^src\/filter\/(?!text\/)([^/]+)\//.exec(path)?.[1] ?? 'shared';
+    const partOf = (path: string): string =>
+      /^src\/filter\/(?!text\/|functions\/)([^/]+)\//.exec(path)?.[1] ?? 'shared';
     const files = source.filter(({ path }) => path.startsWith(prefix));
     expect(new Set(files.map(({ path }) => partOf(path)))).toEqual(new Set(Object.keys(FILTER_PARTS)));
     const faults = files.flatMap((file) => {

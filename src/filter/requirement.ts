@@ -84,8 +84,10 @@ function textsOfTerm(term: Term): RequiredText[] {
       return textsIn(term.item, term.among);
     case 'in':
       return textsIn(term.of, [term.item]);
-    case 'text':
-      return textsIn(term.of, [term.part], term.kind);
+    case 'call': {
+      const { textTest } = term.callee;
+      return textTest === undefined ? [] : textsIn(term.args[0]!, [term.args[1]!], textTest);
+    }
     default:
       return [];
   }

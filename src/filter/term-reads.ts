@@ -6,6 +6,7 @@
  * for presence or null reads nothing, because encryption changes neither.
  */
 import type { ValueRead } from '../codec/schema-source.js';
+import { parametersAt } from './functions/call.js';
 import { forEachLeaf, type Leaf, type Predicate, type ValueLeaf } from './ir.js';
 import { type ExpressionLeaf, operandsOf, type Term } from './term.js';
 
@@ -74,8 +75,11 @@ function readsOfExpression({ inputs, term: whole }: ExpressionLeaf): LeafRead[] 
         variables[term.level] = inside(read(term.of, false), null);
         return void read(term.where, true);
       case 'has':
-      case 'size':
         return void read(term.of, false);
+      case 'call':
+        for (const [at, arg] of term.args.entries())
+          read(arg, !parametersAt(term.overloads, at).some(({ onlyCounts }) => onlyCounts));
+        return undefined;
       default: {
         const operands = operandsOf(term);
         const testsNull =

@@ -1,6 +1,11 @@
 /** Reads and prints the times and durations of expressions, to the nanosecond (docs/contract/expressions.md). */
 import { CONVERTED_TEXT_MAX } from '../core/limits/expression-limits.js';
-import type { Nanos } from './term.js';
+
+/** A time in nanoseconds since 1970, or a duration in nanoseconds. */
+export interface Nanos {
+  readonly kind: 'time' | 'duration';
+  readonly nanos: bigint;
+}
 
 export const SECOND_NANOS = 1_000_000_000n;
 

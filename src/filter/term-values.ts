@@ -1,20 +1,19 @@
 /**
- * The rules of expressions for values that are not containers: order, arithmetic and conversions
+ * The rules of expressions for values that are not containers: order, arithmetic, and numbers as text
  * (docs/contract/expressions.md). Both evaluators follow them.
  *
  * A function here returns undefined where the term is a *mismatch*. The caller deals with null first.
  */
-import {
-  CALL_WORK,
-  CONVERTED_TEXT_MAX,
-  EXPRESSION_WORK_MAX,
-  PATTERN_SEARCHES_MAX,
-} from '../core/limits/expression-limits.js';
-import type { Meaning } from '../core/record/meaning.js';
+import { CONVERTED_TEXT_MAX } from '../core/limits/expression-limits.js';
 import { compareByCodePoint } from '../core/text-order.js';
 import { asScaled, isScaled, type Scaled, scaledOf, scaledText, unitsAt } from './term-decimals.js';
-import { nanosOf, nanosText, parseDuration, parseTime, SECOND_NANOS, secondsOf, timeOfCount } from './term-times.js';
-import type { Arithmetic, Constant, Conversion, Nanos, Relation, Term } from './term.js';
+import { type Nanos, nanosOf, nanosText } from './term-times.js';
+
+/** A `bigint` is an integer and a `number` is a double. */
+export type Constant = null | boolean | bigint | number | string | Uint8Array | Nanos;
+
+export type Relation = 'eq' | 'ne' | 'lt' | 'lte' | 'gt' | 'gte';
+export type Arithmetic = 'add' | 'subtract' | 'multiply' | 'divide' | 'remainder';
 
 /** A value that is neither null nor a container. */
 export type Atom = Literal | Scaled;
@@ -54,7 +53,8 @@ function orderDecimals(a: bigint | number | Scaled, b: bigint | number | Scaled)
   return orderAtoms(unitsAt(left, scale), unitsAt(right, scale));
 }
 
-function doubleOf(value: bigint | number | Scaled): number {
+/** The nearest double. */
+export function doubleOf(value: bigint | number | Scaled): number {
   return Number(isScaled(value) ? scaledText(value) : value);
 }
 
@@ -76,7 +76,7 @@ export function relationHolds(op: Relation, order: number): boolean {
   }
 }
 
-/** Only a decimal gives a decimal, so constants give a constant. The same holds for `convert`. */
+/** Only a decimal gives a decimal, so constants give a constant. */
 export function calculate(op: Arithmetic, a: Literal, b: Literal): Literal | undefined;
 export function calculate(op: Arithmetic, a: Atom, b: Atom): Atom | undefined;
 export function calculate(op: Arithmetic, a: Atom, b: Atom): Atom | undefined {
@@ -106,7 +106,8 @@ function calculateIntegers(op: Arithmetic, a: bigint, b: bigint): bigint | numbe
   }
 }
 
-function within(integer: bigint | undefined, min = INT_MIN, max = UINT_MAX): bigint | undefined {
+/** Returns the integer if it is in the range, which includes both ends. */
+export function within(integer: bigint | undefined, min: bigint = INT_MIN, max: bigint = UINT_MAX): bigint | undefined {
   return integer === undefined || integer < min || integer > max ? undefined : integer;
 }
 
@@ -138,88 +139,23 @@ function calculateNanos(op: Arithmetic, a: Nanos, b: Nanos): Nanos | undefined {
   return undefined;
 }
 
-/** The kind of typed integer that a conversion takes by its meaning. It takes the others as numbers. */
-export function wantedMeaning(to: Conversion): Meaning['kind'] | undefined {
-  if (to === 'string' || to === 'lowerAscii') return 'enum';
-  return to === 'duration' ? 'span' : to.startsWith('timestamp') ? 'time' : undefined;
+/** Prints a value as `string` does. */
+export function atomText(value: Exclude<Atom, Uint8Array>): string {
+  if (isScaled(value)) return scaledText(value);
+  return isNanos(value) ? nanosText(value) : String(value);
 }
 
-function convertDecimal(to: Conversion, value: Scaled): Atom | undefined {
-  if (to === 'string') return scaledText(value);
-  if (to === 'negate') return scaledOf(-value.units, value.scale);
-  // As for a double, `uint` takes nothing below 0.
-  const isCut = to === 'int' || (to === 'uint' && value.units >= 0n);
-  return convert(to, isCut ? unitsAt(value, 0) : doubleOf(value));
-}
-
-export function convert(to: Conversion, value: Literal): Literal | undefined;
-export function convert(to: Conversion, value: Atom): Atom | undefined;
-export function convert(to: Conversion, value: Atom): Atom | undefined {
-  if (isScaled(value)) return convertDecimal(to, value);
-  switch (to) {
-    case 'negate':
-      return typeof value === 'bigint' ? within(-value) : typeof value === 'number' ? -value : undefined;
-    case 'int':
-      if (isNanos(value)) return value.kind === 'time' ? secondsOf(value.nanos) : undefined;
-      // CEL excludes the double −2^63, because smaller numbers round to it.
-      return value === Number(INT_MIN) ? undefined : within(integerOf(value), INT_MIN, INT_MAX);
-    case 'uint':
-      return typeof value === 'number' && value < 0 ? undefined : within(integerOf(value), 0n);
-    case 'double':
-      return isNumber(value) ? Number(value) : typeof value === 'string' ? parseDouble(value) : undefined;
-    case 'string':
-      return isNanos(value) ? nanosText(value) : value instanceof Uint8Array ? undefined : String(value);
-    case 'timestamp':
-      if (typeof value === 'string') return parseTime(value);
-      if (typeof value === 'bigint') return nanosOf('time', value * SECOND_NANOS);
-      return asTime(value);
-    case 'timestamp UTC':
-      return typeof value === 'string' ? (parseTime(value) ?? parseTime(`${value}Z`)) : asTime(value);
-    case 'timestamp s':
-    case 'timestamp ms':
-    case 'timestamp us':
-    case 'timestamp ns':
-      return isNumber(value) ? timeOfCount(value, to.slice('timestamp '.length)) : asTime(value);
-    case 'duration':
-      if (typeof value === 'string') return parseDuration(value);
-      return isNanos(value) && value.kind === 'duration' ? value : undefined;
-    case 'lowerAscii':
-      return typeof value === 'string' ? value.replaceAll(/[A-Z]+/g, (upper) => upper.toLowerCase()) : undefined;
-    case 'hex':
-      return value instanceof Uint8Array ? Buffer.from(value).toString('hex') : undefined;
-    case 'bigEndian':
-      if (!(value instanceof Uint8Array) || value.length === 0 || value.length > 8) return undefined;
-      return BigInt.asIntN(8 * value.length, BigInt(`0x${Buffer.from(value).toString('hex')}`));
-  }
-}
-
-function asTime(value: Atom): Nanos | undefined {
-  return isNanos(value) && value.kind === 'time' ? value : undefined;
-}
-
-function integerOf(value: Atom): bigint | undefined {
-  if (typeof value === 'bigint') return value;
-  if (typeof value === 'number') return Number.isFinite(value) ? BigInt(Math.trunc(value)) : undefined;
-  if (typeof value !== 'string' || value.length > CONVERTED_TEXT_MAX) return undefined;
-  return /^[+-]?\d+$/.test(value) ? BigInt(value) : undefined;
+/** Reads decimal digits with an optional sign. The result may have more than 64 bits. */
+export function parseInteger(text: string): bigint | undefined {
+  return text.length <= CONVERTED_TEXT_MAX && /^[+-]?\d+$/.test(text) ? BigInt(text) : undefined;
 }
 
 /** Reads a decimal number that a double can hold, or `NaN`, `Inf` or `Infinity` in any case. */
-function parseDouble(text: string): number | undefined {
+export function parseDouble(text: string): number | undefined {
   if (/^[+-]?(?:\d+(?:\.\d*)?|\.\d+)(?:e[+-]?\d+)?$/i.test(text)) {
     const value = Number(text);
     return Number.isFinite(value) ? value : undefined;
   }
   if (/^[+-]?inf(?:inity)?$/i.test(text)) return text.startsWith('-') ? -Infinity : Infinity;
   return /^nan$/i.test(text) ? NaN : undefined;
-}
-
-/** The work that a term costs before it is evaluated. */
-export function callWork(term: Term): number {
-  return CALL_WORK[term.term === 'convert' ? term.to.split(' ')[0]! : term.term] ?? 0;
-}
-
-/** The work of one `matches` on a text of `bytes`, for a pattern that reads at most `subjectBytesMax`. */
-export function patternWork(bytes: number, subjectBytesMax: number): number {
-  return Math.floor((bytes * (EXPRESSION_WORK_MAX / PATTERN_SEARCHES_MAX)) / subjectBytesMax);
 }

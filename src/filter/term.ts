@@ -15,9 +15,11 @@
  * is not a boolean is a *mismatch*.
  *
  * A fault is not an error: nothing absorbs it. `core/limits/expression-limits.ts` says how work is counted.
- * `term-values.ts` has the rules for values that are not containers.
+ * `term-values.ts` has the rules for values that are not containers, and `functions/` declares the functions.
  */
 import type { Path } from '../core/record/path.js';
+import type { Call } from './functions/call.js';
+import type { Arithmetic, Constant, Relation } from './term-values.js';
 
 /**
  * The record's own data. `key` is text if it is UTF-8, bytes if not, and null if the record has none. `offset` is an
@@ -49,33 +51,7 @@ export interface SearchInput {
   readonly workMax: number;
 }
 
-/** A time in nanoseconds since 1970, or a duration in nanoseconds. */
-export interface Nanos {
-  readonly kind: 'time' | 'duration';
-  readonly nanos: bigint;
-}
-
-/** A `bigint` is an integer and a `number` is a double. */
-export type Constant = null | boolean | bigint | number | string | Uint8Array | Nanos;
-
-export type Relation = 'eq' | 'ne' | 'lt' | 'lte' | 'gt' | 'gte';
-export type Arithmetic = 'add' | 'subtract' | 'multiply' | 'divide' | 'remainder';
 export type Quantifier = 'exists' | 'all' | 'exists_one';
-/** The second argument of `timestamp`: the unit of a number, or the zone of a text that has none. */
-export type TimeForm = 's' | 'ms' | 'us' | 'ns' | 'UTC';
-/** Functions of one value. A list or an object is a mismatch. `hex` and `bigEndian` take bytes. */
-export type Conversion =
-  | 'negate'
-  | 'int'
-  | 'uint'
-  | 'double'
-  | 'string'
-  | 'timestamp'
-  | `timestamp ${TimeForm}`
-  | 'duration'
-  | 'lowerAscii'
-  | 'hex'
-  | 'bigEndian';
 
 export type Term =
   | { readonly term: 'constant'; readonly value: Constant }
@@ -89,20 +65,13 @@ export type Term =
   | { readonly term: 'member'; readonly of: Term; readonly key: Term }
   /** Whether a value is an object with this key. */
   | { readonly term: 'has'; readonly of: Term; readonly key: string }
-  /** The code points of a text, or the length of bytes, a list or an object. */
-  | { readonly term: 'size'; readonly of: Term }
-  /**
-   * The value of the JSON in a text. Bad JSON is a mismatch. Nesting over `EMBEDDED_JSON_DEPTH_MAX` is a `too_deep`
-   * fault.
-   */
-  | { readonly term: 'json'; readonly of: Term }
   /**
    * The bytes of a text, or of a list of integers from 0 to 255, which is how payloads hold bytes. Every other value
    * stays as it is.
    */
   | { readonly term: 'bytes'; readonly of: Term }
-  /** With `printsJson`, which only `string` has, a list or an object gives its JSON text. */
-  | { readonly term: 'convert'; readonly to: Conversion; readonly of: Term; readonly printsJson?: boolean }
+  /** A declared function. `args` are its arguments without the words. */
+  | ({ readonly term: 'call'; readonly args: readonly Term[] } & Call)
   | { readonly term: 'arithmetic'; readonly op: Arithmetic; readonly left: Term; readonly right: Term }
   /**
    * `eq` and `ne` take all values: different types are unequal, numbers compare by exact value, containers deeply. The
@@ -113,8 +82,6 @@ export type Term =
   | { readonly term: 'in'; readonly item: Term; readonly of: Term }
   /** Whether `item` equals one of `among`. All of them are evaluated, so an error in any is the result. */
   | { readonly term: 'among'; readonly item: Term; readonly among: readonly Term[] }
-  /** Takes two texts. */
-  | { readonly term: 'text'; readonly kind: 'prefix' | 'suffix' | 'contains'; readonly of: Term; readonly part: Term }
   /** Takes a text. The pattern is in the regex engine's syntax; a text over its bound is a `too_large` fault. */
   | { readonly term: 'matches'; readonly of: Term; readonly pattern: string }
   | { readonly term: 'not'; readonly of: Term }
@@ -137,6 +104,8 @@ export type Term =
       readonly of: Term;
       readonly where: Term;
     };
+
+export type TermOf<Name extends Term['term']> = Term & { readonly term: Name };
 
 /**
  * A condition over any number of inputs, which are distinct. If one of them is a field, the payload is read
@@ -179,8 +148,8 @@ export function operandsOf(term: Term): readonly Term[] {
       return [term.item, term.of];
     case 'among':
       return [term.item, ...term.among];
-    case 'text':
-      return [term.of, term.part];
+    case 'call':
+      return term.args;
     case 'and':
     case 'or':
       return term.operands;

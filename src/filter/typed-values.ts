@@ -5,9 +5,8 @@
 import { plainOf, type PlainValue, Typed, unwrapped, type Value } from '../codec/value.js';
 import { DECIMAL_BYTES_MAX, MESSAGE_SECONDS_MAX } from '../core/record/meaning.js';
 import { isScaled, type Scaled, scaledOf, scaledText, unitsOf } from './term-decimals.js';
-import { nanosOf, nanosText, SECOND_NANOS } from './term-times.js';
+import { type Nanos, nanosOf, nanosText, SECOND_NANOS } from './term-times.js';
 import { type Atom, isNanos, orderAtoms } from './term-values.js';
-import type { Nanos } from './term.js';
 
 const DAY_NANOS = 86_400n * SECOND_NANOS;
 
@@ -53,6 +52,10 @@ export type Reading = PlainValue | Atom;
 
 export function isAtom(value: Reading): value is Atom {
   return value !== null && !Array.isArray(value) && !(value instanceof Map);
+}
+
+export function isContainer(value: unknown): value is Value[] | Map<string, Value> {
+  return Array.isArray(value) || value instanceof Map;
 }
 
 function areAlike(a: Reading, b: Reading): boolean {

@@ -1,9 +1,9 @@
 /** Asks the service what is wrong with a filter, and places its answer in the text. */
 import { ServiceError, type Winnow } from '../../client/client.js';
+import { OFFERED_FUNCTIONS } from '../cel/functions.js';
 import { indexOfByte, tokensOf } from '../cel/tokens.js';
 import type { Place } from '../parts/place.js';
 import { errorOf } from '../parts/use-load.js';
-import { CALLS } from './suggestions.js';
 
 export interface Finding {
   /** `unchecked` says nothing about the text, so it has no `mark`. */
@@ -37,7 +37,7 @@ function placed(level: Finding['level'], message: string, text: string, position
   const [, capital, meant] = /(?:(D)|; d)id you mean `(.+)`\?$/.exec(message) ?? [];
   if (meant === undefined) return { level, message, mark };
   // A sentence of its own suggests a function or the whole filter. A clause suggests a field or an enum's value.
-  if (capital && !CALLS.some(([call]) => call.startsWith(`${meant}(`))) return { level, message, mark, fixed: meant };
+  if (capital && !OFFERED_FUNCTIONS.some(({ name }) => name === meant)) return { level, message, mark, fixed: meant };
   const word = token.kind === 'string' ? `"${meant}"` : meant;
   const fixed = /^\w+$/.test(meant) ? text.slice(0, token.from) + word + text.slice(token.to) : undefined;
   return { level, message, mark, fixed };

@@ -1,5 +1,16 @@
 /** Says what could be typed next in a filter: a field, an operator, a value or a function. */
 import { type KnownField, typesOf } from '../cel/fields.js';
+import { OFFERED_FUNCTIONS } from '../cel/functions.js';
+import {
+  awaitsOperand,
+  begunPathFrom,
+  comparedField,
+  lastSubject,
+  loopsIn,
+  mayEndCondition,
+  mayGrow,
+  type Stretch,
+} from '../cel/half-typed.js';
 import { type Token, tokensOf } from '../cel/tokens.js';
 import { countText } from '../parts/format.js';
 
@@ -14,35 +25,11 @@ export interface Suggestion {
   readonly after?: string;
 }
 
-/** `|` is where the caret goes. A method names the types that it is offered for. */
-export const CALLS: readonly (readonly [call: string, hint: string, types?: string])[] = [
-  ['has(|)', 'the field is there'],
-  ['search("|")', 'a text anywhere in the record'],
-  ['size(|)', 'the length of a text or list'],
-  ['int(|)', 'a text as an integer'],
-  ['uint(|)', 'a text as an unsigned integer'],
-  ['double(|)', 'a text as a number'],
-  ['string(|)', 'a value as text'],
-  ['timestamp(|)', 'a time, such as "2026-01-31T08:00:00Z"'],
-  ['duration("|")', 'such as "1h30m"'],
-  ['json(|)', 'the JSON in a text'],
-  ['hex(|)', 'bytes as hex digits'],
-  ['bigEndian(|)', 'bytes as an integer'],
-  ['decoded(record.key)|', 'a key in Avro or Protobuf'],
-  ['dyn(|)', 'a value whose type is not checked'],
-  ['contains("|")', 'has this text', 'string'],
-  ['startsWith("|")', 'begins with this text', 'string'],
-  ['endsWith("|")', 'ends with this text', 'string'],
-  ['matches(r"|")', 'a regular expression', 'string'],
-  ['lowerAscii()|', 'in lower case', 'string'],
-  ['exists(x, |)', 'true for some element', 'list map'],
-  ['all(x, |)', 'true for each element', 'list map'],
-  ['exists_one(x, |)', 'true for exactly one element', 'list map'],
-];
-
 const EQUALITIES = { '==': 'is', '!=': 'is not', in: 'is one of' };
 const ORDERS = { '>': 'is more than', '>=': 'is at least', '<': 'is less than', '<=': 'is at most' };
 const JOINS = { '&&': 'and', '||': 'or' };
+
+const ORDERED_TYPES: ReadonlySet<string> = new Set(['int', 'double', 'decimal', 'timestamp', 'duration']);
 
 const RECORD_FIELDS: readonly KnownField[] = Object.entries({
   key: 'string',
@@ -53,63 +40,88 @@ const RECORD_FIELDS: readonly KnownField[] = Object.entries({
   schema_id: 'int',
 }).map(([name, type]) => ({ path: `record.${name}`, schema_types: [type] }));
 
-/** The patterns below read one character for each token. Any other operator is its own first character. */
-const SHAPES: Readonly<Record<string, string>> = { name: 'n', string: 's', number: '1', keyword: 'k', other: '?' };
-const OPERATOR_SHAPES: Readonly<Record<string, string>> = { '!=': '=', in: 'i' };
-const PATH = String.raw`n(?:\(n\.n\))?(?:\.n|\[[s1]\])*`;
-const LOOP = new RegExp(String.raw`(${PATH})\.n\(n,`, 'g');
-const BEFORE_VALUE = new RegExp(String.raw`(${PATH})(=|i|i\[(?:-?[s1k],)*)$`);
-const WHOLE_PATH = new RegExp(`${PATH}$`);
-const BEGUN_PATH = new RegExp(String.raw`(?<![n.s1k)\]])${PATH}(?:\.|\[s?)?$`);
-
-/** The patterns take quadratic time, and what is further back hardly tells what comes next. */
+/** What is further back hardly tells what comes next, and each loop in it adds to the fields. */
 const TOKENS_MAX = 200;
+
+/** All that is before the caret. */
+interface Typed {
+  readonly text: string;
+  readonly tokens: readonly Token[];
+  /** The last token, if no space follows it. */
+  readonly touched: Token | undefined;
+  /** The same, if it is a word, a number or a string that isn't finished. */
+  readonly word: Token | undefined;
+  /** By their paths. */
+  readonly fields: ReadonlyMap<string, KnownField>;
+}
 
 /** `text` is all that is before the caret. The best suggestion comes first. */
 export function suggestionsAfter(text: string, sampled: readonly KnownField[]): Suggestion[] {
   const tokens = tokensOf(text).slice(-TOKENS_MAX);
   const last = tokens.at(-1);
   if (last?.kind === 'comment') return [];
-  const shape = tokens.map(shapeOf).join('');
-  const written = (at: number, part: string): string => text.slice(tokens[at]!.from, tokens[at + part.length - 1]!.to);
-  const fields = new Map([...sampled, ...RECORD_FIELDS, ...sampled].map((field) => [field.path, field]));
-  for (const { 0: loop, 1: list, index } of shape.matchAll(LOOP)) {
-    const [owner, variable] = [`${written(index, list!)}[`, tokens[index + loop.length - 2]!.text];
-    for (const [path, field] of Array.from(fields))
-      if (path.startsWith(owner)) fields.set(variable + path.slice(path.indexOf(']', owner.length) + 1), field);
-  }
-  const operands = (from: number): Suggestion[] => [
-    ...Array.from(fields, ([label, field]) => ({ label, detail: typesOf(field).join(', '), from })),
-    ...callsOf(from),
-  ];
-
-  const isTouched = last?.to === text.length;
-  const isInWord = isTouched && (last.isOpen || /[n1k]$/.test(shape));
-  const from = isInWord ? last.from : text.length;
-  const found: Suggestion[][] = [];
-  const compared = BEFORE_VALUE.exec(isInWord ? shape.slice(0, -1) : shape);
-  if (compared !== null && !(isTouched && last.text === 'in')) {
-    const values = valuesOf(fields.get(written(compared.index, compared[1]!)), from);
-    const inList = (one: Suggestion): Suggestion => ({ ...one, before: `[${one.label}`, after: ']' });
-    found.push(matching(compared[2] === 'i' ? values.map(inList) : values, text));
-  }
-  const begun = isTouched && (last.kind !== 'string' || last.isOpen) ? BEGUN_PATH.exec(shape) : null;
-  if (begun !== null) {
-    found.push(matching(operands(tokens[begun.index]!.from), text));
-    const owner = text[from - 1] === '.' ? fields.get(text.slice(tokens[begun.index]!.from, from - 1)) : undefined;
-    if (owner !== undefined) found.push(matching(callsOf(from, owner), text));
-  } else if (/(?:^|[&|!(]|\(n,)$/.test(shape)) found.push(operands(from));
-  else if (last !== undefined && !isTouched) {
-    const path = WHOLE_PATH.exec(shape);
-    const field = path === null ? undefined : fields.get(written(path.index, path[0]));
-    if (field !== undefined && shape[path!.index - 1] !== '=') found.push(operatorsOf(field, last.to));
-    else if (/[=<>(i].*[ns1k)\]]$/.test(shape)) found.push(marksOf(JOINS, last.to));
-  }
-  return found.flat();
+  const touched = last?.to === text.length ? last : undefined;
+  const word = touched !== undefined && mayGrow(touched) ? touched : undefined;
+  const typed: Typed = { text, tokens, touched, word, fields: fieldsIn(text, tokens, sampled) };
+  return [...valuesToCompare(typed), ...waysToGoOn(typed)];
 }
 
-function shapeOf({ kind, text }: Token): string {
-  return (kind === 'name' ? undefined : OPERATOR_SHAPES[text]) ?? SHAPES[kind] ?? text[0]!;
+/** The sample's fields, the record's own, and those of each loop's variable: `i.sku` for `items[0].sku`. */
+function fieldsIn(text: string, tokens: readonly Token[], sampled: readonly KnownField[]): Map<string, KnownField> {
+  const fields = new Map(sampled.map((field) => [field.path, field]));
+  for (const field of RECORD_FIELDS) if (!fields.has(field.path)) fields.set(field.path, field);
+  for (const { list, variable } of loopsIn(tokens)) {
+    const opening = `${text.slice(list.from, list.to)}[`;
+    for (const [path, field] of Array.from(fields)) {
+      if (!path.startsWith(opening)) continue;
+      const afterIndex = path.slice(path.indexOf(']', opening.length) + 1);
+      fields.set(variable + afterIndex, field);
+    }
+  }
+  return fields;
+}
+
+function fieldAt({ text, fields }: Typed, place: Stretch | undefined): KnownField | undefined {
+  return place && fields.get(text.slice(place.from, place.to));
+}
+
+/** After `status ==` or `status in [`, the values that the field is known to have. */
+function valuesToCompare(typed: Typed): Suggestion[] {
+  const { text, tokens, touched, word } = typed;
+  const compared = comparedField(word === undefined ? tokens : tokens.slice(0, -1));
+  // Without a space, `in` may be the start of a name.
+  if (compared === undefined || touched?.text === 'in') return [];
+  const values = valuesOf(fieldAt(typed, compared), word?.from ?? text.length);
+  const inList = (one: Suggestion): Suggestion => ({ ...one, before: `[${one.label}`, after: ']' });
+  return matching(compared.needsList ? values.map(inList) : values, text);
+}
+
+/** The rest of a path, or a new operand, or else an operator. */
+function waysToGoOn(typed: Typed): Suggestion[] {
+  const { text, tokens, touched } = typed;
+  const isAfterString = touched?.kind === 'string' && !touched.isOpen;
+  const pathFrom = touched === undefined || isAfterString ? undefined : begunPathFrom(tokens);
+  if (pathFrom !== undefined)
+    return matching(operandsAt(pathFrom, typed), text).concat(methodsAfterDot(pathFrom, typed));
+  if (awaitsOperand(tokens)) return operandsAt(text.length, typed);
+  if (touched !== undefined) return [];
+  const from = tokens.at(-1)!.to;
+  const subject = fieldAt(typed, lastSubject(tokens));
+  if (subject !== undefined) return operatorsOf(subject, from);
+  return mayEndCondition(tokens) ? marksOf(JOINS, from) : [];
+}
+
+function operandsAt(from: number, { fields }: Typed): Suggestion[] {
+  const paths = Array.from(fields, ([label, field]) => ({ label, detail: typesOf(field).join(', '), from }));
+  return [...paths, ...callsOf(from)];
+}
+
+/** For `name.` or `name.sta`, the methods of `name`. */
+function methodsAfterDot(pathFrom: number, typed: Typed): Suggestion[] {
+  const { text, word } = typed;
+  const from = word?.from ?? text.length;
+  const owner = text[from - 1] === '.' ? fieldAt(typed, { from: pathFrom, to: from - 1 }) : undefined;
+  return owner === undefined ? [] : matching(callsOf(from, owner), text);
 }
 
 /** Keeps those that have what is typed, in any case. Those that begin with it come first. */
@@ -121,11 +133,12 @@ function matching(suggestions: readonly Suggestion[], text: string): Suggestion[
 
 /** The methods of `owner`, or else the functions. */
 function callsOf(from: number, owner?: KnownField): Suggestion[] {
-  const fits = (types?: string): boolean =>
-    owner === undefined ? types === undefined : typesOf(owner).some((type) => types?.includes(type));
-  return CALLS.filter(([, , types]) => fits(types)).map(([call, detail]) => {
+  const offered = OFFERED_FUNCTIONS.filter(({ of }) =>
+    owner === undefined ? of === undefined : typesOf(owner).some((type) => of?.includes(type)),
+  );
+  return offered.map(({ name, description, call }) => {
     const [before = '', after = ''] = call.split('|');
-    return { label: call.replace(/\(.*/, '()'), detail, from, before, after };
+    return { label: `${name}()`, detail: description, from, before, after };
   });
 }
 
@@ -134,11 +147,11 @@ function marksOf(marks: Readonly<Record<string, string>>, from: number): Suggest
 }
 
 function operatorsOf(field: KnownField, from: number): Suggestion[] {
-  const types = typesOf(field).join();
-  const isOrdered = /int|double|decimal|timestamp|duration/.test(types);
+  const types = typesOf(field);
+  const isOrdered = types.some((type) => ORDERED_TYPES.has(type));
   const marks = { ...EQUALITIES, ...(isOrdered && ORDERS), ...(types.includes('bool') && JOINS) };
   const methods = callsOf(from, field).map((one) => ({ ...one, label: `.${one.label}`, before: `.${one.before}` }));
-  return /^(?:list|map)/.test(types) ? methods : [...marksOf(marks, from), ...methods];
+  return types[0] === 'list' || types[0] === 'map' ? methods : [...marksOf(marks, from), ...methods];
 }
 
 function valuesOf(field: KnownField | undefined, from: number): Suggestion[] {

@@ -7,11 +7,11 @@
  * - Each evaluated term costs `TERM_WORK`, plus the size of its result: 1 for each byte of a text or of bytes, and
  *   `ENTRY_WORK` for each element of a list or `MEMBER_WORK` for each member of an object.
  * - Testing two lists or two objects for equality costs the size of both and of all keys and values in them, up front.
- * - A function in `CALL_WORK` costs that much more, up front.
+ * - A function costs what its declaration says (filter/functions/), up front.
  * - `has` costs the size of its key.
  * - `in` over a list costs the size of each text in it that it compares with a text.
  * - `json` costs `JSON_BYTE_WORK` for each byte of its text.
- * - `matches` costs `patternWork` (filter/term-values.ts).
+ * - `matches` costs `PATTERN_CALL_WORK` and `patternWork` (filter/term-work.ts).
  * - `string` of a list or an object costs a term for each value in it, and `PRINT_WORK` for a double, a decimal, a
  *   time or an integer from 2^53 on.
  * - A `search` has as much work as a leaf. It pays a term for each header, or `PRINT_WORK` for one that isn't bytes,
@@ -30,15 +30,14 @@ export const JSON_BYTE_WORK = 4;
 /** Printing a time takes 3 µs. */
 export const PRINT_WORK = 256;
 
-/** One call of these takes as long as many other terms, even on a short value. */
-export const CALL_WORK: Readonly<Record<string, number>> = {
-  string: PRINT_WORK,
-  duration: 512,
-  timestamp: 64,
-  double: 64,
-  json: 256,
-  matches: 64,
-};
+/** Calling the regex engine takes as long as four other terms, even on a short text. */
+export const PATTERN_CALL_WORK = 64;
+
+/**
+ * A list or an object that an obvious body looks into costs so many times the size of all that it holds. The engine
+ * copies it for the body, and an element may take 250 ns: 32 units of work, where its size is `ENTRY_WORK`.
+ */
+export const COPY_WORK_FACTOR = 8;
 
 /**
  * The work of all `expression` leaves of one filter on one record, which can't be interrupted. The engine needs about a

@@ -123,7 +123,8 @@ function searchesOf(leaf: Leaf): number {
 }
 
 function isHeavyTerm(term: Term): boolean {
-  return ['quantify', 'matches', 'json'].includes(term.term) || operandsOf(term).some(isHeavyTerm);
+  if (term.term === 'quantify' || term.term === 'matches') return true;
+  return (term.term === 'call' && term.callee.cost.isHeavy === true) || operandsOf(term).some(isHeavyTerm);
 }
 
 /** Adds up the expected cost of the nodes in one evaluation. */
@@ -194,16 +195,20 @@ function leafUnits(leaf: Leaf): number {
 /** A term is priced like the leaf that does similar work. */
 function termUnits(term: Term): number {
   if (term.term === 'quantify') return termUnits(term.of) + TAPE_UNITS + ELEMENTS_EXPECTED * termUnits(term.where);
-  const own: Partial<Record<Term['term'], number>> = {
-    matches: REGEX_UNITS,
-    json: VALIDATE_UNITS,
-    convert: DECIMAL_UNITS,
-    in: TAPE_UNITS,
-  };
-  return operandsOf(term).reduce(
-    (units, operand) => units + termUnits(operand),
-    own[term.term] ?? INTEGER_LITERAL_UNITS,
-  );
+  return operandsOf(term).reduce((units, operand) => units + termUnits(operand), ownUnits(term));
+}
+
+function ownUnits(term: Term): number {
+  switch (term.term) {
+    case 'call':
+      return term.callee.cost.score;
+    case 'matches':
+      return REGEX_UNITS;
+    case 'in':
+      return TAPE_UNITS;
+    default:
+      return INTEGER_LITERAL_UNITS;
+  }
 }
 
 /**

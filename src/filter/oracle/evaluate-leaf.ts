@@ -48,8 +48,7 @@ import {
   type TimestampFormat,
   type Undecided,
 } from '../ir.js';
-import { orderAtoms, relationHolds } from '../term-values.js';
-import type { Relation } from '../term.js';
+import { orderAtoms, type Relation, relationHolds } from '../term-values.js';
 import { byName, comparedAs, isAtom, isNamed } from '../typed-values.js';
 import type { RegexEngine } from '../text/regex.js';
 import { compileText, TEXT_TOO_LARGE, TEXT_YES } from '../text/text.js';

@@ -4,12 +4,12 @@ import { PRINT_WORK, TERM_WORK } from '../../core/limits/expression-limits.js';
 import type { HeaderValue } from '../../core/record/header-value.js';
 import { Fault, MALFORMED, SCHEMA_PENDING, TOO_LARGE } from '../../core/record/verdict.js';
 import { mayBeBinaryId } from '../ir.js';
-import { convert, isNumber } from '../term-values.js';
+import { atomText, isNumber } from '../term-values.js';
+import { shownWork } from '../term-work.js';
 import type { SearchInput } from '../term.js';
 import { SoughtText } from '../text/sought-text.js';
-import { isAtom, shownAs } from '../typed-values.js';
+import { isContainer, shownAs } from '../typed-values.js';
 import type { Datum } from './decode-by-schema.js';
-import { shownWork } from './evaluate-term.js';
 
 /** What a search needs of a `Reading`. */
 interface Searched {
@@ -45,7 +45,8 @@ export function searchRecord(
   const isInValue = (whole: Value): boolean => {
     const value = shownAs(whole);
     if (value === null || typeof value === 'boolean') return false;
-    return isAtom(value) ? has(convert('string', value) as string) : [...value.values()].some(isInValue);
+    if (isContainer(value)) return [...value.values()].some(isInValue);
+    return has(value instanceof Uint8Array ? value : atomText(value));
   };
   const isInDatum = ({ decoded, writer, bytes }: Datum, stored: Uint8Array, mayBeJson: boolean): boolean => {
     if (decoded.ok && (writer !== undefined || !mayBeJson)) {

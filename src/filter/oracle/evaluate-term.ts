@@ -2,46 +2,26 @@
  * Evaluates an `expression` leaf for the reference evaluator. `term.ts` says what each term means, and
  * `core/limits/expression-limits.ts` what it costs.
  */
-import { decodeJson } from '../../codec/json/decode.js';
 import { childOf, plainOf, Typed, UNSET, unwrapped, type Value } from '../../codec/value.js';
-import {
-  EMBEDDED_JSON_DEPTH_MAX,
-  ENTRY_WORK,
-  JSON_BYTE_WORK,
-  MEMBER_WORK,
-  PRINT_WORK,
-  TERM_WORK,
-} from '../../core/limits/expression-limits.js';
+import { TERM_WORK } from '../../core/limits/expression-limits.js';
 import { SPANS } from '../../core/record/meaning.js';
 import { MATCH, NO_MATCH, UNKNOWN } from '../../core/record/truth.js';
-import { Fault, MALFORMED, type Reason, TOO_LARGE } from '../../core/record/verdict.js';
+import { Fault, type Reason, TOO_LARGE } from '../../core/record/verdict.js';
+import { resultOf } from '../functions/call.js';
 import { subjectBytesMaxOf } from '../text/pattern-bound.js';
 import type { CompiledRegex, RegexEngine } from '../text/regex.js';
-import {
-  calculate,
-  callWork,
-  convert,
-  isNanos,
-  isNumber,
-  isNumeric,
-  orderAtoms,
-  patternWork,
-  relationHolds,
-  wantedMeaning,
-} from '../term-values.js';
-import { nanosOf } from '../term-times.js';
-import { type Arithmetic, type Conversion, type ExpressionLeaf, forEachTerm, operandsOf, type Term } from '../term.js';
-import { literalMatcher, TEXT_YES } from '../text/text.js';
+import { type Arithmetic, calculate, isNumber, orderAtoms, relationHolds } from '../term-values.js';
+import { callWork, deepWork, patternWork, sizeWork } from '../term-work.js';
+import { type ExpressionLeaf, forEachTerm, operandsOf, type Term, type TermOf } from '../term.js';
 import {
   byName,
   calculatedAs,
   comparedAs,
   isAtom,
+  isContainer,
   isNamed,
   meantOf,
-  readableJson,
   type Reading,
-  shownAs,
   type TermValue,
 } from '../typed-values.js';
 import type { Judgement } from './evaluate-leaf.js';
@@ -176,20 +156,11 @@ class Evaluation {
         const holder = plainOf(holderOf(values[0]!, term.key));
         return holder instanceof Map && holder.has(term.key);
       }
-      case 'size':
-        if (typeof a === 'string') return BigInt(Array.from(a).length);
-        if (a instanceof Map) return BigInt(a.size);
-        return Array.isArray(a) || a instanceof Uint8Array ? BigInt(a.length) : undefined;
-      case 'json':
-        return typeof a === 'string' ? this.#json(Buffer.from(a)) : undefined;
       case 'bytes':
         if (typeof a === 'string') return Buffer.from(a);
         return Array.isArray(a) && a.map(plainOf).every(isByte) ? Uint8Array.from(a.map(plainOf), Number) : first;
-      case 'convert':
-        if (term.printsJson !== true || !isContainer(a) || meantOf(first) !== undefined)
-          return converted(term.to, first);
-        this.#spend(shownWork(first as Value, true));
-        return readableJson(first as Value);
+      case 'call':
+        return resultOf(term, values.map(unwrapped), (work) => this.#spend(work));
       case 'arithmetic':
         return calculated(term.op, first, second);
       case 'relation': {
@@ -202,13 +173,6 @@ class Evaluation {
         return this.#isIn(first, plainOf(holderOf(values[1]!, first)));
       case 'among':
         return values.slice(1).some((value) => this.#equals(first, unwrapped(value)));
-      case 'text': {
-        const [text, part] = [byName(first), byName(second)];
-        if (typeof text !== 'string' || typeof part !== 'string') return undefined;
-        if (term.kind !== 'contains') return term.kind === 'prefix' ? text.startsWith(part) : text.endsWith(part);
-        // Both texts may come from the record, and `includes` is not linear in the worst case.
-        return literalMatcher('contains', part).match(Buffer.from(text), 0, Buffer.byteLength(text)) === TEXT_YES;
-      }
       case 'matches': {
         const text = byName(first);
         return typeof text === 'string' ? this.#matches(Buffer.from(text), term.pattern) : undefined;
@@ -220,7 +184,7 @@ class Evaluation {
     }
   }
 
-  #quantify({ quantifier, level, of, where }: Term & { readonly term: 'quantify' }): boolean | Failure {
+  #quantify({ quantifier, level, of, where }: TermOf<'quantify'>): boolean | Failure {
     const range = plainOf(unwrapped(this.#evaluate(of)));
     if (isFailure(range)) return range;
     if (!isContainer(range)) return failureOf([range]);
@@ -260,14 +224,6 @@ class Evaluation {
     return isEqual(first, second);
   }
 
-  #json(text: Uint8Array): Result {
-    this.#spend(JSON_BYTE_WORK * text.length);
-    const decoded = decodeJson(text, { maxPayloadBytes: text.length, maxDepth: EMBEDDED_JSON_DEPTH_MAX });
-    if (decoded.ok) return decoded.value;
-    if (decoded.reason === MALFORMED) return MISMATCH;
-    throw new Fault(decoded.reason);
-  }
-
   #matches(text: Uint8Array, pattern: string): boolean {
     const { regex, bytesMax } = this.#patterns.get(pattern)!;
     if (text.length > bytesMax) throw new Fault(TOO_LARGE);
@@ -294,14 +250,6 @@ function decide<Item>(
 /** Returns the value in which `key` is looked up. A wrapper's own fields go first. */
 function holderOf(value: TermValue, key: TermValue): TermValue {
   return value instanceof Typed && value.meaning.names.some((name) => name === key) ? value : unwrapped(value);
-}
-
-function converted(to: Conversion, value: TermValue): Reading | undefined {
-  const plain = plainOf(value);
-  const isMeant = value instanceof Typed && (isContainer(plain) || value.meaning.kind === wantedMeaning(to));
-  const reading = isMeant ? (meantOf(value) ?? plain) : plain;
-  if (isMeant && isNanos(reading) && nanosOf(reading.kind, reading.nanos) === undefined) return undefined;
-  return isAtom(reading) ? convert(to, reading) : undefined;
 }
 
 /** The difference of two typed integers that count time in the same unit is such an integer too. */
@@ -333,30 +281,6 @@ function isEqual(left: TermValue, right: TermValue): boolean {
   return isAtom(a) && isAtom(b) ? orderAtoms(a, b) === 0 : a === b;
 }
 
-/** The work of going through a value as people see it. */
-export function shownWork(whole: Value, printsNumbers: boolean): number {
-  const value = shownAs(whole);
-  const isSlow = typeof value === 'bigint' ? !Number.isSafeInteger(Number(value)) : isNumeric(value) || isNanos(value);
-  let work = TERM_WORK + sizeWork(unwrapped(whole)) + (isSlow && printsNumbers ? PRINT_WORK : 0);
-  if (isContainer(value)) for (const inner of value.values()) work += shownWork(inner, printsNumbers);
-  return work;
-}
-
-function sizeWork(whole: Result): number {
-  const result = plainOf(whole);
-  if (typeof result === 'string' || result instanceof Uint8Array) return Buffer.byteLength(result);
-  if (result instanceof Map) return MEMBER_WORK * result.size;
-  return Array.isArray(result) ? ENTRY_WORK * result.length : 0;
-}
-
-function deepWork(whole: Value): number {
-  const value = plainOf(whole);
-  let work = sizeWork(value);
-  if (value instanceof Map) for (const key of value.keys()) work += sizeWork(key);
-  if (isContainer(value)) for (const inner of value.values()) work += deepWork(inner);
-  return work;
-}
-
 /** The error of an operation that doesn't take these operands. */
 function failureOf(operands: readonly TermValue[]): Failure {
   return operands.includes(null) ? ABSENT : MISMATCH;
@@ -372,8 +296,4 @@ function isFailure(result: Result): result is Failure {
 
 function isByte(value: Value): boolean {
   return typeof value === 'bigint' && value >= 0n && value <= 255n;
-}
-
-function isContainer(value: TermValue): value is Value[] | Map<string, Value> {
-  return Array.isArray(value) || value instanceof Map;
 }

@@ -4,23 +4,16 @@ import { PAYLOAD_BYTES_MAX } from '../../../src/core/limits/limits.js';
 import { planColumns } from '../../../src/scan/columns/plan.js';
 import { equalitiesOf } from '../../../src/filter/engine/equality.js';
 import { IS_MISMATCH, Operand } from '../../../src/filter/engine/expression/operand.js';
-import { arithmetic, CONVERSIONS } from '../../../src/filter/engine/expression/term-operations.js';
+import { arithmetic } from '../../../src/filter/engine/expression/term-operations.js';
 import { TextRoom } from '../../../src/filter/engine/expression/term-texts.js';
 import { parseDuration, parseTime } from '../../../src/filter/term-times.js';
-import { calculate, convert } from '../../../src/filter/term-values.js';
-import type { Constant, Conversion } from '../../../src/filter/term.js';
+import { calculate, type Constant } from '../../../src/filter/term-values.js';
 import { compareExpressions } from '../../support/filter/expression-differential.js';
 import { fuzzScale, fuzzSeed } from '../../support/fuzz-mode.js';
 import { compareFilters, valueOf } from '../../support/filter/language-differential.js';
 import { loweredIn } from '../../support/filter/languages.js';
 import { shown } from '../../support/filter/program.js';
-import {
-  EDGE_DURATIONS,
-  EDGE_NUMBERS,
-  EDGE_TEXTS,
-  EDGE_TIMES,
-  edgeJson,
-} from '../../support/random/random-expressions.js';
+import { EDGE_DURATIONS, EDGE_NUMBERS, EDGE_TIMES, edgeJson } from '../../support/random/random-expressions.js';
 import { breakJson } from '../../support/random/random-json.js';
 import { Seeded } from '../../support/random/seeded.js';
 import { bareRecords } from '../../support/codec/staged-batch.js';
@@ -45,7 +38,6 @@ const operandOf = (value: Constant) => new Operand().setConstant(value);
 const resultOf = (operand: Operand) => (operand === IS_MISMATCH ? undefined : operand.toConstant());
 
 describe('operands', () => {
-  const texts = [...EDGE_NUMBERS, ...EDGE_TIMES, ...EDGE_DURATIONS, ...EDGE_TEXTS];
   const values = [
     ...EDGE_NUMBERS.map((text) => valueOf(Buffer.from(text)) as number | bigint),
     ...EDGE_TIMES.map(parseTime),
@@ -64,22 +56,6 @@ describe('operands', () => {
     expect(pairs.map(([a, b]) => [a, b, resultOf(fast(a, b))])).toEqual(
       pairs.map(([a, b]) => [a, b, calculate(op, a, b)]),
     );
-  });
-
-  it.each(Object.keys(CONVERSIONS) as Conversion[])('convert with %s by the rules, misspelled texts too', (to) => {
-    const random = new Seeded(SEED);
-    const misspelled = Array.from({ length: fuzzScale(2000, 40_000) }, () => {
-      const letters = Array.from(random.pick(texts));
-      letters.splice(
-        random.below(letters.length + 1),
-        random.below(3),
-        random.pick(['', ...Array.from('01369+-.:eEZ smh')]),
-      );
-      return letters.join('');
-    });
-    const all = [...values, ...texts, ...misspelled];
-    const fast = (value: Constant) => CONVERSIONS[to](operandOf(value), new Operand(), new TextRoom());
-    expect(all.map((value) => [value, resultOf(fast(value))])).toEqual(all.map((value) => [value, convert(to, value)]));
   });
 });
 

@@ -4,8 +4,6 @@ import type { Locator, Page } from 'playwright-core';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { otherThan, presenceOf } from '../../../src/console/cel/paths.js';
 import { findingsOf } from '../../../src/console/editor/findings.js';
-import { CALLS } from '../../../src/console/editor/suggestions.js';
-import { FUNCTIONS } from '../../../src/filter/dialect/cel/tree.js';
 import type { KafkaRecordInput } from '../../support/kafka/kafka-writer.js';
 import { RECORDED_RECORDS, startRecordedRegistry, writeTopic } from '../../support/kafka/recorded-topics.js';
 import { expectAccessible, expectSoon, shoot, Stage } from './stage.js';
@@ -169,15 +167,6 @@ describe('the editor', () => {
       topic: 'avro',
     });
     expect(findings.map((finding) => finding.fixed)).toEqual([fixed]);
-  });
-
-  test('offers every function of the service, in a form that it accepts', async () => {
-    expect(CALLS.map(([call]) => call.split('(')[0]).toSorted()).toEqual([...FUNCTIONS.keys()].toSorted());
-    for (const [call, , types] of CALLS) {
-      const filled = call.replace('"|"', '"1h"').replace(/\|$/, '').replace('|', 'b');
-      const filter = `string(${types === undefined ? '' : 'a.'}${filled}) != ""`;
-      await stage.winnow.filters.validate({ dialect: 'cel', filter });
-    }
   });
 });
 

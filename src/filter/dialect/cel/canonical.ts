@@ -4,7 +4,7 @@
  * which mismatches and faults are met.
  */
 import type { Path } from '../../../core/record/path.js';
-import { type CelNode, FUNCTIONS, KEYWORDS, type LiteralValue, type NodeOf, RESERVED, ROOTS, textOf } from './tree.js';
+import { type CelNode, KEYWORDS, type LiteralValue, type NodeOf, RESERVED, ROOTS, textOf } from './tree.js';
 
 /** The operators, from those that bind least to those that bind most. */
 const RANKS = [
@@ -69,8 +69,7 @@ function callText(node: NodeOf<'call'>, variables: readonly string[]): string {
   const { name, args } = node;
   const rank = rankOf(node);
   const operand = (index: number, least: number): string => operandText(args[index]!, least, variables);
-  if (FUNCTIONS.get(name)?.isMethod === true)
-    return `${operand(0, TIGHTEST)}.${name}(${listText(args.slice(1), variables)})`;
+  if (node.isMethod === true) return `${operand(0, TIGHTEST)}.${name}(${listText(args.slice(1), variables)})`;
   if (rank === TIGHTEST) return `${name}(${listText(args, variables)})`;
   if (name === '?:') return `${operand(0, rank + 1)} ? ${operand(1, rank + 1)} : ${operand(2, rank)}`;
   if (name === '!') return `!${operand(0, TIGHTEST)}`;

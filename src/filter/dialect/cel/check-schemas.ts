@@ -8,6 +8,7 @@ import { takesSchemas } from '../../../core/codecs.js';
 import type { Meaning } from '../../../core/record/meaning.js';
 import type { Path } from '../../../core/record/path.js';
 import type { RefuseAt } from '../../../core/text-place.js';
+import { textTestOf } from '../../functions/table.js';
 import type { LoweredFilter } from '../../ir.js';
 import { shown } from '../filter-reader.js';
 import type { KnownSchemas } from '../known-schemas.js';
@@ -17,7 +18,7 @@ import type { NamedSchema } from '../schema-ids.js';
 import { canonicalText, fieldText } from './canonical.js';
 import { entryMistakes } from './entry-lists.js';
 import { roundingHint } from './long-literal.js';
-import { type CelNode, childrenOf, isRoot, type NodeOf, RELATIONS, TEXT_TESTS, textOf } from './tree.js';
+import { type CelNode, childrenOf, isRoot, type NodeOf, RELATIONS, textOf } from './tree.js';
 import { type Finding, soughtFields } from './warn.js';
 
 /** The types of a schema with which a literal can be compared, by the literal's `typeof`. */
@@ -112,7 +113,7 @@ class SchemaCheck {
         if (!this.digits(first, item, elements)) this.symbol(first, item, elements);
         this.rounding(first, '==', item, elements);
       }
-    if (node.name in TEXT_TESTS || node.name === 'matches') this.digits(first, second, elements, node.name);
+    if (textTestOf(node.name) !== undefined || node.name === 'matches') this.digits(first, second, elements, node.name);
     if (!(node.name in RELATIONS)) return;
     for (const [field, other] of [
       [first, second],

@@ -2,33 +2,39 @@
  * Checks the limits of an expression, and refuses operations that fail for every record, such as `size(a) > "3"`
  * (docs/contract/expressions.md).
  *
- * Each node gets the list of types that it can have. To learn what an operation takes and gives, we try the evaluators'
- * own rules on a sample of each type, so there is no second table of them.
+ * Each node gets the list of types that it can have. A function declares what it takes and gives. For an operator, we
+ * try the evaluators' own rules on a sample of each type, so there is no second table of them.
  */
 import { type CodecName, takesSchemas } from '../../../core/codecs.js';
 import { CEL_LIMITS } from '../../../core/limits/expression-limits.js';
 import { FILTER_HEADER_KEY_BYTES_MAX } from '../../../core/limits/limits.js';
 import type { RefuseAt } from '../../../core/text-place.js';
-import { type Atom, calculate, convert, isNanos, orderAtoms } from '../../term-values.js';
+import { countBeforeWords, overloadsFor, parametersAt } from '../../functions/call.js';
+import { NEGATE } from '../../functions/conversions.js';
+import type { Callee, Macro, Signature } from '../../functions/declaration.js';
+import { FUNCTIONS } from '../../functions/table.js';
+import {
+  FIELD_TYPES,
+  HEADER_TYPES,
+  TYPED_FIELD_TYPES,
+  type Types,
+  type ValueType,
+} from '../../functions/value-types.js';
+import { type Atom, calculate, isNanos, orderAtoms } from '../../term-values.js';
 import { shown } from '../filter-reader.js';
 import {
   ARITHMETIC,
   type CelNode,
-  conversionOf,
-  FUNCTIONS,
   isBytes,
   isRecordKey,
   isRoot,
   type NodeOf,
   refuseOver,
   RELATIONS,
-  TEXT_TESTS,
   textOf,
-  TIME_FORMS,
 } from './tree.js';
 
-/** The types under the names that messages use. */
-const SAMPLES = {
+const SAMPLES: Readonly<Record<ValueType, readonly Atom[]>> = {
   null: [],
   'a condition': [true],
   'an integer': [1n, 2n],
@@ -37,18 +43,11 @@ const SAMPLES = {
   'a list or an object': [],
   'a time': [{ kind: 'time', nanos: 0n }],
   'a duration': [{ kind: 'duration', nanos: 0n }],
-} as const satisfies Record<string, readonly Atom[]>;
-
-type Type = keyof typeof SAMPLES;
-type Types = readonly Type[];
+};
 
 const CONDITION: Types = ['a condition'];
 const TEXT: Types = ['a text'];
 const CONTAINER: Types = ['a list or an object'];
-const HEADER: Types = ['null', 'a condition', 'an integer', 'a double', 'a text'];
-const FIELD: Types = [...HEADER, ...CONTAINER];
-/** Only a schema can say that a field is a time. */
-const TYPED_FIELD: Types = [...FIELD, 'a time', 'a duration'];
 const RECORD_FIELDS = new Map<string, Types>([
   ['key', TEXT],
   ['offset', ['an integer']],
@@ -66,15 +65,6 @@ const ROOT_USES: Readonly<Record<string, string>> = {
 const BYTES_USE = 'Bytes are only compared, as in `headers.x == b"\\x00\\xc8"`. For other tests, use `hex(headers.x)`.';
 const SEARCH_USE =
   '`search` takes a text in quotes, as in `search("42")`, and then "i" to ignore case. For one field, write `name.contains("a")`.';
-const FORM_USE =
-  'The second argument of `timestamp` is "s", "ms", "us" or "ns" for a number, or "UTC" for a text without a zone.';
-
-/** What the conversions to times need of a text. */
-const TEXT_RULES: Readonly<Record<string, string>> = {
-  timestamp: 'It needs a date, a time and a zone',
-  'timestamp UTC': 'It needs a date and a time',
-  duration: 'It takes up to 292 years in h, m, s, ms, us and ns',
-};
 
 /** Refuses the expression at its first mistake. */
 export function checkCel(root: CelNode, codec: CodecName, refuseAt: RefuseAt): void {
@@ -90,15 +80,16 @@ class Check {
 
   constructor(codec: CodecName, refuseAt: RefuseAt) {
     this.isHeadersOnly = codec === 'headers_only';
-    this.field = takesSchemas(codec) ? TYPED_FIELD : FIELD;
+    this.field = takesSchemas(codec) ? TYPED_FIELD_TYPES : FIELD_TYPES;
     this.refuseAt = refuseAt;
   }
 
-  expect(node: CelNode, wanted: Types, user: string): void {
+  /** Returns the node's types, of which at least one is wanted. */
+  expect(node: CelNode, wanted: Types, user: string): Types {
     const types = this.typesOf(node);
-    if (types.some((type) => wanted.includes(type))) return;
+    if (types.some((type) => wanted.includes(type))) return types;
     const example = wanted === CONDITION ? ' such as `mode == "safe"`' : '';
-    this.refuseAt(node.start, `${user} needs ${wanted.join(', ')}${example}, but this is ${nameOf(types)}.`);
+    return this.refuseAt(node.start, `${user} needs ${wanted.join(', ')}${example}, but this is ${nameOf(types)}.`);
   }
 
   private typesOf(node: CelNode): Types {
@@ -163,7 +154,7 @@ class Check {
         FILTER_HEADER_KEY_BYTES_MAX,
         'bytes in a header key',
       );
-      return HEADER;
+      return HEADER_TYPES;
     }
     this.expectContainer(of, name === undefined ? 'An index' : `The field \`${shown(name)}\``);
     if (name === undefined) this.expect(key, ['a text', 'an integer', 'a double'], 'An index');
@@ -176,13 +167,7 @@ class Check {
     const user = `\`${name}\``;
     if (name in RELATIONS) return this.relation(node, this.compared(first), this.compared(second));
     if (name in ARITHMETIC) {
-      return this.tried(node, [this.typesOf(first), this.typesOf(second)], (a, b) =>
-        calculate(ARITHMETIC[name]!, a, b),
-      );
-    }
-    if (name in TEXT_TESTS || name === 'matches') {
-      for (const arg of args) this.expect(arg, TEXT, user);
-      return CONDITION;
+      return this.tried(node, this.typesOf(first), this.typesOf(second), (a, b) => calculate(ARITHMETIC[name]!, a, b));
     }
     switch (name) {
       case '&&':
@@ -205,16 +190,6 @@ class Check {
         }
         this.typesOf(first);
         return CONDITION;
-      case 'size':
-        this.expect(first, [...TEXT, ...CONTAINER], user);
-        return ['an integer'];
-      case 'json':
-        this.expect(first, TEXT, user);
-        return FIELD;
-      case 'hex':
-      case 'bigEndian':
-        this.expect(first, [...TEXT, ...CONTAINER], user);
-        return name === 'hex' ? TEXT : ['an integer'];
       case 'decoded':
         if (!isRecordKey(first)) this.refuseAt(first.start, '`decoded` takes only `record.key`.');
         return this.field;
@@ -224,23 +199,48 @@ class Check {
         this.readPayload(node);
         return CONDITION;
       case 'dyn':
-        return [...new Set([...FIELD, ...this.typesOf(first)])];
+        return [...new Set([...FIELD_TYPES, ...this.typesOf(first)])];
       default:
-        return this.conversion(node);
+        return this.declared(node, name === 'negate' ? NEGATE : FUNCTIONS.get(name)!);
     }
   }
 
-  private conversion(node: NodeOf<'call'>): Types {
-    const { name } = node;
-    const [of, form] = node.args as [CelNode, CelNode?];
-    if (form !== undefined && !TIME_FORMS.some((known) => known === textOf(form))) this.refuseAt(form.start, FORM_USE);
-    const to = conversionOf(node);
-    const text = textOf(of);
-    const rule = TEXT_RULES[to];
-    if (rule !== undefined && text !== undefined && convert(to, text) === undefined) {
-      this.refuseAt(of.start, `\`${name}\` cannot read this text. ${rule}, as in \`${FUNCTIONS.get(name)!.example}\`.`);
+  /** Checks a call against the overloads of its function, and returns what those that fit it give. */
+  private declared(node: NodeOf<'call'>, callee: Callee | Macro): Types {
+    const count = countBeforeWords(callee.overloads, node.args.length);
+    const args = node.args.slice(0, count);
+    let fitting = overloadsFor<Signature>(callee.overloads, count, node.args.slice(count).map(textOf));
+    if (fitting.length === 0) this.refuseWords(node, count);
+    args.forEach((arg, at) => this.literalRule(node, arg, fitting, at));
+    const isConversion = 'isConversion' in callee && callee.isConversion;
+    const given: Types[] = [];
+    for (const [at, arg] of args.entries()) {
+      const wanted = unionOf(parametersAt(fitting, at).map(({ types }) => types));
+      const types = isConversion ? this.typesOf(arg) : this.expect(arg, wanted, `\`${callee.name}\``);
+      fitting = fitting.filter(({ takes }) => takes[at]!.types.some((type) => types.includes(type)));
+      given.push(types);
     }
-    return this.tried(node, [this.typesOf(of)], (value) => convert(to, value));
+    if (fitting.length === 0) this.refuseAt(node.at, doesNotTake(callee.name, given));
+    return unionOf(fitting.map(({ gives }) => gives));
+  }
+
+  /** The arguments from `first` on are words, and no overload has them. */
+  private refuseWords({ name, args }: NodeOf<'call'>, first: number): never {
+    const { overloads, wrongWord, example } = FUNCTIONS.get(name)!;
+    const wordsAt = (at: number): string[] => parametersAt(overloads, at).flatMap(({ words = [] }) => words);
+    const wrong = args.findIndex((arg, at) => at >= first && !wordsAt(at).some((word) => word === textOf(arg)));
+    const at = Math.max(wrong, first);
+    const words = [...new Set(wordsAt(at))].map((word) => `"${word}"`).join(' or ');
+    return this.refuseAt(args[at]!.start, wrongWord ?? `\`${name}\` takes ${words} here, as in \`${example.call}\`.`);
+  }
+
+  /** Refuses a text in quotes that the function can't read, such as `duration("1d")`. */
+  private literalRule({ name }: NodeOf<'call'>, arg: CelNode, overloads: readonly Signature[], at: number): void {
+    const text = textOf(arg);
+    const rule = parametersAt(overloads, at).find(({ literalRule }) => literalRule !== undefined)?.literalRule;
+    if (text === undefined || rule === undefined || rule.holds(text)) return;
+    const { call } = FUNCTIONS.get(name)!.example;
+    this.refuseAt(arg.start, `\`${name}\` cannot read this text. ${rule.says}, as in \`${call}\`.`);
   }
 
   private membership(node: NodeOf<'call'>, item: CelNode, of: CelNode): void {
@@ -258,21 +258,16 @@ class Check {
 
   /** Values of different types are simply unequal. But a time against a text or a plain field is always a mistake. */
   private relation(node: NodeOf<'call'>, left: Types, right: Types): Types {
-    if (/^[<>]/.test(node.name) || isTemporal(left) || isTemporal(right)) this.tried(node, [left, right], orderAtoms);
+    if (/^[<>]/.test(node.name) || isTemporal(left) || isTemporal(right)) this.tried(node, left, right, orderAtoms);
     return CONDITION;
   }
 
-  /** Returns the types that a rule gives for one or two operands, and refuses if it takes none of their samples. */
-  private tried(node: NodeOf<'call'>, operands: readonly Types[], rule: (a: Atom, b: Atom) => Atom | undefined): Types {
-    const [left, right] = operands.map((types) => types.flatMap((type): readonly Atom[] => SAMPLES[type]));
-    const results = left!.flatMap((a) => (right ?? [a]).flatMap((b) => rule(a, b) ?? []));
+  /** Returns the types that an operator's rule gives, and refuses if it takes no samples of these types. */
+  private tried(node: NodeOf<'call'>, left: Types, right: Types, rule: (a: Atom, b: Atom) => Atom | undefined): Types {
+    const results = samplesOf(left).flatMap((a) => samplesOf(right).flatMap((b) => rule(a, b) ?? []));
     if (results.length > 0) return [...new Set(results.map(typeOf))];
-    const hint =
-      operands.filter(isTemporal).length === 1 && right !== undefined
-        ? ' Convert with `timestamp(…)` or `duration(…)`.'
-        : '';
-    const name = node.name === 'negate' ? '-' : node.name;
-    return this.refuseAt(node.at, `\`${name}\` does not take ${operands.map(nameOf).join(' and ')}.${hint}`);
+    const hint = isTemporal(left) === isTemporal(right) ? '' : ' Convert with `timestamp(…)` or `duration(…)`.';
+    return this.refuseAt(node.at, doesNotTake(node.name, [left, right]) + hint);
   }
 
   private refuseRoot(name: string, index: number): never {
@@ -280,7 +275,20 @@ class Check {
   }
 }
 
-function typeOf(value: Atom | null): Type {
+function doesNotTake(name: string, operands: readonly Types[]): string {
+  return `\`${name}\` does not take ${operands.map(nameOf).join(' and ')}.`;
+}
+
+/** A lone list stays the same object, by which `nameOf` knows a field. */
+function unionOf(lists: readonly Types[]): Types {
+  return lists.length === 1 ? lists[0]! : [...new Set(lists.flat())];
+}
+
+function samplesOf(types: Types): Atom[] {
+  return types.flatMap((type) => SAMPLES[type]);
+}
+
+function typeOf(value: Atom | null): ValueType {
   if (value === null) return 'null';
   if (isNanos(value)) return `a ${value.kind}`;
   if (typeof value === 'boolean') return 'a condition';
@@ -292,5 +300,9 @@ function isTemporal(types: Types): boolean {
 }
 
 function nameOf(types: Types): string {
-  return types === FIELD || types === TYPED_FIELD ? 'a field' : types === HEADER ? 'a header' : types.join(' or ');
+  return types === FIELD_TYPES || types === TYPED_FIELD_TYPES
+    ? 'a field'
+    : types === HEADER_TYPES
+      ? 'a header'
+      : types.join(' or ');
 }

@@ -10,7 +10,8 @@ import { type RefuseAt, refuseIn } from '../../../core/text-place.js';
 import { OPPOSITE_ORDER } from './convert-rules.js';
 import { MIRRORED } from './lower.js';
 import { parseCel } from './parse.js';
-import { type CelNode, type LiteralValue, type NodeOf, refuseOver, RELATIONS, TEXT_TESTS, textOf } from './tree.js';
+import { textTestOf } from '../../functions/table.js';
+import { type CelNode, type LiteralValue, type NodeOf, refuseOver, RELATIONS, textOf } from './tree.js';
 
 /** A value of the record, or of the current element of the innermost loop. */
 export interface Field {
@@ -102,7 +103,7 @@ class Translation<Written> {
       default:
     }
     if (name in RELATIONS) return this.relation(node, first, second, wanted);
-    const match = name === 'matches' ? 'regex' : (TEXT_TESTS[name] ?? this.inexact(node, ONE_FIELD));
+    const match = name === 'matches' ? 'regex' : (textTestOf(name) ?? this.inexact(node, ONE_FIELD));
     const text = textOf(second) ?? this.inexact(second, ONE_FIELD);
     return this.test(node, { kind: 'text', field: this.field(first), match, text, wanted });
   }

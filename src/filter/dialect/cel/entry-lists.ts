@@ -7,14 +7,15 @@
  * members. Fields that are read in those ways stay lists, or the expression would silently select nothing.
  */
 import type { Path } from '../../../core/record/path.js';
+import { givesOnly } from '../../functions/table.js';
 import { shown } from '../filter-reader.js';
 import type { NamedSchema } from '../schema-ids.js';
 import { canonicalText } from './canonical.js';
 import { type CelNode, childrenOf, isRecordKey, isRoot, pathOf, textOf } from './tree.js';
 import type { Finding } from './warn.js';
 
-/** The functions and operators that give a number, a time or a duration, whatever they are given. */
-const NUMERIC: ReadonlySet<string> = new Set('size int uint double bigEndian negate - * / %'.split(' '));
+/** The operators that give a number, a time or a duration, whatever they are given. */
+const NUMERIC: ReadonlySet<string> = new Set(['negate', '-', '*', '/', '%']);
 
 /** The name of the field that each enclosing loop runs over. */
 type Loops = readonly (string | undefined)[];
@@ -167,7 +168,8 @@ function isNumeric(node: CelNode): boolean {
   if (node.kind === 'literal') return typeof node.value === 'bigint' || typeof node.value === 'number';
   if (node.kind === 'member') return isRoot(node.of, 'record') && ['offset', 'partition'].includes(nameOf(node)!);
   if (node.kind !== 'call') return false;
-  return NUMERIC.has(node.name) || ((node.name === '+' || node.name === '?:') && node.args.some(isNumeric));
+  if (NUMERIC.has(node.name) || givesOnly(node.name, ['an integer', 'a double'])) return true;
+  return (node.name === '+' || node.name === '?:') && node.args.some(isNumeric);
 }
 
 function withoutDyn(node: CelNode): CelNode {

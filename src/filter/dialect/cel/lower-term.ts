@@ -1,15 +1,20 @@
 /** Lowers any checked condition to one `expression` leaf. Parts that read nothing are worked out here, once. */
 import { EXPRESSION_WORK_MAX } from '../../../core/limits/expression-limits.js';
 import { PATH_BYTES_MAX, PATH_INDEX_MAX, PATH_SEGMENTS_MAX } from '../../../core/limits/limits.js';
+import { callOf, countBeforeWords, parametersAt, resultOf } from '../../functions/call.js';
+import { NEGATE, STRING_OF_ATOM } from '../../functions/conversions.js';
+import type { Callee } from '../../functions/declaration.js';
+import { calleeNamed } from '../../functions/table.js';
 import { pathText } from '../../paths.js';
-import { calculate, convert, INT_MAX } from '../../term-values.js';
+import { isScaled } from '../../term-decimals.js';
+import { calculate, INT_MAX } from '../../term-values.js';
 import { type ExpressionLeaf, operandsOf, type RecordField, type Term, type TermInput } from '../../term.js';
+import { isContainer } from '../../typed-values.js';
 import { canonicalText } from './canonical.js';
 import type { Patterns } from './patterns.js';
 import {
   ARITHMETIC,
   type CelNode,
-  conversionOf,
   isBytes,
   isPayload,
   isRecordKey,
@@ -17,7 +22,6 @@ import {
   type NodeOf,
   pathOf,
   RELATIONS,
-  TEXT_TESTS,
   textOf,
 } from './tree.js';
 
@@ -92,7 +96,9 @@ class TermLowering {
     const op = RELATIONS[name]!;
     // JSON text has no order. Filters that `convert` writes rely on that: `string(a) >= ""` holds only for a scalar.
     const [left, right] = this.compared(args).map((term) =>
-      term.term === 'convert' && op !== 'eq' && op !== 'ne' ? { ...term, printsJson: false } : term,
+      term.term === 'call' && term.callee.name === 'string' && op !== 'eq' && op !== 'ne'
+        ? callTerm(STRING_OF_ATOM, term.args)
+        : term,
     ) as [Term, Term];
     const relation: Term = { term: 'relation', op, left, right };
     const payload = args.find(isPayload);
@@ -121,14 +127,40 @@ class TermLowering {
       const [item, ...among] = this.compared([first, ...second.items]);
       return { term: 'among', item: item!, among };
     }
-    const term = folded(
-      operation(
-        node,
-        args.map((arg) => this.term(arg)),
-      ),
-    );
+    const callee = name === 'negate' ? NEGATE : calleeNamed(name);
+    const term = folded(callee === undefined ? this.operation(node) : this.declared(callee, args));
     const range = keepsIntegerType(name) ? integerTypeOf(node) : undefined;
-    return range === undefined ? term : folded({ term: 'convert', to: range, of: term });
+    return range === undefined ? term : folded(callTerm(calleeNamed(range)!, [term]));
+  }
+
+  private declared(callee: Callee, args: readonly CelNode[]): Term {
+    const count = countBeforeWords(callee.overloads, args.length);
+    const terms = args.slice(0, count).map((arg) => this.term(arg));
+    return callTerm(
+      callee,
+      terms,
+      args.slice(count).map((word) => textOf(word)!),
+    );
+  }
+
+  private operation({ name, args }: NodeOf<'call'>): Term {
+    const operands = args.map((arg) => this.term(arg));
+    const [first, second, third] = operands as [Term, Term, Term];
+    switch (name) {
+      case '&&':
+        return { term: 'and', operands };
+      case '||':
+        return { term: 'or', operands };
+      case '!':
+        return { term: 'not', of: first };
+      case '?:':
+        return { term: 'choose', condition: first, ifTrue: second, ifFalse: third };
+      case 'dyn':
+        return first;
+      default:
+        if (!(name in ARITHMETIC)) throw new Error(`nothing lowers the macro \`${name}\``);
+        return { term: 'arithmetic', op: ARITHMETIC[name]!, left: first, right: second };
+    }
   }
 
   /** As in grep, every record has the empty text. */
@@ -144,40 +176,25 @@ class TermLowering {
   }
 }
 
-function operation(node: NodeOf<'call'>, operands: readonly Term[]): Term {
-  const { name } = node;
-  const [first, second, third] = operands as [Term, Term, Term];
-  if (name in ARITHMETIC) return { term: 'arithmetic', op: ARITHMETIC[name]!, left: first, right: second };
-  if (name in TEXT_TESTS) return { term: 'text', kind: TEXT_TESTS[name]!, of: first, part: second };
-  switch (name) {
-    case '&&':
-      return { term: 'and', operands };
-    case '||':
-      return { term: 'or', operands };
-    case '!':
-      return { term: 'not', of: first };
-    case '?:':
-      return { term: 'choose', condition: first, ifTrue: second, ifFalse: third };
-    case 'hex':
-    case 'bigEndian':
-      return { term: 'convert', to: name, of: { term: 'bytes', of: first } };
-    case 'size':
-    case 'json':
-      return { term: name, of: first };
-    case 'dyn':
-      return first;
-    default:
-      return { term: 'convert', to: conversionOf(node), of: first, printsJson: name === 'string' };
-  }
+function callTerm(callee: Callee, given: readonly Term[], words: readonly string[] = []): Term {
+  const call = callOf(callee, given.length, words);
+  const args = given.map((arg, at): Term => {
+    const makesBytes = parametersAt(call.overloads, at).some((parameter) => parameter.makesBytes);
+    return makesBytes ? { term: 'bytes', of: arg } : arg;
+  });
+  return { term: 'call', ...call, args };
 }
 
-/** An operation on constants that fails, such as `1 / 0`, stays as it is: `||` and `&&` may absorb its error. */
+/**
+ * Works out arithmetic and conversions on constants. One that fails, such as `1 / 0`, stays as it is: `||` and `&&` may
+ * absorb its error. Other calls are left to the evaluators, which bound their work.
+ */
 function folded(term: Term): Term {
-  if (term.term !== 'convert' && term.term !== 'arithmetic') return term;
+  if (term.term !== 'arithmetic' && (term.term !== 'call' || term.callee.isConversion !== true)) return term;
   const values = operandsOf(term).map((operand) => (operand.term === 'constant' ? operand.value : null));
   if (values.includes(null)) return term;
-  const value = term.term === 'convert' ? convert(term.to, values[0]!) : calculate(term.op, values[0]!, values[1]!);
-  return value === undefined ? term : { term: 'constant', value };
+  const value = term.term === 'call' ? resultOf(term, values, () => {}) : calculate(term.op, values[0]!, values[1]!);
+  return value === undefined || isScaled(value) || isContainer(value) ? term : { term: 'constant', value };
 }
 
 function keepsIntegerType(name: string): boolean {

@@ -13,12 +13,13 @@
  */
 import { FILTER_WORK_MAX } from '../../../core/limits/expression-limits.js';
 import { MATCH, NO_MATCH, UNKNOWN } from '../../../core/record/truth.js';
+import { textTestOf } from '../../functions/table.js';
 import type { CompareLeaf, NumberRule, Predicate, Scalar, Undecided, ValueLeaf, ValueSource } from '../../ir.js';
-import { isNumber } from '../../term-values.js';
-import { loneSearchOf, type Relation, type TermInput } from '../../term.js';
+import { isNumber, type Relation } from '../../term-values.js';
+import { loneSearchOf, type TermInput } from '../../term.js';
 import { expressionLeaf, inputOf, soughtInput } from './lower-term.js';
 import type { Patterns } from './patterns.js';
-import { type CelNode, isPayload, type LiteralValue, type NodeOf, RELATIONS, TEXT_TESTS, textOf } from './tree.js';
+import { type CelNode, isPayload, type LiteralValue, type NodeOf, RELATIONS, textOf } from './tree.js';
 
 const TYPED: Undecided = { missing: UNKNOWN, nullValue: UNKNOWN, incomparable: UNKNOWN, flagsMismatch: true };
 export const MIRRORED: Readonly<Record<Relation, Relation>> = {
@@ -74,14 +75,15 @@ function valueLeaf(node: NodeOf<'call'>, patterns: Patterns): ValueLeaf | undefi
   const op = RELATIONS[name];
   if (op !== undefined) return compareLeaf(first, op, [second]) ?? compareLeaf(second, MIRRORED[op], [first]);
   if (name === 'in') return second.kind === 'list' ? compareLeaf(first, 'in', second.items) : undefined;
+  const kind = textTestOf(name);
+  if (kind === undefined && name !== 'matches') return undefined;
   const source = sourceOf(inputOf(first));
   if (source === undefined) return undefined;
-  if (name === 'matches') return { node: 'text', source, kind: 'regex', ...patterns.forLeaf(second), undecided: TYPED };
-  const kind = TEXT_TESTS[name];
-  const pattern = kind && textOf(second);
+  if (kind === undefined) return { node: 'text', source, kind: 'regex', ...patterns.forLeaf(second), undecided: TYPED };
+  const pattern = textOf(second);
   return pattern === undefined
     ? undefined
-    : { node: 'text', source, kind: kind!, pattern, caseInsensitive: false, undecided: TYPED };
+    : { node: 'text', source, kind, pattern, caseInsensitive: false, undecided: TYPED };
 }
 
 function compareLeaf(subject: CelNode, op: Relation | 'in', others: readonly CelNode[]): CompareLeaf | undefined {

@@ -9,11 +9,12 @@ import type { parse } from '@bufbuild/cel';
 import { CEL_LIMITS } from '../../../core/limits/expression-limits.js';
 import { lazyModule } from '../../../core/lazy-module.js';
 import type { RefuseAt } from '../../../core/text-place.js';
+import { FUNCTIONS } from '../../functions/table.js';
 import { INT_MIN, UINT_MAX } from '../../term-values.js';
 import { shown } from '../filter-reader.js';
 import { nearestWord } from '../nearest-word.js';
 import { type Token, tokensOf } from './tokens.js';
-import { type CelNode, FUNCTIONS, type LiteralValue, type Place, refuseOver, ROOTS } from './tree.js';
+import { type CelNode, type LiteralValue, type Place, refuseOver, ROOTS } from './tree.js';
 
 /** The whole library, with its evaluator and Protobuf types, takes over 100 ms to load. */
 const library = lazyModule<{ parse: typeof parse }>('@bufbuild/cel', './parse.js');
@@ -130,29 +131,39 @@ class TreeBuilder {
   }
 
   private call({ target, args: given }: Part<'callExpr'>, first: number, depth: number): CelNode {
-    const args = target === undefined ? [] : [this.node(target, depth + 1)];
     // A method starts at its dot.
-    const index = first + args.length;
-    const name = this.tokens[index]!.text;
-    const place = this.place(index, [...args, this.place(index + 1)]);
-    const signature =
+    const index = target === undefined ? first : first + 1;
+    const qualified = this.qualifiedName(target, index);
+    const name = qualified ?? this.tokens[index]!.text;
+    const args = target === undefined || qualified !== undefined ? [] : [this.node(target, depth + 1)];
+    const before = qualified === undefined ? args : [this.place(index - 2)];
+    const place = this.place(index, [...before, this.place(index + 1)]);
+    const declared =
       FUNCTIONS.get(name) ?? this.refuseAt(place.at, `A filter has no function \`${shown(name)}\`. ${insteadOf(name)}`);
-    const isCalledRight = signature.isCalledBothWays === true || signature.isMethod === (target !== undefined);
-    const surplus = args.length + given.length - signature.args;
-    if (!isCalledRight || surplus < 0 || surplus > (signature.takesMore === true ? 1 : 0)) {
-      this.refuseAt(place.at, `Call \`${name}\` as in \`${signature.example}\`.`);
+    const isMethod = declared.form === 'method';
+    const hasForm = declared.isCalledBothWays === true || isMethod === args.length > 0;
+    if (!hasForm || !declared.overloads.some(({ takes }) => takes.length === args.length + given.length)) {
+      this.refuseAt(place.at, `Call \`${name}\` as in \`${declared.example.call}\`.`);
     }
     if (name !== 'exists' && name !== 'all' && name !== 'exists_one') {
-      return { kind: 'call', name, args: [...args, ...given.map((arg) => this.node(arg, depth + 1))], ...place };
+      const others = given.map((arg) => this.node(arg, depth + 1));
+      return { kind: 'call', name, args: [...args, ...others], isMethod, ...place };
     }
     const { text: variable, start, kind } = this.tokens[index + 2]!;
     if (kind !== 'name' || given[0]!.exprKind.case !== 'identExpr' || ROOTS.has(variable)) {
-      this.refuseAt(start, `\`${name}\` first needs a new name for the element, as in \`${signature.example}\`.`);
+      this.refuseAt(start, `\`${name}\` first needs a new name for the element, as in \`${declared.example.call}\`.`);
     }
     const level = this.variables.push(variable) - 1;
     const where = this.node(given[1]!, depth + 1);
     this.variables.pop();
     return { kind: 'loop', quantifier: name, variable, level, of: args[0]!, where, ...place };
+  }
+
+  /** Returns `base64.encode` for `base64.encode(x)`, if that is a function. Otherwise `base64` is the target of a method. */
+  private qualifiedName(target: Expr | undefined, index: number): string | undefined {
+    if (target?.exprKind.case !== 'identExpr') return undefined;
+    const name = `${this.tokens[index - 2]!.text}.${this.tokens[index]!.text}`;
+    return FUNCTIONS.has(name) ? name : undefined;
   }
 
   /** The shortest stretch that holds a token and some other places, and in which all brackets pair up. */

@@ -1,7 +1,8 @@
 /** A parsed CEL expression, with its names resolved (docs/contract/expressions.md). */
 import type { Path } from '../../../core/record/path.js';
 import type { RefuseAt } from '../../../core/text-place.js';
-import type { Arithmetic, Conversion, Quantifier, Relation, TimeForm } from '../../term.js';
+import type { Arithmetic, Relation } from '../../term-values.js';
+import type { Quantifier } from '../../term.js';
 
 /** Where a node is written, in UTF-16 indices. `at` is its operator or name, to which a refusal points. */
 export interface Place {
@@ -23,9 +24,9 @@ export type CelNode = Place &
     | { readonly kind: 'list'; readonly items: readonly CelNode[] }
     /**
      * A function or an operator. The target of a method is its first argument. Operators are named as written, except
-     * `negate` and `?:`. `&&` and `||` have two or more arguments.
+     * `negate` and `?:`. `&&` and `||` have two or more arguments. `isMethod` says how the canonical text calls it.
      */
-    | { readonly kind: 'call'; readonly name: string; readonly args: readonly CelNode[] }
+    | { readonly kind: 'call'; readonly name: string; readonly args: readonly CelNode[]; readonly isMethod?: boolean }
     | {
         readonly kind: 'loop';
         readonly quantifier: Quantifier;
@@ -61,54 +62,6 @@ export const ARITHMETIC: Readonly<Record<string, Arithmetic>> = {
   '/': 'divide',
   '%': 'remainder',
 };
-export const TEXT_TESTS: Readonly<Record<string, 'prefix' | 'suffix' | 'contains'>> = {
-  startsWith: 'prefix',
-  endsWith: 'suffix',
-  contains: 'contains',
-};
-
-interface Signature {
-  /** Counts the target of a method too. */
-  readonly args: number;
-  /** True if one more argument may follow. */
-  readonly takesMore?: boolean;
-  /** How the canonical text calls it. */
-  readonly isMethod: boolean;
-  readonly isCalledBothWays?: boolean;
-  readonly example: string;
-}
-
-export const FUNCTIONS: ReadonlyMap<string, Signature> = new Map<string, Signature>([
-  ['has', { args: 1, isMethod: false, example: 'has(order.refund)' }],
-  ['size', { args: 1, isMethod: false, isCalledBothWays: true, example: 'size(items)' }],
-  ['int', { args: 1, isMethod: false, example: 'int(count)' }],
-  ['uint', { args: 1, isMethod: false, example: 'uint(id)' }],
-  ['double', { args: 1, isMethod: false, example: 'double(price)' }],
-  ['string', { args: 1, isMethod: false, example: 'string(code)' }],
-  ['timestamp', { args: 1, takesMore: true, isMethod: false, example: 'timestamp("2026-01-31T08:00:00Z")' }],
-  ['duration', { args: 1, isMethod: false, example: 'duration("1h30m")' }],
-  ['json', { args: 1, isMethod: false, example: 'json(after).status' }],
-  ['hex', { args: 1, isMethod: false, example: 'hex(headers.trace)' }],
-  ['bigEndian', { args: 1, isMethod: false, example: 'bigEndian(record.key)' }],
-  ['decoded', { args: 1, isMethod: false, example: 'decoded(record.key)' }],
-  ['search', { args: 1, takesMore: true, isMethod: false, example: 'search("cust-42")' }],
-  ['dyn', { args: 1, isMethod: false, example: 'dyn(count)' }],
-  ['startsWith', { args: 2, isMethod: true, example: 'name.startsWith("a")' }],
-  ['endsWith', { args: 2, isMethod: true, example: 'name.endsWith("a")' }],
-  ['contains', { args: 2, isMethod: true, example: 'name.contains("a")' }],
-  ['matches', { args: 2, isMethod: true, isCalledBothWays: true, example: 'name.matches("^a+$")' }],
-  ['lowerAscii', { args: 1, isMethod: true, example: 'name.lowerAscii()' }],
-  ['exists', { args: 3, isMethod: true, example: 'items.exists(i, i.qty > 1)' }],
-  ['all', { args: 3, isMethod: true, example: 'items.all(i, i.qty > 1)' }],
-  ['exists_one', { args: 3, isMethod: true, example: 'items.exists_one(i, i.qty > 1)' }],
-]);
-
-export const TIME_FORMS: readonly TimeForm[] = ['s', 'ms', 'us', 'ns', 'UTC'];
-
-/** The conversion that a checked call stands for. */
-export function conversionOf({ name, args: [, form] }: NodeOf<'call'>): Conversion {
-  return (form === undefined ? name : `${name} ${textOf(form)}`) as Conversion;
-}
 
 export function childrenOf(node: CelNode): readonly CelNode[] {
   switch (node.kind) {

@@ -4,6 +4,7 @@ import { byteOffset } from '../../../core/text-place.js';
 import { isHeavyLeaf } from '../../advice/cost.js';
 import { exclusionOf } from '../../advice/leaf-overlap.js';
 import type { WarningReason } from '../../advice/warning-reasons.js';
+import { givesOnly, textTestOf } from '../../functions/table.js';
 import { forEachLeaf, type Leaf, type Predicate, readsPayload, type ValueLeaf } from '../../ir.js';
 import { subjectBytesMaxOf } from '../../text/pattern-bound.js';
 import type { RegexEngine } from '../../text/regex.js';
@@ -13,17 +14,7 @@ import { shown } from '../filter-reader.js';
 import { longTextHint, RESERVED_KEYS } from '../laser/warn-leaf.js';
 import { canonicalText } from './canonical.js';
 import type { LoweredCel } from './lower.js';
-import {
-  ARITHMETIC,
-  type CelNode,
-  childrenOf,
-  isRecordKey,
-  isRoot,
-  type NodeOf,
-  RELATIONS,
-  TEXT_TESTS,
-  textOf,
-} from './tree.js';
+import { ARITHMETIC, type CelNode, childrenOf, isRecordKey, isRoot, type NodeOf, RELATIONS, textOf } from './tree.js';
 
 /**
  * The tests and list items that `validate` compares with each other to find contradictions. The work grows with their
@@ -76,7 +67,7 @@ function isNamed(node: CelNode): node is NodeOf<'member'> {
 
 function isDouble(node: CelNode): boolean {
   if (node.kind !== 'call') return node.kind === 'literal' && typeof node.value === 'number';
-  return node.name === 'double' || (node.name in ARITHMETIC && node.args.some(isDouble));
+  return givesOnly(node.name, ['a double']) || (node.name in ARITHMETIC && node.args.some(isDouble));
 }
 
 class MistakeWalk {
@@ -104,8 +95,8 @@ class MistakeWalk {
     if (name === '&&' || name === '||') this.repeats(args, 'duplicate_child');
     if (name in RELATIONS || (name === 'in' && second.kind === 'list')) this.numericKey(args);
     if (name === 'has' && first.kind === 'member') this.nestedHas(first, isNegated);
-    const isTextTest = name in TEXT_TESTS || name === 'matches';
-    const isTest = isTextTest || name in RELATIONS || name === 'in' || name === '!';
+    const isTextTest = textTestOf(name) !== undefined || name === 'matches';
+    const isTest = isTextTest || givesOnly(name, ['a condition']) || name in RELATIONS || name === 'in' || name === '!';
     // Nobody expects `a != null` to select a missing field.
     const isNullTest = args.some((arg) => arg.kind === 'literal' && arg.value === null);
     if (isTest && !isNullTest && isNegated !== name.startsWith('!')) this.negated(args);

@@ -2,7 +2,7 @@
 import { SLOT_STRING_ESCAPED } from '../../../core/record/slots.js';
 import { DOUBLE, FAULT_TOO_LARGE, IS_TOO_LARGE, LIST, NULL, OBJECT, Operand, TIME } from './operand.js';
 import type { TermCells } from './term-cells.js';
-import { printed, printWork, shownAs } from './term-operations.js';
+import { printed, printWork, shownAs } from './term-conversions.js';
 import type { TermRun } from './term-run.js';
 import { TextRoom } from './term-texts.js';
 
@@ -37,10 +37,9 @@ function write(run: TermRun, whole: Operand, depth: number): boolean {
 function writeEntries(run: TermRun, container: Operand, depth: number): boolean {
   const cells = run.cellsOf(container);
   const isObject = container.kind === OBJECT;
-  const order = isObject ? cells.texts?.walker.memberOrder : undefined;
+  const fields = declaredOrder(cells, container);
   // A fault makes the caller ask the record itself.
-  if (order === 'lost') return false;
-  const fields = order === 'by_name_start' ? fieldsOf(cells, container) : undefined;
+  if (fields === 'lost') return false;
   const { used } = run.room;
   writeAscii(isObject ? '{' : '[');
   for (let place = 0; place < container.entries; place++) {
@@ -55,6 +54,13 @@ function writeEntries(run: TermRun, container: Operand, depth: number): boolean 
   }
   writeAscii(isObject ? '}' : ']');
   return true;
+}
+
+/** Returns the cells of a container's entries if their order is not that of `cells.entry`, or says that it is lost. */
+export function declaredOrder(cells: TermCells, container: Operand): number[] | 'lost' | undefined {
+  const order = container.kind === OBJECT ? cells.texts?.walker.memberOrder : undefined;
+  if (order === 'lost') return order;
+  return order === 'by_name_start' ? fieldsOf(cells, container) : undefined;
 }
 
 /** Returns the fields of a message in their declared order, or undefined for a map. Allocates. */

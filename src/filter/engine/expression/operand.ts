@@ -188,6 +188,10 @@ export const IS_TOO_DEEP = new Operand(FAULT_TOO_DEEP);
 export const IS_UNSET = new Operand(ABSENT);
 IS_UNSET.typing = Object.assign(new Typing(IS_ABSENT, new Meaning('wrapper')), { inner: NULL_VALUE });
 
+export function booleanOf(holds: boolean): Operand {
+  return holds ? YES : NO;
+}
+
 /** The result of an operation that doesn't take these operands. If the first is an error, it is passed on. */
 export function refused(first: Operand, second: Operand = first): Operand {
   if (first.kind >= ABSENT) return first;

@@ -18,7 +18,7 @@ import type { TestResult } from '../leaf-tests.js';
 import type { Payload } from '../payloads.js';
 import { FAULTED, type ProgramRecord } from '../record.js';
 import { FAULT_TOO_LARGE, INTEGER, LIST, NO, Operand, TEXT, YES } from './operand.js';
-import { CONVERSIONS, printed, printWork, shownAs } from './term-operations.js';
+import { printed, printWork, shownAs } from './term-conversions.js';
 import { type CompiledTerm, runOn, type TermRun } from './term-run.js';
 
 const SPACE = 0x20;
@@ -109,7 +109,7 @@ export class RecordSearch {
     if (!this.spend(isBytes ? TERM_WORK + slots.ends[0]! - slots.starts[0]! : PRINT_WORK)) return true;
     if (isBytes) return sought.isIn(this.record.bytes, slots.starts[0], slots.ends[0]);
     if (!sought.mayBeInNumber || !run.taped.scalar(slots, 0, out).isNumber) return false;
-    return this.isInText(CONVERSIONS.string(out, out, run.room), 0);
+    return this.isInText(printed(out, out, run.room), 0);
   };
 
   private isInPayload(): boolean {

@@ -1,10 +1,8 @@
 /** Says when an `expression` leaf can't fault, so that a shortcut may leave it out. In doubt, it can. */
 import { ENTRY_WORK, TERM_WORK } from '../../../core/limits/expression-limits.js';
-import { callWork } from '../../term-values.js';
+import type { Callee } from '../../functions/declaration.js';
+import { callWork } from '../../term-work.js';
 import { type ExpressionLeaf, forEachTerm, operandsOf, type Term } from '../../term.js';
-
-/** `string()` makes no longer text of a number or a time. */
-const PRINTED_BYTES_MAX = 32;
 
 /**
  * Returns false if the leaf has no fault on any valid JSON payload of up to `payloadBytes`. With the default, that
@@ -12,7 +10,7 @@ const PRINTED_BYTES_MAX = 32;
  *
  * If the work is linear, each term runs at most once for every two bytes of the payload, and sees each part of it once.
  * A part costs at most three times its size: once as a result, and twice in an equality. Each `+` may add a copy,
- * and each `hex` doubles them.
+ * and a function multiplies them by its `growth`.
  */
 export function expressionMayFault(
   { term, inputs, workMax }: ExpressionLeaf,
@@ -33,10 +31,12 @@ export function expressionMayFault(
     terms += 1;
     calls += callWork(one);
     if (one.term === 'arithmetic' && one.op === 'add') copies += 1;
-    if (one.term === 'convert' && one.to === 'hex') growth *= 2;
+    if (one.term === 'call') {
+      growth *= one.callee.cost.growth ?? 1;
+      textBytes = Math.max(textBytes, one.callee.cost.printedBytes ?? 0);
+    }
     if (one.term === 'constant' && (typeof one.value === 'string' || one.value instanceof Uint8Array))
       textBytes = Math.max(textBytes, Buffer.byteLength(one.value));
-    if (one.term === 'convert' && one.to === 'string') textBytes = Math.max(textBytes, PRINTED_BYTES_MAX);
     if (one.term === 'has') textBytes = Math.max(textBytes, Buffer.byteLength(one.key));
     if (one.term !== 'input') return;
     const input = inputs[one.index]!;
@@ -51,9 +51,10 @@ export function expressionMayFault(
 /** True if loops read only their own element, and no term has faults of its own. `level` is the innermost loop. */
 export function isLinear(term: Term, level: number = -1): boolean {
   switch (term.term) {
-    case 'json':
     case 'matches':
       return false;
+    case 'call':
+      return isLinearCallee(term.callee) && term.args.every((arg) => isLinear(arg, level));
     case 'input':
       return level < 0;
     case 'variable':
@@ -65,4 +66,9 @@ export function isLinear(term: Term, level: number = -1): boolean {
     default:
       return operandsOf(term).every((operand) => isLinear(operand, level));
   }
+}
+
+/** The prefilter takes each entry that a linear term finds for a part of the payload, so none may be made by a function. */
+function isLinearCallee({ cost, overloads }: Callee): boolean {
+  return cost.growth !== undefined && !overloads.some(({ gives }) => gives.includes('a list or an object'));
 }

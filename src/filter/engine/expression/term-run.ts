@@ -30,6 +30,9 @@ import { NOWHERE } from '../values.js';
 /** Evaluates one term. The result is valid until the term is evaluated again. */
 export type CompiledTerm = () => Operand;
 
+/** Applies a function to its arguments, which are neither errors nor wrappers. */
+export type Body = (...args: Operand[]) => Operand;
+
 const runs = new WeakMap<ValueTape, TermRun>();
 
 export function runOn(tape: ValueTape): TermRun {

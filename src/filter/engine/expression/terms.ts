@@ -7,16 +7,17 @@ import { MATCH } from '../../../core/record/truth.js';
 import { opCode, truthOfOrder } from '../../compare.js';
 import { subjectBytesMaxOf } from '../../text/pattern-bound.js';
 import type { RegexEngine } from '../../text/regex.js';
-import { callWork, patternWork } from '../../term-values.js';
-import type { Relation, Term } from '../../term.js';
-import { jsonText } from './json-text.js';
+import type { Relation } from '../../term-values.js';
+import { callWork, patternWork } from '../../term-work.js';
+import type { Term, TermOf } from '../../term.js';
+import { FAST_BODIES } from './fast-bodies.js';
+import { obviousBody } from './obvious-body.js';
 import {
   ABSENT,
   areAlike,
   BOOLEAN,
-  BYTES,
+  booleanOf,
   FAULT_TOO_LARGE,
-  INTEGER,
   IS_ABSENT,
   IS_TOO_LARGE,
   IS_UNSET,
@@ -31,9 +32,8 @@ import {
   TEXT,
   YES,
 } from './operand.js';
-import { arithmetic, converter } from './term-operations.js';
+import { arithmetic } from './term-operations.js';
 import type { CompiledTerm, TermRun } from './term-run.js';
-import { countCodePoints, hasPart, hasPrefix, hasSuffix } from './term-texts.js';
 import { byName, comparedAs, hasName, holderOf } from './typed-operands.js';
 import { NOWHERE } from '../values.js';
 
@@ -42,10 +42,7 @@ export interface CompiledInput {
   readonly isPresent: () => boolean;
 }
 
-type TermOf<Name extends Term['term']> = Term & { readonly term: Name };
 type Binary = (left: Operand, right: Operand) => Operand;
-
-const TEXT_TESTS = { prefix: hasPrefix, suffix: hasSuffix, contains: hasPart } as const;
 
 export class TermCompiler {
   private readonly run: TermRun;
@@ -87,19 +84,10 @@ export class TermCompiler {
         return this.member(term, out);
       case 'has':
         return this.has(term.of, out.setConstant(term.key));
-      case 'size':
-        return this.unary(term.of, (of) => sizeOf(of, out));
-      case 'json':
-        return this.unary(term.of, (of) => (of.kind === TEXT ? run.json(of, out) : refused(of)));
       case 'bytes':
         return this.unary(term.of, (of) => run.bytes(of, out));
-      case 'convert': {
-        const convert = converter(term.to);
-        const { printsJson = false } = term;
-        return this.unary(term.of, (of) =>
-          printsJson && of.kind >= LIST && !of.typing?.meant ? jsonText(run, of, out) : convert(of, out, run.room),
-        );
-      }
+      case 'call':
+        return this.call(term, out);
       case 'arithmetic':
         return this.binary(term.left, term.right, (left, right) => arithmetic(term.op, left, right, out, run.room));
       case 'relation':
@@ -108,8 +96,6 @@ export class TermCompiler {
         return this.membership(term);
       case 'among':
         return this.among(term);
-      case 'text':
-        return this.text(term);
       case 'matches':
         return this.matches(term);
       case 'not':
@@ -142,6 +128,24 @@ export class TermCompiler {
       if (left.kind >= ABSENT) return left;
       const right = run.counted(rightTerm());
       return right.kind >= ABSENT ? right : apply(left, right);
+    };
+  }
+
+  private call(term: TermOf<'call'>, out: Operand): CompiledTerm {
+    const { run } = this;
+    const { args } = term;
+    const body = (FAST_BODIES.get(term.callee.name) ?? obviousBody)(run, out, term);
+    if (args.length === 1) return this.unary(args[0]!, body);
+    if (args.length === 2) return this.binary(args[0]!, args[1]!, body);
+    const terms = args.map((arg) => this.compile(arg));
+    const values = terms.map(() => IS_ABSENT);
+    return () => {
+      for (let at = 0; at < terms.length; at++) {
+        const value = run.counted(terms[at]!());
+        if (value.kind >= ABSENT) return value;
+        values[at] = value;
+      }
+      return body(...values);
     };
   }
 
@@ -193,15 +197,6 @@ export class TermCompiler {
       }
       for (let at = 0; at < values.length; at++) if (run.equals(value, values[at]!)) return YES;
       return NO;
-    });
-  }
-
-  private text({ kind, of, part }: TermOf<'text'>): CompiledTerm {
-    const test = TEXT_TESTS[kind];
-    return this.binary(of, part, (first, second) => {
-      const left = byName(first);
-      const right = byName(second);
-      return left.kind === TEXT && right.kind === TEXT ? booleanOf(test(left, right)) : refused(left, right);
     });
   }
 
@@ -271,10 +266,6 @@ export class TermCompiler {
   }
 }
 
-function booleanOf(holds: boolean): Operand {
-  return holds ? YES : NO;
-}
-
 /** Returns YES, NO or an error. The JSON that the term has read is dropped, because a boolean can't refer to it. */
 function conditionOf(run: TermRun, term: CompiledTerm): Operand {
   const { count } = run.embedded.tape;
@@ -308,11 +299,4 @@ function memberOf(run: TermRun, of: Operand, key: Operand, out: Operand): Operan
   const place = key.number | 0;
   const isElement = of.kind === LIST && key.isNumber && place === key.number && place >= 0 && place < of.entries;
   return isElement ? cells.value(cells.entry(of, place), out) : IS_ABSENT;
-}
-
-function sizeOf(of: Operand, out: Operand): Operand {
-  if (of.kind < TEXT) return refused(of);
-  out.kind = INTEGER;
-  out.number = of.kind === TEXT ? countCodePoints(of) : of.kind === BYTES ? of.end - of.start : of.entries;
-  return out;
 }

@@ -4,8 +4,10 @@ import { plainOf, unwrapped } from '../../../../codec/value.js';
 import { EMBEDDED_JSON_DEPTH_MAX } from '../../../../core/limits/expression-limits.js';
 import type { Path } from '../../../../core/record/path.js';
 import type { Fix, Specimen } from '../../../advice/hints.js';
+import { callOf, resultOf } from '../../../functions/call.js';
+import { calleeNamed } from '../../../functions/table.js';
 import { parseTime, secondsOf, timeOfCount } from '../../../term-times.js';
-import { convert, isNanos, isNumber } from '../../../term-values.js';
+import { isNanos, isNumber } from '../../../term-values.js';
 import type { TermValue } from '../../../typed-values.js';
 import { nearestWord } from '../../nearest-word.js';
 import { canonicalText, fieldText } from '../canonical.js';
@@ -176,6 +178,10 @@ function timeForms(field: string, value: TermValue | undefined): string[] {
   if (parseTime(`${value}T00:00:00Z`) !== undefined) return [`timestamp(${field} + "T00:00:00Z")`];
   const to = value.includes('.') ? 'double' : 'int';
   return timeForms(`${to}(${field})`, convert(to, value));
+}
+
+function convert(to: 'int' | 'double', text: string): TermValue | undefined {
+  return resultOf(callOf(calleeNamed(to)!, 1), [text], () => {});
 }
 
 /** True from 1980 to 2200. The units are a thousand apart, so a count is such a time in at most one of them. */

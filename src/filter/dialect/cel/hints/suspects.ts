@@ -4,10 +4,12 @@ import type { Path } from '../../../../core/record/path.js';
 import { MATCH, negate, type Truth } from '../../../../core/record/truth.js';
 import { refuseIn } from '../../../../core/text-place.js';
 import { FIXES_MAX, HINT_WORK_MAX, type Specimen, type Suspect, SUSPECTS_MAX } from '../../../advice/hints.js';
+import { parametersAt } from '../../../functions/call.js';
+import { calleeNamed, givesOnly, textTestOf } from '../../../functions/table.js';
 import type { LoweredFilter, Predicate, Span } from '../../../ir.js';
 import { isScaled } from '../../../term-decimals.js';
 import { nanosText } from '../../../term-times.js';
-import { convert, isNanos, isNumber } from '../../../term-values.js';
+import { atomText, isNanos, isNumber } from '../../../term-values.js';
 import type { ExpressionLeaf } from '../../../term.js';
 import type { RegexEngine } from '../../../text/regex.js';
 import { readableJson, type TermValue } from '../../../typed-values.js';
@@ -17,13 +19,12 @@ import { expressionLeaf } from '../lower-term.js';
 import { lowerCel } from '../lower.js';
 import { parseCel } from '../parse.js';
 import { Patterns } from '../patterns.js';
-import { type CelNode, childrenOf, isRecordKey, isRoot, type NodeOf, pathOf, TEXT_TESTS, textOf } from '../tree.js';
+import { type CelNode, childrenOf, isRecordKey, isRoot, type NodeOf, pathOf, textOf } from '../tree.js';
 import { caseFixes, conversionFixes, isLikelyTime, kindFixes, nameFixes, nearName, type Site } from './fixes.js';
 import { validTree } from './habits.js';
 
 type Sighting = ReturnType<Suspect['symptomIn']>;
 
-const CONVERSIONS = new Set('int uint double timestamp duration json hex bigEndian lowerAscii'.split(' '));
 /** The stages of a value that is there come after those of the longest path. */
 const [STAGE_NULL, STAGE_VALUE] = [100, 101];
 const NOTHING: Sighting = { symptom: { stage: -1 } };
@@ -81,7 +82,7 @@ function suspectsIn(
       valuesOf: (record, one) => record.valuesOf(lower(one), typeof one === 'string' ? [] : lists()),
     };
     const isHyphenated = node.kind === 'call' && /^[\w.]+(?:-[\w.]+)+$/.test(text.slice(node.start, node.end));
-    const isConversion = node.kind === 'call' && CONVERSIONS.has(node.name) && node.args[0]!.kind !== 'literal';
+    const isConversion = node.kind === 'call' && convertsOneValue(node);
     const isField = (isStep(node) || isRoot(node, 'payload')) && !(parent !== undefined && isStep(parent));
     const symptomIn = isHyphenated ? ofSubtraction : isConversion ? ofConversion : isField ? ofField : undefined;
     const suspect: Suspect | undefined = symptomIn && {
@@ -113,6 +114,19 @@ function guardedBy(node: CelNode): { owner: CelNode; path: Path } | undefined {
   if (node.name !== '==' && node.name !== '!=') return undefined;
   const isNull = (one: CelNode): boolean => one.kind === 'literal' && one.value === null;
   return isNull(right) ? partsOf(left) : isNull(left) ? partsOf(right) : undefined;
+}
+
+/**
+ * True for a call such as `int(a)` or `timestamp(a, "ms")`, which can only fail because of its first argument. Tests, and
+ * functions that take whole lists and objects, are left to the hints on their fields.
+ */
+function convertsOneValue({ name, args: [first, ...others] }: NodeOf<'call'>): boolean {
+  const callee = calleeNamed(name);
+  if (callee === undefined || givesOnly(name, ['a condition'])) return false;
+  const takesContainer = parametersAt(callee.overloads, 0).some((one) => one.entriesWork ?? one.onlyCounts);
+  const isOfOneValue =
+    first !== undefined && first.kind !== 'literal' && others.every(({ kind }) => kind === 'literal');
+  return isOfOneValue && !takesContainer;
 }
 
 /** In `request-id`, the name goes on where the first field ends. */
@@ -198,7 +212,7 @@ function ofValues(values: TermValue[], site: Site, name: string, wanted: Truth):
   const operator = site.parent?.kind === 'call' ? site.parent.name : '';
   const [literal] = literals;
   const text = literal && textOf(literal);
-  const isPart = operator in TEXT_TESTS;
+  const isPart = textTestOf(operator) !== undefined;
   if (wanted !== MATCH || literals.length !== 1 || !text || !(isPart || operator === '==')) return undefined;
   if (values.some((one) => typeof one === 'string' && (isPart ? one.includes(text) : one === text))) return undefined;
   const end = ` has ${shown(JSON.stringify(text))} in ${name}`;
@@ -215,7 +229,7 @@ function useOf({ node, parent, condition }: Site): { kinds: string[]; literals: 
     return { kinds: isRecordKey(node) ? [] : ['a list', 'an object'], literals: [] };
   const other = args.find((arg) => arg !== node);
   if (/^[*/%]$/.test(name)) return { kinds: ['a number'], literals: [] };
-  if (other === undefined || !(name in TEXT_TESTS || /^(?:[<>]=?|[=!]=|in|matches)$/.test(name)))
+  if (other === undefined || !(textTestOf(name) !== undefined || /^(?:[<>]=?|[=!]=|in|matches)$/.test(name)))
     return { kinds: [], literals: [] };
   if (other.kind === 'call' && other.name === 'timestamp') return { kinds: ['a time'], literals: [other] };
   const literals = other.kind === 'list' ? other.items : [other];
@@ -225,7 +239,7 @@ function useOf({ node, parent, condition }: Site): { kinds: string[]; literals: 
 
 function valueText(value: TermValue): string {
   if (value instanceof Uint8Array) return literalText(value);
-  return isNanos(value) || isScaled(value) ? (convert('string', value) as string) : readableJson(value);
+  return isNanos(value) || isScaled(value) ? atomText(value) : readableJson(value);
 }
 
 function kindOf(value: TermValue): string {

@@ -1,0 +1,103 @@
+/** Derives the table of CEL functions in the docs, and the console's list of them, from their declarations. */
+import { parametersAt } from '../filter/functions/call.js';
+import type { CelFunction, Example, Parameter, Signature } from '../filter/functions/declaration.js';
+import { FUNCTIONS } from '../filter/functions/table.js';
+import type { ValueType } from '../filter/functions/value-types.js';
+
+export const CONSOLE_FUNCTIONS_FILE = 'src/console/cel/functions.ts';
+
+/** The types of `POST /v1/fields` that the checker's types stand for. */
+const SAMPLED_TYPES: Readonly<Record<ValueType, readonly string[]>> = {
+  null: [],
+  'a condition': ['bool'],
+  'an integer': ['int'],
+  'a double': ['double', 'decimal'],
+  'a text': ['string'],
+  'a list or an object': ['list', 'map'],
+  'a time': ['timestamp'],
+  'a duration': ['duration'],
+};
+
+/** The whole table in Markdown. */
+export function functionTable(): string {
+  const rows = Array.from(FUNCTIONS.values(), (declared) => {
+    const cells = [callsOf(declared).map(code).join(', '), declared.description, exampleText(declared.example)];
+    return `| ${cells.map((cell) => cell.replaceAll('|', String.raw`\|`)).join(' | ')} |\n`;
+  });
+  return `| Function | Gives | Example |\n|---|---|---|\n${rows.join('')}`;
+}
+
+/** Overloads that differ only in their first parameter are one call, such as `size(text | bytes)`. */
+function callsOf({ name, form, overloads }: CelFunction): string[] {
+  const firstsByRest = new Map<string, Set<string>>();
+  for (const { takes } of overloads) {
+    const [first = '', ...others] = takes.map((parameter) => parameter.name);
+    const rest = others.join(', ');
+    firstsByRest.set(rest, (firstsByRest.get(rest) ?? new Set<string>()).add(first));
+  }
+  return Array.from(firstsByRest, ([rest, firsts]) => {
+    const first = [...firsts].join(' | ');
+    if (form === 'function') return `${name}(${rest === '' ? first : `${first}, ${rest}`})`;
+    return `${first.includes('|') ? `(${first})` : first}.${name}(${rest})`;
+  });
+}
+
+function exampleText({ call, gives, payload, key, headers = {} }: Example): string {
+  const parts = [
+    ...(payload === undefined ? [] : [code(payload)]),
+    ...(key === undefined ? [] : [`the key ${code(visible(key))}`]),
+    ...Object.entries(headers).map(([name, value]) => `the header ${code(`${name}: ${visible(value)}`)}`),
+  ];
+  return `${code(call)} is ${code(gives)}${parts.length === 0 ? '' : ` for ${parts.join(' and ')}`}`;
+}
+
+function visible(text: string): string {
+  return text.replaceAll(/\p{Cc}/gu, (control) => String.raw`\x${Buffer.from(control).toString('hex')}`);
+}
+
+function code(text: string): string {
+  return `\`${text}\``;
+}
+
+/** The source of `CONSOLE_FUNCTIONS_FILE`. The console can't import the declarations, whose bodies need Node. */
+export function consoleFunctions(): string {
+  const rows = Array.from(FUNCTIONS.values(), (declared) => {
+    const { name, form, description, overloads } = declared;
+    const targets = parametersAt(overloads, 0).flatMap(({ types }) => types.flatMap((type) => SAMPLED_TYPES[type]));
+    const row = {
+      name,
+      description,
+      call: completionOf(declared),
+      ...(form === 'method' && { of: [...new Set(targets)] }),
+    };
+    return `  ${JSON.stringify(row)},\n`;
+  });
+  return `/** The functions that the editor offers. \`npm run generate\` writes this file from \`src/filter/functions/\`. */
+
+export interface OfferedFunction {
+  readonly name: string;
+  readonly description: string;
+  /** What is typed for it. The caret goes to the \`|\`. */
+  readonly call: string;
+  /** For a method, the types of the fields that it is offered for. */
+  readonly of?: readonly string[];
+}
+
+// prettier-ignore
+export const OFFERED_FUNCTIONS: readonly OfferedFunction[] = [
+${rows.join('')}];
+`;
+}
+
+function completionOf({ name, form, completion, overloads }: CelFunction): string {
+  const inside = completion ?? roomFor(overloads[0]!, form);
+  return inside.includes('|') ? `${name}(${inside})` : `${name}(${inside})|`;
+}
+
+/** The first argument is usually a field. A text after it is usually a literal, so it gets its quotes. */
+function roomFor({ takes }: Signature, form: CelFunction['form']): string {
+  const isText = ({ types }: Parameter): boolean => types.length === 1 && types[0] === 'a text';
+  const rooms = takes.map((parameter, at) => (at > 0 && isText(parameter) ? '"|"' : '|'));
+  const [first = '', ...others] = form === 'method' ? rooms.slice(1) : rooms;
+  return [first, ...others.map((room) => room.replace('|', ''))].join(', ');
+}

@@ -1,0 +1,97 @@
+/**
+ * The functions that the engine runs on its operands, without allocating. Each must give what the bodies in its
+ * declaration give (`../../functions/`), and spend the same work. `test/filter/functions/` compares the two.
+ *
+ * A function that isn't listed here works too, through `obvious-body.ts`.
+ */
+import type { Meaning } from '../../../core/record/meaning.js';
+import type { Call } from '../../functions/call.js';
+import { NEGATE, STRING_OF_ATOM } from '../../functions/conversions.js';
+import { jsonText } from './json-text.js';
+import { booleanOf, BYTES, INTEGER, IS_MISMATCH, LIST, type Operand, refused, TEXT } from './operand.js';
+import {
+  bigEndian,
+  printed,
+  timeOfCount,
+  toDouble,
+  toDuration,
+  toInt,
+  toTime,
+  toUint,
+  toUtcTime,
+} from './term-conversions.js';
+import { negated } from './term-operations.js';
+import type { Body, TermRun } from './term-run.js';
+import { countCodePoints, hasPart, hasPrefix, hasSuffix, type TextRoom } from './term-texts.js';
+import { isBeyondRange } from './time-text.js';
+import { byName } from './typed-operands.js';
+
+/** Makes the body for one call in a filter. The body may write its result to `out`. */
+type BodyMaker = (run: TermRun, out: Operand, call: Call) => Body;
+
+type Conversion = (value: Operand, out: Operand, room: TextRoom) => Operand;
+
+/** For each second argument of `timestamp`. */
+const TIME_FORMS: Readonly<Record<string, Conversion>> = {
+  UTC: toUtcTime,
+  s: (value, out) => timeOfCount(value, 1, out),
+  ms: (value, out) => timeOfCount(value, 1000, out),
+  us: (value, out) => timeOfCount(value, 1_000_000, out),
+  ns: (value, out) => timeOfCount(value, 1_000_000_000, out),
+};
+
+export const FAST_BODIES: ReadonlyMap<string, BodyMaker> = new Map(
+  Object.entries<BodyMaker>({
+    [NEGATE.name]: converter(negated),
+    [STRING_OF_ATOM.name]: converter(printed, 'enum'),
+    size: (_run, out) => (value) => sizeOf(value, out),
+    int: converter(toInt),
+    uint: converter(toUint),
+    double: converter(toDouble),
+    string(run, out, call) {
+      const ofAtom = converter(printed, 'enum')(run, out, call);
+      return (value) => (value.kind >= LIST && !value.typing?.meant ? jsonText(run, value, out) : ofAtom(value));
+    },
+    timestamp(run, out, call) {
+      const [form] = call.words;
+      return converter(form === undefined ? toTime : TIME_FORMS[form]!, 'time')(run, out, call);
+    },
+    duration: converter(toDuration, 'span'),
+    json: (run, out) => (text) => (text.kind === TEXT ? run.json(text, out) : refused(text)),
+    hex: (run, out) => (bytes) => (bytes.kind === BYTES ? run.room.hex(bytes, out) : refused(bytes)),
+    bigEndian: (_run, out) => (bytes) => bigEndian(bytes, out),
+    contains: textTest(hasPart),
+    startsWith: textTest(hasPrefix),
+    endsWith: textTest(hasSuffix),
+    lowerAscii: converter(
+      (text, out, room) => (text.kind === TEXT ? room.lowerAscii(text, out) : refused(text)),
+      'enum',
+    ),
+  }),
+);
+
+/** A typed list or object is converted by its meaning, and so is a typed integer of the `wanted` kind. */
+function converter(convert: Conversion, wanted?: Meaning['kind']): BodyMaker {
+  return ({ room }, out) =>
+    (given) => {
+      if (given.typing === null) return convert(given, out, room);
+      const { meant, meaning, plain } = given.typing;
+      const value = meant !== null && (given.kind >= LIST || meaning.kind === wanted) ? meant : plain;
+      return isBeyondRange(value) ? IS_MISMATCH : convert(value, out, room);
+    };
+}
+
+function textTest(test: (text: Operand, part: Operand) => boolean): BodyMaker {
+  return () => (first, second) => {
+    const text = byName(first);
+    const part = byName(second);
+    return text.kind === TEXT && part.kind === TEXT ? booleanOf(test(text, part)) : refused(text, part);
+  };
+}
+
+function sizeOf(of: Operand, out: Operand): Operand {
+  if (of.kind < TEXT) return refused(of);
+  out.kind = INTEGER;
+  out.number = of.kind === TEXT ? countCodePoints(of) : of.kind === BYTES ? of.end - of.start : of.entries;
+  return out;
+}

@@ -1,0 +1,29 @@
+/** All functions that a filter can call, in the order in which the console and the docs list them. */
+import { CONVERSIONS } from './conversions.js';
+import type { CelFunction } from './declaration.js';
+import { ENCODINGS } from './encodings.js';
+import { LIST_FUNCTIONS } from './lists.js';
+import { RECORD_FUNCTIONS } from './records.js';
+import { TEXT_FUNCTIONS } from './texts.js';
+import { TIME_FUNCTIONS } from './times.js';
+import type { Types } from './value-types.js';
+
+const GROUPS = [RECORD_FUNCTIONS, CONVERSIONS, TIME_FUNCTIONS, ENCODINGS, TEXT_FUNCTIONS, LIST_FUNCTIONS];
+
+export const FUNCTIONS: ReadonlyMap<string, CelFunction> = new Map(GROUPS.flat().map((one) => [one.name, one]));
+
+/** The function with this name, unless it is a macro. An operator has none. */
+export function calleeNamed(name: string): Exclude<CelFunction, { isMacro: true }> | undefined {
+  const declared = FUNCTIONS.get(name);
+  return declared === undefined || 'isMacro' in declared ? undefined : declared;
+}
+
+/** True for a function that is no macro, and whose result always has one of these types. */
+export function givesOnly(name: string, types: Types): boolean {
+  return calleeNamed(name)?.overloads.every(({ gives }) => gives.every((type) => types.includes(type))) ?? false;
+}
+
+/** For `startsWith` and its like, where the part must be. */
+export function textTestOf(name: string): 'prefix' | 'suffix' | 'contains' | undefined {
+  return calleeNamed(name)?.textTest;
+}

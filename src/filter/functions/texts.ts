@@ -1,0 +1,60 @@
+/** The functions of texts. */
+import { literalMatcher, TEXT_YES } from '../text/text.js';
+import { type CelFunction, overload } from './declaration.js';
+import { TEXT, written } from './parameters.js';
+
+export const TEXT_FUNCTIONS: readonly CelFunction[] = [
+  {
+    name: 'contains',
+    form: 'method',
+    description: 'whether it has this text',
+    example: { call: 'name.contains("a")', payload: '{"name":"sat"}', gives: 'true' },
+    textTest: 'contains',
+    cost: { work: 0, score: 25, growth: 1 },
+    overloads: [overload([TEXT, TEXT], 'a condition', contains)],
+  },
+  {
+    name: 'startsWith',
+    form: 'method',
+    description: 'whether it begins with this text',
+    example: { call: 'name.startsWith("a")', payload: '{"name":"alpha"}', gives: 'true' },
+    textTest: 'prefix',
+    cost: { work: 0, score: 25, growth: 1 },
+    overloads: [overload([TEXT, TEXT], 'a condition', (text, part) => text.startsWith(part))],
+  },
+  {
+    name: 'endsWith',
+    form: 'method',
+    description: 'whether it ends with this text',
+    example: { call: 'name.endsWith("a")', payload: '{"name":"beta"}', gives: 'true' },
+    textTest: 'suffix',
+    cost: { work: 0, score: 25, growth: 1 },
+    overloads: [overload([TEXT, TEXT], 'a condition', (text, part) => text.endsWith(part))],
+  },
+  {
+    name: 'matches',
+    form: 'method',
+    isCalledBothWays: true,
+    description: 'whether a regular expression finds a match in it',
+    example: { call: 'name.matches("^a+$")', payload: '{"name":"aaa"}', gives: 'true' },
+    completion: 'r"|"',
+    // Its pattern is compiled with the filter.
+    isMacro: true,
+    overloads: [{ takes: [TEXT, written('"pattern"', ['a text'])], gives: ['a condition'] }],
+  },
+  {
+    name: 'lowerAscii',
+    form: 'method',
+    description: 'the text with A to Z in lower case',
+    example: { call: 'name.lowerAscii()', payload: '{"name":"Sat-É"}', gives: '"sat-É"' },
+    isConversion: true,
+    cost: { work: 0, score: 60, growth: 1 },
+    overloads: [overload([TEXT], 'a text', (text) => text.replaceAll(/[A-Z]+/g, (upper) => upper.toLowerCase()))],
+  },
+];
+
+/** Both texts may come from the record, and `includes` is not linear in the worst case. */
+function contains(text: string, part: string): boolean {
+  const bytes = Buffer.from(text);
+  return literalMatcher('contains', part).match(bytes, 0, bytes.length) === TEXT_YES;
+}

@@ -1,0 +1,51 @@
+/** The work of terms and values, by the rules in `core/limits/expression-limits.ts`. */
+import { plainOf, unwrapped, type Value } from '../codec/value.js';
+import {
+  ENTRY_WORK,
+  EXPRESSION_WORK_MAX,
+  MEMBER_WORK,
+  PATTERN_CALL_WORK,
+  PATTERN_SEARCHES_MAX,
+  PRINT_WORK,
+  TERM_WORK,
+} from '../core/limits/expression-limits.js';
+import { isNanos, isNumeric } from './term-values.js';
+import type { Term } from './term.js';
+import { isContainer, shownAs } from './typed-values.js';
+
+/** The work that a term costs before it is evaluated. */
+export function callWork(term: Term): number {
+  if (term.term === 'call') return term.callee.cost.work;
+  return term.term === 'matches' ? PATTERN_CALL_WORK : 0;
+}
+
+/** The work of one `matches` on a text of `bytes`, for a pattern that reads at most `subjectBytesMax`. */
+export function patternWork(bytes: number, subjectBytesMax: number): number {
+  return Math.floor((bytes * (EXPRESSION_WORK_MAX / PATTERN_SEARCHES_MAX)) / subjectBytesMax);
+}
+
+/** The size of a result, without what its entries hold. */
+export function sizeWork(result: unknown): number {
+  const plain = plainOf(result);
+  if (typeof plain === 'string' || plain instanceof Uint8Array) return Buffer.byteLength(plain);
+  if (plain instanceof Map) return MEMBER_WORK * plain.size;
+  return Array.isArray(plain) ? ENTRY_WORK * plain.length : 0;
+}
+
+/** The size of a value and of all keys and values in it. */
+export function deepWork(whole: Value): number {
+  const value = plainOf(whole);
+  let work = sizeWork(value);
+  if (value instanceof Map) for (const key of value.keys()) work += sizeWork(key);
+  if (isContainer(value)) for (const inner of value.values()) work += deepWork(inner);
+  return work;
+}
+
+/** The work of going through a value as people see it. */
+export function shownWork(whole: Value, printsNumbers: boolean): number {
+  const value = shownAs(whole);
+  const isSlow = typeof value === 'bigint' ? !Number.isSafeInteger(Number(value)) : isNumeric(value) || isNanos(value);
+  let work = TERM_WORK + sizeWork(unwrapped(whole)) + (isSlow && printsNumbers ? PRINT_WORK : 0);
+  if (isContainer(value)) for (const inner of value.values()) work += shownWork(inner, printsNumbers);
+  return work;
+}
