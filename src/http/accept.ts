@@ -77,7 +77,7 @@ function rangeOf(entry: string): MediaRange[] {
 export interface ScanReplyForm {
   readonly type: string;
   readonly framed: boolean;
-  readonly encoding: RunRequest['encoding'];
+  readonly encoding: Exclude<RunRequest['encoding'], 'plain'>;
 }
 
 /**
@@ -106,6 +106,6 @@ export function lenientReplyType(accept: Accept): ObjectType {
   return accept.best(LENIENT_TYPES) ?? JSON_TYPE;
 }
 
-function encodingOf(type: string): RunRequest['encoding'] {
+function encodingOf(type: string): ScanReplyForm['encoding'] {
   return type === JSON_TYPE || type === NDJSON_TYPE ? 'json' : 'msgpack';
 }

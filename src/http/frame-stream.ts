@@ -4,7 +4,9 @@
  */
 import type { ServerResponse } from 'node:http';
 import type { Socket } from 'node:net';
-import type { ScanSink } from '../run/sink.js';
+import type { EncodedSink, ScanBegin, ScanEnd, ScanFailure, ScanStatus } from '../run/sink.js';
+import type { ScanReplyForm } from './accept.js';
+import { beginFrame, encodeFrame, endFrame, errorFrame, ProgressReport } from './scan-frames.js';
 
 /**
  * Calls `onCut` and closes the connection if the client hasn't read a finished reply within `timeoutMs`. The scan has
@@ -23,8 +25,8 @@ export function cutWhenNotTaken(reply: ServerResponse, timeoutMs: number, onCut:
 }
 
 /** Writes frames as they arrive. The status line is sent with the first one. */
-export class FrameStream implements ScanSink {
-  private readonly reply: ServerResponse;
+export class FrameStream {
+  protected readonly reply: ServerResponse;
   private readonly type: string;
 
   constructor(reply: ServerResponse, type: string) {
@@ -32,29 +34,9 @@ export class FrameStream implements ScanSink {
     this.type = type;
   }
 
-  begin(frame: Uint8Array): void {
-    this.reply.writeHead(200, { 'content-type': this.type });
-    this.reply.write(frame);
-  }
-
-  page(frame: Uint8Array): void {
-    this.reply.write(frame);
-  }
-
-  borrowPage(frame: Uint8Array, giveBack: () => void): void {
-    this.reply.write(frame, untilWritten(this.reply.req.socket, giveBack));
-  }
-
-  progress(frame: Uint8Array): void {
-    this.reply.write(frame);
-  }
-
-  end(frame: Uint8Array): void {
-    this.reply.end(frame);
-  }
-
-  error(frame: Uint8Array): void {
-    this.end(frame);
+  write(frames: Uint8Array): void {
+    if (!this.reply.headersSent) this.reply.writeHead(200, { 'content-type': this.type });
+    this.reply.write(frames);
   }
 
   get isDrained(): boolean {
@@ -76,8 +58,45 @@ export class FrameStream implements ScanSink {
   }
 }
 
+/** Writes a scan as frames. Its pages come encoded from the workers, and all other frames are encoded here. */
+export class ScanStream extends FrameStream implements EncodedSink {
+  private readonly encoding: ScanReplyForm['encoding'];
+  private readonly requestId: string;
+  private readonly report = new ProgressReport();
+
+  constructor(reply: ServerResponse, { type, encoding }: ScanReplyForm, requestId: string) {
+    super(reply, type);
+    this.encoding = encoding;
+    this.requestId = requestId;
+  }
+
+  begin(begin: ScanBegin): void {
+    this.write(encodeFrame(this.encoding, beginFrame(begin)));
+  }
+
+  encodedPage(bytes: Uint8Array): void {
+    this.write(bytes);
+  }
+
+  borrowPage(bytes: Uint8Array, giveBack: () => void): void {
+    this.reply.write(bytes, untilWritten(this.reply.req.socket, giveBack));
+  }
+
+  progress(status: ScanStatus): void {
+    this.write(encodeFrame(this.encoding, this.report.frame(status)));
+  }
+
+  end(end: ScanEnd): void {
+    this.reply.end(encodeFrame(this.encoding, endFrame(end)));
+  }
+
+  error(failure: ScanFailure): void {
+    this.reply.end(encodeFrame(this.encoding, errorFrame(failure, this.requestId)));
+  }
+}
+
 /** Keeps the page of a single-page reply. */
-export class PageSink implements ScanSink {
+export class PageSink implements EncodedSink {
   /** The reply body, set when the page arrives. */
   body: Uint8Array | undefined;
   private readonly reply: ServerResponse;
@@ -87,14 +106,14 @@ export class PageSink implements ScanSink {
     this.reply = reply;
   }
 
-  page(frame: Uint8Array): void {
+  encodedPage(frame: Uint8Array): void {
     if (this.body !== undefined) throw new Error('a single-page reply has one page');
     this.body = frame;
   }
 
   borrowPage(frame: Uint8Array, giveBack: () => void): void {
     this.reply.once('finish', untilWritten(this.reply.req.socket, giveBack));
-    this.page(frame);
+    this.encodedPage(frame);
   }
 }
 

@@ -57,8 +57,8 @@ export class KillTimer {
 
 function largeRecordBytes(task: WorkerTask): number {
   if (task.kind === 'test') return Buffer.byteLength(task.record);
-  // Only the first of its records can be large. Base64 has four characters for three bytes.
-  if (task.kind === 'describe') return ((task.records[0]?.payload?.length ?? 0) * 3) / 4;
+  // Only the first of its records can be large.
+  if (task.kind === 'describe') return task.records[0]?.frame.length ?? 0;
   if ('slice' in task) return largeRecordBytes(task.slice);
   return task.kind === 'slice' || task.kind === 'fetch'
     ? Atomics.load(new Int32Array(task.control), CONTROL_LARGE_RECORD)

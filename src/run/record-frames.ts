@@ -9,12 +9,12 @@
 import type { Clock } from '../core/clock.js';
 import { asRefusal, type Problem, Refusal } from '../core/error-codes.js';
 import { DEADLINE_MS_DEFAULT } from '../core/limits/limits.js';
-import type { DescribedRecord, DescribeReply, DescribeTask, WorkerTask } from '../scan/task.js';
+import type { FoundRecord, DescribeReply, DescribeTask, WorkerTask } from '../scan/task.js';
 import type { MetSchemas } from './fetched-schemas.js';
 
 /** A task's records are copied to the worker, and again if its time runs out. This is about what fits in that time. */
 const TASK_RECORDS_MAX = 256;
-const TASK_CHARACTERS_MAX = 1024 * 1024;
+const TASK_BYTES_MAX = 1024 * 1024;
 
 /** How long a registry that has failed isn't asked. Otherwise every task would wait for all its retries. */
 const REGISTRY_PAUSE_MS = 30_000;
@@ -43,7 +43,7 @@ export class RecordFrames {
     this.deps = deps;
   }
 
-  async *of(records: readonly DescribedRecord[]): AsyncGenerator<Written, void, void> {
+  async *of(records: readonly FoundRecord[]): AsyncGenerator<Written, void, void> {
     const { run, met, clock, timeMaxMs, gone } = this.deps;
     let countMax = TASK_RECORDS_MAX;
     for (let at = 0; at < records.length && !gone.aborted;) {
@@ -77,7 +77,7 @@ export class RecordFrames {
 }
 
 /** Returns the first records that fit in a task, and at least one. */
-function withinSize(records: readonly DescribedRecord[]): DescribedRecord[] {
-  let characters = 0;
-  return records.filter(({ payload }, at) => (characters += payload?.length ?? 0) <= TASK_CHARACTERS_MAX || at === 0);
+function withinSize(records: readonly FoundRecord[]): FoundRecord[] {
+  let bytes = 0;
+  return records.filter(({ frame }, at) => (bytes += frame.length) <= TASK_BYTES_MAX || at === 0);
 }

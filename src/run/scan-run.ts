@@ -20,9 +20,16 @@
 import { Refusal, type ErrorCode, type Problem } from '../core/error-codes.js';
 import { isShared } from '../core/page-memory.js';
 import { ScanProgress } from '../scan/progress.js';
-import type { ScanState, SchemaName, SliceReply, SliceTask, WorkerReply } from '../scan/task.js';
-import { beginFrame, encodeFrame, endFrame, errorFrame, ProgressReport } from './frames.js';
-import type { ScanSink } from './sink.js';
+import type {
+  FilterProgress,
+  PageOut,
+  ScanState,
+  SchemaName,
+  SliceReply,
+  SliceTask,
+  WorkerReply,
+} from '../scan/task.js';
+import type { FilterEnd, ScanSink } from './sink.js';
 import { driveSlices, type PlannedScan, type ScanDeps, type ScanSignals, type SliceDriver } from './slice-driver.js';
 
 /** How a reply ended: complete, with an error frame, or without a receiver. */
@@ -41,8 +48,7 @@ class ScanRun {
   private readonly driver: SliceDriver;
   private readonly pageHolder: number | undefined;
   private readonly dialects: readonly string[];
-  private readonly scanned = { records: 0, bytes: 0 };
-  private readonly progress = new ProgressReport();
+  private readonly scanned = { recordsScanned: 0, bytesScanned: 0 };
   /** The filters' progress as of the last successful slice. */
   private readonly filters: ScanProgress;
   private hasExamined = false;
@@ -60,7 +66,7 @@ class ScanRun {
     this.sink = sink;
     this.signals = signals;
     this.driver = driver;
-    this.pageHolder = sink.borrowPage === undefined ? undefined : deps.pageMemory?.newHolder();
+    this.pageHolder = 'borrowPage' in sink ? deps.pageMemory?.newHolder() : undefined;
     // A group without a filter has no dialect.
     this.dialects = [...new Set(scan.spec.filters.map(({ dialect }) => dialect))].filter((dialect) => dialect !== '');
     this.filters = new ScanProgress(scan.spec.filters.map(({ id }) => id));
@@ -136,30 +142,36 @@ class ScanRun {
       metrics.recordSlice(counters, this.dialects);
       for (const page of pages) metrics.recordPage(page.stop);
     }
-    this.scanned.records += counters.recordsScanned;
-    this.scanned.bytes += counters.bytesScanned;
+    this.scanned.recordsScanned += counters.recordsScanned;
+    this.scanned.bytesScanned += counters.bytesScanned;
   }
 
   private send(reply: SliceReply, isFirst: boolean): void {
-    const { framed, encoding } = this.scan.spec;
-    if (framed && isFirst) this.sink.begin?.(encodeFrame(encoding, beginFrame(this.scan.spec, reply.begin ?? [])));
+    const { framed, requestId, budgets } = this.scan.spec;
+    if (framed && isFirst) this.sink.begin?.({ requestId, budgets, filters: reply.begin ?? [] });
     for (const page of reply.pages) {
       this.scan.onPage?.(page);
-      const { bytes } = page;
-      if (isShared(bytes)) this.sink.borrowPage!(bytes, this.deps.pageMemory!.lend(this.pageHolder!, bytes));
-      else this.sink.page(bytes);
+      this.sendPage(page);
     }
     if (!framed || reply.done || !isFirst) return;
     this.progressAtMs = this.deps.clock.nowMs();
     this.awaitProgress();
   }
 
+  private sendPage({ bytes, plain }: PageOut): void {
+    const { sink } = this;
+    if ('page' in sink !== (plain !== undefined)) throw new Error("the sink doesn't take the scan's encoding");
+    if ('page' in sink) sink.page(plain!);
+    else if (isShared(bytes)) sink.borrowPage!(bytes, this.deps.pageMemory!.lend(this.pageHolder!, bytes));
+    else sink.encodedPage(bytes);
+  }
+
   /** Sends a progress frame if none was sent for `progress_ms` and the receiver is reading. */
   private sendProgress(): void {
-    const { encoding, budgets, framed } = this.scan.spec;
+    const { budgets, framed } = this.scan.spec;
     const nowMs = this.deps.clock.nowMs();
     if (!framed || nowMs - this.progressAtMs < budgets.progress_ms || this.sink.isDrained === false) return;
-    this.sink.progress?.(encodeFrame(encoding, this.progress.frame(this.scanned, this.filters.all())));
+    this.sink.progress?.({ ...this.scanned, filters: this.filters.all() });
     this.progressAtMs = nowMs;
   }
 
@@ -175,23 +187,21 @@ class ScanRun {
   }
 
   private finish({ damage: problem = this.brokenOffBy }: SliceReply): ScanOutcome {
-    const { framed, encoding, requestId } = this.scan.spec;
     // A single page says `corrupt` or `flushed`, and the next request gets the problem.
-    if (!framed) return 'ok';
+    if (!this.scan.spec.framed) return 'ok';
     if (problem === undefined) {
-      this.sink.end?.(encodeFrame(encoding, endFrame(this.filters.all())));
+      this.sink.end?.({ filters: this.filters.all().map(endOf) });
       return 'ok';
     }
-    this.sink.error?.(encodeFrame(encoding, errorFrame(problem, requestId, this.filters.all())));
+    this.sink.error?.({ problem, filters: this.filters.all() });
     return problem.code;
   }
 
   /** Ends a failed scan. Throws if nothing has been sent yet, and otherwise sends the error frame. */
   private fail(problem: Problem, state: ScanState | null): ScanOutcome {
-    const { framed, encoding, requestId } = this.scan.spec;
     const named = problem.code === 'backend' ? { ...problem, detail: `${problem.detail} ${this.where()}` } : problem;
-    if (state === null || !framed) throw new Refusal(named);
-    this.sink.error?.(encodeFrame(encoding, errorFrame(named, requestId, this.filters.all())));
+    if (state === null || !this.scan.spec.framed) throw new Refusal(named);
+    this.sink.error?.({ problem: named, filters: this.filters.all() });
     return named.code;
   }
 
@@ -220,4 +230,9 @@ class ScanRun {
       void this.sink.drained?.().then(done);
     });
   }
+}
+
+function endOf({ stop, ...filter }: FilterProgress): FilterEnd {
+  if (stop === undefined) throw new Error(`filter ${filter.id} has not stopped`);
+  return { ...filter, stop };
 }

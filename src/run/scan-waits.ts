@@ -9,13 +9,12 @@
 import { setTimeout as pause } from 'node:timers/promises';
 import { refuse } from '../core/error-codes.js';
 import type { Clock } from '../core/clock.js';
-import type { EndFrame } from '../wire/frames.js';
 import { WAIT_MS_MAX } from '../wire/scan-request.js';
 import { abortedBy } from './abort.js';
 import { refuseClientGone } from './acquire.js';
 import { remoteTopicOf } from './broker-log.js';
 import type { PreparedScan, RunRequest, ScanSlot } from './run-request.js';
-import type { ScanSink } from './sink.js';
+import type { FilterEnd, ScanEnd, ScanSink } from './sink.js';
 import type { TopicPartitions } from './topic-partitions.js';
 
 /** What a wait needs of the runner. */
@@ -95,11 +94,11 @@ function checkWait({ segments, broker, wait_ms: waitMs, wait_for: others }: RunR
 /** Returns the log's end if every filter is there already, and so has nothing to examine or report. */
 async function idleEnd(runner: Runner, run: RunRequest, gone: AbortSignal): Promise<number | undefined> {
   const request = { ...run.request, reply: 'count', max_examined: 1, pages: 1 } as const;
-  const prepared = await runner.prepare({ ...run, request, encoding: 'json', framed: true, isCounted: false }, gone);
-  let ends: EndFrame['filters'] = [];
-  const end = (frame: Uint8Array): void => void ({ filters: ends } = JSON.parse(Buffer.from(frame).toString()));
+  const prepared = await runner.prepare({ ...run, request, encoding: 'plain', framed: true, isCounted: false }, gone);
+  let ends: readonly FilterEnd[] = [];
+  const end = ({ filters }: ScanEnd): void => void (ends = filters);
   await runner.scan(prepared, { page: () => undefined, end }, gone);
   const isIdle =
     ends.length > 0 && ends.every(({ stop, totals }) => stop === 'end_of_visible' && totals.examined === 0);
-  return isIdle ? Number(ends[0]!.frontier ?? -1) + 1 : undefined;
+  return isIdle ? (ends[0]!.frontier ?? -1) + 1 : undefined;
 }

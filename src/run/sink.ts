@@ -1,26 +1,53 @@
 /**
- * Receives a scan's reply as encoded frames. The HTTP response and the command line's printer both implement it.
+ * Receives what a scan finds. Everything is a value, except the pages of a scan that asked its workers to encode them.
  *
- * A stream calls `begin`, then `page` and `progress` in any order, then exactly one of `end` and `error`. A single-page
- * reply calls only `page`. Until the first call, a refusal can still become an HTTP status. A sink leaves out what it
+ * A stream calls `begin`, then sends pages and `progress` in any order, then exactly one of `end` and `error`. A
+ * single-page reply sends only its page. Until the first call, a refusal is thrown instead. A sink leaves out what it
  * has no use for.
  */
-export interface ScanSink {
-  /** The first frame. */
-  begin?(frame: Uint8Array): void;
-  /** One page: a frame, or the whole body of a single-page reply. */
-  page(frame: Uint8Array): void;
-  /**
-   * Like `page`, for a page in shared memory. Call `giveBack` once nothing reads `frame` any more, because another scan
-   * then overwrites it. A sink without this method gets only pages that it may keep.
-   */
-  borrowPage?(frame: Uint8Array, giveBack: () => void): void;
-  progress?(frame: Uint8Array): void;
-  /** The last frame of a complete reply. */
-  end?(frame: Uint8Array): void;
-  /** The last frame of a reply that met damage or lost its worker. */
-  error?(frame: Uint8Array): void;
-  /** False while the receiver is behind. It then gets no progress frames. */
+import type { Problem } from '../core/error-codes.js';
+import type { StopName } from '../core/stop-names.js';
+import type { PlainPage } from '../scan/pages/plain-page.js';
+import type { Budgets } from '../scan/plan/spec.js';
+import type { FilterPolicy, FilterProgress } from '../scan/task.js';
+
+export type { FilterProgress };
+
+export interface ScanBegin {
+  readonly requestId: string;
+  readonly budgets: Budgets;
+  readonly filters: readonly FilterPolicy[];
+}
+
+/** How far a scan has got. `filters` changes with the next slice, so copy what you keep. */
+export interface ScanStatus {
+  readonly recordsScanned: number;
+  readonly bytesScanned: number;
+  readonly filters: readonly FilterProgress[];
+}
+
+/** A filter that has stopped. */
+export interface FilterEnd extends FilterProgress {
+  readonly stop: StopName;
+}
+
+export interface ScanEnd {
+  readonly filters: readonly FilterEnd[];
+}
+
+/** The end of a scan that met damage or lost its worker. */
+export interface ScanFailure {
+  readonly problem: Problem;
+  /** As of the last successful slice. Each filter can go on from there. */
+  readonly filters: readonly FilterProgress[];
+}
+
+interface ScanEvents {
+  begin?(begin: ScanBegin): void;
+  progress?(status: ScanStatus): void;
+  end?(end: ScanEnd): void;
+  error?(failure: ScanFailure): void;
+  /** False while the receiver is behind. It then gets no progress. */
   readonly isDrained?: boolean;
   /**
    * Resolves as soon as the receiver is ready for more, or has disconnected. It is awaited between slices, so a slow
@@ -28,3 +55,21 @@ export interface ScanSink {
    */
   drained?(): Promise<void>;
 }
+
+/** For a scan with the encoding `plain`. */
+export interface PlainSink extends ScanEvents {
+  page(page: PlainPage): void;
+}
+
+/** For a scan whose workers write its pages as JSON or MessagePack, so that the main thread copies nothing. */
+export interface EncodedSink extends ScanEvents {
+  /** One page: a frame, or the whole body of a single-page reply. */
+  encodedPage(bytes: Uint8Array): void;
+  /**
+   * Like `encodedPage`, for a page in shared memory. Call `giveBack` once nothing reads `bytes` any more, because another
+   * scan then overwrites them. A sink without this method gets only pages that it may keep.
+   */
+  borrowPage?(bytes: Uint8Array, giveBack: () => void): void;
+}
+
+export type ScanSink = PlainSink | EncodedSink;

@@ -6,7 +6,7 @@ import { refuse } from '../core/error-codes.js';
 import { OFFSET_MAX } from '../core/limits/limits.js';
 import type { ResolvedEntry } from '../scan/plan/plan-resolved.js';
 import type { Range } from '../source/remote/remote-log.js';
-import type { Page } from '../wire/page.js';
+import type { PlainPage } from '../scan/pages/plain-page.js';
 import type { ScanRequest } from '../wire/scan-request.js';
 
 /** The ids of pages that nobody acknowledges. */
@@ -15,13 +15,13 @@ export const NO_GROUP = { group_id: 0, policy_generation: 0 };
 export const UNFILTERED: ResolvedEntry = { policy: { group: NO_GROUP }, definition: null };
 
 /** Scans the partition from `start` without a filter, up to one record, which the page lists. Throws if time runs out. */
-export type Probe = (start: NonNullable<ScanRequest['start']>) => Promise<Page>;
+export type Probe = (start: NonNullable<ScanRequest['start']>) => Promise<PlainPage>;
 
 export async function storedRange(probe: Probe): Promise<Range> {
   const first = await probe('first');
   const end = await storedEnd(probe);
   // `next_scan_offset` wouldn't do: it may be past markers and aborted records that follow the first record.
-  const offset = Array.isArray(first.records) ? first.records[0]?.offset : first.offsets?.[0];
+  const offset: number | undefined = first.offsets[0];
   return { start: offset ?? first.next_scan_offset ?? (first.stop === 'corrupt' ? 0 : end), end };
 }
 

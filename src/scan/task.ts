@@ -25,12 +25,13 @@ import type { OpenedBefore } from '../source/segment-source.js';
 import type { FunnelState } from '../filter/advice/funnel.js';
 import type { HintState } from '../filter/advice/hints.js';
 import type { StopName } from '../core/stop-names.js';
-import type { LeftOut, PageFault, PageRecord } from '../wire/page.js';
+import type { LeftOut, PageFault } from '../wire/page.js';
 import type { PagePolicy } from '../wire/policy.js';
 import type { StartInput } from '../wire/scan-request.js';
 import type { DiffPart, DiffReply, Origin, PreviewRecord, PreviewReply } from '../wire/preview.js';
 import type { Warning } from '../wire/warnings.js';
 import type { ReaderPlace } from '../core/same-log.js';
+import type { DeliveredRecord, PlainPage } from './pages/plain-page.js';
 import type { SchemaSpec, FilterTextSpec } from './plan/spec.js';
 import type { FetchJob } from './fetch/fetch-task.js';
 
@@ -164,8 +165,10 @@ export interface OpenPageState {
 export interface PageOut {
   /** Index of the filter in the request. */
   readonly filter: number;
-  /** Complete frame or body in the reply's encoding, NDJSON line end included. */
+  /** The complete frame or body, with the line end of NDJSON. For a plain page, the buffer of its records. */
   readonly bytes: Uint8Array;
+  /** Set if the encoding is `plain`. */
+  readonly plain?: PlainPage;
   readonly stop: StopName;
   readonly fault?: PageFault | undefined;
   readonly counts: { readonly examined: number; readonly unvalidated?: number; readonly leftOut?: LeftOut };
@@ -392,13 +395,15 @@ export interface FetchTask extends Pick<SliceTask, 'control' | 'bounds'> {
   readonly jobs: readonly FetchJob[];
 }
 
-/** A record of a JSON page. With `fault`, the filter couldn't judge it for that reason. */
-export type DescribedRecord = PageRecord & { readonly partition: number; readonly fault?: string };
+/** A record that a search has found. Its frame has a buffer to itself, because a task is cloned with whole buffers. */
+export interface FoundRecord extends DeliveredRecord {
+  readonly partition: number;
+}
 
 /** Decodes what a search has found, and writes its frames for at most `timeMaxMs` (docs/contract/search.md §3). */
 export interface DescribeTask extends Pick<ValidateTask, 'filter' | 'schemas'> {
   readonly kind: 'describe';
-  readonly records: readonly DescribedRecord[];
+  readonly records: readonly FoundRecord[];
   /** The request's `max_value_bytes`, `raw` and `json_as_text`. */
   readonly valueBytesMax: number;
   readonly hasRaw: boolean;

@@ -25,7 +25,7 @@ export const ROOM_BYTES_AMPLE = 4 * MIB;
 /** A reader that takes nothing for this long has stalled. To read its matches again costs little beside that. */
 export const STALLED_MS = 2000;
 
-/** Two rooms of matches, one of chunks, and five for the four windows, whose payloads are in base64. */
+/** Two rooms of matches, one of chunks, and five for the four windows and the copy of one's matches. */
 export const ROOMS_PER_SEARCH = 8;
 
 /**
@@ -40,7 +40,7 @@ export const WINDOW_BYTES_LEAST = MIB;
 /** A window examines at most one record for so many bytes of room, since even an empty match takes memory. */
 export const ROOM_BYTES_PER_RECORD = 128;
 
-/** What a match takes in memory besides its texts. Also the guess for a record's size, until one was read. */
+/** What a match takes in memory besides its bytes. Also the guess for a record's size, until one was read. */
 export const RECORD_BYTES_GUESS = 256;
 
 /**

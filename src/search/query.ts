@@ -3,8 +3,8 @@ import type { Problem } from '../core/error-codes.js';
 import type { TimeCounts } from '../core/histogram.js';
 import type { RunRequest } from '../run/run-request.js';
 import type { ScanSpec } from '../scan/plan/spec.js';
-import type { FilterPolicy } from '../scan/task.js';
-import type { LeftOut, PageFrame } from '../wire/page.js';
+import type { FilterPolicy, FoundRecord } from '../scan/task.js';
+import type { LeftOut } from '../wire/page.js';
 import type { FilterEntryInput, ScanRequest } from '../wire/scan-request.js';
 import type { SearchedLog, TimeRange } from './ranges.js';
 
@@ -38,7 +38,7 @@ interface SearchOptions {
   wantsHistogram: boolean;
 }
 
-export type FoundRecord = { readonly partition: number } & Extract<PageFrame['records'], unknown[]>[number];
+export type { FoundRecord };
 
 export interface PartitionReport {
   readonly partition: number;

@@ -9,6 +9,7 @@ import type { Asker } from '../run/run-request.js';
 import type { Runner } from '../run/runner.js';
 import { storedRange } from '../run/stored-range.js';
 import type { FoundTopic, LogName } from '../run/topic-partitions.js';
+import { partsOf, recordsOf } from '../scan/pages/plain-page.js';
 import type { Range } from '../source/remote/remote-log.js';
 import type { TopicEntry, TopicPartition } from '../wire/browse/topics.js';
 import { probeOf } from './ranges.js';
@@ -48,8 +49,8 @@ export async function* measureTopics(
       const probe = (reply?: 'headers') => probeOf(runner, { source, ...log }, id, asker, signal, reply);
       const range = await storedRange(probe()).catch(asRefusal);
       const last = await probe('headers')('last').catch(asRefusal);
-      const [record] = 'records' in last && Array.isArray(last.records) ? last.records : [];
-      partitions.push(figuresOf(id, range, record && BigInt(record.timestamp)));
+      const [record] = last instanceof Refusal ? [] : recordsOf(last);
+      partitions.push(figuresOf(id, range, record && partsOf(record).timestamp));
     }
     return summed(found, partitions);
   };

@@ -12,11 +12,11 @@ import { refuseClientGone } from '../run/acquire.js';
 import { remoteTopicOf } from '../run/broker-log.js';
 import type { Asker, UnadmittedRequest } from '../run/run-request.js';
 import type { Runner } from '../run/runner.js';
+import type { FilterProgress, PlainSink, ScanBegin } from '../run/sink.js';
 import type { PlannedScan } from '../run/slice-driver.js';
+import { type PlainPage, recordsOf, timestampOf } from '../scan/pages/plain-page.js';
 import type { SegmentSpec } from '../scan/plan/spec.js';
 import type { ExaminedTimes } from '../scan/task.js';
-import type { BeginFrame, EndFrame, ErrorFrame } from '../wire/frames.js';
-import type { PageFrame } from '../wire/page.js';
 import type { ScanRequest, StartInput } from '../wire/scan-request.js';
 import { BROKER_FIELD, BrokerTopic, changeProblem } from './broker-topic.js';
 import { AT_ONCE, type Finding, type Window } from './cursor.js';
@@ -27,17 +27,17 @@ export interface WindowRead {
   /** Everything below this offset was read. */
   readonly reached: number;
   /** How the scan ended. Undefined if it broke off after its pages. */
-  readonly stop: PageFrame['stop'] | undefined;
-  readonly pages: readonly PageFrame[];
+  readonly stop: PlainPage['stop'] | undefined;
+  readonly pages: readonly PlainPage[];
   /** In the order of the search. */
   readonly findings: readonly Finding[];
   readonly times: readonly ExaminedTimes[];
 }
 
 interface Frames {
-  begin?: BeginFrame;
-  readonly pages: PageFrame[];
-  last?: EndFrame | ErrorFrame;
+  begin?: ScanBegin;
+  readonly pages: PlainPage[];
+  last?: { readonly filters: readonly FilterProgress[]; readonly problem?: Problem };
 }
 
 const LATE: Problem = {
@@ -126,7 +126,9 @@ export class WindowScans {
     if (pages.some(({ policy }) => JSON.stringify(policy) !== this.#policy))
       refuse('conflict', "The group's filter changed during the search. Start a new one.");
 
-    const { stop, next_scan_offset: next = from } = { stop: undefined, ...last!.filters[0]! };
+    const { problem, filters } = last!;
+    const { next_scan_offset: next = from } = filters[0]!;
+    const stop = problem === undefined ? filters[0]!.stop : undefined;
     const isAtEnd = stop === 'end_of_visible' && log === undefined && to < Infinity;
     const reached = isAtEnd ? to : Math.min(to, stop === 'oversized_record' ? next + 1 : next);
     // After a failure, the pages may lack records whose times were noted.
@@ -136,7 +138,7 @@ export class WindowScans {
         times.flatMap(({ runs }) => runs),
         'records',
       );
-    if (last!.frame === 'error' && (cursor.isNewest || reached === from || !isWhole)) throw new Refusal(last!.problem);
+    if (problem !== undefined && (cursor.isNewest || reached === from || !isWhole)) throw new Refusal(problem);
     if (stop === 'deadline' && reached === from) throw new Refusal(LATE);
     return { reached, stop, pages, times, findings: findingsOf(window, pages) };
   }
@@ -164,16 +166,15 @@ export class WindowScans {
     adapt: (planned: PlannedScan) => PlannedScan,
   ): Promise<Frames> {
     const { mayRead, checkOwner } = this.#query;
-    const form = { encoding: 'json', framed: true, wantsWholePages: true } as const;
+    const form = { encoding: 'plain', framed: true, wantsWholePages: true } as const;
     const request = { ...wanted, ...form, ...(mayRead && { mayRead }), ...(checkOwner && { checkOwner }) };
     const frames: Frames = { pages: [] };
-    const take = (bytes: Uint8Array): void => {
-      const frame = JSON.parse(new TextDecoder().decode(bytes)) as BeginFrame | PageFrame | EndFrame | ErrorFrame;
-      if (frame.frame === 'page') frames.pages.push(frame);
-      else if (frame.frame === 'begin') frames.begin = frame;
-      else frames.last = frame;
+    const sink: PlainSink = {
+      begin: (begin) => void (frames.begin = begin),
+      page: (page) => void frames.pages.push(page),
+      end: (end) => void (frames.last = end),
+      error: (failure) => void (frames.last = failure),
     };
-    const sink = { begin: take, page: take, end: take, error: take };
     const asker = { ...this.#asker, arrivedAtMs: PROCESS_CLOCK.nowMs() };
     await this.#runner.withPrepared(request, asker, signal, (prepared) =>
       this.#runner.scan({ ...prepared, planned: adapt(prepared.planned) }, sink, signal),
@@ -233,7 +234,7 @@ export function endingAt(end: number, segments: readonly SegmentSpec[]): Segment
     }));
 }
 
-function findingsOf({ cursor, from, to }: Window, pages: readonly PageFrame[]): Finding[] {
+function findingsOf({ cursor, from, to }: Window, pages: readonly PlainPage[]): Finding[] {
   const { partition, isNewest } = cursor;
   const findings: Finding[] = [];
   const skipped = sumOf(pages, 'skipped_offsets');
@@ -244,9 +245,9 @@ function findingsOf({ cursor, from, to }: Window, pages: readonly PageFrame[]): 
     findings.push({ ...gone, rank: AT_ONCE, bytes: RECORD_BYTES_GUESS, problem });
   }
   const add = (offset: number, reason: string | undefined, record?: FoundRecord): void => {
-    const bytes = record === undefined ? RECORD_BYTES_GUESS : bytesOf(record);
+    const bytes = RECORD_BYTES_GUESS + (record?.frame.length ?? 0);
     if (reason === undefined) {
-      const rank = record === undefined ? AT_ONCE : Number(record.timestamp) * (isNewest ? -1 : 1);
+      const rank = record === undefined ? AT_ONCE : timestampOf(record) * (isNewest ? -1 : 1);
       findings.push({ from: offset, to: offset + 1, rank, bytes, record });
     } else
       findings.push({
@@ -257,20 +258,15 @@ function findingsOf({ cursor, from, to }: Window, pages: readonly PageFrame[]): 
         problem: { kind: 'problem', partition, offset, reason, record },
       });
   };
-  for (const { records, offsets, unevaluated, stop, fault } of pages) {
+  for (const page of pages) {
+    const { frames, offsets, unevaluated, stop, fault } = page;
+    // A match may wait for long. As a view it would keep its whole page in memory, which no room accounts for.
+    for (const one of recordsOf(page))
+      add(one.offset, one.fault, { ...one, frame: new Uint8Array(one.frame), partition });
     const reasons = new Map(unevaluated.map(({ offset, reason }) => [offset, reason]));
-    if (Array.isArray(records))
-      for (const one of records) add(one.offset, reasons.get(one.offset), Object.assign(one, { partition }));
-    else for (const offset of offsets ?? reasons.keys()) add(offset, reasons.get(offset));
+    if (frames === undefined)
+      for (const offset of offsets.length > 0 ? offsets : reasons.keys()) add(offset, reasons.get(offset));
     if (stop === 'oversized_record') add(fault!.offset!, 'too_large');
   }
   return isNewest ? findings.toReversed() : findings;
-}
-
-function bytesOf({ payload, key, headers = [], header_block: block }: FoundRecord): number {
-  const ofHeaders = headers.reduce(
-    (sum, one) => sum + RECORD_BYTES_GUESS / 2 + one.key.length + String(one.value?.value).length,
-    0,
-  );
-  return RECORD_BYTES_GUESS + ofHeaders + (payload?.length ?? 0) + (key?.length ?? 0) + (block?.length ?? 0);
 }

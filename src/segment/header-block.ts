@@ -13,6 +13,7 @@
  */
 import { CONTENT_TYPE_KEY, TEXT_KEY_KIND } from '../core/record/header-value.js';
 import type { HeaderValue } from '../core/record/header-value.js';
+import { readU32 } from './little-endian.js';
 import { isNullHeader } from './plain-frame.js';
 
 const FIELD_BYTES_MAX = 255;
@@ -108,7 +109,7 @@ function fieldAt(bytes: Uint8Array, at: number, end: number, isOdd: boolean): Fi
   const contentStart = at + 1 + LENGTH_BYTES;
   if (contentStart > end) return undefined;
   const kind = bytes[at]!;
-  const length = viewOf(bytes).getUint32(at + 1, true);
+  const length = readU32(bytes, at + 1);
   const isAllowed = isOdd || (length > 0 && length <= FIELD_BYTES_MAX);
   if (kind === 0 || !isAllowed || length > end - contentStart) return undefined;
   const contentEnd = contentStart + length;
@@ -120,12 +121,19 @@ function fieldAt(bytes: Uint8Array, at: number, end: number, isOdd: boolean): Fi
 function decodeValue(kind: number, content: Uint8Array): HeaderValue | undefined {
   const width = WIDTHS[kind];
   if (width !== undefined && width !== content.length) return undefined;
-  const view = viewOf(content);
+  if (kind === 2) {
+    const text = utf8Text(content);
+    return text === undefined ? undefined : { kind: 'string', value: text };
+  }
+  if (isNullHeader(kind, content.length)) return { kind: 'null', value: null };
+  // PERF: a view moves a short array off the heap, so only numbers get one.
+  return width === undefined ? { kind: 'raw', value: content } : decodeFixed(kind, content);
+}
+
+/** The same for a kind that has a fixed width. */
+function decodeFixed(kind: number, content: Uint8Array): HeaderValue | undefined {
+  const view = new DataView(content.buffer, content.byteOffset, content.byteLength);
   switch (kind) {
-    case 2: {
-      const text = utf8Text(content);
-      return text === undefined ? undefined : { kind: 'string', value: text };
-    }
     case 3:
       return content[0]! > 1 ? undefined : { kind: 'bool', value: content[0] === 1 };
     case 4:
@@ -149,7 +157,6 @@ function decodeValue(kind: number, content: Uint8Array): HeaderValue | undefined
     case 15:
       return { kind: 'float', value: view.getFloat64(0, true) };
     default:
-      if (isNullHeader(kind, content.length)) return { kind: 'null', value: null };
       return { kind: 'raw', value: content };
   }
 }
@@ -171,14 +178,12 @@ const WIDTHS: Readonly<Record<number, number>> = {
   15: 8,
 };
 
-function viewOf(bytes: Uint8Array): DataView {
-  return new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);
-}
+const STRICT_UTF8 = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true });
 
 /** Strict UTF-8 to text, a byte order mark kept; undefined if it is not UTF-8. */
 function utf8Text(bytes: Uint8Array): string | undefined {
   try {
-    return new TextDecoder('utf-8', { fatal: true, ignoreBOM: true }).decode(bytes);
+    return STRICT_UTF8.decode(bytes);
   } catch (thrown) {
     if (thrown instanceof TypeError) return undefined;
     throw thrown;

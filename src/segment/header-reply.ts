@@ -33,7 +33,8 @@ export function replyHeaders(bytes: Uint8Array, start: number, end: number, isOd
   }));
 }
 
-function replyValue(header: Exclude<HeaderValue, { kind: 'null' }>): boolean | number | string {
+/** Returns a header's value as JSON has it. */
+export function replyValue(header: Exclude<HeaderValue, { kind: 'null' }>): boolean | number | string {
   switch (header.kind) {
     case 'bool':
     case 'string':
@@ -51,6 +52,6 @@ function replyValue(header: Exclude<HeaderValue, { kind: 'null' }>): boolean | n
   }
 }
 
-function base64Of(bytes: Uint8Array): string {
+export function base64Of(bytes: Uint8Array): string {
   return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength).toString('base64');
 }

@@ -1,18 +1,15 @@
 /**
  * The interface for writing a format's records into replies. Each format's folder implements it in `reply.ts`.
  */
-import { replyHeaders } from './header-reply.js';
 import { readU32 } from './little-endian.js';
 import { MARK_NULL_PAYLOAD, MARK_ODD_HEADERS, PLAIN_HEADER_BYTES, readMarks } from './plain-frame.js';
-
-/**
- * The members of a record beside its offset. The reply's encoding decides how a `Uint8Array` or a `bigint` is written.
- */
-export type RecordMembers = Record<string, unknown>;
+import type { RecordParts } from './record-parts.js';
 
 export interface ReplyFormat {
-  /** Converts the frame at `bytes[start, end)` of a page. If `hasPayload` is false, its payload was cut out. */
-  membersOf(bytes: Uint8Array, start: number, end: number, hasPayload: boolean): RecordMembers;
+  /** Takes one frame of a page apart. If `hasPayload` is false, its payload was cut out. */
+  partsOf(frame: Uint8Array, hasPayload: boolean): RecordParts;
+  /** The timestamp of one frame in microseconds, 0 for none. Beyond 2^53 it is rounded. */
+  timestampOf(frame: Uint8Array): number;
   /**
    * Timestamps in microseconds, 0 for none, of the records at `positions` in the bytes of a MessagePack page. Only those
    * beyond 2^53−1 are bigints.
@@ -38,22 +35,22 @@ export interface ReplyBatches {
   seal(bytes: Uint8Array, end: number): void;
 }
 
-/** Where the header block starts in the plain frame that was kept at `start`. */
-export function headersStartOf(bytes: Uint8Array, start: number, hasPayload: boolean): number {
-  return start + PLAIN_HEADER_BYTES + (hasPayload ? readU32(bytes, start + 52) : 0);
+/** Returns the timestamp of the plain frame at `start`, in microseconds. Beyond 2^53 it is rounded. */
+export function plainTimestampOf(bytes: Uint8Array, start = 0): number {
+  return readU32(bytes, start + 36) * 2 ** 32 + readU32(bytes, start + 32);
 }
 
-/**
- * Returns the headers and payload of the plain frame at `start`. A malformed header block is returned as bytes in
- * `header_block`. A null payload is reported even if payloads are left out.
- */
-export function contentOf(bytes: Uint8Array, start: number, headersEnd: number, hasPayload: boolean): RecordMembers {
-  const marks = readMarks(bytes, start);
-  const headersStart = headersStartOf(bytes, start, hasPayload);
-  const headers = replyHeaders(bytes, headersStart, headersEnd, (marks & MARK_ODD_HEADERS) !== 0);
-  const content: RecordMembers =
-    headers === undefined ? { header_block: bytes.subarray(headersStart, headersEnd) } : { headers };
-  if ((marks & MARK_NULL_PAYLOAD) !== 0) content['payload'] = null;
-  else if (hasPayload) content['payload'] = bytes.subarray(start + PLAIN_HEADER_BYTES, headersStart);
-  return content;
+/** Returns where the header block starts in a plain frame that a page has kept. */
+export function headersStartOf(frame: Uint8Array, hasPayload: boolean): number {
+  return PLAIN_HEADER_BYTES + (hasPayload ? readU32(frame, 52) : 0);
+}
+
+export function hasOddHeaders(frame: Uint8Array): boolean {
+  return (readMarks(frame, 0) & MARK_ODD_HEADERS) !== 0;
+}
+
+/** Returns the payload of a plain frame. A null payload is reported even if payloads are left out. */
+export function payloadOf(frame: Uint8Array, hasPayload: boolean): RecordParts['payload'] {
+  if ((readMarks(frame, 0) & MARK_NULL_PAYLOAD) !== 0) return null;
+  return hasPayload ? frame.subarray(PLAIN_HEADER_BYTES, headersStartOf(frame, true)) : undefined;
 }

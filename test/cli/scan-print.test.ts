@@ -6,26 +6,29 @@ import {
   type RecordPrinter,
   TablePrinter,
 } from '../../src/cli/search/scan-print.js';
+import { NULL_HEADER_KIND } from '../../src/segment/plain-frame.js';
 
-const base64 = (text: string) => Buffer.from(text).toString('base64');
-const raw = (text: string) => ({ kind: 'raw', value: base64(text) }) as const;
+const NOT_UTF8 = Buffer.from([0xff]);
+const [RAW, TEXT, UINT64] = [1, 2, 12];
+
+/** A key or value of a header block. */
+function field(kind: number, content: string | Buffer): Buffer {
+  const bytes = Buffer.from(content);
+  return Buffer.from([kind, bytes.length, 0, 0, 0, ...bytes]);
+}
+
+const raw = (content: string | Buffer): Buffer => field(RAW, content);
+const NO_VALUE = field(NULL_HEADER_KIND, '');
+
+function recordOf(offset: number, key: Buffer | null, trace: Buffer, payload: Buffer | null): PrintedRecord {
+  const headerBlock = Buffer.concat([field(TEXT, 'trace'), trace]);
+  return { record: { offset, timestamp: 0n, key, headerBlock, hasOddHeaders: true }, payload };
+}
 
 const RECORDS: readonly PrintedRecord[] = [
-  {
-    offset: 1,
-    timestamp: 0,
-    key: base64('sat-1'),
-    headers: [{ key: 'trace', key_kind: 2, value: raw('a1') }],
-    payload: base64('{}'),
-  },
-  { offset: 2, timestamp: 0, key: null, headers: [{ key: 'trace', key_kind: 2, value: null }], payload: null },
-  {
-    offset: 3,
-    timestamp: 0,
-    key: '/w==',
-    headers: [{ key: 'trace', key_kind: 2, value: { kind: 'raw', value: '/w==' } }],
-    payload: '',
-  },
+  recordOf(1, Buffer.from('sat-1'), raw('a1'), Buffer.from('{}')),
+  recordOf(2, null, NO_VALUE, null),
+  recordOf(3, NOT_UTF8, raw(NOT_UTF8), Buffer.alloc(0)),
 ];
 
 function printed(make: (output: ConstructorParameters<typeof NdjsonPrinter>[0]) => RecordPrinter): string[] {
@@ -51,27 +54,28 @@ it('the table shows the key as filters name it, and header values as text where 
   expect(third).toMatch(/kafka\.key=\/w== trace=\/w==$/);
 });
 
-function lineOf(record: Partial<PrintedRecord>): Record<string, unknown> {
+function lineOf(record: Partial<PrintedRecord['record']>): Record<string, unknown> {
   let line = '';
   const printer = new NdjsonPrinter({ out: (text) => (line = text), error: () => undefined });
-  printer.print({ offset: 0, timestamp: 0, ...record }, undefined);
+  printer.print({ record: { offset: 0, timestamp: 0n, ...record }, payload: null }, undefined);
   return JSON.parse(line) as Record<string, unknown>;
 }
 
 it('headers by name keep repeats, bytes, nulls and names that objects inherit', () => {
   const named = [
     ['hop', raw('a')],
-    ['span', { kind: 'raw', value: '/w==' }],
+    ['span', raw(NOT_UTF8)],
     ['hop', raw('b')],
-    ['none', null],
+    ['none', NO_VALUE],
     ['__proto__', raw('é')],
-    ['big', { kind: 'uint', value: '18446744073709551615' }],
+    ['big', field(UINT64, Buffer.alloc(8, 0xff))],
   ] as const;
-  const headers = [
-    ...named.map(([key, value]) => ({ key, key_kind: 2, value })),
-    { key: '/w==', key_kind: 1, value: raw('x') },
-  ];
-  expect(JSON.stringify(lineOf({ headers })['headers_text'])).toBe(
+  const headerBlock = Buffer.concat([
+    ...named.flatMap(([key, value]) => [field(TEXT, key), value]),
+    raw(NOT_UTF8),
+    raw('x'),
+  ]);
+  expect(JSON.stringify(lineOf({ headerBlock, hasOddHeaders: true })['headers_text'])).toBe(
     '{"hop":["a","b"],"span":{"base64":"/w=="},"none":null,"__proto__":"é","big":"18446744073709551615","base64:/w==":"x"}',
   );
 });
@@ -82,5 +86,5 @@ it.each([
   [0, undefined],
   ['253402300800000000', undefined],
 ])('the timestamp %s has the time %s', (timestamp, time) => {
-  expect(lineOf({ timestamp })['time']).toBe(time);
+  expect(lineOf({ timestamp: BigInt(timestamp) })['time']).toBe(time);
 });

@@ -2,10 +2,10 @@
 import { expect, it } from 'vitest';
 import { refuse } from '../../src/core/error-codes.js';
 import { type RecordForm, RecordFrames, type Written } from '../../src/run/record-frames.js';
-import type { DescribedRecord } from '../../src/scan/task.js';
+import type { FoundRecord } from '../../src/scan/task.js';
 
 /** `describe` returns how many of a task's records its worker gets to. */
-async function written(payloads: readonly string[], describe: (records: readonly DescribedRecord[]) => number) {
+async function written(payloads: readonly string[], describe: (records: readonly FoundRecord[]) => number) {
   const { signal } = new AbortController();
   const frames = new RecordFrames({} as RecordForm, {
     run: async ({ records }) => {
@@ -19,7 +19,13 @@ async function written(payloads: readonly string[], describe: (records: readonly
     stopped: signal,
   });
   const all: Written[] = [];
-  const records = payloads.map((payload, offset) => ({ partition: 3, offset, timestamp: 0, payload }));
+  const records = payloads.map((payload, offset) => ({
+    partition: 3,
+    offset,
+    format: 'ndjson' as const,
+    hasPayload: true,
+    frame: Buffer.from(payload),
+  }));
   for await (const part of frames.of(records)) all.push(part);
   return all;
 }
@@ -35,7 +41,7 @@ it('a large record gets a task to itself', async () => {
 
 it('a record on which workers fail is named, and costs only itself', async () => {
   const parts = await written(['', 'bad', ''], (records) =>
-    records.some(({ payload }) => payload === 'bad') ? refuse('backend', 'The worker was lost.') : records.length,
+    records.some(({ frame }) => String(frame) === 'bad') ? refuse('backend', 'The worker was lost.') : records.length,
   );
   expect(parts).toMatchObject(['0', { partition: 3, offset: 1, problem: { code: 'backend' } }, '2']);
 });

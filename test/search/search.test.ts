@@ -1,4 +1,5 @@
 /** What a search reads, how it ends, and what it says about the parts that it couldn't read. */
+import { partsOf } from '../../src/scan/pages/plain-page.js';
 import { readFileSync, truncateSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished, vi } from 'vitest';
@@ -166,7 +167,11 @@ releaseTests('a record that cannot be judged', () => {
     const { records, problems, end } = await stage.search({ log, filter: ALL, order, isInverted: true });
     const inOrder = <T>(all: T[]) => (order === 'newest' ? all.toReversed() : all);
     expect(records.map(({ offset }) => offset)).toEqual(inOrder([3, 4, 5]));
-    const broken = { offset: 1, reason: 'malformed', record: { payload: btoa('{"n":') } };
+    const broken = {
+      offset: 1,
+      reason: 'malformed',
+      record: expect.toSatisfy((record) => Buffer.from(partsOf(record).payload!).toString() === '{"n":'),
+    };
     expect(problems).toMatchObject(inOrder([broken, { offset: 2, reason: 'too_large', record: undefined }]));
     expect(end).toMatchObject({ isComplete: true, totals: { matched: 3, broken: 2 } });
   });

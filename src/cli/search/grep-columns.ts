@@ -10,6 +10,7 @@ import { csvCell } from '../../core/safe-text.js';
 import { EXPRESSIONS } from '../../filter/dialect/dialects.js';
 import { nearestWord } from '../../filter/dialect/nearest-word.js';
 import { headersByName, textOf, timeOf } from '../../scan/describe/record-text.js';
+import { base64Of } from '../../segment/header-reply.js';
 import type { Root } from '../input/json-form.js';
 import type { GrepArguments } from './grep-arguments.js';
 import type { Found } from './grep-search.js';
@@ -72,9 +73,9 @@ export class Columns {
       let value: string | undefined;
       if (root === 'payload') value = textAt(payload, path);
       else if (!('record' in found)) value = path[0] === 'offset' && root === 'record' ? `${found.offset}` : undefined;
-      else if (root === 'headers') value = textAt(JSON.stringify(headersByName(found.record.headers ?? [])), path);
+      else if (root === 'headers') value = textAt(JSON.stringify(headersByName(found.record)), path);
       else if (path[0] === 'key') value = textAt((await payloads.readableKey(found)) ?? keyText(found), path.slice(1));
-      else if (path[0] === 'time') value = JSON.stringify(timeOf(BigInt(found.record.timestamp)));
+      else if (path[0] === 'time') value = JSON.stringify(timeOf(found.record.timestamp));
       else value = textAt(JSON.stringify({ ...names, partition: found.partition, offset: found.record.offset }), path);
       column.isSeen ||= value !== undefined;
       row.push(value);
@@ -105,7 +106,7 @@ function columnOf(name: string, option: string): Column {
 }
 
 function keyText({ record: { key } }: Extract<Found, { record: unknown }>): string | undefined {
-  return typeof key === 'string' ? JSON.stringify(textOf(key) ?? { base64: key }) : undefined;
+  return key ? JSON.stringify(textOf(key) ?? { base64: base64Of(key) }) : undefined;
 }
 
 /** Looks in one payload for the path under its root's name, as one key with dots, and with its last name misspelt. */

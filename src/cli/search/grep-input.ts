@@ -197,7 +197,7 @@ export class InputGrep implements InputReader {
     const counted = { examined: 0, matched: 0, unvalidated: 0 };
     for await (const event of search.log(log, query, this.stop.signal)) {
       if (event.kind === 'begin') this.isOpen = true;
-      else if (event.kind === 'records') await this.take(event.records.map((record) => foundOf(record, undefined)));
+      else if (event.kind === 'records') await this.take(event.records.map(foundOf));
       else if (event.kind !== 'problem') {
         const { examined, matched, unvalidated = 0, leftOut } = event.totals;
         status.unvalidated += unvalidated - counted.unvalidated;
@@ -224,8 +224,10 @@ export class InputGrep implements InputReader {
         status.unvalidated -= counted.unvalidated;
         return this.search(log, follow, false);
       } else {
-        const { partition, offset, record = { partition, offset, timestamp: 0 }, reason } = event;
-        await this.take([foundOf(record, reason)]);
+        const { partition, offset, record, reason } = event;
+        // A record that is too large to send has only its place.
+        const place = { partition, record: { offset, timestamp: 0n }, payload: null, fault: reason };
+        await this.take([record === undefined ? place : foundOf(record)]);
       }
     }
     if (status.selected > 0 || this.run.outcome.isCutShort) return;

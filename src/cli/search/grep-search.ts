@@ -3,10 +3,12 @@
  * rejected or bad. `-v` takes the rejected ones. Negating the expression would lose those whose truth is unknown.
  */
 import { Refusal, refuse } from '../../core/error-codes.js';
-import type { SearchEvent, SearchQuery } from '../../search/query.js';
+import { type LogRecord, undecodedOf } from '../../scan/describe/record-decoder.js';
+import type { PlainPage } from '../../scan/pages/plain-page.js';
+import type { FoundRecord, SearchEvent, SearchQuery } from '../../search/query.js';
 import { type HeldBack, heldBack } from '../../search/ranges.js';
 import { search } from '../../search/search.js';
-import type { LeftOut, PageFrame } from '../../wire/page.js';
+import type { LeftOut } from '../../wire/page.js';
 import { addLeftOut } from '../faults.js';
 import { filterOf } from '../filter-options.js';
 import { SAMPLE_RECORDS_MAX } from '../input/limits.js';
@@ -14,8 +16,6 @@ import type { LineChunk } from '../input/lines.js';
 import { cliAsker, type LocalEngine } from '../local-engine.js';
 import type { Question } from './grep-question.js';
 import { BUDGETS, NORMAL_STOPS, responses } from './responses.js';
-
-export type LogRecord = Extract<PageFrame['records'], unknown[]>[number];
 
 /** A record to print or, if it has a `fault`, to report. */
 export type Found = { readonly payload: Buffer | null; readonly fault?: string | undefined } & (
@@ -52,7 +52,7 @@ export class Search {
   /** Only offsets come back, because the lines are here already. */
   async lines(chunk: LineChunk): Promise<Findings> {
     const { filter, isInverted } = this.question;
-    const pages: PageFrame[] = [];
+    const pages: PlainPage[] = [];
     const filters = [{ id: 'asked', ...filter }];
     const request = { v: 1, ...BUDGETS, pages: 0, start: 'first', ...chunk.place, filters, reply: 'offsets' } as const;
     let failure: Refusal | undefined;
@@ -68,7 +68,7 @@ export class Search {
       failure = thrown;
     }
     // These ascend, and include the offsets of the faults.
-    const delivered = pages.flatMap(({ offsets = [] }) => offsets);
+    const delivered = pages.flatMap(({ offsets }) => offsets);
     const faults = new Map(pages.flatMap((page) => page.unevaluated.map(({ offset, reason }) => [offset, reason])));
     const examined = pages.reduce((sum, page) => sum + page.examined, 0);
     const unvalidated = pages.reduce((sum, page) => sum + (page.unvalidated ?? 0), 0);
@@ -103,7 +103,7 @@ export class Search {
   async *sample(log: Log, signal: AbortSignal): AsyncGenerator<Found, void, void> {
     const question = { filter: EVERY_RECORD, isInverted: false, limit: SAMPLE_RECORDS_MAX };
     for await (const event of this.log(log, question, signal))
-      if (event.kind === 'records') yield* event.records.map((record) => foundOf(record, undefined));
+      if (event.kind === 'records') yield* event.records.map(foundOf);
   }
 }
 
@@ -111,9 +111,7 @@ export function refuseEarly(stop: string): never {
   refuse('unavailable', `The search stopped early (${stop}).`);
 }
 
-export function foundOf(
-  { payload, partition, ...record }: LogRecord & { readonly partition?: number },
-  fault: string | undefined,
-): Found {
-  return { record, partition, payload: typeof payload === 'string' ? Buffer.from(payload, 'base64') : null, fault };
+export function foundOf(delivered: FoundRecord): Found {
+  const { record, payload } = undecodedOf(delivered);
+  return { record, payload, partition: delivered.partition, fault: delivered.fault };
 }

@@ -4,8 +4,9 @@
  * Invariant: a span counts only if it was read to its end. Otherwise the command reads on from its start, through the
  * file that it has open. So a line that is too long for a page, or a file that is replaced, needs no rules here.
  */
+import { bufferOf } from '../../core/record/buffer-of.js';
 import { Refusal } from '../../core/error-codes.js';
-import type { PageFrame } from '../../wire/page.js';
+import { type PlainPage, recordsOf } from '../../scan/pages/plain-page.js';
 import type { ScanRequest } from '../../wire/scan-request.js';
 import type { LinePlace } from '../input/lines.js';
 import type { PlainFile } from '../input/open.js';
@@ -41,7 +42,7 @@ export async function readSpans(
   strideBytes = Math.min(CUT_STRIDE_BYTES, Math.ceil(from.position / from.line) * STRIDE_LINES),
 ): Promise<LinePlace> {
   const spans = textSpans(file.source, from.position, strideBytes);
-  const queue: { readonly span: LineSpan; readonly read: Promise<PageFrame[] | undefined> }[] = [];
+  const queue: { readonly span: LineSpan; readonly read: Promise<PlainPage[] | undefined> }[] = [];
   const ended = new AbortController();
   let onlyCounts = run.options.count === true && run.limit === Infinity;
   let place = from;
@@ -56,7 +57,7 @@ export async function readSpans(
       const turn = queue.shift();
       let pages = await turn?.read;
       // To say what is wrong with a line, its bytes are needed.
-      if (pages?.some(({ records, unevaluated }) => records === undefined && unevaluated.length > 0)) {
+      if (pages?.some(({ frames, unevaluated }) => frames === undefined && unevaluated.length > 0)) {
         onlyCounts = false;
         pages = await pagesOf(run, file, turn!.span, onlyCounts, ended.signal);
       }
@@ -80,7 +81,7 @@ async function pagesOf(
   span: LineSpan,
   onlyCounts: boolean,
   gone: AbortSignal,
-): Promise<PageFrame[] | undefined> {
+): Promise<PlainPage[] | undefined> {
   if (span.lineBytesMax > engine.replyBytesMax) return undefined;
   const request: ScanRequest = {
     v: 1,
@@ -95,7 +96,7 @@ async function pagesOf(
   };
   const reading = { request, span: { ...span, numbersLines: true }, ...(isInverted && { search: { isInverted } }) };
   try {
-    const { pages, ends } = await respond(engine, { ...reading, encoding: 'msgpack' }, gone);
+    const { pages, ends } = await respond(engine, reading, gone);
     return ends[0]?.stop === 'end_of_visible' ? pages : undefined;
   } catch (thrown) {
     if (!(thrown instanceof Refusal)) throw thrown;
@@ -103,16 +104,15 @@ async function pagesOf(
   }
 }
 
-function findingsOf(page: PageFrame, linesBefore: number): Findings {
-  const { records, matched, examined, unvalidated = 0, left_out: leftOut = {} } = page;
+function findingsOf(page: PlainPage, linesBefore: number): Findings {
+  const { frames, matched, examined, unvalidated = 0, left_out: leftOut = {} } = page;
   const counts = { examined, unvalidated, leftOut };
-  if (records === undefined || Array.isArray(records)) return { found: [], counted: matched, ...counts };
-  const { buffer, byteOffset, length } = records.bytes as Uint8Array;
-  const bytes = Buffer.from(buffer, byteOffset, length);
-  const faults = new Map(page.unevaluated.map(({ offset, reason }) => [offset, reason]));
-  const found = records.offsets.map((offset, at): Found => {
-    const payload = bytes.subarray(records.positions[at], records.positions[at + 1]);
-    return { line: linesBefore + offset, payload, fault: faults.get(offset) };
-  });
+  if (frames === undefined) return { found: [], counted: matched, ...counts };
+  // The frame of a line is the line.
+  const found = recordsOf(page).map(({ offset, frame, fault }): Found => ({
+    line: linesBefore + offset,
+    payload: bufferOf(frame),
+    fault,
+  }));
   return { found, ...counts };
 }

@@ -7,10 +7,8 @@
 import { Refusal } from '../../core/error-codes.js';
 import { OFFSET_MAX } from '../../core/limits/limits.js';
 import type { RunRequest } from '../../run/run-request.js';
-import type { ScanSink } from '../../run/sink.js';
-import type { EndFrame, ErrorFrame } from '../../wire/frames.js';
-import { decodeMsgpack } from '../../wire/msgpack.js';
-import type { PageFrame } from '../../wire/page.js';
+import type { FilterEnd, PlainSink } from '../../run/sink.js';
+import type { PlainPage } from '../../scan/pages/plain-page.js';
 import { cliAsker, type LocalEngine } from '../local-engine.js';
 import { SCAN_THREADS_MAX } from './span-limits.js';
 
@@ -34,13 +32,11 @@ const GOES_ON: readonly string[] = ['filled', 'budget', 'deadline'];
 export const NORMAL_STOPS: readonly string[] = [...GOES_ON, 'end_of_visible', 'until'];
 
 export interface Reading extends Pick<RunRequest, 'request' | 'span' | 'search'> {
-  /** Defaults to JSON. MessagePack has the records' bytes as they are. */
-  readonly encoding?: RunRequest['encoding'];
   /** Gets the frames as they come, in place of the response's `pages`. */
   readonly sink?: LiveSink;
 }
 
-export interface LiveSink extends Omit<ScanSink, 'end' | 'error'> {
+export interface LiveSink extends Omit<PlainSink, 'end' | 'error'> {
   /** How many more records it takes. No request asks for more, so that `--limit` is met exactly. */
   readonly left: number;
   /** False to get a page before it is full, if matches are rare. */
@@ -48,9 +44,9 @@ export interface LiveSink extends Omit<ScanSink, 'end' | 'error'> {
 }
 
 export interface ScanResponse {
-  readonly pages: PageFrame[];
+  readonly pages: PlainPage[];
   /** How each filter ended. Empty after a failure. */
-  ends: EndFrame['filters'];
+  ends: readonly FilterEnd[];
   /** Why the response broke off after its pages. */
   failure?: Refusal;
 }
@@ -88,27 +84,22 @@ function inTurn<T>(send: () => Promise<T>): Promise<T> {
 /** Runs one request, until `gone` aborts. Throws its refusal. */
 export async function respond(
   { runner, clock }: LocalEngine,
-  { sink, encoding = 'json', ...reading }: Reading,
+  { sink, ...reading }: Reading,
   gone: AbortSignal = new AbortController().signal,
 ): Promise<ScanResponse> {
   const response: ScanResponse = { pages: [], ends: [] };
-  const parse = <T>(frame: Uint8Array): T => (encoding === 'json' ? parseFrame(frame) : (decodeMsgpack(frame) as T));
-  const frames: ScanSink = {
-    begin: (frame) => sink?.begin?.(frame),
-    page: (frame) => (sink ? sink.page(frame) : void response.pages.push(parse(frame))),
-    progress: (frame) => sink?.progress?.(frame),
-    end: (frame) => void (response.ends = parse<EndFrame>(frame).filters),
-    error: (frame) => void (response.failure = new Refusal(parse<ErrorFrame>(frame).problem)),
+  const events: PlainSink = {
+    begin: (begin) => sink?.begin?.(begin),
+    page: (page) => (sink ? sink.page(page) : void response.pages.push(page)),
+    progress: (status) => sink?.progress?.(status),
+    end: ({ filters }) => void (response.ends = filters),
+    error: ({ problem }) => void (response.failure = new Refusal(problem)),
     get isDrained() {
       return sink?.isDrained ?? true;
     },
     drained: async () => sink?.drained?.(),
   };
   const wantsWholePages = sink?.wantsWholePages ?? true;
-  await runner.run({ ...reading, wantsWholePages, encoding, framed: true }, cliAsker(clock), frames, gone);
+  await runner.run({ ...reading, wantsWholePages, encoding: 'plain', framed: true }, cliAsker(clock), events, gone);
   return response;
-}
-
-export function parseFrame<T>(frame: Uint8Array): T {
-  return JSON.parse(new TextDecoder().decode(frame)) as T;
 }

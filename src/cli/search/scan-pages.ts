@@ -5,8 +5,10 @@
  */
 import { type Problem, Refusal } from '../../core/error-codes.js';
 import { brokenOf } from '../../core/record/fault-advice.js';
-import type { EndFrame, ProgressFrame } from '../../wire/frames.js';
-import type { LeftOut, PageFrame } from '../../wire/page.js';
+import type { FilterEnd, ScanStatus } from '../../run/sink.js';
+import { type Undecoded, undecodedOf } from '../../scan/describe/record-decoder.js';
+import { type PlainPage, recordsOf } from '../../scan/pages/plain-page.js';
+import type { LeftOut } from '../../wire/page.js';
 import {
   addLeftOut,
   type Adviser,
@@ -17,10 +19,9 @@ import {
   withAdvice,
 } from '../faults.js';
 import type { LocalEngine } from '../local-engine.js';
-import { EVERYTHING, type LiveSink, NORMAL_STOPS, parseFrame, type Reading, responses } from './responses.js';
-import { foundOf, type LogRecord } from './grep-search.js';
+import { EVERYTHING, type LiveSink, NORMAL_STOPS, type Reading, responses } from './responses.js';
 import type { Payloads } from './payloads.js';
-import type { Decodings, PrintedRecord, RecordPrinter } from './scan-print.js';
+import type { Decodings, RecordPrinter } from './scan-print.js';
 import type { ProgressLine } from './scan-progress.js';
 import { figure } from '../terminal-text.js';
 
@@ -63,9 +64,6 @@ export class ScanReport {
     return lines;
   }
 }
-
-/** One filter's entry in the end frame. */
-type FilterEnd = EndFrame['filters'][number];
 
 /** Reads until the records end, the scan fails or the sink has enough. Throws a refusal that precedes all records. */
 export async function readToTheEnd(engine: LocalEngine, reading: Reading, sink: PageSink): Promise<void> {
@@ -116,12 +114,12 @@ export class PageSink implements LiveSink {
     this.before = { examined, matched, bytes: examinedBytes };
   }
 
-  page(frame: Uint8Array): void {
-    this.add(parseFrame<PageFrame>(frame), 0);
+  page(page: PlainPage): void {
+    this.add(page, 0);
   }
 
   /** Counts and prints a page, with `shift` added to its offsets. */
-  add(page: PageFrame, shift: number): void {
+  add(page: PlainPage, shift: number): void {
     const { report } = this;
     report.examined += page.examined;
     report.matched += page.matched;
@@ -140,28 +138,23 @@ export class PageSink implements LiveSink {
     this.printing = printing;
   }
 
-  private async print(page: PageFrame, shift: number, earlier: Promise<void> | undefined): Promise<void> {
+  private async print(page: PlainPage, shift: number, earlier: Promise<void> | undefined): Promise<void> {
     const { printer, payloads, report } = this;
     await earlier;
-    const reasons = new Map(page.unevaluated.map(({ offset, reason }) => [offset, reason]));
-    for (const record of (printer && (page.records as LogRecord[] | undefined)) ?? []) {
-      const decodings = payloads && (await decodingsOf(record, payloads));
+    for (const delivered of printer === undefined ? [] : recordsOf(page)) {
+      const found = undecodedOf({ ...delivered, offset: delivered.offset + shift });
+      const decodings = payloads && (await decodingsOf(found, payloads));
       this.progressLine.clear();
-      printer!.print(
-        { ...(record as PrintedRecord), offset: record.offset + shift },
-        reasons.get(record.offset),
-        decodings,
-      );
+      printer!.print(found, delivered.fault, decodings);
     }
     this.progressLine.show(report.examined, report.matched, report.examinedBytes);
   }
 
-  progress(frame: Uint8Array): void {
-    const { records_scanned: records, bytes_scanned: bytes, filters } = parseFrame<ProgressFrame>(frame);
+  progress({ recordsScanned: records, bytesScanned: bytes, filters }: ScanStatus): void {
     const { before } = this;
     this.progressLine.show(
       before.examined + records,
-      before.matched + (filters[0]?.matched ?? 0),
+      before.matched + filters[0]!.totals.matched,
       before.bytes + bytes,
     );
   }
@@ -192,8 +185,7 @@ export class PageSink implements LiveSink {
   }
 }
 
-async function decodingsOf(record: LogRecord, payloads: Payloads): Promise<Decodings> {
-  const found = foundOf(record, undefined);
+async function decodingsOf(found: Undecoded, payloads: Payloads): Promise<Decodings> {
   const key = await payloads.readableKey(found);
   if (payloads.isPlain(found)) return { key };
   const { json, isPlain, names } = await payloads.readable(found);

@@ -4,13 +4,18 @@
  * Control characters in payloads and headers never reach the terminal: the table shows them as JSON escapes.
  */
 import type { CommandOutput } from '../command-output.js';
-import type { Readable } from '../../scan/describe/record-decoder.js';
+import type { HeaderValue } from '../../core/record/header-value.js';
+import type { LogRecord, Readable } from '../../scan/describe/record-decoder.js';
 import { bytesAs, objectText, storedMembers, textOf } from '../../scan/describe/record-text.js';
-import type { PageRecord } from '../../wire/page.js';
+import { base64Of, replyValue } from '../../segment/header-reply.js';
+import { headersOf } from '../../segment/record-parts.js';
 import { cut, shown } from '../terminal-text.js';
 
-/** A record of a JSON page (docs/contract/scan-protocol.md §1 "A page"); bytes are base64. */
-export type PrintedRecord = PageRecord & { readonly key?: string | null; readonly payload?: string | null };
+/** A null payload is a tombstone. */
+export interface PrintedRecord {
+  readonly record: LogRecord;
+  readonly payload: Buffer | null;
+}
 
 /** What decoding adds to a record. `payload` and `key` are JSON, and are absent where the stored bytes say as much. */
 export interface Decodings {
@@ -35,13 +40,12 @@ export class NdjsonPrinter implements RecordPrinter {
     this.output = output;
   }
 
-  print(record: PrintedRecord, unevaluated: string | undefined, decodings: Decodings = {}): void {
-    const { payload = '', ...stored } = record;
+  print({ record, payload }: PrintedRecord, unevaluated: string | undefined, decodings: Decodings = {}): void {
     this.output.out(
       objectText(
         {
           file: this.file,
-          ...storedMembers(stored),
+          ...storedMembers(record),
           ...bytesAs('payload', payload),
           ...(unevaluated === undefined ? {} : { unevaluated }),
           ...decodings.names,
@@ -69,26 +73,29 @@ export class TablePrinter implements RecordPrinter {
     this.output = output;
   }
 
-  print(record: PrintedRecord, unevaluated: string | undefined, decodings: Decodings = {}): void {
+  print({ record, payload }: PrintedRecord, unevaluated: string | undefined, decodings: Decodings = {}): void {
     if (this.isFirst && this.file !== undefined) this.output.out(`${shown(this.file)}:`);
     if (this.isFirst) this.output.out(row('offset', 'time', 'headers', 'payload'));
     this.isFirst = false;
-    const { key = null, headers: sent = [], payload: base64 = '' } = record;
     const headers = [
-      ...(key === null ? [] : [`kafka.key=${decodings.key ?? textOf(key) ?? key}`]),
-      ...sent.map((header) => `${header.key}=${headerText(header.value)}`),
+      ...(record.key ? [`kafka.key=${decodings.key ?? bytesText(record.key)}`] : []),
+      ...headersOf(record).map(
+        ({ key, value }) => `${typeof key === 'string' ? key : base64Of(key)}=${headerText(value)}`,
+      ),
     ].join(' ');
-    const payload =
-      base64 === null ? 'no payload' : (decodings.payload ?? Buffer.from(base64, 'base64').toString('utf8'));
+    const text = payload === null ? 'no payload' : (decodings.payload ?? payload.toString());
     const mark = unevaluated === undefined ? '' : `[${unevaluated}] `;
-    this.output.out(row(String(record.offset), timeText(record.timestamp), shown(headers), shown(`${mark}${payload}`)));
+    this.output.out(row(String(record.offset), timeText(record.timestamp), shown(headers), shown(`${mark}${text}`)));
   }
 }
 
-function headerText(header: NonNullable<PrintedRecord['headers']>[number]['value']): string {
-  if (header === null) return 'null';
-  const text = String(header.value);
-  return header.kind === 'raw' ? (textOf(text) ?? text) : text;
+function headerText(header: HeaderValue): string {
+  if (header.kind === 'null') return 'null';
+  return header.kind === 'raw' ? bytesText(header.value) : String(replyValue(header));
+}
+
+function bytesText(bytes: Uint8Array): string {
+  return textOf(bytes) ?? base64Of(bytes);
 }
 
 function row(offset: string, time: string, headers: string, payload: string): string {
@@ -101,8 +108,8 @@ function row(offset: string, time: string, headers: string, payload: string): st
 }
 
 /** Formats microseconds as UTC, to the millisecond. 0 means no time. A value too large for a date stays a number. */
-function timeText(micros: number | string): string {
-  if (Number(micros) === 0) return '-';
-  const date = new Date(Number(BigInt(micros) / 1000n));
+function timeText(micros: bigint): string {
+  if (micros === 0n) return '-';
+  const date = new Date(Number(micros / 1000n));
   return Number.isNaN(date.getTime()) ? String(micros) : date.toISOString();
 }

@@ -10,12 +10,12 @@
 import { Refusal } from '../../core/error-codes.js';
 import { HELD_PAGES_BYTES_MAX } from './span-limits.js';
 import { EXPRESSION_DIALECT } from '../filter-options.js';
-import type { PageFrame } from '../../wire/page.js';
+import type { PlainPage } from '../../scan/pages/plain-page.js';
 import type { ScanRequest } from '../../wire/scan-request.js';
 import type { LineSpan } from './line-spans.js';
 import type { LocalEngine } from '../local-engine.js';
 import { type PageSink, readToTheEnd } from './scan-pages.js';
-import { EVERYTHING, type LiveSink, parseFrame, type Reading, respond } from './responses.js';
+import { EVERYTHING, type LiveSink, type Reading, respond } from './responses.js';
 
 export interface SpanScan {
   /** A request for one whole file, starting at its first line or at an offset. */
@@ -76,7 +76,7 @@ export function mayReadOffsets(filters: readonly Omit<ScanRequest['filters'][num
 
 /** Reads a span ahead of its turn, as far as one request gets, and holds the pages. */
 class HeldPages {
-  private readonly frames: Uint8Array[] = [];
+  private readonly pages: PlainPage[] = [];
   private readonly stop = new AbortController();
   private readonly ended: Promise<unknown>;
 
@@ -85,10 +85,10 @@ class HeldPages {
     const sink: LiveSink = {
       left: EVERYTHING,
       wantsWholePages: true,
-      page: (frame) => {
+      page: (page) => {
         if (this.stop.signal.aborted) return;
-        this.frames.push(frame);
-        bytes += frame.length;
+        this.pages.push(page);
+        bytes += bytesOf(page);
         if (bytes >= bytesMax) this.stop.abort();
       },
     };
@@ -101,8 +101,7 @@ class HeldPages {
   /** Hands over the pages before the first that could end the scan. Returns true if they cover the whole span. */
   async deliver(sink: PageSink, firstOffset: number): Promise<boolean> {
     await this.ended;
-    for (const frame of this.frames) {
-      const page = parseFrame<PageFrame>(frame);
+    for (const page of this.pages) {
       const isLast = page.stop === 'end_of_visible';
       if ((!isLast && page.stop !== 'filled') || page.matched + page.unevaluated_count >= sink.left) break;
       sink.add(page, firstOffset);
@@ -116,4 +115,8 @@ class HeldPages {
     this.stop.abort();
     await this.ended;
   }
+}
+
+function bytesOf({ frames, offsets, unevaluated }: PlainPage): number {
+  return 1024 + (frames?.bytes.length ?? 0) + 16 * offsets.length + 64 * unevaluated.length;
 }

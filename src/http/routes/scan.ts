@@ -24,7 +24,7 @@ import {
   type ScanReplyForm,
 } from '../accept.js';
 import { scanAccess } from '../../core/access/scan-access.js';
-import { cutWhenNotTaken, FrameStream, PageSink } from '../frame-stream.js';
+import { cutWhenNotTaken, PageSink, ScanStream } from '../frame-stream.js';
 import { faultPlace } from '../log.js';
 import { route, type Call, type Resource } from '../route.js';
 import { DELETIONS, OTHER_LANGUAGES, RECORD, REQUEST_ID, SATELLITES_POLICY, SCAN_EXAMPLE } from './openapi-examples.js';
@@ -115,7 +115,7 @@ export const SCANS: Resource = {
         call.trace.slot = null;
         const held = { slot };
         return prepare(call, body, held)
-          .then(({ form, prepared }) => (form.framed ? stream : sendPage)(call, form.type, prepared))
+          .then(({ form, prepared }) => (form.framed ? stream : sendPage)(call, form, prepared))
           .finally(() => held.slot.release());
       },
     }),
@@ -168,7 +168,11 @@ async function prepare(
   }
 }
 
-async function sendPage({ reply, trace, runner, config }: Call, type: string, prepared: PreparedScan): Promise<void> {
+async function sendPage(
+  { reply, trace, runner, config }: Call,
+  { type }: ScanReplyForm,
+  prepared: PreparedScan,
+): Promise<void> {
   const sink = new PageSink(reply.raw);
   trace.outcome = await runner().scan(prepared, sink, trace.gone).catch(reported(prepared));
   if (sink.body === undefined) return void reply.hijack();
@@ -180,12 +184,12 @@ async function sendPage({ reply, trace, runner, config }: Call, type: string, pr
 
 async function stream(
   { reply, trace, runner, log, config }: Call,
-  type: string,
+  form: ScanReplyForm,
   prepared: PreparedScan,
 ): Promise<void> {
   try {
     trace.outcome = await runner()
-      .scan(prepared, new FrameStream(reply.raw, type), trace.gone)
+      .scan(prepared, new ScanStream(reply.raw, form, trace.requestId), trace.gone)
       .catch(reported(prepared));
     cutWhenNotTaken(reply.raw, config.http.reply_timeout, () => trace.cut());
   } catch (thrown) {

@@ -74,8 +74,7 @@ export const SEARCH = route({
     const restart = cutWhenNotTaken(reply.raw, config.http.reply_timeout * STALLED_TIMEOUTS, () => trace.cut());
     try {
       for await (const text of new SearchReply(call, body).lines()) {
-        if (reply.raw.headersSent) stream.page(Buffer.from(text));
-        else stream.begin(Buffer.from(text));
+        stream.write(Buffer.from(text));
         restart();
         await stream.drained(runner().stopped);
       }
@@ -189,7 +188,7 @@ class SearchReply {
         const { record, ...place } = problem;
         if (record === undefined || this.detailsLeft === 0) return yield { frame: 'problem', ...place };
         this.detailsLeft -= 1;
-        return yield* this.records.of([{ ...record, fault: place.reason }]);
+        return yield* this.records.of([record]);
       }
       case 'end': {
         const last = lastFrame(event, trace.requestId);

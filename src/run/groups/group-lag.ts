@@ -17,7 +17,7 @@ import type { FetchMetrics } from '../../metrics/fetch-metrics.js';
 import type { ResolvedEntry } from '../../scan/plan/plan-resolved.js';
 import type { Range } from '../../source/remote/remote-log.js';
 import type { GroupStatus, Membership, ViewFigures, ViewReader } from '../../wire/group-status.js';
-import type { Page } from '../../wire/page.js';
+import type { PlainPage } from '../../scan/pages/plain-page.js';
 import type { ScanRequest } from '../../wire/scan-request.js';
 import { remoteTopicOf } from '../broker-log.js';
 import type { Rights } from '../run-request.js';
@@ -268,7 +268,7 @@ export class LagMeasurement {
     return examined === 0 ? {} : { estimated_matches_left: Math.round((matches * lag) / (next - start)) };
   }
 
-  async #scan(request: ScanRequest, entry: ResolvedEntry): Promise<Page> {
+  async #scan(request: ScanRequest, entry: ResolvedEntry): Promise<PlainPage> {
     const { runner, clock, gone, rights } = this.#options;
     const asker = { shard: SHARD, arrivedAtMs: clock.nowMs(), requestId: SHARD, rights };
     const page = await scanPage(runner, { request, resolved: new Map([[0, entry]]), isCounted: false }, asker, gone);

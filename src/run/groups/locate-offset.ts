@@ -7,7 +7,7 @@ import type { GroupKey, ResetTarget, StoredOffset } from '../../catalog/catalog.
 import { refuse } from '../../core/error-codes.js';
 import { DEADLINE_MS_MAX } from '../../core/limits/limits.js';
 import { identityOfPage } from '../../core/log-identity.js';
-import type { Page } from '../../wire/page.js';
+import type { PlainPage } from '../../scan/pages/plain-page.js';
 import type { ScanRequest } from '../../wire/scan-request.js';
 import type { Asker } from '../run-request.js';
 import type { Runner } from '../runner.js';
@@ -52,7 +52,7 @@ export async function locateOffset(
   return isAfterEnd ? locateOffset(runner, { ...wanted, to: { offset: stored.offset + 1 } }, asker, gone) : stored;
 }
 
-function storedBefore(to: WantedPlace['to'], page: Page): StoredOffset | null {
+function storedBefore(to: WantedPlace['to'], page: PlainPage): StoredOffset | null {
   const { stop, examined, next_scan_offset: next, frontier = -1 } = page;
   if (stop === 'deadline' || stop === 'cancelled') {
     refuse(

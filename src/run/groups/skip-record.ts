@@ -9,7 +9,7 @@ import type { Catalog } from '../../catalog/catalog.js';
 import { Refusal, refuse } from '../../core/error-codes.js';
 import { identityOfPage } from '../../core/log-identity.js';
 import { commandText } from '../../core/shell-word.js';
-import type { Page } from '../../wire/page.js';
+import type { PlainPage } from '../../scan/pages/plain-page.js';
 import type { ScanRequest } from '../../wire/scan-request.js';
 import type { WantedPlace } from './locate-offset.js';
 
@@ -25,7 +25,7 @@ export interface Skip extends Omit<WantedPlace, 'to' | 'log'> {
 export async function skipRecord(
   catalog: Catalog,
   { group, partitionId: partition_id, log, offset, isolation }: Skip,
-  scan: (request: ScanRequest) => Promise<Page>,
+  scan: (request: ScanRequest) => Promise<PlainPage>,
   authorize: () => void,
 ): Promise<{ readonly offset: number; readonly isMoved: boolean }> {
   const { identity, policy_generation, binding } = await catalog.group(group);
@@ -40,7 +40,7 @@ export async function skipRecord(
     met?.isStuck === true &&
     met.fault.offset === offset &&
     !met.fault.reason.startsWith('source_');
-  const findInLog = async (): Promise<Page> => {
+  const findInLog = async (): Promise<PlainPage> => {
     const request: ScanRequest = {
       v: 1,
       source: { stream: group.stream, topic: group.topic, generation },
@@ -89,11 +89,11 @@ export async function skipRecord(
 }
 
 /** Returns the first record that the group would receive or stop at. */
-function nextOn({ offsets, fault, stop }: Page): number | undefined {
-  return offsets?.[0] ?? (stop === 'corrupt' ? undefined : fault?.offset);
+function nextOn({ offsets, fault, stop }: PlainPage): number | undefined {
+  return offsets[0] ?? (stop === 'corrupt' ? undefined : fault?.offset);
 }
 
-function refuseSkip(page: Page, offset: number): never {
+function refuseSkip(page: PlainPage, offset: number): never {
   const { stop, partition_id } = page;
   const next = nextOn(page);
   const refused = `Record ${offset} of partition ${partition_id} was not skipped`;

@@ -7,28 +7,42 @@
  */
 import { isUtf8 } from 'node:buffer';
 import type { PayloadDecoders } from '../../codec/schema-decoders.js';
+import { bufferOf } from '../../core/record/buffer-of.js';
 import { isJson } from '../../core/json/is-json.js';
 import { type NamedFault, schemaMembers } from '../../core/record/fault-advice.js';
-import { headerValueOf, SCHEMA_ID_KEY, TEXT_KEY_KIND } from '../../core/record/header-value.js';
+import { SCHEMA_ID_KEY } from '../../core/record/header-value.js';
 import { NOT_LOOKED_UP } from '../../core/record/not-looked-up.js';
 import { KEY_SCHEMA_HEADERS, PAYLOAD_SCHEMA_HEADERS } from '../../core/record/schema-headers.js';
 import { type EvaluationLimits, limitsFor, type LoweredFilter } from '../../filter/ir.js';
 import { Reading } from '../../filter/oracle/evaluate.js';
 import { readableJson } from '../../filter/typed-values.js';
-import type { PageRecord } from '../../wire/page.js';
+import { textHeaders } from '../../segment/header-block.js';
+import { headersOf, type RecordParts } from '../../segment/record-parts.js';
 import type { SchemaInput } from '../../wire/scan-request.js';
 import type { ScanCompiler } from '../compile/compile.js';
 import { sharedDecoders } from '../compile/payload-decoders.js';
+import { type DeliveredRecord, partsOf } from '../pages/plain-page.js';
 import { planSchemas } from '../plan/plan-schemas.js';
 import type { FilterTextSpec, SchemaSpec } from '../plan/spec.js';
 
 /**
- * A line of a text, or a record of a JSON page, with its payload as bytes. A null payload is a tombstone. A record of an
+ * A line of a text, or a record of a log. A null payload is a tombstone. A record of an
  * Avro container file is a line with the `schemas` of its file.
  */
 export type Undecoded = { readonly payload: Buffer | null; readonly schemas?: readonly SchemaInput[] } & (
-  { readonly line: number } | { readonly record: Omit<PageRecord, 'payload'> }
+  { readonly line: number } | { readonly record: LogRecord }
 );
+
+/** A record of a log, apart from its payload. */
+export interface LogRecord extends Omit<RecordParts, 'payload'> {
+  readonly offset: number;
+}
+
+/** Takes a delivered record apart. Nothing is copied. */
+export function undecodedOf(delivered: DeliveredRecord): { payload: Buffer | null; record: LogRecord } {
+  const { payload = null, ...parts } = partsOf(delivered);
+  return { payload: payload && bufferOf(payload), record: { offset: delivered.offset, ...parts } };
+}
 
 /** A payload for people. */
 export interface Readable {
@@ -41,8 +55,8 @@ export interface Readable {
 }
 
 const OPENING_BRACE = 0x7b;
-const SCHEMA_NAMES = [SCHEMA_ID_KEY, ...Object.values(PAYLOAD_SCHEMA_HEADERS)];
-const KEY_SCHEMA_NAMES = Object.values(KEY_SCHEMA_HEADERS);
+const SCHEMA_NAMES: readonly string[] = [SCHEMA_ID_KEY, ...Object.values(PAYLOAD_SCHEMA_HEADERS)];
+const KEY_SCHEMA_NAMES: readonly string[] = Object.values(KEY_SCHEMA_HEADERS);
 
 export class RecordDecoder {
   readonly filter: LoweredFilter;
@@ -92,9 +106,10 @@ export class RecordDecoder {
 
   /** Returns a key as JSON, if it is a JSON object or names its schema. */
   readableKey(found: Undecoded): string | undefined {
-    if (!('record' in found) || typeof found.record.key !== 'string') return undefined;
+    const key = 'record' in found ? found.record.key : null;
+    if (!key) return undefined;
     // Most keys are plain words, and the decoder is slow to find that out. No object or prefix begins like one.
-    if (/^\w/.test(atob(found.record.key.slice(0, 4))) && !hasHeader(found, KEY_SCHEMA_NAMES)) return undefined;
+    if (/\w/.test(String.fromCharCode(key[0] ?? 0)) && !hasHeader(found, KEY_SCHEMA_NAMES)) return undefined;
     const datum = this.readingOf(found).keyDatum;
     if (datum?.decoded.ok !== true || (datum.name === undefined && !(datum.decoded.value instanceof Map)))
       return undefined;
@@ -117,31 +132,29 @@ export class RecordDecoder {
   }
 
   readingOf(found: Undecoded): Reading {
-    const { headers: stored = [], key } = 'record' in found ? found.record : {};
-    const named = stored.filter(({ key_kind: kind }) => kind === TEXT_KEY_KIND);
-    const headers = new Map(named.map(({ key: name, value }) => [name, headerValueOf(value, bytesOf)]));
+    const stored = 'record' in found ? found.record : undefined;
+    const headers = textHeaders(stored === undefined ? [] : headersOf(stored));
     const { schemas } = found;
     if (schemas && !this.ofFiles.has(schemas)) this.ofFiles.set(schemas, this.decodersWith(planSchemas(schemas)));
     const decoders = schemas ? this.ofFiles.get(schemas)! : this.decoders;
     const hasReturn = 'line' in found && schemas === undefined && found.payload?.at(-1) === 0x0d;
     const payload = hasReturn ? found.payload!.subarray(0, -1) : found.payload;
-    const record = { payload, key: typeof key === 'string' ? bytesOf(key) : key, headers: () => headers };
+    const record = { payload, key: stored?.key, headers: () => headers };
     return new Reading(this.filter, decoders, limitsFor(this.filter, this.limits), headers, record);
   }
 }
 
-function bytesOf(base64: string): Uint8Array {
-  return Buffer.from(base64, 'base64');
-}
-
 function hasHeader(found: Undecoded, names: readonly string[]): boolean {
-  const headers = 'record' in found ? (found.record.headers ?? []) : [];
-  return headers.some(({ key }) => names.includes(key));
+  if (!('record' in found) || !found.record.headerBlock?.length) return false;
+  // Few records have such a header, and searching the block costs less than decoding it.
+  const block = bufferOf(found.record.headerBlock).toString('latin1');
+  if (!names.some((name) => block.includes(name))) return false;
+  return headersOf(found.record).some(({ key }) => typeof key === 'string' && names.includes(key));
 }
 
 /** JSON keeps its own text, and so every digit. Returns undefined for anything else. */
 function jsonText(bytes: Uint8Array): string | undefined {
   if (!isUtf8(bytes)) return undefined;
-  const text = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length).toString();
+  const text = bufferOf(bytes).toString();
   return isJson(text) ? text.replaceAll(/[\t\r\n]/g, '') : undefined;
 }

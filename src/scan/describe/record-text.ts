@@ -4,9 +4,11 @@
  * Invariant: decoded payloads and keys are put in as the JSON text that they are, so no number loses a digit.
  */
 import { isUtf8 } from 'node:buffer';
-import { TEXT_KEY_KIND } from '../../core/record/header-value.js';
-import type { PageRecord } from '../../wire/page.js';
-import type { Readable, Undecoded } from './record-decoder.js';
+import { bufferOf } from '../../core/record/buffer-of.js';
+import type { HeaderValue } from '../../core/record/header-value.js';
+import { base64Of, replyValue } from '../../segment/header-reply.js';
+import { headersOf, JSON_NOTATION, recordMembers } from '../../segment/record-parts.js';
+import type { LogRecord, Readable, Undecoded } from './record-decoder.js';
 
 /** Members whose values are JSON text already. Undefined ones are left out. */
 export type WrittenMembers = Record<string, string | undefined>;
@@ -19,9 +21,10 @@ export function describe(
   found: Undecoded,
   { json, names }: Readable,
   keyJson: string | undefined,
+  partition?: number,
 ): { members: object; written: WrittenMembers } {
   return {
-    members: { ...('line' in found ? { line: found.line } : storedMembers(found.record)), ...names },
+    members: { ...('line' in found ? { line: found.line } : storedMembers(found.record, partition)), ...names },
     written: {
       key_value: keyJson,
       payload: json,
@@ -37,26 +40,28 @@ export function objectText(members: object, written: WrittenMembers): string {
   return `${text}}`;
 }
 
-/** Returns the members of a page's record with its key as text, and with `time` and `headers_text` if it has any. */
-export function storedMembers({ key, ...record }: Omit<PageRecord, 'payload'>): object {
+/** Returns the members that a page has for a record, with its key as text, and with `time` and `headers_text`. */
+export function storedMembers({ key, ...record }: LogRecord, partition?: number): object {
+  const members = recordMembers(record.offset, record, JSON_NOTATION);
   return {
-    ...record,
-    ...(key === undefined ? {} : bytesAs('key', key as string | null)),
-    time: timeOf(BigInt(record.timestamp)),
-    headers_text: record.headers?.length ? headersByName(record.headers) : undefined,
+    ...members,
+    ...(partition !== undefined && { partition }),
+    ...(key !== undefined && bytesAs('key', key)),
+    time: timeOf(record.timestamp),
+    headers_text: members.headers?.length ? headersByName(record) : undefined,
   };
 }
 
-/** Null and bytes that aren't UTF-8 stay unchanged. */
-export function bytesAs(name: 'key' | 'payload', base64: string | null): Record<string, string | null> {
-  const text = base64 === null ? undefined : textOf(base64);
-  return text === undefined ? { [name]: base64 } : { [`${name}_text`]: text };
+/** Returns the member `NAME_text` for UTF-8. Other bytes become the member `NAME`, in base64. */
+export function bytesAs(name: 'key' | 'payload', bytes: Uint8Array | null): Record<string, string | null> {
+  if (bytes === null) return { [name]: null };
+  const text = textOf(bytes);
+  return text === undefined ? { [name]: base64Of(bytes) } : { [`${name}_text`]: text };
 }
 
-/** Decodes base64 to text. Returns undefined if the bytes aren't UTF-8. */
-export function textOf(base64: string): string | undefined {
-  const bytes = Buffer.from(base64, 'base64');
-  return isUtf8(bytes) ? bytes.toString() : undefined;
+/** Returns undefined if the bytes aren't UTF-8. */
+export function textOf(bytes: Uint8Array): string | undefined {
+  return isUtf8(bytes) ? bufferOf(bytes).toString() : undefined;
 }
 
 /** RFC 3339 in UTC, with three decimals, or six if it needs them. 0 means no time. */
@@ -67,13 +72,18 @@ export function timeOf(micros: bigint): string | undefined {
 }
 
 /** A name that is repeated gets the list of its values. Bytes that aren't UTF-8 become `{"base64": …}`. */
-export function headersByName(headers: NonNullable<PageRecord['headers']>): object {
+export function headersByName(record: LogRecord): object {
   const byName = new Map<string, unknown[]>();
-  for (const { key, key_kind: keyKind, value } of headers) {
-    const name = keyKind === TEXT_KEY_KIND ? key : `base64:${key}`;
+  for (const { key, value } of headersOf(record)) {
+    const name = typeof key === 'string' ? key : `base64:${base64Of(key)}`;
     if (!byName.has(name)) byName.set(name, []);
-    const shown = value?.kind === 'raw' ? (textOf(String(value.value)) ?? { base64: value.value }) : value?.value;
-    byName.get(name)!.push(shown ?? null);
+    byName.get(name)!.push(shownValue(value));
   }
   return Object.fromEntries(Array.from(byName, ([name, values]) => [name, values.length === 1 ? values[0] : values]));
+}
+
+function shownValue(header: HeaderValue): unknown {
+  if (header.kind === 'null') return null;
+  if (header.kind !== 'raw') return replyValue(header);
+  return textOf(header.value) ?? { base64: base64Of(header.value) };
 }

@@ -5,10 +5,11 @@
  * Invariant: a member is whole or is in `cut`, so the start of a value is never taken for the value.
  */
 import type { Clock } from '../../core/clock.js';
+import { base64Of } from '../../segment/header-reply.js';
 import type { ScanCompiler } from '../compile/compile.js';
 import { planReading } from '../plan/plan-filter.js';
-import type { DescribedRecord, DescribeReply, DescribeTask } from '../task.js';
-import { RecordDecoder } from './record-decoder.js';
+import type { DescribeReply, DescribeTask, FoundRecord } from '../task.js';
+import { RecordDecoder, undecodedOf } from './record-decoder.js';
 import { describe, objectText, type WrittenMembers } from './record-text.js';
 
 /** The members whose length a record's producer chooses. */
@@ -45,12 +46,13 @@ export function describeRecords(compiler: ScanCompiler, task: DescribeTask, cloc
 
 type Found = ReturnType<typeof foundOf>;
 
-function foundOf({ payload, ...record }: DescribedRecord) {
-  return { record, payload: typeof payload === 'string' ? Buffer.from(payload, 'base64') : null };
+function foundOf(record: FoundRecord) {
+  return { ...undecodedOf(record), partition: record.partition, fault: record.fault };
 }
 
 function frameOf(found: Found, keyJson: string | undefined, decoder: RecordDecoder, task: DescribeTask): string {
-  const { partition, offset, fault, key } = found.record;
+  const { partition, fault } = found;
+  const { offset, key } = found.record;
   if (fault !== undefined)
     return JSON.stringify({
       frame: 'problem',
@@ -58,13 +60,13 @@ function frameOf(found: Found, keyJson: string | undefined, decoder: RecordDecod
       offset,
       ...decoder.faultOf(found, fault, task.isRegistryDown),
     });
-  const { members, written } = describe(found, decoder.readable(found), keyJson);
+  const { members, written } = describe(found, decoder.readable(found), keyJson, partition);
   const short: Record<string, unknown> = { frame: 'record', ...members, payload_bytes: found.payload?.length };
   const long: WrittenMembers = {};
   for (const name of LONG_MEMBERS) [long[name], short[name]] = [JSON.stringify(short[name]), undefined];
   Object.assign(long, written);
   if (task.hasRaw && found.payload !== null) long['payload_base64'] = `"${found.payload.toString('base64')}"`;
-  if (task.hasRaw && typeof key === 'string') long['key'] = JSON.stringify(key);
+  if (task.hasRaw && key) long['key'] = `"${base64Of(key)}"`;
   const cut: Record<string, string> = {};
   for (const [name, json] of Object.entries(long)) {
     if (json === undefined || Buffer.byteLength(json) <= task.valueBytesMax) continue;

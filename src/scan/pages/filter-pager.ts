@@ -27,7 +27,7 @@ import type { CompiledFilterEntry } from '../compile/compile.js';
 import { addTo } from '../counters.js';
 import type { FactsOfFault } from '../fault-detail.js';
 import type { PageBuffers } from './page-buffers.js';
-import { encodePage } from './page-encode.js';
+import { writePage } from './page-encode.js';
 import { OpenPage, type PageBatches, replyBytesOf } from './page.js';
 import { type CountColumn, DROPPED, MATCHED, type ProgressTable, UNEVALUATED } from '../progress-table.js';
 import type { ScanSpec } from '../plan/spec.js';
@@ -272,7 +272,7 @@ export class FilterPager {
     Object.assign(change, offsets, torn, { continuation });
     this.isChanged = true;
     const counts = table.pageCounts(index);
-    const bytes = encodePage(context, entry, context.frameFormat, this.page!, counts, {
+    const written = writePage(context, entry, context.frameFormat, this.page!, counts, {
       ...rest,
       ...torn,
       ...(budget === undefined || budget === 'pages' ? {} : { budget }),
@@ -288,7 +288,7 @@ export class FilterPager {
     const end = logIdentity === undefined ? {} : { end: { offset: last, logIdentity } };
     const { examined, unvalidated, left_out: leftOut } = counts;
     const tally = { examined, ...(unvalidated && { unvalidated }), ...(leftOut && { leftOut }) };
-    context.pages.push({ filter: index, bytes, stop: ending.stop, fault: ending.fault, counts: tally, ...end });
+    context.pages.push({ filter: index, ...written, stop: ending.stop, fault: ending.fault, counts: tally, ...end });
     counters.stagesMs.encode += context.nowMs() - startedAtMs;
   }
 

@@ -1,15 +1,15 @@
 /**
- * Encodes a closed page in the form and encoding of the reply (docs/contract/scan-protocol.md §1 "A page").
+ * Writes a closed page in the form and encoding that the scan asks for (docs/contract/scan-protocol.md §1 "A page").
  *
- * The main thread writes the result to the socket unchanged. It is either one JSON or MessagePack page object, or a
- * frame with its `frame` member (and, in NDJSON, its newline).
+ * The main thread writes an encoded page to the socket unchanged. It is either one JSON or MessagePack page object, or
+ * a frame with its `frame` member (and, in NDJSON, its newline). A plain page isn't encoded at all.
  */
 import type { EvaluationLimits, LoweredFilter } from '../../filter/ir.js';
 import { copyBytes } from '../../core/copy-bytes.js';
 import { REGEX_SUBJECT_BYTES_FLOOR } from '../../core/limits/limits.js';
 import { commonSubjectBytesMax } from '../../filter/text/pattern-bound.js';
 import { type FrameFormat, REPLY_FORMATS } from '../../segment/formats.js';
-import type { ReplyFormat } from '../../segment/reply-format.js';
+import { JSON_NOTATION, MSGPACK_NOTATION, type Notation, recordMembers } from '../../segment/record-parts.js';
 import { pageHead, pageTail, type RecordLists } from '../../wire/msgpack-page.js';
 import { packed } from '../../wire/msgpack.js';
 import type { StopName } from '../../core/stop-names.js';
@@ -17,8 +17,9 @@ import type { Page, PageFault } from '../../wire/page.js';
 import type { CompiledFilterEntry } from '../compile/compile.js';
 import type { PageBuffers } from './page-buffers.js';
 import type { OpenPage } from './page.js';
-import type { ReplyEncoding, ScanSpec } from '../plan/spec.js';
-import type { FilterTotals } from '../task.js';
+import type { PageFacts, PlainPage } from './plain-page.js';
+import type { ScanSpec } from '../plan/spec.js';
+import type { FilterTotals, PageOut } from '../task.js';
 
 /** The members of a page other than its counts and records. */
 export interface PageEnding {
@@ -38,7 +39,7 @@ function evaluationLimits(
   { payloadBytesMax, depthMax, root }: LoweredFilter,
   limits: EvaluationLimits,
   page: OpenPage,
-): Page['evaluation_limits'] {
+): NonNullable<Page['evaluation_limits']> {
   return {
     max_payload_bytes: Math.min(payloadBytesMax, limits.maxPayloadBytes),
     max_depth: depthMax,
@@ -58,8 +59,8 @@ function hasOnlyShortRecords(page: OpenPage): boolean {
   return true;
 }
 
-/** Encodes a page of a filter, with the page's own counts, and closes it. The result is shared or may be transferred. */
-export function encodePage(
+/** Writes a page of a filter, with the page's own counts, and closes it. Its bytes are shared or may be transferred. */
+export function writePage(
   {
     spec,
     limits,
@@ -70,12 +71,10 @@ export function encodePage(
   page: OpenPage,
   counts: Omit<FilterTotals, 'pages'>,
   ending: PageEnding,
-): Uint8Array {
+): Pick<PageOut, 'bytes' | 'plain'> {
   const { continuation, ...end } = ending;
   const unevaluated = page.unevaluated();
-  const members = {
-    ...(spec.framed ? { frame: 'page' } : { request_id: spec.requestId, budgets: spec.budgets }),
-    v: 1,
+  const facts = {
     id: policy.id,
     partition_id: spec.partitionId,
     generation: spec.generation,
@@ -85,6 +84,34 @@ export function encodePage(
     unevaluated,
     ...(unevaluated.length > 0 ? { evaluation_limits: evaluationLimits(lowered, limits, page) } : {}),
   };
+  if (spec.encoding === 'plain') return plainPage({ ...facts, continuation }, frameFormat, page);
+  const head = spec.framed ? { frame: 'page' } : { request_id: spec.requestId, budgets: spec.budgets };
+  return { bytes: encodedPage(spec, buffers, { ...head, v: 1, ...facts }, continuation, frameFormat, page) };
+}
+
+function plainPage(facts: PageFacts, format: FrameFormat, page: OpenPage): { bytes: Uint8Array; plain: PlainPage } {
+  const offsets: number[] = [];
+  const ends = new Float64Array(page.recordCount);
+  for (let at = 0; at < page.recordCount; at += 1) {
+    offsets.push(page.offset(at));
+    ends[at] = page.position(at + 1);
+  }
+  // The open page's buffer may be much larger than its records, and the next page can use it again.
+  const bytes = new Uint8Array(page.bytes.subarray(0, page.bytesUsed));
+  page.close();
+  if (page.form === 'count' || page.form === 'offsets') return { bytes, plain: { ...facts, offsets } };
+  const frames = { format, hasPayloads: page.form === 'records', bytes, ends };
+  return { bytes, plain: { ...facts, offsets, frames } };
+}
+
+function encodedPage(
+  spec: ScanSpec,
+  buffers: PageBuffers,
+  members: Record<string, unknown>,
+  continuation: string,
+  frameFormat: FrameFormat,
+  page: OpenPage,
+): Uint8Array {
   if (page.form === 'records' && spec.encoding === 'msgpack') {
     const tail = pageTail(sealRecords(frameFormat, page), continuation);
     return buffers.join(pageHead(members, frameFormat, page.bytesUsed), page.bytes, page.bytesUsed, tail);
@@ -103,10 +130,12 @@ function deliveredOf(spec: ScanSpec, format: FrameFormat, page: OpenPage): Recor
   const offsets: number[] = [];
   for (let at = 0; at < page.recordCount; at += 1) offsets.push(page.offset(at));
   if (page.form === 'offsets') return { offsets };
-  const records = offsets.map((offset, i) => {
-    const hasPayload = page.form === 'records';
-    const [start, end] = [page.position(i), page.position(i + 1)];
-    return recordObject(REPLY_FORMATS[format], spec.encoding, offset, page.bytes, start, end, hasPayload);
+  const notation: Notation<unknown, unknown> = spec.encoding === 'json' ? JSON_NOTATION : MSGPACK_NOTATION;
+  const { bytes } = page;
+  // This parses the stored bytes again, a cost that only delivered records pay.
+  const records = offsets.map((offset, at) => {
+    const frame = bytes.subarray(page.position(at), page.position(at + 1));
+    return recordMembers(offset, REPLY_FORMATS[format].partsOf(frame, page.form === 'records'), notation);
   });
   return { records };
 }
@@ -122,42 +151,4 @@ function sealRecords(format: FrameFormat, page: OpenPage): RecordLists {
   const reply = REPLY_FORMATS[format];
   reply.batches?.seal(page.bytes, page.bytesUsed);
   return { positions, offsets, timestamps: reply.timestampsOf(page.bytes, positions) };
-}
-
-/**
- * Returns the record at `bytes[start, end)` as an object. JSON pages use this for every record, MessagePack pages only
- * for `reply: headers`. It parses the stored bytes again, a cost that only delivered records pay.
- *
- * `hasPayload` is true if the payload was kept between the frame header and the header block (`reply: records`).
- * Otherwise the payload is left out, but a null one is still reported.
- */
-function recordObject(
-  format: ReplyFormat,
-  encoding: ReplyEncoding,
-  offset: number,
-  bytes: Uint8Array,
-  start: number,
-  end: number,
-  hasPayload: boolean,
-): Record<string, unknown> {
-  const record: Record<string, unknown> = { offset, ...format.membersOf(bytes, start, end, hasPayload) };
-  for (const name of Object.keys(record)) {
-    const value = record[name];
-    if (typeof value === 'bigint') record[name] = integer(encoding, value);
-    else if (value instanceof Uint8Array) record[name] = binary(encoding, value);
-  }
-  return record;
-}
-
-/** Returns a 64-bit integer as a number if that is exact, otherwise as a string (JSON) or a bigint (MessagePack). */
-function integer(encoding: ReplyEncoding, value: bigint): number | string | bigint {
-  const double = Number(value);
-  if (Number.isSafeInteger(double)) return double;
-  return encoding === 'json' ? String(value) : value;
-}
-
-/** Returns bytes as base64 (JSON) or as they are (MessagePack). */
-function binary(encoding: ReplyEncoding, bytes: Uint8Array): string | Uint8Array {
-  if (encoding === 'msgpack') return bytes;
-  return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength).toString('base64');
 }

@@ -9,8 +9,10 @@ import type { ResolvedPolicy } from '../../wire/policy.js';
 import type { LogState } from '../../core/same-log.js';
 
 export type ReplyForm = 'records' | 'headers' | 'offsets' | 'count';
-/** The encoding of pages and frames. A stream of `json` frames is NDJSON. */
-export type ReplyEncoding = 'json' | 'msgpack';
+/** An encoding of HTTP replies. A stream of `json` frames is NDJSON. */
+export type WireEncoding = 'json' | 'msgpack';
+/** How workers hand over pages: encoded for HTTP, or `plain` for a caller in the process (`pages/plain-page.ts`). */
+export type ReplyEncoding = WireEncoding | 'plain';
 
 /** The effective budgets of a response, as the reply announces them (docs/contract/scan-protocol.md §1). */
 export interface Budgets {

@@ -3,24 +3,27 @@
  */
 import { readIggyTimestamp } from '../iggy/frames.js';
 import { MARK_KEY_LAST, readMarks } from '../plain-frame.js';
-import { contentOf, headersStartOf, type ReplyFormat } from '../reply-format.js';
+import { hasOddHeaders, headersStartOf, payloadOf, plainTimestampOf, type ReplyFormat } from '../reply-format.js';
 import { batchTimestamps, BatchWriter } from './batch-writer.js';
 import { RecordHeaders } from './record-headers.js';
 
 const headers = new RecordHeaders();
 
 export const KAFKA_REPLY: ReplyFormat = {
-  membersOf(bytes, start, end, hasPayload) {
-    const hasKey = (readMarks(bytes, start) & MARK_KEY_LAST) !== 0;
-    headers.read(bytes, headersStartOf(bytes, start, hasPayload), end, hasKey);
+  partsOf(frame, hasPayload) {
+    const headersStart = headersStartOf(frame, hasPayload);
+    headers.read(frame, headersStart, frame.length, (readMarks(frame, 0) & MARK_KEY_LAST) !== 0);
     const { keyStart, keyBytes } = headers;
     return {
       // A plain frame is laid out as one of Iggy's.
-      timestamp: readIggyTimestamp(bytes, start),
-      key: keyBytes < 0 ? null : bytes.subarray(keyStart, keyStart + keyBytes),
-      ...contentOf(bytes, start, headers.end, hasPayload),
+      timestamp: readIggyTimestamp(frame, 0),
+      key: keyBytes < 0 ? null : frame.subarray(keyStart, keyStart + keyBytes),
+      headerBlock: frame.subarray(headersStart, headers.end),
+      hasOddHeaders: hasOddHeaders(frame),
+      payload: payloadOf(frame, hasPayload),
     };
   },
+  timestampOf: plainTimestampOf,
   timestampsOf: (bytes, positions) =>
     batchTimestamps(bytes, positions).map((milliseconds) => {
       const microseconds = Math.max(milliseconds, 0) * 1000;

@@ -4,7 +4,7 @@
 import type { ReplyFormat } from '../reply-format.js';
 
 export const NDJSON_REPLY: ReplyFormat = {
-  membersOf: (bytes, start, end, hasPayload) =>
-    hasPayload ? { timestamp: 0, payload: bytes.subarray(start, end) } : { timestamp: 0 },
+  partsOf: (frame, hasPayload) => ({ timestamp: 0n, payload: hasPayload ? frame : undefined }),
+  timestampOf: () => 0,
   timestampsOf: (_bytes, positions) => positions.map(() => 0),
 };

@@ -1,30 +1,32 @@
 /** Runs the loop of one scan without threads. The test answers its slices, and a receiver records its frames. */
 import { createAdmission } from '../../../src/admission/admission.js';
 import type { Permit } from '../../../src/admission/fair-semaphore.js';
+import { beginFrame, endFrame, errorFrame, ProgressReport } from '../../../src/http/scan-frames.js';
 import { Metrics } from '../../../src/metrics/metrics.js';
 import { runScan } from '../../../src/run/scan-run.js';
 import type { PlannedScan, ScanDeps } from '../../../src/run/slice-driver.js';
-import type { ScanSink } from '../../../src/run/sink.js';
+import type { EncodedSink, ScanBegin, ScanEnd, ScanFailure, ScanStatus } from '../../../src/run/sink.js';
 import type { ScanSpec } from '../../../src/scan/plan/spec.js';
 import type { SliceReply, SliceTask, WorkerReply } from '../../../src/scan/task.js';
 import { sliceState } from './slice-state.js';
 
 export type Answer = WorkerReply<SliceReply>;
 
-/** Remembers every frame, decoded, and is drained when told. */
-export class Receiver implements ScanSink {
+/** Remembers the frames that HTTP would send, and is drained when told. */
+export class Receiver implements EncodedSink {
   readonly frames: Record<string, unknown>[] = [];
   isStuck = false;
   afterBegin = (): void => undefined;
   /** Told whenever somebody asks whether it takes more. */
   onLook = (): void => undefined;
   private onFrame = (): void => undefined;
-  page = (frame: Uint8Array): void => this.take(frame);
-  progress = (frame: Uint8Array): void => this.take(frame);
-  end = (frame: Uint8Array): void => this.take(frame);
-  error = (frame: Uint8Array): void => this.take(frame);
-  begin = (frame: Uint8Array): void => {
-    this.take(frame);
+  private readonly report = new ProgressReport();
+  encodedPage = (bytes: Uint8Array): void => this.take(JSON.parse(new TextDecoder().decode(bytes)) as object);
+  progress = (status: ScanStatus): void => this.take(this.report.frame(status));
+  end = (end: ScanEnd): void => this.take(endFrame(end));
+  error = (failure: ScanFailure): void => this.take(errorFrame(failure, 'r'));
+  begin = (begin: ScanBegin): void => {
+    this.take(beginFrame(begin));
     this.afterBegin();
   };
   get isDrained(): boolean {
@@ -46,8 +48,8 @@ export class Receiver implements ScanSink {
       this.onFrame();
     });
   }
-  private take(frame: Uint8Array): void {
-    this.frames.push(JSON.parse(new TextDecoder().decode(frame)) as Record<string, unknown>);
+  private take(frame: object): void {
+    this.frames.push({ ...frame });
     this.onFrame();
   }
 }

@@ -2,28 +2,21 @@
  * Builds the `begin`, `progress`, `end` and `error` frames on the main thread
  * (docs/contract/scan-protocol.md §1 "Reply"). Pages aren't built here; they arrive from the workers already encoded.
  */
-import type { Problem } from '../core/error-codes.js';
-import type { ReplyEncoding, ScanSpec } from '../scan/plan/spec.js';
-import type { FilterPolicy, FilterProgress } from '../scan/task.js';
+import type { FilterProgress, ScanBegin, ScanEnd, ScanFailure, ScanStatus } from '../run/sink.js';
 import type { BeginFrame, EndFrame, ErrorFrame, ProgressFrame } from '../wire/frames.js';
 import { encodeMsgpack } from '../wire/msgpack.js';
 import { problemDocument } from '../wire/problem.js';
+import type { ScanReplyForm } from './accept.js';
 
-type Frame = BeginFrame | ProgressFrame | EndFrame | ErrorFrame;
+export type ScanFrame = BeginFrame | ProgressFrame | EndFrame | ErrorFrame;
 
 /** Encodes a frame as an NDJSON line or a MessagePack object. No number in a frame exceeds 2^53. */
-export function encodeFrame(encoding: ReplyEncoding, frame: Frame): Uint8Array {
+export function encodeFrame(encoding: ScanReplyForm['encoding'], frame: ScanFrame): Uint8Array {
   return encoding === 'json' ? new TextEncoder().encode(`${JSON.stringify(frame)}\n`) : encodeMsgpack(frame);
 }
 
-export function beginFrame(spec: ScanSpec, policies: readonly FilterPolicy[]): BeginFrame {
-  return { frame: 'begin', request_id: spec.requestId, budgets: spec.budgets, filters: [...policies] };
-}
-
-/** What the pass has done over all slices so far. */
-export interface PassTotals {
-  readonly records: number;
-  readonly bytes: number;
+export function beginFrame({ requestId, budgets, filters }: ScanBegin): BeginFrame {
+  return { frame: 'begin', request_id: requestId, budgets, filters: [...filters] };
 }
 
 /** Builds the progress frames of one scan. Each lists only the filters that changed since the previous frame. */
@@ -31,7 +24,7 @@ export class ProgressReport {
   /** The match count and offset last reported for each filter. */
   private readonly said: { matched: number; next: number | undefined }[] = [];
 
-  frame(totals: PassTotals, filters: readonly FilterProgress[]): ProgressFrame {
+  frame({ recordsScanned, bytesScanned, filters }: ScanStatus): ProgressFrame {
     const changed: ProgressFrame['filters'] = [];
     filters.forEach(({ id, totals: { matched }, reached_offset: next }, at) => {
       const before = this.said[at];
@@ -39,33 +32,28 @@ export class ProgressReport {
       this.said[at] = { matched, next };
       changed.push({ id, matched, ...(next === undefined ? {} : { next_scan_offset: next }) });
     });
-    return { frame: 'progress', records_scanned: totals.records, bytes_scanned: totals.bytes, filters: changed };
+    return { frame: 'progress', records_scanned: recordsScanned, bytes_scanned: bytesScanned, filters: changed };
   }
 }
 
-/** Builds the end frame. All filters must have stopped. */
-export function endFrame(filters: readonly FilterProgress[]): EndFrame {
+export function endFrame({ filters }: ScanEnd): EndFrame {
   return {
     frame: 'end',
-    filters: filters.map(({ stop, budget, filled_by, fault, frontier, ...filter }) => {
-      if (stop === undefined) throw new Error(`filter ${filter.id} has not stopped`);
-      return {
-        id: filter.id,
-        stop,
-        ...(budget === undefined ? {} : { budget }),
-        ...(filled_by === undefined ? {} : { filled_by }),
-        ...(fault === undefined ? {} : { fault }),
-        ...(frontier === undefined ? {} : { frontier }),
-        totals: filter.totals,
-        ...offsets(filter),
-        continuation: filter.continuation,
-      };
-    }),
+    filters: filters.map(({ stop, budget, filled_by, fault, frontier, ...filter }) => ({
+      id: filter.id,
+      stop,
+      ...(budget === undefined ? {} : { budget }),
+      ...(filled_by === undefined ? {} : { filled_by }),
+      ...(fault === undefined ? {} : { fault }),
+      ...(frontier === undefined ? {} : { frontier }),
+      totals: filter.totals,
+      ...offsets(filter),
+      continuation: filter.continuation,
+    })),
   };
 }
 
-/** Builds an error frame. `filters` is the state after the last successful slice, from which the client can resume. */
-export function errorFrame(problem: Problem, requestId: string, filters: readonly FilterProgress[]): ErrorFrame {
+export function errorFrame({ problem, filters }: ScanFailure, requestId: string): ErrorFrame {
   return {
     frame: 'error',
     problem: problemDocument(problem, requestId),
