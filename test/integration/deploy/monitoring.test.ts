@@ -27,6 +27,7 @@ describe('a Prometheus that scrapes a view and a group, each stuck at a broken r
   let scene: Scene;
   let prometheus: ChildProcess;
   let address: string;
+  let names: { topic: string; view: string; group: string };
 
   async function ask(path: string, parameters: Record<string, string> = {}) {
     const reply = await fetch(`http://${address}/api/v1/${path}?${new URLSearchParams(parameters)}`);
@@ -54,6 +55,7 @@ describe('a Prometheus that scrapes a view and a group, each stuck at a broken r
     prometheus = spawn('prometheus', options, { stdio: 'ignore' });
     const topic = await scene.topic();
     const [view, group] = [await scene.view(topic), await scene.group(topic, 'billing')];
+    names = { topic: topic.name, view: view.name, group };
     await scene.write(topic, 'x..x');
     scene.open('java', view, { group: 'audit' });
     scene.open('java', topic, { group });
@@ -96,14 +98,15 @@ describe('a Prometheus that scrapes a view and a group, each stuck at a broken r
   }, 180_000);
 
   it('names the view and the group in its alerts', async () => {
+    const { topic, view, group } = names;
     await eventually(async () => {
       const { alerts } = await ask('alerts');
       expect(alerts.map(({ annotations }) => annotations.summary)).toEqual(
         expect.arrayContaining([
-          'Partition 0 of the view view-2 is stuck at offset 5',
-          'Records for billing-3 are left out (foreign_codec)',
-          'Records for view-2 are left out (foreign_codec)',
-          'The group billing-3 is stuck at offset 5 of topic-1, partition 0',
+          `Partition 0 of the view ${view} is stuck at offset 5`,
+          `Records for ${group} are left out (foreign_codec)`,
+          `Records for ${view} are left out (foreign_codec)`,
+          `The group ${group} is stuck at offset 5 of ${topic}, partition 0`,
         ]),
       );
     });
