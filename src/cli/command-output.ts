@@ -5,6 +5,7 @@ import { isUtf8 } from 'node:buffer';
 import { readFileSync, readSync } from 'node:fs';
 import { problemOf, refuse, type Problem } from '../core/error-codes.js';
 import { OFFSET_MAX } from '../core/limits/limits.js';
+import { FILTER_OPTION_LIST } from '../core/options/filter-options.js';
 import { escaped, masked } from '../core/safe-text.js';
 
 /** Exit code of a command that failed, as in grep. */
@@ -63,11 +64,9 @@ export function problemLines(problem: Problem): string[] {
 function optionAt(field: string | undefined): string | undefined {
   // The user gave these, but never saw such names for them.
   if (/^(\/filters\/0|\/source)?\/(filter_text|name|topic)$/.test(field ?? '')) return undefined;
-  const [, member] =
-    /^(?:\/filters\/0)?\/(dialect|codec|schema_ref|reader_schema|fault_policy|foreign_policy|net_compat|document|portable)s?(?:\/|$)/.exec(
-      field ?? '',
-    ) ?? [];
-  return member === undefined ? field : `--${member.replaceAll('_', '-')}`;
+  const [, member] = /^(?:\/filters\/0)?\/(\w+)/.exec(field ?? '') ?? [];
+  if (member === 'dialect') return '--dialect';
+  return FILTER_OPTION_LIST.find(({ name }) => name === member)?.flag ?? field;
 }
 
 /** Runs a command. Prints a refusal to standard error and returns exit code 2. Other errors are bugs and are thrown. */

@@ -4,70 +4,42 @@
  */
 import { existsSync } from 'node:fs';
 import { type Command, Option } from 'commander';
-import { PAYLOAD_CODECS } from '../core/codecs.js';
 import { refuse } from '../core/error-codes.js';
+import type { GivenOptions } from '../core/options/filter-options.js';
 import { refuseIn } from '../core/text-place.js';
 import type { CelNode } from '../filter/dialect/cel/tree.js';
 import type { FilterTextSpec } from '../scan/plan/spec.js';
 import type { FilterEntryInput } from '../wire/scan-request.js';
-import { countOf, readText } from './command-output.js';
+import { readText } from './command-output.js';
+import { addOptions } from './help.js';
+import { hasOptionFlags, type OptionFlags, optionFlags, optionsFrom } from './option-flags.js';
 import { registryOptionsOf, type SchemasArgument, schemasOption } from './schemas-option.js';
 
 /** The language of `--where`. */
 export const EXPRESSION_DIALECT = 'cel';
 
 /** The parsed options. Those with a list of choices have already been checked. */
-export interface FilterArguments extends SchemasArgument {
+export interface FilterArguments extends SchemasArgument, OptionFlags {
   readonly where?: string;
   readonly dialect?: string;
-  readonly codec?: GivenOptions['codec'];
-  readonly schemaRef?: readonly string[];
-  readonly readerSchema?: string;
-  readonly faultPolicy?: GivenOptions['fault_policy'];
-  readonly foreignPolicy?: GivenOptions['foreign_policy'];
-  readonly document?: GivenOptions['document'];
-  readonly netCompat?: true;
-  readonly portable?: true;
-  readonly validate?: GivenOptions['validate'];
 }
 
-/** The members of a filter entry that come from options. */
-type GivenOptions = Pick<
-  FilterEntryInput,
-  'codec' | 'schema_refs' | 'reader_schema' | 'fault_policy' | 'foreign_policy' | 'document' | 'net_compat' | 'portable'
-> &
-  Pick<FilterTextSpec, 'validate' | 'passesToReport'>;
-export type GivenFilter = GivenOptions & Pick<FilterEntryInput, 'dialect'> & { readonly filter_text: string };
+/** A filter and its options, as members of a filter entry. */
+export type GivenFilter = GivenOptions &
+  Pick<FilterEntryInput, 'dialect'> &
+  Pick<FilterTextSpec, 'passesToReport'> & { readonly filter_text: string };
 
 /** The text of a filter that exists already. */
 export type Written = Required<Pick<GivenFilter, 'filter_text' | 'dialect'>>;
 
 /** Adds the filter options and `--schemas` to a command. */
 export function filterOptions(command: Command): Command {
-  return validateOptions(codecOptions(command))
-    .option('--where <expression>', `the filter in CEL, instead of a file: 'mode == "safe" && severity >= 2'`)
-    .option('--dialect <name>', 'language of a filter file: cel, net, iii or laser (the default)')
-    .addOption(
-      new Option('--fault-policy <policy>', "cel, net, iii: what to do with payloads that can't be decoded").choices([
-        'stop',
-        'pass',
-        'drop',
-      ]),
-    )
-    .addOption(
-      new Option('--foreign-policy <policy>', 'cel, iii: what to do with records of another codec').choices([
-        'reject',
-        'pass',
-      ]),
-    )
-    .addOption(
-      new Option('--document <what>', 'iii: whether the payload is the whole document or only its `input`').choices([
-        'payload',
-        'input',
-      ]),
-    )
-    .option('--portable', 'iii: refuse filters beyond the limits of the language')
-    .option('--net-compat', 'net: accept filters that the strict form refuses');
+  command.option('--where <expression>', `the filter in CEL, instead of a file: 'mode == "safe" && severity >= 2'`);
+  addOptions(command, 'languages', [
+    new Option('--dialect <name>', 'language of a filter file: cel, net, iii or laser (the default)'),
+  ]);
+  optionFlags(schemasOption(command), ({ value }) => value.kind !== 'jsonSchema');
+  return fastOption(command);
 }
 
 /**
@@ -79,32 +51,19 @@ export function sentFilterOptions(command: Command): Command {
   return command;
 }
 
-/** Adds `--validate`, and `--fast`, which sets it. */
+/** Adds `--validate` and `--fast` to a command that chooses the policies itself. */
 export function validateOptions(command: Command): Command {
-  const fast = "reject records that can't match without validating them; short for --validate candidates";
-  const which = 'which records to validate; default: candidates for views and grep -F, otherwise all';
-  return command
-    .addOption(new Option('--fast', fast).implies({ validate: 'candidates' }))
-    .addOption(new Option('--validate <which>', which).choices(['all', 'candidates']));
+  return fastOption(optionFlags(command, ({ name }) => name === 'validate'));
+}
+
+function fastOption(command: Command): Command {
+  const about = "don't check records that can't match for damage; short for --validate candidates";
+  return addOptions(command, 'faults', [new Option('--fast', about).implies({ validate: 'candidates' })]);
 }
 
 /** Adds the options that say how payloads are read. */
 export function codecOptions(command: Command): Command {
-  const codec =
-    'codec of payloads; default for CEL: auto, which reads JSON, and Avro or Protobuf that names its schema';
-  return schemasOption(command)
-    .addOption(new Option('--codec <name>', codec).choices(PAYLOAD_CODECS))
-    .option(
-      '--schema-ref <id>',
-      'allow only this writer schema; repeat for several; if there is only one, CEL also reads records that name none with it; default for CEL: all',
-      collect,
-    )
-    .option('--reader-schema <id>', 'id of the Avro schema whose fields, defaults and aliases apply');
-}
-
-/** Gathers the values of an option that may be repeated. */
-function collect(id: string, before: readonly string[] = []): readonly string[] {
-  return [...before, id];
+  return optionFlags(schemasOption(command), ({ heading }) => heading === 'reading');
 }
 
 /** Returns true if a command was given a filter, in a file or as `--where`. */
@@ -130,19 +89,7 @@ function writtenFilter(file: string | undefined, { where, dialect }: FilterArgum
 
 /** Makes a filter entry of the options and of `--where`, the filter in `file` (`-` for standard input) or `present`. */
 export function filterOf(file: string | undefined, options: FilterArguments, present?: Written): GivenFilter {
-  const { codec, schemaRef, readerSchema, faultPolicy, foreignPolicy, document, netCompat, portable } = options;
-  return {
-    ...writtenFilter(file, options, present),
-    ...(codec === undefined ? {} : { codec }),
-    ...(schemaRef === undefined ? {} : { schema_refs: schemaRef.map((id) => countOf(id, '--schema-ref')) }),
-    ...(readerSchema === undefined ? {} : { reader_schema: countOf(readerSchema, '--reader-schema') }),
-    ...(faultPolicy === undefined ? {} : { fault_policy: faultPolicy }),
-    ...(foreignPolicy === undefined ? {} : { foreign_policy: foreignPolicy }),
-    ...(document === undefined ? {} : { document }),
-    ...(netCompat === undefined ? {} : { net_compat: netCompat }),
-    ...(portable === undefined ? {} : { portable }),
-    ...(options.validate && { validate: options.validate }),
-  };
+  return { ...writtenFilter(file, options, present), ...optionsFrom(options) };
 }
 
 /** Returns the patterns of a valid expression as they are written, each with the index of its quote. */
@@ -160,11 +107,8 @@ export async function patternsOf(expression: string): Promise<{ pattern: string;
 }
 
 export function hasOptions(options: FilterArguments): boolean {
-  const { dialect, codec, schemaRef, faultPolicy, foreignPolicy, document, netCompat, portable, schemas } = options;
-  const given = [dialect, codec, schemaRef, faultPolicy, foreignPolicy, document, netCompat, portable, schemas];
-  return [...given, options.readerSchema, options.schemaRegistry, options.schemaIdBytes, options.validate].some(
-    (value) => value !== undefined,
-  );
+  const { dialect, schemas, schemaRegistry, schemaIdBytes } = options;
+  return hasOptionFlags(options) || (dialect ?? schemas ?? schemaRegistry ?? schemaIdBytes) !== undefined;
 }
 
 /** Refuses filter options. For a command that was given no filter. */

@@ -6,7 +6,7 @@ import { compileSchema, type WriterSchema } from '../codec/codecs.js';
 import type { SchemaFinder } from '../codec/schema-source.js';
 import { refuse } from '../core/error-codes.js';
 import type { Kernel } from '../core/kernel.js';
-import { optionDefaults } from '../filter/dialect/filter-options.js';
+import { withDefaults } from '../filter/dialect/filter-options.js';
 import type { FilterOptions, Dialect } from '../filter/dialect/compiled-filter.js';
 import { DEFAULT_DIALECT, dialectNamed } from '../filter/dialect/dialects.js';
 import { EVERYTHING, type LoweredFilter, schemaIdsOf } from '../filter/ir.js';
@@ -131,24 +131,14 @@ function entryOf({ dialect, filter_text: filter, beside }: SavedFilter): Guarded
 
 function filterOptionsOf({ name, filterOptions: rules }: Dialect, members: GivenOptions): FilterOptions | undefined {
   if (rules === null) return undefined;
-  const byDefault = optionDefaults(rules);
-  const codec = members.codec ?? byDefault.codec;
+  const options = withDefaults(rules, members);
+  const { codec } = options;
   if (!rules.codecs.includes(codec))
     refuse(
       'invalid_request',
       `dialect ${name} does not support the codec ${codec}. Use one of: ${rules.codecs.join(', ')}.`,
     );
-  return {
-    codec,
-    schemaRefs: members.schema_refs ?? byDefault.schemaRefs,
-    ...(members.reader_schema === undefined ? {} : { readerSchema: members.reader_schema }),
-    faultPolicy: members.fault_policy ?? byDefault.faultPolicy,
-    foreignPolicy: members.foreign_policy ?? byDefault.foreignPolicy,
-    mismatchPolicy: members.mismatch_policy ?? byDefault.mismatchPolicy,
-    netCompat: members.net_compat ?? byDefault.netCompat,
-    document: members.document ?? byDefault.document,
-    portable: members.portable === true,
-  };
+  return options;
 }
 
 /** Serializes a filter the way requests do, with 64-bit integers as decimal strings. */

@@ -7,12 +7,11 @@
  */
 import * as Type from 'typebox';
 import { DEPTH_CEILING } from '../core/limits/limits.js';
+import { JSON_SCHEMA_MEMBERS } from './filter-options.js';
 import { FAULT_SCHEMA_MEMBERS, FaultDetailSchema } from './page.js';
 import { CLOSED, JsonValue, words } from './primitives.js';
 import { FILTER_MEMBERS, SchemasSchema, SourceSchema } from './scan-request.js';
 import { WARNINGS_MEMBER, WarningsSchema } from './warnings.js';
-
-const CHECKS_PATHS = 'Only for the iii dialect. The paths in the filter are checked against it.';
 
 const { stream, topic } = SourceSchema.properties;
 
@@ -29,8 +28,7 @@ export const ValidateRequestSchema = Type.Object(
     ...FILTER_MEMBERS,
     schemas: Type.Optional(SchemasSchema),
     ...TOPIC_MEMBERS,
-    input_schema: Type.Optional(JsonValue(`The JSON Schema of the input. ${CHECKS_PATHS}`)),
-    output_schema: Type.Optional(JsonValue(`The JSON Schema of the output. ${CHECKS_PATHS}`)),
+    ...JSON_SCHEMA_MEMBERS,
   },
   { ...CLOSED, $id: 'ValidateRequest' },
 );

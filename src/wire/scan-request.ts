@@ -5,7 +5,6 @@
  * (`scan/plan/plan.ts`) checks rules that involve several members, such as one filter source per entry.
  */
 import * as Type from 'typebox';
-import { CODEC_NAMES } from '../core/codecs.js';
 import { SCHEMA_ID_MAX } from '../core/record/header-value.js';
 import {
   FILTERS_PER_SCAN_MAX,
@@ -14,6 +13,7 @@ import {
   SEGMENTS_PER_SCAN_MAX,
 } from '../core/limits/limits.js';
 import { ABORTED_TRANSACTIONS_MAX } from '../core/limits/read-limits.js';
+import { OPTION_MEMBERS } from './filter-options.js';
 import { Budget, Bytes, CLOSED, JsonValue, Uint53, Uint64Input, words } from './primitives.js';
 
 /** The segment formats. A test checks that this list matches the readers in `segment/formats.ts`. */
@@ -110,10 +110,6 @@ export const SegmentSchema = Type.Object(
   CLOSED,
 );
 
-/** A note for options that one language sets inside the filter, and the others next to it. */
-const BESIDE = 'In the laser dialect, set this inside the filter instead.';
-const Policy = words(['reject', 'pass'], `Default reject. ${BESIDE}`);
-
 /** The members of a filter entry that `validate`, `test` and `scan` share. */
 export const FILTER_MEMBERS = {
   dialect: Type.Optional(
@@ -134,50 +130,7 @@ export const FILTER_MEMBERS = {
     }),
   ),
   strict: Type.Optional(Type.Boolean({ description: 'Refuse unknown members of the filter instead of warning.' })),
-  codec: Type.Optional(
-    words(CODEC_NAMES, `How payloads are read. The default is auto for cel, otherwise json. ${BESIDE}`),
-  ),
-  schema_refs: Type.Optional(
-    Type.Array(Type.Integer({ minimum: 0, maximum: SCHEMA_ID_MAX }), {
-      maxItems: SCHEMAS_PER_SCAN_MAX,
-      description: `The ids of the writer schemas that may be used. For cel they are optional, and need not ascend. ${BESIDE}`,
-    }),
-  ),
-  reader_schema: Type.Optional(
-    Type.Integer({
-      minimum: 0,
-      maximum: SCHEMA_ID_MAX,
-      description: 'Only for cel and iii: the id of an Avro schema whose fields, defaults and aliases the filter sees.',
-    }),
-  ),
-  fault_policy: Type.Optional(
-    words(['stop', 'pass', 'drop'], `What to do with a payload that cannot be decoded. ${BESIDE}`),
-  ),
-  foreign_policy: Type.Optional(Policy),
-  mismatch_policy: Type.Optional(Policy),
-  validate: Type.Optional(
-    words(
-      ['all', 'candidates'],
-      "With `candidates`, a record that can't match is rejected without being validated, which is faster. It is the " +
-        'default of views and searches. A `pass` policy implies `all`.',
-    ),
-  ),
-  net_compat: Type.Optional(
-    Type.Boolean({
-      description: 'Only for the net dialect: also accept filters that its strict form refuses. Default false.',
-    }),
-  ),
-  document: Type.Optional(
-    words(
-      ['payload', 'input'],
-      'Only for the iii dialect: whether the payload is the whole document (default) or its `input` member.',
-    ),
-  ),
-  portable: Type.Optional(
-    Type.Boolean({
-      description: 'Only for the iii dialect: refuse filters beyond the limits of the language. Default false.',
-    }),
-  ),
+  ...OPTION_MEMBERS,
 } as const;
 
 /** The members that refer to a filter in the catalog instead of an inline one (docs/contract/catalog.md §3). */

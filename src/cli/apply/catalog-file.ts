@@ -10,25 +10,18 @@ import { parseToml, tomlValue } from '../../config/toml.js';
 import { Refusal, refuse } from '../../core/error-codes.js';
 import { compareByCodePoint } from '../../core/text-order.js';
 import { checked } from '../../wire/check.js';
+import { SAVED_MEMBERS } from '../../wire/filter-options.js';
 import { FILTER_MEMBERS } from '../../wire/scan-request.js';
 import { EXPRESSION_DIALECT } from '../filter-options.js';
 import { definitionOf, type Entry, headingOf, isSame } from './entry.js';
 
 const TEXT = { type: 'string' };
 
-/** The other members only check a filter, and aren't saved with it. */
-const {
-  filter: _json,
-  filter_text,
-  expect_digest: _digest,
-  strict: _strict,
-  portable: _portable,
-  ...OPTIONS
-} = FILTER_MEMBERS;
+const { filter_text: FILTER, dialect: DIALECT } = FILTER_MEMBERS;
 
 const tableWith = (more: object, required: string[] = []) => ({
   type: 'object',
-  properties: { filter: filter_text, description: TEXT, ...OPTIONS, ...more },
+  properties: { filter: FILTER, description: TEXT, dialect: DIALECT, ...SAVED_MEMBERS, ...more },
   required,
   additionalProperties: false,
 });

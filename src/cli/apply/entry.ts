@@ -34,7 +34,7 @@ export function headingOf(section: string, ...names: readonly string[]): string 
 /** Spells out the defaults. Refuses an option that the dialect doesn't have. */
 export function definitionOf(dialect: string, filter: string, options: object): Definition {
   const spec = planFilterText({ ...options, dialect, filter_text: filter }, '');
-  return { dialect, filter, ...writtenOptions(spec), ...(spec.validate && { validate: spec.validate }) };
+  return { dialect, filter, ...writtenOptions(spec) };
 }
 
 /** Refuses an option of a later release, because the filter could select more without it. */

@@ -6,40 +6,31 @@
  * wrong command line. No worker is needed, because no record is read.
  */
 import { isUtf8 } from 'node:buffer';
-import { type Command, Option } from 'commander';
+import type { Command } from 'commander';
 import { problemOf, refuse } from '../../core/error-codes.js';
 import { FILTER_TEXT_BYTES_MAX } from '../../core/limits/limits.js';
 import { type CommandOutput, guarded, problemLines, readWhole, STANDARD_OUTPUT } from '../command-output.js';
 import { EXPRESSION_DIALECT } from '../filter-options.js';
+import { type OptionFlags, optionFlags } from '../option-flags.js';
 import { printWarnings } from '../warnings.js';
 
 const EXIT_CONVERTED = 0;
 const EXIT_REFUSED = 1;
 
-interface ConvertArguments {
+interface ConvertArguments extends Pick<OptionFlags, 'document' | 'netCompat'> {
   readonly where?: string;
   readonly from?: string;
-  readonly document?: 'payload' | 'input';
   readonly to: string;
-  readonly netCompat?: boolean;
 }
 
 /** Adds the command to the program. */
 export function register(program: Command): void {
-  program
-    .command('convert')
+  optionFlags(program.command('convert'), ({ name }) => name === 'document' || name === 'net_compat')
     .description('translate a filter into another language, if the meaning stays exactly the same')
     .argument('[filter]', 'filter file; default: standard input')
     .option('--where <expression>', 'the filter in CEL, instead of a file')
     .option('--from <language>', 'language of the file: cel, laser, net or iii')
     .requiredOption('--to <language>', 'language to translate into: cel; from cel, any other; from net, also laser')
-    .addOption(
-      new Option(
-        '--document <what>',
-        'from iii: whether the payload is the whole document or only its `input`',
-      ).choices(['payload', 'input']),
-    )
-    .option('--net-compat', 'read a net filter as the bus does, ignoring the same keys')
     .action(async (file: string | undefined, options: ConvertArguments) => {
       process.exitCode = await guarded('convert', STANDARD_OUTPUT, () => runConvert(file, options, STANDARD_OUTPUT));
     });

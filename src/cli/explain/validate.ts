@@ -8,15 +8,9 @@ import type { Command } from 'commander';
 import { problemOf } from '../../core/error-codes.js';
 import { safeJson } from '../../core/safe-text.js';
 import type { ValidateReply } from '../../wire/filter-request.js';
-import {
-  type CommandOutput,
-  EXIT_TROUBLE,
-  guarded,
-  problemLines,
-  readText,
-  STANDARD_OUTPUT,
-} from '../command-output.js';
+import { type CommandOutput, EXIT_TROUBLE, guarded, problemLines, STANDARD_OUTPUT } from '../command-output.js';
 import { EXPRESSION_DIALECT, type FilterArguments, filterOf, filterOptions } from '../filter-options.js';
+import { optionFlags } from '../option-flags.js';
 import { schemaDepsOf, type TopicArgument, topicOption } from '../schemas-option.js';
 import { warningLines } from '../warnings.js';
 
@@ -24,20 +18,17 @@ const EXIT_ACCEPTED = 0;
 const EXIT_REFUSED = 1;
 
 interface ValidateArguments extends FilterArguments, TopicArgument {
-  readonly inputSchema?: string;
-  readonly outputSchema?: string;
   readonly strict?: boolean;
   readonly json?: boolean;
 }
 
 /** Adds the command to the program. */
 export function register(program: Command): void {
-  topicOption(filterOptions(program.command('validate')))
+  const command = topicOption(filterOptions(program.command('validate')));
+  optionFlags(command, ({ value }) => value.kind === 'jsonSchema')
     .description('check a filter: digest, what it reads, cost, warnings')
     .argument('[filter]', 'filter file, - for standard input')
     .option('--strict', 'refuse unknown members instead of warning')
-    .option('--input-schema <file>', 'iii: JSON Schema to check the paths of `input` against')
-    .option('--output-schema <file>', 'iii: JSON Schema to check the paths of `output` against')
     .option('--json', 'print the reply, or the problem, as one JSON object')
     .action(async (file: string | undefined, options: ValidateArguments) => {
       process.exitCode = await guarded('validate', STANDARD_OUTPUT, () => runValidate(file, options, STANDARD_OUTPUT));
@@ -50,13 +41,11 @@ export async function runValidate(
   options: ValidateArguments,
   output: CommandOutput,
 ): Promise<number> {
-  const { inputSchema, outputSchema, topic } = options;
+  const { topic } = options;
   const request = {
     ...filterOf(file, options),
     strict: options.strict === true,
     ...(topic === undefined ? {} : { topic }),
-    ...(inputSchema === undefined ? {} : { input_schema: readText(inputSchema) }),
-    ...(outputSchema === undefined ? {} : { output_schema: readText(outputSchema) }),
   };
   const { withLocalEngine } = await import('../local-engine.js');
   return withLocalEngine(schemaDepsOf(options), async ({ runner, clock }) => {

@@ -26,9 +26,11 @@ export function textOf({ filter }: FilterDefinition): string {
 
 /** The parameters of a search with this filter. Undefined if the search screen can't run it as it is saved. */
 export function searchParamsOf(filter: FilterDefinition): Params | undefined {
-  const { dialect, codec, schema_refs, reader_schema, fault_policy, foreign_policy, mismatch_policy } = filter;
+  const { dialect, codec, fault_policy, foreign_policy, mismatch_policy, ...rest } = filter;
+  const { filter: _text, schemas: _schemas, validate: _validate, ...others } = rest;
   const deliversMore = [fault_policy, foreign_policy, mismatch_policy].includes('pass');
-  if (dialect !== 'cel' || (schema_refs ?? reader_schema) !== undefined || deliversMore) return undefined;
+  const hasOtherOptions = Object.values(others).some((value) => value !== undefined);
+  if (dialect !== 'cel' || hasOtherOptions || deliversMore) return undefined;
   return { ...typedAs('filter', textOf(filter)), codec: codec === 'auto' ? undefined : codec };
 }
 

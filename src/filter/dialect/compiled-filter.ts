@@ -3,39 +3,28 @@
  * compiling a filter returns (docs/contract/scan-protocol.md §2).
  */
 import type { CodecName } from '../../core/codecs.js';
+import type { CamelCase } from '../../core/options/declaration.js';
+import type { OptionName, OptionsLike, OptionType } from '../../core/options/filter-options.js';
 import type { Path } from '../../core/record/path.js';
 import type { Suspect } from '../advice/hints.js';
 import type { FilterSummary } from '../advice/summary.js';
 import type { WarningReason } from '../advice/warning-reasons.js';
-import type { FaultPolicy, LoweredFilter, RecordPolicy } from '../ir.js';
+import type { FaultPolicy, LoweredFilter } from '../ir.js';
 import type { RegexEngine } from '../text/regex.js';
 import type { KnownSchemas } from './known-schemas.js';
 
+type Values<Names extends OptionName> = { readonly [Name in Names as CamelCase<Name>]: Readonly<OptionType<Name>> };
+type Outside = OptionsLike<{ scope: 'all' }>;
+type WithDefault = Exclude<OptionsLike<{ default: unknown }>, Outside> | 'codec' | 'fault_policy';
+
 /**
- * Filter options: what a request gives with a filter because its language can't express it
- * (docs/contract/scan-protocol.md §1). They have been checked against the dialect's {@link OptionRules}. `schemaRefs`
- * is in ascending order.
+ * The options of `core/options/filter-options.ts` that a language compiles a filter with, such as `faultPolicy`. They
+ * have been checked against the dialect's {@link OptionRules}. `schemaRefs` is in ascending order.
  */
-export interface FilterOptions {
-  readonly codec: CodecName;
-  readonly schemaRefs: readonly number[];
-  /** The id of the Avro schema through which the filter sees every payload. */
-  readonly readerSchema?: number;
-  readonly faultPolicy: FaultPolicy;
-  readonly foreignPolicy: RecordPolicy;
-  readonly mismatchPolicy: RecordPolicy;
-  /** For `net`: also accept the forms that strict mode refuses (docs/contract/net-filter.md §1). */
-  readonly netCompat: boolean;
-  /** For `iii`: whether the payload is the whole document or only its `input` (docs/contract/iii-filter.md §1). */
-  readonly document: 'payload' | 'input';
-  /** For `iii`: refuse filters beyond the limits of the language itself (docs/contract/iii-filter.md §6). */
-  readonly portable?: boolean;
-  /**
-   * For validating `iii` filters: the text of the JSON Schemas to check paths against (docs/contract/iii-filter.md §7).
-   */
-  readonly inputSchema?: string;
-  readonly outputSchema?: string;
-}
+export type FilterOptions = Values<WithDefault> & Partial<Values<Exclude<OptionName, WithDefault | Outside>>>;
+
+/** The options that act outside the language, such as `validate`. One that wasn't given is absent. */
+export type OutsideOptions = Partial<Values<Outside>>;
 
 /**
  * Prefix of a refusal's `field` if it names a filter option, as in `../input_schema`. Such a refusal has no
@@ -50,7 +39,7 @@ export interface OptionRules {
   /** The default fault policy. */
   readonly faultPolicy: FaultPolicy;
   /** The language-specific members that a filter entry may have. */
-  readonly members: readonly ('net_compat' | 'document' | 'input_schema' | 'output_schema' | 'portable')[];
+  readonly members: readonly OptionsLike<{ scope: 'own' }>[];
   /** True if `schema_refs` is optional and in any order. See `LoweredFilter.findsSchemas`. */
   readonly findsSchemas?: boolean;
 }

@@ -4,6 +4,7 @@
  */
 import { brokerGrantFor } from '../../core/access/scan-access.js';
 import { asRefusal } from '../../core/error-codes.js';
+import { readingOptionsOf } from '../../core/options/filter-options.js';
 import { causeOf, faultAdvice, faultText, maySkip, type NamedFault } from '../../core/record/fault-advice.js';
 import type { Finding, ValidateReply, ValidateRequest } from '../../wire/filter-request.js';
 import type { PreviewReply } from '../../wire/preview.js';
@@ -55,7 +56,7 @@ export async function recordFindings(call: Call, filter: Filter, paths: Paths, l
 
 /** Only CEL has hints. So for another language, they come from an expression that asks for the same fields. */
 function presenceTest(
-  { document, codec, schemas, schema_refs, reader_schema }: Filter,
+  { document, schemas, ...options }: Filter,
   { paths, optional_paths: optional = [] }: Paths,
 ): Filter | undefined {
   const tests = paths.flatMap((path) => {
@@ -67,10 +68,9 @@ function presenceTest(
     return optional.includes(path) ? `has(${field})` : `!(${field} in [null])`;
   });
   if (tests.length === 0) return undefined;
-  const reading = { ...(codec && { codec }), ...(schemas && { schemas }), ...(schema_refs && { schema_refs }) };
+  const reading = { ...readingOptionsOf(options), ...(schemas && { schemas }) };
   const filter_text = [...new Set(tests)].slice(0, PATHS_MAX).join(' && ');
-  const options = { ...reading, ...(reader_schema !== undefined && { reader_schema }) };
-  return { ...options, dialect: 'cel', filter_text, fault_policy: 'drop' };
+  return { ...reading, dialect: 'cel', filter_text, fault_policy: 'drop' };
 }
 
 /** A few broken records are the producer's mistake, not the filter's. `first` ended at the first record that stops it. */

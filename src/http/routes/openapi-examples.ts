@@ -4,6 +4,7 @@
  */
 import { CODEC_NAMES, COMMON_CODECS } from '../../core/codecs.js';
 import { CEL_LIMITS } from '../../core/limits/expression-limits.js';
+import { optionsTakenBy } from '../../core/options/option-scopes.js';
 import type { Capabilities } from '../../wire/capabilities.js';
 import { problemDocument } from '../../wire/problem.js';
 import { FORMAT_NAMES } from '../../wire/scan-request.js';
@@ -136,7 +137,7 @@ export const CAPABILITIES_EXAMPLE: Capabilities = {
       name: 'laser',
       versions: [1],
       codecs: [...COMMON_CODECS, 'headers_only'],
-      beside: ['validate'],
+      beside: optionsTakenBy(null),
       limits: {
         canonical_bytes_max: 8192,
         nodes_max: 128,
@@ -155,26 +156,17 @@ export const CAPABILITIES_EXAMPLE: Capabilities = {
       name: 'net',
       versions: [1],
       codecs: ['json'],
-      beside: ['codec', 'schema_refs', 'fault_policy', 'foreign_policy', 'mismatch_policy', 'net_compat', 'validate'],
+      beside: optionsTakenBy({ codecs: ['json'], members: ['net_compat'] }),
       limits: { canonical_bytes_max: 8192, filter_objects_max: 1024, text_depth_max: 127 },
     },
     {
       name: 'iii',
       versions: [1],
       codecs: [...COMMON_CODECS],
-      beside: [
-        'codec',
-        'schema_refs',
-        'fault_policy',
-        'foreign_policy',
-        'mismatch_policy',
-        'document',
-        'input_schema',
-        'output_schema',
-        'portable',
-        'reader_schema',
-        'validate',
-      ],
+      beside: optionsTakenBy({
+        codecs: COMMON_CODECS,
+        members: ['document', 'input_schema', 'output_schema', 'portable'],
+      }),
       limits: {
         source_bytes_max: 16384,
         canonical_bytes_max: 65536,
@@ -191,15 +183,7 @@ export const CAPABILITIES_EXAMPLE: Capabilities = {
       name: 'cel',
       versions: [1],
       codecs: ['auto', ...CODEC_NAMES.filter((codec) => codec !== 'auto')],
-      beside: [
-        'codec',
-        'schema_refs',
-        'fault_policy',
-        'foreign_policy',
-        'mismatch_policy',
-        'reader_schema',
-        'validate',
-      ],
+      beside: optionsTakenBy({ codecs: CODEC_NAMES, members: [] }),
       limits: {
         ...CEL_LIMITS,
         header_key_bytes_max: 256,

@@ -19,9 +19,16 @@ import { domainDigest } from '../../core/digest.js';
 import { type ErrorCode, type Problem, Refusal, refuse } from '../../core/error-codes.js';
 import type { Kernel } from '../../core/kernel.js';
 import { PATTERNS_PER_SCAN_MAX, PATTERNS_PER_WORKER_MAX, PAYLOAD_BYTES_MAX } from '../../core/limits/limits.js';
+import { FILTER_OPTION_LIST, type OptionName } from '../../core/options/filter-options.js';
 import { ValueTape } from '../../core/record/value-tape.js';
-import { OPTION_FIELD, type CompiledFilter, type FilterWarning } from '../../filter/dialect/compiled-filter.js';
+import {
+  OPTION_FIELD,
+  type CompiledFilter,
+  type FilterWarning,
+  type OutsideOptions,
+} from '../../filter/dialect/compiled-filter.js';
 import { compileFilter, dialectNamed } from '../../filter/dialect/dialects.js';
+import { OUTSIDE_OPTIONS, savedValues } from '../../filter/dialect/filter-options.js';
 import { type EvaluationLimits, EVERYTHING, type LoweredFilter } from '../../filter/ir.js';
 import { compileProgram, type Program } from '../../filter/engine/program.js';
 import { regexesOf } from '../../filter/text/pattern-bound.js';
@@ -249,9 +256,12 @@ function descriptionOf({ stream, topic, generation, partitionId, filters }: Scan
 }
 
 function filterSetKey({ filters }: ScanSpec, schemas: SeenSchemas): string {
-  const texts = filters.map(({ dialect, strict, filterOptions, validate, passesToReport, text, resolved }) =>
-    isUnfiltered(resolved) ? 'unfiltered' : [dialect, strict, filterOptions, validate, passesToReport, text],
-  );
+  const texts = filters.map((filter) => {
+    const { dialect, strict, filterOptions, passesToReport, text, resolved } = filter;
+    if (isUnfiltered(resolved)) return 'unfiltered';
+    const outside = OUTSIDE_OPTIONS.map(({ key }) => filter[key as keyof OutsideOptions]);
+    return [dialect, strict, filterOptions, outside, passesToReport, text];
+  });
   return domainDigest('winnow.filter-set', `${schemas.key}\n${JSON.stringify(texts)}`);
 }
 
@@ -335,6 +345,27 @@ function policyOf({ dialect, resolved }: FilterEntrySpec, digest: string): PageP
 }
 
 /**
+ * The text of {@link optionsOf} is stored, so these options keep their places in it, and this list never grows.
+ * `validate` has no place, because it doesn't change which records match.
+ */
+const OPTIONS_BY_PLACE: readonly OptionName[] = [
+  'codec',
+  'fault_policy',
+  'foreign_policy',
+  'mismatch_policy',
+  'schema_refs',
+  'reader_schema',
+  'net_compat',
+  'document',
+  'validate',
+];
+
+/** Any other is added with its name, and only if it is set. So a new option leaves saved filters and tokens valid. */
+const OPTIONS_BY_NAME = FILTER_OPTION_LIST.filter(
+  ({ name, saved }) => saved !== 'never' && !OPTIONS_BY_PLACE.includes(name),
+);
+
+/**
  * Returns, as canonical text, everything other than the digest that decides which records are selected
  * (docs/contract/scan-protocol.md §1 "Continuation"). Continuations and saved definitions are bound to this text.
  * `schemas` must contain every schema that the filter refers to.
@@ -350,6 +381,7 @@ export function optionsOf(filter: FilterTextSpec, lowered: LoweredFilter, schema
     mismatchPolicy,
     hashes,
     ...ownOptions(filter),
+    ...savedValues(filter, OPTIONS_BY_NAME),
   ]);
 }
 

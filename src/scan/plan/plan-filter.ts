@@ -9,11 +9,19 @@ import { takesSchemas } from '../../core/codecs.js';
 import { refuse } from '../../core/error-codes.js';
 import { SCHEMA_ID_MAX } from '../../core/record/header-value.js';
 import { FILTER_TEXT_BYTES_MAX } from '../../core/limits/limits.js';
+import type { GivenOptions, ReadingOptions } from '../../core/options/filter-options.js';
+import { takesOption } from '../../core/options/option-scopes.js';
 import { DEFAULT_DIALECT, dialectNamed, EXPRESSIONS } from '../../filter/dialect/dialects.js';
+import {
+  LANGUAGE_OPTIONS,
+  OUTSIDE_OPTIONS,
+  outsideOptionsOf,
+  savedValues,
+} from '../../filter/dialect/filter-options.js';
 import { schemaIdsOf } from '../../filter/ir.js';
 import type { TestRequest, ValidateRequest } from '../../wire/filter-request.js';
 import type { FilterEntryInput } from '../../wire/scan-request.js';
-import { type OptionMembers, optionMembers, planOptions } from './plan-options.js';
+import { planOptions } from './plan-options.js';
 import { planSchemas } from './plan-schemas.js';
 import type { FilterTextSpec } from './spec.js';
 import type { DefineTask, TestTask, ValidateTask } from '../task.js';
@@ -22,7 +30,7 @@ import type { DefineTask, TestTask, ValidateTask } from '../task.js';
 export type DefineRequest = FilterMembers & Pick<ValidateRequest, 'schemas'>;
 
 type FilterMembers = Omit<FilterEntryInput, 'id' | 'start' | 'revision' | 'group'> &
-  OptionMembers &
+  GivenOptions &
   Pick<FilterTextSpec, 'passesToReport'>;
 
 /** Plans the filter of the entry at `field`, which is empty for `validate` and `test`. Throws a `Refusal`. */
@@ -53,7 +61,7 @@ export function planFilterText(entry: FilterMembers, field: string): FilterTextS
     dialect: dialect.name,
     text,
     ...(filterOptions === undefined ? {} : { filterOptions }),
-    ...(entry.validate && { validate: entry.validate }),
+    ...outsideOptionsOf(entry),
     ...(entry.passesToReport && { passesToReport: true }),
     pointer,
     asText,
@@ -72,21 +80,11 @@ export function planDefine(request: DefineRequest): DefineTask {
   return { kind: 'define', filter: planFilterText(request, ''), schemas: planSchemas(request.schemas) };
 }
 
-/** Returns a planned filter's options as a request would write them, with all defaults spelled out. */
-export function writtenOptions({ dialect, filterOptions }: FilterTextSpec): Readonly<Record<string, unknown>> {
-  if (filterOptions === undefined) return {};
-  const known = optionMembers(dialectNamed(dialect));
-  const members: OptionMembers = {
-    codec: filterOptions.codec,
-    ...(filterOptions.schemaRefs.length === 0 ? {} : { schema_refs: [...filterOptions.schemaRefs] }),
-    ...(filterOptions.readerSchema === undefined ? {} : { reader_schema: filterOptions.readerSchema }),
-    fault_policy: filterOptions.faultPolicy,
-    foreign_policy: filterOptions.foreignPolicy,
-    mismatch_policy: filterOptions.mismatchPolicy,
-    ...(known.includes('net_compat') ? { net_compat: filterOptions.netCompat } : {}),
-    ...(known.includes('document') ? { document: filterOptions.document } : {}),
-  };
-  return members;
+/** Returns the options that are saved with a planned filter, as a request would write them. */
+export function writtenOptions(filter: FilterTextSpec): Readonly<Record<string, unknown>> {
+  const rules = dialectNamed(filter.dialect).filterOptions;
+  const taken = [...LANGUAGE_OPTIONS, ...OUTSIDE_OPTIONS].filter((option) => takesOption(rules, option));
+  return Object.fromEntries(savedValues(filter, taken));
 }
 
 /** The task of `POST /v1/filters/test`. */
@@ -118,8 +116,6 @@ export function namedSchemaIds({ filterOptions, text }: FilterTextSpec): readonl
 }
 
 /** Plans a filter that only says how payloads are read: with these options, or else each as it needs. */
-export function planReading(
-  options: Pick<FilterEntryInput, 'codec' | 'schema_refs' | 'reader_schema'>,
-): FilterTextSpec {
+export function planReading(options: ReadingOptions): FilterTextSpec {
   return planFilterText({ ...options, dialect: EXPRESSIONS.name, filter_text: 'payload != null' }, '');
 }

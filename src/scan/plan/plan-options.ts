@@ -7,76 +7,53 @@
  */
 import { type CodecName, takesSchemas } from '../../core/codecs.js';
 import { refuse } from '../../core/error-codes.js';
-import { optionDefaults } from '../../filter/dialect/filter-options.js';
+import type { GivenOptions, OptionName } from '../../core/options/filter-options.js';
+import { OPTIONS_BY_SCOPE, optionsTakenBy, takesOption } from '../../core/options/option-scopes.js';
+import { withDefaults } from '../../filter/dialect/filter-options.js';
 import type { FilterOptions, OptionRules, Dialect } from '../../filter/dialect/compiled-filter.js';
-import type { ValidateRequest } from '../../wire/filter-request.js';
 import { checkSchemaBytes } from './plan-schemas.js';
 
-/** Options that every dialect has, either inside its filters or next to them. */
-const COMMON_MEMBERS = ['codec', 'schema_refs', 'fault_policy', 'foreign_policy', 'mismatch_policy'] as const;
-
-/** Options that only some dialects have. */
-const OWN_MEMBERS = ['net_compat', 'document', 'input_schema', 'output_schema', 'portable', 'reader_schema'] as const;
-
-/** The members of an entry, or of a `validate` request, that may appear next to a filter. */
-export type OptionMembers = Pick<
-  ValidateRequest,
-  (typeof COMMON_MEMBERS)[number] | (typeof OWN_MEMBERS)[number] | 'validate'
->;
-
 /** Returns the members that a dialect allows next to its filters. */
-export function optionMembers({ filterOptions }: Dialect): readonly (keyof OptionMembers)[] {
-  if (filterOptions === null) return ['validate'];
-  const ofAvro = filterOptions.codecs.includes('avro') ? (['reader_schema'] as const) : [];
-  return [...COMMON_MEMBERS, ...filterOptions.members, ...ofAvro, 'validate'];
+export function optionMembers(dialect: Dialect): readonly OptionName[] {
+  return optionsTakenBy(dialect.filterOptions);
 }
 
 /**
  * Returns the options of the entry at `field`, or undefined if its dialect keeps them all inside the filter. Throws
  * `invalid_request` pointing at a wrong member.
  */
-export function planOptions(dialect: Dialect, entry: OptionMembers, field: string): FilterOptions | undefined {
+export function planOptions(dialect: Dialect, entry: GivenOptions, field: string): FilterOptions | undefined {
   const { name: language, filterOptions: rules } = dialect;
-  const known = optionMembers(dialect);
-  for (const name of [...COMMON_MEMBERS, ...OWN_MEMBERS]) {
-    if (entry[name] === undefined || known.includes(name)) continue;
-    const isInside = (COMMON_MEMBERS as readonly string[]).includes(name);
-    const detail = isInside
-      ? `In dialect ${language}, \`${name}\` belongs inside the filter. Move it there.`
-      : `Dialect ${language} doesn't support \`${name}\`. Remove it.`;
+  const given = OPTIONS_BY_SCOPE.filter(({ name }) => entry[name] !== undefined);
+  const misplaced = given.find((option) => !takesOption(rules, option));
+  if (misplaced !== undefined) {
+    const { name, scope } = misplaced;
+    const detail =
+      scope === 'common'
+        ? `In dialect ${language}, \`${name}\` belongs inside the filter. Move it there.`
+        : `Dialect ${language} doesn't support \`${name}\`. Remove it.`;
     refuse('invalid_request', detail, { field: `${field}/${name}` });
   }
   if (rules === null) return undefined;
-  const byDefault = optionDefaults(rules);
-  const codec = planCodec(language, rules, entry.codec ?? byDefault.codec, field);
-  if (entry.reader_schema !== undefined && codec !== 'avro' && codec !== 'auto') {
+  const options = withDefaults(rules, entry);
+  const { codec } = options;
+  checkCodec(language, rules, codec, field);
+  if (options.readerSchema !== undefined && codec !== 'avro' && codec !== 'auto') {
     refuse('invalid_request', `Only codec avro takes a reader schema, but the filter reads ${codec}.`, {
       field: `${field}/reader_schema`,
     });
   }
-  return {
-    codec,
-    schemaRefs: planSchemaRefs(rules, codec, entry.schema_refs ?? [], `${field}/schema_refs`),
-    ...(entry.reader_schema === undefined ? {} : { readerSchema: entry.reader_schema }),
-    faultPolicy: entry.fault_policy ?? byDefault.faultPolicy,
-    foreignPolicy: entry.foreign_policy ?? byDefault.foreignPolicy,
-    mismatchPolicy: entry.mismatch_policy ?? byDefault.mismatchPolicy,
-    netCompat: entry.net_compat ?? byDefault.netCompat,
-    document: entry.document ?? byDefault.document,
-    ...(entry.portable === true ? { portable: true } : {}),
-    ...(entry.input_schema === undefined
-      ? {}
-      : { inputSchema: checkedSchema(entry.input_schema, `${field}/input_schema`) }),
-    ...(entry.output_schema === undefined
-      ? {}
-      : { outputSchema: checkedSchema(entry.output_schema, `${field}/output_schema`) }),
-  };
+  const schemaRefs = planSchemaRefs(rules, codec, options.schemaRefs, `${field}/schema_refs`);
+  for (const { name, value } of given) {
+    if (value.kind === 'jsonSchema') checkSchemaBytes(Buffer.byteLength(entry[name] as string), `${field}/${name}`);
+  }
+  return { ...options, schemaRefs };
 }
 
-function planCodec(language: string, { codecs }: OptionRules, wanted: CodecName, field: string): CodecName {
-  if (codecs.includes(wanted)) return wanted;
+function checkCodec(language: string, { codecs }: OptionRules, wanted: CodecName, field: string): void {
+  if (codecs.includes(wanted)) return;
   const known = codecs.length === 1 ? codecs[0]! : `one of ${codecs.join(', ')}`;
-  return refuse('invalid_request', `Dialect ${language} doesn't support codec ${wanted}. Use ${known}.`, {
+  refuse('invalid_request', `Dialect ${language} doesn't support codec ${wanted}. Use ${known}.`, {
     field: `${field}/codec`,
     given: wanted,
   });
@@ -113,9 +90,4 @@ function planSchemaRefs(
     }
   });
   return refs;
-}
-
-function checkedSchema(text: string, field: string): string {
-  checkSchemaBytes(Buffer.byteLength(text), field);
-  return text;
 }

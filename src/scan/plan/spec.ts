@@ -4,7 +4,7 @@ import type { SegmentFormatName } from '../../segment/formats.js';
 import type { AbortedTransaction } from '../../segment/frame.js';
 import type { StoreGrants } from '../../source/files/links.js';
 import type { OpenedBefore } from '../../source/segment-source.js';
-import type { FilterOptions } from '../../filter/dialect/compiled-filter.js';
+import type { FilterOptions, OutsideOptions } from '../../filter/dialect/compiled-filter.js';
 import type { ResolvedPolicy } from '../../wire/policy.js';
 import type { LogState } from '../../core/same-log.js';
 
@@ -37,7 +37,7 @@ export type StartSpec = { readonly pointer: string } & (
 );
 
 /** One filter, from the request or the catalog. It stays text, because the main thread never parses filters. */
-export interface FilterEntrySpec {
+export interface FilterEntrySpec extends OutsideOptions {
   readonly id: string;
   /** The catalog's answer, if the entry names a group or a revision. */
   readonly resolved?: ResolvedPolicy;
@@ -52,8 +52,6 @@ export interface FilterEntrySpec {
   readonly text: string;
   /** The options given next to the filter. Absent if the dialect keeps them inside. */
   readonly filterOptions?: FilterOptions;
-  /** As it was given. `withValidation` in `scan/compile/compile.ts` decides whether it holds. */
-  readonly validate?: 'all' | 'candidates';
   /** True if a `pass` policy only brings broken records to a command that reports them. It doesn't imply `all` then. */
   readonly passesToReport?: true;
   /** JSON pointer of the text in the request: `/filters/0/filter` or `/filters/0/filter_text`. */

@@ -1,14 +1,12 @@
 /** The request and the reply of `POST /v1/fields` (docs/contract/topics.md). */
 import * as Type from 'typebox';
+import { READING_MEMBERS } from '../filter-options.js';
 import { FAULT_SCHEMA_MEMBERS, FaultDetailSchema } from '../page.js';
 import { PROGRESS_MEMBERS, RANGE_MEMBERS } from '../preview.js';
 import { CLOSED, Uint53 } from '../primitives.js';
-import { FILTER_MEMBERS } from '../scan-request.js';
-
-const { codec, schema_refs, reader_schema } = FILTER_MEMBERS;
 
 export const FieldsRequestSchema = Type.Object(
-  { codec, schema_refs, reader_schema, ...RANGE_MEMBERS },
+  { ...READING_MEMBERS, ...RANGE_MEMBERS },
   { ...CLOSED, $id: 'FieldsRequest' },
 );
 export type FieldsRequest = Type.Static<typeof FieldsRequestSchema>;

@@ -1,8 +1,9 @@
 /** What may stand beside a filter, by the rules of its language (docs/contract/scan-protocol.md §1 "A filter entry"). */
 import { describe, expect, test } from 'vitest';
 import { SCHEMA_BYTES_MAX } from '../../../src/core/limits/limits.js';
+import type { GivenOptions } from '../../../src/core/options/filter-options.js';
 import type { OptionRules, Dialect } from '../../../src/filter/dialect/compiled-filter.js';
-import { type OptionMembers, optionMembers, planOptions } from '../../../src/scan/plan/plan-options.js';
+import { optionMembers, planOptions } from '../../../src/scan/plan/plan-options.js';
 import { problemFrom } from '../../support/refused.js';
 
 function dialectWith(filterOptions: OptionRules | null): Dialect {
@@ -34,7 +35,7 @@ describe('what stands beside a filter', () => {
   });
 
   test('is what the entry says', () => {
-    const entry: OptionMembers = {
+    const entry: GivenOptions = {
       codec: 'avro',
       schema_refs: [0, 7, 4_294_967_295],
       fault_policy: 'pass',
@@ -59,7 +60,7 @@ describe('what stands beside a filter', () => {
   });
 
   const long = `"${'x'.repeat(SCHEMA_BYTES_MAX)}"`;
-  const cases: [Dialect, OptionMembers, string, string][] = [
+  const cases: [Dialect, GivenOptions, string, string][] = [
     [INSIDE, { codec: 'json' }, 'codec', 'belongs inside the filter'],
     [INSIDE, { schema_refs: [] }, 'schema_refs', 'belongs inside the filter'],
     [INSIDE, { fault_policy: 'stop' }, 'fault_policy', 'belongs inside the filter'],

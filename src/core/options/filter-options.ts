@@ -1,0 +1,147 @@
+/**
+ * The filter options: what a request gives with a filter because its language can't say it, such as the codec
+ * (docs/contract/scan-protocol.md §1 "A filter entry").
+ *
+ * Each is declared here and nowhere else. The request schemas, the client's types, the flags, the keys of `apply`, what
+ * the catalog saves, what a continuation is bound to and the table in the docs all follow from its row. To add one,
+ * append a row, and read it where it acts: `fault_policy` arrives there as `filterOptions.faultPolicy`.
+ */
+import { CODEC_NAMES, PAYLOAD_CODECS } from '../codecs.js';
+import { SCHEMAS_PER_SCAN_MAX } from '../limits/limits.js';
+import { SCHEMA_ID_MAX } from '../record/header-value.js';
+import { type FilterOption, listOptions, type OptionDeclaration, type TypeOf } from './declaration.js';
+
+const INSIDE_LASER = 'In the laser dialect, set this inside the filter instead.';
+const CHECKS_PATHS = 'Only for the iii dialect. The paths in the filter are checked against it.';
+
+export const FILTER_OPTIONS = {
+  codec: {
+    value: { kind: 'word', placeholder: 'name', words: CODEC_NAMES, flagWords: PAYLOAD_CODECS },
+    scope: 'common',
+    saved: 'always',
+    heading: 'reading',
+    about:
+      'how payloads are encoded; default: json, but for CEL auto, which also reads Avro and Protobuf that name their schema',
+    description: `How payloads are read. The default is auto for cel, otherwise json. ${INSIDE_LASER}`,
+  },
+  schema_refs: {
+    value: { kind: 'integers', placeholder: 'id', max: SCHEMA_ID_MAX, itemsMax: SCHEMAS_PER_SCAN_MAX },
+    default: [],
+    scope: 'common',
+    saved: 'unlessDefault',
+    heading: 'reading',
+    about:
+      'allow only the writer schemas given; if there is only one, CEL also reads records that name none with it; default for CEL: all',
+    description: `The ids of the writer schemas that may be used. For cel they are optional, and need not ascend. ${INSIDE_LASER}`,
+  },
+  reader_schema: {
+    value: { kind: 'integer', placeholder: 'id', max: SCHEMA_ID_MAX },
+    scope: 'avro',
+    saved: 'unlessDefault',
+    heading: 'reading',
+    about: 'id of the Avro schema whose fields, defaults and aliases apply',
+    description: 'Only for cel and iii: the id of an Avro schema whose fields, defaults and aliases the filter sees.',
+  },
+  fault_policy: {
+    value: { kind: 'word', placeholder: 'policy', words: ['stop', 'pass', 'drop'] },
+    scope: 'common',
+    saved: 'always',
+    heading: 'faults',
+    about: "what to do with a payload that can't be decoded; default: stop, but for net drop",
+    description: `What to do with a payload that cannot be decoded. ${INSIDE_LASER}`,
+  },
+  foreign_policy: {
+    value: { kind: 'word', placeholder: 'policy', words: ['reject', 'pass'] },
+    default: 'reject',
+    scope: 'common',
+    saved: 'always',
+    heading: 'faults',
+    about: 'what to do with a record of another codec',
+    description: `Default reject. ${INSIDE_LASER}`,
+  },
+  mismatch_policy: {
+    value: { kind: 'word', placeholder: 'policy', words: ['reject', 'pass'] },
+    default: 'reject',
+    scope: 'common',
+    saved: 'always',
+    heading: 'faults',
+    about: "what to do with a record that the filter can't decide because a field has another type",
+    description: `Default reject. ${INSIDE_LASER}`,
+  },
+  validate: {
+    value: { kind: 'word', placeholder: 'which', words: ['all', 'candidates'] },
+    scope: 'all',
+    saved: 'unlessDefault',
+    heading: 'faults',
+    about:
+      'which records to check for damage: all, or only those that may match; default: candidates for views and grep -F, otherwise all',
+    description:
+      "With `candidates`, a record that can't match is rejected without being validated, which is faster. It is the " +
+      'default of views and searches. A `pass` policy implies `all`.',
+  },
+  net_compat: {
+    value: { kind: 'switch' },
+    default: false,
+    scope: 'own',
+    saved: 'always',
+    heading: 'languages',
+    about: 'net: accept filters that the strict form refuses, and ignore the same keys as the bus',
+    description: 'Only for the net dialect: also accept filters that its strict form refuses. Default false.',
+  },
+  document: {
+    value: { kind: 'word', placeholder: 'what', words: ['payload', 'input'] },
+    default: 'payload',
+    scope: 'own',
+    saved: 'always',
+    heading: 'languages',
+    about: 'iii: whether the payload is the whole document or only its `input`',
+    description: 'Only for the iii dialect: whether the payload is the whole document (default) or its `input` member.',
+  },
+  input_schema: {
+    value: { kind: 'jsonSchema', placeholder: 'file' },
+    scope: 'own',
+    saved: 'never',
+    heading: 'languages',
+    about: 'iii: JSON Schema to check the paths of `input` against',
+    description: `The JSON Schema of the input. ${CHECKS_PATHS}`,
+  },
+  output_schema: {
+    value: { kind: 'jsonSchema', placeholder: 'file' },
+    scope: 'own',
+    saved: 'never',
+    heading: 'languages',
+    about: 'iii: JSON Schema to check the paths of `output` against',
+    description: `The JSON Schema of the output. ${CHECKS_PATHS}`,
+  },
+  portable: {
+    value: { kind: 'switch' },
+    scope: 'own',
+    saved: 'never',
+    heading: 'languages',
+    about: 'iii: refuse filters beyond the limits of the language',
+    description: 'Only for the iii dialect: refuse filters beyond the limits of the language. Default false.',
+  },
+} as const satisfies Readonly<Record<string, OptionDeclaration>>;
+
+export type OptionName = keyof typeof FILTER_OPTIONS;
+
+export const FILTER_OPTION_LIST: readonly FilterOption<OptionName>[] = listOptions(FILTER_OPTIONS);
+
+/** The names of the options whose declarations fit `Pattern`, such as `{ scope: 'own' }`. */
+export type OptionsLike<Pattern> = {
+  [Name in OptionName]: (typeof FILTER_OPTIONS)[Name] extends Pattern ? Name : never;
+}[OptionName];
+
+export type OptionType<Name extends OptionName> = TypeOf<(typeof FILTER_OPTIONS)[Name]['value']>;
+
+/** Options as a request gives them. */
+export type GivenOptions<Names extends OptionName = OptionName> = { readonly [Name in Names]?: OptionType<Name> };
+
+/** The options that say how payloads are read. */
+export type ReadingOptions = GivenOptions<OptionsLike<{ heading: 'reading' }>>;
+
+/** Returns those of a filter's options that say how payloads are read. */
+export function readingOptionsOf(given: GivenOptions): ReadingOptions {
+  const names = FILTER_OPTION_LIST.filter(({ heading }) => heading === 'reading').map(({ name }) => name);
+  return Object.fromEntries(names.filter((name) => given[name] !== undefined).map((name) => [name, given[name]]));
+}

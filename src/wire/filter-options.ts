@@ -1,0 +1,50 @@
+/** The schemas of the filter options in requests. They follow from the table in `core/options/filter-options.ts`. */
+import * as Type from 'typebox';
+import type { FilterOption } from '../core/options/declaration.js';
+import {
+  FILTER_OPTION_LIST,
+  type OptionName,
+  type OptionsLike,
+  type OptionType,
+} from '../core/options/filter-options.js';
+import { JsonValue, words } from './primitives.js';
+
+type Members<Names extends OptionName> = { readonly [Name in Names]: Type.TOptional<Type.TUnsafe<OptionType<Name>>> };
+
+type JsonSchemaName = OptionsLike<{ value: { kind: 'jsonSchema' } }>;
+
+/** The options that go with a filter in any request. */
+export const OPTION_MEMBERS = membersOf<Exclude<OptionName, JsonSchemaName>>(
+  ({ value }) => value.kind !== 'jsonSchema',
+);
+
+/** The options that only `POST /v1/filters/validate` takes. */
+export const JSON_SCHEMA_MEMBERS = membersOf<JsonSchemaName>(({ value }) => value.kind === 'jsonSchema');
+
+/** The options that say how payloads are read. */
+export const READING_MEMBERS = membersOf<OptionsLike<{ heading: 'reading' }>>(({ heading }) => heading === 'reading');
+
+/** The options that the catalog saves with a filter. */
+export const SAVED_MEMBERS = membersOf<Exclude<OptionName, OptionsLike<{ saved: 'never' }>>>(
+  ({ saved }) => saved !== 'never',
+);
+
+function membersOf<Names extends OptionName>(isWanted: (option: FilterOption) => boolean): Members<Names> {
+  const members = FILTER_OPTION_LIST.filter(isWanted).map((option) => [option.name, Type.Optional(schemaOf(option))]);
+  return Object.fromEntries(members) as Members<Names>;
+}
+
+function schemaOf({ value, description }: FilterOption): Type.TSchema {
+  switch (value.kind) {
+    case 'switch':
+      return Type.Boolean({ description });
+    case 'word':
+      return words(value.words, description);
+    case 'integer':
+      return Type.Integer({ minimum: 0, maximum: value.max, description });
+    case 'integers':
+      return Type.Array(Type.Integer({ minimum: 0, maximum: value.max }), { maxItems: value.itemsMax, description });
+    case 'jsonSchema':
+      return JsonValue(description);
+  }
+}
