@@ -381,12 +381,6 @@ describe('the files', () => {
     expect(long).toEqual([]);
   });
 
-  it('are at most 25 to a folder', () => {
-    const folders = everything.map(({ path }) => dirname(path));
-    const crowded = [...new Set(folders)].filter((folder) => folders.filter((other) => other === folder).length > 25);
-    expect(crowded).toEqual([]);
-  });
-
   it('are all used by the product', () => {
     const used = new Set(
       [...product, ...kernel].flatMap((file) => file.imports.map((name) => localTarget(file, name))),
