@@ -3,6 +3,7 @@
  * compiled filters, scan loop, pages, state. Only the threads and the socket are left out.
  */
 import type { SchemaAnswers } from '../src/codec/schema-source.js';
+import { planSegments } from '../src/scan/plan/plan-segments.js';
 import { planScan } from '../src/scan/plan/plan.js';
 import { SliceRunner } from '../src/scan/slice.js';
 import { CONTROL_CELLS, type ScanState, type SliceReply } from '../src/scan/task.js';
@@ -99,20 +100,20 @@ function slicesOf(
     },
   });
   const { spec } = planScan({
-    request: {
-      v: 1,
-      source: { stream: 's', topic: 't' },
-      partition_id: 0,
-      segments: [{ format: 'iggy', bytes: new Uint8Array(0), ...segmentOptions }],
+    partition: planSegments([{ format: 'iggy', bytes: new Uint8Array(0), ...segmentOptions }]),
+    query: {
+      place: { source: { stream: 's', topic: 't' }, partition_id: 0 },
       filters: filters.map((filter, i) => ({
         id: `f${i}`,
         ...('filter_text' in filter ? filter : { filter_text: JSON.stringify(filter) }),
       })),
       reply: 'offsets',
-      count: CAPS.count,
-      pages: CAPS.pages,
-      max_examined: CAPS.max_examined,
-      max_examined_bytes: CAPS.max_examined_bytes,
+      budgets: {
+        count: CAPS.count,
+        pages: CAPS.pages,
+        max_examined: CAPS.max_examined,
+        max_examined_bytes: CAPS.max_examined_bytes,
+      },
     },
     requestId: name,
     arrivedAtMs: 0,

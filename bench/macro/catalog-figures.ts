@@ -9,7 +9,7 @@ import type { Acknowledgment, Catalog, GroupKey, GroupObject, Mutation } from '.
 import { type CatalogPlace, openCatalog } from '../../src/catalog/open-catalog.js';
 import { DEFAULT_SETTINGS } from '../../src/catalog/settings.js';
 import { Policies } from '../../src/run/groups/policies.js';
-import type { ScanRequest } from '../../src/wire/scan-request.js';
+import type { ScanQuery } from '../../src/scan/plan/query.js';
 import { findPostgres } from '../../test/support/installed.js';
 import { startPostgres } from '../../test/support/catalog/postgres.js';
 import { type Figure, figure } from '../figures.js';
@@ -153,8 +153,8 @@ function policiesOf(catalog: Catalog, age_max: number): Policies {
   });
 }
 
-function readOf({ group }: GroupKey): ScanRequest {
-  return { v: 1, source: SOURCE, partition_id: 0, store: 'data', filters: [{ id: 'f', group }] };
+function readOf({ group }: GroupKey): ScanQuery {
+  return { place: { source: SOURCE, partition_id: 0, store: 'data' }, filters: [{ group }] };
 }
 
 function ackOf(group: GroupObject, offset: number): Acknowledgment {

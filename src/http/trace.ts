@@ -105,7 +105,7 @@ export class RequestTrace implements RequestAtWork {
     this.rights = {
       stores: caller.grant.stores,
       consumes: (group) => mayDo(caller, 'offset:store', group),
-      isRestricted: (scan) => isRestricted({ ...this, caller: now() ?? caller }, scan),
+      isRestricted: (place) => isRestricted({ ...this, caller: now() ?? caller }, place),
     };
   }
 

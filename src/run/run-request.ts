@@ -3,12 +3,14 @@ import type { Permit } from '../admission/fair-semaphore.js';
 import type { GroupKey } from '../catalog/catalog.js';
 import type { Problem } from '../core/error-codes.js';
 import type { ReaderPlace } from '../core/same-log.js';
+import type { PartitionPlace, ScanQuery } from '../scan/plan/query.js';
 import type { ReplyEncoding, ScanSpec, SegmentSpec } from '../scan/plan/spec.js';
 import type { StoreGrants } from '../source/files/links.js';
-import type { ScanRequest } from '../wire/scan-request.js';
-import type { BrokerLog } from './broker-log.js';
-import type { CheckOwner, ResolvedEntries } from './groups/policies.js';
+import type { Fetching } from '../source/remote/log-reading.js';
+import type { CheckOwner } from './groups/policies.js';
 import type { PlannedScan } from './slice-driver.js';
+
+export type { ScanQuery };
 
 /** A scan's admission slot. It is held from the request's headers to the last frame. */
 export interface ScanSlot {
@@ -24,15 +26,14 @@ export interface Rights {
   readonly stores: StoreGrants;
   /** True if the caller may store the group's offsets. Anybody else's reads leave no mark on the group. */
   readonly consumes: (group: GroupKey) => boolean;
-  /** True if the caller may read the records of this scan only through its groups. */
-  readonly isRestricted: (scan: ScanRequest) => boolean;
+  /** True if the caller may read the records of this partition only through its groups. */
+  readonly isRestricted: (place: PartitionPlace) => boolean;
 }
 
 export interface RunRequest extends Pick<Asker, 'baseOfView'> {
   readonly slot: ScanSlot;
   readonly rights: Rights | undefined;
-  /** Checked against its schema. */
-  readonly request: ScanRequest;
+  readonly query: ScanQuery;
   readonly requestId: string;
   readonly encoding: ReplyEncoding;
   /** Frames instead of a single page. */
@@ -47,10 +48,8 @@ export interface RunRequest extends Pick<Asker, 'baseOfView'> {
   readonly mayRead?: () => boolean;
   /** Called with the owner of each revision that the request names. Throws to refuse. */
   readonly checkOwner?: CheckOwner;
-  /** Policies to use instead of looking up groups and revisions in the catalog. */
-  readonly resolved?: ResolvedEntries;
-  /** The broker's log, if the caller has opened it. */
-  readonly log?: BrokerLog | undefined;
+  /** The broker's partition, if the caller has connected to it. */
+  readonly fetching?: Fetching | undefined;
   /** A record that identifies a store's log to the caller. The scan's `spec.log` then has its current stamp. */
   readonly known?: ReaderPlace | undefined;
   /** If false, the scan's records and pages stay out of the metrics. */
@@ -68,6 +67,9 @@ export interface RunRequest extends Pick<Asker, 'baseOfView'> {
 
 /** A request for which the runner takes the slot. */
 export type UnadmittedRequest = Omit<RunRequest, 'slot' | 'requestId' | 'rights' | 'baseOfView'>;
+
+/** What a caller in this process asks for. Its pages are not encoded. */
+export type ReadRequest = Omit<UnadmittedRequest, 'encoding' | 'framed'>;
 
 /** The shard, arrival time and id of a request. */
 export interface Asker {

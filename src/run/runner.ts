@@ -16,17 +16,17 @@ import type { Clock } from '../core/clock.js';
 import { refuse } from '../core/error-codes.js';
 import { DEADLINE_MS_DEFAULT } from '../core/limits/limits.js';
 import type { TaskPool } from '../pool/scan-pool.js';
+import type { PlainPage } from '../scan/pages/plain-page.js';
 import { type DefineRequest, followsRegistry, planDefine, planTest, planValidate } from '../scan/plan/plan-filter.js';
 import type { ExplainPlan, RangeInput } from '../scan/plan/plan-preview.js';
-import { partitionName } from '../scan/plan/plan-partition.js';
-import { namesPartition, plannedStarts, planScan, type ScanPlan } from '../scan/plan/plan.js';
+import { withSchemas } from '../scan/plan/plan-schemas.js';
+import { plannedStarts, planScan, type ScanPlan } from '../scan/plan/plan.js';
 import type { Budgets, FilterTextSpec } from '../scan/plan/spec.js';
 import type {
   DefinedFilter,
   DefineTask,
   DescribeTask,
   ExplainJob,
-  ListReply,
   ListTask,
   SliceBounds,
   TestTask,
@@ -35,27 +35,25 @@ import type {
   WorkerReply,
   WorkerTask,
 } from '../scan/task.js';
+import { readingUpTo } from '../source/remote/log-reading.js';
 import type { RemoteLog } from '../source/remote/remote-log.js';
 import type { TestReply, TestRequest, ValidateReply, ValidateRequest } from '../wire/filter-request.js';
+import type { SchemaInput } from '../wire/scan-request.js';
 import { notChecked } from '../wire/warnings.js';
-import { openBrokerLog } from './broker-log.js';
-import { EmptyTopics } from './empty-topics.js';
 import { taskCompileMs } from './compile-time.js';
 import { definitionOf } from './definition.js';
 import type { FetchedSchemas } from './fetched-schemas.js';
-import { type InputTopics, type ListedInput, type WantedPartition, withSchemas } from './input-topics.js';
-import { whileWanted } from './abort.js';
+import type { LogCall } from './logs/log.js';
+import { type InPlaceOfStores, Logs } from './logs/logs.js';
 import { type PermitRequest, acquire, refusePermit, refuseClientGone } from './acquire.js';
-import type { ScanSlot, RunRequest, Asker, PreparedScan, UnadmittedRequest } from './run-request.js';
-import { type ListedPartition, PartitionList } from './partition-list.js';
-import { type ResolvedEntries, type Policies, resolveWithoutCatalog, storedOffsets } from './groups/policies.js';
+import type { ScanSlot, RunRequest, Asker, PreparedScan, ReadRequest, UnadmittedRequest } from './run-request.js';
+import { type Policies, resolveWithoutCatalog, storedOffsets } from './groups/policies.js';
 import { type RecordForm, RecordFrames } from './record-frames.js';
 import type { RunMetrics } from './run-metrics.js';
 import { runScan, type ScanOutcome } from './scan-run.js';
 import { ScanWaits } from './scan-waits.js';
-import type { ScanSink } from './sink.js';
+import type { PlainSink, ScanSink } from './sink.js';
 import { inSharedMemory, type ScanDeps, type ScanSignals } from './slice-driver.js';
-import { TopicPartitions } from './topic-partitions.js';
 import { type Explained, runExplain } from './explain-run.js';
 
 export interface RunnerOptions extends Pick<ScanDeps, 'pageMemory' | 'onSlice'> {
@@ -78,7 +76,14 @@ export interface RunnerOptions extends Pick<ScanDeps, 'pageMemory' | 'onSlice'> 
   readonly fetched?: FetchedSchemas | undefined;
   /** Detects an overloaded event loop. If absent, no load is shed. */
   readonly loopDelay?: LoopDelayGuard;
-  readonly inputs?: InputTopics | undefined;
+  /** The files that a command shows as topics. */
+  readonly inputs?: CommandInputs | undefined;
+}
+
+export interface CommandInputs {
+  readonly asLog: InPlaceOfStores;
+  /** Returns the schemas of the files that were read last, for a tested record that doesn't say where it is from. */
+  recentSchemas(): SchemaInput[];
 }
 
 /** The tasks that take a single turn. */
@@ -90,25 +95,28 @@ const TESTED_RECORDS = '';
 type Success<T> = Extract<WorkerReply<T>, { ok: unknown }>;
 
 export class Runner {
-  readonly topics: TopicPartitions;
-  readonly emptyTopics: EmptyTopics;
+  readonly logs: Logs;
   readonly waits: ScanWaits;
   private readonly options: RunnerOptions;
   /** The running scans, keyed by the controller that cancels each. */
   private readonly running = new Map<AbortController, Promise<unknown>>();
   private readonly stopping = new AbortController();
-  private readonly partitions: PartitionList;
   private scans = 0;
 
   constructor(options: RunnerOptions) {
     this.options = options;
     this.waits = new ScanWaits(this, options.clock);
-    this.emptyTopics = new EmptyTopics(options.clock);
-    this.partitions = new PartitionList(options.clock);
-    this.topics = new TopicPartitions(options, this.stopped, async (task, shard) => {
-      if (options.inputs) return task.topic ? options.inputs.partitionIds(task.topic) : options.inputs.all();
-      const endsAtMs = this.waitEndsAtMs({ arrivedAtMs: options.clock.nowMs() });
-      return (await this.onTurn<number[]>(task, shard, endsAtMs, this.stopped)).ok;
+    this.logs = new Logs({
+      clock: options.clock,
+      brokers: options.brokers,
+      inPlaceOfStores: options.inputs?.asLog,
+      continuationKeys: options.continuationKeys,
+      stopped: this.stopped,
+      timeMaxMs: options.bounds.timeMaxMs,
+      waitEndsAtMs: (call) => this.waitEndsAtMs(call),
+      askWorker: async <Answer>(task: ListTask | TopicTask, call: LogCall) =>
+        (await this.onTurn<Answer>(task, call.shard, this.waitEndsAtMs(call), call.signal)).ok,
+      readPage: (query, asker, gone) => this.readPage({ query, isCounted: false }, asker, gone),
     });
     // Every request body that is still arriving adds a listener.
     setMaxListeners(0, this.stopping.signal);
@@ -125,11 +133,21 @@ export class Runner {
   }
 
   /**
-   * Runs a scan from its admission to its last frame, and throws what each of the steps below throws. The HTTP route
-   * takes those steps one by one, because it admits a scan before it reads the body.
+   * Runs a scan from its admission to its end, and hands `sink` its counts and records as values. It throws what each of
+   * the steps below throws. The HTTP route takes those one by one, because it admits a scan before it reads the body.
    */
-  run(request: UnadmittedRequest, asker: Asker, sink: ScanSink, gone: AbortSignal): Promise<ScanOutcome> {
-    return this.withPrepared(request, asker, gone, (prepared) => this.scan(prepared, sink, gone));
+  read(request: ReadRequest, asker: Asker, sink: PlainSink, gone: AbortSignal): Promise<ScanOutcome> {
+    const plain = { ...request, encoding: 'plain', framed: true } as const;
+    return this.withPrepared(plain, asker, gone, (prepared) => this.scan(prepared, sink, gone));
+  }
+
+  /** Like {@link read}, for a query of one filter and one page. Damage after its first record is the page's `stop`. */
+  async readPage(request: ReadRequest, asker: Asker, gone: AbortSignal): Promise<PlainPage> {
+    const pages: PlainPage[] = [];
+    const sink: PlainSink = { page: (page) => void pages.push(page) };
+    const plain = { ...request, encoding: 'plain', framed: false } as const;
+    const outcome = await this.withPrepared(plain, asker, gone, (prepared) => this.scan(prepared, sink, gone));
+    return outcome === 'client_gone' ? refuseClientGone() : pages[0]!;
   }
 
   /** Admits and prepares a scan, and keeps its slot until `use` is done. */
@@ -211,49 +229,47 @@ export class Runner {
   }
 
   /**
-   * Resolves groups and revisions, lists the partition if the request names a store, plans the scan and reserves its
+   * Resolves groups and revisions, opens the partition in its log, plans the scan and reserves its
    * inline bytes. The result must be passed to {@link scan}, which releases those bytes.
    *
    * Throws the request's refusal, `too_large` if the inline bytes could never fit, or `capacity_exhausted` if they
    * don't fit before the scan's deadline.
    */
   async prepare(run: RunRequest, gone: AbortSignal): Promise<PreparedScan> {
-    const { slot, request, span, search, mayRead, isCounted, rights, baseOfView } = run;
-    const { policies, continuationKeys, inputs } = this.options;
+    const { slot, query, span, search, mayRead, isCounted, rights, baseOfView, requestId } = run;
+    const { policies, caps } = this.options;
+    const { place } = query;
     const resolved =
-      run.resolved ??
-      (policies === undefined ? resolveWithoutCatalog(request) : await policies.resolve(request, run.checkOwner));
-    const partition = namesPartition(request) ? await this.list(run, request.store, resolved, gone) : undefined;
-    const remote =
-      request.broker === undefined ? undefined : this.topics.remoteOf(request.broker, request.source.stream);
+      policies === undefined ? resolveWithoutCatalog(query) : await policies.resolve(query, run.checkOwner);
+    const log = this.logs.of(place);
+    const stored = storedOffsets(resolved).concat(run.known ?? []);
+    const call = { shard: slot.shard, arrivedAtMs: slot.arrivedAtMs, requestId, rights, baseOfView, signal: gone };
+    const partition = await log.open({ place, starts: plannedStarts(query, resolved), stored }, call);
     const plan = planScan({
-      request: inputs ? withSchemas(request, await inputs.schemasOf(request.source)) : request,
-      requestId: run.requestId,
+      query: withSchemas(query, await log.schemasOf?.(place.source)),
+      partition,
+      requestId,
       arrivedAtMs: slot.arrivedAtMs,
-      caps: this.options.caps,
+      caps,
       encoding: run.encoding,
       framed: run.framed,
       wantsWholePages: run.wantsWholePages ?? false,
       resolved,
-      brokerFormat: remote?.format,
-      isRestricted: rights?.isRestricted(request),
-      ...(partition === undefined ? {} : { partition }),
+      isRestricted: rights?.isRestricted(place),
     });
-    const stored = storedOffsets(resolved);
-    const open = remote && openBrokerLog.bind(null, remote, request, stored, plan.spec, continuationKeys);
-    const log = run.log ?? (open && (await whileWanted(gone, this.stopped, open)));
+    const fetching = await partition.connect?.(run.fetching);
     const listed = span && { length: span.end, identity: span.identity };
     const part = listed && { startsAt: span.start, listed, numbersLines: span.numbersLines };
     const segments = plan.spec.segments.map((segment) => (part ? { ...segment, ...part } : segment));
     const more = {
-      ...(log && { log: log.state }),
+      ...(fetching && { log: fetching.state }),
       ...(search && { search }),
       ...(run.wantsWarnings && { warns: true }),
     };
     const spec = { ...plan.spec, segments, ...more };
-    if (spec.log !== undefined) await policies?.checkLog(request, resolved, spec.log, rights?.consumes);
+    if (spec.log !== undefined) await policies?.checkLog(query, resolved, spec.log, rights?.consumes);
     const { planned, inlinePermit } = await this.place({ ...plan, spec }, { shard: slot.shard, rights }, gone);
-    const reading = log && this.emptyTopics.readingOf(log, { remote, topic: request.source.topic, baseOfView });
+    const reading = fetching && readingUpTo(query.end, fetching.reading);
     return { planned: { ...planned, mayRead, isCounted, log: reading }, inlinePermit };
   }
 
@@ -346,31 +362,6 @@ export class Runner {
     admission.inlineBytes.drain(clock.nowMs());
     for (const stop of this.running.keys()) stop.abort();
     await Promise.allSettled(this.running.values());
-  }
-
-  /** Lists as much of the partition as the request needs. */
-  private async list(
-    { request, slot, known, rights }: RunRequest,
-    store: string,
-    resolved: ResolvedEntries,
-    gone: AbortSignal,
-  ): Promise<ListedPartition | ListedInput> {
-    const { inputs } = this.options;
-    const wanted = {
-      store,
-      grants: rights?.stores,
-      partition: inputs ? { ...request.source, partition: request.partition_id } : partitionName(request),
-      starts: plannedStarts(request, resolved),
-      stored: storedOffsets(resolved).concat(known ?? []),
-      isolation: request.isolation ?? 'committed',
-      timeMaxMs: this.options.bounds.timeMaxMs,
-    };
-    const endsAtMs = this.waitEndsAtMs(slot);
-    const ask = async (task: ListTask): Promise<ListReply> =>
-      (await this.onTurn<ListReply>(task, slot.shard, endsAtMs, gone)).ok;
-    const inStore = (partition: WantedPartition): Promise<ListedPartition> =>
-      this.partitions.list(partition, endsAtMs, ask);
-    return inputs?.list(wanted, inStore) ?? inStore(wanted);
   }
 
   /** Fetches a plan's schemas and those of `more`, reserves its inline bytes and puts them in shared memory. */

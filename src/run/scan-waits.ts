@@ -7,27 +7,32 @@
  * Invariant: a waiting scan holds no slot and no worker.
  */
 import { setTimeout as pause } from 'node:timers/promises';
-import { refuse } from '../core/error-codes.js';
 import type { Clock } from '../core/clock.js';
-import { WAIT_MS_MAX } from '../wire/scan-request.js';
 import { abortedBy } from './abort.js';
 import { refuseClientGone } from './acquire.js';
-import { remoteTopicOf } from './broker-log.js';
+import type { Logs } from './logs/logs.js';
 import type { PreparedScan, RunRequest, ScanSlot } from './run-request.js';
 import type { FilterEnd, ScanEnd, ScanSink } from './sink.js';
-import type { TopicPartitions } from './topic-partitions.js';
 
 /** What a wait needs of the runner. */
 interface Runner {
-  readonly topics: TopicPartitions;
+  readonly logs: Logs;
   readonly stopped: AbortSignal;
   admit(shard: string, arrivedAtMs: number, signal: AbortSignal): Promise<ScanSlot | null>;
   prepare(run: RunRequest, gone: AbortSignal): Promise<PreparedScan>;
   scan(prepared: PreparedScan, sink: ScanSink, gone: AbortSignal): Promise<unknown>;
 }
 
-/** Nothing tells when a file grows, so a store is looked at this often. */
-const STORE_POLL_MS = 250;
+export interface Wait {
+  readonly waitMs: number;
+  /** Other partitions of the topic. The wait also ends once one of them has a record at its offset here. */
+  readonly others: ReadonlyMap<number, number>;
+  /** The memory that the scan holds meanwhile. */
+  readonly heldBytes: number;
+}
+
+/** A log that can't wait for its records, such as a store, is looked at this often. */
+const POLL_MS = 250;
 
 /** The bodies of waiting scans stay in memory. Each also holds a socket, so at most 2,048 may wait. */
 const WAITING_BYTES_MAX = 64 * 2 ** 20;
@@ -44,15 +49,13 @@ export class ScanWaits {
   }
 
   /** Returns the slot with which to run the scan. If it throws what a scan throws, it has released `run.slot`. */
-  async wait(run: RunRequest, bodyBytes: number, gone: AbortSignal): Promise<ScanSlot> {
-    const [runner, clock, { request }] = [this.#runner, this.#clock, run];
-    const { broker, source, partition_id: partition, wait_for: others = [] } = request;
-    const waitMs = Math.min(Number(request.wait_ms ?? 0), WAIT_MS_MAX);
-    const bytes = Math.max(bodyBytes, WAITING_BYTES_MIN);
+  async wait(run: RunRequest, { waitMs, others, heldBytes }: Wait, gone: AbortSignal): Promise<ScanSlot> {
+    const [runner, clock] = [this.#runner, this.#clock];
+    const { place } = run.query;
+    const bytes = Math.max(heldBytes, WAITING_BYTES_MIN);
     let { slot } = run;
     this.#waitingBytes += bytes;
     try {
-      checkWait(request);
       if (waitMs === 0 || this.#waitingBytes > WAITING_BYTES_MAX) return slot;
       const over = abortedBy([gone, runner.stopped], waitMs);
       const ending = over.signal;
@@ -61,10 +64,10 @@ export class ScanWaits {
           const end = await idleEnd(runner, { ...run, slot }, gone);
           if (end === undefined) break;
           slot.release();
-          if (broker === undefined) await pause(STORE_POLL_MS, undefined, { signal: ending }).catch(() => undefined);
+          const log = runner.logs.of(place);
+          if (log.wait === undefined) await pause(POLL_MS, undefined, { signal: ending }).catch(() => undefined);
           else {
-            const ends = new Map(others.map((other) => [other.partition_id, other.offset])).set(partition, end);
-            await runner.topics.remoteOf(broker, source.stream).wait(remoteTopicOf(request), ends, ending);
+            await log.wait(place, new Map(others).set(place.partition_id, end), ending);
             over.abort();
           }
           slot = (await runner.admit(slot.shard, clock.nowMs(), gone)) ?? refuseClientGone();
@@ -82,19 +85,10 @@ export class ScanWaits {
   }
 }
 
-function checkWait({ segments, broker, wait_ms: waitMs, wait_for: others }: RunRequest['request']): void {
-  if (segments !== undefined)
-    refuse('invalid_request', 'Only a whole partition can be waited for. Send "store" or "broker", or no "wait_ms".', {
-      field: '/wait_ms',
-    });
-  if (others !== undefined && (broker === undefined || waitMs === undefined))
-    refuse('invalid_request', '"wait_for" needs "broker" and "wait_ms".', { field: '/wait_for' });
-}
-
 /** Returns the log's end if every filter is there already, and so has nothing to examine or report. */
 async function idleEnd(runner: Runner, run: RunRequest, gone: AbortSignal): Promise<number | undefined> {
-  const request = { ...run.request, reply: 'count', max_examined: 1, pages: 1 } as const;
-  const prepared = await runner.prepare({ ...run, request, encoding: 'plain', framed: true, isCounted: false }, gone);
+  const query = { ...run.query, reply: 'count', budgets: { ...run.query.budgets, max_examined: 1, pages: 1 } } as const;
+  const prepared = await runner.prepare({ ...run, query, encoding: 'plain', framed: true, isCounted: false }, gone);
   let ends: readonly FilterEnd[] = [];
   const end = ({ filters }: ScanEnd): void => void (ends = filters);
   await runner.scan(prepared, { page: () => undefined, end }, gone);

@@ -4,24 +4,21 @@
  */
 import type { Clock } from '../core/clock.js';
 import { DEADLINE_MS_MAX, PROGRESS_MS_CAP } from '../core/limits/limits.js';
+import { planSegments } from '../scan/plan/plan-segments.js';
 import { planScan } from '../scan/plan/plan.js';
 import type { SliceTask } from '../scan/task.js';
 import { firstSliceTask, sharedCopyOf } from './slice-driver.js';
 
+const NAME = 'warm-up';
 const FILTER = '{"v":1,"evaluator_version":1,"expr":{"present":"a"},"codec":"json"}';
 const SEGMENT = '{"a":1}\n{"b":1}\n';
 
 /** Builds the scan's task. It succeeds only if the worker can produce a page. */
 export function warmUpTask(clock: Clock): SliceTask {
   const { spec, inline, deadlineAtMs } = planScan({
-    request: {
-      v: 1,
-      source: { stream: 'probe', topic: 'probe' },
-      partition_id: 0,
-      segments: [{ format: 'ndjson', bytes: new TextEncoder().encode(SEGMENT) }],
-      filters: [{ id: 'probe', filter_text: FILTER }],
-    },
-    requestId: 'probe',
+    query: { place: { source: { stream: NAME, topic: NAME }, partition_id: 0 }, filters: [{ filter_text: FILTER }] },
+    partition: planSegments([{ format: 'ndjson', bytes: new TextEncoder().encode(SEGMENT) }]),
+    requestId: NAME,
     arrivedAtMs: clock.nowMs(),
     caps: {
       count: 1,
@@ -36,5 +33,5 @@ export function warmUpTask(clock: Clock): SliceTask {
     framed: false,
   });
   const bounds = { recordsMax: 2, bytesMax: 1024, timeMaxMs: 1_000 };
-  return firstSliceTask({ spec, scanKey: 'probe', inline: inline.map(sharedCopyOf), bounds, deadlineAtMs });
+  return firstSliceTask({ spec, scanKey: NAME, inline: inline.map(sharedCopyOf), bounds, deadlineAtMs });
 }

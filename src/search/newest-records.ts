@@ -6,11 +6,11 @@
  * backwards. They widen while records are rare, and halve once one has held too many.
  */
 import { refuse } from '../core/error-codes.js';
+import { checkLogName } from '../run/logs/logs.js';
 import type { Runner } from '../run/runner.js';
 import { planFields } from '../scan/plan/plan-fields.js';
 import { offsetOf } from '../scan/plan/plan-offset.js';
 import { type ExplainPlan, planDiff, planPreview, type RangeInput } from '../scan/plan/plan-preview.js';
-import { namesPartition } from '../scan/plan/plan.js';
 import type { Origin, RangeRead, RangeRequest } from '../wire/preview.js';
 import { type LogRanges, rangesOf, type SearchedLog } from './ranges.js';
 import { type Part, type PartRead, Sample, type SampleAsker } from './sample.js';
@@ -33,7 +33,7 @@ export function explainRange<Answer extends RangeRead>(
   gone: AbortSignal,
 ): Promise<Answer> {
   const plan = (PLANS[kind] as (request: RangeRequest, input: RangeInput) => ExplainPlan).bind(null, request);
-  namesPartition(request);
+  checkLogName(request);
   if (request.segments === undefined) return explainTopic(runner, request, plan, asker, gone);
   // Nothing that waits may refer to the request, whose body can be large.
   return runner
@@ -57,7 +57,7 @@ async function explainTopic<Answer extends RangeRead>(
       field: '/from_offset',
     });
   }
-  const log = { source, ...(store === undefined ? { broker: broker! } : { store }), ...(isolation && { isolation }) };
+  const log = { source, ...(store && { store }), ...(broker && { broker }), ...(isolation && { isolation }) };
   const sample = await Sample.begin<Answer>(runner, plan, asker, gone);
   const partitions = partition_id === undefined ? undefined : [partition_id];
   const ranges = await rangesOf(runner, { ...log, partitions }, {}, asker, gone);

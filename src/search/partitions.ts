@@ -79,13 +79,10 @@ export class Partitions {
 
   /** Moves the ends to where the logs end now, adds new partitions, and takes up those that can be reached again. */
   async grow(broker: BrokerTopic | undefined): Promise<void> {
-    const { source, store, partitions } = this.#query.log;
+    const { log } = this.#query;
+    const { partitions } = log;
     if (broker === undefined) {
-      const isWhole = store !== undefined && partitions === undefined;
-      const { shard, rights } = this.#asker;
-      const ids = isWhole
-        ? await this.#runner.topics.list({ ...source, log: { store }, grants: rights?.stores }, shard)
-        : [];
+      const ids = partitions === undefined ? await this.#runner.logs.partitions(log, this.#asker) : [];
       for (const id of ids) if (!this.#cursors.has(id)) this.#cursor(id).measure(0, 0);
       for (const cursor of this.#cursors.values()) if (isOpen(cursor)) cursor.end = Infinity;
       return;
@@ -136,7 +133,8 @@ export class Partitions {
    * stretch of each partition. Returns true if the cursors' ranks may have changed.
    */
   async lookUp(rank: number): Promise<boolean> {
-    if (this.#query.log.broker === undefined || this.#lookedUp.size === TIME_LOOKUPS_MAX) return false;
+    if (this.#runner.logs.of(this.#query.log).remote === undefined || this.#lookedUp.size === TIME_LOOKUPS_MAX)
+      return false;
     if (rank >= 0 || this.#lookedUp.has(rank) || this.all.some(({ problem }) => problem !== undefined)) return false;
     this.#lookedUp.add(rank);
     const found = await this.#ranges([...this.#cursors.keys()], { sinceUs: -rank }).catch(asRefusal);

@@ -2,20 +2,20 @@
 import type { Problem } from '../core/error-codes.js';
 import type { TimeCounts } from '../core/histogram.js';
 import type { RunRequest } from '../run/run-request.js';
+import type { QueryFilter, ScanQuery } from '../scan/plan/query.js';
 import type { ScanSpec } from '../scan/plan/spec.js';
 import type { FilterPolicy, FoundRecord } from '../scan/task.js';
 import type { LeftOut } from '../wire/page.js';
-import type { FilterEntryInput, ScanRequest } from '../wire/scan-request.js';
 import type { SearchedLog, TimeRange } from './ranges.js';
 
 type Optional<T> = { readonly [K in keyof T]?: T[K] | undefined };
 
 export type SearchQuery = TimeRange &
   Pick<RunRequest, 'mayRead' | 'checkOwner'> &
-  Pick<ScanRequest, 'schemas'> & {
+  Pick<ScanQuery, 'schemas'> & {
     readonly log: SearchedLog;
     /** The fault policy `stop` acts as `pass`: the record becomes a `problem` event. */
-    readonly filter: Omit<FilterEntryInput, 'id' | 'start'>;
+    readonly filter: Omit<QueryFilter, 'id' | 'start'>;
   } & Optional<SearchOptions>;
 
 interface SearchOptions {

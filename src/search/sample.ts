@@ -15,15 +15,12 @@ import { refuseClientGone } from '../run/acquire.js';
 import type { Explained } from '../run/explain-run.js';
 import type { Asker, PreparedScan, RunRequest, ScanSlot } from '../run/run-request.js';
 import type { Runner } from '../run/runner.js';
-import { nextChunk, type PlannedScan } from '../run/slice-driver.js';
-import { UNFILTERED } from '../run/stored-range.js';
+import { nextChunk } from '../run/slice-driver.js';
 import type { ExplainPlan, RangeInput } from '../scan/plan/plan-preview.js';
+import { EVERY_RECORD, type PartitionPlace, type ScanQuery } from '../scan/plan/query.js';
 import type { ScanSpec } from '../scan/plan/spec.js';
 import type { ExplainJob } from '../scan/task.js';
-import type { LogReading } from '../source/remote/log-reading.js';
 import type { Origin, RangeRead } from '../wire/preview.js';
-import type { ScanRequest } from '../wire/scan-request.js';
-import { endingAt } from './window-scans.js';
 
 /** Parts of a broker's log are fetched this many ahead, which hides the round trips. Each holds one small chunk. */
 const PARTS_AHEAD = 16;
@@ -35,10 +32,7 @@ const DEADLINE_MS_MAX = 20_000;
 export type SampleAsker = Asker & Pick<RunRequest, 'mayRead'>;
 
 export interface Part {
-  readonly place: Pick<
-    ScanRequest,
-    'source' | 'partition_id' | 'segments' | 'store' | 'broker' | 'isolation' | 'schemas'
-  >;
+  readonly place: PartitionPlace & Pick<ScanQuery, 'schemas'>;
   /** The same object for all parts of a partition. Undefined for the only file of a command. */
   readonly origin: Origin | undefined;
   readonly from: number;
@@ -138,7 +132,8 @@ export class Sample<Answer extends RangeRead> {
     try {
       for (const [index, part] of parts.entries()) {
         if (this.isOver || this.recordsLeft === 0) break;
-        for (const next of parts.slice(index + ahead.length, index + (part.place.broker ? PARTS_AHEAD : 1))) {
+        const partsAtOnce = runner.logs.of(part.place).remote === undefined ? 1 : PARTS_AHEAD;
+        for (const next of parts.slice(index + ahead.length, index + partsAtOnce)) {
           ahead.push(this.open(next, slot, deadlineAtMs, done.signal));
           // Its failure is met when its turn comes.
           ahead.at(-1)!.catch(() => undefined);
@@ -182,13 +177,11 @@ export class Sample<Answer extends RangeRead> {
   private async open(part: Part, slot: ScanSlot, deadlineAtMs: number, stop: AbortSignal): Promise<PreparedScan> {
     const { place, from: offset, end } = part;
     const { requestId, mayRead, rights } = this.asker;
-    const request: ScanRequest = { v: 1, ...place, filters: [{ id: 'part', group: 'part' }], start: { offset } };
-    const resolved = new Map([[0, UNFILTERED]]);
-    const { planned: whole, inlinePermit } = await this.runner.prepare(
-      { slot, rights, request, requestId, resolved, encoding: 'json', framed: false },
+    const query: ScanQuery = { place, filters: [EVERY_RECORD], schemas: place.schemas, start: { offset }, end };
+    const { planned, inlinePermit } = await this.runner.prepare(
+      { slot, rights, query, requestId, encoding: 'json', framed: false },
       this.gone,
     );
-    const planned = end === undefined ? whole : scanEndingAt(end, whole);
     const leftMs = deadlineAtMs - PROCESS_CLOCK.nowMs();
     const chunk = planned.log && (await nextChunk(planned.log, { offset, bytesMax: Infinity }, leftMs, stop));
     return { planned: { ...planned, chunk, deadlineAtMs, mayRead }, inlinePermit };
@@ -226,13 +219,4 @@ export class Sample<Answer extends RangeRead> {
     if (answer.examined > 0) this.examinedIn.add(part.origin);
     return answer;
   }
-}
-
-/** Hides the records from offset `end` on. A broker's chunk brings its own end. */
-function scanEndingAt(end: number, { spec, log, ...planned }: PlannedScan): PlannedScan {
-  const next: LogReading['next'] = async (wanted, signal) => {
-    const chunk = await log!.next(wanted, signal);
-    return { ...chunk, end: Math.min(chunk.end, end) };
-  };
-  return { ...planned, spec: { ...spec, segments: endingAt(end, spec.segments) }, log: log && { next } };
 }

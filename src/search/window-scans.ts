@@ -9,19 +9,22 @@ import { type Problem, Refusal, refuse } from '../core/error-codes.js';
 import { COUNT_MAX, DEADLINE_MS_MAX, OFFSET_MAX } from '../core/limits/limits.js';
 import { stampOfIdentity } from '../core/log-identity.js';
 import { refuseClientGone } from '../run/acquire.js';
-import { remoteTopicOf } from '../run/broker-log.js';
+import { remoteTopicOf } from '../run/logs/broker-log.js';
+import type { Log } from '../run/logs/log.js';
 import type { Asker, UnadmittedRequest } from '../run/run-request.js';
 import type { Runner } from '../run/runner.js';
 import type { FilterProgress, PlainSink, ScanBegin } from '../run/sink.js';
 import type { PlannedScan } from '../run/slice-driver.js';
 import { type PlainPage, recordsOf, timestampOf } from '../scan/pages/plain-page.js';
-import type { SegmentSpec } from '../scan/plan/spec.js';
+import { withSchemas } from '../scan/plan/plan-schemas.js';
+import type { ScanQuery } from '../scan/plan/query.js';
 import type { ExaminedTimes } from '../scan/task.js';
-import type { ScanRequest, StartInput } from '../wire/scan-request.js';
+import type { StartInput } from '../wire/scan-request.js';
 import { BROKER_FIELD, BrokerTopic, changeProblem } from './broker-topic.js';
 import { AT_ONCE, type Finding, type Window } from './cursor.js';
 import { FILE_RETRIES, RECORD_BYTES_GUESS, RETRY_MS } from './limits.js';
 import type { FoundRecord, SearchBegin, SearchQuery } from './query.js';
+import { logOf } from './ranges.js';
 
 export interface WindowRead {
   /** Everything below this offset was read. */
@@ -49,6 +52,7 @@ const LATE: Problem = {
 export class WindowScans {
   readonly broker: BrokerTopic | undefined;
   readonly #runner: Runner;
+  readonly #log: Log;
   readonly #query: SearchQuery;
   readonly #asker: Asker;
   /** The filter's policy at the start, as JSON. */
@@ -56,9 +60,9 @@ export class WindowScans {
 
   constructor(runner: Runner, query: SearchQuery, asker: Asker) {
     [this.#runner, this.#query, this.#asker] = [runner, query, asker];
-    const { broker, source } = query.log;
-    const name = remoteTopicOf(query.log);
-    if (broker !== undefined) this.broker = new BrokerTopic(runner.topics.remoteOf(broker, source.stream), name);
+    this.#log = logOf(runner, query.log);
+    const { remote } = this.#log;
+    this.broker = remote && new BrokerTopic(remote, remoteTopicOf(query.log));
   }
 
   /**
@@ -67,9 +71,11 @@ export class WindowScans {
    */
   async check(earlier: string | undefined, signal: AbortSignal) {
     const start = earlier === undefined ? 'first' : { continue: earlier };
-    const request = this.#requestOf(0, start, { segments: [] });
+    const { source } = this.#query.log;
+    const ofNothing = this.#queryOf({ place: { source, partition_id: 0, segments: [] }, start });
+    const query = withSchemas(ofNothing, await this.#log.schemasOf?.(source));
     let spec!: SearchBegin['spec'];
-    const frames = await this.#scan({ request, wantsWarnings: true, isCounted: false }, signal, (planned) => {
+    const frames = await this.#scan({ query, wantsWarnings: true, isCounted: false }, signal, (planned) => {
       spec = { filters: planned.spec.filters, schemas: planned.spec.schemas };
       return planned;
     });
@@ -99,29 +105,32 @@ export class WindowScans {
   async #read(window: Window, signal: AbortSignal): Promise<WindowRead> {
     const { cursor, from, to, findings, bucketUs } = window;
     const { log: searched, untilUs, follow, isInverted = false } = this.#query;
-    const { partitions: _partitions, ...place } = searched;
     const count = Math.min(findings, COUNT_MAX);
-    const request = this.#requestOf(cursor.partition, startOf(window), {
-      ...place,
-      ...(untilUs !== undefined && (follow === true || to === Infinity) && { until: { timestamp: untilUs } }),
+    const query = this.#queryOf({
+      place: { ...searched, partition_id: cursor.partition },
+      start: startOf(window),
+      untilUs: follow === true || to === Infinity ? untilUs : undefined,
+      // A broker's chunks end with the window anyway.
+      end: this.broker === undefined ? to : undefined,
       reply: replyOf(this.#query),
-      count,
-      pages: findings === Infinity ? 0 : Math.floor(findings / count),
-      max_examined: window.examined,
-      max_examined_bytes: window.bytes,
+      budgets: {
+        count,
+        pages: findings === Infinity ? 0 : Math.floor(findings / count),
+        max_examined: window.examined,
+        max_examined_bytes: window.bytes,
+      },
     });
     const log_identity = cursor.identity ?? null;
     const stamp = stampOfIdentity(log_identity);
     const known = stamp && { offset: stamp.offset, log_identity };
-    const log = await this.broker?.logOf(window, signal);
+    const fetching = await this.broker?.logOf(window, signal);
     const times: ExaminedTimes[] = [];
-    const { pages, last } = await this.#scan({ request, log, known }, signal, ({ spec, ...planned }) => {
-      const offset = cursor.isNewest && log !== undefined ? cursor.end - 1 : to === Infinity ? from - 1 : to - 1;
+    const { pages, last } = await this.#scan({ query, fetching, known }, signal, ({ spec, ...planned }) => {
+      const offset = cursor.isNewest && fetching !== undefined ? cursor.end - 1 : to === Infinity ? from - 1 : to - 1;
       const change = spec.log && changeProblem(spec.log, { offset, log_identity });
       if (change !== undefined) throw new Refusal(change);
       const search = { isInverted, ...(bucketUs !== undefined && { bucketUs }) };
-      const segments = log === undefined ? endingAt(to, spec.segments) : spec.segments;
-      return { ...planned, spec: { ...spec, segments, search }, onTimes: (more) => void times.push(more) };
+      return { ...planned, spec: { ...spec, search }, onTimes: (more) => void times.push(more) };
     });
     if (pages.some(({ policy }) => JSON.stringify(policy) !== this.#policy))
       refuse('conflict', "The group's filter changed during the search. Start a new one.");
@@ -129,7 +138,7 @@ export class WindowScans {
     const { problem, filters } = last!;
     const { next_scan_offset: next = from } = filters[0]!;
     const stop = problem === undefined ? filters[0]!.stop : undefined;
-    const isAtEnd = stop === 'end_of_visible' && log === undefined && to < Infinity;
+    const isAtEnd = stop === 'end_of_visible' && fetching === undefined && to < Infinity;
     const reached = isAtEnd ? to : Math.min(to, stop === 'oversized_record' ? next + 1 : next);
     // After a failure, the pages may lack records whose times were noted.
     const isWhole =
@@ -143,25 +152,21 @@ export class WindowScans {
     return { reached, stop, pages, times, findings: findingsOf(window, pages) };
   }
 
-  #requestOf(partition: number, start: StartInput, members: Partial<ScanRequest>): ScanRequest {
-    const { log, filter, schemas, isInverted } = this.#query;
+  /** Adds what all scans of the search have in common. */
+  #queryOf(own: Omit<ScanQuery, 'filters'>): ScanQuery {
+    const { filter, schemas, isInverted } = this.#query;
     return {
-      v: 1,
-      source: log.source,
-      partition_id: partition,
+      ...own,
       // An inverted search delivers what the filter rejects, and a broken record must not pass for that.
       filters: [{ ...filter, ...(isInverted === true && { validate: 'all' }), id: 'search' }],
-      ...(schemas && { schemas }),
-      start,
-      max_reply_bytes: OFFSET_MAX,
-      large_records: true,
-      deadline_ms: DEADLINE_MS_MAX,
-      ...members,
+      schemas,
+      largeRecords: true,
+      budgets: { ...own.budgets, max_reply_bytes: OFFSET_MAX, deadline_ms: DEADLINE_MS_MAX },
     };
   }
 
   async #scan(
-    wanted: Pick<UnadmittedRequest, 'request' | 'log' | 'known' | 'wantsWarnings' | 'isCounted'>,
+    wanted: Pick<UnadmittedRequest, 'query' | 'fetching' | 'known' | 'wantsWarnings' | 'isCounted'>,
     signal: AbortSignal,
     adapt: (planned: PlannedScan) => PlannedScan,
   ): Promise<Frames> {
@@ -221,17 +226,6 @@ function startOf({ cursor: { resume, end }, from }: Window): StartInput {
   if (resume?.offset === from) return { continue: resume.token };
   // The log wasn't measured, so it may begin later without having lost anything.
   return from === 0 && end === Infinity ? 'first' : { offset: from };
-}
-
-/** Hides the records from `end` on, and leaves out the listed files that begin there or later. */
-export function endingAt(end: number, segments: readonly SegmentSpec[]): SegmentSpec[] {
-  return segments
-    .filter((_, at) => (segments[at - 1]?.endsBefore ?? -1) < end)
-    .map(({ lastOffset = OFFSET_MAX, ...segment }) => ({
-      ...segment,
-      lastOffset: Math.min(lastOffset, end - 1),
-      lastVisible: lastOffset,
-    }));
 }
 
 function findingsOf({ cursor, from, to }: Window, pages: readonly PlainPage[]): Finding[] {

@@ -10,7 +10,7 @@ import { ProgressLine } from '../../src/cli/search/scan-progress.js';
 import { BUDGETS, EVERYTHING } from '../../src/cli/search/responses.js';
 import { readSpans } from '../../src/cli/search/scan-spans.js';
 import { openFile } from '../../src/source/files/stored-file.js';
-import type { ScanRequest } from '../../src/wire/scan-request.js';
+import type { ScanQuery } from '../../src/scan/plan/query.js';
 import { winnow } from '../support/command.js';
 import { FUZZ_SUITE, fuzzScale, fuzzSeed } from '../support/fuzz-mode.js';
 import { startLocalEngine } from '../support/local-engine.js';
@@ -29,16 +29,17 @@ afterAll(async () => {
   rmSync(folder, { recursive: true });
 });
 
-function requestOf(faultPolicy: string, segment: object = {}): ScanRequest {
+function queryOf(faultPolicy: string, segment: object = {}): ScanQuery {
   return {
-    v: 1,
-    source: { stream: 'file', topic: 'file' },
-    partition_id: 0,
-    segments: [{ format: 'ndjson', store: 'file', path: 'lines', ...segment }],
+    place: {
+      source: { stream: 'file', topic: 'file' },
+      partition_id: 0,
+      segments: [{ format: 'ndjson', store: 'file', path: 'lines', ...segment }],
+    },
     filters: [{ id: 'filter', filter: linesFilter(faultPolicy) }],
     start: 'first',
-    ...BUDGETS,
-    max_reply_bytes: REPLY_BYTES,
+    budgets: { ...BUDGETS, max_reply_bytes: REPLY_BYTES },
+    largeRecords: true,
   };
 }
 
@@ -67,20 +68,20 @@ describe('a scan in spans', FUZZ_SUITE, () => {
       const bytes = randomLines(random, random.pick([0, 10, 150, 150]));
       writeFileSync(file, bytes);
       const segment = { sealed: random.chance(0.5), base_offset: random.pick([0, 20, 2 ** 40]) };
-      const request = {
-        ...requestOf(random.pick(['stop', 'pass', 'drop']), segment),
+      const query = {
+        ...queryOf(random.pick(['stop', 'pass', 'drop']), segment),
         ...(random.chance(0.3) ? { start: { offset: random.below(170) } } : {}),
-        ...(random.chance(0.2) ? { max_examined: 20 } : {}),
-        large_records: random.chance(0.5),
+        budgets: { ...BUDGETS, max_reply_bytes: REPLY_BYTES, ...(random.chance(0.2) && { max_examined: 20 }) },
+        largeRecords: random.chance(0.5),
       };
       const [limit, prints] = [random.chance(0.3) ? 1 + random.below(20) : EVERYTHING, random.chance(0.7)];
       const scan = {
-        request: { ...request, count: random.pick([2, 1000]) },
+        query: { ...query, budgets: { ...query.budgets, count: random.pick([2, 1000]) } },
         spans: spansOf(1 + Math.floor(bytes.length / (16 + random.below(50)))),
         threads: 1 + random.below(3),
         heldBytesMax: random.pick([1, Infinity, Infinity]),
       };
-      const wanted = await outcomeOf((sink) => readToTheEnd(engine, { request }, sink), limit, prints);
+      const wanted = await outcomeOf((sink) => readToTheEnd(engine, { query }, sink), limit, prints);
       expect(await outcomeOf((sink) => readSpans(engine, scan, sink), limit, prints), `round ${round}`).toEqual(wanted);
       troubles.add(wanted.report.trouble?.split(' ')[1]);
     }
@@ -90,13 +91,13 @@ describe('a scan in spans', FUZZ_SUITE, () => {
   it('shows an expression the true offset of each line', async () => {
     writeFileSync(file, '{"a":1}\n'.repeat(100));
     const filters = [{ id: 'filter', dialect: 'cel', filter_text: 'record.offset >= 90' }];
-    const scan = { request: { ...requestOf('stop'), filters }, spans: spansOf(20), threads: 2 };
+    const scan = { query: { ...queryOf('stop'), filters }, spans: spansOf(20), threads: 2 };
     expect((await outcomeOf((sink) => readSpans(engine, scan, sink))).report.matched).toBe(10);
   });
 
   it('leaves out lines that are appended after it began', async () => {
     writeFileSync(file, '{"a":1}\n'.repeat(100));
-    const scan = { request: requestOf('stop'), spans: spansOf(20), threads: 2 };
+    const scan = { query: queryOf('stop'), spans: spansOf(20), threads: 2 };
     appendFileSync(file, '{"a":1}\n');
     const { report } = await outcomeOf((sink) => readSpans(engine, scan, sink));
     expect(report).toMatchObject({ matched: 100, trouble: undefined });
@@ -110,7 +111,7 @@ describe('a scan in spans', FUZZ_SUITE, () => {
       renameSync(`${file}.new`, file);
       yield spans.at(-1)!;
     }
-    const scan = { request: requestOf('stop'), spans: replacing(), threads: 1 };
+    const scan = { query: queryOf('stop'), spans: replacing(), threads: 1 };
     const { report } = await outcomeOf((sink) => readSpans(engine, scan, sink));
     expect(report.trouble).toContain('replaced');
   });

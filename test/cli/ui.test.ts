@@ -48,7 +48,7 @@ it('lets a scan begin near its first line, in the file itself', async () => {
   await log.update();
   const {
     segments: [segment],
-    log: state,
+    state,
   } = log.listFrom(1999);
   expect(state).toMatchObject({ start: 0, end: 2000 });
   expect(segment!.baseOffset).toBeGreaterThan(1000);

@@ -2,7 +2,6 @@
 import { afterAll, beforeAll, beforeEach, expect, it } from 'vitest';
 import { cliAsker } from '../../src/cli/local-engine.js';
 import { PROCESS_CLOCK } from '../../src/core/clock.js';
-import { scanPage } from '../../src/run/scan-page.js';
 import type { SearchQuery } from '../../src/search/query.js';
 import type { StartInput } from '../../src/wire/scan-request.js';
 import { IggyStandIn } from '../support/iggy/stand-in.js';
@@ -33,10 +32,10 @@ function purgeAndWrite(count: number): void {
 }
 
 it('notices a purge after a scan that started at the end and read nothing', async () => {
-  const place = { v: 1, ...log, partition_id: 0 };
+  const place = { ...log, partition_id: 0 };
   const filters = [{ id: 'f', dialect: 'cel', filter_text: 'true' }];
   const scan = (start: StartInput) =>
-    scanPage(stage.runtime.runner, { request: { ...place, filters, start } }, cliAsker(PROCESS_CLOCK), signal);
+    stage.runtime.runner.readPage({ query: { place, filters, start } }, cliAsker(PROCESS_CLOCK), signal);
   const { continuation } = await scan({ offset: 2 });
   expect(await scan({ continue: continuation })).toMatchObject({ examined: 0 });
   purgeAndWrite(3);

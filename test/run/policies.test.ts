@@ -4,7 +4,6 @@
  */
 import { describe, expect, it } from 'vitest';
 import { refuse } from '../../src/core/error-codes.js';
-import type { ScanRequest } from '../../src/wire/scan-request.js';
 import { refusal, revisionOf } from '../support/catalog/fake-catalog.js';
 import { GroupReads } from '../support/group-reads.js';
 import { filterText } from '../support/scan/scan-requests.js';
@@ -303,6 +302,7 @@ describe('kept policies', () => {
 it.each(['active', 'archived', 'dropped'] as const)("a stranger can't tell that a filter is %s", async (state) => {
   const reads = new GroupReads();
   reads.catalog.save({ ...REVISION, enabled: false }, state);
-  const request = { filters: [{ id: 'f', revision: { filter_id: 7, revision: 3 } }] } as ScanRequest;
-  await expect(reads.policies.resolve(request, () => refuse('forbidden', 'not yours'))).rejects.toThrow('not yours');
+  const place = { source: { stream: 's', topic: 't' }, partition_id: 0, segments: [] };
+  const query = { place, filters: [{ revision: { filter_id: 7, revision: 3 } }] };
+  await expect(reads.policies.resolve(query, () => refuse('forbidden', 'not yours'))).rejects.toThrow('not yours');
 });

@@ -9,7 +9,7 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { PARTITION_ENTRIES_MAX } from '../../src/core/limits/read-limits.js';
 import { SEGMENTS_PER_SCAN_MAX } from '../../src/core/limits/limits.js';
 import { openPlace } from '../../src/scan/segment-place.js';
-import { partitionName, planPartition } from '../../src/scan/plan/plan-partition.js';
+import { planPartition, topicName } from '../../src/scan/plan/plan-partition.js';
 import { releaseTest } from '../support/release-test.js';
 import { encodeIggySegment } from '../support/segment/iggy-frames.js';
 import { fileNameOf } from '../../src/source/files/segment-name.js';
@@ -124,7 +124,7 @@ describe('a partition in a store', () => {
         { stream: name, topic: 't' },
         { stream: 's', topic: name },
       ]) {
-        const problem = problemFrom(() => partitionName(requestOf('first', { source })));
+        const problem = problemFrom(() => topicName(source));
         expect(problem).toMatchObject({
           code: 'invalid_request',
           field: `/source/${name === source.stream ? 'stream' : 'topic'}`,

@@ -5,7 +5,6 @@ import { areOfTwoLogs } from '../../src/core/log-identity.js';
 import { checkStoredOffset, identityAt } from '../../src/core/same-log.js';
 import type { SearchQuery } from '../../src/search/query.js';
 import { SentIdentities } from '../../src/run/groups/sent-identities.js';
-import { scanPage } from '../../src/run/scan-page.js';
 import type { StartInput } from '../../src/wire/scan-request.js';
 import { ModelPartition } from '../support/search/model-partition.js';
 import { cel, SearchStage } from '../support/search/search-stage.js';
@@ -26,9 +25,10 @@ function grow(partition: ModelPartition, count: number, bytes = 0): ModelPartiti
 
 function scan({ source }: SearchQuery['log'], start: StartInput, count = 100) {
   const filters = [{ id: 'f', ...filter }];
-  const request = { v: 1, source, broker: 'main', partition_id: 0, filters, start, count, reply: 'offsets' } as const;
+  const place = { source, broker: 'main', partition_id: 0 };
+  const query = { place, filters, start, budgets: { count }, reply: 'offsets' } as const;
   const asker = { shard: 'default', arrivedAtMs: PROCESS_CLOCK.nowMs(), requestId: 'test' };
-  return scanPage(stage.runtime.runner, { request }, asker, new AbortController().signal);
+  return stage.runtime.runner.readPage({ query }, asker, new AbortController().signal);
 }
 
 describe('a scan', () => {
@@ -180,7 +180,7 @@ describe('a stored offset', () => {
   it('without an epoch is given that of its record', async () => {
     const { topic } = stage.topic([grow(grow(new ModelPartition(), 2).elect(), 2)]).source;
     const { signal } = new AbortController();
-    const remote = stage.runtime.runner.topics.remoteOf('main');
+    const remote = stage.runtime.runner.logs.of({ broker: 'main' }).remote!;
     const opened = await remote.open({ stream: 'main', topic, isCommitted: true }, 0, signal);
     const state = await opened.stateFor([{ offset: 1, log_identity: null }], [], signal);
     expect(identityAt(state, 1)).toMatch(/\/0@1-1$/);

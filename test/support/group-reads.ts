@@ -4,6 +4,7 @@
  */
 import { problemOf, type Problem } from '../../src/core/error-codes.js';
 import { Policies, type PoliciesOptions } from '../../src/run/groups/policies.js';
+import { queryOf } from '../../src/http/scan-query.js';
 import { checked } from '../../src/wire/check.js';
 import { type ScanRequest, ScanRequestSchema } from '../../src/wire/scan-request.js';
 import { FakeCatalog } from './catalog/fake-catalog.js';
@@ -45,7 +46,7 @@ export class GroupReads {
   ): Promise<ScanResult | { readonly problem: Problem }> {
     const request = requestOf([SEGMENT], { filters: [{ id: 'f', ...entry }], reply: 'offsets', ...more });
     try {
-      const resolved = await this.policies.resolve(checked(ScanRequestSchema, request) as ScanRequest);
+      const resolved = await this.policies.resolve(queryOf(checked(ScanRequestSchema, request) as ScanRequest));
       return scan([this.runner], request, { ...options, resolved });
     } catch (thrown) {
       return { problem: problemOf(thrown) };

@@ -72,7 +72,7 @@ async function runTopics(source: string, { internal = false, json = false }: Top
   await withLocalEngine(deps, async ({ runner, clock }) => {
     const [asker, { signal }] = [cliAsker(clock), new AbortController()];
     const { stream, topic } = broker ?? {};
-    const found = await runner.topics.all(log, { stream, topic, withInternal: internal }, asker.shard, signal);
+    const found = await runner.logs.topics(log, { stream, topic, withInternal: internal }, { ...asker, signal });
     if (found.length === 0 && stream !== undefined) {
       if (topic !== undefined) await refuseMissing(runner, { ...log, source: { stream, topic } }, asker, signal);
       if (hasStream) refuseNoTopic(`in stream ${stream}`);

@@ -6,7 +6,7 @@
  */
 import { problemOf, Refusal, refuse } from '../../core/error-codes.js';
 import { openFile } from '../../source/files/stored-file.js';
-import type { ScanRequest } from '../../wire/scan-request.js';
+import type { ScanQuery } from '../../scan/plan/query.js';
 import type { ScanReport } from '../search/scan-pages.js';
 import type { SegmentArguments } from './segment-argument.js';
 import { formatOf, headOfFile } from './segment-format.js';
@@ -57,10 +57,10 @@ export async function transactionNotes(file: string, from: number, end: number):
 export async function hintsFor(
   file: string,
   options: SegmentArguments & { readonly from?: string; readonly codec?: string | undefined },
-  request: ScanRequest,
+  query: ScanQuery,
   report: ScanReport,
 ): Promise<string[]> {
-  const [segment] = request.segments ?? [];
+  const [segment] = query.place.segments ?? [];
   if (segment === undefined) return [];
   const hints = await unsealedHints(file, options, report.damagePosition);
   if (segment.format === 'ndjson' && report.matched === 0 && report.rejected <= 1 && options.codec !== 'text') {

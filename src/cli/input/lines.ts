@@ -6,7 +6,7 @@
  */
 import { refuse } from '../../core/error-codes.js';
 import { FRAME_BYTES_MAX } from '../../core/limits/limits.js';
-import type { ScanRequest } from '../../wire/scan-request.js';
+import type { SchemaInput } from '../../wire/scan-request.js';
 import type { Bytes } from './bytes.js';
 import type { Place } from './list.js';
 
@@ -16,7 +16,7 @@ const MARK_BYTES = 3;
 export type LineChunks = AsyncGenerator<LineChunk, void, void>;
 
 /** The writer schema that an input brings itself. */
-type OwnSchemas = Pick<ScanRequest, 'schemas'>;
+type OwnSchemas = { readonly schemas?: readonly SchemaInput[] };
 
 /** The start of a line in a stream. */
 export interface LinePlace {

@@ -5,15 +5,14 @@ import { basename, dirname, join, sep } from 'node:path';
 import { hasStreams, type RemoteSettings } from '../../config/remote-url.js';
 import { refuse } from '../../core/error-codes.js';
 import type { StoreLayout, StoreRoot } from '../../core/store-root.js';
-import type { Runner } from '../../run/runner.js';
+import type { PartitionPlace } from '../../scan/plan/query.js';
 import type { SearchedLog } from '../../search/ranges.js';
 import { recognisedLayout } from '../../source/files/store-layout.js';
-import type { ScanRequest } from '../../wire/scan-request.js';
+import { cliAsker, type LocalEngine } from '../local-engine.js';
 import { type BrokerArgument, brokerOf } from './broker-argument.js';
 import { troubleText } from './trouble.js';
 
-/** The request members that name the source. */
-export type Place = Pick<ScanRequest, 'source' | 'partition_id' | 'segments' | 'store' | 'broker'>;
+export type Place = PartitionPlace;
 
 export type Input = { readonly name: string } & (
   | { readonly kind: 'file'; readonly path: string; readonly store: string; readonly bytes: number }
@@ -184,11 +183,11 @@ export function logOf({ partition_id: id, ...log }: Place): SearchedLog & Pick<P
 }
 
 /** Returns a topic on a broker as one input for each partition, and any other input as it is. */
-export async function partitionsOf(runner: Runner, input: Input | TopicInput): Promise<Input[]> {
+export async function partitionsOf({ runner, clock }: LocalEngine, input: Input | TopicInput): Promise<Input[]> {
   if (input.kind !== 'topic') return [input];
   const { name, log } = input;
   try {
-    const ids = await runner.topics.list({ ...log.source, log: { broker: log.broker! } }, 'cli');
+    const ids = await runner.logs.partitions(log, cliAsker(clock));
     // Reading partition 0 of a missing topic says that it is missing.
     return (ids.length === 0 ? [0] : ids).map((id) => ({
       kind: 'partition',

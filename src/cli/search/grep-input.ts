@@ -233,7 +233,7 @@ export class InputGrep implements InputReader {
     if (status.selected > 0 || this.run.outcome.isCutShort) return;
     if (log.broker !== undefined && options.until === undefined && options.quiet !== true) {
       const held = await search.heldBack(log, this.stop.signal);
-      const advice = search.engine.runner.topics.hasStreams(log.broker) ? '' : IF_VIEW;
+      const advice = search.engine.runner.logs.hasStreams(log.broker) ? '' : IF_VIEW;
       if (held === null) refuse('unavailable', "The broker didn't say whether an open transaction hides records.");
       if (held.length > 0) await this.say(`an open transaction hides the newest records of ${partitionsText(held)}`);
       else if (counted.examined === 0 && options.since === undefined) await this.say(`there are no records.${advice}`);

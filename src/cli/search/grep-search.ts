@@ -54,10 +54,12 @@ export class Search {
     const { filter, isInverted } = this.question;
     const pages: PlainPage[] = [];
     const filters = [{ id: 'asked', ...filter }];
-    const request = { v: 1, ...BUDGETS, pages: 0, start: 'first', ...chunk.place, filters, reply: 'offsets' } as const;
+    const { schemas, ...place } = chunk.place;
+    const budgets = { ...BUDGETS, pages: 0 };
+    const query = { place, filters, schemas, reply: 'offsets', budgets, largeRecords: true } as const;
     let failure: Refusal | undefined;
     try {
-      for await (const response of responses(this.engine, { request })) {
+      for await (const response of responses(this.engine, { query })) {
         pages.push(...response.pages);
         if (response.failure !== undefined) throw response.failure;
         const stop = response.ends[0]?.stop ?? 'cancelled';

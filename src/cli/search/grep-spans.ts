@@ -7,7 +7,7 @@
 import { bufferOf } from '../../core/record/buffer-of.js';
 import { Refusal } from '../../core/error-codes.js';
 import { type PlainPage, recordsOf } from '../../scan/pages/plain-page.js';
-import type { ScanRequest } from '../../wire/scan-request.js';
+import type { ScanQuery } from '../../scan/plan/query.js';
 import type { LinePlace } from '../input/lines.js';
 import type { PlainFile } from '../input/open.js';
 import type { GrepArguments } from './grep-arguments.js';
@@ -83,18 +83,19 @@ async function pagesOf(
   gone: AbortSignal,
 ): Promise<PlainPage[] | undefined> {
   if (span.lineBytesMax > engine.replyBytesMax) return undefined;
-  const request: ScanRequest = {
-    v: 1,
-    ...BUDGETS,
-    ...SPAN_BUDGETS,
-    source: { stream: 'file', topic: 'file' },
-    partition_id: 0,
-    segments: [{ format: 'ndjson', store, path, base_offset: 1, sealed: false }],
+  const query: ScanQuery = {
+    budgets: { ...BUDGETS, ...SPAN_BUDGETS },
+    largeRecords: true,
+    place: {
+      source: { stream: 'file', topic: 'file' },
+      partition_id: 0,
+      segments: [{ format: 'ndjson', store, path, base_offset: 1, sealed: false }],
+    },
     filters: [{ id: 'asked', ...filter }],
     start: 'first',
     reply: onlyCounts ? 'count' : 'records',
   };
-  const reading = { request, span: { ...span, numbersLines: true }, ...(isInverted && { search: { isInverted } }) };
+  const reading = { query, span: { ...span, numbersLines: true }, ...(isInverted && { search: { isInverted } }) };
   try {
     const { pages, ends } = await respond(engine, reading, gone);
     return ends[0]?.stop === 'end_of_visible' ? pages : undefined;

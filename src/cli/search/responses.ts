@@ -19,7 +19,6 @@ export const BUDGETS = {
   count: 1_000,
   pages: 1_000,
   max_reply_bytes: EVERYTHING,
-  large_records: true,
   max_examined: EVERYTHING,
   max_examined_bytes: EVERYTHING,
   deadline_ms: 60_000,
@@ -31,7 +30,7 @@ const GOES_ON: readonly string[] = ['filled', 'budget', 'deadline'];
 /** The stops that are no trouble: the end of one response, or of what was asked for. */
 export const NORMAL_STOPS: readonly string[] = [...GOES_ON, 'end_of_visible', 'until'];
 
-export interface Reading extends Pick<RunRequest, 'request' | 'span' | 'search'> {
+export interface Reading extends Pick<RunRequest, 'query' | 'span' | 'search'> {
   /** Gets the frames as they come, in place of the response's `pages`. */
   readonly sink?: LiveSink;
 }
@@ -53,12 +52,12 @@ export interface ScanResponse {
 
 /** Yields responses until the first filter stops for good. Throws the refusal of a request. */
 export async function* responses(engine: LocalEngine, reading: Reading): AsyncGenerator<ScanResponse, void, void> {
-  const { request, sink } = reading;
-  let { filters } = request;
+  const { query, sink } = reading;
+  let { filters } = query;
   for (;;) {
     if (sink?.left === 0) return;
-    const budgets = sink && budgetsFor(sink.left);
-    const response = await inTurn(() => respond(engine, { ...reading, request: { ...request, filters, ...budgets } }));
+    const budgets = { ...query.budgets, ...(sink && budgetsFor(sink.left)) };
+    const response = await inTurn(() => respond(engine, { ...reading, query: { ...query, filters, budgets } }));
     yield response;
     const { ends } = response;
     if (!GOES_ON.includes(ends[0]?.stop ?? 'cancelled')) return;
@@ -100,6 +99,6 @@ export async function respond(
     drained: async () => sink?.drained?.(),
   };
   const wantsWholePages = sink?.wantsWholePages ?? true;
-  await runner.run({ ...reading, wantsWholePages, encoding: 'plain', framed: true }, cliAsker(clock), events, gone);
+  await runner.read({ ...reading, wantsWholePages }, cliAsker(clock), events, gone);
   return response;
 }

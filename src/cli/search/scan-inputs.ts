@@ -1,5 +1,5 @@
 /** Runs `winnow scan` over the inputs of `winnow grep`: several files, folders, pipes and compressed files. */
-import type { ScanRequest } from '../../wire/scan-request.js';
+import type { ScanQuery } from '../../scan/plan/query.js';
 import { type CommandOutput, EXIT_TROUBLE } from '../command-output.js';
 import { localAdviser } from '../faults.js';
 import type { FilterArguments, GivenFilter } from '../filter-options.js';
@@ -25,7 +25,7 @@ export interface InputsScan {
   readonly filter: GivenFilter;
   /** The most records of all inputs together. */
   readonly limit: number;
-  readonly requestAt: (place: Place) => ScanRequest;
+  readonly queryAt: (place: Place) => ScanQuery;
 }
 
 /** Each input has its own offsets and summary. Returns the exit code. */
@@ -35,13 +35,13 @@ export async function scanInputs(files: readonly string[], scan: InputsScan, out
   const { inputs, stores, brokers, namesInputs } = new InputList(files);
   return withLocalEngine({ stores, brokers, ...deps }, async (engine) => {
     // A scan of nothing refuses a bad filter at once, even if no input has a record.
-    const nothing = scan.requestAt({ source: { stream: 'file', topic: 'file' }, partition_id: 0, segments: [] });
-    await respond(engine, { request: nothing });
+    const nothing = scan.queryAt({ source: { stream: 'file', topic: 'file' }, partition_id: 0, segments: [] });
+    await respond(engine, { query: nothing });
     await warnOf(engine, filter, topicOf(inputs.map(({ name }) => name)), output);
     const payloads = await Payloads.of(engine, filter, deps.schemas);
     let left = limit;
     let hasTrouble = false;
-    const parts = await Promise.all(inputs.map((input) => partitionsOf(engine.runner, input)));
+    const parts = await Promise.all(inputs.map((input) => partitionsOf(engine, input)));
     for (const input of parts.flat()) {
       if (left === 0) break;
       const name = namesInputs || inputs[0]!.kind === 'topic' ? input.name : undefined;
@@ -66,7 +66,7 @@ export async function scanInputs(files: readonly string[], scan: InputsScan, out
 async function scanInput(
   engine: LocalEngine,
   input: Input,
-  { options, requestAt }: InputsScan,
+  { options, queryAt }: InputsScan,
   sink: PageSink,
 ): Promise<string[]> {
   const hints: string[] = [];
@@ -74,7 +74,7 @@ async function scanInput(
     keepsLines: true,
     async lines(chunks) {
       for await (const chunk of chunks) {
-        await readToTheEnd(engine, { request: requestAt(chunk.place) }, sink);
+        await readToTheEnd(engine, { query: queryAt(chunk.place) }, sink);
         const offset = sink.last?.fault?.offset;
         if (offset !== undefined) {
           const line = chunk.lines[offset - chunk.firstOffset];
@@ -87,9 +87,9 @@ async function scanInput(
       }
     },
     async log(place, { file }) {
-      const request = requestAt(place);
-      await readToTheEnd(engine, { request }, sink);
-      if (file !== undefined) hints.push(...(await hintsFor(file, options, request, sink.report)));
+      const query = queryAt(place);
+      await readToTheEnd(engine, { query }, sink);
+      if (file !== undefined) hints.push(...(await hintsFor(file, options, query, sink.report)));
     },
   };
   const stop = new AbortController();

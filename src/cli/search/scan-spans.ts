@@ -11,7 +11,7 @@ import { Refusal } from '../../core/error-codes.js';
 import { HELD_PAGES_BYTES_MAX } from './span-limits.js';
 import { EXPRESSION_DIALECT } from '../filter-options.js';
 import type { PlainPage } from '../../scan/pages/plain-page.js';
-import type { ScanRequest } from '../../wire/scan-request.js';
+import type { QueryFilter, ScanQuery } from '../../scan/plan/query.js';
 import type { LineSpan } from './line-spans.js';
 import type { LocalEngine } from '../local-engine.js';
 import { type PageSink, readToTheEnd } from './scan-pages.js';
@@ -19,7 +19,7 @@ import { EVERYTHING, type LiveSink, type Reading, respond } from './responses.js
 
 export interface SpanScan {
   /** A request for one whole file, starting at its first line or at an offset. */
-  readonly request: ScanRequest;
+  readonly query: ScanQuery;
   readonly spans: Iterator<LineSpan, void>;
   readonly threads: number;
   /** Defaults to HELD_PAGES_BYTES_MAX. */
@@ -28,20 +28,20 @@ export interface SpanScan {
 
 /** Does what `readToTheEnd` does for the whole file. */
 export async function readSpans(engine: LocalEngine, scan: SpanScan, sink: PageSink): Promise<void> {
-  const { request, spans, threads, heldBytesMax = HELD_PAGES_BYTES_MAX } = scan;
-  const from = typeof request.start === 'object' && 'offset' in request.start ? Number(request.start.offset) : 0;
+  const { query, spans, threads, heldBytesMax = HELD_PAGES_BYTES_MAX } = scan;
+  const from = typeof query.start === 'object' && 'offset' in query.start ? Number(query.start.offset) : 0;
   const readingOf = (span: LineSpan, firstOffset: number, offset: number): Reading => {
     // A count needs no records. But a line that is too long for a reply stops a count too, so it must be asked for.
     const reply = sink.onlyCounts && span.lineBytesMax <= engine.replyBytesMax ? 'count' : 'records';
-    const segments = [{ ...request.segments![0]!, base_offset: firstOffset }];
-    return { span, request: { ...request, segments, reply, start: { offset } } };
+    const segments = [{ ...query.place.segments![0]!, base_offset: firstOffset }];
+    return { span, query: { ...query, place: { ...query.place, segments }, reply, start: { offset } } };
   };
   const queue: { readonly span: LineSpan; readonly ahead: HeldPages | undefined }[] = [];
-  let firstOffset = Number(request.segments![0]!.base_offset ?? 0);
+  let firstOffset = Number(query.place.segments![0]!.base_offset ?? 0);
   try {
     while (sink.left > 0) {
       // Lines before `--from` must not be judged. After it, one span more than threads keeps all of them busy.
-      const readsAhead = firstOffset >= from && !mayReadOffsets(request.filters);
+      const readsAhead = firstOffset >= from && !mayReadOffsets(query.filters);
       while (queue.length <= (readsAhead ? threads : 0)) {
         const { done, value: span } = spans.next();
         if (done === true) break;
@@ -67,7 +67,7 @@ export async function readSpans(engine: LocalEngine, scan: SpanScan, sink: PageS
  * True if a filter might read `record.offset`, which is not known ahead. Filters are only compiled in workers, so this
  * looks for the name `record`, which CEL can write in no other way.
  */
-export function mayReadOffsets(filters: readonly Omit<ScanRequest['filters'][number], 'id'>[]): boolean {
+export function mayReadOffsets(filters: readonly QueryFilter[]): boolean {
   return filters.some(
     ({ dialect, filter, filter_text: text = JSON.stringify(filter) }) =>
       dialect === EXPRESSION_DIALECT && /record\b/.test(text),

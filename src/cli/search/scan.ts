@@ -12,7 +12,7 @@ import { OFFSET_MAX } from '../../core/limits/limits.js';
 import { BYTES_PER_THREAD, SCAN_THREADS_MAX } from './span-limits.js';
 import { usableProcessors } from '../../pool/processors.js';
 import { openFile } from '../../source/files/stored-file.js';
-import type { ScanRequest } from '../../wire/scan-request.js';
+import type { ScanQuery } from '../../scan/plan/query.js';
 import { type BrokerArgument, brokerOf } from '../input/broker-argument.js';
 import { type CommandOutput, countOf, EXIT_TROUBLE, guarded, STANDARD_OUTPUT } from '../command-output.js';
 import { hintsFor, rethrowWithHints } from '../input/file-hints.js';
@@ -101,14 +101,10 @@ export async function runScanCommand(
   const threads = threadsOf(options.threads);
   if (files.length > 1 || !isOneLog(file)) {
     const { scanInputs } = await import('./scan-inputs.js');
-    return scanInputs(
-      files,
-      { options, filter, limit, requestAt: (place) => requestFor(place, options, filter) },
-      output,
-    );
+    return scanInputs(files, { options, filter, limit, queryAt: (place) => queryFor(place, options, filter) }, output);
   }
   const broker = brokerOf(file);
-  const request = requestFor(broker ? partitionRequest(broker) : fileRequest(file, options), options, filter);
+  const query = queryFor(broker ? partitionPlace(broker) : filePlace(file, options), options, filter);
   const printer: RecordPrinter = options.json === true ? new NdjsonPrinter(output) : new TablePrinter(output);
   const progress = new ProgressLine(process.stderr);
   const sources = broker === undefined ? { stores: storeOf(file) } : { brokers: broker.brokers };
@@ -120,14 +116,14 @@ export async function runScanCommand(
     payloads = await (await import('./payloads.js')).Payloads.of(engine, filter, deps.schemas);
     return new PageSink(limit, printer, progress, payloads);
   };
-  const { report } = await read(file, request, deps, threads, begin).catch((thrown: unknown) =>
+  const { report } = await read(file, query, deps, threads, begin).catch((thrown: unknown) =>
     broker === undefined ? rethrowWithHints(thrown, file, options) : Promise.reject(thrown),
   );
   progress.clear();
   report.trouble ??= payloads?.trouble;
   if (options.count === true) output.out(String(report.matched + report.unevaluated));
   for (const line of report.summaryLines(localAdviser(filter, deps))) output.error(line);
-  for (const line of await hintsFor(file, options, request, report)) output.error(line);
+  for (const line of await hintsFor(file, options, query, report)) output.error(line);
   if (report.trouble !== undefined) return EXIT_TROUBLE;
   return report.matched + report.unevaluated > 0 ? EXIT_MATCHED : EXIT_NONE;
 }
@@ -139,23 +135,28 @@ function isOneLog(file: string): boolean {
   return !existsSync(file) || (statSync(file).isFile() && wrappingOf(headOfFile(file)) === undefined);
 }
 
-function partitionRequest({ broker, stream, topic, partition }: BrokerArgument): Place {
+function partitionPlace({ broker, stream, topic, partition }: BrokerArgument): Place {
   return { broker, source: { stream: stream!, topic: topic! }, partition_id: partition! };
 }
 
-function fileRequest(file: string, options: ScanArguments): Place {
+function filePlace(file: string, options: ScanArguments): Place {
   const { segment, partitionId } = segmentOf(file, options);
   return { source: { stream: 'file', topic: 'file' }, partition_id: partitionId, segments: [segment] };
 }
 
-function requestFor(place: Place, options: ScanArguments, filter: GivenFilter): ScanRequest {
+function queryFor(
+  { schemas, ...place }: Place & Pick<ScanQuery, 'schemas'>,
+  options: ScanArguments,
+  filter: GivenFilter,
+): ScanQuery {
   return {
-    v: 1,
-    ...place,
+    place,
+    schemas,
     filters: [{ id: 'filter', ...filter }],
     start: options.from === undefined ? 'first' : { offset: countOf(options.from, '--from') },
-    ...untilOf(options),
-    ...BUDGETS,
+    untilUs: untilOf(options),
+    budgets: BUDGETS,
+    largeRecords: true,
   };
 }
 
@@ -172,7 +173,7 @@ function threadsOf(option: string | undefined): number {
 /** Runs the scan on a local engine, into the sink that `begin` makes. A file of lines is read in spans, on up to `threadsMax` threads. */
 async function read(
   file: string,
-  request: ScanRequest,
+  query: ScanQuery,
   deps: LocalDeps,
   threadsMax: number,
   begin: (engine: CompilingEngine) => Promise<PageSink>,
@@ -187,8 +188,8 @@ async function read(
       await fill(engine, sink);
       return sink;
     });
-  const readWhole = (): Promise<PageSink> => readOn(1, (engine, sink) => readToTheEnd(engine, { request }, sink));
-  const [segment] = request.segments ?? [];
+  const readWhole = (): Promise<PageSink> => readOn(1, (engine, sink) => readToTheEnd(engine, { query }, sink));
+  const [segment] = query.place.segments ?? [];
   if (segment?.format !== 'ndjson') return readWhole();
   const source = openFile(file);
   try {
@@ -196,7 +197,7 @@ async function read(
     if (source.length > OFFSET_MAX - Number(segment.base_offset ?? 0)) return await readWhole();
     const threads = Math.min(threadsMax, 1 + Math.floor(source.length / BYTES_PER_THREAD));
     return await readOn(threads, (engine, sink) =>
-      readSpans(engine, { request, spans: lineSpans(source), threads }, sink),
+      readSpans(engine, { query, spans: lineSpans(source), threads }, sink),
     );
   } finally {
     source.close();

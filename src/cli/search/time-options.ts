@@ -2,7 +2,6 @@
 import { type Command, Option } from 'commander';
 import { refuse } from '../../core/error-codes.js';
 import { Instant, parseRfc3339 } from '../../filter/coerce-instant.js';
-import type { ScanRequest } from '../../wire/scan-request.js';
 import { addOptions } from '../help.js';
 
 export interface UntilArgument {
@@ -17,9 +16,9 @@ export function untilOption(command: Command): Command {
   ]);
 }
 
-/** Returns the request's member. */
-export function untilOf({ until }: UntilArgument): Pick<ScanRequest, 'until'> {
-  return until === undefined ? {} : { until: { timestamp: String(microsOf(until, '--until')) } };
+/** Returns microseconds as decimal text. */
+export function untilOf({ until }: UntilArgument): string | undefined {
+  return until === undefined ? undefined : String(microsOf(until, '--until'));
 }
 
 /**

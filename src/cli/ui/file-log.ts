@@ -13,8 +13,7 @@ import { setImmediate, setTimeout } from 'node:timers/promises';
 import { bytesDigest } from '../../core/digest.js';
 import { refuse } from '../../core/error-codes.js';
 import { DEADLINE_MS_MAX } from '../../core/limits/limits.js';
-import type { ListedInput } from '../../run/input-topics.js';
-import { planSegments } from '../../scan/plan/plan.js';
+import { type PlannedPartition, planSegments } from '../../scan/plan/plan-segments.js';
 import type { SegmentSpec } from '../../scan/plan/spec.js';
 import { openFile } from '../../source/files/stored-file.js';
 import type { SchemaInput } from '../../wire/scan-request.js';
@@ -102,7 +101,7 @@ export class FileLog implements InputReader {
   }
 
   /** Returns what a scan needs that begins at offset `from`. */
-  listFrom(from: number): ListedInput {
+  listFrom(from: number): PlannedPartition {
     if (this.segment !== undefined)
       return { segments: planSegments(this.segment.segments!).segments.map((one) => ({ ...one, isListed: true })) };
     const { pieces, logId } = this;
@@ -114,7 +113,7 @@ export class FileLog implements InputReader {
     });
     return {
       segments,
-      log: { start: pieces[0]?.marks[0]!.baseOffset, end: pieces.at(-1)?.endsBefore ?? 0, topicId: logId },
+      state: { start: pieces[0]?.marks[0]!.baseOffset, end: pieces.at(-1)?.endsBefore ?? 0, topicId: logId },
     };
   }
 

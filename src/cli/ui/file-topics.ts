@@ -6,11 +6,12 @@
  */
 import { refuse } from '../../core/error-codes.js';
 import { SCHEMA_ID_MAX } from '../../core/record/header-value.js';
-import type { InputTopics, ListedInput, WantedPartition } from '../../run/input-topics.js';
+import type { Log, LogCall, OpenPartition, WantedPartition } from '../../run/logs/log.js';
+import type { CommandInputs } from '../../run/runner.js';
 import { wantedRecords } from '../../scan/list-partition.js';
 import { SOURCE_NAME_BYTES_MAX } from '../../scan/plan/plan.js';
 import type { SearchedLog } from '../../search/ranges.js';
-import type { FoundTopic, ListedPartition, TopicName } from '../../source/files/listed-partition.js';
+import type { FoundTopic, TopicName } from '../../source/files/listed-partition.js';
 import type { SchemaInput } from '../../wire/scan-request.js';
 import { type Input, logOf, type TopicInput } from '../input/list.js';
 import { FileLog, FILES, type Surroundings } from './file-log.js';
@@ -18,7 +19,7 @@ import { FileLog, FILES, type Surroundings } from './file-log.js';
 /** The schemas of Avro files that go with a tested record, which doesn't say where it is from. Each is compiled. */
 const TESTED_SCHEMAS_MAX = 16;
 
-export class FileTopics implements InputTopics {
+export class FileTopics implements CommandInputs {
   private readonly topics = new Map<string, FileLog | SearchedLog>();
   /** Those of the Avro files, by their text. The one that was used last is last. */
   private readonly ownSchemas = new Map<string | undefined, SchemaInput>();
@@ -42,33 +43,40 @@ export class FileTopics implements InputTopics {
     return Array.from(this.topics, ([topic, log]) => ({ stream: FILES, topic, ids: idsOf(log) }));
   }
 
-  async partitionIds(name: TopicName): Promise<readonly number[]> {
-    return idsOf(await this.updated(name));
-  }
-
-  async list(
-    wanted: WantedPartition,
-    inStore: (wanted: WantedPartition) => Promise<ListedPartition>,
-  ): Promise<ListedInput | ListedPartition> {
-    const { topic, partition } = wanted.partition;
-    const log = await this.updated(wanted.partition);
-    if (log instanceof FileLog && !log.isWhole) return this.list(wanted, inStore);
-    if (!idsOf(log).includes(partition)) refuse('not_found', `${topic} has no partition ${partition}.`);
-    if (!(log instanceof FileLog))
-      return inStore({ ...wanted, store: log.store!, grants: undefined, partition: { ...log.source, partition } });
-    if (log.trouble !== undefined && partition === idsOf(log).at(-1))
-      refuse('source_corrupt', `${topic}: ${log.trouble}`, { field: '/store' });
-    const { offset = Infinity, timestamp } = wantedRecords(wanted, this.continuationKeys);
-    if (timestamp !== undefined && log.segment === undefined)
-      refuse('invalid_request', `The records of ${topic} have no times. Test a field of the payload instead.`);
-    return log.listFrom(offset);
-  }
+  readonly asLog = (storeOf: (name: string) => Log): Log => ({
+    title: `Store ${FILES}`,
+    topics: async () => this.all(),
+    partitions: async (topic) => idsOf(await this.updated(topic)),
+    open: (wanted, call) => this.open(wanted, call, storeOf),
+    schemasOf: (topic) => this.schemasOf(topic),
+  });
 
   recentSchemas(): SchemaInput[] {
     return [...this.ownSchemas.values()].slice(-TESTED_SCHEMAS_MAX);
   }
 
-  async schemasOf(name: TopicName): Promise<SchemaInput[]> {
+  private async open(wanted: WantedPartition, call: LogCall, storeOf: (name: string) => Log): Promise<OpenPartition> {
+    const { place, starts, stored } = wanted;
+    const { source, partition_id: partition, isolation = 'committed' } = place;
+    const { topic } = source;
+    const log = await this.updated(source);
+    if (log instanceof FileLog && !log.isWhole) return this.open(wanted, call, storeOf);
+    if (!idsOf(log).includes(partition)) refuse('not_found', `${topic} has no partition ${partition}.`);
+    if (!(log instanceof FileLog)) {
+      // The user has named this folder, so the key's grants don't limit where its links may lead.
+      const inFolder = { ...wanted, place: { ...place, source: log.source } };
+      return storeOf(log.store!).open(inFolder, { ...call, rights: undefined });
+    }
+    if (log.trouble !== undefined && partition === idsOf(log).at(-1))
+      refuse('source_corrupt', `${topic}: ${log.trouble}`, { field: '/store' });
+    const { offset = Infinity, timestamp } = wantedRecords({ starts, stored, isolation }, this.continuationKeys);
+    if (timestamp !== undefined && log.segment === undefined)
+      refuse('invalid_request', `The records of ${topic} have no times. Test a field of the payload instead.`);
+    return log.listFrom(offset);
+  }
+
+  /** Returns none for an unknown topic. */
+  private async schemasOf(name: TopicName): Promise<SchemaInput[]> {
     const { ownSchemas } = this;
     const log = name.stream === FILES && this.topics.has(name.topic) && (await this.updated(name));
     if (!(log instanceof FileLog) || log.schema === undefined) return [];

@@ -76,9 +76,9 @@ export function scanAccess({ caller, permit, listenersBroker }: Asking, request:
   return (): boolean => isAllowed(check);
 }
 
-/** True if the caller couldn't run this scan with a filter of its own. It must then get no more than its groups select. */
-export function isRestricted(asking: Asking, request: WantedScan): boolean {
-  return !isAllowed(() => scanAccess(asking, { ...request, filters: [{}] }));
+/** True if the caller couldn't scan this partition with a filter of its own. It must then get no more than its groups select. */
+export function isRestricted(asking: Asking, place: Omit<WantedScan, 'filters'>): boolean {
+  return !isAllowed(() => scanAccess(asking, { ...place, filters: [{}] }));
 }
 
 /**

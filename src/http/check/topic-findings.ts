@@ -7,7 +7,7 @@ import { readableBrokers } from '../../config/load.js';
 import { asRefusal, Refusal } from '../../core/error-codes.js';
 import { isCompacted } from '../../kafka/client/cleanup-policy.js';
 import { Cluster } from '../../kafka/client/cluster.js';
-import type { FoundTopic } from '../../run/topic-partitions.js';
+import type { FoundTopic } from '../../run/logs/logs.js';
 import { refuseMissing } from '../../search/ranges.js';
 import type { Finding } from '../../wire/filter-request.js';
 import type { Call } from '../route.js';
@@ -26,12 +26,12 @@ export async function findLog(call: Call, source: TopicName, place?: LogPlace): 
   const { config, runner, trace } = call;
   const { stream, topic } = source;
   const brokers = Object.keys(readableBrokers(config));
-  const possible = brokers.filter((name) => name === stream || runner().topics.hasStreams(name));
+  const possible = brokers.filter((name) => name === stream || runner().logs.hasStreams(name));
   const logs: LogPlace[] = place
     ? [place]
     : [...possible.map((broker) => ({ broker })), ...Object.keys(config.stores).map((store) => ({ store }))];
   const list = (log: LogPlace, wanted: Partial<TopicName>): Promise<FoundTopic[]> =>
-    runner().topics.all(log, { ...wanted, grants: trace.rights?.stores }, trace.shard, trace.gone);
+    runner().logs.topics(log, wanted, { ...trace, signal: trace.gone });
   let failure: Refusal | undefined;
   for (const log of logs) {
     const found = await list(log, source).catch(asRefusal);
@@ -57,10 +57,10 @@ export async function findLog(call: Call, source: TopicName, place?: LogPlace): 
 
 /** Returns a finding if the topic is a view's empty one. The broker also knows those that the catalog has lost. */
 export async function viewFinding(call: Call, log: FoundLog): Promise<Finding | undefined> {
-  if (!('broker' in log)) return undefined;
+  const { remote } = call.runner().logs.of(log);
+  if (remote === undefined) return undefined;
   const { stream, topic } = log.source;
   const isListed = (await call.catalog().views(stream)).some(({ name }) => name === topic);
-  const remote = call.runner().topics.remoteOf(log.broker, stream);
   // If the broker fails, the checks of the records say so.
   const isView = isListed || (await remote.isViewTopic?.(topic, false, call.trace.gone).catch(asRefusal));
   if (isView !== true) return undefined;
@@ -71,7 +71,7 @@ export async function viewFinding(call: Call, log: FoundLog): Promise<Finding | 
 
 /** For a filter that reads more than the key. Only Kafka's brokers can say whether they compact a topic. */
 export async function compactionFindings({ runner, trace }: Call, log: FoundLog): Promise<Finding[]> {
-  const remote = 'broker' in log ? runner().topics.remoteOf(log.broker) : undefined;
+  const { remote } = runner().logs.of(log);
   const { topic } = log.source;
   const answer = remote instanceof Cluster && (await isCompacted(remote, topic, trace.gone).catch(asRefusal));
   if (answer instanceof Refusal)

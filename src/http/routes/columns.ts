@@ -7,6 +7,7 @@ import {
 } from '../../wire/column-index.js';
 import { scanAccess } from '../../core/access/scan-access.js';
 import { route, type Resource } from '../route.js';
+import { queryOf } from '../scan-query.js';
 import { SCAN_EXAMPLE } from './openapi-examples.js';
 
 const { v, source, partition_id, filters } = SCAN_EXAMPLE;
@@ -46,10 +47,10 @@ export const COLUMNS: Resource = {
       handle: ({ body: { from_path: fromPath, ...request }, trace, runner, index }) =>
         runner().withPrepared(
           {
-            request,
+            mayRead: scanAccess(trace, request),
+            query: queryOf(request),
             encoding: 'json',
             framed: true,
-            mayRead: scanAccess(trace, request),
             checkOwner: (owner) => trace.permit(['filter:read'], owner),
           },
           trace,

@@ -310,7 +310,7 @@ async function listGroups(
     gone,
     groupMsMax: STATUS_LIST_MS,
     isEstimating: flagOf('estimate', query.estimate ?? 'true'),
-    checkAccess: (scan) => scanAccess(trace, scan),
+    checkAccess: (place, group) => scanAccess(trace, { ...place, filters: [{ group }] }),
   });
   await groupMonitor?.saved();
   const isOne = query.stream !== undefined && query.topic !== undefined && query.group !== undefined;

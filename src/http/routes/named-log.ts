@@ -44,5 +44,5 @@ export async function namedOrLast({ group, catalog, groupMonitor, runner }: Grou
   await groupMonitor?.saved();
   const place = (await catalog().progress.of(group))?.place;
   const broker = typeof place === 'object' && 'broker' in place ? place.broker : undefined;
-  return broker !== undefined && runner().topics.hasStreams(broker) ? { broker } : named;
+  return broker !== undefined && runner().logs.hasStreams(broker) ? { broker } : named;
 }

@@ -8,7 +8,6 @@ import { Refusal, refuse } from '../../core/error-codes.js';
 import { LEASE_MS_DEFAULT, SHARED_PARTITIONS_MAX } from '../../core/limits/catalog-limits.js';
 import { locateOffset } from '../../run/groups/locate-offset.js';
 import { skipRecord } from '../../run/groups/skip-record.js';
-import { scanPage } from '../../run/scan-page.js';
 import * as wire from '../../wire/groups.js';
 import { AssignmentSchema, HeartbeatRequestSchema, LeaveReplySchema, LeaveRequestSchema } from '../../wire/members.js';
 import { scanAccess } from '../../core/access/scan-access.js';
@@ -103,11 +102,11 @@ export const OFFSETS: Resource = {
       handle: async (call) => {
         const { group, body, trace, runner, config, catalog } = call;
         const { member, sequence, held, lease_ms = LEASE_MS_DEFAULT, generation = '' } = body;
-        const { topics } = runner();
+        const { logs } = runner();
         await checkNamedLog(call, body);
-        const topic = { ...group, log: logOf(body, group.stream, config), grants: trace.rights?.stores };
+        const topic = { source: group, ...logOf(body, group.stream, config) };
         // A slow broker or busy workers must not cost a lease, so only a member with no partitions waits here.
-        const partitions = held.length === 0 ? await topics.list(topic, trace.shard) : topics.known(topic, trace.shard);
+        const partitions = held.length === 0 ? await logs.partitions(topic, trace) : logs.knownPartitions(topic, trace);
         if (partitions !== undefined && partitions.length > SHARED_PARTITIONS_MAX) {
           refuse('too_large', `Members can share at most ${SHARED_PARTITIONS_MAX} partitions. Assign them by hand.`, {
             limit: SHARED_PARTITIONS_MAX,
@@ -153,10 +152,10 @@ export const OFFSETS: Resource = {
           skipRecord(
             catalog(),
             { group, partitionId: partition_id, offset, isolation, log: () => logOf(named, group.stream, config) },
-            (scan) => {
+            (query) => {
               // The answer tells which record matches next, so the caller must be allowed to read the partition.
-              scanAccess(trace, scan);
-              return scanPage(runner(), { request: scan }, trace, trace.gone);
+              scanAccess(trace, { ...query.place, filters: query.filters });
+              return runner().readPage({ query }, trace, trace.gone);
             },
             permitOf(call),
           );

@@ -27,6 +27,7 @@ import { scanAccess } from '../../core/access/scan-access.js';
 import { cutWhenNotTaken, PageSink, ScanStream } from '../frame-stream.js';
 import { faultPlace } from '../log.js';
 import { route, type Call, type Resource } from '../route.js';
+import { queryOf, waitOf } from '../scan-query.js';
 import { DELETIONS, OTHER_LANGUAGES, RECORD, REQUEST_ID, SATELLITES_POLICY, SCAN_EXAMPLE } from './openapi-examples.js';
 import { SEARCH } from './search.js';
 
@@ -142,11 +143,12 @@ async function prepare(
   const isSinglePage = body.filters.length === 1 && Number(body.pages ?? PAGES_DEFAULT) === 1;
   const form = scanReplyForm(accept, isSinglePage) ?? refuseAccept(accept);
   const { encoding, framed } = form;
+  const query = queryOf(body);
   const run: RunRequest = {
     slot: held.slot,
     rights: trace.rights,
     baseOfView: trace.baseOfView,
-    request: body,
+    query,
     requestId: trace.requestId,
     encoding,
     framed,
@@ -156,14 +158,12 @@ async function prepare(
     checkOwner: (owner) => trace.permit(['filter:read'], owner),
   };
   try {
-    if (body.wait_ms !== undefined || body.wait_for !== undefined) {
-      const bodyBytes = Number(request.headers['content-length'] ?? config.http.json_body_max);
-      held.slot = await runner().waits.wait(run, bodyBytes, trace.gone);
-    }
+    const wait = waitOf(body, Number(request.headers['content-length'] ?? config.http.json_body_max));
+    if (wait !== undefined) held.slot = await runner().waits.wait(run, wait, trace.gone);
     const prepared = await runner().prepare({ ...run, slot: held.slot }, trace.gone);
-    return { form, prepared: groupMonitor?.monitored(body, prepared, trace.rights) ?? prepared };
+    return { form, prepared: groupMonitor?.monitored(query, prepared, trace.rights) ?? prepared };
   } catch (thrown) {
-    groupMonitor?.refused(body, thrown, trace.rights);
+    groupMonitor?.refused(query, thrown, trace.rights);
     throw thrown;
   }
 }

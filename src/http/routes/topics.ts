@@ -4,7 +4,7 @@ import { isGranted } from '../../core/access/grant-pattern.js';
 import { type Config, readableBrokers } from '../../config/load.js';
 import { isAllowed, refuse } from '../../core/error-codes.js';
 import { STATUS_LIST_MS } from '../../core/limits/status-limits.js';
-import { pathOf } from '../../run/topic-partitions.js';
+import { pathOf } from '../../run/logs/logs.js';
 import { entryOf, measureTopics } from '../../search/topics.js';
 import { FieldsReplySchema, FieldsRequestSchema } from '../../wire/browse/fields.js';
 import type { Source, SourceList, TopicEntry, TopicList } from '../../wire/browse/topics.js';
@@ -115,8 +115,8 @@ async function topicPage({ config, trace, clock, runner }: Call, query: Query<st
     sourcesOf(config, trace.caller).find((one) => one.name === source && one.kind === (kind ?? one.kind)) ??
     refuse('not_found', `There is no source ${JSON.stringify(source)} that you may read. GET /v1/sources lists them.`);
   const log = found.kind === 'broker' ? { broker: source } : { store: source };
-  const asked = { stream, topic, withInternal: internal === 'true', grants: trace.rights?.stores };
-  const all = await runner().topics.all(log, asked, trace.shard, trace.gone);
+  const asked = { stream, topic, withInternal: internal === 'true' };
+  const all = await runner().logs.topics(log, asked, { ...trace, signal: trace.gone });
   const left = all.filter(
     (one) => pathOf(one) > after && isAllowed(() => topicAccess(trace, { ...log, source: one, partitions: one.ids })),
   );

@@ -24,7 +24,7 @@ type Asking = Pick<Call, 'runner' | 'trace'>;
 export function validated({ runner, trace }: Asking, filter: ValidateRequest, source: Source): Promise<ValidateReply> {
   const { stream = '', topic, group } = source;
   if (topic === undefined) return runner().validate(filter, trace.shard, trace.arrivedAtMs, trace.gone);
-  const mayRead = mayReadTopic(trace.caller, { stream, topic, group }, (name) => runner().topics.hasStreams(name));
+  const mayRead = mayReadTopic(trace.caller, { stream, topic, group }, (name) => runner().logs.hasStreams(name));
   return runner().validate({ ...filter, topic }, trace.shard, trace.arrivedAtMs, trace.gone, mayRead);
 }
 

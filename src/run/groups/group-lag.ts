@@ -7,31 +7,33 @@
 import type { FaultState, LogPlace, Progress, StoredOffset } from '../../catalog/catalog.js';
 import type { ViewObject } from '../../catalog/views/view.js';
 import type { Clock } from '../../core/clock.js';
-import { Refusal, refuse } from '../../core/error-codes.js';
+import { refuse } from '../../core/error-codes.js';
 import { SAMPLE_BYTES, SAMPLE_RECORDS, SAMPLE_SCANS_MAX } from '../../core/limits/status-limits.js';
-import { checkStoredOffset, type LogState } from '../../core/same-log.js';
+import { checkStoredOffset } from '../../core/same-log.js';
 import type { Cluster } from '../../kafka/client/cluster.js';
 import type { Commits } from '../../kafka/client/questions.js';
 import { KafkaOffsetLookup, type TopicReaders } from '../../kafka/client/offset-lookup.js';
 import type { FetchMetrics } from '../../metrics/fetch-metrics.js';
 import type { ResolvedEntry } from '../../scan/plan/plan-resolved.js';
+import {
+  EVERY_RECORD,
+  NO_GROUP,
+  type PartitionPlace,
+  type QueryFilter,
+  type ScanQuery,
+} from '../../scan/plan/query.js';
 import type { Range } from '../../source/remote/remote-log.js';
 import type { GroupStatus, Membership, ViewFigures, ViewReader } from '../../wire/group-status.js';
 import type { PlainPage } from '../../scan/pages/plain-page.js';
-import type { ScanRequest } from '../../wire/scan-request.js';
-import { remoteTopicOf } from '../broker-log.js';
-import type { Rights } from '../run-request.js';
+import type { Asker, Rights } from '../run-request.js';
 import type { Runner } from '../runner.js';
-import { scanPage } from '../scan-page.js';
-import { NO_GROUP, type Probe, storedRange, UNFILTERED } from '../stored-range.js';
 import type { GroupTallies } from './group-tallies.js';
 import { committedFigures, type Figures, membershipOf, problemFor, totalsOf } from './kafka-lag.js';
 import { knownRanges, type KnownRanges } from './known-ranges.js';
+import { SharedRanges } from './shared-ranges.js';
 
 /** Lag measurements have their own shard, so they don't use up the slots of a consumer's. */
 const SHARD = 'group-status';
-
-const NO_PARTITION = 'The topic has no such partition. If it was deleted, reset the group to earliest there.';
 
 export interface LagOptions {
   readonly runner: Runner;
@@ -49,8 +51,8 @@ export interface LagOptions {
   /** Chooses the log of a group that has not read yet. Throws if there is no obvious one. */
   defaultPlace(stream: string): LogPlace;
   readonly rights?: Rights | undefined;
-  /** Throws unless the caller could run this scan itself. */
-  checkAccess?(request: ScanRequest): void;
+  /** Throws unless the caller could read this partition through the group itself. */
+  checkAccess?(place: PartitionPlace, group: string): void;
 }
 
 /** The partitions of a group's topic, and how to measure one. */
@@ -58,13 +60,6 @@ interface Measurable {
   readonly ids: Iterable<number>;
   readonly place?: LogPlace;
   figuresOf(id: number): Figures | Promise<Figures>;
-}
-
-interface Ranged extends Pick<Measurable, 'ids'> {
-  /** What a stored offset must fit. Only some brokers tell that without a scan. */
-  readonly log?: LogState | undefined;
-  /** `done` is the offset at which the group goes on. */
-  rangeOf(this: void, request: ScanRequest, done: number): Range | Promise<Range>;
 }
 
 /** The cluster behind the Kafka listener. */
@@ -75,14 +70,13 @@ interface Listener {
 
 export class LagMeasurement {
   readonly #options: LagOptions;
-  readonly #topics = new Map<string, Promise<readonly number[]>>();
-  readonly #ranges = new Map<string, Promise<Range>>();
-  /** By broker. */
-  readonly #known = new Map<string, KnownRanges>();
+  readonly #ranges: SharedRanges;
   #listener: Listener | undefined;
 
   constructor(options: LagOptions) {
+    const { runner, gone } = options;
     this.#options = options;
+    this.#ranges = new SharedRanges(runner.logs, { ...this.#asker(), signal: gone });
   }
 
   /** A log that can't be read becomes a `problem` in the result. */
@@ -176,18 +170,17 @@ export class LagMeasurement {
     const endsAtMs = clock.nowMs() + groupMsMax;
     const { stream, topic, group } = progress.group;
     const place = typeof progress.place === 'object' ? progress.place : defaultPlace(stream);
-    const { ids, log, rangeOf } = await ('broker' in place
-      ? this.#onBroker(progress, place)
-      : this.#inStore(progress, place, endsAtMs));
+    const named = { ...place, source: { stream, topic } };
+    const ranges = await this.#ranges.of(named);
     const figuresOf = async (partition_id: number): Promise<Figures> => {
-      const partition = { source: { stream, topic }, partition_id, ...place };
-      const request: ScanRequest = { v: 1, ...partition, filters: [{ id: 'status', group }], reply: 'count' };
+      const partition = { ...named, partition_id };
       const stored = progress.offsets.get(partition_id) ?? null;
       const done = (stored?.offset ?? -1) + 1;
       const figures: Figures = {};
       try {
-        checkAccess?.(request);
-        const { start, end } = await rangeOf(request, done);
+        checkAccess?.(partition, group);
+        if (ranges.isScanned && clock.nowMs() > endsAtMs) refuseLate();
+        const { start, end, state: log } = await ranges.rangeOf(partition_id, done);
         const left = { start: Math.max(start, done), end };
         figures.end_offset = end;
         figures.lag = Math.max(end - left.start, 0);
@@ -195,7 +188,8 @@ export class LagMeasurement {
         if (log !== undefined && left.start === end) return { ...figures, estimated_matches_left: 0 };
         if (!isEstimating && (stored === null || (log !== undefined && done <= end))) return figures;
         if (clock.nowMs() > endsAtMs) refuse('unavailable', 'The matches that are left were not estimated in time.');
-        return { ...figures, ...(await this.#sample(request, entryOf(progress, stored), left)) };
+        const filter = { group, resolved: entryOf(progress, stored) };
+        return { ...figures, ...(await this.#sample(partition, filter, left)) };
       } catch (thrown) {
         const { problem } = problemFor(thrown);
         // An offset of another log says nothing about this one, and only the sample can vouch for one beyond the end.
@@ -203,40 +197,7 @@ export class LagMeasurement {
         return { ...figures, problem };
       }
     };
-    return { ids, place, figuresOf };
-  }
-
-  /** A broker tells the ranges of all partitions at once. */
-  async #onBroker(
-    { group: { stream, topic }, offsets }: Progress,
-    place: LogPlace & { broker: string },
-  ): Promise<Ranged> {
-    const remote = this.#options.runner.topics.remoteOf(place.broker, stream);
-    const rangesOf = kept(this.#known, place.broker, () => knownRanges(remote.offsetLookup(this.#options.gone)));
-    const reached = new Map([...offsets].map(([id, { offset }]) => [id, offset + 1]));
-    const { log, partitions } = await rangesOf(remoteTopicOf({ ...place, source: { stream, topic } }), reached);
-    const rangeOf: Ranged['rangeOf'] = ({ partition_id }) => {
-      const range = partitions[partition_id] ?? refuse('not_found', NO_PARTITION);
-      if (range instanceof Refusal) throw range;
-      return range;
-    };
-    return { ids: partitions.keys(), log, rangeOf };
-  }
-
-  async #inStore({ group: { stream, topic } }: Progress, log: LogPlace, endsAtMs: number): Promise<Ranged> {
-    const { runner, clock, rights } = this.#options;
-    const wanted = { stream, topic, log, grants: rights?.stores };
-    const ids = await kept(this.#topics, JSON.stringify(wanted), () => runner.topics.list(wanted, SHARD));
-    if (ids.length === 0) refuse('not_found', 'No partition of this topic was found.');
-    const rangeOf: Ranged['rangeOf'] = async (request, done) => {
-      if (clock.nowMs() > endsAtMs) refuseLate();
-      const key = JSON.stringify([wanted, request.partition_id]);
-      // The group may have read records that arrived after the range was found for another group.
-      if (done > ((await this.#ranges.get(key))?.end ?? Infinity)) this.#ranges.delete(key);
-      const probe: Probe = (start) => this.#scan({ ...request, start, max_examined: 1, reply: 'offsets' }, UNFILTERED);
-      return kept(this.#ranges, key, () => storedRange(probe));
-    };
-    return { ids, rangeOf };
+    return { ids: ranges.ids, place, figuresOf };
   }
 
   /** Replicas that share a catalog may listen for different clusters, or for none. */
@@ -249,14 +210,14 @@ export class LagMeasurement {
   }
 
   /** Runs the group's filter on its next records. The scan also checks that the stored offset fits the log. */
-  async #sample(request: ScanRequest, entry: ResolvedEntry, { start, end }: Range): Promise<Figures> {
+  async #sample(place: PartitionPlace, filter: QueryFilter, { start, end }: Range): Promise<Figures> {
     const budgets = { count: SAMPLE_RECORDS, max_examined: SAMPLE_RECORDS, max_examined_bytes: SAMPLE_BYTES };
     const lag = Math.max(end - start, 0);
     let next = start;
     let examined = 0;
     let matches = 0;
     for (let scans = 0; scans < SAMPLE_SCANS_MAX; scans++) {
-      const page = await this.#scan({ ...request, ...budgets, start: { offset: next } }, entry);
+      const page = await this.#scan({ place, filters: [filter], start: { offset: next }, reply: 'count', budgets });
       examined += page.examined;
       matches += page.examined - page.rejected - page.dropped;
       if (page.stop === 'end_of_visible') return { estimated_matches_left: Math.min(matches, lag) };
@@ -268,17 +229,21 @@ export class LagMeasurement {
     return examined === 0 ? {} : { estimated_matches_left: Math.round((matches * lag) / (next - start)) };
   }
 
-  async #scan(request: ScanRequest, entry: ResolvedEntry): Promise<PlainPage> {
-    const { runner, clock, gone, rights } = this.#options;
-    const asker = { shard: SHARD, arrivedAtMs: clock.nowMs(), requestId: SHARD, rights };
-    const page = await scanPage(runner, { request, resolved: new Map([[0, entry]]), isCounted: false }, asker, gone);
+  async #scan(query: ScanQuery): Promise<PlainPage> {
+    const { runner, gone } = this.#options;
+    const page = await runner.readPage({ query, isCounted: false }, this.#asker(), gone);
     return page.stop === 'deadline' || page.stop === 'cancelled' ? refuseLate() : page;
+  }
+
+  #asker(): Asker {
+    const { clock, rights } = this.#options;
+    return { shard: SHARD, arrivedAtMs: clock.nowMs(), requestId: SHARD, rights };
   }
 }
 
 /** Unlike a read, this accepts a paused revision: a paused group falls behind too. */
 function entryOf({ revision: definition }: Progress, stored: StoredOffset | null): ResolvedEntry {
-  if (definition === null) return { ...UNFILTERED, stored };
+  if (definition === null) return { ...EVERY_RECORD.resolved, stored };
   const { filter_id, revision } = definition;
   return { policy: { group: NO_GROUP, revision: { filter_id, revision } }, definition, stored };
 }
@@ -312,9 +277,4 @@ function nextTurn(): Promise<void> {
 
 function refuseLate(): never {
   refuse('unavailable', 'This partition was not measured in time.');
-}
-
-function kept<Key, T>(known: Map<Key, T>, key: Key, find: () => T): T {
-  if (!known.has(key)) known.set(key, find());
-  return known.get(key)!;
 }

@@ -14,7 +14,7 @@ import { groupAdvice } from '../../core/record/fault-advice.js';
 import { FAULT_CHECK_MS, NOTES_KEPT, NOTES_PER_WRITE, PLACE_REPEAT_MS } from '../../core/limits/status-limits.js';
 import { kindOf, namesOf } from '../../core/view-key.js';
 import type { PageOut } from '../../scan/task.js';
-import type { ScanRequest } from '../../wire/scan-request.js';
+import type { ScanQuery, TopicPlace } from '../../scan/plan/query.js';
 import type { PreparedScan, Rights } from '../run-request.js';
 import { GroupTallies, type Warn } from './group-tallies.js';
 import { NamedReads } from './named-reads.js';
@@ -80,12 +80,12 @@ export class GroupMonitor {
   }
 
   /** Returns the scan with a listener for the pages of its groups. The listener doesn't keep the request alive. */
-  monitored(request: ScanRequest, prepared: PreparedScan, rights?: Rights): PreparedScan {
+  monitored(query: ScanQuery, prepared: PreparedScan, rights?: Rights): PreparedScan {
     const { spec } = prepared.planned;
     const { stream, topic, generation, partitionId, filters, diagnostic } = spec;
-    const names = consumedGroups(request, rights);
+    const names = consumedGroups(query, rights);
     if (diagnostic || names.every((group) => group === undefined)) return prepared;
-    const place = placeOf(request);
+    const place = placeOf(query.place);
     if (place === undefined)
       for (const group of names) this.#scanners.set(JSON.stringify([stream, topic, group]), true, 0);
     const source = JSON.stringify([stream, topic, generation, place]);
@@ -120,13 +120,13 @@ export class GroupMonitor {
   }
 
   /** Takes note if a scan was refused because a group's offset doesn't fit its log. */
-  refused(request: ScanRequest, thrown: unknown, rights?: Rights): void {
+  refused(query: ScanQuery, thrown: unknown, rights?: Rights): void {
     const { code, field } = problemOf(thrown);
     if (code !== 'source_changed') return;
-    const group = consumedGroups(request, rights).find((_, index) => field === `/filters/${index}/group`);
+    const group = consumedGroups(query, rights).find((_, index) => field === `/filters/${index}/group`);
     if (group === undefined) return;
-    const { stream, topic, generation = '' } = request.source;
-    const fault = { partition_id: request.partition_id, offset: undefined, reason: code };
+    const { stream, topic, generation = '' } = query.place.source;
+    const fault = { partition_id: query.place.partition_id, offset: undefined, reason: code };
     this.takeFault({ group: { stream, topic, group }, generation, policy: undefined, fault });
   }
 
@@ -176,13 +176,14 @@ export class GroupMonitor {
 }
 
 /** Returns, for each filter of a scan, its group if the caller is one of that group's consumers. */
-function consumedGroups({ source: { stream, topic }, filters }: ScanRequest, rights?: Rights): (string | undefined)[] {
+function consumedGroups({ place, filters }: ScanQuery, rights?: Rights): (string | undefined)[] {
+  const { stream, topic } = place.source;
   return filters.map(({ group }) =>
     group && rights?.consumes({ stream, topic, group }) === false ? undefined : group,
   );
 }
 
-function placeOf({ store, broker, isolation }: ScanRequest): LogPlace | undefined {
+function placeOf({ store, broker, isolation }: TopicPlace): LogPlace | undefined {
   const more = isolation === 'uncommitted' ? { isolation } : {};
   if (broker !== undefined) return { broker, ...more };
   return store === undefined ? undefined : { store, ...more };

@@ -7,12 +7,11 @@ import type { GroupKey, ResetTarget, StoredOffset } from '../../catalog/catalog.
 import { refuse } from '../../core/error-codes.js';
 import { DEADLINE_MS_MAX } from '../../core/limits/limits.js';
 import { identityOfPage } from '../../core/log-identity.js';
+import { EVERY_RECORD, type ScanQuery } from '../../scan/plan/query.js';
 import type { PlainPage } from '../../scan/pages/plain-page.js';
-import type { ScanRequest } from '../../wire/scan-request.js';
+import type { StartInput } from '../../wire/scan-request.js';
 import type { Asker } from '../run-request.js';
 import type { Runner } from '../runner.js';
-import { scanPage } from '../scan-page.js';
-import { UNFILTERED } from '../stored-range.js';
 
 export interface WantedPlace {
   readonly group: GroupKey;
@@ -26,30 +25,31 @@ export interface WantedPlace {
  * log. Throws what a scan throws, and `unavailable` if the time isn't found before the deadline.
  */
 export async function locateOffset(
-  runner: Pick<Runner, 'run'>,
+  runner: Pick<Runner, 'readPage'>,
   wanted: WantedPlace,
   asker: Asker,
   gone: AbortSignal,
 ): Promise<StoredOffset | null> {
   const { partitionId, log, to } = wanted;
-  const { stream, topic, group } = wanted.group;
-  const request: ScanRequest = {
-    v: 1,
-    source: { stream, topic },
-    partition_id: partitionId,
-    ...log,
-    filters: [{ id: 'reset', group }],
-    start: to === 'latest' ? 'last' : 'offset' in to ? { offset: Math.max(to.offset - 1, 0) } : to,
+  const { stream, topic } = wanted.group;
+  const query: ScanQuery = {
+    place: { ...log, source: { stream, topic }, partition_id: partitionId },
+    filters: [EVERY_RECORD],
+    start: startFor(to),
     reply: 'count',
-    max_examined: 1,
     // Records before the time are skipped without being counted, so only the deadline limits the search.
-    deadline_ms: DEADLINE_MS_MAX,
+    budgets: { max_examined: 1, deadline_ms: DEADLINE_MS_MAX },
   };
-  const page = await scanPage(runner, { request, resolved: new Map([[0, UNFILTERED]]) }, asker, gone);
+  const page = await runner.readPage({ query }, asker, gone);
   const stored = storedBefore(to, page);
   // A time after the last record has read none, so its page can't identify the log up to there.
   const isAfterEnd = stored !== null && to !== 'latest' && 'timestamp' in to && page.examined === 0;
   return isAfterEnd ? locateOffset(runner, { ...wanted, to: { offset: stored.offset + 1 } }, asker, gone) : stored;
+}
+
+function startFor(to: WantedPlace['to']): StartInput {
+  if (to === 'latest') return 'last';
+  return 'offset' in to ? { offset: Math.max(to.offset - 1, 0) } : to;
 }
 
 function storedBefore(to: WantedPlace['to'], page: PlainPage): StoredOffset | null {
@@ -62,6 +62,8 @@ function storedBefore(to: WantedPlace['to'], page: PlainPage): StoredOffset | nu
     );
   }
   if (to !== 'latest' && 'offset' in to) return { offset: to.offset - 1, log_identity: identityOfPage(page) ?? null };
-  const last = next === undefined ? frontier : to === 'latest' ? next - 1 : next - examined - 1;
+  // The record that was found at a time is the group's next one. The log's last record is done.
+  const notDone = to === 'latest' ? 0 : examined;
+  const last = next === undefined ? frontier : next - notDone - 1;
   return last < 0 ? null : { offset: last, log_identity: identityOfPage(page) ?? null };
 }

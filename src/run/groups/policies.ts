@@ -19,10 +19,10 @@ import { identityOfTopic } from '../../core/log-identity.js';
 import type { Metrics } from '../../metrics/metrics.js';
 import { type ResolvedEntry, catalogNameOf, startInputOf } from '../../scan/plan/plan-resolved.js';
 import { refuseWithoutCatalog } from '../../scan/plan/plan.js';
+import type { QueryFilter, ScanQuery } from '../../scan/plan/query.js';
 import { checkStoredOffset, identityAt, type LogState } from '../../core/same-log.js';
 import { isViewKey } from '../../core/view-key.js';
 import type { ResolvedRevision } from '../../wire/policy.js';
-import type { FilterEntryInput, ScanRequest } from '../../wire/scan-request.js';
 import { CatalogReads, type CatalogReadsOptions, checkPosition } from './catalog-reads.js';
 import { PolicyCache, type PolicyCacheBounds } from './policy-cache.js';
 
@@ -54,10 +54,14 @@ interface Answer {
 }
 
 /** Stands in for `Policies.resolve` in a service without a catalog. Throws `unsupported` if the request needs one. */
-export function resolveWithoutCatalog(request: ScanRequest): ResolvedEntries {
-  if (request.min_catalog_position !== undefined) refuseWithoutCatalog('/min_catalog_position');
+export function resolveWithoutCatalog(query: ScanQuery): ResolvedEntries {
+  if (query.catalogPositionMin !== undefined) refuseWithoutCatalog('/min_catalog_position');
   // Entries that name a group or a revision are refused by the planner, which finds no answer for them.
-  return new Map();
+  return alreadyResolved(query);
+}
+
+function alreadyResolved({ filters }: ScanQuery): Map<number, ResolvedEntry> {
+  return new Map(filters.flatMap(({ resolved }, index) => (resolved ? [[index, resolved]] : [])));
 }
 
 export class Policies {
@@ -87,19 +91,19 @@ export class Policies {
    * `source_changed`, `revision_disabled`, `conflict` for an archived filter, or `catalog_unavailable` if the catalog
    * times out or is behind `min_catalog_position`.
    */
-  async resolve(request: ScanRequest, checkOwner: CheckOwner = () => undefined): Promise<ResolvedEntries> {
-    const resolved = new Map<number, ResolvedEntry>();
+  async resolve(query: ScanQuery, checkOwner: CheckOwner = () => undefined): Promise<ResolvedEntries> {
+    const resolved = alreadyResolved(query);
     const confirmed = this.confirmation();
-    const { min_catalog_position: least } = request;
-    if (least !== undefined) checkPosition(await confirmed(), Number(least));
+    const { catalogPositionMin: least } = query;
+    if (least !== undefined) checkPosition(await confirmed(), least);
     // Thousands of entries may name the same group. Look it up once.
     const known = new Map<string, ResolvedEntry>();
     let unfiltered: string | undefined;
     let turnEndsAtMs = this.clock.nowMs() + TURN_MS_MAX;
-    for (const [index, entry] of request.filters.entries()) {
+    for (const [index, entry] of query.filters.entries()) {
       const name = catalogNameOf(entry, `/filters/${index}`);
-      if (name === undefined) continue;
-      const needsOffset = needsStoredOffset(request, entry);
+      if (name === undefined || resolved.has(index)) continue;
+      const needsOffset = needsStoredOffset(query, entry);
       const asked = JSON.stringify([name, needsOffset]);
       let answer = known.get(asked);
       if (answer === undefined) {
@@ -110,15 +114,15 @@ export class Policies {
         answer =
           'revision' in name
             ? await this.ofRevision(name.revision, `/filters/${index}/revision`, confirmed, checkOwner)
-            : await this.ofGroup(name.group, needsOffset, request, `/filters/${index}/group`, confirmed);
+            : await this.ofGroup(name.group, needsOffset, query, `/filters/${index}/group`, confirmed);
         if ('revision' in name) checkOwner(answer.owner);
         known.set(asked, answer);
       }
       resolved.set(index, answer);
       // A continuation is valid only under the policy that it was issued for, so it can't widen.
-      if (answer.definition === null && !isContinued(request, entry)) unfiltered ??= entry.group;
+      if (answer.definition === null && !isContinued(query, entry)) unfiltered ??= entry.group;
     }
-    if (unfiltered !== undefined) await this.reads.checkKept(Number(least ?? 0), unfiltered);
+    if (unfiltered !== undefined) await this.reads.checkKept(least ?? 0, unfiltered);
     return resolved;
   }
 
@@ -127,7 +131,7 @@ export class Policies {
    * log's identity, for example one that an older release stored, unless the caller may only read.
    */
   async checkLog(
-    { source, partition_id, filters }: ScanRequest,
+    { place: { source, partition_id }, filters }: ScanQuery,
     resolved: ResolvedEntries,
     log: LogState,
     consumes: (group: GroupKey) => boolean = () => true,
@@ -236,19 +240,19 @@ export class Policies {
   private async ofGroup(
     group: string,
     needsOffset: boolean,
-    request: ScanRequest,
+    query: ScanQuery,
     field: string,
     confirmed: Confirmation,
   ): Promise<ResolvedEntry> {
-    const { stream, topic, generation = '' } = request.source;
+    const { stream, topic, generation = '' } = query.place.source;
     const key = { stream, topic, group };
-    const least = Number(request.min_catalog_position ?? 0);
+    const least = query.catalogPositionMin ?? 0;
     const answer = await this.answer(JSON.stringify([key, generation]), confirmed, () =>
       this.group(key, generation, field, least),
     );
     if (!needsOffset) return answer;
     // The offset is never cached, because every acknowledgment moves it.
-    const stored = await this.reads.lookUp(field, (catalog) => catalog.offset(key, request.partition_id));
+    const stored = await this.reads.lookUp(field, (catalog) => catalog.offset(key, query.place.partition_id));
     return { ...answer, stored };
   }
 
@@ -301,12 +305,12 @@ export class Policies {
 /**
  * A read needs its group's offset to start after it, or to check it against the log. A continuation has its own check.
  */
-function needsStoredOffset(request: ScanRequest, entry: FilterEntryInput): boolean {
-  return startInputOf(request, entry) === 'next' || (request.segments === undefined && !isContinued(request, entry));
+function needsStoredOffset(query: ScanQuery, entry: QueryFilter): boolean {
+  return startInputOf(query, entry) === 'next' || (query.place.segments === undefined && !isContinued(query, entry));
 }
 
-function isContinued(request: ScanRequest, entry: FilterEntryInput): boolean {
-  const start = startInputOf(request, entry);
+function isContinued(query: ScanQuery, entry: QueryFilter): boolean {
+  const start = startInputOf(query, entry);
   return typeof start === 'object' && 'continue' in start;
 }
 

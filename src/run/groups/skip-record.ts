@@ -9,8 +9,8 @@ import type { Catalog } from '../../catalog/catalog.js';
 import { Refusal, refuse } from '../../core/error-codes.js';
 import { identityOfPage } from '../../core/log-identity.js';
 import { commandText } from '../../core/shell-word.js';
+import type { ScanQuery, TopicPlace } from '../../scan/plan/query.js';
 import type { PlainPage } from '../../scan/pages/plain-page.js';
-import type { ScanRequest } from '../../wire/scan-request.js';
 import type { WantedPlace } from './locate-offset.js';
 
 export interface Skip extends Omit<WantedPlace, 'to' | 'log'> {
@@ -18,14 +18,14 @@ export interface Skip extends Omit<WantedPlace, 'to' | 'log'> {
   log(this: void): WantedPlace['log'];
   readonly offset: number;
   /** That of the group's consumers. It decides whether an aborted record can be the next one. */
-  readonly isolation: NonNullable<ScanRequest['isolation']>;
+  readonly isolation: NonNullable<TopicPlace['isolation']>;
 }
 
 /** Returns the stored offset, and whether this call moved it. Throws `conflict` if the record isn't the next one. */
 export async function skipRecord(
   catalog: Catalog,
   { group, partitionId: partition_id, log, offset, isolation }: Skip,
-  scan: (request: ScanRequest) => Promise<PlainPage>,
+  scan: (query: ScanQuery) => Promise<PlainPage>,
   authorize: () => void,
 ): Promise<{ readonly offset: number; readonly isMoved: boolean }> {
   const { identity, policy_generation, binding } = await catalog.group(group);
@@ -41,24 +41,20 @@ export async function skipRecord(
     met.fault.offset === offset &&
     !met.fault.reason.startsWith('source_');
   const findInLog = async (): Promise<PlainPage> => {
-    const request: ScanRequest = {
-      v: 1,
-      source: { stream: group.stream, topic: group.topic, generation },
-      partition_id,
-      ...log(),
-      isolation,
-      filters: [{ id: 'skip', group: group.group }],
+    const query: ScanQuery = {
+      place: { ...log(), source: { stream: group.stream, topic: group.topic, generation }, partition_id, isolation },
+      filters: [{ group: group.group }],
       reply: 'offsets',
-      count: 1,
+      budgets: { count: 1 },
     };
-    let page = await scan({ ...request, start: 'next' });
+    let page = await scan({ ...query, start: 'next' });
     // All these scans share the request's deadline.
     while (
       ['budget', 'flushed'].includes(page.stop) &&
       nextOn(page) === undefined &&
       (page.next_scan_offset ?? 0) <= offset
     ) {
-      page = await scan({ ...request, start: { continue: page.continuation } });
+      page = await scan({ ...query, start: { continue: page.continuation } });
     }
     return nextOn(page) === offset ? page : refuseSkip(page, offset);
   };

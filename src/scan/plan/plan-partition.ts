@@ -7,19 +7,13 @@
 import { refuse } from '../../core/error-codes.js';
 import { SEGMENTS_PER_SCAN_MAX } from '../../core/limits/limits.js';
 import { checkSegmentFormat } from '../../segment/formats.js';
-import type { ListedPartition, PartitionName } from '../../source/files/listed-partition.js';
+import type { ListedPartition, TopicName } from '../../source/files/listed-partition.js';
 import { fileNameOf } from '../../source/files/segment-name.js';
-import type { ScanRequest } from '../../wire/scan-request.js';
 import type { LogState } from '../../core/same-log.js';
 import type { SegmentSpec } from './spec.js';
 
-/** Returns the partition that a request names. Throws `invalid_request` if a name can't be a folder name. */
-export function partitionName({ source, partition_id: partition }: ScanRequest): PartitionName {
-  return { ...topicName(source), partition };
-}
-
 /** Throws `invalid_request` unless the stream and the topic can be folders. */
-export function topicName(source: ScanRequest['source']): Omit<PartitionName, 'partition'> {
+export function topicName(source: TopicName): TopicName {
   for (const name of ['stream', 'topic'] as const) {
     const text = source[name];
     if (text !== '.' && text !== '..' && !/[/\\\0]|\p{Surrogate}/u.test(text)) continue;

@@ -11,8 +11,9 @@ import type { DiffRequest, PreviewEntry, PreviewRequest, RangeRequest } from '..
 import type { DiffTask, ExplainJob, PreviewTask } from '../task.js';
 import { planFilterText } from './plan-filter.js';
 import { offsetOf } from './plan-offset.js';
+import { planSegments } from './plan-segments.js';
 import { planSchemas } from './plan-schemas.js';
-import { planSegments, planSource, type ScanPlan } from './plan.js';
+import { planSource, type ScanPlan } from './plan.js';
 import type { Budgets, FilterTextSpec } from './spec.js';
 
 /** The inputs of a plan other than the request. */

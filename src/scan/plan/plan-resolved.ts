@@ -11,15 +11,12 @@ import { OFFSET_MAX } from '../../core/limits/limits.js';
 import { DIALECTS } from '../../filter/dialect/dialects.js';
 import { checked } from '../../wire/check.js';
 import type { ResolvedPolicy } from '../../wire/policy.js';
-import {
-  type FilterEntryInput,
-  SavedMembersSchema,
-  type ScanRequest,
-  type StartInput,
-} from '../../wire/scan-request.js';
+import { type FilterEntryInput, SavedMembersSchema, type StartInput } from '../../wire/scan-request.js';
 import { planFilterText } from './plan-filter.js';
 import type { ReaderPlace } from '../../core/same-log.js';
 import type { FilterEntrySpec } from './spec.js';
+
+type FilterMembers = Partial<FilterEntryInput>;
 
 /** A filter as the catalog saved it. */
 export interface SavedDefinition {
@@ -44,16 +41,16 @@ export interface ResolvedEntry {
 }
 
 /** The group or revision that an entry names. */
-export type CatalogName = { readonly group: string } | { readonly revision: NonNullable<FilterEntryInput['revision']> };
+export type CatalogName = { readonly group: string } | { readonly revision: NonNullable<FilterMembers['revision']> };
 
 /** The members allowed together with `group` or `revision`. The saved filter fixes all others. */
-const ALLOWED_MEMBERS = ['id', 'start', 'expect_digest', 'validate', 'group', 'revision'];
+const ALLOWED_MEMBERS = ['id', 'start', 'expect_digest', 'validate', 'group', 'revision', 'resolved'];
 
 /**
  * Returns the group or revision that the entry at `field` names, or undefined if it sends its own filter. Throws
  * `invalid_request` if it names both, or adds a member that the saved filter fixes, such as `codec`.
  */
-export function catalogNameOf(entry: FilterEntryInput, field: string): CatalogName | undefined {
+export function catalogNameOf(entry: FilterMembers, field: string): CatalogName | undefined {
   const { group, revision } = entry;
   if (group === undefined && revision === undefined) return undefined;
   if (group !== undefined && revision !== undefined) {
@@ -73,9 +70,9 @@ export function catalogNameOf(entry: FilterEntryInput, field: string): CatalogNa
   return group === undefined ? { revision: revision! } : { group };
 }
 
-/** Returns the entry's own start, or else the request's. */
-export function startInputOf(request: Pick<ScanRequest, 'start'>, entry: FilterEntryInput): StartInput {
-  return entry.start ?? request.start ?? 'first';
+/** Returns the entry's own start, or else the query's. */
+export function startInputOf(query: { readonly start?: StartInput | undefined }, entry: FilterMembers): StartInput {
+  return entry.start ?? query.start ?? 'first';
 }
 
 /** Returns where a group resumes: right after its stored offset. */
@@ -85,7 +82,7 @@ export function nextStart(storedOffset: number | null): StartInput {
 
 /** Plans the entry at `field`, using the catalog's answer as its filter. */
 export function planResolvedFilter(
-  entry: FilterEntryInput,
+  entry: FilterMembers,
   { policy, definition }: ResolvedEntry,
   field: string,
 ): Omit<FilterEntrySpec, 'id' | 'start'> {
@@ -138,7 +135,7 @@ export function planSavedFilter({ dialect, filter_text: text, beside }: SavedDef
   }
 }
 
-function checkExpected({ expect_digest: expected }: FilterEntryInput, digest: string | undefined, field: string): void {
+function checkExpected({ expect_digest: expected }: FilterMembers, digest: string | undefined, field: string): void {
   if (expected === undefined || expected.toLowerCase() === digest) return;
   const has = digest === undefined ? 'The group has no filter' : `The filter's digest is ${digest}`;
   refuse(

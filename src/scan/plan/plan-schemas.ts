@@ -137,3 +137,11 @@ export function checkSchemaBytes(given: number, field: string): void {
     );
   }
 }
+
+/** Returns a query or request with `more` after its own schemas. */
+export function withSchemas<Asked extends { readonly schemas?: readonly SchemaInput[] | undefined }>(
+  asked: Asked,
+  more: readonly SchemaInput[] = [],
+): Asked {
+  return more.length === 0 ? asked : { ...asked, schemas: [...(asked.schemas ?? []), ...more] };
+}

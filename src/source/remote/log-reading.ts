@@ -5,11 +5,18 @@
  * start at BROKER_FIRST_CHUNK_BYTES and grow, but exceed what the scan can use by at most one batch.
  */
 import { BROKER_FIRST_CHUNK_BYTES, BROKER_CHUNK_BYTES, BROKER_CHUNK_GROWTH } from '../../core/limits/broker-limits.js';
+import type { LogState } from '../../core/same-log.js';
 import type { LogChunk, ChunkWanted } from './log-chunk.js';
 import type { RemotePartition } from './remote-log.js';
 
 /** What a scan needs of a partition. */
 type Log = Omit<RemotePartition, 'stateFor'>;
+
+/** A partition whose chunks are fetched as the scan needs them. */
+export interface Fetching {
+  readonly reading: Pick<LogReading, 'next'>;
+  readonly state: LogState;
+}
 
 export class LogReading {
   private readonly log: Log;
@@ -41,6 +48,17 @@ export class LogReading {
     // If all records are older, start at the end.
     return Math.min(offset, found < 0 ? end : found);
   }
+}
+
+/** Hides the records from offset `end` on, if that is given. */
+export function readingUpTo(end: number | undefined, reading: Pick<LogReading, 'next'>): Pick<LogReading, 'next'> {
+  if (end === undefined) return reading;
+  return {
+    async next(wanted, signal) {
+      const chunk = await reading.next(wanted, signal);
+      return { ...chunk, end: Math.min(chunk.end, end) };
+    },
+  };
 }
 
 function nothing(from: number, end: number): LogChunk {

@@ -2,9 +2,9 @@
 import { describe, expect, test } from 'vitest';
 import type { Problem } from '../../../src/core/error-codes.js';
 import { planTest, planValidate } from '../../../src/scan/plan/plan-filter.js';
-import { planScan } from '../../../src/scan/plan/plan.js';
 import type { Budgets } from '../../../src/scan/plan/spec.js';
 import type { ScanRequest } from '../../../src/wire/scan-request.js';
+import { planRequest } from '../../support/scan/plan-request.js';
 
 const CAPS: Budgets = {
   count: 1000,
@@ -25,8 +25,7 @@ const GOOD: ScanRequest = {
 };
 
 function plan(request: object) {
-  return planScan({
-    request: request as ScanRequest,
+  return planRequest(request as ScanRequest, {
     requestId: 'r',
     arrivedAtMs: 1000,
     caps: CAPS,

@@ -7,7 +7,7 @@ import { taskBuffers } from '../../../src/pool/carried.js';
 import type { ResolvedEntries } from '../../../src/run/groups/policies.js';
 import type { Budgets } from '../../../src/scan/plan/spec.js';
 import type { ListedPartition } from '../../../src/source/files/listed-partition.js';
-import { planScan, type ScanPlan } from '../../../src/scan/plan/plan.js';
+import type { ScanPlan } from '../../../src/scan/plan/plan.js';
 import { ScanProgress } from '../../../src/scan/progress.js';
 import { SliceRunner, type SliceDeps } from '../../../src/scan/slice.js';
 import {
@@ -26,6 +26,7 @@ import { type Page, PageFrameSchema, PageSchema } from '../../../src/wire/page.j
 import { type ScanRequest, ScanRequestSchema } from '../../../src/wire/scan-request.js';
 import { loadRegexModule } from '../../../workers/regex-module.js';
 import { engineKernel } from '../kernel.js';
+import { planRequest } from './plan-request.js';
 
 export const CAPS: Budgets = {
   count: 1000,
@@ -109,18 +110,19 @@ let scans = 0;
 
 /** Plans a request as the service does. */
 export function planOf(request: object, options: ScanOptions = {}): ScanPlan {
-  return planScan({
-    brokerFormat: 'kafka',
-    request: checked(ScanRequestSchema, request) as ScanRequest,
-    requestId: `request-${scans}`,
-    arrivedAtMs: options.arrivedAtMs ?? 0,
-    caps: CAPS,
-    encoding: options.encoding ?? 'msgpack',
-    framed: options.framed ?? false,
-    wantsWholePages: options.wantsWholePages ?? false,
-    ...(options.resolved === undefined ? {} : { resolved: options.resolved }),
-    ...(options.partition === undefined ? {} : { partition: options.partition }),
-  });
+  return planRequest(
+    checked(ScanRequestSchema, request) as ScanRequest,
+    {
+      requestId: `request-${scans}`,
+      arrivedAtMs: options.arrivedAtMs ?? 0,
+      caps: CAPS,
+      encoding: options.encoding ?? 'msgpack',
+      framed: options.framed ?? false,
+      wantsWholePages: options.wantsWholePages ?? false,
+      ...(options.resolved === undefined ? {} : { resolved: options.resolved }),
+    },
+    options.partition,
+  );
 }
 
 /** Runs a planned scan to its end over one or several runners; a problem is returned, never thrown. */

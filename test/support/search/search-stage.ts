@@ -11,6 +11,7 @@ import { FETCH, LIST_OFFSETS, METADATA, OFFSET_FOR_LEADER_EPOCH } from '../../..
 import { loadModules } from '../../../src/pool/modules.js';
 import { ScanPool } from '../../../src/pool/scan-pool.js';
 import { NO_METRICS } from '../../../src/run/run-metrics.js';
+import type { CommandInputs } from '../../../src/run/runner.js';
 import { type Runtime, startRuntime } from '../../../src/runtime.js';
 import type { FoundRecord, SearchEnd, SearchEvent, SearchProblem, SearchQuery } from '../../../src/search/query.js';
 import { Rooms } from '../../../src/search/room.js';
@@ -54,7 +55,7 @@ export class SearchStage {
   readonly rooms = new Rooms({ nowMs: () => this.nowMs });
   private topics = 0;
 
-  static async start(settings: Record<string, string> = {}): Promise<SearchStage> {
+  static async start(settings: Record<string, string> = {}, inputs?: CommandInputs): Promise<SearchStage> {
     const stage = new SearchStage();
     const places = { WINNOW_BROKERS_MAIN: 'kafka://broker.invalid:1', WINNOW_STORES_DATA: stage.folder };
     const config = loadConfig('', { ...TEST_SETTINGS, ...places, ...settings });
@@ -65,9 +66,13 @@ export class SearchStage {
       schemas: [],
       continuationKeys: [new Uint8Array(32)],
       metrics: NO_METRICS,
+      inputs,
       startPool: (options, warmUp) => ScanPool.start({ ...options, ...THREADS, onRestart() {}, onFault() {} }, warmUp),
     });
-    (stage.runtime.runner.topics.remoteOf('main') as KafkaLog).ask = async (address, { api, write, read }) => {
+    (stage.runtime.runner.logs.of({ broker: 'main' }).remote as KafkaLog).ask = async (
+      address,
+      { api, write, read },
+    ) => {
       const node = address?.port ?? [1, 2].find((one) => !stage.down.includes(one)) ?? 1;
       stage.asked.push(`${api.name} ${node}`);
       if (stage.down.includes(node)) throw new BrokerFault("can't be reached", true);

@@ -4,13 +4,13 @@
  * One turn is enough, except for the first listing of a large Kafka log. What a listing learns about transactions is
  * cached, so polling the end of a partition reads only the newest batches.
  */
-import type { Clock } from '../core/clock.js';
-import { refuse } from '../core/error-codes.js';
-import { PARTITIONS_SEEN } from '../core/limits/read-limits.js';
-import { RecentlyUsed } from '../core/recently-used.js';
-import type { ListReply, ListTask } from '../scan/task.js';
+import type { Clock } from '../../core/clock.js';
+import { refuse } from '../../core/error-codes.js';
+import { PARTITIONS_SEEN } from '../../core/limits/read-limits.js';
+import { RecentlyUsed } from '../../core/recently-used.js';
+import type { ListReply, ListTask } from '../../scan/task.js';
 
-export type ListedPartition = NonNullable<ListReply['partition']>;
+type ListedPartition = NonNullable<ListReply['partition']>;
 
 export class PartitionList {
   readonly #clock: Clock;

@@ -4,19 +4,19 @@
  *
  * Invariant: nothing is asked unless a read or a measurement has found no record at all.
  */
-import type { Clock } from '../core/clock.js';
-import { asRefusal, Refusal, refuse } from '../core/error-codes.js';
-import { TOPICS_LISTED } from '../core/limits/catalog-limits.js';
-import { RecentlyUsed } from '../core/recently-used.js';
-import type { RemoteLog, TopicRanges } from '../source/remote/remote-log.js';
-import type { BrokerLog } from './broker-log.js';
-import type { Asker } from './run-request.js';
+import type { Clock } from '../../core/clock.js';
+import { asRefusal, Refusal, refuse } from '../../core/error-codes.js';
+import { TOPICS_LISTED } from '../../core/limits/catalog-limits.js';
+import { RecentlyUsed } from '../../core/recently-used.js';
+import type { Fetching } from '../../source/remote/log-reading.js';
+import type { RemoteLog, TopicRanges } from '../../source/remote/remote-log.js';
+import type { Asker } from '../run-request.js';
 
 /** How long the broker's word holds that an empty topic is no view's. A reader asks for each partition 4 times a second. */
 const ORDINARY_MS = 5000;
 
 interface EmptyTopic extends Pick<Asker, 'baseOfView'> {
-  readonly remote: RemoteLog | undefined;
+  readonly remote: RemoteLog;
   readonly topic: string;
   readonly signal: AbortSignal;
 }
@@ -30,17 +30,16 @@ export class EmptyTopics {
     this.#clock = clock;
   }
 
-  /** Returns the ranges of a topic, unless it is a view's. */
-  async unlessView(ranges: TopicRanges, asked: EmptyTopic): Promise<TopicRanges> {
+  /** Refuses if these are the ranges of a view's topic. */
+  async checkRanges(ranges: TopicRanges, asked: EmptyTopic): Promise<void> {
     const isEmpty = !ranges.partitions.some((range) => 'end' in range && range.end > 0);
     if (isEmpty && ranges.log?.topicId !== undefined) await this.#refuseView(ranges.log.topicId, asked);
-    return ranges;
   }
 
   /** Returns the reading of a partition, which refuses if its topic turns out to be a view's. */
-  readingOf({ reading, state: { topicId } }: BrokerLog, asked: Omit<EmptyTopic, 'signal'>): BrokerLog['reading'] {
+  readingOf({ reading, state: { topicId } }: Fetching, asked: Omit<EmptyTopic, 'signal'>): Fetching['reading'] {
     if (topicId === undefined) return reading;
-    const next: BrokerLog['reading']['next'] = async (wanted, signal) => {
+    const next: Fetching['reading']['next'] = async (wanted, signal) => {
       const chunk = await reading.next(wanted, signal).catch(async (thrown: unknown) => {
         // An offset of the base lies beyond the end of the empty topic.
         if (asRefusal(thrown).code === 'source_changed') await this.#refuseView(topicId, { ...asked, signal });
@@ -56,7 +55,7 @@ export class EmptyTopics {
   /** `topicId` is as Kafka prints it. */
   async #refuseView(topicId: string, { remote, topic, baseOfView, signal }: EmptyTopic): Promise<void> {
     const untilMs = this.#ordinaryUntilMs.get(topicId) ?? -Infinity;
-    if (untilMs === Infinity || remote?.isViewTopic === undefined) return;
+    if (untilMs === Infinity || remote.isViewTopic === undefined) return;
     const found = await baseOfView?.(Buffer.from(topicId, 'base64url').toString('hex')).catch(asRefusal);
     // Without the catalog, the broker can still tell.
     const base = found instanceof Refusal ? undefined : found;

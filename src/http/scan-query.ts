@@ -1,0 +1,66 @@
+/** Turns the body of `POST /v1/scan` into the query that the runner takes. */
+import { refuse } from '../core/error-codes.js';
+import type { ScanQuery } from '../run/run-request.js';
+import type { Wait } from '../run/scan-waits.js';
+import { type ScanRequest, WAIT_MS_MAX } from '../wire/scan-request.js';
+
+/** `request` fits its schema. Throws `version_skew` for a version that this release doesn't speak. */
+export function queryOf(request: ScanRequest): ScanQuery {
+  const { v: version, source, partition_id, store, broker, segments, isolation } = request;
+  if (version !== 1) {
+    refuse('version_skew', `Request version ${version} isn't supported. Set \`v\` to 1.`, {
+      field: '/v',
+      limit: 1,
+      given: version,
+    });
+  }
+  return {
+    place: {
+      source,
+      partition_id,
+      ...(store !== undefined && { store }),
+      ...(broker !== undefined && { broker }),
+      ...(segments !== undefined && { segments }),
+      ...(isolation !== undefined && { isolation }),
+    },
+    filters: request.filters,
+    schemas: request.schemas,
+    start: request.start,
+    untilUs: request.until?.timestamp,
+    reply: request.reply,
+    budgets: {
+      count: numberOf(request.count),
+      max_reply_bytes: numberOf(request.max_reply_bytes),
+      max_examined: numberOf(request.max_examined),
+      max_examined_bytes: numberOf(request.max_examined_bytes),
+      deadline_ms: numberOf(request.deadline_ms),
+      pages: numberOf(request.pages),
+      progress_ms: numberOf(request.progress_ms),
+    },
+    largeRecords: request.large_records,
+    isDiagnostic: request.diagnostic,
+    catalogPositionMin: numberOf(request.min_catalog_position),
+  };
+}
+
+/** Returns how the scan waits for records, if it does. `bodyBytes` is the size of the request. */
+export function waitOf(request: ScanRequest, bodyBytes: number): Wait | undefined {
+  const { segments, broker, wait_ms: waitMs, wait_for: others } = request;
+  if (waitMs === undefined && others === undefined) return undefined;
+  if (segments !== undefined)
+    refuse('invalid_request', 'Only a whole partition can be waited for. Send "store" or "broker", or no "wait_ms".', {
+      field: '/wait_ms',
+    });
+  if (others !== undefined && (broker === undefined || waitMs === undefined))
+    refuse('invalid_request', '"wait_for" needs "broker" and "wait_ms".', { field: '/wait_for' });
+  return {
+    waitMs: Math.min(Number(waitMs), WAIT_MS_MAX),
+    others: new Map(others?.map(({ partition_id, offset }) => [partition_id, offset])),
+    heldBytes: bodyBytes,
+  };
+}
+
+/** A string above 2^53 gets rounded here. That is harmless, because every cap and position is far lower. */
+function numberOf(given: number | string | undefined): number | undefined {
+  return given === undefined ? undefined : Number(given);
+}

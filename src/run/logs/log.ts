@@ -1,0 +1,80 @@
+/**
+ * The one way to records: a broker, a store, the segments that a request brings, or a command's files. Scans, searches,
+ * samples, lists and lag know only this.
+ *
+ * A log needs three methods: `topics`, `partitions` and `open`. One that can't measure itself is measured with scans
+ * (`scanned-ranges.ts`), and one that can't wait is polled.
+ *
+ * Invariant: a method throws a `Refusal`, or the reason of its caller's signal.
+ */
+import { Refusal } from '../../core/error-codes.js';
+import type { LogState, ReaderPlace } from '../../core/same-log.js';
+import type { PlannedPartition } from '../../scan/plan/plan-segments.js';
+import type { PartitionPlace, TopicPlace } from '../../scan/plan/query.js';
+import type { FoundTopic, TopicName } from '../../source/files/listed-partition.js';
+import type { Fetching } from '../../source/remote/log-reading.js';
+import type { Range, RemoteLog, WantedRanges } from '../../source/remote/remote-log.js';
+import type { SchemaInput, StartInput } from '../../wire/scan-request.js';
+import type { Asker } from '../run-request.js';
+
+export interface Log {
+  /** Such as `Store data`, to begin a message with. */
+  readonly title: string;
+  /** Set if the records come over the network. Callers then hide round trips, for example by fetching ahead. */
+  readonly remote?: RemoteLog;
+  /** Lists the topics in any order. The names in `wanted` may save work: other topics may still be listed. */
+  topics(wanted: WantedTopics, call: LogCall): Promise<FoundTopic[]>;
+  /** Returns the ids of a topic's partitions, ascending. A topic that isn't there yet has none. */
+  partitions(topic: TopicName, call: LogCall): Promise<readonly number[]>;
+  /** Finds what one scan has to read. */
+  open(wanted: WantedPartition, call: LogCall): Promise<OpenPartition>;
+  /** Returns the writer schemas that come with a topic's records, as in an Avro file. */
+  schemasOf?(topic: TopicName): Promise<readonly SchemaInput[]>;
+  /** Returns what measures the topics for one list, scrape or search. */
+  measure?(call: LogCall): MeasureTopic;
+  /** Resolves once a partition has a record at its offset in `ends`, or `signal` aborts. It may end without one. */
+  wait?(topic: TopicPlace, ends: ReadonlyMap<number, number>, signal: AbortSignal): Promise<void>;
+}
+
+/** Who asks a log, and the signal that aborts when that caller is gone. */
+export interface LogCall extends Asker {
+  readonly signal: AbortSignal;
+}
+
+export interface WantedTopics {
+  readonly stream?: string | undefined;
+  readonly topic?: string | undefined;
+}
+
+export interface WantedPartition {
+  readonly place: PartitionPlace;
+  /** Where the scan's filters start. None is `next`. */
+  readonly starts: readonly StartInput[];
+  /** The offsets that its groups have stored, or that its caller has read. The log's state must tell if they fit. */
+  readonly stored: readonly ReaderPlace[];
+}
+
+export interface OpenPartition extends PlannedPartition {
+  /**
+   * Set if the bytes arrive in chunks. It is called only for a scan that could be planned, so a bad request never
+   * waits for the network. It uses `fetching` if the caller has connected already.
+   */
+  connect?(fetching: Fetching | undefined): Promise<Fetching>;
+}
+
+/**
+ * Throws {@link MissingTopic} for a topic that isn't there. With `wanted` it takes time over a partition that is slow or
+ * has failed. Without it, it gives up early, as a scrape must.
+ */
+export type MeasureTopic = (topic: TopicPlace, wanted?: WantedRanges) => Promise<MeasuredTopic>;
+
+export interface MeasuredTopic {
+  /** Ascending. */
+  readonly ids: readonly number[];
+  /** What the offsets of all partitions must fit. Absent if only a scan can tell. */
+  readonly state?: LogState | undefined;
+  /** May do its work only now, and again at each call. Throws why the partition can't be measured. */
+  rangeOf(this: void, partition: number): Promise<Range>;
+}
+
+export class MissingTopic extends Refusal {}

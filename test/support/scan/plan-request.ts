@@ -1,0 +1,27 @@
+/** Plans the body of `POST /v1/scan` as the service does, but without a runner that opens its log. */
+import { queryOf } from '../../../src/http/scan-query.js';
+import { checkLogName } from '../../../src/run/logs/logs.js';
+import { logStateOf, planPartition } from '../../../src/scan/plan/plan-partition.js';
+import { type PlannedPartition, planSegments } from '../../../src/scan/plan/plan-segments.js';
+import { type PlanInput, planScan, type ScanPlan } from '../../../src/scan/plan/plan.js';
+import type { PartitionPlace } from '../../../src/scan/plan/query.js';
+import type { ListedPartition } from '../../../src/source/files/listed-partition.js';
+import type { ScanRequest } from '../../../src/wire/scan-request.js';
+
+/** `listed` stands for what a store has. A broker is taken for Kafka. */
+export function planRequest(
+  request: ScanRequest,
+  input: Omit<PlanInput, 'query' | 'partition'>,
+  listed?: ListedPartition,
+): ScanPlan {
+  const query = queryOf(request);
+  return planScan({ ...input, query, partition: partitionOf(query.place, listed) });
+}
+
+function partitionOf(place: PartitionPlace, listed: ListedPartition | undefined): PlannedPartition {
+  if (listed !== undefined) return { segments: planPartition(listed), state: logStateOf(listed) };
+  checkLogName(place);
+  const { broker, segments, isolation } = place;
+  if (broker === undefined) return planSegments(segments!, isolation);
+  return { segments: [{ format: 'kafka', place: { broker }, baseOffset: 0, sealed: true, verifyChecksums: true }] };
+}
