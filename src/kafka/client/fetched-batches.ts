@@ -17,7 +17,7 @@ import {
   TRANSACTIONAL_BIT,
 } from '../../segment/kafka/layout.js';
 import { AbortedBatches } from '../../segment/kafka/transactions.js';
-import { leaderEpochOf, type Marker, progressBatch } from '../../segment/kafka/filtered-batches.js';
+import { leaderEpochOf, type Marker, progressBatch, storedBytesOf } from '../../segment/kafka/filtered-batches.js';
 
 export { type Marker, PROGRESS_BATCH_BYTES } from '../../segment/kafka/filtered-batches.js';
 
@@ -63,6 +63,11 @@ export class FetchedBatches {
 
   lastOffsetOf(at: number): number {
     return this.firstOffsetOf(at) + (this.isMessage(at) ? 0 : this.view.getInt32(at + LAST_OFFSET_DELTA_AT));
+  }
+
+  /** Returns the share of a batch's bytes that its offsets `first` to `last` stand for. */
+  bytesOf(at: number, first: number, last: number): number {
+    return storedBytesOf(this.view, at, first, last);
   }
 
   leaderEpochOf(at: number): number {

@@ -214,7 +214,8 @@ export class FilterRun {
       const reason = REASON_NAMES[leftOut[at]!]!;
       counts.leftOut[reason] = (counts.leftOut[reason] ?? 0) + leftOut[at + 1]!;
     }
-    if (batchAt !== this.lastAt) counts.bytesExamined += this.batches.endOf(batchAt) - batchAt;
+    // A batch that takes several fetches must count once, or it would seem that filtering had saved its bytes.
+    counts.bytesExamined += Math.round(this.batches.bytesOf(batchAt, this.next, steps[step + STEP_LAST_OFFSET]!));
     this.lastAt = batchAt;
     this.lastKept = Math.max(this.lastKept, steps[step + STEP_LAST_KEPT]!);
     this.next = steps[step + STEP_LAST_OFFSET]! + 1;

@@ -190,7 +190,7 @@ function sizeOf(fetched: DataView, at: number): number {
  * Returns the share of a fetched batch that its offsets `first` to `last` stand for. A message of magic 0 or 1 names only
  * its last offset, so all of it counts there.
  */
-function storedBytesOf(fetched: DataView, at: number, first: number, last: number): number {
+export function storedBytesOf(fetched: DataView, at: number, first: number, last: number): number {
   const base = readLong(fetched, at);
   const count = isBatch(fetched, at) ? fetched.getInt32(at + LAST_OFFSET_DELTA_AT) + 1 : 1;
   const covered = Math.min(last + 1, base + count) - Math.max(first, base);

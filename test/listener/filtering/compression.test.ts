@@ -98,3 +98,18 @@ test.each([
   const [batch] = await readBatches(partitionsOf(await stage.fetch([0]))[0]!['records']);
   expect([batch!.attributes, batch!.records.length]).toEqual([codec, 500]);
 });
+
+test('a batch that takes many fetches counts as examined once', async () => {
+  const [records] = logOf(CODECS.gzip, 500) as [Buffer];
+  const stage = new FilterStage();
+  const entry = stage.group('share < 90');
+  const examined: number[] = [];
+  for (let from = 0; from < 500;) {
+    const { counts, lastOffset } = await stage.filter({ entry, records, from, compression: 'auto', bytesMax: 4096 });
+    examined.push(counts.bytesExamined);
+    from = lastOffset + 1;
+  }
+  expect(examined.length).toBeGreaterThan(5);
+  // Each share is rounded.
+  expect(Math.abs(examined.reduce((sum, bytes) => sum + bytes) - records.length)).toBeLessThan(examined.length);
+});
