@@ -33,10 +33,7 @@ import { FilterRun } from './filter-run.js';
 import { SchemaQuestions } from './schema-questions.js';
 import { type LedPass, SharedPasses } from './shared-passes.js';
 
-export interface FetchFilterOptions extends Pick<
-  RunnerOptions,
-  'pool' | 'admission' | 'clock' | 'bounds' | 'caps' | 'fetched'
-> {
+export interface FetchFilterOptions extends Pick<RunnerOptions, 'pool' | 'admission' | 'clock' | 'bounds' | 'fetched'> {
   /** Gets what only a mistake in Winnow can throw. */
   readonly onFault?: ((fault: unknown) => void) | undefined;
 }
@@ -62,7 +59,7 @@ export class FetchFilter implements FiltersFetches {
 
   constructor(options: FetchFilterOptions) {
     this.options = options;
-    this.filters = new PlannedFilters(options.caps, options.fetched);
+    this.filters = new PlannedFilters(options.fetched);
     this.sharing = new SharedPasses(this.filters, options.clock);
     this.questions = new SchemaQuestions(options.clock);
   }

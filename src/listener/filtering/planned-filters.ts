@@ -2,7 +2,7 @@
 import { RecentlyUsed } from '../../core/recently-used.js';
 import { FETCH_FILTERS_BYTES_MAX, FETCH_FILTERS_MAX } from '../../core/limits/fetch-filter-limits.js';
 import { planResolvedFilter, type ResolvedEntry, type SavedDefinition } from '../../scan/plan/plan-resolved.js';
-import type { Budgets, FilterEntrySpec, ScanSpec, SchemaSpec } from '../../scan/plan/spec.js';
+import type { FilterSetSpec, FilterSpec, SchemaSpec } from '../../scan/plan/spec.js';
 import { packed } from '../../wire/msgpack.js';
 import { compileMsOf } from '../../run/compile-time.js';
 import type { FetchedSchemas } from '../../run/fetched-schemas.js';
@@ -17,38 +17,21 @@ export interface FetchProgram {
 
 /** Groups with the same definition have the same object. */
 export interface PlannedFilter {
-  readonly entry: FilterEntrySpec;
+  readonly entry: FilterSpec;
   readonly schemas: readonly SchemaSpec[];
   readonly alone: FetchProgram;
   /** Set if it failed alone. It is then planned anew, because a schema that was missing may be there now. */
   hasFailed: boolean;
 }
 
-/** The compiler takes a scan's spec. These are the parts that mean nothing to a fetch. */
-const NO_SCAN = {
-  requestId: '',
-  stream: '',
-  topic: '',
-  generation: '',
-  partitionId: 0,
-  segments: [],
-  reply: 'records',
-  encoding: 'msgpack',
-  framed: false,
-  flushes: false,
-  diagnostic: false,
-} as const;
-
 let programs = 0;
 
 export class PlannedFilters {
   private readonly known = new RecentlyUsed<PlannedFilter>(FETCH_FILTERS_MAX, FETCH_FILTERS_BYTES_MAX);
   private readonly keys = new WeakMap<SavedDefinition, string>();
-  private readonly budgets: Budgets;
   private readonly fetched: Pick<FetchedSchemas, 'complete'> | undefined;
 
-  constructor(budgets: Budgets, fetched: Pick<FetchedSchemas, 'complete'> | undefined) {
-    this.budgets = budgets;
+  constructor(fetched: Pick<FetchedSchemas, 'complete'> | undefined) {
     this.fetched = fetched;
   }
 
@@ -60,8 +43,7 @@ export class PlannedFilters {
 
   /** Throws a `Refusal` if this version can't run the filter, or if the registry doesn't give its schemas in time. */
   async plan(resolved: ResolvedEntry, deadlineAtMs: number, gone: AbortSignal): Promise<PlannedFilter> {
-    const planned = planResolvedFilter({ id: '', group: '' }, resolved, '');
-    const entry: FilterEntrySpec = { ...planned, id: '', start: { at: 'first', pointer: '' } };
+    const entry = planResolvedFilter({ id: '', group: '' }, resolved, '');
     const schemas = (await this.fetched?.complete([], [entry], { deadlineAtMs, signals: [gone] })) ?? [];
     const filter = this.find(resolved) ?? {
       entry,
@@ -76,7 +58,7 @@ export class PlannedFilters {
   program(members: readonly Pick<PlannedFilter, 'entry' | 'schemas'>[]): FetchProgram {
     const byId = new Map(members.flatMap(({ schemas }) => schemas.map((schema) => [schema.id, schema] as const)));
     const filters = members.map(({ entry }) => entry);
-    const spec: ScanSpec = { ...NO_SCAN, budgets: this.budgets, filters, schemas: [...byId.values()] };
+    const spec: FilterSetSpec = { filters, schemas: [...byId.values()] };
     programs += 1;
     return { scanKey: `fetch ${programs}`, spec: sharedCopyOf(packed(spec)), compileMs: compileMsOf(spec) };
   }

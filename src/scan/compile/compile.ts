@@ -40,7 +40,7 @@ import { checkOptionSchemas } from './option-schemas.js';
 import { programInputs } from './program-inputs.js';
 import { RecentlyUsed } from '../../core/recently-used.js';
 import { SchemaCache, type SeenSchemas } from './schema-cache.js';
-import type { FilterEntrySpec, FilterTextSpec, ScanSpec } from '../plan/spec.js';
+import type { FilterEntrySpec, FilterSetSpec, FilterSpec, FilterTextSpec, ScanSpec } from '../plan/spec.js';
 import { StageClock } from '../stage-clock.js';
 import type { FilterPolicy, SliceCounters } from '../task.js';
 
@@ -67,9 +67,9 @@ export interface CompiledFilterEntry {
   readonly binding: ContinuationBinding;
 }
 
-export interface CompiledScan {
-  readonly spec: ScanSpec;
-  readonly entries: readonly CompiledFilterEntry[];
+/** The filters of one pass, ready to run. */
+export interface CompiledFilterSet {
+  readonly filters: readonly RunnableFilter[];
   /** The writer schemas that its filters may refer to. */
   readonly schemas: SeenSchemas;
   readonly program: Program;
@@ -78,15 +78,18 @@ export interface CompiledScan {
   readonly columns: FilterColumns;
 }
 
+export interface CompiledScan extends CompiledFilterSet {
+  readonly spec: ScanSpec;
+  readonly entries: readonly CompiledFilterEntry[];
+}
+
 /** The parts of a compiled filter that are needed to run it. */
 type RunnableFilter = Pick<CompiledFilter, 'lowered' | 'digest'>;
 
 /** A group without a filter. */
 const UNFILTERED: RunnableFilter = { lowered: EVERYTHING, digest: NO_DIGEST };
 
-interface CompiledFilters extends Pick<CompiledScan, 'program' | 'stages' | 'columns'> {
-  readonly filters: readonly RunnableFilter[];
-}
+type CompiledFilters = Omit<CompiledFilterSet, 'schemas'>;
 
 /** What the request for a scan's next page can use again. `key` is that of its `CompiledFilters`. */
 interface PreparedEntries extends Pick<CompiledScan, 'entries'> {
@@ -96,7 +99,7 @@ interface PreparedEntries extends Pick<CompiledScan, 'entries'> {
 export class ScanCompiler {
   private readonly clock: Clock;
   private readonly patterns: PatternCache;
-  private readonly scans = new RecentlyUsed<CompiledScan>(SCANS_CACHED_MAX, FILTER_TEXTS_CACHED_MAX);
+  private readonly scans = new RecentlyUsed<CompiledFilterSet>(SCANS_CACHED_MAX, FILTER_TEXTS_CACHED_MAX);
   private readonly filterSets = new RecentlyUsed<CompiledFilters>(SCANS_CACHED_MAX, FILTER_TEXTS_CACHED_MAX);
   private readonly prepared = new RecentlyUsed<PreparedEntries>(PREPARED_SCANS_MAX, PREPARED_TEXTS_MAX);
   /** Shared by all programs of the worker. Only one of them runs at a time. */
@@ -136,18 +139,17 @@ export class ScanCompiler {
    * one.
    */
   compiled(scanKey: string, specBytes: SharedArrayBuffer, counters: SliceCounters): CompiledScan {
-    const known = this.scans.get(scanKey);
-    if (known !== undefined) return known;
-    // Copy first: text can't be decoded from shared memory.
-    const spec = decodeMsgpack(new Uint8Array(specBytes).slice()) as ScanSpec;
-    const startedAtMs = this.clock.nowMs();
-    try {
-      const scan = this.compileScan(spec, counters);
-      this.scans.set(scanKey, scan, weightOf(scan.spec));
-      return scan;
-    } finally {
-      counters.compileMs += this.clock.nowMs() - startedAtMs;
-    }
+    return this.cached(scanKey, specBytes, counters, (spec: ScanSpec) => this.compileScan(spec, counters));
+  }
+
+  /** Like {@link compiled}, for a `FilterSetSpec`. A fetch has no source, pages or continuations to bind its filters to. */
+  compiledFilters(key: string, specBytes: SharedArrayBuffer, counters: SliceCounters): CompiledFilterSet {
+    return this.cached(key, specBytes, counters, (spec: FilterSetSpec) => {
+      const schemas = this.schemaCache.seenBy(spec.schemas);
+      const compiled = this.filterSet(filterSetKey(spec, schemas), spec, schemas, counters);
+      spec.filters.forEach((filter, i) => checkedOptions(filter, compiled.filters[i]!.lowered, schemas));
+      return compiled;
+    });
   }
 
   /**
@@ -196,27 +198,59 @@ export class ScanCompiler {
     return this.patterns;
   }
 
+  private cached<Spec extends FilterSetSpec, Compiled extends CompiledFilterSet>(
+    key: string,
+    specBytes: SharedArrayBuffer,
+    counters: SliceCounters,
+    compile: (spec: Spec) => Compiled,
+  ): Compiled {
+    // SAFETY: a key names one spec, so it always comes with the same `compile`.
+    const known = this.scans.get(key) as Compiled | undefined;
+    if (known !== undefined) return known;
+    // Copy first: text can't be decoded from shared memory.
+    const spec = decodeMsgpack(new Uint8Array(specBytes).slice()) as Spec;
+    const startedAtMs = this.clock.nowMs();
+    try {
+      const compiled = compile(spec);
+      this.scans.set(key, compiled, weightOf(spec));
+      return compiled;
+    } finally {
+      counters.compileMs += this.clock.nowMs() - startedAtMs;
+    }
+  }
+
   private compileScan(spec: ScanSpec, counters: SliceCounters): CompiledScan {
     const schemas = this.schemaCache.seenBy(spec.schemas);
     const description = descriptionOf(spec, schemas);
     const prepared = this.prepared.get(description);
     const key = prepared?.key ?? filterSetKey(spec, schemas);
-    const known = this.filterSets.get(key);
-    if (known === undefined) counters.filterCacheMisses += spec.filters.length;
-    else counters.filterCacheHits += spec.filters.length;
-    const { filters, ...shared } = known ?? this.compileFilters(key, spec.filters, schemas);
-    // Check on a cache hit too: this request may expect a different digest for the same text.
-    if (known !== undefined) spec.filters.forEach((entry, i) => checkDigest(entry, known.filters[i]!));
-    this.filterSets.set(key, { filters, ...shared }, weightOf(spec));
+    const compiled = this.filterSet(key, spec, schemas, counters);
     const entries =
-      prepared?.entries ?? filters.map((filter, i) => compiledEntry(spec, spec.filters[i]!, filter, schemas));
+      prepared?.entries ?? compiled.filters.map((filter, i) => compiledEntry(spec, spec.filters[i]!, filter, schemas));
     if (prepared === undefined && description.length <= PREPARED_TEXTS_MAX) {
       this.prepared.set(description, { key, entries }, description.length);
     }
-    return { spec, entries, schemas, ...shared };
+    return { spec, entries, ...compiled };
   }
 
-  private compileFilters(key: string, entries: readonly FilterEntrySpec[], schemas: SeenSchemas): CompiledFilters {
+  /** Returns the compiled filters of a spec. Specs with the same `key` share their program. */
+  private filterSet(
+    key: string,
+    spec: FilterSetSpec,
+    schemas: SeenSchemas,
+    counters: SliceCounters,
+  ): CompiledFilterSet {
+    const known = this.filterSets.get(key);
+    if (known === undefined) counters.filterCacheMisses += spec.filters.length;
+    else counters.filterCacheHits += spec.filters.length;
+    const compiled = known ?? this.compileFilters(key, spec.filters, schemas);
+    // Check on a cache hit too: this request may expect a different digest for the same text.
+    if (known !== undefined) spec.filters.forEach((entry, i) => checkDigest(entry, known.filters[i]!));
+    this.filterSets.set(key, compiled, weightOf(spec));
+    return { schemas, ...compiled };
+  }
+
+  private compileFilters(key: string, entries: readonly FilterSpec[], schemas: SeenSchemas): CompiledFilters {
     const filters = entries.map((entry) =>
       isUnfiltered(entry.resolved) ? UNFILTERED : withValidation(entry, this.compileText(entry, schemas)),
     );
@@ -255,7 +289,7 @@ function descriptionOf({ stream, topic, generation, partitionId, filters }: Scan
   return JSON.stringify([stream, topic, generation, partitionId, schemas.key, entries]);
 }
 
-function filterSetKey({ filters }: ScanSpec, schemas: SeenSchemas): string {
+function filterSetKey({ filters }: FilterSetSpec, schemas: SeenSchemas): string {
   const texts = filters.map((filter) => {
     const { dialect, strict, filterOptions, passesToReport, text, resolved } = filter;
     if (isUnfiltered(resolved)) return 'unfiltered';
@@ -332,10 +366,17 @@ function compiledEntry(
     ...(resolved === undefined ? {} : { resolved }),
   };
   const policy = { id: entry.id, policy: policyOf(entry, digest) };
-  if (isUnfiltered(resolved)) return { lowered, policy, binding: { ...source, dialect: 0, digest, options: '' } };
-  const options = optionsOf(entry, lowered, schemas);
-  if (entry.savedOptions !== undefined && entry.savedOptions !== options) refuseSaved(entry);
-  return { lowered, policy, binding: { ...source, dialect: dialectNamed(entry.dialect).code, digest, options } };
+  const dialect = isUnfiltered(resolved) ? 0 : dialectNamed(entry.dialect).code;
+  const options = checkedOptions(entry, lowered, schemas);
+  return { lowered, policy, binding: { ...source, dialect, digest, options } };
+}
+
+/** Returns {@link optionsOf}, or '' for no filter. Throws `conflict` if a saved filter had other options. */
+function checkedOptions(filter: FilterSpec, lowered: LoweredFilter, schemas: SeenSchemas): string {
+  if (isUnfiltered(filter.resolved)) return '';
+  const options = optionsOf(filter, lowered, schemas);
+  if (filter.savedOptions !== undefined && filter.savedOptions !== options) refuseSaved(filter);
+  return options;
 }
 
 function policyOf({ dialect, resolved }: FilterEntrySpec, digest: string): PagePolicy {
@@ -430,7 +471,7 @@ function refuseSaved(filter: FilterTextSpec): never {
 }
 
 /** Returns the cache weight of a scan: the size of its filter texts and of the schemas sent with it. */
-function weightOf({ filters, schemas }: ScanSpec): number {
+function weightOf({ filters, schemas }: FilterSetSpec): number {
   const texts = filters.reduce((sum, { text }) => sum + text.length, 0);
   return schemas.reduce((sum, { bytes }) => sum + bytes, texts);
 }

@@ -14,13 +14,13 @@ import { kafkaReader } from '../../segment/kafka/reader.js';
 import { CURSOR_DAMAGED, CURSOR_FRAME, CURSOR_SKIPPED } from '../../source/cursor-status.js';
 import type { FrameCursor } from '../../source/frame-cursor.js';
 import { inlineSource } from '../../source/inline.js';
-import type { CompiledScan, ScanCompiler } from '../compile/compile.js';
+import type { CompiledFilterSet, ScanCompiler } from '../compile/compile.js';
 import { CHECK_GO_ON, SliceControl } from '../control.js';
 import { noCounters } from '../counters.js';
 import { faultFacts } from '../fault-detail.js';
 import { problemFrom, type SliceRunner } from '../slice.js';
 import type { FetchTask } from '../task.js';
-import { FetchOutput, type FetchPlace } from './fetch-output.js';
+import { FilterBatcher, type FetchPlace } from './filter-batcher.js';
 import type { FetchPassEnd, FetchJob, FetchTaskReply } from './fetch-task.js';
 
 /** Runs the task's jobs in order, until the turn is over. Throws only if memory runs out. */
@@ -38,12 +38,12 @@ export function runFetchTask({ compiler, cursor, deps }: SliceRunner, task: Fetc
   for (const job of task.jobs) {
     try {
       compiler.schemaCache.learn(job.answers);
-      const scan = compiler.compiled(job.scanKey, job.spec, noCounters());
+      const compiled = compiler.compiledFilters(job.scanKey, job.spec, noCounters());
       const startedAtMs = clock.nowMs();
       const bytesBefore = control.bytes;
-      const pass = new FetchPass(job, compiler, scan, cursor, control, () => clock.nowMs() > overdueAtMs);
+      const pass = new FetchPass(job, compiler, compiled, cursor, control, () => clock.nowMs() > overdueAtMs);
       const end = pass.run();
-      const results = pass.outputs.map((output) => output.result());
+      const results = pass.batchers.map((batcher) => batcher.result());
       const work = results.reduce((sum, { bytes }) => sum + bytes.length, control.bytes - bytesBefore);
       passes.push({ results, end, isSlow: clock.nowMs() - startedAtMs > SLOW_PASS_MS + work / SLOW_PASS_BYTES_PER_MS });
     } catch (thrown) {
@@ -63,12 +63,12 @@ class FetchPass implements FetchPlace {
   examined = 0;
   unvalidated = 0;
   /** In the order of the job's filters. */
-  readonly outputs: readonly FetchOutput[];
-  private readonly leader: FetchOutput;
-  private readonly byFilter: FetchOutput[] = [];
+  readonly batchers: readonly FilterBatcher[];
+  private readonly leader: FilterBatcher;
+  private readonly byFilter: FilterBatcher[] = [];
   private readonly job: FetchJob;
   private readonly compiler: ScanCompiler;
-  private readonly schemas: CompiledScan['schemas'];
+  private readonly schemas: CompiledFilterSet['schemas'];
   private readonly program: Program;
   private readonly control: SliceControl;
   private readonly isOverdue: () => boolean;
@@ -80,7 +80,7 @@ class FetchPass implements FetchPlace {
   constructor(
     job: FetchJob,
     compiler: ScanCompiler,
-    scan: CompiledScan,
+    compiled: CompiledFilterSet,
     cursor: FrameCursor,
     control: SliceControl,
     isOverdue: () => boolean,
@@ -90,22 +90,22 @@ class FetchPass implements FetchPlace {
     this.fetched = new DataView(records.buffer, records.byteOffset, records.length);
     this.job = job;
     this.compiler = compiler;
-    this.schemas = scan.schemas;
-    this.program = scan.program;
+    this.schemas = compiled.schemas;
+    this.program = compiled.program;
     this.program.partition = job.partition;
     this.control = control;
     this.isOverdue = isOverdue;
     const follower = { from, compression, skips: [], room: SHARED_PASS_BYTES_MAX / filters.length, isFirst: false };
-    for (let filter = 0; filter < scan.program.count; filter += 1) scan.program.setActive(filter, false);
-    this.outputs = filters.map((filter, index) => {
-      scan.program.setActive(filter, true);
-      return (this.byFilter[filter] = new FetchOutput(
-        scan.entries[filter]!.lowered,
+    for (let filter = 0; filter < compiled.program.count; filter += 1) compiled.program.setActive(filter, false);
+    this.batchers = filters.map((filter, index) => {
+      compiled.program.setActive(filter, true);
+      return (this.byFilter[filter] = new FilterBatcher(
+        compiled.filters[filter]!.lowered,
         this,
         index === 0 ? job : follower,
       ));
     });
-    this.leader = this.outputs[0]!;
+    this.leader = this.batchers[0]!;
   }
 
   /** Returns the leader's end, or null if the turn is over. It always gets past one record or batch, or ends. */
@@ -170,7 +170,7 @@ class FetchPass implements FetchPlace {
   }
 
   private step(): void {
-    for (const output of this.outputs) output.step(this.cursor.reachedOffset);
+    for (const batcher of this.batchers) batcher.step(this.cursor.reachedOffset);
   }
 
   private examine(): void {
@@ -184,13 +184,13 @@ class FetchPass implements FetchPlace {
     this.isQuiet = count === 0 && this.job.acquired === undefined;
     for (let at = 0; at < count; at += 1) {
       const filter = program.candidates[at]!;
-      const output = this.byFilter[filter]!;
-      if (control.isEnded && output !== this.leader && this.isOverdue()) {
-        output.stop({});
+      const batcher = this.byFilter[filter]!;
+      if (control.isEnded && batcher !== this.leader && this.isOverdue()) {
+        batcher.stop({});
         continue;
       }
-      output.take(program.evaluate(filter));
-      if (output.end !== null) program.setActive(filter, false);
+      batcher.take(program.evaluate(filter));
+      if (batcher.end !== null) program.setActive(filter, false);
       control.evaluatedOn(frameBytes, program.work);
     }
     this.examined += 1;

@@ -17,7 +17,7 @@ export interface OffsetRange {
 
 /** One pass over the batches of one partition. */
 export interface FetchJob {
-  /** The filters to compile, as in a slice. */
+  /** The filters to compile, and the key under which workers keep them. `spec` is a `FilterSetSpec` in MessagePack. */
   readonly scanKey: string;
   readonly spec: SharedArrayBuffer;
   /** The filters to run. The first is the leader, whose fetch this is. The others follow until it stops. */

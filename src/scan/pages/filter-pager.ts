@@ -1,7 +1,7 @@
 /**
  * Builds the pages of one filter. A pager is created only when its filter delivers a record, faults or stops.
  *
- * It applies the fault policy to each outcome, delivers records, closes pages and writes their continuations
+ * It keeps the records that the filter's `Output` delivers, closes pages and writes their continuations
  * (docs/contract/scan-protocol.md §1 "A page", docs/contract/scan-protocol.md §1 "Stops"). It never reads a segment.
  * Its counts are a row of the progress table, which `scan/active-filters.ts` updates before every call.
  *
@@ -14,18 +14,18 @@
 import { identityMembers, identityOfStamp } from '../../core/log-identity.js';
 import { kafkaIdentityAt } from '../../core/same-log.js';
 import { schemaMembers } from '../../core/record/fault-advice.js';
-import { type Outcome, type Reason, REASON_NAMES, reasonOf, SELECTED, verdictOf } from '../../core/record/verdict.js';
+import { NO_REASON, type Outcome, REASON_NAMES } from '../../core/record/verdict.js';
 import type { EvaluationLimits } from '../../filter/ir.js';
 import type { FrameFormat } from '../../segment/formats.js';
 import type { Frame } from '../../segment/frame.js';
 import { type ContinuationBinding, writeContinuation, type ContinuationHint } from '../../wire/continuation.js';
 import type { StopName } from '../../core/stop-names.js';
 import type { PageFault } from '../../wire/page.js';
-import { policyFor } from '../fault-policy.js';
 import type { ScanBudgets } from '../budgets.js';
 import type { CompiledFilterEntry } from '../compile/compile.js';
 import { addTo } from '../counters.js';
 import type { FactsOfFault } from '../fault-detail.js';
+import { Output } from '../output.js';
 import type { PageBuffers } from './page-buffers.js';
 import { writePage } from './page-encode.js';
 import { OpenPage, type PageBatches, replyBytesOf } from './page.js';
@@ -78,6 +78,7 @@ export interface Ending {
 export class FilterPager {
   private readonly index: number;
   private readonly entry: CompiledFilterEntry;
+  private readonly output: Output;
   private readonly context: SliceContext;
   private readonly table: ProgressTable;
   private readonly change: { -readonly [K in keyof FilterChange]: FilterChange[K] };
@@ -95,6 +96,7 @@ export class FilterPager {
   ) {
     this.index = index;
     this.entry = entry;
+    this.output = new Output(entry.lowered);
     this.context = context;
     this.table = table;
     this.change = { filter: index };
@@ -118,13 +120,9 @@ export class FilterPager {
 
   /** Handles a match or a fault for the record at `place`. Rejections never get here. */
   take(outcome: Outcome, bytes: Uint8Array, frame: Frame, place: FramePlace): void {
-    if (verdictOf(outcome) === SELECTED) {
-      this.deliver(null, bytes, frame, place);
-      return;
-    }
-    const reason = reasonOf(outcome);
-    const policy = policyFor(this.entry.lowered, reason);
-    if (policy === 'stop') {
+    const fate = this.output.take(outcome, bytes, frame);
+    const { reason } = this.output;
+    if (fate === 'stop') {
       this.countFault(REASON_NAMES[reason]);
       const { detail, schema } = this.context.faultFacts(this.entry.lowered, bytes, frame);
       const fault = {
@@ -134,14 +132,14 @@ export class FilterPager {
         ...schemaMembers(schema),
       };
       this.stopAt(frame, place, { stop: 'fault', fault });
-    } else if (policy === 'drop') {
+    } else if (fate === 'drop') {
       this.countFault(REASON_NAMES[reason]);
       this.classify(DROPPED, frame, place);
       this.table.leaveOut(this.index, reason);
       this.context.counters.dropped += 1;
       addTo(this.context.counters.leftOut, REASON_NAMES[reason], 1);
     } else {
-      this.deliver(reason, bytes, frame, place);
+      this.deliver(frame, place);
     }
   }
 
@@ -175,9 +173,10 @@ export class FilterPager {
     return new OpenPage(spec.reply, state, buffers, batches);
   }
 
-  /** Puts a record on the page. `reason` says why it couldn't be evaluated, and is null for a match. */
-  private deliver(reason: Reason | null, bytes: Uint8Array, frame: Frame, place: FramePlace): void {
-    const { context, table, index } = this;
+  /** Puts the output's record on the page. `stored` is the frame that was read for it. */
+  private deliver(stored: Frame, place: FramePlace): void {
+    const { context, table, index, output } = this;
+    const { frame, reason } = output;
     const { spec, counters, budgets } = context;
     const { offset } = frame;
     const replyBytes = replyBytesOf(spec.reply, frame);
@@ -186,17 +185,18 @@ export class FilterPager {
     const isLarge = replyBytes + batchBytes > budgets.replyBytes;
     if (isLarge && !this.mayExceedPage(frame)) {
       const fault = { offset, reason: 'oversized_record', bytes: frame.frameEnd - frame.frameStart + batchBytes };
-      this.stopAt(frame, place, { stop: 'oversized_record', fault });
+      this.stopAt(stored, place, { stop: 'oversized_record', fault });
       return;
     }
     const pageBytes = table.pageReplyBytes(index) + replyBytes + this.page!.batchBytes(offset);
     if (pageBytes > budgets.replyBytes && table.pageDelivered(index) > 0 && !this.fill('reply_bytes')) return;
     const page = this.page!;
-    this.classify(reason === null ? MATCHED : UNEVALUATED, frame, place);
+    this.classify(reason === NO_REASON ? MATCHED : UNEVALUATED, stored, place);
     table.addReplyBytes(index, replyBytes + page.batchBytes(offset));
-    page.keep(bytes, frame);
+    page.keep(output.bytes, frame);
+    if (!output.isAsStored) page.catchUp();
     context.kept(replyBytes + OVERHEAD_PER_RECORD);
-    if (reason === null) {
+    if (reason === NO_REASON) {
       counters.matched += 1;
     } else {
       counters.unevaluated += 1;

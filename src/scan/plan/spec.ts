@@ -37,8 +37,7 @@ export type StartSpec = { readonly pointer: string } & (
 );
 
 /** One filter, from the request or the catalog. It stays text, because the main thread never parses filters. */
-export interface FilterEntrySpec extends OutsideOptions {
-  readonly id: string;
+export interface FilterSpec extends OutsideOptions {
   /** The catalog's answer, if the entry names a group or a revision. */
   readonly resolved?: ResolvedPolicy;
   /**
@@ -58,9 +57,14 @@ export interface FilterEntrySpec extends OutsideOptions {
   readonly pointer: string;
   /** True when the user sent `filter_text`: faults then carry `position` and `filter_field`. */
   readonly asText: boolean;
-  readonly start: StartSpec;
   readonly expectDigest?: string;
   readonly strict: boolean;
+}
+
+/** A filter as one entry of a scan. */
+export interface FilterEntrySpec extends FilterSpec {
+  readonly id: string;
+  readonly start: StartSpec;
 }
 
 /** A writer schema from the request's `/schemas`. Only workers compile it. */
@@ -109,7 +113,13 @@ export interface SegmentSpec {
   readonly aborted?: readonly AbortedTransaction[];
 }
 
-export interface ScanSpec {
+/** All that a worker needs to compile the filters of one pass. A fetch of the Kafka listener sends only this. */
+export interface FilterSetSpec {
+  readonly filters: readonly FilterSpec[];
+  readonly schemas: readonly SchemaSpec[];
+}
+
+export interface ScanSpec extends FilterSetSpec {
   readonly requestId: string;
   readonly stream: string;
   readonly topic: string;
@@ -119,7 +129,6 @@ export interface ScanSpec {
   /** Set only if a whole partition is read, from a store or a broker. */
   readonly log?: LogState;
   readonly filters: readonly FilterEntrySpec[];
-  readonly schemas: readonly SchemaSpec[];
   /** Filters stop before their first record of this time or later. Microseconds as decimal text. */
   readonly until?: string;
   /** Set if the scan belongs to a search (`scan/search-program.ts`). With `bucketUs`, it also makes a histogram. */
@@ -140,4 +149,4 @@ export interface ScanSpec {
   readonly budgets: Budgets;
 }
 
-export type FilterTextSpec = Omit<FilterEntrySpec, 'id' | 'start' | 'resolved'>;
+export type FilterTextSpec = Omit<FilterSpec, 'resolved'>;

@@ -55,6 +55,8 @@ export class FilteredBatches {
   #bytes = NOTHING;
   #view = NO_VIEW;
   #batchAt = NO_BATCH;
+  /** True while all records of the last batch are as they were fetched. */
+  #isAsStored = true;
   /** The fetched bytes that are judged so far, with or without a match. */
   #storedBytes = 0;
 
@@ -73,13 +75,15 @@ export class FilteredBatches {
     return this.#batchAt !== NO_BATCH && this.#writer.needsNewBatch(readLong(this.#view, this.#batchAt), offset);
   }
 
-  /** Adds the plain frame `frames[start, end)` to the open batch, or opens one. */
-  add(frames: Uint8Array, start: number, end: number): void {
+  /** Adds the plain frame `frames[start, end)` to the open batch, or opens one. `isAsStored` is false if it was changed. */
+  add(frames: Uint8Array, start: number, end: number, isAsStored: boolean): void {
     this.#reserve(this.lengthWith(end - start));
     if (this.#batchAt === NO_BATCH) {
       this.#batchAt = this.length;
+      this.#isAsStored = true;
       this.length = this.#writer.begin(this.#bytes, this.length, frames, start);
     }
+    if (!isAsStored) this.#isAsStored = false;
     this.length = this.#writer.add(this.#bytes, this.length, this.#batchAt, frames, start, end);
   }
 
@@ -123,10 +127,11 @@ export class FilteredBatches {
     return start + stored.length < this.length ? { codec, bytes: stored } : undefined;
   }
 
-  /** Returns the fetched batch's records as they are stored, if the batch at `at` has them all and counts as it does. */
+  /** Returns the fetched batch's records as they are stored, if the batch at `at` has them all unchanged, and counts as it does. */
   #storedRecords(at: number, fetchedAt: number): Uint8Array | undefined {
     const [fetched, view] = [this.#fetched, this.#view];
     const isSame =
+      this.#isAsStored &&
       isBatch(fetched, fetchedAt) &&
       fetched.getInt32(fetchedAt + RECORD_COUNT_AT) === view.getInt32(at + RECORD_COUNT_AT) &&
       readLong(fetched, fetchedAt) === readLong(view, at) &&

@@ -18,7 +18,7 @@ import type { ResolvedEntry } from '../../../src/scan/plan/plan-resolved.js';
 import type { FetchTask, WorkerReply, WorkerTask } from '../../../src/scan/task.js';
 import type { SliceRunner } from '../../../src/scan/slice.js';
 import { runFetchTask } from '../../../src/scan/fetch/fetch-pass.js';
-import { CAPS, newRunner, SteppingClock, WIDE_BOUNDS } from '../scan/scan-harness.js';
+import { newRunner, SteppingClock, WIDE_BOUNDS } from '../scan/scan-harness.js';
 
 export const STAYS: AbortSignal = new AbortController().signal;
 // Each connection has a signal of its own, but here all fetches share this one.
@@ -98,7 +98,6 @@ export class FilterStage {
       admission,
       clock,
       bounds: WIDE_BOUNDS,
-      caps: CAPS,
       fetched,
       onFault: (fault) => this.faults.push(fault),
       ...options,

@@ -1,4 +1,7 @@
-/** What one filter keeps of a fetch: it applies the fault policies, stays within its room, and notes its steps. */
+/**
+ * Builds the Kafka batches of one filter in a fetch, as `FilterPager` builds the pages of a scan. It keeps what the
+ * filter's `Output` delivers, stays within its room, and notes its steps.
+ */
 import {
   NO_REASON,
   type Outcome,
@@ -7,17 +10,15 @@ import {
   reasonOf,
   REJECTED,
   SCHEMA_PENDING,
-  SELECTED,
   verdictOf,
 } from '../../core/record/verdict.js';
 import type { LoweredFilter } from '../../filter/ir.js';
-import type { Frame } from '../../segment/frame.js';
 import { FilteredBatches } from '../../segment/kafka/filtered-batches.js';
 import type { FrameCursor } from '../../source/frame-cursor.js';
-import { policyFor } from '../fault-policy.js';
+import { Output } from '../output.js';
 import type { FetchPassEnd, FetchJob, FetchJobResult } from './fetch-task.js';
 
-/** Where a pass is. All its outputs share this, so a rejected record costs them nothing. */
+/** Where a pass is. All its batchers share this, so a rejected record costs them nothing. */
 export interface FetchPlace {
   readonly cursor: FrameCursor;
   readonly fetched: DataView;
@@ -28,10 +29,11 @@ export interface FetchPlace {
 
 type Terms = Pick<FetchJob, 'from' | 'skips' | 'room' | 'isFirst' | 'compression'>;
 
-export class FetchOutput {
+export class FilterBatcher {
   /** Null while the filter runs. */
   end: FetchPassEnd | null = null;
   readonly filter: LoweredFilter;
+  private readonly output: Output;
   private readonly place: FetchPlace;
   private readonly terms: Terms;
   private readonly batches: FilteredBatches;
@@ -50,6 +52,7 @@ export class FetchOutput {
 
   constructor(filter: LoweredFilter, place: FetchPlace, terms: Terms) {
     this.filter = filter;
+    this.output = new Output(filter);
     this.place = place;
     this.terms = terms;
     this.batches = new FilteredBatches(place.fetched, terms.compression);
@@ -58,16 +61,17 @@ export class FetchOutput {
 
   /** Handles the current record. */
   take(outcome: Outcome): void {
-    const { frame } = this.place.cursor;
-    if (verdictOf(outcome) === SELECTED) return this.keep(frame, 0);
-    const reason = reasonOf(outcome);
-    if (reason === NO_REASON) return;
-    if (verdictOf(outcome) === REJECTED) return this.leaveOut(reason);
+    if (verdictOf(outcome) === REJECTED) {
+      if (reasonOf(outcome) !== NO_REASON) this.leaveOut(reasonOf(outcome));
+      return;
+    }
+    const { bytes, frame } = this.place.cursor;
+    const fate = this.output.take(outcome, bytes, frame);
+    if (fate === 'pass') return this.deliver();
+    const { reason } = this.output;
     // A skip doesn't apply yet, because the record may turn out to be a match.
     if (reason === SCHEMA_PENDING) return this.stop({ wanted: [] });
-    const policy = policyFor(this.filter, reason);
-    if (policy === 'pass') return this.keep(frame, 1);
-    if (policy === 'stop' && !this.terms.skips.includes(frame.offset)) {
+    if (fate === 'stop' && !this.terms.skips.includes(frame.offset)) {
       return this.stop({ fault: { offset: frame.offset, reason: REASON_NAMES[reason] } });
     }
     this.dropped += 1;
@@ -108,15 +112,16 @@ export class FetchOutput {
     leftOut[at + 1]! += 1;
   }
 
-  private keep({ frameStart, frameEnd, offset }: Frame, unevaluated: number): void {
-    const { batches, terms, place } = this;
+  private deliver(): void {
+    const { batches, terms, place, output } = this;
+    const { frameStart, frameEnd, offset } = output.frame;
     const mustKeep = terms.isFirst && batches.length === 0;
     if (!mustKeep && batches.lengthWith(frameEnd - frameStart) > terms.room) return this.stop({});
     if (batches.isTooFar(offset)) this.step(offset - 1);
-    batches.add(place.cursor.bytes, frameStart, frameEnd);
+    batches.add(output.bytes, frameStart, frameEnd, output.isAsStored);
     this.lastKept = offset;
     this.matched += 1;
-    this.unevaluated += unevaluated;
+    if (output.reason !== NO_REASON) this.unevaluated += 1;
     if (batches.length <= terms.room) return;
     // Not even a control batch fits after this record.
     this.step(offset, place.examined + 1);
