@@ -16,7 +16,7 @@ import type { Asker } from '../run/run-request.js';
 import type { Runner } from '../run/runner.js';
 import { type Runtime, type RuntimeOptions, startRuntime } from '../runtime.js';
 import { STANDARD_OUTPUT } from './command-output.js';
-import { SPAN_BUDGETS } from './search/span-limits.js';
+import { SPAN_BUDGETS } from './search/reader/limits.js';
 
 let isQuotaNoted = false;
 

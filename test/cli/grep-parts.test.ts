@@ -1,9 +1,9 @@
 /** The parts of `winnow grep` that need no process: paths, tables, counts, times and the line on a terminal. */
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
-import { Columns, csvLine } from '../../src/cli/search/grep-columns.js';
-import { isQuick, questionOf, textOffer, timeAdvice } from '../../src/cli/search/grep-question.js';
-import { Status } from '../../src/cli/search/grep-status.js';
-import { Tally } from '../../src/cli/search/grep-tally.js';
+import { Columns, csvLine } from '../../src/cli/search/grep/columns.js';
+import { isQuick, questionOf, textOffer, timeAdvice } from '../../src/cli/search/grep/question.js';
+import { Status } from '../../src/cli/search/grep/status.js';
+import { Tally } from '../../src/cli/search/grep/tally.js';
 import { microsOf } from '../../src/cli/search/time-options.js';
 import { partitionsText } from '../../src/cli/terminal-text.js';
 

@@ -5,7 +5,7 @@ import { describe, expect, it } from 'vitest';
 import type { Bytes } from '../../src/cli/input/bytes.js';
 import { chunksOf } from '../../src/cli/input/open.js';
 import { bounded } from '../../src/cli/input/spool.js';
-import { otherTextKind, textKindForScan } from '../../src/cli/search/text-kind.js';
+import { otherTextKind, textKindForScan } from '../../src/cli/input/text-kind.js';
 import { datumEnds } from '../../src/codec/avro/datum-ends.js';
 import { compileAvro } from '../../src/codec/avro/schema.js';
 import { fuzzSample } from '../support/fuzz-mode.js';

@@ -8,7 +8,7 @@ import { followed } from '../../src/cli/input/follow.js';
 import { lineChunks } from '../../src/cli/input/lines.js';
 import { troubleText } from '../../src/cli/input/trouble.js';
 import { unpacked } from '../../src/cli/input/unpack.js';
-import { textKindForScan } from '../../src/cli/search/text-kind.js';
+import { textKindForScan } from '../../src/cli/input/text-kind.js';
 import { newFolder, removeFolders } from '../support/scan/column-store.js';
 
 afterAll(removeFolders);

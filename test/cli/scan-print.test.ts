@@ -5,7 +5,7 @@ import {
   type PrintedRecord,
   type RecordPrinter,
   TablePrinter,
-} from '../../src/cli/search/scan-print.js';
+} from '../../src/cli/search/scan/print.js';
 import { NULL_HEADER_KIND } from '../../src/segment/plain-frame.js';
 
 const NOT_UTF8 = Buffer.from([0xff]);

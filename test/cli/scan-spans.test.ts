@@ -3,12 +3,12 @@ import { appendFileSync, mkdtempSync, renameSync, rmSync, writeFileSync } from '
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, describe, expect, it } from 'vitest';
-import { lineSpans } from '../../src/cli/search/line-spans.js';
-import { PageSink, readToTheEnd } from '../../src/cli/search/scan-pages.js';
-import { NdjsonPrinter } from '../../src/cli/search/scan-print.js';
-import { ProgressLine } from '../../src/cli/search/scan-progress.js';
-import { BUDGETS, EVERYTHING } from '../../src/cli/search/responses.js';
-import { readSpans } from '../../src/cli/search/scan-spans.js';
+import { lineSpans } from '../../src/cli/search/reader/line-spans.js';
+import { PageSink, readToTheEnd } from '../../src/cli/search/scan/pages.js';
+import { NdjsonPrinter } from '../../src/cli/search/scan/print.js';
+import { ProgressLine } from '../../src/cli/search/progress-line.js';
+import { BUDGETS, EVERYTHING } from '../../src/cli/search/reader/read.js';
+import { readSpans } from '../../src/cli/search/scan/spans.js';
 import { openFile } from '../../src/source/files/stored-file.js';
 import type { ScanQuery } from '../../src/scan/plan/query.js';
 import { winnow } from '../support/command.js';

@@ -1,7 +1,7 @@
 /** The masking of passwords and the escaping of control characters. */
 import { execFileSync } from 'node:child_process';
 import { expect, it } from 'vitest';
-import { type Question, textOffer } from '../../src/cli/search/grep-question.js';
+import { type Question, textOffer } from '../../src/cli/search/grep/question.js';
 import { masked, safeJson } from '../../src/core/safe-text.js';
 import { shellWord } from '../../src/core/shell-word.js';
 import { problemDocument } from '../../src/wire/problem.js';

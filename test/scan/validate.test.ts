@@ -1,6 +1,6 @@
 /** The option `validate` in a scan, and its counts (docs/contract/scan-protocol.md §1 "Validation"). */
 import { expect, test } from 'vitest';
-import { ScanReport } from '../../src/cli/search/scan-pages.js';
+import { ScanReport } from '../../src/cli/search/scan/pages.js';
 import { engineKernel } from '../support/kernel.js';
 import { preview } from '../support/scan/explain-harness.js';
 import { newRunner, scanned, WIDE_BOUNDS } from '../support/scan/scan-harness.js';

@@ -21,7 +21,7 @@ import { topicOf } from '../input/topic.js';
 import { troubleText } from '../input/trouble.js';
 import { cliAsker, type LocalDeps, type LocalEngine, withLocalEngine } from '../local-engine.js';
 import { Payloads } from '../search/payloads.js';
-import { otherTextKind } from '../search/text-kind.js';
+import { otherTextKind } from '../input/text-kind.js';
 import { warnOf } from '../warnings.js';
 import { type BoundsArguments, boundsOf } from './range.js';
 

@@ -7,10 +7,10 @@
 import { problemOf, Refusal, refuse } from '../../core/error-codes.js';
 import { openFile } from '../../source/files/stored-file.js';
 import type { ScanQuery } from '../../scan/plan/query.js';
-import type { ScanReport } from '../search/scan-pages.js';
+import type { ScanReport } from '../search/scan/pages.js';
 import type { SegmentArguments } from './segment-argument.js';
 import { formatOf, headOfFile } from './segment-format.js';
-import { textKindForScan } from '../search/text-kind.js';
+import { textKindForScan } from './text-kind.js';
 
 const TRANSACTIONS_NOTE =
   'note: This Kafka file has transactions, and a scan of one file includes aborted and uncommitted records. ' +

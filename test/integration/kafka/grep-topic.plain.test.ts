@@ -3,7 +3,7 @@ import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { createInterface } from 'node:readline';
 import { afterAll, beforeAll, expect, it, onTestFinished, vi } from 'vitest';
-import { Search } from '../../../src/cli/search/grep-search.js';
+import { Search } from '../../../src/cli/search/grep/search.js';
 import { runHere } from '../../cli/run-here.js';
 import { MAIN, winnow } from '../../support/command.js';
 import { serviceWith, stopServices } from '../../support/http-service.js';

@@ -3,12 +3,12 @@
  *
  * Invariant: the report's counts are the sums over all pages, so examined = matched + rejected + unevaluated + dropped.
  */
-import { type Problem, Refusal } from '../../core/error-codes.js';
-import { brokenOf } from '../../core/record/fault-advice.js';
-import type { FilterEnd, ScanStatus } from '../../run/sink.js';
-import { type Undecoded, undecodedOf } from '../../scan/describe/record-decoder.js';
-import { type PlainPage, recordsOf } from '../../scan/pages/plain-page.js';
-import type { LeftOut } from '../../wire/page.js';
+import { type Problem, Refusal } from '../../../core/error-codes.js';
+import { brokenOf } from '../../../core/record/fault-advice.js';
+import type { FilterEnd, ScanStatus } from '../../../run/sink.js';
+import { type Undecoded, undecodedOf } from '../../../scan/describe/record-decoder.js';
+import { type PlainPage, recordsOf } from '../../../scan/pages/plain-page.js';
+import type { LeftOut } from '../../../wire/page.js';
 import {
   addLeftOut,
   type Adviser,
@@ -17,13 +17,13 @@ import {
   SERVICE_ADVISER,
   tornText,
   withAdvice,
-} from '../faults.js';
-import type { LocalEngine } from '../local-engine.js';
-import { EVERYTHING, type LiveSink, NORMAL_STOPS, type Reading, responses } from './responses.js';
-import type { Payloads } from './payloads.js';
-import type { Decodings, RecordPrinter } from './scan-print.js';
-import type { ProgressLine } from './scan-progress.js';
-import { figure } from '../terminal-text.js';
+} from '../../faults.js';
+import type { LocalEngine } from '../../local-engine.js';
+import { EVERYTHING, type LiveSink, NORMAL_STOPS, type Reading, responses } from '../reader/read.js';
+import type { Payloads } from '../payloads.js';
+import type { Decodings, RecordPrinter } from './print.js';
+import type { ProgressLine } from '../progress-line.js';
+import { figure } from '../../terminal-text.js';
 
 /** The totals of one filter's scan over all requests. */
 export class ScanReport {

@@ -7,33 +7,33 @@
  */
 import { existsSync, statSync } from 'node:fs';
 import { type Command, Option } from 'commander';
-import { refuse } from '../../core/error-codes.js';
-import { OFFSET_MAX } from '../../core/limits/limits.js';
-import { BYTES_PER_THREAD, SCAN_THREADS_MAX } from './span-limits.js';
-import { usableProcessors } from '../../pool/processors.js';
-import { openFile } from '../../source/files/stored-file.js';
-import type { ScanQuery } from '../../scan/plan/query.js';
-import { type BrokerArgument, brokerOf } from '../input/broker-argument.js';
-import { type CommandOutput, countOf, EXIT_TROUBLE, guarded, STANDARD_OUTPUT } from '../command-output.js';
-import { hintsFor, rethrowWithHints } from '../input/file-hints.js';
-import { type FilterArguments, filterOf, filterOptions, type GivenFilter } from '../filter-options.js';
-import { addOptions } from '../help.js';
-import type { Place } from '../input/list.js';
-import { lineSpans } from './line-spans.js';
-import { localAdviser } from '../faults.js';
-import { topicOf } from '../input/topic.js';
-import type { CompilingEngine, LocalDeps } from '../local-engine.js';
-import { warnOf } from '../warnings.js';
-import type { Payloads } from './payloads.js';
-import { PageSink, readToTheEnd } from './scan-pages.js';
-import { NdjsonPrinter, type RecordPrinter, TablePrinter } from './scan-print.js';
-import { ProgressLine } from './scan-progress.js';
-import { BUDGETS, EVERYTHING } from './responses.js';
-import { readSpans } from './scan-spans.js';
-import { schemaDepsOf } from '../schemas-option.js';
-import { type SegmentArguments, segmentOf, segmentOptions, storeOf } from '../input/segment-argument.js';
-import { headOfFile, wrappingOf } from '../input/segment-format.js';
-import { type UntilArgument, untilOf, untilOption } from './time-options.js';
+import { refuse } from '../../../core/error-codes.js';
+import { OFFSET_MAX } from '../../../core/limits/limits.js';
+import { BYTES_PER_THREAD, SCAN_THREADS_MAX } from '../reader/limits.js';
+import { usableProcessors } from '../../../pool/processors.js';
+import { openFile } from '../../../source/files/stored-file.js';
+import type { ScanQuery } from '../../../scan/plan/query.js';
+import { type BrokerArgument, brokerOf } from '../../input/broker-argument.js';
+import { type CommandOutput, countOf, EXIT_TROUBLE, guarded, STANDARD_OUTPUT } from '../../command-output.js';
+import { hintsFor, rethrowWithHints } from '../../input/file-hints.js';
+import { type FilterArguments, filterOf, filterOptions, type GivenFilter } from '../../filter-options.js';
+import { addOptions } from '../../help.js';
+import type { Place } from '../../input/list.js';
+import { lineSpans } from '../reader/line-spans.js';
+import { localAdviser } from '../../faults.js';
+import { topicOf } from '../../input/topic.js';
+import type { CompilingEngine, LocalDeps } from '../../local-engine.js';
+import { warnOf } from '../../warnings.js';
+import type { Payloads } from '../payloads.js';
+import { PageSink, readToTheEnd } from './pages.js';
+import { NdjsonPrinter, type RecordPrinter, TablePrinter } from './print.js';
+import { ProgressLine } from '../progress-line.js';
+import { BUDGETS, EVERYTHING } from '../reader/read.js';
+import { readSpans } from './spans.js';
+import { schemaDepsOf } from '../../schemas-option.js';
+import { type SegmentArguments, segmentOf, segmentOptions, storeOf } from '../../input/segment-argument.js';
+import { headOfFile, wrappingOf } from '../../input/segment-format.js';
+import { type UntilArgument, untilOf, untilOption } from '../time-options.js';
 
 const EXIT_MATCHED = 0;
 const EXIT_NONE = 1;
@@ -100,7 +100,7 @@ export async function runScanCommand(
   const limit = options.limit === undefined ? EVERYTHING : countOf(options.limit, '--limit');
   const threads = threadsOf(options.threads);
   if (files.length > 1 || !isOneLog(file)) {
-    const { scanInputs } = await import('./scan-inputs.js');
+    const { scanInputs } = await import('./inputs.js');
     return scanInputs(files, { options, filter, limit, queryAt: (place) => queryFor(place, options, filter) }, output);
   }
   const broker = brokerOf(file);
@@ -113,7 +113,7 @@ export async function runScanCommand(
   const begin = async (engine: CompilingEngine): Promise<PageSink> => {
     await warnOf(engine, filter, topicOf([file]), output);
     if (options.count === true) return new PageSink(limit, undefined, progress);
-    payloads = await (await import('./payloads.js')).Payloads.of(engine, filter, deps.schemas);
+    payloads = await (await import('../payloads.js')).Payloads.of(engine, filter, deps.schemas);
     return new PageSink(limit, printer, progress, payloads);
   };
   const { report } = await read(file, query, deps, threads, begin).catch((thrown: unknown) =>
@@ -178,7 +178,7 @@ async function read(
   threadsMax: number,
   begin: (engine: CompilingEngine) => Promise<PageSink>,
 ): Promise<PageSink> {
-  const { withLocalEngine } = await import('../local-engine.js');
+  const { withLocalEngine } = await import('../../local-engine.js');
   const readOn = (
     workers: number,
     fill: (engine: CompilingEngine, sink: PageSink) => Promise<void>,

@@ -1,28 +1,28 @@
 /** Searches one input of `winnow grep`: prints its matches, and reports what can't be read. */
-import { type Problem, problemOf, Refusal, refuse } from '../../core/error-codes.js';
-import { brokenOf, type NamedFault, schemaMembers } from '../../core/record/fault-advice.js';
-import { wasNotLookedUp } from '../../core/record/not-looked-up.js';
-import { REASON_NAMES } from '../../core/record/verdict.js';
-import type { SearchProblem } from '../../search/query.js';
-import type { LeftOut } from '../../wire/page.js';
-import { addLeftOut, type Adviser, leftOutLines, schemaText, tornText } from '../faults.js';
-import { transactionNotes, unsealedHints } from '../input/file-hints.js';
-import { bytesFrom } from '../input/bytes.js';
-import { type LineChunk, type LineChunks, lineChunks } from '../input/lines.js';
-import { type Input, logOf, type Place, type TopicInput } from '../input/list.js';
-import { type InputReader, type PlainFile, readInput } from '../input/open.js';
-import { troubleText } from '../input/trouble.js';
-import { figure, partitionsText } from '../terminal-text.js';
-import type { Columns } from './grep-columns.js';
-import type { GrepPrinter } from './grep-print.js';
-import { timeAdvice } from './grep-question.js';
-import { type Findings, type Found, foundOf, type Log, refuseEarly } from './grep-search.js';
-import { mayReadSpans, readSpans, type SpanRun } from './grep-spans.js';
-import type { Status } from './grep-status.js';
-import type { Tally } from './grep-tally.js';
-import type { Sample } from './grep-why.js';
-import type { Payloads } from './payloads.js';
-import { otherTextKind } from './text-kind.js';
+import { type Problem, problemOf, Refusal, refuse } from '../../../core/error-codes.js';
+import { brokenOf, type NamedFault, schemaMembers } from '../../../core/record/fault-advice.js';
+import { wasNotLookedUp } from '../../../core/record/not-looked-up.js';
+import { REASON_NAMES } from '../../../core/record/verdict.js';
+import type { SearchProblem } from '../../../search/query.js';
+import type { LeftOut } from '../../../wire/page.js';
+import { addLeftOut, type Adviser, leftOutLines, schemaText, tornText } from '../../faults.js';
+import { transactionNotes, unsealedHints } from '../../input/file-hints.js';
+import { bytesFrom } from '../../input/bytes.js';
+import { type LineChunk, type LineChunks, lineChunks } from '../../input/lines.js';
+import { type Input, logOf, type Place, type TopicInput } from '../../input/list.js';
+import { type InputReader, type PlainFile, readInput } from '../../input/open.js';
+import { troubleText } from '../../input/trouble.js';
+import { figure, partitionsText } from '../../terminal-text.js';
+import type { Columns } from './columns.js';
+import type { GrepPrinter } from './print.js';
+import { timeAdvice } from './question.js';
+import { type Findings, type Found, foundOf, type Log, refuseEarly } from './search.js';
+import { mayReadSpans, readSpans, type SpanRun } from './spans.js';
+import type { Status } from './status.js';
+import type { Tally } from './tally.js';
+import type { Sample } from './why.js';
+import type { Payloads } from '../payloads.js';
+import { otherTextKind } from '../../input/text-kind.js';
 
 /** What the inputs of one run share. */
 export interface Run extends SpanRun {

@@ -7,15 +7,15 @@
  * Invariant: reading ahead never decides how a scan ends. A page with a fault, damage or the last record of `--limit` is
  * thrown away, and the rest of that span is read again with its true offsets.
  */
-import { Refusal } from '../../core/error-codes.js';
-import { HELD_PAGES_BYTES_MAX } from './span-limits.js';
-import { EXPRESSION_DIALECT } from '../filter-options.js';
-import type { PlainPage } from '../../scan/pages/plain-page.js';
-import type { QueryFilter, ScanQuery } from '../../scan/plan/query.js';
-import type { LineSpan } from './line-spans.js';
-import type { LocalEngine } from '../local-engine.js';
-import { type PageSink, readToTheEnd } from './scan-pages.js';
-import { EVERYTHING, type LiveSink, type Reading, respond } from './responses.js';
+import { Refusal } from '../../../core/error-codes.js';
+import { HELD_PAGES_BYTES_MAX } from '../reader/limits.js';
+import { EXPRESSION_DIALECT } from '../../filter-options.js';
+import type { PlainPage } from '../../../scan/pages/plain-page.js';
+import type { QueryFilter, ScanQuery } from '../../../scan/plan/query.js';
+import type { LineSpan } from '../reader/line-spans.js';
+import type { LocalEngine } from '../../local-engine.js';
+import { type PageSink, readToTheEnd } from './pages.js';
+import { EVERYTHING, type LiveSink, type Reading, respond } from '../reader/read.js';
 
 export interface SpanScan {
   /** A request for one whole file, starting at its first line or at an offset. */

@@ -1,11 +1,11 @@
 /** `winnow grep EXPRESSION [FILE…]` prints the records that a CEL expression selects. */
 import { type Command, Option } from 'commander';
-import { guarded, STANDARD_OUTPUT } from '../command-output.js';
-import { codecOptions, validateOptions } from '../filter-options.js';
-import { addOptions } from '../help.js';
-import type { GrepArguments } from './grep-arguments.js';
-import { prefixOption, segmentOptions } from '../input/segment-argument.js';
-import { untilOption } from './time-options.js';
+import { guarded, STANDARD_OUTPUT } from '../../command-output.js';
+import { codecOptions, validateOptions } from '../../filter-options.js';
+import { addOptions } from '../../help.js';
+import type { GrepArguments } from './arguments.js';
+import { prefixOption, segmentOptions } from '../../input/segment-argument.js';
+import { untilOption } from '../time-options.js';
 
 /** The options that print something else than the record, and those that print something before it. */
 const OUTPUTS = ['json', 'count', 'filesWithMatches'];
@@ -86,7 +86,7 @@ export function register(program: Command): void {
   prefixOption(segmentOptions(validateOptions(codecOptions(command))))
     .addHelpText('after', EXAMPLES)
     .action(async (expression: string, files: string[], options: GrepArguments) => {
-      const { runGrep } = await import('./grep-run.js');
+      const { runGrep } = await import('./run.js');
       process.exitCode = await guarded('grep', STANDARD_OUTPUT, () => runGrep(expression, files, options));
     });
 }

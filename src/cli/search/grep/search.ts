@@ -2,20 +2,20 @@
  * Asks the engine for the verdicts of `winnow grep`. The filter passes what it can't judge, so each record is selected,
  * rejected or bad. `-v` takes the rejected ones. Negating the expression would lose those whose truth is unknown.
  */
-import { Refusal, refuse } from '../../core/error-codes.js';
-import { type LogRecord, undecodedOf } from '../../scan/describe/record-decoder.js';
-import type { PlainPage } from '../../scan/pages/plain-page.js';
-import type { FoundRecord, SearchEvent, SearchQuery } from '../../search/query.js';
-import { type HeldBack, heldBack } from '../../search/ranges.js';
-import { search } from '../../search/search.js';
-import type { LeftOut } from '../../wire/page.js';
-import { addLeftOut } from '../faults.js';
-import { filterOf } from '../filter-options.js';
-import { SAMPLE_RECORDS_MAX } from '../input/limits.js';
-import type { LineChunk } from '../input/lines.js';
-import { cliAsker, type LocalEngine } from '../local-engine.js';
-import type { Question } from './grep-question.js';
-import { BUDGETS, NORMAL_STOPS, responses } from './responses.js';
+import { Refusal, refuse } from '../../../core/error-codes.js';
+import { type LogRecord, undecodedOf } from '../../../scan/describe/record-decoder.js';
+import type { PlainPage } from '../../../scan/pages/plain-page.js';
+import type { FoundRecord, SearchEvent, SearchQuery } from '../../../search/query.js';
+import { type HeldBack, heldBack } from '../../../search/ranges.js';
+import { search } from '../../../search/search.js';
+import type { LeftOut } from '../../../wire/page.js';
+import { addLeftOut } from '../../faults.js';
+import { filterOf } from '../../filter-options.js';
+import { SAMPLE_RECORDS_MAX } from '../../input/limits.js';
+import type { LineChunk } from '../../input/lines.js';
+import { cliAsker, type LocalEngine } from '../../local-engine.js';
+import type { Question } from './question.js';
+import { BUDGETS, NORMAL_STOPS, responses } from '../reader/read.js';
 
 /** A record to print or, if it has a `fault`, to report. */
 export type Found = { readonly payload: Buffer | null; readonly fault?: string | undefined } & (

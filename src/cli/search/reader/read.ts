@@ -4,13 +4,13 @@
  *
  * Invariant: the next request is sent only when the caller asks for the next response, so a slow reader slows the scan.
  */
-import { Refusal } from '../../core/error-codes.js';
-import { OFFSET_MAX } from '../../core/limits/limits.js';
-import type { RunRequest } from '../../run/run-request.js';
-import type { FilterEnd, PlainSink } from '../../run/sink.js';
-import type { PlainPage } from '../../scan/pages/plain-page.js';
-import { cliAsker, type LocalEngine } from '../local-engine.js';
-import { SCAN_THREADS_MAX } from './span-limits.js';
+import { Refusal } from '../../../core/error-codes.js';
+import { OFFSET_MAX } from '../../../core/limits/limits.js';
+import type { RunRequest } from '../../../run/run-request.js';
+import type { FilterEnd, PlainSink } from '../../../run/sink.js';
+import type { PlainPage } from '../../../scan/pages/plain-page.js';
+import { cliAsker, type LocalEngine } from '../../local-engine.js';
+import { SCAN_THREADS_MAX } from './limits.js';
 
 /** Larger than any file: the command reads to the end, in pages and requests that stay small. */
 export const EVERYTHING = OFFSET_MAX;

@@ -1,10 +1,10 @@
 /** Keeps the first records of a search, for the hints at its end (docs/guides/why-nothing-matched.md). */
-import { Hints } from '../../filter/advice/hints.js';
-import { dialectNamed } from '../../filter/dialect/dialects.js';
-import { SoughtText } from '../../filter/text/sought-text.js';
-import { SAMPLE_BYTES_MAX, SAMPLE_RECORDS_MAX } from '../input/limits.js';
-import type { Found } from './grep-search.js';
-import type { Payloads } from './payloads.js';
+import { Hints } from '../../../filter/advice/hints.js';
+import { dialectNamed } from '../../../filter/dialect/dialects.js';
+import { SoughtText } from '../../../filter/text/sought-text.js';
+import { SAMPLE_BYTES_MAX, SAMPLE_RECORDS_MAX } from '../../input/limits.js';
+import type { Found } from './search.js';
+import type { Payloads } from '../payloads.js';
 
 /** More hints would bury the first, which is the likeliest. */
 const HINTS_MAX = 3;

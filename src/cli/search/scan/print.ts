@@ -3,13 +3,13 @@
  *
  * Control characters in payloads and headers never reach the terminal: the table shows them as JSON escapes.
  */
-import type { CommandOutput } from '../command-output.js';
-import type { HeaderValue } from '../../core/record/header-value.js';
-import type { LogRecord, Readable } from '../../scan/describe/record-decoder.js';
-import { bytesAs, objectText, storedMembers, textOf } from '../../scan/describe/record-text.js';
-import { base64Of, replyValue } from '../../segment/header-reply.js';
-import { headersOf } from '../../segment/record-parts.js';
-import { cut, shown } from '../terminal-text.js';
+import type { CommandOutput } from '../../command-output.js';
+import type { HeaderValue } from '../../../core/record/header-value.js';
+import type { LogRecord, Readable } from '../../../scan/describe/record-decoder.js';
+import { bytesAs, objectText, storedMembers, textOf } from '../../../scan/describe/record-text.js';
+import { base64Of, replyValue } from '../../../segment/header-reply.js';
+import { headersOf } from '../../../segment/record-parts.js';
+import { cut, shown } from '../../terminal-text.js';
 
 /** A null payload is a tombstone. */
 export interface PrintedRecord {

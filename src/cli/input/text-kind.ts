@@ -1,7 +1,7 @@
 /** Names a text whose lines aren't JSON records. It is a guess, so it never decides which records are read. */
 import { isJson } from '../../core/json/is-json.js';
 import { HEAD_BYTES } from '../../segment/head.js';
-import { hasPrefix } from '../input/prefix.js';
+import { hasPrefix } from './prefix.js';
 
 const NOT_LINES = 'not one JSON record per line';
 const AS_TEXT = `To search its lines, give --codec text and an expression such as 'payload.contains("error")'.`;

@@ -3,26 +3,26 @@
  *
  * Invariant: exit code 1 means that every record of every input was judged. Anything skipped or cut off makes it 2.
  */
-import { usableProcessors } from '../../pool/processors.js';
-import { countOf, EXIT_TROUBLE, STANDARD_OUTPUT } from '../command-output.js';
-import { localAdviser } from '../faults.js';
-import { InputList } from '../input/list.js';
-import { topicOf } from '../input/topic.js';
-import { withLocalEngine } from '../local-engine.js';
-import { schemaDepsOf } from '../schemas-option.js';
-import { figure } from '../terminal-text.js';
-import { warnOf } from '../warnings.js';
-import type { GrepArguments } from './grep-arguments.js';
-import { columnsOf } from './grep-columns.js';
-import { InputGrep, type Run } from './grep-input.js';
-import { GrepPrinter } from './grep-print.js';
-import { isQuick, questionOf, refuseExpression, textOffer } from './grep-question.js';
-import { Search } from './grep-search.js';
-import { Status } from './grep-status.js';
-import { Tally } from './grep-tally.js';
-import { Sample } from './grep-why.js';
-import { Payloads } from './payloads.js';
-import { BYTES_PER_THREAD, BYTES_PER_THREAD_IF_QUICK, SCAN_THREADS_MAX } from './span-limits.js';
+import { usableProcessors } from '../../../pool/processors.js';
+import { countOf, EXIT_TROUBLE, STANDARD_OUTPUT } from '../../command-output.js';
+import { localAdviser } from '../../faults.js';
+import { InputList } from '../../input/list.js';
+import { topicOf } from '../../input/topic.js';
+import { withLocalEngine } from '../../local-engine.js';
+import { schemaDepsOf } from '../../schemas-option.js';
+import { figure } from '../../terminal-text.js';
+import { warnOf } from '../../warnings.js';
+import type { GrepArguments } from './arguments.js';
+import { columnsOf } from './columns.js';
+import { InputGrep, type Run } from './input.js';
+import { GrepPrinter } from './print.js';
+import { isQuick, questionOf, refuseExpression, textOffer } from './question.js';
+import { Search } from './search.js';
+import { Status } from './status.js';
+import { Tally } from './tally.js';
+import { Sample } from './why.js';
+import { Payloads } from '../payloads.js';
+import { BYTES_PER_THREAD, BYTES_PER_THREAD_IF_QUICK, SCAN_THREADS_MAX } from '../reader/limits.js';
 
 const WARNINGS_OUTPUT = { ...STANDARD_OUTPUT, error: (line: string) => STANDARD_OUTPUT.error(`winnow grep: ${line}`) };
 

@@ -3,16 +3,16 @@
  * terminal gets control characters as escapes, in records and in file names.
  */
 import { fstatSync } from 'node:fs';
-import { masked } from '../../core/safe-text.js';
-import { COLOURED_CHARACTERS_MAX } from '../input/limits.js';
-import type { Input, TopicInput } from '../input/list.js';
-import type { GrepArguments } from './grep-arguments.js';
-import { csvLine, type Row } from './grep-columns.js';
-import type { Payloads } from './payloads.js';
-import type { Found } from './grep-search.js';
-import type { Status } from './grep-status.js';
-import type { Tally } from './grep-tally.js';
-import { shown } from '../terminal-text.js';
+import { masked } from '../../../core/safe-text.js';
+import { COLOURED_CHARACTERS_MAX } from '../../input/limits.js';
+import type { Input, TopicInput } from '../../input/list.js';
+import type { GrepArguments } from './arguments.js';
+import { csvLine, type Row } from './columns.js';
+import type { Payloads } from '../payloads.js';
+import type { Found } from './search.js';
+import type { Status } from './status.js';
+import type { Tally } from './tally.js';
+import { shown } from '../../terminal-text.js';
 
 /** The colours of grep. */
 const NAME = '35';

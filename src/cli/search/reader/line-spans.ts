@@ -5,8 +5,8 @@
  * that starts there meets no byte order mark and no damage before its first record, so it reads what a scan of the
  * whole file would. A scan that numbers lines treats them all alike, so `textSpans` cuts before any line.
  */
-import { CUT_SEARCH_BYTES, CUT_STRIDE_BYTES, SPAN_STRIDES } from './span-limits.js';
-import type { SegmentSource } from '../../source/segment-source.js';
+import { CUT_SEARCH_BYTES, CUT_STRIDE_BYTES, SPAN_STRIDES } from './limits.js';
+import type { SegmentSource } from '../../../source/segment-source.js';
 
 export interface LineSpan {
   readonly start: number;

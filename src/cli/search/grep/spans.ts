@@ -4,19 +4,19 @@
  * Invariant: a span counts only if it was read to its end. Otherwise the command reads on from its start, through the
  * file that it has open. So a line that is too long for a page, or a file that is replaced, needs no rules here.
  */
-import { bufferOf } from '../../core/record/buffer-of.js';
-import { Refusal } from '../../core/error-codes.js';
-import { type PlainPage, recordsOf } from '../../scan/pages/plain-page.js';
-import type { ScanQuery } from '../../scan/plan/query.js';
-import type { LinePlace } from '../input/lines.js';
-import type { PlainFile } from '../input/open.js';
-import type { GrepArguments } from './grep-arguments.js';
-import type { Question } from './grep-question.js';
-import type { Findings, Found, Search } from './grep-search.js';
-import { type LineSpan, textSpans } from './line-spans.js';
-import { BUDGETS, respond } from './responses.js';
-import { mayReadOffsets } from './scan-spans.js';
-import { CUT_STRIDE_BYTES, SPAN_BUDGETS, STRIDE_LINES } from './span-limits.js';
+import { bufferOf } from '../../../core/record/buffer-of.js';
+import { Refusal } from '../../../core/error-codes.js';
+import { type PlainPage, recordsOf } from '../../../scan/pages/plain-page.js';
+import type { ScanQuery } from '../../../scan/plan/query.js';
+import type { LinePlace } from '../../input/lines.js';
+import type { PlainFile } from '../../input/open.js';
+import type { GrepArguments } from './arguments.js';
+import type { Question } from './question.js';
+import type { Findings, Found, Search } from './search.js';
+import { type LineSpan, textSpans } from '../reader/line-spans.js';
+import { BUDGETS, respond } from '../reader/read.js';
+import { mayReadOffsets } from '../scan/spans.js';
+import { CUT_STRIDE_BYTES, SPAN_BUDGETS, STRIDE_LINES } from '../reader/limits.js';
 
 export interface SpanRun {
   readonly options: GrepArguments;

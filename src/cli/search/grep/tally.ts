@@ -4,8 +4,8 @@
  * Invariant: a value's true count is at least its `count`, and at most `error` more. As in the Space-Saving algorithm,
  * a new value is ranked as if it had occurred `error` times before, so a frequent value that comes late stays too.
  */
-import { stringOf } from '../../core/json/text-at.js';
-import { shown } from '../terminal-text.js';
+import { stringOf } from '../../../core/json/text-at.js';
+import { shown } from '../../terminal-text.js';
 
 /** Together about 50 MB of memory. */
 const BOUNDS = { values: 100_000, characters: 16 * 1024 * 1024 };

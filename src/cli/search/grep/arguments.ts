@@ -1,7 +1,7 @@
 /** The options of `winnow grep`, as the command line gives them. */
-import type { FilterArguments } from '../filter-options.js';
-import type { InputArguments } from '../input/segment-argument.js';
-import type { UntilArgument } from './time-options.js';
+import type { FilterArguments } from '../../filter-options.js';
+import type { InputArguments } from '../../input/segment-argument.js';
+import type { UntilArgument } from '../time-options.js';
 
 export interface GrepArguments extends InputArguments, FilterArguments, UntilArgument {
   readonly fixedStrings?: boolean;

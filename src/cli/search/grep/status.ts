@@ -1,7 +1,7 @@
 /** Shows on a terminal how far `winnow grep` has read, and ends with one line that says why it stopped. */
-import { timeOf } from '../../scan/describe/record-text.js';
-import { figure, percent } from '../terminal-text.js';
-import { ProgressLine, type Terminal } from './scan-progress.js';
+import { timeOf } from '../../../scan/describe/record-text.js';
+import { figure, percent } from '../../terminal-text.js';
+import { ProgressLine, type Terminal } from '../progress-line.js';
 
 /** The line appears once nothing was printed for this long, so a short search has none and records don't flicker. */
 const QUIET_MS = 500;

@@ -1,24 +1,24 @@
 /** Runs `winnow scan` over the inputs of `winnow grep`: several files, folders, pipes and compressed files. */
-import type { ScanQuery } from '../../scan/plan/query.js';
-import { type CommandOutput, EXIT_TROUBLE } from '../command-output.js';
-import { localAdviser } from '../faults.js';
-import type { FilterArguments, GivenFilter } from '../filter-options.js';
-import { hintsFor } from '../input/file-hints.js';
-import { type Input, InputList, partitionsOf, type Place } from '../input/list.js';
-import { type InputReader, readInput } from '../input/open.js';
-import { topicOf } from '../input/topic.js';
-import { troubleText } from '../input/trouble.js';
-import { type LocalEngine, withLocalEngine } from '../local-engine.js';
-import { Payloads } from './payloads.js';
-import { PageSink, readToTheEnd } from './scan-pages.js';
-import { NdjsonPrinter, TablePrinter } from './scan-print.js';
-import { ProgressLine } from './scan-progress.js';
-import { respond } from './responses.js';
-import { schemaDepsOf } from '../schemas-option.js';
-import type { SegmentArguments } from '../input/segment-argument.js';
-import { shown } from '../terminal-text.js';
-import { textKindForScan } from './text-kind.js';
-import { warnOf } from '../warnings.js';
+import type { ScanQuery } from '../../../scan/plan/query.js';
+import { type CommandOutput, EXIT_TROUBLE } from '../../command-output.js';
+import { localAdviser } from '../../faults.js';
+import type { FilterArguments, GivenFilter } from '../../filter-options.js';
+import { hintsFor } from '../../input/file-hints.js';
+import { type Input, InputList, partitionsOf, type Place } from '../../input/list.js';
+import { type InputReader, readInput } from '../../input/open.js';
+import { topicOf } from '../../input/topic.js';
+import { troubleText } from '../../input/trouble.js';
+import { type LocalEngine, withLocalEngine } from '../../local-engine.js';
+import { Payloads } from '../payloads.js';
+import { PageSink, readToTheEnd } from './pages.js';
+import { NdjsonPrinter, TablePrinter } from './print.js';
+import { ProgressLine } from '../progress-line.js';
+import { respond } from '../reader/read.js';
+import { schemaDepsOf } from '../../schemas-option.js';
+import type { SegmentArguments } from '../../input/segment-argument.js';
+import { shown } from '../../terminal-text.js';
+import { textKindForScan } from '../../input/text-kind.js';
+import { warnOf } from '../../warnings.js';
 
 export interface InputsScan {
   readonly options: SegmentArguments & FilterArguments & { readonly json?: boolean; readonly count?: boolean };

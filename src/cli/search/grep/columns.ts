@@ -3,18 +3,18 @@
  *
  * Invariant: a value is JSON text, cut out of what `--json` prints. So it is the same in every codec, and is exact.
  */
-import { refuse } from '../../core/error-codes.js';
-import { stringOf, textAt } from '../../core/json/text-at.js';
-import type { Path } from '../../core/record/path.js';
-import { csvCell } from '../../core/safe-text.js';
-import { EXPRESSIONS } from '../../filter/dialect/dialects.js';
-import { nearestWord } from '../../filter/dialect/nearest-word.js';
-import { headersByName, textOf, timeOf } from '../../scan/describe/record-text.js';
-import { base64Of } from '../../segment/header-reply.js';
-import type { Root } from '../input/json-form.js';
-import type { GrepArguments } from './grep-arguments.js';
-import type { Found } from './grep-search.js';
-import type { Payloads } from './payloads.js';
+import { refuse } from '../../../core/error-codes.js';
+import { stringOf, textAt } from '../../../core/json/text-at.js';
+import type { Path } from '../../../core/record/path.js';
+import { csvCell } from '../../../core/safe-text.js';
+import { EXPRESSIONS } from '../../../filter/dialect/dialects.js';
+import { nearestWord } from '../../../filter/dialect/nearest-word.js';
+import { headersByName, textOf, timeOf } from '../../../scan/describe/record-text.js';
+import { base64Of } from '../../../segment/header-reply.js';
+import type { Root } from '../../input/json-form.js';
+import type { GrepArguments } from './arguments.js';
+import type { Found } from './search.js';
+import type { Payloads } from '../payloads.js';
 
 interface Column {
   /** The path as it was typed. */
