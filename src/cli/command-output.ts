@@ -60,12 +60,21 @@ export function problemLines(problem: Problem): string[] {
   return lines;
 }
 
+/** Members of requests, other than filter options, that a command fills from the flag of the same name. */
+const MEMBERS_WITH_FLAG: ReadonlySet<string | undefined> = new Set([
+  'dialect',
+  'offset',
+  'to',
+  'group_id',
+  'policy_generation',
+]);
+
 /** Turns a pointer into the command's own request into the option behind it: `/filters/0/net_compat` is `--net-compat`. */
 function optionAt(field: string | undefined): string | undefined {
   // The user gave these, but never saw such names for them.
   if (/^(\/filters\/0|\/source)?\/(filter_text|name|topic)$/.test(field ?? '')) return undefined;
   const [, member] = /^(?:\/filters\/0)?\/(\w+)/.exec(field ?? '') ?? [];
-  if (member === 'dialect') return '--dialect';
+  if (MEMBERS_WITH_FLAG.has(member)) return `--${member!.replaceAll('_', '-')}`;
   return FILTER_OPTION_LIST.find(({ name }) => name === member)?.flag ?? field;
 }
 

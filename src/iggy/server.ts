@@ -1,4 +1,5 @@
 /** Keeps a few connections to one Iggy server, and sends each command on the one that has the least to do. */
+import { brokerTitle } from '../core/broker-title.js';
 import { addressText } from '../config/broker-url.js';
 import type { IggySettings } from '../config/iggy-url.js';
 import { readTlsFiles } from '../config/tls-files.js';
@@ -68,7 +69,9 @@ export class IggyServer extends Retries {
   }
 
   refuseMissing({ stream, topic }: TopicName): never {
-    return refuse('not_found', `Broker ${this.name} has no topic ${stream}/${topic}.`, { field: '/source/topic' });
+    return refuse('not_found', `${brokerTitle(this.name)} has no topic ${stream}/${topic}.`, {
+      field: '/source/topic',
+    });
   }
 
   /** Ends all connections for good. */

@@ -255,7 +255,7 @@ it('shows old and new text with --dry-run, to a key that may only read', async (
 
 it("warns of a group whose topic the listener's broker lacks, with one check for the groups of a topic", async () => {
   const right = '[groups.kafka.orders.a]\n[groups.kafka.orders.b]\n';
-  const [wrong, warning] = [right.replace('orders', 'ordres'), 'Broker kafka has no topic ordres'];
+  const [wrong, warning] = [right.replace('orders', 'ordres'), 'Kafka has no topic ordres'];
   const spy = vi.spyOn(SavedFilters.prototype, 'check');
   onTestFinished(() => spy.mockRestore());
   expect(await applied(right)).not.toContain('!');

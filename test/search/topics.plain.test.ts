@@ -93,7 +93,7 @@ describe('over HTTP', () => {
       return ask(service, { body, headers: { authorization: `Bearer ${token}` } });
     };
     expect((await scan('some')).status).toBe(403);
-    expect((await scan('all')).text).toContain('Broker kafka has no topic nothing.');
+    expect((await scan('all')).text).toContain('Kafka has no topic nothing.');
   });
 
   it("a grant on a group does not open the listener's broker, whose ACLs decide who reads there", async () => {

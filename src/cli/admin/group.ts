@@ -174,7 +174,7 @@ export function register(program: Command): void {
     .requiredOption('--offset <offset>', 'the last offset that is done')
     .option('--generation <text>', "source generation of the page; default: the group's current one")
     .option('--group-id <id>', "group id in the page's policy; default: the current one")
-    .option('--policy-generation <number>', "policy generation of the page; default: the group's current one")
+    .option('--policy-generation <number>', "the group's version when the page was read; default: its current one")
     .action((...[s, t, g, options]: [...Names, AckArguments]) =>
       withService('group ack', options, (access) => acknowledge(access, [s, t, g], options)),
     );
@@ -244,7 +244,7 @@ function groupLines(
     ['see', binding && `winnow filter show ${binding.filter_id} --revision ${binding.revision}`],
     ['digest', binding?.digest],
     ['since', binding && timeText(binding.bound_at_micros)],
-    ['policy', `generation ${policy_generation}`],
+    ['version', `${policy_generation} (goes up when the filter changes or an offset is reset)`],
     ...more,
   ]);
 }

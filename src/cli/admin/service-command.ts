@@ -8,6 +8,7 @@ import { type Command, Option } from 'commander';
 import type { Connection } from '../../client/connection.js';
 import type { Winnow } from '../../client/winnow.js';
 import { type CommandOutput, EXIT_TROUBLE, guarded, problemLines, STANDARD_OUTPUT } from '../command-output.js';
+import { addOptions } from '../help.js';
 import { aligned, shown } from '../terminal-text.js';
 
 /** Exit code of a command that has no verdict to give. */
@@ -30,18 +31,13 @@ export interface ServiceAccess {
 
 /** Creates a subcommand of `parent` that calls a service. */
 export function serviceCommand(parent: Command, name: string, description: string): Command {
-  return parent
-    .command(name)
-    .description(description)
-    .addOption(
-      new Option('--address <url>', 'where the service listens').env('WINNOW_ADDRESS').default('http://127.0.0.1:7373'),
-    )
-    .addOption(
-      new Option('--token <token>', 'API key or JWT; prefer the variable, since other users can see command lines').env(
-        'WINNOW_TOKEN',
-      ),
-    )
-    .option('--json', "print the service's reply, one JSON object per line");
+  return addOptions(parent.command(name).description(description), 'service', [
+    new Option('--address <url>', 'where the service listens').env('WINNOW_ADDRESS').default('http://127.0.0.1:7373'),
+    new Option('--token <token>', 'API key or JWT; prefer the variable, since other users can see command lines').env(
+      'WINNOW_TOKEN',
+    ),
+    new Option('--json', "print the service's reply, one JSON object per line"),
+  ]);
 }
 
 /** Runs the work of a command and sets the exit code that it returns. */

@@ -23,7 +23,7 @@ export function StatusLine({ run, status, onAgain }: { run: Run; status: Status;
           <Message text={status.text} />
           <span class="unseen"> {gapsOf(readings).join(', ')}</span>
           {unvalidated > 0 && (
-            <span class="muted"> {counted(unvalidated, 'record')} lacked the text, and went unchecked for damage.</span>
+            <span class="muted"> {counted(unvalidated, 'record')} without the text, not checked for damage.</span>
           )}
         </p>
         {(isBusy || canGoOn) && (

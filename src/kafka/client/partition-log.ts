@@ -8,6 +8,7 @@
  * - A read waits for a quota as long as its signal allows. That is neither a fault nor the end of the log.
  */
 import { setTimeout as pause } from 'node:timers/promises';
+import { brokerTitle } from '../../core/broker-title.js';
 import type { BrokerAddress } from '../../config/broker-url.js';
 import { refuse } from '../../core/error-codes.js';
 import { BROKER_FIRST_CHUNK_BYTES, BROKER_THROTTLE_MS_MAX } from '../../core/limits/broker-limits.js';
@@ -271,7 +272,7 @@ async function placeOf(
   const { error, id, leaders } = outline;
   const [partitions, leader] = [leaders.length, leaderIn(outline, partition)];
   if (isNoTopic(error)) {
-    refuse('not_found', `Broker ${cluster.name} has no topic ${topic}.`, { field: '/source/topic' });
+    refuse('not_found', `${brokerTitle(cluster.name)} has no topic ${topic}.`, { field: '/source/topic' });
   }
   if (error !== KAFKA_ERRORS.none) throw faultOf(error);
   if (partition >= partitions) {

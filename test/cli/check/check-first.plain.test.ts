@@ -212,7 +212,7 @@ describe('a lost view that is created again', () => {
 });
 
 it.each([
-  ['kafka ordres', /topic_missing\. Broker kafka has no topic ordres/],
+  ['kafka ordres', /topic_missing\. Kafka has no topic ordres/],
   ['shop ordres', /topic_missing\. Store data has no topic ordres/],
   ['kafak orders', /stream_missing\. .* stream kafak\. The stream of the Kafka listener is kafka/],
 ])('finds that a group of %s has no topic, even without the right to read records', async (names, warning) => {
