@@ -84,6 +84,11 @@ it.each([
   expect(ended).toMatchObject({ code: 2, error: expect.stringContaining(WITHOUT_BASE) });
 });
 
+it('winnow topics names a view as one, and succeeds', async () => {
+  const ended = await winnow(['topics', `kafka://${broker.address}`]);
+  expect(ended).toMatchObject({ code: 0, error: expect.stringContaining(`Topic large ${WITHOUT_BASE}`) });
+});
+
 describe('any other topic', () => {
   const questions = () => broker.asked.filter((name) => name === 'DescribeConfigs');
   const scanned = async (topic: string, more: object = {}) =>

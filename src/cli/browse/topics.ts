@@ -69,6 +69,7 @@ async function runTopics(source: string, { internal = false, json = false }: Top
   const inPath = (name: string): string => (broker ? name.replaceAll(/[%/?@]/g, encodeURIComponent) : name);
   const rows = [['TOPIC', 'PARTITIONS', 'RECORDS', 'NEWEST']];
   const problems: string[] = [];
+  let hasTrouble = false;
   await withLocalEngine(deps, async ({ runner, clock }) => {
     const [asker, { signal }] = [cliAsker(clock), new AbortController()];
     const { stream, topic } = broker ?? {};
@@ -85,8 +86,11 @@ async function runTopics(source: string, { internal = false, json = false }: Top
       const figures = records === undefined ? ['unknown', 'unknown'] : [figure(records), time ?? '-'];
       rows.push([name, figure(entry.partition_count), ...figures]);
       const ids = entry.partitions?.flatMap((one) => (one.problem === undefined ? [] : [one.partition]));
-      if (problem !== undefined)
-        problems.push(`${name}${ids ? `, ${partitionsText(ids)}` : ''}: ${shown(problem.detail)}`);
+      if (problem === undefined) continue;
+      problems.push(`${name}${ids ? `, ${partitionsText(ids)}` : ''}: ${shown(problem.detail)}`);
+      // A broker lists only valid names, so this is a view's topic. It has no figures, but nothing is wrong with it.
+      const isView = broker !== undefined && problem.code === 'invalid_request';
+      hasTrouble ||= !isView;
     }
   });
   if (rows.length === 1) error(`winnow topics: ${noTopicsText(broker?.name ?? source, broker === undefined)}`);
@@ -94,7 +98,7 @@ async function runTopics(source: string, { internal = false, json = false }: Top
   if (rows.length > 1 && !json && !(broker && hasStream))
     error('RECORDS counts offsets. Compaction and transactions leave fewer records.');
   for (const problem of problems) error(`winnow topics: ${problem}`);
-  return problems.length === 0 ? 0 : EXIT_TROUBLE;
+  return hasTrouble ? EXIT_TROUBLE : 0;
 }
 
 function noTopicsText(name: string, isFolder: boolean): string {
