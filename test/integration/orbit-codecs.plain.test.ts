@@ -74,6 +74,8 @@ async function scan(engine: string, log: string, filters: Record<string, string>
     reply: 'offsets',
     count: 1000,
     pages: 0,
+    // The walker is the slow engine, and can need more than the default of 10 s.
+    deadline_ms: 60_000,
   };
   const headers = { accept: 'application/x-ndjson' };
   const { status, text } = await ask(services[engine]!, { body: JSON.stringify(body), headers });

@@ -102,7 +102,8 @@ it('leads from a search to a view, and gets its consumer exactly the matches', {
   await shoot(page, 'path-7-list');
   await page.getByRole('link', { name: 'eu-orders' }).click();
   await button('Skip', stuck).click();
-  await button('Skip', dialog).click();
+  // It names a schema, so it might be a sound record of another registry's schema.
+  await button('Skip anyway', dialog).click();
   await stuck.waitFor({ state: 'detached' });
   await expectSoon(lag).toBe('0');
   await scene.expectReceived([first, second], at(0, 4, 8, 12, 16, 20, 22, 25, 27));
