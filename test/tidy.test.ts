@@ -104,7 +104,7 @@ const MAY_IMPORT: Record<string, readonly string[]> = {
   client: ['wire', 'filter'],
   console: ['client'],
   guard: ['wire', 'segment', 'codec', 'filter', 'scan'],
-  build: ['config', 'filter'],
+  build: ['config', 'filter', 'cli', 'http', 'metrics'],
   workers: ['wire', 'segment', 'codec', 'filter', 'source', 'scan', 'column-cache'],
 };
 

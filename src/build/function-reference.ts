@@ -3,6 +3,7 @@ import { parametersAt } from '../filter/functions/call.js';
 import type { CelFunction, Example, Parameter, Signature } from '../filter/functions/declaration.js';
 import { FUNCTIONS } from '../filter/functions/table.js';
 import type { ValueType } from '../filter/functions/value-types.js';
+import { code, codeList, table } from './markdown.js';
 
 export const CONSOLE_FUNCTIONS_FILE = 'src/console/cel/functions.ts';
 
@@ -20,11 +21,12 @@ const SAMPLED_TYPES: Readonly<Record<ValueType, readonly string[]>> = {
 
 /** The whole table in Markdown. */
 export function functionTable(): string {
-  const rows = Array.from(FUNCTIONS.values(), (declared) => {
-    const cells = [callsOf(declared).map(code).join(', '), declared.description, exampleText(declared.example)];
-    return `| ${cells.map((cell) => cell.replaceAll('|', String.raw`\|`)).join(' | ')} |\n`;
-  });
-  return `| Function | Gives | Example |\n|---|---|---|\n${rows.join('')}`;
+  const rows = Array.from(FUNCTIONS.values(), (declared) => [
+    codeList(callsOf(declared)),
+    declared.description,
+    exampleText(declared.example),
+  ]);
+  return table(['Function', 'Gives', 'Example'], rows);
 }
 
 /** Overloads that differ only in their first parameter are one call, such as `size(text | bytes)`. */
@@ -53,10 +55,6 @@ function exampleText({ call, gives, payload, key, headers = {} }: Example): stri
 
 function visible(text: string): string {
   return text.replaceAll(/\p{Cc}/gu, (control) => String.raw`\x${Buffer.from(control).toString('hex')}`);
-}
-
-function code(text: string): string {
-  return `\`${text}\``;
 }
 
 /** The source of `CONSOLE_FUNCTIONS_FILE`. The console can't import the declarations, whose bodies need Node. */

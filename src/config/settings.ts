@@ -325,7 +325,7 @@ export const SETTINGS = {
   catalog: {
     file: path('file', {
       doc:
-        'SQLite file of the [catalog](operating/run-the-service.md#catalog), in an existing folder on a local ' +
+        'SQLite file of the [catalog](operating/catalog-and-backups.md), in an existing folder on a local ' +
         'disk. Without a file or a URL there is no catalog.',
     }),
     url: text('', {

@@ -1,11 +1,10 @@
 /** Compares what the documentation says about permissions and tokens with a running service. */
 import { SignJWT } from 'jose';
 import { afterAll, beforeAll, expect, it } from 'vitest';
-import { SCOPES } from '../../src/core/access/caller.js';
 import { LIST_PAGE_MAX } from '../../src/core/limits/catalog-limits.js';
 import { LIST_PAGE_DEFAULT } from '../../src/http/routes/catalog-request.js';
 import { ask, serviceWith, stopServices, type TestService } from '../support/http-service.js';
-import { blocksOf, sectionOf } from './pages.js';
+import { blocksOf, read, sectionOf } from './pages.js';
 
 const SECRET = 'a secret that only this test signs with';
 
@@ -35,27 +34,28 @@ it('accepts a token with the claims that docs/operating/access-control.md shows'
   expect(reply.status).toBe(200);
 });
 
+it('gives lists of the catalog their page sizes', () => {
+  expect(sectionOf('docs/contract/catalog.md', 'Lists')).toContain(
+    `\`page_size\` (${LIST_PAGE_DEFAULT}, at most ${LIST_PAGE_MAX})`,
+  );
+});
+
 it('asks for the permissions that the docs list for each route', async () => {
-  const section = ['docs/guides/groups-over-http.md', 'docs/contract/views.md']
-    .map((page) => sectionOf(page, 'Routes'))
-    .join('\n');
-  expect(section).toContain(`\`page_size\` (${LIST_PAGE_DEFAULT}, at most ${LIST_PAGE_MAX})`);
   const told = new Map<string, readonly string[]>();
-  for (const [, routes, actions] of section.matchAll(/^\| (`[A-Z].*?) \| .* \| (.*?) \|$/gm)) {
-    for (const [, route] of routes!.matchAll(/`([^`]+)`/g)) {
-      told.set(
-        route!.replace('…', '/v1/groups/{stream}/{topic}/{group}'),
-        [...actions!.matchAll(/`([^`]+)`/g)].map(([, action]) => action!),
-      );
-    }
+  for (const [, route, needs] of read('docs/reference/routes.md').matchAll(/^\| `([A-Z].*?)` \| .* \| (.*?) \|$/gm)) {
+    told.set(
+      route!,
+      [...needs!.matchAll(/`([^`]+)`/g)].map(([, grant]) => grant!),
+    );
   }
   const { paths } = JSON.parse((await ask(service, { method: 'GET', path: '/openapi.json' })).text) as {
     paths: Record<string, Record<string, { security: { caller: string[] }[] }>>;
   };
   const asked = Object.entries(paths).flatMap(([path, methods]) =>
-    Object.entries(methods)
-      .map(([method, { security }]) => [`${method.toUpperCase()} ${path}`, security.flatMap(({ caller }) => caller)])
-      .filter(([, scopes]) => scopes!.length > 0 && !SCOPES.some((scope) => scopes!.includes(scope))),
+    Object.entries(methods).map(([method, { security }]) => [
+      `${method.toUpperCase()} ${path}`,
+      security.flatMap(({ caller }) => caller),
+    ]),
   ) as [string, string[]][];
   expect(asked.length).toBeGreaterThan(15);
   const sorted = (entries: Iterable<[string, readonly string[]]>): object =>

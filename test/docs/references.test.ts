@@ -1,5 +1,5 @@
 /** Checks what the documentation points to or quotes: links, file paths, npm scripts, code and configurations. */
-import { existsSync } from 'node:fs';
+import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { entriesIn } from '../../src/cli/apply/catalog-file.js';
@@ -8,12 +8,17 @@ import { blocksOf, GUIDES, PAGES, proseOf, read, ROOT } from './pages.js';
 
 const { scripts } = JSON.parse(read('package.json')) as { scripts: Record<string, string> };
 
+interface Link {
+  readonly path: string;
+  readonly anchor: string | undefined;
+}
+
 function captures(text: string, pattern: RegExp): string[] {
   return [...text.matchAll(pattern)].map(([, captured]) => captured!);
 }
 
 /** Returns the target of each link, with its path relative to the repository. */
-function linksOf(page: string): { path: string; anchor: string | undefined }[] {
+function linksOf(page: string): Link[] {
   return captures(proseOf(page).replace(/`[^`\n]*`/g, ''), /\]\((?!https?:)(.*?)\)/g).map((target) => {
     const [path, anchor] = target.split('#');
     return { path: path === '' ? page : join(dirname(page), path!), anchor };
@@ -26,11 +31,12 @@ function anchorsOf(page: string): string[] {
   return headings.map((heading) => heading.replace(/[^\w -]/g, '').replaceAll(' ', '-'));
 }
 
+function isBroken({ path, anchor }: Link): boolean {
+  return !existsSync(join(ROOT, path)) || (anchor !== undefined && !anchorsOf(path).includes(anchor));
+}
+
 it.each(PAGES)('%s links to files and headings that exist', (page) => {
-  const broken = linksOf(page).filter(
-    ({ path, anchor }) => !existsSync(join(ROOT, path)) || (anchor !== undefined && !anchorsOf(path).includes(anchor)),
-  );
-  expect(broken).toEqual([]);
+  expect(linksOf(page).filter(isBroken)).toEqual([]);
 });
 
 it.each(PAGES)("%s never fetches the stranger's package that is named winnow on the npm registry", (page) => {
@@ -38,10 +44,32 @@ it.each(PAGES)("%s never fetches the stranger's package that is named winnow on 
   expect(read(page).match(fetches)).toBeNull();
 });
 
-// The package leaves out bench/, so its pages can't link there.
-it.each(GUIDES.filter((page) => !page.startsWith('bench/')))('%s is linked from another page', (page) => {
-  const links = GUIDES.filter((other) => other !== page).flatMap(linksOf);
-  expect(links.map(({ path }) => path)).toContain(page);
+it('the index links to every page, and that of the contracts to every contract', () => {
+  const missingFrom = (index: string, pages: readonly string[]): string[] => {
+    const linked = linksOf(index).map(({ path }) => path);
+    return pages.filter((page) => page.startsWith('docs/') && page !== index && !linked.includes(page));
+  };
+  expect(missingFrom('docs/README.md', [...GUIDES, 'docs/contract/README.md'])).toEqual([]);
+  expect(
+    missingFrom(
+      'docs/contract/README.md',
+      PAGES.filter((page) => !GUIDES.includes(page)),
+    ),
+  ).toEqual([]);
+});
+
+it('settings and deployment files point to pages and headings that exist', () => {
+  const files = readdirSync(join(ROOT, 'config'), { recursive: true, withFileTypes: true }).filter((one) =>
+    one.isFile(),
+  );
+  const text = files.map(({ parentPath, name }) => readFileSync(join(parentPath, name), 'utf8')).join('\n');
+  const targets = captures(text, /(docs\/[\w/-]+\.md(?:#[\w-]+)?)/g).map((target) => target.split('#'));
+  expect(targets.length).toBeGreaterThan(10);
+  expect(targets.map(([path, anchor]) => ({ path: path!, anchor })).filter(isBroken)).toEqual([]);
+});
+
+it('the README has at most 120 lines', () => {
+  expect(read('README.md').trimEnd().split('\n').length).toBeLessThanOrEqual(120);
 });
 
 describe.each(GUIDES)('%s', (page) => {

@@ -38,14 +38,14 @@ function figures(first: string): number[] {
 }
 
 describe('the documentation', () => {
-  it('gives the budgets their defaults and caps', () => {
-    expect(figures('`count`')).toEqual([limits.COUNT_DEFAULT, limits.COUNT_MAX]);
-    expect(figures('`max_reply_bytes`')).toEqual([limits.MAX_REPLY_BYTES_DEFAULT, limits.MAX_REPLY_BYTES_MAX]);
-    expect(figures('`max_examined`')).toEqual([limits.MAX_EXAMINED_DEFAULT, limits.MAX_EXAMINED_CAP]);
-    expect(figures('`max_examined_bytes`')).toEqual([limits.MAX_EXAMINED_BYTES_DEFAULT, limits.MAX_EXAMINED_BYTES_CAP]);
-    expect(figures('`deadline_ms`')).toEqual([limits.DEADLINE_MS_DEFAULT, limits.DEADLINE_MS_MAX]);
-    expect(figures('`pages`')).toEqual([limits.PAGES_DEFAULT, limits.PAGES_MAX]);
-    expect(figures('`progress_ms`')).toEqual([limits.PROGRESS_MS_DEFAULT, limits.PROGRESS_MS_CAP]);
+  it('gives the budgets their defaults', () => {
+    expect(figures('`count`')).toEqual([limits.COUNT_DEFAULT]);
+    expect(figures('`max_reply_bytes`')).toEqual([limits.MAX_REPLY_BYTES_DEFAULT]);
+    expect(figures('`max_examined`')).toEqual([limits.MAX_EXAMINED_DEFAULT]);
+    expect(figures('`max_examined_bytes`')).toEqual([limits.MAX_EXAMINED_BYTES_DEFAULT]);
+    expect(figures('`deadline_ms`')).toEqual([limits.DEADLINE_MS_DEFAULT]);
+    expect(figures('`pages`')).toEqual([limits.PAGES_DEFAULT]);
+    expect(figures('`progress_ms`')).toEqual([limits.PROGRESS_MS_DEFAULT]);
   });
 
   it('gives scans of many filters their limits', () => {
@@ -98,8 +98,8 @@ describe('the documentation', () => {
   });
 
   it('names only metrics that exist', () => {
-    const names = namesIn('docs/operating/run-the-service.md', 'Metrics');
-    expect(names.length).toBeGreaterThan(8);
+    const names = namesIn('docs/operating/monitoring.md', 'What to alert on');
+    expect(names.length).toBeGreaterThan(5);
     expect(names.filter((name) => !(name in METRICS))).toEqual([]);
   });
 

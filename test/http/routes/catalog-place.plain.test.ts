@@ -1,6 +1,5 @@
 /**
- * The service opens the catalog that its configuration names, and closes it (docs/operating/run-the-service.md
- * "Catalog").
+ * The service opens the catalog that its configuration names, and closes it (docs/operating/catalog-and-backups.md).
  */
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';

@@ -47,7 +47,7 @@ function stepsOf(page: string): Step[] {
   });
 }
 
-/** The pages share one broker, because it takes seconds to start. None of them writes to its topic. */
+/** The pages share one broker, because it takes seconds to start. None of them writes to `changes`. */
 let sharedKafka: Promise<Replacement[]> | undefined;
 let stopKafka: (() => Promise<void>) | undefined;
 
@@ -62,6 +62,8 @@ async function startKafka(): Promise<Replacement[]> {
   const fleet = FILES.find(({ file }) => file === 'fleet.ndjson')!;
   const values = fleet.text.trimEnd().split('\n');
   await client.createTopic('changes');
+  // The first page writes to this one. Kafka's default would create it, but the tests' brokers don't.
+  await client.createTopic('fleet');
   await client.produce({ topic: 'changes', records: values.map((value) => ({ value })) });
   // Records become visible in the broker's folder when the checkpoint includes them.
   const checkpoint = join(broker.dataFolder, 'replication-offset-checkpoint');

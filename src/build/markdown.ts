@@ -1,0 +1,23 @@
+/** Writes the parts of the docs that are derived from the source. */
+
+/** Returns a table that ends with a line end. A bar in a cell is escaped, also inside a code span. */
+export function table(header: readonly string[], rows: readonly (readonly string[])[]): string {
+  const line = (cells: readonly string[]): string =>
+    `| ${cells.map((cell) => cell.replaceAll('|', String.raw`\|`)).join(' | ')} |\n`;
+  return `${line(header)}|${'---|'.repeat(header.length)}\n${rows.map(line).join('')}`;
+}
+
+export function code(text: string): string {
+  return `\`${text}\``;
+}
+
+export function codeList(texts: readonly string[]): string {
+  return texts.map(code).join(', ');
+}
+
+/** Returns the page with `text` between the comments `<!-- generated -->` and `<!-- end -->`. */
+export function withGenerated(page: string, text: string): string {
+  const place = /(?<=^<!-- generated -->\n)[\s\S]*?(?=^<!-- end -->$)/m;
+  if (!place.test(page)) throw new Error('The page lacks the lines <!-- generated --> and <!-- end -->.');
+  return page.replace(place, () => `\n${text}\n`);
+}
