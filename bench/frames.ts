@@ -7,20 +7,20 @@ import type { AnyFilter } from './datasets/other-languages.js';
 import { Checksum, type Engine, type Side } from './harness.js';
 import { kernelOf, programOf } from './programs.js';
 import { bringerOf, type Stretches, stretchesOf } from './stretches.js';
-import { WINDOW_BYTES } from '../src/core/limits/limits.js';
+import { READ_BUFFER_BYTES } from '../src/core/limits/limits.js';
 import { SELECTED, verdictOf } from '../src/core/record/verdict.js';
 import { createReader } from '../src/segment/formats.js';
 import { NO_HEAD } from '../src/segment/head.js';
 import { startMark, WHOLE_SEGMENT } from '../src/source/cursor-place.js';
 import { FrameCursor } from '../src/source/frame-cursor.js';
 import { inlineSource } from '../src/source/inline.js';
-import { Window } from '../src/source/window.js';
+import { ReadBuffer } from '../src/source/read-buffer.js';
 
 const READER = { verifyChecksums: false, partitionId: 0, baseOffset: 0, sealed: true };
 
 /**
- * Passes over an `iggy` segment in memory with a program of some filters, as the scan loop does. The checksum is of what
- * each of them selects.
+ * Passes over an `iggy` segment in memory with a program of some filters, as the scan loop does. The checksum is of
+ * what each of them selects.
  */
 export function framesSide(engine: Engine, name: string, segment: Uint8Array, ...filters: readonly AnyFilter[]): Side {
   return verdictsSide(engine, name, segment, filters, filters.length);
@@ -37,7 +37,7 @@ export function verdictsSide(
   const program = programOf(engine, ...filters);
   for (let filter = 0; filter < filters.length; filter++) program.setActive(filter, true);
   const { candidates } = program;
-  const cursor = new FrameCursor(new Window(WINDOW_BYTES, kernelOf(engine)));
+  const cursor = new FrameCursor(new ReadBuffer(READ_BUFFER_BYTES, kernelOf(engine)));
   return {
     name,
     run() {
@@ -76,7 +76,7 @@ export function verdictsSide(
 
 /**
  * The program of a filter on headers over blocks whose places are known, so that frames are no part of what is timed.
- * They stand back to back, and for the kernel in its window, into which they are copied.
+ * They stand back to back, and for the kernel in its read buffer, into which they are copied.
  */
 export function headerBlocksSide(engine: Engine, name: string, segment: Uint8Array, filter: AnyFilter): Side {
   const program = programOf(engine, filter);
@@ -101,7 +101,7 @@ function open(cursor: FrameCursor, segment: Uint8Array): void {
 }
 
 function headerBlocks(segment: Uint8Array): Stretches {
-  const cursor = new FrameCursor(new Window());
+  const cursor = new FrameCursor(new ReadBuffer());
   const blocks: Uint8Array[] = [];
   open(cursor, segment);
   while (cursor.next() === CURSOR_FRAME) {

@@ -74,7 +74,7 @@ export function evaluationsPerRecord(
   let evaluations = 0;
   for (const { counters } of slicesOf(engine, 'evaluations', segment, filters)()) {
     records += counters.recordsScanned;
-    evaluations += counters.recordsScanned * filters.length - counters.skippedByIndex;
+    evaluations += counters.recordsScanned * filters.length - counters.skippedByIndex - counters.skippedByPrefilter;
   }
   return evaluations / records;
 }

@@ -1,9 +1,9 @@
 /**
  * Arranges spans of bytes (payloads, header blocks or both) for in-process benchmarks and feeds them to an engine. The
- * walker reads them in place. The kernel gets them through its window in batches, as it gets a segment, and the time
- * includes that copy.
+ * walker reads them in place. The kernel gets them through its read buffer in batches, as it gets a segment, and the
+ * time includes that copy.
  */
-import { WINDOW_BYTES } from '../src/core/limits/limits.js';
+import { READ_BUFFER_BYTES } from '../src/core/limits/limits.js';
 import type { Engine } from './harness.js';
 import type { Utf8Bytes } from './naive.js';
 import { theKernel } from './programs.js';
@@ -36,7 +36,7 @@ export type StretchPart = 'payloads' | 'header blocks' | { readonly headerBytes:
 /** What brings all stretches before `take` in order; for the kernel each is that part of the current row. */
 export function bringerOf(engine: Engine, stretches: Stretches, part: StretchPart = 'payloads'): (take: Take) => void {
   if (engine === 'kernel') {
-    const chunks = new WindowChunks(theKernel(), stretches);
+    const chunks = new ReadBufferChunks(theKernel(), stretches);
     return (take) => chunks.forEachStretch(part, take);
   }
   const { bytes, positions, count } = stretches;
@@ -45,43 +45,43 @@ export function bringerOf(engine: Engine, stretches: Stretches, part: StretchPar
   };
 }
 
-/** One fill of the window: stretches from number `first` on, which are bytes `from`…`to`. */
+/** One fill of the read buffer: stretches from number `first` on, which are bytes `from`…`to`. */
 interface Chunk {
   readonly first: number;
   readonly from: number;
   readonly to: number;
-  /** Where each stands in the window. */
+  /** Where each stands in the read buffer. */
   readonly starts: Int32Array;
   readonly ends: Int32Array;
 }
 
-export class WindowChunks {
+export class ReadBufferChunks {
   private readonly kernel: Kernel;
   private readonly bytes: Uint8Array;
   private readonly chunks: readonly Chunk[];
 
-  /** Every stretch fits in the window. */
+  /** Every stretch fits in the read buffer. */
   constructor(kernel: Kernel, stretches: Stretches) {
     this.kernel = kernel;
     this.bytes = stretches.bytes;
-    this.chunks = chunksOf(stretches, WINDOW_BYTES);
+    this.chunks = chunksOf(stretches, READ_BUFFER_BYTES);
   }
 
-  /** Fills the window with one chunk after another; `take` learns how many bytes of it are in use. */
+  /** Fills the read buffer with one chunk after another; `take` learns how many bytes of it are in use. */
   forEachChunk(take: (bytes: number) => void): void {
     for (const { from, to } of this.chunks) {
-      this.kernel.window.set(this.bytes.subarray(from, to));
+      this.kernel.readBuffer.set(this.bytes.subarray(from, to));
       take(to - from);
     }
   }
 
   forEachStretch(part: StretchPart, take: Take): void {
-    const { window, frames } = this.kernel;
+    const { readBuffer, frames } = this.kernel;
     const { payloadStarts, payloadEnds, frameEnds } = frames;
     const startColumn = part === 'header blocks' ? payloadEnds : payloadStarts;
     const endColumn = part === 'payloads' ? payloadEnds : frameEnds;
     for (const { first, from, to, starts, ends } of this.chunks) {
-      window.set(this.bytes.subarray(from, to));
+      readBuffer.set(this.bytes.subarray(from, to));
       for (let batch = 0; batch < starts.length; batch += frames.rows) {
         const rows = Math.min(frames.rows, starts.length - batch);
         startColumn.set(starts.subarray(batch, batch + rows));
@@ -92,20 +92,20 @@ export class WindowChunks {
         frames.begin(rows);
         for (let row = 0; row < rows; row++) {
           frames.row = row;
-          take(first + batch + row, window, startColumn[row]!, endColumn[row]!);
+          take(first + batch + row, readBuffer, startColumn[row]!, endColumn[row]!);
         }
       }
     }
   }
 }
 
-function chunksOf({ positions, count }: Stretches, windowBytes: number): Chunk[] {
+function chunksOf({ positions, count }: Stretches, readBufferBytes: number): Chunk[] {
   const chunks: Chunk[] = [];
   for (let first = 0; first < count;) {
     const from = positions[first * 2]!;
     let last = first;
-    while (last < count && positions[last * 2 + 1]! - from <= windowBytes) last++;
-    if (last === first) throw new Error(`stretch ${first} does not fit in the window`);
+    while (last < count && positions[last * 2 + 1]! - from <= readBufferBytes) last++;
+    if (last === first) throw new Error(`stretch ${first} does not fit in the read buffer`);
     const places = positions.subarray(first * 2, last * 2).map((at) => at - from);
     const starts = places.filter((_, index) => index % 2 === 0);
     const ends = places.filter((_, index) => index % 2 === 1);

@@ -92,7 +92,7 @@ const GRACE_MARGIN_MS = 2_000;
 /** How often a closing service looks for connections that have become idle, in ms. */
 const IDLE_CHECK_MS = 50;
 
-/** How often the event loop's delay is sampled, in ms. That gives 25 samples per window of load shedding. */
+/** How often the event loop's delay is sampled, in ms. That gives 25 samples per period of load shedding. */
 const LOOP_DELAY_PERIOD_MS = 20;
 
 /**

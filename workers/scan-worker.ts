@@ -2,8 +2,8 @@
  * The entry point of a worker. The pool's thread calls the default export with each task, and gets back a value or a
  * problem (docs/internals/architecture.md). The pool then transfers the page bytes (`src/pool/carried.ts`).
  *
- * All per-worker state lives here: the kernel instance, the stores, and the runner with its window and caches. User
- * input is compiled here, so a worker refuses to start if code can be generated from strings.
+ * All per-worker state lives here: the kernel instance, the stores, and the runner with its read buffer and caches.
+ * User input is compiled here, so a worker refuses to start if code can be generated from strings.
  */
 import { workerData } from 'node:worker_threads';
 import { PROCESS_CLOCK } from '../src/core/clock.js';

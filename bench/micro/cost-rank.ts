@@ -22,7 +22,7 @@ import { NO_HEAD } from '../../src/segment/head.js';
 import { startMark, WHOLE_SEGMENT } from '../../src/source/cursor-place.js';
 import { FrameCursor } from '../../src/source/frame-cursor.js';
 import { inlineSource } from '../../src/source/inline.js';
-import { Window } from '../../src/source/window.js';
+import { ReadBuffer } from '../../src/source/read-buffer.js';
 
 /** Least ρ, over at least forty filters. */
 const COST_RANK_BAR = 0.8;
@@ -81,8 +81,8 @@ export function costRankText({ rho, filters }: CostRank, isSmoke: boolean): stri
 }
 
 /**
- * Stored records that all stand in the window of the engine, or in memory where it has none, and where their parts are,
- * so that frames are no part of what is timed.
+ * Stored records that all stand in the read buffer of the engine, or in memory where it has none, and where their parts
+ * are, so that frames are no part of what is timed.
  */
 class Records {
   readonly count: number;
@@ -96,9 +96,9 @@ class Records {
     this.count = count;
     this.frames = kernel?.frames;
     const segment = segmentBytes(orbitDataset(), 'iggy', count);
-    this.bytes = kernel?.window ?? segment;
+    this.bytes = kernel?.readBuffer ?? segment;
     [this.payloadStarts, this.payloadEnds, this.frameEnds] = placesIn(segment, count);
-    kernel?.window.set(segment);
+    kernel?.readBuffer.set(segment);
   }
 
   /** Runs the one filter of the program over all records; returns how many it selects. */
@@ -134,7 +134,7 @@ class Records {
 function placesIn(segment: Uint8Array, count: number): [Int32Array, Int32Array, Int32Array] {
   const column = (): Int32Array => new Int32Array(count);
   const places: [Int32Array, Int32Array, Int32Array] = [column(), column(), column()];
-  const cursor = new FrameCursor(new Window());
+  const cursor = new FrameCursor(new ReadBuffer());
   cursor.open(inlineSource(segment), createReader('iggy', READER, NO_HEAD), WHOLE_SEGMENT, startMark());
   for (let index = 0; cursor.next() === CURSOR_FRAME; index++) {
     const { payloadStart, payloadEnd, headersEnd } = cursor.frame;

@@ -99,7 +99,9 @@ function costsNoMore(
   };
 }
 
-/** What validating costs compared with moving the bytes once: a copy's time ÷ the walk's time. The bar is the kernel's. */
+/**
+ * What validating costs compared with moving the bytes once: a copy's time ÷ the walk's time. The bar is the kernel's.
+ */
 function validation(engine: Engine, orbit: () => Payloads): Case {
   return {
     size: () => sizeOf(orbit()),
@@ -108,7 +110,10 @@ function validation(engine: Engine, orbit: () => Payloads): Case {
     ratio: 'speedup',
     ...(engine === 'kernel' ? { bar: 0.08 } : {}),
     unlikeWork: true,
-    sides: () => [validateSide(engine, orbit()), copySide(orbit(), kernelOf(engine)?.window ?? Buffer.alloc(1 << 20))],
+    sides: () => [
+      validateSide(engine, orbit()),
+      copySide(orbit(), kernelOf(engine)?.readBuffer ?? Buffer.alloc(1 << 20)),
+    ],
   };
 }
 

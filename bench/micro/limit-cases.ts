@@ -1,14 +1,14 @@
 /**
  * How close to the limit: one filter against a pass that only validates, and also passes that only find a needle,
- * only sum the bytes, only copy them. All of them bring the same payloads through the kernel's window.
+ * only sum the bytes, only copy them. All of them bring the same payloads through the kernel's read buffer.
  */
 import { readFileSync } from 'node:fs';
-import { WINDOW_BYTES } from '../../src/core/limits/limits.js';
+import { READ_BUFFER_BYTES } from '../../src/core/limits/limits.js';
 import { type Case, once, type Side } from '../harness.js';
 import { copySide, engineSide, type Payloads, payloadsOf } from './payloads.js';
 import { validateSide } from './walker-cases.js';
 import { ENGINES, theKernel } from '../programs.js';
-import { WindowChunks } from '../stretches.js';
+import { ReadBufferChunks } from '../stretches.js';
 import { type FilterDocument, selectivityFilter } from '../datasets/orbit-filters.js';
 import { orbitDataset } from '../datasets/orbit.js';
 import { REVIEW_QUEUE } from '../datasets/webhook-groups.js';
@@ -51,7 +51,7 @@ function limits(name: string, payloads: () => Payloads, filter: FilterDocument, 
       validateSide('kernel', payloads()),
       needleSide(payloads(), needle),
       sumSide(payloads()),
-      copySide(payloads(), theKernel().window),
+      copySide(payloads(), theKernel().readBuffer),
     ],
   };
 }
@@ -59,8 +59,8 @@ function limits(name: string, payloads: () => Payloads, filter: FilterDocument, 
 function sumSide(payloads: Payloads): Side {
   const kernel = theKernel();
   const passes = bytePasses();
-  const chunks = new WindowChunks(kernel, payloads);
-  const from = kernel.exports.WINDOW_AT.value;
+  const chunks = new ReadBufferChunks(kernel, payloads);
+  const from = kernel.exports.READ_BUFFER_AT.value;
   return {
     name: 'sum bytes',
     run() {
@@ -78,9 +78,9 @@ function sumSide(payloads: Payloads): Side {
 function needleSide(payloads: Payloads, { text, first, second }: Needle): Side {
   const kernel = theKernel();
   const passes = bytePasses();
-  const chunks = new WindowChunks(kernel, payloads);
-  const from = kernel.exports.WINDOW_AT.value;
-  const needleAt = from + WINDOW_BYTES + NEEDLE_DISTANCE;
+  const chunks = new ReadBufferChunks(kernel, payloads);
+  const from = kernel.exports.READ_BUFFER_AT.value;
+  const needleAt = from + READ_BUFFER_BYTES + NEEDLE_DISTANCE;
   new Uint8Array(kernel.buffer, needleAt).set(Buffer.from(text));
   return {
     name: `find ${text}`,
@@ -101,7 +101,7 @@ function needleSide(payloads: Payloads, { text, first, second }: Needle): Side {
 /** Bytes for each call: few enough calls to cost nothing, and enough that the optimising compiler takes over. */
 const CALL_BYTES = 16 << 10;
 
-/** Behind the window, further than a pass over it reads. */
+/** Behind the read buffer, further than a pass over it reads. */
 const NEEDLE_DISTANCE = 4096;
 
 const bytePasses = once((): BytePasses => {

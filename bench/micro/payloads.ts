@@ -2,7 +2,7 @@
  * Arranges a dataset's payloads for in-process benchmarks, and runs the program (on either engine) or the baseline on
  * them. All sides read the same bytes at the same positions and compute the same checksum.
  */
-import { WINDOW_BYTES } from '../../src/core/limits/limits.js';
+import { READ_BUFFER_BYTES } from '../../src/core/limits/limits.js';
 import type { Engine, Side } from '../harness.js';
 import { Checksum } from '../harness.js';
 import { compileNaive, type NaiveNode, parseOnly, scanNaive } from '../naive.js';
@@ -56,14 +56,17 @@ export function parseSide(payloads: Payloads): Side {
   return { name: 'JSON.parse alone', isAside: true, run: () => parseOnly(payloads.bytes, payloads.positions) };
 }
 
-/** Moves the bytes through `window` in chunks of its size, as reading a segment does, and does nothing with them. */
-export function copySide({ bytes }: Payloads, window: Uint8Array): Side {
+/**
+ * Moves the bytes through `readBuffer` in chunks of its size, as reading a segment does, and does nothing with them.
+ */
+export function copySide({ bytes }: Payloads, readBuffer: Uint8Array): Side {
   return {
     name: 'copy',
     isAside: true,
     run() {
-      for (let at = 0; at < bytes.length; at += WINDOW_BYTES) window.set(bytes.subarray(at, at + WINDOW_BYTES));
-      return window[0]!;
+      for (let at = 0; at < bytes.length; at += READ_BUFFER_BYTES)
+        readBuffer.set(bytes.subarray(at, at + READ_BUFFER_BYTES));
+      return readBuffer[0]!;
     },
   };
 }

@@ -2,7 +2,7 @@
  * Writing JSON values to the kernel's tape, against copying them out in parts as large values need. What the
  * tables call a record is a cell here.
  */
-import { WINDOW_BYTES } from '../../src/core/limits/limits.js';
+import { READ_BUFFER_BYTES } from '../../src/core/limits/limits.js';
 import { type Case, Checksum, once, type Side } from '../harness.js';
 import { ENGINES, LIMITS, theKernel } from '../programs.js';
 import { orbitDataset } from '../datasets/orbit.js';
@@ -19,7 +19,7 @@ const WIDE = 10_000;
 /** Bytes that one run writes at the real size. */
 const RUN_BYTES = 16 << 20;
 
-/** What fills the window, and where the arrays and objects to write are in it. */
+/** What fills the read buffer, and where the arrays and objects to write are in it. */
 interface Values {
   readonly bytes: Uint8Array;
   readonly ranges: Int32Array;
@@ -58,15 +58,15 @@ function wideArray(elementOf: (random: Random, index: number) => string): Uint8A
   return Buffer.from(`[${Array.from({ length: WIDE }, (_, index) => elementOf(random, index)).join()}]`);
 }
 
-/** The payloads as far as the window takes them, and what stands at `path` in them. */
+/** The payloads as far as the read buffer takes them, and what stands at `path` in them. */
 function valuesOf(payloads: readonly Uint8Array[], path: Path): Values {
-  const bytes = theKernel().window;
+  const bytes = theKernel().readBuffer;
   const walker = new JsonKernelWalker(theKernel(), [path], LIMITS);
   const tape = new ValueTape();
   const ranges: number[] = [];
   let at = 0;
   for (const payload of payloads) {
-    if (at + payload.length > WINDOW_BYTES) break;
+    if (at + payload.length > READ_BUFFER_BYTES) break;
     bytes.set(payload, at);
     walker.walk(bytes, at, at + payload.length);
     at += payload.length;
@@ -89,8 +89,8 @@ function tapeCase(name: string, scale: number, make: () => Values): Case {
     size: () => ({ records: values().cells * passes(), bytes: valueBytes() * passes() }),
     ratio: 'speedup',
     sides: () => {
-      const { window, exports } = theKernel();
-      window.set(values().bytes);
+      const { readBuffer, exports } = theKernel();
+      readBuffer.set(values().bytes);
       const parts = new TapeParts(theKernel(), exports.writeJsonTapePart);
       const tape = new ValueTape();
       return [
@@ -106,7 +106,7 @@ function tapeCase(name: string, scale: number, make: () => Values): Case {
   };
 }
 
-/** `writeTape` puts the value at `start` of the window on an empty tape and returns how many cells it takes. */
+/** `writeTape` puts the value at `start` of the read buffer on an empty tape and returns how many cells it takes. */
 function tapeSide(name: string, { ranges }: Values, passes: number, writeTape: (start: number) => number): Side {
   return {
     name,

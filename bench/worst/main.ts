@@ -1,5 +1,6 @@
 /**
- * `npm run bench:worst -- [CODEC] [--mib N] [--rounds N]` prints how long the worst payloads that we know keep a worker.
+ * `npm run bench:worst -- [CODEC] [--mib N] [--rounds N]` prints how long the worst payloads that we know keep a
+ * worker.
  *
  * The times are CPU time for one record and all filters of its case. The first round is shown apart, because it may
  * also pay for fresh memory and for code that isn't optimised yet. Every round must give the same outcomes.
@@ -60,10 +61,10 @@ function measure(worst: WorstCase): (string | number)[] {
   const headers = encodeHeaders(
     worst.schema === undefined ? [] : [{ key: 'agdx.sid', value: { kind: 'u32', value: 1 } }],
   );
-  const { window, frames } = kernel;
+  const { readBuffer, frames } = kernel;
   const put = (bytes: Uint8Array): void => {
-    window.set(bytes);
-    window.set(headers, bytes.length);
+    readBuffer.set(bytes);
+    readBuffer.set(headers, bytes.length);
   };
   const judge = ({ length }: Uint8Array): Outcome[] => {
     frames.payloadStarts[0] = frames.marks[0] = 0;
@@ -71,7 +72,7 @@ function measure(worst: WorstCase): (string | number)[] {
     frames.frameEnds[0] = length + headers.length;
     kernel.usePrefilter(prefilter);
     kernel.exports.siftRows(1);
-    program.begin(window, 0, length, length, length + headers.length, frames.marks[0]);
+    program.begin(readBuffer, 0, length, length, length + headers.length, frames.marks[0]);
     if (prefilter !== null) program.select();
     return frames.marks[0] === 0 ? filters.map((_, filter) => program.evaluate(filter)) : [];
   };

@@ -3,14 +3,14 @@
  * loop itself lags, new scans are refused so that running ones can finish. The caller passes in the delays and the
  * time.
  *
- * The median delay over a window decides. A single stall, such as parsing a large body, is over by the time it is
+ * The median delay over a period decides. A single stall, such as parsing a large body, is over by the time it is
  * noticed. The loop is overloaded only if most of its iterations are late.
  */
 
-/** The length of a window: a few dozen samples of a healthy loop. */
-export const LOOP_DELAY_WINDOW_MS = 500;
+/** The length of a period: a few dozen samples of a healthy loop. */
+export const LOOP_DELAY_PERIOD_MS = 500;
 
-/** `Retry-After` of a shed request in seconds: the smallest it can carry, and longer than a window. */
+/** `Retry-After` of a shed request in seconds: the smallest it can carry, and longer than a period. */
 export const SHED_RETRY_AFTER_S = 1;
 
 /** Delays sampled since the last `reset`, in nanoseconds. Each includes the sampling period. */
@@ -34,10 +34,10 @@ export class LoopDelayGuard {
     this.delayMaxMs = delayMaxMs;
   }
 
-  /** True while the median delay of the last window was over the bound. */
+  /** True while the median delay of the last period was over the bound. */
   isOverloaded(nowMs: number): boolean {
     if (this.delayMaxMs === 0) return false;
-    if (nowMs - this.judgedAtMs < LOOP_DELAY_WINDOW_MS) return this.isLate;
+    if (nowMs - this.judgedAtMs < LOOP_DELAY_PERIOD_MS) return this.isLate;
     this.judgedAtMs = nowMs;
     const isMeasured = this.delays.count > 0;
     this.isLate = isMeasured && this.delays.percentile(50) / 1e6 - this.periodMs > this.delayMaxMs;

@@ -29,13 +29,13 @@ export function defaultToml(): string {
 /** Returns the page with a new table in place of the one that starts with the column "Key". */
 export function withSettingsTable(page: string): string {
   const fixed = SECTIONS.flatMap(([section, settings]) =>
-    Object.entries(settings).map(([key, { fallback, range = '', doc }]) => {
+    Object.entries(settings).map(([key, { fallback, isSecret, range, doc }]) => {
       const written = fallback === '' ? 'empty' : `\`${Array.isArray(fallback) ? '[]' : String(fallback)}\``;
-      return [`\`${section}.${key}\``, written, range, withLinksFromReference(doc)];
+      return [`\`${section}.${key}\``, written, allowedValues(isSecret, range), withLinksFromReference(doc)];
     }),
   );
   const named = Object.entries(NAMED_SECTIONS).map(([section, entries]) => {
-    const range = `${'range' in entries ? `${entries.range}, ` : ''}at most ${entries.max}`;
+    const range = allowedValues('isSecret' in entries && entries.isSecret, `at most ${entries.max}`);
     return [`\`${section}.NAME\``, 'none', range, withLinksFromReference(entries.doc)];
   });
   const rows = [...fixed, ...named].map((cells) => `| ${cells.join(' | ')} |\n`).join('');
@@ -52,4 +52,8 @@ function commentOf(doc: string): string {
   const pages = [...doc.matchAll(LINK)].map(([, , page]) => ` See docs/${page}.`);
   const text = doc.replaceAll(LINK, '$1').replaceAll('`', '') + pages.join('');
   return text.replaceAll(/(.{1,118})(?: |$)/g, '# $1\n');
+}
+
+function allowedValues(isSecret: boolean | undefined, range: string | undefined): string {
+  return [isSecret && 'secret', range].filter(Boolean).join(', ');
 }

@@ -1,6 +1,6 @@
 /**
  * What the kernel's walkers of all codecs share: they hand a payload to the adapter if the kernel can't read it. That
- * happens if the program's paths or schemas don't fit the kernel's tables, or if the bytes are outside its window.
+ * happens if the program's paths or schemas don't fit the kernel's tables, or if the bytes are outside its read buffer.
  *
  * Invariant: `unescape` and `writeTape` go to whichever of the two read the last payload. Both fill the same slots.
  */
@@ -19,7 +19,7 @@ export abstract class KernelWalker implements SchemaWalker {
   protected schema = 0;
   private readonly adapter: Adapter;
   /** The only bytes that the kernel can read for this walker. Null if the program doesn't fit. */
-  private readonly window: Uint8Array | null;
+  private readonly readBuffer: Uint8Array | null;
   private isAdapted = false;
 
   /** The walker uses the adapter's slots. They are in the kernel's memory if, and only if, the program fits. */
@@ -27,7 +27,7 @@ export abstract class KernelWalker implements SchemaWalker {
     this.kernel = kernel;
     this.adapter = adapter;
     this.slots = adapter.slots;
-    this.window = this.slots.kinds.buffer === kernel.buffer ? kernel.window : null;
+    this.readBuffer = this.slots.kinds.buffer === kernel.buffer ? kernel.readBuffer : null;
   }
 
   chooseSchema(index: number): void {
@@ -35,15 +35,15 @@ export abstract class KernelWalker implements SchemaWalker {
   }
 
   walk(bytes: Uint8Array, start: number, end: number): Reason {
-    this.isAdapted = bytes !== this.window;
-    if (!this.isAdapted) return this.walkWindow(start, end);
+    this.isAdapted = bytes !== this.readBuffer;
+    if (!this.isAdapted) return this.walkInKernel(start, end);
     this.disown();
     this.adapter.chooseSchema(this.schema);
     return this.adapter.walk(bytes, start, end);
   }
 
   unescape(bytes: Uint8Array, start: number, end: number): number {
-    if (!this.isAdapted) return this.unescapeWindow(start, end);
+    if (!this.isAdapted) return this.unescapeInKernel(start, end);
     const length = this.adapter.unescape(bytes, start);
     this.unescaped = this.adapter.unescaped;
     return length;
@@ -51,21 +51,21 @@ export abstract class KernelWalker implements SchemaWalker {
 
   writeTape(tape: ValueTape, bytes: Uint8Array, slot: number): void {
     if (this.isAdapted) this.adapter.writeTape(tape, bytes, slot);
-    else this.writeWindowTape(tape, slot);
+    else this.writeTapeInKernel(tape, slot);
   }
 
   lendSlots(): void {
     this.disown();
   }
 
-  /** Like `walk`, for a payload in the kernel's window. */
-  protected abstract walkWindow(start: number, end: number): Reason;
+  /** Like `walk`, for a payload in the kernel's read buffer. */
+  protected abstract walkInKernel(start: number, end: number): Reason;
 
-  /** Like `unescape`, after `walkWindow`. Every call must set `unescaped`, because the adapter sets it too. */
-  protected abstract unescapeWindow(start: number, end: number): number;
+  /** Like `unescape`, after `walkInKernel`. Every call must set `unescaped`, because the adapter sets it too. */
+  protected abstract unescapeInKernel(start: number, end: number): number;
 
-  /** Like `writeTape`, after `walkWindow`. */
-  protected abstract writeWindowTape(tape: ValueTape, slot: number): void;
+  /** Like `writeTape`, after `walkInKernel`. */
+  protected abstract writeTapeInKernel(tape: ValueTape, slot: number): void;
 
   /** Leaves the codec's regions of the kernel without an owner, because the adapter is about to overwrite the slots. */
   protected abstract disown(): void;

@@ -8,7 +8,7 @@
  */
 import { dirname, resolve } from 'node:path';
 import { readSecretFile } from './secret-file.js';
-import { absolutePath, isFault, isSecret, type NamedEntries, type Setting } from './setting.js';
+import { absolutePath, isFault, type NamedEntries, type Setting } from './setting.js';
 import { NAMED_SECTIONS, SETTINGS } from './settings.js';
 
 export const FIXED = new Map<string, Readonly<Record<string, Setting<unknown>>>>(Object.entries(SETTINGS));
@@ -130,7 +130,7 @@ function secretBehind(section: string, key: string, value: unknown): string | un
   const [, secret] = /^(.+)_file$/.exec(key) ?? [];
   if (secret === undefined || (NAMED.has(section) && typeof value === 'string' && value.includes('://')))
     return undefined;
-  return isSecret(declared(section, secret)) ? secret : undefined;
+  return declared(section, secret)?.isSecret ? secret : undefined;
 }
 
 /** Templates leave empty values in place of what isn't set. */

@@ -14,8 +14,10 @@ export interface Fault {
 interface Described {
   /** Markdown, with links that start from `docs/`. It also becomes the comment in `config/default.toml`. */
   readonly doc: string;
-  /** The allowed values, for the docs. It starts with "secret" if the value is one. */
+  /** The allowed values, for the docs. */
   readonly range?: string;
+  /** `winnow config check` doesn't print a secret, and `KEY_file` may name a file that holds it. */
+  readonly isSecret?: boolean;
   /** For a value with paths in it: returns the text with those that are relative to `folder` made absolute. */
   readonly anchor?: (text: string, folder: string) => string;
 }
@@ -37,7 +39,7 @@ export interface NamedEntries<Value> extends Described {
 }
 
 /** Both ends are allowed. Each is written like a value, or as a number of bytes or milliseconds. */
-interface Bounded extends Described {
+interface Bounded extends Pick<Described, 'doc'> {
   readonly min: number | string;
   readonly max: number | string;
 }
@@ -75,38 +77,38 @@ export function duration(fallback: string, bounds: Bounded): Setting<number> {
 
 /** It may be empty only if its default is. Messages don't repeat it, so it may be a secret. */
 export function text(fallback: string, described: Described): Setting<string> {
-  const fault = `expected text${fallback === '' ? '' : ' that is not empty'}`;
-  const read = (given: unknown): string | Fault =>
-    typeof given === 'string' && (given !== '' || fallback === '') ? given : { fault };
+  const mayBeEmpty = fallback === '';
+  const read = (given: unknown): string | Fault => {
+    if (typeof given === 'string' && (given !== '' || mayBeEmpty)) return given;
+    return { fault: mayBeEmpty ? 'expected text' : 'expected text that is not empty' };
+  };
   return { ...described, fallback, read };
 }
 
 /** A path, which only the file may give as a relative one. The default is empty. */
 export function path(kind: 'file' | 'folder', described: Described): Setting<string> {
   const read = (given: unknown): string | Fault => {
-    if (CONNECTION_TEXT.test(String(given)))
+    if (CONNECTION_TEXT.test(String(given))) {
       return { fault: 'expected a path. Give PostgreSQL as postgres://USER:PASSWORD@HOST:PORT/DATABASE' };
-    return typeof given === 'string' && (given === '' || isAbsolute(given))
-      ? given
-      : { fault: `expected an absolute ${kind} path or "", given ${shown(given)}` };
+    }
+    if (typeof given === 'string' && (given === '' || isAbsolute(given))) return given;
+    return { fault: `expected an absolute ${kind} path or "", given ${shown(given)}` };
   };
   return { range: 'path', ...described, fallback: '', read, anchor: absolutePath };
 }
 
 /** Leaves alone what isn't meant as a relative path, so that it is refused later: a URL, or `~` for a home folder. */
 export function absolutePath(given: string, folder: string): string {
-  return isAbsolute(given) || /^$|^~|:\/\//.test(given) ? given : resolve(folder, given);
-}
-
-export function isSecret(setting: Described | undefined): boolean {
-  return setting?.range?.startsWith('secret') === true;
+  const isNoPath = given === '' || given.startsWith('~') || given.includes('://');
+  return isNoPath || isAbsolute(given) ? given : resolve(folder, given);
 }
 
 export function flag(fallback: boolean, described: Described): Setting<boolean> {
-  const read = (given: unknown): boolean | Fault =>
-    /^(true|false)$/.test(String(given))
-      ? String(given) === 'true'
-      : { fault: `expected true or false, given ${shown(given)}` };
+  const read = (given: unknown): boolean | Fault => {
+    if (String(given) === 'true') return true;
+    if (String(given) === 'false') return false;
+    return { fault: `expected true or false, given ${shown(given)}` };
+  };
   return { range: '`true`, `false`', ...described, fallback, read };
 }
 
@@ -115,10 +117,12 @@ export function choice<const Word extends string | number, const Fallback extend
   fallback: Fallback,
   { of: words, ...described }: Described & { readonly of: readonly Word[] },
 ): Setting<Word | Fallback> {
-  const read = (given: unknown): Word | Fallback | Fault =>
-    [...words, fallback].find((word) => word === given || String(word) === given) ?? {
-      fault: `expected one of ${words.join(', ')}, ${fallback === '' ? 'or "" for none' : `given ${shown(given)}`}`,
-    };
+  const read = (given: unknown): Word | Fallback | Fault => {
+    const chosen = [...words, fallback].find((word) => word === given || String(word) === given);
+    if (chosen !== undefined) return chosen;
+    const ending = fallback === '' ? 'or "" for none' : `given ${shown(given)}`;
+    return { fault: `expected one of ${words.join(', ')}, ${ending}` };
+  };
   return { range: words.map((word) => `\`${word}\``).join(', '), ...described, fallback, read };
 }
 
@@ -133,8 +137,10 @@ export function list<Value>(parse: (items: readonly string[]) => Value | Fault, 
   return { ...described, fallback: [], read };
 }
 
+/** Splits a variable's text at its commas. Any other value is returned as it is. */
 export function itemsOf(given: unknown): unknown {
-  return typeof given !== 'string' ? given : given === '' ? [] : given.split(',').map((item) => item.trim());
+  if (typeof given !== 'string') return given;
+  return given === '' ? [] : given.split(',').map((item) => item.trim());
 }
 
 export function isFault(value: unknown): value is Fault {
@@ -173,11 +179,12 @@ function readInteger(given: unknown): number | undefined {
   return typeof given === 'number' ? whole(given) : undefined;
 }
 
+/** Parses a number with a unit, such as `1.5s` or `64 MiB`. */
 function readScaled(given: unknown, units: Units): number | undefined {
   if (typeof given !== 'string') return undefined;
-  const parts = /^(\d{1,16}(?:\.\d{1,6})?) ?([A-Za-z]{1,3})$/.exec(given.trim());
-  if (parts === null || !Object.hasOwn(units, parts[2]!)) return undefined;
-  return whole(Number(parts[1]) * units[parts[2]!]!);
+  const [, amount, unit] = /^(\d{1,16}(?:\.\d{1,6})?) ?([A-Za-z]{1,3})$/.exec(given.trim()) ?? [];
+  if (unit === undefined || !Object.hasOwn(units, unit)) return undefined;
+  return whole(Number(amount) * units[unit]!);
 }
 
 function whole(value: number): number | undefined {
@@ -186,6 +193,7 @@ function whole(value: number): number | undefined {
 
 /** For example, 2048 bytes are `[2, 'KiB']`. */
 function inLargestUnit(value: number, units: Units): [number, string] {
-  const [name, scale] = Object.entries(units).findLast(([, one]) => one <= Math.max(value, 1) && value % one === 0)!;
+  const fits = (scale: number): boolean => scale <= Math.max(value, 1) && value % scale === 0;
+  const [name, scale] = Object.entries(units).findLast((unit) => fits(unit[1]))!;
   return [value / scale, name];
 }

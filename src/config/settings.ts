@@ -193,7 +193,8 @@ export const SETTINGS = {
   },
   continuation: {
     keys: list(readContinuationKeys, {
-      range: `secret, at least ${CONTINUATION_KEY_BYTES_MIN} bytes each`,
+      isSecret: true,
+      range: `at least ${CONTINUATION_KEY_BYTES_MIN} bytes each`,
       doc:
         'The first key signs continuations, and all keys verify them. To rotate, put the new key first. Without a ' +
         "key, continuations don't survive a restart.",
@@ -201,7 +202,8 @@ export const SETTINGS = {
   },
   auth: {
     keys: list(readApiKeys, {
-      range: `secret, at most ${API_KEYS_MAX}`,
+      isSecret: true,
+      range: `at most ${API_KEYS_MAX}`,
       doc: '[API keys](operating/access-control.md#api-keys), each written as `NAME sha256:HEX GRANT…`.',
     }),
     jwt_algorithm: choice('', {
@@ -209,7 +211,7 @@ export const SETTINGS = {
       doc: 'The only algorithm accepted for [tokens](operating/access-control.md#tokens). Empty turns tokens off.',
     }),
     jwt_key: text('', {
-      range: 'secret',
+      isSecret: true,
       doc: 'A secret of at least 32 bytes (HS256), a PEM public key (RS256, ES256), or a JWK set of up to 16 keys.',
     }),
     jwt_issuer: text('', { doc: 'The expected `iss` claim. Required with tokens.' }),
@@ -223,7 +225,7 @@ export const SETTINGS = {
       doc: 'Address of the [Kafka listener](contract/kafka-listener.md), such as `127.0.0.1:9192`. Empty turns it off.',
     }),
     broker: text('', {
-      range: 'secret',
+      isSecret: true,
       anchor: anchorBrokerUrl,
       doc: 'The cluster behind it: `HOST:PORT`, a `kafka://` or `kafkas://` URL, or a name from `[brokers]`.',
     }),
@@ -305,12 +307,12 @@ export const SETTINGS = {
   schemas: {
     folder: path('folder', { doc: 'Folder of [writer schemas](reference/payloads.md#writer-schemas).' }),
     registry_url: text('', {
-      range: 'secret',
+      isSecret: true,
       doc:
         'A [schema registry](guides/schema-registry.md) for the ids that the folder lacks, as ' +
         '`https://USER:PASSWORD@HOST`.',
     }),
-    registry_token: text('', { range: 'secret', doc: 'A bearer token for the registry, instead of `USER:PASSWORD`.' }),
+    registry_token: text('', { isSecret: true, doc: 'A bearer token for the registry, instead of `USER:PASSWORD`.' }),
     registry_cluster: text('', {
       doc: "The registry's cluster id in Confluent Cloud, such as `lsrc-123`. It goes with the token.",
     }),
@@ -329,7 +331,7 @@ export const SETTINGS = {
         'disk. Without a file or a URL there is no catalog.',
     }),
     url: text('', {
-      range: 'secret',
+      isSecret: true,
       doc: 'PostgreSQL database to use instead: `postgres://USER:PASSWORD@HOST:PORT/DATABASE`.',
     }),
     definitions: integer(CATALOG_LIMITS.definitions, {
@@ -404,7 +406,7 @@ export const NAMED_SECTIONS = {
     max: NAMED_ENTRIES_MAX,
     read: (given: unknown) => readRemoteUrl(typeof given === 'string' ? given : ''),
     anchor: anchorBrokerUrl,
-    range: 'secret',
+    isSecret: true,
     doc: 'The URL of a [Kafka cluster or an Iggy server](reference/configuration.md#brokers) that scans may read.',
     example: 'main = "kafka://localhost:9092"',
   },

@@ -1,6 +1,6 @@
 /**
  * The TypeScript side of the WebAssembly kernel (docs/internals/architecture.md). The kernel has one fixed-size memory,
- * which includes a window for segment bytes and a table of the frames in that window. Its source is in
+ * which includes a read buffer for segment bytes and a table of the frames in it. Its source is in
  * `workers/kernel/`, where `layout.ts` defines the memory layout.
  *
  * `workers/` or `test/support` passes in the compiled module. An instance belongs to one worker and serves one slice at
@@ -15,7 +15,9 @@ export interface KernelPlace {
   readonly value: number;
 }
 
-/** What the module exports. Places are bytes from the start of the memory; positions are bytes from `WINDOW_AT`. */
+/**
+ * What the module exports. Places are bytes from the start of the memory; positions are bytes from `READ_BUFFER_AT`.
+ */
 export interface KernelExports {
   readonly memory: WebAssembly.Memory;
   readonly FRAME_ROWS: KernelPlace;
@@ -60,15 +62,15 @@ export interface KernelExports {
   readonly NAMES_AT: KernelPlace;
   readonly PACKED_AT: KernelPlace;
   readonly PACKED_BYTES: KernelPlace;
-  readonly WINDOW_AT: KernelPlace;
-  readonly WINDOW_BYTES: KernelPlace;
+  readonly READ_BUFFER_AT: KernelPlace;
+  readonly READ_BUFFER_BYTES: KernelPlace;
   readonly UNPACKED_AT: KernelPlace;
   readonly UNPACKED_BYTES: KernelPlace;
   readonly BATCH_FIELDS_AT: KernelPlace;
   readonly BATCH_FIELDS_BYTES: KernelPlace;
   /**
-   * Reads up to `most` frames from bytes `at`…`end` of the window into the frame table, and returns how many. `marks`
-   * are the marks that a frame may have (`segment/plain-frame.ts`). `checks` selects the checksums to verify
+   * Reads up to `most` frames from bytes `at`…`end` of the read buffer into the frame table, and returns how many.
+   * `marks` are the marks that a frame may have (`segment/plain-frame.ts`). `checks` selects the checksums to verify
    * (`FrameReader.checks`); the default is none.
    */
   readFrames(at: number, end: number, most: number, marks: number, checks?: number): number;
@@ -86,24 +88,24 @@ export interface KernelExports {
    */
   walkJson(first: number, count: number): void;
   /**
-   * Judges the filters in ROW_IMAGE on the rows of the last `walkJson`, at most 32, and fills ROW_ANSWERS. PATH_SLOTS has
-   * `slots` slots in a row and `cells` in all.
+   * Judges the filters in ROW_IMAGE on the rows of the last `walkJson`, at most 32, and fills ROW_ANSWERS. PATH_SLOTS
+   * has `slots` slots in a row and `cells` in all.
    */
   judgeRows(first: number, count: number, slots: number, cells: number): void;
   /**
-   * Writes the valid JSON container at `start` of the window to the tape, starting at cell `first`. Returns the next
-   * free cell, or 0 if the tape is too short.
+   * Writes the valid JSON container at `start` of the read buffer to the tape, starting at cell `first`. Returns the
+   * next free cell, or 0 if the tape is too short.
    */
   writeJsonTape(start: number, first: number): number;
-  /** Chooses the valid JSON container at `start` of the window for `writeJsonTapePart`. */
+  /** Chooses the valid JSON container at `start` of the read buffer for `writeJsonTapePart`. */
   beginJsonValue(start: number): void;
   /** Writes its next cells to PART, to be copied to cell `base` of a tape. Returns how many, or 0 after the last. */
   writeJsonTapePart(base: number): number;
-  /** Unescapes the valid JSON string at `start`…`end` of the window into JSON_TEXT, and returns its length. */
+  /** Unescapes the valid JSON string at `start`…`end` of the read buffer into JSON_TEXT, and returns its length. */
   unescapeJson(start: number, end: number): number;
   /**
-   * Walks the Avro payload at `start`…`end` of the window with a schema from AVRO_IMAGE. Returns a reason, or 0 after
-   * filling AVRO_SLOTS.
+   * Walks the Avro payload at `start`…`end` of the read buffer with a schema from AVRO_IMAGE. Returns a reason, or 0
+   * after filling AVRO_SLOTS.
    */
   walkAvro(start: number, end: number, schema: number): number;
   /** Like the three functions for JSON. An Avro value is given by the range and the low word of its slot. */
@@ -111,8 +113,8 @@ export interface KernelExports {
   beginAvroValue(start: number, end: number, type: number): void;
   writeAvroTapePart(base: number): number;
   /**
-   * Walks the CBOR payload at `start`…`end` of the window for the paths in CBOR_IMAGE. Returns a reason, or 0 after
-   * filling CBOR_SLOTS.
+   * Walks the CBOR payload at `start`…`end` of the read buffer for the paths in CBOR_IMAGE. Returns a reason, or 0
+   * after filling CBOR_SLOTS.
    */
   walkCbor(start: number, end: number): number;
   walkLenientCbor(start: number, end: number): number;
@@ -123,7 +125,7 @@ export interface KernelExports {
   beginCborValue(start: number, isLenient: number): void;
   writeCborTapePart(base: number): number;
   /**
-   * Walks the Protobuf payload at `start`…`end` of the window with a schema from PROTOBUF_IMAGE. Returns a reason,
+   * Walks the Protobuf payload at `start`…`end` of the read buffer with a schema from PROTOBUF_IMAGE. Returns a reason,
    * or 0 after filling PROTOBUF_SLOTS.
    */
   walkProtobuf(start: number, end: number, schema: number): number;
@@ -153,8 +155,8 @@ export interface KernelExports {
   /** Like `unpackLz4`, for one raw Snappy block. */
   unpackSnappy(from: number, length: number, into: number, capacity: number): number;
   /**
-   * Writes records of a Kafka batch as plain frames into bytes `at`…`end` of the window, and returns where they end.
-   * The batch fields say which records (`segment/kafka/batch-records.ts`).
+   * Writes records of a Kafka batch as plain frames into bytes `at`…`end` of the read buffer, and returns where they
+   * end. The batch fields say which records (`segment/kafka/batch-records.ts`).
    */
   writeKafkaRecords(at: number, end: number): number;
   /** Does the same for a run of whole batches at the addresses `at`…`end`: see `workers/kernel/kafka-batches.ts`. */
@@ -171,7 +173,7 @@ export interface KernelExports {
 }
 
 /**
- * The frames of the current batch, one per row, with their positions in the window. Row `r` has its payload at
+ * The frames of the current batch, one per row, with their positions in the read buffer. Row `r` has its payload at
  * `payloadStarts[r]`…`payloadEnds[r]` and its header block at `payloadEnds[r]`…`frameEnds[r]`.
  */
 export class FrameTable {
@@ -217,13 +219,13 @@ export class FrameTable {
     this.batch += 1;
   }
 
-  /** True if the current record is in the table and its payload is at `start`…`end` of the window. */
+  /** True if the current record is in the table and its payload is at `start`…`end` of the read buffer. */
   isPayload(start: number, end: number): boolean {
     const { row } = this;
     return row >= 0 && this.payloadStarts[row] === start && this.payloadEnds[row] === end;
   }
 
-  /** True if the current record is in the table and its header block is at `start`…`end` of the window. */
+  /** True if the current record is in the table and its header block is at `start`…`end` of the read buffer. */
   isHeaderBlock(start: number, end: number): boolean {
     const { row } = this;
     return row >= 0 && this.payloadEnds[row] === start && this.frameEnds[row] === end;
@@ -258,8 +260,8 @@ export class Kernel {
   readonly exports: KernelExports;
   readonly buffer: ArrayBuffer;
   /** Where segment bytes are read into. */
-  readonly window: Uint8Array;
-  /** Segment bytes are read here instead if their records must be unpacked into the window. */
+  readonly readBuffer: Uint8Array;
+  /** Segment bytes are read here instead if their records must be unpacked into the read buffer. */
   readonly packed: Uint8Array;
   readonly frames: FrameTable;
   /** The tape that the kernel writes values to. Its columns move out of the kernel's memory while they don't fit. */
@@ -276,7 +278,11 @@ export class Kernel {
   constructor(module: WebAssembly.Module) {
     this.exports = new WebAssembly.Instance(module).exports as unknown as KernelExports;
     this.buffer = this.exports.memory.buffer;
-    this.window = new Uint8Array(this.buffer, this.exports.WINDOW_AT.value, this.exports.WINDOW_BYTES.value);
+    this.readBuffer = new Uint8Array(
+      this.buffer,
+      this.exports.READ_BUFFER_AT.value,
+      this.exports.READ_BUFFER_BYTES.value,
+    );
     this.packed = new Uint8Array(this.buffer, this.exports.PACKED_AT.value, this.exports.PACKED_BYTES.value);
     this.frames = new FrameTable(this.buffer, this.exports.FRAMES_AT.value, this.exports.FRAME_ROWS.value);
     this.tape = new ValueTape({

@@ -136,8 +136,8 @@ export class RecordJudge {
     const block = headerBlock ?? blockOf(record);
     if (block === undefined) return 'has a header that is not valid in a stored record';
     const end = payload.length + block.length;
-    const window = this.kernel?.window;
-    const bytes = window !== undefined && end <= window.length ? window : new Uint8Array(end);
+    const readBuffer = this.kernel?.readBuffer;
+    const bytes = readBuffer !== undefined && end <= readBuffer.length ? readBuffer : new Uint8Array(end);
     bytes.set(payload);
     bytes.set(block, payload.length);
     program.partition = record.partitionId ?? -1;

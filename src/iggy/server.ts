@@ -6,7 +6,7 @@ import { readTlsFiles } from '../config/tls-files.js';
 import { refuse } from '../core/error-codes.js';
 import { RecentlyUsed } from '../core/recently-used.js';
 import type { TopicName } from '../source/files/listed-partition.js';
-import { Connections, type SocketOptions } from '../source/remote/reply-socket.js';
+import { ConnectionPool, type SocketOptions } from '../source/remote/reply-socket.js';
 import { BrokerFault, Retries } from '../source/remote/retries.js';
 import { IggyConnection, secretsOf, Unsent } from './connection.js';
 import { type Command, NAME_BYTES_MAX, type PartitionSize, partitionsOf } from './messages.js';
@@ -22,7 +22,7 @@ export class IggyServer extends Retries {
   readonly recordBytes = new RecentlyUsed<number>(PARTITIONS_KEPT, Infinity);
   readonly settings: IggySettings;
   readonly #options: SocketOptions;
-  readonly #connections = new Connections<IggyConnection>();
+  readonly #connections = new ConnectionPool<IggyConnection>();
   /** The unanswered commands of each connection. */
   readonly #loads = Array.from({ length: CONNECTIONS_MAX }, () => 0);
   /** Until a login has worked there is one connection, so that a wrong password is tried only once. */

@@ -31,6 +31,7 @@ export interface SliceFigures {
   readonly bytesExamined: number;
   readonly bytesReturned: number;
   readonly skippedByIndex: number;
+  readonly skippedByPrefilter: number;
   /** By reason name. */
   readonly faults: Readonly<Record<string, number>>;
   readonly leftOut: Readonly<Record<string, number>>;
@@ -117,6 +118,7 @@ export class Metrics {
     this.add('bytes_returned_total', {}, figures.bytesReturned);
     this.add('bytes_avoided_total', {}, figures.bytesExamined - figures.bytesReturned);
     this.add('records_skipped_total', { by: 'index' }, figures.skippedByIndex);
+    this.add('records_skipped_total', { by: 'prefilter' }, figures.skippedByPrefilter);
     this.observe('slice_seconds', {}, figures.sliceMs);
     for (const stage of ['read', 'decode', 'evaluate', 'encode'] as const) {
       this.observe('stage_seconds', { stage }, figures.stagesMs[stage]);

@@ -55,6 +55,7 @@ function passOnly(counters: SliceCounters): SliceCounters {
     bytesExamined: 0,
     bytesReturned: 0,
     skippedByIndex: 0,
+    skippedByPrefilter: 0,
   };
   return { ...counters, ...none, examined: {}, faults: {}, leftOut: {} };
 }

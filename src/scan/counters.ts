@@ -20,6 +20,7 @@ export function noCounters(): SliceCounters {
     bytesExamined: 0,
     bytesReturned: 0,
     skippedByIndex: 0,
+    skippedByPrefilter: 0,
     faults: {},
     leftOut: {},
     unvalidated: 0,

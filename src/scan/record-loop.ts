@@ -138,7 +138,8 @@ export class RecordLoop {
       program.begin(bytes, payloadStart, payloadEnd, headersStart, headersEnd, marks, frame);
       const { candidates } = program;
       const count = only === ANY_FILTER ? program.select() : activeFilters.isActive[only]!;
-      context.counters.skippedByIndex += taking - count;
+      if (only === ANY_FILTER && program.ruledOut > 0) context.counters.skippedByPrefilter += taking;
+      else context.counters.skippedByIndex += taking - count;
       this.isQuiet = count === 0;
       for (let at = 0; at < count; at += 1) {
         const filter = only === ANY_FILTER ? candidates[at]! : only;
@@ -236,7 +237,9 @@ export class RecordLoop {
     cursor.takeRows(count);
     control.passed(bytes, count);
     const evaluated = program.evaluatedInSkipping;
-    context.counters.skippedByIndex += activeFilters.activeCount * count - evaluated;
+    const skipped = activeFilters.activeCount * count - evaluated;
+    if (program.ruledOut > 0) context.counters.skippedByPrefilter += skipped;
+    else context.counters.skippedByIndex += skipped;
     this.noteFrame();
     activeFilters.passed(cursor.frame, this.place, count, bytes, program.unvalidated);
     if (evaluated > 0) control.evaluated(evaluated);

@@ -42,6 +42,10 @@ export class SearchProgram implements Program {
     return this.#program.evaluatedInSkipping;
   }
 
+  get ruledOut(): number {
+    return this.#program.ruledOut;
+  }
+
   get unvalidated(): number {
     return this.#program.unvalidated;
   }

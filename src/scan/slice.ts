@@ -15,14 +15,14 @@ import type { IdentifiedSchema, SchemaOptions } from '../codec/schema-source.js'
 import type { Clock } from '../core/clock.js';
 import { INTERNAL_FAULT, type Problem, Refusal } from '../core/error-codes.js';
 import type { Kernel } from '../core/kernel.js';
-import { OFFSET_MAX, OPEN_PAGES_BYTES_MAX, WINDOW_BYTES } from '../core/limits/limits.js';
+import { OFFSET_MAX, OPEN_PAGES_BYTES_MAX, READ_BUFFER_BYTES } from '../core/limits/limits.js';
 import { isMemoryExhausted } from '../core/limits/memory-exhausted.js';
 import type { PageMemory } from '../core/page-memory.js';
 import type { Program } from '../filter/engine/program.js';
 import type { RegexEngine } from '../filter/text/regex.js';
 import { FrameCursor } from '../source/frame-cursor.js';
 import type { OpenedBefore, SegmentSource } from '../source/segment-source.js';
-import { Window } from '../source/window.js';
+import { ReadBuffer } from '../source/read-buffer.js';
 import { buildBlock } from './columns/build-block.js';
 import { type CompiledFilterEntry, type CompiledScan, ScanCompiler } from './compile/compile.js';
 import { ScanWarnings } from './compile/scan-warnings.js';
@@ -118,7 +118,7 @@ interface BegunSlice {
   readonly startedAtMs: number;
 }
 
-/** Runs slices one at a time. Each worker has one, which owns the worker's window and caches. */
+/** Runs slices one at a time. Each worker has one, which owns the worker's read buffer and caches. */
 export class SliceRunner {
   readonly compiler: ScanCompiler;
   readonly deps: SliceDeps;
@@ -130,9 +130,9 @@ export class SliceRunner {
   constructor(deps: SliceDeps) {
     this.deps = deps;
     this.buffers = new PageBuffers(deps.pageMemory);
-    const window = new Window(WINDOW_BYTES, deps.kernel);
-    window.beforeChange = () => this.buffers.catchUp();
-    this.cursor = new FrameCursor(window, deps.batchBytesMax);
+    const readBuffer = new ReadBuffer(READ_BUFFER_BYTES, deps.kernel);
+    readBuffer.beforeChange = () => this.buffers.catchUp();
+    this.cursor = new FrameCursor(readBuffer, deps.batchBytesMax);
     this.columns = deps.columns && new WorkerColumns(deps.columns, deps.clock, this.cursor.batchBytesMax);
     this.compiler = new ScanCompiler(
       deps.regex,

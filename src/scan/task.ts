@@ -190,6 +190,8 @@ export interface SliceCounters {
   bytesReturned: number;
   /** Examined pairs of a record and a filter that the index rejected without evaluating the filter. */
   skippedByIndex: number;
+  /** The same for the prefilter, which comes first. */
+  skippedByPrefilter: number;
   /** Fault verdicts by reason, stopped ones included. */
   faults: Record<string, number>;
   /** The part of `rejected` and `dropped` that no filter said no to, by reason. */

@@ -1,9 +1,9 @@
 /**
  * The interface for formats that store records in batches, each with one record or thousands.
  *
- * A reader finds a batch's bounds and offsets in the stored bytes. Then it writes the records into the worker's window
- * as plain frames (`plain-frame.ts`), as many at a time as fit. For example, a Kafka batch of 500 records that unpacks
- * to 3 MiB fills a window of 1 MiB three times.
+ * A reader finds a batch's bounds and offsets in the stored bytes. Then it writes the records into the worker's read
+ * buffer as plain frames (`plain-frame.ts`), as many at a time as fit. For example, a Kafka batch of 500 records that
+ * unpacks to 3 MiB fills a read buffer of 1 MiB three times.
  *
  * `source/batch-feed.ts` supplies the bytes, and the cursor decides whether a torn batch is damage.
  *
@@ -69,9 +69,9 @@ export interface BatchReader {
   read(bytes: Uint8Array, at: number, end: number, left: number, batch: Batch): FrameStatus;
 
   /**
-   * Lets the kernel read a run of whole batches from `bytes[at, end)`, and write their records to the first `room` bytes
-   * of its window. Returns the size of the frames, which may be 0. A run has only batches that `read`, `unpack` and
-   * `write` would accept, with a record for each offset from `offset` on, all below `offsetEnd`.
+   * Lets the kernel read a run of whole batches from `bytes[at, end)`, and write their records to the first `room`
+   * bytes of its read buffer. Returns the size of the frames, which may be 0. A run has only batches that `read`,
+   * `unpack` and `write` would accept, with a record for each offset from `offset` on, all below `offsetEnd`.
    */
   writeRun?(bytes: Uint8Array, at: number, end: number, room: number, offset: number, offsetEnd: number): number;
   /** Sets `next` and `lastOffset` for the batch of the last run that starts at `bytes[at]`. */

@@ -2,7 +2,7 @@
  * Defines a parsed frame, and the interface that a segment format implements to read frames.
  *
  * A reader does no I/O: it parses `bytes[at, end)` and returns a status. The caller (`source/frame-cursor.ts`) refills
- * the window, checks that offsets increase, and decides whether a torn frame is the end of the visible records or
+ * the read buffer, checks that offsets increase, and decides whether a torn frame is the end of the visible records or
  * damage.
  *
  * Invariants: a reader never throws, stays within `at`…`end`, and checks every length before use. It allocates nothing
@@ -90,7 +90,9 @@ export class Frame {
   fault: FrameFault = '';
   /** Where to read on: `frameEnd`, for `ndjson` past the line end. */
   next = 0;
-  /** Flags from `core/record/record-marks.ts`, such as a null payload. 0 for frames that are read straight from a file. */
+  /**
+   * Flags from `core/record/record-marks.ts`, such as a null payload. 0 for frames that are read straight from a file.
+   */
   marks = 0;
   /** After FRAME_SKIPPED: how many of the skipped bytes a crash left behind. Pages report them as `torn_bytes`. */
   tornBytes = 0;
@@ -115,8 +117,8 @@ export interface ReaderOptions {
   /** `ndjson`: a last line without a newline is a record only in a sealed segment. */
   readonly sealed: boolean;
   /**
-   * `ndjson`: reads lines as `winnow grep` shows them. Blank lines take an offset too, a byte order mark is dropped before
-   * any line, and a frame keeps the carriage return after its payload.
+   * `ndjson`: reads lines as `winnow grep` shows them. Blank lines take an offset too, a byte order mark is dropped
+   * before any line, and a frame keeps the carriage return after its payload.
    */
   readonly numbersLines?: boolean | undefined;
   /** Verify checksums that are set. */

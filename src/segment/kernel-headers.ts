@@ -4,8 +4,8 @@
  *
  * The current record is usually a row of the frame table, so the following rows are read with it. Each call reads twice
  * as many rows as were used from the previous one, which bounds the wasted work. A record that has no row (it is
- * outside the kernel's window, or was read alone) or has an odd block goes through the portable walker, into the same
- * slots.
+ * outside the kernel's read buffer, or was read alone) or has an odd block goes through the portable walker, into the
+ * same slots.
  *
  * Invariants: nothing is allocated per record. Readers share one kernel region but never see each other's results,
  * because a reader reloads the region if another used it last.
@@ -84,8 +84,8 @@ export class KernelHeaders {
 
   /** True if the block is that of the current row of the frame table. */
   private isRow(bytes: Uint8Array, start: number, end: number): boolean {
-    const { window, frames } = this.kernel;
-    return bytes === window && frames.isHeaderBlock(start, end);
+    const { readBuffer, frames } = this.kernel;
+    return bytes === readBuffer && frames.isHeaderBlock(start, end);
   }
 
   private isRowGood(row: number, what: number): boolean {

@@ -2,8 +2,8 @@
  * The plain frame: the record layout that the scan loop and the kernel read. It is an `iggy` frame (`iggy/frames.ts`)
  * with added marks for what Iggy can't express, such as a null payload.
  *
- * Formats with compressed batches or other frame headers write their records into the worker's window as plain frames.
- * So filters, pages and replies handle one layout, whatever the broker wrote.
+ * Formats with compressed batches or other frame headers write their records into the worker's read buffer as plain
+ * frames. So filters, pages and replies handle one layout, whatever the broker wrote.
  *
  *   0  checksum u64, 0: not set
  *   8  id u128, 0 if the broker has none

@@ -1,9 +1,9 @@
 /**
  * Unpacks stored batches into plain frames for the frame cursor (`segment/batch.ts`, `segment/plain-frame.ts`).
  *
- * The feed has its own window of stored bytes, because one batch may fill the cursor's window many times. For example,
- * a batch of 300 KiB that unpacks to 3 MiB is read once and written in three parts. Small batches are
- * the other way round: the kernel writes a whole run of them at once, and the feed follows the cursor through it.
+ * The feed has its own read buffer of stored bytes, because one batch may fill the cursor's many times. For
+ * example, a batch of 300 KiB that unpacks to 3 MiB is read once and written in three parts. Small batches are the
+ * other way round: the kernel writes a whole run of them at once, and the feed follows the cursor through it.
  *
  * Invariants: a batch that ends below the first wanted offset is skipped without unpacking. The caller stops after END,
  * TORN or DAMAGED. Only decompression libraries allocate per batch.
@@ -23,7 +23,7 @@ import {
 import type { CursorMark, CursorOptions } from './cursor-place.js';
 import { LoadedBytes } from './loaded-bytes.js';
 import type { SegmentSource } from './segment-source.js';
-import { Window } from './window.js';
+import { ReadBuffer } from './read-buffer.js';
 
 /** Frames were written. */
 export const FEED_FRAMES = 0;
@@ -40,7 +40,7 @@ export type FeedStatus = 0 | 1 | 2 | 3 | 4;
 
 /**
  * Minimum size of a read, so that small batches share one. Larger reads would be wasted: a slice counts unpacked bytes,
- * and the next slice reads again whatever this one left in the window.
+ * and the next slice reads again whatever this one left in the read buffer.
  */
 const READ_BYTES_MIN = 64 * 1024;
 
@@ -90,7 +90,7 @@ export class BatchFeed {
 
   /** Starts at `mark`, like the cursor's `open`. Returns false if the segment is damaged. */
   open(source: SegmentSource, reader: BatchReader, options: CursorOptions, mark: CursorMark): boolean {
-    this.#loaded ??= new LoadedBytes(new Window(this.#kernel?.packed.length, this.#kernel, 'packed'));
+    this.#loaded ??= new LoadedBytes(new ReadBuffer(this.#kernel?.packed.length, this.#kernel, 'packed'));
     this.#loaded.open(source);
     this.#reader = reader;
     this.#options = options;
@@ -142,7 +142,7 @@ export class BatchFeed {
     this.needed = 0;
     if (this.#isUnpacked) return this.#write(into, end);
     if (this.lastInBatch < Number.POSITIVE_INFINITY) return this.#leaveBatch();
-    switch (this.#readBatch(into === this.#kernel?.window ? room : 0)) {
+    switch (this.#readBatch(into === this.#kernel?.readBuffer ? room : 0)) {
       case FRAME_OK:
         return this.written > 0 ? FEED_FRAMES : this.#take(into, end);
       case FRAME_SKIPPED:
@@ -170,14 +170,16 @@ export class BatchFeed {
     }
   }
 
-  /** Loads the whole next batch into the window and parses its header. With `runRoom`, it may write a run instead. */
+  /**
+   * Loads the whole next batch into the read buffer and parses its header. With `runRoom`, it may write a run instead.
+   */
   #readBatch(runRoom = 0): FrameStatus {
     const batch = this.#batch;
     batch.expectedOffset = this.#expectedOffset;
     for (;;) {
       if (runRoom > 0 && this.#writeRun(runRoom)) return FRAME_OK;
       const left = this.#loaded.left;
-      const status = this.#reader.read(this.#loaded.window.bytes, this.#loaded.at, this.#loaded.end, left, batch);
+      const status = this.#reader.read(this.#loaded.readBuffer.bytes, this.#loaded.at, this.#loaded.end, left, batch);
       this.position = this.#loaded.base + batch.start;
       if (status !== FRAME_NEEDS_BYTES) return status;
       this.#loaded.at = batch.start;
@@ -192,10 +194,10 @@ export class BatchFeed {
     const { firstOffset: named = 0, lastOffset, endsBefore = OFFSET_MAX, onBatch } = this.#options;
     const offset = this.reachedOffset + 1;
     if (this.#isAtStart || offset < Math.max(named, this.#wantedFrom) || onBatch !== undefined) return false;
-    const { window, base, at, end } = this.#loaded;
+    const { readBuffer, base, at, end } = this.#loaded;
     const runEnd = Math.max(at, Math.min(end, this.runEnd - base));
     const offsetEnd = Math.min(lastOffset + 1, endsBefore);
-    this.written = this.#reader.writeRun?.(window.bytes, at, runEnd, room, offset, offsetEnd) ?? 0;
+    this.written = this.#reader.writeRun?.(readBuffer.bytes, at, runEnd, room, offset, offsetEnd) ?? 0;
     if (this.written === 0) return false;
     this.#hasChecked = true;
     this.#isResumed = false;
@@ -204,7 +206,7 @@ export class BatchFeed {
   }
 
   #enterBatchOfRun(): void {
-    this.#reader.readInRun!(this.#loaded.window.bytes, this.#loaded.at, this.#batch);
+    this.#reader.readInRun!(this.#loaded.readBuffer.bytes, this.#loaded.at, this.#batch);
     this.lastInBatch = this.#batch.lastOffset;
     this.batchPosition = this.position;
     this.hasBegun = true;
@@ -222,10 +224,10 @@ export class BatchFeed {
     this.batchPosition = this.position;
     const { onBatch } = this.#options;
     if (onBatch !== undefined && this.#reader.describe !== undefined) {
-      onBatch(this.#reader.describe(this.#loaded.window.bytes, batch), batch, this.position);
+      onBatch(this.#reader.describe(this.#loaded.readBuffer.bytes, batch), batch, this.position);
     }
     if (!batch.hasRecords || batch.lastOffset < this.#wantedFrom) return this.#leaveBatch();
-    const fault = this.#reader.unpack(this.#loaded.window.bytes, batch, this.#wantedFrom);
+    const fault = this.#reader.unpack(this.#loaded.readBuffer.bytes, batch, this.#wantedFrom);
     if (fault !== '') return this.#damage(fault, this.position);
     this.#isUnpacked = true;
     return this.#write(into, end);
@@ -261,7 +263,7 @@ export class BatchFeed {
     const isGapKnown = this.#isAtStart || this.reachedOffset >= 0;
     if (!isNewest || !isGapKnown || named > lastVisible || batch.lastOffset <= lastVisible) return false;
     // The last stable offset is the start of a batch, and may follow a gap in a replica of a compacted log.
-    const isTransactional = this.#reader.describe?.(this.#loaded.window.bytes, batch).transaction !== undefined;
+    const isTransactional = this.#reader.describe?.(this.#loaded.readBuffer.bytes, batch).transaction !== undefined;
     return !isTransactional || batch.firstOffset !== lastVisible + 1;
   }
 
@@ -274,7 +276,7 @@ export class BatchFeed {
     let status: FrameStatus;
     do
       status = this.#reader.read(
-        this.#loaded.window.bytes,
+        this.#loaded.readBuffer.bytes,
         this.#loaded.at + batchBytes,
         this.#loaded.end,
         left,
@@ -338,7 +340,7 @@ export class BatchFeed {
       this.#damage('shrunk', 0);
       return false;
     }
-    if (this.#reader.readPrefix(this.#loaded.window.bytes, this.#loaded.end, batch) === FRAME_OK) return true;
+    if (this.#reader.readPrefix(this.#loaded.readBuffer.bytes, this.#loaded.end, batch) === FRAME_OK) return true;
     this.#damage(batch.fault, 0);
     return false;
   }

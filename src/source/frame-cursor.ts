@@ -1,15 +1,15 @@
 /**
  * Steps through the frames of one segment after another, for the scan loop and `winnow inspect`.
  *
- * A format's reader parses the bytes. The cursor adds what all formats share: it refills the window, checks that
+ * A format's reader parses the bytes. The cursor adds what all formats share: it refills the read buffer, checks that
  * offsets increase across segments, hides records above `last_offset`, and decides whether an unfinished last frame is
  * a torn tail or damage (docs/contract/scan-protocol.md §1 "A page"). It knows nothing about filters, pages or budgets.
  *
- * If the window is in the kernel's memory, the kernel parses many frames at once into its frame table, and the reader
- * sees only the frame that the kernel stopped at. Formats that need unpacking go through a `BatchFeed`, which fills the
- * window with plain frames.
+ * If the read buffer is in the kernel's memory, the kernel parses many frames at once into its frame table, and the
+ * reader sees only the frame that the kernel stopped at. Formats that need unpacking go through a `BatchFeed`, which
+ * fills the read buffer with plain frames.
  *
- * Invariants: `next` allocates nothing unless a frame outgrows the window or checksums are verified. A frame's
+ * Invariants: `next` allocates nothing unless a frame outgrows the read buffer or checksums are verified. A frame's
  * positions are valid until the following `next`. After END, TORN or DAMAGED, `next` keeps returning that status.
  * Damage is a status; only a failing store throws (a `Refusal`).
  */
@@ -42,12 +42,12 @@ import {
 import { FrameRows, ROWS_UNLIMITED } from './frame-rows.js';
 import { LoadedBytes } from './loaded-bytes.js';
 import type { SegmentSource } from './segment-source.js';
-import type { Window } from './window.js';
+import type { ReadBuffer } from './read-buffer.js';
 
 /**
- * How many bytes of an inline segment are copied into the window at a time. Both copies should still be in the L2 cache
- * (512 KiB) when they are scanned: reading a frame of 787 bytes takes 26 ns with 64 KiB and 30 ns with 256 KiB, not
- * counting the copy. Copying past the last record wastes only a few µs.
+ * How many bytes of an inline segment are copied into the read buffer at a time. Both copies should still be in the L2
+ * cache (512 KiB) when they are scanned: reading a frame of 787 bytes takes 26 ns with 64 KiB and 30 ns with 256 KiB,
+ * not counting the copy. Copying past the last record wastes only a few µs.
  */
 const INLINE_CHUNK_BYTES = 64 * 1024;
 
@@ -57,11 +57,11 @@ const INLINE_CHUNK_BYTES = 64 * 1024;
  */
 const FIRST_READ_RECORDS_MAX = 128;
 
-/** Walks segments; one for each worker, because it holds the worker's window. */
+/** Walks segments; one for each worker, because it holds the worker's read buffer. */
 export class FrameCursor {
   /** Reused for every record; valid after CURSOR_FRAME. Its positions are in `bytes`. */
   readonly frame = new Frame();
-  /** The window. Without a kernel, a segment that is already in memory is used directly. */
+  /** The read buffer. Without a kernel, a segment that is already in memory is used directly. */
   bytes: Uint8Array;
   /** Offset of the record before `frame`, across segments; −1 if none. */
   offsetBefore = -1;
@@ -96,7 +96,7 @@ export class FrameCursor {
   readonly #plainFrames = new PlainFrameReader();
   #reader: FrameReader = this.#plainFrames;
   readonly #batches: BatchFeed;
-  /** Fills the window with plain frames. Null if the format needs no unpacking. */
+  /** Fills the read buffer with plain frames. Null if the format needs no unpacking. */
   #feed: BatchFeed | null = null;
   options: CursorOptions = WHOLE_SEGMENT;
   #previousOffset = -1;
@@ -110,18 +110,18 @@ export class FrameCursor {
   #startOrdinal = 0;
   /** True if `bytes` is the segment itself. */
   #isInPlace = false;
-  /** The kernel in whose window frames are read; undefined without one. */
+  /** The kernel in whose read buffer frames are read; undefined without one. */
   readonly kernel: Kernel | undefined;
   readonly rows: FrameRows;
 
-  constructor(window: Window, batchBytesMax: number = BATCH_BYTES_MAX) {
-    this.#loaded = new LoadedBytes(window);
+  constructor(readBuffer: ReadBuffer, batchBytesMax: number = BATCH_BYTES_MAX) {
+    this.#loaded = new LoadedBytes(readBuffer);
     this.batchBytesMax = batchBytesMax;
-    this.kernel = window.kernel;
-    this.rows = new FrameRows(window.kernel);
-    this.#batches = new BatchFeed(window.kernel);
-    this.unpacked = new UnpackedBytes(window.kernel);
-    this.bytes = window.bytes;
+    this.kernel = readBuffer.kernel;
+    this.rows = new FrameRows(readBuffer.kernel);
+    this.#batches = new BatchFeed(readBuffer.kernel);
+    this.unpacked = new UnpackedBytes(readBuffer.kernel);
+    this.bytes = readBuffer.bytes;
   }
 
   /**
@@ -153,9 +153,10 @@ export class FrameCursor {
     this.#feed = null;
     this.#reader = reader;
     this.#isNextReadShort = source.resident === null && (mark.position === 0 || reader.prefixBytes > 0);
-    // The kernel sees only its own memory, so with a kernel even an in-memory segment is copied through the window.
+    // The kernel sees only its own memory, so with a kernel even an in-memory segment is copied through the read
+    // buffer.
     this.#isInPlace = source.resident !== null && this.kernel === undefined;
-    this.bytes = this.#isInPlace ? source.resident! : this.#loaded.window.bytes;
+    this.bytes = this.#isInPlace ? source.resident! : this.#loaded.readBuffer.bytes;
     if (this.#isInPlace) this.#loaded.end = source.length;
     const start = Math.max(mark.position, reader.prefixBytes);
     if (reader.prefixBytes > 0 && !this.#readPrefix()) return;
@@ -349,24 +350,24 @@ export class FrameCursor {
     this.#reader = this.#plainFrames;
     this.#reader.restart(0);
     this.#isInPlace = false;
-    this.bytes = this.#loaded.window.bytes;
+    this.bytes = this.#loaded.readBuffer.bytes;
     this.#startOrdinal = 0;
     if (!feed.open(this.#loaded.source, reader, this.options, mark)) this.#damage(feed.fault, feed.damagePosition);
     this.#startPosition = feed.position;
   }
 
-  /** Fills the window with the next plain frames. Returns CURSOR_FRAME if there are any. */
+  /** Fills the read buffer with the next plain frames. Returns CURSOR_FRAME if there are any. */
   #fill(feed: BatchFeed): CursorStatus {
     this.rows.forget(this.#reader);
-    this.#loaded.window.reserve(0, 0, 0);
+    this.#loaded.readBuffer.reserve(0, 0, 0);
     this.kernel?.usePrefilter(this.prefilter);
-    const { bytes, capacity } = this.#loaded.window;
+    const { bytes, capacity } = this.#loaded.readBuffer;
     let status = feed.next(bytes, Math.min(capacity, INLINE_CHUNK_BYTES), capacity);
     if (feed.needed > 0) {
-      this.#loaded.window.reserve(feed.needed, 0, 0);
-      status = feed.next(this.#loaded.window.bytes, feed.needed);
+      this.#loaded.readBuffer.reserve(feed.needed, 0, 0);
+      status = feed.next(this.#loaded.readBuffer.bytes, feed.needed);
     }
-    this.bytes = this.#loaded.window.bytes;
+    this.bytes = this.#loaded.readBuffer.bytes;
     this.#loaded.at = 0;
     this.#loaded.end = feed.written;
     this.skippedBytes = feed.skippedBytes;
@@ -425,7 +426,7 @@ export class FrameCursor {
     if (this.#isNextReadShort) wanted = Math.min(wanted, FIRST_READ_RECORDS_MAX * this.#reader.frameBytesMin);
     this.#isNextReadShort = false;
     const isLoaded = this.#loaded.load(neededBytes, wanted);
-    this.bytes = this.#loaded.window.bytes;
+    this.bytes = this.#loaded.readBuffer.bytes;
     return isLoaded;
   }
 

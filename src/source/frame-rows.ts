@@ -1,6 +1,6 @@
 /** The frames that the kernel has parsed ahead of the cursor, as rows of its frame table. */
 import type { FrameTable, Kernel } from '../core/kernel.js';
-import { WINDOW_BYTES } from '../core/limits/limits.js';
+import { READ_BUFFER_BYTES } from '../core/limits/limits.js';
 import type { Frame, FrameReader } from '../segment/frame.js';
 import { pastLineEnd } from '../segment/ndjson/lines.js';
 import type { CursorOptions } from './cursor-place.js';
@@ -29,17 +29,23 @@ export class FrameRows {
   read(reader: FrameReader, bytes: Uint8Array, at: number, end: number, marks: number, isGapless: boolean): boolean {
     const kernel = this.#kernel;
     this.forget(reader);
-    if (bytes !== kernel?.window) return false;
+    if (bytes !== kernel?.readBuffer) return false;
     const most = Math.min(reader.framesAhead, kernel.frames.rows, this.most);
     if (most === 0) return false;
     const { firstLineOffset, ordinal, numbersLines = false } = reader;
     this.#numbersLines = numbersLines;
     this.#areLines = firstLineOffset !== undefined;
-    // A line that outgrows the ordinary window is left to the reader, which checks its length.
+    // A line that outgrows the ordinary read buffer is left to the reader, which checks its length.
     const count =
       firstLineOffset === undefined
         ? kernel.exports.readFrames(at, end, most, marks, reader.checks)
-        : kernel.exports.readLines(at, Math.min(end, at + WINDOW_BYTES), most, firstLineOffset + ordinal, numbersLines);
+        : kernel.exports.readLines(
+            at,
+            Math.min(end, at + READ_BUFFER_BYTES),
+            most,
+            firstLineOffset + ordinal,
+            numbersLines,
+          );
     this.count = isGapless ? untilGap(count, kernel.frames) : count;
     kernel.frames.begin(this.count);
     return this.count > 0;
@@ -84,7 +90,7 @@ export class FrameRows {
     frame.payloadStart = table.payloadStarts[row]!;
     frame.payloadEnd = frame.headersStart = table.payloadEnds[row]!;
     frame.headersEnd = frame.frameEnd = table.frameEnds[row]!;
-    frame.next = this.#areLines ? pastLineEnd(this.#kernel!.window, frame.frameEnd) : frame.frameEnd;
+    frame.next = this.#areLines ? pastLineEnd(this.#kernel!.readBuffer, frame.frameEnd) : frame.frameEnd;
     if (this.#numbersLines) frame.frameEnd = frame.next - 1;
     frame.marks = table.marks[row]!;
   }

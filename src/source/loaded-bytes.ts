@@ -1,19 +1,19 @@
-/** The part of a segment that is in a window, and a reader's place in it. */
+/** The part of a segment that is in a read buffer, and a reader's place in it. */
 import { inlineSource } from './inline.js';
 import type { SegmentSource } from './segment-source.js';
-import type { Window } from './window.js';
+import type { ReadBuffer } from './read-buffer.js';
 
 export class LoadedBytes {
-  readonly window: Window;
+  readonly readBuffer: ReadBuffer;
   source: SegmentSource = inlineSource(new Uint8Array(0));
-  /** The window's position in the segment. */
+  /** The read buffer's position in the segment. */
   base = 0;
-  /** Where the reader is, and where the loaded bytes end, in the window. */
+  /** Where the reader is, and where the loaded bytes end, in the read buffer. */
   at = 0;
   end = 0;
 
-  constructor(window: Window) {
-    this.window = window;
+  constructor(readBuffer: ReadBuffer) {
+    this.readBuffer = readBuffer;
   }
 
   /** The reader's position in the segment. */
@@ -32,7 +32,7 @@ export class LoadedBytes {
     this.base = this.at = this.end = 0;
   }
 
-  /** The window is emptied if `position` is outside it. */
+  /** The read buffer is emptied if `position` is outside it. */
   moveTo(position: number): void {
     if (position < this.base || position > this.base + this.end) {
       this.base = position;
@@ -42,18 +42,19 @@ export class LoadedBytes {
   }
 
   /**
-   * Loads `neededBytes` from the reader on, or the rest of the segment, and up to `wantedBytes` if there is room. Returns
-   * false if the file has shrunk. Whole frames in a short read are still delivered; the next load meets the gap again.
+   * Loads `neededBytes` from the reader on, or the rest of the segment, and up to `wantedBytes` if there is room.
+   * Returns false if the file has shrunk. Whole frames in a short read are still delivered; the next load meets the gap
+   * again.
    */
   load(neededBytes: number, wantedBytes: number): boolean {
-    const { window, position, left } = this;
+    const { readBuffer, position, left } = this;
     const held = this.end - this.at;
     const needed = Math.min(neededBytes, left);
-    window.reserve(needed, this.at, this.end);
+    readBuffer.reserve(needed, this.at, this.end);
     this.base = position;
     this.at = 0;
-    const missing = Math.max(needed, Math.min(wantedBytes, left, window.capacity)) - held;
-    this.end = held + this.source.read(position + held, window.bytes, held, missing);
+    const missing = Math.max(needed, Math.min(wantedBytes, left, readBuffer.capacity)) - held;
+    this.end = held + this.source.read(position + held, readBuffer.bytes, held, missing);
     return this.end >= needed;
   }
 }

@@ -5,7 +5,6 @@ import { afterAll, describe, expect, it } from 'vitest';
 import { declared, FIXED, type Variables } from '../../src/config/given.js';
 import { configFrom, givenIn, loadConfig } from '../../src/config/load.js';
 import { readSchemaVariables } from '../../src/config/schema-variables.js';
-import { isSecret } from '../../src/config/setting.js';
 import { newFolder, removeFolders, writeUnder } from '../support/scan/column-store.js';
 
 afterAll(removeFolders);
@@ -97,10 +96,27 @@ describe('a relative path', () => {
 describe('a secret in a file', () => {
   const url = 'postgres://u:hunter2@db/w';
 
+  it('can be any setting that holds a password, key or token, and no other', () => {
+    const keys = [...FIXED].flatMap(([section, settings]) =>
+      Object.keys(settings).map((key) => [section, key] as const),
+    );
+    const secrets = keys.filter(([section, key]) => declared(section, key)?.isSecret).map((parts) => parts.join('.'));
+    expect(secrets).toEqual([
+      'continuation.keys',
+      'auth.keys',
+      'auth.jwt_key',
+      'kafka.broker',
+      'schemas.registry_url',
+      'schemas.registry_token',
+      'catalog.url',
+    ]);
+    expect(declared('brokers', 'main')?.isSecret).toBe(true);
+  });
+
   it('works for every secret setting', () => {
     const path = fileWith('text\n');
     for (const [section, settings] of FIXED) {
-      for (const key of Object.keys(settings).filter((one) => isSecret(declared(section, one)))) {
+      for (const key of Object.keys(settings).filter((one) => declared(section, one)?.isSecret)) {
         const variable = `WINNOW_${section}_${key}_FILE`.toUpperCase();
         for (const given of [givenIn(`${section}.${key}_file = "${path}"`, {}), givenIn('', { [variable]: path })])
           expect([given.value(section, key)].flat()).toEqual(['text']);

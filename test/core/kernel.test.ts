@@ -51,11 +51,14 @@ describe('the memory', () => {
     }
   });
 
-  test('is the window and the frame table where the module says', () => {
+  test('is the read buffer and the frame table where the module says', () => {
     const kernel = newKernel();
     const regions = new Map(regionsOf(kernel).map((region) => [region.name, region]));
-    const window = regions.get('WINDOW')!;
-    expect([kernel.window.byteOffset, kernel.window.byteLength]).toEqual([window.at, window.end - window.at]);
+    const readBuffer = regions.get('READ_BUFFER')!;
+    expect([kernel.readBuffer.byteOffset, kernel.readBuffer.byteLength]).toEqual([
+      readBuffer.at,
+      readBuffer.end - readBuffer.at,
+    ]);
     const { frames } = kernel;
     const last = frames.headerReasons;
     expect(frames.offsets.byteOffset).toBe(regions.get('FRAMES')!.at);
@@ -64,7 +67,7 @@ describe('the memory', () => {
 
   test('is one for each instance', () => {
     const [one, other] = [newKernel(), newKernel()];
-    one.window[0] = 7;
-    expect(other.window[0]).toBe(0);
+    one.readBuffer[0] = 7;
+    expect(other.readBuffer[0]).toBe(0);
   });
 });

@@ -2,11 +2,11 @@
  * Every reader on damaged segments: each cut and each changed byte of small segments, and bytes of no sense at all.
  *
  * Whatever the bytes, a reader throws nothing, looks at nothing outside the segment, and agrees with the obvious
- * reference about every record before the damage and about the damage itself, in place, through small windows, and
- * through the kernel's window, which is full of what it held before.
+ * reference about every record before the damage and about the damage itself, in place, through small read buffers, and
+ * through the kernel's read buffer, which is full of what it held before.
  */
 import { describe, expect, it } from 'vitest';
-import { WINDOW_BYTES } from '../../src/core/limits/limits.js';
+import { READ_BUFFER_BYTES } from '../../src/core/limits/limits.js';
 import { createReader } from '../../src/segment/formats.js';
 import { NO_HEAD } from '../../src/segment/head.js';
 import { Frame, type FrameReader, FRAME_NEEDS_BYTES, FRAME_OK, FRAME_SKIPPED } from '../../src/segment/frame.js';
@@ -102,12 +102,12 @@ function readInside(subject: Subject, bytes: Uint8Array, around: number): string
 }
 
 /** Undefined where reader and reference agree, else what differs. */
-function disagreement(subject: Subject, bytes: Uint8Array, windows: readonly number[]): string | undefined {
+function disagreement(subject: Subject, bytes: Uint8Array, readBuffers: readonly number[]): string | undefined {
   const expected: ReferenceResult = REFERENCES[subject.format](bytes, subject.options);
   const ways: DrainOptions[] = [
     {},
-    ...windows.map((windowBytes) => ({ windowBytes })),
-    ...[...windows, WINDOW_BYTES].map((windowBytes) => ({ windowBytes, kernel })),
+    ...readBuffers.map((readBufferBytes) => ({ readBufferBytes })),
+    ...[...readBuffers, READ_BUFFER_BYTES].map((readBufferBytes) => ({ readBufferBytes, kernel })),
     { kernel, source: inlineSource(bytes) },
   ];
   for (const way of ways) {
@@ -117,7 +117,7 @@ function disagreement(subject: Subject, bytes: Uint8Array, windows: readonly num
       drained.offsets.join() === expected.offsets.join() &&
       drained.frames.every((frame, index) => Buffer.compare(frame, expected.frames[index]!) === 0);
     if (!isSame)
-      return `window ${way.windowBytes}, kernel ${way.kernel !== undefined}: ${drained.offsets} ${drained.ending}, not ${expected.offsets} ${expected.ending}`;
+      return `read buffer ${way.readBufferBytes}, kernel ${way.kernel !== undefined}: ${drained.offsets} ${drained.ending}, not ${expected.offsets} ${expected.ending}`;
   }
   const inside = [0, 0xff, 0x0a, 0x7b].map((around) => readInside(subject, bytes, around).join('; '));
   return new Set(inside).size === 1 && !inside[0]!.includes('outside') ? undefined : inside.join(' | ');
@@ -181,7 +181,7 @@ describe('a checksum', () => {
 });
 
 describe('a reader', () => {
-  it('asks for more bytes of a window until it can tell, and then says what it says of the whole', () => {
+  it('asks for more bytes of a read buffer until it can tell, and then says what it says of the whole', () => {
     for (const subject of SUBJECTS) {
       const { bytes } = subject;
       const start = readerOf(subject).prefixBytes;

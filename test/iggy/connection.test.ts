@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { poll } from '../../src/iggy/poll.js';
-import { Connections } from '../../src/source/remote/reply-socket.js';
+import { ConnectionPool } from '../../src/source/remote/reply-socket.js';
 import { makeIdentity } from '../support/certificates.js';
 import { logAt, NEVER, numbered, standInWith, TOPIC } from '../support/iggy/reading.js';
 import { CODES, IGGY_VERSIONS, type StandInOptions } from '../support/iggy/stand-in.js';
@@ -104,7 +104,7 @@ it('refuses a password that no request has room for, and a token file that is mi
 });
 
 it('closes without waiting for a login, and closes that connection when it is ready', async () => {
-  const [connections, close] = [new Connections(), vi.fn()];
+  const [connections, close] = [new ConnectionPool(), vi.fn()];
   let logIn;
   const opened = connections.get('0', () => new Promise((resolve) => (logIn = resolve)));
   await connections.close();

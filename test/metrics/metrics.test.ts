@@ -107,6 +107,7 @@ function slice(more: Partial<SliceFigures> = {}): SliceFigures {
     dropped: 1,
     bytesExamined: 1000,
     skippedByIndex: 3,
+    skippedByPrefilter: 1,
     bytesReturned: 450,
     faults: { malformed: 2, type_mismatch: 1 },
     leftOut: {},

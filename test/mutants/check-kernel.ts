@@ -1,9 +1,10 @@
 /**
- * What a mutant of the kernel, or of what stands around it, has to survive, in one process without a test runner: tokens
- * across the edges of blocks, numbers, nesting and random documents against the decoder, header blocks in batches against
- * theirs, whole programs against the oracle, and frames against the portable reader. Prints `agree` or fails.
+ * What a mutant of the kernel, or of what stands around it, has to survive, in one process without a test runner:
+ * tokens across the edges of blocks, numbers, nesting and random documents against the decoder, header blocks in
+ * batches against theirs, whole programs against the oracle, and frames against the portable reader. Prints `agree` or
+ * fails.
  */
-import { WINDOW_BYTES } from '../../src/core/limits/limits.js';
+import { READ_BUFFER_BYTES } from '../../src/core/limits/limits.js';
 import { encodeIggySegment } from '../support/segment/iggy-frames.js';
 import { alikeBlocks } from '../support/segment/alike-blocks.js';
 import {
@@ -129,7 +130,7 @@ function segments(random: Seeded, rounds: number): void {
     const cut = new Uint8Array(bytes.subarray(0, random.chance(0.4) ? random.below(bytes.length) : bytes.length));
     const sealed = random.chance(0.5);
     const wanted = drain('iggy', cut, { sealed });
-    const given = drain('iggy', cut, { sealed, kernel, windowBytes: WINDOW_BYTES });
+    const given = drain('iggy', cut, { sealed, kernel, readBufferBytes: READ_BUFFER_BYTES });
     if (JSON.stringify(given) !== JSON.stringify(wanted))
       throw new Error(`frames of ${Buffer.from(cut).toString('hex')}`);
   }

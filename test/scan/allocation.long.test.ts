@@ -114,7 +114,7 @@ function expectQuiet(filters: readonly string[], format: keyof typeof SEGMENTS =
     const state = { ...first.ok.state, table: first.ok.state.table.slice() };
     const reply = runner.run({ ...task, bounds, state });
     examined = 'ok' in reply ? reply.ok.counters.rejected : 0;
-    unasked = 'ok' in reply ? reply.ok.counters.skippedByIndex : 0;
+    unasked = 'ok' in reply ? reply.ok.counters.skippedByIndex + reply.ok.counters.skippedByPrefilter : 0;
   });
   expect(examined).toBe((RECORDS - 2) * filters.length);
   expect(growth).toBeLessThan(GROWTH_MAX + filters.length * FILTER_GROWTH_MAX);

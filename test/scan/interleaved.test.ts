@@ -1,6 +1,6 @@
 /**
  * Scans that share a worker, slice by slice and in any order: each answers what it answers alone. Nothing that one scan
- * leaves in the worker's window, caches or kernel is seen by another.
+ * leaves in the worker's read buffer, caches or kernel is seen by another.
  */
 import { expect, test } from 'vitest';
 import { encodeIggySegment } from '../support/segment/iggy-frames.js';

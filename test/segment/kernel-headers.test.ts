@@ -1,6 +1,6 @@
 /** The kernel's header walker against the decoder of whole blocks and the corpus, for frames of whole batches. */
 import { describe, expect, it } from 'vitest';
-import { WINDOW_BYTES } from '../../src/core/limits/limits.js';
+import { READ_BUFFER_BYTES } from '../../src/core/limits/limits.js';
 import type { Kernel } from '../../src/core/kernel.js';
 import { encodeHeaders, type HeaderInput } from '../../src/segment/header-encode.js';
 import { HeaderWalker } from '../../src/segment/header-walker.js';
@@ -23,12 +23,12 @@ import { Seeded } from '../support/random/seeded.js';
 
 const kernel = newKernel();
 
-/** Puts one frame for each block into the kernel's window and table, `around` between and behind them. */
+/** Puts one frame for each block into the kernel's read buffer and table, `around` between and behind them. */
 function load(blocks: readonly Uint8Array[], around = 0x02): void {
   const payload = new Uint8Array(7).fill(around);
   const bytes = encodeIggySegment(blocks.map((headers, offset) => ({ offset, payload, headers })));
-  kernel.window.fill(around, 0, WINDOW_BYTES);
-  kernel.window.set(bytes, 5);
+  kernel.readBuffer.fill(around, 0, READ_BUFFER_BYTES);
+  kernel.readBuffer.set(bytes, 5);
   const count = kernel.exports.readFrames(5, 5 + bytes.length, kernel.frames.rows, 0);
   expect(count).toBe(blocks.length);
   kernel.frames.begin(count);
@@ -58,13 +58,13 @@ describe('conformance', () => {
     for (const row of [0, 1]) {
       const [start, end] = at(row);
       const isGood = contentTypeOnly
-        ? reader.readOnly(0, kernel.window, start, end)
-        : reader.readAll(kernel.window, start, end);
+        ? reader.readOnly(0, kernel.readBuffer, start, end)
+        : reader.readAll(kernel.readBuffer, start, end);
       expect(isGood).toBe(entries !== undefined);
       if (entries === undefined) continue;
       const values = new Map(entries.map(({ key, value }) => [key, value]));
       for (const [slot, key] of keys.entries()) {
-        expect(seen(reader, slot, kernel.window)).toEqual(wanted(values.get(key)));
+        expect(seen(reader, slot, kernel.readBuffer)).toEqual(wanted(values.get(key)));
       }
     }
   });
@@ -81,7 +81,7 @@ describe('against the decoder of whole blocks', () => {
         random.pick([0, 1, 2, 0xff]),
       );
       for (let row = 0; row < kernel.frames.count; row += random.pick([1, 1, 1, 2, 9])) {
-        good[compareBlockAt(reader, kernel.window, ...at(row)) ? 1 : 0]! += 1;
+        good[compareBlockAt(reader, kernel.readBuffer, ...at(row)) ? 1 : 0]! += 1;
       }
       compareRows(kernel, reader, () => random.pick([1, 1, 1, 2, 9]));
     }
@@ -145,7 +145,7 @@ describe('against the decoder of whole blocks', () => {
     const lengths = [1, 0, 1, 255, 256, 511, 2];
     load(lengths.map(ofLength));
     for (const [row, length] of lengths.entries()) {
-      expect(reader.readAll(kernel.window, ...at(row)), `length ${length}`).toBe(length > 0 && length < 256);
+      expect(reader.readAll(kernel.readBuffer, ...at(row)), `length ${length}`).toBe(length > 0 && length < 256);
     }
   });
 
@@ -175,8 +175,8 @@ describe('keys', () => {
       const reader = readerOf(['agdx.ct', key]);
       load([key, ...others.slice(0, 200)].map((one) => encodeHeaders([{ key: one, value: text('v') }])));
       for (let row = 0; row < kernel.frames.count; row++) {
-        expect(reader.readAll(kernel.window, ...at(row))).toBe(true);
-        expect(seen(reader, 1, kernel.window)).toBe(row === 0 ? 'v' : null);
+        expect(reader.readAll(kernel.readBuffer, ...at(row))).toBe(true);
+        expect(seen(reader, 1, kernel.readBuffer)).toBe(row === 0 ? 'v' : null);
       }
     }
   });
@@ -189,9 +189,9 @@ describe('keys', () => {
     );
     load(blocks.map((block) => encodeHeaders(block)));
     for (const [row, block] of blocks.entries()) {
-      expect(reader.readAll(kernel.window, ...at(row))).toBe(true);
+      expect(reader.readAll(kernel.readBuffer, ...at(row))).toBe(true);
       const values = new Map(block.map(({ key, value }) => [key, value.value]));
-      expect(keys.map((_, slot) => seen(reader, slot, kernel.window))).toEqual(
+      expect(keys.map((_, slot) => seen(reader, slot, kernel.readBuffer))).toEqual(
         keys.map((key) => values.get(key) ?? null),
       );
     }
@@ -219,14 +219,14 @@ describe('two readers over one kernel', () => {
       const [start, end] = at(row);
       const [first, second] = readers;
       if (row % 3 !== 0) {
-        expect(first.readAll(kernel.window, start, end)).toBe(true);
-        expect([0, 1].map((slot) => seen(first, slot, kernel.window))).toEqual([null, `a${row}`]);
+        expect(first.readAll(kernel.readBuffer, start, end)).toBe(true);
+        expect([0, 1].map((slot) => seen(first, slot, kernel.readBuffer))).toEqual([null, `a${row}`]);
       }
       if (row % 3 !== 1) {
-        expect(second.readOnly(2, kernel.window, start, end)).toBe(true);
-        expect([0, 1, 2].map((slot) => seen(second, slot, kernel.window))).toEqual([null, null, `c${row}`]);
-        expect(second.readAll(kernel.window, start, end)).toBe(true);
-        expect([0, 1, 2].map((slot) => seen(second, slot, kernel.window))).toEqual([`b${row}`, null, `c${row}`]);
+        expect(second.readOnly(2, kernel.readBuffer, start, end)).toBe(true);
+        expect([0, 1, 2].map((slot) => seen(second, slot, kernel.readBuffer))).toEqual([null, null, `c${row}`]);
+        expect(second.readAll(kernel.readBuffer, start, end)).toBe(true);
+        expect([0, 1, 2].map((slot) => seen(second, slot, kernel.readBuffer))).toEqual([`b${row}`, null, `c${row}`]);
       }
     }
   });
@@ -236,8 +236,8 @@ describe('two readers over one kernel', () => {
     for (const value of ['x', 'yy']) {
       load(Array.from({ length: 20 }, () => encodeHeaders([{ key: 'a', value: text(value) }])));
       for (let row = 0; row < 20; row++) {
-        expect(reader.readAll(kernel.window, ...at(row))).toBe(true);
-        expect(seen(reader, 0, kernel.window)).toBe(value);
+        expect(reader.readAll(kernel.readBuffer, ...at(row))).toBe(true);
+        expect(seen(reader, 0, kernel.readBuffer)).toBe(value);
       }
     }
   });
@@ -268,7 +268,7 @@ describe('reading ahead', () => {
       load(blocks);
       for (let row = 0; row < blocks.length; row += 1 + random.below(1 + (round % 50))) {
         used += 1;
-        expect(reader.readAll(kernel.window, ...at(row))).toBe(true);
+        expect(reader.readAll(kernel.readBuffer, ...at(row))).toBe(true);
       }
     }
     expect(counting.read).toBeLessThanOrEqual(2 * used + kernel.frames.rows);

@@ -1,6 +1,6 @@
 /** The kernel finds the same lines as the `ndjson` reader does alone. */
 import { describe, expect, it } from 'vitest';
-import { OFFSET_MAX, WINDOW_BYTES } from '../../src/core/limits/limits.js';
+import { OFFSET_MAX, READ_BUFFER_BYTES } from '../../src/core/limits/limits.js';
 import { FUZZ_SUITE, fuzzScale, fuzzSeed } from '../support/fuzz-mode.js';
 import { newKernel } from '../support/kernel.js';
 import { linesFilter, randomLines } from '../support/random/random-lines.js';
@@ -19,7 +19,7 @@ function linesOf(bytes: Uint8Array, options: DrainOptions) {
 describe('lines in the kernel', FUZZ_SUITE, () => {
   it('come in one batch across line ends and blank lines, up to the unfinished one', () => {
     const bytes = Buffer.from('1\n22\r\n\n \t\r\n 3\n4\n');
-    kernel.window.set(bytes);
+    kernel.readBuffer.set(bytes);
     expect(kernel.exports.readLines(0, bytes.length - 1, 256, 70)).toBe(3);
     const { offsets, frameStarts, frameEnds } = kernel.frames;
     expect([offsets, frameStarts, frameEnds].map((column) => column.subarray(0, 3).join())).toEqual([
@@ -37,15 +37,15 @@ describe('lines in the kernel', FUZZ_SUITE, () => {
         sealed: random.chance(0.5),
         baseOffset: random.pick([0, 0, 2 ** 40, OFFSET_MAX - random.below(50)]),
         lastOffset: random.chance(0.2) ? random.below(50) : Infinity,
-        windowBytes: random.pick([64, 1000, 65_536]),
+        readBufferBytes: random.pick([64, 1000, 65_536]),
       };
       expect(linesOf(bytes, { ...options, kernel }), `round ${round}`).toEqual(linesOf(bytes, options));
     }
   });
 
-  it.each([-2, -1, 0, 1])('are the same around a line of the size of the window %i', (more) => {
-    const bytes = Buffer.from(`1\n2\n${'3'.repeat(WINDOW_BYTES + more)}\r\n4\n5\n`);
-    expect(linesOf(bytes, { windowBytes: WINDOW_BYTES, kernel })).toEqual(linesOf(bytes, {}));
+  it.each([-2, -1, 0, 1])('are the same around a line of the size of the read buffer %i', (more) => {
+    const bytes = Buffer.from(`1\n2\n${'3'.repeat(READ_BUFFER_BYTES + more)}\r\n4\n5\n`);
+    expect(linesOf(bytes, { readBufferBytes: READ_BUFFER_BYTES, kernel })).toEqual(linesOf(bytes, {}));
   });
 
   it('give the same pages, whose counts and budgets leave out line ends', () => {

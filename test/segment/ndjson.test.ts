@@ -9,7 +9,7 @@ import { startMark, WHOLE_SEGMENT } from '../../src/source/cursor-place.js';
 import { CURSOR_END, CURSOR_FRAME, CURSOR_SKIPPED } from '../../src/source/cursor-status.js';
 import { FrameCursor } from '../../src/source/frame-cursor.js';
 import { inlineSource } from '../../src/source/inline.js';
-import { Window } from '../../src/source/window.js';
+import { ReadBuffer } from '../../src/source/read-buffer.js';
 import { releaseTest } from '../support/release-test.js';
 import { drain } from '../support/segment/segment-drain.js';
 
@@ -18,8 +18,8 @@ const text = (bytes: Uint8Array) => new TextDecoder().decode(bytes);
 
 function lines(segment: string, options: Parameters<typeof drain>[2] = {}) {
   const inPlace = drain('ndjson', utf8.encode(segment), options);
-  const windowed = drain('ndjson', utf8.encode(segment), { ...options, windowBytes: 64 });
-  expect(windowed).toEqual(inPlace);
+  const buffered = drain('ndjson', utf8.encode(segment), { ...options, readBufferBytes: 64 });
+  expect(buffered).toEqual(inPlace);
   return { lines: inPlace.frames.map(text), offsets: inPlace.offsets, ending: inPlace.ending };
 }
 
@@ -73,14 +73,14 @@ describe('ndjson lines', () => {
     const bytes = new Uint8Array(FRAME_BYTES_MAX + 5).fill(0x31);
     bytes[1] = 0x0a;
     bytes[FRAME_BYTES_MAX + 2] = 0x0a;
-    for (const windowBytes of [undefined, 1024]) {
-      const options = windowBytes === undefined ? {} : { windowBytes };
+    for (const readBufferBytes of [undefined, 1024]) {
+      const options = readBufferBytes === undefined ? {} : { readBufferBytes };
       expect(drain('ndjson', bytes, options)).toMatchObject({ offsets: [0, 1, 2], ending: 'end' });
     }
     bytes[FRAME_BYTES_MAX + 2] = 0x31;
     for (const sealed of [true, false]) {
       expect(drain('ndjson', bytes, { sealed })).toMatchObject({ offsets: [0], ending: 'length at 2' });
-      expect(drain('ndjson', bytes, { sealed, windowBytes: 64 })).toMatchObject({
+      expect(drain('ndjson', bytes, { sealed, readBufferBytes: 64 })).toMatchObject({
         offsets: [0],
         ending: 'length at 2',
       });
@@ -90,7 +90,7 @@ describe('ndjson lines', () => {
   it('hands back the loop during a long run of blank lines', () => {
     const bytes = new Uint8Array(300_002).fill(0x0a);
     bytes[300_000] = 0x31;
-    const cursor = new FrameCursor(new Window(4096));
+    const cursor = new FrameCursor(new ReadBuffer(4096));
     const options = { partitionId: 0, baseOffset: 0, sealed: true, verifyChecksums: false };
     cursor.open(inlineSource(bytes), createReader('ndjson', options, NO_HEAD), WHOLE_SEGMENT, startMark());
     const statuses = new Map<number, number>();
@@ -99,6 +99,6 @@ describe('ndjson lines', () => {
     }
     expect(statuses.get(CURSOR_FRAME)).toBe(1);
     expect(statuses.get(CURSOR_SKIPPED)).toBe(4);
-    expect(drain('ndjson', bytes, { windowBytes: 64 }).positions).toEqual([300_000]);
+    expect(drain('ndjson', bytes, { readBufferBytes: 64 }).positions).toEqual([300_000]);
   });
 });

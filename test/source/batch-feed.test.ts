@@ -1,5 +1,6 @@
 /**
- * The frame cursor over formats whose records are unpacked: windows, marks inside a batch, progress without records.
+ * The frame cursor over formats whose records are unpacked: read buffers, marks inside a batch, progress without
+ * records.
  */
 import { describe, expect, it } from 'vitest';
 import { MARK_NULL_PAYLOAD } from '../../src/core/record/record-marks.js';
@@ -7,7 +8,7 @@ import { type CursorOptions, startMark, WHOLE_SEGMENT } from '../../src/source/c
 import { CURSOR_DAMAGED, CURSOR_FRAME, CURSOR_SKIPPED, CURSOR_TORN } from '../../src/source/cursor-status.js';
 import { FrameCursor } from '../../src/source/frame-cursor.js';
 import { inlineSource } from '../../src/source/inline.js';
-import { Window } from '../../src/source/window.js';
+import { ReadBuffer } from '../../src/source/read-buffer.js';
 import { encodeBatches, TestBatchReader } from '../support/segment/batch-format.js';
 import { newKernel } from '../support/kernel.js';
 import { piecewiseSource } from '../support/segment/segment-drain.js';
@@ -24,10 +25,10 @@ const OFFSETS = [1, 2, 4, 6, 9, 13, 15, 16];
 function opened(
   bytes: Uint8Array,
   options: Partial<CursorOptions> = {},
-  windowBytes = 4096,
+  readBufferBytes = 4096,
   reader = new TestBatchReader(),
 ): FrameCursor {
-  const cursor = new FrameCursor(new Window(windowBytes));
+  const cursor = new FrameCursor(new ReadBuffer(readBufferBytes));
   cursor.open(piecewiseSource(bytes), reader, { ...WHOLE_SEGMENT, ...options }, startMark());
   return cursor;
 }
@@ -45,11 +46,11 @@ function rest(cursor: FrameCursor): { offsets: number[]; ending: string } {
 }
 
 describe('records that are unpacked', () => {
-  it('come in order through any window, the kernel of a worker or none', () => {
-    for (const windowBytes of [64, 66, 200, 4096]) {
-      expect(rest(opened(SEGMENT, {}, windowBytes))).toEqual({ offsets: OFFSETS, ending: 'end' });
+  it('come in order through any read buffer, the kernel of a worker or none', () => {
+    for (const readBufferBytes of [64, 66, 200, 4096]) {
+      expect(rest(opened(SEGMENT, {}, readBufferBytes))).toEqual({ offsets: OFFSETS, ending: 'end' });
     }
-    const cursor = new FrameCursor(new Window(undefined, newKernel()));
+    const cursor = new FrameCursor(new ReadBuffer(undefined, newKernel()));
     cursor.open(inlineSource(SEGMENT), new TestBatchReader(), WHOLE_SEGMENT, startMark());
     expect(rest(cursor)).toEqual({ offsets: OFFSETS, ending: 'end' });
   });
@@ -60,7 +61,7 @@ describe('records that are unpacked', () => {
       for (let seen = 0; seen < taken;) if (cursor.next() === CURSOR_FRAME) seen += 1;
       const mark = startMark();
       cursor.saveNext(mark);
-      const next = new FrameCursor(new Window());
+      const next = new FrameCursor(new ReadBuffer());
       next.open(piecewiseSource(SEGMENT), new TestBatchReader(), WHOLE_SEGMENT, mark);
       expect(rest(next).offsets, `after ${taken}`).toEqual(OFFSETS.slice(taken));
     }
@@ -71,7 +72,7 @@ describe('records that are unpacked', () => {
     while (cursor.frame.offset !== 9) cursor.next();
     const mark = startMark();
     cursor.saveFrame(mark);
-    const next = new FrameCursor(new Window());
+    const next = new FrameCursor(new ReadBuffer());
     next.open(piecewiseSource(SEGMENT), new TestBatchReader(), WHOLE_SEGMENT, mark);
     expect(rest(next).offsets).toEqual([9, 13, 15, 16]);
   });
@@ -134,7 +135,7 @@ describe('batches that do not fit', () => {
   });
 
   it('are damage where the segment became shorter', () => {
-    const cursor = new FrameCursor(new Window());
+    const cursor = new FrameCursor(new ReadBuffer());
     cursor.open(piecewiseSource(SEGMENT, 8), new TestBatchReader(), WHOLE_SEGMENT, startMark());
     expect(rest(cursor)).toEqual({ offsets: [1, 2, 4], ending: 'shrunk at 6' });
   });

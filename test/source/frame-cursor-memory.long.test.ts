@@ -4,7 +4,7 @@
  * A file of its own, so that the engine has not seen the loop in other shapes before.
  */
 import { expect, it } from 'vitest';
-import { WINDOW_BYTES } from '../../src/core/limits/limits.js';
+import { READ_BUFFER_BYTES } from '../../src/core/limits/limits.js';
 import { createReader } from '../../src/segment/formats.js';
 import { NO_HEAD } from '../../src/segment/head.js';
 import { encodeIggySegment } from '../support/segment/iggy-frames.js';
@@ -14,7 +14,7 @@ import { CURSOR_FRAME } from '../../src/source/cursor-status.js';
 import { FrameCursor } from '../../src/source/frame-cursor.js';
 import { inlineSource } from '../../src/source/inline.js';
 import type { SegmentSource } from '../../src/source/segment-source.js';
-import { Window } from '../../src/source/window.js';
+import { ReadBuffer } from '../../src/source/read-buffer.js';
 import { newKernel } from '../support/kernel.js';
 import { piecewiseSource } from '../support/segment/segment-drain.js';
 
@@ -39,11 +39,11 @@ function readAll(cursor: FrameCursor, format: keyof typeof SEGMENTS, source: Seg
 }
 
 it.each([
-  ['iggy', 'a window', undefined],
-  ['ndjson', 'a window', undefined],
-  ['iggy', "the kernel's window", newKernel()],
+  ['iggy', 'a read buffer', undefined],
+  ['ndjson', 'a read buffer', undefined],
+  ['iggy', "the kernel's read buffer", newKernel()],
 ] as const)('reading %s in place and through %s allocates nothing per frame', (format, _, kernel) => {
-  const cursor = new FrameCursor(new Window(WINDOW_BYTES, kernel));
+  const cursor = new FrameCursor(new ReadBuffer(READ_BUFFER_BYTES, kernel));
   for (const source of [inlineSource(SEGMENTS[format]), piecewiseSource(SEGMENTS[format])]) {
     // The first rounds run unoptimised, which boxes numbers; the steady state is what counts.
     const grown = Array.from({ length: 8 }, () => {

@@ -1,9 +1,9 @@
 /**
- * The frame cursor: windows, probes, visibility, marks, shrinking files (docs/contract/scan-protocol.md §1, §4).
+ * The frame cursor: read buffers, visibility, marks, shrinking files (docs/contract/scan-protocol.md §1, §4).
  */
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { OFFSET_MAX, WINDOW_BYTES } from '../../src/core/limits/limits.js';
+import { OFFSET_MAX, READ_BUFFER_BYTES } from '../../src/core/limits/limits.js';
 import { MARK_NULL_PAYLOAD } from '../../src/core/record/record-marks.js';
 import { createReader } from '../../src/segment/formats.js';
 import { NO_HEAD } from '../../src/segment/head.js';
@@ -14,7 +14,7 @@ import { startMark, WHOLE_SEGMENT } from '../../src/source/cursor-place.js';
 import { CURSOR_DAMAGED, CURSOR_END, CURSOR_FRAME } from '../../src/source/cursor-status.js';
 import { FrameCursor } from '../../src/source/frame-cursor.js';
 import { inlineSource } from '../../src/source/inline.js';
-import { Window } from '../../src/source/window.js';
+import { ReadBuffer } from '../../src/source/read-buffer.js';
 import { kafkaBatch } from '../support/kafka/kafka-writer.js';
 import { newKernel } from '../support/kernel.js';
 import { drain, piecewiseSource } from '../support/segment/segment-drain.js';
@@ -34,7 +34,7 @@ it.each([
   ['ndjson', Buffer.from('{"a":1}')],
   ['iggy', segmentOf(1, () => 10)],
 ])("doesn't take a record of %s for a tombstone because the cursor has just read one", (format, bytes) => {
-  const cursor = new FrameCursor(new Window());
+  const cursor = new FrameCursor(new ReadBuffer());
   const marksOfFirst = (name, segment) => {
     cursor.open(inlineSource(segment), createReader(name, READER_OPTIONS, NO_HEAD), WHOLE_SEGMENT, startMark());
     expect(cursor.next()).toBe(CURSOR_FRAME);
@@ -44,35 +44,35 @@ it.each([
   expect(marksOfFirst(format, bytes)).toBe(0);
 });
 
-describe('reading through a window', () => {
-  it('yields the same records through any window as in place', () => {
+describe('reading through a read buffer', () => {
+  it('yields the same records through any read buffer as in place', () => {
     const bytes = segmentOf(40, (index) => (index * 37) % 300);
     const whole = drain('iggy', bytes);
-    for (const windowBytes of [64, 65, 100, 364, 1000, 100_000]) {
-      expect(drain('iggy', bytes, { windowBytes })).toEqual(whole);
+    for (const readBufferBytes of [64, 65, 100, 364, 1000, 100_000]) {
+      expect(drain('iggy', bytes, { readBufferBytes })).toEqual(whole);
     }
   });
 
-  it('grows for a frame larger than the window and shrinks back after it', () => {
+  it('grows for a frame larger than the read buffer and shrinks back after it', () => {
     const bytes = segmentOf(9, (index) => (index === 4 ? 10_000 : 50));
-    const window = new Window(512);
-    const cursor = new FrameCursor(window);
+    const readBuffer = new ReadBuffer(512);
+    const cursor = new FrameCursor(readBuffer);
     cursor.open(piecewiseSource(bytes), createReader('iggy', READER_OPTIONS, NO_HEAD), WHOLE_SEGMENT, startMark());
     const grown: boolean[] = [];
-    while (cursor.next() === CURSOR_FRAME) grown.push(window.isGrown);
+    while (cursor.next() === CURSOR_FRAME) grown.push(readBuffer.isGrown);
     expect(grown).toEqual([false, false, false, false, true, false, false, false, false]);
-    expect(window.bytes.length).toBe(512);
+    expect(readBuffer.bytes.length).toBe(512);
   });
 
   it('never grows for a length that the segment does not back', () => {
     const bytes = segmentOf(2, () => 10);
     bytes[74 + 54] = 0x30;
-    const window = new Window(64);
-    const cursor = new FrameCursor(window);
+    const readBuffer = new ReadBuffer(64);
+    const cursor = new FrameCursor(readBuffer);
     const options = { lastOffset: OFFSET_MAX, mayBeTorn: true };
     cursor.open(piecewiseSource(bytes), createReader('iggy', READER_OPTIONS, NO_HEAD), options, startMark());
     while (cursor.next() === CURSOR_FRAME);
-    expect(window.bytes.length).toBeLessThanOrEqual(74);
+    expect(readBuffer.bytes.length).toBeLessThanOrEqual(74);
     expect(cursor.tornBytes).toBe(74);
   });
 
@@ -82,7 +82,7 @@ describe('reading through a window', () => {
       ['ndjson', encodeNdjson(Array.from({ length: 1000 }, () => Uint8Array.of(0x31))), 2],
     ] as const) {
       const source = piecewiseSource(bytes);
-      const cursor = new FrameCursor(new Window());
+      const cursor = new FrameCursor(new ReadBuffer());
       cursor.open(source, createReader(format, READER_OPTIONS, NO_HEAD), WHOLE_SEGMENT, startMark());
       cursor.next();
       expect(source.reads).toEqual([128 * frameBytesMin]);
@@ -92,7 +92,7 @@ describe('reading through a window', () => {
   it('reads no further than the caller means to look, but always what the next frame needs', () => {
     const bytes = segmentOf(100, () => 136);
     const source = piecewiseSource(bytes);
-    const cursor = new FrameCursor(new Window());
+    const cursor = new FrameCursor(new ReadBuffer());
     const mark = { position: 200, ordinal: 1, previousOffset: 0 };
     cursor.open(source, createReader('iggy', READER_OPTIONS, NO_HEAD), WHOLE_SEGMENT, mark);
     cursor.readAheadBytes = 1000;
@@ -111,8 +111,8 @@ describe('frames a batch at a time', () => {
     const { rows } = kernel.frames;
     for (const count of [1, rows - 1, rows, rows + 1, 3 * rows + 7]) {
       const bytes = segmentOf(count, (index) => index % 5);
-      const alone = new FrameCursor(new Window());
-      const batched = new FrameCursor(new Window(WINDOW_BYTES, kernel));
+      const alone = new FrameCursor(new ReadBuffer());
+      const batched = new FrameCursor(new ReadBuffer(READ_BUFFER_BYTES, kernel));
       for (const cursor of [alone, batched]) {
         cursor.open(inlineSource(bytes), createReader('iggy', READER_OPTIONS, NO_HEAD), WHOLE_SEGMENT, startMark());
       }
@@ -128,11 +128,11 @@ describe('frames a batch at a time', () => {
     }
   });
 
-  it('include a frame larger than the ordinary window, and leave a wrong checksum to the reader', () => {
+  it('include a frame larger than the ordinary read buffer, and leave a wrong checksum to the reader', () => {
     const kernel = newKernel();
     const bytes = segmentOf(3, (index) => (index === 1 ? 2_000_000 : 10));
     const rows = (verifyChecksums: boolean) => {
-      const cursor = new FrameCursor(new Window(WINDOW_BYTES, kernel));
+      const cursor = new FrameCursor(new ReadBuffer(READ_BUFFER_BYTES, kernel));
       const reader = createReader('iggy', { ...READER_OPTIONS, verifyChecksums }, NO_HEAD);
       cursor.open(inlineSource(bytes), reader, WHOLE_SEGMENT, startMark());
       const seen = [];
@@ -150,7 +150,7 @@ describe('frames a batch at a time', () => {
 
 describe('a cursor that was never opened', () => {
   it('stands at the end of nothing and knows the smallest frame', () => {
-    const cursor = new FrameCursor(new Window(64));
+    const cursor = new FrameCursor(new ReadBuffer(64));
     expect(cursor.averageFrameBytes).toBe(64);
     expect(cursor.announcedOffset).toBe(-1);
     expect(cursor.next()).toBe(CURSOR_END);
@@ -171,7 +171,7 @@ describe('visibility', () => {
   it('shows whole frames of a file that shrank since it was opened, then damage', () => {
     const bytes = segmentOf(5, () => 8);
     for (const available of [0, 100, 3 * 72, 3 * 72 + 5]) {
-      const drained = drain('iggy', bytes, { source: piecewiseSource(bytes, available), windowBytes: 128 });
+      const drained = drain('iggy', bytes, { source: piecewiseSource(bytes, available), readBufferBytes: 128 });
       const whole = Math.floor(available / 72);
       expect(drained.offsets).toEqual([0, 2, 4].slice(0, whole));
       expect(drained.ending).toBe(`shrunk at ${whole * 72}`);
@@ -194,14 +194,16 @@ describe('marks', () => {
       [name, stored, newKernel()] as const,
     ])) {
       const whole = drain(format, bytes);
-      const cursor = new FrameCursor(new Window(100, kernel));
+      const cursor = new FrameCursor(new ReadBuffer(100, kernel));
       cursor.open(piecewiseSource(bytes), createReader(format, READER_OPTIONS, NO_HEAD), WHOLE_SEGMENT, startMark());
       for (let index = 0; index < payloads.length; index += 1) {
         expect(cursor.next()).toBe(CURSOR_FRAME);
         const mark = startMark();
         cursor.saveFrame(mark);
         const more = kernel === undefined ? {} : { kernel: otherKernel };
-        expect(drain(format, bytes, { mark, windowBytes: 80, ...more }).offsets).toEqual(whole.offsets.slice(index));
+        expect(drain(format, bytes, { mark, readBufferBytes: 80, ...more }).offsets).toEqual(
+          whole.offsets.slice(index),
+        );
         cursor.saveNext(mark);
         expect(drain(format, bytes, { mark }).offsets).toEqual(whole.offsets.slice(index + 1));
         expect(drain(format, bytes, { mark }).ending).toBe('end');
@@ -218,7 +220,7 @@ describe('marks', () => {
   });
 
   it('says the same again after damage', () => {
-    const cursor = new FrameCursor(new Window());
+    const cursor = new FrameCursor(new ReadBuffer());
     const source = piecewiseSource(new Uint8Array(10));
     cursor.open(source, createReader('iggy', READER_OPTIONS, NO_HEAD), WHOLE_SEGMENT, startMark());
     expect([cursor.next(), cursor.next()]).toEqual([CURSOR_DAMAGED, CURSOR_DAMAGED]);
@@ -231,15 +233,15 @@ describe('any segment', () => {
     fc.uint8Array({ minLength: 1, maxLength: 900, size: 'max' }),
   );
 
-  it('reads back as written, through any window, and goes on from any mark', () => {
+  it('reads back as written, through any read buffer, and goes on from any mark', () => {
     const cases = fc.record({
       records: fc.array(fc.record({ gap: fc.integer({ min: 1, max: 1000 }), payload }), { maxLength: 25 }),
       format: fc.constantFrom('iggy' as const, 'iggy_polled' as const, 'ndjson' as const),
-      windowBytes: fc.integer({ min: 64, max: 2000 }),
+      readBufferBytes: fc.integer({ min: 64, max: 2000 }),
       resumeAt: fc.nat(25),
     });
     fc.assert(
-      fc.property(cases, ({ records: drawn, format, windowBytes, resumeAt }) => {
+      fc.property(cases, ({ records: drawn, format, readBufferBytes, resumeAt }) => {
         let offset = -1;
         const records = drawn.map(({ gap, payload: bytes }) => {
           offset = format === 'ndjson' ? offset + 1 : offset + gap;
@@ -256,14 +258,14 @@ describe('any segment', () => {
                   records.map((record) => record.payload),
                   '\r\n',
                 );
-        const whole = drain(format, bytes, { windowBytes, verifyChecksums: true });
+        const whole = drain(format, bytes, { readBufferBytes, verifyChecksums: true });
         expect(whole.ending).toBe('end');
         expect(whole.offsets).toEqual(records.map((record) => record.offset));
         expect(whole.payloads).toEqual(records.map((record) => record.payload));
         const at = Math.min(resumeAt, records.length - 1);
         if (at < 0) return;
         const mark = { position: whole.positions[at]!, ordinal: at, previousOffset: whole.offsets[at - 1] ?? -1 };
-        expect(drain(format, bytes, { windowBytes, mark }).offsets).toEqual(whole.offsets.slice(at));
+        expect(drain(format, bytes, { readBufferBytes, mark }).offsets).toEqual(whole.offsets.slice(at));
       }),
       { seed: 7, numRuns: fuzzScale(400) },
     );

@@ -1,6 +1,6 @@
 /**
- * Runs of Kafka batches, which the kernel reads in one call, against the portable reader. Both must give the same frames
- * at the same places, and end in the same way.
+ * Runs of Kafka batches, which the kernel reads in one call, against the portable reader. Both must give the same
+ * frames at the same places, and end in the same way.
  */
 import { isDeepStrictEqual } from 'node:util';
 import { gzipSync } from 'node:zlib';
@@ -13,7 +13,7 @@ import { kafkaReader } from '../../src/segment/kafka/reader.js';
 import { type CursorMark, type CursorOptions, startMark, WHOLE_SEGMENT } from '../../src/source/cursor-place.js';
 import { CURSOR_DAMAGED, CURSOR_FRAME, CURSOR_SKIPPED, CURSOR_TORN } from '../../src/source/cursor-status.js';
 import { FrameCursor } from '../../src/source/frame-cursor.js';
-import { Window } from '../../src/source/window.js';
+import { ReadBuffer } from '../../src/source/read-buffer.js';
 import { FUZZ_SUITE, fuzzSample, fuzzScale, fuzzSeed } from '../support/fuzz-mode.js';
 import { KAFKA_PARTITIONS } from '../support/kafka/kafka-fixtures.js';
 import {
@@ -37,8 +37,8 @@ const CODECS: readonly Codec[] = [
 ];
 const GZIP: Codec = [1, (bytes) => gzipSync(bytes)];
 
-const BY_KERNEL = new FrameCursor(new Window(undefined, newKernel()));
-const PORTABLE = new FrameCursor(new Window());
+const BY_KERNEL = new FrameCursor(new ReadBuffer(undefined, newKernel()));
+const PORTABLE = new FrameCursor(new ReadBuffer());
 
 interface Reading {
   readonly reader?: Partial<ReaderOptions>;

@@ -1,6 +1,6 @@
 /**
- * A worker for tests of what happens around slices: it scans nothing, but answers them as a script says, with the shapes
- * and the cancel flag of the real one. The script is the topic of the request:
+ * A worker for tests of what happens around slices: it scans nothing, but answers them as a script says, with the
+ * shapes and the cancel flag of the real one. The script is the topic of the request:
  *
  * - `single`: one page, done.
  * - `endless`: slices without a page until cancelled or past the deadline, then one page that says so.
@@ -53,7 +53,7 @@ function stopOf(control: SharedArrayBuffer, deadlineAtMs: number): 'cancelled' |
 
 function slice(spec: ScanSpec, before: number, stop: 'cancelled' | 'deadline' | undefined): SliceReply {
   const examined = before + 1;
-  const isSingle = spec.topic === 'single' || spec.topic === 'probe';
+  const isSingle = spec.topic === 'single' || spec.topic === 'warm-up';
   const isLast = isSingle || (spec.topic === 'long' && examined === LONG_SLICES);
   const hasPage = stop !== undefined || spec.topic !== 'endless';
   const pageStop = stop ?? (isLast ? 'end_of_visible' : 'filled');
@@ -86,6 +86,7 @@ function slice(spec: ScanSpec, before: number, stop: 'cancelled' | 'deadline' | 
       bytesExamined: 1,
       bytesReturned: 0,
       skippedByIndex: 0,
+      skippedByPrefilter: 0,
       faults: {},
       leftOut: {},
       stagesMs: { read: 0, decode: 0, evaluate: 0, encode: 0 },

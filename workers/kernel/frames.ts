@@ -9,9 +9,10 @@
  *     offset f64 | timestamp low u32 | timestamp high u32 | frame start i32 | payload start i32 | payload end i32 |
  *     frame end i32 | payload reason u8 | header reason u8 | marks u8
  *
- * Invariant: nothing is read outside `at`…`end` of the window, and no length is trusted before its bytes are there.
+ * Invariant: nothing is read outside `at`…`end` of the read buffer, and no length is trusted before its bytes are
+ * there.
  */
-import { FRAME_ROWS, FRAMES_AT, WINDOW_AT } from './layout';
+import { FRAME_ROWS, FRAMES_AT, READ_BUFFER_AT } from './layout';
 import { xxh3 } from './xxh3';
 
 const HEADER_BYTES: u64 = 64;
@@ -33,9 +34,9 @@ export const HEADER_REASON_AT: usize = PAYLOAD_REASON_AT + ROWS;
 export const MARKS_AT: usize = HEADER_REASON_AT + ROWS;
 
 /**
- * Reads up to `most` frames (at most FRAME_ROWS) from `at`…`end` of the window, and returns how many it read. `marks`
- * are the marks that a frame may have (see `src/segment/plain-frame.ts`), or 0 for frames from a file. `checks` is a
- * `ChecksumRule` of `src/segment/frame.ts`.
+ * Reads up to `most` frames (at most FRAME_ROWS) from `at`…`end` of the read buffer, and returns how many it read.
+ * `marks` are the marks that a frame may have (see `src/segment/plain-frame.ts`), or 0 for frames from a file. `checks`
+ * is a `ChecksumRule` of `src/segment/frame.ts`.
  */
 export function readFrames(at: i32, end: i32, most: i32, marks: u32, checks: u32): i32 {
   let row: i32 = 0;
@@ -43,7 +44,7 @@ export function readFrames(at: i32, end: i32, most: i32, marks: u32, checks: u32
   while (row < most) {
     const held = <u64>(end - at);
     if (held < HEADER_BYTES) break;
-    const frame = WINDOW_AT + <usize>at;
+    const frame = READ_BUFFER_AT + <usize>at;
     const lengths = load<u64>(frame, 48);
     const payloadBytes = lengths >> 32;
     const frameBytes = HEADER_BYTES + payloadBytes + (lengths & 0xffffffff);
@@ -72,7 +73,7 @@ export function readFrames(at: i32, end: i32, most: i32, marks: u32, checks: u32
   return row;
 }
 
-/** As `followsOn` in `src/segment/iggy/crash.ts`. The window has `held` bytes from `frame` on. */
+/** As `followsOn` in `src/segment/iggy/crash.ts`. The read buffer has `held` bytes from `frame` on. */
 function followsOn(frame: usize, frameBytes: u64, held: u64): bool {
   const next = frame + <usize>frameBytes;
   if (frameBytes + HEADER_BYTES > held || load<u64>(next, 24) != load<u64>(frame, 24) + 1) return false;

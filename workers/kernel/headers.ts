@@ -12,13 +12,13 @@
  * start of the image. `heads` and `next` form the hash chains (see `hashOf`). They hold a slot number plus one, or 0 at
  * the end.
  *
- * Slots are stored in columns of `cells` cells (see `src/core/record/slots.ts`). A row has `keys` slots, and row 0 belongs to
- * the first requested frame.
+ * Slots are stored in columns of `cells` cells (see `src/core/record/slots.ts`). A row has `keys` slots, and row 0
+ * belongs to the first requested frame.
  *
  * Invariant: up to 32 bytes outside a block may be loaded, but they never affect the result.
  */
 import { FRAME_END_AT, HEADER_REASON_AT, PAYLOAD_END_AT } from './frames';
-import { HEADER_IMAGE_AT, HEADER_SLOTS_AT, WINDOW_AT } from './layout';
+import { HEADER_IMAGE_AT, HEADER_SLOTS_AT, READ_BUFFER_AT } from './layout';
 import { isText } from './texts';
 
 /** `NO_REASON` and `MALFORMED` of `src/core/record/verdict.ts`. */
@@ -80,8 +80,8 @@ export function readHeaders(first: i32, count: i32): void {
   clearGuesses();
   for (let row: i32 = 0; row < count; row++) {
     const cell = <usize>(first + row);
-    const start = WINDOW_AT + <usize>load<u32>(PAYLOAD_END_AT + (cell << 2));
-    const end = WINDOW_AT + <usize>load<u32>(FRAME_END_AT + (cell << 2));
+    const start = READ_BUFFER_AT + <usize>load<u32>(PAYLOAD_END_AT + (cell << 2));
+    const end = READ_BUFFER_AT + <usize>load<u32>(FRAME_END_AT + (cell << 2));
     store<u8>(HEADER_REASON_AT + cell, readBlock(start, end, <u32>row * keys) ? GOOD : MALFORMED);
   }
 }
@@ -92,8 +92,8 @@ export function readHeader(first: i32, count: i32, slot: i32): void {
   memory.fill(kindsAt(), MISSING, keys * <u32>count);
   for (let row: i32 = 0; row < count; row++) {
     const cell = <usize>(first + row);
-    const start = WINDOW_AT + <usize>load<u32>(PAYLOAD_END_AT + (cell << 2));
-    const end = WINDOW_AT + <usize>load<u32>(FRAME_END_AT + (cell << 2));
+    const start = READ_BUFFER_AT + <usize>load<u32>(PAYLOAD_END_AT + (cell << 2));
+    const end = READ_BUFFER_AT + <usize>load<u32>(FRAME_END_AT + (cell << 2));
     const isGood = readKey(start, end, slot, <u32>row * keys + <u32>slot);
     store<u8>(HEADER_REASON_AT + cell, isGood ? GOOD : MALFORMED);
   }
@@ -380,7 +380,7 @@ function putWide(cell: u32, kind: u8, value: i64): void {
 function putBytes(cell: u32, kind: u8, start: usize, length: u32): void {
   const cells = <usize>load<u32>(HEADER_IMAGE_AT, 8);
   const at = HEADER_SLOTS_AT + ((<usize>cell) << 2);
-  store<u32>(at + cells * 16, <u32>(start - WINDOW_AT));
-  store<u32>(at + cells * 20, <u32>(start - WINDOW_AT) + length);
+  store<u32>(at + cells * 16, <u32>(start - READ_BUFFER_AT));
+  store<u32>(at + cells * 20, <u32>(start - READ_BUFFER_AT) + length);
   store<u8>(kindsAt() + cell, kind);
 }

@@ -57,8 +57,8 @@ export {
   TAPE_CELLS,
   UNPACKED_AT,
   UNPACKED_BYTES,
-  WINDOW_AT,
-  WINDOW_BYTES,
+  READ_BUFFER_AT,
+  READ_BUFFER_BYTES,
 } from './layout';
 export { walkAvro } from './avro/avro';
 export { beginAvroValue, writeAvroTape, writeAvroTapePart } from './avro/avro-tape';

@@ -1,6 +1,6 @@
 /**
- * Reads a run of ordinary Kafka batches in one call: it verifies their checksums, unpacks them, and writes their records
- * to the window as plain frames. `src/segment/kafka/layout.ts` documents a batch's header.
+ * Reads a run of ordinary Kafka batches in one call: it verifies their checksums, unpacks them, and writes their
+ * records to the read buffer as plain frames. `src/segment/kafka/layout.ts` documents a batch's header.
  *
  * A batch is ordinary if it has magic 2, is packed with LZ4, Snappy or not at all, and has a visible record for each
  * offset, from the one after the batch before. So the last frame of a run ends a batch, and each frame's offset says
@@ -11,7 +11,7 @@
  */
 import { crc32c } from './crc32c';
 import { TIMESTAMP_MAX, writeWholeBatch } from './kafka-records';
-import { RUN_AT, RUN_BYTES, WINDOW_AT } from './layout';
+import { RUN_AT, RUN_BYTES, READ_BUFFER_AT } from './layout';
 import { unpackLz4 } from './lz4';
 import { unpackSnappy } from './snappy';
 
@@ -41,9 +41,9 @@ const BATCH_BYTES_MAX: usize = 32 * 1024;
 const FRAMES_BYTES_ENOUGH: usize = 64 * 1024;
 
 /**
- * Reads batches from the addresses `at`…`end`, and returns how many bytes of frames it wrote, at most `room`. They begin
- * at `offset` and stay below `offsetEnd`. It stops at a batch with one of `oddAttributes`, and at one that unpacks to
- * more than `unpackedMax` bytes.
+ * Reads batches from the addresses `at`…`end`, and returns how many bytes of frames it wrote, at most `room`. They
+ * begin at `offset` and stay below `offsetEnd`. It stops at a batch with one of `oddAttributes`, and at one that
+ * unpacks to more than `unpackedMax` bytes.
  */
 export function writeKafkaBatches(
   at: usize,
@@ -56,8 +56,8 @@ export function writeKafkaBatches(
   checksChecksums: bool,
 ): usize {
   let first = <i64>offset;
-  let frame = WINDOW_AT;
-  while (at + RECORDS_AT <= end && frame - WINDOW_AT < FRAMES_BYTES_ENOUGH) {
+  let frame = READ_BUFFER_AT;
+  while (at + RECORDS_AT <= end && frame - READ_BUFFER_AT < FRAMES_BYTES_ENOUGH) {
     const length = <usize>readInt(at + LENGTH_AT);
     if (length < RECORDS_AT - LENGTH_COUNTS_FROM || length > min(end - at - LENGTH_COUNTS_FROM, BATCH_BYTES_MAX)) break;
     const next = at + LENGTH_COUNTS_FROM + length;
@@ -89,14 +89,14 @@ export function writeKafkaBatches(
       timestamp,
       isLogAppendTime,
       frame,
-      WINDOW_AT + room,
+      READ_BUFFER_AT + room,
     );
     if (written == 0) break;
     frame = written;
     first += <i64>count;
     at = next;
   }
-  return frame - WINDOW_AT;
+  return frame - READ_BUFFER_AT;
 }
 
 /** How Java's Snappy library begins its blocks (`src/segment/kafka/snappy.ts`), and the size of that header. */

@@ -1,6 +1,6 @@
 /**
- * Converts the records of an uncompressed Kafka batch (magic 2) into plain frames in the window. The output is the same
- * as that of `src/segment/kafka/stored-record.ts`. The two layouts are documented in
+ * Converts the records of an uncompressed Kafka batch (magic 2) into plain frames in the read buffer. The output is the
+ * same as that of `src/segment/kafka/stored-record.ts`. The two layouts are documented in
  * `src/segment/kafka/batch-records.ts` and `src/segment/plain-frame.ts`.
  *
  * It never reports errors. It stops before a record that is invalid, has a timestamp out of range or may not fit, and
@@ -14,7 +14,7 @@
  * Invariant: up to 16 bytes outside the records may be loaded, but they never affect the result.
  */
 import { copySpan } from './byte-spans';
-import { BATCH_FIELDS_AT, WINDOW_AT } from './layout';
+import { BATCH_FIELDS_AT, READ_BUFFER_AT } from './layout';
 import { isNamingKey, isSifting, MARK_RULED_OUT, rulesOut, siftsAllHeaders } from './prefilter/prefilter';
 import { isText } from './texts';
 
@@ -99,7 +99,7 @@ export function writeWholeBatch(
   return at == end ? frame : 0;
 }
 
-/** Writes the next records to `start`…`end` of the window. Returns the end of the last frame. */
+/** Writes the next records to `start`…`end` of the read buffer. Returns the end of the last frame. */
 export function writeKafkaRecords(start: i32, end: i32): i32 {
   let next = <usize>field(0);
   const recordsEnd = <usize>field(1);
@@ -110,8 +110,8 @@ export function writeKafkaRecords(start: i32, end: i32): i32 {
   const from = <i64>field(6);
   const base = <i64>field(7);
   const stamp = <i64>field(8);
-  const outEnd = WINDOW_AT + <usize>end;
-  let frame = WINDOW_AT + <usize>start;
+  const outEnd = READ_BUFFER_AT + <usize>end;
+  let frame = READ_BUFFER_AT + <usize>start;
   while (left > 0 && next < recordsEnd) {
     at = next;
     const recordBytes = readInt();
@@ -133,7 +133,7 @@ export function writeKafkaRecords(start: i32, end: i32): i32 {
   setField(0, <f64>next);
   setField(2, <f64>left);
   setField(3, <f64>before);
-  return <i32>(frame - WINDOW_AT);
+  return <i32>(frame - READ_BUFFER_AT);
 }
 
 /** Writes the value, headers and key at `at` to the frame. Returns false if they are invalid or may not fit. */

@@ -4,19 +4,21 @@
  *
  * A program whose tables don't fit these regions runs on the adapter (`src/codec/adapter.ts`).
  *
- * Invariants: regions don't overlap. At least 64 bytes of memory follow the window and every table that is read in
+ * Invariants: regions don't overlap. At least 64 bytes of memory follow the read buffer and every table that is read in
  * whole blocks.
  */
 
 const KIB: usize = 1024;
 
-/** The largest payload that the kernel is given. Regions are sized for it, but a page costs nothing until it is used. */
+/**
+ * The largest payload that the kernel is given. Regions are sized for it, but a page costs nothing until it is used.
+ */
 export const PAYLOAD_BYTES: usize = 32 * 1024 * KIB;
 
 /** The number of rows in the frame table, and so the most records in a batch. */
 export const FRAME_ROWS: i32 = 256;
 
-/** The frame table, stored column by column (see `frames.ts`). Its positions are relative to the window. */
+/** The frame table, stored column by column (see `frames.ts`). Its positions are relative to the read buffer. */
 export const FRAMES_AT: usize = 64 * KIB;
 export const FRAMES_BYTES: usize = 16 * KIB;
 
@@ -33,8 +35,9 @@ export const PATH_SLOTS_AT: usize = PATH_IMAGE_AT + PATH_IMAGE_BYTES;
 export const PATH_SLOTS_BYTES: usize = 1536 * KIB;
 
 /**
- * The filters of `row-filters.ts`, the bounds of their conditions, and the answers, sized for `src/filter/engine/row-limits.ts`.
- * A condition takes at least 32 bytes of the image and 16 of the bounds. A filter group takes 256 bytes of the answers.
+ * The filters of `row-filters.ts`, the bounds of their conditions, and the answers, sized for
+ * `src/filter/engine/row-limits.ts`. A condition takes at least 32 bytes of the image and 16 of the bounds. A filter
+ * group takes 256 bytes of the answers.
  */
 export const ROW_IMAGE_AT: usize = PATH_SLOTS_AT + PATH_SLOTS_BYTES;
 export const ROW_IMAGE_BYTES: usize = 16 * KIB;
@@ -80,8 +83,9 @@ export const PROTOBUF_SLOTS_BYTES: usize = 512 * KIB;
 export const PROTOBUF_KEY_AT: usize = PROTOBUF_SLOTS_AT + PROTOBUF_SLOTS_BYTES;
 export const PROTOBUF_KEY_BYTES: usize = 64;
 /**
- * The stack of groups, and a link for every two bytes of a payload: see `workers/kernel/protobuf/protobuf-chains.ts`. The stack has room for a
- * payload of 1 MiB with any schema, and for any payload if no message has more than 4,096 fields.
+ * The stack of groups, and a link for every two bytes of a payload: see `workers/kernel/protobuf/protobuf-chains.ts`.
+ * The stack has room for a payload of 1 MiB with any schema, and for any payload if no message has more than 4,096
+ * fields.
  */
 export const PROTOBUF_GROUPS_AT: usize = PROTOBUF_KEY_AT + PROTOBUF_KEY_BYTES;
 export const PROTOBUF_GROUPS_BYTES: usize = 8 * 1024 * KIB + 16 * KIB;
@@ -99,8 +103,8 @@ export const NAMES_AT: usize = PREFILTER_AT + PREFILTER_BYTES;
 export const NAMES_BYTES: usize = 320;
 
 /**
- * The value tape, with columns in the order of `src/core/record/value-tape.ts`. The column length is deliberately not a power
- * of two; otherwise all fields of a cell would map to the same cache set.
+ * The value tape, with columns in the order of `src/core/record/value-tape.ts`. The column length is deliberately not a
+ * power of two; otherwise all fields of a cell would map to the same cache set.
  */
 export const TAPE_CELLS: i32 = 64 * 1024 - 360;
 export const TAPE_AT: usize = NAMES_AT + 4 * KIB;
@@ -113,8 +117,8 @@ export const PART_ENDS_AT: usize = PART_AT + PART_BYTES;
 export const PART_ENDS_BYTES: usize = 4 * KIB;
 
 /**
- * The stack of keys and the hash table of `workers/kernel/cbor/cbor-wide-keys.ts`. The table's size is a power of two. It has 16 million
- * cells, and a payload has room for about 6 million distinct keys.
+ * The stack of keys and the hash table of `workers/kernel/cbor/cbor-wide-keys.ts`. The table's size is a power of two.
+ * It has 16 million cells, and a payload has room for about 6 million distinct keys.
  */
 export const CBOR_WIDE_KEYS_AT: usize = PART_ENDS_AT + PART_ENDS_BYTES;
 const CBOR_WIDE_KEYS_BYTES: usize = 2 * PAYLOAD_BYTES + 4 * KIB;
@@ -122,21 +126,21 @@ export const CBOR_WIDE_CELLS_AT: usize = CBOR_WIDE_KEYS_AT + CBOR_WIDE_KEYS_BYTE
 export const CBOR_WIDE_CELLS_BYTES: usize = 2 * PAYLOAD_BYTES;
 
 /**
- * The read buffer for segments whose batches must be unpacked into the window, one at a time. Kafka's default batch
- * limit is 1 MiB plus 12 bytes.
+ * Holds the stored bytes of segments whose batches must be unpacked into the read buffer, one at a time. Kafka's
+ * default batch limit is 1 MiB plus 12 bytes.
  */
 export const PACKED_AT: usize = CBOR_WIDE_CELLS_AT + CBOR_WIDE_CELLS_BYTES;
 export const PACKED_BYTES: usize = 1088 * KIB;
 
 /**
- * The window: the buffer that segment bytes are read into, and that the walkers work on. It has room for the largest
- * frame. Ordinary frames use only its first MiB (`src/source/window.ts`).
+ * Segment bytes are read into this buffer, and the walkers work on it. It has room for the
+ * largest frame. Ordinary frames use only its first MiB (`src/source/read-buffer.ts`).
  */
-export const WINDOW_AT: usize = PACKED_AT + PACKED_BYTES;
-export const WINDOW_BYTES: usize = 65 * 1024 * KIB;
+export const READ_BUFFER_AT: usize = PACKED_AT + PACKED_BYTES;
+export const READ_BUFFER_BYTES: usize = 65 * 1024 * KIB;
 
 /** The output of decompressing one batch. Most need less, and the memory stays untouched until it is needed. */
-export const UNPACKED_AT: usize = WINDOW_AT + WINDOW_BYTES + 64;
+export const UNPACKED_AT: usize = READ_BUFFER_AT + READ_BUFFER_BYTES + 64;
 export const UNPACKED_BYTES: usize = 8192 * KIB;
 
 /** The same for a batch in a run (`kafka-batches.ts`). The host keeps the content of UNPACKED for the next slice. */

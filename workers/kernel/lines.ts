@@ -8,7 +8,7 @@
  */
 import { storeLine } from './frames';
 import { isSpace } from './json/json-bitmaps';
-import { WINDOW_AT } from './layout';
+import { READ_BUFFER_AT } from './layout';
 
 const LINE_FEED: u8 = 0x0a;
 const CARRIAGE_RETURN: u8 = 0x0d;
@@ -18,9 +18,9 @@ const BYTE_ORDER_MARK_START: u8 = 0xef;
 const SPACE_BYTES_MAX: i32 = 256;
 
 /**
- * Reads up to `most` lines (at most FRAME_ROWS) from `at`…`end` of the window, and returns how many it read. The first
- * gets `firstOffset`. A row covers its line without the `\n` or `\r\n`. With `numbersLines`, it also stops before a
- * blank line and a byte order mark.
+ * Reads up to `most` lines (at most FRAME_ROWS) from `at`…`end` of the read buffer, and returns how many it read. The
+ * first gets `firstOffset`. A row covers its line without the `\n` or `\r\n`. With `numbersLines`, it also stops before
+ * a blank line and a byte order mark.
  */
 export function readLines(at: i32, end: i32, most: i32, firstOffset: f64, numbersLines: bool): i32 {
   let row: i32 = 0;
@@ -42,14 +42,14 @@ export function readLines(at: i32, end: i32, most: i32, firstOffset: f64, number
 }
 
 function byteAt(at: i32): u8 {
-  return load<u8>(WINDOW_AT + <usize>at);
+  return load<u8>(READ_BUFFER_AT + <usize>at);
 }
 
 /** Returns the position of the first line feed from `at` on. If there is none before `end`, returns `end` or more. */
 function findLineFeed(at: i32, end: i32): i32 {
   const feeds = i8x16.splat(LINE_FEED);
   for (; at < end; at += 64) {
-    const block = WINDOW_AT + <usize>at;
+    const block = READ_BUFFER_AT + <usize>at;
     const first = i8x16.eq(v128.load(block), feeds);
     const second = i8x16.eq(v128.load(block, 16), feeds);
     const third = i8x16.eq(v128.load(block, 32), feeds);

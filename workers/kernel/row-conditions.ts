@@ -10,7 +10,7 @@
  * Invariant: text is read only for valid rows. The slots of the others may point anywhere.
  */
 import { closingQuote, hasEscape, skipSpace } from './json/json-tape';
-import { PATH_SLOTS_AT, WINDOW_AT } from './layout';
+import { PATH_SLOTS_AT, READ_BUFFER_AT } from './layout';
 
 // Answers and tests: `src/filter/engine/row-conditions.ts`.
 const NO_MATCH: i8 = 0;
@@ -139,7 +139,7 @@ function textRows(rows: u32, slot: usize, test: i32, literal: usize, length: usi
     // This wraps around if the text is too short.
     const spare = <usize>load<u32>(ends + <usize>row * step) - start - length;
     const fits = spare <= spareMax;
-    const from = WINDOW_AT + start + (test == TEST_SUFFIX ? spare * usize(fits) : 0);
+    const from = READ_BUFFER_AT + start + (test == TEST_SUFFIX ? spare * usize(fits) : 0);
     let holds = u32(fits) & u32((i8x16.bitmask(i8x16.ne(v128.load(from), head)) & headBits) == 0);
     if (length > 16 && holds != 0) holds = u32(isSame(from, literal, length));
     found |= holds << row;
@@ -153,8 +153,8 @@ function containingRows(texts: u32, arrays: u32, slot: usize, literal: usize, le
   for (let left = texts | arrays; left != 0; left &= left - 1) {
     const row = ctz(left);
     const cell = PATH_SLOTS_AT + (cellCount << 4) + ((<usize>row * slotCount + slot) << 2);
-    const start = WINDOW_AT + load<u32>(cell);
-    const end = WINDOW_AT + load<u32>(cell + (cellCount << 2));
+    const start = READ_BUFFER_AT + load<u32>(cell);
+    const end = READ_BUFFER_AT + load<u32>(cell + (cellCount << 2));
     let answer = UNDECIDED;
     if (end - start <= SEARCHED_BYTES_MAX) {
       answer = (arrays >> row) & 1 ? findElement(start, literal, length) : i8(hasText(start, end, literal, length));

@@ -1,6 +1,6 @@
 /**
- * Writes to the current row of slots, for all of the kernel's walkers. `src/core/record/slots.ts` defines what slots mean and
- * the order of their columns.
+ * Writes to the current row of slots, for all of the kernel's walkers. `src/core/record/slots.ts` defines what slots
+ * mean and the order of their columns.
  *
  * A walker must call `openRow` before each payload.
  */
@@ -65,7 +65,7 @@ export function clearSlots(from: i32, to: i32): void {
 export function putKind(slot: i32, kind: u8): void {
   store<u8>(kindsAt + <usize>slot, kind);
 }
-/** Positions in the window. */
+/** Positions in the read buffer. */
 export function putRange(slot: i32, start: usize, end: usize): void {
   store<u32>(startsAt + ((<usize>slot) << 2), <u32>start);
   store<u32>(endsAt + ((<usize>slot) << 2), <u32>end);

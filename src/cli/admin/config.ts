@@ -9,7 +9,7 @@ import { dirname } from 'node:path';
 import type { Command } from 'commander';
 import { declared, FIXED, type Given } from '../../config/given.js';
 import type { Config } from '../../config/load.js';
-import { isSecret, itemsOf } from '../../config/setting.js';
+import { itemsOf } from '../../config/setting.js';
 import { WALL_CLOCK } from '../../core/clock.js';
 import { refuse } from '../../core/error-codes.js';
 import { masked } from '../../core/safe-text.js';
@@ -78,7 +78,7 @@ function lineOf(given: Given, section: string, key: string): string {
   if (entry === undefined) return `${key} = ${JSON.stringify(setting!.fallback)}`;
   const { value, origin, isInFile } = entry;
   if (isInFile === true) return `${key}_file = ${JSON.stringify(value)} # from ${origin}`;
-  if (isSecret(declared(section, key)) && String(value) !== '') return `# ${key} is a secret from ${origin}`;
+  if (declared(section, key)?.isSecret && String(value) !== '') return `# ${key} is a secret from ${origin}`;
   // A variable gives a number, a flag or a list as text.
   const isBare = ['number', 'boolean'].includes(typeof setting?.fallback);
   const items = Array.isArray(setting?.fallback) ? itemsOf(value) : value;

@@ -7,7 +7,7 @@
 import type { Command } from 'commander';
 import { problemOf } from '../../core/error-codes.js';
 import { openFile } from '../../source/files/stored-file.js';
-import { Window } from '../../source/window.js';
+import { ReadBuffer } from '../../source/read-buffer.js';
 import { type CommandOutput, countOf, EXIT_TROUBLE, STANDARD_OUTPUT } from '../command-output.js';
 import { shown } from '../terminal-text.js';
 import { type SegmentArguments, segmentCommand } from '../input/segment-argument.js';
@@ -58,7 +58,7 @@ function reportOf(file: string, options: InspectArguments): SegmentReport {
   const baseOffset = countOf(options.baseOffset ?? '0', '--base-offset');
   const source = openFile(file);
   try {
-    return inspectSegment(source, new Window(), {
+    return inspectSegment(source, new ReadBuffer(), {
       format: formatOf(file, source, options.format),
       baseOffset,
       sealed: options.unsealed !== true,

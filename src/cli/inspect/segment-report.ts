@@ -15,7 +15,7 @@ import { CURSOR_DAMAGED, CURSOR_FRAME, CURSOR_SKIPPED, CURSOR_TORN } from '../..
 import { FrameCursor } from '../../source/frame-cursor.js';
 import { headOf } from '../../source/segment-head.js';
 import type { SegmentSource } from '../../source/segment-source.js';
-import { Window } from '../../source/window.js';
+import { ReadBuffer } from '../../source/read-buffer.js';
 import { type BatchReport, BatchSum } from './batch-report.js';
 import { partitionOf } from '../input/segment-format.js';
 
@@ -95,10 +95,10 @@ export interface SegmentReport {
 }
 
 /** Reads the whole segment. Damage is part of the report; only a failing store throws (`Refusal`). */
-export function inspectSegment(source: SegmentSource, window: Window, options: InspectOptions): SegmentReport {
+export function inspectSegment(source: SegmentSource, readBuffer: ReadBuffer, options: InspectOptions): SegmentReport {
   const partitionId = partitionOf(source, options.format);
   const reader = createReader(options.format, { ...options, partitionId }, () => headOf(source));
-  const cursor = new FrameCursor(window);
+  const cursor = new FrameCursor(readBuffer);
   const batches = new BatchSum();
   const visibility = {
     lastOffset: Number.POSITIVE_INFINITY,
@@ -217,7 +217,7 @@ export function looksUnfinishedAt(source: SegmentSource, format: SegmentFormatNa
   if (SEGMENT_FORMATS[format].isAlwaysSealed) return false;
   const rules = { partitionId: 0, baseOffset: 0, sealed: true, verifyChecksums: false };
   const reader = createReader(format, rules, () => headOf(source));
-  const cursor = new FrameCursor(new Window());
+  const cursor = new FrameCursor(new ReadBuffer());
   cursor.open(source, reader, WHOLE_SEGMENT, { ...startMark(), position });
   return cursor.next() === CURSOR_DAMAGED && looksUnfinished(cursor, source);
 }

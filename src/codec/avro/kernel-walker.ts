@@ -51,7 +51,7 @@ export class AvroKernelWalker extends KernelWalker {
     this.names = plan.types.names;
   }
 
-  protected walkWindow(start: number, end: number): Reason {
+  protected walkInKernel(start: number, end: number): Reason {
     const { kernel } = this;
     if (kernel.avroOwner !== this) {
       this.imageRegion.set(this.image);
@@ -62,16 +62,16 @@ export class AvroKernelWalker extends KernelWalker {
     return kernel.exports.walkAvro(start, end, this.schema) as Reason;
   }
 
-  protected unescapeWindow(start: number, end: number): number {
+  protected unescapeInKernel(start: number, end: number): number {
     const length = this.names.copy(start, end);
     this.unescaped = this.names.copied;
     return length;
   }
 
-  protected writeWindowTape(tape: ValueTape, slot: number): void {
+  protected writeTapeInKernel(tape: ValueTape, slot: number): void {
     const { kernel, slots } = this;
     const { exports } = kernel;
-    if (kernel.avroOwner !== this) this.walkWindow(this.start, this.end);
+    if (kernel.avroOwner !== this) this.walkInKernel(this.start, this.end);
     const start = slots.starts[slot]!;
     const end = slots.ends[slot]!;
     const type = slots.low[slot]! | 0;

@@ -35,7 +35,7 @@ export class CborKernelWalker extends KernelWalker {
     this.text = new Uint8Array(kernel.buffer, kernel.exports.JSON_TEXT_AT.value, kernel.exports.JSON_TEXT_BYTES.value);
   }
 
-  protected walkWindow(start: number, end: number): Reason {
+  protected walkInKernel(start: number, end: number): Reason {
     const { kernel } = this;
     if (kernel.cborOwner !== this) {
       new Uint8Array(kernel.buffer).set(this.image, kernel.exports.CBOR_IMAGE_AT.value);
@@ -46,12 +46,12 @@ export class CborKernelWalker extends KernelWalker {
     ) as Reason;
   }
 
-  protected unescapeWindow(start: number): number {
+  protected unescapeInKernel(start: number): number {
     this.unescaped = this.text;
     return this.kernel.exports.unescapeCbor(start);
   }
 
-  protected writeWindowTape(tape: ValueTape, slot: number): void {
+  protected writeTapeInKernel(tape: ValueTape, slot: number): void {
     const { kernel } = this;
     const { exports } = kernel;
     const start = this.slots.starts[slot]!;

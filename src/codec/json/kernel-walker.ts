@@ -75,18 +75,18 @@ export class JsonKernelWalker extends KernelWalker implements RowJudge {
     return lastAsked - first;
   }
 
-  protected walkWindow(start: number, end: number): Reason {
+  protected walkInKernel(start: number, end: number): Reason {
     if (this.kernel.pathOwner !== this) this.load(this.image);
     const { frames } = this;
     return (frames.isPayload(start, end) ? this.walkRow(frames.row) : this.walkAlone(start, end)) as Reason;
   }
 
-  protected unescapeWindow(start: number, end: number): number {
+  protected unescapeInKernel(start: number, end: number): number {
     this.unescaped = this.text;
     return this.kernel.exports.unescapeJson(start, end);
   }
 
-  protected writeWindowTape(tape: ValueTape, slot: number): void {
+  protected writeTapeInKernel(tape: ValueTape, slot: number): void {
     const { kernel } = this;
     const { starts, ends, base } = this.slots;
     const start = starts[base + slot]!;

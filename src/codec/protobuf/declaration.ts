@@ -31,7 +31,7 @@ export const FIELD_TYPES = {
 export type FieldType = (typeof FIELD_TYPES)[keyof typeof FIELD_TYPES];
 
 /** The types that the key of a map can have. */
-export const KEY_TYPES: ReadonlySet<DeclaredField['type']> = new Set<FieldType>([
+export const KEY_TYPES: ReadonlySet<FieldDeclaration['type']> = new Set<FieldType>([
   ...(['int32', 'int64', 'uint32', 'uint64', 'sint32', 'sint64'] as const),
   ...(['fixed32', 'fixed64', 'sfixed32', 'sfixed64', 'bool', 'string'] as const),
 ]);
@@ -39,7 +39,7 @@ export const KEY_TYPES: ReadonlySet<DeclaredField['type']> = new Set<FieldType>(
 /** What an unset field means: its default (`implicit`), a missing value (`explicit`), or a fault (`required`). */
 export type Presence = 'implicit' | 'explicit' | 'required';
 
-export interface DeclaredField {
+export interface FieldDeclaration {
   readonly name: string;
   readonly number: number;
   /** Undefined if the declaration has neither a type nor a type name. */
@@ -66,10 +66,13 @@ export interface DeclaredEnum {
 export interface DeclaredMessage {
   readonly name: string;
   readonly isMapEntry: boolean;
-  /** True if `.proto` text spells out the entry of a map as this message. It has a valid key and value. See `written-maps.ts`. */
+  /**
+   * True if `.proto` text spells out the entry of a map as this message. It has a valid key and value. See
+   * `written-maps.ts`.
+   */
   readonly isWrittenEntry?: boolean;
   readonly oneofCount: number;
-  readonly fields: readonly DeclaredField[];
+  readonly fields: readonly FieldDeclaration[];
   readonly messages: readonly DeclaredMessage[];
   readonly enums: readonly DeclaredEnum[];
 }

@@ -19,7 +19,7 @@ import { refuse } from '../../core/error-codes.js';
 import { SCHEMA_DEPTH_MAX } from '../../core/limits/limits.js';
 import {
   type DeclaredEnum,
-  type DeclaredField,
+  type FieldDeclaration,
   type DeclaredFile,
   type DeclaredMessage,
   FIELD_TYPES,
@@ -151,7 +151,7 @@ function declaredEnum({ name, value }: EnumDescriptorProto): DeclaredEnum {
   };
 }
 
-function declaredField(field: FieldDescriptorProto, inherited: Features): DeclaredField {
+function declaredField(field: FieldDescriptorProto, inherited: Features): FieldDeclaration {
   const features = override(inherited, field.options?.features);
   const hasOneof =
     runtime().isFieldSet(field, wellKnown().FieldDescriptorProtoSchema.field.oneofIndex) && !field.proto3Optional;
@@ -173,7 +173,7 @@ function declaredField(field: FieldDescriptorProto, inherited: Features): Declar
 const FIELD_META = 1088;
 const META_TAGS = 3;
 
-function tagsOf({ options }: FieldDescriptorProto): Pick<DeclaredField, 'tags'> {
+function tagsOf({ options }: FieldDescriptorProto): Pick<FieldDeclaration, 'tags'> {
   const tags = (options?.$unknown ?? []).flatMap(({ no, data }) => (no === FIELD_META ? tagsIn(data) : []));
   return tags.length === 0 ? {} : { tags };
 }

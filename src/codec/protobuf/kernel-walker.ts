@@ -46,7 +46,7 @@ export class ProtobufKernelWalker extends KernelWalker {
     this.keyText = new Uint8Array(buffer, exports.PROTOBUF_KEY_AT.value, exports.PROTOBUF_KEY_BYTES.value);
   }
 
-  protected walkWindow(start: number, end: number): Reason {
+  protected walkInKernel(start: number, end: number): Reason {
     const { kernel } = this;
     if (kernel.protobufOwner !== this) {
       this.imageRegion.set(this.image!.bytes);
@@ -61,7 +61,7 @@ export class ProtobufKernelWalker extends KernelWalker {
   }
 
   /** Gives the field name at `start`…`end`, or the map key of type `end` at the address `~start`. */
-  protected unescapeWindow(start: number, end: number): number {
+  protected unescapeInKernel(start: number, end: number): number {
     if (start < 0) {
       this.unescaped = this.keyText;
       return this.kernel.exports.printProtobufKey(end, ~start);
@@ -72,10 +72,10 @@ export class ProtobufKernelWalker extends KernelWalker {
     return length;
   }
 
-  protected writeWindowTape(tape: ValueTape, slot: number): void {
+  protected writeTapeInKernel(tape: ValueTape, slot: number): void {
     const { kernel } = this;
     // The walk leaves its notes in the image.
-    if (kernel.protobufOwner !== this) this.walkWindow(this.start, this.end);
+    if (kernel.protobufOwner !== this) this.walkInKernel(this.start, this.end);
     if (tape !== this.tape || tape.epoch !== this.epoch) {
       this.tape = tape;
       this.epoch = tape.epoch;

@@ -2,8 +2,8 @@
  * Compiles the text of one `.proto` file (proto2, proto3 or editions) into the same schema as its descriptor set.
  *
  * The library only parses. Names are linked and checked by the same code as for descriptor sets. The file may use
- * only the types of its references and the built-in files. The parser has limits of its own; for example, like other compilers it
- * refuses a message nested in more than 32 others.
+ * only the types of its references and the built-in files. The parser has limits of its own; for example, like other
+ * compilers it refuses a message nested in more than 32 others.
  *
  * Wherever a schema registry can give a file's text, it can give the file's descriptor in base64 instead.
  */
@@ -14,7 +14,7 @@ import type { SchemaReference } from '../schema-source.js';
 import { builtInText, wellKnownFile } from './built-in-files.js';
 import {
   type DeclaredEnum,
-  type DeclaredField,
+  type FieldDeclaration,
   type DeclaredFile,
   type DeclaredMessage,
   FIELD_TYPES,
@@ -73,7 +73,9 @@ export function compileProtoText(
   }
 }
 
-/** Returns the full name of the file's first message. A file with nothing but one import stands for the imported file. */
+/**
+ * Returns the full name of the file's first message. A file with nothing but one import stands for the imported file.
+ */
 function firstMessage(own: DeclaredFile, files: ReadonlyMap<string, DeclaredFile>): string {
   // The set grows during the loop, and ends it if files import each other.
   const chain = new Set([own]);
@@ -276,7 +278,7 @@ function isWrittenEntry(message: DeclaredMessage, option: unknown, user?: protob
   return hasKey && hasValue && isMarked === true;
 }
 
-function declaredField(field: protobuf.Field, features: Features, parent: protobuf.Type): DeclaredField {
+function declaredField(field: protobuf.Field, features: Features, parent: protobuf.Type): FieldDeclaration {
   const isMap = field instanceof parser().MapField;
   const group = parent.nested?.[field.type];
   const isGroup = group instanceof parser().Type && 'group' in group && group.group === true;
@@ -294,8 +296,10 @@ function declaredField(field: protobuf.Field, features: Features, parent: protob
   };
 }
 
-/** The option is written as `(confluent.field_meta).tags = "PII"` or as `(confluent.field_meta) = { tags: ["PII"] }`. */
-function tagsOf({ parsedOptions }: protobuf.Field): Pick<DeclaredField, 'tags'> {
+/**
+ * The option is written as `(confluent.field_meta).tags = "PII"` or as `(confluent.field_meta) = { tags: ["PII"] }`.
+ */
+function tagsOf({ parsedOptions }: protobuf.Field): Pick<FieldDeclaration, 'tags'> {
   const options: [string, { tags?: unknown } | null][] = (parsedOptions ?? []).flatMap(Object.entries);
   const tags = options.flatMap(([name, meta]) =>
     /^\(\.?(confluent\.)?field_meta\)$/.test(name) ? (meta?.tags ?? []) : [],
@@ -325,7 +329,7 @@ const SCALARS: ReadonlySet<string> = new Set(
 );
 
 /** Declares a singular field with a scalar or named type. */
-function single(name: string, number: number, type: string): DeclaredField {
+function single(name: string, number: number, type: string): FieldDeclaration {
   const isScalar = SCALARS.has(type);
   return {
     name,

@@ -11,7 +11,7 @@ import { MESSAGE_TYPE_BYTES_MAX, SCHEMA_BYTES_MAX, SCHEMA_DEPTH_MAX } from '../.
 import type { Meaning } from '../../core/record/meaning.js';
 import {
   type DeclaredEnum,
-  type DeclaredField,
+  type FieldDeclaration,
   type DeclaredFile,
   type DeclaredMessage,
   KEY_TYPES,
@@ -215,7 +215,7 @@ class Linker {
     }
   }
 
-  private linkField(field: DeclaredField, message: NamedMessage, place: string): ProtobufField {
+  private linkField(field: FieldDeclaration, message: NamedMessage, place: string): ProtobufField {
     const { name, number } = field;
     if (field.type === undefined) return refuse('invalid_request', `${place} has no type. ${REGENERATE}`);
     const target = this.target(field, message, place);
@@ -256,7 +256,7 @@ class Linker {
   }
 
   /** Returns the message or enum that a field refers to, or null for a scalar field. */
-  private target(field: DeclaredField, message: NamedMessage, place: string): Named | null {
+  private target(field: FieldDeclaration, message: NamedMessage, place: string): Named | null {
     const { type, typeName } = field;
     if (type !== 'named' && type !== 'message' && type !== 'group' && type !== 'enum') return null;
     const target = this.find(typeName, message.linked.name);

@@ -10,7 +10,7 @@ const MIB = 1024 * KIB;
 
 /**
  * The largest payload that is decoded by default (docs/contract/codecs.md §1). A worker holds one record at a
- * time, so this takes one window of memory. Validation runs at hundreds of MB/s, so it takes a few milliseconds.
+ * time, so this takes one read buffer of memory. Validation runs at hundreds of MB/s, so it takes a few milliseconds.
  */
 export const PAYLOAD_BYTES_MAX = 1 * MIB;
 
@@ -171,9 +171,9 @@ export const BATCH_BYTES_MAX = 64 * MIB;
 
 /**
  * How many bytes of a stored segment a worker holds at a time. A read call takes a few µs, under 1 % of scanning this
- * much. One window per worker is still little memory.
+ * much. One read buffer per worker is still little memory.
  */
-export const WINDOW_BYTES = 1 * MIB;
+export const READ_BUFFER_BYTES = 1 * MIB;
 
 /** Longest `path` of a stored segment, in UTF-8 bytes: PATH_MAX is 4,096 and the root needs its part. */
 export const STORE_PATH_BYTES_MAX = 1024;

@@ -1,6 +1,6 @@
 /**
- * Recognises out-of-memory errors. A full heap ends its thread by itself, but memory outside the heap (segment windows,
- * page buffers, regex instances) fails with an ordinary exception.
+ * Recognises out-of-memory errors. A full heap ends its thread by itself, but memory outside the heap (segment read
+ * buffers, page buffers, regex instances) fails with an ordinary exception.
  */
 
 /**

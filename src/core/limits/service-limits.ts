@@ -73,8 +73,8 @@ export const LOG_BYTES_MAX = 1 * MIB;
 export const SHARD_NAME_BYTES_MAX = 64;
 
 /**
- * One worker's heap in MiB. A slice holds one window, one record and the open pages (32 MiB together). Segment bytes
- * and compiled patterns are outside the heap. A worker that exceeds this is lost, but the process survives.
+ * One worker's heap in MiB. A slice holds one read buffer, one record and the open pages (32 MiB together). Segment
+ * bytes and compiled patterns are outside the heap. A worker that exceeds this is lost, but the process survives.
  */
 export const WORKER_HEAP_MIB_MAX = 512;
 

@@ -74,8 +74,8 @@ export interface Program {
   partition?: number;
   /**
    * Moves to a record. Its payload and its header block (empty if it has none) are half-open ranges of `bytes`. `marks`
-   * flags what the bytes can't show, such as a null payload (`core/record/record-marks.ts`), and defaults to none. Without
-   * `entry`, the record has no offset and no time.
+   * flags what the bytes can't show, such as a null payload (`core/record/record-marks.ts`), and defaults to none.
+   * Without `entry`, the record has no offset and no time.
    */
   begin(
     bytes: Uint8Array,
@@ -87,8 +87,9 @@ export interface Program {
     entry?: LogEntry,
   ): void;
   /**
-   * Evaluates filter `i` on the current record and returns the packed verdict and reason. With `validate: "candidates"`,
-   * a fault in a record that lacks the filter's probes (see `prefilter/`) is only the reason of a rejection.
+   * Evaluates filter `i` on the current record and returns the packed verdict and reason. With
+   * `validate: "candidates"`, a fault in a record that lacks the filter's probes (see `prefilter/`) is only the reason
+   * of a rejection.
    */
   evaluate(i: number): Outcome;
   /** The work of the expressions in the last evaluation (`core/limits/expression-limits.ts`). */
@@ -104,7 +105,7 @@ export interface Program {
   readonly candidates: Int32Array;
   /**
    * Counts the consecutive rows of `frames`, starting at `from` and before `end`, that every active filter rejects
-   * without a reason. `bytes` is the kernel's window. It may stop early, even at 0. Afterwards there is no current
+   * without a reason. `bytes` is the kernel's read buffer. It may stop early, even at 0. Afterwards there is no current
    * record until `begin` is called.
    */
   skipRejected(frames: FrameTable, bytes: Uint8Array, from: number, end: number): number;
@@ -115,7 +116,9 @@ export interface Program {
    * none. `select` gives no candidates for a record that it ruled out. Call it for each task.
    */
   prefilterFor(filters?: readonly number[]): Prefilter | null;
-  /** How many records of the last `select` (0 or 1) or `skipRejected` were rejected without being validated. */
+  /** How many records of the last `select` (0 or 1) or `skipRejected` the prefilter ruled out. */
+  readonly ruledOut: number;
+  /** How many of those were not validated. */
   readonly unvalidated: number;
 }
 
@@ -123,8 +126,8 @@ export interface Program {
 export interface InspectableProgram extends Program {
   readonly places: ProgramPlaces;
   /**
-   * Returns the truth of filter `i`, which reads no headers, as one condition of a larger filter. FAULTED means that the
-   * larger filter might have a fault or a mismatch.
+   * Returns the truth of filter `i`, which reads no headers, as one condition of a larger filter. FAULTED means that
+   * the larger filter might have a fault or a mismatch.
    */
   truthOf(i: number): TestResult;
 }
@@ -377,6 +380,7 @@ class FilterProgram implements InspectableProgram {
   private readonly prefilters: ProgramPrefilters;
   /** That of the current pass. */
   private prefilter: PassPrefilter | null = null;
+  ruledOut = 0;
   unvalidated = 0;
 
   constructor(
@@ -432,6 +436,7 @@ class FilterProgram implements InspectableProgram {
   }
 
   prefilterFor(filters?: readonly number[]): Prefilter | null {
+    this.ruledOut = 0;
     this.unvalidated = 0;
     return (this.prefilter = this.prefilters.of(filters));
   }
@@ -469,6 +474,7 @@ class FilterProgram implements InspectableProgram {
   }
 
   private ruleOut(prefilter: PassPrefilter, count: number): number {
+    this.ruledOut = count;
     this.unvalidated = prefilter.validates ? 0 : count;
     prefilter.passed(count, count);
     return count;

@@ -9,7 +9,7 @@ import { PROCESS_CLOCK } from '../../core/clock.js';
 import { BROKER_ANSWER_MS_MAX, NARROW_TOPIC_PARTITIONS_MAX } from '../../core/limits/broker-limits.js';
 import { WIDE_TOPIC_AGE_MS_MAX, WIDE_TOPICS_KEPT } from '../../core/limits/broker-limits.js';
 import { RecentlyUsed } from '../../core/recently-used.js';
-import { Connections } from '../../source/remote/reply-socket.js';
+import { ConnectionPool } from '../../source/remote/reply-socket.js';
 import { BrokerFault, Retries } from '../../source/remote/retries.js';
 import { BrokerConnection, type ConnectionOptions, connectionOptions } from './connection.js';
 import { type Question, type TopicOutline, topicsNamed } from './questions.js';
@@ -20,7 +20,7 @@ export class Cluster extends Retries {
   private readonly addresses: readonly BrokerAddress[];
   private readonly options: ConnectionOptions;
   /** By `HOST:PORT` or line. */
-  private readonly connections = new Connections<BrokerConnection>();
+  private readonly connections = new ConnectionPool<BrokerConnection>();
   /** The address for requests that any broker can answer. It moves to the next one after each failure. */
   private preferred = 0;
   private readonly wideTopics = new RecentlyUsed<{ topic: TopicOutline; untilMs: number }>(WIDE_TOPICS_KEPT, Infinity);
@@ -60,7 +60,9 @@ export class Cluster extends Retries {
     return topic;
   }
 
-  /** Returns what {@link topic} found a moment ago, but only for a wide topic. Ask again if it turns out to be wrong. */
+  /**
+   * Returns what {@link topic} found a moment ago, but only for a wide topic. Ask again if it turns out to be wrong.
+   */
   recentTopic(name: string): TopicOutline | undefined {
     const known = this.wideTopics.get(name);
     return known !== undefined && PROCESS_CLOCK.nowMs() < known.untilMs ? known.topic : undefined;

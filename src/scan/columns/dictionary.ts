@@ -1,5 +1,5 @@
 /** Gives each distinct value of a column a code, in the order in which the values first appear. */
-import { COLUMN_VALUE_BYTES_MAX, DICTIONARY_BYTES_MAX, DICTIONARY_PROBES_MAX } from './limits.js';
+import { COLUMN_VALUE_BYTES_MAX, DICTIONARY_BYTES_MAX, DICTIONARY_TRIES_MAX } from './limits.js';
 import { CODE_NOT_KEPT, type Column } from './block.js';
 import { IntegerList } from './packed-integers.js';
 
@@ -42,7 +42,7 @@ export class Dictionary {
     let hash = 0;
     for (let at = 0; at < length; at++) hash = Math.imul(hash ^ from[start + at]!, 0x2c1b3c6d);
     hash ^= hash >>> 15;
-    for (let probe = 0; probe < DICTIONARY_PROBES_MAX; probe++) {
+    for (let probe = 0; probe < DICTIONARY_TRIES_MAX; probe++) {
       const cell = (hash + probe) & (cells.length - 1);
       const code = cells[cell]!;
       if (code === EMPTY) return cell;

@@ -26,7 +26,7 @@ export const COLUMN_VALUE_BYTES_MAX = 256;
 export const DICTIONARY_BYTES_MAX = 128 * KIB;
 
 /** Cells that one lookup in a dictionary may visit, so that values with equal hashes can't make a build quadratic. */
-export const DICTIONARY_PROBES_MAX = 64;
+export const DICTIONARY_TRIES_MAX = 64;
 
 /**
  * Conditions of a scan that are asked about every value of a column, such as patterns (`ranked-rows.ts` has the others).

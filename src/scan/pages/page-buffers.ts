@@ -10,7 +10,7 @@ import { SPARE_PAGE_BYTES_MAX } from '../../core/limits/limits.js';
 import { PAGE_HEAD_BYTES, PAGE_TAIL_BYTES, SHARED_PAGE_BYTES_MIN } from '../../core/limits/page-limits.js';
 import { isShared, type PageMemory } from '../../core/page-memory.js';
 
-/** A page with records that are still only in the window. */
+/** A page with records that are still only in the read buffer. */
 interface LatePage {
   catchUp(): void;
 }
@@ -40,7 +40,7 @@ export class PageBuffers {
     this.late.push(page);
   }
 
-  /** Lets all pages copy their records. Must be called before the window changes. */
+  /** Lets all pages copy their records. Must be called before the read buffer changes. */
   catchUp(): void {
     while (this.late.length > 0) this.late.pop()!.catchUp();
   }
@@ -68,7 +68,9 @@ export class PageBuffers {
     return this.takeShared(length, 0)?.subarray(0, length) ?? new Uint8Array(length);
   }
 
-  /** Joins `head`, `records[0, used)` and `tail`, in place if there is room. The caller must not use `records` again. */
+  /**
+   * Joins `head`, `records[0, used)` and `tail`, in place if there is room. The caller must not use `records` again.
+   */
   join(head: Uint8Array, records: Uint8Array, used: number, tail: Uint8Array): Uint8Array {
     const length = head.length + used + tail.length;
     let page: Uint8Array;

@@ -2,9 +2,9 @@
  * The records on one filter's open page (docs/contract/scan-protocol.md §1 "A page"). The page's counts are in the
  * progress table, and `page-encode.ts` encodes it when it closes.
  *
- * Delivered frames are copied here byte for byte. The copy waits until a gap follows or the window is about to change,
- * so that adjacent frames take one copy together. If a format replies with batches, as Kafka does, records are written
- * into batches instead.
+ * Delivered frames are copied here byte for byte. The copy waits until a gap follows or the read buffer is about to
+ * change, so that adjacent frames take one copy together. If a format replies with batches, as Kafka does, records are
+ * written into batches instead.
  *
  * Between slices a page travels as an `OpenPageState`, whose buffers are shared or transferred. What it knows of each
  * record is in a typed array, because a plain array is cloned number by number (55 µs for 500).
@@ -142,7 +142,7 @@ export class OpenPage {
     this.buffers.give(this.bytes);
   }
 
-  /** Copies the records that are still only in the window, and lets go of it. */
+  /** Copies the records that are still only in the read buffer, and lets go of it. */
   catchUp(): void {
     this.copySpan();
     this.source = null;

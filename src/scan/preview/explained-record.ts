@@ -1,8 +1,8 @@
 /**
  * Presents the current record of a pass to the oracle. Headers are decoded on demand.
  *
- * The payload is copied, because stored bytes are in a window that gets overwritten, and inline bytes are in shared
- * memory, which text decoders don't accept.
+ * The payload is copied, because stored bytes are in a read buffer that gets overwritten, and inline bytes are in
+ * shared memory, which text decoders don't accept.
  */
 import { MARK_KEY_LAST, MARK_NULL_PAYLOAD, MARK_ODD_HEADERS } from '../../core/record/record-marks.js';
 import type { LogEntry } from '../../filter/engine/record.js';

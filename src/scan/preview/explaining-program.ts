@@ -13,6 +13,7 @@ export abstract class ExplainingProgram implements Program {
   /** The one filter. */
   readonly candidates = new Int32Array(1);
   readonly evaluatedInSkipping = 0;
+  readonly ruledOut = 0;
   readonly unvalidated = 0;
   /** Not counted, because the clock is read before every explained record. */
   readonly work = 0;

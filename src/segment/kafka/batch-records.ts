@@ -48,7 +48,7 @@ export class BatchRecords implements RecordSet {
     this.#offsetBefore = fields.firstOffset - 1;
   }
 
-  /** Lets the kernel write the next records to `at`…`end` of its window, and returns where their frames end. */
+  /** Lets the kernel write the next records to `at`…`end` of its read buffer, and returns where their frames end. */
   writeAhead(kernel: Kernel, at: number, end: number, fromOffset: number): number {
     const varints = this.#varints;
     const { firstOffset, lastOffset, baseTimestamp, maxTimestamp, isLogAppendTime } = this.#fields!;

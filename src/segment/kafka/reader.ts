@@ -294,7 +294,7 @@ class KafkaReader implements BatchReader {
   /** Lets the kernel write the next records, if it can. Returns where their frames end. */
   #writeAhead(into: Uint8Array, at: number, end: number): number {
     const { kernel, bytes } = this.#unpacked;
-    const isInKernel = into === kernel?.window && bytes.buffer === kernel.buffer;
+    const isInKernel = into === kernel?.readBuffer && bytes.buffer === kernel.buffer;
     if (!isInKernel || this.#records !== this.#batchRecords) return at;
     return this.#batchRecords.writeAhead(kernel, at, end, this.#fromOffset);
   }

@@ -32,7 +32,7 @@ const CARRIAGE_RETURN = 0x0d;
 const SPACE = 0x20;
 const TAB = 0x09;
 
-/** Longest line with its line end, and so the largest window this reader asks for. */
+/** Longest line with its line end, and so the largest read buffer this reader asks for. */
 const LINE_BYTES_MAX = FRAME_BYTES_MAX + 2;
 /** Most bytes of blank lines to skip per call, so that a blank segment can't make a slice overrun its time. */
 const SKIP_BYTES_MAX = 64 * 1024;
@@ -115,7 +115,7 @@ class NdjsonReader implements FrameReader {
     return textStart === end ? FRAME_END : this.#take(bytes, lineStart, end, false, frame);
   }
 
-  /** A search can't be told where to stop, and the kernel's window goes on for many MiB after `end`. */
+  /** A search can't be told where to stop, and the kernel's read buffer goes on for many MiB after `end`. */
   #upTo(bytes: Uint8Array, end: number): Uint8Array {
     if (bytes !== this.#whole || end !== this.#filled.length) this.#filled = bytes.subarray(0, end);
     this.#whole = bytes;

@@ -21,7 +21,9 @@ export interface RemoteLog {
   readonly hasTransactions: boolean;
   /** When the latest wait for a quota ends, on the process clock. */
   readonly throttledUntilMs: number;
-  /** Lists the topics in any order. `only` is a topic's name. It and `stream` may save work: others may still be listed. */
+  /**
+   * Lists the topics in any order. `only` is a topic's name. It and `stream` may save work: others may still be listed.
+   */
   topics(only: string | undefined, signal: AbortSignal, stream?: string): Promise<FoundTopic[]>;
   /** A topic that isn't there yet has none. */
   partitionCount(topic: TopicName, signal: AbortSignal): Promise<number>;
@@ -90,8 +92,9 @@ export interface Range {
 export interface RemotePartition {
   /**
    * Returns what is needed to check the groups that have `stored` offsets, and the tokens that have `continued`
-   * identities (`core/same-log.ts`). It has the log's `end` at least if an offset is stored, and its epoch. If records identify the
-   * log, it also has the stamps of the offsets `before` the starts, so that a token which has read nothing has one.
+   * identities (`core/same-log.ts`). It has the log's `end` at least if an offset is stored, and its epoch. If records
+   * identify the log, it also has the stamps of the offsets `before` the starts, so that a token which has read nothing
+   * has one.
    */
   stateFor(
     stored: readonly ReaderPlace[],

@@ -181,7 +181,7 @@ export abstract class ReplySocket {
 }
 
 /** Keeps one connection for each key. One that can't be used any more is replaced when it is needed. */
-export class Connections<Connection extends ReplySocket> {
+export class ConnectionPool<Connection extends ReplySocket> {
   private readonly all = new Map<string, Promise<Connection>>();
 
   async get(key: string, open: () => Promise<Connection>): Promise<Connection> {

@@ -1,7 +1,7 @@
 /**
  * Runs a program over a million records of which none matches and prints, as JSON, how much the heap grew. Started by
- * `no-allocation.long.test.ts` in a process whose young generation is too large to fill, so that nothing is ever collected
- * and every allocated byte still counts; collections are counted all the same.
+ * `no-allocation.long.test.ts` in a process whose young generation is too large to fill, so that nothing is ever
+ * collected and every allocated byte still counts; collections are counted all the same.
  *
  * Arguments: how many records, then names of the filters below (default: all in `laser`).
  */
@@ -145,7 +145,7 @@ function filterNamed(name: string): LoweredFilter {
   return loweredIn('laser', JSON.stringify({ v: 1, evaluator_version: 1, expr: { any: FILTERS[name] }, codec }));
 }
 
-// A few hundred distinct records behind each other in the kernel's window, gone over again and again.
+// A few hundred distinct records behind each other in the kernel's read buffer, gone over again and again.
 const DISTINCT = 500;
 const dataset = orbitDataset();
 const parts: Uint8Array[] = [];

@@ -1,4 +1,7 @@
-/** Records of a batch that headers alone make every filter reject are passed over, up to the first that some filter may not. */
+/**
+ * Records of a batch that headers alone make every filter reject are passed over, up to the first that some filter may
+ * not.
+ */
 import { describe, expect, it } from 'vitest';
 import { compileLaser } from '../../../src/filter/dialect/laser/compile.js';
 import { ROW_FILTERS_MIN } from '../../../src/filter/engine/row-limits.js';
@@ -40,7 +43,9 @@ function randomFilter(random: Seeded): string {
   return JSON.stringify({ v: 1, evaluator_version: 1, expr, codec, fault_policy: policy, mismatch_policy: 'pass' });
 }
 
-/** Mostly records that no filter wants, now and then one that is wanted, broken, of another codec or of another type. */
+/**
+ * Mostly records that no filter wants, now and then one that is wanted, broken, of another codec or of another type.
+ */
 function randomRecord(random: Seeded, offset: number): IggyRecord {
   const value = () => (random.chance(0.1) ? random.pick(VALUES) : 'other');
   const entries = [
@@ -76,11 +81,11 @@ describe('passing over rows', () => {
         program.setActive(filter, isActive);
       }
       const bytes = encodeIggySegment(Array.from({ length: 200 }, (_, offset) => randomRecord(random, offset)));
-      kernel.window.set(bytes);
+      kernel.readBuffer.set(bytes);
       frames.begin(kernel.exports.readFrames(0, bytes.length, 200, 0));
       for (let row = 0; row < frames.count;) {
         const end = Math.min(frames.count, row + 1 + random.below(60));
-        const count = program.skipRejected(frames, kernel.window, row, end);
+        const count = program.skipRejected(frames, kernel.readBuffer, row, end);
         let candidates = 0;
         for (const to = row + count; row < to; row++) {
           wanted.begin(bytes, ...rangesOf(row));
@@ -96,7 +101,7 @@ describe('passing over rows', () => {
         if (row === end) continue;
         // Whoever is evaluated now sees its own record, whatever was read on the way.
         frames.row = row;
-        program.begin(kernel.window, ...rangesOf(row));
+        program.begin(kernel.readBuffer, ...rangesOf(row));
         wanted.begin(bytes, ...rangesOf(row));
         // The kernel may rule out more candidates than the index does, but only those that reject.
         const kept = [...program.candidates.subarray(0, program.select())];

@@ -69,6 +69,40 @@ describe('a scan with several filters', () => {
     expect(await stat(service, 'winnow_records_skipped_total', { by: 'index' })).toBe(examined - matched);
   });
 
+  it.each(['all', 'candidates'])(
+    'counts the pairs that the prefilter ruled out, with validate: %s',
+    async (validate) => {
+      const records = 20_000;
+      const modeAt = (offset: number): string => ['safe', 'idle'][offset % 1000] ?? 'nominal';
+      const lines = Array.from(
+        { length: records },
+        (_, n) => `${JSON.stringify({ n, mode: modeAt(n), pad: 'x'.repeat(60) })}\n`,
+      );
+      const service = await serviceWith();
+      const body = request({
+        segments: [{ format: 'ndjson', bytes: Buffer.from(lines.join('')).toString('base64') }],
+        filters: ['safe', 'idle'].map((id) => ({
+          id,
+          dialect: 'cel',
+          filter_text: `mode == "${id}"`,
+          codec: 'json',
+          validate,
+        })),
+      });
+      expect((await ask(service, { body, headers: STREAM })).status).toBe(200);
+
+      const pairs = 2 * records;
+      const matched = (2 * records) / 1000;
+      const byPrefilter = await stat(service, 'winnow_records_skipped_total', { by: 'prefilter' });
+      const byIndex = await stat(service, 'winnow_records_skipped_total', { by: 'index' });
+      expect(await stat(service, 'winnow_records_examined_total', { codec: 'json' })).toBe(pairs);
+      // The index gets only the first records, which the prefilter samples, and the other filter's matches.
+      expect(byPrefilter).toBeGreaterThan(pairs / 2);
+      expect(byPrefilter + byIndex).toBe(pairs - matched);
+      expect(await stat(service, 'winnow_records_unvalidated_total')).toBe(validate === 'all' ? 0 : byPrefilter);
+    },
+  );
+
   it('has no single page to be asked for', async () => {
     const service = await serviceWith();
     const reply = await ask(service, { body: request(), headers: { accept: 'application/json' } });

@@ -9,7 +9,7 @@ import { writeU64 } from '../../../src/segment/little-endian.js';
 import { startMark, WHOLE_SEGMENT } from '../../../src/source/cursor-place.js';
 import { FrameCursor } from '../../../src/source/frame-cursor.js';
 import { inlineSource } from '../../../src/source/inline.js';
-import { Window } from '../../../src/source/window.js';
+import { ReadBuffer } from '../../../src/source/read-buffer.js';
 import { drain, piecewiseSource } from '../../support/segment/segment-drain.js';
 
 const RECORDS = [3, 4, 8].map((offset) => ({ offset, payload: new Uint8Array(offset) }));
@@ -23,7 +23,7 @@ describe('polled bodies', () => {
   });
 
   it('announces the current offset of the prefix', () => {
-    const cursor = new FrameCursor(new Window(64));
+    const cursor = new FrameCursor(new ReadBuffer(64));
     for (const source of [inlineSource, piecewiseSource]) {
       const options = { partitionId: 7, baseOffset: 0, sealed: true, verifyChecksums: false };
       const body = encodePolledBody(7, 2 ** 33 + 5, RECORDS);
@@ -42,7 +42,7 @@ describe('polled bodies', () => {
     for (const length of [0, 1, 15]) {
       const body = encodePolledBody(0, 0, []).subarray(0, length);
       expect(drain('iggy_polled', body).ending).toBe('prefix at 0');
-      expect(drain('iggy_polled', body, { windowBytes: 64 }).ending).toBe('prefix at 0');
+      expect(drain('iggy_polled', body, { readBufferBytes: 64 }).ending).toBe('prefix at 0');
     }
     expect(drain('iggy_polled', encodePolledBody(0, 0, [])).ending).toBe('end');
   });

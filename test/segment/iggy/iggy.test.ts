@@ -46,7 +46,7 @@ describe('iggy frames', () => {
 
   it('is whole when it is empty', () => {
     expect(drain('iggy', new Uint8Array(0))).toMatchObject({ offsets: [], ending: 'end' });
-    expect(drain('iggy', new Uint8Array(0), { windowBytes: 64 })).toMatchObject({ offsets: [], ending: 'end' });
+    expect(drain('iggy', new Uint8Array(0), { readBufferBytes: 64 })).toMatchObject({ offsets: [], ending: 'end' });
   });
 
   it('calls a cut frame torn in a last unsealed segment and damage anywhere else', () => {

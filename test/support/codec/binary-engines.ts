@@ -1,6 +1,6 @@
 /**
- * Lists the engines for CBOR and Avro, so that one test can run on both. The kernel's walker gets each payload at the same
- * position in its window, so that its slots also fit the test's bytes. The bytes after the payload vary.
+ * Lists the engines for CBOR and Avro, so that one test can run on both. The kernel's walker gets each payload at the
+ * same position in its read buffer, so that its slots also fit the test's bytes. The bytes after the payload vary.
  */
 import { Adapter } from '../../../src/codec/adapter.js';
 import { avroDecoder } from '../../../src/codec/avro/decode.js';
@@ -41,19 +41,19 @@ class StagedWalker implements SchemaWalker {
   }
 
   unescape(_bytes: Uint8Array, start: number, end: number): number {
-    return this.walker.unescape(kernel.window, start, end);
+    return this.walker.unescape(kernel.readBuffer, start, end);
   }
 
   writeTape(tape: ValueTape, _bytes: Uint8Array, slot: number): void {
-    this.walker.writeTape(tape, kernel.window, slot);
+    this.walker.writeTape(tape, kernel.readBuffer, slot);
   }
 
   walk(bytes: Uint8Array, start: number, end: number): Reason {
-    const { window } = kernel;
+    const { readBuffer } = kernel;
     // Byte by byte, since a test counts what is made on the heap.
-    for (let at = start; at < end; at++) window[at] = bytes[at]!;
-    window.fill(FILLERS[turn++ % FILLERS.length]!, end, end + REACH_BYTES);
-    return this.walker.walk(window, start, end);
+    for (let at = start; at < end; at++) readBuffer[at] = bytes[at]!;
+    readBuffer.fill(FILLERS[turn++ % FILLERS.length]!, end, end + REACH_BYTES);
+    return this.walker.walk(readBuffer, start, end);
   }
 }
 

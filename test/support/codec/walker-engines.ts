@@ -10,7 +10,7 @@ const { frames } = kernel;
 
 export const KERNEL_ENGINE: WalkerEngine = {
   name: 'kernel',
-  stage: kernel.window,
+  stage: kernel.readBuffer,
   tape: kernel.tape,
   makeWalker: (paths, limits) => programInputs(cachedRegexEngine, limits, kernel).makeWalker('json', paths, limits),
   programInputs: (limits) => programInputs(cachedRegexEngine, limits, kernel),

@@ -12,7 +12,7 @@ import type { LogChunk } from '../../../src/source/remote/log-chunk.js';
 import { LogReading } from '../../../src/source/remote/log-reading.js';
 import type { RemotePartition } from '../../../src/source/remote/remote-log.js';
 import { headOf } from '../../../src/source/segment-head.js';
-import { Window } from '../../../src/source/window.js';
+import { ReadBuffer } from '../../../src/source/read-buffer.js';
 import { FIRST_BATCHES } from './fleet-records.js';
 import { IggyStandIn, type StandInOptions } from './stand-in.js';
 import type { IggyVersion } from './stored-partition.js';
@@ -42,7 +42,10 @@ export async function standInWith(options: StandInOptions, payloads: readonly st
   return iggy;
 }
 
-/** Starts a stand-in with `FIRST_BATCHES`. They get the ids and times that a real server's `answers` to `QUESTIONS` have. */
+/**
+ * Starts a stand-in with `FIRST_BATCHES`. They get the ids and times that a real server's `answers` to `QUESTIONS`
+ * have.
+ */
 export async function standInLikeRecorded(version: IggyVersion, answers: readonly unknown[]): Promise<IggyStandIn> {
   const assigned = (answers[0] as { id: string; timestamp: number; origin_timestamp: number }[]).values();
   const iggy = await standInWith({ version });
@@ -71,7 +74,7 @@ export function recordsOf(bytes: Uint8Array): { frame: string; payload: string }
   if (bytes.length === 0) return [];
   const source = inlineSource(bytes);
   const options = { partitionId: 0, baseOffset: 0, sealed: true, verifyChecksums: true };
-  const cursor = new FrameCursor(new Window(4096));
+  const cursor = new FrameCursor(new ReadBuffer(4096));
   const reader = createReader('iggy_polled', options, () => headOf(source));
   cursor.open(source, reader, { lastOffset: Infinity, mayBeTorn: false }, startMark());
   const text = (start: number, end: number): string =>

@@ -19,8 +19,8 @@ export function seekProbes(probes: readonly Probe[], encoding: Encoding, sample:
 
 /** The payload stands between two copies of `around`. */
 export function isRuledOut(payload: Uint8Array, around: Uint8Array = NONE): boolean {
-  const { window, frames, exports } = kernel;
-  window.set(Buffer.concat([around, payload, around]));
+  const { readBuffer, frames, exports } = kernel;
+  readBuffer.set(Buffer.concat([around, payload, around]));
   // One of two rows may be let through as a sample.
   frames.payloadStarts.fill(around.length, 0, 2);
   frames.payloadEnds.fill(around.length + payload.length, 0, 2);

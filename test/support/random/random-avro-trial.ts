@@ -32,7 +32,9 @@ export function randomAvroPaths(random: Seeded): Path[] {
 
 const HEX_MAX = 2000;
 
-/** Where payloads stand in the window, so that words meet in each of their bytes; with room for what stands around. */
+/**
+ * Where payloads stand in the read buffer, so that words meet in each of their bytes; with room for what stands around.
+ */
 const PLACES = 23;
 const placeIn = (turn: number) => 192 + (turn % PLACES);
 
@@ -55,8 +57,8 @@ export class AvroTrial {
   }
 
   /**
-   * Decodes `start`…`end`, and walks it with both walkers: where it stands, and in the kernel's window between bytes that
-   * mean something. Throws an `Error` where they differ.
+   * Decodes `start`…`end`, and walks it with both walkers: where it stands, and in the kernel's read buffer between
+   * bytes that mean something. Throws an `Error` where they differ.
    */
   check(bytes: Uint8Array, start = 0, end = bytes.length, schema = 0): Reason {
     this.tape.beginFor(this, this.turn);
@@ -67,8 +69,8 @@ export class AvroTrial {
       const place = placeIn(this.turn);
       const before = SURROUNDINGS[this.turn % SURROUNDINGS.length]!;
       const after = SURROUNDINGS[(this.turn * 7) % SURROUNDINGS.length]!;
-      placeAmid(kernel.window, payload, place, before, after);
-      this.compare(this.overKernel, kernel.window, place, place + payload.length, schema, decoded);
+      placeAmid(kernel.readBuffer, payload, place, before, after);
+      this.compare(this.overKernel, kernel.readBuffer, place, place + payload.length, schema, decoded);
       this.turn++;
       return decoded.ok ? NO_REASON : decoded.reason;
     } catch (thrown) {
@@ -117,7 +119,9 @@ const LIMITS: readonly DecoderLimits[] = [
   { maxPayloadBytes: 400, maxDepth: 0 },
 ];
 
-/** Some data each, in part damaged, of as many random schemas, read for random paths. Returns how often each reason was. */
+/**
+ * Some data each, in part damaged, of as many random schemas, read for random paths. Returns how often each reason was.
+ */
 export function runAvroTrials(random: Seeded, schemas: number): Map<Reason, number> {
   const seen = new Map<Reason, number>();
   for (let round = 0; round < schemas; round++) {

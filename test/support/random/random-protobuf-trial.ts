@@ -28,7 +28,9 @@ const AROUND_BYTES = 12;
 
 /** One instance for all, as a worker has: whoever comes next finds what the one before left. */
 const kernel = newKernel();
-/** Where payloads stand in the window, so that words meet in each of their bytes; with room for what stands around. */
+/**
+ * Where payloads stand in the read buffer, so that words meet in each of their bytes; with room for what stands around.
+ */
 const PLACES = 23;
 const placeIn = (turn: number) => 192 + (turn % PLACES);
 
@@ -62,8 +64,8 @@ export class ProtobufTrial {
     const place = placeIn(turn);
     const before = SURROUNDINGS[turn % SURROUNDINGS.length]!;
     const after = SURROUNDINGS[(turn * 7) % SURROUNDINGS.length]!;
-    placeAmid(kernel.window, payload, place, before, after);
-    this.compare(this.overKernel, kernel.window, place, payload, schema, decoded);
+    placeAmid(kernel.readBuffer, payload, place, before, after);
+    this.compare(this.overKernel, kernel.readBuffer, place, payload, schema, decoded);
     return decoded.ok ? NO_REASON : decoded.reason;
   }
 
@@ -119,15 +121,15 @@ function isValue(
   return isDeepStrictEqual(slotValue(walker, slots, slot, bytes), value);
 }
 
-/** The kernel's walker, for tests that have their payloads outside the window. */
+/** The kernel's walker, for tests that have their payloads outside the read buffer. */
 export class CopyingWalker extends ProtobufKernelWalker {
   constructor(paths: readonly Path[], limits: DecoderLimits, schemas: readonly ProtobufSchema[]) {
     super(kernel, paths, limits, schemas);
   }
 
   override walk(bytes: Uint8Array, start: number, end: number): Reason {
-    kernel.window.set(bytes);
-    return super.walk(kernel.window, start, end);
+    kernel.readBuffer.set(bytes);
+    return super.walk(kernel.readBuffer, start, end);
   }
 }
 

@@ -77,6 +77,7 @@ export function slice(examined: number, more: Partial<SliceReply> = {}): Answer 
         bytesExamined: 100,
         bytesReturned: 100,
         skippedByIndex: 0,
+        skippedByPrefilter: 0,
         faults: {},
         leftOut: {},
         stagesMs: { read: 0, decode: 0, evaluate: 0, encode: 0 },

@@ -1,6 +1,6 @@
 /**
  * A minimal stand-in for the cursor: reads a segment through a batch reader. It supplies only as many bytes as the
- * reader asks for, and unpacks the records into a small window.
+ * reader asks for, and unpacks the records into a small read buffer.
  */
 import type { Kernel } from '../../../src/core/kernel.js';
 import { Batch, type BatchReader } from '../../../src/segment/batch.js';
@@ -42,9 +42,9 @@ export interface DrainedBatches {
 export interface BatchDrainOptions {
   readonly fromOffset?: number;
   readonly lastOffset?: number;
-  /** First size of the window that frames are written to. */
-  readonly windowBytes?: number;
-  /** Holds batches and window where they fit, as a worker's does; the reader has to know it too. */
+  /** First size of the read buffer that frames are written to. */
+  readonly readBufferBytes?: number;
+  /** Holds batches and read buffer where they fit, as a worker's does; the reader has to know it too. */
   readonly kernel?: Kernel | undefined;
 }
 
@@ -52,12 +52,12 @@ export interface BatchDrainOptions {
 export function drainBatches(
   reader: BatchReader,
   bytes: Uint8Array,
-  { fromOffset = 0, lastOffset = Number.POSITIVE_INFINITY, windowBytes = 2048, kernel }: BatchDrainOptions = {},
+  { fromOffset = 0, lastOffset = Number.POSITIVE_INFINITY, readBufferBytes = 2048, kernel }: BatchDrainOptions = {},
 ): DrainedBatches {
   const drained: DrainedBatches = { records: [], batches: [], ending: '' };
   const batch = new Batch();
-  let window = kernel?.window ?? new Uint8Array(windowBytes);
-  let capacity = windowBytes;
+  let readBuffer = kernel?.readBuffer ?? new Uint8Array(readBufferBytes);
+  let capacity = readBufferBytes;
   let needed = 1;
   for (let at = 0; ;) {
     const left = bytes.length - at;
@@ -84,17 +84,17 @@ export function drainBatches(
       const fault = reader.unpack(piece, batch, fromOffset);
       if (fault !== '') return { ...drained, ending: `${fault} at ${at}` };
       for (;;) {
-        const end = reader.write(window, 0, capacity);
+        const end = reader.write(readBuffer, 0, capacity);
         for (let frame = 0; frame < end;) {
-          const record = plainRecordAt(window, frame);
+          const record = plainRecordAt(readBuffer, frame);
           if (record.offset <= lastOffset) drained.records.push(record);
-          frame += plainFrameLength(window, frame);
+          frame += plainFrameLength(readBuffer, frame);
         }
         if (end > 0) continue;
         if (reader.needed === 0) break;
         if (reader.needed <= capacity) throw new Error(`a frame of ${reader.needed} bytes was not written`);
         capacity = reader.needed;
-        if (capacity > window.length) window = new Uint8Array(capacity);
+        if (capacity > readBuffer.length) readBuffer = new Uint8Array(capacity);
       }
       if (reader.fault !== '') return { ...drained, ending: `${reader.fault} at ${at}` };
     }

@@ -1,7 +1,8 @@
 /**
- * Puts header blocks into the kernel's window as one batch, and compares what the kernel and the plain decoder read.
+ * Puts header blocks into the kernel's read buffer as one batch, and compares what the kernel and the plain decoder
+ * read.
  */
-import { WINDOW_BYTES } from '../../../src/core/limits/limits.js';
+import { READ_BUFFER_BYTES } from '../../../src/core/limits/limits.js';
 import type { Kernel } from '../../../src/core/kernel.js';
 import { encodeIggySegment } from './iggy-frames.js';
 import { KernelHeaders, headerReader } from '../../../src/segment/kernel-headers.js';
@@ -25,8 +26,8 @@ export function compareBatch(
   const { frames } = kernel;
   const payload = new Uint8Array(7).fill(2);
   const bytes = encodeIggySegment(blocks.map((headers, offset) => ({ offset, payload, headers })));
-  kernel.window.fill(random.pick([0, 1, 2, 0xff]), 0, WINDOW_BYTES);
-  kernel.window.set(bytes, 5);
+  kernel.readBuffer.fill(random.pick([0, 1, 2, 0xff]), 0, READ_BUFFER_BYTES);
+  kernel.readBuffer.set(bytes, 5);
   const count = kernel.exports.readFrames(5, 5 + bytes.length, frames.rows, 0);
   if (count !== blocks.length) throw new Error(`${count} frames were read of ${blocks.length}`);
   frames.begin(count);
@@ -38,15 +39,15 @@ export function compareBatch(
  * where they are asked for in the same way.
  */
 export function compareRows(kernel: Kernel, reader: KernelHeaders, step: () => number = () => 1): number {
-  const { frames, window } = kernel;
+  const { frames, readBuffer } = kernel;
   let good = 0;
   for (let row = 0; row < frames.count; row += step()) {
     frames.row = row;
-    if (compareWholeAt(reader, window, frames.payloadEnds[row]!, frames.frameEnds[row]!)) good += 1;
+    if (compareWholeAt(reader, readBuffer, frames.payloadEnds[row]!, frames.frameEnds[row]!)) good += 1;
   }
   for (let row = 0; row < frames.count; row += step()) {
     frames.row = row;
-    compareContentTypeAt(reader, window, frames.payloadEnds[row]!, frames.frameEnds[row]!);
+    compareContentTypeAt(reader, readBuffer, frames.payloadEnds[row]!, frames.frameEnds[row]!);
   }
   return good;
 }

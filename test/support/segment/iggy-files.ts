@@ -10,7 +10,7 @@ import { FrameCursor } from '../../../src/source/frame-cursor.js';
 import { inlineSource } from '../../../src/source/inline.js';
 import { headOf } from '../../../src/source/segment-head.js';
 import type { SegmentSource } from '../../../src/source/segment-source.js';
-import { Window } from '../../../src/source/window.js';
+import { ReadBuffer } from '../../../src/source/read-buffer.js';
 import { latin1 } from './iggy-drain.js';
 
 export interface IggyFile {
@@ -39,7 +39,7 @@ export interface ReadOptions {
 
 export function readIggyFiles(files: readonly IggyFile[], options: ReadOptions = {}): VisibleRecords {
   const { kernel, isLastSealed = false, open = inlineSource } = options;
-  const cursor = new FrameCursor(new Window(undefined, kernel));
+  const cursor = new FrameCursor(new ReadBuffer(undefined, kernel));
   const offsets: number[] = [];
   const records: string[] = [];
   let mark: CursorMark = startMark();

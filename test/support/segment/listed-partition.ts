@@ -4,10 +4,10 @@ import type { ListTask } from '../../../src/scan/task.js';
 import { FrameCursor } from '../../../src/source/frame-cursor.js';
 import type { ListedPartition } from '../../../src/source/files/listed-partition.js';
 import type { Stores } from '../../../src/source/files/store.js';
-import { Window } from '../../../src/source/window.js';
+import { ReadBuffer } from '../../../src/source/read-buffer.js';
 import { KEYS } from '../scan/scan-harness.js';
 
-const cursor = new FrameCursor(new Window());
+const cursor = new FrameCursor(new ReadBuffer());
 
 export interface ListOptions extends Partial<Pick<ListTask, 'starts' | 'stored' | 'isolation' | 'seen'>> {
   /** Default `data`. */

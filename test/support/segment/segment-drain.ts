@@ -10,7 +10,7 @@ import { CURSOR_DAMAGED, CURSOR_FRAME, CURSOR_SKIPPED, CURSOR_TORN } from '../..
 import { FrameCursor } from '../../../src/source/frame-cursor.js';
 import { inlineSource } from '../../../src/source/inline.js';
 import type { SegmentSource } from '../../../src/source/segment-source.js';
-import { Window } from '../../../src/source/window.js';
+import { ReadBuffer } from '../../../src/source/read-buffer.js';
 
 /** Bytes as a source that is read in pieces, like a file; `available` below the length plays a file that shrank. */
 export function piecewiseSource(bytes: Uint8Array, available = bytes.length): SegmentSource & { reads: number[] } {
@@ -22,7 +22,8 @@ export function piecewiseSource(bytes: Uint8Array, available = bytes.length): Se
     reads,
     read(position, into, at, length) {
       const part = bytes.subarray(position, Math.min(position + length, available));
-      if (at + length > into.length) throw new Error(`read of ${length} at ${at} leaves a window of ${into.length}`);
+      if (at + length > into.length)
+        throw new Error(`read of ${length} at ${at} leaves a read buffer of ${into.length}`);
       into.set(part, at);
       reads.push(length);
       return part.length;
@@ -46,9 +47,9 @@ export interface DrainOptions extends Partial<ReaderOptions> {
   readonly lastOffset?: number;
   /** Default: the opposite of `sealed`. */
   readonly mayBeTorn?: boolean;
-  /** Read through a window of this size instead of in place. */
-  readonly windowBytes?: number;
-  /** Read through this kernel's window, frames a batch at a time. */
+  /** Read through a read buffer of this size instead of in place. */
+  readonly readBufferBytes?: number;
+  /** Read through this kernel's read buffer, frames a batch at a time. */
   readonly kernel?: Kernel;
   readonly source?: SegmentSource;
   readonly mark?: CursorMark;
@@ -63,9 +64,10 @@ export function drain(format: SegmentFormatName, bytes: Uint8Array, options: Dra
     sealed,
     verifyChecksums: options.verifyChecksums ?? false,
   };
-  const source = options.source ?? (options.windowBytes === undefined ? inlineSource(bytes) : piecewiseSource(bytes));
+  const source =
+    options.source ?? (options.readBufferBytes === undefined ? inlineSource(bytes) : piecewiseSource(bytes));
   const reader = createReader(format, readerOptions, NO_HEAD);
-  const cursor = new FrameCursor(new Window(options.windowBytes ?? 4096, options.kernel));
+  const cursor = new FrameCursor(new ReadBuffer(options.readBufferBytes ?? 4096, options.kernel));
   const visibility = {
     lastOffset: options.lastOffset ?? Number.POSITIVE_INFINITY,
     mayBeTorn: options.mayBeTorn ?? !sealed,

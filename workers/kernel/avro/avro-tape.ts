@@ -2,8 +2,8 @@
  * Writes an Avro record, array, map or byte string to the tape, one cell per value (docs/contract/codecs.md §2). It
  * follows the image's type table, which `src/codec/avro/type-table.ts` describes.
  *
- * Invariants: the walk has validated the bytes with the same image, so lengths, counts and indexes are trusted. There is
- * one cell for each value of the walk's budget, and one for each byte of a `bytes` or `fixed`.
+ * Invariants: the walk has validated the bytes with the same image, so lengths, counts and indexes are trusted. There
+ * is one cell for each value of the walk's budget, and one for each byte of a `bytes` or `fixed`.
  */
 import {
   ARRAY,
@@ -32,7 +32,7 @@ import {
 import { long, readLong } from './avro-scalars';
 import { skipValue } from './avro-skip';
 import { putConstant, putDouble, putLong, putPromoted, putSymbol, RAW_BYTES } from './avro-values';
-import { WINDOW_AT } from '../layout';
+import { READ_BUFFER_AT } from '../layout';
 import {
   putKind,
   putMeaning,
@@ -54,8 +54,8 @@ const LEVEL_BYTES: usize = 12;
 /** An entry like those of the type table, for a slot with RAW_BYTES. */
 const RAW_TYPE: usize = memory.data<i32>([FIXED, 0]);
 
-// Where `writeCells` goes on: the next byte, the level above the innermost open container, and the outermost value's type
-// until it has been opened.
+// Where `writeCells` goes on: the next byte, the level above the innermost open container, and the outermost value's
+// type until it has been opened.
 let p: usize = 0;
 let top: usize = 0;
 let rootType: usize = 0;
@@ -70,13 +70,15 @@ export function writeAvroTape(start: usize, end: usize, type: i32, first: i32): 
 
 /** Chooses a value for `writeAvroTapePart`, by the range and the low word of its slot. */
 export function beginAvroValue(start: usize, end: usize, type: i32): void {
-  p = WINDOW_AT + start;
+  p = READ_BUFFER_AT + start;
   top = LEVELS;
   rootType = type == RAW_BYTES ? RAW_TYPE : typeAt(type);
   store<u32>(RAW_TYPE, <u32>(end - start), 4);
 }
 
-/** Writes the value's next part, for cell `base` of the host's tape. Returns its number of cells, or 0 after the last. */
+/**
+ * Writes the value's next part, for cell `base` of the host's tape. Returns its number of cells, or 0 after the last.
+ */
 export function writeAvroTapePart(base: i32): i32 {
   return writeCells(0, openPart(base));
 }
@@ -139,7 +141,7 @@ function enterChild(cell: i32, level: usize): usize {
   }
   if (code == MAP) {
     const start = readText();
-    putMemberKey(cell, SLOT_STRING, start, p - WINDOW_AT);
+    putMemberKey(cell, SLOT_STRING, start, p - READ_BUFFER_AT);
   } else if (code != ARRAY) {
     return code == TUPLE ? typeAt(load<i32>(parent + ((<usize>(load<i32>(parent, 4) - left)) << 2), 8)) : 0;
   }
@@ -180,7 +182,7 @@ function writeTapeValue(cell: i32, declared: usize): void {
     case STRING: {
       const start = readText();
       putKind(cell, SLOT_STRING);
-      putRange(cell, start, p - WINDOW_AT);
+      putRange(cell, start, p - READ_BUFFER_AT);
       return;
     }
     case ENUM:
@@ -207,11 +209,11 @@ function writeTapeValue(cell: i32, declared: usize): void {
   }
 }
 
-/** Steps over a string, and returns the position of its contents in the window. */
+/** Steps over a string, and returns the position of its contents in the read buffer. */
 function readText(): usize {
   const length = <usize>readInt();
   p += length;
-  return p - length - WINDOW_AT;
+  return p - length - READ_BUFFER_AT;
 }
 
 /** Reads a length, count or index. Most are one byte and not negative. */

@@ -4,7 +4,7 @@
  */
 import { BOOLEAN, FLOAT, LONG, nameAt, STRING } from './avro-image';
 import { long, readLong } from './avro-scalars';
-import { WINDOW_AT } from '../layout';
+import { READ_BUFFER_AT } from '../layout';
 import {
   putEnd,
   putKind,
@@ -33,7 +33,7 @@ export function textStart(from: usize, past: usize): usize {
 
 export function putText(slot: i32, from: usize, past: usize): void {
   putKind(slot, SLOT_STRING);
-  putRange(slot, textStart(from, past) - WINDOW_AT, past - WINDOW_AT);
+  putRange(slot, textStart(from, past) - READ_BUFFER_AT, past - READ_BUFFER_AT);
 }
 
 /** Stores the integer that `readLong` has read. */
@@ -80,11 +80,11 @@ export function putSymbol(slot: i32, symbol: i32): void {
 /** Fills the slot of an array or object, except for its end. */
 export function openSlot(slot: i32, kind: u8, start: usize, type: i32): void {
   putKind(slot, kind);
-  putRange(slot, start - WINDOW_AT, start - WINDOW_AT);
+  putRange(slot, start - READ_BUFFER_AT, start - READ_BUFFER_AT);
   putWords(slot, <u64>type);
 }
 
 export function putSpan(slot: i32, start: usize, end: usize): void {
   openSlot(slot, SLOT_ARRAY, start, RAW_BYTES);
-  putEnd(slot, end - WINDOW_AT);
+  putEnd(slot, end - READ_BUFFER_AT);
 }

@@ -43,7 +43,7 @@ import {
   putText,
   textStart,
 } from './avro-values';
-import { AVRO_SLOTS_AT, WINDOW_AT } from '../layout';
+import { AVRO_SLOTS_AT, READ_BUFFER_AT } from '../layout';
 import {
   clearSlots,
   openRow,
@@ -78,14 +78,14 @@ const STACK_AT: usize = memory.data(STACK_LEVELS * 24, 16);
 let budget: i32 = 0;
 
 /**
- * Walks the payload at `start`…`end` of the window with one of the image's schemas. Returns a reason, or NO_REASON
+ * Walks the payload at `start`…`end` of the read buffer with one of the image's schemas. Returns a reason, or NO_REASON
  * after filling the slots at AVRO_SLOTS_AT.
  */
 export function walkAvro(start: i32, end: i32, schema: i32): i32 {
   budget = budgetFor(end - start);
   if (end - start > budget) return TOO_LARGE;
   openRow(AVRO_SLOTS_AT, 1, slotCount(), 0);
-  return run(entryOf(schema), WINDOW_AT + <usize>start, WINDOW_AT + <usize>end);
+  return run(entryOf(schema), READ_BUFFER_AT + <usize>start, READ_BUFFER_AT + <usize>end);
 }
 
 function run(entry: usize, start: usize, end: usize): i32 {
@@ -222,7 +222,7 @@ function run(entry: usize, start: usize, end: usize): i32 {
           p = itemsAt;
           left = blockItems;
           if (left == 0) {
-            if (load<i32>(header, HEADER_SLOT) != NONE) putEnd(load<i32>(header, HEADER_SLOT), p - WINDOW_AT);
+            if (load<i32>(header, HEADER_SLOT) != NONE) putEnd(load<i32>(header, HEADER_SLOT), p - READ_BUFFER_AT);
             top = loop;
             pc = codeAt(load<u32>(header, HEADER_AFTER));
             continue;
@@ -291,7 +291,7 @@ function run(entry: usize, start: usize, end: usize): i32 {
           p = skipScalars(load<i32>(pc, 16), p, end, items);
           if (p == 0 || (ends != 0 && ends != p)) return MALFORMED;
         }
-        if (slot != NONE) putEnd(slot, p - WINDOW_AT);
+        if (slot != NONE) putEnd(slot, p - READ_BUFFER_AT);
         pc += 20;
         continue;
       }
@@ -368,7 +368,7 @@ function run(entry: usize, start: usize, end: usize): i32 {
         pc += 16;
         continue;
       case 28: // OBJECT_END
-        putEnd(load<i32>(pc, 8), p - WINDOW_AT);
+        putEnd(load<i32>(pc, 8), p - READ_BUFFER_AT);
         pc += 12;
         continue;
       case 30: // CONSTANT

@@ -4,7 +4,7 @@
  */
 import { argumentAt, BREAK, BYTES, contentAt, INDEFINITE, pastOdd, TEXT } from './cbor-heads';
 import { pastHead, spellInteger } from './cbor-tags';
-import { JSON_TEXT_AT, WINDOW_AT } from '../layout';
+import { JSON_TEXT_AT, READ_BUFFER_AT } from '../layout';
 
 /** Returns the end of the chunked string at `start`, or 0 if it is malformed. Each chunk of a text must be UTF-8. */
 export function pastChunks(start: usize, end: usize): usize {
@@ -28,9 +28,9 @@ export function pastOddKey(p: usize, end: usize): usize {
   return head == TEXT + INDEFINITE ? pastChunks(p, end) : 0;
 }
 
-/** Writes the valid chunked string or integer at `start` of the window to JSON_TEXT. Returns its length. */
+/** Writes the valid chunked string or integer at `start` of the read buffer to JSON_TEXT. Returns its length. */
 export function unescapeCbor(start: usize): u32 {
-  let p = WINDOW_AT + start;
+  let p = READ_BUFFER_AT + start;
   if (<u32>load<u8>(p) < BYTES) return <u32>(spellInteger(p, JSON_TEXT_AT) - JSON_TEXT_AT);
   let to = JSON_TEXT_AT;
   p++;

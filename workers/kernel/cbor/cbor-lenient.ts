@@ -42,7 +42,7 @@ import {
   slotOf,
 } from './cbor-tree';
 import { putBytes, putItem } from './cbor-values';
-import { CBOR_SLOTS_AT, JSON_TEXT_AT, WINDOW_AT } from '../layout';
+import { CBOR_SLOTS_AT, JSON_TEXT_AT, READ_BUFFER_AT } from '../layout';
 import { openRow, putKind, putRange, SLOT_ARRAY, SLOT_OBJECT, SLOT_STRING_ESCAPED } from '../slots';
 import { isText } from '../texts';
 
@@ -63,8 +63,8 @@ export function walkLenientCbor(start: i32, end: i32): i32 {
   if (<usize>(end - start) > payloadBytesMax()) return TOO_LARGE;
   openRow(CBOR_SLOTS_AT, 1, slotCount(), 0);
   failure = MALFORMED;
-  const past = WINDOW_AT + <usize>end;
-  return readItem(WINDOW_AT + <usize>start, past, ROOT, <i32>depthMax()) == past ? NO_REASON : failure;
+  const past = READ_BUFFER_AT + <usize>end;
+  return readItem(READ_BUFFER_AT + <usize>start, past, ROOT, <i32>depthMax()) == past ? NO_REASON : failure;
 }
 
 /** `room` is the number of levels that may still open. */
@@ -101,7 +101,7 @@ function readString(p: usize, end: usize, node: usize): usize {
   if (!isChunked) putItem(node, p, past);
   else {
     putSpan(node, head < TEXT ? SLOT_ARRAY : SLOT_STRING_ESCAPED, p, past);
-    if (head < TEXT && firstIndexOf(node) != NO_NODE) putBytes(node, JSON_TEXT_AT, unescapeCbor(p - WINDOW_AT));
+    if (head < TEXT && firstIndexOf(node) != NO_NODE) putBytes(node, JSON_TEXT_AT, unescapeCbor(p - READ_BUFFER_AT));
   }
   return past;
 }
@@ -171,7 +171,7 @@ function readMembers(first: usize, end: usize, count: i32, node: usize, room: i3
 /** Returns the child of `node` for the valid key at `key`…`past`, or NO_NODE. */
 function childAt(node: usize, key: usize, past: usize): usize {
   const text = isPlainKey(key) ? contentAt(key) : JSON_TEXT_AT;
-  const length = isPlainKey(key) ? <u32>(past - text) : unescapeCbor(key - WINDOW_AT);
+  const length = isPlainKey(key) ? <u32>(past - text) : unescapeCbor(key - READ_BUFFER_AT);
   return childByKey(node, hashOfText(text, length), text, length);
 }
 
@@ -179,7 +179,7 @@ function putSpan(node: usize, kind: u8, from: usize, past: usize): void {
   const slot = slotOf(node);
   if (slot < 0) return;
   putKind(slot, kind);
-  putRange(slot, from - WINDOW_AT, past - WINDOW_AT);
+  putRange(slot, from - READ_BUFFER_AT, past - READ_BUFFER_AT);
 }
 
 function tooDeep(): usize {

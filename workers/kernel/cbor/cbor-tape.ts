@@ -19,7 +19,7 @@ import {
 } from './cbor-heads';
 import { isTag, pastTaggedNumber, pastTags, putOddNumber } from './cbor-tags';
 import { putValue } from './cbor-values';
-import { WINDOW_AT, WINDOW_BYTES } from '../layout';
+import { READ_BUFFER_AT, READ_BUFFER_BYTES } from '../layout';
 import {
   putKind,
   putNumber,
@@ -40,14 +40,17 @@ const LEVELS: usize = memory.data(129 * 12, 4);
 const LEVEL_BYTES: usize = 12;
 
 /** Validated items end before this. */
-const END: usize = WINDOW_AT + WINDOW_BYTES;
+const END: usize = READ_BUFFER_AT + READ_BUFFER_BYTES;
 
 // Where `writeCells` goes on.
 let nextAt: usize = 0;
 let nextLevel: usize = 0;
 let isValueLenient = false;
 
-/** Writes the value at `start` of the window to the tape, from cell `first`. Returns the next free cell, or 0 if none. */
+/**
+ * Writes the value at `start` of the read buffer to the tape, from cell `first`. Returns the next free cell, or 0 if
+ * none.
+ */
 export function writeCborTape(start: usize, first: i32, isLenient: bool): i32 {
   beginCborValue(start, isLenient);
   const cells = openTape();
@@ -55,15 +58,17 @@ export function writeCborTape(start: usize, first: i32, isLenient: bool): i32 {
   return next < cells ? next : 0;
 }
 
-/** Chooses the value at `start` of the window for `writeCborTapePart`. */
+/** Chooses the value at `start` of the read buffer for `writeCborTapePart`. */
 export function beginCborValue(start: usize, isLenient: bool): void {
   isValueLenient = isLenient;
-  nextAt = WINDOW_AT + start;
+  nextAt = READ_BUFFER_AT + start;
   nextLevel = LEVELS;
   store<i32>(LEVELS, 1);
 }
 
-/** Writes the value's next part, for cell `base` of the host's tape. Returns its number of cells, or 0 after the last. */
+/**
+ * Writes the value's next part, for cell `base` of the host's tape. Returns its number of cells, or 0 after the last.
+ */
 export function writeCborTapePart(base: i32): i32 {
   return writeCells(0, openPart(base));
 }
@@ -86,11 +91,11 @@ function fill(first: i32, cells: i32, isLenient: bool): i32 {
     if (isLenient && parent == MAP && !isPlainKey(p)) {
       const key = p;
       p = pastOddKey(key, END);
-      putMemberKey(cell, SLOT_STRING_ESCAPED, key - WINDOW_AT, p - WINDOW_AT);
+      putMemberKey(cell, SLOT_STRING_ESCAPED, key - READ_BUFFER_AT, p - READ_BUFFER_AT);
     } else if (parent == MAP) {
       const key = contentAt(p);
       p = key + <usize>argumentAt(p);
-      putMemberKey(cell, SLOT_STRING, key - WINDOW_AT, p - WINDOW_AT);
+      putMemberKey(cell, SLOT_STRING, key - READ_BUFFER_AT, p - READ_BUFFER_AT);
     }
     if (isLenient && parent != BYTES && isTag(p)) p = pastTags(p, END);
     const from = p;
@@ -117,7 +122,7 @@ function fill(first: i32, cells: i32, isLenient: bool): i32 {
     } else if (isLenient && head == TEXT + INDEFINITE) {
       p = pastChunks(from, END);
       putKind(cell, SLOT_STRING_ESCAPED);
-      putRange(cell, from - WINDOW_AT, p - WINDOW_AT);
+      putRange(cell, from - READ_BUFFER_AT, p - READ_BUFFER_AT);
     } else if (isLenient && (major == TAG || (major != TEXT && isDoubtful(from, head)))) {
       p = major == TAG ? pastTaggedNumber(from, END) : contentAt(from);
       putOddNumber(cell, from);

@@ -4,7 +4,7 @@
  */
 import { argumentAt, ARRAY, BYTES, contentAt, MAP, NEGATIVE, SIMPLE, TEXT } from './cbor-heads';
 import { firstIndexOf, indexOf, NO_NODE, nextIndexOf, slotOf } from './cbor-tree';
-import { WINDOW_AT } from '../layout';
+import { READ_BUFFER_AT } from '../layout';
 import {
   putKind,
   putNumber,
@@ -51,10 +51,10 @@ export function putValue(slot: i32, head: u32, from: usize, past: usize): void {
   else if (head < BYTES) putInteger(slot, head >= NEGATIVE, argumentAt(from));
   else if (head >= TEXT && head < ARRAY) {
     putKind(slot, SLOT_STRING);
-    putRange(slot, contentAt(from) - WINDOW_AT, past - WINDOW_AT);
+    putRange(slot, contentAt(from) - READ_BUFFER_AT, past - READ_BUFFER_AT);
   } else {
     putKind(slot, head >= MAP ? SLOT_OBJECT : SLOT_ARRAY);
-    putRange(slot, from - WINDOW_AT, past - WINDOW_AT);
+    putRange(slot, from - READ_BUFFER_AT, past - READ_BUFFER_AT);
   }
 }
 

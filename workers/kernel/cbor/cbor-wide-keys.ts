@@ -2,19 +2,27 @@
  * Detects duplicate keys in wide CBOR maps, which have too many keys for the tables of `cbor-keys.ts`.
  *
  * The walk only pushes their keys' addresses on a stack, with a zero below each map's first key. When a map ends, its
- * keys are popped and checked in one hash table. Time and memory therefore follow the keys that were read, not the counts
- * that maps claim. The hash has a secret seed, so a payload can't make its keys collide.
+ * keys are popped and checked in one hash table. Time and memory therefore follow the keys that were read, not the
+ * counts that maps claim. The hash has a secret seed, so a payload can't make its keys collide.
  *
  * Invariant: the stack has at most one word for every two bytes of the payload, and one more for each level.
  */
 import { argumentAt, contentAt } from './cbor-heads';
 import { isKey } from './cbor-keys';
 import { SEED_AT } from './cbor-tree';
-import { CBOR_WIDE_CELLS_AT, CBOR_WIDE_CELLS_BYTES, CBOR_WIDE_KEYS_AT, WINDOW_AT, WINDOW_BYTES } from '../layout';
+import {
+  CBOR_WIDE_CELLS_AT,
+  CBOR_WIDE_CELLS_BYTES,
+  CBOR_WIDE_KEYS_AT,
+  READ_BUFFER_AT,
+  READ_BUFFER_BYTES,
+} from '../layout';
 import { sipHash } from '../siphash';
 
-/** The bits of a cell that hold a key's position in the window, which is never 0. The others come from its hash. */
-const POSITION: u32 = u32.MAX_VALUE >> clz<u32>(<u32>WINDOW_BYTES);
+/**
+ * The bits of a cell that hold a key's position in the read buffer, which is never 0. The others come from its hash.
+ */
+const POSITION: u32 = u32.MAX_VALUE >> clz<u32>(<u32>READ_BUFFER_BYTES);
 /** Keys are added 64 at a time. */
 const GROUP_BYTES: usize = 64 * 4;
 const HASHES: usize = memory.data(64 * 4, 4);
@@ -72,9 +80,9 @@ function addKey(key: usize, hash: u32, offsets: u32): bool {
   for (; load<u32>(CBOR_WIDE_CELLS_AT + cell) != 0; cell = (cell + 4) & offsets) {
     const other = load<u32>(CBOR_WIDE_CELLS_AT + cell);
     if (((other ^ hash) & ~POSITION) != 0) continue;
-    if (isKey(WINDOW_AT + (other & POSITION), contentAt(key), <u32>argumentAt(key))) return false;
+    if (isKey(READ_BUFFER_AT + (other & POSITION), contentAt(key), <u32>argumentAt(key))) return false;
   }
-  store<u32>(CBOR_WIDE_CELLS_AT + cell, (hash & ~POSITION) | (<u32>(key - WINDOW_AT)));
+  store<u32>(CBOR_WIDE_CELLS_AT + cell, (hash & ~POSITION) | (<u32>(key - READ_BUFFER_AT)));
   return true;
 }
 

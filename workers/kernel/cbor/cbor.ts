@@ -39,7 +39,7 @@ import {
 } from './cbor-tree';
 import { putItem } from './cbor-values';
 import { beginWideMaps, closeWideMap, closeWideMaps, openWideMap, pushWideKey } from './cbor-wide-keys';
-import { CBOR_CELLS_AT, CBOR_SLOTS_AT, WINDOW_AT } from '../layout';
+import { CBOR_CELLS_AT, CBOR_SLOTS_AT, READ_BUFFER_AT } from '../layout';
 import { openRow, putEnd, putKind, putRange, SLOT_ARRAY, SLOT_OBJECT } from '../slots';
 import { isText } from '../texts';
 
@@ -61,13 +61,13 @@ const LEVEL_BYTES_BITS: usize = 5;
 const IN_ARRAY: usize = 0;
 const IN_WIDE_MAP: usize = 1;
 
-/** Walks the payload at `start`…`end` of the window. Returns a reason, or NO_REASON after filling the slots. */
+/** Walks the payload at `start`…`end` of the read buffer. Returns a reason, or NO_REASON after filling the slots. */
 export function walkCbor(start: i32, end: i32): i32 {
   if (<usize>(end - start) > payloadBytesMax()) return TOO_LARGE;
   openRow(CBOR_SLOTS_AT, 1, slotCount(), 0);
   beginMaps();
   beginWideMaps();
-  const reason = walk(WINDOW_AT + <usize>start, WINDOW_AT + <usize>end);
+  const reason = walk(READ_BUFFER_AT + <usize>start, READ_BUFFER_AT + <usize>end);
   // A wide map that is still open may have had a duplicate key, which comes first.
   return reason == TOO_DEEP && !closeWideMaps() ? MALFORMED : reason;
 }
@@ -101,7 +101,7 @@ function walk(start: usize, end: usize): i32 {
       wantedLeft = load<i32>(level, 20);
       marks = node == NO_NODE ? 0 : keyMarksOf(node);
       const slot = load<i32>(level, 24);
-      if (slot != NO_SLOT) putEnd(slot, p - WINDOW_AT);
+      if (slot != NO_SLOT) putEnd(slot, p - READ_BUFFER_AT);
       continue;
     }
     if (p >= end) return MALFORMED;
@@ -206,7 +206,7 @@ function openSlot(node: usize, head: u32, from: usize): i32 {
   const slot = slotOf(node);
   if (slot < 0) return NO_SLOT;
   putKind(slot, head < MAP ? SLOT_ARRAY : SLOT_OBJECT);
-  putRange(slot, from - WINDOW_AT, from - WINDOW_AT);
+  putRange(slot, from - READ_BUFFER_AT, from - READ_BUFFER_AT);
   return slot;
 }
 

@@ -1,5 +1,6 @@
 /**
- * Writes a JSON object or array to the tape, one cell per value in document order (see `src/core/record/value-tape.ts`).
+ * Writes a JSON object or array to the tape, one cell per value in document order (see
+ * `src/core/record/value-tape.ts`).
  *
  * The walk has already validated the bytes, so this only finds where values start and end. It goes token by token and
  * reads strings 16 bytes at a time. That is twice as fast as building bitmaps first, because each token tells what can
@@ -9,7 +10,7 @@
  * are read and ignored. The walk has limited nesting to at most 127 levels.
  */
 import { NUMBER_START_MAX, putJsonNumber } from './json-numbers';
-import { PART_ENDS_AT, PART_AT, PART_CELLS, TAPE_AT, TAPE_CELLS, WINDOW_AT } from '../layout';
+import { PART_ENDS_AT, PART_AT, PART_CELLS, TAPE_AT, TAPE_CELLS, READ_BUFFER_AT } from '../layout';
 import {
   openCells,
   putKind,
@@ -37,8 +38,8 @@ let nextLevel: usize = 0;
 let nextInObject: bool = false;
 
 /**
- * Writes the container at `start` of the window to the tape, from cell `first`. Returns the next free cell, or 0 if the
- * tape is full; the cells from `first` on are then undefined.
+ * Writes the container at `start` of the read buffer to the tape, from cell `first`. Returns the next free cell, or 0
+ * if the tape is full; the cells from `first` on are then undefined.
  */
 export function writeJsonTape(start: usize, first: i32): i32 {
   beginJsonValue(start);
@@ -46,9 +47,9 @@ export function writeJsonTape(start: usize, first: i32): i32 {
   return nextAt == 0 ? count : 0;
 }
 
-/** Chooses the container at `start` of the window for `writeJsonTapePart`. */
+/** Chooses the container at `start` of the read buffer for `writeJsonTapePart`. */
 export function beginJsonValue(start: usize): void {
-  nextAt = WINDOW_AT + start;
+  nextAt = READ_BUFFER_AT + start;
   nextLevel = 0;
   nextInObject = false;
 }
@@ -79,8 +80,8 @@ function writeCells(table: usize, cells: usize, first: i32, base: i32): i32 {
   while (cell != <i32>cells) {
     if (inObject) {
       const close = closingQuote(at + 1);
-      putWord(keyStarts, cell, <i32>(at + 1 - WINDOW_AT));
-      putWord(keyEnds, cell, <i32>(close - WINDOW_AT));
+      putWord(keyStarts, cell, <i32>(at + 1 - READ_BUFFER_AT));
+      putWord(keyEnds, cell, <i32>(close - READ_BUFFER_AT));
       store<u8>(keyKinds + <usize>cell, SLOT_STRING + <u8>hasEscape);
       at = close + 1;
       // Usually there is no white space around the colon.
@@ -91,7 +92,7 @@ function writeCells(table: usize, cells: usize, first: i32, base: i32): i32 {
     if (byte == QUOTE) {
       const close = closingQuote(at + 1);
       putKind(cell, SLOT_STRING + <u8>hasEscape);
-      putRange(cell, at + 1 - WINDOW_AT, close - WINDOW_AT);
+      putRange(cell, at + 1 - READ_BUFFER_AT, close - READ_BUFFER_AT);
       at = close + 1;
     } else if (byte == OBJECT_OPEN || byte == ARRAY_OPEN) {
       store<i32>(OPEN + (level << 2), ((base + cell) << 1) | i32(inObject));

@@ -3,7 +3,7 @@
  * form too (docs/contract/codecs.md §2). For example, `"\u0061"` is the key `a`.
  */
 import { hexUnit } from './json-escapes';
-import { JSON_TEXT_AT, WINDOW_AT } from '../layout';
+import { JSON_TEXT_AT, READ_BUFFER_AT } from '../layout';
 
 /** The longest spelling of a wanted key: `PATH_BYTES_MAX` bytes, each written as `\u00xx`. */
 const WRITTEN_BYTES_MAX: usize = 256 * 6;
@@ -19,9 +19,9 @@ export function unescapeKey(start: usize, end: usize): isize {
   return unescapeInto(KEY_AT, start, end);
 }
 
-/** Unescapes the text at `start`…`end` of the window into `JSON_TEXT_AT`, and returns its length. */
+/** Unescapes the text at `start`…`end` of the read buffer into `JSON_TEXT_AT`, and returns its length. */
 export function unescapeJson(start: usize, end: usize): usize {
-  return unescapeInto(JSON_TEXT_AT, WINDOW_AT + start, WINDOW_AT + end);
+  return unescapeInto(JSON_TEXT_AT, READ_BUFFER_AT + start, READ_BUFFER_AT + end);
 }
 
 function unescapeInto(into: usize, start: usize, end: usize): usize {

@@ -22,7 +22,7 @@ import {
 } from './json-bitmaps';
 import { KEY_AT, unescapeKey } from './json-unescape';
 import { NUMBER_START_MAX, putJsonNumber } from './json-numbers';
-import { BITMAPS_AT, WINDOW_AT } from '../layout';
+import { BITMAPS_AT, READ_BUFFER_AT } from '../layout';
 import {
   belowEndOf,
   belowOf,
@@ -103,7 +103,7 @@ function take(index: i32, at: usize, depth: i32): usize {
     const end = at == origin ? rootEnd : closingBracket(at);
     if (slot != NONE) {
       putKind(slot, isObject ? SLOT_OBJECT : SLOT_ARRAY);
-      putRange(slot, at - WINDOW_AT, end + 1 - WINDOW_AT);
+      putRange(slot, at - READ_BUFFER_AT, end + 1 - READ_BUFFER_AT);
     }
     if (isWantedInside) {
       if (isObject) takeMembers(node, at, end, depth + 1);
@@ -115,7 +115,7 @@ function take(index: i32, at: usize, depth: i32): usize {
   if (byte == QUOTE) {
     const end = closingQuote(at + 1);
     putKind(slot, hasBackslash && holdsBackslash(at + 1, end) ? SLOT_STRING_ESCAPED : SLOT_STRING);
-    putRange(slot, at + 1 - WINDOW_AT, end - WINDOW_AT);
+    putRange(slot, at + 1 - READ_BUFFER_AT, end - READ_BUFFER_AT);
   } else if (byte <= NUMBER_START_MAX) putJsonNumber(slot, at);
   else if (byte == 0x74) putKind(slot, SLOT_TRUE);
   else if (byte == 0x66) putKind(slot, SLOT_FALSE);

@@ -2,7 +2,7 @@
  * The entry point of the JSON kernel (docs/contract/codecs.md §2). For each payload in a batch, it validates the
  * bytes (`json-bitmaps.ts`) and fills the slots (`json-values.ts`).
  */
-import { FRAME_ROWS, FRAMES_AT, WINDOW_AT } from '../layout';
+import { FRAME_ROWS, FRAMES_AT, READ_BUFFER_AT } from '../layout';
 import { isSpace, mapPayload } from './json-bitmaps';
 import { findValues, hasComma } from './json-values';
 import { allowsNonFinite, depthMax, openPathRow, payloadBytesMax, slotCount } from '../paths';
@@ -25,8 +25,8 @@ export const PAYLOAD_REASONS: usize = FRAMES_AT + <usize>FRAME_ROWS * 32;
 export function walkJson(first: i32, count: i32): void {
   for (let row = 0; row < count; row++) {
     const column = <usize>(first + row);
-    const start = WINDOW_AT + load<u32>(PAYLOAD_STARTS + (column << 2));
-    const end = WINDOW_AT + load<u32>(PAYLOAD_ENDS + (column << 2));
+    const start = READ_BUFFER_AT + load<u32>(PAYLOAD_STARTS + (column << 2));
+    const end = READ_BUFFER_AT + load<u32>(PAYLOAD_ENDS + (column << 2));
     store<u8>(PAYLOAD_REASONS + column, walkOne(start, end, <usize>row));
   }
 }

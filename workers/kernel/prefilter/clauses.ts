@@ -1,6 +1,6 @@
 /**
- * Searches bytes for the probes of one clause. `src/filter/engine/prefilter/probes.ts` says what a probe is, and has the obvious
- * search. This one may answer "yes" more often than that one, but never less often.
+ * Searches bytes for the probes of one clause. `src/filter/engine/prefilter/probes.ts` says what a probe is, and has
+ * the obvious search. This one may answer "yes" more often than that one, but never less often.
  *
  * One probe is found by two of its bytes, at 64 places at a time. Several are found by three bytes each (the Teddy
  * algorithm): tables indexed by the halves of a byte give the buckets of probes that may have it there.
@@ -158,7 +158,9 @@ function isDigit(at: usize): bool {
   return <u32>load<u8>(at) - 0x30 <= 9;
 }
 
-/** True if JSON has a `\u` escape for a character of a probe, or CBOR a text in chunks (7f, then the head of a text). */
+/**
+ * True if JSON has a `\u` escape for a character of a probe, or CBOR a text in chunks (7f, then the head of a text).
+ */
 export function mayHide(clause: usize, start: usize, end: usize): bool {
   if (load<u32>(clause, 4) == 0) return false;
   const isJson = load<u32>(clause, 4) == JSON_ESCAPE;

@@ -1,9 +1,10 @@
 /**
  * Rules out records that no filter of the pass can match, before they are parsed (docs/internals/architecture.md).
  *
- * The probes depend on how a record is encoded. So a record is ruled out only if the host has approved its *payload format*:
- * the headers that name a codec or a schema, and the bytes that the payload begins with.
- * `src/filter/engine/prefilter/image.ts` writes these at PREFILTER_AT. Clauses are given by their distance from there, or 0 for none:
+ * The probes depend on how a record is encoded. So a record is ruled out only if the host has approved its *payload
+ * format*: the headers that name a codec or a schema, and the bytes that the payload begins with.
+ * `src/filter/engine/prefilter/image.ts` writes these at PREFILTER_AT. Clauses are given by their distance from there,
+ * or 0 for none:
  *
  *     head      payload formats u32 (0 turns the prefilter off) | depth to validate to u32, or 0 | most payload bytes u32 |
  *               most header bytes u32 | clause for the header block u32 | length of its shortest number u32 | unused × 8
@@ -14,7 +15,7 @@ import { copySpan } from '../byte-spans';
 import { FRAME_END_AT, MARKS_AT, PAYLOAD_END_AT, PAYLOAD_START_AT } from '../frames';
 import { isEntry } from '../headers';
 import { hasBackslash, mapPayload } from '../json/json-bitmaps';
-import { NAMES_AT, PREFILTER_AT, WINDOW_AT } from '../layout';
+import { NAMES_AT, PREFILTER_AT, READ_BUFFER_AT } from '../layout';
 import { mayHide, mayShow } from './clauses';
 
 /** `src/core/record/record-marks.ts`. */
@@ -46,9 +47,9 @@ export function siftsAllHeaders(): bool {
 export function siftRows(count: i32): void {
   if (!isSifting()) return;
   for (let row: usize = 0; row < <usize>count; row++) {
-    const payload = WINDOW_AT + <usize>load<u32>(row << 2, PAYLOAD_START_AT);
-    const headers = WINDOW_AT + <usize>load<u32>(row << 2, PAYLOAD_END_AT);
-    const end = WINDOW_AT + <usize>load<u32>(row << 2, FRAME_END_AT);
+    const payload = READ_BUFFER_AT + <usize>load<u32>(row << 2, PAYLOAD_START_AT);
+    const headers = READ_BUFFER_AT + <usize>load<u32>(row << 2, PAYLOAD_END_AT);
+    const end = READ_BUFFER_AT + <usize>load<u32>(row << 2, FRAME_END_AT);
     if (rulesOut(payload, headers, headers, end, true))
       store<u8>(row, load<u8>(row, MARKS_AT) | MARK_RULED_OUT, MARKS_AT);
   }
@@ -84,7 +85,10 @@ export function isNamingKey(key: usize): bool {
   return head == 0x61765f5f || head == 0x656b5f5f || (head == 0x63697061 && more == 0x7275); // __va, __ke, apicur
 }
 
-/** Copies the naming headers of a block to NAMES_AT. Returns their length, or −1 if the block is malformed or they are too long. */
+/**
+ * Copies the naming headers of a block to NAMES_AT. Returns their length, or −1 if the block is malformed or they are
+ * too long.
+ */
 export function readNames(at: usize, end: usize, isStored: bool): i32 {
   let length: usize = 0;
   while (at < end) {

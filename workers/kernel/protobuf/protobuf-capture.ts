@@ -1,6 +1,6 @@
 /** Stores single Protobuf values in slots or tape cells. The walk has already validated their bytes. */
-import { WINDOW_AT } from '../layout';
-import { Field } from './protobuf-image';
+import { READ_BUFFER_AT } from '../layout';
+import { ImageField } from './protobuf-image';
 import { afterVarint, lengthAt, varintAt } from './protobuf-wire';
 import {
   putKind,
@@ -40,10 +40,10 @@ const SINT64: i32 = 18;
 const SAFE_MAX: i64 = 9007199254740991;
 
 /** Fills `slot` with the value at `from`, or with the default if that is 0. A container gets only its kind. */
-export function capture(field: Field, from: usize, slot: i32): void {
+export function capture(field: ImageField, from: usize, slot: i32): void {
   const type = field.type;
   if (type == STRING) {
-    const start: usize = from == 0 ? 0 : afterVarint(from) - WINDOW_AT;
+    const start: usize = from == 0 ? 0 : afterVarint(from) - READ_BUFFER_AT;
     putKind(slot, SLOT_STRING);
     putRange(slot, start, from == 0 ? 0 : start + <usize>lengthAt(from));
   } else if (type == MESSAGE) putKind(slot, SLOT_OBJECT);

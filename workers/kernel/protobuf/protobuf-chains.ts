@@ -10,7 +10,7 @@
  */
 import { PROTOBUF_GROUPS_AT, PROTOBUF_LINKS_AT } from '../layout';
 import { MESSAGE } from './protobuf-capture';
-import { codeOf, Field, fieldOf, Message, OP_MASK, SINGULAR } from './protobuf-image';
+import { codeOf, ImageField, fieldOf, ImageMessage, OP_MASK, SINGULAR } from './protobuf-image';
 import { afterVarint, lengthAt, OP_PACKED, skipField, varintAt } from './protobuf-wire';
 
 /** Marks an occurrence that holds packed elements. No address has this bit. */
@@ -21,7 +21,7 @@ export const ROOT: usize = 1;
 /** A field with its chain. Groups are on a stack, those of a nested message above those of its parent. */
 @unmanaged
 export class Group {
-  field: Field;
+  field: ImageField;
   first: usize;
   last: usize;
   /** For the user of the group. `gather` sets it to 0. */
@@ -52,7 +52,7 @@ function linkOf(occurrence: usize): usize {
 }
 
 /** Pushes a group on the stack that ends at `top`, and returns the new end. */
-export function pushGroup(top: usize, field: Field, first: usize, last: usize, step: u32): usize {
+export function pushGroup(top: usize, field: ImageField, first: usize, last: usize, step: u32): usize {
   const group = changetype<Group>(top);
   group.field = field;
   group.first = first;
@@ -65,7 +65,7 @@ export function pushGroup(top: usize, field: Field, first: usize, last: usize, s
  * Merges the validated parts `first`…`last` of a message, one level deep. Pushes a group for each field that is set on
  * the stack that ends at `bottom`, and returns the new end. Scalars and oneof members that were replaced are left out.
  */
-export function gather(message: Message, first: usize, last: usize, bottom: usize): usize {
+export function gather(message: ImageMessage, first: usize, last: usize, bottom: usize): usize {
   let top = bottom;
   // PERF: calls are inlined here and in the users of groups, since a field may be as short as two bytes.
   for (let part = first; part != 0; part = inline.always(nextOf(part, last))) {
@@ -83,7 +83,7 @@ export function gather(message: Message, first: usize, last: usize, bottom: usiz
   return top;
 }
 
-function addToGroup(field: Field, occurrence: usize, top: usize): usize {
+function addToGroup(field: ImageField, occurrence: usize, top: usize): usize {
   const group = load<Group | null>(field.groupAt);
   if (group == null) {
     store<usize>(field.groupAt, top);

@@ -1,8 +1,9 @@
 /**
  * The records of a Protobuf walker's image, which `src/codec/protobuf/kernel-image.ts` builds.
  *
- * The image has a `Message` for each message type. A message on a wanted path has one of its own, in which the wanted
- * fields are `Place`s. The host writes the members that are `readonly`; the others start as zero unless it says so.
+ * The image has a `ImageMessage` for each message type. A message on a wanted path has one of its own, in which the
+ * wanted fields are `ImagePlace`s. The host writes the members that are `readonly`; the others start as zero unless it
+ * says so.
  */
 import { PROTOBUF_IMAGE_AT } from '../layout';
 
@@ -25,7 +26,7 @@ export class Header {
   readonly payloadBytesMax: i32;
   readonly depthMax: u32;
   readonly slotCount: usize;
-  /** An array with the root `Place` of each schema. */
+  /** An array with the root `ImagePlace` of each schema. */
   readonly roots: usize;
   /** Random bits for hashing map keys. */
   readonly seed: u64;
@@ -35,10 +36,10 @@ export class Header {
 
 /**
  * A message's table of fields. It is followed by rows of eight *codes*, one for each wire type. A code says how to
- * validate the value and where its `Field` is. It is 0 if the field is undeclared or has another wire type.
+ * validate the value and where its `ImageField` is. It is 0 if the field is undeclared or has another wire type.
  */
 @unmanaged
-export class Message {
+export class ImageMessage {
   /** The bits of all required fields, and the number of those fields. */
   readonly requiredBits: u32;
   readonly requiredCount: u32;
@@ -49,14 +50,14 @@ export class Message {
   readonly sparseNumbers: usize;
   readonly defaults: Defaults;
   /** Only for a map entry. */
-  readonly key: Field;
-  readonly value: Field;
+  readonly key: ImageField;
+  readonly value: ImageField;
 }
 
 /** The fields of a message type that have a default. */
 @unmanaged
 export class Defaults {
-  /** The start and end of an array of `Field`s. */
+  /** The start and end of an array of `ImageField`s. */
   readonly start: usize;
   readonly end: usize;
   /** The cell of the object with these defaults, which is valid in that turn of the tape. */
@@ -65,9 +66,9 @@ export class Defaults {
 }
 
 @unmanaged
-export class Field {
+export class ImageField {
   /** The table of a message or map entry, from the host. The walk changes it for the value of a wanted map. */
-  message: Message;
+  message: ImageMessage;
   /** Not 0 if the field is required. */
   readonly requiredBit: u32;
   /** The operation that validates one value. */
@@ -86,12 +87,12 @@ export class Field {
 
 /** A step of a wanted path: a field, an element, a byte, or the value of a map key. */
 @unmanaged
-export class Place extends Field {
+export class ImagePlace extends ImageField {
   /** −1 if no path ends here. */
   readonly slot: i32;
-  readonly parent: Place;
-  readonly child: Place | null;
-  readonly sibling: Place | null;
+  readonly parent: ImagePlace;
+  readonly child: ImagePlace | null;
+  readonly sibling: ImagePlace | null;
   /** The index of an element or byte. Siblings are in ascending order. */
   readonly index: u32;
   /** What the place holds if its field isn't written: 0 for nothing, HAS_DEFAULT or IS_NULLABLE. */
@@ -101,13 +102,13 @@ export class Place extends Field {
   /** For a map: a sorted array of `WantedKey`s, and the table for the values of all other keys. */
   readonly keys: usize;
   readonly keyCount: u32;
-  readonly otherValues: Message;
+  readonly otherValues: ImageMessage;
   /** The chain of the occurrences that count. */
   first: usize;
   last: usize;
   /** For a repeated field: the number of elements so far, and the next one that is wanted. */
   count: u32;
-  awaited: Place | null;
+  awaited: ImagePlace | null;
   /** When the chain began: see `protobuf-places.ts`. */
   born: u64;
 }
@@ -117,38 +118,38 @@ export class WantedKey {
   /** As `keyNumber` returns it. */
   readonly number: u64;
   readonly text: usize;
-  readonly place: Place;
+  readonly place: ImagePlace;
 }
 
 export function header(): Header {
   return changetype<Header>(PROTOBUF_IMAGE_AT);
 }
 
-export function fieldOf(code: u32): Field {
-  return changetype<Field>(PROTOBUF_IMAGE_AT + <usize>(code >> FIELD_SHIFT));
+export function fieldOf(code: u32): ImageField {
+  return changetype<ImageField>(PROTOBUF_IMAGE_AT + <usize>(code >> FIELD_SHIFT));
 }
 
 /** Returns the code of a tag below 128. */
-export function shortCode(message: Message, tag: u32): u32 {
-  return load<u32>(changetype<usize>(message) + ((<usize>tag) << 2), offsetof<Message>());
+export function shortCode(message: ImageMessage, tag: u32): u32 {
+  return load<u32>(changetype<usize>(message) + ((<usize>tag) << 2), offsetof<ImageMessage>());
 }
 
 /** Returns the code of any tag. */
-export function codeOf(message: Message, tag: u32): u32 {
+export function codeOf(message: ImageMessage, tag: u32): u32 {
   if (tag >> 3 < SHORT_NUMBERS) return shortCode(message, tag);
   const row = rowOf(message, tag >> 3);
   return row == 0 ? 0 : load<u32>(row + ((<usize>(tag & 7)) << 2));
 }
 
 /** True if a message has a field of this number, of whatever wire type. */
-export function isDeclared(message: Message, number: u32): bool {
+export function isDeclared(message: ImageMessage, number: u32): bool {
   const row = rowOf(message, number);
   return row != 0 && v128.any_true(v128.or(v128.load(row), v128.load(row, 16)));
 }
 
 /** Returns the address of a field number's codes, or 0. */
-function rowOf(message: Message, number: u32): usize {
-  const rows = changetype<usize>(message) + offsetof<Message>();
+function rowOf(message: ImageMessage, number: u32): usize {
+  const rows = changetype<usize>(message) + offsetof<ImageMessage>();
   if (number < message.denseCount) return rows + ((<usize>number) << 5);
   let low: u32 = 0;
   let high = message.sparseCount;

@@ -2,7 +2,7 @@
 import { PROTOBUF_KEY_AT } from '../layout';
 import { BOOL, integerAt, isUnsigned, STRING } from './protobuf-capture';
 import { link } from './protobuf-chains';
-import { header, Message, Place, shortCode, WantedKey } from './protobuf-image';
+import { header, ImageMessage, ImagePlace, shortCode, WantedKey } from './protobuf-image';
 import { afterVarint, lengthAt, skipUnknown, skipVarint, varintAt } from './protobuf-wire';
 
 /** What `readEntry` found: the last key, and the chain of the value. */
@@ -14,7 +14,7 @@ export let valueLast: usize = 0;
  * Reads the entry at the occurrence `from`. Only its length must have been validated: the walk needs the key first, and
  * the key may follow the value. Reading stops at a fault, which the walk then finds.
  */
-export function readEntry(entry: Message, from: usize): void {
+export function readEntry(entry: ImageMessage, from: usize): void {
   entryKey = 0;
   valueFirst = 0;
   valueLast = 0;
@@ -45,7 +45,7 @@ function keyNumber(type: i32, key: usize): u64 {
 }
 
 /** Returns the place of the value under `key`, if it is wanted. Keys are sorted by number, then by their bytes. */
-export function placeOfKey(map: Place, key: usize): Place | null {
+export function placeOfKey(map: ImagePlace, key: usize): ImagePlace | null {
   const type = map.message.key.type;
   const number = keyNumber(type, key);
   const text: usize = type == STRING && number != 0 ? afterVarint(key) : 0;

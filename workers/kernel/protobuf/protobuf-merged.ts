@@ -8,7 +8,7 @@
 import { PROTOBUF_HASHES_AT } from '../layout';
 import { MESSAGE } from './protobuf-capture';
 import { gather, Group, GROUP_BYTES, nextOf, NO_GROUPS, PACKED, ROOT } from './protobuf-chains';
-import { Field, MAP, Message, SINGULAR } from './protobuf-image';
+import { ImageField, MAP, ImageMessage, SINGULAR } from './protobuf-image';
 import { entryKey, hashKey, isSameKey, readEntry, valueFirst, valueLast } from './protobuf-maps';
 import { afterVarint, areValid, isValid32, isValid64, lengthAt, OP_DOUBLE, OP_FLOAT } from './protobuf-wire';
 
@@ -21,12 +21,12 @@ const KEY_MASK: usize = IS_FAULTY - 1;
 let tablesEnd: usize = PROTOBUF_HASHES_AT;
 
 /** True if the payload that has just been walked is sound. */
-export function isSoundPayload(root: Field): bool {
+export function isSoundPayload(root: ImageField): bool {
   return isSoundValue(root, ROOT, ROOT, NO_GROUPS);
 }
 
 /** Judges the single value with the chain `first`…`last`. The stack of groups ends at `bottom`. */
-function isSoundValue(field: Field, first: usize, last: usize, bottom: usize): bool {
+function isSoundValue(field: ImageField, first: usize, last: usize, bottom: usize): bool {
   if (field.op == OP_DOUBLE) return last == 0 || isValid64(last);
   if (field.op == OP_FLOAT) return last == 0 || isValid32(last);
   if (field.type != MESSAGE) return true;
@@ -41,7 +41,7 @@ function isSoundValue(field: Field, first: usize, last: usize, bottom: usize): b
   return required == field.message.requiredCount;
 }
 
-function isSoundField(field: Field, first: usize, last: usize, top: usize): bool {
+function isSoundField(field: ImageField, first: usize, last: usize, top: usize): bool {
   if (field.shape == SINGULAR) return isSoundValue(field, first, last, top);
   if (field.shape == MAP) return isSoundMap(field.message, first, last, top);
   for (let element = first; element != 0; element = nextOf(element, last)) {
@@ -54,7 +54,7 @@ function isSoundField(field: Field, first: usize, last: usize, top: usize): bool
 }
 
 /** A map is sound if the last entry of each key is. */
-function isSoundMap(entry: Message, first: usize, last: usize, top: usize): bool {
+function isSoundMap(entry: ImageMessage, first: usize, last: usize, top: usize): bool {
   // Each key gets two cells. Empty entries all have the same key, and any other entry has four bytes of its own, so the
   // tables take at most twice the payload's size.
   let cells: usize = 2;

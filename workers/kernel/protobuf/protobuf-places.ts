@@ -7,7 +7,7 @@
  */
 import { BYTES, capture, elementEnd } from './protobuf-capture';
 import { link, PACKED } from './protobuf-chains';
-import { HAS_DEFAULT, IS_NULLABLE, MAP, Message, Place, REPEATED, SINGULAR } from './protobuf-image';
+import { HAS_DEFAULT, IS_NULLABLE, MAP, ImageMessage, ImagePlace, REPEATED, SINGULAR } from './protobuf-image';
 import { entryKey, placeOfKey, readEntry, valueFirst, valueLast } from './protobuf-maps';
 import { afterVarint, lengthAt } from './protobuf-wire';
 import { putKind, SLOT_ARRAY, SLOT_OBJECT, SLOT_UNSET } from '../slots';
@@ -16,14 +16,14 @@ import { putKind, SLOT_ARRAY, SLOT_OBJECT, SLOT_UNSET } from '../slots';
 let clock: u64 = 0;
 
 /** Gives a place a new value, which replaces the old one and all that was in it. */
-export function begin(place: Place, occurrence: usize): void {
+export function begin(place: ImagePlace, occurrence: usize): void {
   place.born = ++clock;
   place.first = occurrence;
   place.last = occurrence;
 }
 
 /** Adds an occurrence to a message, repeated field or map. */
-function extend(place: Place, occurrence: usize): void {
+function extend(place: ImagePlace, occurrence: usize): void {
   if (place.born > place.parent.born) {
     link(place.last, occurrence);
     place.last = occurrence;
@@ -35,14 +35,14 @@ function extend(place: Place, occurrence: usize): void {
 }
 
 /** Sets a member of a oneof, which unsets the member before it. */
-function choose(member: Place): void {
-  const before = load<Place | null>(member.chosenAt);
+function choose(member: ImagePlace): void {
+  const before = load<ImagePlace | null>(member.chosenAt);
   if (before != null && before != member) before.born = 0;
-  store<Place>(member.chosenAt, member);
+  store<ImagePlace>(member.chosenAt, member);
 }
 
 /** Counts an element of a repeated field. Returns its place if it is wanted. */
-function noteElement(list: Place, from: usize): Place | null {
+function noteElement(list: ImagePlace, from: usize): ImagePlace | null {
   const element = list.awaited;
   if (element == null || element.index != list.count++) return null;
   list.awaited = element.sibling;
@@ -50,7 +50,7 @@ function noteElement(list: Place, from: usize): Place | null {
   return element;
 }
 
-export function noteScalar(place: Place, from: usize): void {
+export function noteScalar(place: ImagePlace, from: usize): void {
   if (place.shape == SINGULAR) {
     if (place.chosenAt != 0) choose(place);
     begin(place, from);
@@ -61,13 +61,13 @@ export function noteScalar(place: Place, from: usize): void {
 }
 
 /** Notes validated packed elements, which end at `past`. */
-export function notePacked(list: Place, from: usize, past: usize): void {
+export function notePacked(list: ImagePlace, from: usize, past: usize): void {
   extend(list, from | PACKED);
   for (let p = afterVarint(from); p < past && list.awaited != null; p = elementEnd(list.type, p)) noteElement(list, p);
 }
 
 /** Notes a message or map entry that the walk is about to enter. Returns the table to walk it with. */
-export function noteMessage(place: Place, from: usize): Message {
+export function noteMessage(place: ImagePlace, from: usize): ImageMessage {
   if (place.chosenAt != 0) choose(place);
   extend(place, from);
   if (place.shape == REPEATED) {
@@ -77,7 +77,7 @@ export function noteMessage(place: Place, from: usize): Message {
   return place.message;
 }
 
-function noteEntry(map: Place, from: usize): void {
+function noteEntry(map: ImagePlace, from: usize): void {
   readEntry(map.message, from);
   const value = placeOfKey(map, entryKey);
   map.message.value.message = value == null ? map.otherValues : value.message;
@@ -87,7 +87,7 @@ function noteEntry(map: Place, from: usize): void {
 }
 
 /** Fills the slots below a place that is set. */
-export function fillBelow(parent: Place): void {
+export function fillBelow(parent: ImagePlace): void {
   let place = parent.child;
   while (place != null) {
     if (place.born < parent.born && place.whenUnset == HAS_DEFAULT) begin(place, 0);
@@ -97,7 +97,7 @@ export function fillBelow(parent: Place): void {
   }
 }
 
-function fill(place: Place): void {
+function fill(place: ImagePlace): void {
   if (place.slot >= 0) {
     if (place.shape == SINGULAR) capture(place, place.last, place.slot);
     else putKind(place.slot, place.shape == MAP ? SLOT_OBJECT : SLOT_ARRAY);
@@ -108,7 +108,7 @@ function fill(place: Place): void {
 }
 
 /** Notes the bytes that are wanted by index from a `bytes` value. */
-function noteBytes(bytes: Place): void {
+function noteBytes(bytes: ImagePlace): void {
   if (bytes.last == 0) return;
   const start = afterVarint(bytes.last);
   const length = lengthAt(bytes.last);

@@ -1,14 +1,14 @@
 /**
- * Writes a value of the Protobuf payload that was walked last to a tape (see `src/core/record/value-tape.ts`). It names the
- * fields, merges split messages, collects repeated fields and adds defaults.
+ * Writes a value of the Protobuf payload that was walked last to a tape (see `src/core/record/value-tape.ts`). It names
+ * the fields, merges split messages, collects repeated fields and adds defaults.
  *
  * The work that is left is a stack of groups, so writing can stop when the cells run out and go on in another part.
  * Defaults are written once per message type and shared.
  */
-import { WINDOW_AT } from '../layout';
+import { READ_BUFFER_AT } from '../layout';
 import { BYTES, capture, elementEnd, MESSAGE, putSmall, STRING } from './protobuf-capture';
 import { gather, Group, GROUP_BYTES, nextOf, NO_GROUPS, PACKED, pushGroup } from './protobuf-chains';
-import { Field, MAP, Place, SINGULAR } from './protobuf-image';
+import { ImageField, MAP, ImagePlace, SINGULAR } from './protobuf-image';
 import { entryKey, readEntry, valueFirst, valueLast } from './protobuf-maps';
 import { afterVarint, lengthAt } from './protobuf-wire';
 import { putKind, putMeaning, putRange, SLOT_ARRAY, SLOT_OBJECT, SLOT_STRING, SLOT_STRING_ESCAPED } from '../slots';
@@ -39,7 +39,8 @@ let full: i32 = 0;
 
 /**
  * Writes the value at `place` to the kernel's tape, from cell `first`. Returns the next free cell, or its complement if
- * `writeProtobufTapePart` must write the rest. `tapeTurn` must be a new positive number whenever earlier cells are gone.
+ * `writeProtobufTapePart` must write the rest. `tapeTurn` must be a new positive number whenever earlier cells are
+ * gone.
  */
 export function writeProtobufTape(place: usize, tapeTurn: f64, first: i32): i32 {
   beginProtobufValue(place, tapeTurn);
@@ -49,7 +50,7 @@ export function writeProtobufTape(place: usize, tapeTurn: f64, first: i32): i32 
 
 /** Like `writeProtobufTape`, but leaves all of the value to `writeProtobufTapePart`. */
 export function beginProtobufValue(place: usize, tapeTurn: f64): void {
-  const value = changetype<Place>(place);
+  const value = changetype<ImagePlace>(place);
   turn = tapeTurn;
   top = pushGroup(NO_GROUPS, value, value.first, value.last, MEMBER);
 }
@@ -70,7 +71,7 @@ function writeCells(first: i32, cells: i32): void {
   }
 }
 
-function takeStep(step: u32, field: Field, first: usize, last: usize): void {
+function takeStep(step: u32, field: ImageField, first: usize, last: usize): void {
   switch (step) {
     case MEMBER:
       return writeMember(field, first, last);
@@ -84,26 +85,26 @@ function takeStep(step: u32, field: Field, first: usize, last: usize): void {
       return writeBytesCell(field, first, last);
     case DEFAULTS:
       if (first + 4 < last) push(DEFAULTS, field, first + 4, last);
-      return writeMember(load<Field>(first), 0, 0);
+      return writeMember(load<ImageField>(first), 0, 0);
     default:
       endContainer(<i32>first, cell);
   }
 }
 
-function writeMember(field: Field, first: usize, last: usize): void {
+function writeMember(field: ImageField, first: usize, last: usize): void {
   putMemberKey(cell, SLOT_STRING_ESCAPED, field.nameStart, field.nameEnd);
   if (field.shape == SINGULAR) return writeTapeValue(field, first, last);
   open(field.shape == MAP ? SLOT_OBJECT : SLOT_ARRAY, field);
   if (first != 0) push(field.shape == MAP ? ENTRIES : ELEMENTS, field, first, last);
 }
 
-function writeElement(list: Field, first: usize, last: usize): void {
+function writeElement(list: ImageField, first: usize, last: usize): void {
   if (first != last) push(ELEMENTS, list, nextOf(first, last), last);
   if ((first & PACKED) == 0) writeTapeValue(list, first, first);
   else pushContents(PACKED_ELEMENTS, list, first & ~PACKED);
 }
 
-function writeEntry(map: Field, first: usize, last: usize): void {
+function writeEntry(map: ImageField, first: usize, last: usize): void {
   if (first != last) push(ENTRIES, map, nextOf(first, last), last);
   readEntry(map.message, first);
   const type = map.message.key.type;
@@ -111,27 +112,27 @@ function writeEntry(map: Field, first: usize, last: usize): void {
   if (type != STRING) putMemberKey(cell, SLOT_STRING_ESCAPED, ~entryKey, type);
   else if (entryKey == 0) putMemberKey(cell, SLOT_STRING, 0, 0);
   else {
-    const start = afterVarint(entryKey) - WINDOW_AT;
+    const start = afterVarint(entryKey) - READ_BUFFER_AT;
     putMemberKey(cell, SLOT_STRING, start, start + <usize>lengthAt(entryKey));
   }
   writeTapeValue(map.message.value, valueFirst, valueLast);
 }
 
-function writePacked(list: Field, start: usize, end: usize): void {
+function writePacked(list: ImageField, start: usize, end: usize): void {
   const type = list.type;
   let p = start;
   for (; p < end && hasRoom(); p = inline.always(elementEnd(type, p))) inline.always(capture(list, p, addCell()));
   if (p < end) push(PACKED_ELEMENTS, list, p, end);
 }
 
-function writeBytesCell(field: Field, start: usize, end: usize): void {
+function writeBytesCell(field: ImageField, start: usize, end: usize): void {
   let p = start;
   for (; p < end && hasRoom(); p++) inline.always(putSmall(addCell(), <f64>load<u8>(p)));
   if (p < end) push(RAW_BYTES, field, p, end);
 }
 
 /** Writes a single value of the field's type, or begins to. */
-function writeTapeValue(field: Field, first: usize, last: usize): void {
+function writeTapeValue(field: ImageField, first: usize, last: usize): void {
   if (field.type == MESSAGE) {
     open(SLOT_OBJECT, field);
     if (field.meaning != 0) putMeaning(cell - 1, field.meaning);
@@ -144,7 +145,7 @@ function writeTapeValue(field: Field, first: usize, last: usize): void {
 }
 
 /** Links the message that has just begun to the defaults of its type. The first such link contains them. */
-function linkDefaults(field: Field): void {
+function linkDefaults(field: ImageField): void {
   const defaults = field.message.defaults;
   if (defaults.start == defaults.end) return;
   inline.always(putMemberKey(cell, LINK, 0, 0));
@@ -159,7 +160,7 @@ function linkDefaults(field: Field): void {
 }
 
 /** Opens a container, which closes when all that is pushed after it has been written. */
-function open(kind: u8, field: Field): void {
+function open(kind: u8, field: ImageField): void {
   inline.always(push(CLOSE, field, <usize>onTape(cell), 0));
   putKind(cell++, kind);
 }
@@ -173,12 +174,12 @@ function addCell(): i32 {
   return cell++;
 }
 
-function push(step: u32, field: Field, first: usize, last: usize): void {
+function push(step: u32, field: ImageField, first: usize, last: usize): void {
   top = inline.always(pushGroup(top, field, first, last, step));
 }
 
 /** Pushes the range of the bytes whose length is at `from`. */
-function pushContents(step: u32, field: Field, from: usize): void {
+function pushContents(step: u32, field: ImageField, from: usize): void {
   const start = afterVarint(from);
   push(step, field, start, start + <usize>lengthAt(from));
 }

@@ -8,7 +8,7 @@
  * Invariants: it reports the first fault in reading order, and those of the merged payload last.
  * The depth limit bounds the stack.
  */
-import { PROTOBUF_SLOTS_AT, WINDOW_AT } from '../layout';
+import { PROTOBUF_SLOTS_AT, READ_BUFFER_AT } from '../layout';
 import { capture } from './protobuf-capture';
 import { beginChains, ROOT } from './protobuf-chains';
 import {
@@ -18,9 +18,9 @@ import {
   IS_REQUIRED,
   IS_WANTED,
   isDeclared,
-  Message,
+  ImageMessage,
   OP_MASK,
-  Place,
+  ImagePlace,
   shortCode,
 } from './protobuf-image';
 import { isSoundPayload } from './protobuf-merged';
@@ -60,14 +60,14 @@ const STACK_AT: usize = memory.data(<i32>LEVEL_BYTES * 128);
 let hasDoubt: bool = false;
 
 /**
- * Walks the payload at `start`…`end` of the window with the schema at that index. Returns a reason, or NO_REASON after
- * filling the slots.
+ * Walks the payload at `start`…`end` of the read buffer with the schema at that index. Returns a reason, or NO_REASON
+ * after filling the slots.
  */
 export function walkProtobuf(start: i32, end: i32, schema: i32): i32 {
   if (end - start > header().payloadBytesMax) return TOO_LARGE;
-  const root = load<Place>(header().roots + ((<usize>schema) << 2));
-  const from = WINDOW_AT + <usize>start;
-  const limit = WINDOW_AT + <usize>end;
+  const root = load<ImagePlace>(header().roots + ((<usize>schema) << 2));
+  const from = READ_BUFFER_AT + <usize>start;
+  const limit = READ_BUFFER_AT + <usize>end;
   beginChains(from, limit);
   begin(root, ROOT);
   hasDoubt = false;
@@ -80,7 +80,7 @@ export function walkProtobuf(start: i32, end: i32, schema: i32): i32 {
   return NO_REASON;
 }
 
-function run(root: Message, start: usize, end: usize): i32 {
+function run(root: ImageMessage, start: usize, end: usize): i32 {
   const top = STACK_AT + <usize>header().depthMax * LEVEL_BYTES;
   let level = STACK_AT;
   let message = root;
@@ -92,7 +92,7 @@ function run(root: Message, start: usize, end: usize): i32 {
       if (seen != message.requiredBits) hasDoubt = true;
       if (level == STACK_AT) return NO_REASON;
       level -= LEVEL_BYTES;
-      message = load<Message>(level);
+      message = load<ImageMessage>(level);
       limit = load<u32>(level, 4);
       seen = load<u32>(level, 8);
       continue;
@@ -133,11 +133,11 @@ function run(root: Message, start: usize, end: usize): i32 {
       } else if (op == OP_MESSAGE) {
         if (level == top) return TOO_DEEP;
         const field = fieldOf(code);
-        store<Message>(level, message);
+        store<ImageMessage>(level, message);
         store<u32>(level, <u32>limit, 4);
         store<u32>(level, seen | field.requiredBit, 8);
         level += LEVEL_BYTES;
-        message = (code & IS_WANTED) == 0 ? field.message : noteMessage(changetype<Place>(field), from);
+        message = (code & IS_WANTED) == 0 ? field.message : noteMessage(changetype<ImagePlace>(field), from);
         seen = 0;
         limit = past;
         continue;
@@ -145,7 +145,7 @@ function run(root: Message, start: usize, end: usize): i32 {
         const field = fieldOf(code);
         if (!isPacked(field.op, p, past)) return MALFORMED;
         if (!areValid(field.op, p, past)) hasDoubt = true;
-        if ((code & IS_WANTED) != 0) notePacked(changetype<Place>(field), from, past);
+        if ((code & IS_WANTED) != 0) notePacked(changetype<ImagePlace>(field), from, past);
         p = past;
         continue;
       }
@@ -171,7 +171,7 @@ function run(root: Message, start: usize, end: usize): i32 {
     if ((code & (IS_WANTED | IS_REQUIRED)) != 0) {
       const field = fieldOf(code);
       seen |= field.requiredBit;
-      if ((code & IS_WANTED) != 0) noteScalar(changetype<Place>(field), from);
+      if ((code & IS_WANTED) != 0) noteScalar(changetype<ImagePlace>(field), from);
     }
   }
   return MALFORMED;

@@ -1,9 +1,9 @@
 /**
  * Decides what the kernel's prefilter looks for in a pass, and whether it is worth it (docs/internals/architecture.md).
  *
- * It learns from the records that the kernel lets through. Their payload formats are approved one by one, and a sample of
- * their payloads shows which clauses and bytes are rare. It rests while it rules out too few records, or while the filters
- * decide without reading payloads. All that may outlive a scan, since it changes no verdict.
+ * It learns from the records that the kernel lets through. Their payload formats are approved one by one, and a sample
+ * of their payloads shows which clauses and bytes are rare. It rests while it rules out too few records, or while the
+ * filters decide without reading payloads. All that may outlive a scan, since it changes no verdict.
  */
 import type { Kernel, Prefilter } from '../../../core/kernel.js';
 import { SoughtText } from '../../text/sought-text.js';
@@ -15,7 +15,9 @@ import { joinClauses } from './clauses.js';
 import { FORMATS_MAX, PROBES_MAX } from './limits.js';
 import { holdsSome, type Probe } from './probes.js';
 
-/** Records before the first review, so that a short scan pays nothing. Then those between reviews, awake and at rest. */
+/**
+ * Records before the first review, so that a short scan pays nothing. Then those between reviews, awake and at rest.
+ */
 const FIRST_RECORDS = 64;
 const AWAKE_RECORDS = 4096;
 const RESTING_RECORDS = 65_536;
@@ -26,8 +28,8 @@ const SAMPLE_RECORDS = 24;
 const SAMPLE_BYTES = 16 * 1024;
 
 /**
- * The least share of records whose payloads must be spared, and the least share that must be read without the prefilter.
- * Searching a payload costs a tenth of validating it, but validating is three quarters of judging it.
+ * The least share of records whose payloads must be spared, and the least share that must be read without the
+ * prefilter. Searching a payload costs a tenth of validating it, but validating is three quarters of judging it.
  */
 const SHARES_MIN = { candidates: { ruledOut: 0.2, read: 0.25 }, all: { ruledOut: 0.5, read: 0.9 } };
 
@@ -131,10 +133,12 @@ export class PassPrefilter implements Prefilter {
 
   /** Returns the record's naming headers as the kernel sees them, or null if it sees none. */
   private names(): Uint8Array | null {
-    const { exports, window, buffer } = this.kernel;
+    const { exports, readBuffer, buffer } = this.kernel;
     const { bytes, headersStart, headersEnd } = this.record;
     const length =
-      bytes === window ? exports.readNames(window.byteOffset + headersStart, window.byteOffset + headersEnd, 0) : -1;
+      bytes === readBuffer
+        ? exports.readNames(readBuffer.byteOffset + headersStart, readBuffer.byteOffset + headersEnd, 0)
+        : -1;
     return length < 0 ? null : new Uint8Array(buffer, exports.NAMES_AT.value, length).slice();
   }
 }

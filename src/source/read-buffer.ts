@@ -8,10 +8,10 @@
  * Invariant: `bytes` is never smaller than its initial size, and grows only to the requested size.
  */
 import type { Kernel } from '../core/kernel.js';
-import { FRAME_BYTES_MAX, WINDOW_BYTES } from '../core/limits/limits.js';
+import { FRAME_BYTES_MAX, READ_BUFFER_BYTES } from '../core/limits/limits.js';
 
-/** A recycled byte window. `bytes` is another array after a `reserve` that changed its size. */
-export class Window {
+/** A recycled read buffer. `bytes` is another array after a `reserve` that changed its size. */
+export class ReadBuffer {
   /** The kernel whose memory contains the ordinary buffer, if any. */
   readonly kernel: Kernel | undefined;
   readonly #ordinary: Uint8Array;
@@ -26,8 +26,13 @@ export class Window {
    * `ordinaryBytes` is the normal size, from 64 to FRAME_BYTES_MAX, capped at what the kernel has. `memory` selects the
    * kernel's region.
    */
-  constructor(ordinaryBytes: number = WINDOW_BYTES, kernel?: Kernel, memory: 'window' | 'packed' = 'window') {
-    if (ordinaryBytes < 64 || ordinaryBytes > FRAME_BYTES_MAX) throw new RangeError(`window of ${ordinaryBytes} bytes`);
+  constructor(
+    ordinaryBytes: number = READ_BUFFER_BYTES,
+    kernel?: Kernel,
+    memory: 'readBuffer' | 'packed' = 'readBuffer',
+  ) {
+    if (ordinaryBytes < 64 || ordinaryBytes > FRAME_BYTES_MAX)
+      throw new RangeError(`read buffer of ${ordinaryBytes} bytes`);
     this.kernel = kernel;
     this.#ordinary = kernel?.[memory] ?? new Uint8Array(ordinaryBytes);
     this.#ordinaryBytes = Math.min(ordinaryBytes, this.#ordinary.length);
