@@ -43,11 +43,13 @@ interface Frames {
   last?: { readonly filters: readonly FilterProgress[]; readonly problem?: Problem };
 }
 
-const LATE: Problem = {
-  code: 'unavailable',
-  detail: 'The partition was not read within the time limit of a scan.',
-  field: BROKER_FIELD,
-};
+/** A scan met its deadline before it had read anything. */
+class LateScan extends Refusal {
+  constructor() {
+    const detail = 'The partition was not read within the time limit of a scan.';
+    super({ code: 'unavailable', detail, field: BROKER_FIELD });
+  }
+}
 
 export class WindowScans {
   readonly broker: BrokerTopic | undefined;
@@ -92,10 +94,11 @@ export class WindowScans {
         return await whenFree(busyUntilMs, signal, () => this.#read(window, signal));
       } catch (thrown) {
         if (retries === FILE_RETRIES || !(thrown instanceof Refusal)) throw thrown;
-        const isLate = thrown.problem.detail === LATE.detail;
+        const isLate = thrown instanceof LateScan;
         if (isLate && this.broker?.wasThrottledSince(startedAtMs)) continue;
-        // The time may have passed while the process was stopped, as by Ctrl-Z.
-        if (isLate ? retries > 0 : !mayPass(thrown.problem)) throw thrown;
+        // A late scan gets one more try, because the process may have been stopped meanwhile, as by Ctrl-Z.
+        const mayRetry = isLate ? retries === 0 : mayPass(thrown.problem);
+        if (!mayRetry) throw thrown;
         retries += 1;
         if (thrown.code === 'unavailable') await pause(RETRY_MS, undefined, { signal });
       }
@@ -126,7 +129,7 @@ export class WindowScans {
     const fetching = await this.broker?.logOf(window, signal);
     const times: ExaminedTimes[] = [];
     const { pages, last } = await this.#scan({ query, fetching, known }, signal, ({ spec, ...planned }) => {
-      const offset = cursor.isNewest && fetching !== undefined ? cursor.end - 1 : to === Infinity ? from - 1 : to - 1;
+      const offset = lastKnownOffset(window, fetching !== undefined);
       const change = spec.log && changeProblem(spec.log, { offset, log_identity });
       if (change !== undefined) throw new Refusal(change);
       const search = { isInverted, ...(bucketUs !== undefined && { bucketUs }) };
@@ -148,7 +151,7 @@ export class WindowScans {
         'records',
       );
     if (problem !== undefined && (cursor.isNewest || reached === from || !isWhole)) throw new Refusal(problem);
-    if (stop === 'deadline' && reached === from) throw new Refusal(LATE);
+    if (stop === 'deadline' && reached === from) throw new LateScan();
     return { reached, stop, pages, times, findings: findingsOf(window, pages) };
   }
 
@@ -220,6 +223,15 @@ function mayPass(problem: Problem): boolean {
 
 export function sumOf<Name extends string>(all: readonly Partial<Record<NoInfer<Name>, number>>[], name: Name): number {
   return all.reduce((sum, one) => sum + (one[name] ?? 0), 0);
+}
+
+/** Returns an offset that the log is known to have had. A log that no longer reaches it was cut or replaced. */
+function lastKnownOffset({ cursor, from, to }: Window, isOnBroker: boolean): number {
+  // A backward search of a broker began at the measured end, and has read down from there.
+  if (cursor.isNewest && isOnBroker) return cursor.end - 1;
+  // A window without an end shows only that the offsets before it exist.
+  if (to === Infinity) return from - 1;
+  return to - 1;
 }
 
 function startOf({ cursor: { resume, end }, from }: Window): StartInput {
