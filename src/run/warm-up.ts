@@ -6,6 +6,7 @@ import type { Clock } from '../core/clock.js';
 import { DEADLINE_MS_MAX, PROGRESS_MS_CAP } from '../core/limits/limits.js';
 import { planSegments } from '../scan/plan/plan-segments.js';
 import { planScan } from '../scan/plan/plan.js';
+import { placeOfSegments } from '../scan/plan/query.js';
 import type { SliceTask } from '../scan/task.js';
 import { firstSliceTask, sharedCopyOf } from './slice-driver.js';
 
@@ -16,7 +17,7 @@ const SEGMENT = '{"a":1}\n{"b":1}\n';
 /** Builds the scan's task. It succeeds only if the worker can produce a page. */
 export function warmUpTask(clock: Clock): SliceTask {
   const { spec, inline, deadlineAtMs } = planScan({
-    query: { place: { source: { stream: NAME, topic: NAME }, partition_id: 0 }, filters: [{ filter_text: FILTER }] },
+    query: { place: placeOfSegments([]), filters: [{ filter_text: FILTER }] },
     partition: planSegments([{ format: 'ndjson', bytes: new TextEncoder().encode(SEGMENT) }]),
     requestId: NAME,
     arrivedAtMs: clock.nowMs(),

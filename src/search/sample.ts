@@ -32,7 +32,9 @@ const DEADLINE_MS_MAX = 20_000;
 export type SampleAsker = Asker & Pick<RunRequest, 'mayRead'>;
 
 export interface Part {
-  readonly place: PartitionPlace & Pick<ScanQuery, 'schemas'>;
+  readonly place: PartitionPlace;
+  /** The writer schemas that come with the part's records. */
+  readonly schemas?: ScanQuery['schemas'];
   /** The same object for all parts of a partition. Undefined for the only file of a command. */
   readonly origin: Origin | undefined;
   readonly from: number;
@@ -175,9 +177,9 @@ export class Sample<Answer extends RangeRead> {
 
   /** Finds the part's records as an unfiltered scan would, and fetches the first of them from a broker. */
   private async open(part: Part, slot: ScanSlot, deadlineAtMs: number, stop: AbortSignal): Promise<PreparedScan> {
-    const { place, from: offset, end } = part;
+    const { place, schemas, from: offset, end } = part;
     const { requestId, mayRead, rights } = this.asker;
-    const query: ScanQuery = { place, filters: [EVERY_RECORD], schemas: place.schemas, start: { offset }, end };
+    const query: ScanQuery = { place, filters: [EVERY_RECORD], schemas, start: { offset }, end };
     const { planned, inlinePermit } = await this.runner.prepare(
       { slot, rights, query, requestId, encoding: 'json', framed: false },
       this.gone,

@@ -6,7 +6,7 @@ import { bytesFrom } from '../../src/cli/input/bytes.js';
 import { type LinePlace, lineChunks } from '../../src/cli/input/lines.js';
 import { questionOf } from '../../src/cli/search/grep/question.js';
 import { type Findings, Search } from '../../src/cli/search/grep/search.js';
-import { readSpans } from '../../src/cli/search/grep/spans.js';
+import { grepSpans } from '../../src/cli/search/grep/spans.js';
 import { openFile } from '../../src/source/files/stored-file.js';
 import { FUZZ_SUITE, fuzzScale, fuzzSeed } from '../support/fuzz-mode.js';
 import { startLocalEngine } from '../support/local-engine.js';
@@ -51,7 +51,7 @@ async function grep(expression: string, given: object, { strideBytes, meanwhile,
   if (strideBytes !== undefined) {
     const run = { options, question, search, workers: 2, limit: Infinity };
     const takePage = (findings: Findings) => take(findings).then(meanwhile);
-    rest = await readSpans(
+    rest = await grepSpans(
       run,
       { source, store: 'file', path: 'lines' },
       rest,

@@ -8,7 +8,7 @@ import { PageSink, readToTheEnd } from '../../src/cli/search/scan/pages.js';
 import { NdjsonPrinter } from '../../src/cli/search/scan/print.js';
 import { ProgressLine } from '../../src/cli/search/progress-line.js';
 import { BUDGETS, EVERYTHING } from '../../src/cli/search/reader/read.js';
-import { readSpans } from '../../src/cli/search/scan/spans.js';
+import { scanSpans } from '../../src/cli/search/scan/spans.js';
 import { openFile } from '../../src/source/files/stored-file.js';
 import type { ScanQuery } from '../../src/scan/plan/query.js';
 import { winnow } from '../support/command.js';
@@ -82,7 +82,7 @@ describe('a scan in spans', FUZZ_SUITE, () => {
         heldBytesMax: random.pick([1, Infinity, Infinity]),
       };
       const wanted = await outcomeOf((sink) => readToTheEnd(engine, { query }, sink), limit, prints);
-      expect(await outcomeOf((sink) => readSpans(engine, scan, sink), limit, prints), `round ${round}`).toEqual(wanted);
+      expect(await outcomeOf((sink) => scanSpans(engine, scan, sink), limit, prints), `round ${round}`).toEqual(wanted);
       troubles.add(wanted.report.trouble?.split(' ')[1]);
     }
     expect(troubles).toEqual(new Set([undefined, 'malformed', 'oversized_record']));
@@ -92,14 +92,14 @@ describe('a scan in spans', FUZZ_SUITE, () => {
     writeFileSync(file, '{"a":1}\n'.repeat(100));
     const filters = [{ id: 'filter', dialect: 'cel', filter_text: 'record.offset >= 90' }];
     const scan = { query: { ...queryOf('stop'), filters }, spans: spansOf(20), threads: 2 };
-    expect((await outcomeOf((sink) => readSpans(engine, scan, sink))).report.matched).toBe(10);
+    expect((await outcomeOf((sink) => scanSpans(engine, scan, sink))).report.matched).toBe(10);
   });
 
   it('leaves out lines that are appended after it began', async () => {
     writeFileSync(file, '{"a":1}\n'.repeat(100));
     const scan = { query: queryOf('stop'), spans: spansOf(20), threads: 2 };
     appendFileSync(file, '{"a":1}\n');
-    const { report } = await outcomeOf((sink) => readSpans(engine, scan, sink));
+    const { report } = await outcomeOf((sink) => scanSpans(engine, scan, sink));
     expect(report).toMatchObject({ matched: 100, trouble: undefined });
   });
 
@@ -112,7 +112,7 @@ describe('a scan in spans', FUZZ_SUITE, () => {
       yield spans.at(-1)!;
     }
     const scan = { query: queryOf('stop'), spans: replacing(), threads: 1 };
-    const { report } = await outcomeOf((sink) => readSpans(engine, scan, sink));
+    const { report } = await outcomeOf((sink) => scanSpans(engine, scan, sink));
     expect(report.trouble).toContain('replaced');
   });
 });

@@ -13,7 +13,7 @@ import type { CommandOutput } from '../command-output.js';
 import { maySkip } from '../../core/record/fault-advice.js';
 import { EXPRESSION_DIALECT, type FilterArguments, type GivenFilter } from '../filter-options.js';
 import { rethrowWithHints, unsealedHints } from '../input/file-hints.js';
-import { type Input, InputList, type Place, type TopicInput } from '../input/list.js';
+import { type Input, InputList, type Records, type TopicInput } from '../input/list.js';
 import { type InputReader, readInput } from '../input/open.js';
 import { hasPrefix } from '../input/prefix.js';
 import type { InputArguments } from '../input/segment-argument.js';
@@ -120,8 +120,8 @@ async function readFirst(
   const enough = new AbortController();
   let left = share;
   let notes: string[] = [];
-  const read = async (place: Place): Promise<RangeRead | undefined> => {
-    const [part] = left > 0 ? await sample.read([{ place, origin, from, recordsMax: left }]) : [];
+  const read = async ({ place, schemas }: Records): Promise<RangeRead | undefined> => {
+    const [part] = left > 0 ? await sample.read([{ place, schemas, origin, from, recordsMax: left }]) : [];
     if (part === undefined) sample.cut();
     if (typeof part !== 'object') return undefined;
     left -= part.examined;
@@ -131,7 +131,7 @@ async function readFirst(
     question: options.question,
     async lines(chunks) {
       for await (const chunk of chunks) {
-        const stop = (await read(chunk.place))?.stop;
+        const stop = (await read(chunk))?.stop;
         const first = chunk.next && chunk.lines[0] === 1 && options.codec !== 'text' && String(chunk.text(0));
         // `fields` and most fault policies go on after a bad line.
         if (first && !isJson(first) && (stop === 'fault' || hasPrefix(first)))
@@ -140,8 +140,8 @@ async function readFirst(
       }
     },
     async log(place, { file, mayGrow }) {
-      if (file === undefined || !mayGrow) return void (await read(place));
-      const part = await read(place).catch((thrown: unknown) => rethrowWithHints(thrown, file, options));
+      if (file === undefined || !mayGrow) return void (await read({ place }));
+      const part = await read({ place }).catch((thrown: unknown) => rethrowWithHints(thrown, file, options));
       notes = await unsealedHints(file, options, part?.fault?.position);
     },
   };

@@ -16,6 +16,7 @@ import { compileAvro } from '../../codec/avro/schema.js';
 import { refuse } from '../../core/error-codes.js';
 import { FRAME_BYTES_MAX } from '../../core/limits/limits.js';
 import { SCHEMA_ID_MAX } from '../../core/record/header-value.js';
+import { placeOfSegments } from '../../scan/plan/query.js';
 import { crc32Of } from '../../segment/checksum.js';
 import { unpackSnappy } from '../../segment/kafka/snappy.js';
 import { Varints } from '../../segment/kafka/varints.js';
@@ -61,10 +62,8 @@ function unpackedBy(unpack: typeof unpackZstd, packed: Buffer): Uint8Array | und
 }
 
 class AvroChunk extends LineChunk {
-  schemas: SchemaInput[] = [];
-
   override get place(): LineChunk['place'] {
-    return { ...super.place, segments: [{ format: 'iggy', bytes: this.bytes }], schemas: this.schemas };
+    return placeOfSegments([{ format: 'iggy', bytes: this.bytes }]);
   }
 
   override text(index: number): Buffer {
@@ -72,7 +71,7 @@ class AvroChunk extends LineChunk {
   }
 
   override record(index: number): ReturnType<LineChunk['record']> {
-    return { ...super.record(index), schemas: this.schemas };
+    return { ...super.record(index), schemas: this.schemas ?? [] };
   }
 }
 

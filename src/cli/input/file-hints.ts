@@ -6,11 +6,8 @@
  */
 import { problemOf, Refusal, refuse } from '../../core/error-codes.js';
 import { openFile } from '../../source/files/stored-file.js';
-import type { ScanQuery } from '../../scan/plan/query.js';
-import type { ScanReport } from '../search/scan/pages.js';
 import type { SegmentArguments } from './segment-argument.js';
-import { formatOf, headOfFile } from './segment-format.js';
-import { textKindForScan } from './text-kind.js';
+import { formatOf } from './segment-format.js';
 
 const TRANSACTIONS_NOTE =
   'note: This Kafka file has transactions, and a scan of one file includes aborted and uncommitted records. ' +
@@ -51,22 +48,4 @@ export async function transactionNotes(file: string, from: number, end: number):
     }
     return [];
   });
-}
-
-/** Returns the hints that apply to a finished scan of a file. A scan of a broker needs none. */
-export async function hintsFor(
-  file: string,
-  options: SegmentArguments & { readonly from?: string; readonly codec?: string | undefined },
-  query: ScanQuery,
-  report: ScanReport,
-): Promise<string[]> {
-  const [segment] = query.place.segments ?? [];
-  if (segment === undefined) return [];
-  const hints = await unsealedHints(file, options, report.damagePosition);
-  if (segment.format === 'ndjson' && report.matched === 0 && report.rejected <= 1 && options.codec !== 'text') {
-    const kind = textKindForScan(headOfFile(file).bytes);
-    if (kind !== undefined) hints.push(kind);
-  }
-  if (segment.format !== 'kafka') return hints;
-  return [...hints, ...(await transactionNotes(file, Number(options.from ?? 0), report.nextScanOffset ?? 0))];
 }

@@ -6,9 +6,10 @@
  */
 import { refuse } from '../../core/error-codes.js';
 import { FRAME_BYTES_MAX } from '../../core/limits/limits.js';
+import { placeOfSegments } from '../../scan/plan/query.js';
 import type { SchemaInput } from '../../wire/scan-request.js';
 import type { Bytes } from './bytes.js';
-import type { Place } from './list.js';
+import type { Place, Records } from './list.js';
 
 export const LINE_FEED = 0x0a;
 const MARK_BYTES = 3;
@@ -25,13 +26,15 @@ export interface LinePlace {
 }
 
 /** Some records of an input. Whatever their form in the input was, each is one line of `bytes`. */
-export class LineChunk {
+export class LineChunk implements Records {
   readonly bytes: Buffer;
   readonly firstOffset: number;
   /** The line of the input on which each record starts. Blank lines have a number, but aren't records. */
   readonly lines: readonly number[];
   /** Where the next line starts. Set only if `bytes` are the input's own lines. */
   next: LinePlace | undefined;
+  /** The writer schemas that the input brings itself. */
+  schemas: readonly SchemaInput[] | undefined;
   protected readonly starts: readonly number[];
 
   constructor(bytes: Buffer, firstOffset: number, lines: readonly number[], starts: readonly number[]) {
@@ -41,9 +44,8 @@ export class LineChunk {
     this.starts = starts;
   }
 
-  get place(): Place & OwnSchemas {
-    const segments = [{ format: 'ndjson' as const, bytes: this.bytes, base_offset: this.firstOffset }];
-    return { source: { stream: 'file', topic: 'file' }, partition_id: 0, segments };
+  get place(): Place {
+    return placeOfSegments([{ format: 'ndjson', bytes: this.bytes, base_offset: this.firstOffset }]);
   }
 
   /** Returns the line of a record without its line feed. A carriage return stays. */

@@ -5,7 +5,7 @@ import { basename, dirname, join, sep } from 'node:path';
 import { hasStreams, type RemoteSettings } from '../../config/remote-url.js';
 import { refuse } from '../../core/error-codes.js';
 import type { StoreLayout, StoreRoot } from '../../core/store-root.js';
-import type { PartitionPlace } from '../../scan/plan/query.js';
+import type { PartitionPlace, ScanQuery } from '../../scan/plan/query.js';
 import type { SearchedLog } from '../../search/ranges.js';
 import { recognisedLayout } from '../../source/files/store-layout.js';
 import { cliAsker, type LocalEngine } from '../local-engine.js';
@@ -13,6 +13,9 @@ import { type BrokerArgument, brokerOf } from './broker-argument.js';
 import { troubleText } from './trouble.js';
 
 export type Place = PartitionPlace;
+
+/** Where some records are, and the writer schemas that come with them, as in an Avro file. */
+export type Records = Pick<ScanQuery, 'place' | 'schemas'>;
 
 export type Input = { readonly name: string } & (
   | { readonly kind: 'file'; readonly path: string; readonly store: string; readonly bytes: number }

@@ -1,6 +1,7 @@
 /** Opens an input as what it turns out to be: records that the command cuts into chunks, or a log that the engine reads. */
 import { basename, dirname } from 'node:path';
 import { refuse } from '../../core/error-codes.js';
+import { placeOfSegments } from '../../scan/plan/query.js';
 import { recogniseFormat } from '../../segment/formats.js';
 import { HEAD_BYTES, type SegmentHead } from '../../segment/head.js';
 import { openFile } from '../../source/files/stored-file.js';
@@ -140,5 +141,5 @@ function placeOf(
   where: { readonly store: string; readonly path?: string },
 ): Place {
   const { segment, partitionId } = segmentOf(file, options);
-  return { source: { stream: 'file', topic: 'file' }, partition_id: partitionId, segments: [{ ...segment, ...where }] };
+  return placeOfSegments([{ ...segment, ...where }], partitionId);
 }

@@ -137,12 +137,12 @@ export class FileLog implements InputReader {
         appendFileSync(copy, bytes);
       }
       if (piece?.isCopy !== !isPlain) {
-        const { segments, schemas } = chunk.place;
+        const { segments } = chunk.place;
         const [path, store] = isPlain && input.kind === 'file' ? [input.path, input.store] : [copy, FILES];
         const file = { format: segments![0]!.format as 'ndjson', place: { store, path: basename(path) } };
         piece = { ...file, isCopy: !isPlain, identity: identityOf(path), marks: [], length: 0, endsBefore: 0 };
         this.pieces.push(piece);
-        this.schema = schemas?.[0];
+        this.schema = chunk.schemas?.[0];
         this.logId ??= bytesDigest('winnow.input', [chunk.text(0), Buffer.from(` ${this.rotations}`)]).slice(0, 22);
       }
       if (startsAt - (piece.marks.at(-1)?.startsAt ?? -Infinity) >= STEP_BYTES)

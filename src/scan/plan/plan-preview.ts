@@ -14,6 +14,7 @@ import { offsetOf } from './plan-offset.js';
 import { planSegments } from './plan-segments.js';
 import { planSchemas } from './plan-schemas.js';
 import { planSource, type ScanPlan } from './plan.js';
+import { NO_TOPIC } from './query.js';
 import type { Budgets, FilterTextSpec } from './spec.js';
 
 /** The inputs of a plan other than the request. */
@@ -67,7 +68,7 @@ export function planRange(
   return {
     spec: {
       requestId,
-      ...planSource(request.source ?? { stream: 'preview', topic: 'preview' }),
+      ...planSource(request.source ?? NO_TOPIC),
       partitionId: request.partition_id ?? 0,
       segments,
       filters: [{ id: 'preview', ...filter, start: { at: 'offset', offset, pointer: '/from_offset' } }],

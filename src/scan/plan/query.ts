@@ -57,6 +57,14 @@ export interface ScanQuery {
   readonly catalogPositionMin?: number | undefined;
 }
 
+/** Stands in place of a topic, for records that are in none. A request can't give empty names, so no topic has them. */
+export const NO_TOPIC: TopicName = { stream: '', topic: '' };
+
+/** Returns the place of segments that belong to no topic, such as a command's files. */
+export function placeOfSegments(segments: readonly SegmentInput[], partitionId = 0): PartitionPlace {
+  return { source: NO_TOPIC, partition_id: partitionId, segments };
+}
+
 /** The ids on pages that nobody acknowledges. */
 export const NO_GROUP = { group_id: 0, policy_generation: 0 };
 

@@ -17,7 +17,7 @@ import type { Columns } from './columns.js';
 import type { GrepPrinter } from './print.js';
 import { timeAdvice } from './question.js';
 import { type Findings, type Found, foundOf, type Log, refuseEarly } from './search.js';
-import { mayReadSpans, readSpans, type SpanRun } from './spans.js';
+import { mayReadSpans, grepSpans, type SpanRun } from './spans.js';
 import type { Status } from './status.js';
 import type { Tally } from './tally.js';
 import type { Sample } from './why.js';
@@ -157,7 +157,7 @@ export class InputGrep implements InputReader {
       yield chunk;
       if (!run.sample.isFull || chunk.next === undefined || chunk.next.position >= file.source.length) continue;
       await printing.at(-1);
-      const rest = await readSpans(run, file, chunk.next, (findings) => this.takeChunk(findings), stop.signal);
+      const rest = await grepSpans(run, file, chunk.next, (findings) => this.takeChunk(findings), stop.signal);
       if (stop.signal.aborted) return;
       return yield* lineChunks(bytesFrom(file.source, rest.position), 0, run.options.unsealed !== true, rest);
     }

@@ -5,6 +5,7 @@
 import { Refusal, refuse } from '../../../core/error-codes.js';
 import { type LogRecord, undecodedOf } from '../../../scan/describe/record-decoder.js';
 import type { PlainPage } from '../../../scan/pages/plain-page.js';
+import type { ScanQuery } from '../../../scan/plan/query.js';
 import type { FoundRecord, SearchEvent, SearchQuery } from '../../../search/query.js';
 import { type HeldBack, heldBack } from '../../../search/ranges.js';
 import { search } from '../../../search/search.js';
@@ -15,7 +16,7 @@ import { SAMPLE_RECORDS_MAX } from '../../input/limits.js';
 import type { LineChunk } from '../../input/lines.js';
 import { cliAsker, type LocalEngine } from '../../local-engine.js';
 import type { Question } from './question.js';
-import { BUDGETS, NORMAL_STOPS, responses } from '../reader/read.js';
+import { BUDGETS, NORMAL_STOPS, queryOf, readAll } from '../reader/read.js';
 
 /** A record to print or, if it has a `fault`, to report. */
 export type Found = { readonly payload: Buffer | null; readonly fault?: string | undefined } & (
@@ -53,18 +54,17 @@ export class Search {
   async lines(chunk: LineChunk): Promise<Findings> {
     const { filter, isInverted } = this.question;
     const pages: PlainPage[] = [];
-    const filters = [{ id: 'asked', ...filter }];
-    const { schemas, ...place } = chunk.place;
-    const budgets = { ...BUDGETS, pages: 0 };
-    const query = { place, filters, schemas, reply: 'offsets', budgets, largeRecords: true } as const;
+    const query: ScanQuery = {
+      ...queryOf(chunk, { id: 'asked', ...filter }),
+      reply: 'offsets',
+      budgets: { ...BUDGETS, pages: 0 },
+    };
     let failure: Refusal | undefined;
     try {
-      for await (const response of responses(this.engine, { query })) {
-        pages.push(...response.pages);
-        if (response.failure !== undefined) throw response.failure;
-        const stop = response.ends[0]?.stop ?? 'cancelled';
-        if (!NORMAL_STOPS.includes(stop)) refuseEarly(stop);
-      }
+      const ending = await readAll(this.engine, { query }, { page: (page) => void pages.push(page) });
+      if (ending.failure !== undefined) throw ending.failure;
+      const stop = ending.end?.stop ?? 'cancelled';
+      if (!NORMAL_STOPS.includes(stop)) refuseEarly(stop);
     } catch (thrown) {
       if (!(thrown instanceof Refusal)) throw thrown;
       failure = thrown;

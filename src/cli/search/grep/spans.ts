@@ -5,17 +5,16 @@
  * file that it has open. So a line that is too long for a page, or a file that is replaced, needs no rules here.
  */
 import { bufferOf } from '../../../core/record/buffer-of.js';
-import { Refusal } from '../../../core/error-codes.js';
 import { type PlainPage, recordsOf } from '../../../scan/pages/plain-page.js';
-import type { ScanQuery } from '../../../scan/plan/query.js';
+import { placeOfSegments, type ScanQuery } from '../../../scan/plan/query.js';
 import type { LinePlace } from '../../input/lines.js';
 import type { PlainFile } from '../../input/open.js';
 import type { GrepArguments } from './arguments.js';
 import type { Question } from './question.js';
 import type { Findings, Found, Search } from './search.js';
 import { type LineSpan, textSpans } from '../reader/line-spans.js';
-import { BUDGETS, respond } from '../reader/read.js';
-import { mayReadOffsets } from '../scan/spans.js';
+import { BUDGETS, queryOf, type Reading } from '../reader/read.js';
+import { holdPages, mayReadOffsets, readSpans } from '../reader/read-spans.js';
 import { CUT_STRIDE_BYTES, SPAN_BUDGETS, STRIDE_LINES } from '../reader/limits.js';
 
 export interface SpanRun {
@@ -33,7 +32,7 @@ export function mayReadSpans(question: Question, paths: readonly string[] = []):
 }
 
 /** Hands the findings from `from` on to `take`, in order, until `stop` aborts. Returns the first line that is left. */
-export async function readSpans(
+export async function grepSpans(
   run: SpanRun,
   file: PlainFile,
   from: LinePlace,
@@ -41,68 +40,46 @@ export async function readSpans(
   stop: AbortSignal,
   strideBytes = Math.min(CUT_STRIDE_BYTES, Math.ceil(from.position / from.line) * STRIDE_LINES),
 ): Promise<LinePlace> {
-  const spans = textSpans(file.source, from.position, strideBytes);
-  const queue: { readonly span: LineSpan; readonly read: Promise<PlainPage[] | undefined> }[] = [];
-  const ended = new AbortController();
+  const { engine } = run.search;
   let onlyCounts = run.options.count === true && run.limit === Infinity;
   let place = from;
-  try {
-    while (!stop.aborted) {
-      // One span more than workers keeps all of them busy.
-      while (queue.length <= run.workers) {
-        const { done, value: span } = spans.next();
-        if (done === true) break;
-        queue.push({ span, read: pagesOf(run, file, span, onlyCounts, ended.signal) });
-      }
-      const turn = queue.shift();
-      let pages = await turn?.read;
-      // To say what is wrong with a line, its bytes are needed.
-      if (pages?.some(({ frames, unevaluated }) => frames === undefined && unevaluated.length > 0)) {
-        onlyCounts = false;
-        pages = await pagesOf(run, file, turn!.span, onlyCounts, ended.signal);
-      }
-      if (pages === undefined) break;
-      for (const page of pages) if (!stop.aborted) await take(findingsOf(page, place.line - 1));
-      const { frontier: lines = 0, torn_bytes: unfinishedBytes = 0 } = pages.at(-1)!;
-      place = { position: turn!.span.end - unfinishedBytes, line: place.line + lines };
-      if (unfinishedBytes > 0) break;
+  if (stop.aborted) return place;
+  const turns = readSpans(engine, {
+    spans: textSpans(file.source, from.position, strideBytes),
+    spansAhead: () => run.workers,
+    readingOf: (span) => readingOf(run, file, span, onlyCounts),
+  });
+  for await (const turn of turns) {
+    let { pages, isWhole } = turn;
+    // To say what is wrong with a line, its bytes are needed.
+    if (isWhole && pages.some(({ frames, unevaluated }) => frames === undefined && unevaluated.length > 0)) {
+      onlyCounts = false;
+      ({ pages, isWhole } = await holdPages(engine, readingOf(run, file, turn.span, onlyCounts)));
     }
-    return place;
-  } finally {
-    ended.abort();
-    await Promise.all(queue.map(({ read }) => read));
+    if (!isWhole) break;
+    for (const page of pages) if (!stop.aborted) await take(findingsOf(page, place.line - 1));
+    const { frontier: lines = 0, torn_bytes: unfinishedBytes = 0 } = pages.at(-1)!;
+    place = { position: turn.span.end - unfinishedBytes, line: place.line + lines };
+    if (unfinishedBytes > 0 || stop.aborted) break;
   }
+  return place;
 }
 
-/** Returns undefined unless the whole span was read. A last line without a line feed is left, because it may grow. */
-async function pagesOf(
+/** Returns undefined if a line may be too long for a page. A last line without a line feed is left, because it may grow. */
+function readingOf(
   { search: { engine }, question: { filter, isInverted } }: SpanRun,
   { store, path }: PlainFile,
   span: LineSpan,
   onlyCounts: boolean,
-  gone: AbortSignal,
-): Promise<PlainPage[] | undefined> {
+): Reading | undefined {
   if (span.lineBytesMax > engine.replyBytesMax) return undefined;
+  const place = placeOfSegments([{ format: 'ndjson', store, path, base_offset: 1, sealed: false }]);
   const query: ScanQuery = {
-    budgets: { ...BUDGETS, ...SPAN_BUDGETS },
-    largeRecords: true,
-    place: {
-      source: { stream: 'file', topic: 'file' },
-      partition_id: 0,
-      segments: [{ format: 'ndjson', store, path, base_offset: 1, sealed: false }],
-    },
-    filters: [{ id: 'asked', ...filter }],
-    start: 'first',
+    ...queryOf({ place }, { id: 'asked', ...filter }),
     reply: onlyCounts ? 'count' : 'records',
+    budgets: { ...BUDGETS, ...SPAN_BUDGETS },
   };
-  const reading = { query, span: { ...span, numbersLines: true }, ...(isInverted && { search: { isInverted } }) };
-  try {
-    const { pages, ends } = await respond(engine, reading, gone);
-    return ends[0]?.stop === 'end_of_visible' ? pages : undefined;
-  } catch (thrown) {
-    if (!(thrown instanceof Refusal)) throw thrown;
-    return undefined;
-  }
+  return { query, span: { ...span, numbersLines: true }, ...(isInverted && { search: { isInverted } }) };
 }
 
 function findingsOf(page: PlainPage, linesBefore: number): Findings {

@@ -1,14 +1,15 @@
 /**
- * The loop of `winnow scan`, and of `winnow grep` on lines: send a request to the local engine, take its pages, and go on
- * from its continuations.
+ * Reads records for `winnow scan` and `winnow grep`: runs a scan on the local engine, hands its pages to a sink, and goes
+ * on from its continuation.
  *
- * Invariant: the next request is sent only when the caller asks for the next response, so a slow reader slows the scan.
+ * Invariant: a scan waits for its sink, so a slow reader of the output slows the command.
  */
 import { Refusal } from '../../../core/error-codes.js';
 import { OFFSET_MAX } from '../../../core/limits/limits.js';
 import type { RunRequest } from '../../../run/run-request.js';
 import type { FilterEnd, PlainSink } from '../../../run/sink.js';
-import type { PlainPage } from '../../../scan/pages/plain-page.js';
+import type { QueryFilter, ScanQuery } from '../../../scan/plan/query.js';
+import type { Records } from '../../input/list.js';
 import { cliAsker, type LocalEngine } from '../../local-engine.js';
 import { SCAN_THREADS_MAX } from './limits.js';
 
@@ -24,45 +25,48 @@ export const BUDGETS = {
   deadline_ms: 60_000,
 } as const;
 
-/** These stops end only one response. The scan continues with another request. */
+/** These stops end only one scan. The next scan goes on from there. */
 const GOES_ON: readonly string[] = ['filled', 'budget', 'deadline'];
 
-/** The stops that are no trouble: the end of one response, or of what was asked for. */
+/** The stops that are no trouble: the end of one scan, or of what was asked for. */
 export const NORMAL_STOPS: readonly string[] = [...GOES_ON, 'end_of_visible', 'until'];
 
-export interface Reading extends Pick<RunRequest, 'query' | 'span' | 'search'> {
-  /** Gets the frames as they come, in place of the response's `pages`. */
-  readonly sink?: LiveSink;
+export type Reading = Pick<RunRequest, 'query' | 'span' | 'search'>;
+
+export interface ReadSink extends Omit<PlainSink, 'end' | 'error'> {
+  /** How many more records it takes. No scan asks for more, so that `--limit` is met exactly. Default: all. */
+  readonly left?: number;
+  /** False to get a page before it is full, if matches are rare. Default true. */
+  readonly wantsWholePages?: boolean;
 }
 
-export interface LiveSink extends Omit<PlainSink, 'end' | 'error'> {
-  /** How many more records it takes. No request asks for more, so that `--limit` is met exactly. */
-  readonly left: number;
-  /** False to get a page before it is full, if matches are rare. */
-  readonly wantsWholePages: boolean;
-}
-
-export interface ScanResponse {
-  readonly pages: PlainPage[];
-  /** How each filter ended. Empty after a failure. */
-  ends: readonly FilterEnd[];
-  /** Why the response broke off after its pages. */
+/** It has neither member if the reading was cancelled, or the sink wanted nothing. */
+export interface Ending {
+  /** How the filter stopped. */
+  end?: FilterEnd | undefined;
+  /** Why the scan broke off after its pages. */
   failure?: Refusal;
 }
 
-/** Yields responses until the first filter stops for good. Throws the refusal of a request. */
-export async function* responses(engine: LocalEngine, reading: Reading): AsyncGenerator<ScanResponse, void, void> {
-  const { query, sink } = reading;
+/** Returns a query for all of the records. */
+export function queryOf({ place, schemas }: Records, filter: QueryFilter): ScanQuery {
+  return { place, schemas, filters: [filter], budgets: BUDGETS, largeRecords: true };
+}
+
+/** Runs one scan after another, until the filter stops for good or the sink has enough. Throws a scan's refusal. */
+export async function readAll(engine: LocalEngine, reading: Reading, sink: ReadSink): Promise<Ending> {
+  const { query } = reading;
   let { filters } = query;
-  for (;;) {
-    if (sink?.left === 0) return;
-    const budgets = { ...query.budgets, ...(sink && budgetsFor(sink.left)) };
-    const response = await inTurn(() => respond(engine, { ...reading, query: { ...query, filters, budgets } }));
-    yield response;
-    const { ends } = response;
-    if (!GOES_ON.includes(ends[0]?.stop ?? 'cancelled')) return;
-    filters = filters.map((entry, at) => ({ ...entry, start: { continue: ends[at]!.continuation } }));
+  let ending: Ending = {};
+  while (sink.left !== 0) {
+    const budgets = { ...query.budgets, ...(sink.left !== undefined && budgetsFor(sink.left)) };
+    const next = { ...reading, query: { ...query, filters, budgets } };
+    ending = await inTurn(() => readOnce(engine, next, sink));
+    const { end } = ending;
+    if (end === undefined || !GOES_ON.includes(end.stop)) break;
+    filters = [{ ...filters[0]!, start: { continue: end.continuation } }];
   }
+  return ending;
 }
 
 function budgetsFor(records: number): { count: number; pages: number } {
@@ -80,25 +84,25 @@ function inTurn<T>(send: () => Promise<T>): Promise<T> {
   return sent;
 }
 
-/** Runs one request, until `gone` aborts. Throws its refusal. */
-export async function respond(
+/** Runs one scan, until `gone` aborts. Throws its refusal. */
+export async function readOnce(
   { runner, clock }: LocalEngine,
-  { sink, ...reading }: Reading,
+  reading: Reading,
+  sink: ReadSink,
   gone: AbortSignal = new AbortController().signal,
-): Promise<ScanResponse> {
-  const response: ScanResponse = { pages: [], ends: [] };
+): Promise<Ending> {
+  const ending: Ending = {};
   const events: PlainSink = {
-    begin: (begin) => sink?.begin?.(begin),
-    page: (page) => (sink ? sink.page(page) : void response.pages.push(page)),
-    progress: (status) => sink?.progress?.(status),
-    end: ({ filters }) => void (response.ends = filters),
-    error: ({ problem }) => void (response.failure = new Refusal(problem)),
+    begin: (begin) => sink.begin?.(begin),
+    page: (page) => sink.page(page),
+    progress: (status) => sink.progress?.(status),
+    end: ({ filters }) => void (ending.end = filters[0]),
+    error: ({ problem }) => void (ending.failure = new Refusal(problem)),
     get isDrained() {
-      return sink?.isDrained ?? true;
+      return sink.isDrained ?? true;
     },
-    drained: async () => sink?.drained?.(),
+    drained: async () => sink.drained?.(),
   };
-  const wantsWholePages = sink?.wantsWholePages ?? true;
-  await runner.read({ ...reading, wantsWholePages }, cliAsker(clock), events, gone);
-  return response;
+  await runner.read({ ...reading, wantsWholePages: sink.wantsWholePages ?? true }, cliAsker(clock), events, gone);
+  return ending;
 }

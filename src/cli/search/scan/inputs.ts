@@ -1,19 +1,19 @@
 /** Runs `winnow scan` over the inputs of `winnow grep`: several files, folders, pipes and compressed files. */
-import type { ScanQuery } from '../../../scan/plan/query.js';
+import { placeOfSegments, type ScanQuery } from '../../../scan/plan/query.js';
 import { type CommandOutput, EXIT_TROUBLE } from '../../command-output.js';
 import { localAdviser } from '../../faults.js';
 import type { FilterArguments, GivenFilter } from '../../filter-options.js';
-import { hintsFor } from '../../input/file-hints.js';
-import { type Input, InputList, partitionsOf, type Place } from '../../input/list.js';
+import { type Input, InputList, partitionsOf, type Records } from '../../input/list.js';
 import { type InputReader, readInput } from '../../input/open.js';
 import { topicOf } from '../../input/topic.js';
 import { troubleText } from '../../input/trouble.js';
 import { type LocalEngine, withLocalEngine } from '../../local-engine.js';
 import { Payloads } from '../payloads.js';
+import { hintsFor } from './hints.js';
 import { PageSink, readToTheEnd } from './pages.js';
 import { NdjsonPrinter, TablePrinter } from './print.js';
 import { ProgressLine } from '../progress-line.js';
-import { respond } from '../reader/read.js';
+import { readOnce } from '../reader/read.js';
 import { schemaDepsOf } from '../../schemas-option.js';
 import type { SegmentArguments } from '../../input/segment-argument.js';
 import { shown } from '../../terminal-text.js';
@@ -25,7 +25,7 @@ export interface InputsScan {
   readonly filter: GivenFilter;
   /** The most records of all inputs together. */
   readonly limit: number;
-  readonly queryAt: (place: Place) => ScanQuery;
+  readonly queryAt: (records: Records) => ScanQuery;
 }
 
 /** Each input has its own offsets and summary. Returns the exit code. */
@@ -35,8 +35,8 @@ export async function scanInputs(files: readonly string[], scan: InputsScan, out
   const { inputs, stores, brokers, namesInputs } = new InputList(files);
   return withLocalEngine({ stores, brokers, ...deps }, async (engine) => {
     // A scan of nothing refuses a bad filter at once, even if no input has a record.
-    const nothing = scan.queryAt({ source: { stream: 'file', topic: 'file' }, partition_id: 0, segments: [] });
-    await respond(engine, { query: nothing });
+    const nothing = scan.queryAt({ place: placeOfSegments([]) });
+    await readOnce(engine, { query: nothing }, { page: () => undefined });
     await warnOf(engine, filter, topicOf(inputs.map(({ name }) => name)), output);
     const payloads = await Payloads.of(engine, filter, deps.schemas);
     let left = limit;
@@ -74,7 +74,7 @@ async function scanInput(
     keepsLines: true,
     async lines(chunks) {
       for await (const chunk of chunks) {
-        await readToTheEnd(engine, { query: queryAt(chunk.place) }, sink);
+        await readToTheEnd(engine, { query: queryAt(chunk) }, sink);
         const offset = sink.last?.fault?.offset;
         if (offset !== undefined) {
           const line = chunk.lines[offset - chunk.firstOffset];
@@ -87,7 +87,7 @@ async function scanInput(
       }
     },
     async log(place, { file }) {
-      const query = queryAt(place);
+      const query = queryAt({ place });
       await readToTheEnd(engine, { query }, sink);
       if (file !== undefined) hints.push(...(await hintsFor(file, options, query, sink.report)));
     },

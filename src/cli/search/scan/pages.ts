@@ -19,7 +19,7 @@ import {
   withAdvice,
 } from '../../faults.js';
 import type { LocalEngine } from '../../local-engine.js';
-import { EVERYTHING, type LiveSink, NORMAL_STOPS, type Reading, responses } from '../reader/read.js';
+import { EVERYTHING, NORMAL_STOPS, readAll, type Reading, type ReadSink } from '../reader/read.js';
 import type { Payloads } from '../payloads.js';
 import type { Decodings, RecordPrinter } from './print.js';
 import type { ProgressLine } from '../progress-line.js';
@@ -68,10 +68,10 @@ export class ScanReport {
 /** Reads until the records end, the scan fails or the sink has enough. Throws a refusal that precedes all records. */
 export async function readToTheEnd(engine: LocalEngine, reading: Reading, sink: PageSink): Promise<void> {
   try {
-    for await (const { ends, failure } of responses(engine, { ...reading, sink })) {
-      if (failure === undefined) sink.end(ends[0]!);
-      else sink.fail(failure.problem);
-    }
+    if (sink.left === 0) return;
+    const { end, failure } = await readAll(engine, reading, sink);
+    if (failure === undefined) sink.end(end!);
+    else sink.fail(failure.problem);
   } catch (thrown) {
     // The report must not depend on where a request happens to begin.
     if (!(thrown instanceof Refusal) || sink.report.examined === 0) throw thrown;
@@ -81,7 +81,7 @@ export async function readToTheEnd(engine: LocalEngine, reading: Reading, sink: 
   }
 }
 
-export class PageSink implements LiveSink {
+export class PageSink implements ReadSink {
   readonly report = new ScanReport();
   /** How the last response ended for the filter; undefined after an error frame. */
   last: FilterEnd | undefined;

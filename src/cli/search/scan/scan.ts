@@ -12,24 +12,25 @@ import { OFFSET_MAX } from '../../../core/limits/limits.js';
 import { BYTES_PER_THREAD, SCAN_THREADS_MAX } from '../reader/limits.js';
 import { usableProcessors } from '../../../pool/processors.js';
 import { openFile } from '../../../source/files/stored-file.js';
-import type { ScanQuery } from '../../../scan/plan/query.js';
+import { placeOfSegments, type ScanQuery } from '../../../scan/plan/query.js';
 import { type BrokerArgument, brokerOf } from '../../input/broker-argument.js';
 import { type CommandOutput, countOf, EXIT_TROUBLE, guarded, STANDARD_OUTPUT } from '../../command-output.js';
-import { hintsFor, rethrowWithHints } from '../../input/file-hints.js';
+import { rethrowWithHints } from '../../input/file-hints.js';
 import { type FilterArguments, filterOf, filterOptions, type GivenFilter } from '../../filter-options.js';
 import { addOptions } from '../../help.js';
-import type { Place } from '../../input/list.js';
+import type { Place, Records } from '../../input/list.js';
 import { lineSpans } from '../reader/line-spans.js';
 import { localAdviser } from '../../faults.js';
 import { topicOf } from '../../input/topic.js';
 import type { CompilingEngine, LocalDeps } from '../../local-engine.js';
 import { warnOf } from '../../warnings.js';
 import type { Payloads } from '../payloads.js';
+import { hintsFor } from './hints.js';
 import { PageSink, readToTheEnd } from './pages.js';
 import { NdjsonPrinter, type RecordPrinter, TablePrinter } from './print.js';
 import { ProgressLine } from '../progress-line.js';
-import { BUDGETS, EVERYTHING } from '../reader/read.js';
-import { readSpans } from './spans.js';
+import { EVERYTHING, queryOf } from '../reader/read.js';
+import { scanSpans } from './spans.js';
 import { schemaDepsOf } from '../../schemas-option.js';
 import { type SegmentArguments, segmentOf, segmentOptions, storeOf } from '../../input/segment-argument.js';
 import { headOfFile, wrappingOf } from '../../input/segment-format.js';
@@ -101,10 +102,11 @@ export async function runScanCommand(
   const threads = threadsOf(options.threads);
   if (files.length > 1 || !isOneLog(file)) {
     const { scanInputs } = await import('./inputs.js');
-    return scanInputs(files, { options, filter, limit, queryAt: (place) => queryFor(place, options, filter) }, output);
+    const queryAt = (records: Records): ScanQuery => queryFor(records, options, filter);
+    return scanInputs(files, { options, filter, limit, queryAt }, output);
   }
   const broker = brokerOf(file);
-  const query = queryFor(broker ? partitionPlace(broker) : filePlace(file, options), options, filter);
+  const query = queryFor({ place: broker ? partitionPlace(broker) : filePlace(file, options) }, options, filter);
   const printer: RecordPrinter = options.json === true ? new NdjsonPrinter(output) : new TablePrinter(output);
   const progress = new ProgressLine(process.stderr);
   const sources = broker === undefined ? { stores: storeOf(file) } : { brokers: broker.brokers };
@@ -141,22 +143,14 @@ function partitionPlace({ broker, stream, topic, partition }: BrokerArgument): P
 
 function filePlace(file: string, options: ScanArguments): Place {
   const { segment, partitionId } = segmentOf(file, options);
-  return { source: { stream: 'file', topic: 'file' }, partition_id: partitionId, segments: [segment] };
+  return placeOfSegments([segment], partitionId);
 }
 
-function queryFor(
-  { schemas, ...place }: Place & Pick<ScanQuery, 'schemas'>,
-  options: ScanArguments,
-  filter: GivenFilter,
-): ScanQuery {
+function queryFor(records: Records, options: ScanArguments, filter: GivenFilter): ScanQuery {
   return {
-    place,
-    schemas,
-    filters: [{ id: 'filter', ...filter }],
+    ...queryOf(records, { id: 'filter', ...filter }),
     start: options.from === undefined ? 'first' : { offset: countOf(options.from, '--from') },
     untilUs: untilOf(options),
-    budgets: BUDGETS,
-    largeRecords: true,
   };
 }
 
@@ -197,7 +191,7 @@ async function read(
     if (source.length > OFFSET_MAX - Number(segment.base_offset ?? 0)) return await readWhole();
     const threads = Math.min(threadsMax, 1 + Math.floor(source.length / BYTES_PER_THREAD));
     return await readOn(threads, (engine, sink) =>
-      readSpans(engine, { query, spans: lineSpans(source), threads }, sink),
+      scanSpans(engine, { query, spans: lineSpans(source), threads }, sink),
     );
   } finally {
     source.close();
