@@ -30,8 +30,8 @@ import { isGuarded } from './http/auth/access.js';
 import type { KafkaSide } from './http/app-options.js';
 import { buildApp } from './http/app.js';
 import { KeyRing } from './http/auth/key-ring.js';
-import { Listener } from './http/listen.js';
-import { faultPlace, type Log } from './http/log.js';
+import { HttpListener } from './http/listen.js';
+import { faultPlace, type Logger } from './http/log.js';
 import { readinessOf } from './http/readiness.js';
 import { ROUTE_LABELS } from './http/routes/resources.js';
 import { ColumnIndex } from './column-cache/column-index.js';
@@ -74,7 +74,7 @@ export interface Service {
 }
 
 export interface ServiceOptions extends Pick<RuntimeOptions, 'inputs'> {
-  readonly log: Log;
+  readonly log: Logger;
   /** The workers' entry point and its loader. They default to the compiled files of this package. */
   readonly workerUrl?: URL;
   readonly threadUrl?: URL;
@@ -217,7 +217,7 @@ async function startWithCatalog(config: Config, options: ServiceOptions): Promis
     );
   }
   const reconciling = kafkaSide?.reconciler.run(stopping.signal);
-  const listener = new Listener(app, log);
+  const listener = new HttpListener(app, log);
   let kafka: KafkaListener | undefined;
   const stop = async (graceMs: number): Promise<void> => {
     await stopService(app, listener, runtime, graceMs, kafka);
@@ -260,7 +260,7 @@ function brokerSideOf(
   settings: ListenerSettings,
   catalog: Catalog,
   policies: Policies,
-  log: Log,
+  log: Logger,
   stopped: AbortSignal,
 ): Omit<KafkaSide, 'address'> {
   const cluster = new Cluster('kafka.broker', settings.broker, ADMIN_ANSWER_MS_MAX);
@@ -281,7 +281,7 @@ function brokerSideOf(
 async function openKafka(
   settings: ListenerSettings,
   broker: { readonly cluster: Cluster; readonly stopped: AbortSignal },
-  log: Log,
+  log: Logger,
   filtering: Omit<FilteringOptions, 'settings' | 'clock' | 'log'>,
 ): Promise<KafkaListener> {
   const { KafkaListener } = await import('./listener/kafka-listener.js');
@@ -316,12 +316,12 @@ function liveFiguresOf({ admission, pool }: Runtime<ScanPool>): LiveFigures {
   };
 }
 
-function policiesOf(catalog: Catalog, config: Config, metrics: Metrics, log: Log): Policies {
+function policiesOf(catalog: Catalog, config: Config, metrics: Metrics, log: Logger): Policies {
   const onFault = (fault: unknown): void => log.error({ fault: faultPlace(fault) }, 'catalog fault');
   return new Policies({ catalog, metrics, clock: PROCESS_CLOCK, cache: config.policies, onFault });
 }
 
-function groupMonitorOf({ progress }: Catalog, log: Log): GroupMonitor {
+function groupMonitorOf({ progress }: Catalog, log: Logger): GroupMonitor {
   return new GroupMonitor({
     progress,
     clock: PROCESS_CLOCK,
@@ -345,7 +345,7 @@ function detailsOf(dialect: Dialect): DialectDetails {
   };
 }
 
-function continuationKeys(config: Config, log: Log): readonly Uint8Array[] {
+function continuationKeys(config: Config, log: Logger): readonly Uint8Array[] {
   if (config.continuation.keys.length > 0) return config.continuation.keys;
   log.info({}, "continuation.keys is not set, so scans over HTTP can't resume after a restart or on another replica");
   return [randomBytes(32)];
@@ -353,7 +353,7 @@ function continuationKeys(config: Config, log: Log): readonly Uint8Array[] {
 
 async function stopService(
   { server }: App,
-  listener: Listener,
+  listener: HttpListener,
   { runner, pool }: Runtime,
   graceMs: number,
   kafka: KafkaListener | undefined,

@@ -12,7 +12,7 @@ import { PageMemory } from '../src/core/page-memory.js';
 import { rustRegexEngine } from '../src/filter/text/rust-regex.js';
 import { columnDepsOf, type ColumnSetup } from '../src/column-cache/worker-view.js';
 import { diffSlice } from '../src/scan/preview/diff.js';
-import { describeRecords } from '../src/scan/describe/search-frames.js';
+import { describeRecords } from '../src/scan/describe/describe-records.js';
 import { listPartition } from '../src/scan/list-partition.js';
 import { defineFilter, testFilter, validateFilter } from '../src/scan/compile/filter-tasks.js';
 import { openPlace } from '../src/scan/segment-place.js';

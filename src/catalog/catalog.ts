@@ -18,7 +18,7 @@ import type { GroupMember } from '../wire/group-status.js';
 import type { Assignment, HeartbeatRequest } from '../wire/members.js';
 import type { GroupFault } from '../wire/group-status.js';
 import type { ResolvedGroup, ResolvedRevision } from '../wire/policy.js';
-import type { TopicNotes, ViewName, ViewObject, ViewTopics } from './views/view.js';
+import type { TopicNotes, ViewName, StoredView, ViewTopics } from './views/view.js';
 
 /** The full name of a consumer group. */
 export interface GroupKey {
@@ -198,13 +198,13 @@ export interface Operation {
 }
 
 /** The final outcome of an operation. `result` is the changed object. */
-export type Outcome = { readonly operation_id: string; readonly catalog_position: number } & (
-  | { readonly status: 'applied'; readonly result: FilterWithGroups | Revision | GroupObject | ResetGroup | ViewObject }
+export type OperationOutcome = { readonly operation_id: string; readonly catalog_position: number } & (
+  | { readonly status: 'applied'; readonly result: FilterWithGroups | Revision | GroupObject | ResetGroup | StoredView }
   | { readonly status: 'rejected'; readonly problem: Problem }
 );
 
 /** The filter that applies to a group's reads, as of a catalog position. */
-export type Policy = {
+export type GroupPolicy = {
   readonly identity: GroupIdentity;
   readonly policy_generation: number;
   readonly catalog_position: number;
@@ -212,7 +212,7 @@ export type Policy = {
 
 /** One snapshot of a stream's views, deleted ones too, and of the topics on which a group has a filter. */
 export interface StreamTopics {
-  readonly views: readonly ViewObject[];
+  readonly views: readonly StoredView[];
   readonly filtered: ReadonlySet<string>;
 }
 
@@ -352,11 +352,16 @@ export interface Catalog {
    * A mutation that can't be applied returns a `rejected` outcome, which is stored too. Other failures are thrown and
    * not stored: a full queue, a database error, or an operation id that another caller used.
    *
-   * `log` gets one line after the commit, if the catalog has changed. A retry or a mutation with nothing to do has none.
+   * `log` gets one line after the commit, if the catalog has changed. A retry or a mutation with nothing to do has
+   * none.
    */
-  apply(operation: Operation, authorize: () => void, log?: (fields: object, message: string) => void): Promise<Outcome>;
+  apply(
+    operation: Operation,
+    authorize: () => void,
+    log?: (fields: object, message: string) => void,
+  ): Promise<OperationOutcome>;
   /** Returns the outcome of one of `caller`'s operations. Throws `not_found` for anyone else's. */
-  outcome(operationId: string, caller: string): Promise<Outcome>;
+  outcome(operationId: string, caller: string): Promise<OperationOutcome>;
   listFilters(query: ListQuery): Promise<readonly FilterObject[]>;
   filter(id: number): Promise<FilterObject>;
   filterWithGroups(id: number): Promise<FilterWithGroups>;
@@ -366,15 +371,15 @@ export interface Catalog {
   /** Finds a group by its current id. Throws `conflict` if the broker gave that id to several groups. */
   groupWithId(topic: Pick<GroupKey, 'stream' | 'topic'>, groupId: number): Promise<GroupObject>;
   /** Returns a view, even a deleted one. Throws `not_found` if there is none. */
-  view(stream: string, name: string): Promise<ViewObject>;
+  view(stream: string, name: string): Promise<StoredView>;
   /** Returns the views of a stream by name, deleted ones too. */
-  views(stream: string): Promise<readonly ViewObject[]>;
+  views(stream: string): Promise<readonly StoredView[]>;
   kafkaTopics(stream: string): Promise<StreamTopics>;
   /**
    * Returns a group's policy. Throws `not_found` for an unknown group, `source_changed` if it belongs to another source
    * generation, and `revision_disabled` if its revision is paused.
    */
-  policy(key: GroupKey, sourceGeneration: string): Promise<Policy>;
+  policy(key: GroupKey, sourceGeneration: string): Promise<GroupPolicy>;
   /** Stores an offset durably. Never lowers it. `authorize` works as in `apply`. */
   acknowledge(acknowledgment: Acknowledgment, authorize: () => void): Promise<{ readonly offset: number }>;
   /** Adds a member to its group or renews its lease, and returns its partitions. `authorize` works as in `apply`. */

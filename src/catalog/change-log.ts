@@ -3,10 +3,12 @@
  * the line has the filter that this very change saved, bound or removed.
  */
 import { namesOf, viewKey } from '../core/view-key.js';
-import type { Mutation, Outcome } from './catalog.js';
+import type { Mutation, OperationOutcome } from './catalog.js';
 import type { Sql, SqlRow } from './db/database.js';
 
-/** A filter that a person wrote fits. Log collectors split or drop lines over 16 KiB, and a character can take 6 bytes. */
+/**
+ * A filter that a person wrote fits. Log collectors split or drop lines over 16 KiB, and a character can take 6 bytes.
+ */
 const LOGGED_CHARACTERS_MAX = 2000;
 
 export type LogLine = readonly [fields: object, message: string];
@@ -24,7 +26,7 @@ export async function removedBy(sql: Sql, mutation: Mutation): Promise<SqlRow | 
 export async function changeLine(
   sql: Sql,
   mutation: Mutation,
-  { operation_id, catalog_position, result }: Extract<Outcome, { status: 'applied' }>,
+  { operation_id, catalog_position, result }: Extract<OperationOutcome, { status: 'applied' }>,
   removed: SqlRow | undefined,
 ): Promise<LogLine> {
   const key = keyOf(mutation);

@@ -21,8 +21,8 @@ import type {
   ListQuery,
   LogFinding,
   Operation,
-  Outcome,
-  Policy,
+  OperationOutcome,
+  GroupPolicy,
   ResetGroup,
   Revision,
   StoredOffset,
@@ -41,13 +41,20 @@ import { createGroup, groupRow, groupWithId } from './groups/groups.js';
 import { listFilters, listRevisions } from './lists.js';
 import { Leases, removeMember } from './groups/members.js';
 import { MutationLimiter } from './mutation-limiter.js';
-import { type Asked, findOutcome, identifyOperation, OutcomeCache, readOutcome, saveOutcome } from './operations.js';
+import {
+  type OperationRequest,
+  findOutcome,
+  identifyOperation,
+  OutcomeCache,
+  readOutcome,
+  saveOutcome,
+} from './operations.js';
 import { readPolicy } from './groups/policy.js';
 import { resetOffset } from './groups/reset-offset.js';
 import { readRevision } from './revisions.js';
 import { type CatalogSettings, DEFAULT_SETTINGS } from './settings.js';
 import { sqlTopicNotes } from './views/topic-notes.js';
-import type { TopicNotes, ViewObject } from './views/view.js';
+import type { TopicNotes, StoredView } from './views/view.js';
 import { deleteView, putView, setViewPaused } from './views/view-mutations.js';
 import { readKafkaTopics, readView, readViews } from './views/views.js';
 
@@ -103,7 +110,11 @@ class SqlCatalog implements Catalog {
     return this.#read((sql) => hasLost(sql, position));
   }
 
-  async apply(operation: Operation, authorize: () => void, log?: (...line: LogLine) => void): Promise<Outcome> {
+  async apply(
+    operation: Operation,
+    authorize: () => void,
+    log?: (...line: LogLine) => void,
+  ): Promise<OperationOutcome> {
     const asked = identifyOperation(operation);
     const known = this.#outcomes.has(asked) ? this.#outcomes.find(asked, await this.#read(readEpoch)) : undefined;
     if (known !== undefined) return known;
@@ -116,7 +127,7 @@ class SqlCatalog implements Catalog {
     return outcome;
   }
 
-  outcome(operationId: string, caller: string): Promise<Outcome> {
+  outcome(operationId: string, caller: string): Promise<OperationOutcome> {
     // A read could see an outcome whose commit no standby has confirmed. A write waits for that.
     return this.#write((sql) => readOutcome(sql, operationId, caller));
   }
@@ -149,11 +160,11 @@ class SqlCatalog implements Catalog {
     return this.#read((sql) => groupWithId(sql, topic, groupId));
   }
 
-  view(stream: string, name: string): Promise<ViewObject> {
+  view(stream: string, name: string): Promise<StoredView> {
     return this.#read((sql) => readView(sql, { stream, name }));
   }
 
-  views(stream: string): Promise<readonly ViewObject[]> {
+  views(stream: string): Promise<readonly StoredView[]> {
     return this.#read((sql) => readViews(sql, stream));
   }
 
@@ -161,7 +172,7 @@ class SqlCatalog implements Catalog {
     return this.#read((sql) => readKafkaTopics(sql, stream));
   }
 
-  policy(key: GroupKey, sourceGeneration: string): Promise<Policy> {
+  policy(key: GroupKey, sourceGeneration: string): Promise<GroupPolicy> {
     return this.#read((sql) => readPolicy(sql, key, sourceGeneration));
   }
 
@@ -216,10 +227,10 @@ class SqlCatalog implements Catalog {
 
   async #applyOnce(
     sql: Sql,
-    asked: Asked,
+    asked: OperationRequest,
     operation: Operation,
     authorize: () => void,
-  ): Promise<{ outcome: Outcome; line?: LogLine }> {
+  ): Promise<{ outcome: OperationOutcome; line?: LogLine }> {
     const first = await findOutcome(sql, asked);
     if (first !== undefined) return { outcome: first };
     // A permission error isn't stored as the outcome, so the caller can retry once it has the permission.
@@ -234,7 +245,7 @@ class SqlCatalog implements Catalog {
   }
 }
 
-async function outcomeOf(change: Change, operation: Operation): Promise<Outcome> {
+async function outcomeOf(change: Change, operation: Operation): Promise<OperationOutcome> {
   const { operation_id, mutation, if_changed_at } = operation;
   try {
     await checkUnchanged(change.sql, mutation, if_changed_at);
@@ -257,7 +268,7 @@ function rejectionOf(thrown: unknown): Problem | undefined {
 async function mutate(
   change: Change,
   { mutation, located }: Operation,
-): Promise<FilterWithGroups | Revision | GroupObject | ResetGroup | ViewObject> {
+): Promise<FilterWithGroups | Revision | GroupObject | ResetGroup | StoredView> {
   switch (mutation.kind) {
     case 'register':
       return filters.register(change, mutation);

@@ -30,7 +30,7 @@ export type GivenFilter = GivenOptions &
   Pick<FilterTextSpec, 'passesToReport'> & { readonly filter_text: string };
 
 /** The text of a filter that exists already. */
-export type Written = Required<Pick<GivenFilter, 'filter_text' | 'dialect'>>;
+export type ExistingFilterText = Required<Pick<GivenFilter, 'filter_text' | 'dialect'>>;
 
 /** Adds the filter options and `--schemas` to a command. */
 export function filterOptions(command: Command): Command {
@@ -71,7 +71,11 @@ export function hasFilter(file: string | undefined, { where }: FilterArguments):
   return file !== undefined || where !== undefined;
 }
 
-function writtenFilter(file: string | undefined, { where, dialect }: FilterArguments, present?: Written): GivenFilter {
+function writtenFilter(
+  file: string | undefined,
+  { where, dialect }: FilterArguments,
+  present?: ExistingFilterText,
+): GivenFilter {
   if (where === undefined) {
     if (file === undefined && present !== undefined)
       return { filter_text: present.filter_text, dialect: dialect ?? present.dialect };
@@ -88,7 +92,11 @@ function writtenFilter(file: string | undefined, { where, dialect }: FilterArgum
 }
 
 /** Makes a filter entry of the options and of `--where`, the filter in `file` (`-` for standard input) or `present`. */
-export function filterOf(file: string | undefined, options: FilterArguments, present?: Written): GivenFilter {
+export function filterOf(
+  file: string | undefined,
+  options: FilterArguments,
+  present?: ExistingFilterText,
+): GivenFilter {
   return { ...writtenFilter(file, options, present), ...optionsFrom(options) };
 }
 

@@ -3,7 +3,7 @@
  * come from the service's own rules and the grants at the time of `winnow.me()`. A task that the service doesn't offer
  * is false too.
  */
-import { type Caller, mayDo, permit, type Permit, SCOPES, SEE_VIEW } from '../core/access/caller.js';
+import { type Caller, mayDo, permit, type PermissionCheck, SCOPES, SEE_VIEW } from '../core/access/caller.js';
 import { type GrantPattern, readPattern } from '../core/access/grant-pattern.js';
 import { type Action, readPermission, type Resource } from '../core/access/permission.js';
 import { topicAccess, type WantedLog } from '../core/access/scan-access.js';
@@ -49,7 +49,7 @@ export class Me {
    */
   maySearch(log: WantedLog, group?: string): boolean {
     const { caller, info } = this;
-    const permitted: Permit = (actions, resource) => permit(caller, 0, actions, resource);
+    const permitted: PermissionCheck = (actions, resource) => permit(caller, 0, actions, resource);
     const listenersBroker = info.kafka?.needs_broker_grant ? info.kafka.stream : undefined;
     const asking = { caller, callerNow: () => caller, permit: permitted, listenersBroker };
     return (group === undefined || info.has_catalog) && isAllowed(() => topicAccess(asking, log, group));

@@ -69,7 +69,7 @@ export interface ScanPage {
 }
 
 /** What the request requires of a page. */
-export interface Wanted {
+export interface ExpectedPage {
   readonly partitionId: number;
   readonly generation: string;
   /** Lowest offset that the request can return. */
@@ -79,7 +79,7 @@ export interface Wanted {
 }
 
 /** Reads and checks a page; throws a `ReplyError` for one that contradicts itself or the request. */
-export function pageOf(wire: WirePage, wanted: Wanted): ScanPage {
+export function pageOf(wire: WirePage, wanted: ExpectedPage): ScanPage {
   const reasons = new Map(wire.unevaluated.map(({ offset, reason }) => [offset, reason]));
   const { records: stored = [] } = wire;
   if (!Array.isArray(stored))
@@ -118,7 +118,7 @@ export function pageOf(wire: WirePage, wanted: Wanted): ScanPage {
 }
 
 /** What is wrong with a page, if anything. */
-function faultOf(page: ScanPage, wanted: Wanted, reasons: ReadonlyMap<number, string>): string | undefined {
+function faultOf(page: ScanPage, wanted: ExpectedPage, reasons: ReadonlyMap<number, string>): string | undefined {
   if (page.partitionId !== wanted.partitionId) return `it belongs to partition ${page.partitionId}`;
   if (page.generation !== wanted.generation) return `it belongs to source generation "${page.generation}"`;
   const delivered = page.matched + page.unevaluatedCount;

@@ -4,7 +4,7 @@
  * Invariant: the pages end only when the service says so. A reply without its last frame was cut off and is an error,
  * however many pages arrived.
  */
-import type { BeginFrame, EndFrame, ErrorFrame, ProgressFrame } from '../wire/frames.js';
+import type { BeginFrame, EndFrame, ErrorFrame, ProgressFrame } from '../wire/reply-frames.js';
 import type { PageFrame } from '../wire/page.js';
 import type { ScanRequest } from '../wire/scan-request.js';
 import type { Connection, Exchange } from './connection.js';

@@ -11,12 +11,12 @@ const OBJECT_CODECS: readonly (readonly [PlainCodec, string])[] = [
   ['cbor', 'CBOR'],
 ];
 
-/** AWS Glue's frame is `03`, a compression (`00` or `05`) and a UUID. */
-const GLUE_FRAME_BYTES = 18;
+/** AWS Glue's prefix is `03`, a compression (`00` or `05`) and a UUID. */
+const GLUE_PREFIX_BYTES = 18;
 
 /** Returns the advice for a filter that has `codec`, or undefined if the payload looks like nothing else. */
 export function fittingCodec(payload: Uint8Array, codec: CodecName): string | undefined {
-  if (payload.length >= GLUE_FRAME_BYTES && payload[0] === 3 && (payload[1] === 0 || payload[1] === 5)) {
+  if (payload.length >= GLUE_PREFIX_BYTES && payload[0] === 3 && (payload[1] === 0 || payload[1] === 5)) {
     return "the payload begins like a frame of AWS Glue's schema registry, which Winnow can't read";
   }
   const own = codec === 'auto' ? 'json' : codec;

@@ -22,7 +22,7 @@ import { BuildQueue, type QueuedBuild } from './build-queue.js';
 import type { ColumnCache } from './column-cache.js';
 import { namedFileOf } from './origin.js';
 
-export interface BuildDeps extends Pick<ScanDeps, 'pool' | 'turns' | 'clock' | 'fetched'> {
+export interface BackgroundBuildDeps extends Pick<ScanDeps, 'pool' | 'turns' | 'clock' | 'fetched'> {
   readonly cache: ColumnCache;
   readonly metrics: Metrics;
   readonly workers: number;
@@ -34,7 +34,7 @@ export interface BuildDeps extends Pick<ScanDeps, 'pool' | 'turns' | 'clock' | '
 const SHARD = '(columns)';
 
 export class BackgroundBuilds {
-  private readonly deps: BuildDeps;
+  private readonly deps: BackgroundBuildDeps;
   private queue = new BuildQueue();
   /** When scans last needed every worker. */
   private crowdedAtMs = -Infinity;
@@ -44,7 +44,7 @@ export class BackgroundBuilds {
   private timer: NodeJS.Timeout | undefined;
   private running = 0;
 
-  constructor(deps: BuildDeps) {
+  constructor(deps: BackgroundBuildDeps) {
     this.deps = deps;
   }
 

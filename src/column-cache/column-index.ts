@@ -10,16 +10,16 @@ import { driveSlices, type PlannedScan, type SliceDriver } from '../run/slice-dr
 import type { BlockReply, BlockTask, SliceTask, WorkerReply } from '../scan/task.js';
 import type { TopicName } from '../source/files/listed-partition.js';
 import type { IndexBuilt, IndexSize, IndexStatus } from '../wire/column-index.js';
-import { BackgroundBuilds, type BuildDeps } from './background-builds.js';
+import { BackgroundBuilds, type BackgroundBuildDeps } from './background-builds.js';
 import { type NamedFile, namedFileOf } from './origin.js';
 
 type WhichBlock = Pick<BlockTask, 'segment' | 'block'>;
 
 export class ColumnIndex {
-  private readonly deps: BuildDeps;
+  private readonly deps: BackgroundBuildDeps;
   private readonly background: BackgroundBuilds;
 
-  constructor(deps: BuildDeps) {
+  constructor(deps: BackgroundBuildDeps) {
     this.deps = deps;
     this.background = new BackgroundBuilds(deps);
   }

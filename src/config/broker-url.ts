@@ -12,7 +12,7 @@
  */
 import { isAbsolute } from 'node:path';
 import { isLoopback } from '../core/loopback.js';
-import { absolutePath, type Fault } from './setting.js';
+import { absolutePath, type SettingFault } from './setting.js';
 
 export const SASL_MECHANISMS = ['plain', 'scram-sha-256', 'scram-sha-512', 'oauthbearer'] as const;
 
@@ -80,7 +80,7 @@ const OPTIONS = ['sasl', ...TLS_FILES, ...TOKEN_OPTIONS];
 const EXTENSION_PATTERN = /^(?!auth=)[A-Za-z]+=[ -~]+$/;
 
 /** Parses a cluster's URL. An error names the invalid part without quoting it. */
-export function readBrokerUrl(url: string): BrokerSettings | Fault {
+export function readBrokerUrl(url: string): BrokerSettings | SettingFault {
   if (/^iggys?:/.test(url)) return { fault: NOT_KAFKA };
   const parts = splitUrl(url, 'kafka', BROKER_URL_FORM, OPTIONS);
   if ('fault' in parts) return parts;
@@ -98,7 +98,7 @@ export function readBrokerUrl(url: string): BrokerSettings | Fault {
 }
 
 /** Reads what the URLs of all brokers share. An `s` after the `scheme` means TLS. */
-export function splitUrl(url: string, scheme: string, form: string, known: readonly string[]): UrlParts | Fault {
+export function splitUrl(url: string, scheme: string, form: string, known: readonly string[]): UrlParts | SettingFault {
   const [, given, userInfo, hosts, query = ''] = URL_PATTERN.exec(url) ?? [];
   // A reserved character in a password ends it early, which leaves its @ in a later part.
   const advice = (hosts === undefined ? url : query).includes('@') ? ENCODING_ADVICE : '';
@@ -127,7 +127,7 @@ export function addressText({ host, port }: BrokerAddress): string {
   return `${host.includes(':') ? `[${host}]` : host}:${port}`;
 }
 
-function readTls(scheme: string, isTls: boolean, options: URLSearchParams): BrokerSettings['tls'] | Fault {
+function readTls(scheme: string, isTls: boolean, options: URLSearchParams): BrokerSettings['tls'] | SettingFault {
   const given = TLS_FILES.filter((name) => options.has(name));
   if (!isTls)
     return given.length === 0
@@ -137,7 +137,11 @@ function readTls(scheme: string, isTls: boolean, options: URLSearchParams): Brok
   return Object.fromEntries(given.map((name) => [name, options.get(name)!]));
 }
 
-function readLogin(userInfo: string | undefined, options: URLSearchParams, isTls: boolean): Login | undefined | Fault {
+function readLogin(
+  userInfo: string | undefined,
+  options: URLSearchParams,
+  isTls: boolean,
+): Login | undefined | SettingFault {
   const mechanism = SASL_MECHANISMS.find((one) => one === options.get('sasl')?.toLowerCase());
   if (mechanism === 'oauthbearer') {
     const extensions = options.getAll('extensions').flatMap((list) => list.split(','));
@@ -159,7 +163,7 @@ function readTokenSource(
   userInfo: string | undefined,
   options: URLSearchParams,
   isTls: boolean,
-): TokenLogin['source'] | Fault {
+): TokenLogin['source'] | SettingFault {
   const [url, file] = [options.get('token_url'), options.get('token_file')];
   const form = [...options].filter(([name]) => FORM_OPTIONS.includes(name));
   if (file !== null && url === null && userInfo === undefined && form.length === 0) return { file };
@@ -175,7 +179,7 @@ function readTokenSource(
   return 'fault' in user ? user : { url, client: user.user, secret: user.password, form: Object.fromEntries(form) };
 }
 
-export function readUser(userInfo: string): { user: string; password: string } | Fault {
+export function readUser(userInfo: string): { user: string; password: string } | SettingFault {
   const colon = userInfo.indexOf(':');
   if (colon < 1) return { fault: 'expected USER:PASSWORD before the @' };
   try {

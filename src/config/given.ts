@@ -1,5 +1,6 @@
 /**
- * What the operator gave for each setting, and where: in the file, in a variable or as an option. Nothing is parsed yet.
+ * What the operator gave for each setting, and where: in the file, in a variable or as an option. Nothing is parsed
+ * yet.
  *
  * Invariants:
  * - What is added later overrides what was added before.
@@ -38,7 +39,7 @@ const KUBERNETES_VARIABLES = [
   /^\w+_PORT_\d+_(TCP|UDP|SCTP)_(PROTO|PORT|ADDR)=/,
 ];
 
-export class Given {
+export class GivenSettings {
   readonly faults: string[] = [];
   /** By section and key. */
   readonly sections = new Map(
@@ -98,7 +99,9 @@ export class Given {
     return isInFile === true ? String(value) : undefined;
   }
 
-  /** `name` is the key as the operator wrote it. `place` collects the values of one place: the file, or the variables. */
+  /**
+   * `name` is the key as the operator wrote it. `place` collects the values of one place: the file, or the variables.
+   */
   private add(name: string, section: string, key: string, given: GivenValue, place: Set<GivenValue>): void {
     const secret = secretBehind(section, key, given.value);
     if (declared(section, secret ?? key) === undefined) {

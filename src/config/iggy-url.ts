@@ -7,7 +7,7 @@
  * Invariant: error messages never repeat the URL, which may contain a password or a token.
  */
 import { type BrokerAddress, readAddress, readUser, splitUrl } from './broker-url.js';
-import type { Fault } from './setting.js';
+import type { SettingFault } from './setting.js';
 
 export interface IggySettings {
   readonly address: BrokerAddress;
@@ -23,7 +23,7 @@ export interface IggySettings {
 const FORM = 'iggy://USER:PASSWORD@HOST:PORT or iggys://HOST:PORT?token_file=FILE';
 const PORT = 8090;
 
-export function readIggyUrl(url: string): IggySettings | Fault {
+export function readIggyUrl(url: string): IggySettings | SettingFault {
   const parts = splitUrl(url, 'iggy', FORM, ['ca', 'token', 'token_file', 'encrypted']);
   if ('fault' in parts) return parts;
   const { userInfo, hosts, options, tls, advice } = parts;

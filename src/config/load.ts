@@ -10,7 +10,7 @@
 import { TomlError, parse } from 'smol-toml';
 import { refuse } from '../core/error-codes.js';
 import { isLoopback } from '../core/loopback.js';
-import { FIXED, Given, NAMED, type Variables } from './given.js';
+import { FIXED, GivenSettings, NAMED, type Variables } from './given.js';
 import { type ListenerSettings, readListener } from './listener-settings.js';
 import { readRegistry, type RegistrySettings } from './registry-url.js';
 import { isFault, shown } from './setting.js';
@@ -41,8 +41,8 @@ export function loadConfig(text: string, env: Variables): Config {
 }
 
 /** `text` is the content of `file`. */
-export function givenIn(text: string, env: Variables, file?: string): Given {
-  const given = new Given();
+export function givenIn(text: string, env: Variables, file?: string): GivenSettings {
+  const given = new GivenSettings();
   try {
     given.addFile(parse(text), file);
   } catch (thrown) {
@@ -54,7 +54,7 @@ export function givenIn(text: string, env: Variables, file?: string): Given {
 }
 
 /** Reads the files of secrets. Throws as {@link loadConfig} does. */
-export function configFrom(given: Given): Config {
+export function configFrom(given: GivenSettings): Config {
   const { faults } = given;
   const settings = readSettings(given, faults);
   const { kafka: _kafka, ...others } = settings;
@@ -81,7 +81,7 @@ export function budgetCaps({
 }
 
 /** A setting that is refused gets its default, so that the other checks can still run. */
-function readSettings(given: Given, faults: string[]): Settings {
+function readSettings(given: GivenSettings, faults: string[]): Settings {
   const sections: Record<string, Record<string, unknown>> = {};
   for (const [section, settings] of FIXED) {
     const values: Record<string, unknown> = (sections[section] = {});
@@ -149,7 +149,7 @@ function readJwt(auth: Settings['auth'], faults: string[]): TokenSettings | unde
   return { algorithm, key, issuer, audience, clockToleranceMs: auth.jwt_clock_tolerance };
 }
 
-function readSchemaRegistry(schemas: Settings['schemas'], given: Given): RegistrySettings | undefined {
+function readSchemaRegistry(schemas: Settings['schemas'], given: GivenSettings): RegistrySettings | undefined {
   const { registry_url: url, registry_token: token, registry_cluster: cluster, registry_identity_pool: pool } = schemas;
   const registry = readRegistry(url, token, cluster, pool, given.fileOf('schemas', 'registry_token'));
   return isFault(registry) ? void given.faults.push(`schemas.registry_url: ${registry.fault}`) : registry;

@@ -1,7 +1,7 @@
 /** The schemes of the brokers that Winnow reads over the network. */
 import { BROKER_URL_FORM, type BrokerSettings, readBrokerUrl } from './broker-url.js';
 import { type IggySettings, readIggyUrl } from './iggy-url.js';
-import type { Fault } from './setting.js';
+import type { SettingFault } from './setting.js';
 
 export type RemoteSettings = BrokerSettings | IggySettings;
 
@@ -16,7 +16,7 @@ export function schemeOf(text: string): (typeof SCHEMES)[number] | undefined {
 }
 
 /** An error names the invalid part without quoting it. */
-export function readRemoteUrl(url: string): RemoteSettings | Fault {
+export function readRemoteUrl(url: string): RemoteSettings | SettingFault {
   return schemeOf(url)?.read(url) ?? { fault: `expected ${BROKER_URL_FORM}, or iggy://USER:PASSWORD@HOST:PORT` };
 }
 

@@ -1,6 +1,6 @@
 /** Reads the settings of `[schemas]` from their variables, for commands that run without a service and its file. */
 import { refuse } from '../core/error-codes.js';
-import { Given, type Variables } from './given.js';
+import { GivenSettings, type Variables } from './given.js';
 import { readRegistry, type RegistrySettings } from './registry-url.js';
 import { isFault } from './setting.js';
 import { SETTINGS } from './settings.js';
@@ -13,7 +13,7 @@ export function readSchemaVariables(
   url?: string,
 ): { readonly registry: RegistrySettings | undefined; readonly idBytes: 4 | 8 } {
   const variables = Object.entries(env).filter(([name]) => REGISTRY_VARIABLE.test(name));
-  const given = new Given().addVariables(Object.fromEntries(variables));
+  const given = new GivenSettings().addVariables(Object.fromEntries(variables));
   // SAFETY: the value of a variable is text.
   const part = (key: string): string => (given.value('schemas', `registry_${key}`) ?? '') as string;
   const tokenFile = given.fileOf('schemas', 'registry_token');

@@ -1,16 +1,16 @@
 /** Reads a secret from a file as people and platforms save it. A message never repeats the content. */
 import { existsSync, readFileSync, statSync } from 'node:fs';
 import { isAbsolute } from 'node:path';
-import type { Fault } from './setting.js';
+import type { SettingFault } from './setting.js';
 
 /** The most that a Kubernetes Secret holds. */
 const SECRET_BYTES_MAX = 1024 * 1024;
 
 /** Returns the text without the line ends at its end. An empty file is refused, because it would turn something off. */
-export function readSecretFile(path: unknown): string | Fault {
+export function readSecretFile(path: unknown): string | SettingFault {
   // Anything else may be the secret itself, so it isn't repeated.
   if (typeof path !== 'string' || !isAbsolute(path)) return { fault: 'expected the absolute path of a file' };
-  const refused = (why: string): Fault => ({ fault: `the file ${path} ${why}` });
+  const refused = (why: string): SettingFault => ({ fault: `the file ${path} ${why}` });
   try {
     const stats = statSync(path);
     // Reading a pipe could stall the service when it reloads its keys.
@@ -28,7 +28,7 @@ export function readSecretFile(path: unknown): string | Fault {
 }
 
 /** Decodes UTF-8 and drops its byte order mark. With `fatal`, bytes that aren't UTF-8 throw a `TypeError`. */
-export function savedText(bytes: Buffer, fatal = false): string | Fault {
+export function savedText(bytes: Buffer, fatal = false): string | SettingFault {
   const isUtf16 = /^(fffe|feff|00(?!00)..|(?!00)..00)$/.test(bytes.toString('hex', 0, 2));
   return isUtf16
     ? { fault: 'is saved as UTF-16: save it as UTF-8' }

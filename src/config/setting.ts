@@ -7,7 +7,7 @@
 import { isAbsolute, resolve } from 'node:path';
 
 /** Why a value is refused. It never repeats a secret. */
-export interface Fault {
+export interface SettingFault {
   readonly fault: string;
 }
 
@@ -25,7 +25,7 @@ interface Described {
 export interface Setting<Value> extends Described {
   /** The default, as an operator would write it. */
   readonly fallback: string | number | boolean | readonly string[];
-  read(given: unknown, key: string): Value | Fault;
+  read(given: unknown, key: string): Value | SettingFault;
 }
 
 /** A section whose keys the operator chooses, such as `[stores]`. */
@@ -35,7 +35,7 @@ export interface NamedEntries<Value> extends Described {
   readonly max: number;
   /** A line of TOML. */
   readonly example: string;
-  read(given: unknown): Value | Fault;
+  read(given: unknown): Value | SettingFault;
 }
 
 /** Both ends are allowed. Each is written like a value, or as a number of bytes or milliseconds. */
@@ -78,7 +78,7 @@ export function duration(fallback: string, bounds: Bounded): Setting<number> {
 /** It may be empty only if its default is. Messages don't repeat it, so it may be a secret. */
 export function text(fallback: string, described: Described): Setting<string> {
   const mayBeEmpty = fallback === '';
-  const read = (given: unknown): string | Fault => {
+  const read = (given: unknown): string | SettingFault => {
     if (typeof given === 'string' && (given !== '' || mayBeEmpty)) return given;
     return { fault: mayBeEmpty ? 'expected text' : 'expected text that is not empty' };
   };
@@ -87,7 +87,7 @@ export function text(fallback: string, described: Described): Setting<string> {
 
 /** A path, which only the file may give as a relative one. The default is empty. */
 export function path(kind: 'file' | 'folder', described: Described): Setting<string> {
-  const read = (given: unknown): string | Fault => {
+  const read = (given: unknown): string | SettingFault => {
     if (CONNECTION_TEXT.test(String(given))) {
       return { fault: 'expected a path. Give PostgreSQL as postgres://USER:PASSWORD@HOST:PORT/DATABASE' };
     }
@@ -104,7 +104,7 @@ export function absolutePath(given: string, folder: string): string {
 }
 
 export function flag(fallback: boolean, described: Described): Setting<boolean> {
-  const read = (given: unknown): boolean | Fault => {
+  const read = (given: unknown): boolean | SettingFault => {
     if (String(given) === 'true') return true;
     if (String(given) === 'false') return false;
     return { fault: `expected true or false, given ${shown(given)}` };
@@ -117,7 +117,7 @@ export function choice<const Word extends string | number, const Fallback extend
   fallback: Fallback,
   { of: words, ...described }: Described & { readonly of: readonly Word[] },
 ): Setting<Word | Fallback> {
-  const read = (given: unknown): Word | Fallback | Fault => {
+  const read = (given: unknown): Word | Fallback | SettingFault => {
     const chosen = [...words, fallback].find((word) => word === given || String(word) === given);
     if (chosen !== undefined) return chosen;
     const ending = fallback === '' ? 'or "" for none' : `given ${shown(given)}`;
@@ -127,8 +127,11 @@ export function choice<const Word extends string | number, const Fallback extend
 }
 
 /** Texts, which `parse` turns into the value. The default is empty. A variable gives them with commas between. */
-export function list<Value>(parse: (items: readonly string[]) => Value | Fault, described: Described): Setting<Value> {
-  const read = (given: unknown): Value | Fault => {
+export function list<Value>(
+  parse: (items: readonly string[]) => Value | SettingFault,
+  described: Described,
+): Setting<Value> {
+  const read = (given: unknown): Value | SettingFault => {
     const items = itemsOf(given);
     return Array.isArray(items) && items.every((item) => typeof item === 'string' && !item.includes(','))
       ? parse(items)
@@ -143,7 +146,7 @@ export function itemsOf(given: unknown): unknown {
   return given === '' ? [] : given.split(',').map((item) => item.trim());
 }
 
-export function isFault(value: unknown): value is Fault {
+export function isFault(value: unknown): value is SettingFault {
   return typeof value === 'object' && value !== null && 'fault' in value;
 }
 
@@ -164,7 +167,7 @@ interface Quantity {
 function quantity(fallback: string | number, bounds: Bounded, kind: Quantity): Setting<number> {
   const limit = (end: number | string): number => (typeof end === 'number' ? end : kind.read(end, '')!);
   const [min, max] = [limit(bounds.min), limit(bounds.max)];
-  const read = (given: unknown, key: string): number | Fault => {
+  const read = (given: unknown, key: string): number | SettingFault => {
     const value = kind.read(given, key);
     if (value === undefined) return { fault: `expected ${kind.form}, given ${shown(given)}` };
     if (value >= min && value <= max) return value;

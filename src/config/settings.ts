@@ -39,7 +39,7 @@ import { readRemoteUrl } from './remote-url.js';
 import {
   choice,
   duration,
-  type Fault,
+  type SettingFault,
   flag,
   integer,
   list,
@@ -413,7 +413,7 @@ export const NAMED_SECTIONS = {
 } satisfies Record<string, NamedEntries<unknown>>;
 
 type ValueOf<Declared> = Declared extends { read(given: unknown, key: string): infer Read }
-  ? Exclude<Read, Fault>
+  ? Exclude<Read, SettingFault>
   : never;
 
 /** The value of every setting, by section and key. */
@@ -427,14 +427,14 @@ export type Settings = {
   >;
 };
 
-function readContinuationKeys(keys: readonly string[]): readonly Uint8Array[] | Fault {
+function readContinuationKeys(keys: readonly string[]): readonly Uint8Array[] | SettingFault {
   const short = keys.findIndex((key) => Buffer.byteLength(key) < CONTINUATION_KEY_BYTES_MIN);
   if (short >= 0)
     return { fault: `entry ${short} is shorter than ${CONTINUATION_KEY_BYTES_MIN} bytes: use a longer key` };
   return keys.map((key) => new TextEncoder().encode(key));
 }
 
-function readTopics(topics: readonly string[]): readonly GrantPattern[] | Fault {
+function readTopics(topics: readonly string[]): readonly GrantPattern[] | SettingFault {
   const wrong = topics.find((topic) => readPattern(topic) === undefined);
   if (wrong !== undefined)
     return { fault: `expected STREAM/TOPIC, such as shop/cards or */cards, given ${shown(wrong)}` };

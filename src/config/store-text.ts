@@ -10,14 +10,14 @@
  */
 import { isAbsolute } from 'node:path';
 import { STORE_LAYOUTS, type StoreRoot } from '../core/store-root.js';
-import { absolutePath, type Fault, shown } from './setting.js';
+import { absolutePath, type SettingFault, shown } from './setting.js';
 
 const STORE_ROOT_FORM =
   'an absolute folder, optionally preceded by "kafka", "kafka:STREAM", "iggy" or "winnow" and a space';
 
 const LAYOUT_AND_FOLDER = /^([a-z]+)(?::(\S+))? (.+)$/s;
 
-export function readStoreRoot(value: unknown): StoreRoot | Fault {
+export function readStoreRoot(value: unknown): StoreRoot | SettingFault {
   return parseStoreRoot(value) ?? { fault: `expected ${STORE_ROOT_FORM}, given ${shown(value)}` };
 }
 

@@ -48,9 +48,9 @@ function decimalOf(list: Value, scale: number): Scaled | undefined {
 
 /** A value of an expression, and one that has no meaning any more. */
 export type TermValue = Value | Atom;
-export type Reading = PlainValue | Atom;
+export type TypedReading = PlainValue | Atom;
 
-export function isAtom(value: Reading): value is Atom {
+export function isAtom(value: TypedReading): value is Atom {
   return value !== null && !Array.isArray(value) && !(value instanceof Map);
 }
 
@@ -58,12 +58,12 @@ export function isContainer(value: unknown): value is Value[] | Map<string, Valu
   return Array.isArray(value) || value instanceof Map;
 }
 
-function areAlike(a: Reading, b: Reading): boolean {
+function areAlike(a: TypedReading, b: TypedReading): boolean {
   return isAtom(a) && isAtom(b) && orderAtoms(a, b) !== undefined;
 }
 
 /** Returns an enum's name, and the plain reading of any other value. */
-export function byName(value: TermValue): Reading {
+export function byName(value: TermValue): TypedReading {
   const meant = meantOf(value);
   return typeof meant === 'string' ? meant : plainOf(value);
 }
@@ -77,7 +77,7 @@ export function isNamed(value: TermValue, text: TermValue): boolean {
  * Returns the reading in which `value` is compared with `other`: what it means, if that can be compared with a reading
  * of the other. Two enums are compared by number.
  */
-export function comparedAs(value: TermValue, other: TermValue): Reading {
+export function comparedAs(value: TermValue, other: TermValue): TypedReading {
   const meant = meantOf(value);
   if (meant === undefined) return plainOf(value);
   const isWanted =
@@ -86,13 +86,13 @@ export function comparedAs(value: TermValue, other: TermValue): Reading {
 }
 
 /** Returns the reading in which `value` takes part in arithmetic. An integer stays one beside a number or decimal. */
-export function calculatedAs(value: TermValue, other: TermValue): Reading {
+export function calculatedAs(value: TermValue, other: TermValue): TypedReading {
   const plain = plainOf(value);
   return areAlike(plain, plainOf(other)) || areAlike(plain, meantOf(other) ?? null) ? plain : (meantOf(value) ?? plain);
 }
 
 /** Returns the reading in which people see a value: what it means, unless that is a time outside CEL's range. */
-export function shownAs(whole: Value): Reading {
+export function shownAs(whole: Value): TypedReading {
   const value = unwrapped(whole);
   const meant = meantOf(value);
   const isBeyondRange = isNanos(meant) && nanosOf(meant.kind, meant.nanos) === undefined;

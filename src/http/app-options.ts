@@ -17,7 +17,7 @@ import type { ViewReconciler } from '../views/view-reconciler.js';
 import type { DialectDetails } from '../wire/capabilities.js';
 import type { SchemaList } from '../wire/schema-list.js';
 import type { KeyRing } from './auth/key-ring.js';
-import type { Log } from './log.js';
+import type { Logger } from './log.js';
 import type { Access } from './auth/access.js';
 import type { RequestTrace } from './trace.js';
 
@@ -69,7 +69,7 @@ export interface AppOptions {
   readonly metrics: Metrics;
   readonly clock: Clock;
   readonly wallClock: WallClock;
-  readonly log: Log;
+  readonly log: Logger;
   /** Stores saved filters and groups. Without a catalog, their routes answer `unsupported`. */
   readonly catalog?: Catalog;
   /** Present with a catalog. */

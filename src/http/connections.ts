@@ -13,7 +13,7 @@ import type { Clock } from '../core/clock.js';
 import type { Metrics } from '../metrics/metrics.js';
 import { statusOf } from '../wire/problem.js';
 import { answerClientError } from './client-error.js';
-import type { Log } from './log.js';
+import type { Logger } from './log.js';
 import type { RequestTrace } from './trace.js';
 
 /** How often Node checks for timeouts. A timeout fires at most this late, and after at most twice its length. */
@@ -32,7 +32,7 @@ export class Connections {
   private readonly config: Config['http'];
   private readonly clock: Clock;
   private readonly metrics: Metrics;
-  private readonly log: Pick<Log, 'info' | 'warn'>;
+  private readonly log: Pick<Logger, 'info' | 'warn'>;
   private readonly atWork = new WeakMap<Socket, Set<RequestTrace>>();
   /** When a connection was opened, or its last reply ended. */
   private readonly idleSinceMs = new WeakMap<Socket, number>();
@@ -40,7 +40,7 @@ export class Connections {
   private dropped = 0;
   private dropsLoggedAtMs = -Infinity;
 
-  constructor(config: Config['http'], clock: Clock, metrics: Metrics, log: Pick<Log, 'info' | 'warn'>) {
+  constructor(config: Config['http'], clock: Clock, metrics: Metrics, log: Pick<Logger, 'info' | 'warn'>) {
     this.config = config;
     this.clock = clock;
     this.metrics = metrics;
@@ -104,8 +104,8 @@ export class Connections {
 
   /**
    * Keeps reading a refused request that said `Connection: close`, until its body has arrived or timed out. Node would
-   * close at once, and a client that reads only after it has sent everything, such as Python's urllib, would get a broken
-   * pipe instead of the reply.
+   * close at once, and a client that reads only after it has sent everything, such as Python's urllib, would get a
+   * broken pipe instead of the reply.
    */
   linger(request: IncomingMessage): void {
     const { socket, headers, complete } = request;

@@ -9,18 +9,18 @@ import { once } from 'node:events';
 import { type AddressInfo, createServer, type Server } from 'node:net';
 import type { FastifyInstance } from 'fastify';
 import type { Config } from '../config/load.js';
-import type { Log } from './log.js';
+import type { Logger } from './log.js';
 
 /** The errors for an address that this machine doesn't have, such as ::1 when IPv6 is switched off. */
 const NO_SUCH_ADDRESS: readonly unknown[] = ['EADDRNOTAVAIL', 'EAFNOSUPPORT'];
 
-export class Listener {
+export class HttpListener {
   private readonly app: FastifyInstance;
-  private readonly log: Pick<Log, 'warn'>;
+  private readonly log: Pick<Logger, 'warn'>;
   /** The listening sockets of all addresses but the first. */
   private readonly others: Server[] = [];
 
-  constructor(app: FastifyInstance, log: Pick<Log, 'warn'>) {
+  constructor(app: FastifyInstance, log: Pick<Logger, 'warn'>) {
     this.app = app;
     this.log = log;
   }

@@ -10,7 +10,7 @@ import { safeJson } from '../core/safe-text.js';
 import { LogStream } from './log-stream.js';
 
 /** Log individual fields, never a whole request. Payloads and header values must not reach the log. */
-export interface Log {
+export interface Logger {
   debug(fields: object, message: string): void;
   info(fields: object, message: string): void;
   warn(fields: object, message: string): void;
@@ -24,7 +24,7 @@ const FLUSH_MS_MAX = 1_000;
  * Opens the log. Writing never blocks the event loop, and `flush` waits up to a second for buffered lines. If the log
  * can't be written (a full disk, a closed pipe), lines are lost but the service keeps running.
  */
-export function openLog(level: Config['log']['level']): Log & { flush(): Promise<void> } {
+export function openLog(level: Config['log']['level']): Logger & { flush(): Promise<void> } {
   const stream = new LogStream(STDERR);
   const log = pino(
     { level, base: null, timestamp: pino.stdTimeFunctions.isoTime, hooks: { streamWrite: safeJson } },

@@ -5,7 +5,7 @@ import type { Schema } from '../wire/check.js';
 import { ProblemSchema } from '../wire/problem.js';
 import { JSON_TYPE, LENIENT_TYPES, MSGPACK_TYPE, OBJECT_TYPES, PROBLEM_TYPE } from './accept.js';
 import { askedBy } from './auth/access.js';
-import type { Resource, Route } from './route.js';
+import type { RouteGroup, Route } from './route.js';
 import { BAD_REQUEST, PATH_EXAMPLES, UNAVAILABLE } from './routes/openapi-examples.js';
 
 const CALLER_SCHEME = {
@@ -24,7 +24,7 @@ const SHARD_HEADER = {
 
 /** Returns the options of the OpenAPI generator. `isGuarded` is true if callers must authenticate. */
 export function openApiOptions(
-  resources: readonly Resource[],
+  resources: readonly RouteGroup[],
   version: string,
   isGuarded: boolean,
 ): FastifyDynamicSwaggerOptions {

@@ -11,10 +11,12 @@ import { Refusal } from '../core/error-codes.js';
 import { OUTLINE } from '../kafka/client/questions.js';
 import type { KafkaSide } from './app-options.js';
 
-/** How long an answer is used again, in ms. Anyone may probe, so this bounds what the broker and the catalog are asked. */
+/**
+ * How long an answer is used again, in ms. Anyone may ask, so this bounds what the broker and the catalog are asked.
+ */
 const ANSWER_AGE_MS_MAX = 1_000;
 
-/** How long a probe waits for a new answer before it takes the last one, in ms. Kubernetes waits for 1 s. */
+/** How long a request waits for a new answer before it takes the last one, in ms. Kubernetes waits for 1 s. */
 const WAIT_MS_MAX = 500;
 
 /** A question that is open for this long has failed, in ms. A distant broker with TLS and a login takes under 1 s. */
@@ -43,7 +45,7 @@ export function readinessOf(
   };
 }
 
-/** Lets all probes share one question at a time. `silence` is the result while there is no answer. */
+/** Lets all requests share one question at a time. `silence` is the result while there is no answer. */
 function shared(clock: Clock, ask: ReadinessCheck, silence?: string): ReadinessCheck {
   let last = { fault: silence, atMs: -Infinity };
   let open: { readonly answered: Promise<void>; readonly sinceMs: number } | undefined;

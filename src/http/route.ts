@@ -32,14 +32,14 @@ export interface RouteDeps extends Omit<AppOptions, 'catalog'> {
 }
 
 /** One request, with the service that answers it. */
-export interface Call extends RouteDeps {
+export interface RouteCall extends RouteDeps {
   readonly request: FastifyRequest;
   readonly reply: FastifyReply;
   readonly trace: RequestTrace;
 }
 
 /** A request whose path names a group. */
-export interface GroupCall extends Call {
+export interface GroupCall extends RouteCall {
   readonly group: GroupKey;
 }
 
@@ -86,17 +86,20 @@ interface Declaration<Url extends string, Body extends Schema, Name extends stri
   readonly examples?: readonly object[];
   readonly reply: ObjectReply | OwnReply;
   /** Runs before the body is read. */
-  before?(call: Call): void | Promise<void>;
+  before?(call: RouteCall): void | Promise<void>;
   /** Returns the object to send, or nothing if it has answered itself. */
   handle(
-    call: (Url extends `${string}/:group${string}` ? GroupCall : Call) & { body: Checked<Body>; query: Query<Name> },
+    call: (Url extends `${string}/:group${string}` ? GroupCall : RouteCall) & {
+      body: Checked<Body>;
+      query: Query<Name>;
+    },
   ): object | void | Promise<object | void>;
 }
 
 export type Route = Declaration<string, Schema, string>;
 
 /** The routes of one resource. It is a section of the page at `/docs`. */
-export interface Resource {
+export interface RouteGroup {
   readonly name: string;
   readonly description: string;
   /** If true, its routes answer `unsupported` on a service without a catalog. */
@@ -112,7 +115,7 @@ export function route<const Url extends string, Body extends Schema, Name extend
 }
 
 /** Returns what Fastify needs to serve a route. */
-export function routeOptions(declared: Route, { needsCatalog }: Resource, deps: RouteDeps): RouteOptions {
+export function routeOptions(declared: Route, { needsCatalog }: RouteGroup, deps: RouteDeps): RouteOptions {
   const { method, url, access, body: schema, query = {}, reply: form } = declared;
   const isOfGroup = url.includes('/:group');
   // Other reads are answered from memory, so they belong to no shard.

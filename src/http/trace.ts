@@ -8,7 +8,7 @@ import { randomUUID } from 'node:crypto';
 import type { ServerResponse } from 'node:http';
 import { DEFAULT_SHARD } from '../admission/shard.js';
 import type { KafkaTopics } from '../catalog/views/views.js';
-import { type Caller, mayDo, permit, type Permit, SEE_VIEW } from '../core/access/caller.js';
+import { type Caller, mayDo, permit, type PermissionCheck, SEE_VIEW } from '../core/access/caller.js';
 import { isRestricted } from '../core/access/scan-access.js';
 import type { Config } from '../config/load.js';
 import type { Clock, WallClock } from '../core/clock.js';
@@ -18,13 +18,13 @@ import type { Metrics } from '../metrics/metrics.js';
 import type { Asker, Rights, ScanSlot } from '../run/run-request.js';
 import { statusOf } from '../wire/problem.js';
 import type { RequestAtWork } from './client-error.js';
-import type { Log } from './log.js';
+import type { Logger } from './log.js';
 
 interface TraceDeps {
   readonly clock: Clock;
   readonly wallClock: WallClock;
   readonly metrics: Metrics;
-  readonly log: Pick<Log, 'debug' | 'info' | 'error'>;
+  readonly log: Pick<Logger, 'debug' | 'info' | 'error'>;
   readonly config: Config;
   readonly kafka: { topics(): Promise<KafkaTopics> } | undefined;
 }
@@ -42,11 +42,14 @@ export class RequestTrace implements RequestAtWork {
   rights: Rights | undefined;
   /** `ok`, or the code of the problem in the reply. */
   outcome = 'ok';
-  /** The slot of a scan, a search or an upload. It is released when the reply closes, unless the handler has taken it over. */
+  /**
+   * The slot of a scan, a search or an upload. It is released when the reply closes, unless the handler has taken it
+   * over.
+   */
   slot: ScanSlot | null = null;
 
   /** Throws `forbidden` unless the caller has the permission right now. Call it again before every slice. */
-  readonly permit: Permit;
+  readonly permit: PermissionCheck;
 
   /** A message that suggests a topic would tell a caller with grants the names of other people's. */
   readonly mayList = (): boolean => this.caller === undefined;

@@ -18,7 +18,7 @@ import { readSecretFile } from '../config/secret-file.js';
 import { VERSION } from '../core/version.js';
 import { type Reply, ReplySocket, type SocketOptions } from '../source/remote/reply-socket.js';
 import { BrokerFault } from '../source/remote/retries.js';
-import { type Command, Fields, name, NAME_BYTES_MAX, NODE_COUNT, type Protocol, STREAMS } from './messages.js';
+import { type Command, BodyReader, name, NAME_BYTES_MAX, NODE_COUNT, type Protocol, STREAMS } from './messages.js';
 import { FORBIDDEN, PING, RELEASE, u32 } from './messages.js';
 
 const HEADER_BYTES = { '0.8': 8, '0.9': 256 } as const;
@@ -151,7 +151,7 @@ export class IggyConnection extends ReplySocket {
     if (status !== 0) throw faultOf(status, 'a login');
     if (protocol === '0.8') return this.ask(RELEASE);
     // Failures u32, each an index and a status; user u32, session u64, protocol u32, version.
-    const fields = new Fields(reply.body, reply.body.length, 'a login');
+    const fields = new BodyReader(reply.body, reply.body.length, 'a login');
     if (fields.u32() > 0) throw faultOf(reply.body.readUInt32LE(fields.skip(8) + 4), 'a login');
     reply.body.copy(this.#session, 0, fields.skip(16) + 4);
     return fields.name();
@@ -169,7 +169,7 @@ export class IggyConnection extends ReplySocket {
     if (answer !== undefined) return answer;
     try {
       if (status !== 0) throw faultOf(status, what);
-      return read(new Fields(reply.body, size, what), this.#protocol!);
+      return read(new BodyReader(reply.body, size, what), this.#protocol!);
     } catch (thrown) {
       // After most errors, the session is over or the next reply can't be found.
       if (status !== FORBIDDEN) this.close();

@@ -24,7 +24,7 @@ export interface Command<Answer> {
   readonly body: Uint8Array;
   /** Of a longer reply, only the start is received. Without it, a longer reply than a list needs is a fault. */
   readonly bytesMax?: number;
-  read(fields: Fields, protocol: Protocol): Answer;
+  read(fields: BodyReader, protocol: Protocol): Answer;
   /** Returns the answer that an error's status stands for. Without one, the error is a fault. */
   refused?(status: number): Answer | undefined;
 }
@@ -38,7 +38,7 @@ export const NAME_BYTES_MAX = 255;
 const PARTITIONS_MAX = 100_000;
 
 /** Reads a body from its start. Throws a {@link BrokerFault} that names the byte if it ends too early. */
-export class Fields {
+export class BodyReader {
   readonly bytes: Buffer<SharedArrayBuffer>;
   /** The announced size. It is above that of `bytes` if only the start was received. */
   readonly size: number;
@@ -186,7 +186,7 @@ export function partitionsOf({ stream, topic }: TopicName): Command<PartitionSiz
   };
 }
 
-function readTopic(fields: Fields, protocol: Protocol): { topic: string; partitions: number } {
+function readTopic(fields: BodyReader, protocol: Protocol): { topic: string; partitions: number } {
   fields.skip(12);
   const partitions = fields.u32();
   if (partitions > PARTITIONS_MAX) fields.fail(`a topic has more than ${PARTITIONS_MAX} partitions`);

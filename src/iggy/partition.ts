@@ -17,7 +17,7 @@ import type { LogState, ReaderPlace } from '../core/same-log.js';
 import type { LogChunk } from '../source/remote/log-chunk.js';
 import type { RemotePartition } from '../source/remote/remote-log.js';
 import type { PartitionSize } from './messages.js';
-import { AFTER_PURGE, type PartitionName, placeText, poll, type Polled, type PollStart } from './poll.js';
+import { AFTER_PURGE, type PolledPartition, placeText, poll, type Polled, type PollStart } from './poll.js';
 import { type IggyServer, isName } from './server.js';
 
 /** The size that records are taken to have until some were read. So a first chunk of 64 KiB asks for 16. */
@@ -40,19 +40,19 @@ type Found = Polled & { readonly end: number };
 
 export class IggyPartition implements RemotePartition {
   readonly #server: IggyServer;
-  readonly #place: PartitionName;
+  readonly #place: PolledPartition;
   /** The end that the server told last. */
   #end = 0;
   /** The latest record that a reader knows. */
   #known: RecordStamp | undefined;
 
-  constructor(server: IggyServer, place: PartitionName) {
+  constructor(server: IggyServer, place: PolledPartition) {
     this.#server = server;
     this.#place = place;
   }
 
   /** Refuses `not_found` where there is no such partition. */
-  static async open(server: IggyServer, place: PartitionName, signal: AbortSignal): Promise<IggyPartition> {
+  static async open(server: IggyServer, place: PolledPartition, signal: AbortSignal): Promise<IggyPartition> {
     const { stream, topic, partition } = place;
     const opened = new IggyPartition(server, place);
     await server.settled(signal, async () => {

@@ -11,9 +11,9 @@ import { hasXxh3 } from '../segment/checksum.js';
 import { readU32 } from '../segment/little-endian.js';
 import type { TopicName } from '../source/files/listed-partition.js';
 import { BrokerFault } from '../source/remote/retries.js';
-import { type Command, type Fields, identifiers, type Protocol, u32 } from './messages.js';
+import { type Command, type BodyReader, identifiers, type Protocol, u32 } from './messages.js';
 
-export interface PartitionName extends TopicName {
+export interface PolledPartition extends TopicName {
   readonly partition: number;
 }
 
@@ -44,13 +44,13 @@ const DAMAGED = [4027, 4100, 4101];
 export const AFTER_PURGE =
   "Iggy 0.8 does so after a purge of records that weren't flushed. Then create the topic again";
 
-export function placeText({ stream, topic, partition }: PartitionName): string {
+export function placeText({ stream, topic, partition }: PolledPartition): string {
   return `partition ${partition} of topic ${stream}/${topic}`;
 }
 
 /** The answer is null if there is no such partition. */
 export function poll(
-  place: PartitionName,
+  place: PolledPartition,
   start: PollStart,
   count: number,
   bytesMax: number,
@@ -98,7 +98,7 @@ export function poll(
  * first record unless the whole reply `isWanted`.
  */
 function readRecords(
-  fields: Fields,
+  fields: BodyReader,
   protocol: Protocol,
   count: number,
   isEncrypted: boolean,
@@ -134,7 +134,7 @@ function readRecords(
   return first === undefined ? { first } : { first, whole: { bytes, last: stamp() } };
 }
 
-function checkChecksum(fields: Fields, frame: number, offset: number): void {
+function checkChecksum(fields: BodyReader, frame: number, offset: number): void {
   const [low, high] = [readU32(fields.bytes, frame), readU32(fields.bytes, frame + 4)];
   if ((low | high) === 0 || hasXxh3(fields.bytes, frame + 8, fields.at, high, low)) return;
   const advice = 'If the server encrypts its records at rest, add encrypted=true to the options of the URL';

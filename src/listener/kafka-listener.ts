@@ -12,7 +12,7 @@ import { ConnectionFault } from './connection-fault.js';
 import { Discovery } from './discovery.js';
 import type { FetchHandler } from './exchange.js';
 import { MessageMemory } from './message-memory.js';
-import { Ports, type Route } from './ports.js';
+import { Ports, type PortRoute } from './ports.js';
 import { Readers } from './readers.js';
 import { Relay, type RelayContext } from './relay.js';
 import { TopicIds } from './topic-ids.js';
@@ -141,7 +141,7 @@ export class KafkaListener {
     for (const relay of this.relays.keys()) relay.end();
   }
 
-  private accept(socket: Socket, route: Route): void {
+  private accept(socket: Socket, route: PortRoute): void {
     if (this.connections >= this.options.settings.connections_max) {
       this.warn(CLOSED, 'kafka.connections_max is reached', { address: socket.remoteAddress });
       socket.destroy();

@@ -13,7 +13,7 @@ import { ConnectionFault } from './connection-fault.js';
 import type { BrokerAddress } from './exchange.js';
 
 /** Where a connection leads. */
-export interface Route {
+export interface PortRoute {
   /** To be tried in this order. */
   readonly addresses: readonly BrokerAddress[];
   /** The port's own broker isn't known yet, so another one answers until it has told us. */
@@ -26,7 +26,7 @@ export class Ports {
   /** The port of `listen`. */
   first = 0;
   private readonly settings: ListenerSettings;
-  private readonly accept: (socket: Socket, route: Route) => void;
+  private readonly accept: (socket: Socket, route: PortRoute) => void;
   private readonly servers: Server[] = [];
   private readonly ports = new Map<number, Promise<number>>();
   private readonly brokers = new Map<number, BrokerAddress>();
@@ -35,7 +35,7 @@ export class Ports {
   private turn = 0;
   private isClosed = false;
 
-  constructor(settings: ListenerSettings, accept: (socket: Socket, route: Route) => void) {
+  constructor(settings: ListenerSettings, accept: (socket: Socket, route: PortRoute) => void) {
     this.settings = settings;
     this.accept = accept;
   }
@@ -104,7 +104,7 @@ export class Ports {
     return address.port;
   }
 
-  private routeOf(nodeId: number | undefined): Route {
+  private routeOf(nodeId: number | undefined): PortRoute {
     const known = this.brokers.get(nodeId ?? this.firstNodeId ?? -1);
     if (known !== undefined) return { addresses: [known], isStandIn: false };
     const { addresses } = this.settings.broker;

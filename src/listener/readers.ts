@@ -1,6 +1,7 @@
 /**
  * Knows which group each client reads for (docs/contract/kafka-listener.md, "Which filter"). A client is an address,
- * a client id and a user. It names its group on one connection and fetches on others, and it may really be two programs.
+ * a client id and a user. It names its group on one connection and fetches on others, and it may really be two
+ * programs.
  *
  * Invariants:
  * - Only connections that a broker has accepted change what is known.
@@ -15,7 +16,7 @@ import { GROUPS_KEPT_MAX } from './limits.js';
 import type { Reader } from './exchange.js';
 
 /** What a connection has shown of its program by the end of its login. */
-export interface Program {
+export interface ClientProgram {
   user?: string | undefined;
   software?: { readonly name: string; readonly version: string } | undefined;
 }
@@ -30,7 +31,7 @@ export class Link {
   isAccepted = false;
   readFor: string | undefined;
 
-  constructor(address: string, clientId: string, { user, software }: Program = {}) {
+  constructor(address: string, clientId: string, { user, software }: ClientProgram = {}) {
     this.clientId = clientId;
     this.key = JSON.stringify([address, clientId, user]);
     this.software = software && `${software.name} ${software.version}`;

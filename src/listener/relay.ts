@@ -27,8 +27,8 @@ import { discard } from './discard.js';
 import type { FetchHandler } from './exchange.js';
 import type { PooledBuffer, MessageMemory } from './message-memory.js';
 import { MessageSocket, type Transfer } from './message-socket.js';
-import type { Route } from './ports.js';
-import { Link, type Program, type Readers } from './readers.js';
+import type { PortRoute } from './ports.js';
+import { Link, type ClientProgram, type Readers } from './readers.js';
 import { askOlderVersion, type ClusterView, readTopics, rewriteReply } from './replies.js';
 import { groupsNamed, hasReply, questionAfter, readRequest, replyBody, replyHeader } from './request.js';
 import { forAnyBroker, type Request, softwareNamed, userNamed } from './request.js';
@@ -70,12 +70,12 @@ const LAST_REPLIES: Transfer = { length: 0, moved: 0 };
 
 export class Relay {
   private readonly context: RelayContext;
-  private readonly route: Route;
+  private readonly route: PortRoute;
   private readonly address: string;
   private readonly client: MessageSocket;
   private readonly gone = new AbortController();
   private broker: MessageSocket | undefined;
-  private readonly program: Program = {};
+  private readonly program: ClientProgram = {};
   /** That of the last request. Java's admin client logs in under another id than it then uses. */
   private clientId: string | undefined;
   /** Made at the first request after the login. */
@@ -92,7 +92,7 @@ export class Relay {
   private isDraining = false;
   private isReplyLost = false;
 
-  constructor(socket: Socket, route: Route, context: RelayContext) {
+  constructor(socket: Socket, route: PortRoute, context: RelayContext) {
     this.context = context;
     this.route = route;
     this.address = socket.remoteAddress ?? '';

@@ -1,6 +1,7 @@
 /**
- * Changes a broker's replies for the client: brokers get the listener's addresses, and versions are cut down to the table
- * of APIs. Topic ids are learned on the way. All other fields stay as they are. `fetch/` does Fetch and ShareFetch.
+ * Changes a broker's replies for the client: brokers get the listener's addresses, and versions are cut down to the
+ * table of APIs. Topic ids are learned on the way. All other fields stay as they are. `fetch/` does Fetch and
+ * ShareFetch.
  *
  * Invariant: a reply that can't be read is never passed on. One leaked address would lead the client round its filter.
  */
@@ -21,7 +22,7 @@ import { ConnectionFault } from './connection-fault.js';
 import type { BrokerAddress, FetchCall } from './exchange.js';
 import { BROKER_PORTS_MAX } from './limits.js';
 import type { Request } from './request.js';
-import type { Topic } from './topic-ids.js';
+import type { TopicMetadata } from './topic-ids.js';
 
 type Advertiser = Pick<FetchCall, 'advertised'>;
 
@@ -31,7 +32,7 @@ export interface ClusterView extends Advertiser {
 }
 
 /** Reads the topics of a reply to Metadata, and learns their ids. */
-export function readTopics(body: Buffer, version: number, cluster: ClusterView): readonly Topic[] {
+export function readTopics(body: Buffer, version: number, cluster: ClusterView): readonly TopicMetadata[] {
   const { topics } = METADATA.reply.read(body, version);
   for (const { id, name } of topics) if (name !== null && name !== '' && id !== NO_UUID) cluster.noteTopic(id, name);
   return topics;

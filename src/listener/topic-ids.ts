@@ -1,19 +1,21 @@
-/** What brokers have said about topics' ids. Questions go over a client's connection, so they have that client's rights. */
+/**
+ * What brokers have said about topics' ids. Questions go over a client's connection, so they have that client's rights.
+ */
 import type { Clock } from '../core/clock.js';
 import { RecentlyUsed } from '../core/recently-used.js';
 import { KAFKA_ERRORS } from '../kafka/protocol/error-codes.js';
-import { type Given, NO_UUID, type ValueOf } from '../kafka/protocol/fields.js';
+import { type Writable, NO_UUID, type ValueOf } from '../kafka/protocol/fields.js';
 import { METADATA, METADATA_BY_ID_FROM, METADATA_IDS_FROM } from '../kafka/protocol/messages.js';
 import type { Base } from './exchange.js';
 import { BASE_TRUSTED_MS, TOPIC_NAME_CHARACTERS_MAX, TOPIC_NAMES_MAX } from './limits.js';
 
-export type Topic = ValueOf<typeof METADATA.reply>['topics'][number];
+export type TopicMetadata = ValueOf<typeof METADATA.reply>['topics'][number];
 
 /** Sends a Metadata request of the listener's own, which creates no topic, and returns the reply's topics. */
 export type AskTopics = (
-  topics: Given<ValueOf<typeof METADATA.request>['topics']>,
+  topics: Writable<ValueOf<typeof METADATA.request>['topics']>,
   version: number,
-) => Promise<readonly Topic[]>;
+) => Promise<readonly TopicMetadata[]>;
 
 export class TopicIds {
   private readonly clock: Clock;
@@ -31,7 +33,9 @@ export class TopicIds {
     return this.seen.get(id)?.name;
   }
 
-  /** Asks for the names that aren't known. Behind a balancer, the client's Metadata may have gone to another replica. */
+  /**
+   * Asks for the names that aren't known. Behind a balancer, the client's Metadata may have gone to another replica.
+   */
   async learn(ids: readonly string[], ask: AskTopics): Promise<void> {
     const unknown = [...new Set(ids)].filter((id) => id !== NO_UUID && this.nameOf(id) === undefined);
     const topics = unknown.map((id) => ({ id }));

@@ -2,11 +2,12 @@
  * Asks Apicurio's own API for what its Confluent-compatible one can't tell (docs/guides/schema-registry.md).
  *
  * Apicurio numbers contents and versions separately, and the compatible API takes only one kind of id for the whole
- * server. It also drops the group of a reference. Version 2 of the own API is used, because Apicurio 2 and 3 both have it.
+ * server. It also drops the group of a reference. Version 2 of the own API is used, because Apicurio 2 and 3 both have
+ * it.
  */
 import type { IdKind } from '../codec/schema-source.js';
 import { refuse } from '../core/error-codes.js';
-import { type Connection, getJson, getText, refuseUnavailable } from './request.js';
+import { type RegistryConnection, getJson, getText, refuseUnavailable } from './request.js';
 import { collectTexts, isUrlStep, type LinkedText, quoted, type SchemaTexts } from './schema-texts.js';
 
 const COMPATIBLE_PATH = /\/apis\/ccompat\/v\d+$/;
@@ -25,12 +26,12 @@ export function isApicurio(url: string): boolean {
 
 /** The requests for one schema. */
 export class ApicurioApi {
-  readonly #connection: Connection;
+  readonly #connection: RegistryConnection;
   /** Names the schema in messages. */
   readonly #which: string;
   #hasMetGroup = false;
 
-  constructor(connection: Connection, which: string) {
+  constructor(connection: RegistryConnection, which: string) {
     this.#connection = { ...connection, url: connection.url.replace(COMPATIBLE_PATH, '/apis/registry/v2') };
     this.#which = which;
   }

@@ -17,7 +17,7 @@ import {
 import { refuse } from '../core/error-codes.js';
 import { ApicurioApi, isApicurio } from './apicurio.js';
 import { encryptionRulesIn } from './encryption-rules.js';
-import { type Connection, getJson, refuseUnavailable, type ReplyBody } from './request.js';
+import { type RegistryConnection, getJson, refuseUnavailable, type ReplyBody } from './request.js';
 import { collectTexts, isUrlStep, type LinkedText, quoted, type SchemaTexts } from './schema-texts.js';
 
 type SchemaType = 'AVRO' | 'PROTOBUF' | 'JSON';
@@ -41,7 +41,10 @@ interface Place {
   readonly context: string;
 }
 
-export async function fetchSchema(connection: Connection, name: SchemaName): Promise<RegistrySchema | undefined> {
+export async function fetchSchema(
+  connection: RegistryConnection,
+  name: SchemaName,
+): Promise<RegistrySchema | undefined> {
   const kindAndId = kindAndIdOf(name);
   if (kindAndId !== undefined) return fetchFromApicurio(connection, ...kindAndId);
   const which = `Schema ${name} of the schema registry`;
@@ -59,7 +62,10 @@ export async function fetchSchema(connection: Connection, name: SchemaName): Pro
   return root && complete(connection, { ...root, guid: name }, await placeOfGuid(connection, path), which);
 }
 
-export async function fetchLatest(connection: Connection, subject: string): Promise<RegistrySchema | undefined> {
+export async function fetchLatest(
+  connection: RegistryConnection,
+  subject: string,
+): Promise<RegistrySchema | undefined> {
   if (!isUrlStep(subject)) return undefined;
   const root = await getJson(connection, `/subjects/${encodeURIComponent(subject)}/versions/latest`);
   if (root === undefined) return undefined;
@@ -68,7 +74,7 @@ export async function fetchLatest(connection: Connection, subject: string): Prom
 }
 
 /** A GUID is the same in all contexts, and has an id in each context that holds its schema. */
-async function placeOfGuid(connection: Connection, path: string): Promise<Place> {
+async function placeOfGuid(connection: RegistryConnection, path: string): Promise<Place> {
   const reply: unknown = await getJson(connection, `${path}/ids`, async () => undefined);
   const places = (Array.isArray(reply) ? reply : []).filter(
     (place): place is Required<Place> => Number.isInteger(place?.id) && isUrlStep(`:${place.context}:`),
@@ -80,7 +86,12 @@ async function placeOfGuid(connection: Connection, path: string): Promise<Place>
 }
 
 /** Turns the registry's reply into a schema, and fetches its references. `which` names it in messages. */
-async function complete(connection: Connection, root: ReplyBody, place: Place, which: string): Promise<RegistrySchema> {
+async function complete(
+  connection: RegistryConnection,
+  root: ReplyBody,
+  place: Place,
+  which: string,
+): Promise<RegistrySchema> {
   const encryption = encryptionRulesIn(root);
   const facts = {
     ...(place.id !== undefined && { id: place.id }),
@@ -103,7 +114,7 @@ async function complete(connection: Connection, root: ReplyBody, place: Place, w
 }
 
 async function fetchFromApicurio(
-  connection: Connection,
+  connection: RegistryConnection,
   kind: IdKind,
   id: number,
 ): Promise<RegistrySchema | undefined> {
@@ -125,7 +136,7 @@ function sourceOf(type: SchemaType, { text, references }: SchemaTexts): SchemaSo
 }
 
 /** `context` is that of the schema in the reply. */
-function linkedText(connection: Connection, reply: ReplyBody, context: string, which: string): LinkedText {
+function linkedText(connection: RegistryConnection, reply: ReplyBody, context: string, which: string): LinkedText {
   const text = reply['schema'];
   const references = reply['references'] ?? [];
   if (typeof text !== 'string') return refuseUnavailable('answered with something other than a schema. Check its URL');

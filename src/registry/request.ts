@@ -1,8 +1,8 @@
 /**
  * Sends one GET to a schema registry, and retries it as Confluent's clients do.
  *
- * Invariant: the credentials go to the configured address only, so redirects aren't followed. Messages reach callers, so
- * they repeat neither the address nor a reply.
+ * Invariant: the credentials go to the configured address only, so redirects aren't followed. Messages reach callers,
+ * so they repeat neither the address nor a reply.
  */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { authorizationNow, type RegistrySettings } from '../config/registry-url.js';
@@ -27,7 +27,7 @@ const NOT_FOUND_CODES: readonly unknown[] = [40_401, 40_402, 40_403];
 const NOT_FOUND_NAME = /^(Artifact|Content|Group|Version)NotFoundException$/;
 const ACCEPT = 'application/vnd.schemaregistry.v1+json, application/json';
 
-export interface Connection extends RegistrySettings {
+export interface RegistryConnection extends RegistrySettings {
   /** Ends all requests and waits. */
   readonly closed: AbortSignal;
   /** Retries of one request, if not the usual number. */
@@ -51,7 +51,7 @@ type Attempt =
  * route. It is a failure, unless `withoutRoute` is given and decides instead.
  */
 export async function getText(
-  connection: Connection,
+  connection: RegistryConnection,
   path: string,
   withoutRoute?: () => Promise<undefined>,
 ): Promise<string | undefined> {
@@ -75,7 +75,7 @@ export function refuseUnavailable(failure: string): never {
   refuse('unavailable', `The schema registry ${failure}.`, { retry_after_s: 1 });
 }
 
-async function send(connection: Connection, path: string): Promise<Attempt> {
+async function send(connection: RegistryConnection, path: string): Promise<Attempt> {
   const { url, tokenHeaders, closed, answerMsMax = REGISTRY_ANSWER_MS_MAX } = connection;
   closed.throwIfAborted();
   const ended = new AbortController();

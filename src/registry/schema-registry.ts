@@ -23,7 +23,7 @@ import {
 } from '../core/limits/registry-limits.js';
 import { fetchLatest, fetchSchema } from './fetch-schema.js';
 import { MissBudget } from './miss-budget.js';
-import { type Connection, refuseUnavailable } from './request.js';
+import { type RegistryConnection, refuseUnavailable } from './request.js';
 
 type Fetch = Promise<RegistrySchema | undefined>;
 type Answer = SchemaAnswers['answers'][number];
@@ -38,7 +38,7 @@ interface Result {
 const LATEST = 'latest ';
 
 export class SchemaRegistry {
-  private readonly connection: Connection;
+  private readonly connection: RegistryConnection;
   private readonly clock: Clock;
   private readonly misses: MissBudget;
   private readonly spareMisses: MissBudget;
@@ -49,7 +49,7 @@ export class SchemaRegistry {
   private readonly failed = new RecentlyUsed<Result>(SCHEMA_REGISTRY_COUNT_MAX, Infinity);
   private readonly running = new Map<string, Fetch>();
 
-  constructor(settings: Omit<Connection, 'closed'>, clock: Clock) {
+  constructor(settings: Omit<RegistryConnection, 'closed'>, clock: Clock) {
     this.connection = { ...settings, closed: this.closing.signal };
     this.clock = clock;
     this.misses = new MissBudget(clock, REGISTRY_MISSES_PER_ASKER, REGISTRY_MISSES_OF_ALL);
@@ -58,8 +58,8 @@ export class SchemaRegistry {
   }
 
   /**
-   * Looks up the schemas that records of `asker`, a topic or an input, have named. Every name gets an answer, unless the
-   * result is flooded. Throws `unavailable` if the registry is down.
+   * Looks up the schemas that records of `asker`, a topic or an input, have named. Every name gets an answer, unless
+   * the result is flooded. Throws `unavailable` if the registry is down.
    */
   async answer(names: readonly SchemaName[], asker: string): Promise<SchemaAnswers> {
     const distinct = [...new Set(names)];
@@ -74,15 +74,18 @@ export class SchemaRegistry {
   }
 
   /**
-   * Looks up a schema that a filter lists. Returns undefined only if the registry says that it has none. A registry that
-   * is down and a schema that can't be used are a `Refusal`.
+   * Looks up a schema that a filter lists. Returns undefined only if the registry says that it has none. A registry
+   * that is down and a schema that can't be used are a `Refusal`.
    */
   async lookUp(name: SchemaName): Fetch {
     const key = String(name);
     return this.known(key) ?? this.start(key, Infinity, () => fetchSchema(this.connection, name));
   }
 
-  /** As {@link lookUp}, for the newest version of a subject. Nothing is retried, because nobody should wait for a warning. */
+  /**
+   * As {@link lookUp}, for the newest version of a subject. Nothing is retried, because nobody should wait for a
+   * warning.
+   */
   async latest(subject: string): Fetch {
     const key = LATEST + subject;
     return (

@@ -4,7 +4,8 @@
  * The ids that a filter lists are fetched before any record is read, and reach the workers like the request's own. Any
  * other schema is fetched when a worker meets a record that names it.
  *
- * Invariant: no worker waits for the registry. A registry that is down refuses the request, and never decides a verdict.
+ * Invariant: no worker waits for the registry. A registry that is down refuses the request, and never decides a
+ * verdict.
  */
 import type { Clock } from '../core/clock.js';
 import { Refusal, refuse } from '../core/error-codes.js';
@@ -18,7 +19,7 @@ import type { RegistrySchema, SchemaAnswers, SchemaName } from '../scan/task.js'
 import { answersCompileMs } from './compile-time.js';
 
 /** When a request stops waiting. */
-export interface Patience {
+export interface WaitLimits {
   readonly deadlineAtMs: number;
   readonly signals: readonly AbortSignal[];
 }
@@ -36,7 +37,9 @@ const TOO_SLOW = {
 const ANSWERS_MAX = 256;
 const ANSWERS_BYTES_MAX = 1024 * 1024;
 
-/** The newest answers are kept whatever their size, because one record can need two schemas: its value's and its key's. */
+/**
+ * The newest answers are kept whatever their size, because one record can need two schemas: its value's and its key's.
+ */
 const ANSWERS_MIN = 2;
 
 /** How long a request waits for a schema that only serves its warnings. That is enough for a first TLS connection. */
@@ -59,7 +62,7 @@ export class FetchedSchemas {
   async complete(
     own: readonly SchemaSpec[],
     filters: readonly FilterTextSpec[],
-    patience: Patience,
+    patience: WaitLimits,
   ): Promise<readonly SchemaSpec[]> {
     const ids = new Set(filters.flatMap(namedSchemaIds).filter((id) => !this.inFolder.has(id)));
     for (const { id } of own) ids.delete(id);
@@ -76,13 +79,13 @@ export class FetchedSchemas {
   }
 
   /**
-   * Like {@link complete}, for a scan. If its `schemas` can't be trusted, the registry's take their place. Only those stay
-   * that a filter lists and the registry lacks, because the saved filter has their hashes.
+   * Like {@link complete}, for a scan. If its `schemas` can't be trusted, the registry's take their place. Only those
+   * stay that a filter lists and the registry lacks, because the saved filter has their hashes.
    */
   async completeScan(
     spec: ScanSpec,
     more: readonly FilterTextSpec[],
-    patience: Patience,
+    patience: WaitLimits,
   ): Promise<readonly SchemaSpec[]> {
     const filters = [...spec.filters, ...more];
     if (spec.schemas.length === 0 || !distrustsSchemas(spec)) return this.complete(spec.schemas, filters, patience);
@@ -104,7 +107,7 @@ export class FetchedSchemas {
   /** Returns the latest schema of a topic's payloads, if it has one, or else why that isn't known. */
   async latest(
     topic: string,
-    signals: Patience['signals'],
+    signals: WaitLimits['signals'],
   ): Promise<{ schema?: RegistrySchema | undefined; failure?: string }> {
     const patience = { deadlineAtMs: this.clock.nowMs() + LATEST_WAIT_MS, signals };
     try {
@@ -123,7 +126,7 @@ export class FetchedSchemas {
   }
 
   /** Waits for `fetch`, or throws `unavailable`. The fetch goes on, so a later request finds its result. */
-  private async inTime<T>(fetch: Promise<T>, { deadlineAtMs, signals }: Patience): Promise<T> {
+  private async inTime<T>(fetch: Promise<T>, { deadlineAtMs, signals }: WaitLimits): Promise<T> {
     let giveUp!: () => void;
     const gaveUp = new Promise<never>((_, reject) => (giveUp = () => reject(new Refusal(TOO_SLOW))));
     const waitMs = signals.some(({ aborted }) => aborted) ? 0 : deadlineAtMs - this.clock.nowMs();
@@ -138,7 +141,7 @@ export class FetchedSchemas {
   }
 }
 
-type Ask = (names: readonly SchemaName[], patience: Patience) => Promise<SchemaAnswers>;
+type Ask = (names: readonly SchemaName[], patience: WaitLimits) => Promise<SchemaAnswers>;
 
 /** The registry's answers about the schemas that a series of tasks has met. Each task of the series carries them. */
 export class MetSchemas {
@@ -160,7 +163,7 @@ export class MetSchemas {
    *
    * A reply that wants nothing ends what was said about unknown names, because they may be registered at any time.
    */
-  async fetch(wanted: readonly SchemaName[] | undefined, patience: Patience): Promise<void> {
+  async fetch(wanted: readonly SchemaName[] | undefined, patience: WaitLimits): Promise<void> {
     if (wanted === undefined) {
       this.answers &&= { answers: this.answers.answers.filter(({ schema }) => schema !== null), isFlooded: false };
       return;

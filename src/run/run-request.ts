@@ -6,7 +6,7 @@ import type { ReaderPlace } from '../core/same-log.js';
 import type { PartitionPlace, ScanQuery } from '../scan/plan/query.js';
 import type { ReplyEncoding, ScanSpec, SegmentSpec } from '../scan/plan/spec.js';
 import type { StoreGrants } from '../source/files/links.js';
-import type { Fetching } from '../source/remote/log-reading.js';
+import type { FetchedLog } from '../source/remote/log-reading.js';
 import type { CheckOwner } from './groups/policies.js';
 import type { PlannedScan } from './slice-driver.js';
 
@@ -49,7 +49,7 @@ export interface RunRequest extends Pick<Asker, 'baseOfView'> {
   /** Called with the owner of each revision that the request names. Throws to refuse. */
   readonly checkOwner?: CheckOwner;
   /** The broker's partition, if the caller has connected to it. */
-  readonly fetching?: Fetching | undefined;
+  readonly fetching?: FetchedLog | undefined;
   /** A record that identifies a store's log to the caller. The scan's `spec.log` then has its current stamp. */
   readonly known?: ReaderPlace | undefined;
   /** If false, the scan's records and pages stay out of the metrics. */

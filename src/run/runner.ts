@@ -48,7 +48,7 @@ import { type InPlaceOfStores, Logs } from './logs/logs.js';
 import { type PermitRequest, acquire, refusePermit, refuseClientGone } from './acquire.js';
 import type { ScanSlot, RunRequest, Asker, PreparedScan, ReadRequest, UnadmittedRequest } from './run-request.js';
 import { type Policies, resolveWithoutCatalog, storedOffsets } from './groups/policies.js';
-import { type RecordForm, RecordFrames } from './record-frames.js';
+import { type RecordForm, RecordDescriber } from './record-describer.js';
 import type { RunMetrics } from './run-metrics.js';
 import { runScan, type ScanOutcome } from './scan-run.js';
 import { ScanWaits } from './scan-waits.js';
@@ -89,7 +89,9 @@ export interface CommandInputs {
 /** The tasks that take a single turn. */
 type OneTask = WorkerTask & (ValidateTask | DefineTask | DescribeTask | TestTask | ListTask | TopicTask);
 
-/** Who asks the registry on behalf of `test`. No topic has this name, so made-up records can't use up a topic's share. */
+/**
+ * Who asks the registry on behalf of `test`. No topic has this name, so made-up records can't use up a topic's share.
+ */
 const TESTED_RECORDS = '';
 
 type Success<T> = Extract<WorkerReply<T>, { ok: unknown }>;
@@ -133,8 +135,9 @@ export class Runner {
   }
 
   /**
-   * Runs a scan from its admission to its end, and hands `sink` its counts and records as values. It throws what each of
-   * the steps below throws. The HTTP route takes those one by one, because it admits a scan before it reads the body.
+   * Runs a scan from its admission to its end, and hands `sink` its counts and records as values. It throws what each
+   * of the steps below throws. The HTTP route takes those one by one, because it admits a scan before it reads the
+   * body.
    */
   read(request: ReadRequest, asker: Asker, sink: PlainSink, gone: AbortSignal): Promise<ScanOutcome> {
     const plain = { ...request, encoding: 'plain', framed: true } as const;
@@ -221,11 +224,11 @@ export class Runner {
   }
 
   /** Returns what writes the frames of one search's records. */
-  recordFrames(form: RecordForm, topic: string, shard: string, gone: AbortSignal): RecordFrames {
+  recordDescriber(form: RecordForm, topic: string, shard: string, gone: AbortSignal): RecordDescriber {
     const { fetched, clock, bounds } = this.options;
     const met = fetched && { payloads: fetched.metIn(topic), keys: fetched.metIn(`keys of ${topic}`) };
     const deps = { met, clock, timeMaxMs: bounds.timeMaxMs, gone, stopped: this.stopped };
-    return new RecordFrames(form, { ...deps, run: (task) => this.onTurn(task, shard, Infinity, gone) });
+    return new RecordDescriber(form, { ...deps, run: (task) => this.onTurn(task, shard, Infinity, gone) });
   }
 
   /**
@@ -317,7 +320,9 @@ export class Runner {
     return this.task(planTest(withSchemas(request, this.options.inputs?.recentSchemas())), shard, arrivedAtMs, signal);
   }
 
-  /** Plans a preview or diff of `segments`. The result must be passed to {@link explain}. Throws the request's refusal. */
+  /**
+   * Plans a preview or diff of `segments`. The result must be passed to {@link explain}. Throws the request's refusal.
+   */
   prepareExplain(
     plan: (input: RangeInput) => ExplainPlan,
     asker: Asker,

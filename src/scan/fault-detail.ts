@@ -9,7 +9,7 @@ import { CAUSE_WORDS, maySkip, MISREAD_WORDS } from '../core/record/fault-advice
 import { wasNotLookedUp } from '../core/record/not-looked-up.js';
 import { MALFORMED } from '../core/record/verdict.js';
 import type { EvaluationLimits, LoweredFilter } from '../filter/ir.js';
-import { type EvaluatedRecord, type Reading, readRecord } from '../filter/oracle/evaluate.js';
+import { type EvaluatedRecord, type RecordValues, readRecord } from '../filter/oracle/evaluate.js';
 import type { Frame } from '../segment/frame.js';
 import type { SliceControl } from './control.js';
 import { sharedDecoders } from './compile/payload-decoders.js';
@@ -73,7 +73,7 @@ function holdsForWhole(detail: string): boolean {
 }
 
 /** True if a malformed payload looks like one of another codec. Nobody must be told to drop such records. */
-function isOfOtherFormat({ datum }: Reading, { codec }: LoweredFilter, { payload }: EvaluatedRecord): boolean {
+function isOfOtherFormat({ datum }: RecordValues, { codec }: LoweredFilter, { payload }: EvaluatedRecord): boolean {
   if (payload === null || datum?.decoded.ok !== false || datum.decoded.reason !== MALFORMED) return false;
   return !maySkip({ reason: 'malformed', detail: fittingCodec(payload, codec) });
 }

@@ -165,7 +165,7 @@ export interface OpenPageState {
 export interface PageOut {
   /** Index of the filter in the request. */
   readonly filter: number;
-  /** The complete frame or body, with the line end of NDJSON. For a plain page, the buffer of its records. */
+  /** The complete reply frame or body, with the line end of NDJSON. For a plain page, the buffer of its records. */
   readonly bytes: Uint8Array;
   /** Set if the encoding is `plain`. */
   readonly plain?: PlainPage;
@@ -402,7 +402,9 @@ export interface FoundRecord extends DeliveredRecord {
   readonly partition: number;
 }
 
-/** Decodes what a search has found, and writes its frames for at most `timeMaxMs` (docs/contract/search.md §3). */
+/**
+ * Decodes what a search has found, and writes its reply frames for at most `timeMaxMs` (docs/contract/search.md §3).
+ */
 export interface DescribeTask extends Pick<ValidateTask, 'filter' | 'schemas'> {
   readonly kind: 'describe';
   readonly records: readonly FoundRecord[];
@@ -417,7 +419,7 @@ export interface DescribeTask extends Pick<ValidateTask, 'filter' | 'schemas'> {
   readonly timeMaxMs: number;
 }
 
-/** The frames of the first `count` records. */
+/** The reply frames of the first `count` records. */
 export interface DescribeReply {
   readonly text: string;
   readonly count: number;

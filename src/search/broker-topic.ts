@@ -3,7 +3,7 @@ import { asRefusal, type Problem, Refusal, refuse } from '../core/error-codes.js
 import { BROKER_CHUNK_BYTES } from '../core/limits/broker-limits.js';
 import { RecentlyUsed } from '../core/recently-used.js';
 import { changeOf, kafkaIdentityAt, type LogState, type ReaderPlace } from '../core/same-log.js';
-import type { Fetching } from '../source/remote/log-reading.js';
+import type { FetchedLog } from '../source/remote/log-reading.js';
 import type { LogChunk } from '../source/remote/log-chunk.js';
 import type { OffsetLookup, RemoteLog, RemotePartition, RemoteTopic } from '../source/remote/remote-log.js';
 import type { Cursor, Window } from './cursor.js';
@@ -36,7 +36,7 @@ export class BrokerTopic {
   }
 
   /** Returns the log as the scan of a window sees it. Forwards it ends with the first chunk, so no chunk is cut up. */
-  async logOf({ cursor, from, to, offsets, roomBytes }: Window, signal: AbortSignal): Promise<Fetching> {
+  async logOf({ cursor, from, to, offsets, roomBytes }: Window, signal: AbortSignal): Promise<FetchedLog> {
     const { partition, isNewest } = cursor;
     const key = String(partition);
     const known = this.#partitions.get(partition) ?? {
@@ -66,7 +66,7 @@ export class BrokerTopic {
       known.bytesPerOffset = bytes.length / Math.max(nextOffset - first, 1);
       return { ...chunk, first: Math.min(first, offset) };
     };
-    const next: Fetching['reading']['next'] = async ({ offset }, ending) => {
+    const next: FetchedLog['reading']['next'] = async ({ offset }, ending) => {
       const fits = kept && (kept.mayOverlap === true || offset === from ? kept.first <= offset : kept.first === offset);
       const chunk = fits && offset < kept.nextOffset ? kept : await fetch(offset, ending);
       if (offset === from) this.#kept.set(key, chunk, chunk.bytes.buffer.byteLength);

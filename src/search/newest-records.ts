@@ -21,14 +21,14 @@ const WINDOW_GROWTH = 4;
 const PLANS = { preview: planPreview, diff: planDiff, fields: planFields };
 
 /** A request with the name of its route. */
-export type Question = {
+export type SampleRequest = {
   [Kind in keyof typeof PLANS]: [kind: Kind, request: Parameters<(typeof PLANS)[Kind]>[0]];
 }[keyof typeof PLANS];
 
 /** Answers a request for its `segments`, or for a topic in its `store` or on its `broker`. Throws its refusal. */
 export function explainRange<Answer extends RangeRead>(
   runner: Runner,
-  [kind, request]: Question,
+  [kind, request]: SampleRequest,
   asker: SampleAsker,
   gone: AbortSignal,
 ): Promise<Answer> {

@@ -5,13 +5,13 @@
  * - A topic that has ever held a record is neither adopted nor deleted.
  * - A view is saved only once its topic refuses writes. If it isn't saved, the topic is put back as it was.
  */
-import type { TakeOver, ViewObject, ViewTopics } from '../catalog/views/view.js';
+import type { TakeOver, StoredView, ViewTopics } from '../catalog/views/view.js';
 import { refuse } from '../core/error-codes.js';
 import type { TopicOutline } from '../kafka/client/questions.js';
 import { isWriteLock, WRITE_LIMIT, WRITE_LOCK } from '../kafka/client/view-topics.js';
 import { KAFKA_ERRORS } from '../kafka/protocol/error-codes.js';
 import { NO_UUID } from '../kafka/protocol/fields.js';
-import type { TopicAdmin, TopicSize, Verdict } from './topic-admin.js';
+import type { TopicAdmin, TopicSize, TopicAnswer } from './topic-admin.js';
 
 export interface Saving<Saved> {
   /** `isClosed` is true if the topic existed, and accepted writes until now. */
@@ -19,13 +19,13 @@ export interface Saving<Saved> {
   /** Runs before a topic that accepts writes is locked, so that no crash loses the way to give it back. */
   noteTakeOver(topicId: string, takeOver: TakeOver): Promise<void>;
   /** Gets the way back if the view isn't saved. Only the caller knows if another request has saved it meanwhile. */
-  abandon(topicId: string, undo: () => Promise<Verdict>): Promise<void>;
+  abandon(topicId: string, undo: () => Promise<TopicAnswer>): Promise<void>;
 }
 
 /** `undo` is missing if the topic was found as a view needs it. */
 interface Provided {
   readonly id: string;
-  readonly undo?: () => Promise<Verdict>;
+  readonly undo?: () => Promise<TopicAnswer>;
 }
 
 const LOCK = `${WRITE_LIMIT}=${WRITE_LOCK}`;
@@ -140,13 +140,13 @@ export async function writeLimitOf(admin: TopicAdmin, name: string): Promise<str
 }
 
 /** False if the view's topic was deleted, even if a later one has its name. */
-export async function isThere(admin: TopicAdmin, { name, topic_id }: ViewObject): Promise<boolean> {
+export async function isThere(admin: TopicAdmin, { name, topic_id }: StoredView): Promise<boolean> {
   const [found] = await admin.topics([name]);
   return exists(name, found) && found.id === topic_id;
 }
 
 /** Refuses unless the view's topic is gone or can be deleted. */
-export async function checkDeletable(admin: TopicAdmin, view: ViewObject): Promise<void> {
+export async function checkDeletable(admin: TopicAdmin, view: StoredView): Promise<void> {
   const { name } = view;
   if (!(await isThere(admin, view))) return;
   await checkEmpty(admin, name, 'Delete the view without its topic.');
@@ -155,7 +155,7 @@ export async function checkDeletable(admin: TopicAdmin, view: ViewObject): Promi
   check({ error: KAFKA_ERRORS.topicForbidden }, 'delete', name, advice);
 }
 
-export async function deleteTopic(admin: TopicAdmin, { name, topic_id }: ViewObject): Promise<void> {
+export async function deleteTopic(admin: TopicAdmin, { name, topic_id }: StoredView): Promise<void> {
   const verdict = await admin.delete(name, topic_id);
   if (verdict.error === KAFKA_ERRORS.unknownTopicId) return;
   check(verdict, 'delete', name, `The view is deleted all the same. ${admin.advice('topics', name, '--delete')}`);
@@ -166,13 +166,13 @@ export function growAdvice(admin: TopicAdmin, { name, partitions }: TopicSize): 
 }
 
 /** Says why the broker didn't do something with a topic. */
-export function declined(verb: string, name: string, { error, errorMessage }: Verdict): string {
+export function declined(verb: string, name: string, { error, errorMessage }: TopicAnswer): string {
   if (error === KAFKA_ERRORS.topicForbidden) return `Winnow's login in kafka.broker may not ${verb} the topic ${name}.`;
   return `The broker won't ${verb} the topic ${name}: Kafka error ${error}${errorMessage ? `, ${JSON.stringify(errorMessage)}` : ''}.`;
 }
 
 /** Refuses if the broker has declined. */
-export function check(verdict: Verdict | undefined, verb: string, name: string, advice: string): void {
+export function check(verdict: TopicAnswer | undefined, verb: string, name: string, advice: string): void {
   if (verdict?.error) refuse('conflict', `${declined(verb, name, verdict)} ${advice}`);
 }
 

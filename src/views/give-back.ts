@@ -2,11 +2,12 @@
  * Makes the empty topic of a deleted view an ordinary topic again (docs/contract/views.md).
  *
  * Invariants:
- * - No group keeps an offset above 0. Such an offset counts the base's records, so the group would skip the topic's own.
+ * - No group keeps an offset above 0. Such an offset counts the base's records, so the group would skip the topic's
+ *   own.
  * - Offsets are moved only if the user asks for that.
  * - Each step can be repeated, and the view is forgotten last. So the same request finishes what a failure has left.
  */
-import type { TopicNotes, ViewObject } from '../catalog/views/view.js';
+import type { TopicNotes, StoredView } from '../catalog/views/view.js';
 import { asRefusal, refuse } from '../core/error-codes.js';
 import { commandText, shellWord } from '../core/shell-word.js';
 import type { Commits } from '../kafka/client/questions.js';
@@ -24,13 +25,13 @@ export interface Giving {
   readonly admin: TopicAdmin;
   readonly notes: TopicNotes;
   /** Forgets the deleted view. Returns false if it has been created again meanwhile. */
-  forget(view: ViewObject): Promise<boolean>;
+  forget(view: StoredView): Promise<boolean>;
   /** Hears of each group that was moved to 0, with the offsets that it had. */
   onMoved(group: string, before: Commits): void;
 }
 
 /** Refuses what {@link giveBack} would, as far as that shows without changing the broker. */
-export async function checkGivable(giving: Giving, view: ViewObject): Promise<void> {
+export async function checkGivable(giving: Giving, view: StoredView): Promise<void> {
   if (!(await isThere(giving.admin, view))) return;
   await unlock(giving, view, { isTrial: true });
   const lookup = giving.admin.offsetLookup();
@@ -43,7 +44,7 @@ export async function checkGivable(giving: Giving, view: ViewObject): Promise<vo
 }
 
 /** Moves the topic's groups to 0, lifts its lock, and forgets the view. Returns what the user should know. */
-export async function giveBack(giving: Giving, view: ViewObject): Promise<Warning[]> {
+export async function giveBack(giving: Giving, view: StoredView): Promise<Warning[]> {
   const { admin } = giving;
   if (!(await isThere(admin, view))) return giving.forget(view).then(() => []);
   const groups = await groupsPastZero(admin.offsetLookup(), view);
@@ -59,7 +60,7 @@ export async function giveBack(giving: Giving, view: ViewObject): Promise<Warnin
  * Gives back a topic that the view took over, unless groups have offsets there. It never refuses, because the view is
  * deleted already: a warning says why the topic stays locked.
  */
-export async function giveBackIfUnused(giving: Giving, view: ViewObject): Promise<Warning[]> {
+export async function giveBackIfUnused(giving: Giving, view: StoredView): Promise<Warning[]> {
   const { admin, notes } = giving;
   const { name, topic, topic_id } = view;
   const command = commandText('winnow view delete', [name], '--give-back');
@@ -95,7 +96,7 @@ export function givenBack(name: string, moved: readonly string[] = []): Warning 
 }
 
 /** Returns the groups that have an offset above 0 on the view, with those offsets. Refuses if some may be missing. */
-async function groupsPastZero(lookup: KafkaOffsetLookup, { name }: ViewObject): Promise<Map<string, Commits>> {
+async function groupsPastZero(lookup: KafkaOffsetLookup, { name }: StoredView): Promise<Map<string, Commits>> {
   const { commits, refusal } = await lookup.readers();
   if (refusal !== undefined) throw refusal;
   const groups = new Map<string, Commits>();
@@ -123,7 +124,7 @@ async function moveToZero(admin: TopicAdmin, name: string, group: string, commit
   );
 }
 
-async function release(giving: Giving, view: ViewObject): Promise<void> {
+async function release(giving: Giving, view: StoredView): Promise<void> {
   await unlock(giving, view);
   if (await giving.forget(view)) return;
   await giving.admin.setWriteLimit(view.name, WRITE_LOCK);
@@ -133,7 +134,7 @@ async function release(giving: Giving, view: ViewObject): Promise<void> {
 /** Without a note of its former limit, the topic gets the broker's default. */
 async function unlock(
   { admin, notes }: Giving,
-  { name, topic_id }: ViewObject,
+  { name, topic_id }: StoredView,
   { isTrial = false } = {},
 ): Promise<void> {
   if (!isWriteLock(await writeLimitOf(admin, name))) return;

@@ -1,11 +1,12 @@
 /**
- * Notices a group whose offset on a view falls to 0 (docs/contract/views.md). A consumer that goes straight to the broker
- * finds the empty topic there, and commits 0. Kafka keeps only the latest commit, so the catalog keeps the one before.
+ * Notices a group whose offset on a view falls to 0 (docs/contract/views.md). A consumer that goes straight to the
+ * broker finds the empty topic there, and commits 0. Kafka keeps only the latest commit, so the catalog keeps the one
+ * before.
  *
- * Invariant: a known offset was committed by the group, perhaps a few seconds before its last commit. So a group that is
- * moved back to it may get some records twice, but misses none.
+ * Invariant: a known offset was committed by the group, perhaps a few seconds before its last commit. So a group that
+ * is moved back to it may get some records twice, but misses none.
  */
-import type { GroupChange, KnownGroup, KnownOffset, TopicNotes, ViewObject } from '../catalog/views/view.js';
+import type { GroupChange, KnownGroup, KnownOffset, TopicNotes, StoredView } from '../catalog/views/view.js';
 import { asRefusal, Refusal } from '../core/error-codes.js';
 import { NOTES_PER_WRITE } from '../core/limits/status-limits.js';
 import { commandText, shellWord } from '../core/shell-word.js';
@@ -23,7 +24,7 @@ export interface WatchOptions {
 
 /** A group as the catalog knows it, and as it is now. */
 interface Followed extends GroupChange {
-  readonly view: ViewObject;
+  readonly view: StoredView;
 }
 
 /**
@@ -33,7 +34,7 @@ interface Followed extends GroupChange {
  */
 export async function watchOffsets(
   { notes, warn }: WatchOptions,
-  views: readonly ViewObject[],
+  views: readonly StoredView[],
   askReaders: () => Promise<TopicReaders>,
 ): Promise<readonly KnownGroup[]> {
   const living = views.filter(({ state }) => state !== 'deleted');
@@ -73,7 +74,7 @@ export function fallOf({ group, offsets }: KnownGroup, view: string, address: st
 }
 
 function followGroups(
-  view: ViewObject,
+  view: StoredView,
   known: ReadonlyMap<string, readonly KnownOffset[]>,
   { commits, refusal }: TopicReaders,
 ): Followed[] {

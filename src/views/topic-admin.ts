@@ -8,7 +8,7 @@ import { Refusal } from '../core/error-codes.js';
 import { shellWord } from '../core/shell-word.js';
 import type { Cluster } from '../kafka/client/cluster.js';
 import { coordinatorOf, METADATA_WITH_IDS, OUTLINE, speak, topicsNamed } from '../kafka/client/questions.js';
-import type { Question, TopicOutline } from '../kafka/client/questions.js';
+import type { BrokerQuestion, TopicOutline } from '../kafka/client/questions.js';
 import { KafkaOffsetLookup } from '../kafka/client/offset-lookup.js';
 import { answersOf, TOPIC_RESOURCE, WRITE_LIMIT, WRITE_LOCK } from '../kafka/client/view-topics.js';
 import { type WriteLimit, writeLimitsOf, writtenTopics } from '../kafka/client/view-topics.js';
@@ -31,7 +31,7 @@ const timeoutMs = 10_000;
 const [SET, UNSET, MAY_DELETE] = [0, 1, 1 << 6];
 
 /** How the broker answered for one topic. */
-export interface Verdict {
+export interface TopicAnswer {
   readonly error: number;
   readonly errorMessage?: string | null;
 }
@@ -68,13 +68,13 @@ export class TopicAdmin {
     return this.#ask(topicsNamed(names, METADATA_WITH_IDS));
   }
 
-  async create(size: TopicSize, replicas: number): Promise<Verdict & { readonly id: string }> {
+  async create(size: TopicSize, replicas: number): Promise<TopicAnswer & { readonly id: string }> {
     const topics = [{ ...size, replicas, settings: [{ name: WRITE_LIMIT, value: WRITE_LOCK }] }];
     return (await this.#change(CREATE.question({ topics, timeoutMs }, ({ results }) => results)))[0]!;
   }
 
   /** Returns the failures by name. A topic that another replica has just grown is none. */
-  async grow(topics: readonly TopicSize[], isTrial = false): Promise<ReadonlyMap<string, Verdict>> {
+  async grow(topics: readonly TopicSize[], isTrial = false): Promise<ReadonlyMap<string, TopicAnswer>> {
     if (topics.length === 0) return new Map();
     const verdicts = await this.#change(GROW.question({ topics, timeoutMs, isTrial }, ({ results }) => results));
     const failed = verdicts.filter(({ error }) => error && error !== KAFKA_ERRORS.invalidPartitions);
@@ -89,7 +89,7 @@ export class TopicAdmin {
   }
 
   /** By id, so that it never hits a later topic of the same name. */
-  async delete(name: string, id: string): Promise<Verdict> {
+  async delete(name: string, id: string): Promise<TopicAnswer> {
     const [verdict] = await this.#change(DELETE.question({ topics: [{ id }], timeoutMs }, ({ results }) => results));
     if (!verdict!.error) await this.spread(name, (topic) => topic.id !== id);
     return verdict!;
@@ -99,7 +99,7 @@ export class TopicAdmin {
     return (await this.#ask(writeLimitsOf([name])))[0]!;
   }
 
-  async setWriteLimit(name: string, value: string | null, isTrial = false): Promise<Verdict> {
+  async setWriteLimit(name: string, value: string | null, isTrial = false): Promise<TopicAnswer> {
     const resources = [
       { type: TOPIC_RESOURCE, name, settings: [{ name: WRITE_LIMIT, operation: value === null ? UNSET : SET, value }] },
     ];
@@ -113,7 +113,9 @@ export class TopicAdmin {
     return new KafkaOffsetLookup(this.#cluster, this.#signal);
   }
 
-  /** Moves a group to offset 0 in some partitions, and returns Kafka's error code. It fails if the group has members. */
+  /**
+   * Moves a group to offset 0 in some partitions, and returns Kafka's error code. It fails if the group has members.
+   */
   commitZero(group: string, name: string, indexes: readonly number[]): Promise<number> {
     const topics = [{ name, partitions: indexes.map((index) => ({ index, offset: 0n, metadata: '' })) }];
     const commit = COMMIT.question({ group, topics }, (reply) => reply.topics.flatMap(({ partitions }) => partitions));
@@ -144,7 +146,7 @@ export class TopicAdmin {
     return this.#spread(topicsNamed([name]), ([topic]) => isExpected(topic!));
   }
 
-  #spread<Answer>(question: Question<Answer>, isExpected: (answer: Answer) => boolean): Promise<boolean> {
+  #spread<Answer>(question: BrokerQuestion<Answer>, isExpected: (answer: Answer) => boolean): Promise<boolean> {
     return this.#until(async () => {
       const { nodes } = await this.#cluster.ask(undefined, OUTLINE);
       const answers = await answersOf([...nodes.values()].map((node) => this.#cluster.ask(node, question)));
@@ -152,16 +154,16 @@ export class TopicAdmin {
     });
   }
 
-  #ask<Answer>(question: Question<Answer>): Promise<Answer> {
+  #ask<Answer>(question: BrokerQuestion<Answer>): Promise<Answer> {
     return this.#cluster.settled(this.#signal, () => this.#cluster.ask(undefined, question));
   }
 
   /** With ZooKeeper only the controller takes changes. With KRaft, Metadata names a broker that passes them on. */
-  #change<One extends Verdict>(question: Question<readonly One[]>): Promise<readonly One[]> {
+  #change<One extends TopicAnswer>(question: BrokerQuestion<readonly One[]>): Promise<readonly One[]> {
     return this.#cluster.settled(this.#signal, async () => {
       const { nodes, controllerId } = await this.#cluster.ask(undefined, OUTLINE);
       const verdicts = await this.#cluster.ask(nodes.get(controllerId), question);
-      const isLost = ({ error }: Verdict): boolean =>
+      const isLost = ({ error }: TopicAnswer): boolean =>
         error === KAFKA_ERRORS.notController || error === KAFKA_ERRORS.timedOut;
       if (verdicts.length === 0 || verdicts.some(isLost)) throw new BrokerFault('gets no answer from its controller');
       return verdicts;

@@ -1,15 +1,15 @@
 /** Words what is wrong with a view's topics, each problem with the way out (docs/contract/views.md). */
-import type { ViewObject } from '../catalog/views/view.js';
+import type { StoredView } from '../catalog/views/view.js';
 import { commandText } from '../core/shell-word.js';
 import type { TopicOutline } from '../kafka/client/questions.js';
 import { KAFKA_ERRORS } from '../kafka/protocol/error-codes.js';
 import type { ViewProblem } from '../wire/views.js';
 import { declined, growAdvice } from './empty-topic.js';
-import type { TopicAdmin, Verdict } from './topic-admin.js';
+import type { TopicAdmin, TopicAnswer } from './topic-admin.js';
 
 /** A view with the topics that now have its name and that of its base. */
 export interface Sighting {
-  readonly view: ViewObject;
+  readonly view: StoredView;
   readonly own: TopicOutline;
   readonly base: TopicOutline;
 }
@@ -23,7 +23,7 @@ export function isGone({ error, id }: TopicOutline, storedId: string): boolean {
 export function* mismatchesOf(
   admin: TopicAdmin,
   { view, own, base }: Sighting,
-  refusal?: Verdict,
+  refusal?: TopicAnswer,
 ): Generator<ViewProblem> {
   const { name, topic } = view;
   const [has, needs] = [own.leaders.length, base.leaders.length];
@@ -50,7 +50,7 @@ export function* mismatchesOf(
 /** For a topic that isn't known to be empty. */
 export function recordsProblem(
   admin: TopicAdmin,
-  { name, state }: ViewObject,
+  { name, state }: StoredView,
   isWritten: boolean | undefined,
 ): ViewProblem {
   if (!isWritten)

@@ -1,14 +1,15 @@
 /**
  * Compares the views with their topics on the broker, every few seconds and for each status (docs/contract/views.md).
  * It grows an empty topic whose base has gained partitions, forgets a deleted view whose topic is gone, and reports
- * what it can't mend. It also follows the groups' offsets. Every replica does this; the broker and the catalog let only one of them succeed.
+ * what it can't mend. It also follows the groups' offsets. Every replica does this; the broker and the catalog let only
+ * one of them succeed.
  *
  * Invariant: a view that couldn't be compared has the problem `unknown`.
  */
 import { randomUUID } from 'node:crypto';
 import { setTimeout as pause } from 'node:timers/promises';
 import type { Catalog } from '../catalog/catalog.js';
-import type { KnownGroup, ViewObject } from '../catalog/views/view.js';
+import type { KnownGroup, StoredView } from '../catalog/views/view.js';
 import { PROCESS_CLOCK } from '../core/clock.js';
 import { Refusal } from '../core/error-codes.js';
 import type { TopicReaders } from '../kafka/client/offset-lookup.js';
@@ -21,8 +22,8 @@ import { isGone, mismatchesOf, recordsProblem, type Sighting } from './view-prob
 const ROUND_MS = 3000;
 
 /**
- * Kafka tells the commits of all groups or none, which takes long on a large cluster. So the watch rests 19 times as long
- * as it has worked, and asks at most 5% of the time. After a broker's failure it still goes on within 5 minutes.
+ * Kafka tells the commits of all groups or none, which takes long on a large cluster. So the watch rests 19 times as
+ * long as it has worked, and asks at most 5% of the time. After a broker's failure it still goes on within 5 minutes.
  */
 const WATCH_REST_FACTOR = 19;
 const WATCH_REST_MS_MAX = 300_000;
@@ -34,7 +35,7 @@ export interface ReconcilerOptions {
   readonly admin: TopicAdmin;
   readonly catalog: Pick<Catalog, 'apply' | 'topicNotes'>;
   /** Must be cheap while the catalog doesn't change. */
-  views(): Promise<readonly ViewObject[]>;
+  views(): Promise<readonly StoredView[]>;
   info(fields: object, message: string): void;
   warn(fields: object, message: string): void;
   /** Gets what only a mistake in Winnow can throw. */
@@ -80,19 +81,19 @@ export class ViewReconciler {
   }
 
   /** Returns the problems of each view as they are now. Unlike a round, it also looks for records. */
-  problemsOf(views: readonly ViewObject[]): Promise<ViewProblem[][]> {
+  problemsOf(views: readonly StoredView[]): Promise<ViewProblem[][]> {
     const late = views.map(() => [unknown("The broker doesn't answer in time.")]);
     return Promise.race([this.#problemsOf(views, true), pause(STATUS_MS_MAX, late, { ref: false })]);
   }
 
   /** Notes the offsets that groups have on the views, logs those that fell to 0, and returns what is known. */
-  follow(views: readonly ViewObject[], readers?: () => Promise<TopicReaders>): Promise<readonly KnownGroup[]> {
+  follow(views: readonly StoredView[], readers?: () => Promise<TopicReaders>): Promise<readonly KnownGroup[]> {
     const { admin, catalog, warn } = this.#options;
     return watchOffsets({ notes: catalog.topicNotes, warn }, views, readers ?? (() => admin.offsetLookup().readers()));
   }
 
   /** Forgets a deleted view, unless it has changed since it was read. */
-  async forget({ stream, name, changed_at }: ViewObject): Promise<void> {
+  async forget({ stream, name, changed_at }: StoredView): Promise<void> {
     const mutation = { kind: 'delete_view', stream, name, forget: true } as const;
     const operation = { operation_id: String(BigInt(`0x${randomUUID().replaceAll('-', '')}`)), caller: 'winnow' };
     const log = (fields: object, message: string) =>
@@ -115,7 +116,7 @@ export class ViewReconciler {
     }
   }
 
-  async #problemsOf(views: readonly ViewObject[], seeksRecords: boolean): Promise<ViewProblem[][]> {
+  async #problemsOf(views: readonly StoredView[], seeksRecords: boolean): Promise<ViewProblem[][]> {
     const { admin } = this.#options;
     if (views.length === 0) return [];
     try {

@@ -4,8 +4,8 @@ import { afterEach, beforeEach, expect, test, vi } from 'vitest';
 import { Winnow } from '../../src/client/client.js';
 import { Export } from '../../src/console/search/export.js';
 import { questionOf } from '../../src/console/search/question.js';
-import { Reading } from '../../src/console/search/reading.js';
-import { LIMITS, Run } from '../../src/console/search/run.js';
+import { SearchReader } from '../../src/console/search/reading.js';
+import { LIMITS, SearchRun } from '../../src/console/search/run.js';
 import { gapsOf, isPlaceLost, statusOf } from '../../src/console/search/status.js';
 
 const QUESTION = questionOf({ kind: 'store', name: 'shop', stream: 'shop', topic: 'orders' }, { q: 'n > 1' }, 0);
@@ -62,11 +62,14 @@ const progress = (totals: object = {}, members: object = {}) => ({
 });
 const end = (stop: string, totals: object, members: object = {}) =>
   progress(totals, { frame: 'end', stop, is_complete: stop === 'end_of_range', partitions: [], ...members });
-const offsetsOf = (run: Run): number[] => run.rows.map(({ offset }) => offset);
+const offsetsOf = (run: SearchRun): number[] => run.rows.map(({ offset }) => offset);
 
-async function started(isLive = false, limits: Partial<typeof LIMITS> = {}): Promise<{ service: Service; run: Run }> {
+async function started(
+  isLive = false,
+  limits: Partial<typeof LIMITS> = {},
+): Promise<{ service: Service; run: SearchRun }> {
   const service = new Service();
-  const run = new Run(service.winnow, QUESTION, isLive, () => undefined, { ...LIMITS, ...limits });
+  const run = new SearchRun(service.winnow, QUESTION, isLive, () => undefined, { ...LIMITS, ...limits });
   await settled(run.resume());
   return { service, run };
 }
@@ -129,7 +132,7 @@ test('a search that is cut off or stopped anywhere, and continued, gives and cou
     fc.asyncProperty(breaks, async (plans) => {
       const service = new Service();
       const given: number[] = [];
-      const reading = new Reading(service.winnow, QUESTION, {
+      const reading = new SearchReader(service.winnow, QUESTION, {
         onChange() {},
         onRecord: ({ offset }) => given.push(offset),
       });

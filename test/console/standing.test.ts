@@ -1,14 +1,15 @@
 /** How the console sums up the status of views and groups. */
 import { expect, it } from 'vitest';
 import { inHeldOrder, keyOf, lagOf, lagText, nameOf, statesOf } from '../../src/console/groups/standing.js';
-import { type Status, worstFirst } from '../../src/console/groups/standing.js';
+import { type GroupOrViewStatus, worstFirst } from '../../src/console/groups/standing.js';
 
 const DOWN = { code: 'unavailable', detail: 'The broker is down.' };
 const NO_COMMIT = { code: 'no_commit', detail: 'No commit.' };
 const RUNS = { stream: 's', topic: 't', stuck: false, partitions: [], binding: {}, revision: { enabled: true } };
 
-const group = (name: string, more: object = {}): Status => ({ ...RUNS, group: name, lag: 0, ...more }) as never;
-const view = (name: string, more: object = {}): Status =>
+const group = (name: string, more: object = {}): GroupOrViewStatus =>
+  ({ ...RUNS, group: name, lag: 0, ...more }) as never;
+const view = (name: string, more: object = {}): GroupOrViewStatus =>
   ({ ...RUNS, name, state: 'active', problems: [], groups: [], ...more }) as never;
 const reader = (lag: number): object => ({ lag, partitions: [] });
 

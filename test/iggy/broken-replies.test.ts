@@ -1,6 +1,6 @@
 /** Cut and changed replies give an error that names the place, or the right records. */
 import { describe, expect, it } from 'vitest';
-import { Fields } from '../../src/iggy/messages.js';
+import { BodyReader } from '../../src/iggy/messages.js';
 import { poll } from '../../src/iggy/poll.js';
 import { FUZZ_SUITE, fuzzSample, fuzzScale, fuzzSeed } from '../support/fuzz-mode.js';
 import {
@@ -32,7 +32,7 @@ describe.each(IGGY_VERSIONS)('a broken reply of Iggy %s', FUZZ_SUITE, (version) 
     const outcomeOf = (bytes: Uint8Array): unknown => {
       const command = poll({ ...TOPIC, partition: 0 }, { offset: 1 }, 3, Infinity);
       try {
-        const fields = new Fields(Buffer.from(bytes) as Fields['bytes'], bytes.length, command.what);
+        const fields = new BodyReader(Buffer.from(bytes) as BodyReader['bytes'], bytes.length, command.what);
         const { current, whole } = command.read(fields, version)!;
         // Records past the end that the reply tells aren't taken.
         return whole === undefined && current < 3 ? 'the end at byte 4 is too low' : recordsOf(whole!.bytes);

@@ -2,7 +2,7 @@
 import { describe, expect, it } from 'vitest';
 import { groupSubject, readerProblems } from '../../src/cli/admin/group-status.js';
 import { checkReaders } from '../../src/cli/admin/kafka-readers.js';
-import type { Findings } from '../../src/cli/admin/kafka-report.js';
+import type { KafkaFindings } from '../../src/cli/admin/kafka-report.js';
 import type { ServiceAccess } from '../../src/cli/admin/service-command.js';
 import type { Revision } from '../../src/client/change.js';
 import type { GroupStatus } from '../../src/wire/group-status.js';
@@ -86,7 +86,7 @@ async function check({ views = [], filtered = [], members = {}, clients = [], wa
     group,
     members: [{ clientId, clientHost: 'h' }],
   }));
-  const findings: Findings = { problems: [], warnings: [] };
+  const findings: KafkaFindings = { problems: [], warnings: [] };
   return { readers: await checkReaders(settings, inKafka, access, findings), ...findings };
 }
 

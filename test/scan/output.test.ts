@@ -3,7 +3,7 @@ import { gzipSync } from 'node:zlib';
 import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest';
 import { FAULT, MALFORMED, outcome } from '../../src/core/record/verdict.js';
 import { sharedCopyOf } from '../../src/run/slice-driver.js';
-import { describeRecords } from '../../src/scan/describe/search-frames.js';
+import { describeRecords } from '../../src/scan/describe/describe-records.js';
 import { Output } from '../../src/scan/output.js';
 import { partsOf, type PlainPage, recordsOf } from '../../src/scan/pages/plain-page.js';
 import { CONTROL_CELLS } from '../../src/scan/task.js';

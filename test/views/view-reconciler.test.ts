@@ -1,7 +1,7 @@
 /** The reconciler's rounds, one by one, against a mock cluster of two nodes. */
 import { afterEach, beforeEach, expect, it } from 'vitest';
-import type { Mutation, Outcome } from '../../src/catalog/catalog.js';
-import type { ViewObject } from '../../src/catalog/views/view.js';
+import type { Mutation, OperationOutcome } from '../../src/catalog/catalog.js';
+import type { StoredView } from '../../src/catalog/views/view.js';
 import { type BrokerSettings, readBrokerUrl } from '../../src/config/broker-url.js';
 import { Cluster } from '../../src/kafka/client/cluster.js';
 import { TopicAdmin } from '../../src/views/topic-admin.js';
@@ -12,7 +12,7 @@ import { AdminBroker } from '../support/kafka/admin-broker.js';
 let broker: AdminBroker;
 let cluster: Cluster;
 let reconciler: ViewReconciler;
-let views: ViewObject[];
+let views: StoredView[];
 let changes: [Mutation, unknown][];
 let warnings: object[];
 
@@ -32,7 +32,7 @@ beforeEach(async () => {
       topicNotes: new FakeCatalog().topicNotes,
       apply: async ({ mutation, if_changed_at }) => {
         changes.push([mutation, if_changed_at]);
-        return {} as Outcome;
+        return {} as OperationOutcome;
       },
     },
     views: async () => views,
@@ -46,7 +46,7 @@ afterEach(async () => {
   broker.stop();
 });
 
-function addView(name: string, state: ViewObject['state'] = 'active'): void {
+function addView(name: string, state: StoredView['state'] = 'active'): void {
   broker.add(name, { limit: '0' });
   const [base_id, topic_id] = [broker.topics.get('orders')!.id, broker.topics.get(name)!.id];
   views.push({ stream: 'kafka', name, topic: 'orders', base_id, topic_id, state, policy_generation: 1, changed_at: 7 });

@@ -3,14 +3,14 @@ import pg from 'pg';
 import { POSTGRES_LIMIT_MS_MAX, POSTGRES_LIMITS_MS } from '../../core/limits/catalog-limits.js';
 import type { SqlValue } from './database.js';
 import { mayDependOnTls, refusalOf } from './postgres-faults.js';
-import type { PostgresPlan, Route } from './postgres-url.js';
+import type { PostgresPlan, ConnectAttempt } from './postgres-url.js';
 
 const CONNECT_MS_MAX = 5_000;
 
 /** How much longer than `statement_timeout` we wait for an answer, so that the server's own error comes first. */
 const ANSWER_MARGIN_MS = 5_000;
 
-export interface Session {
+export interface PostgresSession {
   readonly client: pg.PoolClient;
   /** False behind a pooler, where each transaction may run in another process of the server. */
   readonly isDirect: boolean;
@@ -18,9 +18,9 @@ export interface Session {
 }
 
 export class PostgresPool {
-  readonly #routes: readonly (Route & { readonly pool: pg.Pool })[];
+  readonly #routes: readonly (ConnectAttempt & { readonly pool: pg.Pool })[];
   readonly #warn: (message: string) => void;
-  readonly #sessions = new WeakMap<pg.PoolClient, Session>();
+  readonly #sessions = new WeakMap<pg.PoolClient, PostgresSession>();
   /** The pool of the route that worked last. */
   #working: pg.Pool | undefined;
 
@@ -30,7 +30,7 @@ export class PostgresPool {
   }
 
   /** The caller must release the session's client. */
-  async connect(): Promise<Session> {
+  async connect(): Promise<PostgresSession> {
     // Keep to the second route only while it has connections. After that, the first gets another chance.
     const second = this.#routes[1]?.pool;
     const isSecondInUse = second !== undefined && second === this.#working && second.totalCount > 0;
@@ -54,7 +54,7 @@ export class PostgresPool {
     await Promise.all(this.#routes.map(({ pool }) => pool.end()));
   }
 
-  async #meet(client: pg.PoolClient): Promise<Session> {
+  async #meet(client: pg.PoolClient): Promise<PostgresSession> {
     try {
       const { rows } = await client.query<{ pid: number; encoding: string }>(
         `SELECT pg_backend_pid() AS pid, current_setting('server_encoding') AS encoding`,

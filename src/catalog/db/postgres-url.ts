@@ -13,7 +13,7 @@ import { refuse } from '../../core/error-codes.js';
 import { isLoopback } from '../../core/loopback.js';
 
 /** One way to connect. */
-export interface Route {
+export interface ConnectAttempt {
   /** For the driver. */
   readonly url: string;
   /** What the operator should know if this way is taken. */
@@ -22,7 +22,7 @@ export interface Route {
 
 export interface PostgresPlan {
   /** In the order in which to try them. */
-  readonly routes: readonly Route[];
+  readonly routes: readonly ConnectAttempt[];
   readonly limitsMs: Readonly<Record<keyof typeof POSTGRES_LIMITS_MS, number>>;
 }
 
@@ -65,7 +65,7 @@ export function planPostgres(url: string, env: Environment = process.env): Postg
 
   const warn = (what: string): string | undefined =>
     isLoopback(host) ? undefined : `the connection to PostgreSQL ${what}: set sslmode=verify-full in catalog.url`;
-  const routes = modes.map((mode): Route => {
+  const routes = modes.map((mode): ConnectAttempt => {
     if (mode === 'disable') return { url: urlWith(mode), warning: warn('is in clear text') };
     const files = filesOf(given, env, wanted);
     if (files.has('sslrootcert')) return { url: urlWith(mode, files), warning: undefined };

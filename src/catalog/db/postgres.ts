@@ -14,7 +14,7 @@ import type pg from 'pg';
 import { Refusal, refuse } from '../../core/error-codes.js';
 import type { Database, Sql, SqlRow, SqlValue, Witness } from './database.js';
 import { refusalOf, unavailable } from './postgres-faults.js';
-import { PostgresPool, type Session } from './postgres-pool.js';
+import { PostgresPool, type PostgresSession } from './postgres-pool.js';
 import { planPostgres, type PostgresPlan } from './postgres-url.js';
 import { textOf } from '../rows.js';
 import { refuseClosed, withStatements, WriteQueue, type Writer } from './write-queue.js';
@@ -123,7 +123,7 @@ class PostgresConnection implements Sql {
   #failure: unknown;
   #isBroken = false;
 
-  constructor({ client, isDirect }: Session, names: StatementNames) {
+  constructor({ client, isDirect }: PostgresSession, names: StatementNames) {
     this.#client = client;
     this.#isDirect = isDirect;
     this.#names = names;

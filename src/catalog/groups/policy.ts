@@ -6,7 +6,7 @@
  */
 import { refuse } from '../../core/error-codes.js';
 import { isViewKey } from '../../core/view-key.js';
-import type { GroupKey, Policy } from '../catalog.js';
+import type { GroupKey, GroupPolicy } from '../catalog.js';
 import { GROUP_COLUMNS } from '../db/columns.js';
 import type { Sql } from '../db/database.js';
 import { checkIdentity, refuseMissing } from './groups.js';
@@ -20,7 +20,7 @@ const SELECT_POLICY = `SELECT ${GROUP_COLUMNS}, r.dialect, r.filter_text, r.opti
   LEFT JOIN filter_revisions r ON r.filter_id = g.filter_id AND r.revision = g.revision AND r.digest = g.digest
   WHERE g.stream = ? AND g.topic = ? AND g.group_name = ? AND g.is_current = 1`;
 
-export async function readPolicy(sql: Sql, key: GroupKey, sourceGeneration: string): Promise<Policy> {
+export async function readPolicy(sql: Sql, key: GroupKey, sourceGeneration: string): Promise<GroupPolicy> {
   const [row] = await sql.rows(SELECT_POLICY, key.stream, key.topic, key.group);
   if (row === undefined) refuseMissing(key);
   const { group } = groupRowOf(row);

@@ -18,7 +18,7 @@ import { beginIdentity, checkRoom, findGroupRow } from '../groups/groups.js';
 import { checkView } from '../naming.js';
 import { textOf } from '../rows.js';
 import { dropTopicNotes } from './topic-notes.js';
-import type { ViewName, ViewObject, ViewTopics } from './view.js';
+import type { ViewName, StoredView, ViewTopics } from './view.js';
 import { findView, readView, refuseMissingView } from './views.js';
 
 type Asked<Kind extends Mutation['kind']> = Extract<Mutation, { kind: Kind }>;
@@ -27,7 +27,7 @@ const SAVE_VIEW = `INSERT INTO views (stream, name, base, base_id, topic_id, sta
   ON CONFLICT (stream, name) DO UPDATE
   SET base = excluded.base, base_id = excluded.base_id, topic_id = excluded.topic_id, state = excluded.state`;
 
-export async function putView(change: Change, asked: Asked<'put_view'>): Promise<ViewObject> {
+export async function putView(change: Change, asked: Asked<'put_view'>): Promise<StoredView> {
   checkView(asked);
   const { sql } = change;
   const before = await findView(sql, asked);
@@ -45,7 +45,7 @@ export async function putView(change: Change, asked: Asked<'put_view'>): Promise
   return saveView(change, { ...asked, state: living?.state ?? 'active' });
 }
 
-export async function setViewPaused(change: Change, asked: Asked<'set_view_paused'>): Promise<ViewObject> {
+export async function setViewPaused(change: Change, asked: Asked<'set_view_paused'>): Promise<StoredView> {
   const view = await readView(change.sql, asked);
   if (view.state === 'deleted') refuseMissingView(view.name);
   const state = asked.paused ? 'paused' : 'active';
@@ -53,7 +53,7 @@ export async function setViewPaused(change: Change, asked: Asked<'set_view_pause
 }
 
 /** Drops the view's own filter, and returns the view's last state. */
-export async function deleteView(change: Change, asked: Asked<'delete_view'>): Promise<ViewObject> {
+export async function deleteView(change: Change, asked: Asked<'delete_view'>): Promise<StoredView> {
   let view = await readView(change.sql, asked);
   const group = viewKey(view.stream, view.name);
   if (view.state !== 'deleted') {
@@ -69,8 +69,8 @@ export async function deleteView(change: Change, asked: Asked<'delete_view'>): P
 
 async function saveView(
   change: Change,
-  view: Omit<ViewObject, 'policy_generation' | 'changed_at'>,
-): Promise<ViewObject> {
+  view: Omit<StoredView, 'policy_generation' | 'changed_at'>,
+): Promise<StoredView> {
   const { stream, name, topic, base_id, topic_id, state } = view;
   await change.sql.run(
     `UPDATE group_identities SET changed_at = ? WHERE stream = ? AND topic = ? AND group_name = '' AND is_current = 1`,
@@ -83,7 +83,7 @@ async function saveView(
 }
 
 /** Throws `conflict` unless a view with these topics may take the place of `before`. */
-export function checkSameTopics(before: ViewObject, { topic, base_id, topic_id }: ViewTopics): void {
+export function checkSameTopics(before: StoredView, { topic, base_id, topic_id }: ViewTopics): void {
   const { name } = before;
   const deletion = (...options: string[]): string => `\`${commandText('winnow view delete', [name], ...options)}\``;
   if (before.topic_id !== topic_id) {

@@ -20,7 +20,7 @@ export interface ViewTopics {
   readonly topic_id: string;
 }
 
-export interface ViewObject extends ViewName, ViewTopics {
+export interface StoredView extends ViewName, ViewTopics {
   readonly state: (typeof VIEW_STATES)[number];
   /** Only a deleted view has none. */
   readonly binding?: Binding;

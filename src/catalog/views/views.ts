@@ -4,15 +4,15 @@ import type { StreamTopics } from '../catalog.js';
 import { GROUP_COLUMNS } from '../db/columns.js';
 import type { Sql, SqlRow } from '../db/database.js';
 import { groupRowOf, refuseDamage, textOf } from '../rows.js';
-import { VIEW_STATES, type ViewName, type ViewObject } from './view.js';
+import { VIEW_STATES, type ViewName, type StoredView } from './view.js';
 
 /** What the Kafka listener must know about the topics of a stream. It is one snapshot, and no call searches. */
 export interface KafkaTopics {
   /** Deleted ones too. */
-  readonly views: readonly ViewObject[];
-  viewNamed(name: string): ViewObject | undefined;
+  readonly views: readonly StoredView[];
+  viewNamed(name: string): StoredView | undefined;
   /** Finds a view by the id of its empty topic. */
-  viewWithId(topicId: string): ViewObject | undefined;
+  viewWithId(topicId: string): StoredView | undefined;
   /** True if any group has a filter on this topic. */
   hasGroupFilter(topic: string): boolean;
 }
@@ -23,19 +23,19 @@ const SELECT_VIEWS = `SELECT ${GROUP_COLUMNS}, v.base, v.base_id, v.topic_id, v.
   WHERE v.stream = ?`;
 
 /** Returns the views of a stream by name, deleted ones too. */
-export async function readViews(sql: Sql, stream: string): Promise<ViewObject[]> {
+export async function readViews(sql: Sql, stream: string): Promise<StoredView[]> {
   const views = (await sql.rows(SELECT_VIEWS, stream)).map(viewOf);
   // PostgreSQL would sort by its locale.
   return views.toSorted((a, b) => (a.name < b.name ? -1 : 1));
 }
 
-export async function findView(sql: Sql, { stream, name }: ViewName): Promise<ViewObject | undefined> {
+export async function findView(sql: Sql, { stream, name }: ViewName): Promise<StoredView | undefined> {
   const [row] = await sql.rows(`${SELECT_VIEWS} AND v.name = ?`, stream, name);
   return row && viewOf(row);
 }
 
 /** Returns a view, even a deleted one. Throws `not_found` if there is none. */
-export async function readView(sql: Sql, view: ViewName): Promise<ViewObject> {
+export async function readView(sql: Sql, view: ViewName): Promise<StoredView> {
   return (await findView(sql, view)) ?? refuseMissingView(view.name);
 }
 
@@ -64,7 +64,7 @@ export function indexTopics({ views, filtered }: StreamTopics): KafkaTopics {
   };
 }
 
-function viewOf(row: SqlRow): ViewObject {
+function viewOf(row: SqlRow): StoredView {
   const { stream, topic: name, binding, policy_generation, changed_at } = groupRowOf(row).group;
   return {
     stream,

@@ -2,7 +2,7 @@
 import { readFile } from 'node:fs/promises';
 import { resolve } from 'node:path';
 import { Option } from 'commander';
-import type { Given } from '../../config/given.js';
+import type { GivenSettings } from '../../config/given.js';
 import type { Config } from '../../config/load.js';
 import { savedText } from '../../config/secret-file.js';
 import { isFault } from '../../config/setting.js';
@@ -50,7 +50,7 @@ export async function readConfig(options: ConfigArguments): Promise<Config> {
 }
 
 /** Collects the settings from the file, the variables and the options. */
-export async function readGiven(options: ConfigArguments): Promise<Given> {
+export async function readGiven(options: ConfigArguments): Promise<GivenSettings> {
   const { givenIn } = await import('../../config/load.js');
   const { kafka, catalog, schemaRegistry } = options;
   const file = configFileOf(options);

@@ -7,7 +7,7 @@
 import { existsSync } from 'node:fs';
 import { dirname } from 'node:path';
 import type { Command } from 'commander';
-import { declared, FIXED, type Given } from '../../config/given.js';
+import { declared, FIXED, type GivenSettings } from '../../config/given.js';
 import type { Config } from '../../config/load.js';
 import { itemsOf } from '../../config/setting.js';
 import { WALL_CLOCK } from '../../core/clock.js';
@@ -72,7 +72,7 @@ async function checkFiles({ auth, brokers, catalog, kafka, schemas, stores }: Co
   await withLocalEngine({ brokers: clusters, schemas: folder }, () => Promise.resolve());
 }
 
-function lineOf(given: Given, section: string, key: string): string {
+function lineOf(given: GivenSettings, section: string, key: string): string {
   const setting = FIXED.get(section)?.[key];
   const entry = given.sections.get(section)!.get(key);
   if (entry === undefined) return `${key} = ${JSON.stringify(setting!.fallback)}`;

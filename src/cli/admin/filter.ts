@@ -14,7 +14,7 @@ import { type FilterArguments, sentFilterOptions } from '../filter-options.js';
 import { definitionOf, everyFilter, everyRevision, filterIdOf } from './saved-filter.js';
 import {
   EXIT_DONE,
-  type Member,
+  type PrintedMember,
   memberLines,
   type ServiceAccess,
   type ServiceArguments,
@@ -262,7 +262,13 @@ async function dropFilter(
 }
 
 /** One row for each group or view that runs the filter, or each group that its drop released. */
-function groupMembers({ state, groups = [], group_count = 0, views = [], view_count = 0 }: FilterObject): Member[] {
+function groupMembers({
+  state,
+  groups = [],
+  group_count = 0,
+  views = [],
+  view_count = 0,
+}: FilterObject): PrintedMember[] {
   const names = groups.map(({ stream, topic, group }) => `${stream}/${topic}/${group}`);
   for (const { name } of views) names.push(`view ${name}`);
   if (group_count + view_count > names.length) names.push(`${group_count + view_count - names.length} not listed`);

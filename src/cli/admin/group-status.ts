@@ -14,17 +14,17 @@ import type {
 } from '../../wire/group-status.js';
 import { schemaText } from '../faults.js';
 import { shown } from '../terminal-text.js';
-import { type Member, type ServiceAccess, timeText, unless } from './service-command.js';
+import { type PrintedMember, type ServiceAccess, timeText, unless } from './service-command.js';
 
 /** A group or a view, as messages and commands name it. */
-export interface Subject extends Required<Advised> {
+export interface GroupOrView extends Required<Advised> {
   readonly title: string;
   readonly topic: string;
 }
 
 type Figures = Omit<ViewFigures, 'groups' | 'groups_problem'>;
 
-export function groupSubject({ stream, topic, group }: GroupObject): Subject {
+export function groupSubject({ stream, topic, group }: GroupObject): GroupOrView {
   return { kind: 'group', title: `Group ${group}`, topic, names: [stream, topic, group] };
 }
 
@@ -58,7 +58,9 @@ function listRow(status: GroupStatus, partition: Partial<PartitionStatus>): stri
   ];
 }
 
-/** Returns undefined if the status isn't available. For example, an administrator may see a group but not its status. */
+/**
+ * Returns undefined if the status isn't available. For example, an administrator may see a group but not its status.
+ */
 export async function statusOf(
   { winnow }: ServiceAccess,
   [stream, topic, group]: readonly string[],
@@ -91,9 +93,13 @@ export function lagText(reader: Omit<ViewReader, 'group'>): string {
 }
 
 /** The lines about a group's members. A service that doesn't tell them gets none. */
-export function membershipLines({ members, members_problem: problem, kafka_state: state }: Membership): Member[] {
+export function membershipLines({
+  members,
+  members_problem: problem,
+  kafka_state: state,
+}: Membership): PrintedMember[] {
   if (members === undefined) return [['members', problem && `unknown: ${problem.detail}`]];
-  const lines = members.map(({ member_id, client_id, host, partitions }): Member => {
+  const lines = members.map(({ member_id, client_id, host, partitions }): PrintedMember => {
     const held = partitions?.length === 0 ? 'no partition' : `partitions ${partitions?.join(', ') ?? 'not known yet'}`;
     return ['', `${member_id}${host === undefined ? '' : ` (client ${client_id} at ${host})`}: ${held}`];
   });
@@ -101,9 +107,9 @@ export function membershipLines({ members, members_problem: problem, kafka_state
 }
 
 /** The lines that a status adds to `winnow group show` and `winnow view show`. */
-export function statusMembers(status: Figures, subject: Subject): Member[] {
+export function statusMembers(status: Figures, subject: GroupOrView): PrintedMember[] {
   const { listener, partitions, waiting = [], left_out: leftOut, examined, unvalidated } = status;
-  const members: Member[] = [];
+  const members: PrintedMember[] = [];
   if (listener !== undefined) {
     members.push(
       ['counts', 'records and bytes since the service started, on the replica that answered'],
@@ -148,12 +154,12 @@ function judgedText({ examined, unvalidated }: Figures): string {
   return unvalidated === undefined ? `${examined} examined` : `${examined! - unvalidated} validated`;
 }
 
-function adviceMember(advice: string): Member {
+function adviceMember(advice: string): PrintedMember {
   return ['', advice];
 }
 
 /** The problems that `winnow kafka check` reports, each with its advice. */
-export function readerProblems(status: Figures, subject: Subject): string[] {
+export function readerProblems(status: Figures, subject: GroupOrView): string[] {
   const { kind, title, topic } = subject;
   const { partitions, waiting = [], left_out = {}, mostly_left_out } = status;
   const problems: string[] = [];
@@ -184,6 +190,6 @@ export function readerProblems(status: Figures, subject: Subject): string[] {
   return problems;
 }
 
-function skipCommand({ kind, names }: Subject, { partition_id, offset }: GroupFault): string {
+function skipCommand({ kind, names }: GroupOrView, { partition_id, offset }: GroupFault): string {
   return commandText(`winnow ${kind} skip`, names, `--partition ${partition_id} --offset ${offset}`);
 }

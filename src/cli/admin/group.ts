@@ -22,7 +22,7 @@ import { type PreviewArguments, previewGroup, previewOptions } from './preview-c
 import { schemasOption } from '../schemas-option.js';
 import {
   EXIT_DONE,
-  type Member,
+  type PrintedMember,
   memberLines,
   type ServiceAccess,
   type ServiceArguments,
@@ -233,7 +233,7 @@ function deletedLines({ stream, topic, group }: GroupObject): string[] {
 
 function groupLines(
   { stream, topic, group, identity, policy_generation, binding }: GroupObject,
-  more: readonly Member[] = [],
+  more: readonly PrintedMember[] = [],
 ): string[] {
   const runs = binding === undefined ? 'nothing: it reads unfiltered' : `filter ${binding.filter_id}`;
   return memberLines([

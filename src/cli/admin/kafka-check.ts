@@ -1,11 +1,12 @@
 /**
  * Follows a client's way for `winnow kafka check`: to the listener, and on to each address that it advertises. The
- * broker is asked directly too, to tell which of the two is at fault. A step that fails is a finding, and the rest go on.
+ * broker is asked directly too, to tell which of the two is at fault. A step that fails is a finding, and the rest go
+ * on.
  */
 import { Cluster } from '../../kafka/client/cluster.js';
 import { askGroups, type KafkaGroup } from '../../kafka/client/group-members.js';
 import {
-  type Ask,
+  type AskBroker,
   type ClusterOutline,
   OUTLINE,
   isNoTopic,
@@ -20,7 +21,7 @@ import { refuse } from '../../core/error-codes.js';
 import { isLoopback } from '../../core/loopback.js';
 import { BrokerFault } from '../../source/remote/retries.js';
 import { checkReaders, summaryOf } from './kafka-readers.js';
-import type { CheckReport, Findings } from './kafka-report.js';
+import type { CheckReport, KafkaFindings } from './kafka-report.js';
 import type { ServiceAccess } from './service-command.js';
 
 /** With 1,000 partitions each, the reply has 4 MB. */
@@ -48,7 +49,7 @@ export async function checkListener(
   access: ServiceAccess,
 ): Promise<CheckReport> {
   const entrance = entranceOf(settings, url);
-  const findings: Findings = { problems: [], warnings: [] };
+  const findings: KafkaFindings = { problems: [], warnings: [] };
   const listener = new Cluster('listener', entrance);
   const broker = settings.broker && new Cluster('kafka.broker', settings.broker);
   try {
@@ -115,7 +116,7 @@ async function outlineOfBroker(
 async function outlineOfListener(
   listener: Cluster,
   address: BrokerAddress,
-  { problems }: Findings,
+  { problems }: KafkaFindings,
 ): Promise<ClusterOutline | undefined> {
   const ask = askAt(listener, address);
   const outline = await orFault(isListener(ask).then((isOurs) => (isOurs ? ask(OUTLINE) : undefined)));
@@ -135,7 +136,7 @@ async function visitNode(
   listener: Cluster,
   nodeId: number,
   address: BrokerAddress,
-  { problems, warnings }: Findings,
+  { problems, warnings }: KafkaFindings,
 ): Promise<readonly KafkaGroup[]> {
   const ask = askAt(listener, address);
   const isOurs = await orFault(isListener(ask));
@@ -152,7 +153,7 @@ async function visitNode(
   return [];
 }
 
-async function checkTopics(listener: Cluster, topics: readonly string[], { warnings }: Findings): Promise<void> {
+async function checkTopics(listener: Cluster, topics: readonly string[], { warnings }: KafkaFindings): Promise<void> {
   const found = await orFault(listener.ask(undefined, topicsNamed(topics)));
   for (const [at, topic] of topics.entries()) {
     if (found instanceof BrokerFault)
@@ -165,7 +166,7 @@ async function checkTopics(listener: Cluster, topics: readonly string[], { warni
 }
 
 /** A broker offers requests that the listener never passes on, such as those between brokers. */
-async function isListener(ask: Ask): Promise<boolean> {
+async function isListener(ask: AskBroker): Promise<boolean> {
   return [...(await ask(VERSIONS)).keys()].every((key) => APIS_BY_KEY.has(key));
 }
 
@@ -173,7 +174,7 @@ function bypassAt(address: BrokerAddress): string {
   return `${addressText(address)} is a broker, not Winnow's listener. Consumers that connect there receive every record.`;
 }
 
-function askAt(cluster: Cluster, address: BrokerAddress | undefined): Ask {
+function askAt(cluster: Cluster, address: BrokerAddress | undefined): AskBroker {
   return (question) => cluster.ask(address, question);
 }
 

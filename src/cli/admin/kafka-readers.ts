@@ -1,5 +1,6 @@
 /**
- * Compares Kafka's groups with the service's views and groups for `winnow kafka check`, and says what each reader receives.
+ * Compares Kafka's groups with the service's views and groups for `winnow kafka check`, and says what each reader
+ * receives.
  *
  * Invariant: if the catalog can't be read, no reader is listed, because "everything" would be a guess.
  */
@@ -15,7 +16,7 @@ import type { KafkaSummary } from '../../wire/capabilities.js';
 import type { GroupStatus } from '../../wire/group-status.js';
 import { everyGroup } from '../apply/read-catalog.js';
 import { groupSubject, readerProblems } from './group-status.js';
-import type { Delivery, Findings, ReaderDelivery } from './kafka-report.js';
+import type { Delivery, KafkaFindings, ReaderDelivery } from './kafka-report.js';
 import { everyFilter } from './saved-filter.js';
 import { type ServiceAccess, unless } from './service-command.js';
 import { isServed, viewProblems } from './view-status.js';
@@ -44,7 +45,7 @@ export async function checkReaders(
   { stream, clients, require_filter }: Pick<ListenerSettings, 'stream' | 'clients' | 'require_filter'>,
   inKafka: readonly KafkaGroup[],
   access: ServiceAccess,
-  findings: Findings,
+  findings: KafkaFindings,
 ): Promise<ReaderDelivery[]> {
   const { winnow } = access;
   try {
@@ -85,7 +86,7 @@ function waitingIfUnfiltered(reader: ReaderDelivery): ReaderDelivery {
 }
 
 /** Returns each view, followed by the groups that read it. A deleted view counts while groups have commits on it. */
-async function viewReaders(winnow: Winnow, { problems, warnings }: Findings): Promise<ReaderDelivery[]> {
+async function viewReaders(winnow: Winnow, { problems, warnings }: KafkaFindings): Promise<ReaderDelivery[]> {
   const readers: ReaderDelivery[] = [];
   for await (const status of winnow.views()) {
     const { name: view, topic, state, revision, groups } = status;
@@ -121,7 +122,7 @@ async function groupReaders(
   inKafka: readonly KafkaGroup[],
   ofViews: readonly ReaderDelivery[],
   access: ServiceAccess,
-  findings: Findings,
+  findings: KafkaFindings,
 ): Promise<ReaderDelivery[]> {
   const { winnow } = access;
   const readers: ReaderDelivery[] = [];
@@ -151,7 +152,7 @@ async function groupReaders(
   return readers.sort((a, b) => a.name.localeCompare(b.name, 'en'));
 }
 
-async function groupDelivery(status: GroupStatus, revisionOf: RevisionOf, findings: Findings): Promise<Delivery> {
+async function groupDelivery(status: GroupStatus, revisionOf: RevisionOf, findings: KafkaFindings): Promise<Delivery> {
   const { group, binding } = status;
   if (binding === undefined) return { receives: 'everything' };
   for (const problem of readerProblems(status, groupSubject(status))) findings.problems.push(problem);
@@ -162,7 +163,7 @@ async function clientDelivery(
   clientId: string,
   filter: string | null,
   filters: SavedFilters,
-  findings: Findings,
+  findings: KafkaFindings,
 ): Promise<Delivery> {
   if (filter === null) return { receives: 'everything' };
   for await (const { id, name, revision, state } of everyFilter(filters, { name_contains: filter })) {
@@ -189,7 +190,7 @@ function revisionDelivery(
   reader: string,
   name: RevisionName,
   found: Revision | undefined,
-  { problems }: Findings,
+  { problems }: KafkaFindings,
 ): Delivery {
   if (found?.enabled === true) return { receives: 'matches', filter_text: found.filter_text };
   problems.push(
@@ -198,7 +199,10 @@ function revisionDelivery(
   return { receives: 'nothing' };
 }
 
-/** Only a warning: the broker sees every client of the listener at one address, even if the listener can tell them apart. */
+/**
+ * Only a warning: the broker sees every client of the listener at one address, even if the listener can tell them
+ * apart.
+ */
 function sharedClientIds(groups: readonly KafkaGroup[], clients: ListenerSettings['clients']): string[] {
   const uses = new Map<string, { readonly clientId: string; readonly names: Set<string> }>();
   for (const { group: name, members } of groups) {

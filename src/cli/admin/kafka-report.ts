@@ -4,7 +4,7 @@ import { aligned, cut, shown } from '../terminal-text.js';
 /** With the names before it, a filter of this length fits a wide terminal. */
 const FILTER_CHARACTERS_SHOWN = 80;
 
-export interface Findings {
+export interface KafkaFindings {
   /** Consumers fail, wait or go round the filter. */
   readonly problems: string[];
   /** It works, but perhaps not as intended. */
@@ -35,7 +35,7 @@ export interface ReaderDelivery extends Delivery {
   readonly reads_base?: true;
 }
 
-export interface CheckReport extends Findings {
+export interface CheckReport extends KafkaFindings {
   readonly bootstrap_servers: string;
   readonly brokers: readonly BrokerRoute[];
   readonly readers: readonly ReaderDelivery[];

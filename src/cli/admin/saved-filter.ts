@@ -7,11 +7,15 @@ import { LIST_PAGE_MAX } from '../../core/limits/catalog-limits.js';
 import { refuse } from '../../core/error-codes.js';
 import type { SchemaInput } from '../../wire/scan-request.js';
 import { countOf } from '../command-output.js';
-import { type FilterArguments, filterOf, type Written } from '../filter-options.js';
+import { type FilterArguments, filterOf, type ExistingFilterText } from '../filter-options.js';
 import { schemasOf } from '../schemas-option.js';
 
 /** Reads the filter of `--where` or in `file` for saving, with the options and the registry's schemas. */
-export function definitionOf(file: string | undefined, options: FilterArguments, present?: Written): FilterDefinition {
+export function definitionOf(
+  file: string | undefined,
+  options: FilterArguments,
+  present?: ExistingFilterText,
+): FilterDefinition {
   const { filter_text: filter, ...filterOptions } = filterOf(file, options, present);
   const schemas = sentSchemasOf(options);
   return { ...filterOptions, filter, ...(schemas.length === 0 ? {} : { schemas }) };

@@ -9,7 +9,7 @@ import type { Command } from 'commander';
 import type { Config } from '../../config/load.js';
 import { refuse } from '../../core/error-codes.js';
 import { SHUTDOWN_GRACE_MS } from '../../core/limits/service-limits.js';
-import type { Log } from '../../http/log.js';
+import type { Logger } from '../../http/log.js';
 import { messageOf, STANDARD_OUTPUT } from '../command-output.js';
 import {
   catalogOption,
@@ -115,7 +115,7 @@ function queueRenewals(): (renew: Renew) => void {
   return start;
 }
 
-async function notStarted(log: Log & { flush(): Promise<void> }, thrown: unknown): Promise<void> {
+async function notStarted(log: Logger & { flush(): Promise<void> }, thrown: unknown): Promise<void> {
   const cause = thrown instanceof Error && thrown.cause !== undefined ? `: ${messageOf(thrown.cause)}` : '';
   log.error({ fault: `${messageOf(thrown)}${cause}` }, 'the service could not start');
   await log.flush();

@@ -1,8 +1,8 @@
 /**
  * The shared part of commands that call a running service over HTTP: address, token, and printing of refusals.
  *
- * Exit codes: 0 success, 2 the service refused, was unreachable or hung, or the command line is wrong. Commands that give a
- * verdict document their own.
+ * Exit codes: 0 success, 2 the service refused, was unreachable or hung, or the command line is wrong. Commands that
+ * give a verdict document their own.
  */
 import { type Command, Option } from 'commander';
 import type { Connection } from '../../client/connection.js';
@@ -89,10 +89,10 @@ export async function unless<Reply>(reply: Promise<Reply>, ...codes: readonly st
 }
 
 /** A name and its value. A member without a value isn't printed. */
-export type Member = readonly [name: string, value: string | number | undefined];
+export type PrintedMember = readonly [name: string, value: string | number | undefined];
 
 /** Formats members as aligned lines. */
-export function memberLines(members: readonly Member[]): string[] {
+export function memberLines(members: readonly PrintedMember[]): string[] {
   const given = members.filter(([, value]) => value !== undefined && value !== '');
   return aligned(
     given.map(([name, value]) => [name, shown(String(value))]),

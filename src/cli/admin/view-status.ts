@@ -3,8 +3,8 @@ import { commandText } from '../../core/shell-word.js';
 import type { Finding } from '../../wire/filter-request.js';
 import type { ViewObject, ViewStatus } from '../../wire/views.js';
 import { cut, shown } from '../terminal-text.js';
-import { knownLag, lagText, membershipLines, readerProblems, statusMembers, type Subject } from './group-status.js';
-import { type Member, memberLines } from './service-command.js';
+import { knownLag, lagText, membershipLines, readerProblems, statusMembers, type GroupOrView } from './group-status.js';
+import { type PrintedMember, memberLines } from './service-command.js';
 
 export const VIEW_HEADINGS = ['view', 'topic', 'groups', 'highest lag', 'state', 'filter'];
 
@@ -45,7 +45,7 @@ function stateText(view: ViewObject & Partial<ViewStatus>, findings: readonly Fi
 /** What a view is and what is wrong with it, then `more`. `findings` show what the status can't before anyone reads. */
 export function definitionLines(
   view: ViewObject & Partial<ViewStatus>,
-  more: readonly Member[] = [],
+  more: readonly PrintedMember[] = [],
   findings: readonly Finding[] = [],
 ): string[] {
   const { name, topic, revision, saved_filter, validate, problems = [] } = view;
@@ -63,13 +63,13 @@ export function definitionLines(
     ['options', options.join(' ')],
     ['state', stateText(view, findings) + (resume === undefined ? '' : `. ${resume}`)],
     ['locked', isKept ? `Its topic existed before the view. To give it back: ${giveBack}` : undefined],
-    ...problems.map(({ detail }): Member => ['problem', detail]),
+    ...problems.map(({ detail }): PrintedMember => ['problem', detail]),
     ...more,
   ]);
 }
 
 export function viewLines(status: ViewStatus): string[] {
-  const groups = status.groups.flatMap((reader): Member[] => [
+  const groups = status.groups.flatMap((reader): PrintedMember[] => [
     ['group', `${reader.group}, lag ${lagText(reader)}`],
     ['warning', reader.fell_to_zero?.detail],
     ['command', reader.fell_to_zero?.command],
@@ -120,6 +120,6 @@ function resumeHint({ name, state, revision }: ViewObject & Partial<ViewStatus>)
   return `To resume its filter: winnow filter enable ${revision.filter_id} ${revision.revision}`;
 }
 
-function subjectOf({ name, topic }: ViewStatus): Subject {
+function subjectOf({ name, topic }: ViewStatus): GroupOrView {
   return { kind: 'view', title: `View ${name}`, topic, names: [name] };
 }

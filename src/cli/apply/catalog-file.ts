@@ -13,7 +13,7 @@ import { checked } from '../../wire/check.js';
 import { SAVED_MEMBERS } from '../../wire/filter-options.js';
 import { FILTER_MEMBERS } from '../../wire/scan-request.js';
 import { EXPRESSION_DIALECT } from '../filter-options.js';
-import { definitionOf, type Entry, headingOf, isSame } from './entry.js';
+import { definitionOf, type ApplyEntry, headingOf, isSame } from './entry.js';
 
 const TEXT = { type: 'string' };
 
@@ -32,12 +32,12 @@ const SECTIONS = {
   views: { names: ['NAME'], schema: tableWith({ topic: TEXT, saved: TEXT }, ['topic']) },
 };
 
-type Table = Omit<Entry, 'section' | 'names' | 'definition'> & { filter?: string; dialect?: string };
+type Table = Omit<ApplyEntry, 'section' | 'names' | 'definition'> & { filter?: string; dialect?: string };
 
 /** Returns the entries by heading. One that names a saved filter without a text has no `definition` yet. */
-export function entriesIn(text: string): Map<string, Entry> {
-  const entries = new Map<string, Entry>();
-  const read = (section: Entry['section'], names: string[], value: unknown): void => {
+export function entriesIn(text: string): Map<string, ApplyEntry> {
+  const entries = new Map<string, ApplyEntry>();
+  const read = (section: ApplyEntry['section'], names: string[], value: unknown): void => {
     const heading = headingOf(section, ...names);
     const wanted = SECTIONS[section].names;
     if (!isTable(value) || (names.length < wanted.length && names.length > 0 && Object.keys(value).length === 0))
@@ -56,7 +56,7 @@ export function entriesIn(text: string): Map<string, Entry> {
   for (const [section, value] of Object.entries(parseToml(text))) {
     if (!Object.hasOwn(SECTIONS, section))
       refuse('invalid_request', `${headingOf(section)}: The sections are filters, groups and views.`);
-    read(section as Entry['section'], [], value);
+    read(section as ApplyEntry['section'], [], value);
   }
   return entries;
 }
@@ -66,7 +66,7 @@ function isTable(value: unknown): value is object {
 }
 
 /** An unknown key is often the reason why another is missing, so it is named first. */
-function refuseUnknownKey(section: Entry['section'], [name]: string[], table: object): void {
+function refuseUnknownKey(section: ApplyEntry['section'], [name]: string[], table: object): void {
   for (const [key, value] of Object.entries(table)) {
     if (Object.hasOwn(SECTIONS[section].schema.properties, key)) continue;
     const quoted = section === 'groups' ? '[groups.kafka."orders.eu".alerts]' : headingOf(section, `${name}.${key}`);
@@ -75,7 +75,7 @@ function refuseUnknownKey(section: Entry['section'], [name]: string[], table: ob
   }
 }
 
-function entryOf(section: Entry['section'], names: string[], table: Table): Entry {
+function entryOf(section: ApplyEntry['section'], names: string[], table: Table): ApplyEntry {
   const { topic, generation, description, archived, saved, filter, ...options } = table;
   const [name = '', groupTopic = '', group = ''] = names;
   if (section === 'filters') naming.checkFilterName(name);
@@ -103,19 +103,19 @@ export function placed(heading: string, thrown: unknown): unknown {
 }
 
 /** Saved filters come first, then groups and views, each by name. */
-export function inOrder<One extends Entry>(entries: ReadonlyMap<string, One>): [heading: string, entry: One][] {
-  const keyOf = ({ section, names }: Entry): string => [section, ...names].join('\0');
+export function inOrder<One extends ApplyEntry>(entries: ReadonlyMap<string, One>): [heading: string, entry: One][] {
+  const keyOf = ({ section, names }: ApplyEntry): string => [section, ...names].join('\0');
   return [...entries].sort(([, a], [, b]) => compareByCodePoint(keyOf(a), keyOf(b)));
 }
 
 /** Leaves out the text of a saved filter where its own entry has the same. */
-export function exported(entry: Entry, entries: ReadonlyMap<string, Entry>): Entry {
+export function exported(entry: ApplyEntry, entries: ReadonlyMap<string, ApplyEntry>): ApplyEntry {
   const latest = entry.saved === undefined ? undefined : entries.get(headingOf('filters', entry.saved))?.definition;
   return isSame(entry.definition, latest) ? { ...entry, definition: undefined } : entry;
 }
 
 /** Returns the keys of an entry's table, without those that have their default. */
-export function tableOf({ topic, generation, description, archived, saved, definition }: Entry): object {
+export function tableOf({ topic, generation, description, archived, saved, definition }: ApplyEntry): object {
   const defaults: Record<string, unknown> = {
     ...(definition && definitionOf(definition.dialect, '', {})),
     dialect: EXPRESSION_DIALECT,
@@ -128,6 +128,6 @@ export function tableOf({ topic, generation, description, archived, saved, defin
   return Object.fromEntries(members.filter(([key, value]) => value !== undefined && value !== defaults[key]));
 }
 
-export function linesOf(entry: Entry | undefined): string[] {
+export function linesOf(entry: ApplyEntry | undefined): string[] {
   return Object.entries(entry ? tableOf(entry) : {}).map(([key, value]) => `${key} = ${tomlValue(value)}`);
 }

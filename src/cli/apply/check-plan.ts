@@ -1,11 +1,14 @@
-/** Checks the filters that a plan gives to consumers, and the deletions that a typo may have caused, before any step runs. */
+/**
+ * Checks the filters that a plan gives to consumers, and the deletions that a typo may have caused, before any step
+ * runs.
+ */
 import type { CheckTarget } from '../../client/filters.js';
 import { refuse } from '../../core/error-codes.js';
 import type { Finding } from '../../wire/filter-request.js';
 import type { ServiceAccess } from '../admin/service-command.js';
 import type { CheckArguments } from '../check/check-first.js';
-import type { Entry } from './entry.js';
-import type { Step } from './plan.js';
+import type { ApplyEntry } from './entry.js';
+import type { ApplyStep } from './plan.js';
 
 /** After these findings, nobody knows whether the topic exists. */
 const HIDE_THE_TOPIC: readonly string[] = ['topic_not_checked', 'filter_not_checked'];
@@ -16,13 +19,13 @@ export type PlanFindings = ReadonlyMap<string, readonly Finding[]>;
 /** Checks the steps, and the topics of the file's groups whose namesakes are about to be deleted. */
 export async function checkPlan(
   { winnow }: ServiceAccess,
-  steps: readonly Step[],
-  wanted: ReadonlyMap<string, Entry>,
+  steps: readonly ApplyStep[],
+  wanted: ReadonlyMap<string, ApplyEntry>,
 ): Promise<PlanFindings> {
   const findings = new Map<string, readonly Finding[]>();
   const known = new Map<string, readonly Finding[]>();
   const downByStream = new Map<string, readonly Finding[]>();
-  const check = async (heading: string, target: CheckTarget, definition?: Entry['definition']): Promise<void> => {
+  const check = async (heading: string, target: CheckTarget, definition?: ApplyEntry['definition']): Promise<void> => {
     // Groups of one topic and filter share a check, and a broker that is down is waited for once.
     const key = JSON.stringify([{ ...target, group: undefined }, definition]);
     const stream = 'stream' in target ? target.stream : undefined;
@@ -48,7 +51,7 @@ export async function checkPlan(
 }
 
 /** Finds the new groups and views that have the topic and filter of a deleted one, as after a typo in the name. */
-function* renamings(steps: readonly Step[]): Generator<[heading: string, Finding]> {
+function* renamings(steps: readonly ApplyStep[]): Generator<[heading: string, Finding]> {
   const deleted = new Map(
     steps.flatMap(({ heading, before, after }) => (after ? [] : [[selectionOf(before!), heading]])),
   );
@@ -65,19 +68,19 @@ function* renamings(steps: readonly Step[]): Generator<[heading: string, Finding
 }
 
 /** The same text for entries that give the same filter to one topic. Undefined for an entry that gives none. */
-function selectionOf({ section, names, topic, definition }: Entry): string | undefined {
+function selectionOf({ section, names, topic, definition }: ApplyEntry): string | undefined {
   if (section === 'filters' || definition === undefined) return undefined;
   return JSON.stringify([section, topic ?? names.slice(0, 2), definition.dialect, definition.filter]);
 }
 
-function targetOf({ section, names, topic: base }: Entry, isNew: boolean): CheckTarget {
+function targetOf({ section, names, topic: base }: ApplyEntry, isNew: boolean): CheckTarget {
   const [name = '', topic = '', group = ''] = names;
   if (section === 'groups') return { stream: name, topic, group };
   return section === 'filters' ? { saved: name } : { view: name, topic: isNew ? base : undefined };
 }
 
 /** The headings of the groups and views that the steps delete, by their own name. */
-function deletedByName(steps: readonly Step[]): Map<string, string> {
+function deletedByName(steps: readonly ApplyStep[]): Map<string, string> {
   const deletions = steps.filter(({ before, after }) => after === undefined && before!.section !== 'filters');
   return new Map(deletions.map(({ heading, before }) => [before!.names.at(-1)!, heading]));
 }
@@ -89,8 +92,8 @@ function isMissing({ reason }: Finding): boolean {
 
 /** Refuses to delete a group or view whose namesake in the file reads a topic that isn't known to exist. */
 export function refuseMisspeltMove(
-  steps: readonly Step[],
-  wanted: ReadonlyMap<string, Entry>,
+  steps: readonly ApplyStep[],
+  wanted: ReadonlyMap<string, ApplyEntry>,
   all: PlanFindings,
   { strict }: CheckArguments,
 ): void {

@@ -7,9 +7,9 @@ import { planSavedFilter } from '../../scan/plan/plan-resolved.js';
 import type { FilterEntryInput } from '../../wire/scan-request.js';
 
 /** A filter with all its options, defaults too. Equal definitions have equal JSON. */
-export type Definition = Readonly<Pick<FilterEntryInput, 'validate'> & { dialect: string; filter: string }>;
+export type AppliedFilter = Readonly<Pick<FilterEntryInput, 'validate'> & { dialect: string; filter: string }>;
 
-export interface Entry {
+export interface ApplyEntry {
   readonly section: 'filters' | 'groups' | 'views';
   /** The stream, topic and name of a group, or the one name of anything else. */
   readonly names: readonly string[];
@@ -23,7 +23,7 @@ export interface Entry {
   /** The saved filter that has `definition` as one of its revisions. */
   readonly saved?: string | undefined;
   /** Only a group that reads unfiltered has none. */
-  readonly definition?: Definition | undefined;
+  readonly definition?: AppliedFilter | undefined;
 }
 
 /** Returns the entry's heading in the file, such as `[views.eu-orders]`. It also names it in maps and messages. */
@@ -32,23 +32,23 @@ export function headingOf(section: string, ...names: readonly string[]): string 
 }
 
 /** Spells out the defaults. Refuses an option that the dialect doesn't have. */
-export function definitionOf(dialect: string, filter: string, options: object): Definition {
+export function definitionOf(dialect: string, filter: string, options: object): AppliedFilter {
   const spec = planFilterText({ ...options, dialect, filter_text: filter }, '');
   return { dialect, filter, ...writtenOptions(spec) };
 }
 
 /** Refuses an option of a later release, because the filter could select more without it. */
-export function definitionIn(revision: Revision): Definition {
+export function definitionIn(revision: Revision): AppliedFilter {
   planSavedFilter(revision, '');
   return definitionOf(revision.dialect, revision.filter_text, revision.beside);
 }
 
-export function isSame(a: Definition | undefined, b: Definition | undefined): boolean {
+export function isSame(a: AppliedFilter | undefined, b: AppliedFilter | undefined): boolean {
   return JSON.stringify(a) === JSON.stringify(b);
 }
 
 /** True if saving the definition gives this revision. A `pass` policy turns `validate` into `all` on the way. */
-export function isSavedAs(definition: Definition, revision: Revision | undefined): boolean {
+export function isSavedAs(definition: AppliedFilter, revision: Revision | undefined): boolean {
   if (revision === undefined) return false;
   const validate = definition.validate && { validate: validationOf(revision.options, definition.validate) };
   return isSame({ ...definition, ...validate }, definitionIn(revision));

@@ -14,13 +14,13 @@ import type { Warning } from '../../wire/warnings.js';
 import { everyFilter, everyRevision } from '../admin/saved-filter.js';
 import type { ServiceAccess } from '../admin/service-command.js';
 import { inOrder, placed } from './catalog-file.js';
-import { type Definition, type Entry, headingOf, isSame, isSavedAs } from './entry.js';
+import { type AppliedFilter, type ApplyEntry, headingOf, isSame, isSavedAs } from './entry.js';
 import { type Held, type HeldCatalog, listOf } from './read-catalog.js';
 
-export interface Step {
+export interface ApplyStep {
   readonly heading: string;
-  readonly before: Entry | undefined;
-  readonly after: Entry | undefined;
+  readonly before: ApplyEntry | undefined;
+  readonly after: ApplyEntry | undefined;
   /** What the lines of the difference don't show. */
   readonly note?: string | undefined;
   readonly warnings?: readonly Warning[] | undefined;
@@ -30,7 +30,7 @@ export interface Step {
 }
 
 export interface Plan {
-  readonly steps: readonly Step[];
+  readonly steps: readonly ApplyStep[];
   /** What isn't in the file and stays, with the reason. */
   readonly left: readonly { readonly heading: string; readonly note: string }[];
 }
@@ -48,16 +48,16 @@ export class Planner {
   readonly #held: HeldCatalog;
   readonly #mayPrune: boolean;
   /** The entries of the file. Those that have been checked have their definition, as canonical text. */
-  readonly #wanted: Map<string, Entry>;
+  readonly #wanted: Map<string, ApplyEntry>;
   readonly #warnings = new Map<string, readonly Warning[]>();
   /** By the JSON of a saved filter's name and a definition. Steps add the revisions that they make. */
   readonly #revisions = new Map<string, { filter_id: number; revision: number }>();
   /** By saved filter: the definitions that groups and views are to move to. */
-  readonly #needed = new Map<string, Map<string, Definition>>();
+  readonly #needed = new Map<string, Map<string, AppliedFilter>>();
   /** By the JSON of a stream and a topic: the heading of one of its groups. */
   readonly #topicsWithGroups = new Map<string, string>();
 
-  constructor(access: ServiceAccess, held: HeldCatalog, wanted: ReadonlyMap<string, Entry>, mayPrune: boolean) {
+  constructor(access: ServiceAccess, held: HeldCatalog, wanted: ReadonlyMap<string, ApplyEntry>, mayPrune: boolean) {
     this.#access = access;
     this.#held = held;
     this.#mayPrune = mayPrune;
@@ -68,8 +68,10 @@ export class Planner {
 
   async plan(): Promise<Plan> {
     const dropped = await listOf(everyFilter(this.#access.winnow.filters, { state: 'dropped' }));
-    const each = async (plan: (heading: string, entry: Entry, held?: Held) => Promise<Step | void> | Step | void) => {
-      const steps: Step[] = [];
+    const each = async (
+      plan: (heading: string, entry: ApplyEntry, held?: Held) => Promise<ApplyStep | void> | ApplyStep | void,
+    ) => {
+      const steps: ApplyStep[] = [];
       for (const [heading, entry] of this.#wanted) {
         try {
           const step = await plan(heading, entry, this.#held.entries.get(heading));
@@ -90,7 +92,7 @@ export class Planner {
   }
 
   /** Asks the service what only it knows. Saved filters come first, so their users find the canonical text. */
-  async #check(heading: string, entry: Entry, held: Held | undefined): Promise<void> {
+  async #check(heading: string, entry: ApplyEntry, held: Held | undefined): Promise<void> {
     const { section, names, saved } = entry;
     const source = section === 'groups' ? { stream: names[0]!, topic: names[1]! } : await this.#baseOf(entry, held);
     const latest = saved === undefined ? undefined : this.#wanted.get(headingOf('filters', saved))?.definition;
@@ -109,7 +111,7 @@ export class Planner {
   }
 
   async #baseOf(
-    { names: [name], topic }: Entry,
+    { names: [name], topic }: ApplyEntry,
     held: Held | undefined,
   ): Promise<Record<'stream' | 'topic', string> | undefined> {
     if (topic === undefined) return undefined;
@@ -126,7 +128,7 @@ export class Planner {
   }
 
   /** Plans a group or a view. */
-  #user(heading: string, entry: Entry, held: Held | undefined): Step | undefined {
+  #user(heading: string, entry: ApplyEntry, held: Held | undefined): ApplyStep | undefined {
     const { section, names, topic, generation, saved, definition, description = '' } = entry;
     if (section === 'filters') return undefined;
     if (held !== undefined && generation !== undefined && generation !== held.generation)
@@ -174,7 +176,12 @@ export class Planner {
   }
 
   /** Plans a saved filter: first the revisions that its users need, and last the file's text, as the latest. */
-  async #filter(heading: string, entry: Entry, held: Held | undefined, dropped: FilterObject[]): Promise<Step | void> {
+  async #filter(
+    heading: string,
+    entry: ApplyEntry,
+    held: Held | undefined,
+    dropped: FilterObject[],
+  ): Promise<ApplyStep | void> {
     if (entry.section !== 'filters') return;
     const { filters } = this.#access.winnow;
     const { description = '' } = entry;
@@ -183,7 +190,7 @@ export class Planner {
       refuse('conflict', 'A dropped filter had this name, so it stays reserved. Choose another name.');
     const needed = [...(this.#needed.get(name)?.values() ?? [])];
     const revisions = held && needed.length > 0 ? await listOf(everyRevision(filters, held.filter!.id)) : [];
-    const keep = (definition: Definition, filter_id: number, revision: number) =>
+    const keep = (definition: AppliedFilter, filter_id: number, revision: number) =>
       this.#revisions.set(JSON.stringify([name, definition]), { filter_id, revision });
     const missing = needed.filter((definition) => {
       const found = revisions.find((revision) => isSavedAs(definition, revision));
@@ -214,7 +221,7 @@ export class Planner {
     };
   }
 
-  #archiving(heading: string, entry: Entry, held: Held | undefined): Step | undefined {
+  #archiving(heading: string, entry: ApplyEntry, held: Held | undefined): ApplyStep | undefined {
     if (!entry.archived || held?.archived) return undefined;
     const made = JSON.stringify([entry.names[0], entry.definition]);
     const run = async (): Promise<void> =>
@@ -224,7 +231,7 @@ export class Planner {
 
   /** Saved filters go last, when nothing runs them. */
   #removals(): Plan {
-    const steps: Step[] = [];
+    const steps: ApplyStep[] = [];
     const left: Plan['left'][number][] = [];
     for (const [heading, before] of inOrder(this.#held.entries)) {
       if (this.#wanted.has(heading)) continue;
@@ -243,7 +250,7 @@ export class Planner {
     }
     if (steps.length > 0 && this.#wanted.size === 0)
       refuse('invalid_request', 'The file is empty, so --prune would delete everything. Check the file.');
-    const isFilter = ({ before }: Step): number => Number(before!.section === 'filters');
+    const isFilter = ({ before }: ApplyStep): number => Number(before!.section === 'filters');
     return { steps: steps.sort((a, b) => isFilter(a) - isFilter(b)), left };
   }
 
@@ -254,7 +261,7 @@ export class Planner {
 }
 
 /** Returns the path of a group's or a view's routes. */
-function pathOf({ section, names }: Entry): string {
+function pathOf({ section, names }: ApplyEntry): string {
   const [name = '', topic = '', group = ''] = names;
   if (names.some((one) => /^\.\.?$/.test(one))) refuse('invalid_request', 'A name cannot be "." or "..".');
   return section === 'views' ? `/v1/views/${name}` : pathNamed({ stream: name, topic }, group);

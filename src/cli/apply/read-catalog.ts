@@ -11,10 +11,10 @@ import type { GroupFilterList } from '../../wire/groups.js';
 import type { ViewStatus } from '../../wire/views.js';
 import { everyFilter } from '../admin/saved-filter.js';
 import { type ServiceAccess, unless } from '../admin/service-command.js';
-import { definitionIn, type Entry, headingOf } from './entry.js';
+import { definitionIn, type ApplyEntry, headingOf } from './entry.js';
 
 /** An entry, and what a change of it must know. */
-export interface Held extends Entry {
+export interface Held extends ApplyEntry {
   readonly changedAt: number;
   /** What it runs, or the latest of a saved filter. */
   readonly revision: Revision | undefined;

@@ -8,7 +8,7 @@ import { figure } from '../terminal-text.js';
 import { warningLines } from '../warnings.js';
 import { entriesIn, exported, inOrder, linesOf, placed, tableOf } from './catalog-file.js';
 import { checkPlan, refuseMisspeltMove } from './check-plan.js';
-import { Planner, type Step } from './plan.js';
+import { Planner, type ApplyStep } from './plan.js';
 import { readCatalog } from './read-catalog.js';
 
 /** As in `git diff --exit-code`. */
@@ -72,15 +72,15 @@ export async function applyFile(access: ServiceAccess, file: string, options: Ap
   return options.exitCode && steps.length > 0 ? EXIT_DIFFERENT : EXIT_DONE;
 }
 
-function changesText({ length }: readonly Step[]): string {
+function changesText({ length }: readonly ApplyStep[]): string {
   return `${figure(length)} ${length === 1 ? 'change' : 'changes'}`;
 }
 
-function actionOf({ before, after }: Step): string {
+function actionOf({ before, after }: ApplyStep): string {
   return before === undefined ? 'create' : after === undefined ? 'delete' : 'change';
 }
 
-function differenceOf(step: Step, note: string | undefined): string {
+function differenceOf(step: ApplyStep, note: string | undefined): string {
   const [before, after] = [linesOf(step.before), linesOf(step.after)];
   return [
     `${actionOf(step)} ${step.heading}`,

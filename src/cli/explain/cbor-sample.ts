@@ -12,14 +12,14 @@ import { encodeCbor } from '../../wire/cbor.js';
 
 const JSON_START = /^(\xef\xbb\xbf)?[ \t\r\n]*[[{](?!\0)/;
 
-export interface Sample {
+export interface ConvertedSample {
   /** Absent if the payload stays as it is. */
   readonly converted?: Uint8Array;
   readonly note?: string;
 }
 
 /** Converts the payload if it is a JSON object or array. Integers keep every digit. */
-export function cborSample(payload: Buffer): Sample {
+export function cborSample(payload: Buffer): ConvertedSample {
   const start = JSON_START.exec(payload.toString('latin1'));
   if (start === null) return {};
   try {

@@ -18,10 +18,10 @@ export interface Question {
   readonly filter: LoweredFilter;
   readonly limits: EvaluationLimits;
   /** What the printed fields need the payload to be. It counts if the filter doesn't care. */
-  readonly printed?: Root | undefined;
+  readonly printed?: JsonRoot | undefined;
 }
 
-export type Root = 'objects' | 'lists';
+export type JsonRoot = 'objects' | 'lists';
 
 /** Room for a byte order mark and a line end around the longest payload. */
 const AROUND_BYTES = 5;
@@ -36,21 +36,21 @@ export async function formOf(
   const wanted = root ?? question?.printed ?? (question === undefined || seeksText ? 'objects' : undefined);
   const isPayloadRead = wanted !== undefined || readsPayload(question!.filter.root);
   const bytesMax = isPayloadRead ? (question?.limits.maxPayloadBytes ?? PAYLOAD_BYTES_MAX) : FRAME_BYTES_MAX;
-  const probe = new Probe(wanted === 'objects', bytesMax + AROUND_BYTES);
+  const detector = new FormDetector(wanted === 'objects', bytesMax + AROUND_BYTES);
   let isValues: boolean | undefined;
   const [, all] = await peek(source, (head) => {
-    isValues = probe.read(head) ?? (follows && probe.isLoneArray ? true : undefined);
+    isValues = detector.read(head) ?? (follows && detector.isLoneArray ? true : undefined);
     return isValues !== undefined;
   });
-  if (!(isValues ?? probe.end())) return ['lines', all];
-  if (probe.opening.startsWith('\x1e')) return ['sequence', all];
+  if (!(isValues ?? detector.end())) return ['lines', all];
+  if (detector.opening.startsWith('\x1e')) return ['sequence', all];
   // A line of text such as `"GET" 200` is JSON by chance. Its words must not be searched one by one.
-  if (seeksText && !/^(\[\s*\n|[[\s]*\{)/.test(probe.opening)) return ['lines', all];
-  return [probe.opening.startsWith('[') && wanted !== 'lists' ? 'elements' : 'values', all];
+  if (seeksText && !/^(\[\s*\n|[[\s]*\{)/.test(detector.opening)) return ['lines', all];
+  return [detector.opening.startsWith('[') && wanted !== 'lists' ? 'elements' : 'values', all];
 }
 
 /** `a == 1` wants objects. `payload[0] == 1` and `payload.exists(…)` want lists. */
-function needsOf(filter: LoweredFilter): { root?: Root; seeksText?: true } {
+function needsOf(filter: LoweredFilter): { root?: JsonRoot; seeksText?: true } {
   const needs: ReturnType<typeof needsOf> = {};
   forEachLeaf(filter.root, (leaf) => {
     const walks = leaf.node === 'expression' && /\bpayload\.(exists|exists_one|all|filter|map)\(/.test(leaf.text);
@@ -65,7 +65,7 @@ function needsOf(filter: LoweredFilter): { root?: Root; seeksText?: true } {
 }
 
 /** Its methods return true for values, false for lines, and undefined if they need more. */
-class Probe {
+class FormDetector {
   /** The first characters that aren't blank. */
   opening = '';
   private readonly splitter = new ValueSplitter('values');

@@ -10,7 +10,7 @@ import { Refusal } from '../../core/error-codes.js';
 import { DEADLINE_MS_MAX } from '../../core/limits/limits.js';
 import type { NamedFault } from '../../core/record/fault-advice.js';
 import { type EvaluationLimits, forEachLeaf, type LoweredFilter, sourcesOf } from '../../filter/ir.js';
-import type { Reading } from '../../filter/oracle/evaluate.js';
+import type { RecordValues } from '../../filter/oracle/evaluate.js';
 import type { RegexEngine } from '../../filter/text/regex.js';
 import { rustRegexEngine } from '../../filter/text/rust-regex.js';
 import { ScanCompiler } from '../../scan/compile/compile.js';
@@ -61,8 +61,8 @@ export class Payloads {
   }
 
   /** Returns the record with its payload decoded. */
-  async readingOf(found: Undecoded): Promise<Reading> {
-    let reading!: Reading;
+  async readingOf(found: Undecoded): Promise<RecordValues> {
+    let reading!: RecordValues;
     await this.read('payloads', () => (reading = this.decoder.readingOf(found)).datum);
     return reading;
   }

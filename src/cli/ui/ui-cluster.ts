@@ -2,7 +2,7 @@
 import type { BrokerSettings } from '../../config/broker-url.js';
 import type { RemoteSettings } from '../../config/remote-url.js';
 import { Cluster } from '../../kafka/client/cluster.js';
-import { type Ask, type ClusterOutline, METADATA_WITH_IDS, OUTLINE } from '../../kafka/client/questions.js';
+import { type AskBroker, type ClusterOutline, METADATA_WITH_IDS, OUTLINE } from '../../kafka/client/questions.js';
 import { topicsNamed } from '../../kafka/client/questions.js';
 import { openRemoteLog } from '../../open-remote-log.js';
 import { BrokerFault } from '../../source/remote/retries.js';
@@ -49,7 +49,7 @@ export async function visitBroker(
 /** Asks the cluster behind the Kafka listener. */
 export async function visitCluster(name: string, settings: BrokerSettings): Promise<VisitedCluster> {
   const [cluster, { signal }] = [new Cluster(name, settings), new AbortController()];
-  const ask: Ask = (question) => cluster.settled(signal, () => cluster.ask(undefined, question), RETRY_MS_MAX);
+  const ask: AskBroker = (question) => cluster.settled(signal, () => cluster.ask(undefined, question), RETRY_MS_MAX);
   try {
     const outline = await ask(OUTLINE);
     const withIds = await cluster.ask(undefined, topicsNamed([], METADATA_WITH_IDS)).catch((thrown: unknown) => thrown);

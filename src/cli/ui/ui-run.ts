@@ -11,7 +11,7 @@ import { addressText, readAddress } from '../../config/broker-url.js';
 import { type Config, readableBrokers } from '../../config/load.js';
 import { Refusal, refuse } from '../../core/error-codes.js';
 import { shellWord } from '../../core/shell-word.js';
-import type { Log } from '../../http/log.js';
+import type { Logger } from '../../http/log.js';
 import { type Service, type ServiceOptions, startService } from '../../service.js';
 import { LISTEN } from '../admin/config-options.js';
 import { STANDARD_OUTPUT } from '../command-output.js';
@@ -45,7 +45,7 @@ export function loggedText(fields: Readonly<Record<string, unknown>>, message: s
   return [place ? `${message} (${place})` : message, reason ?? detail ?? fault ?? []].flat().join(': ');
 }
 
-const LOG: Log = { debug: () => undefined, info: () => undefined, warn: sayLogged, error: sayLogged };
+const LOG: Logger = { debug: () => undefined, info: () => undefined, warn: sayLogged, error: sayLogged };
 
 /** Returns the exit code if the service can't start. Otherwise the process ends with 0 at a signal. */
 export async function runUi(names: readonly string[], options: UiArguments): Promise<number> {

@@ -4,7 +4,7 @@
  *     path = start, { ".", name | "[", string or number, "]" }
  *     start = name | name, "(", name, ".", name, ")"             the second as in `bigEndian(record.key)`
  */
-import type { Token } from './tokens.js';
+import type { EditorToken } from './tokens.js';
 
 /** Where some tokens are in the text. */
 export interface Stretch {
@@ -13,7 +13,7 @@ export interface Stretch {
 }
 
 /** What a token must be: of a kind, or the operator or keyword that is written here, or any of several. */
-type Wanted = Token['kind'] | '.' | ',' | '(' | ')' | '[' | ']' | '-' | '!' | '&&' | '||' | Comparison;
+type Wanted = EditorToken['kind'] | '.' | ',' | '(' | ')' | '[' | ']' | '-' | '!' | '&&' | '||' | Comparison;
 type Comparison = '==' | '!=' | '<' | '<=' | '>' | '>=' | 'in';
 type Pattern = readonly (Wanted | readonly Wanted[])[];
 
@@ -27,37 +27,37 @@ const INDEX: Pattern = ['[', ['string', 'number'], ']'];
 const LOOP_HEAD: Pattern = ['.', 'name', '(', 'name', ','];
 
 /** `in` is an operator here, so the only keywords are `true`, `false` and `null`. */
-function is(token: Token | undefined, wanted: Wanted | readonly Wanted[]): boolean {
+function is(token: EditorToken | undefined, wanted: Wanted | readonly Wanted[]): boolean {
   if (token === undefined) return false;
   const isOperator = token.kind === 'operator' || token.text === 'in';
   return [wanted].flat().includes((isOperator ? token.text : token.kind) as Wanted);
 }
 
 /** True if the tokens before `end` fit the pattern. */
-function endsWith(tokens: readonly Token[], end: number, pattern: Pattern): boolean {
+function endsWith(tokens: readonly EditorToken[], end: number, pattern: Pattern): boolean {
   return pattern.every((wanted, at) => is(tokens[end - pattern.length + at], wanted));
 }
 
 /** Returns the index of the first token of the longest path that ends before `end`. */
-function pathStart(tokens: readonly Token[], end: number): number | undefined {
+function pathStart(tokens: readonly EditorToken[], end: number): number | undefined {
   if (endsWith(tokens, end, KEY_CALL)) return end - KEY_CALL.length;
   if (endsWith(tokens, end, INDEX)) return pathStart(tokens, end - INDEX.length);
   if (endsWith(tokens, end, ['.', 'name'])) return pathStart(tokens, end - 2) ?? end - 1;
   return endsWith(tokens, end, ['name']) ? end - 1 : undefined;
 }
 
-function pathBefore(tokens: readonly Token[], end: number): Stretch | undefined {
+function pathBefore(tokens: readonly EditorToken[], end: number): Stretch | undefined {
   const start = pathStart(tokens, end);
   return start === undefined ? undefined : { from: tokens[start]!.from, to: tokens[end - 1]!.to };
 }
 
 /** True for a token that typing on would make longer. */
-export function mayGrow(token: Token): boolean {
+export function mayGrow(token: EditorToken): boolean {
   return token.isOpen || is(token, ['name', 'number', 'keyword']);
 }
 
 /** Each loop that has begun, as `items.exists(i,` does, from first to last. */
-export function loopsIn(tokens: readonly Token[]): { readonly list: Stretch; readonly variable: string }[] {
+export function loopsIn(tokens: readonly EditorToken[]): { readonly list: Stretch; readonly variable: string }[] {
   return tokens.flatMap((_, dot) => {
     const end = dot + LOOP_HEAD.length;
     const list = endsWith(tokens, end, LOOP_HEAD) ? pathBefore(tokens, dot) : undefined;
@@ -66,10 +66,10 @@ export function loopsIn(tokens: readonly Token[]): { readonly list: Stretch; rea
 }
 
 /**
- * The field that waits for a value, as in `a ==`, `a in` or `a in [1, 2,`. With `needsList`, the value's list hasn't been
- * opened yet.
+ * The field that waits for a value, as in `a ==`, `a in` or `a in [1, 2,`. With `needsList`, the value's list hasn't
+ * been opened yet.
  */
-export function comparedField(tokens: readonly Token[]): (Stretch & { readonly needsList: boolean }) | undefined {
+export function comparedField(tokens: readonly EditorToken[]): (Stretch & { readonly needsList: boolean }) | undefined {
   const needsList = is(tokens.at(-1), 'in');
   const operator = needsList || is(tokens.at(-1), EQUALITY) ? tokens.length - 1 : inOfOpenList(tokens);
   const field = operator === undefined ? undefined : pathBefore(tokens, operator);
@@ -77,14 +77,14 @@ export function comparedField(tokens: readonly Token[]): (Stretch & { readonly n
 }
 
 /** Returns the index of the `in`, if the tokens end with `in [` and any number of items with their commas. */
-function inOfOpenList(tokens: readonly Token[]): number | undefined {
+function inOfOpenList(tokens: readonly EditorToken[]): number | undefined {
   let end = tokens.length;
   while (endsWith(tokens, end, [LITERAL, ','])) end -= is(tokens[end - 3], '-') ? 3 : 2;
   return endsWith(tokens, end, ['in', '[']) ? end - 2 : undefined;
 }
 
 /** Where the path begins that is being typed. Its last step may be unfinished, as in `a.`, `a[` or `a["b`. */
-export function begunPathFrom(tokens: readonly Token[]): number | undefined {
+export function begunPathFrom(tokens: readonly EditorToken[]): number | undefined {
   let end = tokens.length;
   if (endsWith(tokens, end, ['[', 'string'])) end -= 2;
   else if (endsWith(tokens, end, [['.', '[']])) end -= 1;
@@ -95,18 +95,18 @@ export function begunPathFrom(tokens: readonly Token[]): number | undefined {
 }
 
 /** True where a condition or a first argument begins: at the start, or after `&&`, `||`, `!`, `(` or `exists(i,`. */
-export function awaitsOperand(tokens: readonly Token[]): boolean {
+export function awaitsOperand(tokens: readonly EditorToken[]): boolean {
   const end = tokens.length;
   return end === 0 || is(tokens.at(-1), ['&&', '||', '!', '(']) || endsWith(tokens, end, ['(', 'name', ',']);
 }
 
 /** The path that the tokens end with, unless it is the right side of `==` or `!=`. */
-export function lastSubject(tokens: readonly Token[]): Stretch | undefined {
+export function lastSubject(tokens: readonly EditorToken[]): Stretch | undefined {
   const start = pathStart(tokens, tokens.length);
   return start === undefined || is(tokens[start - 1], EQUALITY) ? undefined : pathBefore(tokens, tokens.length);
 }
 
 /** True if the tokens end with a value, and have a comparison or a call before it. */
-export function mayEndCondition(tokens: readonly Token[]): boolean {
+export function mayEndCondition(tokens: readonly EditorToken[]): boolean {
   return is(tokens.at(-1), END_OF_VALUE) && tokens.some((token) => is(token, [...COMPARISON, '(']));
 }

@@ -1,5 +1,5 @@
 /** Splits a filter at its outermost `&&` or `||`, and joins the parts again. Each part keeps its text. */
-import { type Token, tokensOf } from './tokens.js';
+import { type EditorToken, tokensOf } from './tokens.js';
 
 export type Joiner = '&&' | '||';
 
@@ -9,8 +9,8 @@ interface Parts {
 }
 
 /** The tokens outside all brackets. Undefined if a bracket has no partner. */
-function outerTokens(text: string): Token[] | undefined {
-  const outer: Token[] = [];
+function outerTokens(text: string): EditorToken[] | undefined {
+  const outer: EditorToken[] = [];
   let depth = 0;
   for (const token of tokensOf(text)) {
     if (/^[([{]$/.test(token.text)) depth += 1;

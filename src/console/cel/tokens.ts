@@ -1,6 +1,8 @@
-/** Splits a CEL text into tokens. It takes any text, also one that is half typed: only the service says what is valid. */
+/**
+ * Splits a CEL text into tokens. It takes any text, also one that is half typed: only the service says what is valid.
+ */
 
-export interface Token {
+export interface EditorToken {
   /** `other` is one character that CEL doesn't have. A `name` may be a function, and a `string` may be bytes. */
   readonly kind: 'comment' | 'string' | 'number' | 'keyword' | 'name' | 'operator' | 'other';
   readonly text: string;
@@ -12,7 +14,7 @@ export interface Token {
 }
 
 /** The first that matches wins. Of a string, only its prefix and opening quote are here. */
-const STARTS: readonly (readonly [Token['kind'] | 'space', RegExp])[] = [
+const STARTS: readonly (readonly [EditorToken['kind'] | 'space', RegExp])[] = [
   ['space', /[ \t\n\f\r]+/y],
   ['comment', /\/\/[^\n\r]*/y],
   ['string', /b?r?("""|'''|"|')/iy],
@@ -24,8 +26,8 @@ const STARTS: readonly (readonly [Token['kind'] | 'space', RegExp])[] = [
 ];
 
 /** Leaves out white space. A minus sign is a token of its own. */
-export function tokensOf(text: string): Token[] {
-  const tokens: Token[] = [];
+export function tokensOf(text: string): EditorToken[] {
+  const tokens: EditorToken[] = [];
   for (let from = 0; from < text.length;) {
     for (const [kind, start] of STARTS) {
       start.lastIndex = from;
@@ -41,7 +43,7 @@ export function tokensOf(text: string): Token[] {
   return tokens;
 }
 
-function endOfString(text: string, from: number, quote: string, isRaw: boolean): Pick<Token, 'to' | 'isOpen'> {
+function endOfString(text: string, from: number, quote: string, isRaw: boolean): Pick<EditorToken, 'to' | 'isOpen'> {
   for (let at = from; at < text.length; at++) {
     if (text.startsWith(quote, at)) return { to: at + quote.length, isOpen: false };
     if (quote.length === 1 && '\n\r'.includes(text[at]!)) return { to: at, isOpen: true };

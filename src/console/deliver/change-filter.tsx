@@ -4,23 +4,23 @@ import { useState } from 'preact/hooks';
 import { type FilterDefinition, ServiceError, type ViewFilter } from '../../client/client.js';
 import { FilterEditor } from '../editor/filter-editor.js';
 import { Dialog } from '../parts/dialog.js';
-import type { Place } from '../parts/place.js';
+import type { ShownPlace } from '../parts/place.js';
 import { useSession } from '../parts/session.js';
 import { Loaded, Notes, Problem } from '../parts/states.js';
 import { useLoad } from '../parts/use-load.js';
 import { definitionOf, optionsText, readRevision, textOf, withOptionsOf } from './definition.js';
 import { readDiff, ShownDiff } from './filter-diff.js';
-import { afterChecks, type CheckTarget, ShownFindings, toldBy, TYPING_MS, useFindings } from './findings.js';
+import { afterChecks, type FindingsTarget, ShownFindings, toldBy, TYPING_MS, useFindings } from './findings.js';
 import { TextChange } from './revisions.js';
 import { Outlook, rangeOf, readPreview } from './sample.js';
-import { checkTargetOf, findPlace, readPresent, setFilter, type Target, targetText } from './target.js';
+import { checkTargetOf, findPlace, readPresent, setFilter, type DeliveryTarget, targetText } from './target.js';
 
 interface ChangeFilterProps {
-  readonly target: Target;
+  readonly target: DeliveryTarget;
   /** The options that it doesn't set stay as they are. A saved revision can't be edited. */
   readonly proposed?: ViewFilter | undefined;
   /** By default the dialog looks for the topic. */
-  readonly place?: Place | undefined;
+  readonly place?: ShownPlace | undefined;
   readonly onChanged: () => void;
   readonly onClose: () => void;
 }
@@ -36,10 +36,10 @@ export function ChangeFilterDialog({ target, proposed, place, onChanged, onClose
     const revision = saved && (await readRevision(winnow, saved.filter_id, saved.revision));
     return { present, revision, found: place ?? (await findPlace(session, target, present)) };
   }, []);
-  const frame = { title: `Change the filter of the ${name}`, onClose };
+  const dialog = { title: `Change the filter of the ${name}`, onClose };
   if (load.value === undefined)
     return (
-      <Dialog {...frame} isWide>
+      <Dialog {...dialog} isWide>
         <Loaded load={load} />
       </Dialog>
     );
@@ -67,7 +67,7 @@ export function ChangeFilterDialog({ target, proposed, place, onChanged, onClose
   ];
   return (
     <ReviewDialog
-      {...frame}
+      {...dialog}
       label="Change the filter"
       place={found}
       checked={checkTargetOf(target)}
@@ -86,9 +86,9 @@ export function ChangeFilterDialog({ target, proposed, place, onChanged, onClose
 interface ReviewProps {
   readonly title: string;
   readonly label: string;
-  readonly place: Place | undefined;
+  readonly place: ShownPlace | undefined;
   /** Who gets the filter. */
-  readonly checked: CheckTarget;
+  readonly checked: FindingsTarget;
   readonly before: FilterDefinition | undefined;
   readonly start: FilterDefinition;
   readonly isFixed?: boolean;
@@ -100,7 +100,7 @@ interface ReviewProps {
 }
 
 export function ReviewDialog(props: ReviewProps): VNode {
-  const { place, checked, before, start, isFixed, isView, label, apply, children, ...frame } = props;
+  const { place, checked, before, start, isFixed, isView, label, apply, children, ...dialog } = props;
   const session = useSession();
   const [after, setAfter] = useState(start);
   const text = textOf(after);
@@ -125,7 +125,7 @@ export function ReviewDialog(props: ReviewProps): VNode {
   const isInText = check.error instanceof ServiceError && 'position' in check.error.problem;
   const isInEditor = isInText && !isFixed && optionsText(after) === '';
   return (
-    <Dialog {...frame} isWide action={afterChecks(action, findings)}>
+    <Dialog {...dialog} isWide action={afterChecks(action, findings)}>
       {!isFixed && (
         <FilterEditor {...editor} label="New filter" onChange={(filter) => setAfter({ ...after, filter })} />
       )}

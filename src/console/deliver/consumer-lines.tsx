@@ -3,12 +3,12 @@ import type { VNode } from 'preact';
 import { useState } from 'preact/hooks';
 import { Tabs } from '../parts/controls.js';
 import { Snippet } from '../parts/copy.js';
-import type { Place } from '../parts/place.js';
+import type { ShownPlace } from '../parts/place.js';
 import { UI_KEY_NAME, useSession } from '../parts/session.js';
 import { Loaded, Notes } from '../parts/states.js';
 import { useLoad } from '../parts/use-load.js';
 import { clientLines, kcatLine, propertyLines } from './lines.js';
-import { groupOf, type Target, targetHref } from './target.js';
+import { groupOf, type DeliveryTarget, targetHref } from './target.js';
 
 type Choice = readonly [name: string, lines: string, note: string];
 
@@ -17,7 +17,7 @@ const ONLY_NOW =
   'This address works only while `winnow ui` runs. Its terminal shows the `winnow serve` command that serves for good.';
 const TLS = ' A private certificate authority, a client certificate or SASL needs its usual settings too.';
 
-export function ConsumerLines({ target, place }: { target: Target; place?: Place | undefined }): VNode {
+export function ConsumerLines({ target, place }: { target: DeliveryTarget; place?: ShownPlace | undefined }): VNode {
   const { winnow, me, address } = useSession();
   const [chosen, setChosen] = useState<string>();
   const own = target.kind === 'group' ? target : undefined;

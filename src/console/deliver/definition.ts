@@ -4,7 +4,7 @@ import type { Params } from '../parts/address.js';
 import type { Session } from '../parts/session.js';
 import { typedAs } from '../search/question.js';
 
-export type Policy = NonNullable<FilterDefinition['fault_policy']>;
+export type FaultPolicyName = NonNullable<FilterDefinition['fault_policy']>;
 
 export const EVERY_RECORD: FilterDefinition = { dialect: 'cel', filter: 'true' };
 
@@ -49,7 +49,10 @@ export function withOptionsOf(before: FilterDefinition | undefined, next: Filter
 }
 
 /** Returns undefined for a language that has the policy inside the filter. */
-export function policyOf({ capabilities }: Session, { dialect, fault_policy }: FilterDefinition): Policy | undefined {
+export function policyOf(
+  { capabilities }: Session,
+  { dialect, fault_policy }: FilterDefinition,
+): FaultPolicyName | undefined {
   const details = capabilities.dialect_details.find(({ name }) => name === dialect);
   return details?.beside.includes('fault_policy') ? (fault_policy ?? (dialect === 'net' ? 'drop' : 'stop')) : undefined;
 }

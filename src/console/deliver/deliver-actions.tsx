@@ -5,7 +5,7 @@ import type { FilterDefinition, Warned } from '../../client/client.js';
 import { hrefOf } from '../parts/address.js';
 import { Offers } from '../parts/controls.js';
 import { Dialog } from '../parts/dialog.js';
-import { paramsOf, type Place } from '../parts/place.js';
+import { paramsOf, type ShownPlace } from '../parts/place.js';
 import { type Session, useSession } from '../parts/session.js';
 import { Notes } from '../parts/states.js';
 import { listOf, useLoad } from '../parts/use-load.js';
@@ -16,7 +16,7 @@ import { EVERY_RECORD, suggestedName } from './definition.js';
 import { afterChecks, ShownFindings, toldBy, useFindings } from './findings.js';
 import { TextChange } from './revisions.js';
 import { Outlook, readPreview } from './sample.js';
-import { checkTargetOf, readPresent, setFilter, type Target, targetHref, targetText } from './target.js';
+import { checkTargetOf, readPresent, setFilter, type DeliveryTarget, targetHref, targetText } from './target.js';
 
 const KINDS = {
   view: {
@@ -34,7 +34,7 @@ const ABOUT_KAFKA_GROUP =
   'For Kafka consumers, this is their group.id. Those that run get the filter from their position on, and readers without a group, such as kcat -C, wait on this topic.';
 
 interface Props {
-  readonly place: Place;
+  readonly place: ShownPlace;
   readonly filter: FilterDefinition;
 }
 
@@ -61,8 +61,10 @@ export function DeliverActions({ place, filter }: Props): VNode {
   );
 }
 
-/** A grant can be for one name, so this asks whether the caller may use any of the names in its grants, or a new one. */
-function isOffered(session: Session, kind: Kind, place: Place): boolean {
+/**
+ * A grant can be for one name, so this asks whether the caller may use any of the names in its grants, or a new one.
+ */
+function isOffered(session: Session, kind: Kind, place: ShownPlace): boolean {
   const { grants } = session.me.info;
   if (kind === 'view' && grants === undefined) return true;
   const names = grants?.permissions.flatMap((text) => text.split('/').slice(1).map(decodeURIComponent)) ?? [];
@@ -72,12 +74,12 @@ function isOffered(session: Session, kind: Kind, place: Place): boolean {
   );
 }
 
-function mayUse({ me }: Session, kind: Kind, { stream, topic }: Place, name: string): boolean {
+function mayUse({ me }: Session, kind: Kind, { stream, topic }: ShownPlace, name: string): boolean {
   if (kind === 'saved') return me.may('filter:write');
   return (kind === 'view' ? me.onView(name, topic) : me.onGroup({ stream, topic, group: name })).change;
 }
 
-function whyNoView({ me }: Session, { kind, name }: Place): string | undefined {
+function whyNoView({ me }: Session, { kind, name }: ShownPlace): string | undefined {
   const { kafka, has_catalog } = me.info;
   if (kafka === undefined || !has_catalog)
     return 'Views are only for Kafka topics. For any other topic, make a group. A view needs the listener and a catalog, so start Winnow with: winnow serve --kafka HOST:PORT --catalog catalog.db';
@@ -97,7 +99,7 @@ function DeliverDialog({ kind, place, filter: searched, onClose }: Props & { kin
   const preview = useLoad(() => readPreview(session, place, filter), [filter]);
   const groups = useLoad(async () => (kind === 'group' ? listOf(winnow.groups({ stream, topic })) : []), []);
   const obstacle = kind === 'view' ? whyNoView(session, place) : undefined;
-  const target: Target = kind === 'view' ? { kind, name } : { kind: 'group', stream, topic, group: name };
+  const target: DeliveryTarget = kind === 'view' ? { kind, name } : { kind: 'group', stream, topic, group: name };
   const isAllowed = mayUse(session, kind, place, name);
   const checked = kind === 'saved' ? { saved: name } : checkTargetOf(target, topic);
   const findings = useFindings(isAllowed && name !== '' && !obstacle && !next ? checked : undefined, filter);

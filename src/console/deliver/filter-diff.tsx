@@ -2,7 +2,7 @@
 import type { VNode } from 'preact';
 import type { FilterDefinition, SavedFilters } from '../../client/client.js';
 import { bytesText, counted, countText } from '../parts/format.js';
-import { type Place, recordText, searchHref } from '../parts/place.js';
+import { type ShownPlace, recordText, searchHref } from '../parts/place.js';
 import { type Session, useSession } from '../parts/session.js';
 import { Notes } from '../parts/states.js';
 import { type Load, useLoad } from '../parts/use-load.js';
@@ -19,7 +19,7 @@ const EXAMPLE_BYTES = 400;
 
 /** A filter that is undefined delivers every record. */
 interface FilterDiffProps {
-  readonly place: Place | undefined;
+  readonly place: ShownPlace | undefined;
   readonly before: FilterDefinition | undefined;
   readonly after: FilterDefinition | undefined;
 }
@@ -54,7 +54,7 @@ export function ShownDiff({ place, before, after, diff }: FilterDiffProps & { di
 interface SideProps {
   readonly verb: 'come' | 'go';
   readonly part: Diff['both'];
-  readonly place: Place;
+  readonly place: ShownPlace;
   /** The one that delivers these records. */
   readonly filter: FilterDefinition | undefined;
 }

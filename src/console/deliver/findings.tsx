@@ -1,12 +1,12 @@
 /** The service's checks of a filter, which a dialog shows before its button gives the filter to consumers. */
 import type { VNode } from 'preact';
 import type { SavedFilters, ViewFilter } from '../../client/client.js';
-import type { Action } from '../parts/dialog.js';
+import type { DialogAction } from '../parts/dialog.js';
 import { useSession } from '../parts/session.js';
 import { Message, Notes } from '../parts/states.js';
 import { type Load, useLoad } from '../parts/use-load.js';
 
-export type CheckTarget = Parameters<SavedFilters['check']>[0];
+export type FindingsTarget = Parameters<SavedFilters['check']>[0];
 type Findings = Awaited<ReturnType<SavedFilters['check']>>['findings'];
 
 /** Longer than the time between two keys, so that typing takes no samples. */
@@ -18,7 +18,7 @@ interface Checking extends Load<Findings> {
 }
 
 /** Checks again whenever the target or the filter changes. */
-export function useFindings(target: CheckTarget | undefined, filter: ViewFilter | undefined): Checking {
+export function useFindings(target: FindingsTarget | undefined, filter: ViewFilter | undefined): Checking {
   const { winnow } = useSession();
   const askNow = async (): Promise<Findings> =>
     target && filter ? (await winnow.filters.check(target, filter)).findings : new Promise<never>(() => {});
@@ -36,7 +36,7 @@ export function useFindings(target: CheckTarget | undefined, filter: ViewFilter 
  * After a likely mistake, the button says "anyway". If it is pressed before the checks are done, it waits for them, and
  * goes on only if they find none.
  */
-export function afterChecks(action: Action, { value, error, askNow }: Checking): Action {
+export function afterChecks(action: DialogAction, { value, error, askNow }: Checking): DialogAction {
   const isRisky = value !== undefined && hasMistake(value);
   const run = async (): Promise<unknown> => {
     const isStopped = (value ?? error) === undefined && (await askNow().then(hasMistake, () => true));

@@ -1,6 +1,6 @@
 /** Writes what a consumer needs to read a view or a group, with names quoted for each language. */
 import { commandText, shellWord } from '../../core/shell-word.js';
-import type { Place } from '../parts/place.js';
+import type { ShownPlace } from '../parts/place.js';
 import { escapeOf } from '../records/hidden.js';
 
 interface KafkaReading {
@@ -31,7 +31,7 @@ export function kcatLine({ address, tls, topic, group }: KafkaReading): string {
 interface ClientReading {
   readonly address: string;
   readonly needsKey: boolean;
-  readonly place: Place;
+  readonly place: ShownPlace;
   readonly group: string;
   readonly generation: string;
 }

@@ -4,7 +4,7 @@ import { useState } from 'preact/hooks';
 import type { FilterDefinition, Revision } from '../../client/client.js';
 import { Dialog } from '../parts/dialog.js';
 import { agoText, timeText } from '../parts/format.js';
-import { membersOf, type Place } from '../parts/place.js';
+import { membersOf, type ShownPlace } from '../parts/place.js';
 import { useSession } from '../parts/session.js';
 import { Loaded } from '../parts/states.js';
 import { useLoad } from '../parts/use-load.js';
@@ -17,7 +17,7 @@ interface RevisionsProps {
   readonly filterId: number;
   readonly running?: number | undefined;
   /** With it, a revision can be compared with the one before on records. */
-  readonly place?: Place | undefined;
+  readonly place?: ShownPlace | undefined;
   /** More buttons for a revision. */
   readonly actions?: (revision: Revision) => ComponentChildren;
 }

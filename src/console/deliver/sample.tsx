@@ -4,11 +4,11 @@ import type { VNode } from 'preact';
 import type { FilterDefinition, SavedFilters } from '../../client/client.js';
 import { Select } from '../parts/controls.js';
 import { counted, countText, reasonsText, shareText, sumOf, tornText } from '../parts/format.js';
-import { membersOf, type Place } from '../parts/place.js';
+import { membersOf, type ShownPlace } from '../parts/place.js';
 import { type Session, useSession } from '../parts/session.js';
 import { Notes } from '../parts/states.js';
 import type { Load } from '../parts/use-load.js';
-import { forSample, type Policy, policyOf } from './definition.js';
+import { forSample, type FaultPolicyName, policyOf } from './definition.js';
 
 export type Preview = Awaited<ReturnType<SavedFilters['preview']>>;
 type Read = Pick<Preview, 'examined' | 'stop' | 'fault' | 'sample' | 'torn_bytes'>;
@@ -24,13 +24,17 @@ const ONLY_CANDIDATES =
   "This holds only for records that may match. If a record's bytes show that it can't, it is rejected unparsed, even if it is broken.";
 const FATES = { stop: 'would stop a partition', drop: 'would be left out', pass: 'would be delivered' };
 
-export function rangeOf({ me }: Session, place: Place | undefined): ReturnType<typeof membersOf> {
+export function rangeOf({ me }: Session, place: ShownPlace | undefined): ReturnType<typeof membersOf> {
   if (place === undefined) throw new Error("The console doesn't know which broker or store has the records.");
   if (!me.maySearch(membersOf(place))) throw new Error(`You may not search ${place.topic}.`);
   return membersOf(place);
 }
 
-export async function readPreview(session: Session, place: Place | undefined, of: FilterDefinition): Promise<Preview> {
+export async function readPreview(
+  session: Session,
+  place: ShownPlace | undefined,
+  of: FilterDefinition,
+): Promise<Preview> {
   return session.winnow.filters.preview(forSample(session, of), { ...rangeOf(session, place), max_records: 0 });
 }
 
@@ -58,7 +62,7 @@ interface OutlookProps {
   /** The hints that the dialog shows elsewhere. */
   readonly told: readonly string[];
   /** Without it, the policy can't be chosen. */
-  readonly onPolicy: ((policy: Policy) => void) | undefined;
+  readonly onPolicy: ((policy: FaultPolicyName) => void) | undefined;
 }
 
 export function Outlook({ filter, isView, preview, told, onPolicy }: OutlookProps): VNode {
@@ -84,7 +88,7 @@ export function Outlook({ filter, isView, preview, told, onPolicy }: OutlookProp
 
 interface DeliveredProps extends Pick<OutlookProps, 'told'> {
   readonly preview: Preview;
-  readonly policy: Policy;
+  readonly policy: FaultPolicyName;
   readonly parsesAll: boolean;
 }
 

@@ -10,14 +10,15 @@ import {
   WinnowError,
 } from '../../client/client.js';
 import { hrefOf } from '../parts/address.js';
-import { type Place, placeOf } from '../parts/place.js';
+import { type ShownPlace, placeOf } from '../parts/place.js';
 import type { Session } from '../parts/session.js';
 import { listOf } from '../parts/use-load.js';
-import type { CheckTarget } from './findings.js';
+import type { FindingsTarget } from './findings.js';
 
 type GroupName = Readonly<Record<'stream' | 'topic' | 'group', string>>;
 
-export type Target = { readonly kind: 'view'; readonly name: string } | ({ readonly kind: 'group' } & GroupName);
+export type DeliveryTarget =
+  { readonly kind: 'view'; readonly name: string } | ({ readonly kind: 'group' } & GroupName);
 
 interface Present {
   readonly stream: string;
@@ -30,16 +31,16 @@ interface Present {
   readonly state?: ViewObject['state'];
 }
 
-export function targetHref({ kind, ...names }: Target): string {
+export function targetHref({ kind, ...names }: DeliveryTarget): string {
   return hrefOf(kind, names);
 }
 
-export function targetText(target: Target): string {
+export function targetText(target: DeliveryTarget): string {
   return `${target.kind} ${target.kind === 'view' ? target.name : target.group}`;
 }
 
 /** For a view that is to be created, give its `base`. */
-export function checkTargetOf(target: Target, base?: string): CheckTarget {
+export function checkTargetOf(target: DeliveryTarget, base?: string): FindingsTarget {
   if (target.kind === 'view') return { view: target.name, topic: base };
   const { stream, topic, group } = target;
   return { stream, topic, group };
@@ -50,7 +51,11 @@ export function groupOf(winnow: Winnow, { stream, topic, group }: GroupName, opt
 }
 
 /** Returns the topic that the target reads, or undefined if the service doesn't know or may not tell where it is. */
-export async function findPlace({ winnow, me }: Session, target: Target, present: Present): Promise<Place | undefined> {
+export async function findPlace(
+  { winnow, me }: Session,
+  target: DeliveryTarget,
+  present: Present,
+): Promise<ShownPlace | undefined> {
   const { stream, topic } = present;
   const only = target.kind === 'group' ? winnow.groups({ stream, topic, group: target.group }) : undefined;
   const [status] = only ? await listOf(only).catch(() => []) : [];
@@ -59,13 +64,13 @@ export async function findPlace({ winnow, me }: Session, target: Target, present
 }
 
 /** True if the topic is a view's empty one. Ask only after it was refused, because a view's status measures its lag. */
-export async function isViewAt(winnow: Winnow, { kind, stream, topic }: Place): Promise<boolean> {
+export async function isViewAt(winnow: Winnow, { kind, stream, topic }: ShownPlace): Promise<boolean> {
   const status = kind === 'broker' ? winnow.view(topic).status() : undefined;
   return (await status?.catch(() => undefined))?.stream === stream;
 }
 
 /** Returns undefined if there is no such view or group. Throws if it has a filter that can't be read. */
-export async function readPresent(winnow: Winnow, target: Target): Promise<Present | undefined> {
+export async function readPresent(winnow: Winnow, target: DeliveryTarget): Promise<Present | undefined> {
   if (target.kind === 'view') {
     const view = await winnow.view(target.name).status().catch(absent);
     if (view === undefined) return undefined;
@@ -81,7 +86,12 @@ export async function readPresent(winnow: Winnow, target: Target): Promise<Prese
 }
 
 /** Fails if the target has changed since `changedAt`. With 0 it creates a group. */
-export function setFilter(winnow: Winnow, target: Target, to: ViewFilter, changedAt: number): Promise<Warned<object>> {
+export function setFilter(
+  winnow: Winnow,
+  target: DeliveryTarget,
+  to: ViewFilter,
+  changedAt: number,
+): Promise<Warned<object>> {
   if (target.kind === 'view') return winnow.view(target.name).change(to, { ifChangedAt: changedAt });
   const options = { ifChangedAt: changedAt, create: changedAt === 0, replace: changedAt !== 0 };
   const filter = groupOf(winnow, target).filter();

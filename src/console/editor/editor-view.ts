@@ -22,7 +22,7 @@ import {
 import type { KnownField } from '../cel/fields.js';
 import { tokensOf } from '../cel/tokens.js';
 import { escaped } from '../records/hidden.js';
-import type { Finding } from './findings.js';
+import type { EditorFinding } from './findings.js';
 import { type Suggestion, suggestionsAfter } from './suggestions.js';
 
 /** What the editor shows now. After a change, dispatch an empty transaction. */
@@ -31,7 +31,7 @@ export interface Shown {
   readonly isPlainText: boolean;
   readonly fields: readonly KnownField[];
   /** They are about the text `checked`. */
-  readonly findings: readonly Finding[];
+  readonly findings: readonly EditorFinding[];
   readonly checked: string;
   readonly recent: () => readonly string[];
   readonly onChange: (text: string) => void;
@@ -67,7 +67,7 @@ const THEME = EditorView.theme({
 export function editorIn(root: ShadowRoot, doc: string, hint: string, shown: () => Shown): EditorView {
   /** The text for which Arrow Up has asked for the recent filters. */
   let recalledAt: EditorState['doc'] | undefined;
-  const findingsIn = (state: EditorState): readonly Finding[] =>
+  const findingsIn = (state: EditorState): readonly EditorFinding[] =>
     shown().checked === state.doc.toString() ? shown().findings : [];
 
   const offered = (state: EditorState, isAsked: boolean): Suggestion[] => {
@@ -166,7 +166,7 @@ function take(view: EditorView, { label, from, to, before = label, after = '' }:
   if (/[ (]$/.test(before)) startCompletion(view);
 }
 
-function marksOf(text: string, findings: readonly Finding[]): DecorationSet {
+function marksOf(text: string, findings: readonly EditorFinding[]): DecorationSet {
   const colours = tokensOf(text).filter(({ kind }) => kind !== 'name' && kind !== 'operator');
   const marks = [...colours, ...findings.flatMap(({ level, mark }) => (mark ? { kind: level, ...mark } : []))];
   return Decoration.set(

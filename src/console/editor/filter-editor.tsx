@@ -6,11 +6,11 @@ import { useEffect, useLayoutEffect, useMemo, useRef, useState } from 'preact/ho
 import type { FieldsReply } from '../../client/client.js';
 import { fieldsOf } from '../cel/fields.js';
 import { tokensOf } from '../cel/tokens.js';
-import type { Place } from '../parts/place.js';
+import type { ShownPlace } from '../parts/place.js';
 import { useSession } from '../parts/session.js';
 import { Message } from '../parts/states.js';
 import { editorIn, type Shown } from './editor-view.js';
-import { type Finding, findingsOf } from './findings.js';
+import { type EditorFinding, findingsOf } from './findings.js';
 import { recentFilters, rememberFilter } from './recent-filters.js';
 
 interface FilterEditorProps {
@@ -19,7 +19,7 @@ interface FilterEditorProps {
   /** Called on Enter. */
   readonly onSubmit?: (text: string) => void;
   /** Its schema is what the filter is checked against. */
-  readonly place?: Place | undefined;
+  readonly place?: ShownPlace | undefined;
   /** Its fields and values are suggested. */
   readonly sample?: FieldsReply | undefined;
   /** True while the text is searched for as it is, so it is neither coloured nor checked. Unset if it never is. */
@@ -36,7 +36,7 @@ export function FilterEditor(props: FilterEditorProps): VNode {
   // CodeMirror has one kind of line break, and positions must fit its text.
   const text = props.text.replace(/\r\n?/g, '\n');
   const { winnow } = useSession();
-  const [check, setCheck] = useState({ checked: '', findings: [] as readonly Finding[] });
+  const [check, setCheck] = useState({ checked: '', findings: [] as readonly EditorFinding[] });
   const [isListing, onList] = useState(false);
   // A text is unfinished while suggestions are open or a row of conditions leaves a gap, and that is no error.
   const hasGap = text.includes('…') && tokensOf(text).some((token) => token.text === '…');

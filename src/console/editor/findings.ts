@@ -2,10 +2,10 @@
 import { ServiceError, type Winnow } from '../../client/client.js';
 import { OFFERED_FUNCTIONS } from '../cel/functions.js';
 import { indexOfByte, tokensOf } from '../cel/tokens.js';
-import type { Place } from '../parts/place.js';
+import type { ShownPlace } from '../parts/place.js';
 import { errorOf } from '../parts/use-load.js';
 
-export interface Finding {
+export interface EditorFinding {
   /** `unchecked` says nothing about the text, so it has no `mark`. */
   readonly level: 'error' | 'warning' | 'unchecked';
   readonly message: string;
@@ -14,7 +14,11 @@ export interface Finding {
   readonly fixed?: string | undefined;
 }
 
-export async function findingsOf(winnow: Winnow, text: string, place: Place | undefined): Promise<Finding[]> {
+export async function findingsOf(
+  winnow: Winnow,
+  text: string,
+  place: ShownPlace | undefined,
+): Promise<EditorFinding[]> {
   try {
     const source = place && { stream: place.stream, topic: place.topic };
     const { warnings } = await winnow.filters.validate({ dialect: 'cel', filter: text }, source);
@@ -30,7 +34,7 @@ export async function findingsOf(winnow: Winnow, text: string, place: Place | un
   }
 }
 
-function placed(level: Finding['level'], message: string, text: string, position: number): Finding {
+function placed(level: EditorFinding['level'], message: string, text: string, position: number): EditorFinding {
   const [index, tokens] = [indexOfByte(text, position), tokensOf(text)];
   const token = tokens.find(({ to }) => to > index) ?? tokens.at(-1)!;
   const mark = { from: Math.max(token.from, index < token.to ? index : 0), to: token.to };

@@ -11,7 +11,7 @@ import {
   mayGrow,
   type Stretch,
 } from '../cel/half-typed.js';
-import { type Token, tokensOf } from '../cel/tokens.js';
+import { type EditorToken, tokensOf } from '../cel/tokens.js';
 import { countText } from '../parts/format.js';
 
 export interface Suggestion {
@@ -46,11 +46,11 @@ const TOKENS_MAX = 200;
 /** All that is before the caret. */
 interface Typed {
   readonly text: string;
-  readonly tokens: readonly Token[];
+  readonly tokens: readonly EditorToken[];
   /** The last token, if no space follows it. */
-  readonly touched: Token | undefined;
+  readonly touched: EditorToken | undefined;
   /** The same, if it is a word, a number or a string that isn't finished. */
-  readonly word: Token | undefined;
+  readonly word: EditorToken | undefined;
   /** By their paths. */
   readonly fields: ReadonlyMap<string, KnownField>;
 }
@@ -67,7 +67,11 @@ export function suggestionsAfter(text: string, sampled: readonly KnownField[]): 
 }
 
 /** The sample's fields, the record's own, and those of each loop's variable: `i.sku` for `items[0].sku`. */
-function fieldsIn(text: string, tokens: readonly Token[], sampled: readonly KnownField[]): Map<string, KnownField> {
+function fieldsIn(
+  text: string,
+  tokens: readonly EditorToken[],
+  sampled: readonly KnownField[],
+): Map<string, KnownField> {
   const fields = new Map(sampled.map((field) => [field.path, field]));
   for (const field of RECORD_FIELDS) if (!fields.has(field.path)) fields.set(field.path, field);
   for (const { list, variable } of loopsIn(tokens)) {

@@ -5,12 +5,12 @@ import type { FilterDefinition } from '../../client/client.js';
 import { textOf } from '../deliver/definition.js';
 import { countText } from '../parts/format.js';
 import { Visible } from '../records/value-text.js';
-import { type ExplainNode, type FunnelNode, worstOf } from './funnel.js';
+import { type ShownExplainNode, type ShownFunnelNode, worstOf } from './funnel.js';
 
 interface ExpressionProps {
   readonly filter: FilterDefinition;
   /** The root of one record's explanation, or of a preview's funnel. */
-  readonly root: ExplainNode | FunnelNode;
+  readonly root: ShownExplainNode | ShownFunnelNode;
 }
 
 const TRUTHS = { match: '✓ match', no_match: '✕ no match', unknown: '? unknown', none: '– not judged' };
@@ -26,7 +26,7 @@ export function Expression({ filter, root }: ExpressionProps): VNode {
     );
   };
   const worst = 'rejected' in root && root.children ? worstOf(root) : undefined;
-  const partsOf = ({ label, span, children = [] }: ExplainNode): ComponentChildren => {
+  const partsOf = ({ label, span, children = [] }: ShownExplainNode): ComponentChildren => {
     if (span === undefined)
       return [
         <code>
@@ -38,7 +38,7 @@ export function Expression({ filter, root }: ExpressionProps): VNode {
     const parts = children.flatMap((child, at) => [written(ends[at]!, child.span!.start), draw(child)]);
     return [...parts, written(ends.at(-1)!, span.end)];
   };
-  const draw = (node: ExplainNode | FunnelNode): VNode => {
+  const draw = (node: ShownExplainNode | ShownFunnelNode): VNode => {
     const tone = 'rejected' in node ? (node === worst ? 'no_match' : '') : node.truth;
     return (
       <div class={`node ${node.children ? 'branch' : 'leaf'} ${tone ?? ''}`} role="group" aria-label={node.label}>
@@ -54,7 +54,7 @@ export function Expression({ filter, root }: ExpressionProps): VNode {
   return <div class="expression">{draw(root)}</div>;
 }
 
-function Counts({ node, isWorst }: { node: FunnelNode; isWorst: boolean }): VNode {
+function Counts({ node, isWorst }: { node: ShownFunnelNode; isWorst: boolean }): VNode {
   const reached = node.match + node.no_match + node.unknown + node.unjudged;
   const others = [
     [node.unknown - node.mismatch, 'unknown'],

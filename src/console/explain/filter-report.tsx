@@ -10,16 +10,16 @@ import { FilterEditor } from '../editor/filter-editor.js';
 import { currentAddress, hrefOf } from '../parts/address.js';
 import { Dialog } from '../parts/dialog.js';
 import { counted, shareText } from '../parts/format.js';
-import { paramsOf, type Place, recordText } from '../parts/place.js';
+import { paramsOf, type ShownPlace, recordText } from '../parts/place.js';
 import { useSession } from '../parts/session.js';
 import { Loaded, Message, Notes } from '../parts/states.js';
 import { useLoad } from '../parts/use-load.js';
 import { escaped } from '../records/hidden.js';
 import { Expression } from './expression.js';
-import { type FunnelNode, withFix, without, worstOf } from './funnel.js';
+import { type ShownFunnelNode, withFix, without, worstOf } from './funnel.js';
 
 interface FilterReportProps {
-  readonly place: Place;
+  readonly place: ShownPlace;
   readonly filter: FilterDefinition;
   /** True if a search has read its whole range without a match. The report then leads with why. */
   readonly isNoMatch?: boolean;
@@ -119,7 +119,7 @@ function Findings(props: FilterReportProps & { preview: Preview }): VNode {
 }
 
 /** Ends a sentence with links to records. */
-function Examples({ place, filter, of }: FilterReportProps & { of: Pick<FunnelNode, 'example_places'> }): VNode {
+function Examples({ place, filter, of }: FilterReportProps & { of: Pick<ShownFunnelNode, 'example_places'> }): VNode {
   const { screen, params } = currentAddress();
   const own = { ...paramsOf(place), ...searchParamsOf(filter) };
   const records = (of.example_places ?? []).slice(0, 3).map(recordText);

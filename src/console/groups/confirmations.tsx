@@ -17,24 +17,26 @@ import { definitionOf } from '../deliver/definition.js';
 import { FilterDiff } from '../deliver/filter-diff.js';
 import { groupOf } from '../deliver/target.js';
 import { go } from '../parts/address.js';
-import { type Action, Dialog, type DialogProps } from '../parts/dialog.js';
+import { type DialogAction, Dialog, type DialogProps } from '../parts/dialog.js';
 import { counted } from '../parts/format.js';
 import { useSession } from '../parts/session.js';
 import { Loaded, Notes } from '../parts/states.js';
 import { listOf, useLoad } from '../parts/use-load.js';
-import { isView, nameOf, type Status } from './standing.js';
+import { isView, nameOf, type GroupOrViewStatus } from './standing.js';
 import { groupAt, placeOfStatus } from './watched.js';
 
-export interface Asked<Of extends Status = Status> {
+export interface ConfirmationProps<Of extends GroupOrViewStatus = GroupOrViewStatus> {
   readonly status: Of;
   /** Gets a sentence on what was done, or nothing if the user cancelled. */
   readonly onEnd: (done?: string) => void;
 }
 
 /** `ask` opens a dialog. It keeps the props that it was made with, whatever a refresh brings. */
-export type Watched = Asked & { readonly ask: (dialog: VNode) => void };
+export type Watched = ConfirmationProps & { readonly ask: (dialog: VNode) => void };
 
-type ConfirmProps = Asked & Pick<DialogProps, 'title' | 'children' | 'isWide'> & Action & { readonly done: string };
+type ConfirmProps = ConfirmationProps &
+  Pick<DialogProps, 'title' | 'children' | 'isWide'> &
+  DialogAction & { readonly done: string };
 
 /** Skips and pauses take no `If-Match`, so all ask first. If `run` returns a text, that replaces `done`. */
 function Confirm({ status, onEnd, done, title, children, isWide = false, ...action }: ConfirmProps): VNode {
@@ -53,7 +55,7 @@ function Confirm({ status, onEnd, done, title, children, isWide = false, ...acti
   );
 }
 
-export function SkipDialog({ fault, ...asked }: Asked & { fault: GroupFault }): VNode {
+export function SkipDialog({ fault, ...asked }: ConfirmationProps & { fault: GroupFault }): VNode {
   const { winnow } = useSession();
   const { status } = asked;
   const { partition_id: partition, offset } = fault;
@@ -80,7 +82,7 @@ export function SkipDialog({ fault, ...asked }: Asked & { fault: GroupFault }): 
 }
 
 /** A view has a pause of its own. A group has only that of its revision, which stops views too. */
-export function PauseDialog({ isPausing, ...asked }: Asked & { isPausing: boolean }): VNode {
+export function PauseDialog({ isPausing, ...asked }: ConfirmationProps & { isPausing: boolean }): VNode {
   const { winnow } = useSession();
   const { status } = asked;
   const view = isView(status) && (isPausing || status.state === 'paused') ? winnow.view(status.name) : undefined;
@@ -111,12 +113,12 @@ export function PauseDialog({ isPausing, ...asked }: Asked & { isPausing: boolea
 }
 
 /** Names the other groups and views on a revision. One whose revision can't be read is named too. */
-async function sharersOf(winnow: Winnow, status: Status): Promise<string[]> {
+async function sharersOf(winnow: Winnow, status: GroupOrViewStatus): Promise<string[]> {
   const { filter_id, revision } = status.binding!;
   const { groups = [], views = [], group_count = 0, view_count = 0 } = await winnow.filters.one(filter_id);
   const listed = views.length === 0 ? [] : await listOf(winnow.views()).catch(() => []);
   const known = new Map(listed.map((view) => [view.name, view]));
-  const nameIf = (name: string, runs?: Pick<Status, 'binding'>): string[] =>
+  const nameIf = (name: string, runs?: Pick<GroupOrViewStatus, 'binding'>): string[] =>
     runs === undefined ? [`perhaps ${name}`] : runs.binding?.revision === revision ? [name] : [];
   const ofGroups = groups.map(async ({ stream, topic, group }) => {
     if (!isView(status) && stream === status.stream && topic === status.topic && group === status.group) return [];
@@ -130,7 +132,7 @@ async function sharersOf(winnow: Winnow, status: Status): Promise<string[]> {
   return [...(await Promise.all(ofGroups)), ...ofViews, unnamed > 0 ? `up to ${counted(unnamed, 'other')}` : []].flat();
 }
 
-export function ReleaseDialog(asked: Asked<GroupStatus>): VNode {
+export function ReleaseDialog(asked: ConfirmationProps<GroupStatus>): VNode {
   const { winnow } = useSession();
   const { status } = asked;
   const run = (): Promise<unknown> => groupAt(winnow, status).filter().release({ ifChangedAt: status.changed_at });
@@ -148,7 +150,7 @@ export function ReleaseDialog(asked: Asked<GroupStatus>): VNode {
   );
 }
 
-export function DeleteDialog(asked: Asked<ViewStatus>): VNode {
+export function DeleteDialog(asked: ConfirmationProps<ViewStatus>): VNode {
   const { winnow } = useSession();
   const { name, topic, state, changed_at, taken_over } = asked.status;
   const isDeleted = state === 'deleted';

@@ -5,7 +5,7 @@ import { ChangeFilterDialog } from '../deliver/change-filter.js';
 import { ConsumerLines } from '../deliver/consumer-lines.js';
 import { definitionOf, optionsText, searchParamsOf } from '../deliver/definition.js';
 import { Revisions } from '../deliver/revisions.js';
-import { type Target, targetHref } from '../deliver/target.js';
+import { type DeliveryTarget, targetHref } from '../deliver/target.js';
 import { hrefOf, type Params } from '../parts/address.js';
 import { Snippet } from '../parts/copy.js';
 import { agoText, UNAVAILABLE } from '../parts/format.js';
@@ -17,7 +17,7 @@ import { Visible } from '../records/value-text.js';
 import { DeleteDialog, PauseDialog, ReleaseDialog, type Watched } from './confirmations.js';
 import { Badges, Members, Partitions, Tiles } from './figures.js';
 import { ResetDialog } from './reset-dialog.js';
-import { isView, lagOfGroup, lagText, type Status } from './standing.js';
+import { isView, lagOfGroup, lagText, type GroupOrViewStatus } from './standing.js';
 import { Troubles } from './troubles.js';
 import { placeOfStatus, NO_FILTER_READ, rightsOn, statusOf, targetOf } from './watched.js';
 
@@ -28,11 +28,11 @@ export function ViewScreen({ params: { name = '' } }: { params: Params }): VNode
 }
 
 export function GroupScreen({ params: { stream = '', topic = '', group = '' } }: { params: Params }): VNode {
-  const target: Target = { kind: 'group', stream, topic, group };
+  const target: DeliveryTarget = { kind: 'group', stream, topic, group };
   return <Screen key={targetHref(target)} target={target} />;
 }
 
-function Screen({ target }: { target: Target }): VNode {
+function Screen({ target }: { target: DeliveryTarget }): VNode {
   const { winnow } = useSession();
   const load = useLoad(() => statusOf(winnow, target), [], REFRESH_MS);
   const [dialog, ask] = useState<VNode>();
@@ -193,7 +193,7 @@ function Body(watched: Watched): VNode {
   );
 }
 
-function noFilterText(status: Status): string {
+function noFilterText(status: GroupOrViewStatus): string {
   if (status.binding !== undefined) return `The filter is ${UNAVAILABLE}. ${NO_FILTER_READ}`;
   return isView(status)
     ? 'The view is deleted, so its consumers wait. If you make it again, they go on.'

@@ -4,7 +4,7 @@ import type { ComponentChildren, VNode } from 'preact';
 import { useMemo, useRef } from 'preact/hooks';
 import type { Membership, PartitionStatus } from '../../client/client.js';
 import { bytesText, counted, countText, reasonsText, shareText, UNAVAILABLE } from '../parts/format.js';
-import { isView, lagOf, lagText, leftOutOf, statesOf, type Status } from './standing.js';
+import { isView, lagOf, lagText, leftOutOf, statesOf, type GroupOrViewStatus } from './standing.js';
 
 /** About two minutes of refreshes. */
 const LAGS_KEPT = 60;
@@ -14,7 +14,7 @@ export const NOT_SERVED = 'No Kafka client has read it from this Winnow server.'
 const ABOUT_LAG = 'It counts all records, not only matches.';
 const ABOUT_COMMITS = ' Some clients, such as kcat, commit only up to their last match, so some lag stays.';
 
-export function Badges({ status }: { status: Status }): VNode {
+export function Badges({ status }: { status: GroupOrViewStatus }): VNode {
   return (
     <span class="row">
       {statesOf(status).map(({ label, tone }) => (
@@ -24,7 +24,7 @@ export function Badges({ status }: { status: Status }): VNode {
   );
 }
 
-export function Tiles({ status }: { status: Status }): VNode {
+export function Tiles({ status }: { status: GroupOrViewStatus }): VNode {
   const { listener, examined = 0, unvalidated } = status;
   const lag = lagOf(status);
   const isInKafka = isView(status) || status.offsets_in_kafka;
@@ -66,7 +66,7 @@ function Tile({ title, figure, children }: { title: string; figure: string; chil
 }
 
 /** Draws the lags that this page has seen. One that isn't fully known starts the line anew. */
-function LagLine({ status }: { status: Status }): VNode {
+function LagLine({ status }: { status: GroupOrViewStatus }): VNode {
   const seen = useRef<readonly number[]>([]);
   const lags = useMemo(() => {
     const { count, missing } = lagOf(status);

@@ -19,7 +19,7 @@ import {
   leftOutOf,
   nameOf,
   statesOf,
-  type Status,
+  type GroupOrViewStatus,
   worstFirst,
 } from './standing.js';
 import { NO_FILTER_READ, targetOf } from './watched.js';
@@ -77,9 +77,9 @@ export function GroupsScreen({ params: { narrow = '' } }: { params: Params }): V
   );
 }
 
-function useList(isOffered: boolean, list: () => AsyncIterable<Status>): Load<Status[]> {
-  const load = async (signal: AbortSignal): Promise<Status[]> => {
-    const all: Status[] = [];
+function useList(isOffered: boolean, list: () => AsyncIterable<GroupOrViewStatus>): Load<GroupOrViewStatus[]> {
+  const load = async (signal: AbortSignal): Promise<GroupOrViewStatus[]> => {
+    const all: GroupOrViewStatus[] = [];
     for await (const status of isOffered ? list() : []) {
       signal.throwIfAborted();
       all.push(status);
@@ -89,7 +89,7 @@ function useList(isOffered: boolean, list: () => AsyncIterable<Status>): Load<St
   return useLoad(load, [], isOffered ? REFRESH_MS : undefined);
 }
 
-function wordsOf(status: Status): string {
+function wordsOf(status: GroupOrViewStatus): string {
   const states = statesOf(status).map(({ label }) => label);
   return [nameOf(status), status.topic, status.revision?.filter_text, ...states].join('\n').toLowerCase();
 }
@@ -99,7 +99,7 @@ function Missing({ what, load: { value, error, reload } }: { what: string; load:
   return value === undefined ? <p class="loading">Measuring the {what}…</p> : null;
 }
 
-function Rows({ all, hasListener }: { all: readonly Status[]; hasListener: boolean }): VNode {
+function Rows({ all, hasListener }: { all: readonly GroupOrViewStatus[]; hasListener: boolean }): VNode {
   const [rowsMax, setRowsMax] = useState(ROWS_STEP);
   const [held, setHeld] = useState<readonly string[]>();
   const shown = (held === undefined ? all : inHeldOrder(all, held)).slice(0, rowsMax);
@@ -143,7 +143,7 @@ function Rows({ all, hasListener }: { all: readonly Status[]; hasListener: boole
   );
 }
 
-function Row({ status, hasListener }: { status: Status; hasListener: boolean }): VNode {
+function Row({ status, hasListener }: { status: GroupOrViewStatus; hasListener: boolean }): VNode {
   const { stream, topic, binding, revision, listener } = status;
   const lag = lagOf(status);
   const figure = (text: string, why?: string): VNode => (

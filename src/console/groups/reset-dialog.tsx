@@ -1,4 +1,6 @@
-/** Moves a group's offsets. If Kafka has them, it shows the command that does, since the service doesn't write there. */
+/**
+ * Moves a group's offsets. If Kafka has them, it shows the command that does, since the service doesn't write there.
+ */
 import type { VNode } from 'preact';
 import { useRef, useState } from 'preact/hooks';
 import type { ResetTo } from '../../client/client.js';
@@ -8,7 +10,7 @@ import { Snippet } from '../parts/copy.js';
 import { Dialog } from '../parts/dialog.js';
 import { useSession } from '../parts/session.js';
 import { errorOf } from '../parts/use-load.js';
-import type { Asked } from './confirmations.js';
+import type { ConfirmationProps } from './confirmations.js';
 import { isView } from './standing.js';
 import { groupAt } from './watched.js';
 
@@ -25,7 +27,12 @@ const START_CHOICES = Object.entries(STARTS).map(([kind, [text]]) => [kind, text
 
 type Kind = keyof typeof STARTS;
 
-export function ResetDialog({ status, onEnd, group, ids }: Asked & { group: string; ids: readonly number[] }): VNode {
+export function ResetDialog({
+  status,
+  onEnd,
+  group,
+  ids,
+}: ConfirmationProps & { group: string; ids: readonly number[] }): VNode {
   const { winnow, me } = useSession();
   const [partition, setPartition] = useState('');
   const [kind, setKind] = useState<Kind>('earliest');

@@ -1,8 +1,10 @@
-/** Sums up the status of a view or group: its states, its lag, and its place in the list. Unknown is never "ok" or 0. */
+/**
+ * Sums up the status of a view or group: its states, its lag, and its place in the list. Unknown is never "ok" or 0.
+ */
 import type { GroupStatus, ViewReader, ViewStatus } from '../../client/client.js';
 import { countText, sumOf, UNAVAILABLE } from '../parts/format.js';
 
-export type Status = GroupStatus | ViewStatus;
+export type GroupOrViewStatus = GroupStatus | ViewStatus;
 
 interface State {
   readonly label: string;
@@ -15,15 +17,15 @@ interface Lag {
   readonly missing?: string | undefined;
 }
 
-export function isView(status: Status): status is ViewStatus {
+export function isView(status: GroupOrViewStatus): status is ViewStatus {
   return 'name' in status;
 }
 
-export function nameOf(status: Status): string {
+export function nameOf(status: GroupOrViewStatus): string {
   return isView(status) ? status.name : status.group;
 }
 
-export function keyOf(status: Status): string {
+export function keyOf(status: GroupOrViewStatus): string {
   return JSON.stringify([isView(status), status.stream, status.topic, nameOf(status)]);
 }
 
@@ -37,7 +39,7 @@ export function lagOfGroup({ lag, problem, partitions }: Pick<ViewReader, 'lag' 
 }
 
 /** A view has the highest lag of its groups. */
-export function lagOf(status: Status): Lag {
+export function lagOf(status: GroupOrViewStatus): Lag {
   if (!isView(status)) return lagOfGroup(status);
   const lags = status.groups.map(lagOfGroup);
   const known = lags.flatMap(({ count }) => count ?? []);
@@ -53,7 +55,7 @@ export function lagText({ count, missing }: Lag): string {
 }
 
 /** The worst comes first. A group that has yet to commit has no problem. */
-export function statesOf(status: Status): State[] {
+export function statesOf(status: GroupOrViewStatus): State[] {
   const view = isView(status) ? status : undefined;
   const readers: readonly Pick<ViewReader, 'problem'>[] = isView(status) ? status.groups : [status];
   const problems = [view?.groups_problem, ...readers.map(({ problem }) => problem)];
@@ -74,7 +76,7 @@ export function statesOf(status: Status): State[] {
 }
 
 /** Stuck ones first, then those with problems, then by lag. */
-export function worstFirst(all: readonly Status[]): Status[] {
+export function worstFirst(all: readonly GroupOrViewStatus[]): GroupOrViewStatus[] {
   const ranked = all.map((status) => {
     const { tone } = statesOf(status)[0]!;
     const rank = status.stuck ? 0 : tone === 'bad' ? 1 : tone === 'warn' ? 2 : 3;
@@ -85,13 +87,13 @@ export function worstFirst(all: readonly Status[]): Status[] {
 }
 
 /** Keeps the order of the keys in `held`. New ones follow. */
-export function inHeldOrder(all: readonly Status[], held: readonly string[]): Status[] {
+export function inHeldOrder(all: readonly GroupOrViewStatus[], held: readonly string[]): GroupOrViewStatus[] {
   const rest = new Map(all.map((status) => [keyOf(status), status]));
   const kept = held.flatMap((key) => rest.get(key) ?? []);
   for (const key of held) rest.delete(key);
   return [...kept, ...rest.values()];
 }
 
-export function leftOutOf({ left_out = {} }: Status): number {
+export function leftOutOf({ left_out = {} }: GroupOrViewStatus): number {
   return sumOf(Object.values(left_out));
 }

@@ -10,7 +10,7 @@ import { useSession } from '../parts/session.js';
 import { Notes } from '../parts/states.js';
 import { RecordPanel } from '../records/record-panel.js';
 import { SkipDialog, type Watched } from './confirmations.js';
-import { isView, type Status } from './standing.js';
+import { isView, type GroupOrViewStatus } from './standing.js';
 import { placeOfStatus, rightsOn } from './watched.js';
 
 export function Troubles(watched: Watched): VNode {
@@ -25,7 +25,7 @@ export function Troubles(watched: Watched): VNode {
   );
 }
 
-function notesOf(status: Status): string[] {
+function notesOf(status: GroupOrViewStatus): string[] {
   const notes = isView(status) ? status.problems.map(({ detail }) => detail) : [];
   for (const { partition_id, offset, ...wait } of status.waiting ?? [])
     notes.push(`Partition ${partition_id} waits at offset ${offset}: ${faultText(wait)}\n${faultAdvice(wait)}`);

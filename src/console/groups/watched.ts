@@ -1,17 +1,17 @@
 /** Reads the status of one view or group, and tells where it reads and what the caller may do with it. */
 import type { ConsumerGroup, GroupRights, GroupStatus, Me, ViewRights, Winnow } from '../../client/client.js';
-import { groupOf, type Target } from '../deliver/target.js';
-import { type Place, placeOf } from '../parts/place.js';
-import { isView, type Status } from './standing.js';
+import { groupOf, type DeliveryTarget } from '../deliver/target.js';
+import { type ShownPlace, placeOf } from '../parts/place.js';
+import { isView, type GroupOrViewStatus } from './standing.js';
 
 export const NO_FILTER_READ = 'Your key lacks filter:read.';
 
-export function targetOf(status: Status): Target {
+export function targetOf(status: GroupOrViewStatus): DeliveryTarget {
   if (isView(status)) return { kind: 'view', name: status.name };
   return { kind: 'group', stream: status.stream, topic: status.topic, group: status.group };
 }
 
-export async function statusOf(winnow: Winnow, target: Target): Promise<Status> {
+export async function statusOf(winnow: Winnow, target: DeliveryTarget): Promise<GroupOrViewStatus> {
   if (target.kind === 'view') return winnow.view(target.name).status();
   const { stream, topic, group } = target;
   for await (const status of winnow.groups({ stream, topic, group })) return status;
@@ -26,12 +26,12 @@ export function groupAt(winnow: Winnow, status: GroupStatus): ConsumerGroup {
 }
 
 /** The listener's broker has the name of its stream. */
-export function placeOfStatus(status: Status): Place | undefined {
+export function placeOfStatus(status: GroupOrViewStatus): ShownPlace | undefined {
   const { stream, topic } = status;
   return placeOf({ stream, topic, ...(isView(status) || status.offsets_in_kafka ? { broker: stream } : status.place) });
 }
 
-export function rightsOn(me: Me, status: Status): Partial<GroupRights & ViewRights> {
+export function rightsOn(me: Me, status: GroupOrViewStatus): Partial<GroupRights & ViewRights> {
   if (isView(status)) return me.onView(status.name, status.topic);
   return me.onGroup(status, { isShared: status.saved_filter !== undefined });
 }

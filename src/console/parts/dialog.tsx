@@ -4,7 +4,7 @@ import { useId, useLayoutEffect, useRef, useState } from 'preact/hooks';
 import { Problem } from './states.js';
 import { errorOf } from './use-load.js';
 
-export interface Action {
+export interface DialogAction {
   readonly label: string;
   /** If it fails, the dialog shows why. The dialog doesn't close by itself. */
   readonly run: () => Promise<unknown>;
@@ -18,7 +18,7 @@ export interface DialogProps {
   readonly onClose: () => void;
   readonly isWide?: boolean;
   /** Without it, the dialog only has "Close". */
-  readonly action?: Action | undefined;
+  readonly action?: DialogAction | undefined;
   readonly children: ComponentChildren;
 }
 

@@ -2,7 +2,7 @@
 import type { Source } from '../../client/client.js';
 import { hrefOf, type Params } from './address.js';
 
-export interface Place {
+export interface ShownPlace {
   readonly kind: Source['kind'];
   /** The name of the broker or store. */
   readonly name: string;
@@ -17,21 +17,21 @@ interface PlaceMembers {
   readonly store?: string;
 }
 
-export function membersOf({ kind, name, stream, topic }: Place): PlaceMembers {
+export function membersOf({ kind, name, stream, topic }: ShownPlace): PlaceMembers {
   return { source: { stream, topic }, [kind]: name };
 }
 
-export function paramsOf({ kind, name, stream, topic }: Place): Params {
+export function paramsOf({ kind, name, stream, topic }: ShownPlace): Params {
   return { [kind]: name, stream, topic };
 }
 
-export function placeOf({ broker, store, stream, topic }: Params): Place | undefined {
+export function placeOf({ broker, store, stream, topic }: Params): ShownPlace | undefined {
   const name = broker ?? store;
   if (name === undefined || stream === undefined || topic === undefined) return undefined;
   return { kind: broker === undefined ? 'store' : 'broker', name, stream, topic };
 }
 
-export function searchHref(place: Place, params?: Params): string {
+export function searchHref(place: ShownPlace, params?: Params): string {
   return hrefOf('search', { ...paramsOf(place), ...params });
 }
 

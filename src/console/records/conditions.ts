@@ -10,7 +10,7 @@ import { otherThan } from '../cel/paths.js';
 import { escaped } from './hidden.js';
 import { childrenOf, type Json, jsonTokensOf, typeOf } from './json.js';
 import type { TopicReader } from './topic-reader.js';
-import type { Bytes, Path } from './values.js';
+import type { BytesValue, ValuePath } from './values.js';
 
 /** `isNot` also selects the records that lack the field, which `!=` alone would leave out. */
 interface Conditions {
@@ -25,8 +25,8 @@ const VALUE_LENGTH_MAX = 1024;
 export async function conditionsFor(
   reader: TopicReader,
   record: SearchRecord,
-  path: Path,
-  value: Json | Bytes,
+  path: ValuePath,
+  value: Json | BytesValue,
 ): Promise<Conditions | string> {
   const { length } = value.kind === 'json' ? value.text : value.bytes;
   if (value.isCut || length > VALUE_LENGTH_MAX) return 'This value is too long for a condition.';
@@ -48,7 +48,7 @@ export async function conditionsFor(
 
 type Candidate = Omit<TopValue, 'records'>;
 
-function candidatesOf(field: string, value: Json | Bytes, hasSchema: boolean): Candidate[] {
+function candidatesOf(field: string, value: Json | BytesValue, hasSchema: boolean): Candidate[] {
   const equals = (text: string, left = field): Candidate => ({ value: text, filter: `${left} == ${text}` });
   const isWritten = (text: string): Candidate => equals(literal(text), `string(${field})`);
   if (value.kind === 'bytes') return [equals(literal(value.bytes))];
@@ -70,8 +70,8 @@ function candidatesOf(field: string, value: Json | Bytes, hasSchema: boolean): C
     const double = equals(isWhole ? `${text}.0` : text);
     const digits = text.replace(/e.*|\D/gi, '').replace(/^0+/, '').length;
     if (digits <= DOUBLE_DIGITS) return [double];
-    // Neighbours round to the same double. A decimal is exact as text, and `search` sees a JSON number as it is written.
-    // The shortest form of a double has at most two digits more than it always holds.
+    // Neighbours round to the same double. A decimal is exact as text, and `search` sees a JSON number as it is
+    // written. The shortest form of a double has at most two digits more than it always holds.
     const written = { ...double, filter: `${double.filter} && search("${text}")` };
     return [...(hasSchema ? [isWritten(text)] : []), isWhole || digits > DOUBLE_DIGITS + 2 ? written : double];
   }

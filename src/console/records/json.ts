@@ -6,7 +6,7 @@
  */
 
 /** A name in an object, or an index in a list. */
-export type Step = string | number;
+export type JsonStep = string | number;
 
 export interface Json {
   readonly kind: 'json';
@@ -29,12 +29,12 @@ export function typeOf({ text }: Json): JsonType {
 }
 
 /** Yields the members of an object or the elements of a list. It reads only as far as it is asked to. */
-export function* childrenOf(parent: Json): Generator<readonly [Step, Json]> {
+export function* childrenOf(parent: Json): Generator<readonly [JsonStep, Json]> {
   const { text } = parent;
   const type = typeOf(parent);
   if (type !== 'object' && type !== 'list') return;
   for (let at = 1, index = 0; at < text.length; index += 1) {
-    let step: Step = index;
+    let step: JsonStep = index;
     if (type === 'object') {
       const colon = endOf(text, at);
       if (text[colon] !== ':') return;
@@ -49,7 +49,7 @@ export function* childrenOf(parent: Json): Generator<readonly [Step, Json]> {
 }
 
 /** Of the members with one name, the last counts, as it does in a filter. */
-export function childOf(parent: Json, step: Step): Json | undefined {
+export function childOf(parent: Json, step: JsonStep): Json | undefined {
   let found: Json | undefined;
   for (const [name, child] of childrenOf(parent)) {
     if (name === step) found = child;

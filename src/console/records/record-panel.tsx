@@ -8,7 +8,7 @@ import { currentAddress } from '../parts/address.js';
 import { SignButton, Tabs } from '../parts/controls.js';
 import { CopyButton } from '../parts/copy.js';
 import { bytesText, timeText } from '../parts/format.js';
-import { membersOf, type Place, recordText, searchHref } from '../parts/place.js';
+import { membersOf, type ShownPlace, recordText, searchHref } from '../parts/place.js';
 import { saveFile } from '../parts/save-file.js';
 import { useSession } from '../parts/session.js';
 import { Empty, Loaded, Problem } from '../parts/states.js';
@@ -21,7 +21,7 @@ import { Visible } from './value-text.js';
 import { storedBytes } from './values.js';
 
 interface RecordPanelProps extends Position {
-  readonly place: Place;
+  readonly place: ShownPlace;
   /** Its verdict on the record is explained. */
   readonly filter: FilterDefinition | undefined;
   /** Asks to show a neighbour. */
@@ -116,7 +116,7 @@ export function RecordPanel(props: RecordPanelProps): VNode {
   );
 }
 
-function Facts({ record, place }: { record: SearchRecord; place: Place }): VNode {
+function Facts({ record, place }: { record: SearchRecord; place: ShownPlace }): VNode {
   const { partition, offset, payload_bytes: size, payload_json: json, payload_base64: stored, cut } = record;
   const mayExport = useSession().me.info.may_export;
   const id = record.schema_id ?? record.schema_guid;
@@ -153,7 +153,7 @@ function Facts({ record, place }: { record: SearchRecord; place: Place }): VNode
   );
 }
 
-function Why({ place, partition, offset, filter }: Position & { place: Place; filter: FilterDefinition }): VNode {
+function Why({ place, partition, offset, filter }: Position & { place: ShownPlace; filter: FilterDefinition }): VNode {
   const { winnow } = useSession();
   const range = { ...membersOf(place), partition_id: partition, from_offset: offset, max_examined: 1, explain: true };
   const load = useLoad(() => winnow.filters.preview(filter, range), [JSON.stringify([filter, range])]);

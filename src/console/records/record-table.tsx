@@ -6,15 +6,15 @@ import { useEffect, useId, useLayoutEffect, useMemo, useRef, useState } from 'pr
 import type { FilterDefinition, SearchRecord } from '../../client/client.js';
 import { SignButton } from '../parts/controls.js';
 import { timeText } from '../parts/format.js';
-import { type Place, recordText } from '../parts/place.js';
+import { type ShownPlace, recordText } from '../parts/place.js';
 import { useSession } from '../parts/session.js';
 import { type Position, TopicReader } from './topic-reader.js';
 import { type Picked, ValueMenu } from './value-menu.js';
 import { ValueText, Visible } from './value-text.js';
-import { keyPath, type Path, pathOf, valueAt } from './values.js';
+import { keyPath, type ValuePath, pathOf, valueAt } from './values.js';
 
 export interface RecordTableProps {
-  readonly place: Place;
+  readonly place: ShownPlace;
   /** The filter that found the records. Conditions are tried with its codec and schemas. */
   readonly filter: FilterDefinition | undefined;
   /** Another array for each change. A record stays the same object, so what is derived from it can be kept. */
@@ -168,7 +168,7 @@ export function RecordTable(props: RecordTableProps): VNode {
 }
 
 /** The key's path depends on the record. */
-type ColumnPath = (record: SearchRecord) => Path | undefined;
+type ColumnPath = (record: SearchRecord) => ValuePath | undefined;
 
 function fixedPath(text: string): ColumnPath {
   const path = pathOf(text);

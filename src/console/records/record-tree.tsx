@@ -3,10 +3,10 @@ import type { VNode } from 'preact';
 import { useMemo, useState } from 'preact/hooks';
 import type { SearchRecord } from '../../client/client.js';
 import { moveFocus } from '../parts/controls.js';
-import { childrenOf, type Step, typeOf } from './json.js';
+import { childrenOf, type JsonStep, typeOf } from './json.js';
 import type { Picked } from './value-menu.js';
 import { ValueText, Visible } from './value-text.js';
-import { headerValue, keyPath, type Path, type Value, valueAt } from './values.js';
+import { headerValue, keyPath, type ValuePath, type ShownValue, valueAt } from './values.js';
 
 const CHILDREN_PER_PART = 100;
 /** A value of this length has a few thousand nodes at most, so it can start with its first levels open. */
@@ -25,7 +25,7 @@ interface Shared {
 
 export function RecordTree({ record, onPick }: Omit<Shared, 'openLevels'>): VNode {
   const roots = useMemo(() => {
-    const root = (name: string, path: Path): VNode => {
+    const root = (name: string, path: ValuePath): VNode => {
       const value = valueAt(record, path);
       const openLevels = value.kind === 'json' && value.text.length <= SMALL_LENGTH ? OPEN_LEVELS : 1;
       return <Node name={name} path={path} value={value} shared={{ record, onPick, openLevels }} />;
@@ -40,7 +40,17 @@ export function RecordTree({ record, onPick }: Omit<Shared, 'openLevels'>): VNod
   );
 }
 
-function Node({ name, path, value, shared }: { name: Step; path: Path; value: Value; shared: Shared }): VNode {
+function Node({
+  name,
+  path,
+  value,
+  shared,
+}: {
+  name: JsonStep;
+  path: ValuePath;
+  value: ShownValue;
+  shared: Shared;
+}): VNode {
   const { record, onPick, openLevels } = shared;
   const depth = path.steps.length;
   const type = value.kind === 'json' && value.text.length > 2 ? typeOf(value) : undefined;
@@ -50,7 +60,7 @@ function Node({ name, path, value, shared }: { name: Step; path: Path; value: Va
   const children = useMemo(() => {
     if (count === 0 || value.kind !== 'json') return [];
     const headers = isHeaders ? record.headers?.slice(0, count + 1) : undefined;
-    const found: (readonly [Step, Value])[] = [];
+    const found: (readonly [JsonStep, ShownValue])[] = [];
     for (const child of headers?.map((one) => [one.key, headerValue(one)] as const) ?? childrenOf(value))
       if (found.push(child) > count) break;
     return found.map(([step, child]) => (

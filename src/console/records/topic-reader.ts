@@ -1,6 +1,6 @@
 /** Asks the service about single records of a topic. */
 import type { FilterDefinition, SearchOptions, SearchProblem, SearchRecord, Winnow } from '../../client/client.js';
-import { membersOf, type Place } from '../parts/place.js';
+import { membersOf, type ShownPlace } from '../parts/place.js';
 import { listOf } from '../parts/use-load.js';
 
 export interface Position {
@@ -19,11 +19,11 @@ interface Lookup {
 
 export class TopicReader {
   private readonly winnow: Winnow;
-  private readonly place: Place;
+  private readonly place: ShownPlace;
   private readonly decoding: Omit<FilterDefinition, 'filter'>;
 
   /** Records are decoded as `filter` decodes them. */
-  constructor(winnow: Winnow, place: Place, filter: FilterDefinition | undefined) {
+  constructor(winnow: Winnow, place: ShownPlace, filter: FilterDefinition | undefined) {
     const { codec, schema_refs, reader_schema, schemas } = filter ?? {};
     this.winnow = winnow;
     this.place = place;

@@ -10,13 +10,13 @@ import { conditionsFor } from './conditions.js';
 import { escaped } from './hidden.js';
 import type { Json } from './json.js';
 import type { TopicReader } from './topic-reader.js';
-import { type Bytes, type Path, plainText } from './values.js';
+import { type BytesValue, type ValuePath, plainText } from './values.js';
 
 /** A value that was clicked, and where it is on the screen. */
 export interface Picked {
   readonly record: SearchRecord;
-  readonly path: Path;
-  readonly value: Json | Bytes;
+  readonly path: ValuePath;
+  readonly value: Json | BytesValue;
   readonly box: DOMRect;
 }
 

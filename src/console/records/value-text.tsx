@@ -2,7 +2,7 @@
 import type { ComponentChildren, VNode } from 'preact';
 import { escaped, HIDDEN } from './hidden.js';
 import { jsonOf, jsonTokensOf, typeOf } from './json.js';
-import { hexOf, type Value } from './values.js';
+import { hexOf, type ShownValue } from './values.js';
 
 /** Shows a stranger's text, with its hidden characters as escapes. */
 export function Visible({ text }: { text: string }): VNode {
@@ -24,10 +24,10 @@ export function Coloured({ text }: { text: string }): VNode {
 }
 
 /** Shows at most `length` characters of a value. */
-export function ValueText({ value, length }: { value: Value; length: number }): VNode {
+export function ValueText({ value, length }: { value: ShownValue; length: number }): VNode {
   if (value.kind !== 'json' && value.kind !== 'bytes')
     return <i class={value.kind === 'tombstone' ? 'no-value tag' : 'no-value'}>{value.kind}</i>;
-  const whole = value.text ?? hexOf((value as Extract<Value, { kind: 'bytes' }>).bytes.subarray(0, length));
+  const whole = value.text ?? hexOf((value as Extract<ShownValue, { kind: 'bytes' }>).bytes.subarray(0, length));
   const text = whole.length > length ? whole.slice(0, length).replace(/\p{Cs}$/u, '') : whole;
   return (
     <>

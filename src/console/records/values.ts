@@ -1,9 +1,9 @@
 /** Finds the value that a record has at a path. Paths are CEL, as `POST /v1/fields` writes them. */
 import type { SearchRecord } from '../../client/client.js';
-import { childOf, type Json, jsonOf, type Step, typeOf } from './json.js';
+import { childOf, type Json, jsonOf, type JsonStep, typeOf } from './json.js';
 
 /** Stored bytes that have no other reading. `text` is there if they are UTF-8 without a zero byte. */
-export interface Bytes {
+export interface BytesValue {
   readonly kind: 'bytes';
   readonly bytes: Uint8Array<ArrayBuffer>;
   readonly text: string | undefined;
@@ -15,26 +15,26 @@ interface NoValue {
   readonly kind: 'absent' | 'tombstone' | 'cut off' | 'not decoded' | 'not a path';
 }
 
-export type Value = Json | Bytes | NoValue;
+export type ShownValue = Json | BytesValue | NoValue;
 
 /** `owner` is what the steps start at, such as `payload`, `headers` or `record.key`. */
-export interface Path {
+export interface ValuePath {
   readonly owner: string;
-  readonly steps: readonly Step[];
+  readonly steps: readonly JsonStep[];
 }
 
 const OWNER = /^(?:(?:decoded|bigEndian)\(record\.key\)|(?:record\.\w+|headers|payload)\b)/;
 const STEP = /(?:^|\.)([A-Za-z_]\w*)|\[(0|[1-9]\d*|"(?:\\["\\bfnrt]|\\u[\da-f]{4}|(?!["\\])[ -\uffff])*")\]/gy;
 
-export function pathOf(text: string): Path | undefined {
+export function pathOf(text: string): ValuePath | undefined {
   const owner = OWNER.exec(text)?.[0];
   const rest = text.slice(owner?.length);
   const found = [...rest.matchAll(STEP)];
   if (found.map(([whole]) => whole).join('') !== rest) return undefined;
-  return { owner: owner ?? 'payload', steps: found.map(([, name, index]) => name ?? (JSON.parse(index!) as Step)) };
+  return { owner: owner ?? 'payload', steps: found.map(([, name, index]) => name ?? (JSON.parse(index!) as JsonStep)) };
 }
 
-export function valueAt(record: SearchRecord, path: Path | undefined): Value {
+export function valueAt(record: SearchRecord, path: ValuePath | undefined): ShownValue {
   if (path === undefined) return { kind: 'not a path' };
   const [name, ...inside] = path.steps;
   if (path.owner === 'headers' && name !== undefined && record.cut?.['headers'] === undefined) {
@@ -50,12 +50,13 @@ export function valueAt(record: SearchRecord, path: Path | undefined): Value {
   return value;
 }
 
-function rootOf(record: SearchRecord, { owner, steps }: Path): Value {
+function rootOf(record: SearchRecord, { owner, steps }: ValuePath): ShownValue {
   const json = (text: string | undefined, member: string): Json | undefined => {
     const start = text ?? record.cut?.[member];
     return start === undefined ? undefined : jsonOf(start, text === undefined);
   };
-  const plain = (value: unknown): Value => (value === undefined ? { kind: 'absent' } : jsonOf(JSON.stringify(value)));
+  const plain = (value: unknown): ShownValue =>
+    value === undefined ? { kind: 'absent' } : jsonOf(JSON.stringify(value));
   switch (owner) {
     case 'payload':
       if (record.payload_bytes === undefined) return { kind: 'tombstone' };
@@ -82,7 +83,7 @@ function rootOf(record: SearchRecord, { owner, steps }: Path): Value {
   }
 }
 
-export function headerValue({ value }: NonNullable<SearchRecord['headers']>[number]): Json | Bytes {
+export function headerValue({ value }: NonNullable<SearchRecord['headers']>[number]): Json | BytesValue {
   if (value === null) return jsonOf('null');
   if (value.kind !== 'raw')
     return jsonOf(value.kind.endsWith('int') ? String(value.value) : JSON.stringify(value.value));
@@ -91,13 +92,13 @@ export function headerValue({ value }: NonNullable<SearchRecord['headers']>[numb
 }
 
 /** Returns the stored payload or key, or its start, if the record came with it. */
-export function storedBytes(record: SearchRecord, member: 'payload_base64' | 'key'): Bytes | undefined {
+export function storedBytes(record: SearchRecord, member: 'payload_base64' | 'key'): BytesValue | undefined {
   const [whole, start] = [record[member], record.cut?.[member]?.slice(1)];
   if (typeof whole === 'string') return bytesOf(whole, false);
   return start === undefined ? undefined : bytesOf(start.slice(0, start.length - (start.length % 4)), true);
 }
 
-function bytesOf(base64: string, isCut: boolean): Bytes {
+function bytesOf(base64: string, isCut: boolean): BytesValue {
   const chars = atob(base64);
   const bytes = new Uint8Array(chars.length);
   for (let at = 0; at < chars.length; at += 1) bytes[at] = chars.charCodeAt(at);
@@ -114,14 +115,14 @@ export function hexOf(bytes: Uint8Array, gap: string = ' '): string {
 }
 
 /** A value for a spreadsheet: a string without its quotes, other JSON as it is, and bytes as text or else as `0x…`. */
-export function plainText(value: Value): string | undefined {
+export function plainText(value: ShownValue): string | undefined {
   if (value.kind === 'bytes') return value.text ?? `0x${hexOf(value.bytes, '')}`;
   if (value.kind !== 'json') return undefined;
   return typeOf(value) === 'string' && !value.isCut ? (JSON.parse(value.text) as string) : value.text;
 }
 
 /** Returns the most readable way to test a record's key, as `POST /v1/fields` chooses it. */
-export function keyPath(record: SearchRecord): Path {
+export function keyPath(record: SearchRecord): ValuePath {
   const { key_json: json } = record;
   if (json !== undefined) return { owner: /^ *\{/.test(json) ? 'record.key' : 'decoded(record.key)', steps: [] };
   const bytes = keyBytes(record);

@@ -5,12 +5,12 @@ import type { FilterObject, Revision } from '../../client/client.js';
 import { ChangeFilterDialog } from '../deliver/change-filter.js';
 import { definitionOf, searchParamsOf } from '../deliver/definition.js';
 import { Revisions } from '../deliver/revisions.js';
-import { findPlace, readPresent, type Target, targetHref, targetText } from '../deliver/target.js';
+import { findPlace, readPresent, type DeliveryTarget, targetHref, targetText } from '../deliver/target.js';
 import { FilterReport } from '../explain/filter-report.js';
 import { go, type Params } from '../parts/address.js';
 import { Dialog } from '../parts/dialog.js';
 import { counted, UNAVAILABLE } from '../parts/format.js';
-import { membersOf, paramsOf, type Place, placeOf, searchHref } from '../parts/place.js';
+import { membersOf, paramsOf, type ShownPlace, placeOf, searchHref } from '../parts/place.js';
 import { type Session, useSession } from '../parts/session.js';
 import { Empty, Loaded, Problem } from '../parts/states.js';
 import { useLoad } from '../parts/use-load.js';
@@ -43,21 +43,21 @@ export function FilterScreen({ params }: { params: Params }): VNode {
   );
 }
 
-function usersOf({ views = [], groups = [] }: FilterObject): Target[] {
+function usersOf({ views = [], groups = [] }: FilterObject): DeliveryTarget[] {
   return [
-    ...views.map(({ name }): Target => ({ kind: 'view', name })),
-    ...groups.map((names): Target => ({ kind: 'group', ...names })),
+    ...views.map(({ name }): DeliveryTarget => ({ kind: 'view', name })),
+    ...groups.map((names): DeliveryTarget => ({ kind: 'group', ...names })),
   ];
 }
 
 /** A saved filter has no topic, so that of its first view or group stands in. */
-async function usualPlace(session: Session, filter: FilterObject): Promise<Place | undefined> {
+async function usualPlace(session: Session, filter: FilterObject): Promise<ShownPlace | undefined> {
   const [first] = usersOf(filter);
   const present = first && (await readPresent(session.winnow, first).catch(() => undefined));
   return present && findPlace(session, first, present);
 }
 
-type SavedFilterProps = Saved & { place: Place | undefined; reload: () => void };
+type SavedFilterProps = Saved & { place: ShownPlace | undefined; reload: () => void };
 
 function SavedFilter({ filter, latest, place, reload }: SavedFilterProps): VNode {
   const { winnow, me } = useSession();
@@ -106,7 +106,7 @@ function SavedFilter({ filter, latest, place, reload }: SavedFilterProps): VNode
   };
   const revise = (): void => setDialog(<ReviseDialog {...{ filter, latest, place, onClose }} onDone={reload} />);
   const proposed = { filter_id: id, revision: latest.revision };
-  const move = (target: Target): void =>
+  const move = (target: DeliveryTarget): void =>
     setDialog(<ChangeFilterDialog {...{ target, proposed, onClose }} onChanged={reload} />);
   const users = usersOf(filter);
   const unlisted = groupCount + viewCount - users.length;
@@ -150,7 +150,7 @@ function SavedFilter({ filter, latest, place, reload }: SavedFilterProps): VNode
   );
 }
 
-type UserProps = { target: Target; latest: Revision; onMove: ((target: Target) => void) | undefined };
+type UserProps = { target: DeliveryTarget; latest: Revision; onMove: ((target: DeliveryTarget) => void) | undefined };
 
 function User({ target, latest, onMove }: UserProps): VNode {
   const { winnow, me } = useSession();
@@ -173,15 +173,21 @@ function User({ target, latest, onMove }: UserProps): VNode {
   );
 }
 
-async function allTopics({ winnow, me }: Session): Promise<Place[]> {
-  const places: Place[] = [];
+async function allTopics({ winnow, me }: Session): Promise<ShownPlace[]> {
+  const places: ShownPlace[] = [];
   for (const source of me.mayBrowse() ? await winnow.sources() : [])
     for await (const { stream, topic } of winnow.topics(source, { offsets: false }))
       places.push({ ...source, stream, topic });
   return places;
 }
 
-function TopicChoice({ place, onPlace }: { place: Place | undefined; onPlace: (place: Place) => void }): VNode {
+function TopicChoice({
+  place,
+  onPlace,
+}: {
+  place: ShownPlace | undefined;
+  onPlace: (place: ShownPlace) => void;
+}): VNode {
   const session = useSession();
   const { value: places = [], error, reload } = useLoad(() => allTopics(session), []);
   if (error) return <Problem error={error} retry={reload} />;

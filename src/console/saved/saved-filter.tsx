@@ -3,7 +3,7 @@ import type { VNode } from 'preact';
 import type { FilterDefinition, FilterObject, Revision, Winnow } from '../../client/client.js';
 import { ReviewDialog } from '../deliver/change-filter.js';
 import { definitionOf, readRevision, withOptionsOf } from '../deliver/definition.js';
-import type { Place } from '../parts/place.js';
+import type { ShownPlace } from '../parts/place.js';
 import { useSession } from '../parts/session.js';
 
 /** The most that the service sends in one page. */
@@ -35,7 +35,7 @@ export async function findSaved(winnow: Winnow, name: string): Promise<Saved | u
 }
 
 interface ReviseProps extends Saved {
-  readonly place: Place | undefined;
+  readonly place: ShownPlace | undefined;
   readonly proposed?: FilterDefinition;
   readonly onDone: () => void;
   readonly onClose: () => void;

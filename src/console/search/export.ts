@@ -7,9 +7,9 @@ import type { SearchRecord, Winnow } from '../../client/client.js';
 import { csvCell } from '../../core/safe-text.js';
 import { sumOf } from '../parts/format.js';
 import { typeOf } from '../records/json.js';
-import { pathOf, plainText, type Value, valueAt } from '../records/values.js';
-import type { Question } from './question.js';
-import { Reading } from './reading.js';
+import { pathOf, plainText, type ShownValue, valueAt } from '../records/values.js';
+import type { SearchQuestion } from './question.js';
+import { SearchReader } from './reading.js';
 import { statusOfReading } from './status.js';
 
 export type Format = 'jsonl' | 'csv';
@@ -23,7 +23,7 @@ const PART_LENGTH = 1_000_000;
 const FIRST_COLUMNS = ['record.time', 'record.partition', 'record.offset'];
 
 export class Export {
-  readonly reading: Reading;
+  readonly reading: SearchReader;
   /** The matches that have an empty cell in CSV because a value couldn't be read. */
   unreadable = 0;
   readonly #format: Format;
@@ -34,7 +34,7 @@ export class Export {
 
   constructor(
     winnow: Pick<Winnow, 'search'>,
-    question: Question,
+    question: SearchQuestion,
     format: Format,
     columns: readonly string[],
     onChange: () => void,
@@ -50,7 +50,7 @@ export class Export {
     const onRecord = (record: SearchRecord): void => this.#write(format === 'csv' ? csvLine(record) : jsonLine(record));
     this.#format = format;
     this.#bytesMax = bytesMax;
-    this.reading = new Reading(winnow, question, { onChange, onRecord });
+    this.reading = new SearchReader(winnow, question, { onChange, onRecord });
     if (format === 'csv') this.#write(`${names.map((name) => csvCell(name)).join(',')}\r\n`);
   }
 
@@ -100,7 +100,7 @@ function jsonLine(record: SearchRecord): string {
 }
 
 /** Null and missing values are empty, as in `winnow grep --csv`. */
-function cellOf(value: Value): string {
+function cellOf(value: ShownValue): string {
   if (value.kind === 'json' && value.text === 'null') return '';
   return csvCell(plainText(value) ?? '', value.kind === 'json' && typeOf(value) === 'number');
 }

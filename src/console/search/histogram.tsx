@@ -1,9 +1,11 @@
-/** The matches by time. Time that wasn't read is hatched, so that it never looks like zero. Dragging chooses a range. */
+/**
+ * The matches by time. Time that wasn't read is hatched, so that it never looks like zero. Dragging chooses a range.
+ */
 import type { VNode } from 'preact';
 import { useState } from 'preact/hooks';
 import type { Params } from '../parts/address.js';
 import { counted, countText, sumOf, timeText } from '../parts/format.js';
-import type { Run } from './run.js';
+import type { SearchRun } from './run.js';
 import { type Chart, chartOf, sumOfTimes } from './times.js';
 
 /** A shorter drag, as a share of the chart's width, is a click that slipped. */
@@ -12,7 +14,7 @@ const DRAG_MIN = 0.005;
 /** A record can claim any time, but a request has none beyond the exact integers, which end in the year 2255. */
 const TIME_US_MAX = Number.MAX_SAFE_INTEGER - 1000;
 
-export function Histogram({ run, onRange }: { run: Run; onRange: (range: Params) => void }): VNode | null {
+export function Histogram({ run, onRange }: { run: SearchRun; onRange: (range: Params) => void }): VNode | null {
   // The chart holds still during a drag, or a live search would move it away under the pointer.
   const [drag, setDrag] = useState<{ readonly chart: Chart; readonly start: number; readonly end: number }>();
   const chart = drag?.chart ?? chartOfRun(run);
@@ -83,7 +85,7 @@ export function Histogram({ run, onRange }: { run: Run; onRange: (range: Params)
   );
 }
 
-function chartOfRun({ past, live, question: { since, until, order } }: Run): Chart | undefined {
+function chartOfRun({ past, live, question: { since, until, order } }: SearchRun): Chart | undefined {
   const hasUnreadable = [...past.troubles.keys()].some((partition) => partition !== undefined);
   const reached = hasUnreadable ? undefined : past.progress?.reached_timestamp;
   return chartOf(sumOfTimes([past.times, live?.times]), {

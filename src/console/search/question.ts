@@ -1,18 +1,18 @@
 /** Turns what the user typed, and the rest of the URL, into what the service is asked. */
 import type { FilterDefinition, PayloadCodec, SearchOptions } from '../../client/client.js';
-import { CEL_MARK } from '../../core/search/filter-mark.js';
+import { CEL_MARK } from '../../core/filter-mark.js';
 import { shellWord } from '../../core/shell-word.js';
 import { textSearch } from '../cel/literals.js';
 import { operandOf } from '../cel/parts.js';
 import type { Params } from '../parts/address.js';
 import { sumOf } from '../parts/format.js';
-import { membersOf, type Place } from '../parts/place.js';
+import { membersOf, type ShownPlace } from '../parts/place.js';
 import { escapeOf } from '../records/hidden.js';
 
 /** The text of the filter box. `as` is `text` or `filter` if it overrides the guess. */
-export type Typed = { readonly q: string; readonly as: string | undefined };
+export type FilterBoxText = { readonly q: string; readonly as: string | undefined };
 
-export type Question = Pick<
+export type SearchQuestion = Pick<
   SearchOptions,
   'source' | 'store' | 'broker' | 'partitions' | 'order' | 'since' | 'until'
 > & {
@@ -21,29 +21,29 @@ export type Question = Pick<
 
 const UNIT_MS: Readonly<Record<string, number>> = { s: 1000, m: 60_000, h: 3_600_000, d: 86_400_000, w: 604_800_000 };
 
-export function isPlainText({ q, as }: Typed): boolean {
+export function isPlainText({ q, as }: FilterBoxText): boolean {
   const looksLikeFilter = CEL_MARK.test(q) || /^\s*(?:true|false)\s*$/.test(q);
   return q.trim() !== '' && (as === 'text' || (as !== 'filter' && !looksLikeFilter));
 }
 
 /** Sets `as` only if the guess would be wrong. */
-export function typedAs(as: 'text' | 'filter', q: string): Typed {
+export function typedAs(as: 'text' | 'filter', q: string): FilterBoxText {
   return { q, as: isPlainText({ q, as }) === isPlainText({ q, as: undefined }) ? undefined : as };
 }
 
 /** Returns CEL, or nothing for an empty box. */
-export function expressionOf(typed: Typed): string {
+export function expressionOf(typed: FilterBoxText): string {
   if (isPlainText(typed)) return textSearch(typed.q);
   return typed.q.trim() === '' ? '' : typed.q;
 }
 
-export function filterOf(typed: Typed, codec: string | undefined): FilterDefinition {
+export function filterOf(typed: FilterBoxText, codec: string | undefined): FilterDefinition {
   // The service refuses a codec that it doesn't know.
   return { dialect: 'cel', filter: expressionOf(typed) || 'true', ...(codec && { codec: codec as PayloadCodec }) };
 }
 
 /** Returns a filter that selects only what both select. */
-export function narrowed(typed: Typed, condition: string): Typed {
+export function narrowed(typed: FilterBoxText, condition: string): FilterBoxText {
   const [before, added] = [operandOf(expressionOf(typed)), operandOf(condition)];
   if (before === '') return typedAs('filter', condition);
   const isThere = before === added || before.endsWith(` && ${added}`);
@@ -51,7 +51,7 @@ export function narrowed(typed: Typed, condition: string): Typed {
 }
 
 /** Throws if a time or a partition can't be read, because a search without it would be wider than asked. */
-export function questionOf(place: Place, params: Params, nowMs: number): Question {
+export function questionOf(place: ShownPlace, params: Params, nowMs: number): SearchQuestion {
   const typed = { q: params['q'] ?? '', as: params['as'] };
   const [since, until] = [timeOf(params['since'], nowMs), timeOf(params['until'], nowMs)];
   if (since !== undefined && until !== undefined && since >= until)
@@ -89,7 +89,11 @@ function timeOf(text: string | undefined, nowMs: number): Date | undefined {
 }
 
 /** Writes the request for a shell. The page knows only the service's address, not that of a broker or a store. */
-export function curlOf({ filter, since, until, ...rest }: Question, address: string, needsToken: boolean): string {
+export function curlOf(
+  { filter, since, until, ...rest }: SearchQuestion,
+  address: string,
+  needsToken: boolean,
+): string {
   const { filter: filter_text, ...options } = filter;
   const micros = (time: Date | undefined): object | undefined => time && { timestamp: time.getTime() * 1000 };
   const body = JSON.stringify({ ...rest, ...options, filter_text, since: micros(since), until: micros(until) });

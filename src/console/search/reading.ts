@@ -23,7 +23,7 @@ import { sumOfTimes, type Times } from './times.js';
 /** `paused` has as many matches as were asked for. `spent` has used up its time, or a budget of the service. */
 export type Phase = 'new' | 'reading' | 'ended' | 'paused' | 'spent' | 'stopped' | 'cut off' | 'failed';
 
-export interface Listener {
+export interface SearchObserver {
   onRecord(record: SearchRecord): void;
   onChange(): void;
   onProgress?(progress: SearchProgress): void;
@@ -49,7 +49,7 @@ const PHASES: Readonly<Record<SearchSummary['stop'], Phase>> = {
   error: 'failed',
 };
 
-export class Reading {
+export class SearchReader {
   phase: Phase = 'new';
   /** Why it was cut off or has failed. */
   error: Error | undefined;
@@ -79,10 +79,10 @@ export class Reading {
   lastOfOthers: number | undefined;
   readonly options: SearchOptions;
   readonly #winnow: Pick<Winnow, 'search'>;
-  readonly #listener: Listener;
+  readonly #listener: SearchObserver;
   #running: AbortController | undefined;
 
-  constructor(winnow: Pick<Winnow, 'search'>, options: SearchOptions, listener: Listener) {
+  constructor(winnow: Pick<Winnow, 'search'>, options: SearchOptions, listener: SearchObserver) {
     this.#winnow = winnow;
     this.options = options;
     this.#listener = listener;

@@ -4,10 +4,10 @@ import { useEffect, useMemo, useState } from 'preact/hooks';
 import type { SearchRecord } from '../../client/client.js';
 import { counted } from '../parts/format.js';
 import { RecordTable, type RecordTableProps } from '../records/record-table.js';
-import type { Run } from './run.js';
+import type { SearchRun } from './run.js';
 
 interface ResultsProps extends Omit<RecordTableProps, 'records' | 'onSelect'> {
-  readonly run: Run;
+  readonly run: SearchRun;
   readonly onSelect: (record: SearchRecord | undefined) => void;
 }
 

@@ -2,12 +2,12 @@
  * The rows of the search that the screen shows: it loads them page by page, follows new records, and bounds both. It
  * needs no DOM.
  *
- * Invariant: the rows have no gap and no repeat. A live search starts at the partitions' ends, and the search of the past
- * gives only what lies before those. Once live rows are dropped, the past goes too.
+ * Invariant: the rows have no gap and no repeat. A live search starts at the partitions' ends, and the search of the
+ * past gives only what lies before those. Once live rows are dropped, the past goes too.
  */
 import type { SearchProgress, SearchRecord, Winnow } from '../../client/client.js';
-import type { Question } from './question.js';
-import { Reading } from './reading.js';
+import type { SearchQuestion } from './question.js';
+import { SearchReader } from './reading.js';
 
 export const LIMITS = {
   /** The first page. Later ones double what is there, up to ten times this. */
@@ -35,16 +35,16 @@ const BEHIND_MS = 3000;
 /** A store has no share while its end is looked up. Fewer records than this since the last report are no backlog. */
 const BACKLOG_RECORDS = 1000;
 
-export class Run {
+export class SearchRun {
   /** Another array after each change. */
   rows: readonly SearchRecord[] = [];
   /** The live matches that wait while the rows are held still. */
   waiting = 0;
   /** The matches that were older than the last row, and made room for new ones. */
   dropped = 0;
-  readonly past: Reading;
-  readonly live: Reading | undefined;
-  readonly question: Question;
+  readonly past: SearchReader;
+  readonly live: SearchReader | undefined;
+  readonly question: SearchQuestion;
   /** A live search goes on only once this resolves, and then catches up. */
   whenSeen: (() => Promise<unknown>) | undefined;
   readonly #onRedraw: () => void;
@@ -63,7 +63,7 @@ export class Run {
 
   constructor(
     winnow: Pick<Winnow, 'search'>,
-    question: Question,
+    question: SearchQuestion,
     isLive: boolean,
     onRedraw: () => void,
     limits = LIMITS,
@@ -73,10 +73,10 @@ export class Run {
     this.question = question;
     this.#onRedraw = onRedraw;
     this.#limits = limits;
-    this.past = new Reading(winnow, options, { onChange, onRecord: (record) => this.#addPast(record) });
+    this.past = new SearchReader(winnow, options, { onChange, onRecord: (record) => this.#addPast(record) });
     if (!isLive) return;
     const { since: _since, ...always } = options;
-    this.live = new Reading(
+    this.live = new SearchReader(
       winnow,
       { ...always, order: 'oldest', follow: true, offsets: FROM_END },
       {

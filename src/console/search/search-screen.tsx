@@ -1,8 +1,8 @@
 /**
  * The search screen. The URL holds its whole state, and only what is typed but not yet searched for is kept here.
  *
- * Parameters: those of the place, `partitions`, `q`, `as`, `codec`, `since`, `until`, `order`, `live`, `columns` (one path
- * on each line), `record` (`PARTITION:OFFSET`), and the panes `fields`, `conditions` and `explain`.
+ * Parameters: those of the place, `partitions`, `q`, `as`, `codec`, `since`, `until`, `order`, `live`, `columns` (one
+ * path on each line), `record` (`PARTITION:OFFSET`), and the panes `fields`, `conditions` and `explain`.
  */
 import './search.css';
 import type { VNode } from 'preact';
@@ -16,16 +16,25 @@ import { rememberFilter } from '../editor/recent-filters.js';
 import { FilterReport } from '../explain/filter-report.js';
 import { currentAddress, go, hrefOf, type Params } from '../parts/address.js';
 import { Select } from '../parts/controls.js';
-import { membersOf, type Place, placeOf, recordText } from '../parts/place.js';
+import { membersOf, type ShownPlace, placeOf, recordText } from '../parts/place.js';
 import { useSession } from '../parts/session.js';
 import { Empty, Problem } from '../parts/states.js';
 import { errorOf, useLoad } from '../parts/use-load.js';
 import { RecordPanel } from '../records/record-panel.js';
 import { SavedPicker } from '../saved/saved-list.js';
 import { Histogram } from './histogram.js';
-import { expressionOf, filterOf, isLive, isPlainText, narrowed, questionOf, type Typed, typedAs } from './question.js';
+import {
+  expressionOf,
+  filterOf,
+  isLive,
+  isPlainText,
+  narrowed,
+  questionOf,
+  type FilterBoxText,
+  typedAs,
+} from './question.js';
 import { Results } from './results.js';
-import { Run } from './run.js';
+import { SearchRun } from './run.js';
 import { StatusLine } from './status-line.js';
 import { isMistake, statusOf } from './status.js';
 import { TakeAway } from './take-away.js';
@@ -66,10 +75,10 @@ function change(changes: Params): void {
   go('search', { ...currentAddress().params, ...changes });
 }
 
-function TopicSearch({ place, params }: { place: Place; params: Params }): VNode {
+function TopicSearch({ place, params }: { place: ShownPlace; params: Params }): VNode {
   const { winnow, capabilities } = useSession();
   const { q = '', as, codec, partitions } = params;
-  const [draft, setDraft] = useState<Typed>({ q, as });
+  const [draft, setDraft] = useState<FilterBoxText>({ q, as });
   const { run, error, submit } = useRun(place, params);
   useLayoutEffect(() => setDraft({ q, as }), [run, error]);
   useEffect(() => rememberFilter(place, q), [q]);
@@ -265,19 +274,22 @@ function TopicSearch({ place, params }: { place: Place; params: Params }): VNode
 }
 
 interface Running {
-  readonly run?: Run;
+  readonly run?: SearchRun;
   /** Why the URL is no search. */
   readonly error?: Error;
 }
 
 /** Runs the search that the URL names. `submit` changes the URL, and searches again even if that is the same. */
-function useRun(place: Place, params: Params): Running & { submit: (typed: Typed, changes?: Params) => void } {
+function useRun(
+  place: ShownPlace,
+  params: Params,
+): Running & { submit: (typed: FilterBoxText, changes?: Params) => void } {
   const { winnow } = useSession();
   const [round, again] = useReducer<number, void>((count) => count + 1, 0);
   const [, redraw] = useReducer<number, void>((count) => count + 1, 0);
   const running = useMemo((): Running => {
     try {
-      const run = new Run(winnow, questionOf(place, params, Date.now()), isLive(params), redraw);
+      const run = new SearchRun(winnow, questionOf(place, params, Date.now()), isLive(params), redraw);
       // A hidden tab gets no frames, so it holds no connection and no slot of the service.
       run.whenSeen = () => new Promise(requestAnimationFrame);
       return { run };
@@ -289,7 +301,7 @@ function useRun(place: Place, params: Params): Running & { submit: (typed: Typed
     running.run?.resume();
     return () => running.run?.stop();
   }, [running]);
-  const submit = ({ q, as }: Typed, changes?: Params): void => {
+  const submit = ({ q, as }: FilterBoxText, changes?: Params): void => {
     change({ q: q || undefined, as, ...changes });
     again();
   };

@@ -4,11 +4,19 @@ import { currentAddress, hrefOf } from '../parts/address.js';
 import { counted } from '../parts/format.js';
 import { recordText } from '../parts/place.js';
 import { Message } from '../parts/states.js';
-import type { Reading } from './reading.js';
-import type { Run } from './run.js';
-import { gapsOf, isMistake, isPlaceLost, type Status } from './status.js';
+import type { SearchReader } from './reading.js';
+import type { SearchRun } from './run.js';
+import { gapsOf, isMistake, isPlaceLost, type StatusText } from './status.js';
 
-export function StatusLine({ run, status, onAgain }: { run: Run; status: Status; onAgain: () => void }): VNode {
+export function StatusLine({
+  run,
+  status,
+  onAgain,
+}: {
+  run: SearchRun;
+  status: StatusText;
+  onAgain: () => void;
+}): VNode {
   const { past, live } = run;
   const readings = live === undefined ? [past] : [live, past];
   const { phase, error } = live?.phase === 'reading' && past.error !== undefined ? past : (live ?? past);
@@ -37,7 +45,13 @@ export function StatusLine({ run, status, onAgain }: { run: Run; status: Status;
   );
 }
 
-export function Gaps({ readings, isOpen = false }: { readings: readonly Reading[]; isOpen?: boolean }): VNode | null {
+export function Gaps({
+  readings,
+  isOpen = false,
+}: {
+  readings: readonly SearchReader[];
+  isOpen?: boolean;
+}): VNode | null {
   const gaps = gapsOf(readings);
   if (gaps.length === 0) return null;
   const places = readings.flatMap((reading) => reading.places);

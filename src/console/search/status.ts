@@ -5,10 +5,10 @@
  */
 import { ServiceError, WinnowError } from '../../client/client.js';
 import { counted, countText, sumOf, timeText } from '../parts/format.js';
-import type { Phase, Reading } from './reading.js';
-import type { Run } from './run.js';
+import type { Phase, SearchReader } from './reading.js';
+import type { SearchRun } from './run.js';
 
-export interface Status {
+export interface StatusText {
   readonly text: string;
   /** `warn` and `bad` say that the rows aren't all, for another reason than that nobody has scrolled to the rest. */
   readonly tone: 'plain' | 'warn' | 'bad';
@@ -19,7 +19,7 @@ export interface Status {
 /** From this share of broken and left-out records on, the codec or a type is wrong, and "no match" would mislead. */
 const UNJUDGED_SHARE_HIGH = 0.9;
 
-const ENDINGS: Readonly<Record<Phase, readonly [string, Status['tone']]>> = {
+const ENDINGS: Readonly<Record<Phase, readonly [string, StatusText['tone']]>> = {
   new: ['Searching…', 'plain'],
   reading: ['Searching…', 'plain'],
   paused: ['The rest is not read yet. Scroll down for more.', 'plain'],
@@ -30,7 +30,7 @@ const ENDINGS: Readonly<Record<Phase, readonly [string, Status['tone']]>> = {
   failed: ['The search failed.', 'bad'],
 };
 
-export function statusOf(run: Run, nowMs: number): Status {
+export function statusOf(run: SearchRun, nowMs: number): StatusText {
   const { past, live, isFull, dropped } = run;
   if (live === undefined)
     return statusOfReading(past, isFull ? 'No more fit here. Narrow the search, or export it.' : undefined);
@@ -54,7 +54,7 @@ export function statusOf(run: Run, nowMs: number): Status {
 }
 
 /** The offsets that arrived between the starts of the two searches. Only the live one gives their matches. */
-function overlapOf(past: Reading, live: Reading): number {
+function overlapOf(past: SearchReader, live: SearchReader): number {
   const starts = new Map(live.partitions.map(({ partition, range }) => [partition, range?.start]));
   return sumOf(
     past.partitions.map(({ partition, range }) => Math.max(0, (range?.end ?? 0) - (starts.get(partition) ?? Infinity))),
@@ -62,7 +62,7 @@ function overlapOf(past: Reading, live: Reading): number {
 }
 
 /** `whyFull` replaces the usual reason for an early end. `overlap` records don't count as read. */
-export function statusOfReading(reading: Reading, whyFull?: string, overlap: number = 0): Status {
+export function statusOfReading(reading: SearchReader, whyFull?: string, overlap: number = 0): StatusText {
   const { phase, matches, broken, error, progress, options, heldBack } = reading;
   const examined = Math.max(reading.examined - overlap, matches + broken);
   const found = counted(reading.reported, 'match', 'matches');
@@ -102,7 +102,7 @@ export function statusOfReading(reading: Reading, whyFull?: string, overlap: num
   return { text: parts.filter(Boolean).join(' '), tone };
 }
 
-function sinceText({ matches, reported }: Reading): string {
+function sinceText({ matches, reported }: SearchReader): string {
   return matches > reported ? `, and ${countText(matches - reported)} more after those` : '';
 }
 
@@ -130,7 +130,10 @@ function reasonOf(error: Error): string {
 }
 
 /** It goes by offsets if it can, because `examined` also counts what was read ahead of the matches. */
-function readText({ partitions, progress, examined, reported: matches, broken }: Reading, overlap: number): string {
+function readText(
+  { partitions, progress, examined, reported: matches, broken }: SearchReader,
+  overlap: number,
+): string {
   const all = sumOf(partitions.map(({ range }) => (range?.end ?? Number.NaN) - (range?.start ?? 0)));
   const share = progress?.share_read;
   if (Number.isNaN(all) || share === undefined) return counted(Math.max(examined, matches + broken), 'record');
@@ -138,8 +141,8 @@ function readText({ partitions, progress, examined, reported: matches, broken }:
 }
 
 /** Counts all that is missing from the matches although the filter didn't say no. */
-export function gapsOf(readings: readonly Reading[]): string[] {
-  const sum = (count: (reading: Reading) => number): number => sumOf(readings.map(count));
+export function gapsOf(readings: readonly SearchReader[]): string[] {
+  const sum = (count: (reading: SearchReader) => number): number => sumOf(readings.map(count));
   const reasons = new Set(readings.flatMap(({ leftOut }) => Object.keys(leftOut)));
   const troubled = new Set(readings.flatMap(({ troubles }) => [...troubles.keys()]));
   const hasOtherTrouble = troubled.delete(undefined);

@@ -8,12 +8,12 @@ import { saveFile } from '../parts/save-file.js';
 import { useSession } from '../parts/session.js';
 import { Message, Notes } from '../parts/states.js';
 import { Export, EXPORT_BYTES_MAX, type Format } from './export.js';
-import { curlOf, type Question } from './question.js';
+import { curlOf, type SearchQuestion } from './question.js';
 import { Gaps } from './status-line.js';
 import { isPlaceLost, statusOfReading } from './status.js';
 
 interface TakeAwayProps {
-  readonly question: Question;
+  readonly question: SearchQuestion;
   readonly columns: readonly string[];
 }
 

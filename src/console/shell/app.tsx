@@ -1,4 +1,4 @@
-/** The frame of the console: it signs in to the service, and shows the screen that the URL names. */
+/** The shell of the console: it signs in to the service, and shows the screen that the URL names. */
 import './shell.css';
 import type { VNode } from 'preact';
 import { useEffect, useErrorBoundary, useState } from 'preact/hooks';

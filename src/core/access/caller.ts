@@ -44,9 +44,9 @@ export interface Caller {
 export const SEE_VIEW: readonly Action[] = ['source:read', 'filter:read', 'filter:admin'];
 
 /** Throws `forbidden` unless one of `actions` is allowed on `resource`. */
-export type Permit = (actions: readonly Action[], resource: Resource) => void;
+export type PermissionCheck = (actions: readonly Action[], resource: Resource) => void;
 
-/** Implements {@link Permit} at the time of day `unixMs`. `caller` is `undefined` if its key was revoked. */
+/** Implements {@link PermissionCheck} at the time of day `unixMs`. `caller` is `undefined` if its key was revoked. */
 export function permit(
   caller: Caller | undefined,
   unixMs: number,

@@ -9,11 +9,11 @@
  * - A stored segment named by its path always needs a grant on the store.
  * - A whole partition is located from the source, not from a path that the caller chooses. So for a group,
  *   `source:read` is enough to read it from a store or a broker.
- * - The listener's broker always needs a `broker:` grant. Its ACLs decide who reads there, and keys get `source:read` on
- *   its groups just to watch them.
+ * - The listener's broker always needs a `broker:` grant. Its ACLs decide who reads there, and keys get `source:read`
+ *   on its groups just to watch them.
  */
 import { isAllowed, refuse } from '../error-codes.js';
-import { type Caller, mayDo, type Permit } from './caller.js';
+import { type Caller, mayDo, type PermissionCheck } from './caller.js';
 import { escapedName, isGranted } from './grant-pattern.js';
 import { isPermitted } from './permission.js';
 
@@ -42,7 +42,7 @@ interface WantedScan extends WantedLog, Pick<Wanted, 'segments'> {
 interface Asking {
   /** `undefined` if authentication is off. */
   readonly caller: Caller | undefined;
-  readonly permit: Permit;
+  readonly permit: PermissionCheck;
   readonly listenersBroker?: string | undefined;
 }
 
@@ -76,7 +76,10 @@ export function scanAccess({ caller, permit, listenersBroker }: Asking, request:
   return (): boolean => isAllowed(check);
 }
 
-/** True if the caller couldn't scan this partition with a filter of its own. It must then get no more than its groups select. */
+/**
+ * True if the caller couldn't scan this partition with a filter of its own. It must then get no more than its groups
+ * select.
+ */
 export function isRestricted(asking: Asking, place: Omit<WantedScan, 'filters'>): boolean {
   return !isAllowed(() => scanAccess(asking, { ...place, filters: [{}] }));
 }

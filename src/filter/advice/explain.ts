@@ -11,7 +11,7 @@ import type { Truth } from '../../core/record/truth.js';
 import type { Outcome } from '../../core/record/verdict.js';
 import type { EvaluationLimits, Predicate } from '../ir.js';
 import { isUnjudged } from '../oracle/evaluate.js';
-import type { EvaluatedRecord, Evaluator, Reading } from '../oracle/evaluate.js';
+import type { EvaluatedRecord, Evaluator, RecordValues } from '../oracle/evaluate.js';
 import { type Caption, captionOf } from './labels.js';
 
 export interface ExplainedNode extends Caption {
@@ -37,7 +37,7 @@ export function explain(evaluator: Evaluator, record: EvaluatedRecord, limits: E
   };
 }
 
-function explainNode(evaluator: Evaluator, predicate: Predicate, reading: Reading | undefined): ExplainedNode {
+function explainNode(evaluator: Evaluator, predicate: Predicate, reading: RecordValues | undefined): ExplainedNode {
   const caption = captionOf(evaluator.filter, predicate);
   switch (predicate.node) {
     case 'all':

@@ -12,7 +12,7 @@ import { EXPRESSION_WORK_MAX } from '../../core/limits/expression-limits.js';
 import type { Truth } from '../../core/record/truth.js';
 import { Fault, TOO_LARGE } from '../../core/record/verdict.js';
 import type { LoweredFilter, Span } from '../ir.js';
-import { Evaluator, type Reading } from '../oracle/evaluate.js';
+import { Evaluator, type RecordValues } from '../oracle/evaluate.js';
 import { valueOfTerm } from '../oracle/evaluate-term.js';
 import type { ExpressionLeaf } from '../term.js';
 import type { RegexEngine } from '../text/regex.js';
@@ -106,7 +106,7 @@ export class Hints {
   }
 
   /** `reading` must have all the record's headers. */
-  add(reading: Reading): void {
+  add(reading: RecordValues): void {
     const record = new Specimen(reading, this.regex);
     this.state.records += 1;
     for (const [at, suspect] of this.suspects.entries()) {
@@ -174,8 +174,8 @@ export class Hints {
   }
 
   /**
-   * One line for each hint about a search, of which the records were the first `sampled` ones, or all. A search that has
-   * selected something is only told of hidden fields.
+   * One line for each hint about a search, of which the records were the first `sampled` ones, or all. A search that
+   * has selected something is only told of hidden fields.
    */
   lines(sampled: number | 'all', hasSelected: boolean): string[] {
     const first = sampled === 'all' ? undefined : `the first ${sampled.toLocaleString('en')} records`;
@@ -216,10 +216,10 @@ function caseOf(symptom: Symptom): Case {
 /** One record, as suspects see it. */
 export class Specimen {
   keysLeft = KEYS_MAX;
-  private readonly reading: Reading;
+  private readonly reading: RecordValues;
   private readonly regex: RegexEngine;
 
-  constructor(reading: Reading, regex: RegexEngine) {
+  constructor(reading: RecordValues, regex: RegexEngine) {
     this.reading = reading;
     this.regex = regex;
   }

@@ -19,7 +19,7 @@ export interface Spot {
 }
 
 /** A member of an object: its name, and its value with the pointer to it. */
-export interface Entry {
+export interface ObjectEntry {
   readonly key: JsonString;
   readonly spot: Spot;
 }
@@ -61,7 +61,7 @@ export class FilterReader {
   }
 
   /** Yields the members of an object in written order, checking each as it goes. Any name is allowed. */
-  *entries(spot: Spot, what: string): Generator<Entry, void> {
+  *entries(spot: Spot, what: string): Generator<ObjectEntry, void> {
     const { json } = spot;
     if (json.kind !== 'object') this.refuse(spot, `Expected ${what} to be an object, not ${nameOfKind(json)}.`);
     if (json.members.length === 0) return;

@@ -87,7 +87,9 @@ export class ProgramRecord {
     this.isReadWhole = isReadWhole;
   }
 
-  /** Moves to a record. `marks` flags what the bytes can't show, such as a null payload (`core/record/record-marks.ts`). */
+  /**
+   * Moves to a record. `marks` flags what the bytes can't show, such as a null payload (`core/record/record-marks.ts`).
+   */
   begin(
     bytes: Uint8Array,
     payloadStart: number,
@@ -218,7 +220,7 @@ function foreignCodes(codec: PayloadCodec): number {
 }
 
 /** Reads the payload as one group of filters sees it. The slots are filled only if the result is NO_REASON. */
-export type Reading = () => Reason;
+export type ReadPayload = () => Reason;
 
 /**
  * The slots of the record's headers, or of its payload as one group of filters reads it. A leaf may only use them if
@@ -230,7 +232,7 @@ export class SlotSource {
   readonly texts: Texts;
   /** True while the slots hold this record's values. Header slots are filled before any leaf runs. */
   isReady: boolean;
-  private readonly read: Reading | null;
+  private readonly read: ReadPayload | null;
   private readonly foreignCodes: number;
   private readonly values: { readonly isPlain: boolean } | undefined;
   /** Why this record's payload can't be loaded, or NO_REASON if that isn't known. */
@@ -240,7 +242,7 @@ export class SlotSource {
   constructor(
     slots: Slots,
     texts: Texts,
-    read: Reading | null,
+    read: ReadPayload | null,
     codec: PayloadCodec | null,
     values?: { readonly isPlain: boolean },
   ) {

@@ -92,8 +92,8 @@ export class SchemaReading<Schema extends FamilySchema = FamilySchema> {
   }
 
   /**
-   * Says how `read` takes every payload with the current record's payload format, without reading one. Returns null if it has
-   * no schema for them. The headers must be valid.
+   * Says how `read` takes every payload with the current record's payload format, without reading one. Returns null if
+   * it has no schema for them. The headers must be valid.
    */
   format(): PayloadFormat | null {
     const { record, names, headers, walks, readJson } = this.parts;
@@ -225,9 +225,10 @@ export class SchemaReading<Schema extends FamilySchema = FamilySchema> {
     const bare = this.readWith(schema, start, end);
     if (bare === NO_REASON || typeof schema === 'number') return bare;
     if (this.rules.isLenient !== true || !names.readPrefix(record.bytes, start, end)) return bare;
-    const framed = this.readWith(names.resolve(record.bytes), names.datumStart, end);
-    const counts = framed === NO_REASON || framed === TOO_LARGE || framed === TOO_DEEP || framed === SCHEMA_PENDING;
-    return counts ? framed : bare;
+    const prefixed = this.readWith(names.resolve(record.bytes), names.datumStart, end);
+    const counts =
+      prefixed === NO_REASON || prefixed === TOO_LARGE || prefixed === TOO_DEEP || prefixed === SCHEMA_PENDING;
+    return counts ? prefixed : bare;
   }
 
   private readBehindPrefix(start: number, end: number): Reason {

@@ -35,7 +35,9 @@ interface Usage {
   /** What it gives, in a few words. */
   readonly description: string;
   readonly example: Example;
-  /** What the console types between the brackets, with `|` for the caret. By default it leaves room for each argument. */
+  /**
+   * What the console types between the brackets, with `|` for the caret. By default it leaves room for each argument.
+   */
   readonly completion?: string;
   /** The refusal for a wrong word (`oneOf` in `parameters.ts`). By default it lists the words. */
   readonly wrongWord?: string;
@@ -68,8 +70,8 @@ export interface Callee {
 }
 
 /**
- * It looks like a function, but needs its arguments as they are written: `has(a.b)` must not read `a.b`. It has no body.
- * `../dialect/cel/lower-term.ts` turns it into other terms.
+ * It looks like a function, but needs its arguments as they are written: `has(a.b)` must not read `a.b`. It has no
+ * body. `../dialect/cel/lower-term.ts` turns it into other terms.
  */
 export interface Macro {
   readonly name: string;
@@ -107,10 +109,10 @@ export interface Overload extends Signature {
 }
 
 /** What a body may give. An integer has 64 bits, and a text has no lone surrogate. */
-export type Result = Atom | Entry;
+export type Result = Atom | ContainedValue;
 
 /** What the lists and objects that a body makes may hold. */
-export type Entry = null | boolean | bigint | number | string | Entry[] | Map<string, Entry>;
+export type ContainedValue = null | boolean | bigint | number | string | ContainedValue[] | Map<string, ContainedValue>;
 
 export type Container = Value[] | Map<string, Value>;
 

@@ -3,7 +3,7 @@ import { decodeJson } from '../../codec/json/decode.js';
 import { EMBEDDED_JSON_DEPTH_MAX, JSON_BYTE_WORK } from '../../core/limits/expression-limits.js';
 import { Fault, MALFORMED } from '../../core/record/verdict.js';
 import { unitsOf } from '../term-decimals.js';
-import { type CelFunction, type Entry, overload } from './declaration.js';
+import { type CelFunction, type ContainedValue, overload } from './declaration.js';
 import { AS_BYTES, PLAIN_TEXT, written } from './parameters.js';
 import { FIELD_TYPES, TYPED_FIELD_TYPES } from './value-types.js';
 
@@ -48,11 +48,11 @@ export const ENCODINGS: readonly CelFunction[] = [
 ];
 
 /** Bad JSON is a mismatch. Nesting over `EMBEDDED_JSON_DEPTH_MAX` is a `too_deep` fault. */
-function jsonIn(text: string): Entry | undefined {
+function jsonIn(text: string): ContainedValue | undefined {
   const bytes = Buffer.from(text);
   const decoded = decodeJson(bytes, { maxPayloadBytes: bytes.length, maxDepth: EMBEDDED_JSON_DEPTH_MAX });
   // SAFETY: JSON has no typed values.
-  if (decoded.ok) return decoded.value as Entry;
+  if (decoded.ok) return decoded.value as ContainedValue;
   if (decoded.reason === MALFORMED) return undefined;
   throw new Fault(decoded.reason);
 }

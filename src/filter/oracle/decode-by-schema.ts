@@ -163,9 +163,9 @@ export class DatumReader {
     const bare = { ...this.#decode(found, found.schema, this.#bytes), name: id };
     if (bare.decoded.ok || this.#prefix === undefined) return bare;
     if (isLenient !== true) return this.#strictly(bare);
-    const framed = this.#byNaming(this.#prefix);
-    const { decoded } = framed;
-    return decoded.ok || ([TOO_LARGE, TOO_DEEP, SCHEMA_PENDING] as Reason[]).includes(decoded.reason) ? framed : bare;
+    const prefixed = this.#byNaming(this.#prefix);
+    const { decoded } = prefixed;
+    return decoded.ok || ([TOO_LARGE, TOO_DEEP, SCHEMA_PENDING] as Reason[]).includes(decoded.reason) ? prefixed : bare;
   }
 
   /** Keeps the fault, but says so if another language would read the payload. */
@@ -176,14 +176,14 @@ export class DatumReader {
 
   #byPrefix(prefix: Naming): Datum {
     const { codec, schemaRefs, findsSchemas } = this.#rules;
-    const framed = this.#byNaming(prefix);
-    const isUnknown = !framed.decoded.ok && framed.decoded.reason === UNKNOWN_SCHEMA;
-    if (!isUnknown || findsSchemas !== true || this.#finder.options.hasRegistry) return framed;
+    const prefixed = this.#byNaming(prefix);
+    const isUnknown = !prefixed.decoded.ok && prefixed.decoded.reason === UNKNOWN_SCHEMA;
+    if (!isUnknown || findsSchemas !== true || this.#finder.options.hasRegistry) return prefixed;
     // Without a registry, a datum may only seem to have a prefix, and nobody can tell the id of a JSON Schema.
     const behind = codec === 'auto' && schemaRefs.length === 0 ? this.#jsonBehindPrefix() : undefined;
     const isListed = prefix.name !== undefined && prefix.name === schemaRefs[0];
-    const other = behind ? { ...this.#asJson(behind), name: prefix.name } : isListed ? framed : this.#asBare();
-    return other.decoded.ok ? other : framed;
+    const other = behind ? { ...this.#asJson(behind), name: prefix.name } : isListed ? prefixed : this.#asBare();
+    return other.decoded.ok ? other : prefixed;
   }
 
   #asBare(): Datum {

@@ -11,7 +11,7 @@ import { SoughtText } from '../text/sought-text.js';
 import { isContainer, shownAs } from '../typed-values.js';
 import type { Datum } from './decode-by-schema.js';
 
-/** What a search needs of a `Reading`. */
+/** What a search needs of `RecordValues`. */
 interface Searched {
   readonly datum: Datum | null;
   readonly mayBeJson: boolean;

@@ -21,7 +21,7 @@ import {
   isContainer,
   isNamed,
   meantOf,
-  type Reading,
+  type TypedReading,
   type TermValue,
 } from '../typed-values.js';
 import type { Judgement } from './evaluate-leaf.js';
@@ -50,7 +50,9 @@ export function expressionJudge(leaf: ExpressionLeaf, engine: RegexEngine): Expr
   };
 }
 
-/** The value of any term for these elements of the loops around it. Gives undefined for an error, and throws a `Fault`. */
+/**
+ * The value of any term for these elements of the loops around it. Gives undefined for an error, and throws a `Fault`.
+ */
 export function valueOfTerm(
   leaf: ExpressionLeaf,
   engine: RegexEngine,
@@ -205,7 +207,7 @@ class Evaluation {
     return isAbsent ? ABSENT : count === 1;
   }
 
-  #isIn(item: TermValue, container: Reading): boolean | Failure {
+  #isIn(item: TermValue, container: TypedReading): boolean | Failure {
     const key = byName(item);
     if (container instanceof Map) return isAtom(key) ? typeof key === 'string' && container.has(key) : failureOf([key]);
     if (!Array.isArray(container)) return failureOf([container]);

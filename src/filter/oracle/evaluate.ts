@@ -150,19 +150,19 @@ export class Evaluator {
   }
 
   /** Decodes the headers that the filter needs. Returns undefined if the header block is malformed. */
-  read(record: EvaluatedRecord, limits: EvaluationLimits): Reading | undefined {
+  read(record: EvaluatedRecord, limits: EvaluationLimits): RecordValues | undefined {
     return readRecord(this.filter, this.#decoders, record, limits);
   }
 
   /** Evaluates one leaf, and flags any mismatch in `reading`. */
-  truthOfLeaf(leaf: Leaf, reading: Reading): Truth | Unjudged {
+  truthOfLeaf(leaf: Leaf, reading: RecordValues): Truth | Unjudged {
     const truth = this.#truthAsStored(leaf, reading);
     const isFound = truth === MATCH && leaf.node === 'expression' && loneSearchOf(leaf) !== undefined;
     if (isUnjudged(truth) || isFound) return truth;
     return reading.ciphertextIn(readsOf(leaf)) === undefined ? truth : { unjudged: UNKNOWN_SCHEMA };
   }
 
-  #truthAsStored(leaf: Leaf, reading: Reading): Truth | Unjudged {
+  #truthAsStored(leaf: Leaf, reading: RecordValues): Truth | Unjudged {
     if (leaf.node === 'expression') return this.#truthOfExpression(leaf, reading);
     const found = reading.find(leaf.source);
     if ('unjudged' in found) return found;
@@ -172,7 +172,7 @@ export class Evaluator {
     return judgement.truth;
   }
 
-  #truthOfExpression(leaf: ExpressionLeaf, reading: Reading): Truth | Unjudged {
+  #truthOfExpression(leaf: ExpressionLeaf, reading: RecordValues): Truth | Unjudged {
     const payload = needsValidPayload(leaf) ? reading.decoded : null;
     if (payload?.ok === false) return { unjudged: payload.reason };
     const inputs: (TermValue | undefined)[] = [];
@@ -189,7 +189,7 @@ export class Evaluator {
     return judgement.truth;
   }
 
-  #truthOf(predicate: Predicate, reading: Reading, visit: EvaluationVisitor | undefined): Truth | Unjudged {
+  #truthOf(predicate: Predicate, reading: RecordValues, visit: EvaluationVisitor | undefined): Truth | Unjudged {
     if (visit === undefined) return this.#truthHere(predicate, reading, visit);
     const wasMismatched = reading.mismatched;
     reading.mismatched = false;
@@ -199,7 +199,7 @@ export class Evaluator {
     return result;
   }
 
-  #truthHere(predicate: Predicate, reading: Reading, visit: EvaluationVisitor | undefined): Truth | Unjudged {
+  #truthHere(predicate: Predicate, reading: RecordValues, visit: EvaluationVisitor | undefined): Truth | Unjudged {
     switch (predicate.node) {
       case 'all':
         return this.#group(predicate.children, reading, NO_MATCH, MATCH, visit);
@@ -220,7 +220,7 @@ export class Evaluator {
    */
   #group(
     children: readonly Predicate[],
-    reading: Reading,
+    reading: RecordValues,
     decisive: Truth,
     otherwise: Truth,
     visit: EvaluationVisitor | undefined,
@@ -249,14 +249,14 @@ export function readRecord(
   decoders: PayloadDecoders,
   record: EvaluatedRecord,
   limits: EvaluationLimits,
-): Reading | undefined {
+): RecordValues | undefined {
   const need = headerNeed(filter);
   const headers = need === 'nothing' ? new Map<string, HeaderValue>() : record.headers(need);
-  return headers && new Reading(filter, decoders, limitsFor(filter, limits), headers, record);
+  return headers && new RecordValues(filter, decoders, limitsFor(filter, limits), headers, record);
 }
 
 /** The state of one record during evaluation. The payload is decoded on first use, and a mismatch stays flagged. */
-export class Reading {
+export class RecordValues {
   mismatched = false;
   readonly #filter: LoweredFilter;
   readonly #decoders: RecordDecoders;
@@ -393,7 +393,7 @@ export class Reading {
     return (this.#faulty ?? this.#ciphertext?.datum ?? (readsPayload(this.#filter.root) ? this.datum : null))?.name;
   }
 
-  get #ciphertext(): ReturnType<Reading['ciphertextIn']> {
+  get #ciphertext(): ReturnType<RecordValues['ciphertextIn']> {
     return this.ciphertextIn(readsBelow(this.#filter.root));
   }
 

@@ -29,7 +29,7 @@ import type { WallClock } from '../../core/clock.js';
 import { Refusal, refuse } from '../../core/error-codes.js';
 
 /** The `auth.jwt_*` settings. */
-export type TokenSettings = NonNullable<Config['auth']['jwt']>;
+export type JwtSettings = NonNullable<Config['auth']['jwt']>;
 
 /** The most usable keys in a JWK set. This is plenty for rotation, and each key may be tried for every token. */
 const KEYS_MAX = 16;
@@ -50,18 +50,18 @@ interface VerifyingKey {
 }
 
 export class TokenReader {
-  private readonly config: TokenSettings;
+  private readonly config: JwtSettings;
   private readonly keys: readonly VerifyingKey[];
   private readonly clock: WallClock;
 
-  private constructor(config: TokenSettings, keys: readonly VerifyingKey[], clock: WallClock) {
+  private constructor(config: JwtSettings, keys: readonly VerifyingKey[], clock: WallClock) {
     this.config = config;
     this.keys = keys;
     this.clock = clock;
   }
 
   /** Loads the configured keys. Throws `invalid_request` with the name of the setting, never its value. */
-  static async open(config: TokenSettings, clock: WallClock): Promise<TokenReader> {
+  static async open(config: JwtSettings, clock: WallClock): Promise<TokenReader> {
     return new TokenReader(config, await readKeys(config), clock);
   }
 
@@ -169,7 +169,7 @@ function patternsIn(payload: JWTPayload, claim: 'streams' | 'stores' | 'brokers'
   return patterns as GrantPattern[];
 }
 
-async function readKeys({ algorithm, key: text }: TokenSettings): Promise<VerifyingKey[]> {
+async function readKeys({ algorithm, key: text }: JwtSettings): Promise<VerifyingKey[]> {
   if (text.trimStart().startsWith('{')) return readJwks(text, algorithm);
   if (algorithm === 'HS256') return [{ kid: undefined, key: new TextEncoder().encode(text) }];
   try {
@@ -180,7 +180,7 @@ async function readKeys({ algorithm, key: text }: TokenSettings): Promise<Verify
   }
 }
 
-async function readJwks(text: string, algorithm: TokenSettings['algorithm']): Promise<VerifyingKey[]> {
+async function readJwks(text: string, algorithm: JwtSettings['algorithm']): Promise<VerifyingKey[]> {
   const keys: VerifyingKey[] = [];
   let firstMisfit: string | undefined;
   for (const [place, jwk] of jwksIn(text).entries()) {
@@ -211,7 +211,7 @@ async function readJwks(text: string, algorithm: TokenSettings['algorithm']): Pr
  * Returns what a key would need to verify this algorithm's signatures, or `undefined` if it can (RFC 7517 §4). Identity
  * providers publish all their keys in one set, so keys for other purposes are normal.
  */
-function lackOf(jwk: Record<string, unknown>, algorithm: TokenSettings['algorithm']): string | undefined {
+function lackOf(jwk: Record<string, unknown>, algorithm: JwtSettings['algorithm']): string | undefined {
   const { kty, crv, use = 'sig', key_ops = ['verify'], alg = algorithm } = jwk;
   if (kty !== KINDS[algorithm]) return `"kty": "${KINDS[algorithm]}"`;
   if (algorithm === 'ES256' && crv !== 'P-256') return '"crv": "P-256"';

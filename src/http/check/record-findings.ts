@@ -8,7 +8,7 @@ import { readingOptionsOf } from '../../core/options/filter-options.js';
 import { causeOf, faultAdvice, faultText, maySkip, type NamedFault } from '../../core/record/fault-advice.js';
 import type { Finding, ValidateReply, ValidateRequest } from '../../wire/filter-request.js';
 import type { PreviewReply } from '../../wire/preview.js';
-import type { Call } from '../route.js';
+import type { RouteCall } from '../route.js';
 import { explained } from '../routes/filters.js';
 import { mistake, note, unchecked } from './finding.js';
 import type { FoundLog } from './topic-findings.js';
@@ -24,7 +24,7 @@ type Filter = Omit<ValidateRequest, 'stream' | 'topic'>;
 /** The fields that a filter reads, as its language spells them. */
 type Paths = Pick<ValidateReply, 'paths' | 'optional_paths'>;
 
-export async function recordFindings(call: Call, filter: Filter, paths: Paths, log: FoundLog): Promise<Finding[]> {
+export async function recordFindings(call: RouteCall, filter: Filter, paths: Paths, log: FoundLog): Promise<Finding[]> {
   const what = `the filter against recent records of ${log.source.topic}`;
   const notChecked = (why: string): Finding => unchecked('records_not_checked', what, why);
   const preview = (tried: Filter): Promise<PreviewReply> =>
@@ -36,8 +36,8 @@ export async function recordFindings(call: Call, filter: Filter, paths: Paths, l
     );
     const first = await preview(hasPolicy ? { ...filter, fault_policy: 'stop' } : filter);
     const whole = first.fault && hasPolicy ? await preview({ ...filter, fault_policy: 'drop' }) : first;
-    const probe = filter.dialect === 'cel' ? undefined : presenceTest(filter, paths);
-    const { hints = [], optional_hints: optional = [] } = probe === undefined ? whole : await preview(probe);
+    const presence = filter.dialect === 'cel' ? undefined : presenceTest(filter, paths);
+    const { hints = [], optional_hints: optional = [] } = presence === undefined ? whole : await preview(presence);
     const gap = gapOf(whole);
     const findings = [
       ...hints.map((hint, at) =>
@@ -73,7 +73,9 @@ function presenceTest(
   return { ...reading, dialect: 'cel', filter_text, fault_policy: 'drop' };
 }
 
-/** A few broken records are the producer's mistake, not the filter's. `first` ended at the first record that stops it. */
+/**
+ * A few broken records are the producer's mistake, not the filter's. `first` ended at the first record that stops it.
+ */
 function faultFindings(first: PreviewReply, whole: PreviewReply): Finding[] {
   const { unjudged } = whole.funnel;
   const count = unjudged.reduce((sum, { records }) => sum + records, whole.fault ? 1 : 0);

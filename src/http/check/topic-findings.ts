@@ -10,19 +10,19 @@ import { Cluster } from '../../kafka/client/cluster.js';
 import type { FoundTopic } from '../../run/logs/logs.js';
 import { refuseMissing } from '../../search/ranges.js';
 import type { Finding } from '../../wire/filter-request.js';
-import type { Call } from '../route.js';
+import type { RouteCall } from '../route.js';
 import { mistake, note, unchecked } from './finding.js';
 
-export interface TopicName {
+export interface CheckedTopic {
   readonly stream: string;
   readonly topic: string;
 }
 
 /** A topic with the broker or store that has it. */
-export type FoundLog = LogPlace & { readonly source: TopicName };
+export type FoundLog = LogPlace & { readonly source: CheckedTopic };
 
 /** Looks for the topic in `place`, or else wherever its stream can be. Returns a finding if it isn't there. */
-export async function findLog(call: Call, source: TopicName, place?: LogPlace): Promise<FoundLog | Finding> {
+export async function findLog(call: RouteCall, source: CheckedTopic, place?: LogPlace): Promise<FoundLog | Finding> {
   const { config, runner, trace } = call;
   const { stream, topic } = source;
   const brokers = Object.keys(readableBrokers(config));
@@ -30,7 +30,7 @@ export async function findLog(call: Call, source: TopicName, place?: LogPlace): 
   const logs: LogPlace[] = place
     ? [place]
     : [...possible.map((broker) => ({ broker })), ...Object.keys(config.stores).map((store) => ({ store }))];
-  const list = (log: LogPlace, wanted: Partial<TopicName>): Promise<FoundTopic[]> =>
+  const list = (log: LogPlace, wanted: Partial<CheckedTopic>): Promise<FoundTopic[]> =>
     runner().logs.topics(log, wanted, { ...trace, signal: trace.gone });
   let failure: Refusal | undefined;
   for (const log of logs) {
@@ -56,7 +56,7 @@ export async function findLog(call: Call, source: TopicName, place?: LogPlace): 
 }
 
 /** Returns a finding if the topic is a view's empty one. The broker also knows those that the catalog has lost. */
-export async function viewFinding(call: Call, log: FoundLog): Promise<Finding | undefined> {
+export async function viewFinding(call: RouteCall, log: FoundLog): Promise<Finding | undefined> {
   const { remote } = call.runner().logs.of(log);
   if (remote === undefined) return undefined;
   const { stream, topic } = log.source;
@@ -70,7 +70,7 @@ export async function viewFinding(call: Call, log: FoundLog): Promise<Finding | 
 }
 
 /** For a filter that reads more than the key. Only Kafka's brokers can say whether they compact a topic. */
-export async function compactionFindings({ runner, trace }: Call, log: FoundLog): Promise<Finding[]> {
+export async function compactionFindings({ runner, trace }: RouteCall, log: FoundLog): Promise<Finding[]> {
   const { remote } = runner().logs.of(log);
   const { topic } = log.source;
   const answer = remote instanceof Cluster && (await isCompacted(remote, topic, trace.gone).catch(asRefusal));

@@ -6,12 +6,12 @@
  * - Every refusal includes the operation id, so that a client can retry without applying the change twice.
  * - A rejected change is returned as a problem, with the HTTP status of its code.
  */
-import type { FilterWithGroups, Mutation, Outcome, StoredOffset } from '../../catalog/catalog.js';
+import type { FilterWithGroups, Mutation, OperationOutcome, StoredOffset } from '../../catalog/catalog.js';
 import { isRuledOut, type Action, type Resource } from '../../core/access/permission.js';
 import { Refusal } from '../../core/error-codes.js';
 import { viewKey } from '../../core/view-key.js';
 import { OutcomeSchema } from '../../wire/catalog.js';
-import type { Call, Route } from '../route.js';
+import type { RouteCall, Route } from '../route.js';
 import { operationIdOf } from './catalog-request.js';
 import { tagReply, wantedPositions } from './etag.js';
 
@@ -53,20 +53,20 @@ export function change(
 }
 
 /** Returns the members that tell in the log who made a change. */
-export function whoOf({ trace }: Pick<Call, 'trace'>): { request_id: string; caller: string } {
+export function whoOf({ trace }: Pick<RouteCall, 'trace'>): { request_id: string; caller: string } {
   return { request_id: trace.requestId, caller: trace.caller?.name ?? 'anybody' };
 }
 
 /** Returns the identity that owns the request's operations. Without authentication, all callers share one. */
-export function callerOf({ trace }: Call): string {
+export function callerOf({ trace }: RouteCall): string {
   return trace.caller?.identity ?? 'anybody';
 }
 
 /** Applies a change and returns its outcome. */
 export async function applyChange(
-  call: Call,
+  call: RouteCall,
   { operationId: inBody, actions, resource, mutation, locate }: WantedChange,
-): Promise<Outcome> {
+): Promise<OperationOutcome> {
   const { request, trace, catalog } = call;
   const operation_id = operationIdOf(request, inBody);
   try {
@@ -91,7 +91,7 @@ export async function applyChange(
 }
 
 /** Returns an applied outcome and sets its ETag. Throws the problem of a rejected one. */
-export function appliedOutcome(call: Call, outcome: Outcome): Outcome {
+export function appliedOutcome(call: RouteCall, outcome: OperationOutcome): OperationOutcome {
   if (outcome.status === 'rejected') {
     const { problem, operation_id, catalog_position } = outcome;
     // A rejection is final for this operation id. Trying again requires a new id.
@@ -102,7 +102,7 @@ export function appliedOutcome(call: Call, outcome: Outcome): Outcome {
 }
 
 /** The outcome of an operation of this caller, if there is one. */
-export async function firstOutcome(call: Call, operationId: string): Promise<Outcome | undefined> {
+export async function firstOutcome(call: RouteCall, operationId: string): Promise<OperationOutcome | undefined> {
   return ifThere(() => call.catalog().outcome(operationId, callerOf(call)));
 }
 
@@ -117,10 +117,11 @@ export async function ifThere<T>(question: () => Promise<T>): Promise<T | undefi
 }
 
 /**
- * Leaves out the names of groups and views on which the caller is denied `filter:read`. They are still counted. Access to the
- * filter covers the other groups: an owned filter has only its owner, and a shared one needs permission on all groups.
+ * Leaves out the names of groups and views on which the caller is denied `filter:read`. They are still counted. Access
+ * to the filter covers the other groups: an owned filter has only its owner, and a shared one needs permission on all
+ * groups.
  */
-export function visibleFilter({ trace: { caller } }: Call, filter: FilterWithGroups): FilterWithGroups {
+export function visibleFilter({ trace: { caller } }: RouteCall, filter: FilterWithGroups): FilterWithGroups {
   if (caller === undefined) return filter;
   const isShown = (key: Resource): boolean => !isRuledOut(caller.grant.permissions, 'filter:read', key);
   const { groups, views } = filter;
@@ -132,7 +133,7 @@ export function visibleFilter({ trace: { caller } }: Call, filter: FilterWithGro
 }
 
 /** Applies {@link visibleFilter} to the outcome of a drop. */
-export function visibleOutcome(call: Call, outcome: Outcome): Outcome {
+export function visibleOutcome(call: RouteCall, outcome: OperationOutcome): OperationOutcome {
   if (outcome.status !== 'applied' || !('groups' in outcome.result)) return outcome;
   return { ...outcome, result: visibleFilter(call, outcome.result) };
 }

@@ -6,7 +6,7 @@ import {
   IndexStatusSchema,
 } from '../../wire/column-index.js';
 import { scanAccess } from '../../core/access/scan-access.js';
-import { route, type Resource } from '../route.js';
+import { route, type RouteGroup } from '../route.js';
 import { queryOf } from '../scan-query.js';
 import { SCAN_EXAMPLE } from './openapi-examples.js';
 
@@ -16,7 +16,7 @@ const SEGMENT = { store: 'data', path: 'changes.ndjson', sealed: true };
 const STATUS = { mode: 'memory', ...SIZE, bytes_max: 67_108_864, builds_waiting: 0, topics: [{ ...source, ...SIZE }] };
 const BUILT = { stop: 'done', ...SIZE, records: 2, segments_skipped: 0 };
 
-export const COLUMNS: Resource = {
+export const COLUMNS: RouteGroup = {
   name: 'Columns',
   description: 'Manage the columns that make repeated scans of stored logs fast.',
   routes: [

@@ -9,7 +9,7 @@
 import type { FastifyRequest } from 'fastify';
 import { refuse } from '../../core/error-codes.js';
 import { CBOR_TYPE, JSON_TYPE, MSGPACK_TYPE } from '../accept.js';
-import { replyTypeOf, type Call } from '../route.js';
+import { replyTypeOf, type RouteCall } from '../route.js';
 
 const TAG_ENDINGS = { [JSON_TYPE]: '', [MSGPACK_TYPE]: '-msgpack', [CBOR_TYPE]: '-cbor' };
 
@@ -22,14 +22,14 @@ export const READ_HEADERS = {
 };
 
 /** Sets the `ETag` header for the media type that the request accepts, and returns its value. */
-export function tagReply({ request, reply }: Call, parts: readonly number[]): string {
+export function tagReply({ request, reply }: RouteCall, parts: readonly number[]): string {
   const etag = `"${parts.join('.')}${TAG_ENDINGS[replyTypeOf(request)]}"`;
   reply.header('etag', etag);
   return etag;
 }
 
 /** Tags the reply and returns `body`. If the client already has this version, answers 304 and returns nothing. */
-export function unlessCached(call: Call, body: object, ...parts: number[]): object | undefined {
+export function unlessCached(call: RouteCall, body: object, ...parts: number[]): object | undefined {
   const etag = tagReply(call, parts);
   const cached = call.request.headers['if-none-match'] ?? '';
   if (cached.trim() !== '*' && !tagsIn(cached).some((tag) => tag === etag || tag === `W/${etag}`)) return body;

@@ -17,8 +17,8 @@ import {
 } from '../../wire/filter-request.js';
 import { note, unchecked } from '../check/finding.js';
 import { recordFindings } from '../check/record-findings.js';
-import { compactionFindings, findLog, type TopicName, viewFinding } from '../check/topic-findings.js';
-import { type Call, type Resource, route } from '../route.js';
+import { compactionFindings, findLog, type CheckedTopic, viewFinding } from '../check/topic-findings.js';
+import { type RouteCall, type RouteGroup, route } from '../route.js';
 import { filterUseOf, visibleEntry } from './groups.js';
 import { SATELLITES } from './openapi-examples.js';
 import { validated } from './warnings.js';
@@ -26,7 +26,9 @@ import { validated } from './warnings.js';
 const PLANS_BINDING: readonly Action[] = ['filter:read', 'filter:admin'];
 const PLANS_REVISION: readonly Action[] = ['filter:read', 'filter:write'];
 
-/** The warnings of `validate` that mean a condition can't do what its author wants. The others are about style or cost. */
+/**
+ * The warnings of `validate` that mean a condition can't do what its author wants. The others are about style or cost.
+ */
 const MISTAKES: ReadonlySet<string> = new Set([
   'path_not_in_schema',
   'path_never_there',
@@ -37,7 +39,7 @@ const MISTAKES: ReadonlySet<string> = new Set([
 
 /** A topic whose records the consumers read. */
 interface Reading {
-  readonly source: TopicName;
+  readonly source: CheckedTopic;
   readonly group?: string;
   /** Where the topic is, if that is known. */
   readonly place?: LogPlace | undefined;
@@ -86,14 +88,17 @@ const CHECK_ROUTE = route({
   },
 });
 
-export const FILTER_CHECK: Resource = {
+export const FILTER_CHECK: RouteGroup = {
   name: 'Checks',
   description: 'Find the usual mistakes before consumers get a filter.',
   needsCatalog: true,
   routes: [CHECK_ROUTE],
 };
 
-function consumersOf(call: Call, { view, group, saved, stream, topic }: CheckRequest): Promise<Consumers> | Consumers {
+function consumersOf(
+  call: RouteCall,
+  { view, group, saved, stream, topic }: CheckRequest,
+): Promise<Consumers> | Consumers {
   if ([view, group, saved].filter((name) => name !== undefined).length !== 1)
     refuse('invalid_request', 'Say who gets the filter with one of "view", "group" and "saved".', { field: '' });
   if ((stream !== undefined) !== (group !== undefined) || (group !== undefined && topic === undefined))
@@ -102,7 +107,7 @@ function consumersOf(call: Call, { view, group, saved, stream, topic }: CheckReq
   return saved === undefined ? ofGroup(call, { stream: stream!, topic: topic! }, group!) : ofSaved(call, saved, topic);
 }
 
-async function ofView(call: Call, name: string, base: string | undefined): Promise<Consumers> {
+async function ofView(call: RouteCall, name: string, base: string | undefined): Promise<Consumers> {
   const stream = listenersStream(call);
   call.trace.permit(PLANS_BINDING, viewKey(stream, name));
   const topic = base ?? (await call.catalog().view(stream, name)).topic;
@@ -110,7 +115,7 @@ async function ofView(call: Call, name: string, base: string | undefined): Promi
   return { readings: [{ source: { stream, topic }, place: { broker: stream } }] };
 }
 
-async function ofGroup(call: Call, source: TopicName, group: string): Promise<Consumers> {
+async function ofGroup(call: RouteCall, source: CheckedTopic, group: string): Promise<Consumers> {
   call.trace.permit(PLANS_BINDING, { ...source, group });
   await call.groupMonitor?.saved();
   const progress = await call.catalog().progress.of({ ...source, group });
@@ -128,7 +133,7 @@ async function ofGroup(call: Call, source: TopicName, group: string): Promise<Co
 }
 
 /** Groups and views keep their revision. Only the clients in `kafka.clients` run the latest. */
-function ofSaved(call: Call, name: string, topic: string | undefined): Consumers {
+function ofSaved(call: RouteCall, name: string, topic: string | undefined): Consumers {
   call.trace.permit(PLANS_REVISION, undefined);
   const isNamed = [...(call.config.kafka?.clients.values() ?? [])].includes(name);
   const topics = topic === undefined ? (call.groupMonitor?.namedReads.topicsOf(name) ?? []) : [topic];
@@ -143,12 +148,12 @@ function ofSaved(call: Call, name: string, topic: string | undefined): Consumers
   return { readings, findings: [note('no_records', hint)] };
 }
 
-function listenersStream({ config }: Call): string {
+function listenersStream({ config }: RouteCall): string {
   const advice = 'Set kafka.listen, kafka.broker and a catalog, or give winnow serve --kafka and --catalog.';
   return config.kafka?.stream ?? refuse('unsupported', `That needs the Kafka listener. ${advice}`);
 }
 
-async function findingsOf(call: Call, wanted: Filter, readings: readonly Reading[]): Promise<Finding[]> {
+async function findingsOf(call: RouteCall, wanted: Filter, readings: readonly Reading[]): Promise<Finding[]> {
   const hasFilter = Object.keys(wanted).length > 0;
   // It refuses an invalid filter in the same words as the change.
   if (hasFilter) await filterUseOf(call, wanted);
@@ -160,7 +165,7 @@ async function findingsOf(call: Call, wanted: Filter, readings: readonly Reading
   return lists.flat();
 }
 
-async function findingsOn(call: Call, filter: ValidateRequest | undefined, reading: Reading): Promise<Finding[]> {
+async function findingsOn(call: RouteCall, filter: ValidateRequest | undefined, reading: Reading): Promise<Finding[]> {
   const { source, group, place } = reading;
   const found = await findLog(call, source, place);
   const log = 'level' in found ? found : ((await viewFinding(call, found)) ?? found);

@@ -8,12 +8,12 @@ import {
   ValidateReplySchema,
   ValidateRequestSchema,
 } from '../../wire/filter-request.js';
-import { explainRange, type Question } from '../../search/newest-records.js';
+import { explainRange, type SampleRequest } from '../../search/newest-records.js';
 import type { DiffReply, PreviewReply, RangeRead, RangeRequest } from '../../wire/preview.js';
 import { DiffReplySchema, DiffRequestSchema, PreviewReplySchema, PreviewRequestSchema } from '../../wire/preview.js';
 import { SchemaListSchema } from '../../wire/schema-list.js';
 import { granted, topicAccess } from '../../core/access/scan-access.js';
-import { type Call, route, type Resource } from '../route.js';
+import { type RouteCall, route, type RouteGroup } from '../route.js';
 import * as example from './openapi-examples.js';
 import { validated, withWarnings, withWarningsOfBoth } from './warnings.js';
 
@@ -49,7 +49,7 @@ export const PREVIEW_REPLY = {
   example: example.PREVIEW_REPLY,
 };
 
-export const FILTERS: Resource = {
+export const FILTERS: RouteGroup = {
   name: 'Filters',
   description: 'Try out a filter before you use it. These routes store nothing.',
   routes: [
@@ -189,8 +189,8 @@ export const FILTERS: Resource = {
  * grants for reading it with any filter.
  */
 export function explained<Answer extends RangeRead>(
-  { trace, runner }: Pick<Call, 'trace' | 'runner'>,
-  question: Question,
+  { trace, runner }: Pick<RouteCall, 'trace' | 'runner'>,
+  question: SampleRequest,
   request: RangeRequest = question[1],
 ): Promise<Answer> {
   const { source, segments, partition_id } = granted(trace.caller, request);

@@ -12,7 +12,7 @@ import type {
   GroupObject,
   ListQuery,
   Mutation,
-  Outcome,
+  OperationOutcome,
   Progress,
   Revision,
 } from '../../catalog/catalog.js';
@@ -30,7 +30,7 @@ import * as wire from '../../wire/groups.js';
 import type { PreviewReply, PreviewRequest } from '../../wire/preview.js';
 import { granted, scanAccess } from '../../core/access/scan-access.js';
 import { mayDo } from '../../core/access/caller.js';
-import { route, type Call, type GroupCall, type Query, type Resource } from '../route.js';
+import { route, type RouteCall, type GroupCall, type Query, type RouteGroup } from '../route.js';
 import { appliedOutcome, applyChange, change, firstOutcome, ifThere, type WantedChange } from './catalog-change.js';
 import * as example from './catalog-examples.js';
 import { flagOf, GROUP, listQueryOf, numberOf, operationIdOf, topicOf } from './catalog-request.js';
@@ -55,7 +55,7 @@ const { BINDING, FREE_GROUP_EXAMPLE, GROUP_EXAMPLE, groupExample, PAST_GROUP_EXA
 const BOUND_GROUP = { ...groupExample(GROUP_EXAMPLE, 1, 2, 3), binding: BINDING };
 const GROUP_REPLY = { description: 'The group.', schema: { ...GroupObjectSchema, $id: 'Group' }, example: BOUND_GROUP };
 
-export const GROUPS: Resource = {
+export const GROUPS: RouteGroup = {
   name: 'Groups',
   description: 'Manage consumer groups and their filters. Requires a catalog.',
   needsCatalog: true,
@@ -299,7 +299,7 @@ async function previewGroup(call: GroupCall, body: PreviewRequest): Promise<Prev
 
 /** Returns a page of the groups that the caller may read, with their lag and faults. */
 async function listGroups(
-  call: Call,
+  call: RouteCall,
   query: Query<'page_size' | 'before_id' | 'estimate' | keyof GroupKey>,
 ): Promise<GroupList> {
   const { trace, catalog, groupMonitor, clock } = call;
@@ -337,7 +337,7 @@ async function listGroups(
 
 /** Returns the filter that a group or view runs, if the caller may read it. */
 export async function runningOf(
-  { trace: { caller }, catalog }: Call,
+  { trace: { caller }, catalog }: RouteCall,
   progress: Progress | undefined,
 ): Promise<Pick<GroupStatus, 'revision' | 'saved_filter'>> {
   if (!progress?.revision || (caller !== undefined && !mayDo(caller, 'filter:read', progress.group))) return {};
@@ -347,7 +347,7 @@ export async function runningOf(
   return { revision, ...(filter && ownerKey(filter) === undefined && { saved_filter: filter.name }) };
 }
 
-async function listGroupFilters({ trace, catalog }: Call, query: ListQuery): Promise<wire.GroupFilterList> {
+async function listGroupFilters({ trace, catalog }: RouteCall, query: ListQuery): Promise<wire.GroupFilterList> {
   trace.permit(['filter:read'], undefined);
   if (trace.caller?.grant.permissions.some(({ action, isDenied }) => isDenied && action === 'filter:read'))
     refuse('forbidden', 'Your API key or token is denied filter:read on some groups. Use one that may read all.');
@@ -368,7 +368,7 @@ function changeGroup(
   operationId: WantedChange['operationId'],
   actions: readonly Action[],
   mutation: WantedChange['mutation'],
-): Promise<Outcome> {
+): Promise<OperationOutcome> {
   call.trace.permit(actions, call.group);
   return applyChange(call, { operationId, actions, resource: call.group, mutation });
 }
@@ -417,7 +417,7 @@ async function configurationOf(
 
 /** Returns the filter that the request gives a group or a view: a saved revision or a newly compiled definition. */
 export async function filterUseOf(
-  { runner, trace }: Call,
+  { runner, trace }: RouteCall,
   { filter_id, revision, ...entry }: Omit<wire.ConfigureGroupRequest, 'operation_id' | 'expected_identity'>,
 ): Promise<FilterUse> {
   if (filter_id === undefined && revision === undefined) {
@@ -440,7 +440,7 @@ export async function filterUseOf(
 
 /** Returns the filter that the request sends, or the saved one that it names if the caller may read that. */
 export async function visibleEntry(
-  { trace: { caller }, catalog }: Call,
+  { trace: { caller }, catalog }: RouteCall,
   { filter_id, revision, ...entry }: wire.ConfigureGroupRequest,
 ): Promise<DefineRequest | undefined> {
   if (filter_id === undefined || revision === undefined) return entry;
@@ -450,7 +450,7 @@ export async function visibleEntry(
 }
 
 /** True if an operation has saved this definition as the next revision. */
-function isRevisionTo(outcome: Outcome, expectedRevision: number, { digest, options }: Definition): boolean {
+function isRevisionTo(outcome: OperationOutcome, expectedRevision: number, { digest, options }: Definition): boolean {
   if (outcome.status === 'rejected' || !('options' in outcome.result)) return false;
   const { result } = outcome;
   // A new epoch skips revision numbers.

@@ -3,7 +3,7 @@
  *
  * Invariant: a route that stores something checks its permission again inside the transaction.
  */
-import type { Outcome, ResetTarget, StoredOffset } from '../../catalog/catalog.js';
+import type { OperationOutcome, ResetTarget, StoredOffset } from '../../catalog/catalog.js';
 import { Refusal, refuse } from '../../core/error-codes.js';
 import { LEASE_MS_DEFAULT, SHARED_PARTITIONS_MAX } from '../../core/limits/catalog-limits.js';
 import { locateOffset } from '../../run/groups/locate-offset.js';
@@ -11,7 +11,7 @@ import { skipRecord } from '../../run/groups/skip-record.js';
 import * as wire from '../../wire/groups.js';
 import { AssignmentSchema, HeartbeatRequestSchema, LeaveReplySchema, LeaveRequestSchema } from '../../wire/members.js';
 import { scanAccess } from '../../core/access/scan-access.js';
-import { route, type GroupCall, type Resource } from '../route.js';
+import { route, type GroupCall, type RouteGroup } from '../route.js';
 import { applyChange, change, whoOf } from './catalog-change.js';
 import { BINDING, FREE_GROUP_EXAMPLE, groupExample } from './catalog-examples.js';
 import { GROUP } from './catalog-request.js';
@@ -25,7 +25,7 @@ const STORED_REPLY = {
   example: { offset: 1 },
 };
 
-export const OFFSETS: Resource = {
+export const OFFSETS: RouteGroup = {
   name: 'Offsets',
   description: 'Track how far a group has read. Requires a catalog.',
   needsCatalog: true,
@@ -178,7 +178,7 @@ function permitOf({ trace, group }: GroupCall): () => void {
 async function resetOffset(
   call: GroupCall,
   { partition_id, to: wanted, operation_id, ...named }: wire.ResetOffsetRequest,
-): Promise<Outcome> {
+): Promise<OperationOutcome> {
   const { group, trace, config, runner } = call;
   const to = targetOf(wanted);
   const locate = async (): Promise<StoredOffset | null> => {

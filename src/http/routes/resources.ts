@@ -1,5 +1,5 @@
 /** All routes of the service, by resource, in the order of the page at `/docs`. */
-import type { Resource } from '../route.js';
+import type { RouteGroup } from '../route.js';
 import { COLUMNS } from './columns.js';
 import { FILTER_CHECK } from './filter-check.js';
 import { FILTERS } from './filters.js';
@@ -11,7 +11,7 @@ import { SERVICE } from './service.js';
 import { TOPICS } from './topics.js';
 import { VIEWS } from './views.js';
 
-export const RESOURCES: readonly Resource[] = [
+export const RESOURCES: readonly RouteGroup[] = [
   SCANS,
   TOPICS,
   FILTERS,

@@ -4,7 +4,7 @@
  * Access to a filter requires permission on the group or view that owns it. A filter without an owner requires
  * permission on all groups.
  */
-import type { FilterObject, FilterWithGroups, ListQuery, Outcome } from '../../catalog/catalog.js';
+import type { FilterObject, FilterWithGroups, ListQuery, OperationOutcome } from '../../catalog/catalog.js';
 import { ownerKey } from '../../catalog/filter-use.js';
 import type { Action } from '../../core/access/permission.js';
 import { domainDigest } from '../../core/digest.js';
@@ -12,7 +12,7 @@ import { refuse } from '../../core/error-codes.js';
 import { LIST_PAGE_MAX } from '../../core/limits/catalog-limits.js';
 import * as wire from '../../wire/catalog.js';
 import { mayDo } from '../../core/access/caller.js';
-import { route, type Call, type Resource } from '../route.js';
+import { route, type RouteCall, type RouteGroup } from '../route.js';
 import {
   applyChange,
   callerOf,
@@ -31,7 +31,7 @@ import { withWarnings } from './warnings.js';
 /** Matches only digits, so that it doesn't capture paths such as `/v1/filters/validate`. */
 const FILTER = '/v1/filters/:id(^[1-9]\\d{0,9}$)';
 
-export const SAVED_FILTERS: Resource = {
+export const SAVED_FILTERS: RouteGroup = {
   name: 'Saved filters',
   description: 'Keep filters and their revisions. Requires a catalog.',
   needsCatalog: true,
@@ -228,11 +228,11 @@ export const SAVED_FILTERS: Resource = {
 
 /** Changes the filter in the path. The caller needs the permission `action` on the filter's owner. */
 async function changeFilter(
-  call: Call,
+  call: RouteCall,
   operationId: WantedChange['operationId'],
   action: Action,
   mutation: WantedChange['mutation'],
-): Promise<Outcome> {
+): Promise<OperationOutcome> {
   const id = numberOf(call.request, 'id');
   const filter = await ifThere(() => call.catalog().filter(id));
   // Leave a missing filter to the mutation, so that a retry still gets its first outcome after a drop.
@@ -241,7 +241,7 @@ async function changeFilter(
 }
 
 /** Returns a page of the filters that the caller may see. Only the last page can be short. */
-async function visibleFilters({ trace: { caller }, catalog }: Call, query: ListQuery): Promise<FilterObject[]> {
+async function visibleFilters({ trace: { caller }, catalog }: RouteCall, query: ListQuery): Promise<FilterObject[]> {
   const seen: FilterObject[] = [];
   let page: readonly FilterObject[];
   let before = query;

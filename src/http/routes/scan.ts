@@ -9,7 +9,7 @@
 import { Refusal, refuse } from '../../core/error-codes.js';
 import { PAGES_DEFAULT } from '../../core/limits/limits.js';
 import type { PreparedScan, RunRequest, ScanSlot } from '../../run/run-request.js';
-import { BeginFrameSchema, EndFrameSchema, ErrorFrameSchema, ProgressFrameSchema } from '../../wire/frames.js';
+import { BeginFrameSchema, EndFrameSchema, ErrorFrameSchema, ProgressFrameSchema } from '../../wire/reply-frames.js';
 import { PageFrameSchema, PageSchema } from '../../wire/page.js';
 import { ScanRequestSchema, type ScanRequest } from '../../wire/scan-request.js';
 import {
@@ -24,9 +24,9 @@ import {
   type ScanReplyForm,
 } from '../accept.js';
 import { scanAccess } from '../../core/access/scan-access.js';
-import { cutWhenNotTaken, PageSink, ScanStream } from '../frame-stream.js';
+import { cutWhenNotTaken, SinglePageSink, ScanStream } from '../reply-stream.js';
 import { faultPlace } from '../log.js';
-import { route, type Call, type Resource } from '../route.js';
+import { route, type RouteCall, type RouteGroup } from '../route.js';
 import { queryOf, waitOf } from '../scan-query.js';
 import { DELETIONS, OTHER_LANGUAGES, RECORD, REQUEST_ID, SATELLITES_POLICY, SCAN_EXAMPLE } from './openapi-examples.js';
 import { SEARCH } from './search.js';
@@ -68,7 +68,7 @@ const PAGE = {
   records: [{ offset: 0, timestamp: 0, payload: Buffer.from(RECORD.payload_text).toString('base64') }],
 };
 
-export const SCANS: Resource = {
+export const SCANS: RouteGroup = {
   name: 'Scans',
   description: 'Read a partition through one or more filters, or search a whole topic.',
   routes: [
@@ -124,7 +124,7 @@ export const SCANS: Resource = {
   ],
 };
 
-async function takeSlot({ request, reply, trace, runner }: Call): Promise<void> {
+async function takeSlot({ request, reply, trace, runner }: RouteCall): Promise<void> {
   const accept = new Accept(request.headers.accept);
   if (!acceptsAnyScanReply(accept)) refuseAccept(accept);
   trace.slot = await runner().admit(trace.shard, trace.arrivedAtMs, trace.gone);
@@ -134,7 +134,7 @@ async function takeSlot({ request, reply, trace, runner }: Call): Promise<void> 
 
 /** A scan that waits for records gives its slot back, and puts a new one into `held` afterwards. */
 async function prepare(
-  { request, trace, runner, groupMonitor, config }: Call,
+  { request, trace, runner, groupMonitor, config }: RouteCall,
   body: ScanRequest,
   held: { slot: ScanSlot },
 ): Promise<{ form: ScanReplyForm; prepared: PreparedScan }> {
@@ -169,11 +169,11 @@ async function prepare(
 }
 
 async function sendPage(
-  { reply, trace, runner, config }: Call,
+  { reply, trace, runner, config }: RouteCall,
   { type }: ScanReplyForm,
   prepared: PreparedScan,
 ): Promise<void> {
-  const sink = new PageSink(reply.raw);
+  const sink = new SinglePageSink(reply.raw);
   trace.outcome = await runner().scan(prepared, sink, trace.gone).catch(reported(prepared));
   if (sink.body === undefined) return void reply.hijack();
   cutWhenNotTaken(reply.raw, config.http.reply_timeout, () => trace.cut());
@@ -183,7 +183,7 @@ async function sendPage(
 }
 
 async function stream(
-  { reply, trace, runner, log, config }: Call,
+  { reply, trace, runner, log, config }: RouteCall,
   form: ScanReplyForm,
   prepared: PreparedScan,
 ): Promise<void> {

@@ -10,7 +10,7 @@ import { budgetCaps } from '../../config/load.js';
 import { Refusal, refuse } from '../../core/error-codes.js';
 import { DEADLINE_MS_DEFAULT, PROGRESS_MS_DEFAULT } from '../../core/limits/limits.js';
 import { refuseClientGone } from '../../run/acquire.js';
-import type { RecordFrames, Written } from '../../run/record-frames.js';
+import type { RecordDescriber, Described } from '../../run/record-describer.js';
 import type { SearchBegin, SearchEvent, SearchQuery } from '../../search/query.js';
 import { type HeldBack, heldBack } from '../../search/ranges.js';
 import { search } from '../../search/search.js';
@@ -25,19 +25,19 @@ import {
 import { CATALOG_MEMBERS, FILTER_MEMBERS } from '../../wire/scan-request.js';
 import { Accept, NDJSON_TYPE } from '../accept.js';
 import { topicAccess } from '../../core/access/scan-access.js';
-import { cutWhenNotTaken, FrameStream } from '../frame-stream.js';
+import { cutWhenNotTaken, ReplyStream } from '../reply-stream.js';
 import { faultPlace } from '../log.js';
-import { type Call, route } from '../route.js';
+import { type RouteCall, route } from '../route.js';
 import { SATELLITES } from './openapi-examples.js';
-import { codecProblem, inRequest, lastFrame, partitionsOf, progressFrame, timeWarnings } from './search-frames.js';
+import { codecProblem, inRequest, lastFrame, partitionsOf, progressFrame, timeWarnings } from './search-reply.js';
 import { withWarnings } from './warnings.js';
 
 /** The bad records of one reply that get a `detail`. Each costs a task, and a wrong codec makes every record bad. */
 const DETAILS_MAX = 20;
 
 /**
- * A reader that takes nothing for so many times `http.reply_timeout` loses its search. It is long, because a slow reader
- * seems to take nothing until it has emptied the sockets' buffers, which hold megabytes.
+ * A reader that takes nothing for so many times `http.reply_timeout` loses its search. It is long, because a slow
+ * reader seems to take nothing until it has emptied the sockets' buffers, which hold megabytes.
  */
 const STALLED_TIMEOUTS = 20;
 
@@ -70,7 +70,7 @@ export const SEARCH = route({
   },
   handle: async ({ body, ...call }) => {
     const { reply, trace, runner, log, config } = call;
-    const stream = new FrameStream(reply.raw, NDJSON_TYPE);
+    const stream = new ReplyStream(reply.raw, NDJSON_TYPE);
     const restart = cutWhenNotTaken(reply.raw, config.http.reply_timeout * STALLED_TIMEOUTS, () => trace.cut());
     try {
       for await (const text of new SearchReply(call, body).lines()) {
@@ -91,15 +91,15 @@ export const SEARCH = route({
 });
 
 class SearchReply {
-  private readonly call: Call;
+  private readonly call: RouteCall;
   private readonly request: SearchRequest;
   private readonly budgets: SearchFrame<'begin'>['budgets'];
-  private records!: RecordFrames;
+  private records!: RecordDescriber;
   private detailsLeft: number;
   private watchesCodec = false;
   private progressDueAtMs = -Infinity;
 
-  constructor(call: Call, request: SearchRequest) {
+  constructor(call: RouteCall, request: SearchRequest) {
     const caps = budgetCaps(call.config);
     const lowered = (name: keyof typeof this.budgets, byDefault = Infinity): number =>
       Math.min(Number(request[name] ?? byDefault), caps[name]);
@@ -164,7 +164,7 @@ class SearchReply {
     };
   }
 
-  private async *framesOf(event: SearchEvent): AsyncGenerator<SearchFrame | Written, void, void> {
+  private async *framesOf(event: SearchEvent): AsyncGenerator<SearchFrame | Described, void, void> {
     const { trace, clock } = this.call;
     const ofCodec = this.watchesCodec && 'totals' in event ? codecProblem(event) : undefined;
     if (ofCodec !== undefined) {
@@ -211,7 +211,7 @@ class SearchReply {
     const { requestId } = call.trace;
     const { max_value_bytes: valueBytesMax = VALUE_BYTES_DEFAULT, raw = false, json_as_text: isText = false } = request;
     const form = { filter: spec.filters[0]!, schemas: spec.schemas, valueBytesMax, hasRaw: raw, isText };
-    this.records = call.runner().recordFrames(form, request.source.topic, call.trace.shard, call.trace.gone);
+    this.records = call.runner().recordDescriber(form, request.source.topic, call.trace.shard, call.trace.gone);
     this.watchesCodec = form.filter.validate === 'candidates';
     const partitions = partitionsOf(ranges, requestId);
     const frame = {

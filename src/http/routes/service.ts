@@ -23,7 +23,7 @@ import {
   MeSchema,
 } from '../../wire/capabilities.js';
 import { FORMAT_NAMES } from '../../wire/scan-request.js';
-import { route, type Call, type Resource } from '../route.js';
+import { route, type RouteCall, type RouteGroup } from '../route.js';
 import { CAPABILITIES_EXAMPLE } from './openapi-examples.js';
 
 const OPERATION = { method: 'GET', query: 'ignored', isOperation: true } as const;
@@ -71,7 +71,7 @@ const STATS_SCHEMA = {
   },
 };
 
-export const SERVICE: Resource = {
+export const SERVICE: RouteGroup = {
   name: 'Service',
   description: 'Health, metrics and capabilities.',
   routes: [
@@ -205,7 +205,7 @@ export const SERVICE: Resource = {
   ],
 };
 
-function meOf({ config, kafka, groupMonitor, trace: { caller, listenersBroker } }: Call): MeReply {
+function meOf({ config, kafka, groupMonitor, trace: { caller, listenersBroker } }: RouteCall): MeReply {
   const maySeeAddress = caller === undefined || SEE_VIEW.some((action) => mayDoSomewhere(caller, action));
   return {
     ...(caller && {
@@ -232,7 +232,7 @@ function meOf({ config, kafka, groupMonitor, trace: { caller, listenersBroker } 
   };
 }
 
-function capabilitiesOf({ config, engine, dialects }: Call): Capabilities {
+function capabilitiesOf({ config, engine, dialects }: RouteCall): Capabilities {
   return {
     evaluator_versions: [EVALUATOR_VERSION],
     dialects: dialects.map(({ name }) => name),

@@ -1,4 +1,7 @@
-/** The routes that show what there is to search: sources, their topics, and the fields of records (docs/contract/topics.md). */
+/**
+ * The routes that show what there is to search: sources, their topics, and the fields of records
+ * (docs/contract/topics.md).
+ */
 import type { Caller } from '../../core/access/caller.js';
 import { isGranted } from '../../core/access/grant-pattern.js';
 import { type Config, readableBrokers } from '../../config/load.js';
@@ -11,7 +14,7 @@ import type { Source, SourceList, TopicEntry, TopicList } from '../../wire/brows
 import { SourceListSchema, TOPIC_QUERY, TopicListSchema, TopicQuerySchema } from '../../wire/browse/topics.js';
 import { checked } from '../../wire/check.js';
 import { topicAccess } from '../../core/access/scan-access.js';
-import { type Call, type Query, type Resource, route } from '../route.js';
+import { type RouteCall, type Query, type RouteGroup, route } from '../route.js';
 import { explained } from './filters.js';
 import { RANGE_READ, SEGMENTS } from './openapi-examples.js';
 
@@ -28,7 +31,7 @@ const exampleField = (path: string, ...values: string[]): object => ({
   top_values: values.map((value) => ({ value, records: 1, filter: `${path} == ${value}` })),
 });
 
-export const TOPICS: Resource = {
+export const TOPICS: RouteGroup = {
   name: 'Topics',
   description: 'Find out what there is to search.',
   routes: [
@@ -109,7 +112,7 @@ function sourcesOf(config: Config, caller: Caller | undefined): Source[] {
   return [...ofKind('broker', readableBrokers(config)), ...ofKind('store', config.stores)];
 }
 
-async function topicPage({ config, trace, clock, runner }: Call, query: Query<string>): Promise<TopicList> {
+async function topicPage({ config, trace, clock, runner }: RouteCall, query: Query<string>): Promise<TopicList> {
   const { source, kind, stream, topic, after = '', offsets, internal } = checked(TopicQuerySchema, query);
   const found =
     sourcesOf(config, trace.caller).find((one) => one.name === source && one.kind === (kind ?? one.kind)) ??

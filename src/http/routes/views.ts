@@ -4,10 +4,10 @@
  * A permission on a view is one on all groups of the topic with its name. Winnow acts on the broker with its own login,
  * so whoever chooses a view's filter needs the same permission on the base.
  */
-import type { FilterUse, Mutation, Outcome } from '../../catalog/catalog.js';
+import type { FilterUse, Mutation, OperationOutcome } from '../../catalog/catalog.js';
 import { checkTopicName, checkView } from '../../catalog/naming.js';
 import { inView, validationOf } from '../../catalog/selection.js';
-import type { ViewName, ViewObject, ViewTopics } from '../../catalog/views/view.js';
+import type { ViewName, StoredView, ViewTopics } from '../../catalog/views/view.js';
 import { checkSameTopics } from '../../catalog/views/view-mutations.js';
 import { refuseMissingView } from '../../catalog/views/views.js';
 import type { Action } from '../../core/access/permission.js';
@@ -24,7 +24,7 @@ import * as wire from '../../wire/views.js';
 import type { Warning } from '../../wire/warnings.js';
 import type { KafkaSide } from '../app-options.js';
 import { mayDo, SEE_VIEW } from '../../core/access/caller.js';
-import { type Call, type Resource, route } from '../route.js';
+import { type RouteCall, type RouteGroup, route } from '../route.js';
 import { appliedOutcome, applyChange, change, firstOutcome, ifThere, whoOf } from './catalog-change.js';
 import { PAST_VIEW, VIEW, VIEW_STATUS } from './catalog-examples.js';
 import { flagOf, listQueryOf, operationIdOf } from './catalog-request.js';
@@ -42,15 +42,15 @@ const SKIP: readonly Action[] = ['offset:store'];
 /** What a deletion is to do with the view's topic. */
 type TopicFate = 'delete' | 'give_back' | 'unsaid';
 
-type Save = (topics: ViewTopics) => Promise<Outcome>;
+type Save = (topics: ViewTopics) => Promise<OperationOutcome>;
 
 /** What the routes of one view share. They check the permission on it before they read the body. */
 function ofView(access: readonly Action[]) {
-  const before = (call: Call): void => permit(call, access, viewOf(call).name);
+  const before = (call: RouteCall): void => permit(call, access, viewOf(call).name);
   return { url: '/v1/views/:name', label: 'views', params: { name: VIEW.name }, access, before };
 }
 
-export const VIEWS: Resource = {
+export const VIEWS: RouteGroup = {
   name: 'Views',
   description: 'Give a filter the name of a Kafka topic. Requires the Kafka listener.',
   routes: [
@@ -185,7 +185,7 @@ export const VIEWS: Resource = {
   ],
 };
 
-async function putView(call: Call, body: wire.PutViewRequest, isReplacing: boolean): Promise<Outcome> {
+async function putView(call: RouteCall, body: wire.PutViewRequest, isReplacing: boolean): Promise<OperationOutcome> {
   const { operation_id, topic: named, ...wanted } = body;
   const view = viewOf(call);
   const operationId = operationIdOf(call.request, operation_id);
@@ -211,7 +211,7 @@ async function putView(call: Call, body: wire.PutViewRequest, isReplacing: boole
   return entry === undefined ? outcome : withWarnings(call, outcome, entry, viewKey(view.stream, topic));
 }
 
-async function checkNames(call: Call, topic: string): Promise<void> {
+async function checkNames(call: RouteCall, topic: string): Promise<void> {
   const { stream, name } = viewOf(call);
   if (name.startsWith('__') || topic.startsWith('__'))
     refuse('invalid_request', "Topics that start with __ are Kafka's own. They can't be views or bases.");
@@ -221,7 +221,7 @@ async function checkNames(call: Call, topic: string): Promise<void> {
 }
 
 /** Refuses what it can before it touches the broker. */
-async function createView(call: Call, topic: string, { use }: FilterUse, save: Save): Promise<Outcome> {
+async function createView(call: RouteCall, topic: string, { use }: FilterUse, save: Save): Promise<OperationOutcome> {
   const { stream, name } = viewOf(call);
   await checkNames(call, topic);
   if ('filter_id' in use) await call.catalog().revision(use.filter_id, use.revision);
@@ -243,7 +243,11 @@ async function createView(call: Call, topic: string, { use }: FilterUse, save: S
   });
 }
 
-async function deleteView(call: Call, inBody: string | number | undefined, fate: TopicFate): Promise<Outcome> {
+async function deleteView(
+  call: RouteCall,
+  inBody: string | number | undefined,
+  fate: TopicFate,
+): Promise<OperationOutcome> {
   const { admin, reconciler } = kafkaOf(call);
   const operationId = operationIdOf(call.request, inBody);
   const isChecked = fate !== 'unsaid' && (await firstOutcome(call, operationId)) === undefined;
@@ -251,8 +255,11 @@ async function deleteView(call: Call, inBody: string | number | undefined, fate:
   if (doomed !== undefined)
     await (fate === 'delete' ? checkDeletable(admin, doomed) : checkGivable(givingOf(call), doomed));
   const outcome = await changeView(call, operationId, DELETE, { kind: 'delete_view', ...viewOf(call) });
-  const deleted = (outcome as Extract<Outcome, { status: 'applied' }>).result as ViewObject;
-  const warned = (warnings: readonly Warning[]): Outcome => ({ ...outcome, ...(warnings.length > 0 && { warnings }) });
+  const deleted = (outcome as Extract<OperationOutcome, { status: 'applied' }>).result as StoredView;
+  const warned = (warnings: readonly Warning[]): OperationOutcome => ({
+    ...outcome,
+    ...(warnings.length > 0 && { warnings }),
+  });
   const view = await storedView(call);
   if (view === undefined) {
     // This is a retry. A view is forgotten before its topic is gone only if that was given back.
@@ -274,7 +281,7 @@ function fateOf(deletes: boolean, givesBack: boolean): TopicFate {
   return deletes ? 'delete' : givesBack ? 'give_back' : 'unsaid';
 }
 
-function givingOf(call: Call): Giving {
+function givingOf(call: RouteCall): Giving {
   const { admin, reconciler } = kafkaOf(call);
   const { stream, name } = viewOf(call);
   return {
@@ -292,24 +299,24 @@ function givingOf(call: Call): Giving {
 }
 
 function changeView(
-  call: Call,
+  call: RouteCall,
   operationId: string | number | undefined,
   actions: readonly Action[],
   mutation: Extract<Mutation, ViewName>,
-): Promise<Outcome> {
+): Promise<OperationOutcome> {
   return applyChange(call, { operationId, actions, resource: viewKey(mutation.stream, mutation.name), mutation });
 }
 
 /** All views share their questions to the broker. */
 async function statusesOf(
-  call: Call,
-  views: readonly ViewObject[],
+  call: RouteCall,
+  views: readonly StoredView[],
   { hasMembers = false } = {},
 ): Promise<wire.ViewStatus[]> {
   const { reconciler, address, settings } = kafkaOf(call);
   const lags = lagMeasurementOf(call, { gone: call.trace.gone, groupMsMax: STATUS_LIST_MS });
   await call.groupMonitor?.saved();
-  const measured = async (view: ViewObject) => {
+  const measured = async (view: StoredView) => {
     const progress = await call.catalog().progress.of(viewKey(view.stream, view.name));
     const runs = progress?.revision && inView(progress.revision);
     const figures = await lags.ofView(progress, view);
@@ -343,33 +350,33 @@ async function statusesOf(
   });
 }
 
-function kafkaOf({ kafka }: Call): KafkaSide {
+function kafkaOf({ kafka }: RouteCall): KafkaSide {
   const advice = 'Set kafka.listen, kafka.broker and a catalog, or give winnow serve --kafka and --catalog.';
   return kafka ?? refuse('unsupported', `Views need the Kafka listener. ${advice}`);
 }
 
 /** Returns the view in the path. */
-function viewOf(call: Call): ViewName {
+function viewOf(call: RouteCall): ViewName {
   const { stream } = kafkaOf(call).settings;
   const { name } = call.request.params as { readonly name: string };
   checkTopicName(name, 'name');
   return { stream, name };
 }
 
-function storedView(call: Call): Promise<ViewObject | undefined> {
+function storedView(call: RouteCall): Promise<StoredView | undefined> {
   const { stream, name } = viewOf(call);
   return ifThere(() => call.catalog().view(stream, name));
 }
 
-async function livingView(call: Call): Promise<ViewObject> {
+async function livingView(call: RouteCall): Promise<StoredView> {
   const view = await storedView(call);
   return view && view.state !== 'deleted' ? view : refuseMissingView(viewOf(call).name);
 }
 
-function permit(call: Call, actions: readonly Action[], topic: string): void {
+function permit(call: RouteCall, actions: readonly Action[], topic: string): void {
   call.trace.permit(actions, viewKey(kafkaOf(call).settings.stream, topic));
 }
 
-function may({ trace: { caller } }: Call, action: Action, { stream, name }: ViewName): boolean {
+function may({ trace: { caller } }: RouteCall, action: Action, { stream, name }: ViewName): boolean {
   return caller === undefined || mayDo(caller, action, viewKey(stream, name));
 }

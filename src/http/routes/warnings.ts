@@ -9,7 +9,7 @@ import type { ValidateReply, ValidateRequest } from '../../wire/filter-request.j
 import type { DiffReply, DiffRequest } from '../../wire/preview.js';
 import { notChecked, type Warning } from '../../wire/warnings.js';
 import { mayReadTopic } from '../../core/access/scan-access.js';
-import type { Call } from '../route.js';
+import type { RouteCall } from '../route.js';
 
 /** Where the filter will read, as far as the request tells. */
 interface Source {
@@ -18,9 +18,11 @@ interface Source {
   readonly group?: string;
 }
 
-type Asking = Pick<Call, 'runner' | 'trace'>;
+type Asking = Pick<RouteCall, 'runner' | 'trace'>;
 
-/** Validates a filter. Hints name the fields of the topic's schema, so it is used only if the caller may read the topic. */
+/**
+ * Validates a filter. Hints name the fields of the topic's schema, so it is used only if the caller may read the topic.
+ */
 export function validated({ runner, trace }: Asking, filter: ValidateRequest, source: Source): Promise<ValidateReply> {
   const { stream = '', topic, group } = source;
   if (topic === undefined) return runner().validate(filter, trace.shard, trace.arrivedAtMs, trace.gone);

@@ -11,7 +11,7 @@ import type { BrokerAddress } from '../../config/broker-url.js';
 import { BrokerFault, unlessAborted } from '../../source/remote/retries.js';
 import { KAFKA_ERRORS } from '../protocol/error-codes.js';
 import type { Cluster } from './cluster.js';
-import { FETCH_BY_NAME, type PartitionName } from './questions.js';
+import { FETCH_BY_NAME, type KafkaPartition } from './questions.js';
 
 /** How long one Fetch waits, as with Kafka's own consumer. A new wait joins the next one. */
 const FETCH_WAIT_MS = 500;
@@ -34,7 +34,7 @@ export class Arrivals {
 
   /** Resolves once one of the partitions has grown beyond its offset in `ends`, or `signal` aborts. */
   async wait(
-    { topic, isCommitted }: Omit<PartitionName, 'partition'>,
+    { topic, isCommitted }: Omit<KafkaPartition, 'partition'>,
     ends: ReadonlyMap<number, number>,
     signal: AbortSignal,
   ): Promise<void> {

@@ -11,14 +11,14 @@ import { WIDE_TOPIC_AGE_MS_MAX, WIDE_TOPICS_KEPT } from '../../core/limits/broke
 import { RecentlyUsed } from '../../core/recently-used.js';
 import { ConnectionPool } from '../../source/remote/reply-socket.js';
 import { BrokerFault, Retries } from '../../source/remote/retries.js';
-import { BrokerConnection, type ConnectionOptions, connectionOptions } from './connection.js';
-import { type Question, type TopicOutline, topicsNamed } from './questions.js';
+import { BrokerConnection, type BrokerConnectionOptions, connectionOptions } from './connection.js';
+import { type BrokerQuestion, type TopicOutline, topicsNamed } from './questions.js';
 
 export class Cluster extends Retries {
   /** Called with each stretch of such waiting. Waits that overlap count once. */
   onThrottle: ((ms: number) => void) | undefined;
   private readonly addresses: readonly BrokerAddress[];
-  private readonly options: ConnectionOptions;
+  private readonly options: BrokerConnectionOptions;
   /** By `HOST:PORT` or line. */
   private readonly connections = new ConnectionPool<BrokerConnection>();
   /** The address for requests that any broker can answer. It moves to the next one after each failure. */
@@ -36,7 +36,11 @@ export class Cluster extends Retries {
    * Sends a request to `address`, or to a configured broker if it is undefined. One that the broker holds back names a
    * `line`, which is a connection of its own. Throws a {@link BrokerFault}.
    */
-  async ask<Answer>(address: BrokerAddress | undefined, question: Question<Answer>, line?: string): Promise<Answer> {
+  async ask<Answer>(
+    address: BrokerAddress | undefined,
+    question: BrokerQuestion<Answer>,
+    line?: string,
+  ): Promise<Answer> {
     const { preferred } = this;
     const { host, port } = address ?? this.addresses[preferred % this.addresses.length]!;
     try {

@@ -14,18 +14,18 @@ import { type Api, headerVersions } from '../protocol/apis.js';
 import { BrokenMessage } from '../protocol/message-reader.js';
 import { REPLY_HEADER, REQUEST_HEADER } from '../protocol/messages.js';
 import { prepareLogin } from './login.js';
-import { APIS_NEEDED, type Question, VERSIONS, type Versions } from './questions.js';
+import { APIS_NEEDED, type BrokerQuestion, VERSIONS, type Versions } from './questions.js';
 import { RENEWAL_SHARE } from './tokens.js';
 
 /** The TLS and login settings, with the TLS files already read. */
-export interface ConnectionOptions extends SocketOptions {
+export interface BrokerConnectionOptions extends SocketOptions {
   readonly login: BrokerSettings['login'];
   /** The default is `winnow`. */
   readonly clientId?: string;
 }
 
 /** Reads the files that a cluster's URL names. Refuses if one can't be used. */
-export function connectionOptions(name: string, { tls, login }: BrokerSettings): ConnectionOptions {
+export function connectionOptions(name: string, { tls, login }: BrokerSettings): BrokerConnectionOptions {
   if (login?.mechanism === 'oauthbearer' && 'file' in login.source) readLoginFile(`Broker ${name}`, login.source.file);
   return { login, tls: tls && readTlsFiles(`Broker ${name}`, tls) };
 }
@@ -49,17 +49,17 @@ export class BrokerConnection extends ReplySocket {
   protected readonly tlsAdvice = BROKER_TLS_ADVICE;
   /** When to replace the connection because its login expires, on the process clock. */
   private endsAtMs = Infinity;
-  private readonly options: ConnectionOptions;
+  private readonly options: BrokerConnectionOptions;
   private versions: Versions = new Map();
   private lastId = 0;
 
-  private constructor(address: BrokerAddress, options: ConnectionOptions) {
+  private constructor(address: BrokerAddress, options: BrokerConnectionOptions) {
     super(address, options);
     this.options = options;
   }
 
   /** Connects, agrees on versions and logs in. Throws a {@link BrokerFault}. */
-  static async open(address: BrokerAddress, options: ConnectionOptions): Promise<BrokerConnection> {
+  static async open(address: BrokerAddress, options: BrokerConnectionOptions): Promise<BrokerConnection> {
     const logIn = options.login && (await prepareLogin(options.login));
     const connection = new BrokerConnection(address, options);
     return connection.greet(async () => {
@@ -79,7 +79,7 @@ export class BrokerConnection extends ReplySocket {
 
   /** Sends a request in the newest version that both sides speak, and reads its reply. Throws a {@link BrokerFault}. */
   async ask<Answer>(
-    { api, write, read, otherwise }: Question<Answer>,
+    { api, write, read, otherwise }: BrokerQuestion<Answer>,
     onThrottle?: (ms: number) => void,
   ): Promise<Answer> {
     if (otherwise !== undefined && this.sharedVersionOf(api) < 0)

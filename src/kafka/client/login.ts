@@ -5,12 +5,12 @@
 import type { Login } from '../../config/broker-url.js';
 import { BrokerFault } from '../../source/remote/retries.js';
 import { KAFKA_ERRORS } from '../protocol/error-codes.js';
-import { type Ask, SASL_AUTHENTICATE, SASL_HANDSHAKE } from './questions.js';
+import { type AskBroker, SASL_AUTHENTICATE, SASL_HANDSHAKE } from './questions.js';
 import { ScramFault, scramLogin } from './scram.js';
 import { tokenFor } from './tokens.js';
 
 /** Returns how many ms the login is valid, or 0 if it doesn't expire. Throws a {@link BrokerFault}. */
-export type LogIn = (ask: Ask) => Promise<number>;
+export type LogIn = (ask: AskBroker) => Promise<number>;
 
 /** Sends a message to the broker, and returns its answer. */
 type Exchange = (message: string) => Promise<string>;

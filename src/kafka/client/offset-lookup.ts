@@ -1,6 +1,6 @@
 /**
- * Asks a cluster where its logs begin and end, and what its groups have committed. One lookup serves one list, scrape or
- * search. The cost is one request for each topic or broker, not one for each partition.
+ * Asks a cluster where its logs begin and end, and what its groups have committed. One lookup serves one list, scrape
+ * or search. The cost is one request for each topic or broker, not one for each partition.
  *
  * Invariant: a broker that is down delays a lookup once. After that its part of each answer is missing at once, and the
  * other brokers' parts are still there.
@@ -19,7 +19,7 @@ import { faultOf } from './broker-fault.js';
 import type { Cluster } from './cluster.js';
 import { askGroups, type KafkaGroup } from './group-members.js';
 import {
-  type Ask,
+  type AskBroker,
   type Commits,
   commitsOf,
   coordinatorOf,
@@ -34,7 +34,7 @@ import {
   NEWEST,
   OUTLINE,
   printedId,
-  type Question,
+  type BrokerQuestion,
   type TopicOutline,
 } from './questions.js';
 
@@ -125,7 +125,7 @@ export class KafkaOffsetLookup implements OffsetLookup {
     const found = new Map<string, KafkaGroup | Refusal>();
     const askNode = async (node: BrokerAddress | Refusal): Promise<void> => {
       if (node instanceof Refusal) throw node;
-      const ask: Ask = (question) => this.#ask(node, question);
+      const ask: AskBroker = (question) => this.#ask(node, question);
       const names = groups.filter((name) => this.#coordinators.get(name) === node);
       let listed: readonly string[] | undefined;
       for (let at = 0; at < names.length; at += GROUPS_PER_QUESTION) {
@@ -202,7 +202,7 @@ export class KafkaOffsetLookup implements OffsetLookup {
     return readers;
   }
 
-  #ask<Answer>(address: BrokerAddress | undefined, question: Question<Answer>): Promise<Answer> {
+  #ask<Answer>(address: BrokerAddress | undefined, question: BrokerQuestion<Answer>): Promise<Answer> {
     const key = address === undefined ? '' : `(${address.host}:${address.port}) `;
     return this.#reach(key, () => this.#cluster.ask(address, question));
   }

@@ -29,7 +29,7 @@ import {
   LOG_END,
   LOG_START,
   offsetsAt,
-  type PartitionName,
+  type KafkaPartition,
   printedId,
   type TopicOutline,
 } from './questions.js';
@@ -52,12 +52,12 @@ export class PartitionLog implements RemotePartition {
   /** As Kafka prints it; empty if the cluster gives topics none. */
   readonly topicId: string;
   private readonly cluster: Cluster;
-  private readonly name: PartitionName;
+  private readonly name: KafkaPartition;
   /** Undefined after a fault, which may mean that it has moved. */
   private leader: Leader | undefined;
   private epochs: readonly EpochRun[] = [];
 
-  private constructor(cluster: Cluster, name: PartitionName, topicId: string, leader: Leader) {
+  private constructor(cluster: Cluster, name: KafkaPartition, topicId: string, leader: Leader) {
     this.cluster = cluster;
     this.name = name;
     this.topicId = topicId;
@@ -65,7 +65,7 @@ export class PartitionLog implements RemotePartition {
   }
 
   /** Looks a partition up. Refuses `not_found` where there is none. */
-  static async open(cluster: Cluster, name: PartitionName, signal: AbortSignal): Promise<PartitionLog> {
+  static async open(cluster: Cluster, name: KafkaPartition, signal: AbortSignal): Promise<PartitionLog> {
     const recent = cluster.recentTopic(name.topic);
     const known = recent && leaderIn(recent, name.partition);
     if (known !== undefined) return new PartitionLog(cluster, name, printedId(recent!.id), known);
@@ -230,7 +230,7 @@ export class PartitionLog implements RemotePartition {
     return (this.epochs = [...runs.values()].toSorted((a, b) => a.first - b.first).slice(-EPOCHS_KEPT));
   }
 
-  private async listOffsets(leader: Leader, time: number, name: PartitionName = this.name): Promise<number> {
+  private async listOffsets(leader: Leader, time: number, name: KafkaPartition = this.name): Promise<number> {
     const offsetOf = await this.cluster.ask(leader.address, offsetsAt(name, [name.partition], time));
     const { error, offset } = offsetOf(name.partition);
     if (error !== KAFKA_ERRORS.none) throw faultOf(error);
@@ -266,7 +266,7 @@ function leaderIn({ leaders, leaderEpochs }: TopicOutline, partition: number): L
 
 async function placeOf(
   cluster: Cluster,
-  { topic, partition }: PartitionName,
+  { topic, partition }: KafkaPartition,
 ): Promise<{ readonly topicId: string; readonly leader: Leader }> {
   const outline = await cluster.topic(topic);
   const { error, id, leaders } = outline;

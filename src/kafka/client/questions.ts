@@ -5,23 +5,23 @@ import { BrokerFault } from '../../source/remote/retries.js';
 import type { Api } from '../protocol/apis.js';
 import type { Messages } from '../protocol/declare.js';
 import { KAFKA_ERRORS } from '../protocol/error-codes.js';
-import { type Given, NO_UUID, offsetOf, type ValueOf } from '../protocol/fields.js';
+import { type Writable, NO_UUID, offsetOf, type ValueOf } from '../protocol/fields.js';
 import * as groupMessages from '../protocol/group-messages.js';
 import * as messages from '../protocol/messages.js';
 import { faultOf } from './broker-fault.js';
 
-export interface Question<Answer> {
+export interface BrokerQuestion<Answer> {
   /** With the versions in which the question may be asked. */
   readonly api: Api;
   write(version: number): Uint8Array;
   /** Calls `onThrottle` if the reply says that a quota is used up. */
   read(body: Buffer, version: number, onThrottle?: (ms: number) => void): Answer;
   /** Finds the answer if the broker speaks none of those versions. Without it, that is a fault. */
-  readonly otherwise?: (ask: Ask) => Answer | Promise<Answer>;
+  readonly otherwise?: (ask: AskBroker) => Answer | Promise<Answer>;
 }
 
 /** Sends a request and reads its reply. */
-export type Ask = <Answer>(question: Question<Answer>) => Promise<Answer>;
+export type AskBroker = <Answer>(question: BrokerQuestion<Answer>) => Promise<Answer>;
 
 /** Narrows an API to some versions, and makes questions in them. */
 export function speak<Request, Reply>(
@@ -30,7 +30,7 @@ export function speak<Request, Reply>(
   newest: number,
 ) {
   const spoken = { ...api, oldest, newest };
-  const question = <Answer>(value: Given<Request>, answer: (reply: Reply) => Answer): Question<Answer> => ({
+  const question = <Answer>(value: Writable<Request>, answer: (reply: Reply) => Answer): BrokerQuestion<Answer> => ({
     api: spoken,
     write: (version) => request.write(value, version),
     read(body, version, onThrottle) {
@@ -66,7 +66,7 @@ export const APIS_NEEDED: readonly Api[] = [METADATA.api, LIST_OFFSETS.api, FETC
 export type Versions = ReadonlyMap<number, { readonly oldest: number; readonly newest: number }>;
 
 /** A broker that is too new for version 0 answers with an error, and with the list all the same. */
-export const VERSIONS: Question<Versions> = API_VERSIONS.question(
+export const VERSIONS: BrokerQuestion<Versions> = API_VERSIONS.question(
   {},
   ({ apis }) => new Map(apis.map((api) => [api.key, api])),
 );
@@ -78,11 +78,14 @@ export interface ClusterOutline {
   readonly controllerId: number;
 }
 
-export const OUTLINE: Question<ClusterOutline> = METADATA.question({ topics: [], createsTopics: false }, (reply) => ({
-  id: reply.clusterId ?? '',
-  controllerId: reply.controllerId,
-  nodes: new Map(reply.brokers.map(({ nodeId, host, port }) => [nodeId, { host, port }])),
-}));
+export const OUTLINE: BrokerQuestion<ClusterOutline> = METADATA.question(
+  { topics: [], createsTopics: false },
+  (reply) => ({
+    id: reply.clusterId ?? '',
+    controllerId: reply.controllerId,
+    nodes: new Map(reply.brokers.map(({ nodeId, host, port }) => [nodeId, { host, port }])),
+  }),
+);
 
 export interface TopicOutline {
   readonly error: number;
@@ -99,7 +102,7 @@ export interface TopicOutline {
 const NO_TOPIC: TopicOutline = { error: KAFKA_ERRORS.unknownTopic, id: NO_UUID, replicas: 0, leaders: [] };
 
 /** Answers in the order of `names`. Creates no topic. */
-export function topicsNamed(names: readonly string[], metadata = METADATA): Question<readonly TopicOutline[]> {
+export function topicsNamed(names: readonly string[], metadata = METADATA): BrokerQuestion<readonly TopicOutline[]> {
   const asked = [...new Set(names)].map((name) => ({ name }));
   return metadata.question({ topics: asked, createsTopics: false }, ({ brokers, topics }) => {
     const nodes = new Map(brokers.map(({ nodeId, host, port }) => [nodeId, { host, port }]));
@@ -120,7 +123,7 @@ export interface ListedTopic {
 }
 
 /** Lists the topics that the user may describe: all of them, or only the one that is named. */
-export function topicList(only?: string): Question<readonly ListedTopic[]> {
+export function topicList(only?: string): BrokerQuestion<readonly ListedTopic[]> {
   const asked = { topics: only === undefined ? null : [{ name: only }], createsTopics: false };
   return METADATA.question(asked, ({ topics }) =>
     topics
@@ -140,7 +143,7 @@ export function printedId(id: string): string {
 }
 
 /** A partition, and whether only its committed records are visible. */
-export interface PartitionName {
+export interface KafkaPartition {
   readonly topic: string;
   readonly partition: number;
   readonly isCommitted: boolean;
@@ -163,10 +166,10 @@ export type ListedOffset = { readonly error: number; readonly offset: number; re
 
 /** Asks a leader for the same time in several partitions. The answer gives the offset of each, or −1. */
 export function offsetsAt(
-  { topic, isCommitted }: Omit<PartitionName, 'partition'>,
+  { topic, isCommitted }: Omit<KafkaPartition, 'partition'>,
   indexes: readonly number[],
   timeMs: number,
-): Question<(index: number) => ListedOffset> {
+): BrokerQuestion<(index: number) => ListedOffset> {
   const partitions = indexes.map((index) => ({ index, timeMs: BigInt(timeMs) }));
   const api = timeMs === NEWEST ? LIST_NEWEST : timeMs === LOCAL_START ? LIST_LOCAL_START : LIST_OFFSETS;
   const question = api.question({ isCommitted, topics: [{ name: topic, partitions }] }, ({ topics }) => {
@@ -178,10 +181,10 @@ export function offsetsAt(
 
 /** Asks the leader of `leaderEpoch` where an earlier epoch ends. The answer is undefined if it can't tell. */
 export function epochEnd(
-  { topic, partition: index }: PartitionName,
+  { topic, partition: index }: KafkaPartition,
   leaderEpoch: number,
   asked: number,
-): Question<EpochEnd | undefined> {
+): BrokerQuestion<EpochEnd | undefined> {
   const request = { topics: [{ name: topic, partitions: [{ index, leaderEpoch, epoch: asked }] }] };
   const question = EPOCH_ENDS.question(request, ({ topics }) => {
     const found = topics[0]?.partitions[0];
@@ -203,15 +206,16 @@ export interface Fetched {
 }
 
 /**
- * Doesn't wait, because a scan wants only the records that exist now. `throttleMs` is above 0 if a quota is used up. The
- * reply is then usually empty, even if the log has records. A broker refuses unless it leads in `leaderEpoch`, or that is −1.
+ * Doesn't wait, because a scan wants only the records that exist now. `throttleMs` is above 0 if a quota is used up.
+ * The reply is then usually empty, even if the log has records. A broker refuses unless it leads in `leaderEpoch`, or
+ * that is −1.
  */
 export function batchesFrom(
-  { topic, topicId, partition, isCommitted }: PartitionName & { readonly topicId: string },
+  { topic, topicId, partition, isCommitted }: KafkaPartition & { readonly topicId: string },
   fromOffset: number,
   bytesMax: number,
   leaderEpoch = -1,
-): Question<(Fetched | { readonly error: number }) & { readonly throttleMs: number }> {
+): BrokerQuestion<(Fetched | { readonly error: number }) & { readonly throttleMs: number }> {
   const id = Buffer.from(topicId, 'base64url').toString('hex');
   const asked = {
     name: topic,
@@ -236,12 +240,12 @@ export function batchesFrom(
 const READING_PROTOCOLS: readonly string[] = ['consumer', 'share', 'streams', ''];
 
 /** The groups that a broker coordinates, as far as the user may see them. */
-export const GROUP_NAMES: Question<readonly string[]> = LIST_GROUPS.question({}, ({ error, groups }) => {
+export const GROUP_NAMES: BrokerQuestion<readonly string[]> = LIST_GROUPS.question({}, ({ error, groups }) => {
   if (error !== KAFKA_ERRORS.none) throw new BrokerFault(`doesn't list its groups (Kafka error ${error})`);
   return groups.filter(({ protocolType }) => READING_PROTOCOLS.includes(protocolType)).map(({ group }) => group);
 });
 
-export function coordinatorOf(group: string): Question<{ readonly error: number } & BrokerAddress> {
+export function coordinatorOf(group: string): BrokerQuestion<{ readonly error: number } & BrokerAddress> {
   return FIND_COORDINATOR.question({ key: group }, (reply) => reply);
 }
 
@@ -255,8 +259,10 @@ export interface GroupCommits {
   readonly topics: ReadonlyMap<string, () => Commits>;
 }
 
-/** Asks a coordinator. It leaves out the topics that the user may not describe. A group that it lacks has no commits. */
-export function commitsOf(groups: readonly string[]): Question<readonly GroupCommits[]> {
+/**
+ * Asks a coordinator. It leaves out the topics that the user may not describe. A group that it lacks has no commits.
+ */
+export function commitsOf(groups: readonly string[]): BrokerQuestion<readonly GroupCommits[]> {
   const one = (group: string) => COMMITS_OF_ONE.question({ group }, (reply) => groupCommits({ ...reply, group }));
   return {
     ...COMMITS.question({ groups: groups.map((group) => ({ group })) }, (reply) => reply.groups.map(groupCommits)),

@@ -27,7 +27,7 @@ const ADVICE_BY_ERROR = new Map<unknown, string>([
   ['invalid_scope', "Check scope in the broker's URL"],
 ]);
 
-export interface Token {
+export interface BearerToken {
   readonly text: string;
   /** Forgets a token that a broker has refused. Returns true if a new one may do better. */
   drop(): boolean;
@@ -43,7 +43,7 @@ interface Issued {
 const SHARED = new WeakMap<TokenEndpoint, { issued?: Issued | undefined; next?: Promise<Issued> | undefined }>();
 
 /** Throws a {@link BrokerFault}. */
-export async function tokenFor({ source }: TokenLogin): Promise<Token> {
+export async function tokenFor({ source }: TokenLogin): Promise<BearerToken> {
   if ('file' in source) return { text: await tokenIn(source.file), drop: () => false };
   const shared = SHARED.get(source) ?? {};
   SHARED.set(source, shared);

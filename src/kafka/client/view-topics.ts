@@ -10,7 +10,7 @@ import { DESCRIBE_CONFIGS } from '../protocol/admin-messages.js';
 import { KAFKA_ERRORS } from '../protocol/error-codes.js';
 import type { Cluster } from './cluster.js';
 import { isNoTopic, LIST_OFFSETS, LOG_END, speak, topicsNamed } from './questions.js';
-import type { Question, TopicOutline } from './questions.js';
+import type { BrokerQuestion, TopicOutline } from './questions.js';
 
 /** The setting for the largest batch that a topic accepts. */
 export const WRITE_LIMIT = 'max.message.bytes';
@@ -74,7 +74,7 @@ export interface WriteLimit {
 }
 
 /** Answers in the order of `names`, which must differ. */
-export function writeLimitsOf(names: readonly string[]): Question<readonly WriteLimit[]> {
+export function writeLimitsOf(names: readonly string[]): BrokerQuestion<readonly WriteLimit[]> {
   const resources = names.map((name) => ({ type: TOPIC_RESOURCE, name, keys: [WRITE_LIMIT] }));
   const question = DESCRIBE.question({ resources }, ({ results }) => {
     const found = new Map(results.map((result) => [result.name, result]));

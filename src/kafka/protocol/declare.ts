@@ -2,7 +2,7 @@
 import { REPLY_ITEMS_MAX, REQUEST_ITEMS_MAX } from '../../core/limits/broker-limits.js';
 import { type Api, type ApiName, APIS } from './apis.js';
 import { int16, int32, list, Message, rest, string, struct, uuid } from './fields.js';
-import type { Field, Fields, Struct } from './fields.js';
+import type { MessageField, MessageFields, Struct } from './fields.js';
 
 /** The messages of one API. */
 export interface Messages<Request, Reply> {
@@ -11,7 +11,7 @@ export interface Messages<Request, Reply> {
   readonly reply: Message<Reply>;
 }
 
-export function api<Request extends Fields, Reply extends Fields>(
+export function api<Request extends MessageFields, Reply extends MessageFields>(
   name: ApiName,
   { request, reply }: { request: Request; reply: Reply },
 ): Messages<Struct<Request>, Struct<Reply>> {
@@ -27,7 +27,7 @@ export const ADDRESS = { nodeId: int32(), host: string(), port: int32() };
 export const OUTCOME = { error: int16(), errorMessage: string('0+', null) };
 
 /** Topics with their partitions. Later versions have a topic's id in place of its name. */
-export function topics<Partition>(partition: Field<Partition>, idsFrom = Infinity, versions = '0+') {
+export function topics<Partition>(partition: MessageField<Partition>, idsFrom = Infinity, versions = '0+') {
   const topic = {
     name: string(idsFrom === 0 ? 'none' : `0-${idsFrom - 1}`),
     id: uuid(`${idsFrom}+`),

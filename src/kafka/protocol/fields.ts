@@ -1,10 +1,12 @@
 /**
- * The types of fields that `messages.ts` is written in. Each takes the versions that have the field, as Kafka writes them
- * (`3`, `3-5`, `3+`, `none`), and a default. For example, `leaderEpoch: int32('7+', -1)` reads as −1 up to version 6, and
- * is written as −1 if it isn't given. A null reads as the default, so a field that may be null has that as its default.
+ * The types of fields that `messages.ts` is written in. Each takes the versions that have the field, as Kafka writes
+ * them (`3`, `3-5`, `3+`, `none`), and a default. For example, `leaderEpoch: int32('7+', -1)` reads as −1 up to version
+ * 6, and is written as −1 if it isn't given. A null reads as the default, so a field that may be null has that as its
+ * default.
  *
- * In "flexible" versions lengths are compact, and a structure ends with tagged fields: count, [tag, length, bytes], with
- * varints for the numbers. A message is compiled into closures once for each version, so reading it checks no version.
+ * In "flexible" versions lengths are compact, and a structure ends with tagged fields: count, [tag, length, bytes],
+ * with varints for the numbers. A message is compiled into closures once for each version, so reading it checks no
+ * version.
  */
 import { BrokenMessage, MessageReader } from './message-reader.js';
 import { MessageWriter } from './message-writer.js';
@@ -21,7 +23,7 @@ interface Codec<Value> {
   skip(this: void, reader: MessageReader): unknown;
 }
 
-export interface Field<Value> {
+export interface MessageField<Value> {
   readonly versions: string;
   readonly fallback: Value;
   readonly tag?: number;
@@ -40,21 +42,20 @@ export interface Lazy<Value> {
 }
 
 type ListStart<Item> = { readonly length: number; readonly items: readonly Item[] };
-export type Fields = Readonly<Record<string, Field<unknown>>>;
+export type MessageFields = Readonly<Record<string, MessageField<unknown>>>;
 type Values = Record<string, unknown> & { tags?: readonly Tag[] };
-export type Struct<Of extends Fields> = { readonly [Name in Exclude<keyof Of, 'tags'>]: Of[Name]['fallback'] } & Pick<
-  Values,
-  'tags'
->;
+export type Struct<Of extends MessageFields> = {
+  readonly [Name in Exclude<keyof Of, 'tags'>]: Of[Name]['fallback'];
+} & Pick<Values, 'tags'>;
 
 /** A value to write, in which any field may be missing. */
-export type Given<Value> = Value extends Uint8Array
+export type Writable<Value> = Value extends Uint8Array
   ? Uint8Array
   : Value extends Lazy<infer Inner>
-    ? Lazy<Given<Inner>>
+    ? Lazy<Writable<Inner>>
     : Value extends readonly (infer Item)[]
-      ? readonly Given<Item>[]
-      : { readonly [Name in keyof Value]?: Given<Value[Name]> | undefined };
+      ? readonly Writable<Item>[]
+      : { readonly [Name in keyof Value]?: Writable<Value[Name]> | undefined };
 
 export const NO_BYTES = Buffer.alloc(0);
 export const NO_UUID = '0'.repeat(32);
@@ -73,7 +74,7 @@ export function offsetOf(value: bigint): number {
 
 function fixed<Value>(width: number, zero: Value, read: Codec<Value>['read'], write: Codec<Value>['write']) {
   const codec: Codec<Value> = { read, write, skip: (reader) => reader.take(width) };
-  return (versions = '0+', fallback = zero): Field<Value> => ({ versions, fallback, compile: () => codec });
+  return (versions = '0+', fallback = zero): MessageField<Value> => ({ versions, fallback, compile: () => codec });
 }
 
 // prettier-ignore
@@ -90,7 +91,7 @@ export const boolean = fixed(1, false, (from) => from.int8() !== 0, (to, value) 
 export function string<Null extends null = never>(
   versions = '0+',
   fallback: Null | '' = '',
-): Field<string | NoInfer<Null>> {
+): MessageField<string | NoInfer<Null>> {
   const compile = ({ isFlexible }: Encoding): Codec<string | Null> => {
     const type = isFlexible ? 'compact' : 'int16';
     return {
@@ -110,7 +111,7 @@ export function string<Null extends null = never>(
 }
 
 /** A view of the message, never a copy. */
-export function bytes(versions = '0+'): Field<Uint8Array> {
+export function bytes(versions = '0+'): MessageField<Uint8Array> {
   const compile = ({ isFlexible }: Encoding): Codec<Uint8Array> => {
     const type = isFlexible ? 'compact' : 'int32';
     return {
@@ -126,10 +127,10 @@ export function bytes(versions = '0+'): Field<Uint8Array> {
 }
 
 export function list<Item, Null extends null = never>(
-  item: Field<Item>,
+  item: MessageField<Item>,
   versions = '0+',
   fallback: Null | readonly never[] = [],
-): Field<readonly Item[] | NoInfer<Null>> {
+): MessageField<readonly Item[] | NoInfer<Null>> {
   const compile = (encoding: Encoding): Codec<readonly Item[] | Null> => {
     const type = encoding.isFlexible ? 'compact' : 'int32';
     const { read, write, skip } = item.compile(encoding);
@@ -152,7 +153,11 @@ export function list<Item, Null extends null = never>(
 }
 
 /** The length of a list that may be too long to read, and its first items. Only `rest` can follow it. */
-export function listStart<Item>(item: Field<Item>, itemsMax: number, versions: string): Field<ListStart<Item>> {
+export function listStart<Item>(
+  item: MessageField<Item>,
+  itemsMax: number,
+  versions: string,
+): MessageField<ListStart<Item>> {
   const compile = (encoding: Encoding): Codec<ListStart<Item>> => {
     const type = encoding.isFlexible ? 'compact' : 'int32';
     const codec = item.compile(encoding);
@@ -170,14 +175,14 @@ export function listStart<Item>(item: Field<Item>, itemsMax: number, versions: s
 }
 
 /** All bytes up to the end of the message, tagged fields included. A structure has it last, under the name `rest`. */
-export function rest(): Field<Uint8Array> {
+export function rest(): MessageField<Uint8Array> {
   const read = (reader: MessageReader): Buffer => reader.slice(reader.buffer.length - reader.position);
   const codec: Codec<Uint8Array> = { read, write: (writer, value) => writer.raw(value), skip: read };
   return { versions: '0+', fallback: NO_BYTES, compile: () => codec };
 }
 
 /** For large values that are mostly passed on. Only their bytes bound their items. */
-export function lazy<Value>(field: Field<Value>): Field<Lazy<Value>> {
+export function lazy<Value>(field: MessageField<Value>): MessageField<Lazy<Value>> {
   const compile = (encoding: Encoding): Codec<Lazy<Value>> => {
     const { read, write, skip } = field.compile(encoding);
     return {
@@ -195,23 +200,27 @@ export function lazy<Value>(field: Field<Value>): Field<Lazy<Value>> {
 }
 
 /** A field that stays as it was before flexible versions. */
-export function neverCompact<Value>(field: Field<Value>): Field<Value> {
+export function neverCompact<Value>(field: MessageField<Value>): MessageField<Value> {
   return { ...field, compile: ({ version }) => field.compile({ version, isFlexible: false }) };
 }
 
 /** A tagged field, which only flexible versions can have. It is undefined if the message lacks it. */
-export function tagged<Value>(tag: number, field: Field<Value>): Field<Value | undefined> {
+export function tagged<Value>(tag: number, field: MessageField<Value>): MessageField<Value | undefined> {
   return { ...field, tag, fallback: undefined };
 }
 
 /** `tags: DROPPED` makes a structure forget the tagged fields that it doesn't declare. */
-export const DROPPED: Field<undefined> = { versions: 'none', fallback: undefined, compile: () => absent(undefined) };
+export const DROPPED: MessageField<undefined> = {
+  versions: 'none',
+  fallback: undefined,
+  compile: () => absent(undefined),
+};
 
 /** Tagged fields that aren't declared are kept in `tags`, and written again. */
-export function struct<Of extends Fields>(fields: Of): Field<Struct<Of>> {
+export function struct<Of extends MessageFields>(fields: Of): MessageField<Struct<Of>> {
   const { tags: unknownTags, ...declared } = fields;
   const compile = (encoding: Encoding): Codec<Values> => {
-    const members = Object.entries<Field<unknown>>(declared).map(([name, field]) => {
+    const members = Object.entries<MessageField<unknown>>(declared).map(([name, field]) => {
       const { versions, fallback, tag } = field;
       const isPresent = covers(versions, encoding.version);
       return { name, fallback, tag, isPresent, ...(isPresent ? field.compile(encoding) : absent(fallback)) };
@@ -256,7 +265,7 @@ export function struct<Of extends Fields>(fields: Of): Field<Struct<Of>> {
     };
   };
   // SAFETY: the codec reads and writes exactly the members of `fields`, each with its own codec.
-  return { versions: '0+', fallback: {}, compile } as Field<unknown> as Field<Struct<Of>>;
+  return { versions: '0+', fallback: {}, compile } as MessageField<unknown> as MessageField<Struct<Of>>;
 }
 
 const NO_TAGS: readonly Tag[] = [];
@@ -284,11 +293,11 @@ function partsOf<Value>(write: Codec<Value>['write'], value: Value): Uint8Array[
 /** A header, or the body of a request or a reply. Reading throws `BrokenMessage`, and ignores bytes after the end. */
 export class Message<Value> {
   readonly #codecs: Codec<Value>[] = [];
-  readonly #field: Field<Value>;
+  readonly #field: MessageField<Value>;
   readonly #flexibleFrom: number;
   readonly #itemsMax: number;
 
-  constructor(field: Field<Value>, flexibleFrom: number, itemsMax: number) {
+  constructor(field: MessageField<Value>, flexibleFrom: number, itemsMax: number) {
     this.#field = field;
     this.#flexibleFrom = flexibleFrom;
     this.#itemsMax = itemsMax;
@@ -305,11 +314,11 @@ export class Message<Value> {
   }
 
   /** Large bytes in `value` are parts of the result, not copies. */
-  parts(value: Given<Value>, version: number): Uint8Array[] {
+  parts(value: Writable<Value>, version: number): Uint8Array[] {
     return partsOf(this.#codecOf(version).write, value as Value);
   }
 
-  write(value: Given<Value>, version: number): Uint8Array {
+  write(value: Writable<Value>, version: number): Uint8Array {
     const parts = this.parts(value, version);
     return parts.length === 1 ? parts[0]! : Buffer.concat(parts);
   }

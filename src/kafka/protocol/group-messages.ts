@@ -5,7 +5,7 @@ import { ADDRESS, api, OUTCOME, UNREAD } from './declare.js';
 import {
   boolean,
   bytes,
-  type Field,
+  type MessageField,
   int8,
   int16,
   int32,
@@ -110,7 +110,7 @@ export const DESCRIBE_GROUPS = api('DescribeGroups', {
 });
 
 /** How the `metadata` and the `assignment` of a classic consumer begin, in every version. */
-const topicsFirst = <Topic>(topic: Field<Topic>): Message<{ version: number; topics: readonly Topic[] }> =>
+const topicsFirst = <Topic>(topic: MessageField<Topic>): Message<{ version: number; topics: readonly Topic[] }> =>
   new Message(struct({ version: int16(), topics: list(topic) }), Infinity, REPLY_ITEMS_MAX);
 export const CLASSIC_SUBSCRIPTION = topicsFirst(string());
 export const CLASSIC_ASSIGNMENT = topicsFirst(struct({ name: string(), partitions: list(int32()) }));

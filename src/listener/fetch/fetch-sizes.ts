@@ -2,8 +2,8 @@
  * Asks the broker for more than the client's limits where a filter keeps little, because every fetch has a fixed cost
  * (docs/contract/kafka-fetches.md). The client's reply keeps its limits, so what doesn't fit is fetched again.
  *
- * Invariant: a size comes from one read, and serves only the fetch that goes on from there. So after a seek, an error or
- * a fetch without records, the broker gets the client's own limits.
+ * Invariant: a size comes from one read, and serves only the fetch that goes on from there. So after a seek, an error
+ * or a fetch without records, the broker gets the client's own limits.
  */
 import { REQUEST_ITEMS_MAX } from '../../core/limits/broker-limits.js';
 import { FILTERED_BYTES_MAX } from '../../core/limits/fetch-limits.js';
@@ -11,7 +11,7 @@ import { RecentlyUsed } from '../../core/recently-used.js';
 import type { FetchCall } from '../exchange.js';
 import type { FilteredRecords } from '../filtering/filter-request.js';
 import { type AskedPartition, type FetchRequest, keyOf } from './messages.js';
-import type { Entry } from './partition-turns.js';
+import type { TurnEntry } from './partition-turns.js';
 
 type Limits = Pick<FetchRequest, 'bytesMax' | 'partitions'>;
 
@@ -35,7 +35,7 @@ export class FetchSizes {
   }
 
   /** Returns the limit and the partitions for the broker. Call it once for each request. */
-  toAsk(call: FetchCall, request: FetchRequest, taken: readonly Entry[]): Limits {
+  toAsk(call: FetchCall, request: FetchRequest, taken: readonly TurnEntry[]): Limits {
     const sizes = taken.map(({ key, sent }) => {
       const size = this.#sizes.get(key);
       this.#sizes.delete(key);

@@ -2,8 +2,9 @@
  * Answers Fetch requests: decides what the broker is asked, and which answers count (docs/contract/kafka-fetches.md).
  *
  * Invariants:
- * - A request is routed by what the catalog said last, and the routes are confirmed after the broker has answered. So an
- *   answer of a view's empty topic reaches no client: its offsets and errors would make a consumer reset its position.
+ * - A request is routed by what the catalog said last, and the routes are confirmed after the broker has answered. So
+ *   an answer of a view's empty topic reaches no client: its offsets and errors would make a consumer reset its
+ *   position.
  * - Every partition of a reply starts out without records and offsets, and gets them only from `FetchServing`.
  * - A partition that waits gets no error, because clients have no common code for "try again later". kafkajs discards a
  *   whole reply for an error in one partition, and `@platformatic/kafka` ends its stream after a few retries.
@@ -24,12 +25,12 @@ import { keyOf, readFetchReply, readFetchRequest, writeFetchReply, writeFetchReq
 import type { Answered, FetchedPartition } from './messages.js';
 import { PartitionTurns } from './partition-turns.js';
 import { needsOwnWatermark, RejectedStretches } from './progress.js';
-import { type Route, routeOf } from './routes.js';
-import { type Chunk, type Fetching, FetchServing, type Wanted } from './serving.js';
+import { type FetchRoute, routeOf } from './routes.js';
+import { type Chunk, type Fetching, FetchServing, type PartitionToServe } from './serving.js';
 import type { TimedCall } from './timed-call.js';
 
 /** By the client's name or id of the topic. */
-type Routes = ReadonlyMap<string, Route>;
+type Routes = ReadonlyMap<string, FetchRoute>;
 type Connection = Omit<Fetching, 'call' | 'request' | 'confirmed'>;
 
 const ERRORS: Partial<Record<Closed['reason'], number>> = {
@@ -96,7 +97,11 @@ export class Fetches {
    * Returns the routes as they are now. If the catalog is down, those that need it are left out, and their partitions
    * are paused. A topic that has ever held a record is no view, so a known reader needs no catalog for its route.
    */
-  async #confirm(fetching: Fetching, awake: readonly Wanted[], answers: readonly FetchedPartition[]): Promise<Routes> {
+  async #confirm(
+    fetching: Fetching,
+    awake: readonly PartitionToServe[],
+    answers: readonly FetchedPartition[],
+  ): Promise<Routes> {
     const { call, filled, confirmed } = fetching;
     const { policies, settings } = this.#options;
     const names = awake.map(({ asked }) => asked.topic);
@@ -126,7 +131,7 @@ export class Fetches {
     }
   }
 
-  #route(call: FetchCall, names: readonly string[], confirmed?: KafkaTopics): Map<string, Route> {
+  #route(call: FetchCall, names: readonly string[], confirmed?: KafkaTopics): Map<string, FetchRoute> {
     const { policies, settings } = this.#options;
     const topics = confirmed ?? policies.lastKafkaTopics(settings.stream);
     return new Map([...new Set(names)].map((name) => [name, routeOf(name, call, topics, settings.require_filter)]));
@@ -156,7 +161,7 @@ export class Fetches {
   }
 }
 
-function routed(wanted: Wanted, routes: Routes): Wanted[] {
+function routed(wanted: PartitionToServe, routes: Routes): PartitionToServe[] {
   const route = routes.get(wanted.asked.topic)!;
   return 'source' in route ? [{ ...wanted, sent: { ...wanted.sent, topic: route.source } }] : [];
 }

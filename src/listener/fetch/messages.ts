@@ -4,7 +4,7 @@
  * Invariant: a message names each partition only once, so a partition's key identifies its entry.
  */
 import { TOPIC_NAME_CHARS_MAX } from '../../core/limits/fetch-limits.js';
-import type { Given, ValueOf } from '../../kafka/protocol/fields.js';
+import type { Writable, ValueOf } from '../../kafka/protocol/fields.js';
 import { BrokenMessage } from '../../kafka/protocol/message-reader.js';
 import { FETCH, FETCH_TOPIC_IDS_FROM, SHARE_FETCH } from '../../kafka/protocol/messages.js';
 
@@ -12,7 +12,7 @@ const CONSUMER_ID = -1;
 const NO_SESSION = { sessionId: 0, sessionEpoch: -1, forgotten: [] };
 
 /** `topic` is a name, or 32 hex digits in versions that have topic ids. */
-export interface PartitionName {
+export interface FetchedPartitionName {
   readonly topic: string;
   readonly index: number;
 }
@@ -23,19 +23,19 @@ interface Topic<Partition> {
   readonly partitions: readonly Partition[];
 }
 
-type PartitionOf<Of> = ValueOf<Of> extends { topics: readonly Topic<infer One>[] } ? One & PartitionName : never;
+type PartitionOf<Of> = ValueOf<Of> extends { topics: readonly Topic<infer One>[] } ? One & FetchedPartitionName : never;
 type Flat<Of> = ValueOf<Of> & { readonly partitions: readonly PartitionOf<Of>[] };
 
 export type FetchRequest = Flat<typeof FETCH.request>;
 export type AskedPartition = PartitionOf<typeof FETCH.request>;
 export type FetchedPartition = PartitionOf<typeof FETCH.reply>;
-export type ShareRequest = Flat<typeof SHARE_FETCH.request> & { readonly dropped: readonly PartitionName[] };
+export type ShareRequest = Flat<typeof SHARE_FETCH.request> & { readonly dropped: readonly FetchedPartitionName[] };
 export type AcquiredPartition = PartitionOf<typeof SHARE_FETCH.reply>;
 export type AcquiredRange = AcquiredPartition['acquired'][number];
 /** A partition to write. One that the broker wasn't asked for has only a name and an error. */
-export type Answered<Partition> = Given<Partition> & PartitionName;
+export type Answered<Partition> = Writable<Partition> & FetchedPartitionName;
 
-export function keyOf({ topic, index }: PartitionName): string {
+export function keyOf({ topic, index }: FetchedPartitionName): string {
   return `${index} ${topic}`;
 }
 
@@ -63,7 +63,7 @@ export function readFetchReply(body: Buffer, version: number): Flat<typeof FETCH
 
 /** The offsets of an unasked partition default to −1, so no client believes that it has read it all. */
 export function writeFetchReply(
-  { throttleMs, error, endpoints }: Given<ValueOf<typeof FETCH.reply>>,
+  { throttleMs, error, endpoints }: Writable<ValueOf<typeof FETCH.reply>>,
   partitions: readonly Answered<FetchedPartition>[],
   version: number,
 ): Uint8Array[] {
@@ -82,8 +82,8 @@ export function readShareRequest(body: Buffer, version: number): ShareRequest {
 
 export function writeShareRequest(
   request: ShareRequest,
-  partitions: readonly PartitionName[],
-  dropped: readonly PartitionName[],
+  partitions: readonly FetchedPartitionName[],
+  dropped: readonly FetchedPartitionName[],
   version: number,
 ): Uint8Array {
   const forgotten = topicsOf(byTopic(dropped)).map((one) => ({
@@ -99,7 +99,7 @@ export function readShareReply(body: Buffer, version: number): Flat<typeof SHARE
 }
 
 export function writeShareReply(
-  reply: Given<ValueOf<typeof SHARE_FETCH.reply>>,
+  reply: Writable<ValueOf<typeof SHARE_FETCH.reply>>,
   partitions: readonly Answered<AcquiredPartition>[],
   version: number,
 ): Uint8Array[] {
@@ -110,8 +110,8 @@ export function writeShareReply(
 function flatten<One extends { readonly index: number }>(
   topics: readonly Topic<One>[],
   hasIds: boolean,
-): (One & PartitionName)[] {
-  const all: (One & PartitionName)[] = [];
+): (One & FetchedPartitionName)[] {
+  const all: (One & FetchedPartitionName)[] = [];
   for (const { name, id, partitions } of topics) {
     if (name.length > TOPIC_NAME_CHARS_MAX) throw new BrokenMessage(`a topic name of ${name.length} characters`);
     const named = { topic: hasIds ? id : name };
@@ -121,7 +121,7 @@ function flatten<One extends { readonly index: number }>(
   return all;
 }
 
-function flattenForgotten(topics: readonly Topic<number>[], hasIds: boolean): PartitionName[] {
+function flattenForgotten(topics: readonly Topic<number>[], hasIds: boolean): FetchedPartitionName[] {
   return flatten(
     topics.map((one) => ({ ...one, partitions: one.partitions.map((index) => ({ index })) })),
     hasIds,
@@ -129,7 +129,7 @@ function flattenForgotten(topics: readonly Topic<number>[], hasIds: boolean): Pa
 }
 
 /** Keeps the order, because a broker fills a reply in that order. Neighbours of one topic share an entry. */
-function topicsOf<One extends PartitionName>(partitions: readonly One[]): Topic<One>[] {
+function topicsOf<One extends FetchedPartitionName>(partitions: readonly One[]): Topic<One>[] {
   const topics: (Topic<One> & { partitions: One[] })[] = [];
   for (const one of partitions) {
     // A version has either the name or the id, and the other isn't written.
@@ -140,6 +140,6 @@ function topicsOf<One extends PartitionName>(partitions: readonly One[]): Topic<
 }
 
 /** Topics are the keys of a map in ShareFetch, so each may come only once. */
-function byTopic<One extends PartitionName>(partitions: readonly One[]): One[] {
+function byTopic<One extends FetchedPartitionName>(partitions: readonly One[]): One[] {
   return partitions.toSorted((a, b) => Number(a.topic > b.topic) - Number(a.topic < b.topic));
 }

@@ -8,7 +8,7 @@
 import { REQUEST_ITEMS_MAX } from '../../core/limits/broker-limits.js';
 import { type AskedPartition, keyOf } from './messages.js';
 
-export interface Entry {
+export interface TurnEntry {
   /** Names the partition as the client does. */
   readonly key: string;
   /** What the broker is to be asked. */
@@ -37,7 +37,7 @@ export class PartitionTurns {
    * Call it once for each request. `taken` is the order in which to ask and to serve. `mayWait` is false while one that
    * is left out may have records. Once all have found none, the client must not spin.
    */
-  toAsk<One extends Entry>(entries: readonly One[]): { taken: One[]; mayWait: boolean } {
+  toAsk<One extends TurnEntry>(entries: readonly One[]): { taken: One[]; mayWait: boolean } {
     const places = new Map<string, Set<string>>();
     const waited = split(entries, this.#deferred).flat();
     this.#deferred = new Set();
@@ -57,7 +57,7 @@ export class PartitionTurns {
 }
 
 /** Returns the entries that have one of the keys, in the order of the keys, and the others. */
-function split<One extends Entry>(entries: readonly One[], keys: ReadonlySet<string>): [One[], readonly One[]] {
+function split<One extends TurnEntry>(entries: readonly One[], keys: ReadonlySet<string>): [One[], readonly One[]] {
   if (keys.size === 0) return [[], entries];
   const byKey = new Map(entries.map((one) => [one.key, one]));
   return [[...keys].flatMap((key) => byKey.get(key) ?? []), entries.filter(({ key }) => !keys.has(key))];

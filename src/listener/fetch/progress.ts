@@ -2,15 +2,15 @@
  * Moves a client past rejected records (docs/contract/kafka-fetches.md). One that hides control batches gets a marker.
  * For any other, its connection remembers how far nothing matched, and asks the broker from there.
  *
- * Invariant: a remembered stretch saves work, but the client gets what it would get from its own position. So the stretch
- * is forgotten when the position, the filter or the log may have changed.
+ * Invariant: a remembered stretch saves work, but the client gets what it would get from its own position. So the
+ * stretch is forgotten when the position, the filter or the log may have changed.
  */
 import { REQUEST_ITEMS_MAX } from '../../core/limits/broker-limits.js';
 import { RecentlyUsed } from '../../core/recently-used.js';
 import { FetchedBatches, type Marker } from '../../kafka/client/fetched-batches.js';
 import type { FetchCall } from '../exchange.js';
 import type { FilteredRecords } from '../filtering/filter-request.js';
-import type { Filtered, Selection } from '../filtering/selections.js';
+import type { FilteredSelection, Selection } from '../filtering/selections.js';
 import { type AskedPartition, type FetchedPartition, type FetchRequest, keyOf } from './messages.js';
 
 /** Java, franz-go, sarama, kafka-python (2.0 gives no name) and `@platformatic/kafka`. */
@@ -79,7 +79,7 @@ export class RejectedStretches {
     return false;
   }
 
-  note(asked: AskedPartition, request: FetchRequest, selection: Filtered, filtered: FilteredRecords): void {
+  note(asked: AskedPartition, request: FetchRequest, selection: FilteredSelection, filtered: FilteredRecords): void {
     const stretch = {
       position: filtered.lastKept < 0 ? asked.offset : BigInt(filtered.lastKept + 1),
       next: BigInt(filtered.lastOffset + 1),
@@ -96,7 +96,7 @@ export class RejectedStretches {
 }
 
 /** A restored catalog can give the same ids to another filter. Skips don't count: a stretch ends before any stop. */
-function judgeOf({ common: { entry } }: Filtered): string {
+function judgeOf({ common: { entry } }: FilteredSelection): string {
   return JSON.stringify([entry.policy, entry.definition?.digest]);
 }
 

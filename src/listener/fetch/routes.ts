@@ -6,21 +6,26 @@
  * - A reader whose group isn't known reads a topic only if no group has a filter there, so its group can't matter.
  */
 import type { KafkaTopics } from '../../catalog/views/views.js';
-import type { ViewObject } from '../../catalog/views/view.js';
+import type { StoredView } from '../../catalog/views/view.js';
 import { FETCH_TOPIC_IDS_FROM } from '../../kafka/protocol/messages.js';
 import type { FetchCall } from '../exchange.js';
-import type { Reading } from '../filtering/selections.js';
+import type { ReaderOfTopic } from '../filtering/selections.js';
 import type { Closed } from '../filtering/warnings.js';
 
-export interface OpenRoute extends Reading {
+export interface OpenRoute extends ReaderOfTopic {
   /** The name or id that the broker is asked for. */
   readonly source: string;
 }
 
-export type Route = OpenRoute | Closed;
+export type FetchRoute = OpenRoute | Closed;
 
 /** `topic` is a name or an id, as the client sent it. `topics` is undefined until the catalog has answered once. */
-export function routeOf(topic: string, call: FetchCall, topics: KafkaTopics | undefined, needsFilter: boolean): Route {
+export function routeOf(
+  topic: string,
+  call: FetchCall,
+  topics: KafkaTopics | undefined,
+  needsFilter: boolean,
+): FetchRoute {
   const hasIds = call.version >= FETCH_TOPIC_IDS_FROM;
   const view = hasIds ? viewWithId(topic, call, topics) : topics?.viewNamed(topic);
   if (view?.state === 'active')
@@ -37,6 +42,6 @@ export function routeOf(topic: string, call: FetchCall, topics: KafkaTopics | un
 }
 
 /** A broker may create a view's empty topic anew after someone has deleted it. It is still the view, under a new id. */
-export function viewWithId(id: string, call: FetchCall, topics: KafkaTopics | undefined): ViewObject | undefined {
+export function viewWithId(id: string, call: FetchCall, topics: KafkaTopics | undefined): StoredView | undefined {
   return topics?.viewWithId(id) ?? topics?.viewNamed(call.topicNamed(id) ?? '');
 }

@@ -27,7 +27,7 @@ import type { FetchCall } from '../exchange.js';
 import type { FetchFilterRequest, FilteredRecords } from '../filtering/filter-request.js';
 import { problemWait, schemaWait, stopOf } from '../filtering/group-stops.js';
 import type { FilteringOptions } from '../filtering/options.js';
-import type { Filtered, Selection, Selections } from '../filtering/selections.js';
+import type { FilteredSelection, Selection, Selections } from '../filtering/selections.js';
 import type { Warnings } from '../filtering/warnings.js';
 import { mayMislead } from '../views/lost-views.js';
 import { compressionFor } from './compression.js';
@@ -51,14 +51,14 @@ export interface Fetching {
 }
 
 /** A partition as the client asks for it, with its key, and as the broker is asked. */
-export interface Wanted {
+export interface PartitionToServe {
   readonly key: string;
   readonly asked: AskedPartition;
   readonly sent: AskedPartition;
 }
 
 /** A partition that the broker has answered. */
-export interface Chunk extends Wanted {
+export interface Chunk extends PartitionToServe {
   readonly route: OpenRoute;
   readonly fetched: FetchedPartition;
 }
@@ -119,7 +119,7 @@ export class FetchServing {
   }
 
   /** Leaves a partition out of its reader's requests for a while, as long as those ask for `offset`. */
-  pause(fetching: Fetching, { key, sent }: Wanted, offset: number | bigint = sent.offset): void {
+  pause(fetching: Fetching, { key, sent }: PartitionToServe, offset: number | bigint = sent.offset): void {
     fetching.turns.noteTurn(key);
     const name = readerKeyOf(fetching);
     const pauses = this.#pauses.get(name) ?? new Map<string, number>();
@@ -128,7 +128,7 @@ export class FetchServing {
   }
 
   /** Returns a test of whether a partition is paused now. */
-  pausesOf(fetching: Fetching): (wanted: Wanted) => boolean {
+  pausesOf(fetching: Fetching): (wanted: PartitionToServe) => boolean {
     const pauses = this.#pauses.get(readerKeyOf(fetching));
     const nowMs = this.#options.clock.nowMs();
     for (const [key, endsAtMs] of pauses ?? []) if (endsAtMs <= nowMs) pauses!.delete(key);
@@ -201,7 +201,7 @@ export class FetchServing {
     }
   }
 
-  #note(fetching: Fetching, chunk: Chunk, selection: Filtered, filtered: FilteredRecords): void {
+  #note(fetching: Fetching, chunk: Chunk, selection: FilteredSelection, filtered: FilteredRecords): void {
     const { call, request, stretches } = fetching;
     const { reader, topic } = chunk.route;
     const { index } = chunk.asked;
@@ -234,7 +234,7 @@ export class FetchServing {
     }
   }
 
-  #withhold(fetching: Fetching, chunk: Chunk, problem: Problem, selection?: Filtered): void {
+  #withhold(fetching: Fetching, chunk: Chunk, problem: Problem, selection?: FilteredSelection): void {
     const { route, sent } = chunk;
     if (fetching.call.gone.aborted) return;
     selection?.stops?.noteWait(sent.index, problemWait(sent.index, Number(sent.offset), problem));
@@ -271,7 +271,7 @@ function cutTo(bytesMax: number, records: Uint8Array): Uint8Array {
 function filterRequestOf(
   { call, request }: Fetching,
   { asked, sent, fetched }: Chunk,
-  { common, stops }: Filtered,
+  { common, stops }: FilteredSelection,
   bytesMax: number,
   compression: FetchFilterRequest['compression'],
 ): FetchFilterRequest {
@@ -296,7 +296,7 @@ function readerKeyOf({ call, request }: Fetching): string {
 }
 
 /** True if the broker was asked behind a stretch of rejected records. */
-function isAhead({ asked, sent }: Wanted): boolean {
+function isAhead({ asked, sent }: PartitionToServe): boolean {
   return sent.offset !== asked.offset;
 }
 

@@ -28,11 +28,11 @@ import { problemWait, schemaWait, type Stop, stopOf } from '../filtering/group-s
 import type { Warnings } from '../filtering/warnings.js';
 import type { SchemaQuestion } from '../filtering/schema-question.js';
 import type { FilteringOptions } from '../filtering/options.js';
-import type { Filtered, KnownReader, Selection, Selections } from '../filtering/selections.js';
+import type { FilteredSelection, KnownReader, Selection, Selections } from '../filtering/selections.js';
 import { advertise } from '../replies.js';
 import { compressionFor } from './compression.js';
 import { keyOf, readShareReply, readShareRequest, writeShareReply, writeShareRequest } from './messages.js';
-import type { AcquiredPartition, AcquiredRange, Answered, PartitionName, ShareRequest } from './messages.js';
+import type { AcquiredPartition, AcquiredRange, Answered, FetchedPartitionName, ShareRequest } from './messages.js';
 import { viewWithId } from './routes.js';
 import type { TimedCall } from './timed-call.js';
 
@@ -40,7 +40,7 @@ import type { TimedCall } from './timed-call.js';
 interface Session {
   readonly group: string | null;
   readonly member: string | null;
-  readonly partitions: Map<string, PartitionName>;
+  readonly partitions: Map<string, FetchedPartitionName>;
 }
 
 interface Reading {
@@ -82,8 +82,8 @@ export class ShareFetches {
     await call.learnTopics(asked.map(({ topic }) => topic));
     const [before, views] = await Promise.all([this.#select(reading, 'ofAsked', asked), this.#viewsIn(call, asked)]);
     for (const id of views) before.delete(id);
-    const wanted: PartitionName[] = [];
-    const paused: PartitionName[] = [];
+    const wanted: FetchedPartitionName[] = [];
+    const paused: FetchedPartitionName[] = [];
     for (const one of asked) ((await this.#canServe(reading, one, before.get(one.topic))) ? wanted : paused).push(one);
     const reply = readShareReply(await timed.forward(requestFor(request, wanted, paused, version)), version);
     if (wanted.length === 0 && paused.length > 0) await timed.idle(request.waitMs);
@@ -108,7 +108,7 @@ export class ShareFetches {
   }
 
   /** Applies a request to its session. Returns undefined if the session wasn't opened on this connection. */
-  #partitionsAfter(request: ShareRequest, { gone }: FetchCall): PartitionName[] | undefined {
+  #partitionsAfter(request: ShareRequest, { gone }: FetchCall): FetchedPartitionName[] | undefined {
     const { group, member, epoch } = request;
     if (epoch === 0) this.#sessions.set(gone, { group, member, partitions: new Map() });
     const session = this.#sessions.get(gone);
@@ -122,8 +122,10 @@ export class ShareFetches {
     return [...partitions.values()];
   }
 
-  /** Returns the ids of views. The broker keeps a share group's state by the topic that it reads, so none can be served. */
-  async #viewsIn(call: FetchCall, partitions: readonly PartitionName[]): Promise<Set<string>> {
+  /**
+   * Returns the ids of views. The broker keeps a share group's state by the topic that it reads, so none can be served.
+   */
+  async #viewsIn(call: FetchCall, partitions: readonly FetchedPartitionName[]): Promise<Set<string>> {
     const { policies, settings } = this.#options;
     const topics = await policies.kafkaTopics(settings.stream).catch((thrown: unknown) => {
       // The group's filter can't be looked up either, so its partitions wait.
@@ -143,7 +145,7 @@ export class ShareFetches {
   async #select(
     { call, reader }: Reading,
     lookup: keyof Selections,
-    partitions: readonly PartitionName[],
+    partitions: readonly FetchedPartitionName[],
   ): Promise<Map<string, Selected>> {
     const readings = new Map<string, { reader: KnownReader; topic: string }>();
     for (const { topic: id } of partitions) {
@@ -156,7 +158,7 @@ export class ShareFetches {
 
   async #canServe(
     { call, reader }: Reading,
-    { index }: PartitionName,
+    { index }: FetchedPartitionName,
     selected: Selected | undefined,
   ): Promise<boolean> {
     if (selected === undefined) return false;
@@ -169,7 +171,7 @@ export class ShareFetches {
   }
 
   /** Returns true if the partition is stuck, or waits for the schema registry. */
-  #isHeld(reading: Reading, selection: Filtered, partition: number): boolean {
+  #isHeld(reading: Reading, selection: FilteredSelection, partition: number): boolean {
     const { stops, common } = selection;
     if (stops === undefined) return false;
     const question = stops.openQuestionIn(partition);
@@ -209,7 +211,7 @@ export class ShareFetches {
   async #filter(
     reading: Reading,
     fetched: AcquiredPartition,
-    selection: Filtered,
+    selection: FilteredSelection,
     bytesMax: number,
   ): Promise<AcquiredPartition> {
     const { call, reader } = reading;
@@ -245,14 +247,14 @@ export class ShareFetches {
     return emptied(fetched);
   }
 
-  #stop({ call, reader }: Reading, { stops, common }: Filtered, partition: number, stop: Stop): void {
+  #stop({ call, reader }: Reading, { stops, common }: FilteredSelection, partition: number, stop: Stop): void {
     stops?.noteStop(partition, stop);
     this.#warnings.stuck(call, reader, common.topic, partition, stop);
   }
 
   #wait(
     { call, reader }: Reading,
-    { stops, common }: Filtered,
+    { stops, common }: FilteredSelection,
     partition: number,
     question: SchemaQuestion,
     problem: Problem,
@@ -269,8 +271,8 @@ export class ShareFetches {
  */
 function requestFor(
   request: ShareRequest,
-  wanted: readonly PartitionName[],
-  paused: readonly PartitionName[],
+  wanted: readonly FetchedPartitionName[],
+  paused: readonly FetchedPartitionName[],
   version: number,
 ): Uint8Array {
   const acknowledged = request.partitions.filter(({ acknowledgments }) => acknowledgments.length > 0);
@@ -316,7 +318,7 @@ class FilterChecks {
   }
 
   /** Returns why the filter still can't run, if it can't. */
-  async check({ common, stops }: Filtered, gone: AbortSignal): Promise<Problem | undefined> {
+  async check({ common, stops }: FilteredSelection, gone: AbortSignal): Promise<Problem | undefined> {
     const { clock, fetchFilter } = this.#options;
     const check = this.#checks.get(checkKeyOf(common));
     if (check === undefined || clock.nowMs() < check.dueAtMs) return check?.problem;
@@ -331,6 +333,6 @@ class FilterChecks {
   }
 }
 
-function checkKeyOf({ topic, entry }: Filtered['common']): string {
+function checkKeyOf({ topic, entry }: FilteredSelection['common']): string {
   return JSON.stringify([topic, entry.policy]);
 }

@@ -28,7 +28,7 @@ import type { FetchPassReply, FetchTaskReply } from '../../scan/fetch/fetch-task
 import { acquire, refusePermit, refuseClientGone } from '../../run/acquire.js';
 import type { RunnerOptions } from '../../run/runner.js';
 import { PlannedFilters } from './planned-filters.js';
-import type { Filtered, FetchFilterRequest, FiltersFetches } from './filter-request.js';
+import type { FilterResult, FetchFilterRequest, FiltersFetches } from './filter-request.js';
 import { FilterRun } from './filter-run.js';
 import { SchemaQuestions } from './schema-questions.js';
 import { type LedPass, SharedPasses } from './shared-passes.js';
@@ -69,9 +69,9 @@ export class FetchFilter implements FiltersFetches {
     return this.sharing.bytes;
   }
 
-  async filter(requests: readonly FetchFilterRequest[], gone: AbortSignal): Promise<Filtered[]> {
+  async filter(requests: readonly FetchFilterRequest[], gone: AbortSignal): Promise<FilterResult[]> {
     const endsAtMs = this.options.clock.nowMs() + FETCH_FILTER_MS_MAX;
-    const begun: (FilterRun | Filtered)[] = [];
+    const begun: (FilterRun | FilterResult)[] = [];
     for (const request of requests) {
       try {
         const filter = this.filters.find(request.entry) ?? (await this.filters.plan(request.entry, endsAtMs, gone));
@@ -91,7 +91,7 @@ export class FetchFilter implements FiltersFetches {
     return begun.map((run) => (run instanceof FilterRun ? this.resultOf(run) : run));
   }
 
-  private resultOf(run: FilterRun): Filtered {
+  private resultOf(run: FilterRun): FilterResult {
     const result = run.result();
     const question = this.questions.leftBy(run);
     return 'problem' in result || question === undefined ? result : { ...result, question };
@@ -118,7 +118,9 @@ export class FetchFilter implements FiltersFetches {
     }
   }
 
-  /** Waits at most until the fetch is late. After that its runs wait for no pass, but may still wait for the registry. */
+  /**
+   * Waits at most until the fetch is late. After that its runs wait for no pass, but may still wait for the registry.
+   */
   private async waitFor(awaited: Promise<void> | undefined, endsAtMs: number): Promise<void> {
     if (awaited === undefined) return;
     const leftMs = endsAtMs - this.options.clock.nowMs();

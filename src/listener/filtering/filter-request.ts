@@ -50,7 +50,9 @@ export interface FilteredRecords extends Omit<FetchPassEnd, 'wanted'> {
   readonly records: Uint8Array;
   /** Every wanted offset up to this one was judged or has no record. It is `from − 1` if there was no progress. */
   readonly lastOffset: number;
-  /** The offset of the last record in `records`, and the leader epoch of the last batch that was read. Either can be −1. */
+  /**
+   * The offset of the last record in `records`, and the leader epoch of the last batch that was read. Either can be −1.
+   */
   readonly lastKept: number;
   readonly leaderEpoch: number;
   readonly counts: FilterCounts;
@@ -61,10 +63,12 @@ export interface FilteredRecords extends Omit<FetchPassEnd, 'wanted'> {
 }
 
 /** A problem means that nothing was judged: the filter can't run, no worker had time, or the client is gone. */
-export type Filtered = FilteredRecords | { readonly problem: Problem };
+export type FilterResult = FilteredRecords | { readonly problem: Problem };
 
 /** The runtime has one, as `runtime.fetchFilter`. */
 export interface FiltersFetches {
-  /** Returns one result for each request. It never rejects, and no worker reads the requests' bytes after it resolves. */
-  filter(requests: readonly FetchFilterRequest[], gone: AbortSignal): Promise<Filtered[]>;
+  /**
+   * Returns one result for each request. It never rejects, and no worker reads the requests' bytes after it resolves.
+   */
+  filter(requests: readonly FetchFilterRequest[], gone: AbortSignal): Promise<FilterResult[]>;
 }

@@ -1,4 +1,6 @@
-/** One request on its way: it collects steps, from its own passes or from those of other fetches, and ends the reply. */
+/**
+ * One request on its way: it collects steps, from its own passes or from those of other fetches, and ends the reply.
+ */
 import { FetchedBatches, type Marker, PROGRESS_BATCH_BYTES } from '../../kafka/client/fetched-batches.js';
 import type { Problem } from '../../core/error-codes.js';
 import { REASON_NAMES } from '../../core/record/verdict.js';
@@ -23,7 +25,7 @@ import type { LeftOut } from '../../wire/page.js';
 import { sharedCopyOf } from '../../run/slice-driver.js';
 import { discard } from '../discard.js';
 import type { PlannedFilter, FetchProgram } from './planned-filters.js';
-import type { Filtered, FetchFilterRequest } from './filter-request.js';
+import type { FilterResult, FetchFilterRequest } from './filter-request.js';
 import type { SchemaQuestion } from './schema-question.js';
 
 export class FilterRun {
@@ -87,7 +89,9 @@ export class FilterRun {
     return this.batches.bytes.length - this.at;
   }
 
-  /** True if its passes take some schema for unknown. That may change at any time, so nobody else gets their results. */
+  /**
+   * True if its passes take some schema for unknown. That may change at any time, so nobody else gets their results.
+   */
   get hasDenials(): boolean {
     const told = this.met?.answers;
     return told !== undefined && (told.isFlooded || told.answers.some(({ schema }) => schema === null));
@@ -177,7 +181,7 @@ export class FilterRun {
   }
 
   /** Call it once. */
-  result(): Filtered {
+  result(): FilterResult {
     const { problem, parts, counts, unanswered, lastKept } = this;
     if (problem !== undefined) return { problem };
     const lastOffset = this.next - 1;

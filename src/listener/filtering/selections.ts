@@ -4,7 +4,7 @@
  * Invariant: a reader gets everything only if it is named without a filter, or the catalog has just answered that its
  * group has none for the topic. A view never does. Any failure is a problem.
  */
-import type { ViewObject } from '../../catalog/views/view.js';
+import type { StoredView } from '../../catalog/views/view.js';
 import { type Problem, Refusal } from '../../core/error-codes.js';
 import { LISTENER_GROUPS_KEPT } from '../../core/limits/fetch-limits.js';
 import { RecentlyUsed } from '../../core/recently-used.js';
@@ -17,15 +17,15 @@ import type { FilteringOptions } from './options.js';
 
 /** Whose filter applies. Every reader of a view counts as the view. */
 export type KnownReader =
-  Extract<Reader, { is: 'group' | 'named' }> | { readonly is: 'view'; readonly view: ViewObject };
+  Extract<Reader, { is: 'group' | 'named' }> | { readonly is: 'view'; readonly view: StoredView };
 
-export interface Reading {
+export interface ReaderOfTopic {
   readonly reader: KnownReader;
   /** The topic that has the records. For a view it is the base, so the base's readers share passes and schemas. */
   readonly topic: string;
 }
 
-export interface Filtered {
+export interface FilteredSelection {
   readonly is: 'filtered';
   /** What the requests for all partitions of the topic share. */
   readonly common: Pick<FetchFilterRequest, 'stream' | 'topic' | 'entry'>;
@@ -34,7 +34,7 @@ export interface Filtered {
 }
 
 export type Selection =
-  Filtered | { readonly is: 'everything' } | { readonly is: 'problem'; readonly problem: Problem };
+  FilteredSelection | { readonly is: 'everything' } | { readonly is: 'problem'; readonly problem: Problem };
 
 const NO_FILTER: Problem = {
   code: 'not_found',
@@ -50,21 +50,24 @@ export class Selections {
   }
 
   /** For topics that the broker hasn't been asked for yet. The client may not even have logged in. */
-  ofAsked(readings: readonly Reading[]): Promise<ReadonlyMap<Reading, Selection>> {
+  ofAsked(readings: readonly ReaderOfTopic[]): Promise<ReadonlyMap<ReaderOfTopic, Selection>> {
     return this.#ofEach(readings, false);
   }
 
   /** For topics of which the broker has sent records. The catalog learns that the group reads through the listener. */
-  ofFetched(readings: readonly Reading[], confirmed?: Confirmation): Promise<ReadonlyMap<Reading, Selection>> {
+  ofFetched(
+    readings: readonly ReaderOfTopic[],
+    confirmed?: Confirmation,
+  ): Promise<ReadonlyMap<ReaderOfTopic, Selection>> {
     return this.#ofEach(readings, true, confirmed);
   }
 
   async #ofEach(
-    readings: readonly Reading[],
+    readings: readonly ReaderOfTopic[],
     isFetched: boolean,
     confirmed = this.#options.policies.confirmation(),
-  ): Promise<ReadonlyMap<Reading, Selection>> {
-    const selections = new Map<Reading, Selection>();
+  ): Promise<ReadonlyMap<ReaderOfTopic, Selection>> {
+    const selections = new Map<ReaderOfTopic, Selection>();
     let outage: Selection | undefined;
     for (const reading of new Set(readings)) {
       const selection = outage ?? (await this.#lookUp(reading, isFetched, confirmed).catch(asProblem));
@@ -75,7 +78,7 @@ export class Selections {
     return selections;
   }
 
-  async #lookUp({ reader, topic }: Reading, isFetched: boolean, confirmed: Confirmation): Promise<Selection> {
+  async #lookUp({ reader, topic }: ReaderOfTopic, isFetched: boolean, confirmed: Confirmation): Promise<Selection> {
     const {
       settings: { stream, require_filter },
       policies,

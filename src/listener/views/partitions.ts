@@ -2,7 +2,7 @@
 import type { KafkaTopics } from '../../catalog/views/views.js';
 import { KAFKA_ERRORS } from '../../kafka/protocol/error-codes.js';
 import { DESCRIBE_TOPIC_PARTITIONS, METADATA, METADATA_IDS_FROM } from '../../kafka/protocol/messages.js';
-import type { Topic } from '../topic-ids.js';
+import type { TopicMetadata } from '../topic-ids.js';
 import { findBases, type ViewCall } from './bases.js';
 
 /** Metadata doesn't tell which replicas could lead next, and Java can't read a null here. */
@@ -40,7 +40,7 @@ export async function showBases(call: ViewCall, body: Buffer, catalog: KafkaTopi
 }
 
 /** Java keeps the highest epoch that it has seen. Once the view is back, it would ignore a base with a lower one. */
-function withoutEpochs(topic: Topic) {
+function withoutEpochs(topic: TopicMetadata) {
   const partitions = topic.partitions.decode().map((one) => ({ ...one, leaderEpoch: -1 }));
   return { ...topic, ...withPartitions(partitions, topic.error) };
 }

@@ -1,5 +1,5 @@
 /** Refuses what a view can't do, with errors that no client retries. None of these requests ever reaches a base. */
-import type { ViewObject } from '../../catalog/views/view.js';
+import type { StoredView } from '../../catalog/views/view.js';
 import type { KafkaTopics } from '../../catalog/views/views.js';
 import { KAFKA_ERRORS } from '../../kafka/protocol/error-codes.js';
 import { ADD_PARTITIONS_TO_TXN, DELETE_RECORDS, DESCRIBE_PRODUCERS } from '../../kafka/protocol/messages.js';
@@ -16,7 +16,7 @@ export interface Refused {
 const READ_ONLY = { error: KAFKA_ERRORS.invalidTopic, errorMessage: 'This topic is a view, which can only be read.' };
 
 /** The views that a Produce or an AddPartitionsToTxn names, also by the id of a topic that was created again. */
-export function viewsWritten({ request, topicNamed }: ViewCall, catalog: KafkaTopics): ViewObject[] {
+export function viewsWritten({ request, topicNamed }: ViewCall, catalog: KafkaTopics): StoredView[] {
   const { name, version, body } = request;
   const { topics } = (name === 'Produce' ? PRODUCE_TOPICS : ADD_PARTITIONS_TO_TXN).request.read(body, version);
   return topics.flatMap((one) => catalog.viewWithId(one.id) ?? catalog.viewNamed(topicNamed(one.id) ?? one.name) ?? []);
@@ -24,7 +24,7 @@ export function viewsWritten({ request, topicNamed }: ViewCall, catalog: KafkaTo
 
 export function refuseProduce(
   { request: { version, body }, topicNamed }: ViewCall,
-  views: readonly ViewObject[],
+  views: readonly StoredView[],
 ): Refused {
   const request = PRODUCE_TOPICS.request.read(body, version);
   const keys = new Set(views.flatMap(({ name, topic_id }) => [name, topic_id]));
@@ -46,10 +46,10 @@ export function refuseProduce(
 }
 
 /**
- * The empty topic can't even take the marker that ends a transaction, which would then stay open on its other topics. As
- * in a broker, no partition is added if one can't be. After this error a producer can abort, and go on.
+ * The empty topic can't even take the marker that ends a transaction, which would then stay open on its other topics.
+ * As in a broker, no partition is added if one can't be. After this error a producer can abort, and go on.
  */
-export function refuseTransaction({ request: { version, body } }: ViewCall, views: readonly ViewObject[]): Refused {
+export function refuseTransaction({ request: { version, body } }: ViewCall, views: readonly StoredView[]): Refused {
   const names = new Set(views.map(({ name }) => name));
   const topics = ADD_PARTITIONS_TO_TXN.request.read(body, version).topics.map(({ name, partitions }) => {
     const error = names.has(name) ? KAFKA_ERRORS.topicForbidden : KAFKA_ERRORS.notAttempted;
@@ -60,8 +60,8 @@ export function refuseTransaction({ request: { version, body } }: ViewCall, view
 }
 
 /**
- * DeleteRecords and DescribeProducers do no harm at the empty topic. But clients send them to the base's leader, and would
- * retry its "not the leader" until they time out. Returns undefined if the reply names no view.
+ * DeleteRecords and DescribeProducers do no harm at the empty topic. But clients send them to the base's leader, and
+ * would retry its "not the leader" until they time out. Returns undefined if the reply names no view.
  */
 export async function refuseAfter(call: ViewCall, body: Buffer, catalog: KafkaTopics): Promise<Uint8Array | undefined> {
   const { name, version } = call.request;

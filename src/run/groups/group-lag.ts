@@ -2,10 +2,11 @@
  * Measures how far groups and the readers of views are behind (docs/contract/catalog.md §8). It asks the log itself, so
  * the figures don't depend on a consumer being alive or on what this replica has served.
  *
- * One measurement serves one list or scrape. It runs one small scan at a time, and finds each partition's range only once.
+ * One measurement serves one list or scrape. It runs one small scan at a time, and finds each partition's range only
+ * once.
  */
 import type { FaultState, LogPlace, Progress, StoredOffset } from '../../catalog/catalog.js';
-import type { ViewObject } from '../../catalog/views/view.js';
+import type { StoredView } from '../../catalog/views/view.js';
 import type { Clock } from '../../core/clock.js';
 import { refuse } from '../../core/error-codes.js';
 import { SAMPLE_BYTES, SAMPLE_RECORDS, SAMPLE_SCANS_MAX } from '../../core/limits/status-limits.js';
@@ -108,7 +109,7 @@ export class LagMeasurement {
   }
 
   /** `progress` is that of the view's key, if the catalog has one. */
-  async ofView(progress: Progress | undefined, view: ViewObject): Promise<ViewFigures> {
+  async ofView(progress: Progress | undefined, view: StoredView): Promise<ViewFigures> {
     await nextTurn();
     const readers = await this.#readersOf(view).catch((thrown: unknown) => ({
       groups: [],
@@ -141,7 +142,7 @@ export class LagMeasurement {
     return { ...(tallies?.completed(status, group) ?? status), ...(listener && { listener }) };
   }
 
-  async #readersOf(view: ViewObject): Promise<Pick<ViewFigures, 'groups' | 'groups_problem'>> {
+  async #readersOf(view: StoredView): Promise<Pick<ViewFigures, 'groups' | 'groups_problem'>> {
     const { lookup, rangesOf } = this.#listenerOf(view.stream);
     const { commits, refusal } = await lookup.readers();
     const groups: ViewReader[] = [];
@@ -251,7 +252,7 @@ function entryOf({ revision: definition }: Progress, stored: StoredOffset | null
 /** A group commits on the view, at the offsets of the base. */
 async function baseFigures(
   rangesOf: KnownRanges,
-  view: ViewObject,
+  view: StoredView,
   commits: Commits,
 ): Promise<ViewReader['partitions']> {
   const { id, partitions } = await rangesOf({ stream: view.stream, topic: view.topic, isCommitted: false }, commits);

@@ -9,7 +9,7 @@
  * - A group runs unfiltered only if the catalog said so at its current position.
  * - If a lookup fails, times out or isn't understood, the request is refused.
  */
-import type { Catalog, GroupKey, ListenerStops, Policy, Revision, StoredOffset } from '../../catalog/catalog.js';
+import type { Catalog, GroupKey, ListenerStops, GroupPolicy, Revision, StoredOffset } from '../../catalog/catalog.js';
 import { ownerKey } from '../../catalog/filter-use.js';
 import { indexTopics, type KafkaTopics } from '../../catalog/views/views.js';
 import { LIST_PAGE_MAX } from '../../core/limits/catalog-limits.js';
@@ -329,7 +329,7 @@ async function latestRevision(catalog: Catalog, name: string): Promise<ResolvedR
   }
 }
 
-function entryOfPolicy(policy: Policy, field: string): ResolvedEntry {
+function entryOfPolicy(policy: GroupPolicy, field: string): ResolvedEntry {
   const group = { group_id: policy.identity.group_id, policy_generation: policy.policy_generation };
   if (policy.mode === 'unfiltered') return { policy: { group }, definition: null };
   const { revision } = policy;

@@ -2,7 +2,7 @@
 import { asRefusal, Refusal, refuse } from '../../core/error-codes.js';
 import type { TopicPlace } from '../../scan/plan/query.js';
 import type { FoundTopic, TopicName } from '../../source/files/listed-partition.js';
-import { type Fetching, LogReading } from '../../source/remote/log-reading.js';
+import { type FetchedLog, LogReading } from '../../source/remote/log-reading.js';
 import type { Range, RemoteLog, RemoteTopic } from '../../source/remote/remote-log.js';
 import { peekContinuation } from '../../wire/continuation.js';
 import { whileWanted } from '../abort.js';
@@ -78,7 +78,7 @@ export class BrokerLog implements Log {
     return this.remote.wait(remoteTopicOf(topic), ends, signal);
   }
 
-  async #connect({ place, starts, stored }: WantedPartition, signal: AbortSignal): Promise<Fetching> {
+  async #connect({ place, starts, stored }: WantedPartition, signal: AbortSignal): Promise<FetchedLog> {
     const continued = starts.map((start) =>
       typeof start === 'object' && 'continue' in start
         ? peekContinuation(this.#deps.continuationKeys, start.continue, place.partition_id)?.logIdentity

@@ -8,11 +8,13 @@ import type { Clock } from '../../core/clock.js';
 import { asRefusal, Refusal, refuse } from '../../core/error-codes.js';
 import { TOPICS_LISTED } from '../../core/limits/catalog-limits.js';
 import { RecentlyUsed } from '../../core/recently-used.js';
-import type { Fetching } from '../../source/remote/log-reading.js';
+import type { FetchedLog } from '../../source/remote/log-reading.js';
 import type { RemoteLog, TopicRanges } from '../../source/remote/remote-log.js';
 import type { Asker } from '../run-request.js';
 
-/** How long the broker's word holds that an empty topic is no view's. A reader asks for each partition 4 times a second. */
+/**
+ * How long the broker's word holds that an empty topic is no view's. A reader asks for each partition 4 times a second.
+ */
 const ORDINARY_MS = 5000;
 
 interface EmptyTopic extends Pick<Asker, 'baseOfView'> {
@@ -37,9 +39,9 @@ export class EmptyTopics {
   }
 
   /** Returns the reading of a partition, which refuses if its topic turns out to be a view's. */
-  readingOf({ reading, state: { topicId } }: Fetching, asked: Omit<EmptyTopic, 'signal'>): Fetching['reading'] {
+  readingOf({ reading, state: { topicId } }: FetchedLog, asked: Omit<EmptyTopic, 'signal'>): FetchedLog['reading'] {
     if (topicId === undefined) return reading;
-    const next: Fetching['reading']['next'] = async (wanted, signal) => {
+    const next: FetchedLog['reading']['next'] = async (wanted, signal) => {
       const chunk = await reading.next(wanted, signal).catch(async (thrown: unknown) => {
         // An offset of the base lies beyond the end of the empty topic.
         if (asRefusal(thrown).code === 'source_changed') await this.#refuseView(topicId, { ...asked, signal });

@@ -12,7 +12,7 @@ import type { LogState, ReaderPlace } from '../../core/same-log.js';
 import type { PlannedPartition } from '../../scan/plan/plan-segments.js';
 import type { PartitionPlace, TopicPlace } from '../../scan/plan/query.js';
 import type { FoundTopic, TopicName } from '../../source/files/listed-partition.js';
-import type { Fetching } from '../../source/remote/log-reading.js';
+import type { FetchedLog } from '../../source/remote/log-reading.js';
 import type { Range, RemoteLog, WantedRanges } from '../../source/remote/remote-log.js';
 import type { SchemaInput, StartInput } from '../../wire/scan-request.js';
 import type { Asker } from '../run-request.js';
@@ -59,12 +59,12 @@ export interface OpenPartition extends PlannedPartition {
    * Set if the bytes arrive in chunks. It is called only for a scan that could be planned, so a bad request never
    * waits for the network. It uses `fetching` if the caller has connected already.
    */
-  connect?(fetching: Fetching | undefined): Promise<Fetching>;
+  connect?(fetching: FetchedLog | undefined): Promise<FetchedLog>;
 }
 
 /**
- * Throws {@link MissingTopic} for a topic that isn't there. With `wanted` it takes time over a partition that is slow or
- * has failed. Without it, it gives up early, as a scrape must.
+ * Throws {@link MissingTopic} for a topic that isn't there. With `wanted` it takes time over a partition that is slow
+ * or has failed. Without it, it gives up early, as a scrape must.
  */
 export type MeasureTopic = (topic: TopicPlace, wanted?: WantedRanges) => Promise<MeasuredTopic>;
 

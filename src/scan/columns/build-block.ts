@@ -13,7 +13,7 @@ import { identifySegment, openCursor } from '../open-segment.js';
 import type { BlockReply, BlockTask } from '../task.js';
 import type { WorkerColumns } from './worker-columns.js';
 
-export interface BuildDeps {
+export interface BlockBuildDeps {
   readonly columns: WorkerColumns;
   readonly cursor: FrameCursor;
   readonly clock: Clock;
@@ -21,7 +21,7 @@ export interface BuildDeps {
 
 /** Returns no block if the segment can't have columns, or has changed since the block was wanted. */
 export function buildBlock(
-  { columns, cursor, clock }: BuildDeps,
+  { columns, cursor, clock }: BlockBuildDeps,
   scan: CompiledScan,
   source: SegmentSource,
   { segment, block }: BlockTask,

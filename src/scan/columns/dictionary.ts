@@ -42,8 +42,8 @@ export class Dictionary {
     let hash = 0;
     for (let at = 0; at < length; at++) hash = Math.imul(hash ^ from[start + at]!, 0x2c1b3c6d);
     hash ^= hash >>> 15;
-    for (let probe = 0; probe < DICTIONARY_TRIES_MAX; probe++) {
-      const cell = (hash + probe) & (cells.length - 1);
+    for (let tries = 0; tries < DICTIONARY_TRIES_MAX; tries++) {
+      const cell = (hash + tries) & (cells.length - 1);
       const code = cells[cell]!;
       if (code === EMPTY) return cell;
       if (this.lengths.values[code] !== length) continue;

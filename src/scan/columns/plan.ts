@@ -34,7 +34,7 @@ export interface PlannedColumn {
 }
 
 /** One distinct leaf, as a filter whose whole payload is a value of `column`. */
-export interface Condition {
+export interface ColumnCondition {
   readonly column: number;
   readonly filter: LoweredFilter;
   /** Undefined if it has to be asked about every value. */
@@ -53,7 +53,7 @@ export interface ColumnPlan {
   /** One for each column. */
   readonly scales: readonly Scale[];
   readonly columnsKey: string;
-  readonly conditions: readonly Condition[];
+  readonly conditions: readonly ColumnCondition[];
   readonly trees: readonly ConditionTree[];
 }
 
@@ -64,7 +64,10 @@ export interface SchemaPlaces {
   readonly localKey: string;
 }
 
-/** Returns null if columns can't help: the filters need too many or too costly ones, or one of them has to see every record. */
+/**
+ * Returns null if columns can't help: the filters need too many or too costly ones, or one of them has to see every
+ * record.
+ */
 export function planColumns(
   filters: readonly LoweredFilter[],
   limits: EvaluationLimits,
@@ -72,7 +75,7 @@ export function planColumns(
   { options, localKey }: SchemaPlaces = { options: NO_REGISTRY, localKey: '' },
 ): ColumnPlan | null {
   const columns = new Distinct<PlannedColumn>();
-  const conditions = new Distinct<Condition>();
+  const conditions = new Distinct<ColumnCondition>();
 
   function schemasOf(filter: LoweredFilter): unknown {
     const listed = [filter.schemaRefs, schemaIdsOf(filter).map((id) => schemaHash(id))];

@@ -142,7 +142,9 @@ export class ScanCompiler {
     return this.cached(scanKey, specBytes, counters, (spec: ScanSpec) => this.compileScan(spec, counters));
   }
 
-  /** Like {@link compiled}, for a `FilterSetSpec`. A fetch has no source, pages or continuations to bind its filters to. */
+  /**
+   * Like {@link compiled}, for a `FilterSetSpec`. A fetch has no source, pages or continuations to bind its filters to.
+   */
   compiledFilters(key: string, specBytes: SharedArrayBuffer, counters: SliceCounters): CompiledFilterSet {
     return this.cached(key, specBytes, counters, (spec: FilterSetSpec) => {
       const schemas = this.schemaCache.seenBy(spec.schemas);
@@ -350,7 +352,7 @@ function checkPatterns(filters: readonly RunnableFilter[]): void {
   }
 }
 
-/** Builds the policy that frames and pages report for a filter, and the binding of its continuations. */
+/** Builds the policy that reply frames and pages report for a filter, and the binding of its continuations. */
 function compiledEntry(
   spec: ScanSpec,
   entry: FilterEntrySpec,

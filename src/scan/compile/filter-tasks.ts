@@ -15,7 +15,7 @@ import {
   VERDICT_NAMES,
   verdictOf,
 } from '../../core/record/verdict.js';
-import { type EvaluatedRecord, Evaluator, type Reading } from '../../filter/oracle/evaluate.js';
+import { type EvaluatedRecord, Evaluator, type RecordValues } from '../../filter/oracle/evaluate.js';
 import { explain, type ExplainedNode } from '../../filter/advice/explain.js';
 import type { FilterWarning } from '../../filter/dialect/compiled-filter.js';
 import { type EvaluationLimits, type LoweredFilter, readsPayload } from '../../filter/ir.js';
@@ -93,7 +93,7 @@ export function explanationOf(
 }
 
 /** Verdict, reason, detail and schema, as replies carry them. `read` is called only after a fault. */
-export function verdictMembers(outcome: Outcome, read: () => Reading | undefined): Omit<ExplanationReply, 'root'> {
+export function verdictMembers(outcome: Outcome, read: () => RecordValues | undefined): Omit<ExplanationReply, 'root'> {
   const reason = reasonOf(outcome);
   const reading = reason === NO_REASON ? undefined : read();
   const detail = reading?.faultDetail;

@@ -14,7 +14,7 @@ import { SCHEMA_ID_KEY } from '../../core/record/header-value.js';
 import { NOT_LOOKED_UP } from '../../core/record/not-looked-up.js';
 import { KEY_SCHEMA_HEADERS, PAYLOAD_SCHEMA_HEADERS } from '../../core/record/schema-headers.js';
 import { type EvaluationLimits, limitsFor, type LoweredFilter } from '../../filter/ir.js';
-import { Reading } from '../../filter/oracle/evaluate.js';
+import { RecordValues } from '../../filter/oracle/evaluate.js';
 import { readableJson } from '../../filter/typed-values.js';
 import { textHeaders } from '../../segment/header-block.js';
 import { headersOf, type RecordParts } from '../../segment/record-parts.js';
@@ -131,7 +131,7 @@ export class RecordDecoder {
     return { reason, detail, ...schemaMembers(reading.schema) };
   }
 
-  readingOf(found: Undecoded): Reading {
+  readingOf(found: Undecoded): RecordValues {
     const stored = 'record' in found ? found.record : undefined;
     const headers = textHeaders(stored === undefined ? [] : headersOf(stored));
     const { schemas } = found;
@@ -140,7 +140,7 @@ export class RecordDecoder {
     const hasReturn = 'line' in found && schemas === undefined && found.payload?.at(-1) === 0x0d;
     const payload = hasReturn ? found.payload!.subarray(0, -1) : found.payload;
     const record = { payload, key: stored?.key, headers: () => headers };
-    return new Reading(this.filter, decoders, limitsFor(this.filter, this.limits), headers, record);
+    return new RecordValues(this.filter, decoders, limitsFor(this.filter, this.limits), headers, record);
   }
 }
 

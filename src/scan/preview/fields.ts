@@ -11,7 +11,7 @@ import { FAULT, MALFORMED, NO_REASON, type Outcome, outcome, REASON_NAMES } from
 import { type Reason, SCHEMA_PENDING, SELECTED } from '../../core/record/verdict.js';
 import { type EvaluationLimits, limitsFor, type LoweredFilter } from '../../filter/ir.js';
 import type { Datum } from '../../filter/oracle/decode-by-schema.js';
-import { Reading } from '../../filter/oracle/evaluate.js';
+import { RecordValues } from '../../filter/oracle/evaluate.js';
 import { RECORD_KEY_HEADER } from '../../segment/kafka/stored-record.js';
 import type { FieldsReply } from '../../wire/browse/fields.js';
 import type { CompiledScan } from '../compile/compile.js';
@@ -112,7 +112,7 @@ class FieldsProgram extends ExplainingProgram {
       this.noteUndecoded(MALFORMED, 'the headers are malformed');
       return outcome(SELECTED, NO_REASON);
     }
-    const reading = new Reading(filter, this.decoders, limitsFor(filter, this.limits), headers, record);
+    const reading = new RecordValues(filter, this.decoders, limitsFor(filter, this.limits), headers, record);
     const { datum } = reading;
     const key = found.keySchemas.size < KEY_SCHEMAS_MAX ? reading.keyDatum : null;
     if (isPending(key)) found.keySchemas.add(key!.name);

@@ -13,7 +13,7 @@ import type { RemotePartition } from './remote-log.js';
 type Log = Omit<RemotePartition, 'stateFor'>;
 
 /** A partition whose chunks are fetched as the scan needs them. */
-export interface Fetching {
+export interface FetchedLog {
   readonly reading: Pick<LogReading, 'next'>;
   readonly state: LogState;
 }

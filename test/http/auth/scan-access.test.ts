@@ -1,7 +1,7 @@
 /** Permission to read, asked again while a scan runs (docs/contract/catalog.md §5). */
 import { expect, it } from 'vitest';
 import { readPermission } from '../../../src/core/access/permission.js';
-import { type Caller, permit, type Permit } from '../../../src/core/access/caller.js';
+import { type Caller, permit, type PermissionCheck } from '../../../src/core/access/caller.js';
 import { scanAccess } from '../../../src/core/access/scan-access.js';
 
 it('a read is allowed until the token of its caller ends', () => {
@@ -9,7 +9,10 @@ it('a read is allowed until the token of its caller ends', () => {
   const grant = { scopes: [], streams: [], stores: [], brokers: [], permissions };
   const caller: Caller = { name: 'c', identity: 'c', grant, endsAtMs: 1_000 };
   let nowMs = 0;
-  const trace = { caller, permit: ((actions, resource) => permit(caller, nowMs, actions, resource)) as Permit };
+  const trace = {
+    caller,
+    permit: ((actions, resource) => permit(caller, nowMs, actions, resource)) as PermissionCheck,
+  };
   const mayRead = scanAccess(trace, {
     v: 1,
     source: { stream: 's', topic: 't' },

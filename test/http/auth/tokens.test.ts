@@ -1,13 +1,13 @@
 /**
- * Tokens: what is accepted is exactly what the configured key signed by the configured algorithm, for us, in time; every
- * way around that which has a name is refused.
+ * Tokens: what is accepted is exactly what the configured key signed by the configured algorithm, for us, in time;
+ * every way around that which has a name is refused.
  */
 import { createHmac, generateKeyPairSync, type KeyObject } from 'node:crypto';
 import { exportJWK, SignJWT, type JWTPayload } from 'jose';
 import { beforeAll, describe, expect, it } from 'vitest';
 import { isGranted } from '../../../src/core/access/grant-pattern.js';
 import { problemOf } from '../../../src/core/error-codes.js';
-import { TokenReader, type TokenSettings } from '../../../src/http/auth/tokens.js';
+import { TokenReader, type JwtSettings } from '../../../src/http/auth/tokens.js';
 import { Seeded } from '../../support/random/seeded.js';
 
 const NOW_S = 1_800_000_000;
@@ -21,7 +21,7 @@ const otherRsa = generateKeyPairSync('rsa', { modulusLength: 2048 });
 const ec = generateKeyPairSync('ec', { namedCurve: 'P-256' });
 const pemOf = (key: KeyObject): string => key.export({ type: 'spki', format: 'pem' }).toString();
 
-function open(algorithm: TokenSettings['algorithm'], key: string, clockToleranceMs = 0): Promise<TokenReader> {
+function open(algorithm: JwtSettings['algorithm'], key: string, clockToleranceMs = 0): Promise<TokenReader> {
   return TokenReader.open({ algorithm, key, issuer: 'issuer', audience: 'winnow', clockToleranceMs }, CLOCK);
 }
 

@@ -2,11 +2,18 @@
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { celField, type SearchRecord } from '../../../src/client/client.js';
 import { listOf } from '../../../src/console/parts/use-load.js';
-import { membersOf, type Place } from '../../../src/console/parts/place.js';
+import { membersOf, type ShownPlace } from '../../../src/console/parts/place.js';
 import { conditionsFor } from '../../../src/console/records/conditions.js';
 import { childrenOf, type Json } from '../../../src/console/records/json.js';
 import { TopicReader } from '../../../src/console/records/topic-reader.js';
-import { type Bytes, keyPath, type Path, pathOf, plainText, valueAt } from '../../../src/console/records/values.js';
+import {
+  type BytesValue,
+  keyPath,
+  type ValuePath,
+  pathOf,
+  plainText,
+  valueAt,
+} from '../../../src/console/records/values.js';
 import { kafkaInputOf, RECORDED_RECORDS, startRecordedRegistry } from '../../support/kafka/recorded-topics.js';
 import type { MockRegistry } from '../../support/mock-registry.js';
 import { Stage } from './stage.js';
@@ -16,7 +23,7 @@ beforeAll(async () => void (registry = await startRecordedRegistry()));
 afterAll(() => registry.stop());
 const stage = new Stage(() => ({ WINNOW_SCHEMAS_REGISTRY_URL: registry.url }));
 
-const placeOf = (topic: string): Place => ({ kind: 'store', name: 'shop', stream: 'shop', topic });
+const placeOf = (topic: string): ShownPlace => ({ kind: 'store', name: 'shop', stream: 'shop', topic });
 
 function search(topic: string, filter: string): Promise<SearchRecord[]> {
   return listOf(
@@ -25,7 +32,7 @@ function search(topic: string, filter: string): Promise<SearchRecord[]> {
 }
 
 /** Yields the decoded values that have none inside, and the lists of numbers, which may be bytes. */
-function* valuesOf(record: SearchRecord, path: Path): Generator<readonly [Path, Json | Bytes]> {
+function* valuesOf(record: SearchRecord, path: ValuePath): Generator<readonly [ValuePath, Json | BytesValue]> {
   const value = valueAt(record, path);
   if (!('isCut' in value) || (value.kind === 'bytes' && path.owner === 'payload')) return;
   const steps = value.kind === 'json' ? [...new Set(Array.from(childrenOf(value), ([step]) => step))] : [];

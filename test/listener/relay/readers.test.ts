@@ -1,7 +1,7 @@
 /** Which group a connection reads for, while programs come and go. */
 import { beforeEach, describe, expect, it } from 'vitest';
 import { clientEntry } from '../../../src/config/client-patterns.js';
-import { Link, type Program, Readers } from '../../../src/listener/readers.js';
+import { Link, type ClientProgram, Readers } from '../../../src/listener/readers.js';
 
 const SETTLE_MS = 6_000;
 const UNKNOWN = { is: 'unknown' };
@@ -12,7 +12,7 @@ let readers: Readers;
 
 function connect(
   groups: string[] = [],
-  { isStart = true, clientId = 'app', address = 'here', program = {} as Program } = {},
+  { isStart = true, clientId = 'app', address = 'here', program = {} as ClientProgram } = {},
 ): Link {
   const link = new Link(address, clientId, program);
   readers.note(link, groups, isStart);

@@ -1,12 +1,12 @@
 /** What a client sees of views in all requests but fetches, with a mock broker that keeps Kafka's rules for them. */
 import { beforeEach, describe, expect, it } from 'vitest';
-import type { ViewObject } from '../../../src/catalog/views/view.js';
+import type { StoredView } from '../../../src/catalog/views/view.js';
 import type { KafkaTopics } from '../../../src/catalog/views/views.js';
 import { refuse } from '../../../src/core/error-codes.js';
 import { REQUEST_ITEMS_MAX } from '../../../src/core/limits/broker-limits.js';
 import { DESCRIBE_CONFIGS, DESCRIBE_MANY_CONFIGS } from '../../../src/kafka/protocol/admin-messages.js';
 import type { Messages } from '../../../src/kafka/protocol/declare.js';
-import { type Given, NO_UUID } from '../../../src/kafka/protocol/fields.js';
+import { type Writable, NO_UUID } from '../../../src/kafka/protocol/fields.js';
 import * as kafka from '../../../src/kafka/protocol/messages.js';
 import type { FetchCall } from '../../../src/listener/exchange.js';
 import { BASE_TRUSTED_MS } from '../../../src/listener/limits.js';
@@ -17,7 +17,7 @@ const idOf = (digit: number): string => String(digit).repeat(32);
 
 /** `mark` is the topic's leader, its epoch and the start of its offsets. */
 let topics: Map<string, { id: string; partitions: number; mark: number; error?: number }>;
-let views: ViewObject[];
+let views: StoredView[];
 let catalog: { state: 'up' | 'down' | 'silent'; questions: number; last?: KafkaTopics };
 /** The topics that are views of another catalog, and all for which that was asked. */
 let lost: string[];
@@ -27,7 +27,7 @@ let stage: Stage;
 let client: RawClient;
 let whileFetching: (call: FetchCall) => Promise<unknown>;
 
-function viewOf(name: string, state: ViewObject['state'] = 'active'): ViewObject {
+function viewOf(name: string, state: StoredView['state'] = 'active'): StoredView {
   const ids = { base_id: idOf(1), topic_id: topics.get(name)!.id };
   return { stream: 'kafka', name, topic: 'orders', ...ids, state, policy_generation: 1, changed_at: 1 };
 }
@@ -39,7 +39,7 @@ async function kafkaTopics(): Promise<KafkaTopics> {
   const now = views;
   return (catalog.last = {
     // Only its length may be read, or a request's cost would grow with the number of views.
-    views: { length: now.length } as ViewObject[],
+    views: { length: now.length } as StoredView[],
     viewNamed: (name) => now.find((view) => view.name === name),
     viewWithId: (id) => now.find((view) => view.topic_id === id),
     hasGroupFilter: () => false,
@@ -48,7 +48,7 @@ async function kafkaTopics(): Promise<KafkaTopics> {
 
 function serve<Request, Reply>(
   { api, request, reply }: Messages<Request, Reply>,
-  answer: (asked: Request, version: number) => Given<Reply> | undefined,
+  answer: (asked: Request, version: number) => Writable<Reply> | undefined,
 ): void {
   broker.answers[api.name] = ({ body, version }) => {
     const answered = answer(request.read(body, version), version);
@@ -56,7 +56,7 @@ function serve<Request, Reply>(
   };
 }
 
-async function ask<Request, Reply>(messages: Messages<Request, Reply>, version: number, request: Given<Request>) {
+async function ask<Request, Reply>(messages: Messages<Request, Reply>, version: number, request: Writable<Request>) {
   const body = await client.ask(messages.api.name, version, messages.request.write(request, version));
   return messages.reply.read(body!, version);
 }
@@ -88,7 +88,7 @@ async function offsets(times: Record<string, number>, version = 9): Promise<numb
   );
 }
 
-function produceOf(names: string[], acks: number): Given<ReturnType<typeof kafka.PRODUCE_TOPICS.request.read>> {
+function produceOf(names: string[], acks: number): Writable<ReturnType<typeof kafka.PRODUCE_TOPICS.request.read>> {
   const partitions = [{ index: 1, records: Buffer.from('records') }];
   return { acks, topics: names.map((name) => ({ name, id: topics.get(name)!.id, partitions })) };
 }

@@ -1,6 +1,7 @@
 /**
- * The catalog again, as plain maps and loops, written from the contract (docs/contract/catalog.md §1, §2, §4, §9, docs/contract/logs.md §3) and not from `src/catalog`:
- * what random mutations are compared with. It knows no callers, no retries and no time.
+ * The catalog again, as plain maps and loops, written from the contract (docs/contract/catalog.md §1, §2, §4, §9,
+ * docs/contract/logs.md §3) and not from `src/catalog`: what random mutations are compared with. It knows no callers,
+ * no retries and no time.
  */
 import { isDeepStrictEqual } from 'node:util';
 import type {
@@ -15,7 +16,7 @@ import type {
   StoredOffset,
 } from '../../../src/catalog/catalog.js';
 import type { CatalogLimits } from '../../../src/catalog/settings.js';
-import type { ViewObject } from '../../../src/catalog/views/view.js';
+import type { StoredView } from '../../../src/catalog/views/view.js';
 import type { ErrorCode } from '../../../src/core/error-codes.js';
 
 export interface ModelFilter {
@@ -42,7 +43,7 @@ export interface ModelGroup {
 }
 
 /** The rest of a view is the group without a name on the view's topic. */
-export type ModelView = Omit<ViewObject, 'binding' | 'policy_generation' | 'changed_at'>;
+export type ModelView = Omit<StoredView, 'binding' | 'policy_generation' | 'changed_at'>;
 
 /** What a mutation comes to, without operation and times. */
 export type ModelOutcome =

@@ -12,14 +12,14 @@ import type {
   GroupObject,
   Mutation,
   Operation,
-  Outcome,
+  OperationOutcome,
   Revision,
 } from '../../../src/catalog/catalog.js';
 import { migrate } from '../../../src/catalog/db/migrations.js';
 import { type CatalogSettings, DEFAULT_SETTINGS } from '../../../src/catalog/settings.js';
 import { sqlCatalog } from '../../../src/catalog/sql-catalog.js';
 import { openSqlite } from '../../../src/catalog/db/sqlite.js';
-import type { ViewName, ViewObject } from '../../../src/catalog/views/view.js';
+import type { ViewName, StoredView } from '../../../src/catalog/views/view.js';
 import { type Problem, Refusal } from '../../../src/core/error-codes.js';
 
 export const GROUP: GroupKey = { stream: 'shop', topic: 'orders', group: 'billing' };
@@ -46,7 +46,7 @@ type ResultOf<M extends Mutation> = M['kind'] extends 'revise' | 'set_revision_e
   : M['kind'] extends 'register' | 'describe' | 'archive' | 'drop'
     ? FilterObject
     : M extends ViewName
-      ? ViewObject
+      ? StoredView
       : GroupObject;
 
 export class CatalogScene {
@@ -58,7 +58,7 @@ export class CatalogScene {
     this.catalog = catalog;
   }
 
-  apply(mutation: Mutation, about: Partial<Operation> = {}): Promise<Outcome> {
+  apply(mutation: Mutation, about: Partial<Operation> = {}): Promise<OperationOutcome> {
     const operation = { operation_id: String(++this.#operations), caller: 'ann', mutation, ...about };
     return this.catalog.apply(operation, () => undefined);
   }

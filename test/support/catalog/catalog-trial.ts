@@ -5,7 +5,7 @@
  * the others saw its result.
  */
 import { expect } from 'vitest';
-import type { Catalog, Operation, Outcome } from '../../../src/catalog/catalog.js';
+import type { Catalog, Operation, OperationOutcome } from '../../../src/catalog/catalog.js';
 import type { CatalogLimits } from '../../../src/catalog/settings.js';
 import { type ErrorCode, Refusal } from '../../../src/core/error-codes.js';
 import { CatalogModel, filterObject, groupObject, type ModelOutcome, revisionObject } from './catalog-model.js';
@@ -27,7 +27,7 @@ export class CatalogTrial {
   readonly #random: Seeded;
   readonly #catalog: Catalog;
   readonly #model: CatalogModel;
-  readonly #first = new Map<Operation, Outcome>();
+  readonly #first = new Map<Operation, OperationOutcome>();
   readonly #generations = new Map<string, number>();
   #operations = 0;
   /** How often each kind of outcome was seen, for tests that want to know that the work was of use. */
@@ -39,7 +39,10 @@ export class CatalogTrial {
     this.#model = new CatalogModel(limits);
   }
 
-  /** Several mutations at once, among them a retry of an old one, then acknowledgments and a look at all groups and views. */
+  /**
+   * Several mutations at once, among them a retry of an old one, then acknowledgments and a look at all groups and
+   * views.
+   */
   async batch(size: number): Promise<void> {
     const operations = Array.from({ length: size }, () => this.#operation());
     // A client that retries too early: the same operation twice at once.
@@ -86,7 +89,7 @@ export class CatalogTrial {
     };
   }
 
-  #apply(operation: Operation): Promise<Outcome> {
+  #apply(operation: Operation): Promise<OperationOutcome> {
     return this.#catalog.apply(operation, () => undefined);
   }
 
@@ -96,7 +99,7 @@ export class CatalogTrial {
   }
 
   /** Orders what was asked at once by the positions, and runs the model in that order. */
-  #compare(batch: readonly { readonly operation: Operation; readonly outcome: Outcome }[]): void {
+  #compare(batch: readonly { readonly operation: Operation; readonly outcome: OperationOutcome }[]): void {
     const positions = [...new Set(batch.map(({ outcome }) => outcome.catalog_position))].toSorted((a, b) => a - b);
     for (const position of positions) {
       const here = batch.filter(({ outcome }) => outcome.catalog_position === position);
@@ -117,14 +120,14 @@ export class CatalogTrial {
   }
 
   /** Whether an operation, applied to the model as it is, changes it and has the outcome that it had. */
-  #isMaker({ operation, outcome }: { readonly operation: Operation; readonly outcome: Outcome }): boolean {
+  #isMaker({ operation, outcome }: { readonly operation: Operation; readonly outcome: OperationOutcome }): boolean {
     if (outcome.status === 'rejected') return false;
     const trial = this.#model.copy();
     const expected = snapshot(trial.apply(operation));
     return trial.position === outcome.catalog_position && isEqual(comparable(outcome), expected);
   }
 
-  #count({ operation, outcome }: { readonly operation: Operation; readonly outcome: Outcome }): void {
+  #count({ operation, outcome }: { readonly operation: Operation; readonly outcome: OperationOutcome }): void {
     const { kind } = operation.mutation;
     const what = outcome.status === 'applied' ? kind : `${kind} ${outcome.problem.code}`;
     this.seen.set(what, (this.seen.get(what) ?? 0) + 1);
@@ -188,7 +191,7 @@ async function codeOr<T>(call: () => Promise<T>): Promise<T | ErrorCode> {
 }
 
 /** What of an outcome the model knows too. */
-function comparable(outcome: Outcome): unknown {
+function comparable(outcome: OperationOutcome): unknown {
   if (outcome.status === 'applied') return { status: 'applied', result: timeless(outcome.result) };
   const { code, limit, given } = outcome.problem;
   return { status: 'rejected', code, ...(code === 'capacity_exhausted' ? { limit, given } : {}) };

@@ -8,8 +8,8 @@ import type {
   FilterState,
   GroupKey,
   GroupObject,
-  Outcome,
-  Policy,
+  OperationOutcome,
+  GroupPolicy,
   Revision,
   StoredOffset,
 } from '../../../src/catalog/catalog.js';
@@ -53,7 +53,7 @@ export class FakeCatalog implements Catalog {
   fails: (() => Promise<never>) | undefined;
   /** Of every stored offset. */
   logIdentity: string | null = null;
-  private readonly groups = new Map<string, { policy: Policy; offsets: Map<number, number> }>();
+  private readonly groups = new Map<string, { policy: GroupPolicy; offsets: Map<number, number> }>();
   private readonly revisions = new Map<number, { revision: Revision; state: FilterState }>();
 
   /** Binds a group of topic `t`, source generation `g`, to a revision, or to none. */
@@ -61,7 +61,7 @@ export class FakeCatalog implements Catalog {
     this.at += 1;
     const identity = { source_generation: 'g', group_id: groupId };
     const common = { identity, policy_generation: policyGeneration, catalog_position: this.at };
-    const policy: Policy =
+    const policy: GroupPolicy =
       revision === null ? { ...common, mode: 'unfiltered' } : { ...common, mode: 'filtered', revision };
     this.groups.set(group, { policy, offsets: this.groups.get(group)?.offsets ?? new Map<number, number>() });
   }
@@ -85,7 +85,7 @@ export class FakeCatalog implements Catalog {
     return false;
   }
 
-  async policy(key: GroupKey, sourceGeneration: string): Promise<Policy> {
+  async policy(key: GroupKey, sourceGeneration: string): Promise<GroupPolicy> {
     await this.note('policy');
     const { policy } = this.known(key);
     if (policy.identity.source_generation !== sourceGeneration) refuse('source_changed', 'Another generation.');
@@ -124,10 +124,10 @@ export class FakeCatalog implements Catalog {
     return revision?.revision === number ? revision : refuse('not_found', 'No such revision.');
   }
 
-  apply(): Promise<Outcome> {
+  apply(): Promise<OperationOutcome> {
     return unasked();
   }
-  outcome(): Promise<Outcome> {
+  outcome(): Promise<OperationOutcome> {
     return unasked();
   }
   filterWithGroups(): Promise<FilterObject> {

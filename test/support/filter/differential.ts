@@ -6,7 +6,7 @@ import { decodeJson } from '../../../src/codec/json/decode.js';
 import type { Truth } from '../../../src/core/record/truth.js';
 import { type Outcome, REASON_NAMES, reasonOf, VERDICT_NAMES, verdictOf } from '../../../src/core/record/verdict.js';
 import { compileLaser } from '../../../src/filter/dialect/laser/compile.js';
-import { Evaluator, isUnjudged, type Reading, type Unjudged } from '../../../src/filter/oracle/evaluate.js';
+import { Evaluator, isUnjudged, type RecordValues, type Unjudged } from '../../../src/filter/oracle/evaluate.js';
 import type { Subject } from '../../../src/filter/oracle/evaluate-leaf.js';
 import type { Leaf } from '../../../src/filter/ir.js';
 import { compileProgram, type Program } from '../../../src/filter/engine/program.js';
@@ -35,7 +35,7 @@ class CountingOracle extends Evaluator {
     this.hits = hits;
   }
 
-  override truthOfLeaf(leaf: Leaf, reading: Reading): Truth | Unjudged {
+  override truthOfLeaf(leaf: Leaf, reading: RecordValues): Truth | Unjudged {
     const truth = super.truthOfLeaf(leaf, reading);
     if (leaf.node === 'expression') return truth;
     const found = reading.find(leaf.source);

@@ -7,7 +7,7 @@ import { MARK_KEY_LAST, MARK_NULL_PAYLOAD, MARK_ODD_HEADERS } from '../../../src
 import { type Outcome, reasonOf, SCHEMA_PENDING } from '../../../src/core/record/verdict.js';
 import { compileProgram } from '../../../src/filter/engine/program.js';
 import type { LoweredFilter } from '../../../src/filter/ir.js';
-import { type EvaluatedRecord, Evaluator, type Reading } from '../../../src/filter/oracle/evaluate.js';
+import { type EvaluatedRecord, Evaluator, type RecordValues } from '../../../src/filter/oracle/evaluate.js';
 import { sharedDecoders } from '../../../src/scan/compile/payload-decoders.js';
 import { SchemaCache } from '../../../src/scan/compile/schema-cache.js';
 import { storedHeaders } from '../../../src/scan/preview/explained-record.js';
@@ -142,7 +142,7 @@ export class Worker {
 }
 
 /** Returns how the oracle reads a record, once the registry has answered. */
-export function readingIn(world: World, filter: LoweredFilter, record: TopicRecord): Reading {
+export function readingIn(world: World, filter: LoweredFilter, record: TopicRecord): RecordValues {
   const worker = new Worker(world, [filter]);
   const oracle = new Evaluator(filter, sharedDecoders(worker.schemas)(filter), cachedRegexEngine);
   worker.settled(() => [oracle.evaluate(evaluated(record), LIMITS)]);

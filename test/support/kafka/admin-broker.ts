@@ -1,6 +1,6 @@
 /**
- * A mock cluster that has topics and their settings, but no records or group members: enough to manage views. Node 0 is the
- * controller, and only it takes changes, as with ZooKeeper. The last node leads every partition.
+ * A mock cluster that has topics and their settings, but no records or group members: enough to manage views. Node 0 is
+ * the controller, and only it takes changes, as with ZooKeeper. The last node leads every partition.
  */
 import { randomBytes } from 'node:crypto';
 import { once } from 'node:events';
@@ -9,7 +9,7 @@ import * as admin from '../../../src/kafka/protocol/admin-messages.js';
 import { type ApiName, APIS_BY_KEY, headerVersions } from '../../../src/kafka/protocol/apis.js';
 import { OFFSET_COMMIT } from '../../../src/kafka/protocol/commit-messages.js';
 import type { Messages } from '../../../src/kafka/protocol/declare.js';
-import type { Given } from '../../../src/kafka/protocol/fields.js';
+import type { Writable } from '../../../src/kafka/protocol/fields.js';
 import * as groups from '../../../src/kafka/protocol/group-messages.js';
 import * as messages from '../../../src/kafka/protocol/messages.js';
 
@@ -233,7 +233,7 @@ export class AdminBroker {
 
   private on<Request, Reply>(
     { api, request, reply }: Messages<Request, Reply>,
-    answer: (request: Request, node: number) => Given<Reply>,
+    answer: (request: Request, node: number) => Writable<Reply>,
   ): void {
     this.answers.set(api.name, (body, version, node) =>
       reply.write(answer(request.read(body, version), node), version),

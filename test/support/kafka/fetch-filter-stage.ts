@@ -10,7 +10,11 @@ import {
 import { refuse } from '../../../src/core/error-codes.js';
 import { FetchedSchemas } from '../../../src/run/fetched-schemas.js';
 import { definitionOf } from '../../../src/run/definition.js';
-import type { Filtered, FilteredRecords, FetchFilterRequest } from '../../../src/listener/filtering/filter-request.js';
+import type {
+  FilterResult,
+  FilteredRecords,
+  FetchFilterRequest,
+} from '../../../src/listener/filtering/filter-request.js';
 import { FetchFilter, type FetchFilterOptions } from '../../../src/listener/filtering/fetch-filter.js';
 import { defineFilter } from '../../../src/scan/compile/filter-tasks.js';
 import { type DefineRequest, planDefine } from '../../../src/scan/plan/plan-filter.js';
@@ -31,7 +35,7 @@ export function requestOf(asked: Asked): FetchFilterRequest {
   return { stream: 's', topic: 't', partition: 0, from: 0, bytesMax: 2 ** 30, compression: 'none', ...asked };
 }
 
-export function recordsOf(filtered: Filtered | undefined): FilteredRecords {
+export function recordsOf(filtered: FilterResult | undefined): FilteredRecords {
   if (filtered === undefined || 'problem' in filtered) throw new Error(`not filtered: ${JSON.stringify(filtered)}`);
   return filtered;
 }
@@ -114,7 +118,7 @@ export class FilterStage {
     };
   }
 
-  filterAll(...asked: Asked[]): Promise<Filtered[]> {
+  filterAll(...asked: Asked[]): Promise<FilterResult[]> {
     return this.fetchFilter.filter(asked.map(requestOf), STAYS);
   }
 

@@ -1,7 +1,7 @@
 /** Runs the loop of one scan without threads. The test answers its slices, and a receiver records its frames. */
 import { createAdmission } from '../../../src/admission/admission.js';
 import type { Permit } from '../../../src/admission/fair-semaphore.js';
-import { beginFrame, endFrame, errorFrame, ProgressReport } from '../../../src/http/scan-frames.js';
+import { beginFrame, endFrame, errorFrame, ProgressReport } from '../../../src/http/scan-reply.js';
 import { Metrics } from '../../../src/metrics/metrics.js';
 import { runScan } from '../../../src/run/scan-run.js';
 import type { PlannedScan, ScanDeps } from '../../../src/run/slice-driver.js';

@@ -11,7 +11,7 @@ import { EXPRESSIONS } from '../../../filter/dialect/dialects.js';
 import { nearestWord } from '../../../filter/dialect/nearest-word.js';
 import { headersByName, textOf, timeOf } from '../../../scan/describe/record-text.js';
 import { base64Of } from '../../../segment/header-reply.js';
-import type { Root } from '../../input/json-form.js';
+import type { JsonRoot } from '../../input/json-form.js';
 import type { GrepArguments } from './arguments.js';
 import type { Found } from './search.js';
 import type { Payloads } from '../payloads.js';
@@ -44,7 +44,7 @@ export function columnsOf({ select, countBy }: GrepArguments): Columns | undefin
 
 export class Columns {
   readonly names: readonly string[];
-  readonly root: Root;
+  readonly root: JsonRoot;
   private readonly columns: readonly Column[];
   private readonly readsPayload: boolean;
   /** The payload of the first row, for advice. */

@@ -1,7 +1,7 @@
 /** Turns the first argument and the options of `winnow grep` into what is asked, and advises where they don't fit. */
 import { Refusal, refuse } from '../../../core/error-codes.js';
 import { masked } from '../../../core/safe-text.js';
-import { CEL_MARK } from '../../../core/search/filter-mark.js';
+import { CEL_MARK } from '../../../core/filter-mark.js';
 import { shellWord } from '../../../core/shell-word.js';
 import { EXPRESSIONS } from '../../../filter/dialect/dialects.js';
 import { parseTime } from '../../../filter/term-times.js';

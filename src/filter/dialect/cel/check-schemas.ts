@@ -19,7 +19,7 @@ import { canonicalText, fieldText } from './canonical.js';
 import { entryMistakes } from './entry-lists.js';
 import { roundingHint } from './long-literal.js';
 import { type CelNode, childrenOf, isRoot, type NodeOf, RELATIONS, textOf } from './tree.js';
-import { type Finding, soughtFields } from './warn.js';
+import { type CelWarning, soughtFields } from './warn.js';
 
 /** The types of a schema with which a literal can be compared, by the literal's `typeof`. */
 const COMPARABLE: Readonly<Record<string, readonly ShapeType[]>> = {
@@ -55,7 +55,7 @@ export function checkSchemas(
   filter: LoweredFilter,
   known: KnownSchemas,
   refuseAt: RefuseAt,
-): readonly Finding[] {
+): readonly CelWarning[] {
   if (!takesSchemas(filter.codec)) return [];
   const ids = filter.readerSchema === undefined ? filter.schemaRefs : [filter.readerSchema];
   const named: NamedSchema[] = ids.length === 0 && known.latest !== undefined ? [known.latest] : [];
@@ -78,7 +78,7 @@ export function checkSchemas(
 }
 
 class SchemaCheck {
-  readonly findings: Finding[] = [];
+  readonly findings: CelWarning[] = [];
   private readonly text: string;
   private readonly schemas: readonly NamedSchema[];
   private readonly sought: ReadonlySet<string>;

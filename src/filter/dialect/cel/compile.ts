@@ -19,7 +19,7 @@ import { withHabitsAdvice } from './hints/habits.js';
 import { lowerCel } from './lower.js';
 import { parseCel } from './parse.js';
 import { Patterns } from './patterns.js';
-import { type Place, refuseOver } from './tree.js';
+import { type TextSpan, refuseOver } from './tree.js';
 import { findMistakes, warningsOf } from './warn.js';
 
 /** Hashed with the text, so that the same text in another language gets another digest. */
@@ -73,6 +73,6 @@ export function compileCel(text: string, options: CompileOptions): CompiledFilte
   return { lowered, canonical, digest, warnings: warningsOf(text, findings), summary: summarize(root) };
 }
 
-function spanOf(text: string, { start, end }: Place): Span {
+function spanOf(text: string, { start, end }: TextSpan): Span {
   return { start: byteOffset(text, start), end: byteOffset(text, end), text: text.slice(start, end) };
 }

@@ -1,5 +1,5 @@
 /**
- * Takes an expression apart into the tests that other languages have, and lets a `Target` write each of them.
+ * Takes an expression apart into the tests that other languages have, and lets a `TargetDialect` write each of them.
  *
  * Negations are pushed down to the tests. What a target writes must match exactly where its test is true. Where the
  * test is false or an error, it may be either no match or unknown.
@@ -14,13 +14,13 @@ import { textTestOf } from '../../functions/table.js';
 import { type CelNode, type LiteralValue, type NodeOf, refuseOver, RELATIONS, textOf } from './tree.js';
 
 /** A value of the record, or of the current element of the innermost loop. */
-export interface Field {
+export interface TestedField {
   readonly root: 'payload' | 'headers' | 'element';
   readonly path: Path;
 }
 
 /** All but `lacks` need the field to be there. With `wanted` false, a test is true where the written one is false. */
-export type Test<Written> = { readonly field: Field } & (
+export type FieldTest<Written> = { readonly field: TestedField } & (
   | { readonly kind: 'has' }
   | { readonly kind: 'lacks' }
   | { readonly kind: 'among'; readonly values: readonly LiteralValue[]; readonly wanted: boolean }
@@ -40,30 +40,30 @@ export type Test<Written> = { readonly field: Field } & (
 /** Refuses the test, with a sentence that says why. */
 export type Inexact = (why: string) => never;
 
-export interface Target<Written> {
+export interface TargetDialect<Written> {
   readonly name: string;
   constant(value: boolean): Written;
   /** Is given two or more parts. */
   group(isAll: boolean, parts: readonly Written[]): Written;
-  test(test: Test<Written>, inexact: Inexact): Written;
+  test(test: FieldTest<Written>, inexact: Inexact): Written;
 }
 
 const ONE_FIELD = 'Only tests of one field or header against literals can be converted.';
 
 /** Writes a valid expression in the target's language, or refuses its first part that has no exact form there. */
-export function writtenIn<Written>(target: Target<Written>, text: string): Written {
+export function writtenIn<Written>(target: TargetDialect<Written>, text: string): Written {
   const refuseAt = refuseIn(text);
   return new Translation(target, refuseAt).condition(parseCel(text, refuseAt), true);
 }
 
 class Translation<Written> {
-  private readonly target: Target<Written>;
+  private readonly target: TargetDialect<Written>;
   private readonly refuseAt: RefuseAt;
   /** The level of the innermost loop, or −1. */
   private level = -1;
   private conditions = 0;
 
-  constructor(target: Target<Written>, refuseAt: RefuseAt) {
+  constructor(target: TargetDialect<Written>, refuseAt: RefuseAt) {
     this.target = target;
     this.refuseAt = refuseAt;
   }
@@ -108,7 +108,7 @@ class Translation<Written> {
     return this.test(node, { kind: 'text', field: this.field(first), match, text, wanted });
   }
 
-  private presence(node: CelNode, field: Field, wanted: boolean): Written {
+  private presence(node: CelNode, field: TestedField, wanted: boolean): Written {
     const own = this.test(node, { kind: wanted ? 'has' : 'lacks', field });
     if (wanted || (field.path.length === 1 && field.root !== 'element')) return own;
     // `!has(a.b)` is an error without `a`.
@@ -153,14 +153,14 @@ class Translation<Written> {
     return this.test(node, { kind: 'elements', field, isEvery: (node.quantifier === 'all') === wanted, where });
   }
 
-  private test(node: CelNode, test: Test<Written>): Written {
+  private test(node: CelNode, test: FieldTest<Written>): Written {
     const { root, path } = test.field;
     if (root === 'element' && path.length === 0 && mayHoldForText(test))
       this.inexact(node, 'A loop also tests the keys of an object, which that language cannot do.');
     return this.target.test(test, (why) => this.inexact(node, why));
   }
 
-  private field(node: CelNode): Field {
+  private field(node: CelNode): TestedField {
     if (node.kind === 'member') {
       const { root, path } = this.field(node.of);
       const key = this.literal(node.key);
@@ -185,7 +185,7 @@ class Translation<Written> {
   }
 }
 
-function mayHoldForText(test: Test<unknown>): boolean {
+function mayHoldForText(test: FieldTest<unknown>): boolean {
   if (test.kind === 'among') return !test.wanted || test.values.some((value) => typeof value === 'string');
   return test.kind === 'has' || test.kind === 'text' || (test.kind === 'order' && typeof test.value === 'string');
 }

@@ -24,9 +24,9 @@ import {
   isOtherThan,
   isPresent,
   or,
-  type Part,
+  type CelPart,
   partText,
-  type Place,
+  type ValueAddress,
   placeText,
 } from './convert-parts.js';
 import {
@@ -50,7 +50,7 @@ export function expressionOf(root: Predicate): string {
 }
 
 /** Is true exactly if the node is a match (`wanted`) or a no match. `level` counts the `some`s around it. */
-function written(node: Predicate, wanted: boolean, level: number): Part {
+function written(node: Predicate, wanted: boolean, level: number): CelPart {
   switch (node.node) {
     case 'all':
     case 'any':
@@ -89,7 +89,7 @@ function inexact(leaf: Leaf, why: string): never {
   return refuse('invalid_request', `The test \`${shown(labelOf(leaf))}\` has no exact form in CEL. ${why}`);
 }
 
-function missing(leaf: Leaf, places: readonly Place[]): Part {
+function missing(leaf: Leaf, places: readonly ValueAddress[]): CelPart {
   if (places.some(({ root, path }) => root === 'payload' && typeof path[0] !== 'string'))
     inexact(leaf, 'It selects a record without a payload, and CEL has no test for that.');
   return and(...places.map(isMissing));
@@ -100,7 +100,7 @@ function variable(level: number): string {
 }
 
 /** A step of digits is a key or an index, so a leaf may have several places. A record has at most one of them. */
-function placesOf(leaf: ValueLeaf, level: number): readonly Place[] {
+function placesOf(leaf: ValueLeaf, level: number): readonly ValueAddress[] {
   const { source } = leaf;
   switch (source.from) {
     case 'payload':
@@ -125,7 +125,7 @@ function seesHeaderAlike(leaf: ValueLeaf): boolean {
   return ['eq', 'ne', 'in'].includes(leaf.op) && leaf.literals.every((literal) => 'value' in literal);
 }
 
-function stepped(leaf: Leaf, start: Place, steps: readonly Step[]): readonly Place[] {
+function stepped(leaf: Leaf, start: ValueAddress, steps: readonly Step[]): readonly ValueAddress[] {
   let places = [start];
   for (const { key, index } of steps) {
     places = places.flatMap((place) => (index < 0 ? [key] : [index, key]).map((step) => below(place, step)));
@@ -135,7 +135,7 @@ function stepped(leaf: Leaf, start: Place, steps: readonly Step[]): readonly Pla
 }
 
 /** `exists` and `all` also take the keys of an object, which `some` doesn't. */
-function elements({ where }: SomeLeaf, value: string, wanted: boolean, level: number): Part {
+function elements({ where }: SomeLeaf, value: string, wanted: boolean, level: number): CelPart {
   if (where === null) return wanted ? hasElements(value) : or(`size(${value}) == 0`, isOtherThan('list', value));
   const test = `${variable(level + 1)}, ${partText(written(where, wanted, level + 1))}`;
   return wanted
@@ -143,7 +143,7 @@ function elements({ where }: SomeLeaf, value: string, wanted: boolean, level: nu
     : or(`${value}.all(${test})`, isOtherThan('list', value));
 }
 
-function comparison(leaf: CompareLeaf, place: Place, wanted: boolean): Part {
+function comparison(leaf: CompareLeaf, place: ValueAddress, wanted: boolean): CelPart {
   const { op, literals } = leaf;
   const numbers = literals.flatMap((literal) => numbersIn(literal, place));
   if (leaf.numbers === 'doubles' && numbers.some(({ value }) => Math.abs(Number(value)) >= ROUNDED_FROM))
@@ -163,7 +163,7 @@ function comparison(leaf: CompareLeaf, place: Place, wanted: boolean): Part {
   return wanted ? test : or(test, isOtherThan(literal.kind === 'string' ? 'text' : 'number', value));
 }
 
-function equality({ op, literals, undecided }: CompareLeaf, value: string, isEqual: boolean): Part {
+function equality({ op, literals, undecided }: CompareLeaf, value: string, isEqual: boolean): CelPart {
   if (!isEqual && undecided.flagsMismatch) return and(...literals.map((literal) => differsInType(value, literal)));
   // `payload == null` would select tombstones too.
   const isNullPayload = isEqual && value === 'payload' && literals[0]?.kind === 'null';
@@ -173,30 +173,30 @@ function equality({ op, literals, undecided }: CompareLeaf, value: string, isEqu
 }
 
 /** True for another value of the literal's own type. */
-function differsInType(value: string, literal: Literal): Part {
+function differsInType(value: string, literal: Literal): CelPart {
   if (literal.kind === 'boolean') return `${value} == ${!literal.value}`;
   return and(or(`${value} < ${constant(literal)}`, `${value} > ${constant(literal)}`), isOrdered(value, literal));
 }
 
 /** `laser` doesn't order a double and an integer that no double represents. */
-function isOrdered(value: string, literal: Literal): Part {
+function isOrdered(value: string, literal: Literal): CelPart {
   if (literal.kind === 'double') return `double(${value}) == ${value}`;
   return literal.kind === 'integer' && BigInt(Number(literal.value)) !== literal.value ? isInteger(value) : and();
 }
 
 interface PlacedNumber {
-  readonly place: Place;
+  readonly place: ValueAddress;
   readonly value: bigint | number;
 }
 
-function numbersIn(literal: Literal, place: Place): readonly PlacedNumber[] {
+function numbersIn(literal: Literal, place: ValueAddress): readonly PlacedNumber[] {
   if (literal.kind === 'array') return literal.items.flatMap((item, index) => numbersIn(item, below(place, index)));
   if (literal.kind === 'object') return [...literal.members].flatMap(([key, one]) => numbersIn(one, below(place, key)));
   return literal.kind === 'integer' || literal.kind === 'double' ? [{ place, value: literal.value }] : [];
 }
 
 /** In `net`, 5 is not 5.0. An expression can require an integer, but not a double. */
-function spelling(leaf: Leaf, numbers: readonly PlacedNumber[], isEqual: boolean): readonly Part[] {
+function spelling(leaf: Leaf, numbers: readonly PlacedNumber[], isEqual: boolean): readonly CelPart[] {
   const whole = numbers.filter(({ value }) => Number.isInteger(Number(value)));
   if (whole.some(({ value }) => !isEqual || typeof value === 'number'))
     inexact(leaf, 'It selects a number such as 5.0 without selecting 5, and in CEL the two are equal.');
@@ -204,7 +204,7 @@ function spelling(leaf: Leaf, numbers: readonly PlacedNumber[], isEqual: boolean
 }
 
 /** `contains` takes a text or a list. `in` also takes the keys of an object. */
-function containment(place: Place, literal: Literal, wanted: boolean): Part {
+function containment(place: ValueAddress, literal: Literal, wanted: boolean): CelPart {
   const value = placeText(place);
   const inText = literal.kind === 'string' ? `${wanted ? '' : '!'}${value}.contains(${constant(literal)})` : or();
   if (place.root === 'headers') return inText;
@@ -212,9 +212,9 @@ function containment(place: Place, literal: Literal, wanted: boolean): Part {
   return or(inText, wanted ? and(test, hasElements(value)) : and(`!(${test})`, isList(value)));
 }
 
-function textMatch(leaf: TextLeaf, value: string, wanted: boolean): Part {
+function textMatch(leaf: TextLeaf, value: string, wanted: boolean): CelPart {
   const { kind, caseInsensitive } = leaf;
-  const call = (subject: string, method: string, text: string): Part =>
+  const call = (subject: string, method: string, text: string): CelPart =>
     `${wanted ? '' : '!'}${subject}.${method}(${JSON.stringify(text)})`;
   if (kind === 'regex') {
     if (!isCommonRegex(leaf.pattern)) inexact(leaf, OTHER_PATTERNS);

@@ -1,12 +1,12 @@
 /** Writes the tests of an expression in `iii`, for a document whose `input` is the payload. */
-import type { Field, Inexact, Target, Test } from './convert-from-cel.js';
+import type { TestedField, Inexact, TargetDialect, FieldTest } from './convert-from-cel.js';
 import { ROUNDED_FROM } from './convert-rules.js';
 import type { LiteralValue } from './tree.js';
 
 const ROOT_PATHS = { payload: 'input', headers: 'metadata.headers', element: '@' } as const;
 const HAS_ELEMENTS = { $any: {} };
 
-export const III_TARGET: Target<object> = {
+export const III_TARGET: TargetDialect<object> = {
   name: 'iii',
   constant: (value) => (value ? {} : { $not: {} }),
   group: (isAll, parts) => ({ [isAll ? '$and' : '$or']: parts }),
@@ -19,12 +19,12 @@ export const III_TARGET: Target<object> = {
   },
 };
 
-function pathOf({ root, path }: Field): string {
+function pathOf({ root, path }: TestedField): string {
   return [ROOT_PATHS[root], ...path.map((step) => String(step).replaceAll(/[.\\]/g, '\\$&'))].join('.');
 }
 
 /** In `iii`, digits are both an index and a key. These clauses allow only the one that was written. */
-function stepGuards({ root, path }: Field): object[] {
+function stepGuards({ root, path }: TestedField): object[] {
   return path.flatMap((step, index): object[] => {
     const isList = { [pathOf({ root, path: path.slice(0, index) })]: HAS_ELEMENTS };
     if (typeof step === 'number') return [isList];
@@ -32,7 +32,7 @@ function stepGuards({ root, path }: Field): object[] {
   });
 }
 
-function clauseOf(test: Test<object>, inexact: Inexact): object {
+function clauseOf(test: FieldTest<object>, inexact: Inexact): object {
   const path = pathOf(test.field);
   const operand = (value: LiteralValue): unknown => {
     if (value === null && test.field.root === 'headers') inexact('It shows a header that is NaN as null.');

@@ -3,13 +3,13 @@ import { pathText } from '../../paths.js';
 import * as laser from '../laser/build.js';
 import type { LaserNode, ValueLiteral } from '../laser/build.js';
 import { EVERY_RECORD, NO_RECORD } from '../net/to-laser.js';
-import type { Field, Inexact, Target, Test } from './convert-from-cel.js';
+import type { TestedField, Inexact, TargetDialect, FieldTest } from './convert-from-cel.js';
 import { isCommonRegex, OTHER_PATTERNS, ROUNDED_FROM } from './convert-rules.js';
 import type { LiteralValue } from './tree.js';
 
-type TestOf<Kind> = Test<LaserNode> & { readonly kind: Kind };
+type TestOf<Kind> = FieldTest<LaserNode> & { readonly kind: Kind };
 
-export const LASER_TARGET: Target<LaserNode> = {
+export const LASER_TARGET: TargetDialect<LaserNode> = {
   name: 'laser',
   constant: (value) => (value ? EVERY_RECORD : NO_RECORD),
   group: (isAll, parts) => (isAll ? laser.all : laser.any)(...parts),
@@ -37,11 +37,11 @@ export const LASER_TARGET: Target<LaserNode> = {
   },
 };
 
-function nameOf({ root, path }: Field): string {
+function nameOf({ root, path }: TestedField): string {
   return root === 'headers' ? String(path[0]) : pathText(path);
 }
 
-function comparisonOf({ root }: Field): typeof laser.header {
+function comparisonOf({ root }: TestedField): typeof laser.header {
   return root === 'headers' ? laser.header : (laser.pred as typeof laser.header);
 }
 

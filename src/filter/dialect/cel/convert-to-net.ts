@@ -1,10 +1,10 @@
 /** Writes the tests of an expression in `net`, which has only equality. */
 import { INT_MIN, UINT_MAX } from '../../term-values.js';
 import { float, type NetFilter, NetFilterBuilder, type NetValue } from '../net/build.js';
-import type { Target } from './convert-from-cel.js';
+import type { TargetDialect } from './convert-from-cel.js';
 import type { LiteralValue } from './tree.js';
 
-export const NET_TARGET: Target<NetFilter> = {
+export const NET_TARGET: TargetDialect<NetFilter> = {
   name: 'net',
   constant(value) {
     const never = new NetFilterBuilder().buildOr();

@@ -12,7 +12,7 @@ import { shown } from '../filter-reader.js';
 import type { NamedSchema } from '../schema-ids.js';
 import { canonicalText } from './canonical.js';
 import { type CelNode, childrenOf, isRecordKey, isRoot, pathOf, textOf } from './tree.js';
-import type { Finding } from './warn.js';
+import type { CelWarning } from './warn.js';
 
 /** The operators that give a number, a time or a duration, whatever they are given. */
 const NUMERIC: ReadonlySet<string> = new Set(['negate', '-', '*', '/', '%']);
@@ -57,7 +57,7 @@ export function entryListsOf(tree: CelNode): string[] {
  * Warns where a field that stays a list is read as a map too, and where entries are read in a record's key. All filters
  * share one reading of the key, so its maps are always maps.
  */
-export function entryMistakes(tree: CelNode, lists: readonly string[], schemas: readonly NamedSchema[]): Finding[] {
+export function entryMistakes(tree: CelNode, lists: readonly string[], schemas: readonly NamedSchema[]): CelWarning[] {
   const uses: Uses = { asEntries: [], asMap: [] };
   findUses(withoutDyn(tree), [], uses);
   const staysList = (field: CelNode): boolean => {
@@ -79,7 +79,7 @@ export function entryMistakes(tree: CelNode, lists: readonly string[], schemas: 
       );
     });
   };
-  const finding = (field: CelNode, hint: (text: string) => string): Finding => ({
+  const finding = (field: CelNode, hint: (text: string) => string): CelWarning => ({
     at: field.start,
     reason: 'type_never_compares',
     hint: hint(shown(canonicalText(field))),

@@ -14,7 +14,7 @@ import { INT_MIN, UINT_MAX } from '../../term-values.js';
 import { shown } from '../filter-reader.js';
 import { nearestWord } from '../nearest-word.js';
 import { type Token, tokensOf } from './tokens.js';
-import { type CelNode, type LiteralValue, type Place, refuseOver, ROOTS } from './tree.js';
+import { type CelNode, type LiteralValue, type TextSpan, refuseOver, ROOTS } from './tree.js';
 
 /** The whole library, with its evaluator and Protobuf types, takes over 100 ms to load. */
 const library = lazyModule<{ parse: typeof parse }>('@bufbuild/cel', './parse.js');
@@ -159,7 +159,10 @@ class TreeBuilder {
     return { kind: 'loop', quantifier: name, variable, level, of: args[0]!, where, ...place };
   }
 
-  /** Returns `base64.encode` for `base64.encode(x)`, if that is a function. Otherwise `base64` is the target of a method. */
+  /**
+   * Returns `base64.encode` for `base64.encode(x)`, if that is a function. Otherwise `base64` is the target of a
+   * method.
+   */
   private qualifiedName(target: Expr | undefined, index: number): string | undefined {
     if (target?.exprKind.case !== 'identExpr') return undefined;
     const name = `${this.tokens[index - 2]!.text}.${this.tokens[index]!.text}`;
@@ -167,7 +170,7 @@ class TreeBuilder {
   }
 
   /** The shortest stretch that holds a token and some other places, and in which all brackets pair up. */
-  private place(index: number, others: readonly Place[] = []): Place {
+  private place(index: number, others: readonly TextSpan[] = []): TextSpan {
     const { tokens } = this;
     let first = index;
     let last = index;

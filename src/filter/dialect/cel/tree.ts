@@ -5,7 +5,7 @@ import type { Arithmetic, Relation } from '../../term-values.js';
 import type { Quantifier } from '../../term.js';
 
 /** Where a node is written, in UTF-16 indices. `at` is its operator or name, to which a refusal points. */
-export interface Place {
+export interface TextSpan {
   readonly start: number;
   readonly end: number;
   readonly at: number;
@@ -13,7 +13,7 @@ export interface Place {
 
 export type LiteralValue = null | boolean | bigint | number | string;
 
-export type CelNode = Place &
+export type CelNode = TextSpan &
   (
     | { readonly kind: 'literal'; readonly value: LiteralValue | Uint8Array; readonly isUnsigned?: boolean }
     /** One of `ROOTS`. The plain name `a` is a member of the root `payload`. */
@@ -100,8 +100,8 @@ export function isRecordKey(node: CelNode): boolean {
 }
 
 /**
- * The path of a field whose keys and indexes are all literals, or undefined for any other node. `isTop` says where paths
- * begin.
+ * The path of a field whose keys and indexes are all literals, or undefined for any other node. `isTop` says where
+ * paths begin.
  */
 export function pathOf(node: CelNode, isTop: (node: CelNode) => boolean = isPayload): Path | undefined {
   if (isTop(node)) return [];

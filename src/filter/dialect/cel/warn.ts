@@ -23,21 +23,21 @@ import { ARITHMETIC, type CelNode, childrenOf, isRecordKey, isRoot, type NodeOf,
 const CONTRADICTION_ITEMS_MAX = 256;
 
 /** A warning at a UTF-16 index of the text. */
-export interface Finding {
+export interface CelWarning {
   readonly at: number;
   readonly reason: WarningReason;
   readonly hint: string;
 }
 
 /** Returns the first findings in written order, as warnings. */
-export function warningsOf(text: string, findings: readonly Finding[]): readonly FilterWarning[] {
+export function warningsOf(text: string, findings: readonly CelWarning[]): readonly FilterWarning[] {
   return findings
     .toSorted((a, b) => a.at - b.at)
     .slice(0, FILTER_WARNINGS_MAX)
     .map(({ at, reason, hint }) => ({ pointer: '', position: byteOffset(text, at), reason, hint }));
 }
 
-export function findMistakes(tree: CelNode, lowered: LoweredCel, regex: RegexEngine): readonly Finding[] {
+export function findMistakes(tree: CelNode, lowered: LoweredCel, regex: RegexEngine): readonly CelWarning[] {
   const walk = new MistakeWalk(tree);
   walk.visit(tree, false);
   return [...walk.findings, ...contradictions(lowered, regex), ...costs(lowered)];
@@ -71,7 +71,7 @@ function isDouble(node: CelNode): boolean {
 }
 
 class MistakeWalk {
-  readonly findings: Finding[] = [];
+  readonly findings: CelWarning[] = [];
   private readonly sought: ReadonlySet<string>;
   /** The header keys so far, by their lower-case form. */
   private readonly keys = new Map<string, string>(RESERVED_KEYS.map((key) => [key, key]));
@@ -174,7 +174,7 @@ class MistakeWalk {
   }
 }
 
-function contradictions({ origins }: LoweredCel, regex: RegexEngine): readonly Finding[] {
+function contradictions({ origins }: LoweredCel, regex: RegexEngine): readonly CelWarning[] {
   let itemsLeft = CONTRADICTION_ITEMS_MAX;
   const admit = (leaf: ValueLeaf): boolean => {
     const items = leaf.node === 'compare' ? leaf.literals.length : 1;
@@ -184,7 +184,7 @@ function contradictions({ origins }: LoweredCel, regex: RegexEngine): readonly F
   };
   return [...origins.keys()].flatMap((group) => {
     const leaves = group.node === 'all' ? group.children.filter((child) => 'source' in child).filter(admit) : [];
-    return leaves.flatMap((leaf, index): Finding[] => {
+    return leaves.flatMap((leaf, index): CelWarning[] => {
       const other = leaves.slice(0, index).find((earlier) => exclusionOf(earlier, leaf, regex) !== undefined);
       if (other === undefined) return [];
       const hint = `This test and \`${quoted(origins.get(other)!)}\` are never both true. Use \`||\` if either is enough.`;
@@ -193,8 +193,8 @@ function contradictions({ origins }: LoweredCel, regex: RegexEngine): readonly F
   });
 }
 
-function costs({ root, origins }: LoweredCel): readonly Finding[] {
-  const findings: Finding[] = [];
+function costs({ root, origins }: LoweredCel): readonly CelWarning[] {
+  const findings: CelWarning[] = [];
   const warn = (leaf: Predicate, reason: WarningReason, hint: string): number =>
     findings.push({ at: origins.get(leaf)!.start, reason, hint });
   forEachLeaf(root, (leaf) => {

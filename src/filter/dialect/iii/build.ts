@@ -17,7 +17,7 @@
  * drop or change, such as `undefined` and NaN, throw instead. The service checks limits, and any rules that the types
  * can't express. This file runs in any JavaScript engine, so it imports nothing from Node.
  */
-import { filterText, type Member, objectText, orderClauses, orderOperators } from './normal-form.js';
+import { filterText, type NormalMember, objectText, orderClauses, orderOperators } from './normal-form.js';
 import { type ELEMENT, OPERATORS, type ROOTS } from './tree.js';
 
 export type IiiJson = null | boolean | number | string | readonly IiiJson[] | { readonly [key: string]: IiiJson };
@@ -81,8 +81,8 @@ export function iiiPath<Start extends DocumentRoot | typeof ELEMENT>(
 }
 
 /** Returns the sorted clauses of a filter, with `$and` flattened. `place` names the filter in errors. */
-function clausesOf(filter: unknown, place: string): readonly Member[] {
-  const clauses = entriesOf(filter, place).flatMap(([key, operand]): readonly Member[] => {
+function clausesOf(filter: unknown, place: string): readonly NormalMember[] {
+  const clauses = entriesOf(filter, place).flatMap(([key, operand]): readonly NormalMember[] => {
     const inner = `${place}[${JSON.stringify(key)}]`;
     switch (key) {
       case '$and':

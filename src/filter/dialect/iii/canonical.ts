@@ -12,8 +12,8 @@
 import { domainDigest } from '../../../core/digest.js';
 import type { JsonDocument } from '../../../core/json/exact-json.js';
 import type { JsonNode } from '../../../core/json/json-node.js';
-import { filterText, type Member, objectText, orderClauses, orderOperators } from './normal-form.js';
-import type { IiiClause, IiiFilter, IiiOperator } from './tree.js';
+import { filterText, type NormalMember, objectText, orderClauses, orderOperators } from './normal-form.js';
+import type { IiiClause, ParsedIiiFilter, IiiOperator } from './tree.js';
 
 /** Hashed with the text, so that the same text in another language gets another digest. */
 const DIGEST_DOMAIN = 'winnow.iii-filter.v1';
@@ -25,7 +25,7 @@ interface Normal<Part> {
 }
 
 /** Sorts the clauses and operators of a filter, and returns it with its canonical text. */
-export function normalForm(document: JsonDocument, filter: IiiFilter): Normal<IiiFilter> {
+export function normalForm(document: JsonDocument, filter: ParsedIiiFilter): Normal<ParsedIiiFilter> {
   if (filter.clauses.length === 0) return { part: filter, text: filterText([]) };
   const clauses = orderClauses(filter.clauses.map((clause) => normalClause(document, clause)));
   return { part: { ...filter, clauses: clauses.map(({ part }) => part) }, text: filterText(clauses) };
@@ -57,7 +57,7 @@ export function clauseText(document: JsonDocument, clause: IiiClause): string {
   return objectText([normalClause(document, clause)]);
 }
 
-function normalClause(document: JsonDocument, clause: IiiClause): Normal<IiiClause> & Member {
+function normalClause(document: JsonDocument, clause: IiiClause): Normal<IiiClause> & NormalMember {
   switch (clause.node) {
     case 'path': {
       const { part: operators, text } = normalOperators(document, clause.operators);
@@ -80,7 +80,7 @@ function normalOperators(document: JsonDocument, operators: readonly IiiOperator
   return { part: ordered.map(({ part }) => part), text: objectText(ordered) };
 }
 
-function normalOperator(document: JsonDocument, operator: IiiOperator): Normal<IiiOperator> & Member {
+function normalOperator(document: JsonDocument, operator: IiiOperator): Normal<IiiOperator> & NormalMember {
   const key = operator.name;
   if (operator.name !== '$any') return { key, text: compactText(document, operator.spot.json), part: operator };
   const { where } = operator;

@@ -15,7 +15,7 @@ import { type FilterReader, nameOfKind, shown, type Spot } from '../filter-reade
 import { nearKey } from '../nearest-word.js';
 import { ANY_ELEMENT, JsonSchema, type SchemaPlace } from './json-schema.js';
 import { segmentPlace } from './parse-path.js';
-import type { IiiFilter, IiiOperator, IiiPath, Root } from './tree.js';
+import type { ParsedIiiFilter, IiiOperator, IiiPath, IiiRoot } from './tree.js';
 
 /** A schema document, and the part of it that describes a root or an element. */
 interface Described {
@@ -24,14 +24,14 @@ interface Described {
 }
 
 /** The roots that a schema describes. */
-export type RootSchemas = ReadonlyMap<Root, Described>;
+export type RootSchemas = ReadonlyMap<IiiRoot, Described>;
 
 /**
  * Reads the schemas in the filter options. Refuses one that is invalid JSON, is not an object or a boolean, or exceeds
  * a limit. The refusal's `field` names the schema.
  */
 export function readRootSchemas({ inputSchema, outputSchema }: FilterOptions): RootSchemas {
-  const schemas = new Map<Root, Described>();
+  const schemas = new Map<IiiRoot, Described>();
   if (inputSchema !== undefined) schemas.set('input', readSchema('input_schema', inputSchema));
   if (outputSchema !== undefined) schemas.set('output', readSchema('output_schema', outputSchema));
   return schemas;
@@ -61,7 +61,11 @@ function readSchema(name: string, text: string): Described {
 }
 
 /** Refuses paths that a schema rules out (`INVALID_FILTER_PATH`). Returns warnings about others in written order. */
-export function checkSchemas(reader: FilterReader, filter: IiiFilter, schemas: RootSchemas): readonly FilterWarning[] {
+export function checkSchemas(
+  reader: FilterReader,
+  filter: ParsedIiiFilter,
+  schemas: RootSchemas,
+): readonly FilterWarning[] {
   const check = new SchemaCheck(reader);
   check.filter(filter, schemas);
   return check.warnings;
@@ -76,7 +80,7 @@ class SchemaCheck {
   }
 
   /** `schemas` describes the roots, or the element inside `$any`. The filter's depth limit bounds the recursion. */
-  filter({ clauses }: IiiFilter, schemas: RootSchemas): void {
+  filter({ clauses }: ParsedIiiFilter, schemas: RootSchemas): void {
     for (const clause of clauses) {
       if (clause.node === 'not') this.filter(clause.filter, schemas);
       else if (clause.node === 'or') for (const member of clause.filters) this.filter(member, schemas);

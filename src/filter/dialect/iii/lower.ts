@@ -18,7 +18,14 @@ import type { FilterOptions } from '../compiled-filter.js';
 import { payloadBytesMaxOf } from '../../advice/cost.js';
 import type { CompareOp, ValueLeaf, LoweredFilter, Predicate, Undecided, ValueSource } from '../../ir.js';
 import { payloadSource } from '../steps.js';
-import { type CompareName, ELEMENT, type IiiClause, type IiiFilter, type IiiOperator, type IiiPath } from './tree.js';
+import {
+  type CompareName,
+  ELEMENT,
+  type IiiClause,
+  type ParsedIiiFilter,
+  type IiiOperator,
+  type IiiPath,
+} from './tree.js';
 
 const OPS = {
   $eq: 'eq',
@@ -36,7 +43,7 @@ const PAYLOAD: ValueSource = { from: 'payload', path: [] };
 const THE_ELEMENT: ValueSource = { from: 'element', steps: [], written: ELEMENT };
 
 /** The runnable form of a validated filter in normal form. */
-export function lowerIii(filter: IiiFilter, digest: string, options: FilterOptions): LoweredFilter {
+export function lowerIii(filter: ParsedIiiFilter, digest: string, options: FilterOptions): LoweredFilter {
   const { codec, schemaRefs, faultPolicy, foreignPolicy, mismatchPolicy, document } = options;
   const root = new Lowering(document).filter(filter, PAYLOAD);
   return {
@@ -71,7 +78,7 @@ class Lowering {
   }
 
   /** `around` is the payload or the element that the filter tests. Constant leaves use it as their source. */
-  filter({ clauses }: IiiFilter, around: ValueSource): Predicate {
+  filter({ clauses }: ParsedIiiFilter, around: ValueSource): Predicate {
     if (clauses.length === 0) return constant(MATCH, around);
     return group(
       'all',

@@ -9,7 +9,7 @@ import { III_LIMITS, PATH_INDEX_MAX } from '../../../core/limits/limits.js';
 import { type FilterReader, shown, type Spot, textAt } from '../filter-reader.js';
 import type { Step } from '../../ir.js';
 import { nearestWord } from '../nearest-word.js';
-import { ELEMENT, type IiiPath, type Root, ROOTS } from './tree.js';
+import { ELEMENT, type IiiPath, type IiiRoot, ROOTS } from './tree.js';
 
 /** Parses a key of a filter as a path. `inElement` is true inside `$any`. */
 export function readPath(reader: FilterReader, key: Spot, inElement: boolean): IiiPath {
@@ -20,7 +20,7 @@ export function readPath(reader: FilterReader, key: Spot, inElement: boolean): I
   if (given > limit) {
     reader.refuse(key, `A path may have at most ${limit} segments; this one has ${given}.`, { limit, given });
   }
-  const roots: readonly Root[] = inElement ? [ELEMENT] : ROOTS;
+  const roots: readonly IiiRoot[] = inElement ? [ELEMENT] : ROOTS;
   const root = roots.find((known) => known === first);
   if (root === undefined) return refuseRoot(reader, key, first!, inElement);
   return { text, root, steps: rest.map(stepOf) };

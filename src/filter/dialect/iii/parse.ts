@@ -11,15 +11,22 @@
  * The JSON reader's depth limit bounds the recursion.
  */
 import { III_LIMITS } from '../../../core/limits/limits.js';
-import { type Entry, type FilterReader, nameOfKind, shown, type Spot, textAt } from '../filter-reader.js';
+import { type ObjectEntry, type FilterReader, nameOfKind, shown, type Spot, textAt } from '../filter-reader.js';
 import type { Literal } from '../../ir.js';
 import { nearestWord } from '../nearest-word.js';
 import { readLiteral } from './parse-literal.js';
 import { readPath } from './parse-path.js';
-import { type ElementCondition, type IiiClause, type IiiFilter, type IiiOperator, LOGIC, OPERATORS } from './tree.js';
+import {
+  type ElementCondition,
+  type IiiClause,
+  type ParsedIiiFilter,
+  type IiiOperator,
+  LOGIC,
+  OPERATORS,
+} from './tree.js';
 
 /** Reads the whole text. */
-export function parseIii(reader: FilterReader): IiiFilter {
+export function parseIii(reader: FilterReader): ParsedIiiFilter {
   return new Parser(reader).filter({ json: reader.document.root, pointer: '' }, false);
 }
 
@@ -31,7 +38,7 @@ class Parser {
   }
 
   /** `inElement` is true inside `$any`, where paths start at the element. */
-  filter(spot: Spot, inElement: boolean): IiiFilter {
+  filter(spot: Spot, inElement: boolean): ParsedIiiFilter {
     const clauses: IiiClause[] = [];
     this.collect(spot, inElement, clauses);
     return { spot, clauses };
@@ -64,7 +71,7 @@ class Parser {
   }
 
   /** The members of `$and` or `$or`. */
-  private filters({ key, spot }: Entry): Spot[] {
+  private filters({ key, spot }: ObjectEntry): Spot[] {
     const members = this.list(spot, key.value, 'filters');
     if (members.length === 0) {
       this.reader.refuse(spot, `\`${key.value}\` needs at least one filter.`, { limit: 1, given: 0 });
@@ -84,7 +91,7 @@ class Parser {
     return operators;
   }
 
-  private operator(entry: Entry): IiiOperator {
+  private operator(entry: ObjectEntry): IiiOperator {
     const { spot } = entry;
     const name = OPERATORS.find((known) => known === entry.key.value);
     switch (name) {
@@ -141,7 +148,7 @@ class Parser {
       : { form: 'filter', filter: this.filter(spot, true) };
   }
 
-  private refuseName({ key, spot }: Entry, holder: string, known: readonly string[], alsoAllowed: string): never {
+  private refuseName({ key, spot }: ObjectEntry, holder: string, known: readonly string[], alsoAllowed: string): never {
     const name = key.value;
     const nearest = nearestWord(name, [...LOGIC, ...OPERATORS]);
     const isKnown = nearest === name;

@@ -5,7 +5,7 @@
 import type { JsonNode } from '../../../core/json/json-node.js';
 import type { FilterWarning } from '../compiled-filter.js';
 import type { FilterReader, Spot } from '../filter-reader.js';
-import type { IiiFilter, IiiOperator } from './tree.js';
+import type { ParsedIiiFilter, IiiOperator } from './tree.js';
 
 /** The limits that the language sets for every engine. Only those that are lower than `III_LIMITS` are here. */
 const III_LANGUAGE_LIMITS = {
@@ -42,7 +42,7 @@ export interface Excess {
 }
 
 /** Returns one entry for each exceeded limit. `sourceBytes` is null for a normal form, which may have any size. */
-export function beyondLanguage(filter: IiiFilter, sourceBytes: number | null): Excess[] {
+export function beyondLanguage(filter: ParsedIiiFilter, sourceBytes: number | null): Excess[] {
   const check = new PortabilityCheck();
   if (sourceBytes !== null) check.measure('sourceBytes', filter.spot, sourceBytes);
   check.filter(filter, 1);
@@ -74,7 +74,7 @@ class PortabilityCheck {
     this.found.set(name, { name, spot: before?.spot ?? spot, given });
   }
 
-  filter({ spot, clauses }: IiiFilter, depth: number): void {
+  filter({ spot, clauses }: ParsedIiiFilter, depth: number): void {
     this.measure('depth', spot, depth);
     for (const clause of clauses) {
       if (clause.node === 'path') {

@@ -13,7 +13,7 @@ export const ROOTS = ['input', 'output', 'error', 'caller', 'metadata'] as const
 /** The root of paths inside `$any`: the current element. */
 export const ELEMENT = '@';
 
-export type Root = (typeof ROOTS)[number] | typeof ELEMENT;
+export type IiiRoot = (typeof ROOTS)[number] | typeof ELEMENT;
 
 /** The keys of a filter that are not paths. */
 export const LOGIC = ['$and', '$or', '$not'] as const;
@@ -36,7 +36,7 @@ export const OPERATORS = [
 /** A path as written and parsed; `steps` are what comes after the root. */
 export interface IiiPath {
   readonly text: string;
-  readonly root: Root;
+  readonly root: IiiRoot;
   readonly steps: readonly Step[];
 }
 
@@ -53,17 +53,17 @@ export type IiiOperator = { readonly spot: Spot } & (
 /** The operand of `$any`: operators on the element itself, or a filter whose paths start at the element. */
 export type ElementCondition =
   | { readonly form: 'operators'; readonly operators: readonly IiiOperator[] }
-  | { readonly form: 'filter'; readonly filter: IiiFilter };
+  | { readonly form: 'filter'; readonly filter: ParsedIiiFilter };
 
 /** One entry of a filter. `key` is its name, `spot` its value. */
 export type IiiClause = { readonly key: Spot; readonly spot: Spot } & (
   | { readonly node: 'path'; readonly path: IiiPath; readonly operators: readonly IiiOperator[] }
-  | { readonly node: 'or'; readonly filters: readonly IiiFilter[] }
-  | { readonly node: 'not'; readonly filter: IiiFilter }
+  | { readonly node: 'or'; readonly filters: readonly ParsedIiiFilter[] }
+  | { readonly node: 'not'; readonly filter: ParsedIiiFilter }
 );
 
 /** A filter matches if all its clauses do, so an empty one matches everything. */
-export interface IiiFilter {
+export interface ParsedIiiFilter {
   readonly spot: Spot;
   readonly clauses: readonly IiiClause[];
 }

@@ -6,10 +6,10 @@
  */
 import { III_LIMITS } from '../../../core/limits/limits.js';
 import type { FilterReader, Spot } from '../filter-reader.js';
-import type { IiiFilter, IiiOperator } from './tree.js';
+import type { ParsedIiiFilter, IiiOperator } from './tree.js';
 
 /** Refuses the filter if it nests too deeply or has too many nodes. */
-export function validateIii(reader: FilterReader, filter: IiiFilter): void {
+export function validateIii(reader: FilterReader, filter: ParsedIiiFilter): void {
   new Validation(reader).filter(filter, 1);
 }
 
@@ -21,7 +21,7 @@ class Validation {
     this.reader = reader;
   }
 
-  filter(filter: IiiFilter, depth: number): void {
+  filter(filter: ParsedIiiFilter, depth: number): void {
     this.enter(filter.spot, depth);
     for (const clause of filter.clauses) {
       this.count(clause.key);

@@ -13,12 +13,12 @@ import { exclusionOf } from '../../advice/leaf-overlap.js';
 import type { RegexEngine } from '../../text/regex.js';
 import { clauseText, normalForm } from './canonical.js';
 import { operatorLeaf } from './lower.js';
-import type { IiiClause, IiiFilter, IiiOperator, IiiPath } from './tree.js';
+import type { IiiClause, ParsedIiiFilter, IiiOperator, IiiPath } from './tree.js';
 
 /** Returns the warnings for a validated filter and its settings, in written order. */
 export function warnIii(
   json: JsonDocument,
-  filter: IiiFilter,
+  filter: ParsedIiiFilter,
   { document, mismatchPolicy }: FilterOptions,
   regex: RegexEngine,
 ): readonly FilterWarning[] {
@@ -52,7 +52,7 @@ class WarningWalk {
     this.regex = regex;
   }
 
-  filter({ clauses }: IiiFilter): void {
+  filter({ clauses }: ParsedIiiFilter): void {
     this.warnOfRepeats(clauses.map((clause) => [clause.key.pointer, clauseText(this.json, clause)]));
     for (const clause of clauses) this.clause(clause);
   }
@@ -80,7 +80,7 @@ class WarningWalk {
   }
 
   /** The members of an `$or`. */
-  private filters(filters: readonly IiiFilter[]): void {
+  private filters(filters: readonly ParsedIiiFilter[]): void {
     const empty = filters.find(({ clauses }) => clauses.length === 0);
     if (empty !== undefined) {
       const hint = 'An empty filter matches everything, so the whole `$or` does too. Remove it or add a condition.';

@@ -17,7 +17,7 @@ import { pathText } from '../../paths.js';
 import { type NamedSchema, schemasOfIds } from '../schema-ids.js';
 import { lowerLeaf, scalarOf } from './lower.js';
 import { type FilterReader, shown, type Spot } from '../filter-reader.js';
-import type { LaserFilter, LaserNode, PathRef, ScalarLiteral } from './tree.js';
+import type { LaserFilter, ParsedLaserNode, PathRef, ScalarLiteral } from './tree.js';
 
 /** The most ids that a warning lists. */
 const IDS_SHOWN = 8;
@@ -48,7 +48,7 @@ interface Missing {
   readonly shape: PathShape & { readonly kind: 'closed-missing' };
 }
 
-type PayloadNode = LaserNode & { readonly node: 'pred' | 'pred_as' | 'present' | 'absent' | 'text' };
+type PayloadNode = ParsedLaserNode & { readonly node: 'pred' | 'pred_as' | 'present' | 'absent' | 'text' };
 
 class SchemaCheck {
   private readonly reader: FilterReader;
@@ -69,7 +69,7 @@ class SchemaCheck {
   }
 
   /** The filter's depth limit bounds this recursion. */
-  visit(node: LaserNode): void {
+  visit(node: ParsedLaserNode): void {
     switch (node.node) {
       case 'all':
       case 'any':
@@ -139,7 +139,9 @@ class SchemaCheck {
   }
 }
 
-function literalsOf(value: (LaserNode & { readonly node: 'pred' })['comparison']['value']): readonly ScalarLiteral[] {
+function literalsOf(
+  value: (ParsedLaserNode & { readonly node: 'pred' })['comparison']['value'],
+): readonly ScalarLiteral[] {
   return value.kind === 'list' ? value.items : [value];
 }
 

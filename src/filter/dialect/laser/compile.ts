@@ -17,7 +17,7 @@ import { lowerLaser } from './lower.js';
 import { checkSchemas } from './check-schemas.js';
 import { FilterReader } from '../filter-reader.js';
 import { parseLaser } from './parse.js';
-import type { LaserNode, TextMatch } from './tree.js';
+import type { ParsedLaserNode, TextMatch } from './tree.js';
 import { validateLaser } from './validate.js';
 import { warnLaser } from './warn.js';
 
@@ -62,7 +62,7 @@ export function compileLaser(text: string, options: CompileOptions): CompiledFil
   return { lowered, canonical, digest, warnings, summary: summarize(lowered.root) };
 }
 
-function checkRegexes(reader: FilterReader, node: LaserNode, engine: RegexEngine): void {
+function checkRegexes(reader: FilterReader, node: ParsedLaserNode, engine: RegexEngine): void {
   switch (node.node) {
     case 'all':
     case 'any':

@@ -13,7 +13,7 @@
 import { DEPTH_MAX, PAYLOAD_BYTES_CEILING } from '../../../core/limits/limits.js';
 import { MATCH, NO_MATCH, UNKNOWN, negate } from '../../../core/record/truth.js';
 import type { ValueLeaf, LoweredFilter, Predicate, Scalar, Undecided, ValueSource } from '../../ir.js';
-import type { Comparison, LaserFilter, LaserNode, LeafNode, PathRef, ScalarLiteral, TextMatch } from './tree.js';
+import type { Comparison, LaserFilter, ParsedLaserNode, LeafNode, PathRef, ScalarLiteral, TextMatch } from './tree.js';
 
 const UNDECIDED: Undecided = { missing: UNKNOWN, nullValue: UNKNOWN, incomparable: UNKNOWN, flagsMismatch: true };
 const EQUALS_NULL: Undecided = { missing: MATCH, nullValue: MATCH, incomparable: NO_MATCH, flagsMismatch: false };
@@ -58,7 +58,7 @@ export function scalarOf(literal: ScalarLiteral): Scalar {
 }
 
 /** Lowers a validated node and everything below it. */
-export function lowerNode(node: LaserNode): Predicate {
+export function lowerNode(node: ParsedLaserNode): Predicate {
   switch (node.node) {
     case 'all':
     case 'any':

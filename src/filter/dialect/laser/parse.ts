@@ -14,7 +14,15 @@ import { parsePath } from '../../paths.js';
 import type { Coercion, CompareOp, FaultPolicy, RecordPolicy, TextKind, TimestampFormat } from '../../ir.js';
 import { nameOfKind, shown, textAt, type FilterReader, type Members, type Spot } from '../filter-reader.js';
 import { LASER_EVALUATOR_VERSION, LASER_VERSION } from './tree.js';
-import type { Comparison, LaserFilter, LaserNode, Literal, PathRef, ScalarLiteral, TextMatch } from './tree.js';
+import type {
+  Comparison,
+  LaserFilter,
+  ParsedLaserNode,
+  LaserLiteral,
+  PathRef,
+  ScalarLiteral,
+  TextMatch,
+} from './tree.js';
 
 const FAULT_POLICIES = ['stop', 'pass', 'drop'] as const satisfies readonly FaultPolicy[];
 const RECORD_POLICIES = ['reject', 'pass'] as const satisfies readonly RecordPolicy[];
@@ -102,7 +110,7 @@ function readSchemaRefs(reader: FilterReader, spot: Spot): number[] {
   return refs;
 }
 
-function readNode(reader: FilterReader, spot: Spot): LaserNode {
+function readNode(reader: FilterReader, spot: Spot): ParsedLaserNode {
   const { json } = spot;
   if (json.kind !== 'object') return reader.refuse(spot, `Expected a node to be an object, not ${nameOfKind(json)}.`);
   const [member] = json.members;
@@ -192,7 +200,7 @@ function readCoercion(reader: FilterReader, spot: Spot): Coercion {
   return kind === 'number' ? { kind } : { kind, format: members.word('format', FORMATS) };
 }
 
-function readLiteral(reader: FilterReader, spot: Spot): Literal {
+function readLiteral(reader: FilterReader, spot: Spot): LaserLiteral {
   if (kindIn(spot) !== 'list') return readScalar(reader, spot);
   const value = reader.members(spot, 'a literal', ['kind', 'value']).required('value');
   const items = readList(reader, value, 'the value of a `list` literal');

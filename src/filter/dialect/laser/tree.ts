@@ -28,7 +28,7 @@ export interface ListLiteral {
   readonly items: readonly ScalarLiteral[];
 }
 
-export type Literal = ScalarLiteral | ListLiteral;
+export type LaserLiteral = ScalarLiteral | ListLiteral;
 
 /** A parsed path and its text, which is also its canonical form. */
 export interface PathRef {
@@ -40,7 +40,7 @@ export interface PathRef {
 export interface Comparison {
   readonly op: CompareOp;
   readonly opSpot: Spot;
-  readonly value: Literal;
+  readonly value: LaserLiteral;
 }
 
 /** A text match, as `text` and `header_text` hold it. */
@@ -51,9 +51,9 @@ export interface TextMatch {
   readonly caseInsensitive: boolean;
 }
 
-export type LaserNode = { readonly spot: Spot } & (
-  | { readonly node: 'all' | 'any'; readonly children: readonly LaserNode[] }
-  | { readonly node: 'not'; readonly child: LaserNode }
+export type ParsedLaserNode = { readonly spot: Spot } & (
+  | { readonly node: 'all' | 'any'; readonly children: readonly ParsedLaserNode[] }
+  | { readonly node: 'not'; readonly child: ParsedLaserNode }
   | { readonly node: 'pred'; readonly field: PathRef; readonly comparison: Comparison }
   | {
       readonly node: 'pred_as';
@@ -67,11 +67,11 @@ export type LaserNode = { readonly spot: Spot } & (
   | { readonly node: 'header_text'; readonly key: string; readonly match: TextMatch }
 );
 
-export type LeafNode = Exclude<LaserNode, { readonly node: 'all' | 'any' | 'not' }>;
+export type LeafNode = Exclude<ParsedLaserNode, { readonly node: 'all' | 'any' | 'not' }>;
 
 /** A whole document. `v` and `evaluator_version` are both 1, or it would have been refused. */
 export interface LaserFilter {
-  readonly expr: LaserNode;
+  readonly expr: ParsedLaserNode;
   readonly codec: CodecName;
   readonly codecSpot: Spot;
   readonly faultPolicy: FaultPolicy;
@@ -83,6 +83,6 @@ export interface LaserFilter {
   readonly schemaRefsSpot: Spot;
 }
 
-export function isLeaf(node: LaserNode): node is LeafNode {
+export function isLeaf(node: ParsedLaserNode): node is LeafNode {
   return node.node !== 'all' && node.node !== 'any' && node.node !== 'not';
 }

@@ -19,7 +19,15 @@ import { GLOB_BACKSLASH } from '../../text/text-glob.js';
 import { regexProgramBytes } from '../../text/pattern-size.js';
 import { scalarOf } from './lower.js';
 import type { FilterReader } from '../filter-reader.js';
-import type { Comparison, LaserFilter, LaserNode, ListLiteral, Literal, ScalarLiteral, TextMatch } from './tree.js';
+import type {
+  Comparison,
+  LaserFilter,
+  ParsedLaserNode,
+  ListLiteral,
+  LaserLiteral,
+  ScalarLiteral,
+  TextMatch,
+} from './tree.js';
 
 /** Refuses the filter at the first broken rule, in written order. */
 export function validateLaser(reader: FilterReader, filter: LaserFilter): void {
@@ -49,7 +57,7 @@ class Validation {
   }
 
   /** The root has depth 1. The depth is checked before descending, which bounds the recursion. */
-  visit(node: LaserNode, depth: number): void {
+  visit(node: ParsedLaserNode, depth: number): void {
     if (depth > FILTER_DEPTH_MAX) {
       const detail = `A filter may nest at most ${FILTER_DEPTH_MAX} levels; this node is on level ${depth}.`;
       this.reader.refuse(node.spot, detail, { limit: FILTER_DEPTH_MAX, given: depth });
@@ -89,7 +97,7 @@ class Validation {
     }
   }
 
-  private visitComparison(node: LaserNode, { op, value }: Comparison): void {
+  private visitComparison(node: ParsedLaserNode, { op, value }: Comparison): void {
     if (value.kind === 'null') {
       if (op !== 'eq' && op !== 'ne')
         this.refuseLiteral(value, `\`${op}\` takes no null literal. Use \`eq\` or \`ne\`.`);
@@ -107,7 +115,7 @@ class Validation {
     }
   }
 
-  private visitCoerced(node: LaserNode & { readonly node: 'pred_as' }): void {
+  private visitCoerced(node: ParsedLaserNode & { readonly node: 'pred_as' }): void {
     const { coercion, comparison } = node;
     const { op, opSpot, value } = comparison;
     if (op === 'contains' || op === 'prefix') {
@@ -127,7 +135,7 @@ class Validation {
   }
 
   /** The list of an `in`; undefined for every other operator. A list with another operator is refused. */
-  private listFor(op: Comparison['op'], value: Literal): ListLiteral | undefined {
+  private listFor(op: Comparison['op'], value: LaserLiteral): ListLiteral | undefined {
     if (value.kind === 'list') {
       if (op !== 'in')
         this.refuseLiteral(value, `\`${op}\` takes no list literal. Use \`in\`, or give a single value.`);
@@ -138,7 +146,7 @@ class Validation {
     return undefined;
   }
 
-  private visitItems(node: LaserNode, list: ListLiteral): void {
+  private visitItems(node: ParsedLaserNode, list: ListLiteral): void {
     const given = list.items.length;
     if (given === 0) this.refuseLiteral(list, 'The list of `in` needs at least one item.', { limit: 1, given });
     if (given > IN_ITEMS_MAX) {
@@ -187,7 +195,7 @@ class Validation {
     }
   }
 
-  private countNodes(count: number, node: LaserNode): void {
+  private countNodes(count: number, node: ParsedLaserNode): void {
     this.nodes += count;
     if (this.nodes > FILTER_NODES_MAX) {
       const detail =
@@ -198,7 +206,7 @@ class Validation {
   }
 
   private refuseLiteral(
-    literal: Literal | ScalarLiteral,
+    literal: LaserLiteral | ScalarLiteral,
     detail: string,
     more: { limit?: number; given?: number } = {},
   ): never {

@@ -9,9 +9,9 @@ import { isAlwaysDecided, kindsMatched, matchesMissing, VALUE_KINDS } from '../.
 import type { ValueLeaf } from '../../ir.js';
 import { shown } from '../filter-reader.js';
 import { lowerLeaf } from './lower.js';
-import { isLeaf, type LaserNode } from './tree.js';
+import { isLeaf, type ParsedLaserNode } from './tree.js';
 
-type Group = LaserNode & { readonly node: 'all' | 'any' };
+type Group = ParsedLaserNode & { readonly node: 'all' | 'any' };
 
 /** Returns a key that is the same for leaves with the same source. */
 export function sourceKey({ source }: ValueLeaf): string {
@@ -23,7 +23,9 @@ export function sourceName({ source }: ValueLeaf): string {
   return source.from === 'header' ? `header \`${shown(source.key)}\`` : `\`${shown(sourceText(source))}\``;
 }
 
-/** Returns the sources that a group settles for its children. `absent` in an `any` doesn't, since it leaves out null. */
+/**
+ * Returns the sources that a group settles for its children. `absent` in an `any` doesn't, since it leaves out null.
+ */
 export function settledBy({ node, children }: Group): string[] {
   const settles = (leaf: ValueLeaf): boolean =>
     node === 'any' ? matchesMissing(leaf) && matchesNull(leaf) : !matchesMissing(leaf) && !isOpenNe(leaf);
@@ -31,7 +33,7 @@ export function settledBy({ node, children }: Group): string[] {
 }
 
 /** Returns the hint for a `not` or a `ne` that is unknown for a source which isn't settled. */
-export function missingHint(node: LaserNode, settled: ReadonlySet<string>): string | undefined {
+export function missingHint(node: ParsedLaserNode, settled: ReadonlySet<string>): string | undefined {
   const test = node.node === 'not' ? node.child : node;
   const leaf = openLeaf(test, settled, true);
   if (leaf === undefined || (test === node && !isOpenNe(leaf))) return undefined;
@@ -59,7 +61,7 @@ function isOpenNe(leaf: ValueLeaf): boolean {
 }
 
 /** Returns the first leaf that is unknown if its field has no value, ignoring the sources in `settled`. */
-function openLeaf(node: LaserNode, settled: ReadonlySet<string>, isNegated: boolean): ValueLeaf | undefined {
+function openLeaf(node: ParsedLaserNode, settled: ReadonlySet<string>, isNegated: boolean): ValueLeaf | undefined {
   if (isLeaf(node)) {
     const leaf = lowerLeaf(node);
     return isAlwaysDecided(leaf) || settled.has(sourceKey(leaf)) ? undefined : leaf;

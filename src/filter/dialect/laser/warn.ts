@@ -21,7 +21,7 @@ import type { RegexEngine } from '../../text/regex.js';
 import { nodeText } from './canonical.js';
 import { lowerLeaf, lowerNode } from './lower.js';
 import { shown } from '../filter-reader.js';
-import { isLeaf, type LaserFilter, type LaserNode, type LeafNode } from './tree.js';
+import { isLeaf, type LaserFilter, type ParsedLaserNode, type LeafNode } from './tree.js';
 import { longTextHint, RESERVED_KEYS, warnOfLeaf } from './warn-leaf.js';
 import { missingHint, settledBy, sourceKey, sourceName } from './warn-missing.js';
 
@@ -55,7 +55,7 @@ interface Surroundings {
   readonly isNegated: boolean;
 }
 
-type Group = LaserNode & { readonly node: 'all' | 'any' };
+type Group = ParsedLaserNode & { readonly node: 'all' | 'any' };
 
 class WarningWalk {
   readonly warnings: FilterWarning[] = [];
@@ -69,7 +69,7 @@ class WarningWalk {
     this.isHeavy = isHeavy;
   }
 
-  visit(node: LaserNode, around: Surroundings): void {
+  visit(node: ParsedLaserNode, around: Surroundings): void {
     switch (node.node) {
       case 'all':
       case 'any':
@@ -160,7 +160,7 @@ class WarningWalk {
     }
   }
 
-  private visitNot(node: LaserNode & { readonly node: 'not' }, around: Surroundings): void {
+  private visitNot(node: ParsedLaserNode & { readonly node: 'not' }, around: Surroundings): void {
     const { child } = node;
     if (child.node === 'not') {
       this.warn(
@@ -174,7 +174,7 @@ class WarningWalk {
     this.visit(child, { ...around, isNegated: true });
   }
 
-  private warnOfMissing(node: LaserNode, { settled }: Surroundings): void {
+  private warnOfMissing(node: ParsedLaserNode, { settled }: Surroundings): void {
     const hint = missingHint(node, settled);
     if (hint !== undefined) this.warn(node.spot.pointer, 'not_over_missing', hint);
   }

@@ -1,6 +1,6 @@
 /**
- * Lets the engine run a function that has no fast body. It copies the operands to the oracle's kind of values, calls the
- * body in the function's declaration, and makes an operand of the result. All of that allocates.
+ * Lets the engine run a function that has no fast body. It copies the operands to the oracle's kind of values, calls
+ * the body in the function's declaration, and makes an operand of the result. All of that allocates.
  */
 import { type PlainValue, Typed, type Value } from '../../../codec/value.js';
 import {
@@ -14,7 +14,7 @@ import {
 } from '../../../core/record/slots.js';
 import { Fault, TOO_DEEP, TOO_LARGE } from '../../../core/record/verdict.js';
 import { type Call, parametersAt, resultOf } from '../../functions/call.js';
-import type { Entry, Result } from '../../functions/declaration.js';
+import type { ContainedValue, Result } from '../../functions/declaration.js';
 import { isContainer, type TermValue } from '../../typed-values.js';
 import { UNREAD_NUMBER } from './embedded-json.js';
 import { declaredOrder } from './json-text.js';
@@ -72,11 +72,13 @@ function entriesOf(run: TermRun, container: Operand, looksInside: boolean): Plai
 
 function operandOf(run: TermRun, result: Result, out: Operand): Operand {
   if (typeof result === 'boolean') return booleanOf(result);
-  return isContainer(result) ? run.embedded.value(writeCell(run, result as Entry), out) : out.setConstant(result);
+  return isContainer(result)
+    ? run.embedded.value(writeCell(run, result as ContainedValue), out)
+    : out.setConstant(result);
 }
 
 /** Appends a value to the cells that `json(text)` uses too, and returns its cell. */
-function writeCell(run: TermRun, value: Entry): number {
+function writeCell(run: TermRun, value: ContainedValue): number {
   const { tape } = run.embedded;
   const cell = tape.add();
   if (Array.isArray(value)) for (const element of value) writeCell(run, element);
@@ -98,7 +100,7 @@ function writeCell(run: TermRun, value: Entry): number {
 }
 
 /** An integer is kept as its digits, as in `json(text)`. */
-function kindOf(value: Entry): number {
+function kindOf(value: ContainedValue): number {
   switch (typeof value) {
     case 'boolean':
       return value ? SLOT_TRUE : SLOT_FALSE;

@@ -5,7 +5,7 @@ import { readJson } from '../../../../src/core/json/exact-json.js';
 import { III_LIMITS } from '../../../../src/core/limits/limits.js';
 import { compileIii } from '../../../../src/filter/dialect/iii/compile.js';
 import { parseIii } from '../../../../src/filter/dialect/iii/parse.js';
-import type { IiiFilter, IiiOperator } from '../../../../src/filter/dialect/iii/tree.js';
+import type { ParsedIiiFilter, IiiOperator } from '../../../../src/filter/dialect/iii/tree.js';
 import { FilterReader } from '../../../../src/filter/dialect/filter-reader.js';
 import { fuzzScale } from '../../../support/fuzz-mode.js';
 import { releaseTest } from '../../../support/release-test.js';
@@ -16,7 +16,7 @@ import { untidiedIii } from '../../../support/filter/untidied-iii-filter.js';
 
 const options = { strict: true, regex: cachedRegexEngine };
 
-function treeOf(text: string): IiiFilter {
+function treeOf(text: string): ParsedIiiFilter {
   return parseIii(new FilterReader(readJson(text), true));
 }
 
@@ -26,7 +26,7 @@ function expectSame(one: unknown, other: unknown): void {
 }
 
 /** Depth, nodes, longest list and longest path of a filter. */
-function sizesOf(filter: IiiFilter): { depth: number; nodes: number; items: number; segments: number } {
+function sizesOf(filter: ParsedIiiFilter): { depth: number; nodes: number; items: number; segments: number } {
   const sizes = { depth: 0, nodes: 0, items: 0, segments: 0 };
   const visitOperators = (operators: readonly IiiOperator[], depth: number): void => {
     sizes.depth = Math.max(sizes.depth, depth);
@@ -40,7 +40,7 @@ function sizesOf(filter: IiiFilter): { depth: number; nodes: number; items: numb
       }
     }
   };
-  const visit = ({ clauses }: IiiFilter, depth: number): void => {
+  const visit = ({ clauses }: ParsedIiiFilter, depth: number): void => {
     sizes.depth = Math.max(sizes.depth, depth);
     sizes.nodes += clauses.length;
     for (const clause of clauses) {
@@ -92,7 +92,7 @@ describe('random filters', () => {
         } else for (const { kind } of operator.literals) met.add(`${from} ${operator.name} ${kind}`);
       }
     };
-    const visit = (from: string, { clauses }: IiiFilter): void => {
+    const visit = (from: string, { clauses }: ParsedIiiFilter): void => {
       for (const clause of clauses) {
         if (clause.node === 'path') meet(from, clause.operators);
         else met.add(`${from} ${clause.node}`);

@@ -1,4 +1,6 @@
-/** Offers what to write instead of a field or a conversion, given the values of one record. The likeliest comes first. */
+/**
+ * Offers what to write instead of a field or a conversion, given the values of one record. The likeliest comes first.
+ */
 import { decodeJson } from '../../../../codec/json/decode.js';
 import { plainOf, unwrapped } from '../../../../codec/value.js';
 import { EMBEDDED_JSON_DEPTH_MAX } from '../../../../core/limits/expression-limits.js';
@@ -11,7 +13,7 @@ import { isNanos, isNumber } from '../../../term-values.js';
 import type { TermValue } from '../../../typed-values.js';
 import { nearestWord } from '../../nearest-word.js';
 import { canonicalText, fieldText } from '../canonical.js';
-import { type CelNode, type NodeOf, type Place, RELATIONS, textOf } from '../tree.js';
+import { type CelNode, type NodeOf, type TextSpan, RELATIONS, textOf } from '../tree.js';
 import { FIX_LENGTH_MAX } from './habits.js';
 
 /** A node in the `text` of one condition of the filter. */
@@ -197,7 +199,7 @@ function inList(site: Site, field: string, loops: readonly string[]): Fix[] {
   return whole(condition, 'to look into the list, write');
 }
 
-type Edit = readonly [Pick<Place, 'start' | 'end'>, string];
+type Edit = readonly [Pick<TextSpan, 'start' | 'end'>, string];
 
 function edited({ text }: Site, ...edits: Edit[]): string {
   const inOrder = edits.toSorted(([a], [b]) => a.start - b.start);

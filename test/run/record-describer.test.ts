@@ -1,13 +1,13 @@
 /** Every record of a search gets a frame, whatever happens to the tasks that write them. */
 import { expect, it } from 'vitest';
 import { refuse } from '../../src/core/error-codes.js';
-import { type RecordForm, RecordFrames, type Written } from '../../src/run/record-frames.js';
+import { type RecordForm, RecordDescriber, type Described } from '../../src/run/record-describer.js';
 import type { FoundRecord } from '../../src/scan/task.js';
 
 /** `describe` returns how many of a task's records its worker gets to. */
 async function written(payloads: readonly string[], describe: (records: readonly FoundRecord[]) => number) {
   const { signal } = new AbortController();
-  const frames = new RecordFrames({} as RecordForm, {
+  const frames = new RecordDescriber({} as RecordForm, {
     run: async ({ records }) => {
       const done = records.slice(0, describe(records));
       return { ok: { count: done.length, text: done.map(({ offset }) => offset).join() } };
@@ -18,7 +18,7 @@ async function written(payloads: readonly string[], describe: (records: readonly
     gone: signal,
     stopped: signal,
   });
-  const all: Written[] = [];
+  const all: Described[] = [];
   const records = payloads.map((payload, offset) => ({
     partition: 3,
     offset,

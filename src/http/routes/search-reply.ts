@@ -1,6 +1,6 @@
 /**
- * Turns the events of a search into the frames of `POST /v1/search` (docs/contract/search.md §3). Workers write those of
- * records.
+ * Turns the events of a search into the frames of `POST /v1/search` (docs/contract/search.md §3). Workers write those
+ * of records.
  *
  * Invariant: an `end` frame never stops with `end_of_range` if a partition couldn't be read. That is an `error`.
  */
@@ -25,7 +25,9 @@ export function timeWarnings(request: SearchRequest): Pick<SearchFrame<'begin'>,
   return warnings.length === 0 ? {} : { warnings };
 }
 
-/** Under `validate: candidates`, a broken record that can't match gets no `problem` frame, so a wrong codec needs one. */
+/**
+ * Under `validate: candidates`, a broken record that can't match gets no `problem` frame, so a wrong codec needs one.
+ */
 export function codecProblem({ totals }: SearchStatus): Problem | undefined {
   const broken = brokenOf(totals.leftOut);
   const validated = totals.examined - (totals.unvalidated ?? 0);

@@ -1,9 +1,9 @@
 /**
- * Has workers write the frames of the records that one search finds (docs/contract/search.md §3).
+ * Has workers write the reply frames of the records that one search finds (docs/contract/search.md §3).
  *
  * Invariants:
- * - Every record gets a frame. If the registry is down, the record comes undecoded. If a worker fails on it, a `problem`
- *   frame names it.
+ * - Every record gets a frame. If the registry is down, the record comes undecoded. If a worker fails on it, a
+ *   `problem` frame names it.
  * - No worker is held between two tasks, so none waits for the registry or for the reader.
  */
 import type { Clock } from '../core/clock.js';
@@ -21,8 +21,8 @@ const REGISTRY_PAUSE_MS = 30_000;
 
 export type RecordForm = Omit<DescribeTask, 'kind' | 'records' | 'told' | 'isRegistryDown' | 'timeMaxMs'>;
 
-/** Finished frames, or a problem with one record or with the registry. */
-export type Written = string | { readonly problem: Problem; readonly partition?: number; readonly offset?: number };
+/** Finished reply frames, or a problem with one record or with the registry. */
+export type Described = string | { readonly problem: Problem; readonly partition?: number; readonly offset?: number };
 
 interface Deps {
   readonly run: (task: DescribeTask & WorkerTask) => Promise<{ readonly ok: DescribeReply }>;
@@ -33,7 +33,7 @@ interface Deps {
   readonly stopped: AbortSignal;
 }
 
-export class RecordFrames {
+export class RecordDescriber {
   private readonly form: RecordForm;
   private readonly deps: Deps;
   private registryPausedUntilMs = -Infinity;
@@ -43,7 +43,7 @@ export class RecordFrames {
     this.deps = deps;
   }
 
-  async *of(records: readonly FoundRecord[]): AsyncGenerator<Written, void, void> {
+  async *of(records: readonly FoundRecord[]): AsyncGenerator<Described, void, void> {
     const { run, met, clock, timeMaxMs, gone } = this.deps;
     let countMax = TASK_RECORDS_MAX;
     for (let at = 0; at < records.length && !gone.aborted;) {
@@ -66,7 +66,7 @@ export class RecordFrames {
     }
   }
 
-  private async *fetch(wanted: DescribeReply['wanted']): AsyncGenerator<Written, void, void> {
+  private async *fetch(wanted: DescribeReply['wanted']): AsyncGenerator<Described, void, void> {
     const { met, clock, gone, stopped } = this.deps;
     const patience = { deadlineAtMs: clock.nowMs() + DEADLINE_MS_DEFAULT, signals: [gone, stopped] };
     const failure = await met?.[wanted?.part ?? 'payloads'].fetch(wanted?.names, patience).catch(asRefusal);

@@ -3,15 +3,15 @@
  * (docs/contract/scan-protocol.md §1 "Reply"). Pages aren't built here; they arrive from the workers already encoded.
  */
 import type { FilterProgress, ScanBegin, ScanEnd, ScanFailure, ScanStatus } from '../run/sink.js';
-import type { BeginFrame, EndFrame, ErrorFrame, ProgressFrame } from '../wire/frames.js';
+import type { BeginFrame, EndFrame, ErrorFrame, ProgressFrame } from '../wire/reply-frames.js';
 import { encodeMsgpack } from '../wire/msgpack.js';
 import { problemDocument } from '../wire/problem.js';
 import type { ScanReplyForm } from './accept.js';
 
-export type ScanFrame = BeginFrame | ProgressFrame | EndFrame | ErrorFrame;
+export type ScanReplyFrame = BeginFrame | ProgressFrame | EndFrame | ErrorFrame;
 
 /** Encodes a frame as an NDJSON line or a MessagePack object. No number in a frame exceeds 2^53. */
-export function encodeFrame(encoding: ScanReplyForm['encoding'], frame: ScanFrame): Uint8Array {
+export function encodeReplyFrame(encoding: ScanReplyForm['encoding'], frame: ScanReplyFrame): Uint8Array {
   return encoding === 'json' ? new TextEncoder().encode(`${JSON.stringify(frame)}\n`) : encodeMsgpack(frame);
 }
 

@@ -1,12 +1,12 @@
 /**
- * The two sinks that deliver a scan over HTTP. One writes frames straight to the socket. The other keeps a single page
- * until the scan has ended.
+ * The two sinks that deliver a scan over HTTP. One writes reply frames straight to the socket. The other keeps a single
+ * page until the scan has ended.
  */
 import type { ServerResponse } from 'node:http';
 import type { Socket } from 'node:net';
 import type { EncodedSink, ScanBegin, ScanEnd, ScanFailure, ScanStatus } from '../run/sink.js';
 import type { ScanReplyForm } from './accept.js';
-import { beginFrame, encodeFrame, endFrame, errorFrame, ProgressReport } from './scan-frames.js';
+import { beginFrame, encodeReplyFrame, endFrame, errorFrame, ProgressReport } from './scan-reply.js';
 
 /**
  * Calls `onCut` and closes the connection if the client hasn't read a finished reply within `timeoutMs`. The scan has
@@ -25,7 +25,7 @@ export function cutWhenNotTaken(reply: ServerResponse, timeoutMs: number, onCut:
 }
 
 /** Writes frames as they arrive. The status line is sent with the first one. */
-export class FrameStream {
+export class ReplyStream {
   protected readonly reply: ServerResponse;
   private readonly type: string;
 
@@ -59,7 +59,7 @@ export class FrameStream {
 }
 
 /** Writes a scan as frames. Its pages come encoded from the workers, and all other frames are encoded here. */
-export class ScanStream extends FrameStream implements EncodedSink {
+export class ScanStream extends ReplyStream implements EncodedSink {
   private readonly encoding: ScanReplyForm['encoding'];
   private readonly requestId: string;
   private readonly report = new ProgressReport();
@@ -71,7 +71,7 @@ export class ScanStream extends FrameStream implements EncodedSink {
   }
 
   begin(begin: ScanBegin): void {
-    this.write(encodeFrame(this.encoding, beginFrame(begin)));
+    this.write(encodeReplyFrame(this.encoding, beginFrame(begin)));
   }
 
   encodedPage(bytes: Uint8Array): void {
@@ -83,20 +83,20 @@ export class ScanStream extends FrameStream implements EncodedSink {
   }
 
   progress(status: ScanStatus): void {
-    this.write(encodeFrame(this.encoding, this.report.frame(status)));
+    this.write(encodeReplyFrame(this.encoding, this.report.frame(status)));
   }
 
   end(end: ScanEnd): void {
-    this.reply.end(encodeFrame(this.encoding, endFrame(end)));
+    this.reply.end(encodeReplyFrame(this.encoding, endFrame(end)));
   }
 
   error(failure: ScanFailure): void {
-    this.reply.end(encodeFrame(this.encoding, errorFrame(failure, this.requestId)));
+    this.reply.end(encodeReplyFrame(this.encoding, errorFrame(failure, this.requestId)));
   }
 }
 
 /** Keeps the page of a single-page reply. */
-export class PageSink implements EncodedSink {
+export class SinglePageSink implements EncodedSink {
   /** The reply body, set when the page arrives. */
   body: Uint8Array | undefined;
   private readonly reply: ServerResponse;
