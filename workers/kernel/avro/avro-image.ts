@@ -34,6 +34,26 @@ export const TYPED: i32 = 33;
 export const PRUNED: i32 = 34;
 export const HIDDEN: i32 = 35;
 
+// Where the words of an entry of the type table are, in bytes from its code: `src/codec/avro/type-table.ts`.
+/** The fields of an OBJECT or PRUNED, the items of a TUPLE, or the bytes of a FIXED. */
+export const CHILD_COUNT: usize = 4;
+/** The type inside an ARRAY, MAP or HIDDEN. */
+export const CHILD_TYPE: usize = 4;
+export const FIELD_NAMES: usize = 8;
+export const FIELD_TYPES: usize = 12;
+export const TUPLE_TYPES: usize = 8;
+export const UNION_TYPES: usize = 4;
+export const ENUM_NAMES: usize = 4;
+export const TYPED_MEANING: usize = 4;
+/** The entry of the type itself follows the two words of a TYPED. */
+export const TYPED_ENTRY: usize = 8;
+export const CONSTANT_CODE: usize = 4;
+export const CONSTANT_VALUE: usize = 8;
+export const PROMOTED_CODE: usize = 4;
+
+/** The second of the two words at `nameAt`. */
+export const NAME_END: usize = 4;
+
 /** The address of word 0 of the program. */
 const CODE_AT: usize = AVRO_IMAGE_AT + 36;
 

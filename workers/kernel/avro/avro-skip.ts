@@ -7,7 +7,10 @@ import {
   ARRAY,
   BOOLEAN,
   BYTES,
+  CHILD_COUNT,
+  CHILD_TYPE,
   DOUBLE,
+  FIELD_TYPES,
   FIXED,
   FLOAT,
   MAP,
@@ -16,30 +19,32 @@ import {
   STRING,
   typeAt,
   TYPED,
+  TYPED_ENTRY,
   UNION,
+  UNION_TYPES,
 } from './avro-image';
 import { long, readLong } from './avro-scalars';
 
 /** Returns the address after the value at `from`. `type` is the address of a type that the writer declared. */
 export function skipValue(from: usize, type: usize): usize {
   const code = load<i32>(type);
-  if (code == TYPED) return skipValue(from, type + 8);
+  if (code == TYPED) return skipValue(from, type + TYPED_ENTRY);
   if (code == NULL) return from;
   if (code == BOOLEAN) return from + 1;
   if (code == FLOAT) return from + 4;
   if (code == DOUBLE) return from + 8;
-  if (code == FIXED) return from + load<u32>(type, 4);
+  if (code == FIXED) return from + load<u32>(type, CHILD_COUNT);
   if (code == OBJECT) return skipFields(from, type);
-  if (code == ARRAY || code == MAP) return skipBlocks(from, typeAt(load<i32>(type, 4)), code == MAP);
+  if (code == ARRAY || code == MAP) return skipBlocks(from, typeAt(load<i32>(type, CHILD_TYPE)), code == MAP);
   if (code == STRING || code == BYTES) return skipBytes(from);
   const p = readLong(from, usize.MAX_VALUE);
-  return code == UNION ? skipValue(p, typeAt(load<i32>(type + ((<usize>long) << 2), 4))) : p;
+  return code == UNION ? skipValue(p, typeAt(load<i32>(type + ((<usize>long) << 2), UNION_TYPES))) : p;
 }
 
 function skipFields(from: usize, type: usize): usize {
   let p = from;
-  for (let field: usize = 0; field < <usize>load<u32>(type, 4); field++) {
-    p = skipValue(p, typeAt(load<i32>(type + (field << 2), 12)));
+  for (let field: usize = 0; field < <usize>load<u32>(type, CHILD_COUNT); field++) {
+    p = skipValue(p, typeAt(load<i32>(type + (field << 2), FIELD_TYPES)));
   }
   return p;
 }

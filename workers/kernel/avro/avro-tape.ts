@@ -9,25 +9,36 @@ import {
   ARRAY,
   BOOLEAN,
   BYTES,
+  CHILD_COUNT,
+  CHILD_TYPE,
   CONSTANT,
   DOUBLE,
   ENUM,
+  ENUM_NAMES,
+  FIELD_NAMES,
+  FIELD_TYPES,
   FIXED,
   FLOAT,
   HIDDEN,
   INT,
   LONG,
   MAP,
+  NAME_END,
   nameAt,
   NULL,
   OBJECT,
   PROMOTED,
+  PROMOTED_CODE,
   PRUNED,
   STRING,
   TUPLE,
+  TUPLE_TYPES,
   typeAt,
   TYPED,
+  TYPED_ENTRY,
+  TYPED_MEANING,
   UNION,
+  UNION_TYPES,
 } from './avro-image';
 import { long, readLong } from './avro-scalars';
 import { skipValue } from './avro-skip';
@@ -48,9 +59,16 @@ import {
 } from '../slots';
 import { endCell, endContainer, onTape, openPart, openTape, putMemberKey } from '../tape-cells';
 
-/** A level has what is left of a container or its block, its type's address and its cell. Values have 128 depths. */
-const LEVELS: usize = memory.data(128 * 12, 4);
+// Each open container has a level of three words.
+/** How many children are left in the container, or in its current block. */
+const LEVEL_LEFT: usize = 0;
+/** The address of the container's entry in the type table. */
+const LEVEL_TYPE: usize = 4;
+/** The container's cell on the tape. */
+const LEVEL_CELL: usize = 8;
 const LEVEL_BYTES: usize = 12;
+/** Values have 128 depths. */
+const LEVELS: usize = memory.data(128 * <i32>LEVEL_BYTES, 4);
 /** An entry like those of the type table, for a slot with RAW_BYTES. */
 const RAW_TYPE: usize = memory.data<i32>([FIXED, 0]);
 
@@ -73,7 +91,7 @@ export function beginAvroValue(start: usize, end: usize, type: i32): void {
   p = READ_BUFFER_AT + start;
   top = LEVELS;
   rootType = type == RAW_BYTES ? RAW_TYPE : typeAt(type);
-  store<u32>(RAW_TYPE, <u32>(end - start), 4);
+  store<u32>(RAW_TYPE, <u32>(end - start), CHILD_COUNT);
 }
 
 /**
@@ -91,13 +109,14 @@ function writeCells(first: i32, cells: i32): i32 {
     rootType = 0;
     if (type != 0) writeTapeValue(cell, type);
     else {
+      // One byte of a `bytes` or `fixed`.
       putKind(cell, SLOT_INTEGER);
       putNumber(cell, <f64>load<u8>(p++));
     }
     endCell(cell++);
     while (top != LEVELS && !hasChild(top - LEVEL_BYTES)) {
       top -= LEVEL_BYTES;
-      inline.always(endContainer(load<i32>(top, 8), cell));
+      inline.always(endContainer(load<i32>(top, LEVEL_CELL), cell));
     }
   }
   return cell;
@@ -105,53 +124,59 @@ function writeCells(first: i32, cells: i32): i32 {
 
 /** True if the container at `level` has more children. Reads the head of its next block if necessary. */
 function hasChild(level: usize): bool {
-  const code = load<i32>(load<u32>(level, 4));
-  if (load<i32>(level) != 0) return code != PRUNED || hasShownField(level);
+  const code = load<i32>(load<u32>(level, LEVEL_TYPE));
+  if (load<i32>(level, LEVEL_LEFT) != 0) return code != PRUNED || hasShownField(level);
   if (code != ARRAY && code != MAP) return false;
   const items = readInt();
   // A negative count is followed by the block's size.
   if (items < 0) readInt();
-  store<i32>(level, abs(items));
+  store<i32>(level, abs(items), LEVEL_LEFT);
   return items != 0;
 }
 
 /** Steps over the hidden fields that come next in the record at `level`. True if another field follows. */
 function hasShownField(level: usize): bool {
-  const record: usize = load<u32>(level, 4);
-  for (let left = load<i32>(level); left != 0; left--) {
-    const type = typeAt(load<i32>(record + ((<usize>(load<i32>(record, 4) - left)) << 2), 12));
+  const record: usize = load<u32>(level, LEVEL_TYPE);
+  for (let left = load<i32>(level, LEVEL_LEFT); left != 0; left--) {
+    const type = typeAt(load<i32>(record + ((<usize>(load<i32>(record, CHILD_COUNT) - left)) << 2), FIELD_TYPES));
     if (load<i32>(type) != HIDDEN) return true;
-    p = skipValue(p, typeAt(load<i32>(type, 4)));
-    store<i32>(level, left - 1);
+    p = skipValue(p, typeAt(load<i32>(type, CHILD_TYPE)));
+    store<i32>(level, left - 1, LEVEL_LEFT);
   }
   return false;
 }
 
 /** Gives `cell` the key, if any, of the next child at `level`. Returns the child's type, or 0 for a byte. */
 function enterChild(cell: i32, level: usize): usize {
-  const left = load<i32>(level);
-  store<i32>(level, left - 1);
-  const parent: usize = load<u32>(level, 4);
+  const left = load<i32>(level, LEVEL_LEFT);
+  store<i32>(level, left - 1, LEVEL_LEFT);
+  const parent: usize = load<u32>(level, LEVEL_TYPE);
   const code = load<i32>(parent);
   if (code == OBJECT || code == PRUNED) {
-    const field = load<i32>(parent, 4) - left;
-    const name = nameAt(load<i32>(parent, 8) + field);
-    putMemberKey(cell, SLOT_STRING_ESCAPED, load<u32>(name), load<u32>(name, 4));
-    return typeAt(load<i32>(parent + ((<usize>field) << 2), 12));
+    const field = load<i32>(parent, CHILD_COUNT) - left;
+    const name = nameAt(load<i32>(parent, FIELD_NAMES) + field);
+    putMemberKey(cell, SLOT_STRING_ESCAPED, load<u32>(name), load<u32>(name, NAME_END));
+    return typeAt(load<i32>(parent + ((<usize>field) << 2), FIELD_TYPES));
   }
   if (code == MAP) {
     const start = readText();
     putMemberKey(cell, SLOT_STRING, start, p - READ_BUFFER_AT);
   } else if (code != ARRAY) {
-    return code == TUPLE ? typeAt(load<i32>(parent + ((<usize>(load<i32>(parent, 4) - left)) << 2), 8)) : 0;
+    // The children of a BYTES or FIXED are bytes.
+    return code == TUPLE
+      ? typeAt(load<i32>(parent + ((<usize>(load<i32>(parent, CHILD_COUNT) - left)) << 2), TUPLE_TYPES))
+      : 0;
   }
-  return typeAt(load<i32>(parent, 4));
+  return typeAt(load<i32>(parent, CHILD_TYPE));
 }
 
 /** Fills `cell` with the next value. A container is only opened. */
 function writeTapeValue(cell: i32, declared: usize): void {
+  // A union's bytes begin with the index of its branch.
   const type =
-    load<i32>(declared) == UNION ? typeAt(load<i32>(declared + ((<usize>inline.always(readInt())) << 2), 4)) : declared;
+    load<i32>(declared) == UNION
+      ? typeAt(load<i32>(declared + ((<usize>inline.always(readInt())) << 2), UNION_TYPES))
+      : declared;
   const code = load<i32>(type);
   switch (code) {
     case NULL:
@@ -186,25 +211,27 @@ function writeTapeValue(cell: i32, declared: usize): void {
       return;
     }
     case ENUM:
-      putSymbol(cell, load<i32>(type, 4) + readInt());
+      putSymbol(cell, load<i32>(type, ENUM_NAMES) + readInt());
       return;
     case CONSTANT:
       putConstant(cell, type);
       return;
     case TYPED:
-      writeTapeValue(cell, type + 8);
-      putMeaning(cell, load<i32>(type, 4));
+      writeTapeValue(cell, type + TYPED_ENTRY);
+      putMeaning(cell, load<i32>(type, TYPED_MEANING));
       return;
     case PROMOTED:
       p = readLong(p, usize.MAX_VALUE);
-      putPromoted(cell, load<i32>(type, 4));
+      putPromoted(cell, load<i32>(type, PROMOTED_CODE));
       return;
     default:
       putKind(cell, code == OBJECT || code == MAP || code == PRUNED ? SLOT_OBJECT : SLOT_ARRAY);
-      if (code == OBJECT || code == FIXED || code == PRUNED || code == TUPLE) store<i32>(top, load<i32>(type, 4));
-      else store<i32>(top, code == BYTES ? readInt() : 0);
-      store<u32>(top, <u32>type, 4);
-      store<i32>(top, onTape(cell), 8);
+      // An ARRAY or MAP starts with 0 left, so that `hasChild` reads the head of its first block.
+      if (code == OBJECT || code == FIXED || code == PRUNED || code == TUPLE)
+        store<i32>(top, load<i32>(type, CHILD_COUNT), LEVEL_LEFT);
+      else store<i32>(top, code == BYTES ? readInt() : 0, LEVEL_LEFT);
+      store<u32>(top, <u32>type, LEVEL_TYPE);
+      store<i32>(top, onTape(cell), LEVEL_CELL);
       top += LEVEL_BYTES;
   }
 }

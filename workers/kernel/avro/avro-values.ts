@@ -2,7 +2,7 @@
  * Stores validated Avro values in slots and tape cells (docs/contract/codecs.md §2). The slot of an array or object
  * keeps its entry of the type table in its low word, so that it can be written to the tape later.
  */
-import { BOOLEAN, FLOAT, LONG, nameAt, STRING } from './avro-image';
+import { BOOLEAN, CONSTANT_CODE, CONSTANT_VALUE, FLOAT, LONG, NAME_END, nameAt, STRING } from './avro-image';
 import { long, readLong } from './avro-scalars';
 import { READ_BUFFER_AT } from '../layout';
 import {
@@ -59,11 +59,11 @@ export function putPromoted(slot: i32, code: i32): void {
 
 /** Stores the value of the CONSTANT at the address `type`. */
 export function putConstant(slot: i32, type: usize): void {
-  const code = load<i32>(type, 4);
-  if (code == STRING) putSymbol(slot, load<i32>(type, 8));
-  else if (code == BOOLEAN) putKind(slot, SLOT_FALSE + load<u8>(type, 8));
-  else if (code == LONG) putInteger(slot, load<i64>(type, 8));
-  else putDouble(slot, load<f64>(type, 8));
+  const code = load<i32>(type, CONSTANT_CODE);
+  if (code == STRING) putSymbol(slot, load<i32>(type, CONSTANT_VALUE));
+  else if (code == BOOLEAN) putKind(slot, SLOT_FALSE + load<u8>(type, CONSTANT_VALUE));
+  else if (code == LONG) putInteger(slot, load<i64>(type, CONSTANT_VALUE));
+  else putDouble(slot, load<f64>(type, CONSTANT_VALUE));
 }
 
 export function putDouble(slot: i32, value: f64): void {
@@ -74,7 +74,7 @@ export function putDouble(slot: i32, value: f64): void {
 export function putSymbol(slot: i32, symbol: i32): void {
   const at = nameAt(symbol);
   putKind(slot, SLOT_STRING_ESCAPED);
-  putRange(slot, load<u32>(at), load<u32>(at, 4));
+  putRange(slot, load<u32>(at), load<u32>(at, NAME_END));
 }
 
 /** Fills the slot of an array or object, except for its end. */
