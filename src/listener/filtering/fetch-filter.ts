@@ -1,6 +1,11 @@
 /**
  * Filters fetches for the Kafka listener (docs/contract/kafka-fetches.md).
  *
+ * - A *run* (`filter-run.ts`) is the work on one partition of one fetch. It takes one or more passes.
+ * - A *pass* is a worker's walk over a run's batches. That run is its *leader*. The filters of other readers may go
+ *   along as *followers*, who then need no pass of their own (`shared-passes.ts`).
+ * - A *turn* is the use of a worker for one task, which holds the passes of one fetch.
+ *
  * Invariants:
  * - A fetch uses one worker at a time, and waits for a turn like a slice. All fetches are one shard, so scans keep
  *   their share however many consumers there are.
@@ -15,14 +20,10 @@ import { DEADLINE_MS_DEFAULT } from '../../core/limits/limits.js';
 import {
   FETCH_FILTER_JOBS_MAX,
   FETCH_FILTER_MS_MAX,
-  FETCH_FILTER_REST_MS_MAX,
-  FETCH_FILTER_REST_MS_MIN,
   FETCH_FILTER_TURNS_MAX,
-  FETCH_FILTERS_MAX,
   FETCH_TASK_BYTES,
   SCHEMA_WAIT_MS,
 } from '../../core/limits/fetch-filter-limits.js';
-import { RecentlyUsed } from '../../core/recently-used.js';
 import { CONTROL_CELLS, type WorkerReply } from '../../scan/task.js';
 import type { FetchPassReply, FetchTaskReply } from '../../scan/fetch/fetch-task.js';
 import { acquire, refusePermit, refuseClientGone } from '../../run/acquire.js';
@@ -32,14 +33,22 @@ import type { FilterResult, FetchFilterRequest, FiltersFetches } from './filter-
 import { FilterRun } from './filter-run.js';
 import { SchemaQuestions } from './schema-questions.js';
 import { type LedPass, SharedPasses } from './shared-passes.js';
+import { WorkerLosses } from './worker-losses.js';
 
 export interface FetchFilterOptions extends Pick<RunnerOptions, 'pool' | 'admission' | 'clock' | 'bounds' | 'fetched'> {
   /** Gets what only a mistake in Winnow can throw. */
   readonly onFault?: ((fault: unknown) => void) | undefined;
 }
 
+interface NextWork {
+  /** The runs that need a pass of their own. */
+  readonly leaders: FilterRun[];
+  /** Something that one of the other runs waits for: the registry's answer, or the end of a pass that it follows. */
+  readonly awaited: Promise<void> | undefined;
+}
+
 const SHARD = 'kafka listener';
-const ANY = Number.MAX_SAFE_INTEGER / 2;
+const UNBOUNDED = Number.MAX_SAFE_INTEGER / 2;
 
 export class FetchFilter implements FiltersFetches {
   private readonly options: FetchFilterOptions;
@@ -48,14 +57,14 @@ export class FetchFilter implements FiltersFetches {
   private readonly questions: SchemaQuestions;
   private readonly losses = new WorkerLosses();
   /** Fetches wait here rather than fill the queues that scans need. The listener bounds how many there are. */
-  private readonly line = new FairSemaphore({
+  private readonly fetchQueue = new FairSemaphore({
     units: FETCH_FILTER_TURNS_MAX,
-    queue: ANY,
-    holdersPerShard: ANY,
+    queue: UNBOUNDED,
+    holdersPerShard: UNBOUNDED,
     queuePerShard: 0,
   });
   /** Control cells that no task is using. */
-  private readonly controls: SharedArrayBuffer[] = [];
+  private readonly spareControls: SharedArrayBuffer[] = [];
 
   constructor(options: FetchFilterOptions) {
     this.options = options;
@@ -71,24 +80,25 @@ export class FetchFilter implements FiltersFetches {
 
   async filter(requests: readonly FetchFilterRequest[], gone: AbortSignal): Promise<FilterResult[]> {
     const endsAtMs = this.options.clock.nowMs() + FETCH_FILTER_MS_MAX;
-    const begun: (FilterRun | FilterResult)[] = [];
+    // A request whose filter can't be planned has its result at once.
+    const runs: (FilterRun | FilterResult)[] = [];
     for (const request of requests) {
       try {
         const filter = this.filters.find(request.entry) ?? (await this.filters.plan(request.entry, endsAtMs, gone));
-        begun.push(new FilterRun(request, filter));
+        runs.push(new FilterRun(request, filter));
       } catch (thrown) {
-        begun.push({ problem: this.problemOf(thrown) });
+        runs.push({ problem: this.problemOf(thrown) });
       }
     }
-    const open = new Set(begun.filter((run) => run instanceof FilterRun));
-    for (const run of open) this.losses.apply(run, this.options.clock.nowMs());
+    const unfinished = new Set(runs.filter((run) => run instanceof FilterRun));
+    for (const run of unfinished) this.losses.apply(run, this.options.clock.nowMs());
     try {
-      await this.drive(open, endsAtMs, gone);
+      await this.finishRuns(unfinished, endsAtMs, gone);
     } catch (thrown) {
       const problem = this.problemOf(thrown);
-      for (const run of open) run.fail(problem);
+      for (const run of unfinished) run.fail(problem);
     }
-    return begun.map((run) => (run instanceof FilterRun ? this.resultOf(run) : run));
+    return runs.map((run) => (run instanceof FilterRun ? this.resultOf(run) : run));
   }
 
   private resultOf(run: FilterRun): FilterResult {
@@ -97,21 +107,21 @@ export class FetchFilter implements FiltersFetches {
     return 'problem' in result || question === undefined ? result : { ...result, question };
   }
 
-  /** Goes on until `open` is empty. Throws a `Refusal` if it gets no turn. */
-  private async drive(open: Set<FilterRun>, endsAtMs: number, gone: AbortSignal): Promise<void> {
+  /** Goes on until `unfinished` is empty. Throws a `Refusal` if it gets no turn. */
+  private async finishRuns(unfinished: Set<FilterRun>, endsAtMs: number, gone: AbortSignal): Promise<void> {
     const { admission, clock } = this.options;
-    while (open.size > 0) {
-      const { leaders, awaited } = this.sort(open, endsAtMs);
+    while (unfinished.size > 0) {
+      const { leaders, awaited } = this.nextWork(unfinished, endsAtMs);
       if (leaders.length === 0) {
         await this.waitFor(awaited, endsAtMs);
         continue;
       }
       const permits: Permit[] = [];
       try {
-        for (const semaphore of [this.line, admission.tasks, admission.turns])
-          permits.push(await this.enter(semaphore, gone));
+        for (const semaphore of [this.fetchQueue, admission.tasks, admission.turns])
+          permits.push(await this.permitOf(semaphore, gone));
         // Other fetches may have done the work during the wait.
-        await this.runTurn(this.sort(open, endsAtMs).leaders, open);
+        await this.runTurn(this.nextWork(unfinished, endsAtMs).leaders, unfinished);
       } finally {
         for (const permit of permits) permit.release(clock.nowMs());
       }
@@ -129,29 +139,29 @@ export class FetchFilter implements FiltersFetches {
     await Promise.race([awaited, isLate]).finally(() => clearTimeout(timer));
   }
 
-  /** Removes the runs that are done. Returns those that need a pass, and something that another run waits for. */
-  private sort(open: Set<FilterRun>, endsAtMs: number): { leaders: FilterRun[]; awaited: Promise<void> | undefined } {
+  /** Removes the runs that are done. Says what the others need. */
+  private nextWork(unfinished: Set<FilterRun>, endsAtMs: number): NextWork {
     const isLate = this.options.clock.nowMs() >= endsAtMs;
     const leaders: FilterRun[] = [];
     let awaited: Promise<void> | undefined;
-    for (const run of open) {
+    for (const run of unfinished) {
       if (run.asking !== undefined) {
         awaited ??= run.asking;
         continue;
       }
-      const coming = this.sharing.follow(run);
+      const followed = this.sharing.follow(run);
       // Even a late run gets one pass, or a slow partition could stall the others for good.
-      if (run.end !== null || (isLate && run.hasMoved)) open.delete(run);
-      else if (coming === undefined || isLate) leaders.push(run);
-      else awaited = coming.ended;
+      if (run.end !== null || (isLate && run.hasMoved)) unfinished.delete(run);
+      else if (followed === undefined || isLate) leaders.push(run);
+      else awaited = followed.ended;
     }
     return { leaders, awaited };
   }
 
-  private async runTurn(leaders: readonly FilterRun[], open: Set<FilterRun>): Promise<void> {
+  private async runTurn(leaders: readonly FilterRun[], unfinished: Set<FilterRun>): Promise<void> {
     if (leaders.length === 0) return;
-    let announce!: () => void;
-    const ended = new Promise<void>((resolve) => (announce = resolve));
+    let endTurn!: () => void;
+    const ended = new Promise<void>((resolve) => (endTurn = resolve));
     const passes: LedPass[] = [];
     try {
       for (const run of forOneTask(leaders)) {
@@ -165,14 +175,16 @@ export class FetchFilter implements FiltersFetches {
         // The turn was over before this pass.
         if (answer === undefined) continue;
         this.sharing.finish(pass, answer);
-        if ('problem' in answer) this.takeProblem(pass, answer.problem, 'ok' in reply ? undefined : passes.length);
-        else this.takeResult(pass, answer);
-        open.delete(pass.leader);
-        open.add(pass.leader);
+        if (!('problem' in answer)) this.takeResult(pass, answer);
+        else if ('ok' in reply) this.takeFailedPass(pass, answer.problem);
+        else this.takeFailedTask(pass, answer.problem, passes.length);
+        // The leader goes to the back, so that another partition comes first in the next task.
+        unfinished.delete(pass.leader);
+        unfinished.add(pass.leader);
       }
     } finally {
       for (const pass of passes) this.sharing.release(pass);
-      announce();
+      endTurn();
     }
   }
 
@@ -187,14 +199,23 @@ export class FetchFilter implements FiltersFetches {
       .catch((thrown: unknown) => leader.fail(this.problemOf(thrown)));
   }
 
-  /** If the whole task has failed, `passesLost` is the number of its passes. */
-  private takeProblem({ leader, filters }: LedPass, problem: Problem, passesLost: number | undefined): void {
-    if (filters.length > 1 || (passesLost ?? 0) > 1) {
+  /** The worker refused this pass. If it had several filters, any may be the cause, so the leader tries alone. */
+  private takeFailedPass({ leader, filters }: LedPass, problem: Problem): void {
+    if (filters.length > 1) {
       leader.isAlone = true;
       return;
     }
-    if (passesLost === undefined) leader.filter.hasFailed = true;
-    else this.losses.note(leader, problem, this.options.clock.nowMs());
+    leader.filter.hasFailed = true;
+    leader.fail(problem);
+  }
+
+  /** The whole task failed, as when its worker is lost. The leader is the cause only if it was alone in the task. */
+  private takeFailedTask({ leader, filters }: LedPass, problem: Problem, passCount: number): void {
+    if (filters.length > 1 || passCount > 1) {
+      leader.isAlone = true;
+      return;
+    }
+    this.losses.note(leader, problem, this.options.clock.nowMs());
     leader.fail(problem);
   }
 
@@ -206,7 +227,7 @@ export class FetchFilter implements FiltersFetches {
 
   private async runTask(passes: readonly LedPass[]): Promise<WorkerReply<FetchTaskReply>> {
     const { pool, bounds } = this.options;
-    const control = this.controls.pop() ?? new SharedArrayBuffer(CONTROL_CELLS * Int32Array.BYTES_PER_ELEMENT);
+    const control = this.spareControls.pop() ?? new SharedArrayBuffer(CONTROL_CELLS * Int32Array.BYTES_PER_ELEMENT);
     // A long compilation ends the turn, so there is only one.
     const compileMs = Math.max(
       ...passes.map(({ program, leader }) => program.compileMs + (leader.met?.compileMs ?? 0)),
@@ -216,11 +237,11 @@ export class FetchFilter implements FiltersFetches {
       compileMs,
     );
     // A lost worker may still write to its cells.
-    if ('ok' in reply) this.controls.push(control);
+    if ('ok' in reply) this.spareControls.push(control);
     return reply;
   }
 
-  private async enter(semaphore: FairSemaphore, gone: AbortSignal): Promise<Permit> {
+  private async permitOf(semaphore: FairSemaphore, gone: AbortSignal): Promise<Permit> {
     const { clock } = this.options;
     const ask = { shard: SHARD, units: 1, deadlineAtMs: clock.nowMs() + DEADLINE_MS_DEFAULT };
     const entry = (await acquire(semaphore, ask, clock, gone)) ?? refuseClientGone();
@@ -239,38 +260,4 @@ function forOneTask(runs: readonly FilterRun[]): readonly FilterRun[] {
     bytes += run.bytesLeft;
   }
   return taken;
-}
-
-interface Loss {
-  readonly offset: number;
-  readonly problem: Problem;
-  readonly atMs: number;
-  readonly restMs: number;
-}
-
-/** Remembers which filter lost a worker on which partition, and makes it rest if that repeats. */
-class WorkerLosses {
-  private readonly losses = new RecentlyUsed<Loss>(FETCH_FILTERS_MAX, Infinity);
-
-  note(run: FilterRun, problem: Problem, nowMs: number): void {
-    const before = this.lossAt(run);
-    const restMs =
-      before === undefined
-        ? 0
-        : Math.min(Math.max(2 * before.restMs, FETCH_FILTER_REST_MS_MIN), FETCH_FILTER_REST_MS_MAX);
-    this.losses.set(run.key, { offset: run.next, problem, atMs: nowMs, restMs }, 0);
-  }
-
-  /** A run that starts where a worker was lost goes alone. During the rest it fails at once. */
-  apply(run: FilterRun, nowMs: number): void {
-    const loss = this.lossAt(run);
-    if (loss === undefined) return;
-    run.isAlone = true;
-    if (nowMs < loss.atMs + loss.restMs) run.fail(loss.problem);
-  }
-
-  private lossAt(run: FilterRun): Loss | undefined {
-    const loss = this.losses.size === 0 ? undefined : this.losses.get(run.key);
-    return loss?.offset === run.next ? loss : undefined;
-  }
 }
