@@ -9,7 +9,8 @@ import { CAUSE_WORDS, maySkip, MISREAD_WORDS } from '../core/record/fault-advice
 import { wasNotLookedUp } from '../core/record/not-looked-up.js';
 import { MALFORMED } from '../core/record/verdict.js';
 import type { EvaluationLimits, LoweredFilter } from '../filter/ir.js';
-import { type EvaluatedRecord, type RecordValues, readRecord } from '../filter/oracle/evaluate.js';
+import { faultCauseOf } from '../filter/oracle/fault-cause.js';
+import { type EvaluatedRecord, type RecordValues, readRecord } from '../filter/oracle/record-values.js';
 import type { Frame } from '../segment/frame.js';
 import type { SliceControl } from './control.js';
 import { sharedDecoders } from './compile/payload-decoders.js';
@@ -50,7 +51,7 @@ export function faultFacts(
     decodersOf ??= sharedDecoders(schemas);
     try {
       const reading = readRecord(filter, decodersOf(filter), last.record, limits);
-      const { faultDetail: found, schema } = reading ?? {};
+      const { detail: found, schema } = faultCauseOf(reading);
       const details = found !== undefined && (!isLarge || holdsForWhole(found)) ? [found] : [];
       // Only the detail of a small payload under CEL has said so already.
       const isUntold = found !== undefined && schema === undefined && (isLarge || filter.findsSchemas !== true);

@@ -5,8 +5,8 @@ import { MATCH, NO_MATCH, UNKNOWN } from '../../src/core/record/truth.js';
 import type { Truth } from '../../src/core/record/truth.js';
 import { REASON_NAMES, reasonOf, VERDICT_NAMES, verdictOf } from '../../src/core/record/verdict.js';
 import { decodeJson } from '../../src/codec/json/decode.js';
-import { Evaluator, headerNeed } from '../../src/filter/oracle/evaluate.js';
-import type { EvaluatedRecord } from '../../src/filter/oracle/evaluate.js';
+import { Evaluator } from '../../src/filter/oracle/evaluate.js';
+import { headerNeed, type EvaluatedRecord } from '../../src/filter/oracle/record-values.js';
 import type { LoweredFilter, Predicate } from '../../src/filter/ir.js';
 import { givenRecord, oracleOf, regexEngine } from '../support/filter/oracle.js';
 

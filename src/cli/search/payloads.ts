@@ -10,7 +10,7 @@ import { Refusal } from '../../core/error-codes.js';
 import { DEADLINE_MS_MAX } from '../../core/limits/limits.js';
 import type { NamedFault } from '../../core/record/fault-advice.js';
 import { type EvaluationLimits, forEachLeaf, type LoweredFilter, sourcesOf } from '../../filter/ir.js';
-import type { RecordValues } from '../../filter/oracle/evaluate.js';
+import type { RecordValues } from '../../filter/oracle/record-values.js';
 import type { RegexEngine } from '../../filter/text/regex.js';
 import { rustRegexEngine } from '../../filter/text/rust-regex.js';
 import { ScanCompiler } from '../../scan/compile/compile.js';

@@ -1,6 +1,7 @@
 /**
- * Matches the wanted paths against one schema, and writes them to an image as the records `Place` and `WantedKey` of
- * `workers/kernel/protobuf/protobuf-image.ts`. A path that the schema doesn't have gets no place, so its slot stays missing.
+ * Matches the wanted paths against one schema, and writes them to an image as the records `ImagePlace` and `WantedKey`
+ * of `workers/kernel/protobuf/protobuf-image.ts`. A path that the schema doesn't have gets no place, so its slot stays
+ * missing.
  *
  * Invariant: recursion is no deeper than the paths.
  */
@@ -160,7 +161,10 @@ export class Places {
   }
 }
 
-/** Returns a string key's length, or another key's 64 bits. Returns null if no key is spelled like this, as `01` or `-0`. */
+/**
+ * Returns a string key's length, or another key's 64 bits. Returns null if no key is spelled like this, as `01` or
+ * `-0`.
+ */
 function keyNumber({ type }: ProtobufField, key: string): bigint | null {
   if (type === 'string') return Buffer.from(key).toString() === key ? BigInt(Buffer.byteLength(key)) : null;
   if (type === 'bool') return key === 'true' || key === 'false' ? BigInt(key === 'true') : null;

@@ -1,5 +1,5 @@
 /**
- * Writes the message types of one schema to an image, as the records `Message`, `Field` and `Defaults` of
+ * Writes the message types of one schema to an image, as the records `ImageMessage`, `ImageField` and `Defaults` of
  * `workers/kernel/protobuf/protobuf-image.ts`.
  *
  * Types may refer to each other in long chains and in cycles. So a table is reserved when it is first named, and filled
@@ -26,7 +26,7 @@ const DENSE_NUMBERS_PER_FIELD = 4;
 const REQUIRED_BITS = 31;
 const NEVER_COMPLETE = -1;
 
-/** The members of a `Field`, except for its table. */
+/** The members of an `ImageField`, except for its table. */
 export interface FieldRecord {
   readonly requiredBit: number;
   readonly op: number;
@@ -39,7 +39,7 @@ export interface FieldRecord {
   readonly meaning: number;
 }
 
-/** A record that one table has in the place of its type's `Field`. A wanted one is a `Place`. */
+/** A record that one table has in the place of its type's `ImageField`. A wanted one is an `ImagePlace`. */
 export interface OwnField {
   readonly address: number;
   readonly isWanted: boolean;

@@ -15,7 +15,9 @@ import {
   VERDICT_NAMES,
   verdictOf,
 } from '../../core/record/verdict.js';
-import { type EvaluatedRecord, Evaluator, type RecordValues } from '../../filter/oracle/evaluate.js';
+import { Evaluator } from '../../filter/oracle/evaluate.js';
+import { faultCauseOf } from '../../filter/oracle/fault-cause.js';
+import type { EvaluatedRecord, RecordValues } from '../../filter/oracle/record-values.js';
 import { explain, type ExplainedNode } from '../../filter/advice/explain.js';
 import type { FilterWarning } from '../../filter/dialect/compiled-filter.js';
 import { type EvaluationLimits, type LoweredFilter, readsPayload } from '../../filter/ir.js';
@@ -96,12 +98,12 @@ export function explanationOf(
 export function verdictMembers(outcome: Outcome, read: () => RecordValues | undefined): Omit<ExplanationReply, 'root'> {
   const reason = reasonOf(outcome);
   const reading = reason === NO_REASON ? undefined : read();
-  const detail = reading?.faultDetail;
+  const { detail, schema } = faultCauseOf(reading);
   return {
     verdict: VERDICT_NAMES[verdictOf(outcome)],
     ...(reason === NO_REASON ? {} : { fault: REASON_NAMES[reason] }),
     ...(detail === undefined ? {} : { fault_detail: detail }),
-    ...schemaMembers(reading?.schema),
+    ...schemaMembers(schema),
   };
 }
 

@@ -13,7 +13,7 @@ import type { HeaderValue } from '../../core/record/header-value.js';
 import { pointerToken } from '../../core/json/json-pointer.js';
 import { OFFSET_MAX } from '../../core/limits/limits.js';
 import { plainJson, type PlainJson } from '../../core/json/plain-json.js';
-import type { EvaluatedRecord } from '../../filter/oracle/evaluate.js';
+import type { EvaluatedRecord } from '../../filter/oracle/record-values.js';
 import { RECORD_KEY_HEADER } from '../../segment/kafka/stored-record.js';
 import { storedHeaders } from '../preview/explained-record.js';
 

@@ -14,7 +14,8 @@ import { SCHEMA_ID_KEY } from '../../core/record/header-value.js';
 import { NOT_LOOKED_UP } from '../../core/record/not-looked-up.js';
 import { KEY_SCHEMA_HEADERS, PAYLOAD_SCHEMA_HEADERS } from '../../core/record/schema-headers.js';
 import { type EvaluationLimits, limitsFor, type LoweredFilter } from '../../filter/ir.js';
-import { RecordValues } from '../../filter/oracle/evaluate.js';
+import { faultCauseOf } from '../../filter/oracle/fault-cause.js';
+import { RecordValues } from '../../filter/oracle/record-values.js';
 import { readableJson } from '../../filter/typed-values.js';
 import { textHeaders } from '../../segment/header-block.js';
 import { headersOf, type RecordParts } from '../../segment/record-parts.js';
@@ -127,8 +128,9 @@ export class RecordDecoder {
     const isOfSize = reason === 'too_large' && (isLong || reading.decoded?.ok === true);
     // This reading has its own share of requests, so it can find a schema that the search went without.
     const isFoundNow = reason === 'unknown_schema' && !isRegistryDown && reading.decoded?.ok !== false;
-    const detail = reading.faultDetail ?? (isOfSize ? size : isFoundNow ? `its schema ${NOT_LOOKED_UP}` : undefined);
-    return { reason, detail, ...schemaMembers(reading.schema) };
+    const cause = faultCauseOf(reading);
+    const detail = cause.detail ?? (isOfSize ? size : isFoundNow ? `its schema ${NOT_LOOKED_UP}` : undefined);
+    return { reason, detail, ...schemaMembers(cause.schema) };
   }
 
   readingOf(found: Undecoded): RecordValues {

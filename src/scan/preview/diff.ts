@@ -20,6 +20,7 @@ import {
   SCHEMA_PENDING,
   SELECTED,
 } from '../../core/record/verdict.js';
+import { faultCauseOf } from '../../filter/oracle/fault-cause.js';
 import type { EvaluationLimits } from '../../filter/ir.js';
 import { Evaluator } from '../../filter/oracle/evaluate.js';
 import { addExample } from '../../filter/advice/funnel.js';
@@ -135,7 +136,7 @@ class DiffProgram extends ExplainingProgram {
   }
 
   private faultOfB(result: Outcome): PageFault {
-    const { faultDetail: detail, schema } = this.b.read(this.record, this.limits) ?? {};
+    const { detail, schema } = faultCauseOf(this.b.read(this.record, this.limits));
     const fault = { offset: this.cursor.frame.offset, reason: REASON_NAMES[reasonOf(result)] };
     return { ...fault, ...(detail === undefined ? {} : { detail }), ...schemaMembers(schema) };
   }

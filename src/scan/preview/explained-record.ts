@@ -6,7 +6,7 @@
  */
 import { MARK_KEY_LAST, MARK_NULL_PAYLOAD, MARK_ODD_HEADERS } from '../../core/record/record-marks.js';
 import type { LogEntry } from '../../filter/engine/record.js';
-import type { EvaluatedRecord } from '../../filter/oracle/evaluate.js';
+import type { EvaluatedRecord } from '../../filter/oracle/record-values.js';
 import { decodeContentType, decodeHeaderBlock, textHeaders } from '../../segment/header-block.js';
 import { recordKeyStart } from '../../segment/kafka/stored-record.js';
 

@@ -11,7 +11,8 @@ import { FAULT, MALFORMED, NO_REASON, type Outcome, outcome, REASON_NAMES } from
 import { type Reason, SCHEMA_PENDING, SELECTED } from '../../core/record/verdict.js';
 import { type EvaluationLimits, limitsFor, type LoweredFilter } from '../../filter/ir.js';
 import type { Datum } from '../../filter/oracle/decode-by-schema.js';
-import { RecordValues } from '../../filter/oracle/evaluate.js';
+import { faultCauseOf } from '../../filter/oracle/fault-cause.js';
+import { RecordValues } from '../../filter/oracle/record-values.js';
 import { RECORD_KEY_HEADER } from '../../segment/kafka/stored-record.js';
 import type { FieldsReply } from '../../wire/browse/fields.js';
 import type { CompiledScan } from '../compile/compile.js';
@@ -118,7 +119,7 @@ class FieldsProgram extends ExplainingProgram {
     if (isPending(key)) found.keySchemas.add(key!.name);
     if (isPending(datum) || isPending(key)) return outcome(FAULT, SCHEMA_PENDING);
     const values = new Map<string, Value | Uint8Array | undefined>();
-    if (datum?.decoded.ok === false) this.noteUndecoded(datum.decoded.reason, reading.faultDetail, datum.name);
+    if (datum?.decoded.ok === false) this.noteUndecoded(datum.decoded.reason, faultCauseOf(reading).detail, datum.name);
     else values.set('payload', datum && datum.decoded.value).set('record.schema', datum?.writer?.typeName);
     const header = (name: string) => (reading.find({ from: 'header', key: name }) as { subject: Value }).subject;
     const names = [...headers.keys()].filter((name) => name !== RECORD_KEY_HEADER || !record.key);

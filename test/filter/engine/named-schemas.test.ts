@@ -2,6 +2,7 @@
 import { describe, expect, it } from 'vitest';
 import { fingerprintOf } from '../../../src/codec/avro/fingerprint.js';
 import { compileAvro } from '../../../src/codec/avro/schema.js';
+import { faultCauseOf } from '../../../src/filter/oracle/fault-cause.js';
 import type { FilterOptions } from '../../../src/filter/dialect/compiled-filter.js';
 import { loweredIn } from '../../support/filter/languages.js';
 import {
@@ -214,7 +215,8 @@ describe("a fault's detail", () => {
     ["Reader schema 8 can't read", REGISTRY, prefixed(2, ORDER), { readerSchema: 8 }, 2],
   ])('says: %s', (words, world, given, options, schema = undefined) => {
     const reading = readingIn(world, loweredIn('cel', 'qty == 7', options), recordOf(given));
-    expect(reading.faultDetail).toContain(words);
-    expect(reading.schema).toBe(schema);
+    const cause = faultCauseOf(reading);
+    expect(cause.detail).toContain(words);
+    expect(cause.schema).toBe(schema);
   });
 });

@@ -7,7 +7,8 @@
  */
 import type { DecoderLimits } from '../../../src/codec/walker.js';
 import { REASON_NAMES, reasonOf, REJECTED, verdictOf } from '../../../src/core/record/verdict.js';
-import { type EvaluatedRecord, type Evaluator, isUnjudged } from '../../../src/filter/oracle/evaluate.js';
+import { type Evaluator, isUnjudged } from '../../../src/filter/oracle/evaluate.js';
+import type { EvaluatedRecord } from '../../../src/filter/oracle/record-values.js';
 import type { Predicate } from '../../../src/filter/ir.js';
 import { labelOf } from '../../../src/filter/advice/labels.js';
 

@@ -7,7 +7,8 @@ import { MARK_KEY_LAST, MARK_NULL_PAYLOAD, MARK_ODD_HEADERS } from '../../../src
 import { type Outcome, reasonOf, SCHEMA_PENDING } from '../../../src/core/record/verdict.js';
 import { compileProgram } from '../../../src/filter/engine/program.js';
 import type { LoweredFilter } from '../../../src/filter/ir.js';
-import { type EvaluatedRecord, Evaluator, type RecordValues } from '../../../src/filter/oracle/evaluate.js';
+import { Evaluator } from '../../../src/filter/oracle/evaluate.js';
+import type { EvaluatedRecord, RecordValues } from '../../../src/filter/oracle/record-values.js';
 import { sharedDecoders } from '../../../src/scan/compile/payload-decoders.js';
 import { SchemaCache } from '../../../src/scan/compile/schema-cache.js';
 import { storedHeaders } from '../../../src/scan/preview/explained-record.js';

@@ -6,7 +6,8 @@ import { optionDefaults } from '../../../../src/filter/dialect/filter-options.js
 import type { FilterOptions, ConvertedFilter } from '../../../../src/filter/dialect/compiled-filter.js';
 import { conversionBetween } from '../../../../src/filter/dialect/convert.js';
 import { dialectNamed } from '../../../../src/filter/dialect/dialects.js';
-import { type EvaluatedRecord, Evaluator } from '../../../../src/filter/oracle/evaluate.js';
+import { Evaluator } from '../../../../src/filter/oracle/evaluate.js';
+import type { EvaluatedRecord } from '../../../../src/filter/oracle/record-values.js';
 import { fuzzScale, fuzzSeed } from '../../../support/fuzz-mode.js';
 import { givenRecord } from '../../../support/filter/oracle.js';
 import { problemFrom } from '../../../support/refused.js';

@@ -1,0 +1,53 @@
+/**
+ * Says why a record couldn't be evaluated, for messages and explanations. No verdict depends on it.
+ *
+ * The cause is the first of these that the filter reads: a payload that doesn't decode, a key that doesn't decode, or
+ * an encrypted field.
+ */
+import type { SchemaName } from '../../codec/schema-source.js';
+import { CAUSE_WORDS } from '../../core/record/fault-advice.js';
+import { MALFORMED, MISSING_SCHEMA_FAULT } from '../../core/record/verdict.js';
+import { forEachLeaf, type Predicate, readsPayload, sourcesOf } from '../ir.js';
+import { readsBelow } from '../term-reads.js';
+import type { Ciphertext, RecordValues } from './record-values.js';
+
+export interface FaultCause {
+  /** What is wrong with the payload or the key, if anything is and the decoder can say. */
+  readonly detail: string | undefined;
+  /** The schema that the record names: that of the key if the fault is there. */
+  readonly schema: SchemaName | undefined;
+}
+
+/** `values` is undefined if the header block is malformed, about which there is no more to say. */
+export function faultCauseOf(values: RecordValues | undefined): FaultCause {
+  if (values === undefined) return { detail: undefined, schema: undefined };
+  const { root } = values.filter;
+  const payload = readsPayload(root) ? values.datum : null;
+  if (payload?.decoded.ok === false) {
+    const { reason, detail } = payload.decoded;
+    const mayBeOtherCodec = (reason === MALFORMED || reason === MISSING_SCHEMA_FAULT) && payload.name === undefined;
+    const advice = mayBeOtherCodec ? values.payloadAdvice : undefined;
+    const hasBoth = detail !== undefined && advice !== undefined;
+    return { detail: hasBoth ? `${detail}; ${advice}` : (detail ?? advice), schema: payload.name };
+  }
+  const key = readsKey(root) && values.isKeyFault ? values.keyDatum : null;
+  if (key?.decoded.ok === false) {
+    const { detail } = key.decoded;
+    return { detail: detail && `in the key, ${detail}`, schema: key.name };
+  }
+  const ciphertext = values.ciphertextIn(readsBelow(root));
+  if (ciphertext !== undefined) return { detail: ciphertextDetail(ciphertext), schema: ciphertext.datum.name };
+  return { detail: undefined, schema: payload?.name };
+}
+
+/** A search reads the key too. */
+function readsKey(root: Predicate): boolean {
+  let reads = false;
+  forEachLeaf(root, (leaf) => (reads ||= sourcesOf(leaf).some(({ from }) => from === 'key' || from === 'search')));
+  return reads;
+}
+
+function ciphertextDetail({ field, datum, isInKey }: Ciphertext): string {
+  const place = isInKey ? 'in the key, ' : '';
+  return `${place}the field ${field} ${CAUSE_WORDS.encrypted} ${datum.name ?? datum.writer?.id}`;
+}

@@ -1,0 +1,284 @@
+/**
+ * Gives the reference evaluator the values of one record: its headers, its payload, its key and its place in the log
+ * (docs/contract/codecs.md §1).
+ *
+ * The payload and the key are each decoded whole, once, when a leaf first asks for them. So a filter that a header
+ * decides never meets the fault of a bad payload.
+ */
+import { decodeJson } from '../../codec/json/decode.js';
+import type { PayloadDecoders, RecordDecoders } from '../../codec/schema-decoders.js';
+import { childOf, type Decoded, type Value } from '../../codec/value.js';
+import type { DecoderLimits, NameRules } from '../../codec/walker.js';
+import { contentTypesOf } from '../../core/codecs.js';
+import { CONTENT_TYPE_KEY, CONTENT_TYPE_NAMES, type HeaderValue } from '../../core/record/header-value.js';
+import type { Path } from '../../core/record/path.js';
+import { Fault, FOREIGN_CODEC, type Reason } from '../../core/record/verdict.js';
+import { isKeyFault, judgesHeaders, KEY_RULES, limitsFor, readsNames, readsPayload } from '../ir.js';
+import type { EvaluationLimits, LoweredFilter, ValueSource } from '../ir.js';
+import { finderOf } from '../listed-schemas.js';
+import type { LeafRead } from '../term-reads.js';
+import type { TermInput } from '../term.js';
+import type { TermValue } from '../typed-values.js';
+import { type Datum, DatumReader } from './decode-by-schema.js';
+import { stepInto } from './evaluate-element.js';
+import type { Subject } from './evaluate-leaf.js';
+import { searchRecord } from './evaluate-search.js';
+
+/** How much of a header block a filter needs (docs/contract/codecs.md §1). */
+export type HeaderNeed = 'all' | 'content_type' | 'nothing';
+
+/** A record as input to the evaluator. */
+export interface EvaluatedRecord {
+  /**
+   * Returns the headers that have text keys; the last value of a repeated key wins. For `content_type`, only `agdx.ct`
+   * has to be included. Returns undefined if the part of the block that was read is malformed.
+   */
+  headers(need: Exclude<HeaderNeed, 'nothing'>): ReadonlyMap<string, HeaderValue> | undefined;
+  /** The values under text keys, also repeated ones, without the record's key. It defaults to those of `headers`. */
+  headerValues?(): readonly HeaderValue[];
+  /** Null for a tombstone. Every path is then missing, which is not a fault in any codec. */
+  readonly payload: Uint8Array | null;
+  /** The record's own data, which only expressions read. Each is left out if the record doesn't have it. */
+  readonly key?: Uint8Array | null | undefined;
+  readonly offset?: bigint | undefined;
+  readonly partition?: number | undefined;
+  readonly timeNanos?: bigint | undefined;
+}
+
+/** The result of a node if the record can't be evaluated, with the reason. */
+export interface Unjudged {
+  readonly unjudged: Reason;
+}
+
+/** An encrypted field that a leaf reads, and the payload or key that has it. */
+export interface Ciphertext {
+  readonly field: string;
+  readonly datum: Datum;
+  readonly isInKey: boolean;
+}
+
+/** A filter needs all headers if it tests headers or uses schema ids, and the content type if it reads the payload. */
+export function headerNeed(filter: LoweredFilter): HeaderNeed {
+  if (!filter.heedsHeaders) return 'nothing';
+  if (judgesHeaders(filter)) return 'all';
+  return readsPayload(filter.root) ? 'content_type' : 'nothing';
+}
+
+/** Decodes the headers that the filter needs. Returns undefined if the header block is malformed. */
+export function readRecord(
+  filter: LoweredFilter,
+  decoders: PayloadDecoders,
+  record: EvaluatedRecord,
+  limits: EvaluationLimits,
+): RecordValues | undefined {
+  const need = headerNeed(filter);
+  const headers = need === 'nothing' ? new Map<string, HeaderValue>() : record.headers(need);
+  return headers && new RecordValues(filter, decoders, limitsFor(filter, limits), headers, record);
+}
+
+/** The state of one record during evaluation. The payload is decoded on first use, and a mismatch stays flagged. */
+export class RecordValues {
+  /** Set by the evaluator when a leaf meets a type that it can't compare. */
+  mismatched = false;
+  readonly filter: LoweredFilter;
+  readonly #decoders: RecordDecoders;
+  readonly #limits: DecoderLimits;
+  readonly #headers: ReadonlyMap<string, HeaderValue>;
+  readonly #payload: Uint8Array | null;
+  readonly #record: EvaluatedRecord;
+  #datum: Datum | undefined;
+  #keyDatum: Datum | undefined;
+
+  constructor(
+    filter: LoweredFilter,
+    decoders: PayloadDecoders,
+    limits: DecoderLimits,
+    headers: ReadonlyMap<string, HeaderValue>,
+    record: EvaluatedRecord,
+  ) {
+    this.filter = filter;
+    this.#decoders = recordDecodersOf(decoders);
+    this.#limits = limits;
+    this.#headers = headers;
+    this.#payload = record.payload;
+    this.#record = record;
+  }
+
+  /** Like `find`, for an input of an expression. */
+  findInput(input: TermInput): { readonly subject: TermValue | undefined } | Unjudged {
+    if (input.from === 'search') {
+      try {
+        return { subject: searchRecord(input, this, this.#payload, this.#record.key) };
+      } catch (thrown) {
+        if (thrown instanceof Fault) return { unjudged: thrown.reason };
+        throw thrown;
+      }
+    }
+    if (input.from === 'key') {
+      const decoded = this.keyDatum?.decoded;
+      if (decoded?.ok === true) return { subject: follow(decoded.value, input.keyPath) };
+      return this.isKeyFault ? { unjudged: decoded!.reason } : { subject: undefined };
+    }
+    if (input.from !== 'record') return this.find(input);
+    const { key = null, offset, timeNanos, partition } = this.#record;
+    switch (input.field) {
+      case 'key':
+        return { subject: key && headerSubject({ kind: 'raw', value: key }) };
+      case 'offset':
+        return { subject: offset };
+      case 'time':
+        return { subject: timeNanos === undefined ? undefined : { kind: 'time', nanos: timeNanos } };
+      case 'partition':
+        return { subject: partition === undefined ? undefined : BigInt(partition) };
+      case 'schema':
+        return { subject: this.datum?.writer?.typeName };
+      case 'schema_id':
+        return this.#schemaId();
+    }
+  }
+
+  /** Returns the value at a source, or the reason why the payload can't be read. */
+  find(source: ValueSource): { readonly subject: Subject } | Unjudged {
+    if (source.from === 'header') return { subject: headerSubject(this.#headers.get(source.key)) };
+    const payload = this.decoded;
+    if (payload?.ok === false) return { unjudged: payload.reason };
+    const root = payload?.value;
+    switch (source.from) {
+      case 'payload':
+        return { subject: follow(root, source.path) };
+      case 'within':
+        return { subject: stepInto(follow(root, source.path), source.steps) };
+      case 'metadata':
+        return { subject: stepInto(metadataOf(this.#headers), source.steps) };
+      case 'element':
+        throw new Error('a leaf reads an element outside of `some`');
+    }
+  }
+
+  /** The whole payload, or null for a tombstone. */
+  get decoded(): Decoded | null {
+    return this.datum && this.datum.decoded;
+  }
+
+  /** The payload and how it was read, or null for a tombstone. */
+  get datum(): Datum | null {
+    return this.#payload === null ? null : (this.#datum ??= this.#lookIntoPayload(this.#payload));
+  }
+
+  /** The key as JSON, Avro or Protobuf, or null if the record has none. */
+  get keyDatum(): Datum | null {
+    return (this.#keyDatum ??= this.#keyReader?.read()) ?? null;
+  }
+
+  get keyNamesSchema(): boolean {
+    return this.#keyReader?.namesSchema === true;
+  }
+
+  get #keyReader(): DatumReader | null {
+    const { key = null } = this.#record;
+    return key && this.#readerOf(key, KEY_RULES, limitsFor({ ...this.filter, ...KEY_RULES }, this.#limits));
+  }
+
+  get headerValues(): readonly HeaderValue[] {
+    const { key } = this.#record;
+    return this.#record.headerValues?.() ?? [...this.#headers.values()].filter(({ value }) => value !== key);
+  }
+
+  /** True if a payload that no schema reads is JSON. */
+  get mayBeJson(): boolean {
+    return this.filter.codec === 'auto' || this.filter.codec === 'json';
+  }
+
+  /** Returns the first encrypted field among what is read. */
+  ciphertextIn(reads: readonly LeafRead[]): Ciphertext | undefined {
+    for (const read of reads) {
+      const isInKey = read.part === 'key';
+      const datum = isInKey ? this.keyDatum : this.datum;
+      const field = datum?.decoded.ok === true ? datum.encrypted?.(read) : undefined;
+      if (field !== undefined) return { field, datum: datum!, isInKey };
+    }
+    return undefined;
+  }
+
+  /** What the decoders advise for a payload that may be in another codec, or undefined. */
+  get payloadAdvice(): string | undefined {
+    return this.#payload === null ? undefined : this.#decoders.advise?.(this.#payload);
+  }
+
+  /** True if the key can't be read for a reason that is a fault. Any other such key is just not structured. */
+  get isKeyFault(): boolean {
+    const datum = this.keyDatum;
+    const { hasRegistry } = this.#decoders.ofKeys.options;
+    return datum?.decoded.ok === false && isKeyFault(datum.decoded.reason, datum.name, hasRegistry);
+  }
+
+  /** JSON is read without its schema, so its GUID may not be known yet. */
+  #schemaId(): { readonly subject: bigint | undefined } | Unjudged {
+    const { writer, jsonSchema, name } = this.datum ?? {};
+    const finder = this.#decoders.ofPayloads;
+    const found = writer ?? jsonSchema ?? (typeof name === 'string' ? finder.named(name) : { id: name });
+    if (typeof found === 'number') return finder.options.hasRegistry ? { unjudged: found } : { subject: undefined };
+    return { subject: found.id === undefined ? undefined : BigInt(found.id) };
+  }
+
+  /** Checks the content type, then the size, then the schema. The decoder makes the remaining checks. */
+  #lookIntoPayload(payload: Uint8Array): Datum {
+    if (this.#isForeign()) return { decoded: { ok: false, reason: FOREIGN_CODEC } };
+    if (readsNames(this.filter)) return this.#readerOf(payload, this.filter, this.#limits).read();
+    return { decoded: this.#decoders.plain(payload, this.#limits), bytes: payload };
+  }
+
+  #readerOf(bytes: Uint8Array, rules: NameRules, limits: DecoderLimits): DatumReader {
+    const isKey = rules === KEY_RULES;
+    const decoders = isKey ? { ...this.#decoders, plain: decodeJson } : this.#decoders;
+    return new DatumReader(bytes, {
+      rules,
+      isKey,
+      decoders,
+      limits,
+      headers: () => this.#record.headers('all'),
+    });
+  }
+
+  /** True if `agdx.ct` is an integer that names another codec than the filter's. */
+  #isForeign(): boolean {
+    const contentType = this.#headers.get(CONTENT_TYPE_KEY);
+    if (contentType === undefined || (contentType.kind !== 'int' && contentType.kind !== 'uint')) return false;
+    const name = CONTENT_TYPE_NAMES.get(Number(contentType.value));
+    return name !== undefined && !contentTypesOf(this.filter.codec).includes(name);
+  }
+}
+
+/** Fills in what a caller left out: without a plain decoder it is JSON, and without schemas none is found. */
+export function recordDecodersOf(decoders: PayloadDecoders): RecordDecoders {
+  if ('plain' in decoders) return decoders;
+  const isPlain = typeof decoders === 'function';
+  const finder = finderOf(isPlain ? new Map() : decoders);
+  return { plain: isPlain ? decoders : decodeJson, ofPayloads: finder, ofKeys: finder };
+}
+
+/** Raw bytes that are valid UTF-8 compare as text; other raw bytes are composite and stay bytes. */
+function headerSubject(header: HeaderValue | undefined): Subject {
+  if (header?.kind !== 'raw') return header?.value;
+  try {
+    return new TextDecoder('utf-8', { fatal: true, ignoreBOM: true }).decode(header.value);
+  } catch (thrown) {
+    if (thrown instanceof TypeError) return header.value;
+    throw thrown;
+  }
+}
+
+/** Builds the `metadata` object of a record from its headers (docs/contract/iii-filter.md §1). */
+function metadataOf(headers: ReadonlyMap<string, HeaderValue>): Value {
+  const values = [...headers].map(([key, header]): [string, Value] => {
+    const value = headerSubject(header);
+    if (value instanceof Uint8Array) return [key, Array.from(value, BigInt)];
+    return [key, Number.isNaN(value) ? null : value!];
+  });
+  return new Map([['headers', new Map(values)]]);
+}
+
+/** Walks a path; a step that does not fit the value makes the field missing. */
+function follow(payload: Value | undefined, path: Path): Value | undefined {
+  return path.reduce<Value | undefined>(childOf, payload);
+}
