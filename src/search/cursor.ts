@@ -11,7 +11,7 @@ import { FIRST_WINDOW_OFFSETS, RECORD_BYTES_GUESS, STRETCH_RECORDS } from './lim
 import type { FoundRecord, PartitionReport, SearchProblem } from './query.js';
 
 /** A match or a problem, and the offsets that it stands for. */
-export interface Finding {
+export interface SearchFinding {
   readonly from: number;
   readonly to: number;
   /** The lowest rank goes first. It is a match's time, negated for `newest`. Whatever has no time waits for nothing. */
@@ -63,7 +63,7 @@ export class Cursor {
   /** A scan's token that goes on at `offset` without looking for its place in the file. */
   resume: { readonly offset: number; readonly token: string } | undefined;
   /** The next finding is the last. */
-  held: Finding[] = [];
+  held: SearchFinding[] = [];
   heldBytes = 0;
   #hasFound = false;
   /** The last STRETCH_RECORDS that were examined, in runs, with the lowest rank of each. */
@@ -108,7 +108,7 @@ export class Cursor {
    * Moves on to `reached`, and holds the findings on the way as far as they fit into `room`. With `keepsOne`, the first
    * fits in any case.
    */
-  advance(reached: number, findings: readonly Finding[], room: number, keepsOne: boolean): void {
+  advance(reached: number, findings: readonly SearchFinding[], room: number, keepsOne: boolean): void {
     this.read = reached;
     this.counted = (this.isNewest ? Math.min : Math.max)(this.counted, reached);
     this.#hasFound ||= findings.length > 0;
@@ -141,7 +141,7 @@ export class Cursor {
     this.bound = spare < 0 ? AT_ONCE : Math.min(...stretch.map(({ rank }) => rank));
   }
 
-  take(): Finding {
+  take(): SearchFinding {
     const finding = this.held.pop()!;
     this.heldBytes -= finding.bytes;
     return finding;
@@ -159,14 +159,14 @@ export class Cursor {
     };
   }
 
-  #fallBackTo(dropped: Finding | undefined): void {
+  #fallBackTo(dropped: SearchFinding | undefined): void {
     if (dropped === undefined) return;
     this.read = this.#before(dropped);
     this.bound = dropped.rank;
     this.#stretch = [];
   }
 
-  #before({ from, to }: Finding): number {
+  #before({ from, to }: SearchFinding): number {
     return this.isNewest ? to : from;
   }
 }

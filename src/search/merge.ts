@@ -9,7 +9,7 @@
  */
 import { Histogram } from '../core/histogram.js';
 import { identityOfPage, markOfIdentity, stampOfIdentity } from '../core/log-identity.js';
-import { AT_ONCE, type Cursor, type Finding, type Window } from './cursor.js';
+import { AT_ONCE, type Cursor, type SearchFinding, type Window } from './cursor.js';
 import { ROOM_BYTES_PER_RECORD, WINDOW_GROWTH, WINDOWS_AT_ONCE } from './limits.js';
 import type { SearchQuery, SearchStatus, SearchTotals } from './query.js';
 import type { Room } from './room.js';
@@ -65,7 +65,7 @@ export class Merge {
   }
 
   /** Takes the next cursor's finding. If it holds none, it leaves the merge. */
-  take(): Finding | undefined {
+  take(): SearchFinding | undefined {
     const cursor = this.#queue.pop()!;
     if (cursor.held.length === 0) return undefined;
     const finding = cursor.take();

@@ -13,7 +13,7 @@ import { offsetOf } from '../scan/plan/plan-offset.js';
 import { type ExplainPlan, planDiff, planPreview, type RangeInput } from '../scan/plan/plan-preview.js';
 import type { Origin, RangeRead, RangeRequest } from '../wire/preview.js';
 import { type LogRanges, rangesOf, type SearchedLog } from './ranges.js';
-import { type Part, type PartRead, Sample, type SampleAsker } from './sample.js';
+import { type SamplePart, type PartRead, Sample, type SampleAsker } from './sample.js';
 
 /** A window without a record is followed by one this many times as wide. A million offsets take ten steps. */
 const WINDOW_GROWTH = 4;
@@ -109,7 +109,7 @@ function share(records: number, tails: readonly Tail[]): void {
 
 /** A partition, of which the offsets from `end` on have been read. */
 export class Tail {
-  private readonly place: Part['place'];
+  private readonly place: SamplePart['place'];
   private readonly origin: Origin;
   private readonly start: number;
   private end: number;
@@ -117,7 +117,7 @@ export class Tail {
   private width = 0;
   private isNarrowing = false;
 
-  constructor(place: Part['place'], origin: Origin, start: number, end: number) {
+  constructor(place: SamplePart['place'], origin: Origin, start: number, end: number) {
     this.place = place;
     this.origin = origin;
     this.start = start;
@@ -138,7 +138,7 @@ export class Tail {
     this.isNarrowing = false;
   }
 
-  window(): Part {
+  window(): SamplePart {
     const { place, origin, end, wanted } = this;
     this.width = Math.min(Math.max(Math.ceil(this.width), wanted), this.unread);
     return { place, origin, from: end - this.width, end, recordsMax: wanted };

@@ -31,7 +31,7 @@ const DEADLINE_MS_MAX = 20_000;
 
 export type SampleAsker = Asker & Pick<RunRequest, 'mayRead'>;
 
-export interface Part {
+export interface SamplePart {
   readonly place: PartitionPlace;
   /** The writer schemas that come with the part's records. */
   readonly schemas?: ScanQuery['schemas'];
@@ -57,7 +57,7 @@ export class Sample<Answer extends RangeRead> {
   private spec!: ScanSpec;
   private job!: ExplainJob;
   private last!: Answer;
-  private lastPart: Part | undefined;
+  private lastPart: SamplePart | undefined;
   private examined = 0;
   private bytes = 0;
   private tornBytes = 0;
@@ -123,7 +123,7 @@ export class Sample<Answer extends RangeRead> {
   }
 
   /** Reads the parts in order, and returns how each ended. The list is shorter if the sample ends first. */
-  async read(parts: readonly Part[]): Promise<PartRead[]> {
+  async read(parts: readonly SamplePart[]): Promise<PartRead[]> {
     const { runner, asker, gone } = this;
     const startedAtMs = PROCESS_CLOCK.nowMs();
     const deadlineAtMs = startedAtMs + this.deadlineMs - this.spentMs;
@@ -176,7 +176,7 @@ export class Sample<Answer extends RangeRead> {
   }
 
   /** Finds the part's records as an unfiltered scan would, and fetches the first of them from a broker. */
-  private async open(part: Part, slot: ScanSlot, deadlineAtMs: number, stop: AbortSignal): Promise<PreparedScan> {
+  private async open(part: SamplePart, slot: ScanSlot, deadlineAtMs: number, stop: AbortSignal): Promise<PreparedScan> {
     const { place, schemas, from: offset, end } = part;
     const { requestId, mayRead, rights } = this.asker;
     const query: ScanQuery = { place, filters: [EVERY_RECORD], schemas, start: { offset }, end };
@@ -190,7 +190,7 @@ export class Sample<Answer extends RangeRead> {
   }
 
   /** The part gets an even share of the bytes, so that one with large records leaves some for the others. */
-  private explain(part: Part, opened: PreparedScan, partsLeft: number): Promise<Explained<Answer>> {
+  private explain(part: SamplePart, opened: PreparedScan, partsLeft: number): Promise<Explained<Answer>> {
     const { filters, reply } = this.spec;
     const budgets = {
       ...this.spec.budgets,
@@ -204,7 +204,7 @@ export class Sample<Answer extends RangeRead> {
     return this.runner.explain(prepared, { ...this.job, origin: part.origin }, this.gone);
   }
 
-  private take(part: Part, explained: Explained<Answer> | Refusal): PartRead {
+  private take(part: SamplePart, explained: Explained<Answer> | Refusal): PartRead {
     if (explained instanceof Refusal) {
       this.fail(part.origin, explained.problem);
       return 'failed';

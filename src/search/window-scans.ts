@@ -21,7 +21,7 @@ import type { ScanQuery } from '../scan/plan/query.js';
 import type { ExaminedTimes } from '../scan/task.js';
 import type { StartInput } from '../wire/scan-request.js';
 import { BROKER_FIELD, BrokerTopic, changeProblem } from './broker-topic.js';
-import { AT_ONCE, type Finding, type Window } from './cursor.js';
+import { AT_ONCE, type SearchFinding, type Window } from './cursor.js';
 import { FILE_RETRIES, RECORD_BYTES_GUESS, RETRY_MS } from './limits.js';
 import type { FoundRecord, SearchBegin, SearchQuery } from './query.js';
 import { logOf } from './ranges.js';
@@ -33,7 +33,7 @@ export interface WindowRead {
   readonly stop: PlainPage['stop'] | undefined;
   readonly pages: readonly PlainPage[];
   /** In the order of the search. */
-  readonly findings: readonly Finding[];
+  readonly findings: readonly SearchFinding[];
   readonly times: readonly ExaminedTimes[];
 }
 
@@ -240,9 +240,9 @@ function startOf({ cursor: { resume, end }, from }: Window): StartInput {
   return from === 0 && end === Infinity ? 'first' : { offset: from };
 }
 
-function findingsOf({ cursor, from, to }: Window, pages: readonly PlainPage[]): Finding[] {
+function findingsOf({ cursor, from, to }: Window, pages: readonly PlainPage[]): SearchFinding[] {
   const { partition, isNewest } = cursor;
-  const findings: Finding[] = [];
+  const findings: SearchFinding[] = [];
   const skipped = sumOf(pages, 'skipped_offsets');
   if (skipped > 0) {
     // Retention takes the oldest records, so a search that goes backwards has lost all that is left.

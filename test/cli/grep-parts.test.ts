@@ -2,7 +2,7 @@
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { Columns, csvLine } from '../../src/cli/search/grep/columns.js';
 import { isQuick, questionOf, textOffer, timeAdvice } from '../../src/cli/search/grep/question.js';
-import { Status } from '../../src/cli/search/grep/status.js';
+import { GrepStatus } from '../../src/cli/search/grep/status.js';
 import { Tally } from '../../src/cli/search/grep/tally.js';
 import { microsOf } from '../../src/cli/search/time-options.js';
 import { partitionsText } from '../../src/cli/terminal-text.js';
@@ -148,7 +148,7 @@ describe('the line on a terminal', () => {
     vi.useFakeTimers();
     onTestFinished(() => void vi.useRealTimers());
     const written: string[] = [];
-    const status = new Status({ isTTY, columns: 31, write: (text) => written.push(String(text)) > 0 }, true);
+    const status = new GrepStatus({ isTTY, columns: 31, write: (text) => written.push(String(text)) > 0 }, true);
     Object.assign(status, { examined: 5000, selected: 1, reached: { timeUs: 1e6, share: 0.5 } }, progress);
     vi.advanceTimersByTime(runsMs);
     status.end('done', false);

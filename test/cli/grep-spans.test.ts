@@ -5,7 +5,7 @@ import { afterAll, describe, expect, it } from 'vitest';
 import { bytesFrom } from '../../src/cli/input/bytes.js';
 import { type LinePlace, lineChunks } from '../../src/cli/input/lines.js';
 import { questionOf } from '../../src/cli/search/grep/question.js';
-import { type Findings, Search } from '../../src/cli/search/grep/search.js';
+import { type GrepResult, GrepSearch } from '../../src/cli/search/grep/search.js';
 import { grepSpans } from '../../src/cli/search/grep/spans.js';
 import { openFile } from '../../src/source/files/stored-file.js';
 import { FUZZ_SUITE, fuzzScale, fuzzSeed } from '../support/fuzz-mode.js';
@@ -35,9 +35,9 @@ interface Way {
 async function grep(expression: string, given: object, { strideBytes, meanwhile, ...limits }: Way) {
   const options = { color: 'never', messages: true, count: false, unsealed: false, ...given } as const;
   const question = questionOf(expression, options);
-  const search = new Search({ ...engine, ...limits }, question);
+  const search = new GrepSearch({ ...engine, ...limits }, question);
   const seen = { lines: [] as string[], matched: 0, examined: 0 };
-  const take = async ({ found, counted = 0, examined }: Findings): Promise<void> => {
+  const take = async ({ found, counted = 0, examined }: GrepResult): Promise<void> => {
     seen.matched += counted;
     seen.examined += examined;
     for (const one of found) {
@@ -50,7 +50,7 @@ async function grep(expression: string, given: object, { strideBytes, meanwhile,
   let rest: LinePlace = { position: 0, line: 1 };
   if (strideBytes !== undefined) {
     const run = { options, question, search, workers: 2, limit: Infinity };
-    const takePage = (findings: Findings) => take(findings).then(meanwhile);
+    const takePage = (findings: GrepResult) => take(findings).then(meanwhile);
     rest = await grepSpans(
       run,
       { source, store: 'file', path: 'lines' },

@@ -2,7 +2,7 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
-import type { Bytes } from '../../src/cli/input/bytes.js';
+import type { ByteChunks } from '../../src/cli/input/bytes.js';
 import { chunksOf } from '../../src/cli/input/open.js';
 import { bounded } from '../../src/cli/input/spool.js';
 import { otherTextKind, textKindForScan } from '../../src/cli/input/text-kind.js';
@@ -108,7 +108,7 @@ describe('JSON', () => {
     [`[${A}]`, { follow: true }],
     [`[${`${A},`.repeat(140_000)}`, {}],
   ])('gives the first record of stream %# before its end', async (text, options) => {
-    async function* endless(): Bytes {
+    async function* endless(): ByteChunks {
       yield Buffer.from(text);
       await new Promise(() => undefined);
     }
@@ -241,7 +241,7 @@ it.each([
   [2 ** 40, 4096, 'the most that it may have'],
 ])('with %i bytes free, a temporary file gets at most %i MiB', async (free, mib, why) => {
   const part = Buffer.alloc(2 ** 20);
-  async function* endless(): Bytes {
+  async function* endless(): ByteChunks {
     for (;;) yield part;
   }
   let count = 0;

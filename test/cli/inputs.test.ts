@@ -3,7 +3,7 @@ import { appendFileSync, renameSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { gzipSync } from 'node:zlib';
 import { afterAll, describe, expect, it } from 'vitest';
-import { type Bytes, gathered } from '../../src/cli/input/bytes.js';
+import { type ByteChunks, gathered } from '../../src/cli/input/bytes.js';
 import { followed } from '../../src/cli/input/follow.js';
 import { lineChunks } from '../../src/cli/input/lines.js';
 import { troubleText } from '../../src/cli/input/trouble.js';
@@ -21,7 +21,7 @@ const ZSTD_ZEROS = Buffer.from(
   'base64',
 );
 
-async function* arriving(bytes: Buffer, size: number): Bytes {
+async function* arriving(bytes: Buffer, size: number): ByteChunks {
   for (let at = 0; at < bytes.length; at += size) yield bytes.subarray(at, at + size);
 }
 

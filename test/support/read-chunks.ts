@@ -1,5 +1,5 @@
 /** Cuts bytes into records as the commands do, without a process. */
-import type { Bytes } from '../../src/cli/input/bytes.js';
+import type { ByteChunks } from '../../src/cli/input/bytes.js';
 import { chunksOf } from '../../src/cli/input/open.js';
 import { troubleText } from '../../src/cli/input/trouble.js';
 
@@ -12,7 +12,7 @@ export interface Reading {
 }
 
 /** Each part comes in a turn of its own, as from a pipe, so that parts are not gathered. */
-async function* arriving(bytes: Buffer, size: number): Bytes {
+async function* arriving(bytes: Buffer, size: number): ByteChunks {
   for (let at = 0; at < bytes.length; at += size) {
     await new Promise(setImmediate);
     yield bytes.subarray(at, at + size);

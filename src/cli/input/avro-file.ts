@@ -24,7 +24,7 @@ import { unpackZstd } from '../../segment/kafka/zstd.js';
 import { PLAIN_HEADER_BYTES } from '../../segment/plain-frame.js';
 import { UnpackedBytes } from '../../segment/unpacked-bytes.js';
 import type { SchemaInput } from '../../wire/scan-request.js';
-import type { Bytes } from './bytes.js';
+import type { ByteChunks } from './bytes.js';
 import { CHUNK_BYTES } from './limits.js';
 import { LineChunk, type LineChunks } from './lines.js';
 import { MAGIC_BYTES } from './segment-format.js';
@@ -79,7 +79,7 @@ class AvroChunk extends LineChunk {
 type Read<T> = AsyncGenerator<LineChunk, T, void>;
 
 /** An unfinished block waits for its end. If a sealed stream ends first, that is reported. */
-export async function* avroChunks(source: Bytes, baseOffset: number, isSealed: boolean): LineChunks {
+export async function* avroChunks(source: ByteChunks, baseOffset: number, isSealed: boolean): LineChunks {
   /** The bytes that have arrived and have not been read. */
   let held: Buffer = Buffer.alloc(0);
   let hasEnded = false;

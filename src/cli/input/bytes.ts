@@ -7,10 +7,10 @@ import { promisify } from 'node:util';
 import type { SegmentSource } from '../../source/segment-source.js';
 import { CHUNK_BYTES, GATHER_MS, STEP_BYTES } from './limits.js';
 
-export type Bytes = AsyncGenerator<Buffer, void, void>;
+export type ByteChunks = AsyncGenerator<Buffer, void, void>;
 
 /** Reads to the end; `-` is standard input. `signal` ends a read that waits. */
-export async function* bytesOf(path: string, signal: AbortSignal): Bytes {
+export async function* bytesOf(path: string, signal: AbortSignal): ByteChunks {
   if (path !== '-') yield* addAbortSignal(signal, await streamOf(path));
   else if (!process.stdin.destroyed) yield* addAbortSignal(signal, process.stdin);
 }
@@ -24,7 +24,7 @@ async function streamOf(path: string): Promise<Readable> {
 }
 
 /** Reads an open file from `start` to its end, which may move meanwhile. The first steps are short, for early matches. */
-export async function* bytesFrom(file: SegmentSource, start: number): Bytes {
+export async function* bytesFrom(file: SegmentSource, start: number): ByteChunks {
   for (let position = start; ;) {
     const room = Buffer.allocUnsafe(Math.min(Math.max(position - start, STEP_BYTES), CHUNK_BYTES));
     const length = file.read(position, room, 0, room.length);
@@ -35,7 +35,10 @@ export async function* bytesFrom(file: SegmentSource, start: number): Bytes {
 }
 
 /** Reads until the first bytes are enough or the stream ends. Returns them, and the stream from its start. */
-export async function peek(source: Bytes, isEnough: (head: Buffer) => boolean): Promise<[head: Buffer, all: Bytes]> {
+export async function peek(
+  source: ByteChunks,
+  isEnough: (head: Buffer) => boolean,
+): Promise<[head: Buffer, all: ByteChunks]> {
   const failures: unknown[] = [];
   let room: Buffer = Buffer.alloc(0);
   let head = room;
@@ -46,7 +49,7 @@ export async function peek(source: Bytes, isEnough: (head: Buffer) => boolean): 
     if (head.length + value.length > room.length) room = Buffer.concat([head], 2 * head.length + value.length);
     head = room.subarray(0, head.length + value.copy(room, head.length));
   }
-  async function* all(): Bytes {
+  async function* all(): ByteChunks {
     try {
       for (let at = 0; at < head.length; at += CHUNK_BYTES) yield head.subarray(at, at + CHUNK_BYTES);
       if (failures.length > 0) throw failures[0];
@@ -59,9 +62,9 @@ export async function peek(source: Bytes, isEnough: (head: Buffer) => boolean): 
 }
 
 /** Reads ahead while the consumer is busy, and yields all that has arrived at once. It pauses after a small part. */
-export async function* gathered(source: Bytes): Bytes {
+export async function* gathered(source: ByteChunks): ByteChunks {
   const failures: unknown[] = [];
-  async function* untilFailure(): Bytes {
+  async function* untilFailure(): ByteChunks {
     try {
       for await (const bytes of source) if (bytes.length > 0) yield bytes;
     } catch (thrown) {

@@ -3,7 +3,7 @@ import { statSync } from 'node:fs';
 import { type FileHandle, open } from 'node:fs/promises';
 import { setTimeout } from 'node:timers/promises';
 import { FOLLOW_POLL_MS, FOLLOW_TAIL_BYTES, STEP_BYTES } from './limits.js';
-import type { Bytes } from './bytes.js';
+import type { ByteChunks } from './bytes.js';
 
 /**
  * Reads from the start, and ends with `onRotated` when the file was emptied or replaced. `onWait` gets the last bytes
@@ -14,7 +14,7 @@ export async function* followed(
   signal: AbortSignal,
   onRotated?: () => void,
   onWait?: (tail: Buffer) => void,
-): Bytes {
+): ByteChunks {
   const file = await open(path);
   try {
     const buffer = Buffer.allocUnsafe(STEP_BYTES);

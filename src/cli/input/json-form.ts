@@ -10,11 +10,11 @@ import { isJson } from '../../core/json/is-json.js';
 import { FRAME_BYTES_MAX, PAYLOAD_BYTES_MAX } from '../../core/limits/limits.js';
 import { type EvaluationLimits, forEachLeaf, type LoweredFilter, readsPayload, sourcesOf } from '../../filter/ir.js';
 import { HEAD_BYTES } from '../../segment/head.js';
-import { type Bytes, peek } from './bytes.js';
+import { type ByteChunks, peek } from './bytes.js';
 import { COMMA, ValueSplitter, type ValuesForm } from './json-values.js';
 import { LINE_FEED, lineEnd } from './lines.js';
 
-export interface Question {
+export interface FormQuestion {
   readonly filter: LoweredFilter;
   readonly limits: EvaluationLimits;
   /** What the printed fields need the payload to be. It counts if the filter doesn't care. */
@@ -28,10 +28,10 @@ const AROUND_BYTES = 5;
 
 /** `follows` means that the text has no end to wait for. Returns the form, and the stream from its start. */
 export async function formOf(
-  source: Bytes,
-  question: Question | undefined,
+  source: ByteChunks,
+  question: FormQuestion | undefined,
   follows: boolean,
-): Promise<['lines' | ValuesForm, Bytes]> {
+): Promise<['lines' | ValuesForm, ByteChunks]> {
   const { root, seeksText } = question === undefined ? {} : needsOf(question.filter);
   const wanted = root ?? question?.printed ?? (question === undefined || seeksText ? 'objects' : undefined);
   const isPayloadRead = wanted !== undefined || readsPayload(question!.filter.root);

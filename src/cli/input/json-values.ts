@@ -7,7 +7,7 @@
  */
 import { refuse } from '../../core/error-codes.js';
 import { FRAME_BYTES_MAX } from '../../core/limits/limits.js';
-import type { Bytes } from './bytes.js';
+import type { ByteChunks } from './bytes.js';
 import { LINE_FEED, LineChunk, type LineChunks, tooLongText } from './lines.js';
 
 /** `elements` are the values with each top-level array split. In a `sequence`, a record separator precedes each. */
@@ -200,7 +200,12 @@ export class ValueSplitter {
 }
 
 /** An unfinished record waits for its end. If a sealed stream ends first, that is reported. */
-export async function* valueChunks(source: Bytes, form: ValuesForm, baseOffset: number, isSealed: boolean): LineChunks {
+export async function* valueChunks(
+  source: ByteChunks,
+  form: ValuesForm,
+  baseOffset: number,
+  isSealed: boolean,
+): LineChunks {
   const splitter = new ValueSplitter(form);
   let offset = baseOffset;
   for await (const bytes of source) {

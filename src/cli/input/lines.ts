@@ -8,8 +8,8 @@ import { refuse } from '../../core/error-codes.js';
 import { FRAME_BYTES_MAX } from '../../core/limits/limits.js';
 import { placeOfSegments } from '../../scan/plan/query.js';
 import type { SchemaInput } from '../../wire/scan-request.js';
-import type { Bytes } from './bytes.js';
-import type { Place, Records } from './list.js';
+import type { ByteChunks } from './bytes.js';
+import type { InputPlace, Records } from './list.js';
 
 export const LINE_FEED = 0x0a;
 const MARK_BYTES = 3;
@@ -44,7 +44,7 @@ export class LineChunk implements Records {
     this.starts = starts;
   }
 
-  get place(): Place {
+  get place(): InputPlace {
     return placeOfSegments([{ format: 'ndjson', bytes: this.bytes, base_offset: this.firstOffset }]);
   }
 
@@ -62,7 +62,7 @@ export class LineChunk implements Records {
 
 /** An unfinished line waits for its end. It counts if a sealed stream ends, but not if the stream fails. */
 export async function* lineChunks(
-  source: Bytes,
+  source: ByteChunks,
   baseOffset: number,
   isSealed: boolean,
   { position, line }: LinePlace = { position: 0, line: 1 },

@@ -12,7 +12,7 @@ import { cliAsker, type LocalEngine } from '../local-engine.js';
 import { type BrokerArgument, brokerOf } from './broker-argument.js';
 import { troubleText } from './trouble.js';
 
-export type Place = PartitionPlace;
+export type InputPlace = PartitionPlace;
 
 /** Where some records are, and the writer schemas that come with them, as in an Avro file. */
 export type Records = Pick<ScanQuery, 'place' | 'schemas'>;
@@ -21,7 +21,7 @@ export type Input = { readonly name: string } & (
   | { readonly kind: 'file'; readonly path: string; readonly store: string; readonly bytes: number }
   /** Can be read only once. The path `-` is standard input. */
   | { readonly kind: 'pipe'; readonly path: string }
-  | { readonly kind: 'partition'; readonly place: Place }
+  | { readonly kind: 'partition'; readonly place: InputPlace }
   | { readonly kind: 'unreadable'; readonly why: string }
 );
 
@@ -181,7 +181,7 @@ export class InputList {
 }
 
 /** Returns one partition as a search names it. */
-export function logOf({ partition_id: id, ...log }: Place): SearchedLog & Pick<Place, 'segments'> {
+export function logOf({ partition_id: id, ...log }: InputPlace): SearchedLog & Pick<InputPlace, 'segments'> {
   return { ...log, partitions: [id] };
 }
 

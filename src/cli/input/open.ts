@@ -7,12 +7,12 @@ import { HEAD_BYTES, type SegmentHead } from '../../segment/head.js';
 import { openFile } from '../../source/files/stored-file.js';
 import type { SegmentSource } from '../../source/segment-source.js';
 import { countOf } from '../command-output.js';
-import { type Bytes, bytesFrom, bytesOf, gathered, peek } from './bytes.js';
+import { type ByteChunks, bytesFrom, bytesOf, gathered, peek } from './bytes.js';
 import { followed } from './follow.js';
-import { formOf, type Question } from './json-form.js';
+import { formOf, type FormQuestion } from './json-form.js';
 import { valueChunks } from './json-values.js';
 import { type LineChunk, type LineChunks, lineChunks } from './lines.js';
-import { type Input, type Place, SPOOL_STORE } from './list.js';
+import { type Input, type InputPlace, SPOOL_STORE } from './list.js';
 import { withoutPrefixes } from './prefix.js';
 import { type InputArguments, segmentOf } from './segment-argument.js';
 import { headOfFile, MAGIC_BYTES, refuseUnknown, wrappingOf } from './segment-format.js';
@@ -29,7 +29,7 @@ export interface PlainFile {
 
 export interface InputReader {
   /** What the records are judged by, which decides whether a lone array is split. Without it, objects are wanted. */
-  readonly question?: Question | undefined;
+  readonly question?: FormQuestion | undefined;
   /** True if offsets must count lines, as in a store. Other layouts of JSON and Avro files are then not read. */
   readonly keepsLines?: boolean;
   /** Is called again each time a followed file was rotated. */
@@ -41,7 +41,7 @@ export interface InputReader {
   /** Is called before a log is copied, which `log` gets only once it is whole. */
   copying?(): void;
   /** `file` is the segment, if the log is a single one. */
-  log(place: Place, about: { readonly mayGrow: boolean; readonly file?: string }): Promise<void>;
+  log(place: InputPlace, about: { readonly mayGrow: boolean; readonly file?: string }): Promise<void>;
 }
 
 export type InputOptions = InputArguments & { readonly follow?: boolean; readonly codec?: string | undefined };
@@ -55,7 +55,7 @@ export async function readInput(
 ): Promise<void> {
   if (input.kind === 'unreadable') return refuse('not_found', input.why);
   if (input.kind === 'partition') return reader.log(input.place, { mayGrow: true });
-  const readChunks = (bytes: Bytes): Promise<void> => reader.lines(chunksOf(gathered(bytes), options, reader));
+  const readChunks = (bytes: ByteChunks): Promise<void> => reader.lines(chunksOf(gathered(bytes), options, reader));
   const { path } = input;
   const stored = input.kind === 'file' ? headOfFile(path) : undefined;
   if (input.kind === 'file' && stored !== undefined && !['gzip', 'zstd'].includes(wrappingOf(stored) ?? '')) {
@@ -96,7 +96,7 @@ export async function readInput(
 
 /** Cuts a stream that is no log into records. */
 export async function* chunksOf(
-  source: Bytes,
+  source: ByteChunks,
   options: InputOptions,
   { question, keepsLines = false }: Pick<InputReader, 'question' | 'keepsLines'>,
 ): LineChunks {
@@ -139,7 +139,7 @@ function placeOf(
   file: string,
   options: InputOptions,
   where: { readonly store: string; readonly path?: string },
-): Place {
+): InputPlace {
   const { segment, partitionId } = segmentOf(file, options);
   return placeOfSegments([{ ...segment, ...where }], partitionId);
 }

@@ -4,7 +4,7 @@ import { writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { refuse } from '../../core/error-codes.js';
-import type { Bytes } from './bytes.js';
+import type { ByteChunks } from './bytes.js';
 
 const MIB = 1024 * 1024;
 
@@ -14,7 +14,7 @@ const SPOOL_BYTES_MAX = 4096 * MIB;
 const SIGNALS = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const;
 
 /** The file takes at most half of the free space, because other programs need the folder too. It is always removed. */
-export async function withSpooled(source: Bytes, use: (file: string) => Promise<void>): Promise<void> {
+export async function withSpooled(source: ByteChunks, use: (file: string) => Promise<void>): Promise<void> {
   const folder = mkdtempSync(join(tmpdir(), 'winnow-'));
   const remove = (): void => rmSync(folder, { recursive: true, force: true });
   const die = (signal: NodeJS.Signals): void => {
@@ -40,7 +40,7 @@ export function freeBytesIn(folder: string): number {
   return blocks === 0 ? Infinity : bavail * bsize;
 }
 
-export async function* bounded(source: Bytes, freeBytes: number): Bytes {
+export async function* bounded(source: ByteChunks, freeBytes: number): ByteChunks {
   let written = 0;
   for await (const bytes of source) {
     checkRoom((written += bytes.length), freeBytes);

@@ -2,14 +2,14 @@
 import { createGunzip } from 'node:zlib';
 import { refuse } from '../../core/error-codes.js';
 import { STEP_BYTES } from './limits.js';
-import { type Bytes, peek } from './bytes.js';
+import { type ByteChunks, peek } from './bytes.js';
 import { MAGIC_BYTES, wrappingOf } from './segment-format.js';
 
 /** Deflate unpacks to at most 1,032 times its size, so one step gives at most 33 MiB. */
 const GZIP_STEP_BYTES = STEP_BYTES / 8;
 
 /** Bytes that aren't compressed pass through. */
-export async function* unpacked(source: Bytes): Bytes {
+export async function* unpacked(source: ByteChunks): ByteChunks {
   const [head, all] = await peek(source, (bytes) => bytes.length >= MAGIC_BYTES || bytes.includes('\n'));
   const compression = wrappingOf({ bytes: head, length: head.length });
   if (compression === 'zstd') yield* (await import('./zstd.js')).unzstd(all);
@@ -17,7 +17,7 @@ export async function* unpacked(source: Bytes): Bytes {
 }
 
 /** Feeds zlib step by step, because a piped stream drops its last output when it fails. */
-async function* gunzip(source: Bytes): Bytes {
+async function* gunzip(source: ByteChunks): ByteChunks {
   const output: Buffer[] = [];
   let failure: NodeJS.ErrnoException | undefined;
   let wake: (() => void) | undefined;
@@ -26,7 +26,7 @@ async function* gunzip(source: Bytes): Bytes {
     .on('error', (error) => (failure = error))
     .on('close', () => wake?.());
   /** Without bytes, ends the input. */
-  async function* step(bytes?: Buffer): Bytes {
+  async function* step(bytes?: Buffer): ByteChunks {
     await new Promise<void>((resolve) => {
       wake = resolve;
       if (zlib.closed) resolve();

@@ -1,9 +1,9 @@
 /** Converts UTF-16 with a byte order mark to UTF-8. PowerShell's `>` writes it. */
 import { refuse } from '../../core/error-codes.js';
-import type { Bytes } from './bytes.js';
+import type { ByteChunks } from './bytes.js';
 
 /** The mark is converted too, and so dropped like one in UTF-8. */
-export async function* fromUtf16(source: Bytes, isBigEndian: boolean, isSealed: boolean): Bytes {
+export async function* fromUtf16(source: ByteChunks, isBigEndian: boolean, isSealed: boolean): ByteChunks {
   let rest: Buffer = Buffer.alloc(0);
   for await (const part of source) {
     const bytes = Buffer.concat([rest, part]);

@@ -7,7 +7,7 @@
 import { ZSTDDecoder } from 'zstddec/stream';
 import { refuse } from '../../core/error-codes.js';
 import { STEP_BYTES } from './limits.js';
-import type { Bytes } from './bytes.js';
+import type { ByteChunks } from './bytes.js';
 
 interface Library {
   readonly memory: WebAssembly.Memory;
@@ -38,7 +38,7 @@ class Loader extends ZSTDDecoder {
   }
 }
 
-export async function* unzstd(source: Bytes): Bytes {
+export async function* unzstd(source: ByteChunks): ByteChunks {
   await new Loader().init();
   const context = library.ZSTD_createDCtx();
   const described = library.malloc(2 * (DESCRIPTION_BYTES + STEP_BYTES));

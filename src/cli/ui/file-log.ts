@@ -20,7 +20,7 @@ import type { SchemaInput } from '../../wire/scan-request.js';
 import { transactionNotes } from '../input/file-hints.js';
 import { STEP_BYTES } from '../input/limits.js';
 import { LINE_FEED, type LineChunk } from '../input/lines.js';
-import { type Input, type Place, SPOOL_STORE } from '../input/list.js';
+import { type Input, type InputPlace, SPOOL_STORE } from '../input/list.js';
 import { type InputOptions, type InputReader, readInput } from '../input/open.js';
 import { headOfFile, wrappingOf } from '../input/segment-format.js';
 import { checkRoom, freeBytesIn } from '../input/spool.js';
@@ -55,7 +55,7 @@ export class FileLog implements InputReader {
   trouble: string | undefined;
   schema: SchemaInput | undefined;
   /** Set if the input is a broker's segment. */
-  segment: Place | undefined;
+  segment: InputPlace | undefined;
   private readonly input: Exclude<Input, { kind: 'partition' }>;
   private readonly around: Surroundings;
   private readonly copyName = randomUUID();
@@ -169,7 +169,7 @@ export class FileLog implements InputReader {
     this.around.warn(`${this.input.name}: ${troubleText(thrown)}`);
   }
 
-  async log(place: Place, { file }: { readonly file?: string }): Promise<void> {
+  async log(place: InputPlace, { file }: { readonly file?: string }): Promise<void> {
     const segment = place.segments![0]!;
     if (segment.format === 'kafka' && !this.follows)
       for (const note of await transactionNotes(file!, 0, Infinity)) this.around.warn(`${this.input.name}: ${note}`);

@@ -3,7 +3,7 @@ import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { createInterface } from 'node:readline';
 import { afterAll, beforeAll, expect, it, onTestFinished, vi } from 'vitest';
-import { Search } from '../../../src/cli/search/grep/search.js';
+import { GrepSearch } from '../../../src/cli/search/grep/search.js';
 import { runHere } from '../../cli/run-here.js';
 import { MAIN, winnow } from '../../support/command.js';
 import { serviceWith, stopServices } from '../../support/http-service.js';
@@ -75,7 +75,7 @@ it('says so if there are no records, or an open transaction hides some', async (
 });
 
 it("exits with 2 instead of 1 if the broker doesn't say whether a transaction is open", async () => {
-  vi.spyOn(Search.prototype, 'heldBack').mockResolvedValue(null);
+  vi.spyOn(GrepSearch.prototype, 'heldBack').mockResolvedValue(null);
   const said = vi.spyOn(process.stderr, 'write').mockImplementation((_text, done) => (done?.(), true));
   onTestFinished(() => void vi.restoreAllMocks());
   await client.createTopic('quotes', {}, 1);

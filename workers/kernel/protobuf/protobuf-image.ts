@@ -1,7 +1,7 @@
 /**
  * The records of a Protobuf walker's image, which `src/codec/protobuf/kernel-image.ts` builds.
  *
- * The image has a `ImageMessage` for each message type. A message on a wanted path has one of its own, in which the
+ * The image has an `ImageMessage` for each message type. A message on a wanted path has one of its own, in which the
  * wanted fields are `ImagePlace`s. The host writes the members that are `readonly`; the others start as zero unless it
  * says so.
  */

@@ -13,7 +13,7 @@ import { headersByName, textOf, timeOf } from '../../../scan/describe/record-tex
 import { base64Of } from '../../../segment/header-reply.js';
 import type { JsonRoot } from '../../input/json-form.js';
 import type { GrepArguments } from './arguments.js';
-import type { Found } from './search.js';
+import type { GrepMatch } from './search.js';
 import type { Payloads } from '../payloads.js';
 
 interface Column {
@@ -60,7 +60,7 @@ export class Columns {
   }
 
   /** Returns undefined if the payload is needed and doesn't decode. With `takesText`, plain text counts as a string. */
-  async rowOf(found: Found, payloads: Payloads, takesText: boolean): Promise<Row | undefined> {
+  async rowOf(found: GrepMatch, payloads: Payloads, takesText: boolean): Promise<Row | undefined> {
     const { json, names } = this.readsPayload ? await payloads.readable(found) : { json: 'null', names: {} };
     const isText = takesText && names.schema_id === undefined && names.schema_guid === undefined;
     const payload = json ?? (isText ? JSON.stringify(found.payload!.toString()) : undefined);
@@ -105,7 +105,7 @@ function columnOf(name: string, option: string): Column {
   return refuse('invalid_request', `${option} takes paths such as user.id or items[0], not "${name}". ${advice}`);
 }
 
-function keyText({ record: { key } }: Extract<Found, { record: unknown }>): string | undefined {
+function keyText({ record: { key } }: Extract<GrepMatch, { record: unknown }>): string | undefined {
   return key ? JSON.stringify(textOf(key) ?? { base64: base64Of(key) }) : undefined;
 }
 

@@ -9,29 +9,29 @@ import { addLeftOut, type Adviser, leftOutLines, schemaText, tornText } from '..
 import { transactionNotes, unsealedHints } from '../../input/file-hints.js';
 import { bytesFrom } from '../../input/bytes.js';
 import { type LineChunk, type LineChunks, lineChunks } from '../../input/lines.js';
-import { type Input, logOf, type Place, type TopicInput } from '../../input/list.js';
+import { type Input, logOf, type InputPlace, type TopicInput } from '../../input/list.js';
 import { type InputReader, type PlainFile, readInput } from '../../input/open.js';
 import { troubleText } from '../../input/trouble.js';
 import { figure, partitionsText } from '../../terminal-text.js';
 import type { Columns } from './columns.js';
 import type { GrepPrinter } from './print.js';
 import { timeAdvice } from './question.js';
-import { type Findings, type Found, foundOf, type Log, refuseEarly } from './search.js';
+import { type GrepResult, type GrepMatch, foundOf, type GrepLog, refuseEarly } from './search.js';
 import { mayReadSpans, grepSpans, type SpanRun } from './spans.js';
-import type { Status } from './status.js';
+import type { GrepStatus } from './status.js';
 import type { Tally } from './tally.js';
-import type { Sample } from './why.js';
+import type { WhySample } from './why.js';
 import type { Payloads } from '../payloads.js';
 import { otherTextKind } from '../../input/text-kind.js';
 
 /** What the inputs of one run share. */
-export interface Run extends SpanRun {
+export interface GrepRun extends SpanRun {
   readonly payloads: Payloads;
   readonly columns: Columns | undefined;
   readonly tally: Tally | undefined;
   readonly printer: GrepPrinter;
-  readonly status: Status;
-  readonly sample: Sample;
+  readonly status: GrepStatus;
+  readonly sample: WhySample;
   readonly advise: Adviser;
   readonly outcome: Record<'hasTrouble' | 'isCutShort' | 'hasMetLimit' | 'hasToldOfRegistry', boolean>;
   stopAll(): void;
@@ -54,7 +54,7 @@ type Gap = Exclude<SearchProblem, { reason: string }>;
 export class InputGrep implements InputReader {
   readonly stop = new AbortController();
   readonly question: InputReader['question'];
-  private readonly run: Run;
+  private readonly run: GrepRun;
   private readonly input: Input | TopicInput;
   private selected = 0;
   private bad = 0;
@@ -65,12 +65,12 @@ export class InputGrep implements InputReader {
   /** For each reason, the fault that the advice is about. */
   private readonly examples = new Map<string, NamedFault>();
   /** The records whose schemas were not looked up. */
-  private unasked: { readonly first: Extract<Found, { record: unknown }>; count: number } | undefined;
+  private unasked: { readonly first: Extract<GrepMatch, { record: unknown }>; count: number } | undefined;
   private isOpen = false;
   /** Set while the text seems to be of another kind, such as CSV. One message then stands for all its bad lines. */
   private otherKind: string | undefined;
 
-  constructor(run: Run, input: Input | TopicInput) {
+  constructor(run: GrepRun, input: Input | TopicInput) {
     this.run = run;
     this.input = input;
     this.question = { filter: run.payloads.filter, limits: run.payloads.limits, printed: run.columns?.root };
@@ -134,7 +134,7 @@ export class InputGrep implements InputReader {
     return this.report(troubleText(thrown));
   }
 
-  async log(place: Place, { mayGrow, file }: Parameters<InputReader['log']>[1]): Promise<void> {
+  async log(place: InputPlace, { mayGrow, file }: Parameters<InputReader['log']>[1]): Promise<void> {
     const { options } = this.run;
     this.isOpen = true;
     try {
@@ -176,7 +176,7 @@ export class InputGrep implements InputReader {
     await printer.message(`${this.input.name}: --until has no effect, because this input has no times. ${advice}`);
   }
 
-  private async takeChunk({ found, counted = 0, examined, unvalidated, leftOut, failure }: Findings): Promise<void> {
+  private async takeChunk({ found, counted = 0, examined, unvalidated, leftOut, failure }: GrepResult): Promise<void> {
     const { status } = this.run;
     this.selected += counted;
     status.selected += counted;
@@ -188,7 +188,7 @@ export class InputGrep implements InputReader {
   }
 
   /** `-c` asks for no records. If it meets a bad one, it starts again and asks for them, to say what is wrong. */
-  private async search(log: Log, follow: boolean, countsOnly = this.run.options.count === true): Promise<void> {
+  private async search(log: GrepLog, follow: boolean, countsOnly = this.run.options.count === true): Promise<void> {
     const { search, options, status, sample, limit } = this.run;
     if (options.skipPrefix === true) await this.say('--skip-prefix has no effect on a Kafka or Iggy log');
     const order = options.newest === true ? 'newest' : 'oldest';
@@ -245,7 +245,7 @@ export class InputGrep implements InputReader {
     }
   }
 
-  private async take(records: Iterable<Found>): Promise<void> {
+  private async take(records: Iterable<GrepMatch>): Promise<void> {
     const { options, question, payloads, columns, tally, printer, status, outcome, limit } = this.run;
     const prints = options.count !== true && options.filesWithMatches !== true && options.quiet !== true;
     for (const found of records) {
@@ -278,13 +278,13 @@ export class InputGrep implements InputReader {
   }
 
   /** An expression such as `true` also selects records that don't decode. */
-  private async decodingFault(found: Found): Promise<NamedFault | undefined> {
+  private async decodingFault(found: GrepMatch): Promise<NamedFault | undefined> {
     const { decoded, name } = (await this.run.payloads.readingOf(found)).datum ?? {};
     if (decoded?.ok !== false) return undefined;
     return { reason: REASON_NAMES[decoded.reason]!, detail: decoded.detail, ...schemaMembers(name) };
   }
 
-  private async noteMissingSchema(found: Found): Promise<void> {
+  private async noteMissingSchema(found: GrepMatch): Promise<void> {
     const { options, payloads, advise } = this.run;
     const fault = options.codec === undefined && !payloads.isPlain(found) && (await this.decodingFault(found));
     if (fault && schemaText(fault) !== '' && payloads.trouble === undefined)
@@ -297,7 +297,7 @@ export class InputGrep implements InputReader {
     if (!this.run.question.isInverted) addLeftOut(this.leftOut, leftOut);
   }
 
-  private async skip(found: Found, reason: string, explain: () => Promise<NamedFault>): Promise<void> {
+  private async skip(found: GrepMatch, reason: string, explain: () => Promise<NamedFault>): Promise<void> {
     this.bad += 1;
     this.run.status.bad += 1;
     addLeftOut(this.leftOut, { [reason]: 1 });
@@ -319,7 +319,7 @@ export class InputGrep implements InputReader {
     await this.report(badRecordText(this.placeOf(found), fault));
   }
 
-  private placeOf(found: Found): string {
+  private placeOf(found: GrepMatch): string {
     if ('line' in found) return `line ${found.line}`;
     return `${this.input.kind === 'topic' ? `partition ${found.partition}, ` : ''}offset ${found.record.offset}`;
   }

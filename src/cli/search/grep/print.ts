@@ -9,8 +9,8 @@ import type { Input, TopicInput } from '../../input/list.js';
 import type { GrepArguments } from './arguments.js';
 import { csvLine, type Row } from './columns.js';
 import type { Payloads } from '../payloads.js';
-import type { Found } from './search.js';
-import type { Status } from './status.js';
+import type { GrepMatch } from './search.js';
+import type { GrepStatus } from './status.js';
 import type { Tally } from './tally.js';
 import { shown } from '../../terminal-text.js';
 
@@ -30,7 +30,7 @@ const PIPED_AS_STORED: readonly unknown[] = ['cbor', 'avro', 'protobuf'];
 export class GrepPrinter {
   private readonly options: GrepArguments;
   private readonly payloads: Payloads;
-  private readonly status: Status;
+  private readonly status: GrepStatus;
   private readonly namesInputs: boolean;
   private readonly isTerminal = process.stdout.isTTY === true;
   private readonly isToFile = fstatSync(1).isFile();
@@ -45,7 +45,7 @@ export class GrepPrinter {
   constructor(
     options: GrepArguments,
     payloads: Payloads,
-    status: Status,
+    status: GrepStatus,
     namesInputs: boolean,
     paths: readonly string[],
   ) {
@@ -65,7 +65,7 @@ export class GrepPrinter {
   }
 
   /** Prints the record or, with `--select`, its `row`. */
-  async record({ name, kind }: Input | TopicInput, found: Found, row: Row | undefined): Promise<void> {
+  async record({ name, kind }: Input | TopicInput, found: GrepMatch, row: Row | undefined): Promise<void> {
     const { json, csv, withFilename, lineNumber } = this.options;
     const partition = kind === 'topic' && 'record' in found ? found.partition : undefined;
     if (json === true)
@@ -146,7 +146,7 @@ export class GrepPrinter {
   }
 
   /** Returns the payload as JSON, or undefined if it is printed as it is stored. */
-  private async decodedText(found: Found): Promise<string | undefined> {
+  private async decodedText(found: GrepMatch): Promise<string | undefined> {
     if (this.payloads.isPlain(found) || (!this.isTerminal && PIPED_AS_STORED.includes(this.options.codec)))
       return undefined;
     const { json, isPlain } = await this.payloads.readable(found);

@@ -9,7 +9,7 @@ import { filterOf, type GivenFilter } from '../../filter-options.js';
 import type { GrepArguments } from './arguments.js';
 import { microsOf } from '../time-options.js';
 
-export interface Question {
+export interface GrepQuestion {
   readonly filter: GivenFilter;
   /** True if the first argument is text to search for. */
   readonly isText: boolean;
@@ -23,7 +23,7 @@ const { fieldText, literalText } = EXPRESSIONS.writing!;
 /** A call of any function but these few, which cost little beside validation. */
 const COSTLY_CALL = /\b(?!(has|contains|startsWith|endsWith|size)\()\w+\(/;
 
-export function questionOf(argument: string, options: GrepArguments): Question {
+export function questionOf(argument: string, options: GrepArguments): GrepQuestion {
   const { fixedStrings = false, ignoreCase = false, since, until } = options;
   if (ignoreCase && !fixedStrings && CEL_MARK.test(argument))
     refuse('invalid_request', '-i is for text. Add -F, or in an expression write name.matches("(?i)text").');
@@ -42,18 +42,18 @@ export function questionOf(argument: string, options: GrepArguments): Question {
 }
 
 /** Guesses from the text whether records take no longer than to validate. Threads start before it can be compiled. */
-export function isQuick({ filter, isText }: Question): boolean {
+export function isQuick({ filter, isText }: GrepQuestion): boolean {
   return isText ? filter.validate === 'candidates' : !COSTLY_CALL.test(filter.filter_text);
 }
 
 /** For a search that found nothing. Offers `-F` if the expression is only a field, such as `example.com`. */
-export function textOffer({ filter: { filter_text: text } }: Question): string | undefined {
+export function textOffer({ filter: { filter_text: text } }: GrepQuestion): string | undefined {
   if (CEL_MARK.test(text) || text.includes('["') || text === 'true' || text === 'false') return undefined;
   return offerOf(text);
 }
 
 /** Throws the refusal of an expression again, with the offer of `-F` if it is about the text. */
-export function refuseExpression(thrown: unknown, { filter, isText }: Question): never {
+export function refuseExpression(thrown: unknown, { filter, isText }: GrepQuestion): never {
   if (!(thrown instanceof Refusal) || thrown.problem.position === undefined || isText) throw thrown;
   const lines = thrown.problem.detail.split('\n');
   const text = filter.filter_text;
@@ -71,7 +71,7 @@ function offerOf(text: string): string {
 }
 
 /** Says what to write for lines in place of `--since` and `--until`. `json` is a record that may have a time. */
-export function timeAdvice({ sinceUs, untilUs }: Question, json = 'null'): string {
+export function timeAdvice({ sinceUs, untilUs }: GrepQuestion, json = 'null'): string {
   const members = Object.entries(JSON.parse(json) ?? {});
   const time = members.map(([name, value]) => timeTerm(name, value)).find(Boolean) ?? 'timestamp(FIELD)';
   const test = (relation: string, us: number | undefined): string[] =>

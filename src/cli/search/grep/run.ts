@@ -14,13 +14,13 @@ import { figure } from '../../terminal-text.js';
 import { warnOf } from '../../warnings.js';
 import type { GrepArguments } from './arguments.js';
 import { columnsOf } from './columns.js';
-import { InputGrep, type Run } from './input.js';
+import { InputGrep, type GrepRun } from './input.js';
 import { GrepPrinter } from './print.js';
 import { isQuick, questionOf, refuseExpression, textOffer } from './question.js';
-import { Search } from './search.js';
-import { Status } from './status.js';
+import { GrepSearch } from './search.js';
+import { GrepStatus } from './status.js';
 import { Tally } from './tally.js';
-import { Sample } from './why.js';
+import { WhySample } from './why.js';
 import { Payloads } from '../payloads.js';
 import { BYTES_PER_THREAD, BYTES_PER_THREAD_IF_QUICK, SCAN_THREADS_MAX } from '../reader/limits.js';
 
@@ -47,8 +47,8 @@ export async function runGrep(argument: string, files: readonly string[], option
       refuseExpression(thrown, question),
     );
     await warnOf(engine, filter, topicOf(list.inputs.map(({ name }) => name)), WARNINGS_OUTPUT);
-    const status = new Status(process.stderr, !quiet);
-    const run: Run = {
+    const status = new GrepStatus(process.stderr, !quiet);
+    const run: GrepRun = {
       options,
       question,
       payloads,
@@ -56,9 +56,9 @@ export async function runGrep(argument: string, files: readonly string[], option
       status,
       workers,
       tally: options.countBy === undefined ? undefined : new Tally(),
-      search: new Search(engine, question),
+      search: new GrepSearch(engine, question),
       printer: new GrepPrinter(options, payloads, status, list.namesInputs, columns?.names ?? []),
-      sample: new Sample(),
+      sample: new WhySample(),
       advise: localAdviser(filter, deps),
       limit: filesWithMatches || quiet ? Math.min(most, 1) : most,
       outcome: { hasTrouble: false, isCutShort: false, hasMetLimit: false, hasToldOfRegistry: false },
@@ -77,7 +77,16 @@ export async function runGrep(argument: string, files: readonly string[], option
 }
 
 /** Says what to know about the result: that it is approximate, that a path is in no record, or why it is empty. */
-async function notesOf({ question, columns, tally, sample, payloads, status, outcome, limit }: Run): Promise<string[]> {
+async function notesOf({
+  question,
+  columns,
+  tally,
+  sample,
+  payloads,
+  status,
+  outcome,
+  limit,
+}: GrepRun): Promise<string[]> {
   const { examined, selected } = status;
   const notes = columns?.unseenLines() ?? [];
   if (tally !== undefined && tally.error > 0) {
@@ -94,7 +103,7 @@ async function notesOf({ question, columns, tally, sample, payloads, status, out
   return hasSelected || offer === undefined ? notes : [...notes, offer];
 }
 
-function stopText({ options, question, outcome, limit }: Run): string {
+function stopText({ options, question, outcome, limit }: GrepRun): string {
   if (outcome.isCutShort) return 'not all could be read';
   if (outcome.hasMetLimit || limit === 0) return 'stopped with enough matches';
   if ((question.sinceUs ?? question.untilUs) !== undefined) return 'read the whole time range';

@@ -15,18 +15,18 @@ import { filterOf } from '../../filter-options.js';
 import { SAMPLE_RECORDS_MAX } from '../../input/limits.js';
 import type { LineChunk } from '../../input/lines.js';
 import { cliAsker, type LocalEngine } from '../../local-engine.js';
-import type { Question } from './question.js';
+import type { GrepQuestion } from './question.js';
 import { BUDGETS, NORMAL_STOPS, queryOf, readAll } from '../reader/read.js';
 
 /** A record to print or, if it has a `fault`, to report. */
-export type Found = { readonly payload: Buffer | null; readonly fault?: string | undefined } & (
+export type GrepMatch = { readonly payload: Buffer | null; readonly fault?: string | undefined } & (
   | { readonly line: number; readonly offset?: number }
   | { readonly record: LogRecord; readonly partition?: number | undefined }
 );
 
 /** The result of some lines. */
-export interface Findings {
-  readonly found: Iterable<Found>;
+export interface GrepResult {
+  readonly found: Iterable<GrepMatch>;
   /** The matches that were only counted, and are not in `found`. */
   readonly counted?: number;
   readonly examined: number;
@@ -37,21 +37,21 @@ export interface Findings {
   readonly failure?: Error | undefined;
 }
 
-export type Log = SearchQuery['log'];
+export type GrepLog = SearchQuery['log'];
 
 const EVERY_RECORD = filterOf(undefined, { where: 'true', faultPolicy: 'pass' });
 
-export class Search {
+export class GrepSearch {
   readonly engine: LocalEngine;
-  private readonly question: Question;
+  private readonly question: GrepQuestion;
 
-  constructor(engine: LocalEngine, question: Question) {
+  constructor(engine: LocalEngine, question: GrepQuestion) {
     this.engine = engine;
     this.question = question;
   }
 
   /** Only offsets come back, because the lines are here already. */
-  async lines(chunk: LineChunk): Promise<Findings> {
+  async lines(chunk: LineChunk): Promise<GrepResult> {
     const { filter, isInverted } = this.question;
     const pages: PlainPage[] = [];
     const query: ScanQuery = {
@@ -78,7 +78,7 @@ export class Search {
     for (const page of pages) addLeftOut(leftOut, page.left_out);
     if (failure === undefined && examined !== chunk.lines.length)
       throw new Error('the engine and the command count lines differently');
-    function* found(): Generator<Found> {
+    function* found(): Generator<GrepMatch> {
       for (let index = 0, next = 0; index < examined; index++) {
         const offset = chunk.firstOffset + index;
         const isDelivered = delivered[next] === offset;
@@ -92,17 +92,17 @@ export class Search {
   }
 
   /** `more` adds to the question, or replaces a part of it. */
-  log(log: Log, more: Partial<SearchQuery>, signal: AbortSignal): AsyncGenerator<SearchEvent, void, void> {
+  log(log: GrepLog, more: Partial<SearchQuery>, signal: AbortSignal): AsyncGenerator<SearchEvent, void, void> {
     const { isText: _isText, ...question } = this.question;
     return search(this.engine.runner, { log, ...question, ...more }, cliAsker(this.engine.clock), signal);
   }
 
-  heldBack(log: Log, signal: AbortSignal): Promise<HeldBack> {
+  heldBack(log: GrepLog, signal: AbortSignal): Promise<HeldBack> {
     return heldBack(this.engine.runner, log, cliAsker(this.engine.clock), signal);
   }
 
   /** Yields the first records of the range. A budget could run out before the merge has seen every partition. */
-  async *sample(log: Log, signal: AbortSignal): AsyncGenerator<Found, void, void> {
+  async *sample(log: GrepLog, signal: AbortSignal): AsyncGenerator<GrepMatch, void, void> {
     const question = { filter: EVERY_RECORD, isInverted: false, limit: SAMPLE_RECORDS_MAX };
     for await (const event of this.log(log, question, signal))
       if (event.kind === 'records') yield* event.records.map(foundOf);
@@ -113,7 +113,7 @@ export function refuseEarly(stop: string): never {
   refuse('unavailable', `The search stopped early (${stop}).`);
 }
 
-export function foundOf(delivered: FoundRecord): Found {
+export function foundOf(delivered: FoundRecord): GrepMatch {
   const { record, payload } = undecodedOf(delivered);
   return { record, payload, partition: delivered.partition, fault: delivered.fault };
 }

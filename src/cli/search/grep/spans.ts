@@ -10,24 +10,24 @@ import { placeOfSegments, type ScanQuery } from '../../../scan/plan/query.js';
 import type { LinePlace } from '../../input/lines.js';
 import type { PlainFile } from '../../input/open.js';
 import type { GrepArguments } from './arguments.js';
-import type { Question } from './question.js';
-import type { Findings, Found, Search } from './search.js';
+import type { GrepQuestion } from './question.js';
+import type { GrepResult, GrepMatch, GrepSearch } from './search.js';
 import { type LineSpan, textSpans } from '../reader/line-spans.js';
-import { BUDGETS, queryOf, type Reading } from '../reader/read.js';
+import { BUDGETS, queryOf, type SourceRead } from '../reader/read.js';
 import { holdPages, mayReadOffsets, readSpans } from '../reader/read-spans.js';
 import { CUT_STRIDE_BYTES, SPAN_BUDGETS, STRIDE_LINES } from '../reader/limits.js';
 
 export interface SpanRun {
   readonly options: GrepArguments;
-  readonly question: Question;
-  readonly search: Search;
+  readonly question: GrepQuestion;
+  readonly search: GrepSearch;
   readonly workers: number;
   /** The most records to select from each input. */
   readonly limit: number;
 }
 
 /** False if `record.offset` may be wanted, which doesn't count blank lines. */
-export function mayReadSpans(question: Question, paths: readonly string[] = []): boolean {
+export function mayReadSpans(question: GrepQuestion, paths: readonly string[] = []): boolean {
   return (question.isText || !mayReadOffsets([question.filter])) && !paths.some((path) => /^record\b/.test(path));
 }
 
@@ -36,7 +36,7 @@ export async function grepSpans(
   run: SpanRun,
   file: PlainFile,
   from: LinePlace,
-  take: (findings: Findings) => Promise<void>,
+  take: (findings: GrepResult) => Promise<void>,
   stop: AbortSignal,
   strideBytes = Math.min(CUT_STRIDE_BYTES, Math.ceil(from.position / from.line) * STRIDE_LINES),
 ): Promise<LinePlace> {
@@ -71,7 +71,7 @@ function readingOf(
   { store, path }: PlainFile,
   span: LineSpan,
   onlyCounts: boolean,
-): Reading | undefined {
+): SourceRead | undefined {
   if (span.lineBytesMax > engine.replyBytesMax) return undefined;
   const place = placeOfSegments([{ format: 'ndjson', store, path, base_offset: 1, sealed: false }]);
   const query: ScanQuery = {
@@ -82,12 +82,12 @@ function readingOf(
   return { query, span: { ...span, numbersLines: true }, ...(isInverted && { search: { isInverted } }) };
 }
 
-function findingsOf(page: PlainPage, linesBefore: number): Findings {
+function findingsOf(page: PlainPage, linesBefore: number): GrepResult {
   const { frames, matched, examined, unvalidated = 0, left_out: leftOut = {} } = page;
   const counts = { examined, unvalidated, leftOut };
   if (frames === undefined) return { found: [], counted: matched, ...counts };
   // The frame of a line is the line.
-  const found = recordsOf(page).map(({ offset, frame, fault }): Found => ({
+  const found = recordsOf(page).map(({ offset, frame, fault }): GrepMatch => ({
     line: linesBefore + offset,
     payload: bufferOf(frame),
     fault,

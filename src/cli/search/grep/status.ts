@@ -7,7 +7,7 @@ import { ProgressLine, type Terminal } from '../progress-line.js';
 const QUIET_MS = 500;
 const UPDATE_MS = 200;
 
-export class Status {
+export class GrepStatus {
   examined = 0;
   selected = 0;
   bad = 0;

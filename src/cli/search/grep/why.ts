@@ -3,21 +3,21 @@ import { Hints } from '../../../filter/advice/hints.js';
 import { dialectNamed } from '../../../filter/dialect/dialects.js';
 import { SoughtText } from '../../../filter/text/sought-text.js';
 import { SAMPLE_BYTES_MAX, SAMPLE_RECORDS_MAX } from '../../input/limits.js';
-import type { Found } from './search.js';
+import type { GrepMatch } from './search.js';
 import type { Payloads } from '../payloads.js';
 
 /** More hints would bury the first, which is the likeliest. */
 const HINTS_MAX = 3;
 
-export class Sample {
-  private readonly records: Found[] = [];
+export class WhySample {
+  private readonly records: GrepMatch[] = [];
   private bytes = 0;
 
   get isFull(): boolean {
     return this.records.length >= SAMPLE_RECORDS_MAX || this.bytes >= SAMPLE_BYTES_MAX;
   }
 
-  add(found: Found): void {
+  add(found: GrepMatch): void {
     if (this.isFull) return;
     this.records.push({ ...found, payload: found.payload && Buffer.from(found.payload) });
     this.bytes += found.payload?.length ?? 0;

@@ -10,14 +10,14 @@ import type { QueryFilter } from '../../../scan/plan/query.js';
 import { EXPRESSION_DIALECT } from '../../filter-options.js';
 import type { LocalEngine } from '../../local-engine.js';
 import type { LineSpan } from './line-spans.js';
-import { type Reading, readOnce } from './read.js';
+import { type SourceRead, readOnce } from './read.js';
 
 export interface SpanPlan {
   readonly spans: Iterator<LineSpan, void>;
   /** How many spans are read beyond the one that is due. One for each thread keeps all of them busy. */
   spansAhead(): number;
   /** Returns the scan of a span, or undefined to leave it unread. A span `isDue` if no other is before it. */
-  readingOf(span: LineSpan, isDue: boolean): Reading | undefined;
+  readingOf(span: LineSpan, isDue: boolean): SourceRead | undefined;
   /** A span's scan stops once its pages take this much. Default: only its budgets stop it. */
   readonly heldBytesMax?: number;
 }
@@ -59,7 +59,7 @@ export async function* readSpans(
 /** Runs one scan, and keeps its pages. It ends early if `stop` aborts, or once they take `bytesMax`. */
 export async function holdPages(
   engine: LocalEngine,
-  reading: Reading | undefined,
+  reading: SourceRead | undefined,
   stop = new AbortController(),
   bytesMax = Infinity,
 ): Promise<HeldPages> {

@@ -31,7 +31,7 @@ const GOES_ON: readonly string[] = ['filled', 'budget', 'deadline'];
 /** The stops that are no trouble: the end of one scan, or of what was asked for. */
 export const NORMAL_STOPS: readonly string[] = [...GOES_ON, 'end_of_visible', 'until'];
 
-export type Reading = Pick<RunRequest, 'query' | 'span' | 'search'>;
+export type SourceRead = Pick<RunRequest, 'query' | 'span' | 'search'>;
 
 export interface ReadSink extends Omit<PlainSink, 'end' | 'error'> {
   /** How many more records it takes. No scan asks for more, so that `--limit` is met exactly. Default: all. */
@@ -41,7 +41,7 @@ export interface ReadSink extends Omit<PlainSink, 'end' | 'error'> {
 }
 
 /** It has neither member if the reading was cancelled, or the sink wanted nothing. */
-export interface Ending {
+export interface ReadEnding {
   /** How the filter stopped. */
   end?: FilterEnd | undefined;
   /** Why the scan broke off after its pages. */
@@ -54,10 +54,10 @@ export function queryOf({ place, schemas }: Records, filter: QueryFilter): ScanQ
 }
 
 /** Runs one scan after another, until the filter stops for good or the sink has enough. Throws a scan's refusal. */
-export async function readAll(engine: LocalEngine, reading: Reading, sink: ReadSink): Promise<Ending> {
+export async function readAll(engine: LocalEngine, reading: SourceRead, sink: ReadSink): Promise<ReadEnding> {
   const { query } = reading;
   let { filters } = query;
-  let ending: Ending = {};
+  let ending: ReadEnding = {};
   while (sink.left !== 0) {
     const budgets = { ...query.budgets, ...(sink.left !== undefined && budgetsFor(sink.left)) };
     const next = { ...reading, query: { ...query, filters, budgets } };
@@ -87,11 +87,11 @@ function inTurn<T>(send: () => Promise<T>): Promise<T> {
 /** Runs one scan, until `gone` aborts. Throws its refusal. */
 export async function readOnce(
   { runner, clock }: LocalEngine,
-  reading: Reading,
+  reading: SourceRead,
   sink: ReadSink,
   gone: AbortSignal = new AbortController().signal,
-): Promise<Ending> {
-  const ending: Ending = {};
+): Promise<ReadEnding> {
+  const ending: ReadEnding = {};
   const events: PlainSink = {
     begin: (begin) => sink.begin?.(begin),
     page: (page) => sink.page(page),

@@ -19,7 +19,7 @@ import {
   withAdvice,
 } from '../../faults.js';
 import type { LocalEngine } from '../../local-engine.js';
-import { EVERYTHING, NORMAL_STOPS, readAll, type Reading, type ReadSink } from '../reader/read.js';
+import { EVERYTHING, NORMAL_STOPS, readAll, type SourceRead, type ReadSink } from '../reader/read.js';
 import type { Payloads } from '../payloads.js';
 import type { Decodings, RecordPrinter } from './print.js';
 import type { ProgressLine } from '../progress-line.js';
@@ -66,7 +66,7 @@ export class ScanReport {
 }
 
 /** Reads until the records end, the scan fails or the sink has enough. Throws a refusal that precedes all records. */
-export async function readToTheEnd(engine: LocalEngine, reading: Reading, sink: PageSink): Promise<void> {
+export async function readToTheEnd(engine: LocalEngine, reading: SourceRead, sink: PageSink): Promise<void> {
   try {
     if (sink.left === 0) return;
     const { end, failure } = await readAll(engine, reading, sink);

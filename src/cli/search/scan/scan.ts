@@ -18,7 +18,7 @@ import { type CommandOutput, countOf, EXIT_TROUBLE, guarded, STANDARD_OUTPUT } f
 import { rethrowWithHints } from '../../input/file-hints.js';
 import { type FilterArguments, filterOf, filterOptions, type GivenFilter } from '../../filter-options.js';
 import { addOptions } from '../../help.js';
-import type { Place, Records } from '../../input/list.js';
+import type { InputPlace, Records } from '../../input/list.js';
 import { lineSpans } from '../reader/line-spans.js';
 import { localAdviser } from '../../faults.js';
 import { topicOf } from '../../input/topic.js';
@@ -137,11 +137,11 @@ function isOneLog(file: string): boolean {
   return !existsSync(file) || (statSync(file).isFile() && wrappingOf(headOfFile(file)) === undefined);
 }
 
-function partitionPlace({ broker, stream, topic, partition }: BrokerArgument): Place {
+function partitionPlace({ broker, stream, topic, partition }: BrokerArgument): InputPlace {
   return { broker, source: { stream: stream!, topic: topic! }, partition_id: partition! };
 }
 
-function filePlace(file: string, options: ScanArguments): Place {
+function filePlace(file: string, options: ScanArguments): InputPlace {
   const { segment, partitionId } = segmentOf(file, options);
   return placeOfSegments([segment], partitionId);
 }

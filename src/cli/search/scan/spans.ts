@@ -13,7 +13,7 @@ import type { LocalEngine } from '../../local-engine.js';
 import { HELD_PAGES_BYTES_MAX } from '../reader/limits.js';
 import type { LineSpan } from '../reader/line-spans.js';
 import { mayReadOffsets, readSpans } from '../reader/read-spans.js';
-import type { Reading } from '../reader/read.js';
+import type { SourceRead } from '../reader/read.js';
 import { type PageSink, readToTheEnd } from './pages.js';
 
 export interface SpanScan {
@@ -29,7 +29,7 @@ export interface SpanScan {
 export async function scanSpans(engine: LocalEngine, scan: SpanScan, sink: PageSink): Promise<void> {
   const { query, spans, threads, heldBytesMax = HELD_PAGES_BYTES_MAX } = scan;
   const from = typeof query.start === 'object' && 'offset' in query.start ? Number(query.start.offset) : 0;
-  const readingOf = (span: LineSpan, firstOffset: number, offset: number): Reading => {
+  const readingOf = (span: LineSpan, firstOffset: number, offset: number): SourceRead => {
     // A count needs no records. But a line that is too long for a reply stops a count too, so it must be asked for.
     const reply = sink.onlyCounts && span.lineBytesMax <= engine.replyBytesMax ? 'count' : 'records';
     const segments = [{ ...query.place.segments![0]!, base_offset: firstOffset }];
