@@ -20,14 +20,14 @@ const RUNS_ON_EACH_KAFKA = /\btestedKafkaVersions\b/;
 
 const REPEATS: Partial<Record<Suite, (file: string) => boolean>> = {
   // On PostgreSQL instead of SQLite.
-  integration: (file) => isQuickWith(file, RUNS_ON_BOTH_DATABASES),
+  integration: (file) => homeOf(file) === 'quick' && contains(file, RUNS_ON_BOTH_DATABASES),
   // With all rounds, on the older broker, and with the heavy Kafka clients.
   release: (file) =>
-    isQuickWith(file, GROWS_WITH_TEST_SIZE) ||
+    runsFewRounds(file) ||
     (homeOf(file) === 'long' && contains(file, RUNS_ON_EACH_KAFKA)) ||
     file.startsWith('test/integration/clients/'),
   // With many more rounds.
-  fuzz: (file) => isQuickWith(file, GROWS_WITH_TEST_SIZE),
+  fuzz: runsFewRounds,
 };
 
 /** Returns the files that a suite runs, as paths from the root. */
@@ -52,6 +52,6 @@ export function contains(file: string, pattern: RegExp): boolean {
   return pattern.test(readFileSync(join(ROOT, file), 'utf8'));
 }
 
-function isQuickWith(file: string, pattern: RegExp): boolean {
-  return homeOf(file) === 'quick' && contains(file, pattern);
+function runsFewRounds(file: string): boolean {
+  return ['quick', 'long'].includes(homeOf(file)) && contains(file, GROWS_WITH_TEST_SIZE);
 }

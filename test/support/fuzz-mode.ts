@@ -2,8 +2,8 @@
  * The suite that is running, and the size and the seed of its random tests. `TEST_SUITE` chooses the suite:
  *
  *   quick         `npm test`                   a twentieth of the rounds, with fixed seeds
- *   integration   `npm run test:integration`   all rounds, with the same seeds
  *   long          `npm run test:long`          the same
+ *   integration   `npm run test:integration`   all rounds, with the same seeds
  *   release       `npm run test:release`       all rounds, from a new seed
  *   fuzz          `npm run fuzz`               many more rounds, from a new seed
  *
@@ -19,8 +19,10 @@ if (found === undefined) throw new Error(`TEST_SUITE must be one of ${SUITES.joi
 
 export const testSuite = found;
 
+const SIZES = { quick: 'quick', long: 'quick', integration: 'full', release: 'full', fuzz: 'fuzz' } as const;
+
 /** How many rounds a random test runs. */
-export const testSize = testSuite === 'quick' || testSuite === 'fuzz' ? testSuite : 'full';
+export const testSize = SIZES[testSuite];
 
 /** Options for tests that grow with the size. A timeout can't stop an endless loop; `watchdog.ts` does that. */
 export const FUZZ_SUITE = { timeout: testSize === 'fuzz' ? 3_600_000 : 240_000 };

@@ -1,5 +1,5 @@
 /**
- * Tests that `npm test` leaves to the release suite, although they stand in one of its files. They are slow and can't
+ * Tests that the quick and the long suite leave to the release suite, although they stand in their files. They are slow and can't
  * shrink, or they measure memory, which takes a process of their own.
  */
 import { describe, test } from 'vitest';
