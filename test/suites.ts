@@ -20,14 +20,12 @@ const RUNS_ON_EACH_KAFKA = /\btestedKafkaVersions\b/;
 
 const REPEATS: Partial<Record<Suite, (file: string) => boolean>> = {
   // On PostgreSQL instead of SQLite.
-  integration: (file) => homeOf(file) === 'quick' && contains(file, RUNS_ON_BOTH_DATABASES),
+  integration: (file) => homeOf(file) !== 'release' && contains(file, RUNS_ON_BOTH_DATABASES),
   // With all rounds, on the older broker, and with the heavy Kafka clients.
   release: (file) =>
-    runsFewRounds(file) ||
-    (homeOf(file) === 'long' && contains(file, RUNS_ON_EACH_KAFKA)) ||
-    file.startsWith('test/integration/clients/'),
+    growsWithTestSize(file) || contains(file, RUNS_ON_EACH_KAFKA) || file.startsWith('test/integration/clients/'),
   // With many more rounds.
-  fuzz: runsFewRounds,
+  fuzz: (file) => growsWithTestSize(file) && !file.startsWith('test/integration/'),
 };
 
 /** Returns the files that a suite runs, as paths from the root. */
@@ -52,6 +50,6 @@ export function contains(file: string, pattern: RegExp): boolean {
   return pattern.test(readFileSync(join(ROOT, file), 'utf8'));
 }
 
-function runsFewRounds(file: string): boolean {
-  return ['quick', 'long'].includes(homeOf(file)) && contains(file, GROWS_WITH_TEST_SIZE);
+function growsWithTestSize(file: string): boolean {
+  return contains(file, GROWS_WITH_TEST_SIZE);
 }

@@ -5,13 +5,14 @@
  *   no-eval   most files; `eval` and `new Function` are forbidden, as they are in the workers
  *   plain     `*.plain.test.ts` and the browser's tests: a library of theirs generates code, such as the HTTP router
  *   walker    the scan tests once more, with the adapter instead of the kernel; only in `release` and `fuzz`
- *   long      `*.long.test.ts` and `*.release.test.ts`, each in its own process
+ *   long      `*.long.test.ts` and `*.release.test.ts`; they may generate code too
  *   kafka     the files that share a broker, each in its own process
  *
  * The files of a project share their processes, because loading our modules takes longer than most tests do. So a test
  * must undo what it changes in the process. A file that can't share one runs in a twin, `-isolated` or `-mocking`.
  */
 import { statSync } from 'node:fs';
+import { availableParallelism } from 'node:os';
 import { dirname, join, relative, resolve } from 'node:path';
 import { defineConfig, type Plugin, type TestProjectInlineConfiguration } from 'vitest/config';
 import { contains, filesIn, filesOf, ROOT } from './suites.js';
@@ -26,11 +27,14 @@ const MEASURES_MEMORY = /\bheapGrowth\b|\bmemoryUsage\b/;
 const GENERATES_CODE = /\.plain\.test\.ts$|^test\/integration\/console\//;
 const SHARES_BROKER = /\bsharedBroker\(/;
 const IS_LONG = /\.(long|release)\.test\.ts$/;
+/** These run for minutes, so a new process costs them little, and what they leave behind can't reach another file. */
+const RUNS_FOR_MINUTES = /\.release\.test\.ts$|^test\/integration\/.*\.long\.test\.ts$/;
 const SCAN_TESTS = /^test\/scan\/(pages\/)?(continuation|flush|many-filters|pages\.property|preview|slice)\.test\.ts$/;
 
 const PLAIN: Options = {
   pool: 'forks',
-  maxWorkers: '100%',
+  // Tests with real servers often wait, so one more process keeps the cores busy.
+  maxWorkers: availableParallelism() + (testSuite === 'quick' || testSuite === 'fuzz' ? 0 : 1),
   execArgv: ['--expose-gc'],
   testTimeout: testSuite === 'fuzz' ? 3_600_000 : 120_000,
   hookTimeout: 60_000,
@@ -69,7 +73,9 @@ const CLIENT = join(ROOT, isBuildCurrent ? 'dist/src/client/client.js' : 'src/cl
 
 function needsOwnProcess(file: string): boolean {
   return (
-    IS_LONG.test(file) || contains(file, SHARES_BROKER) || (testSuite !== 'quick' && contains(file, MEASURES_MEMORY))
+    RUNS_FOR_MINUTES.test(file) ||
+    contains(file, SHARES_BROKER) ||
+    (testSuite !== 'quick' && contains(file, MEASURES_MEMORY))
   );
 }
 
@@ -103,6 +109,10 @@ const projects = [
 
 // On Node 22 the command keeps a compile cache. The commands that tests start keep theirs inside the checkout.
 process.env['XDG_CACHE_HOME'] = join(ROOT, 'node_modules/.cache');
+
+// Node takes a tenth of a second to load extra certificates, in each of the thousands of commands that tests start.
+// Only the installs of the release suite reach a host that may need them.
+if (testSuite !== 'release') delete process.env['NODE_EXTRA_CA_CERTS'];
 
 if (isRandom) {
   process.env['TEST_SEED'] ??= String(Date.now() % 2 ** 31);

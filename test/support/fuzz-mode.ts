@@ -2,8 +2,8 @@
  * The suite that is running, and the size and the seed of its random tests. `TEST_SUITE` chooses the suite:
  *
  *   quick         `npm test`                   a twentieth of the rounds, with fixed seeds
+ *   integration   `npm run test:integration`   the same
  *   long          `npm run test:long`          the same
- *   integration   `npm run test:integration`   all rounds, with the same seeds
  *   release       `npm run test:release`       all rounds, from a new seed
  *   fuzz          `npm run fuzz`               many more rounds, from a new seed
  *
@@ -19,7 +19,7 @@ if (found === undefined) throw new Error(`TEST_SUITE must be one of ${SUITES.joi
 
 export const testSuite = found;
 
-const SIZES = { quick: 'quick', long: 'quick', integration: 'full', release: 'full', fuzz: 'fuzz' } as const;
+const SIZES = { quick: 'quick', integration: 'quick', long: 'quick', release: 'full', fuzz: 'fuzz' } as const;
 
 /** How many rounds a random test runs. */
 export const testSize = SIZES[testSuite];
@@ -40,7 +40,7 @@ export function fuzzScale(full: number, fuzz = full): number {
   return { quick: Math.ceil(full / 20), full, fuzz }[testSize];
 }
 
-/** Returns all cases, but only every `step`th in `npm test`. For a test that tries every place or every value. */
+/** Returns all cases, but only every `step`th at the quick size. For a test that tries every place or every value. */
 export function fuzzSample<Case>(cases: Iterable<Case>, step = 19): Case[] {
   return [...cases].filter((_, index) => testSize !== 'quick' || index % step === 0);
 }

@@ -1,6 +1,6 @@
 /**
- * Tests that the quick and the long suite leave to the release suite, although they stand in their files. They are slow and can't
- * shrink, or they measure memory, which takes a process of their own.
+ * Tests that only the release suite runs, although they stand in another suite's file. They are slow and can't shrink,
+ * or they measure memory, which takes a process of their own.
  */
 import { describe, test } from 'vitest';
 import { testSize } from './fuzz-mode.js';

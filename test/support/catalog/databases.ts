@@ -23,7 +23,12 @@ export interface TestDatabase {
 }
 
 /** Returns the rows for `describe.each`. Call it once, at the top of a file: its databases last until the file ends. */
-export function testDatabases(): [['SQLite' | 'PostgreSQL', TestDatabase]] {
+export function testDatabases(): ['SQLite' | 'PostgreSQL', TestDatabase][] {
+  if (testSuite === 'release')
+    return [
+      ['SQLite', sqliteDatabases()],
+      ['PostgreSQL', postgresDatabases()],
+    ];
   return testSuite === 'integration' ? [['PostgreSQL', postgresDatabases()]] : [['SQLite', sqliteDatabases()]];
 }
 

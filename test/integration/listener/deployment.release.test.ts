@@ -2,7 +2,7 @@
 import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
 import { type Consumer, LIBRARIES, type Library } from '../../support/consumers/driver.js';
 import { KAFKA_PASSWORD, KAFKA_USER } from '../../support/kafka/kafka-broker-security.js';
-import { testedKafkaVersions } from '../../support/kafka/kafka-broker.js';
+import { KAFKA_VERSIONS } from '../../support/kafka/kafka-broker.js';
 import { eventually, isWanted, type Reading, receivedBy, Scene, type Topic } from './scene.js';
 
 interface Member {
@@ -11,7 +11,7 @@ interface Member {
   readonly isSharing?: boolean;
 }
 
-describe.each(testedKafkaVersions)('Kafka %s', { timeout: 240_000 }, (version) => {
+describe.each(KAFKA_VERSIONS)('Kafka %s', { timeout: 240_000 }, (version) => {
   let scene: Scene;
 
   beforeAll(async () => {

@@ -20,7 +20,7 @@ const NODES = [1, 2, 3];
 
 /**
  * kafkajs 2.2 isn't among them. It restarts itself when its coordinator dies, and its `fetcher.js` can then outlive its
- * runner and loop for ever, without any I/O. `deployment.long.test.ts` has it through a broker's restart and a move.
+ * runner and loop for ever, without any I/O. `deployment.release.test.ts` has it through a broker's restart and a move.
  */
 const READERS = {
   java: ['java', {}],
