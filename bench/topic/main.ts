@@ -1,13 +1,15 @@
 /**
  * `npm run bench:topic`: searches a whole topic of a real broker with `winnow grep` and with `kcat -C | jq`.
  *
+ * `--against DIR` adds the same search with the built checkout there.
+ *
  * The sides take turns, and must print the same records. Times are those of the commands, without the broker's.
  */
 import { execFile } from 'node:child_process';
 import { createHash } from 'node:crypto';
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { join } from 'node:path';
+import { join, resolve } from 'node:path';
 import { parseArgs, promisify } from 'node:util';
 import { KafkaClient } from '../../test/support/kafka/kafka-broker-client.js';
 import { startKafkaBroker } from '../../test/support/kafka/kafka-broker.js';
@@ -20,12 +22,14 @@ const { values } = parseArgs({
     records: { type: 'string', default: '1000000' },
     partitions: { type: 'string', default: '12' },
     rounds: { type: 'string', default: '3' },
+    against: { type: 'string' },
   },
 });
 
 /** It selects 1 % of the records. */
 const CONDITION = 'source.slot < 100';
 const MAIN = join(import.meta.dirname, '../../src/cli/main.js');
+const OTHER_MAIN = values.against === undefined ? undefined : resolve(values.against, 'dist/src/cli/main.js');
 /** Batches as Kafka's Java producer makes them, spread over all partitions. */
 const PRODUCER = ['batch.size=16384', 'linger.ms=1000', 'sticky.partitioning.linger.ms=0'].flatMap((one) => [
   '-X',
@@ -51,17 +55,18 @@ try {
   const grep = `"$0" "$1" grep '${CONDITION}' kafka://${broker.address}/orbit`;
   const sides = [
     { name: '`winnow grep`', script: grep },
+    ...(OTHER_MAIN === undefined ? [] : [{ name: 'The same in the other build', script: grep, main: OTHER_MAIN }]),
     { name: 'The same with `--newest`', script: `${grep} --newest` },
     { name: '`kcat -C \\| jq`', script: `kcat -C -b ${broker.address} -t orbit -eq | jq -c 'select(.${CONDITION})'` },
-  ].map((side) => ({ ...side, runs: [] as TimedCommand[] }));
-  const time = (script: string): TimedCommand =>
-    timeCommand(['bash', '-c', `${script} > found.ndjson`, process.execPath, MAIN], folder);
+  ].map((side) => ({ main: MAIN, ...side, runs: [] as TimedCommand[] }));
+  const time = (script: string, main: string): TimedCommand =>
+    timeCommand(['bash', '-c', `${script} > found.ndjson`, process.execPath, main], folder);
   // This run also warms the broker up.
-  time(grep);
+  time(grep, MAIN);
   const checksum = checksumOf(join(folder, 'found.ndjson'));
   for (let round = 0; round < Number(values.rounds); round += 1) {
-    for (const { name, script, runs } of sides) {
-      runs.push(time(script));
+    for (const { name, script, main, runs } of sides) {
+      runs.push(time(script, main));
       const found = checksumOf(join(folder, 'found.ndjson'));
       if (found !== checksum) throw new Error(`${name} has ${found}, not ${checksum}.`);
     }
