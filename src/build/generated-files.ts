@@ -3,6 +3,7 @@ import { commandTables } from './command-reference.js';
 import { CONSOLE_FUNCTIONS_FILE, consoleFunctions, functionTable } from './function-reference.js';
 import { withGenerated } from './markdown.js';
 import { metricTable } from './metric-reference.js';
+import { optionTable } from './option-reference.js';
 import { routeTables } from './route-reference.js';
 import { defaultToml, withSettingsTable } from './settings-reference.js';
 
@@ -13,6 +14,7 @@ export const GENERATED_FILES: Readonly<Record<string, (present: string) => strin
   [CONSOLE_FUNCTIONS_FILE]: consoleFunctions,
   'docs/reference/cel-functions.md': (page) => withGenerated(page, functionTable()),
   'docs/reference/commands-and-flags.md': (page) => withGenerated(page, commandTables()),
+  'docs/reference/filters.md': (page) => withGenerated(page, optionTable()),
   'docs/reference/metrics.md': (page) => withGenerated(page, metricTable()),
   'docs/reference/routes.md': (page) => withGenerated(page, routeTables()),
 };

@@ -5,10 +5,17 @@ import { GENERATED_FILES } from '../../src/build/generated-files.js';
 import { table, withGenerated } from '../../src/build/markdown.js';
 import { newProgram } from '../../src/cli/program.js';
 import { METRICS } from '../../src/metrics/table.js';
+import { filesIn } from '../suites.js';
 import { read } from './pages.js';
 
 it.each(Object.entries(GENERATED_FILES))('%s is up to date (if not, run "npm run generate")', (path, update) => {
   expect(read(path)).toBe(update(read(path)));
+});
+
+it('fills every page that has a place for generated text', () => {
+  const pages = filesIn('docs').filter((file) => file.endsWith('.md') && /^<!-- generated -->$/m.test(read(file)));
+  expect(pages).toContain('docs/reference/filters.md');
+  expect(Object.keys(GENERATED_FILES)).toEqual(expect.arrayContaining(pages));
 });
 
 it('replaces what stands between the two comments, and keeps the rest of the page', () => {

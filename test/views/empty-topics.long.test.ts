@@ -87,6 +87,7 @@ it.each([
 it('winnow topics names a view as one, and succeeds', async () => {
   const ended = await winnow(['topics', `kafka://${broker.address}`]);
   expect(ended).toMatchObject({ code: 0, error: expect.stringContaining(`Topic large ${WITHOUT_BASE}`) });
+  expect(ended.out).toMatch(/^large +\d+ +view +-$/m);
 });
 
 describe('any other topic', () => {

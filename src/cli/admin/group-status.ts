@@ -1,7 +1,7 @@
 /** Formats the status of a group, and what that of a view has in common with it (docs/contract/catalog.md §8). */
 import type { GroupObject } from '../../client/change.js';
 import { refuse } from '../../core/error-codes.js';
-import { faultAdvice, faultText, groupAdvice, leftOutText } from '../../core/record/fault-advice.js';
+import { faultAdvice, faultText, groupAdvice, leftOutText, PREVIEW_HINT } from '../../core/record/fault-advice.js';
 import type { Advised, NamedFault } from '../../core/record/fault-advice.js';
 import { commandText } from '../../core/shell-word.js';
 import type {
@@ -120,7 +120,7 @@ export function statusMembers(status: Figures, subject: GroupOrView): PrintedMem
       ],
     );
     for (const { partition_id, offset } of listener.last_offsets)
-      members.push(['judged', `partition ${partition_id} up to ${offset}`]);
+      members.push(['judged', `partition ${partition_id} up to offset ${offset}`]);
   }
   if (unvalidated !== undefined) members.push(['validated', `${examined! - unvalidated} of ${examined} examined`]);
   if (leftOut !== undefined) {
@@ -129,7 +129,7 @@ export function statusMembers(status: Figures, subject: GroupOrView): PrintedMem
     const isTelling = ({ reason }: NamedFault): boolean => reason !== 'malformed' || status.mostly_left_out === true;
     members.push(
       ['left out', `${counts} (of ${judgedText(status)})`],
-      ...groupAdvice(faults.filter(isTelling), undefined, subject).map(adviceMember),
+      ...leftOutAdvice(faults.filter(isTelling), subject).map(adviceMember),
     );
   }
   for (const wait of waiting)
@@ -147,6 +147,12 @@ export function statusMembers(status: Figures, subject: GroupOrView): PrintedMem
     members.push(adviceMember(`To read the log again from its start: ${reset}`));
   }
   return members;
+}
+
+/** `winnow preview` needs a filter and an input, so the advice names the preview of this group or view. */
+function leftOutAdvice(faults: readonly NamedFault[], subject: GroupOrView): string[] {
+  const hint = `"${commandText(`winnow ${subject.kind} preview`, subject.names)}" shows which one differs.`;
+  return groupAdvice(faults, undefined, subject).map((advice) => advice.replace(PREVIEW_HINT, () => hint));
 }
 
 /** The records among which a broken one would have been found. */
@@ -184,7 +190,7 @@ export function readerProblems(status: Figures, subject: GroupOrView): string[] 
   if (mostly_left_out === true) {
     const { counts, faults } = leftOutText(left_out);
     problems.push(
-      `${title} misses nearly all recent records of ${topic}, because its filter can't judge them (of ${judgedText(status)}: ${counts}). ${groupAdvice(faults, undefined, subject).join(' ')}`,
+      `${title} misses nearly all recent records of ${topic}, because its filter can't judge them (of ${judgedText(status)}: ${counts}). ${leftOutAdvice(faults, subject).join(' ')}`,
     );
   }
   return problems;

@@ -83,13 +83,14 @@ async function runTopics(source: string, { internal = false, json = false }: Top
       const { records, problem, newest_timestamp: newest = 0 } = entry;
       const time = timeOf(BigInt(newest));
       if (json) out(JSON.stringify({ ...(hasStream && { stream: its }), ...entry, newest_time: time }));
-      const figures = records === undefined ? ['unknown', 'unknown'] : [figure(records), time ?? '-'];
+      // A broker lists only valid names, so this is a view's topic. It has no figures, but nothing is wrong with it.
+      const isView = broker !== undefined && problem?.code === 'invalid_request';
+      const noFigures = isView ? ['view', '-'] : ['unknown', 'unknown'];
+      const figures = records === undefined ? noFigures : [figure(records), time ?? '-'];
       rows.push([name, figure(entry.partition_count), ...figures]);
       const ids = entry.partitions?.flatMap((one) => (one.problem === undefined ? [] : [one.partition]));
       if (problem === undefined) continue;
       problems.push(`${name}${ids ? `, ${partitionsText(ids)}` : ''}: ${shown(problem.detail)}`);
-      // A broker lists only valid names, so this is a view's topic. It has no figures, but nothing is wrong with it.
-      const isView = broker !== undefined && problem.code === 'invalid_request';
       hasTrouble ||= !isView;
     }
   });

@@ -47,7 +47,7 @@ export const FILTER_OPTIONS = {
     scope: 'common',
     saved: 'always',
     heading: 'faults',
-    about: "what to do with a payload that can't be decoded; default: stop, but for net drop",
+    about: "what to do with a payload that can't be decoded; default: stop, or drop in the dialect net",
     description: `What to do with a payload that cannot be decoded. ${INSIDE_LASER}`,
   },
   foreign_policy: {
@@ -74,7 +74,7 @@ export const FILTER_OPTIONS = {
     saved: 'unlessDefault',
     heading: 'faults',
     about:
-      'which records to check for damage: all, or only those that may match; default: candidates for views and grep -F, otherwise all',
+      'which records to check for damage: all, or only those that may match; a pass policy implies all; default: candidates for views and grep -F, otherwise all',
     description:
       "With `candidates`, a record that can't match is rejected without being validated, which is faster. It is the " +
       'default of views and searches. A `pass` policy implies `all`.',

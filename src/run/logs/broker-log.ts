@@ -1,4 +1,5 @@
 /** A Kafka cluster or an Iggy server as a {@link Log}. Its client is a `RemoteLog`. */
+import { brokerTitle } from '../../core/broker-title.js';
 import { asRefusal, Refusal, refuse } from '../../core/error-codes.js';
 import type { TopicPlace } from '../../scan/plan/query.js';
 import type { FoundTopic, TopicName } from '../../source/files/listed-partition.js';
@@ -26,7 +27,7 @@ export class BrokerLog implements Log {
   readonly #deps: BrokerLogDeps;
 
   constructor(name: string, remote: RemoteLog, deps: BrokerLogDeps) {
-    this.title = `Broker ${name}`;
+    this.title = brokerTitle(name);
     this.remote = remote;
     this.#name = name;
     this.#deps = deps;

@@ -3,6 +3,7 @@
  * once, with the broker's name.
  */
 import { setTimeout as pause } from 'node:timers/promises';
+import { brokerTitle } from '../../core/broker-title.js';
 import { PROCESS_CLOCK } from '../../core/clock.js';
 import { Refusal } from '../../core/error-codes.js';
 import { BROKER_ANSWER_MS_MAX, BROKER_PAUSE_MS_MAX, BROKER_PAUSE_MS_MIN } from '../../core/limits/broker-limits.js';
@@ -62,7 +63,7 @@ export class Retries {
 
   refusalOf({ message, isFinal }: BrokerFault): Refusal {
     const more = isFinal ? { retryable: false } : { retry_after_s: 1 };
-    return new Refusal({ code: 'unavailable', detail: `Broker ${this.name} ${message}.`, ...more });
+    return new Refusal({ code: 'unavailable', detail: `${brokerTitle(this.name)} ${message}.`, ...more });
   }
 }
 
