@@ -90,11 +90,11 @@ export async function guarded(name: string, output: CommandOutput, run: () => Pr
   }
 }
 
-/** Parses an option's value as an integer from 0 to 2^53−1, or refuses it with the option's name. */
-export function countOf(text: string, option: string): number {
+/** Parses an option's value as an integer from 0 to `max`, or refuses it with the option's name. */
+export function countOf(text: string, option: string, max: number = OFFSET_MAX): number {
   const value = Number(text);
-  if (!/^\d+$/.test(text) || value > OFFSET_MAX) {
-    refuse('invalid_request', `${option} takes an integer from 0 to ${OFFSET_MAX}, not ${JSON.stringify(text)}.`);
+  if (!/^\d+$/.test(text) || value > max) {
+    refuse('invalid_request', `${option} takes an integer from 0 to ${max}, not ${JSON.stringify(text)}.`);
   }
   return value;
 }

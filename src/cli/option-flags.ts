@@ -65,9 +65,9 @@ function valueOf({ flag, value }: FilterOption, given: unknown): unknown {
     case 'word':
       return given;
     case 'integer':
-      return countOf(given as string, flag);
+      return countOf(given as string, flag, value.max);
     case 'integers':
-      return (given as readonly string[]).map((text) => countOf(text, flag));
+      return (given as readonly string[]).map((text) => countOf(text, flag, value.max));
     case 'jsonSchema':
       return readText(given as string);
   }

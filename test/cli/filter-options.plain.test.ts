@@ -60,3 +60,10 @@ test('--mismatch-policy pass also selects a record whose field has another type'
   expect(await count('reject')).toBe('1\n');
   expect(await count('pass')).toBe('2\n');
 });
+
+test.each(['--schema-ref', '--reader-schema'])('%s refuses a number beyond its declared limit', async (flag) => {
+  expect(await winnow(['validate', '--where', 'a > 2', flag, '4294967296'])).toMatchObject({
+    code: 2,
+    error: expect.stringContaining(`${flag} takes an integer from 0 to 4294967295`),
+  });
+});

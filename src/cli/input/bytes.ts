@@ -4,6 +4,7 @@ import { Socket } from 'node:net';
 import { addAbortSignal, Readable } from 'node:stream';
 import { setTimeout } from 'node:timers/promises';
 import { promisify } from 'node:util';
+import { refuse } from '../../core/error-codes.js';
 import type { SegmentSource } from '../../source/segment-source.js';
 import { CHUNK_BYTES, GATHER_MS, STEP_BYTES } from './limits.js';
 
@@ -23,11 +24,16 @@ async function streamOf(path: string): Promise<Readable> {
   return new Socket({ fd: await promisify(open)(path, 'r'), writable: false });
 }
 
-/** Reads an open file from `start` to its end, which may move meanwhile. The first steps are short, for early matches. */
+/**
+ * Reads an open file from `start` to its end, which may move on meanwhile. The first steps are short, for early matches.
+ * Refuses if the file loses bytes that weren't read yet, as when a log is rotated with `copytruncate`.
+ */
 export async function* bytesFrom(file: SegmentSource, start: number): ByteChunks {
   for (let position = start; ;) {
     const room = Buffer.allocUnsafe(Math.min(Math.max(position - start, STEP_BYTES), CHUNK_BYTES));
     const length = file.read(position, room, 0, room.length);
+    if (length === 0 && position < file.length)
+      refuse('source_changed', 'The file became shorter while it was read, so some of its records were not searched.');
     if (length === 0) return;
     position += length;
     yield room.subarray(0, length);
