@@ -24,7 +24,7 @@ it('completes commands, and those below them', () => {
 });
 
 it('completes options of the command that the line names, and their choices', () => {
-  expect(offered('filter', 'register', 'a-name', '--d')).toEqual(['--dialect', '--document', '--description']);
+  expect(offered('filter', 'register', 'a-name', '--d')).toEqual(['--description', '--dialect', '--document']);
   expect(offered('filter', 'list', '--state', 'a')).toEqual(['active', 'archived']);
   expect(offered('scan', '--d')).toEqual(['--dialect', '--document']);
 });

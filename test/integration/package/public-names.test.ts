@@ -14,7 +14,7 @@ const CHANGED = new Map([
 ]);
 
 /** Commands that send their filter to a service have always refused these flags. They still say why, but no help lists them. */
-const NEVER_TAKEN = /^flag (filter|group|index) \w+ --schema-(registry|id-bytes)$/;
+const NEVER_TAKEN = /^flag (filter|group|index|view) \w+ --schema-(registry|id-bytes)$/;
 
 let today: Set<string>;
 
