@@ -121,12 +121,9 @@ describe('the spans of a file', FUZZ_SUITE, () => {
     expect(seen.matched).toBe(201);
   });
 
-  it('end where the file was cut', async () => {
+  it("don't take the place where the file was cut for its end", async () => {
     writeFileSync(file, LINES);
     const meanwhile = () => truncateSync(file, Buffer.byteLength(LINES) / 2);
-    expect((await grep('a == 1', {}, { strideBytes: 10, meanwhile })).seen).toMatchObject({
-      matched: 50,
-      examined: 100,
-    });
+    await expect(grep('a == 1', {}, { strideBytes: 10, meanwhile })).rejects.toMatchObject({ code: 'source_changed' });
   });
 });
