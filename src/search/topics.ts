@@ -32,7 +32,8 @@ export async function* measureTopics(
   const measure = runner.logs.measure(log, { ...asker, signal });
   const measured = async (found: FoundTopic): Promise<TopicEntry> => {
     const { ids, ...source } = found;
-    if (ids.length === 0) return summed(found, []);
+    // A broker also lists no partitions for a topic that it refuses to describe. Measuring then gives the cause.
+    if (ids.length === 0 && log.remote === undefined) return summed(found, []);
     const topic = await measure({ ...name, source }, { wantsNewest: true }).catch(asRefusal);
     if (topic instanceof Refusal) return { ...entryOf(found), ...problemFor(topic) };
     const partitions: TopicPartition[] = [];
