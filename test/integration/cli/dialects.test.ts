@@ -124,7 +124,10 @@ describe('validate', () => {
   it('checks paths against --input-schema', async () => {
     const checked = (schema: string) => winnow('validate', 'iii.json', '--dialect', 'iii', '--input-schema', schema);
     expect(await checked('input.json')).toMatchObject({ code: 1, error: expect.stringContaining('has no `n`') });
-    expect(await checked('broken.json')).toMatchObject({ code: 1, error: expect.stringContaining('at --input-schema') });
+    expect(await checked('broken.json')).toMatchObject({
+      code: 1,
+      error: expect.stringContaining('at --input-schema'),
+    });
     expect((await winnow('validate', 'iii.json', '--dialect', 'iii', '--output-schema', 'input.json')).code).toBe(0);
   });
 });
