@@ -79,7 +79,15 @@ const PROSE = proseOf(4096);
 const JSON_TYPE: readonly HeaderInput[] = [{ key: 'agdx.ct', value: { kind: 'u8', value: 1 } }];
 
 type Group =
-  'entered' | 'safe' | 'cargo' | 'thruster' | 'left' | 'cargo-near' | 'thruster-near' | 'telemetry' | 'plain';
+  | 'entered'
+  | 'safe'
+  | 'cargo'
+  | 'thruster'
+  | 'left'
+  | 'cargo-near'
+  | 'thruster-near'
+  | 'telemetry'
+  | 'plain';
 
 /** The dataset under `options`. */
 export function orbitDataset(options: OrbitOptions = {}): Dataset {

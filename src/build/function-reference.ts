@@ -81,7 +81,7 @@ export interface OfferedFunction {
   readonly of?: readonly string[];
 }
 
-// prettier-ignore
+// oxfmt-ignore
 export const OFFERED_FUNCTIONS: readonly OfferedFunction[] = [
 ${rows.join('')}];
 `;

@@ -72,7 +72,8 @@ export async function saveOutcome(sql: Sql, asked: OperationRequest, outcome: Op
 /** Caches the most recently used outcomes. All others are read from the database. */
 export class OutcomeCache {
   readonly #outcomes:
-    RecentlyUsed<{ readonly asked: OperationRequest; readonly outcome: OperationOutcome }> | undefined;
+    | RecentlyUsed<{ readonly asked: OperationRequest; readonly outcome: OperationOutcome }>
+    | undefined;
 
   constructor(outcomesMax: number) {
     this.#outcomes = outcomesMax === 0 ? undefined : new RecentlyUsed(outcomesMax, Infinity);

@@ -15,7 +15,9 @@ export interface IggySettings {
   readonly tls?: { readonly ca?: string };
   /** A token is a personal access token. */
   readonly login:
-    { readonly user: string; readonly password: string } | { readonly token: string } | { readonly tokenFile: string };
+    | { readonly user: string; readonly password: string }
+    | { readonly token: string }
+    | { readonly tokenFile: string };
   /** The server encrypts its records at rest. */
   readonly isEncrypted?: true;
 }

@@ -89,7 +89,7 @@ export interface SearchBegin extends Omit<FilterPolicy, 'id'> {
 export type SearchProblem = { readonly kind: 'problem'; readonly partition: number } & (
   | /** A record that the filter can't judge. One that is too large to send has no `record`. */
     { readonly offset: number; readonly reason: string; readonly record?: FoundRecord | undefined }
-    /** So many offsets from `offset` on were deleted before they were read. */
+  /** So many offsets from `offset` on were deleted before they were read. */
   | { readonly offset: number; readonly deleted: number }
   /** The rest of the partition can't be read. */
   | { readonly problem: Problem }

@@ -132,7 +132,7 @@ function readBlock(start: usize, end: usize, cells: u32): bool {
         if (!isFieldLength(length) || p > end) return false;
         // PERF: this inlines the common case of `isText`. The calls would take a fifth of the time per block.
         const high = i8x16.bitmask(v128.load(valueStart)) | (i8x16.bitmask(v128.load(valueStart, 16)) << 16);
-        const isPlain = length <= 32 && (high & ((<i32>0xffffffff) >>> (32 - length))) == 0;
+        const isPlain = length <= 32 && (high & (<i32>0xffffffff >>> (32 - length))) == 0;
         if (!isPlain && !isText(valueStart, length)) return false;
         if (slot >= 0) putBytes(cells + <u32>slot, STRING, valueStart, length);
         continue;
@@ -143,7 +143,7 @@ function readBlock(start: usize, end: usize, cells: u32): bool {
       keyEnd = keyStart + keyLength;
       if (!isFieldLength(keyLength) || keyEnd + PREFIX_BYTES > end || <u8>keyPrefix == 0) return false;
       slot = OTHER;
-      if (((<u32>keyPrefix) & 0xff) == TEXT) {
+      if ((<u32>keyPrefix & 0xff) == TEXT) {
         slot = slotOf(keyStart, keyLength);
         if (slot == NONE && !isText(keyStart, keyLength)) return false;
       }
@@ -151,7 +151,7 @@ function readBlock(start: usize, end: usize, cells: u32): bool {
     const valueStart = keyEnd + PREFIX_BYTES;
     const valuePrefix = load<u64>(keyEnd);
     const valueLength = <u32>(valuePrefix >> 8);
-    const kind = (<u32>valuePrefix) & 0xff;
+    const kind = <u32>valuePrefix & 0xff;
     p = valueStart + valueLength;
     if (!isFieldLength(valueLength) || p > end || kind == 0) return false;
     if (slot >= 0) {
@@ -195,7 +195,7 @@ function makeGuess(guess: usize, entry: usize, keyEnd: usize, end: usize, slot: 
   v128.store(guess, v128.load(entry, 16), 16);
   store<i32>(guess, slot, 32);
   store<u32>(guess, length, 36);
-  store<u32>(guess, (<u32>0xffffffff) >> (32 - guessed), 40);
+  store<u32>(guess, <u32>0xffffffff >> (32 - guessed), 40);
   store<u32>(guess, form, 44);
   store<u32>(guess, <u32>(end - entry), 48);
 }
@@ -217,9 +217,9 @@ function readKey(start: usize, end: usize, slot: i32, cell: u32): bool {
     const valueLength = <u32>(valuePrefix >> 8);
     p = valueStart + valueLength;
     if (!isFieldLength(valueLength) || p > end || <u8>valuePrefix == 0) return false;
-    if (keyLength == length && ((<u32>keyPrefix) & 0xff) == TEXT) {
+    if (keyLength == length && (<u32>keyPrefix & 0xff) == TEXT) {
       const isWanted = isKey(row, headOf(keyStart, length), tailOf(keyStart, length), keyStart, length);
-      if (isWanted && !keepValue(cell, (<u32>valuePrefix) & 0xff, valueStart, valueLength)) return false;
+      if (isWanted && !keepValue(cell, <u32>valuePrefix & 0xff, valueStart, valueLength)) return false;
     }
   }
   return true;
@@ -277,7 +277,7 @@ function tailOf(start: usize, length: u32): u64 {
 
 /** Must match the hash in `src/segment/kernel-headers.ts`. */
 function hashOf(head: u64, tail: u64, length: u32): u32 {
-  const folded = (<u32>head) ^ (<u32>(head >> 32) * 0x85ebca6b) ^ (<u32>tail * 0xc2b2ae35) ^ (<u32>(tail >> 32));
+  const folded = <u32>head ^ (<u32>(head >> 32) * 0x85ebca6b) ^ (<u32>tail * 0xc2b2ae35) ^ <u32>(tail >> 32);
   const mixed = (folded + length) * 0x9e3779b1;
   return mixed ^ (mixed >> 15);
 }

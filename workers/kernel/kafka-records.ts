@@ -269,7 +269,7 @@ function readInt(): i32 {
   const byte = <u32>load<u8>(at);
   if (byte < 0x80) {
     at++;
-    return (<i32>(byte >> 1)) ^ -(<i32>(byte & 1));
+    return <i32>(byte >> 1) ^ -(<i32>(byte & 1));
   }
   return readLongerInt();
 }
@@ -279,7 +279,7 @@ function readLongerInt(): i32 {
   for (let shift: u32 = 0; shift < 35; shift += 7) {
     const byte = <u32>load<u8>(at++);
     value |= (byte & 0x7f) << shift;
-    if (byte < 0x80) return (<i32>(value >> 1)) ^ -(<i32>(value & 1));
+    if (byte < 0x80) return <i32>(value >> 1) ^ -(<i32>(value & 1));
   }
   return i32.MIN_VALUE;
 }
@@ -290,7 +290,7 @@ function readLong(): i64 {
   for (let shift: u64 = 0; shift < 70; shift += 7) {
     const byte = <u64>load<u8>(at++);
     value |= (byte & 0x7f) << shift;
-    if (byte < 0x80) return (<i64>(value >> 1)) ^ -(<i64>(value & 1));
+    if (byte < 0x80) return <i64>(value >> 1) ^ -(<i64>(value & 1));
   }
   return i64.MIN_VALUE;
 }

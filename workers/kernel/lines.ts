@@ -57,7 +57,7 @@ function findLineFeed(at: i32, end: i32): i32 {
     if (!v128.any_true(v128.or(v128.or(first, second), v128.or(third, fourth)))) continue;
     const low = <u32>(i8x16.bitmask(first) | (i8x16.bitmask(second) << 16));
     const high = <u32>(i8x16.bitmask(third) | (i8x16.bitmask(fourth) << 16));
-    return at + <i32>ctz((<u64>low) | ((<u64>high) << 32));
+    return at + <i32>ctz(<u64>low | ((<u64>high) << 32));
   }
   return end;
 }

@@ -79,7 +79,7 @@ function unpackBlock(at: usize, end: usize, to: usize, outEnd: usize, reach: usi
     if (distance == 0 || distance > to - reach) return BROKEN;
     // A length often goes on in one more byte. That is added without a branch, which the processor couldn't predict.
     const goesOn = usize((token & 15) == 15);
-    let more = (<usize>load<u8>(at)) & (0 - goesOn);
+    let more = <usize>load<u8>(at) & (0 - goesOn);
     at += goesOn;
     length = MATCH_BYTES_MIN + (token & 15) + more;
     while (more == 255 && at < end) length += more = <usize>load<u8>(at++);

@@ -7,7 +7,7 @@ export function sipHash(key: usize, start: usize, length: u32): u64 {
   let v2 = load<u64>(key) ^ (((<u64>0x6c796765) << 32) | 0x6e657261);
   let v3 = load<u64>(key, 8) ^ (((<u64>0x74656462) << 32) | 0x79746573);
   const words = length >> 3;
-  const rest = ((<u64>1) << (((<u64>length) & 7) << 3)) - 1;
+  const rest = ((<u64>1) << ((<u64>length & 7) << 3)) - 1;
   // One round for each whole word, one for the remaining bytes with the length, and three to finish.
   for (let round: u32 = 0; round < words + 4; round++) {
     let word: u64 = round > words ? 0 : load<u64>(start + ((<usize>round) << 3));

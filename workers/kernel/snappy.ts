@@ -48,7 +48,7 @@ export function unpackSnappy(from: usize, length: usize, into: usize, capacity: 
       let distance: usize;
       if (kind == 1) {
         span = ((tag >> 2) & 7) + 4;
-        distance = ((tag >> 5) << 8) | (<usize>load<u8>(at));
+        distance = ((tag >> 5) << 8) | <usize>load<u8>(at);
         at += 1;
       } else {
         distance = kind == 2 ? <usize>load<u16>(at) : <usize>load<u32>(at);

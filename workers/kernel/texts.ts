@@ -9,7 +9,7 @@
 export function isText(start: usize, length: u32): bool {
   if (length <= 32) {
     const high = i8x16.bitmask(v128.load(start)) | (i8x16.bitmask(v128.load(start, 16)) << 16);
-    return ((<u64>(<u32>high)) & (((<u64>1) << (<u64>length)) - 1)) == 0 || isUtf8(start, start + <usize>length);
+    return (<u64>(<u32>high) & (((<u64>1) << (<u64>length)) - 1)) == 0 || isUtf8(start, start + <usize>length);
   }
   // The last block may overlap the one before it, so that no single bytes are left over.
   const last = start + <usize>length - 16;

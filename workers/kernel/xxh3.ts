@@ -19,7 +19,7 @@ const PRIME64_5: u64 = ((<u64>0x27d4eb2f) << 32) | 0x165667c5;
 const PRIME_MX1: u64 = ((<u64>0x16566791) << 32) | 0x9e3779f9;
 const PRIME_MX2: u64 = ((<u64>0x9fb21c65) << 32) | 0x1e98df25;
 
-// prettier-ignore
+// oxfmt-ignore
 const SECRET: usize = memory.data<u8>([
   0xb8, 0xfe, 0x6c, 0x39, 0x23, 0xa4, 0x4b, 0xbe, 0x7c, 0x01, 0x81, 0x2c, 0xf7, 0x21, 0xad, 0x1c,
   0xde, 0xd4, 0x6d, 0xe9, 0x83, 0x90, 0x97, 0xdb, 0x72, 0x40, 0xa4, 0xa4, 0xb7, 0xb3, 0x67, 0x1f,
@@ -65,8 +65,7 @@ function hashUpTo16(at: usize, length: usize): u64 {
   let hash = load<u64>(SECRET, 56) ^ load<u64>(SECRET, 64);
   if (length > 0) {
     const middle = <u32>load<u8>(at + (length >> 1));
-    const bytes =
-      ((<u32>load<u8>(at)) << 16) | (middle << 24) | (<u32>load<u8>(at + length - 1)) | ((<u32>length) << 8);
+    const bytes = ((<u32>load<u8>(at)) << 16) | (middle << 24) | <u32>load<u8>(at + length - 1) | ((<u32>length) << 8);
     hash = <u64>(bytes ^ load<u32>(SECRET) ^ load<u32>(SECRET, 4));
   }
   hash ^= hash >> 33;
@@ -155,8 +154,8 @@ function scrambled(sums: v128, secret: usize): v128 {
 
 function merged(sums: v128, secret: usize): u64 {
   return foldedProduct(
-    (<u64>i64x2.extract_lane(sums, 0)) ^ load<u64>(secret),
-    (<u64>i64x2.extract_lane(sums, 1)) ^ load<u64>(secret, 8),
+    <u64>i64x2.extract_lane(sums, 0) ^ load<u64>(secret),
+    <u64>i64x2.extract_lane(sums, 1) ^ load<u64>(secret, 8),
   );
 }
 
@@ -187,5 +186,5 @@ function finish(hash: u64): u64 {
 
 /** True if the `length` bytes at address `at` hash to `high` × 2^32 + `low`. */
 export function hasXxh3(at: usize, length: usize, high: u32, low: u32): bool {
-  return xxh3(at, length) == (((<u64>high) << 32) | (<u64>low));
+  return xxh3(at, length) == (((<u64>high) << 32) | <u64>low);
 }

@@ -9,7 +9,7 @@ export interface OfferedFunction {
   readonly of?: readonly string[];
 }
 
-// prettier-ignore
+// oxfmt-ignore
 export const OFFERED_FUNCTIONS: readonly OfferedFunction[] = [
   {"name":"has","description":"whether the field is there","call":"has(|)"},
   {"name":"search","description":"whether a text is anywhere in the record","call":"search(\"|\")"},

@@ -18,7 +18,8 @@ import type { FindingsTarget } from './findings.js';
 type GroupName = Readonly<Record<'stream' | 'topic' | 'group', string>>;
 
 export type DeliveryTarget =
-  { readonly kind: 'view'; readonly name: string } | ({ readonly kind: 'group' } & GroupName);
+  | { readonly kind: 'view'; readonly name: string }
+  | ({ readonly kind: 'group' } & GroupName);
 
 interface Present {
   readonly stream: string;

@@ -4,7 +4,14 @@
  */
 
 export type ValueType =
-  'null' | 'a condition' | 'an integer' | 'a double' | 'a text' | 'a list or an object' | 'a time' | 'a duration';
+  | 'null'
+  | 'a condition'
+  | 'an integer'
+  | 'a double'
+  | 'a text'
+  | 'a list or an object'
+  | 'a time'
+  | 'a duration';
 
 /** The types that a part of an expression can have, of which each record decides for one. */
 export type Types = readonly ValueType[];

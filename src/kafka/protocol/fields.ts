@@ -77,7 +77,7 @@ function fixed<Value>(width: number, zero: Value, read: Codec<Value>['read'], wr
   return (versions = '0+', fallback = zero): MessageField<Value> => ({ versions, fallback, compile: () => codec });
 }
 
-// prettier-ignore
+// oxfmt-ignore
 export const boolean = fixed(1, false, (from) => from.int8() !== 0, (to, value) => to.int8(Number(value))),
   int8 = fixed(1, 0, (from) => from.int8(), (to, value) => to.int8(value)),
   int16 = fixed(2, 0, (from) => from.int16(), (to, value) => to.int16(value)),

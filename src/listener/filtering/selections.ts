@@ -17,7 +17,8 @@ import type { FilteringOptions } from './options.js';
 
 /** Whose filter applies. Every reader of a view counts as the view. */
 export type KnownReader =
-  Extract<Reader, { is: 'group' | 'named' }> | { readonly is: 'view'; readonly view: StoredView };
+  | Extract<Reader, { is: 'group' | 'named' }>
+  | { readonly is: 'view'; readonly view: StoredView };
 
 export interface ReaderOfTopic {
   readonly reader: KnownReader;
@@ -34,7 +35,9 @@ export interface FilteredSelection {
 }
 
 export type Selection =
-  FilteredSelection | { readonly is: 'everything' } | { readonly is: 'problem'; readonly problem: Problem };
+  | FilteredSelection
+  | { readonly is: 'everything' }
+  | { readonly is: 'problem'; readonly problem: Problem };
 
 const NO_FILTER: Problem = {
   code: 'not_found',

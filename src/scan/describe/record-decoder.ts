@@ -31,7 +31,8 @@ import type { FilterTextSpec, SchemaSpec } from '../plan/spec.js';
  * Avro container file is a line with the `schemas` of its file.
  */
 export type Undecoded = { readonly payload: Buffer | null; readonly schemas?: readonly SchemaInput[] } & (
-  { readonly line: number } | { readonly record: LogRecord }
+  | { readonly line: number }
+  | { readonly record: LogRecord }
 );
 
 /** A record of a log, apart from its payload. */

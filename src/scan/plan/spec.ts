@@ -100,7 +100,9 @@ export interface SegmentSpec {
   readonly startsAt?: number;
   /** An index into `SliceTask.inline`, a path under a store's root, or a broker that sends the log in chunks. */
   readonly place:
-    { readonly inline: number } | { readonly store: string; readonly path: string } | { readonly broker: string };
+    | { readonly inline: number }
+    | { readonly store: string; readonly path: string }
+    | { readonly broker: string };
   readonly baseOffset: number;
   readonly lastOffset?: number;
   /** The last visible offset of the log, if `lastOffset` only ends a window of it. */

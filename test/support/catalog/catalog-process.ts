@@ -24,7 +24,8 @@ export interface Call {
 }
 
 type Answer = { readonly id: number } & (
-  { readonly value: unknown } | { readonly problem: Problem; readonly inner: string }
+  | { readonly value: unknown }
+  | { readonly problem: Problem; readonly inner: string }
 );
 
 interface Pending {

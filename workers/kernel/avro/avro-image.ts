@@ -113,7 +113,7 @@ function compareBytes(one: usize, other: usize, length: usize): i32 {
   for (let at: usize = 0; at < length; at += 8) {
     const bits = load<u64>(one + at) ^ load<u64>(other + at);
     if (bits == 0) continue;
-    at += (<usize>ctz(bits)) >> 3;
+    at += <usize>ctz(bits) >> 3;
     return at < length ? <i32>load<u8>(one + at) - <i32>load<u8>(other + at) : 0;
   }
   return 0;

@@ -26,7 +26,7 @@ export function readLong(p: usize, end: usize): usize {
   const bytes = load<u64>(p);
   const ends = ~bytes & HIGH_BITS;
   if (ends == 0) return readLongest(p, end);
-  const past = p + 1 + ((<usize>ctz(ends)) >> 3);
+  const past = p + 1 + (<usize>ctz(ends) >> 3);
   if (past > end) return 0;
   putLong(packed(bytes & (ends ^ (ends - 1))));
   return past;
@@ -53,7 +53,7 @@ function packed(bytes: u64): u64 {
 }
 
 function putLong(zigzag: u64): void {
-  long = (<i64>(zigzag >> 1)) ^ -(<i64>(zigzag & 1));
+  long = <i64>(zigzag >> 1) ^ -(<i64>(zigzag & 1));
 }
 
 /** Steps over `count` values of a kind, 1 or more. */
@@ -95,7 +95,7 @@ export function skipLongs(from: usize, end: usize, count: i32): usize {
   do {
     const ends = ~load<u64>(p) & HIGH_BITS;
     if (ends != 0) {
-      p += 1 + ((<usize>ctz(ends)) >> 3);
+      p += 1 + (<usize>ctz(ends) >> 3);
       if (p > end) return failAt(left);
     } else {
       p = readLongest(p, end);
@@ -109,9 +109,9 @@ export function skipInts(from: usize, end: usize, count: i32): usize {
   let p = from;
   let left = count;
   do {
-    const ends = ~load<u32>(p) & (<u32>HIGH_BITS);
+    const ends = ~load<u32>(p) & <u32>HIGH_BITS;
     if (ends != 0) {
-      p += 1 + ((<usize>ctz(ends)) >> 3);
+      p += 1 + (<usize>ctz(ends) >> 3);
       if (p > end) return failAt(left);
     } else {
       // Four bytes are 28 bits.

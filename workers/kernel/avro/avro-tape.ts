@@ -245,7 +245,7 @@ function readText(): usize {
 
 /** Reads a length, count or index. Most are one byte and not negative. */
 function readInt(): i32 {
-  if ((load<u8>(p) & 0x81) == 0) return (<i32>load<u8>(p++)) >> 1;
+  if ((load<u8>(p) & 0x81) == 0) return <i32>load<u8>(p++) >> 1;
   p = readLong(p, usize.MAX_VALUE);
   return <i32>long;
 }

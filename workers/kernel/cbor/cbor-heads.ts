@@ -96,7 +96,7 @@ export function shortText(start: usize, length: u32): v128 {
 
 /** Returns the address after the head at `p`. Its additional information must be below 28. */
 export function contentAt(p: usize): usize {
-  return p + 1 + argumentBytes((<u32>load<u8>(p)) & INFO);
+  return p + 1 + argumentBytes(<u32>load<u8>(p) & INFO);
 }
 
 /**
@@ -104,7 +104,7 @@ export function contentAt(p: usize): usize {
  * result includes bytes past the payload.
  */
 export function argumentAt(p: usize): u64 {
-  const info = (<u32>load<u8>(p)) & INFO;
+  const info = <u32>load<u8>(p) & INFO;
   switch (info) {
     case 24:
       return load<u8>(p, 1);
@@ -121,7 +121,7 @@ export function argumentAt(p: usize): u64 {
 
 /** Returns the length or count in the head at `p`, or −1 if the head is invalid or fewer bytes than that are left. */
 export function countAt(p: usize, end: usize): i32 {
-  if (((<u32>load<u8>(p)) & INFO) >= 28) return -1;
+  if ((<u32>load<u8>(p) & INFO) >= 28) return -1;
   const start = contentAt(p);
   if (start > end) return -1;
   const count = argumentAt(p);
@@ -136,7 +136,7 @@ export function pastContent(p: usize, end: usize): usize {
 
 /** Returns the end of the text at `p`, or 0 if it is another type, invalid UTF-8 or truncated. */
 export function pastText(p: usize, end: usize): usize {
-  if (((<u32>load<u8>(p)) & 0xe0) != TEXT) return 0;
+  if ((<u32>load<u8>(p) & 0xe0) != TEXT) return 0;
   const past = pastContent(p, end);
   if (past == 0) return 0;
   const start = contentAt(p);

@@ -36,14 +36,14 @@ export function nextStamp(): u32 {
 
 /** Returns the first cell to try for a hash. */
 export function cellOf(cells: usize, hash: u64): usize {
-  return cells + ((<usize>((hash * cellFactor()) >> 53)) & CELL_OFFSETS);
+  return cells + (<usize>((hash * cellFactor()) >> 53) & CELL_OFFSETS);
 }
 export function isTaken(cell: usize, stamp: u32): bool {
   return load<u32>(cell, 4) == stamp;
 }
 /** Records that the map with `stamp` has the key whose head is at `key`. */
 export function putKey(cell: usize, stamp: u32, key: usize): void {
-  store<u64>(cell, ((<u64>stamp) << 32) | (<u64>key));
+  store<u64>(cell, ((<u64>stamp) << 32) | <u64>key);
 }
 
 /** Returns the next free cell for the map with `stamp`, or 0 if the key at `key` is a duplicate. */

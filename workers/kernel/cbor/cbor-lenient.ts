@@ -107,7 +107,7 @@ function readString(p: usize, end: usize, node: usize): usize {
 }
 
 function readContainer(p: usize, end: usize, node: usize, room: i32): usize {
-  const info = (<u32>load<u8>(p)) & 31;
+  const info = <u32>load<u8>(p) & 31;
   const isMap = <u32>load<u8>(p) >= MAP;
   let count = UNTIL_BREAK;
   let first = p + 1;

@@ -78,7 +78,7 @@ export function hashOfText(start: usize, length: u32): u64 {
 
 /** Returns the child of `node` with the given key, or NO_NODE. The node must have keyed children. */
 export function childByKey(node: usize, hash: u64, key: usize, length: u32): usize {
-  const bucket = (<usize>(hash >> 32)) & (<usize>load<u32>(node, 28));
+  const bucket = <usize>(hash >> 32) & <usize>load<u32>(node, 28);
   let child: usize = load<u32>(<usize>load<u32>(node, 24) + (bucket << 2));
   while (child != NO_NODE) {
     if (load<u32>(child, 40) == length && isSame(load<u32>(child, 36), key, length)) return child;
@@ -91,7 +91,7 @@ export function childByKey(node: usize, hash: u64, key: usize, length: u32): usi
 export function isSame(known: usize, key: usize, length: u32): bool {
   let at: usize = 0;
   for (; at + 8 <= <usize>length; at += 8) if (load<u64>(known + at) != load<u64>(key + at)) return false;
-  const rest = (<u64>length) & 7;
+  const rest = <u64>length & 7;
   const mask = ((<u64>1) << (rest << 3)) - 1;
   return ((load<u64>(known + at) ^ load<u64>(key + at)) & mask) == 0;
 }

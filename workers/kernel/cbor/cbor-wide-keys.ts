@@ -82,7 +82,7 @@ function addKey(key: usize, hash: u32, offsets: u32): bool {
     if (((other ^ hash) & ~POSITION) != 0) continue;
     if (isKey(READ_BUFFER_AT + (other & POSITION), contentAt(key), <u32>argumentAt(key))) return false;
   }
-  store<u32>(CBOR_WIDE_CELLS_AT + cell, (hash & ~POSITION) | (<u32>(key - READ_BUFFER_AT)));
+  store<u32>(CBOR_WIDE_CELLS_AT + cell, (hash & ~POSITION) | <u32>(key - READ_BUFFER_AT));
   return true;
 }
 

@@ -138,7 +138,7 @@ export function mapPayload(start: usize, end: usize, maxDepth: i32, allowsNonFin
     const rare = v128.or(v128.or(isRare(a), isRare(b)), v128.or(isRare(c), isRare(d)));
     let controls: u64 = 0;
     let backslashes: u64 = 0;
-    if (((<u64>i8x16.bitmask(rare)) | escapeCarry | cutCarry) != 0) {
+    if ((<u64>i8x16.bitmask(rare) | escapeCarry | cutCarry) != 0) {
       const high = signs(a, b, c, d);
       if ((high | cutCarry) != 0) {
         if (breaksUtf8(before, a, b, c, d)) return false;
@@ -170,7 +170,7 @@ export function mapPayload(start: usize, end: usize, maxDepth: i32, allowsNonFin
     strings ^= strings << 16;
     strings ^= strings << 32;
     strings ^= stringCarry;
-    stringCarry = <u64>((<i64>strings) >> 63);
+    stringCarry = <u64>(<i64>strings >> 63);
     const outside = ~(strings | quotes);
     const opensString = quotes & strings;
     const closesString = quotes & ~strings;
@@ -219,7 +219,7 @@ export function mapPayload(start: usize, end: usize, maxDepth: i32, allowsNonFin
         inObject = load<u8>(IS_OBJECT + depth) ? inObject | (0 - bit) : inObject & (bit - 1);
       }
     }
-    objectCarry = <u64>((<i64>inObject) >> 63);
+    objectCarry = <u64>(<i64>inObject >> 63);
     const closes = brackets ^ opens;
     const scalars = outside & ~(brackets | colons | commas | spaces);
 
@@ -388,7 +388,7 @@ function isRare(bytes: v128): v128 {
 
 /** Collects the top bit of each byte in a block. */
 function signs(a: v128, b: v128, c: v128, d: v128): u64 {
-  const low = (<u32>i8x16.bitmask(a)) | ((<u32>i8x16.bitmask(b)) << 16);
-  const high = (<u32>i8x16.bitmask(c)) | ((<u32>i8x16.bitmask(d)) << 16);
-  return (<u64>low) | ((<u64>high) << 32);
+  const low = <u32>i8x16.bitmask(a) | ((<u32>i8x16.bitmask(b)) << 16);
+  const high = <u32>i8x16.bitmask(c) | ((<u32>i8x16.bitmask(d)) << 16);
+  return <u64>low | ((<u64>high) << 32);
 }

@@ -120,7 +120,7 @@ function fitsTwentyDigits(first: usize, wrapped: u64): bool {
 function digitsAt(at: usize): usize {
   // Only the values 0–9 stay below 16 when 6 is added. A carry can only affect bytes after the first non-digit.
   const bytes = load<u64>(at) ^ ZEROS;
-  return (<usize>ctz((bytes | (bytes + SIXES)) & UPPER_HALVES)) >> 3;
+  return <usize>ctz((bytes | (bytes + SIXES)) & UPPER_HALVES) >> 3;
 }
 
 /** The value of one to eight digits at `at`. */

@@ -58,7 +58,7 @@ function findOne(clause: usize, start: usize, end: usize): bool {
     if (!v128.any_true(v128.or(v128.or(a, b), v128.or(c, d)))) continue;
     const low = <u32>(i8x16.bitmask(a) | (i8x16.bitmask(b) << 16));
     const high = <u32>(i8x16.bitmask(c) | (i8x16.bitmask(d) << 16));
-    for (let hits = (<u64>low) | ((<u64>high) << 32); hits != 0; hits &= hits - 1) {
+    for (let hits = <u64>low | ((<u64>high) << 32); hits != 0; hits &= hits - 1) {
       const found = at + <usize>ctz(hits);
       if (found >= end) return false;
       if (isProbe(probe, found, start, end)) return true;

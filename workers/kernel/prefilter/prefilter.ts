@@ -117,7 +117,7 @@ function formatOf(payload: usize, end: usize, namesLength: i32): usize {
     const prefixLength = <usize>load<u32>(format, 40);
     if (load<i32>(format, 44) != namesLength || prefixLength >= end - payload) continue;
     const byte = <usize>load<u8>(payload + prefixLength);
-    if ((((<usize>load<u8>(format + (byte >> 3))) >> (byte & 7)) & 1) == 0) continue;
+    if (((<usize>load<u8>(format + (byte >> 3)) >> (byte & 7)) & 1) == 0) continue;
     if (isSame(format + PREFIX, payload, prefixLength) && isSame(format + NAMES, NAMES_AT, <usize>namesLength))
       return format;
   }

@@ -75,7 +75,7 @@ export function hashKey(type: i32, key: usize): u32 {
   let hash = mix(header().seed ^ number);
   if (type == STRING && number != 0) {
     const text = afterVarint(key);
-    for (let at: usize = 0; at < <usize>number; at++) hash = mix(hash ^ (<u64>load<u8>(text + at)));
+    for (let at: usize = 0; at < <usize>number; at++) hash = mix(hash ^ <u64>load<u8>(text + at));
   }
   return <u32>(mix(hash) >> 32);
 }

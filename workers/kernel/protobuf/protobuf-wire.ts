@@ -25,7 +25,7 @@ export const FLOAT_EXPONENT: u32 = 0x7f800000;
 /** Returns the end of the varint at `from`, or 0 if it exceeds 64 bits, ten bytes or `limit`. */
 export function skipVarint(from: usize, limit: usize): usize {
   const ends = ~load<u64>(from) & TOP_BITS;
-  const past = ends == 0 ? pastLong(from) : from + ((<usize>ctz(ends)) >> 3) + 1;
+  const past = ends == 0 ? pastLong(from) : from + (<usize>ctz(ends) >> 3) + 1;
   return past > limit ? 0 : past;
 }
 

@@ -28,7 +28,14 @@ class NetFloat {
 
 /** The value of an equality: any JSON value, written in JavaScript. */
 export type NetValue =
-  null | boolean | number | bigint | string | NetFloat | readonly NetValue[] | { readonly [key: string]: NetValue };
+  | null
+  | boolean
+  | number
+  | bigint
+  | string
+  | NetFloat
+  | readonly NetValue[]
+  | { readonly [key: string]: NetValue };
 
 /** The number as a float: `float(1)` is `1.0`, which equals `1.0` and `1e0` in an event, and never `1`. */
 export function float(value: number): NetValue {
