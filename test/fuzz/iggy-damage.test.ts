@@ -138,6 +138,31 @@ function* damaged(bytes: Uint8Array): Generator<readonly [what: string, bytes: U
   }
 }
 
+/** What a scan of one inline segment returns. */
+function outcomeOf(runner, format: string, bytes: Uint8Array) {
+  const request = requestOf([{ format, bytes, verify_checksums: true }], { filters: EVERYTHING });
+  const result = scan([runner], request, { encoding: 'json' });
+  if ('problem' in result) return { records: [], problem: result.problem };
+  return { records: result.pages.flatMap((page) => page.records as unknown[]), problem: result.damage };
+}
+
+it('never takes the damaged header of a batch of partition 0 for a record', () => {
+  const runner = newRunner();
+  const reply = recordedReplies().find(({ name }) => name === 'iggy-0.9.0-edge.5')!.bytes;
+  const batch = reply.slice(16, 16 + new DataView(reply.buffer, reply.byteOffset).getUint32(16 + 32, true));
+  for (const [format, bytes, start] of [
+    ['iggy_polled', reply, 16],
+    ['iggy', batch, 0],
+  ] as const) {
+    const right = outcomeOf(runner, format, bytes).records;
+    expect(right).not.toEqual([]);
+    for (let at = start; at < start + 256; at += 1) {
+      const { records, problem } = outcomeOf(runner, format, bytes.with(at, bytes[at]! ^ 241));
+      expect(records, `${format}, byte ${at}`).toEqual(problem === undefined ? right : []);
+    }
+  }
+});
+
 describe(`damage (seed ${seed})`, FUZZ_SUITE, () => {
   it.each(PARTITIONS.filter(({ files }) => files.length > 1))(
     'is named in the older files of $name',
@@ -154,16 +179,10 @@ describe(`damage (seed ${seed})`, FUZZ_SUITE, () => {
 
   it.each(recordedReplies())('is named in the poll reply of $name, or changes no record', (reply) => {
     for (const runner of [newRunner(), newRunner({ kernel: undefined })]) {
-      const outcomeOf = (bytes: Uint8Array) => {
-        const request = requestOf([{ format: 'iggy_polled', bytes, verify_checksums: true }], { filters: EVERYTHING });
-        const result = scan([runner], request, { encoding: 'json' });
-        if ('problem' in result) return { records: [], problem: result.problem };
-        return { records: result.pages.flatMap((page) => page.records as unknown[]), problem: result.damage };
-      };
-      const right = outcomeOf(reply.bytes).records;
+      const right = outcomeOf(runner, 'iggy_polled', reply.bytes).records;
       expect(right).toHaveLength(reply.expected.length);
       for (const [what, bytes] of damaged(reply.bytes)) {
-        const { records, problem } = outcomeOf(bytes);
+        const { records, problem } = outcomeOf(runner, 'iggy_polled', bytes);
         expect(records, what).toEqual(problem === undefined ? right : right.slice(0, records.length));
         if (problem !== undefined) expect(problem.detail, what).toMatch(/at byte \d+/);
       }

@@ -156,14 +156,9 @@ const EVIDENCE: Readonly<
     return isWhole(view, bytes, at, end) ? CERTAIN : BROKEN;
   },
   batches: (view, bytes, at, left) => {
+    if (!isBatchHeader(view, bytes, at)) return isDamagedBatch(view, bytes, at, left) ? BROKEN : NONE;
     const headerEnd = at + BATCH_HEADER_BYTES;
-    if (bytes.length - at < BATCH_FIELDS_BYTES || !isTime(view, at + 16)) return NONE;
     const batchBytes = view.getUint32(at + 32, true);
-    const records = view.getUint32(at + 48, true);
-    const bytesMin = BATCH_HEADER_BYTES + records * INNER_HEADER_BYTES;
-    if (view.getUint32(at + 4, true) !== 0 || view.getUint32(at + 36, true) !== 0) return NONE;
-    if (records === 0 || batchBytes < bytesMin) return NONE;
-    if (!isZero(bytes, at + BATCH_ZEROS_AT, Math.min(headerEnd, bytes.length))) return NONE;
     const end = headerEnd + INNER_HEADER_BYTES;
     if (end > bytes.length || batchBytes > left) return LIKELY;
     const firstEnd = end + view.getUint32(headerEnd + 32, true) + view.getUint32(headerEnd + 36, true);
@@ -172,6 +167,24 @@ const EVIDENCE: Readonly<
     return isWhole(view, bytes, headerEnd, firstEnd) ? CERTAIN : BROKEN;
   },
 };
+
+/** True if the fields at `at` can be those of a batch's header. */
+function isBatchHeader(view: DataView, bytes: Uint8Array, at: number): boolean {
+  if (bytes.length - at < BATCH_FIELDS_BYTES || !isTime(view, at + 16)) return false;
+  if (view.getUint32(at + 4, true) !== 0 || view.getUint32(at + 36, true) !== 0) return false;
+  const records = view.getUint32(at + 48, true);
+  if (records === 0 || view.getUint32(at + 32, true) < BATCH_HEADER_BYTES + records * INNER_HEADER_BYTES) return false;
+  return isZero(bytes, at + BATCH_ZEROS_AT, Math.min(at + BATCH_HEADER_BYTES, bytes.length));
+}
+
+/**
+ * A batch of partition 0 starts with eight zeros, so with a damaged header it would pass for a frame without a
+ * checksum. One of its two timestamps gives it away: a frame has its id and its offset there.
+ */
+function isDamagedBatch(view: DataView, bytes: Uint8Array, at: number, left: number): boolean {
+  if (bytes.length - at < FRAME_HEADER_BYTES || !isZero(bytes, at, at + 8)) return false;
+  return (isTime(view, at + 16) || isTime(view, at + 24)) && EVIDENCE.frames(view, bytes, at, left) === BROKEN;
+}
 
 /**
  * Where the frame at `at` ends, by its lengths; −1 if its fields can't be those of a frame. It may end after the
