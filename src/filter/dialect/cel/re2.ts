@@ -12,6 +12,7 @@ const ASCII_CLASSES: Readonly<Record<string, string>> = { d: '0-9', w: '0-9A-Za-
 const CONTROLS: Readonly<Record<string, number>> = { a: 7, t: 9, n: 10, v: 11, f: 12, r: 13 };
 const POSIX_CLASS = /\[:\^?(?:alnum|alpha|ascii|blank|cntrl|digit|graph|lower|print|punct|space|upper|word|xdigit):\]/y;
 const REPETITION = /(?:[*+?]|\{(0|[1-9]\d*)(?:,(0|[1-9]\d*)?)?\})\??/y;
+const FLAGS_BEFORE_REPETITION = new RegExp(String.raw`(?:\(\?[imsU]*(?:-[imsU]+)?\))+(?=${REPETITION.source})`, 'y');
 
 /** Calls `refuseAt` with an index into the pattern if it is not RE2. */
 export function fromRe2(pattern: string, refuseAt: RefuseAt): string {
@@ -33,12 +34,14 @@ class Rewriter {
     let written = '';
     let canRepeat = false;
     while (this.at < this.pattern.length) {
+      // In RE2, `a(?i)*` repeats the `a`. Our engine wants the flags behind the repetition.
+      const flags = this.take(FLAGS_BEFORE_REPETITION)?.[0] ?? '';
       const repetition = this.take(REPETITION);
       if (repetition !== null) this.checkRepetition(repetition, canRepeat);
       const assertion = repetition === null ? this.take(/\\[bB]/y) : null;
       const token = repetition?.[0] ?? (assertion === null ? this.token() : `(?-u:${assertion[0]})`);
       canRepeat = assertion !== null || (repetition === null && /^[^(|]/.test(token));
-      written += token;
+      written += token + flags;
     }
     const open = this.openGroups.pop();
     return open === undefined ? written : this.refuseAt(open, 'This `(` of the pattern is not closed.');

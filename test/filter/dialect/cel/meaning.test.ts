@@ -177,8 +177,10 @@ describe('`matches`', () => {
       '.*',
       'a{,2}',
     ];
-    for (let round = 0; round < fuzzScale(1000, 5000); round++) {
-      const pattern = [...new Set(Array.from({ length: 1 + random.below(3) }, () => random.pick(pieces)))].join('');
+    const randomPattern = () =>
+      [...new Set(Array.from({ length: 1 + random.below(3) }, () => random.pick(pieces)))].join('');
+    const repeatsAcrossFlags = ['^a(?i)*$', '^A(?i)(?s)?B', '(?i)*', 'a|(?m)+'];
+    for (const pattern of [...repeatsAcrossFlags, ...Array.from({ length: fuzzScale(1000, 5000) }, randomPattern)]) {
       const text = `a.matches(r"${pattern}")`;
       const theirs = plan(celEnv(), parse(text));
       if (typeof theirs({ a: '' }) !== 'boolean') {
