@@ -130,7 +130,7 @@ export const SETTINGS = {
     scans_total: integer(64, {
       min: 1,
       max: 65_536,
-      doc: 'Most concurrent scans in total. Further ones wait in a fair queue until their deadline. Also the most open searches.',
+      doc: 'Most concurrent scans in total. Further ones wait in a fair queue, for 10 s at most. Also the most open searches.',
     }),
     queue_per_shard: integer(0, {
       min: 0,

@@ -207,7 +207,6 @@ test('a filter gets the pages that it gets alone', () => {
     if ('problem' in indexed || 'problem' in plain) {
       expect(indexed).toEqual(plain);
       for (const one of alone.values()) expect(one).toEqual(indexed);
-      seen.add('problem');
       continue;
     }
     compared += compare(indexed, alone) + compare(plain, alone);
@@ -230,12 +229,20 @@ test('a filter gets the pages that it gets alone', () => {
     'filled reply_bytes',
     'budget examined',
     'budget examined_bytes',
-    'problem',
     'damage',
   ]) {
     // The few scans of `npm test` don't meet every stop.
     if (testSize !== 'quick') expect(seen).toContain(stop);
   }
+});
+
+test('damage before the first record is the same refusal for many filters as for one', () => {
+  const bytes = segmentOf(['{"n":1}']).subarray(0, -1);
+  const scanCase = { body: requestOf([bytes]), options: { framed: true, wantsWholePages: true } };
+  const filters = ['a', 'b'].map((id) => ({ id, filter: filterText() }));
+  const alone = run(PLAIN, scanCase, filters.slice(1));
+  expect(alone).toMatchObject({ problem: { code: 'source_corrupt' } });
+  for (const runners of [INDEXED, PLAIN]) expect(run(runners, scanCase, filters)).toEqual(alone);
 });
 
 test('damage gives a page to every filter that examined a record, and none to the others', () => {

@@ -132,11 +132,12 @@ describe('a client', () => {
 describe('two hundred clients at once', () => {
   it('of thirteen shards are all served, each its whole scan', async () => {
     const service = await start(INLINE_ENV);
-    const replies = await Promise.all(
-      Array.from({ length: 200 }, (_, at) =>
-        ask(service, { body: scanBody(LONG), headers: { ...STREAM, 'winnow-shard': `s${at % 13}` } }),
-      ),
-    );
+    // A scan waits 10 s at most for its slot, and a slow machine takes longer for all 200. Those come back, as told.
+    const served = async (shard: string) => {
+      const reply = await ask(service, { body: scanBody(LONG), headers: { ...STREAM, 'winnow-shard': shard } });
+      return reply.status === 429 && reply.text.includes('waiting in the queue') ? served(shard) : reply;
+    };
+    const replies = await Promise.all(Array.from({ length: 200 }, (_, at) => served(`s${at % 13}`)));
     for (const { status, text } of replies) {
       expect(status).toBe(200);
       const kinds = framesOfText(text).map((frame) => frame['frame']);

@@ -1,5 +1,5 @@
 /** Compares our answers on random expressions and records with those of the library's own evaluator. */
-import { celEnv, celFunc, type CelInput, CelScalar, mapType, parse, plan } from '@bufbuild/cel';
+import { celEnv, celFunc, type CelInput, CelScalar, listType, mapType, parse, plan } from '@bufbuild/cel';
 import { strings } from '@bufbuild/cel/ext';
 import { describe, expect, it } from 'vitest';
 import { decodeJson } from '../../../../src/codec/json/decode.js';
@@ -34,6 +34,10 @@ const ENV = celEnv({
       celFunc(name, [INT, DOUBLE], DOUBLE, (a, b) => apply(Number(a), b)),
       celFunc(name, [DOUBLE, INT], DOUBLE, (a, b) => apply(a, Number(b))),
     ]),
+    // By the contract, `+` doesn't join lists.
+    celFunc('_+_', [listType(DYN), listType(DYN)], listType(DYN), () => {
+      throw new Error('no such overload');
+    }),
     // The library reads "" as 0 and "a" as NaN, and takes a key whose value is null for absent.
     celFunc('int', [STRING], INT, (text) => BigInt(numeral(text))),
     celFunc('double', [STRING], DOUBLE, (text) => Number(numeral(text))),
