@@ -30,7 +30,7 @@ it('every reference in the code points to a heading that exists', () => {
   const faults = filesOf(['src', 'workers', 'test', 'bench', 'examples'], '.ts').flatMap((path) => {
     const text = textOf(path).replaceAll(/\n\s*(\*|\/\/) /g, ' ');
     const wrong = [...text.matchAll(REFERENCE)].filter(([, page, places]) => !isThere(page!, places!));
-    const withoutPage = text.replaceAll(REFERENCE, '').matchAll(/.{0,30}(?<!RFC \d+,? )§\d/g);
+    const withoutPage = text.replaceAll(REFERENCE, '').matchAll(/§(?<!RFC \d+,? §)\d.{0,30}/g);
     return [...wrong, ...withoutPage].map(([reference]) => `${path}: ${reference}`);
   });
   expect(faults).toEqual([]);

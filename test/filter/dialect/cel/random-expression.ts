@@ -1,6 +1,7 @@
 /**
  * Random expressions and records that the library can judge. A field usually has the type that its name says, and
- * sometimes any other. The values avoid what the contract names as the library's differences; `meaning.test.ts` has those.
+ * sometimes any other. The values avoid what the contract names as the library's differences.
+ * `meaning.long.test.ts` has those.
  */
 import type { Seeded } from '../../../support/random/seeded.js';
 
