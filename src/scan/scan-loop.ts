@@ -315,6 +315,11 @@ export class ScanPass {
   private handleDamage(): void {
     const { cursor, activeFilters, context } = this.deps;
     cursor.saveNext(this.mark);
+    // The filters that wanted this segment have stopped. A new slice would skip it, and the reply must be the same.
+    if (this.maySkipSegment(this.lowestWantedOffset())) {
+      this.closeSegment();
+      return;
+    }
     const place: DamagePlace = {
       segment: this.segment,
       position: cursor.damagePosition,

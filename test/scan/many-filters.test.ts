@@ -245,6 +245,20 @@ test('damage before the first record is the same refusal for many filters as for
   for (const runners of [INDEXED, PLAIN]) expect(run(runners, scanCase, filters)).toEqual(alone);
 });
 
+test('damage in a segment that no running filter wants ends nothing, wherever the slices end', () => {
+  const bytes = segmentOf(Array.from({ length: 6 }, () => '{"n":1}')).subarray(0, -1);
+  const body = requestOf([{ format: 'iggy', bytes, last_offset: 9 }], { count: 1, pages: 1 });
+  const filters = [
+    { id: 'filled', filter: filterText() },
+    { id: 'later', filter: filterText(), start: { offset: 20 } },
+  ];
+  for (const recordsMax of [1, 3, 4096]) {
+    const options = { framed: true, wantsWholePages: true, bounds: { ...WIDE_BOUNDS, recordsMax } };
+    const result = run(INDEXED, { body, options }, filters);
+    expect(result, `${recordsMax}`).toMatchObject({ damage: undefined, filters: [{}, { stop: 'end_of_visible' }] });
+  }
+});
+
 test('damage gives a page to every filter that examined a record, and none to the others', () => {
   const bytes = segmentOf(['{"n":1}', '{"n":1}']).subarray(0, -1);
   const scanCase = {
