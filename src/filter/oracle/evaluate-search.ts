@@ -53,7 +53,8 @@ export function searchRecord(
       spend(TERM_WORK + shownWork(decoded.value, sought.mayBeInNumber));
       return isInValue(decoded.value);
     }
-    spend((decoded.ok ? bytes! : stored).length);
+    // A key's bytes were paid for before it was decoded.
+    if (stored !== key) spend((decoded.ok ? bytes! : stored).length);
     if (!decoded.ok) return has(stored);
     return [...Buffer.from(bytes!).toString().matchAll(JSON_TOKEN)].some(
       ([token, text, colon]) => colon === undefined && has(text === undefined ? token : (JSON.parse(text) as string)),

@@ -119,7 +119,8 @@ export class RecordSearch {
     if (!source.isReady)
       return this.spend(payloadEnd - payloadStart) && this.sought.isIn(bytes, payloadStart, payloadEnd);
     const start = this.mayBeJson ? values.plainStart : -1;
-    return start < 0 ? this.isOnTape(this.inPayload) : this.isInJson(start, payloadEnd);
+    if (start < 0) return this.isOnTape(this.inPayload);
+    return this.spend(payloadEnd - start) && this.isInJson(start, payloadEnd);
   }
 
   /** Decoding a key allocates, so the stored bytes are asked first. */
@@ -143,11 +144,10 @@ export class RecordSearch {
     return fault !== SCHEMA_PENDING && this.sought.isIn(bytes, start, end);
   }
 
-  /** Takes valid JSON. */
+  /** Takes valid JSON, for whose bytes the caller has paid. */
   private isInJson(start: number, end: number): boolean {
     const { sought, run } = this;
     const { bytes } = this.record;
-    if (!this.spend(end - start)) return false;
     for (let at = start; at < end;) {
       const first = at++;
       if (bytes[first] === QUOTE) {
