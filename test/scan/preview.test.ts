@@ -91,7 +91,7 @@ describe('a preview of a random range', () => {
   it('looks as far as a scan, shows what the oracle says, and its funnel equals a recount', () => {
     const random = new Seeded(SEED);
     const stops = new Map<string, number>();
-    for (let i = 0; i < fuzzScale(220); i += 1) {
+    for (let i = 0; i < fuzzScale(660); i += 1) {
       const partition = randomPartition(random);
       const filter_text = randomFilter(random);
       const { from, ...range } = randomRange(random, partition);
