@@ -119,6 +119,8 @@ export interface FoundSchema<Schema> {
   readonly schema: Schema | null;
   /** Why the schema can't be used, in whole sentences. */
   readonly mistake?: string;
+  /** True if the mistake is only that the filter's reader schema can't read this schema. */
+  readonly misfitsReader?: boolean;
   /** Set if some fields of its records are ciphertext. */
   readonly encryption?: Encryption<Schema>;
 }

@@ -43,6 +43,8 @@ export interface Datum {
   readonly bytes?: Uint8Array;
   /** True if it names a schema, but was read as JSON because none can be had. */
   readonly lacksSchemas?: boolean;
+  /** True if its schema is known, but the reader schema can't read it. */
+  readonly misfitsReader?: boolean | undefined;
 }
 
 export interface DatumSetting {
@@ -177,7 +179,8 @@ export class DatumReader {
   #byPrefix(prefix: Naming): Datum {
     const { codec, schemaRefs, findsSchemas } = this.#rules;
     const prefixed = this.#byNaming(prefix);
-    const isUnknown = !prefixed.decoded.ok && prefixed.decoded.reason === UNKNOWN_SCHEMA;
+    const { decoded, misfitsReader } = prefixed;
+    const isUnknown = !decoded.ok && decoded.reason === UNKNOWN_SCHEMA && misfitsReader !== true;
     if (!isUnknown || findsSchemas !== true || this.#finder.options.hasRegistry) return prefixed;
     // Without a registry, a datum may only seem to have a prefix, and nobody can tell the id of a JSON Schema.
     const behind = codec === 'auto' && schemaRefs.length === 0 ? this.#jsonBehindPrefix() : undefined;
@@ -233,7 +236,8 @@ export class DatumReader {
     if (schemaRefs.length > 0 && typeof name === 'string') {
       return isListed(found.id) ? this.#find(found.id!, place) : unknown(CAUSE_WORDS.notListed);
     }
-    if (found.mistake !== undefined) return failure(UNKNOWN_SCHEMA, found.mistake);
+    const { mistake, misfitsReader } = found;
+    if (mistake !== undefined) return { ...failure(UNKNOWN_SCHEMA, mistake), misfitsReader };
     return codec === 'auto' || found.schema?.family === codec ? found : failure(SCHEMA_MISMATCH);
   }
 

@@ -50,7 +50,7 @@ function decoderFinder(schemas: SchemaFinder<WriterSchema>, readerId: number | u
     } catch (thrown) {
       if (!(thrown instanceof Refusal)) throw thrown;
       const mistake = `Reader schema ${readerId} can't read the record's schema. ${thrown.problem.detail}`;
-      return { id: found.id, schema: null, mistake };
+      return { id: found.id, schema: null, mistake, misfitsReader: true };
     }
   };
   return {

@@ -148,6 +148,10 @@ describe('a list of schemas', () => {
 });
 
 describe('without a registry', () => {
+  it('reads no JSON behind the id of a schema that the reader schema does not fit', () => {
+    expect(verdict(FOLDER, prefixed(2, JSON_ORDER), { readerSchema: 8 })).toBe('fault unknown_schema');
+  });
+
   it.each<[string, World, Given, Options, string]>([
     ['auto reads JSON behind a prefix', {}, prefixed(9, JSON_ORDER), {}, 'selected'],
     ['auto does so beside a folder', FOLDER, prefixed(9, JSON_ORDER), {}, 'selected'],
