@@ -4,7 +4,7 @@ import { once } from 'node:events';
 import type { Locator, Page } from 'playwright-core';
 import { beforeAll, expect, it } from 'vitest';
 import { cel, type ConsumerGroup } from '../../../src/client/client.js';
-import { expectAccessible, expectSoon, shoot, Stage } from './stage.js';
+import { expectAccessible, expectSoon, retype, shoot, Stage } from './stage.js';
 
 const stage = new Stage();
 const EU = 'region == "eu"';
@@ -87,10 +87,10 @@ it('shows what would come and go before it replaces a filter, and keeps its opti
   await shoot(dialog.page(), 'deliver-change');
   expect(await filterOf('billing')).toMatchObject({ filter_text: EU, ...options });
 
-  await dialog.getByRole('textbox', { name: 'New filter' }).fill('region ==');
+  await retype(dialog.getByRole('textbox', { name: 'New filter' }), 'region ==');
   await dialog.getByRole('alert').waitFor();
   expect(await dialog.getByRole('button', { name: 'Change the filter' }).isDisabled()).toBe(true);
-  await dialog.getByRole('textbox', { name: 'New filter' }).fill('id > 2');
+  await retype(dialog.getByRole('textbox', { name: 'New filter' }), 'id > 2');
   await press(dialog, 'Change the filter');
   await dialog.getByRole('link', { name: 'Open the group billing' }).waitFor();
   expect(await filterOf('billing')).toMatchObject({ filter_text: 'id > 2', ...options });
@@ -126,7 +126,7 @@ it('saves a filter, adds a revision, moves a group to it, pauses, archives and d
   await group('shipping').filter().configureWith(id, 1, { create: true });
   await link.click();
   await press(page, 'Add a revision');
-  await dialog.getByRole('textbox', { name: 'New filter' }).fill('region != "us"');
+  await retype(dialog.getByRole('textbox', { name: 'New filter' }), 'region != "us"');
   await press(dialog, 'Add the revision');
   await page.getByRole('listitem', { name: 'Revision 2' }).locator('ins').getByText('!= "us"').waitFor();
   await page.getByText('runs revision 1').waitFor();
@@ -155,7 +155,7 @@ it('says so if it has no sample, and edits a filter in another language', async 
   const { id } = await stage.winnow.filters.register({ name: 'from-net', ...filter });
   const page = await stage.open('filter', { id: String(id) });
   await press(page, 'Add a revision');
-  await page.getByRole('textbox', { name: 'New filter' }).fill('{"path":"region","value":"uk"}');
+  await retype(page.getByRole('textbox', { name: 'New filter' }), '{"path":"region","value":"uk"}');
   await page.getByText('It is unknown which records would come and go.').waitFor();
   await press(page, 'Add the revision without a sample');
   await page.getByLabel('Search and compare on').selectOption({ label: 'shop / orders' });

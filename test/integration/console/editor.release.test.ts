@@ -6,7 +6,7 @@ import { otherThan, presenceOf } from '../../../src/console/cel/paths.js';
 import { findingsOf } from '../../../src/console/editor/findings.js';
 import type { KafkaRecordInput } from '../../support/kafka/kafka-writer.js';
 import { RECORDED_RECORDS, startRecordedRegistry, writeTopic } from '../../support/kafka/recorded-topics.js';
-import { expectAccessible, expectSoon, shoot, Stage } from './stage.js';
+import { expectAccessible, expectSoon, retype, shoot, Stage } from './stage.js';
 
 const registry = await startRecordedRegistry();
 const stage = new Stage(() => ({ WINNOW_SCHEMAS_REGISTRY_URL: registry.url }));
@@ -100,7 +100,7 @@ describe('the editor', () => {
     expect(await typed(page)).toBe('total > 1\n&& id == 4');
     await page.reload();
     // Nothing is suggested for this text. In an open list of suggestions, Arrow Up would move.
-    await boxOf(page).fill('qqq');
+    await retype(boxOf(page), 'qqq');
     await page.keyboard.press('ArrowUp');
     await page.getByRole('option', { name: /id == 4\s*recent/ }).click();
     expect(await typed(page)).toBe('total > 1\n&& id == 4');
@@ -109,7 +109,7 @@ describe('the editor', () => {
 
   test('marks an error behind characters of several bytes, and fixes it on a click', async () => {
     const page = await openOrders();
-    await boxOf(page).fill('status == "é😀" || status.startWith("p")');
+    await retype(boxOf(page), 'status == "é😀" || status.startWith("p")');
     await page.getByText('Did you mean startsWith?').waitFor();
     expect(await boxOf(page).locator('.error').allTextContents()).toEqual(['startWith']);
     expect(await boxOf(page).getAttribute('aria-invalid')).toBe('true');
@@ -117,7 +117,7 @@ describe('the editor', () => {
     await expectAccessible(page);
     await page.getByRole('button', { name: 'Fix it' }).click();
     expect(await typed(page)).toBe('status == "é😀" || status.startsWith("p")');
-    await boxOf(page).fill('"é😀" != status');
+    await retype(boxOf(page), '"é😀" != status');
     await expectSoon(() => boxOf(page).locator('.warning').allTextContents()).toEqual(['status']);
   });
 
@@ -125,7 +125,7 @@ describe('the editor', () => {
     const page = await stage.search('orders', { q: 'id == 4', explain: '1' });
     await page.getByRole('button', { name: 'Compare with another filter' }).click();
     const box = page.getByRole('dialog').getByRole('textbox');
-    await box.fill('');
+    await retype(box, '');
     await box.press('ArrowDown');
     // Playwright would scroll a clipped option into view, so ask the browser what is at its place.
     const option = page.getByRole('option', { name: 'has()' });
@@ -145,7 +145,7 @@ describe('the editor', () => {
   test('a check that fails marks nothing', async () => {
     const page = await openOrders();
     await page.route('**/v1/filters/validate', (route) => route.fulfill({ status: 403, body: 'no' }));
-    await boxOf(page).fill('status == 1');
+    await retype(boxOf(page), 'status == 1');
     await page.getByText('The filter was not checked.').waitFor();
     expect(await boxOf(page).getAttribute('aria-invalid')).toBe('false');
   });

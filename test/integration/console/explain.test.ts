@@ -1,7 +1,7 @@
 /** The report that says why nothing matched. */
 import type { Locator, Page } from 'playwright-core';
 import { beforeAll, expect, it } from 'vitest';
-import { expectAccessible, expectSoon, shoot, Stage } from './stage.js';
+import { expectAccessible, expectSoon, retype, shoot, Stage } from './stage.js';
 
 const stage = new Stage();
 
@@ -63,7 +63,7 @@ it('reads on after a broken record, counts it, and compares with another filter'
   await report.getByText(/delivers 57% of the sampled records, and \d\d% of their bytes/).waitFor();
   await report.getByText('Compare with another filter').click();
   const other = report.getByRole('textbox', { name: 'Other filter' });
-  await other.fill('mode == "nominal" ');
+  await retype(other, 'mode == "nominal" ');
   await other.press('Enter');
   await report.getByText('4 records would go').waitFor();
   await report.getByText('1 record would come').waitFor();

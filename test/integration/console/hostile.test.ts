@@ -1,7 +1,7 @@
 /** The search screen with records and links that are made to mislead or to stall it, and after a restart. */
 import type { Page } from 'playwright-core';
 import { beforeAll, expect, it } from 'vitest';
-import { expectSoon, Stage } from './stage.js';
+import { expectSoon, retype, Stage } from './stage.js';
 
 const stage = new Stage();
 /** Shows the text after it from right to left. */
@@ -25,7 +25,7 @@ it('shows a character that turns text around as an escape', async () => {
   expect(await page.locator('.search-body').innerText()).not.toContain(TURN);
   const box = page.getByRole('textbox', { name: 'Filter', exact: true });
   expect(await box.innerText()).toBe(String.raw`name == "b\u202e" || x == 1`);
-  await box.fill('');
+  await retype(box, '');
   await box.pressSequentially('name == ');
   await page.getByRole('option', { name: String.raw`"a\u202egnp.exe"` }).waitFor();
 });
@@ -46,7 +46,7 @@ it('bounds the columns of a link', async () => {
 it('leaves a filter with thousands of conditions or steps as text', async () => {
   const page = await stage.search('files', { q: `a${' && a'.repeat(2000)}`, conditions: '1' });
   await page.getByText('This filter has more than 50 conditions.').waitFor();
-  await page.getByRole('textbox', { name: 'Filter', exact: true }).fill(`a${'.a'.repeat(7000)} == 1`);
+  await retype(page.getByRole('textbox', { name: 'Filter', exact: true }), `a${'.a'.repeat(7000)} == 1`);
   await page.getByTitle("Edit this part in the filter's text.").waitFor();
 });
 
@@ -54,7 +54,7 @@ it('offers the text that was probably meant', async () => {
   const page = await stage.search('files', { q: 'logged in user' });
   await page.getByRole('button', { name: 'Search for it as text' }).click();
   await expectSoon(() => statusOf(page)).toMatch('1 match');
-  await page.getByRole('textbox', { name: 'Filter', exact: true }).fill('"gnp.exe" ');
+  await retype(page.getByRole('textbox', { name: 'Filter', exact: true }), '"gnp.exe" ');
   await page.keyboard.press('Enter');
   await page.getByRole('button', { name: 'Search without the quotes' }).click();
   await expectSoon(() => statusOf(page)).toMatch('1 match');

@@ -4,7 +4,7 @@ import type { Locator } from 'playwright-core';
 import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest';
 import { MockRegistry } from '../../support/mock-registry.js';
 import { Scene } from '../listener/scene.js';
-import { expectAccessible, expectSoon, shoot, Tabs } from './stage.js';
+import { expectAccessible, expectSoon, retype, shoot, Tabs } from './stage.js';
 
 const TIMEOUT_MS = 300_000;
 const SCHEMA_ID = 7;
@@ -82,7 +82,7 @@ it('leads from a search to a view, and gets its consumer exactly the matches', {
   await shoot(page, 'path-4-view');
 
   await button('Change filter').click();
-  await dialog.getByRole('textbox', { name: 'New filter' }).fill('region in ["eu", "uk"]');
+  await retype(dialog.getByRole('textbox', { name: 'New filter' }), 'region in ["eu", "uk"]');
   await expectSoon(() => dialog.innerText()).toMatch(/\b5 records would come/);
   await shoot(page, 'path-5-change');
   await button('Change the filter', dialog).click();

@@ -1,7 +1,7 @@
 /** The search screen: what it asks, what its status line says, its URL, and a live search. */
 import type { Page } from 'playwright-core';
 import { beforeAll, expect, it } from 'vitest';
-import { expectAccessible, expectSoon, shoot, Stage } from './stage.js';
+import { expectAccessible, expectSoon, retype, shoot, Stage } from './stage.js';
 
 const stage = new Stage();
 const START_MS = Date.parse('2026-01-31T08:00:00Z');
@@ -26,7 +26,7 @@ const numbered = (from: number, count: number) =>
   }));
 
 async function searchFor(page: Page, text: string): Promise<void> {
-  await page.getByRole('textbox', { name: 'Filter', exact: true }).fill(text);
+  await retype(page.getByRole('textbox', { name: 'Filter', exact: true }), text);
   await page.keyboard.press('Enter');
 }
 

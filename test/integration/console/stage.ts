@@ -7,7 +7,7 @@ import { appendFileSync, mkdirSync, mkdtempSync, readFileSync, rmSync } from 'no
 import { createRequire } from 'node:module';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import type { Browser, BrowserContextOptions, Page } from 'playwright-core';
+import type { Browser, BrowserContextOptions, Locator, Page } from 'playwright-core';
 import { afterAll, afterEach, beforeAll, expect } from 'vitest';
 import { launchBrowser } from '../../support/console/browser.js';
 import { type ServiceProcess, startService } from '../../../bench/service-process.js';
@@ -105,6 +105,15 @@ export class Stage {
   search(topic: string, params: Record<string, string> = {}, options?: BrowserContextOptions): Promise<Page> {
     return this.open('search', { store: 'shop', stream: 'shop', topic, ...params }, options);
   }
+}
+
+/**
+ * Replaces the text in the editor of a filter. `fill` alone selects the old text from a script, and CodeMirror drops
+ * such a selection if it redraws before the browser has told it, for example when a filter's check is answered.
+ */
+export async function retype(editor: Locator, text: string): Promise<void> {
+  await editor.press('ControlOrMeta+a');
+  await editor.fill(text);
 }
 
 /** Like `expect`, but asks again until the assertion holds. */
