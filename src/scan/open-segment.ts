@@ -120,5 +120,6 @@ export function openCursor(
   const mayBeTorn = index === spec.segments.length - 1 && !sealed;
   const named =
     firstOffset === undefined ? {} : { firstOffset, endsBefore, isNewest: endsBefore === undefined, lastVisible };
-  cursor.open(source, reader, { lastOffset, mayBeTorn, wantedFrom, isGapless, ...named }, mark);
+  const hasUncheckedLengths = !verifyChecksums;
+  cursor.open(source, reader, { lastOffset, mayBeTorn, wantedFrom, hasUncheckedLengths, isGapless, ...named }, mark);
 }

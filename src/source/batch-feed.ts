@@ -78,6 +78,8 @@ export class BatchFeed {
   #isUnpacked = false;
   /** True until the first batch after `open`, if an earlier slice already read part of that batch. */
   #isResumed = false;
+  /** True if the next batch must be read to its end although no record of it may be wanted any more. */
+  #mustFinish = false;
   /** True if the next batch is the first of the segment. */
   #isAtStart = false;
   /** True once a batch was found in its right place, since `open`. */
@@ -99,6 +101,7 @@ export class BatchFeed {
     this.runEnd = Number.POSITIVE_INFINITY;
     if (reader.prefixBytes > 0 && !this.#readPrefix()) return false;
     this.seek(mark);
+    this.#mustFinish = this.#isResumed && options.hasUncheckedLengths === true;
     if (this.position <= source.length) return true;
     this.#damage('shrunk', source.length);
     return false;
@@ -108,6 +111,7 @@ export class BatchFeed {
   seek(mark: CursorMark): void {
     this.#wantedFrom = Math.max(this.#options.wantedFrom ?? 0, mark.previousOffset + 1);
     this.#isUnpacked = false;
+    this.#mustFinish = false;
     this.lastInBatch = Number.POSITIVE_INFINITY;
     this.hasBegun = this.#isResumed = mark.ordinal > 0;
     this.#isAtStart = mark.position === 0 && !this.#isResumed;
@@ -226,7 +230,8 @@ export class BatchFeed {
     if (onBatch !== undefined && this.#reader.describe !== undefined) {
       onBatch(this.#reader.describe(this.#loaded.readBuffer.bytes, batch), batch, this.position);
     }
-    if (!batch.hasRecords || batch.lastOffset < this.#wantedFrom) return this.#leaveBatch();
+    const isWanted = batch.lastOffset >= this.#wantedFrom || this.#mustFinish;
+    if (!batch.hasRecords || !isWanted) return this.#leaveBatch();
     const fault = this.#reader.unpack(this.#loaded.readBuffer.bytes, batch, this.#wantedFrom);
     if (fault !== '') return this.#damage(fault, this.position);
     this.#isUnpacked = true;
@@ -329,6 +334,7 @@ export class BatchFeed {
     this.position = this.#loaded.base + next;
     this.reachedOffset = Math.max(this.reachedOffset, lastOffset);
     this.hasBegun = false;
+    this.#mustFinish = false;
     this.lastInBatch = Number.POSITIVE_INFINITY;
     return FEED_SKIPPED;
   }

@@ -32,6 +32,8 @@ export interface CursorOptions {
    * unpacking still return earlier frames. Default 0.
    */
   readonly wantedFrom?: number;
+  /** True if checksums are not verified, so only reading a batch to its end shows a wrong length. Default false. */
+  readonly hasUncheckedLengths?: boolean;
   /** The first offset according to the file name, if known. */
   readonly firstOffset?: number;
   /** In a broker's own folder: the first offset of the next file, as its name says it. */

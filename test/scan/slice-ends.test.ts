@@ -39,6 +39,18 @@ it('reports deleted offsets only to a scan that asked for them', () => {
   expect(pageOf(folder, 'data/t/0')).not.toHaveProperty('skipped_offsets');
 });
 
+it('finds a batch whose length takes in the next batch, although checksums are not verified', () => {
+  const records = [{ value: '{"n":1}' }, { value: '{"n":1}' }];
+  const batches = [0, 2, 4].map((baseOffset) => kafkaBatch({ baseOffset, records }));
+  const bytes = Buffer.concat(batches);
+  bytes.writeInt32BE(bytes.readInt32BE(8) + batches[1]!.length, 8);
+  const request = requestOf([{ format: 'kafka', bytes, sealed: true }], { reply: 'offsets' });
+  for (const recordsMax of [1, 2, 4096]) {
+    const { pages } = scanned([newRunner()], request, { bounds: { ...WIDE_BOUNDS, recordsMax } });
+    expect(pages, `${recordsMax}`).toMatchObject([{ offsets: [0, 1], stop: 'corrupt' }]);
+  }
+});
+
 it.each([
   ['frames', encodeIggySegment],
   ['batches', (records: IggyRecord[]) => encodeBatch({ records })],

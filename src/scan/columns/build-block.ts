@@ -5,7 +5,7 @@ import type { Clock } from '../../core/clock.js';
 import { BLOCK_WORK_MS_MAX } from './limits.js';
 import { OFFSET_MAX } from '../../core/limits/limits.js';
 import { type CursorMark, startMark } from '../../source/cursor-place.js';
-import { CURSOR_FRAME, CURSOR_SKIPPED } from '../../source/cursor-status.js';
+import { CURSOR_DAMAGED, CURSOR_FRAME, CURSOR_SKIPPED } from '../../source/cursor-status.js';
 import type { FrameCursor } from '../../source/frame-cursor.js';
 import type { SegmentSource } from '../../source/segment-source.js';
 import type { CompiledScan } from '../compile/compile.js';
@@ -46,6 +46,9 @@ export function buildBlock(
   for (let isRecording = true; ;) {
     cursor.saveNext(mark);
     const status = cursor.next();
+    // A scan that jumped to the end of these rows would not see that their last batch is damaged.
+    if (status === CURSOR_DAMAGED && cursor.unpacks && mark.ordinal > 0)
+      return { made: columns.finish(keyed, index, new BlockRecorder(plan, scan.columns.places)) };
     if (status !== CURSOR_FRAME && status !== CURSOR_SKIPPED) break;
     // Pages count the bytes that a crash left behind, so a scan must not jump over them.
     isRecording &&= cursor.skippedBytes === 0;

@@ -132,6 +132,18 @@ describe('columns', () => {
     expect(second.skipped).toBeLessThan(3500);
   });
 
+  it('do not hide a Kafka batch whose length takes in the next batch', () => {
+    const batches = [0, 100, 500].map((baseOffset) => {
+      const records = PAYLOADS.slice(baseOffset, baseOffset + 100).map((value) => ({ value }));
+      return kafkaBatch({ baseOffset, records });
+    });
+    const bytes = Buffer.concat(batches);
+    const lengthAt = batches[0]!.length + 8;
+    bytes.writeInt32BE(bytes.readInt32BE(lengthAt) + batches[2]!.length, lengthAt);
+    const { scan } = staged(bytes, { format: 'kafka' });
+    for (const reply of [scan(), scan()]) expect(reply).toMatchObject({ pages: [{ examined: 200, stop: 'corrupt' }] });
+  });
+
   it('are ignored if their bytes are no block', () => {
     const { stage, scan } = staged();
     scan();
