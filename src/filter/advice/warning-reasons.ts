@@ -22,6 +22,7 @@ export const WARNING_REASONS = {
   not_over_missing:
     '`not` or `ne` on a field or header that may be missing or null: unknown stays unknown and is not selected',
   exact_division: 'a division that keeps its fraction, where other CEL engines drop that of two integers',
+  now_is_a_field: 'the name `now`, which is a field of the payload and not the time',
   duplicate_child: 'a condition that appears twice in one group',
   redundant_group: 'a group of one, a group within a group of its own kind, or a double negation',
   in_single_item: 'an `in` with one item, which is the same as `eq`',

@@ -17,6 +17,7 @@ import { nearKey } from '../nearest-word.js';
 import type { NamedSchema } from '../schema-ids.js';
 import { canonicalText, fieldText } from './canonical.js';
 import { entryMistakes } from './entry-lists.js';
+import { withOtherName } from './hints/other-names.js';
 import { roundingHint } from './long-literal.js';
 import { type CelNode, childrenOf, isRoot, type NodeOf, RELATIONS, textOf } from './tree.js';
 import { type CelWarning, soughtFields } from './warn.js';
@@ -136,7 +137,8 @@ class SchemaCheck {
     });
     const here = missing.find(({ shape }) => shape.step === path.length - 1);
     if (here === undefined) return;
-    const hint = missingDetail(path, here, path.length === 1 ? (key) => fieldText([key]) : undefined);
+    const detail = missingDetail(path, here, path.length === 1 ? (key) => fieldText([key]) : undefined);
+    const hint = withOtherName(detail, path);
     const at = node.key.start;
     const isInSomeMessage = this.schemas.some(({ schema }) => schema.hasInSomeMessage?.(path, true));
     const isMissingInAll = missing.length === this.schemas.length;

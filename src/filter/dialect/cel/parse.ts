@@ -12,7 +12,7 @@ import type { RefuseAt } from '../../../core/text-place.js';
 import { FUNCTIONS } from '../../functions/table.js';
 import { INT_MIN, UINT_MAX } from '../../term-values.js';
 import { shown } from '../filter-reader.js';
-import { nearestWord } from '../nearest-word.js';
+import { insteadOf } from './hints/other-functions.js';
 import { type Token, tokensOf } from './tokens.js';
 import { type CelNode, type LiteralValue, type TextSpan, refuseOver, ROOTS } from './tree.js';
 
@@ -21,16 +21,6 @@ const library = lazyModule<{ parse: typeof parse }>('@bufbuild/cel', './parse.js
 
 type Expr = NonNullable<ReturnType<typeof parse>['expr']>;
 type Part<Case> = (Expr['exprKind'] & { case: Case })['value'];
-
-/** What to write instead of the functions that people know from CEL or from elsewhere. */
-const INSTEAD: readonly (readonly [RegExp, string])[] = [
-  [/^(?:map|filter|any|some|every)$/, 'Test elements with `exists`, `all` or `exists_one`.'],
-  [/^(?:len|length|count)$/, 'Use `size(x)`.'],
-  [/^(?:to)?(?:lower|upper)/i, 'Use `x.lowerAscii()`.'],
-  [/^(?:now$|get[A-Z])/, 'Compare with a time, such as `timestamp("2026-01-31T08:00:00Z")`.'],
-  [/^bytes$/, 'Compare with a literal such as `b"\\x00\\xc8"`, or use `hex(x)`.'],
-  [/^not$/i, 'Write `!(…)`.'],
-];
 
 export function parseCel(text: string, refuseAt: RefuseAt): CelNode {
   refuseOver(refuseAt, 0, Buffer.byteLength(text), CEL_LIMITS.source_bytes_max, 'bytes');
@@ -197,11 +187,4 @@ function chainOf(call: Part<'callExpr'>): Expr[] {
       ? chainOf(arg.exprKind.value)
       : [arg],
   );
-}
-
-function insteadOf(name: string): string {
-  const names = [...FUNCTIONS.keys()];
-  const nearest = nearestWord(name, names);
-  const known = INSTEAD.find(([pattern]) => pattern.test(name))?.[1];
-  return known ?? (nearest === undefined ? `It has ${names.join(', ')}.` : `Did you mean \`${nearest}\`?`);
 }

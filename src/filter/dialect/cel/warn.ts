@@ -13,6 +13,7 @@ import type { FilterWarning } from '../compiled-filter.js';
 import { shown } from '../filter-reader.js';
 import { longTextHint, RESERVED_KEYS } from '../laser/warn-leaf.js';
 import { canonicalText } from './canonical.js';
+import { clockAdvice, isNow } from './hints/clock.js';
 import type { LoweredCel } from './lower.js';
 import { ARITHMETIC, type CelNode, childrenOf, isRecordKey, isRoot, type NodeOf, RELATIONS, textOf } from './tree.js';
 
@@ -72,16 +73,19 @@ function isDouble(node: CelNode): boolean {
 
 class MistakeWalk {
   readonly findings: CelWarning[] = [];
+  private readonly tree: CelNode;
   private readonly sought: ReadonlySet<string>;
   /** The header keys so far, by their lower-case form. */
   private readonly keys = new Map<string, string>(RESERVED_KEYS.map((key) => [key, key]));
 
   constructor(tree: CelNode) {
+    this.tree = tree;
     this.sought = new Set(soughtFields(tree));
   }
 
   visit(node: CelNode, isNegated: boolean): void {
     if (node.kind === 'member' && isRoot(node.of, 'headers')) this.header(node.key);
+    if (isNow(node)) this.now(node);
     if (node.kind === 'list') this.repeats(node.items, 'in_repeated_item');
     if (node.kind === 'call') this.call(node, isNegated);
     if (node.kind !== 'call' || (node.name !== 'int' && node.name !== 'uint'))
@@ -110,6 +114,12 @@ class MistakeWalk {
         `As texts, "10" is less than "9". Compare \`double(${other})\` with a number.`,
       );
     }
+  }
+
+  private now(node: CelNode): void {
+    if (this.findings.some(({ reason }) => reason === 'now_is_a_field')) return;
+    const hint = `\`now\` is read as a field; if you mean that, write \`payload.now\`. ${clockAdvice(canonicalText(this.tree))}`;
+    this.warn(node, 'now_is_a_field', hint);
   }
 
   private numericKey(args: readonly CelNode[]): void {

@@ -15,6 +15,7 @@ import { nearestWord } from '../../nearest-word.js';
 import { canonicalText, fieldText } from '../canonical.js';
 import { type CelNode, type NodeOf, type TextSpan, RELATIONS, textOf } from '../tree.js';
 import { FIX_LENGTH_MAX } from './habits.js';
+import { PART_NAMES, PAYLOAD_NAMES } from './other-names.js';
 
 /** A node in the `text` of one condition of the filter. */
 export interface Site {
@@ -58,7 +59,9 @@ export function* nameFixes(record: Specimen, site: Site, owner: CelNode, path: P
     queue.push(...own('payload', [top, ...path]));
   if (top === 'payload' || top === 'headers')
     queue.push(...own(top, path), ...own(top === 'payload' ? 'headers' : 'payload', path));
-  if (top === 'payload' && first === 'value' && others.length > 0) queue.push(...own('payload', others));
+  if (top === 'payload' && PAYLOAD_NAMES.has(first) && others.length > 0) queue.push(...own('payload', others));
+  if (top === 'payload' && PART_NAMES.has(first))
+    queue.push(...own(PART_NAMES.get(first)!, others).filter(({ value }) => value !== null));
   if ((top === 'payload' || top === 'record') && first === 'key') {
     const keys = own('record.key', others, others.length > 0 ? 'decoded(record.key)' : 'record.key');
     queue.push(...keys.filter(({ value }) => value !== null), ...(top === 'record' ? own('payload', path) : []));
@@ -79,6 +82,16 @@ export function* nameFixes(record: Specimen, site: Site, owner: CelNode, path: P
     const quoted = JSON.stringify(written);
     yield* fix(quoted, `if it is text, write ${quoted}`, edited(site, [node, quoted]));
   }
+}
+
+/**
+ * Fixes a `payload` that stands for the field of that name, as in the lines of `kcat -J`. If that field is an object, as
+ * in Connect's envelope, the whole payload may well be meant, and so a search that selects something isn't told.
+ */
+export function innerPayloadFixes(site: Site, inner: TermValue): Fix[] {
+  const field = fieldText(['payload']);
+  const isOfHiddenField = !(inner instanceof Map);
+  return fix(field, `did you mean \`${field}\`?`, edited(site, [site.node, field]), { isOfHiddenField });
 }
 
 /** Any letter is one edit away from any other, so a name of one letter has no misspelling. */

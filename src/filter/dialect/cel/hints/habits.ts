@@ -1,4 +1,7 @@
-/** Rewrites a refused expression that was written for jq or for another Kafka UI, or that has a hyphen in a name. */
+/**
+ * Rewrites a refused expression that was written for jq, Kibana or another Kafka UI, or that has a hyphen or a dot in a
+ * name. An offer is valid, and selects what the other tool selects. Where that depends on the records, a note says so.
+ */
 import type { CodecName } from '../../../../core/codecs.js';
 import { Refusal } from '../../../../core/error-codes.js';
 import { refuseIn } from '../../../../core/text-place.js';
@@ -7,18 +10,32 @@ import { canonicalText } from '../canonical.js';
 import { checkCel } from '../check.js';
 import { parseCel } from '../parse.js';
 import type { CelNode } from '../tree.js';
+import { clockAdvice } from './clock.js';
+import { fromKibana, looksLikeKibana, type Mapping } from './kibana.js';
 
 /** A longer fix is no help on one line, and compiling it takes over 3 ms. */
 export const FIX_LENGTH_MAX = 300;
 
+/** A header's name with dots, as in `headers.error.class`. The name of a method is no part of it. */
+const DOTTED_HEADER = /(?<![\w.])(?:record\.headers?|headers)\.(\w+(?:-\w+)*(?:\.\w+(?:-\w+)*\b(?!\s*\())+)/g;
+
 /** Each text in quotes is `"N"` while these apply. They apply in order. */
 const HABITS: readonly (readonly [RegExp, string])[] = [
+  // kafbat leaves the value out of a tombstone.
+  [/!\s*has\(\s*record\.value(?:AsText)?\s*\)/g, '(payload == null)'],
+  [/(?<![\w.])has\(\s*record\.value(?:AsText)?\s*\)/g, '(payload != null)'],
+  [/(?<![\w.])record\.valueAsText(?=\s*[=!]=\s*null\b)/g, 'payload'],
   [/(?<![\w.])record\.valueAsText\b/g, 'string(payload)'],
   [/(?<![\w.])record\.keyAsText\b/g, 'record.key'],
   [/(?<![\w.])record\.value\b/g, 'payload'],
-  [/(?<![\w.])record\.headers\b/g, 'headers'],
-  [/(?<![\w.])record\.timestamp(?:Ms)?\s*([<>=!]=?)\s*(\d{13})\b/g, "record.time $1 timestamp($2, 'ms')"],
-  [/(?<![\w.])record\.timestamp(?:Ms)?\b/g, 'record.time'],
+  [DOTTED_HEADER, "headers['$1']"],
+  [/(?<![\w.])record\.headers?\b/g, 'headers'],
+  // Both kafbat and Conduktor count milliseconds.
+  [/(?<![\w.])record\.timestampMs\b/g, 'record.timestamp'],
+  [/(?<=^|[(&|]\s*)record\.timestamp\s*([<>=!]=?)\s*(\d+)(?=\s*(?:$|[)&|]))/g, "record.time $1 timestamp($2, 'ms')"],
+  [/(?<=has\(\s*)record\.timestamp\b/g, 'record.time'],
+  [/(?<![\w.])record\.timestamp\b(?=\.|\s*[-+<>=!]=?\s*(?:timestamp|duration|now)\b)/g, 'record.time'],
+  [/(?<![\w.])record\.timestamp\b/g, '(int(record.time) * 1000 + record.time.getMilliseconds())'],
   [/^\s*(?:\.\[\]\s*\|\s*)?select\s*\((.*)\)\s*$/s, '$1'],
   [/(?<![\w\])"]\s*)\.(?=[A-Za-z_["])|(?<=\b(?:and|or|in)\s+)\./g, 'payload.'],
   [/\.(?:\[("\d+")\]|("\d+"))/g, '[$1$2]'],
@@ -30,13 +47,68 @@ const HABITS: readonly (readonly [RegExp, string])[] = [
   [/(?<![\w.'-])[A-Za-z_]\w*(?:-\w+)+/g, "payload['$&']"],
 ];
 
+/** What to write for a name, if the whole expression can't be offered. */
+const NAMES: readonly (readonly [RegExp, string])[] = [
+  [/(?<![\w.])record\.value\b/, 'Write `payload` for `record.value`.'],
+  [/(?<![\w.])record\.valueAsText\b/, 'Write `string(payload)` for `record.valueAsText`.'],
+  [/(?<![\w.])record\.keyAsText\b/, 'Write `record.key` for `record.keyAsText`.'],
+  [/(?<![\w.])record\.headers?\b/, 'The headers are `headers`, as in `headers["error.class"]`.'],
+  [/(?<![\w.])record\.timestamp(?:Ms)?\b/, 'Compare `record.time` with a time, as in `timestamp(1769846400000, "ms")`.'],
+  [/(?<![\w.])sets\.contains\(/, 'To test that the list `a` has all of `b`, write `b.all(x, x in a)`.'],
+];
+
+/** The other ways to read a query of Kibana. */
+const MAPPINGS: readonly (readonly [Mapping, string])[] = [
+  [{ seeksWords: true }, 'To find the words within a text'],
+  [{ isFlat: true }, 'If the dots are part of a name'],
+];
+
+const KIBANA_USE = 'Compare with `==`, as in `level == "ERROR"`, and join tests with `&&` or `||`.';
+const STORED_TEXT = '`string(payload)` is compact JSON. For the text as it is stored, add --codec text.';
+
+/** Returns the CEL for a text, or undefined if it is refused. */
+type Offer = (text: string | undefined) => string | undefined;
+
 /** Returns the detail of a refusal, with the whole expression in CEL as its advice if that can be told. */
 export function withHabitsAdvice(detail: string, text: string, codec: CodecName): string {
-  const rewritten = text.length <= FIX_LENGTH_MAX ? withoutHabits(text) : undefined;
-  const tree = rewritten === undefined ? undefined : validTree(rewritten, codec);
-  return tree === undefined
-    ? detail
-    : `${detail.split(/(?<=\.) (?=[A-Z])/)[0]} Did you mean \`${canonicalText(tree)}\`?`;
+  const offer: Offer = (rewritten) => {
+    const tree = rewritten === undefined ? undefined : validTree(rewritten, codec);
+    return tree && canonicalText(tree);
+  };
+  const [mistake = '', ...ownAdvice] = detail.split(/(?<=\.) (?=[A-Z])/);
+  const isShort = text.length <= FIX_LENGTH_MAX;
+  const bare = text.replaceAll(QUOTED, '""');
+  const meant = isShort ? offer(withoutHabits(text)) : undefined;
+  const isKibana = isShort && meant === undefined && looksLikeKibana(text);
+  const advice = isKibana ? kibanaAdvice(text, offer) : habitsAdvice(bare, meant, ownAdvice, codec);
+  const lacksClock = /(?<![\w.])now\b/.test(isKibana ? text : bare) && !advice.join().includes('--since');
+  return [mistake, ...advice, ...(lacksClock ? [clockAdvice(text)] : [])].join(' ');
+}
+
+function kibanaAdvice(text: string, offer: Offer): string[] {
+  const meant = offer(fromKibana(text));
+  if (meant === undefined) return [KIBANA_USE];
+  const others = MAPPINGS.flatMap(([mapping, when]) => {
+    const other = offer(fromKibana(text, mapping)) ?? meant;
+    return other === meant ? [] : `${when}, write \`${other}\`.`;
+  });
+  return [`Did you mean \`${meant}\`?`, ...others];
+}
+
+/** `bare` is the expression with empty texts. */
+function habitsAdvice(bare: string, meant: string | undefined, ownAdvice: string[], codec: CodecName): string[] {
+  if (meant === undefined) {
+    const names = NAMES.flatMap(([name, advice]) => (name.test(bare) ? advice : []));
+    return [...ownAdvice.filter((advice) => names.length === 0 || !advice.includes('`payload.record`')), ...names];
+  }
+  const advice = [`Did you mean \`${meant}\`?`];
+  if (meant.includes('string(payload)') && bare.includes('valueAsText') && codec !== 'text') advice.push(STORED_TEXT);
+  const [[written, name] = []] = bare.matchAll(DOTTED_HEADER);
+  if (written?.startsWith('headers') === true && !written.includes('-')) {
+    const inHeader = name!.replace(/\w+/, 'json(headers.$&)');
+    advice.push(`For JSON in a header, write \`${inHeader}\`, and for a field of the payload \`payload.${written}\`.`);
+  }
+  return advice;
 }
 
 /** Returns undefined if the text is refused. */

@@ -20,13 +20,22 @@ import { lowerCel } from '../lower.js';
 import { parseCel } from '../parse.js';
 import { Patterns } from '../patterns.js';
 import { type CelNode, childrenOf, isRecordKey, isRoot, type NodeOf, pathOf, textOf } from '../tree.js';
-import { caseFixes, conversionFixes, isLikelyTime, kindFixes, nameFixes, nearName, type Site } from './fixes.js';
+import {
+  caseFixes,
+  conversionFixes,
+  innerPayloadFixes,
+  isLikelyTime,
+  kindFixes,
+  nameFixes,
+  nearName,
+  type Site,
+} from './fixes.js';
 import { validTree } from './habits.js';
 
 type Sighting = ReturnType<Suspect['symptomIn']>;
 
 /** The stages of a value that is there come after those of the longest path. */
-const [STAGE_NULL, STAGE_VALUE] = [100, 101];
+const [STAGE_NULL, STAGE_VALUE, STAGE_HIDING] = [100, 101, 102];
 const NOTHING: Sighting = { symptom: { stage: -1 } };
 const KEYS_SHOWN = 8;
 
@@ -90,7 +99,7 @@ function suspectsIn(
       wanted,
       within,
       isOptional: wanted !== MATCH && parent?.kind === 'call' && parent.name === 'has',
-      root: /^(?:headers\b|(?:record|payload)(?=\.))/.exec(text.slice(node.start, node.end))?.[0],
+      root: /^(?:headers\b|payload\b(?!\[)|record(?=\.))/.exec(text.slice(node.start, node.end))?.[0],
       symptomIn: (record) => symptomIn(record, site, wanted),
       compile: cached((condition: string) => compiled(condition, filter, regex)),
     };
@@ -144,6 +153,7 @@ function ofSubtraction(record: Specimen, site: Site): Sighting {
 function ofConversion(record: Specimen, site: Site): Sighting {
   const { node, valuesOf, variables } = site;
   const call = node as NodeOf<'call'>;
+  if (innerPayloadOf(record, site, call.args[0]!, call) !== undefined) return NOTHING;
   const operands = valuesOf(record, call.args[0]!).filter((one) => one !== null);
   const [operand] = operands;
   if (operand === undefined) return NOTHING;
@@ -159,8 +169,19 @@ function ofConversion(record: Specimen, site: Site): Sighting {
   return { symptom, fixes: conversionFixes(site, operand) };
 }
 
+/** Returns the field `payload` if the node is the whole payload and hides it. `string(payload)` has its text too. */
+function innerPayloadOf(record: Specimen, { valuesOf }: Site, node: CelNode, parent?: CelNode): TermValue | undefined {
+  if (!isRoot(node, 'payload') || (parent?.kind === 'call' && parent.name === 'string')) return undefined;
+  return valuesOf(record, fieldText(['payload']))[0];
+}
+
 function ofField(record: Specimen, site: Site, wanted: Truth): Sighting {
   const { node, valuesOf, variables, isGuarded } = site;
+  const inner = innerPayloadOf(record, site, node, site.parent);
+  if (inner !== undefined) {
+    const symptom = { stage: STAGE_HIDING, start: '`payload` is the whole payload, not its field of that name' };
+    return { symptom, fixes: innerPayloadFixes(site, inner) };
+  }
   const name = `\`${shown(canonicalText(node, variables))}\``;
   const { owner, path } = partsOf(node);
   const fixes = nameFixes(record, site, owner, path);

@@ -1,0 +1,35 @@
+/** Says what to write instead of a function that a filter doesn't have. */
+import { FUNCTIONS } from '../../../functions/table.js';
+import { nearestWord } from '../../nearest-word.js';
+import { clockAdvice } from './clock.js';
+
+/** The functions that people know from CEL's other extensions or from other languages. They are no misspellings. */
+const INSTEAD: readonly (readonly [RegExp, string])[] = [
+  [/^now$/, clockAdvice()],
+  [/^(?:any|some|every)$/, 'Test elements with `exists`, `all` or `exists_one`.'],
+  [/^(?:slice|distinct|flatten|sort|sortBy)$/, 'Test the elements as they are, with `exists`, `all` or `filter`.'],
+  [/^first$/, 'Write `a[0]`.'],
+  [/^last$/, 'Write `a[size(a) - 1]`.'],
+  [/^intersects$/, 'Write `a.exists(x, x in b)`.'],
+  [/^equivalent$/, 'Write `a.all(x, x in b) && b.all(x, x in a)`.'],
+  [/^(?:greatest|max)$/, 'Write `(a > b ? a : b)`.'],
+  [/^(?:least|min)$/, 'Write `(a < b ? a : b)`.'],
+  [/^abs$/, 'Write `(a < 0 ? -a : a)`.'],
+  [/^bind$/, 'Write the value in each place that uses it.'],
+  [/^isEmail$/, 'Write a pattern, such as `a.matches("^[^@ ]+@[^@ ]+$")`.'],
+  [/^isUuid$/, 'Write `a.matches("(?i)^[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}$")`.'],
+  [/^(?:is(?:Ip|Uri|Host)\w*|test|regex)$/, 'Match a pattern with `name.matches("^a")`.'],
+  [/^includes$/, 'Write `a.contains("x")` for a text, or `"x" in a` for a list.'],
+  [/^(?:len|length|count)$/, 'Use `size(x)`.'],
+  [/^(?:to)?(?:lower|upper)(?:case)?$/i, 'Use `x.lowerAscii()`, and compare with a text in lower case.'],
+  [/^(?:decode|encode)$/, 'For base64, write `string(base64.decode(a))` or `base64.encode(bytes(a))`.'],
+  [/^not$/i, 'Write `!(…)`.'],
+];
+
+/** `name` is the last part of a qualified name, so `abs` for `math.abs`. */
+export function insteadOf(name: string): string {
+  const names = [...FUNCTIONS.keys()];
+  const nearest = nearestWord(name, names);
+  const known = INSTEAD.find(([pattern]) => pattern.test(name))?.[1];
+  return known ?? (nearest === undefined ? `It has ${names.join(', ')}.` : `Did you mean \`${nearest}\`?`);
+}
