@@ -150,7 +150,7 @@ const NARROWED: readonly { from: string; to: string; files: RegExp; why: string 
   {
     from: 'filter',
     to: 'codec',
-    files: /^src\/codec\/(value|slots|walker|path-trie|schema-(shape|source|decoders)|json\/decode)\.ts$/,
+    files: /^src\/codec\/(value|slots|walker|heap-budget|path-trie|schema-(shape|source|decoders)|json\/decode)\.ts$/,
     why: 'a filter knows values, slots and the JSON in `json(text)`, never the codec of a payload',
   },
   {

@@ -2,7 +2,14 @@
  * How commands tell of records that a filter couldn't judge: the one that stopped it, the counts of those that it left
  * out, and what to do about them.
  */
-import { causeOf, faultAdvice, groupAdvice, leftOutText, type NamedFault } from '../core/record/fault-advice.js';
+import {
+  causeOf,
+  faultAdvice,
+  groupAdvice,
+  leftOutText,
+  type NamedFault,
+  UNPACK_ADVICE,
+} from '../core/record/fault-advice.js';
 import type { LeftOut, PageFault } from '../wire/page.js';
 import { EXPRESSION_DIALECT, type GivenFilter } from './filter-options.js';
 import type { LocalDeps } from './local-engine.js';
@@ -37,6 +44,10 @@ export function localAdviser(filter: GivenFilter, deps: LocalDeps): Adviser {
         return deps.registry === undefined && DECODES_KEY.test(filter.filter_text)
           ? `If the keys name a schema, give --schema-registry URL. ${SERVICE_ADVISER(fault)}`
           : SERVICE_ADVISER(fault);
+      case 'packed':
+        // Commands that pass such records report each one, so they need no word about policies or previews.
+        if (filter.foreign_policy !== 'pass') return SERVICE_ADVISER(fault);
+        return `A value couldn't be unpacked, and may match. ${UNPACK_ADVICE}`;
       case 'foreign_codec':
         return 'Give --codec with the codec that the header agdx.ct names.';
       case 'schema_mismatch':

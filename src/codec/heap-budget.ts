@@ -4,7 +4,7 @@
  * Running out is a refusal of the request, not a fault of the record. The kernel can read such a payload, so a fault
  * would be a verdict that scans don't give, and `drop` would lose the record.
  */
-import { refuse } from '../core/error-codes.js';
+import { Refusal, refuse } from '../core/error-codes.js';
 
 /**
  * The heap that the values of one payload may take in a plain decoder, by estimate. That is up to 7 million values. The
@@ -16,9 +16,32 @@ const DECODED_BYTES_MAX = 352 * 1024 * 1024;
 const VALUE_BYTES = 48;
 const CONTAINER_BYTES = 192;
 
+/**
+ * The same for what is unpacked. That is 2 million scalars or 400,000 objects, which take under a second. Ordinary
+ * payloads of 2 MiB have a tenth of that.
+ */
+const UNPACKED_BYTES_MAX = 96 * 1024 * 1024;
+
+/** What all decoders share while `withinSmallHeap` runs. */
+let shared: { left: number } | undefined;
+
+/** Runs plain decoders on what the kernel can't see. Returns undefined if they make too many values together. */
+export function withinSmallHeap<Result>(decode: () => Result): Result | undefined {
+  const outer = shared;
+  shared = { left: UNPACKED_BYTES_MAX };
+  try {
+    return decode();
+  } catch (thrown) {
+    if (thrown instanceof Refusal && shared.left < 0) return undefined;
+    throw thrown;
+  } finally {
+    shared = outer;
+  }
+}
+
 /** Counts what one payload's values take. Each method throws `too_large` once that is too much. */
 export class HeapBudget {
-  private left = DECODED_BYTES_MAX;
+  private readonly room = shared ?? { left: DECODED_BYTES_MAX };
 
   addValues(count = 1): void {
     this.take(count * VALUE_BYTES);
@@ -35,8 +58,8 @@ export class HeapBudget {
   }
 
   private take(bytes: number): void {
-    this.left -= bytes;
-    if (this.left >= 0) return;
+    this.room.left -= bytes;
+    if (this.room.left >= 0) return;
     refuse(
       'too_large',
       'A payload has too many values to hold in memory at once. Only a scan with the WebAssembly engine can read it.',

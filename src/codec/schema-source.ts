@@ -67,6 +67,12 @@ export interface ValueRead {
 /** Returns the full name of an encrypted field that is read, if there is one. Asking again allocates nothing. */
 export type EncryptedFields = (read: ValueRead) => string | undefined;
 
+/**
+ * Returns a part of a value that stayed packed, if one is read. `isInside` is true if the path goes on into the part,
+ * and false if the read takes the part whole. `detail` says why it is packed.
+ */
+export type PackedParts = (read: ValueRead) => { readonly detail: string; readonly isInside: boolean } | undefined;
+
 export interface Encryption<Schema> {
   /** A null `writer` stands for the JSON Schema. `reader` must be able to read it, and paths are then the reader's. */
   fieldsOf(writer: Schema | null, reader: Schema | undefined): EncryptedFields;

@@ -8,7 +8,7 @@ import type { SchemaHeaders } from '../core/record/schema-headers.js';
 import type { Slots } from '../core/record/slots.js';
 import type { ValueTape } from '../core/record/value-tape.js';
 import type { Reason } from '../core/record/verdict.js';
-import type { EncryptedFields, SchemaName } from './schema-source.js';
+import type { EncryptedFields, PackedParts, SchemaName } from './schema-source.js';
 
 /** Limits on a payload (docs/contract/codecs.md §1). They are passed with each scan, so tests can lower them. */
 export interface DecoderLimits {
@@ -54,6 +54,8 @@ export interface PayloadWalker {
    * a message by `keyStarts` gives that order.
    */
   readonly memberOrder?: 'by_name_start' | 'lost' | undefined;
+  /** Set if parts of the last valid payload stayed packed. Only walkers with schemas have any. */
+  readonly packed?: PackedParts | undefined;
   /** Only a walker that reads payloads in batches has one. */
   readonly rowJudge?: RowJudge | undefined;
   /** Says that the caller is about to overwrite the slots, so that no walker trusts what it has read ahead. */

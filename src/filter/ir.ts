@@ -15,7 +15,7 @@ import type { DecoderLimits, NameRules } from '../codec/walker.js';
 import { type CodecName, needsSchema, takesSchemas } from '../core/codecs.js';
 import type { Path } from '../core/record/path.js';
 import type { Truth } from '../core/record/truth.js';
-import { type Reason, SCHEMA_PENDING, TOO_DEEP, TOO_LARGE, UNKNOWN_SCHEMA } from '../core/record/verdict.js';
+import { NO_REASON, type Reason, SCHEMA_PENDING, TOO_DEEP, TOO_LARGE, UNKNOWN_SCHEMA } from '../core/record/verdict.js';
 import type { ExpressionLeaf, TermInput } from './term.js';
 
 export type FaultPolicy = 'stop' | 'pass' | 'drop';
@@ -240,6 +240,19 @@ export function followsSchemas({ findsSchemas, codec, schemaRefs }: LoweredFilte
 /** True if the filter looks at how a payload names its schema. For `json`, that means stepping over a prefix. */
 export function readsNames({ codec, findsSchemas }: LoweredFilter): boolean {
   return takesSchemas(codec) || (codec === 'json' && findsSchemas === true);
+}
+
+/** True if the filter sees what a packed value holds (docs/contract/packed-values.md). Only `cel` does. */
+export function unpacks({ findsSchemas }: LoweredFilter): boolean {
+  return findsSchemas === true;
+}
+
+/**
+ * True if a payload that looks compressed counts as such, given how the codec took its stored bytes. What decodes is not
+ * compressed, but `text` takes anything.
+ */
+export function mayBeCompressed(codec: CodecName, reason: Reason): boolean {
+  return reason === NO_REASON ? codec === 'text' : reason !== SCHEMA_PENDING;
 }
 
 /** True if the filter validates the whole header block, and false if it needs at most the content type. */

@@ -15,7 +15,7 @@ import type { RegexEngine } from '../../filter/text/regex.js';
 import { rustRegexEngine } from '../../filter/text/rust-regex.js';
 import { ScanCompiler } from '../../scan/compile/compile.js';
 import type { SchemaCache } from '../../scan/compile/schema-cache.js';
-import { type Readable, RecordDecoder, type Undecoded } from '../../scan/describe/record-decoder.js';
+import { type Readable, type ReadableKey, RecordDecoder, type Undecoded } from '../../scan/describe/record-decoder.js';
 import { describe, objectText } from '../../scan/describe/record-text.js';
 import { planFilterText } from '../../scan/plan/plan-filter.js';
 import type { FilterTextSpec, SchemaSpec } from '../../scan/plan/spec.js';
@@ -76,13 +76,17 @@ export class Payloads {
   }
 
   /** Binary keys can look like prefixes. Their misses must not use up the requests that payloads need. */
-  readableKey(found: Undecoded): Promise<string | undefined> {
+  decodedKey(found: Undecoded): Promise<ReadableKey | undefined> {
     return this.read('keys', () => this.decoder.readableKey(found));
+  }
+
+  async readableKey(found: Undecoded): Promise<string | undefined> {
+    return (await this.decodedKey(found))?.json;
   }
 
   /** Returns the line of `winnow grep --json`. It begins with the members of `first`. */
   async objectText(found: Undecoded, first: object): Promise<string> {
-    const { members, written } = describe(found, await this.readable(found), await this.readableKey(found));
+    const { members, written } = describe(found, await this.readable(found), await this.decodedKey(found));
     return objectText({ ...first, ...members }, written);
   }
 

@@ -18,6 +18,13 @@ export const PAYLOAD_BYTES_MAX = 1 * MIB;
 export const PAYLOAD_BYTES_CEILING = 32 * MIB;
 
 /**
+ * The most that a compressed payload unpacks to, and the largest payload in which an `Any` is unpacked, whatever
+ * `limits.max_payload_bytes` allows. The plain decoders read these, at up to 300 ms for each MiB, and a slice is killed
+ * after 2 s.
+ */
+export const UNPACKED_PAYLOAD_BYTES_MAX = 2 * MIB;
+
+/**
  * How many more values than bytes an Avro datum may have. Nulls and records take no bytes, so five bytes can announce
  * millions. With this cap, a higher payload limit doesn't make a small datum cost more.
  */

@@ -26,6 +26,10 @@ export interface Advised {
   readonly names?: readonly string[];
 }
 
+/** What makes a packed value readable. */
+export const UNPACK_ADVICE =
+  "If it is a google.protobuf.Any, the record's schema must declare or import its type. If it is compressed, it must be intact gzip, zlib, zstd, lz4 or snappy, and unpack to a payload within the size limit.";
+
 const REMEDIES: Readonly<Record<string, string>> = {
   foreign_codec: 'Give the filter the codec that the header agdx.ct names.',
   missing_schema:
@@ -40,6 +44,7 @@ const REMEDIES: Readonly<Record<string, string>> = {
   too_deep: 'Have the producer nest its values less deeply.',
   unknown_schema:
     "The schema must be in the registry (schemas.registry_url) or, from the service's start, in the schema folder. A payload's schema must also be in schema_refs, if the filter has them. Reading then goes on at this record.",
+  packed: `A value couldn't be unpacked, and may match. ${UNPACK_ADVICE} "winnow preview" names it. To deliver such records unjudged, set the foreign policy to pass.`,
   schema_pending: 'Reading goes on by itself when the schema registry answers.',
 } satisfies Record<Exclude<(typeof REASON_NAMES)[number], 'none'>, string>;
 
@@ -60,6 +65,7 @@ export const MISREAD_WORDS = {
   otherCodec: ': use the codec ',
   jsonOnly: 'use the codec auto',
   glue: 'AWS Glue',
+  compressed: 'is compressed with',
   binary: 'if the payload is Avro or Protobuf',
   otherFormat: 'the payload seems to be in another format',
 } as const;
@@ -86,6 +92,8 @@ const CAUSE_REMEDIES: Readonly<Record<Cause, string>> = {
   otherCodec: USE_THAT_CODEC,
   jsonOnly: USE_THAT_CODEC,
   glue: 'Test only the key or the headers of such records.',
+  compressed:
+    'The record may be sound. Test only the key or the headers of such records, or set the fault policy to pass: they are then delivered unjudged.',
   binary: FIND_THE_FORMAT,
   otherFormat: FIND_THE_FORMAT,
   otherSchema:
@@ -99,12 +107,14 @@ const NEEDS_OTHER_FILTER: ReadonlySet<string> = new Set([
   'schema_mismatch',
   'type_mismatch',
   'malformed',
+  'packed',
   'encrypted',
   'key',
   'reader',
   'otherCodec',
   'jsonOnly',
   'glue',
+  'compressed',
   'binary',
   'otherFormat',
 ]);

@@ -33,8 +33,10 @@ export const UNKNOWN_SCHEMA = 9;
 export const SCHEMA_PENDING = 10;
 /** MISSING_SCHEMA as a fault of the data, which it is for `cel`. The two have the same name. */
 export const MISSING_SCHEMA_FAULT = 11;
+/** The verdict rests on a value that can't be unpacked. Such a record is foreign (docs/contract/packed-values.md §4). */
+export const PACKED = 12;
 
-export type Reason = 0 | 1 | 2 | 3 | 4 | 5 | 6 | 7 | 8 | 9 | 10 | 11;
+export type Reason = 0 | 1 | 2 | 3 | 4 | 5 | 6 | 7 | 8 | 9 | 10 | 11 | 12;
 
 /** Wire spelling of each reason, by its number. Index 0 is "no reason" and never leaves the process. */
 export const REASON_NAMES = [
@@ -50,14 +52,15 @@ export const REASON_NAMES = [
   'unknown_schema',
   'schema_pending',
   'missing_schema',
+  'packed',
 ] as const;
 
 /** The names that replies and metrics can show, each once. */
-export const SHOWN_REASONS = REASON_NAMES.slice(FOREIGN_CODEC, SCHEMA_PENDING);
+export const SHOWN_REASONS = [...REASON_NAMES.slice(FOREIGN_CODEC, SCHEMA_PENDING), REASON_NAMES[PACKED]];
 
 /** True for the reasons that `fault_policy` decides (`stop`, `pass`, `drop`); the others obey a record policy. */
 export function isDataFault(reason: Reason): boolean {
-  return reason >= MALFORMED;
+  return reason >= MALFORMED && reason !== PACKED;
 }
 
 /** `verdict | reason << 2`. A reason may accompany REJECTED (under a `reject` policy) and always accompanies FAULT. */

@@ -16,6 +16,7 @@ import { MATCH, NO_MATCH, UNKNOWN } from '../../core/record/truth.js';
 import type { Truth } from '../../core/record/truth.js';
 import {
   type Outcome,
+  PACKED,
   type Reason,
   REASON_NAMES,
   reasonOf,
@@ -123,7 +124,7 @@ export class Funnel {
     state.records += 1;
     state.nodes.forEach((counts, place) => this.#countNode(counts, place));
     const reason = reasonOf(this.#outcome);
-    if (this.#results[0] === UNJUDGED) {
+    if (this.#results[0] === UNJUDGED || reason === PACKED) {
       addExample(this.#countUnjudged(reason), offset, origin);
     } else if (verdictOf(this.#outcome) === REJECTED && (reason === NO_REASON || reason === TYPE_MISMATCH)) {
       const counts = state.nodes[this.#places.get(this.#rejecter(this.#evaluator.filter.root, false))!]!;

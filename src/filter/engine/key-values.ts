@@ -3,12 +3,13 @@
  *
  * Keys are read by the adapter. They are short, and the kernel still holds the payloads of the batch.
  */
-import type { ValueRead } from '../../codec/schema-source.js';
+import type { PackedParts, ValueRead } from '../../codec/schema-source.js';
 import { NO_ID } from '../../codec/walker.js';
+import { mayEndInWindow, WINDOW_BYTES } from '../../core/record/key-window.js';
 import { comparePaths, type Path, pathKey } from '../../core/record/path.js';
 import { MARK_KEY_LAST } from '../../core/record/record-marks.js';
 import { KEY_SCHEMA_HEADERS } from '../../core/record/schema-headers.js';
-import { NO_REASON, type Reason, TOO_LARGE } from '../../core/record/verdict.js';
+import { MALFORMED, NO_REASON, type Reason, TOO_LARGE } from '../../core/record/verdict.js';
 import { forEachLeaf, isKeyFault, KEY_RULES, limitsFor, type LoweredFilter, sourcesOf } from '../ir.js';
 import type { FamilySchema } from './deps.js';
 import { PayloadValues, walkBy } from './payload-values.js';
@@ -24,10 +25,14 @@ export interface KeyValues {
   readonly values: PayloadValues;
   readonly slots: ReadonlyMap<string, number>;
   readonly state: KeyState;
+  /** Where the values end in the record's bytes. A window may follow them. */
+  readonly end: number;
   /** Reads the key, once for each record. Returns the fault, or else NO_REASON and sets `state`. */
   load(): Reason;
   /** True if the loaded key has ciphertext there. */
   isEncrypted(read: ValueRead): boolean;
+  /** Returns the parts of the loaded key that stayed packed, if it has any. */
+  packed(): PackedParts | undefined;
   /** Takes the range of the key. The headers must be valid. */
   namesSchema(start: number, end: number): boolean;
 }
@@ -66,12 +71,24 @@ export function keyValues<Schema extends FamilySchema>(
     walks: new SchemaWalks([], paths, limits, { ...deps, ...deps.portable }, finder),
     readJson: (start, end) => values.read(json, start, end),
   });
+  /** A key that doesn't decode whole may do so without its window. */
+  const read = (start: number, end: number): Reason => {
+    const whole = reading.read(start, (key.end = end));
+    for (let form = 0; whole === MALFORMED && form < WINDOW_BYTES.length; form++) {
+      const length = WINDOW_BYTES[form]!;
+      if (!mayEndInWindow(record.bytes, start, end, length)) continue;
+      if (reading.read(start, (key.end = end - length)) === NO_REASON) return NO_REASON;
+    }
+    return whole;
+  };
   let serial = 0;
   let fault: Reason = NO_REASON;
   const key = {
     values,
     slots: new Map(paths.map((path, slot) => [pathKey(path), slot])),
     state: 'none' as KeyState,
+    end: 0,
+    packed: (): PackedParts | undefined => (key.state === 'structured' ? values.packed : undefined),
     namesSchema: (start: number, end: number) => reading.namesSchema(start, end),
     isEncrypted: (read: ValueRead): boolean => key.state === 'structured' && reading.encrypted?.(read) !== undefined,
     load(): Reason {
@@ -82,7 +99,7 @@ export function keyValues<Schema extends FamilySchema>(
       const end = record.headersEnd;
       const start = deps.recordKeyStart(record.bytes, record.headersStart, end);
       names.name = NO_ID;
-      const reason = end - start > limits.maxPayloadBytes ? TOO_LARGE : reading.read(start, end);
+      const reason = end - start > limits.maxPayloadBytes ? TOO_LARGE : read(start, end);
       key.state = reason === NO_REASON ? 'structured' : 'unstructured';
       return (fault = isKeyFault(reason, names.name, finder.options.hasRegistry) ? reason : NO_REASON);
     },

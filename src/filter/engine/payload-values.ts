@@ -1,4 +1,5 @@
 /** Keeps the values of the current payload for the filters that see it alike, and walks it no more than needed. */
+import type { PackedParts } from '../../codec/schema-source.js';
 import type { PayloadWalker, RowJudge, SchemaWalker } from '../../codec/walker.js';
 import { needsSchema } from '../../core/codecs.js';
 import { SLOT_ARRAY, SLOT_MISSING, SLOT_OBJECT, SLOT_PLAIN, type Slots } from '../../core/record/slots.js';
@@ -17,18 +18,19 @@ export function valuesKey(filter: LoweredFilter): string {
 
 const NO_SCHEMA = -1;
 
-/** A walker and one of its schemas, with the record that it walked last, where it began, and the result. */
+/** A walker and one of its schemas, with the record that it walked last, the range of bytes, and the result. */
 export interface Walk {
   readonly walker: PayloadWalker;
   /** The index of the schema if the walker is a `SchemaWalker`, or else NO_SCHEMA. */
   readonly schema: number;
   serial: number;
   start: number;
+  end: number;
   reason: Reason;
 }
 
 export function walkBy(walker: PayloadWalker, schema: number = NO_SCHEMA): Walk {
-  return { walker, schema, serial: 0, start: 0, reason: NO_REASON };
+  return { walker, schema, serial: 0, start: 0, end: 0, reason: NO_REASON };
 }
 
 /**
@@ -74,10 +76,15 @@ export class PayloadValues {
     return this.holder!.schema === NO_SCHEMA ? this.holder!.start : -1;
   }
 
+  /** The parts of the values that stayed packed, if any did. The last read must have succeeded. */
+  get packed(): PackedParts | undefined {
+    return this.holder!.walker.packed;
+  }
+
   /** Returns the result of `walk` on these bytes of the current record. It walks only if it has to. */
   read(walk: Walk, start: number, end: number): Reason {
     const { record } = this;
-    if (walk.serial === record.serial && walk.start === start) {
+    if (walk.serial === record.serial && walk.start === start && walk.end === end) {
       if (walk.reason !== NO_REASON) return walk.reason;
       const isHeld = walk.schema === NO_SCHEMA ? this.holdsPlain(start) : walk === this.holder;
       if (isHeld && this.serial === record.serial) return NO_REASON;
@@ -85,7 +92,8 @@ export class PayloadValues {
     if (this.serial === record.serial) this.forget();
     walk.serial = record.serial;
     walk.start = start;
-    return (walk.reason = this.fill(walk, end));
+    walk.end = end;
+    return (walk.reason = this.fill(walk));
   }
 
   /** Appends the value in `slot` to a tape. Appends nothing if it is missing. */
@@ -108,12 +116,13 @@ export class PayloadValues {
     this.tape.clear();
   }
 
-  private fill(walk: Walk, end: number): Reason {
+  private fill(walk: Walk): Reason {
     const { walker, schema } = walk;
     const { record, slots } = this;
     if (schema !== NO_SCHEMA) (walker as SchemaWalker).chooseSchema(schema);
-    const reason = walker.walk(record.bytes, walk.start, end);
+    const reason = walker.walk(record.bytes, walk.start, walk.end);
     if (reason !== NO_REASON) return reason;
+    if (schema !== NO_SCHEMA && walker.packed !== undefined) record.needsGuards = true;
     this.serial = record.serial;
     if (walk !== this.holder) {
       this.holder = walk;

@@ -7,13 +7,24 @@
  * `SlotSource`. Only another schema, or rules and limits that a walker has to check itself, can cost another walk.
  * `auto` shares the walk and the slots of `json`, and copies the values of Avro and Protobuf into them.
  */
-import type { SchemaFinder, ValueRead } from '../../codec/schema-source.js';
+import { withinSmallHeap } from '../../codec/heap-budget.js';
+import type { PackedParts, SchemaFinder, ValueRead } from '../../codec/schema-source.js';
 import { needsSchema, type PlainCodec } from '../../core/codecs.js';
+import { compressionOf } from '../../core/record/compression.js';
 import { comparePaths, type Path, pathKey } from '../../core/record/path.js';
 import { PAYLOAD_SCHEMA_HEADERS, type SchemaHeaders } from '../../core/record/schema-headers.js';
 import { Slots } from '../../core/record/slots.js';
 import { NO_REASON, type Reason, TOO_DEEP, TOO_LARGE } from '../../core/record/verdict.js';
-import { forEachLeaf, limitsFor, type LoweredFilter, readsLeniently, readsNames, sourcesOf } from '../ir.js';
+import {
+  forEachLeaf,
+  limitsFor,
+  type LoweredFilter,
+  mayBeCompressed,
+  readsLeniently,
+  readsNames,
+  sourcesOf,
+} from '../ir.js';
+import { wholePacked } from '../term-packed.js';
 import type { FamilySchema, ProgramDeps } from './deps.js';
 import { PayloadValues, type Walk, walkBy } from './payload-values.js';
 import { type ProgramRecord, SlotSource } from './record.js';
@@ -32,7 +43,13 @@ export interface Payload {
   format(): PayloadFormat | null;
   /** True if the payload is loaded, and has ciphertext there. */
   isEncrypted(read: ValueRead): boolean;
+  /** True if the payload was read, and is compressed. */
+  isCompressed(): boolean;
+  /** Returns the parts that stayed packed, if the payload was read and has any. A compressed one is such a part. */
+  packed(): PackedParts | undefined;
 }
+
+const COMPRESSED = wholePacked('the payload is compressed');
 
 /** What the readings of one program have in common. */
 export interface ReadingSetting<Schema extends FamilySchema> {
@@ -41,6 +58,8 @@ export interface ReadingSetting<Schema extends FamilySchema> {
   readonly finder: SchemaFinder<Schema>;
   /** The slots of headers, by their keys. */
   readonly keySlots: ReadonlyMap<string, number>;
+  /** True if the payloads were compressed in the log. */
+  readonly isUnpacked: boolean;
 }
 
 /** Filters with the same key read the payload from the same source. */
@@ -84,11 +103,19 @@ export function payloadSources<Schema extends FamilySchema>(
         const named = readsNames(reader)
           ? new SchemaReading(reader, { ...parts, names: deps.makeNameReader(reader, finder) })
           : null;
-        const reading = (): Reason => {
+        /** The serial number of the last record whose payload was compressed. */
+        let compressedSerial = 0;
+        const stored = (): Reason => {
           const { payloadStart: start, payloadEnd: end } = record;
           if (end - start > limits.maxPayloadBytes) return TOO_LARGE;
-          return named === null ? readJson!(start, end) : named.read(start, end);
+          const reason = named === null ? readJson!(start, end) : named.read(start, end);
+          if (mayBeCompressed(codec, reason) && compressionOf(record.bytes, start, end) !== undefined) {
+            compressedSerial = record.serial;
+            record.needsGuards = true;
+          }
+          return reason;
         };
+        const reading = setting.isUnpacked ? () => withinSmallHeap(stored) ?? TOO_LARGE : stored;
         const contentType = reader.heedsHeaders ? (reader.codec as typeof codec) : null;
         const source = new SlotSource(values.slots, values.texts, reading, contentType, values);
         values.sources.push(source);
@@ -100,7 +127,10 @@ export function payloadSources<Schema extends FamilySchema>(
         };
         const isEncrypted = (read: ValueRead): boolean =>
           source.isReady && !record.isPayloadNull && named?.encrypted?.(read) !== undefined;
-        payloads.set(key, { source, slots, values, named, format, isEncrypted });
+        const isCompressed = (): boolean => compressedSerial === record.serial;
+        const packed = (): PackedParts | undefined =>
+          isCompressed() ? COMPRESSED : source.isReady && !record.isPayloadNull ? values.packed : undefined;
+        payloads.set(key, { source, slots, values, named, format, isEncrypted, isCompressed, packed });
       }
     }
   }

@@ -27,6 +27,7 @@ import {
   NO_REASON,
   type Outcome,
   outcome,
+  PACKED,
   type Reason,
   reasonOf,
   REJECTED,
@@ -45,16 +46,17 @@ import {
   readsPayload,
   type RecordPolicy,
   sourcesOf,
+  unpacks,
   type ValueLeaf,
 } from '../ir.js';
 import { finderOf } from '../listed-schemas.js';
 import { requirementOf } from '../requirement.js';
-import { guardedTest } from './ciphertext-guard.js';
 import { compareTest } from './compare-tests.js';
 import type { FamilySchema, ProgramDeps } from './deps.js';
 import { isQuickOnHeaders } from './equality.js';
 import { expressionTest, type ProgramParts } from './expression/expression-test.js';
 import { keyPathsOf, type KeyValues, keyValues } from './key-values.js';
+import { guardedTest } from './leaf-guards.js';
 import { coerceTest, constantTest, presenceTest, type Test, type TestResult, textTest } from './leaf-tests.js';
 import { type Payload, payloadKey, payloadSources } from './payloads.js';
 import { EqualityIndex, type PlaceOf } from './equality-index.js';
@@ -65,6 +67,7 @@ import { NOT_JUDGED, RowSelector } from './row-selector.js';
 import { ProgramPrefilters } from './prefilter/program-prefilters.js';
 import type { PassPrefilter } from './prefilter/prefilter.js';
 import { needsTape, TapeTests } from './tape-tests.js';
+import { UnpackedRecords } from './unpacked-records.js';
 
 /** Compiled filters that are evaluated on one record at a time. */
 export interface Program {
@@ -146,6 +149,8 @@ export interface ProgramOptions<Schema extends FamilySchema = FamilySchema> {
    * default the reason is the one that explanations show.
    */
   readonly isCounting?: boolean;
+  /** True for the program that judges what compressed payloads hold. It unpacks no further. */
+  readonly isUnpacked?: boolean;
 }
 
 /** Compiles validated filters into one program. Throws an `invalid_request` refusal if a regex doesn't compile. */
@@ -158,6 +163,7 @@ export function compileProgram<Schema extends FamilySchema>(
     isIndexed = true,
     kernel,
     isCounting = false,
+    isUnpacked = false,
   }: ProgramOptions<Schema> = {},
 ): InspectableProgram {
   const keyPaths = keyPathsOf(filters);
@@ -171,7 +177,7 @@ export function compileProgram<Schema extends FamilySchema>(
     filters.some(judgesHeaders),
   );
   const headerSource = new SlotSource(headers.slots, record.headerTexts, null, null);
-  const setting = { record, deps, finder, keySlots };
+  const setting = { record, deps, finder, keySlots, isUnpacked };
   const payloads = payloadSources(filters, setting);
   let key: KeyValues | undefined;
   const keyOf = (filter: LoweredFilter): KeyValues => (key ??= keyValues(filter, keyPaths, setting));
@@ -197,8 +203,14 @@ export function compileProgram<Schema extends FamilySchema>(
     );
     const mayHideMismatch = isCounting && filter.mismatchPolicy === 'reject';
     const requirement = mayHideMismatch ? lazyTest(() => compile(requirementOf(filter.root))) : null;
-    return new RunnableFilter(filter, compile(filter.root), guarded, requirement);
+    const payload = unpacks(filter) && readsPayload(filter.root) ? payloadOf(filter) : null;
+    return new RunnableFilter(filter, compile(filter.root), guarded, requirement, payload);
   });
+  const compileUnpacked = (): Program => {
+    const validating = filters.map(({ validate: _validate, ...filter }) => filter);
+    const options = { finder, isIndexed: false, isCounting, isUnpacked: true };
+    return compileProgram(validating, { ...deps, ...deps.portable }, options);
+  };
   const rejectsByHeaders = (filter: number, bytes: Uint8Array) => compiled[filter]!.rejectsByHeaders(record, bytes);
   const indexOf = (members: Iterable<number>) =>
     new EqualityIndex(record, headers, filters, placeOf, rejectsByHeaders, isIndexed, members);
@@ -210,6 +222,7 @@ export function compileProgram<Schema extends FamilySchema>(
     indexOf(filters.keys()),
     image === null ? null : new RowSelector(record, image, filters.length, indexOf),
     new ProgramPrefilters(filters, payloadOf, record, deps, kernel),
+    isUnpacked ? null : new UnpackedRecords(record, deps, compileUnpacked),
     { tape: deps.tape, headers: headerSource, keySlots, payloadOf },
   );
 }
@@ -317,8 +330,10 @@ function lazyTest(compile: () => Test): Test {
 
 class RunnableFilter {
   readonly test: Test;
-  /** The same test for a record with ciphertext. */
+  /** The same test for a record with ciphertext or a packed value. */
   readonly guarded: Test;
+  /** Null unless the filter reads the payload, and unpacks one that is compressed. */
+  readonly payload: Payload | null;
   /** Whether the filter validates the whole header block, or only needs the content type. */
   readonly needsAllHeaders: boolean;
   readonly needsContentType: boolean;
@@ -328,7 +343,8 @@ class RunnableFilter {
   /** What a record has to meet for its mismatch to be reported, or null if it always is. */
   private readonly requirement: Test | null;
 
-  constructor(filter: LoweredFilter, test: Test, guarded: Test, requirement: Test | null) {
+  constructor(filter: LoweredFilter, test: Test, guarded: Test, requirement: Test | null, payload: Payload | null) {
+    this.payload = payload;
     this.guarded = guarded;
     this.requirement = requirement;
     this.test = test;
@@ -360,8 +376,15 @@ class RunnableFilter {
     }
   }
 
+  /** Like `outcomeOf`, for the result of `guarded`. */
+  guardedOutcomeOf(truth: TestResult, record: ProgramRecord): Outcome {
+    const passesMismatch = record.mismatch && verdictOf(this.mismatchOutcome) === FAULT;
+    const isOpen = truth === UNKNOWN ? !passesMismatch : truth === FAULTED && record.fault === MALFORMED;
+    return isOpen && record.restsOnPacked ? this.faultOutcome(PACKED) : this.outcomeOf(truth, record);
+  }
+
   /** Bad data is always a fault; the caller applies `fault_policy`. A foreign record follows `foreign_policy`. */
-  private faultOutcome(reason: Reason): Outcome {
+  faultOutcome(reason: Reason): Outcome {
     if (reason === MISSING_SCHEMA_FAULT && this.foreignPolicy === 'pass') return outcome(FAULT, MISSING_SCHEMA);
     return outcome(isDataFault(reason) || this.foreignPolicy === 'pass' ? FAULT : REJECTED, reason);
   }
@@ -378,6 +401,7 @@ class FilterProgram implements InspectableProgram {
   private readonly index: EqualityIndex;
   private readonly rows: RowSelector | null;
   private readonly prefilters: ProgramPrefilters;
+  private readonly unpacked: UnpackedRecords | null;
   /** That of the current pass. */
   private prefilter: PassPrefilter | null = null;
   ruledOut = 0;
@@ -390,8 +414,10 @@ class FilterProgram implements InspectableProgram {
     index: EqualityIndex,
     rows: RowSelector | null,
     prefilters: ProgramPrefilters,
+    unpacked: UnpackedRecords | null,
     places: ProgramPlaces,
   ) {
+    this.unpacked = unpacked;
     this.prefilters = prefilters;
     this.places = places;
     this.record = record;
@@ -427,8 +453,8 @@ class FilterProgram implements InspectableProgram {
     }
     const judged = rows === null ? NOT_JUDGED : rows.select(index.candidates);
     const count = judged === NOT_JUDGED ? index.select() : judged;
-    // Both may have compared ciphertext.
-    return this.record.hasCiphertext ? index.selectAll() : count;
+    // Both may have compared ciphertext, or missed a value that is packed.
+    return this.record.needsGuards ? index.selectAll() : count;
   }
 
   get work(): number {
@@ -503,7 +529,7 @@ class FilterProgram implements InspectableProgram {
 
   evaluate(i: number): Outcome {
     this.record.work = 0;
-    if (this.rows !== null && this.rows.selects(i) && !this.record.hasCiphertext) return outcome(SELECTED, NO_REASON);
+    if (this.rows !== null && this.rows.selects(i) && !this.record.needsGuards) return outcome(SELECTED, NO_REASON);
     const filter = this.filters[i]!;
     const { record } = this;
     if (filter.needsAllHeaders) {
@@ -512,14 +538,27 @@ class FilterProgram implements InspectableProgram {
       if (!record.isContentTypeJudged()) return MALFORMED_BLOCK;
     }
     record.mismatch = false;
-    // Whether the record has ciphertext may only show while the first test reads it.
-    let truth: TestResult = record.hasCiphertext ? FAULTED : filter.test();
-    if (record.hasCiphertext) {
-      record.mismatch = false;
-      truth = filter.guarded();
-    }
+    // Whether the record needs guards may only show while the first test reads it.
+    const truth: TestResult = record.needsGuards ? FAULTED : filter.test();
+    if (record.needsGuards) return this.evaluateGuarded(i);
     const result = filter.outcomeOf(truth, record);
-    const isExcused = verdictOf(result) === FAULT && this.prefilters.excuses(i, reasonOf(result));
-    return isExcused ? outcome(REJECTED, reasonOf(result)) : result;
+    return this.isExcused(i, result) ? outcome(REJECTED, reasonOf(result)) : result;
+  }
+
+  private evaluateGuarded(i: number): Outcome {
+    const filter = this.filters[i]!;
+    const { record } = this;
+    record.mismatch = record.restsOnPacked = false;
+    const stored = filter.guardedOutcomeOf(filter.guarded(), record);
+    const isCompressed = filter.payload?.isCompressed() === true;
+    const unpacked = isCompressed ? this.unpacked?.evaluate(i) : undefined;
+    if (unpacked !== undefined) return unpacked;
+    if (!this.isExcused(i, stored)) return stored;
+    // That compressed bytes lack a text says nothing, so the record isn't taken for a broken one that can't match.
+    return isCompressed ? filter.faultOutcome(PACKED) : outcome(REJECTED, reasonOf(stored));
+  }
+
+  private isExcused(i: number, result: Outcome): boolean {
+    return verdictOf(result) === FAULT && this.prefilters.excuses(i, reasonOf(result));
   }
 }

@@ -42,6 +42,8 @@ export class ProgramRecord {
   payloadEnd = 0;
   /** Set by a leaf that saw a type it can't compare. It stays set until the next filter is evaluated. */
   mismatch = false;
+  /** The same for a leaf that is unknown because a value stayed packed. */
+  restsOnPacked = false;
   /** The work of expressions since a caller set it to 0. It stops at `FILTER_WORK_MAX`, so it stays a small integer. */
   work = 0;
   /** Why the last test or `SlotSource.load` failed. */
@@ -60,8 +62,8 @@ export class ProgramRecord {
   entry: LogEntry | undefined;
   /** The partition of the records, or −1 if they have none. */
   partition = -1;
-  /** True once the payload or the key was read with a schema that encrypts some fields. */
-  hasCiphertext = false;
+  /** True once the payload or the key has turned out to have ciphertext or a packed value (see `leaf-guards.ts`). */
+  needsGuards = false;
   readonly headerSlots: Slots;
   /** How often a payload was read, within COUNT_MASK. */
   payloadReads = 0;
@@ -109,7 +111,7 @@ export class ProgramRecord {
     this.headersEnd = headersEnd;
     this.isPayloadNull = (marks & MARK_NULL_PAYLOAD) !== 0;
     this.hasOddHeaders = (marks & MARK_ODD_HEADERS) !== 0;
-    this.hasCiphertext = false;
+    this.needsGuards = false;
     this.allState = UNREAD;
     this.contentTypeState = UNREAD;
   }

@@ -214,7 +214,7 @@ export class SchemaReading<Schema extends FamilySchema = FamilySchema> {
 
   private noteEncrypted(encrypted: EncryptedFields | null): void {
     this.encrypted = encrypted;
-    if (encrypted !== null) this.parts.record.hasCiphertext = true;
+    if (encrypted !== null) this.parts.record.needsGuards = true;
   }
 
   /** Reads a record that has `agdx.sid`. A prefix counts only if the payload is no valid datum of that schema. */

@@ -3,7 +3,7 @@ import type { ValueRead } from '../../codec/schema-source.js';
 import { pathKey } from '../../core/record/path.js';
 import { SLOT_MISSING, type Slots } from '../../core/record/slots.js';
 import type { ValueTape } from '../../core/record/value-tape.js';
-import { NO_REASON, type Reason, UNKNOWN_SCHEMA } from '../../core/record/verdict.js';
+import { NO_REASON, PACKED, type Reason, UNKNOWN_SCHEMA } from '../../core/record/verdict.js';
 import { EVERYTHING, judgesHeaders, type LoweredFilter, type ValueSource } from '../ir.js';
 import type { Payload } from './payloads.js';
 import type { SlotSource, Texts } from './record.js';
@@ -58,9 +58,9 @@ export class ValueReader {
     if (this.needsAllHeaders ? !record.hasHeaders() : this.needsContentType && !record.isContentTypeJudged())
       return BROKEN_HEADERS;
     if (!source.isReady && !source.load()) return record.fault;
-    return record.hasCiphertext && this.wanted !== null && this.payload!.isEncrypted(this.wanted)
-      ? UNKNOWN_SCHEMA
-      : NO_REASON;
+    if (!record.needsGuards || this.wanted === null) return NO_REASON;
+    if (this.payload!.isEncrypted(this.wanted)) return UNKNOWN_SCHEMA;
+    return this.payload!.packed()?.(this.wanted) === undefined ? NO_REASON : PACKED;
   }
 
   /** The value's index in `slots`. */

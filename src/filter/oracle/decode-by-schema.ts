@@ -43,8 +43,8 @@ export interface Datum {
   readonly bytes?: Uint8Array;
   /** True if it names a schema, but was read as JSON because none can be had. */
   readonly lacksSchemas?: boolean;
-  /** True if its schema is known, but the reader schema can't read it. */
-  readonly misfitsReader?: boolean | undefined;
+  /** The bytes after a key's datum, if they are a window. */
+  readonly window?: Uint8Array;
 }
 
 export interface DatumSetting {

@@ -24,8 +24,11 @@ import {
   NO_REASON,
   type Outcome,
   outcome,
+  PACKED,
   type Reason,
+  reasonOf,
   REJECTED,
+  SCHEMA_PENDING,
   SELECTED,
   TOO_LARGE,
   TYPE_MISMATCH,
@@ -38,8 +41,11 @@ import {
   type Leaf,
   type LoweredFilter,
   type Predicate,
+  readsPayload,
+  unpacks,
 } from '../ir.js';
 import { requirementOf } from '../requirement.js';
+import { packedCause } from '../term-packed.js';
 import { readsOf } from '../term-reads.js';
 import { type ExpressionLeaf, loneSearchOf, needsValidPayload } from '../term.js';
 import type { RegexEngine } from '../text/regex.js';
@@ -93,8 +99,16 @@ export class Evaluator {
    */
   evaluate(record: EvaluatedRecord, limits: EvaluationLimits, visit?: EvaluationVisitor): Outcome {
     const values = this.read(record, limits);
-    if (values === undefined) return this.#outcomeOf(MALFORMED);
+    return values === undefined ? this.#outcomeOf(MALFORMED) : this.#judge(values, visit);
+  }
+
+  #judge(values: RecordValues, visit?: EvaluationVisitor): Outcome {
+    values.mismatched = false;
+    values.packedCause = undefined;
     const truth = this.#truthOf(this.filter.root, values, visit);
+    const passesMismatch = values.mismatched && this.filter.mismatchPolicy === 'pass';
+    const isOpen = isUnjudged(truth) ? truth.unjudged === MALFORMED : truth === UNKNOWN && !passesMismatch;
+    if (isOpen && values.packedCause !== undefined) return this.#outcomeOf(PACKED);
     if (isUnjudged(truth)) return this.#outcomeOf(truth.unjudged);
     if (truth === UNKNOWN && values.mismatched) return this.#outcomeOf(TYPE_MISMATCH);
     return outcome(truth === MATCH ? SELECTED : REJECTED, NO_REASON);
@@ -110,9 +124,15 @@ export class Evaluator {
     return isMet ? result : outcome(REJECTED, NO_REASON);
   }
 
-  /** Decodes the headers that the filter needs. Returns undefined if the header block is malformed. */
+  /**
+   * Decodes the headers that the filter needs. Returns undefined if the header block is malformed. A compressed payload
+   * is unpacked, unless the filter has a fault on what it holds.
+   */
   read(record: EvaluatedRecord, limits: EvaluationLimits): RecordValues | undefined {
-    return readRecord(this.filter, this.#decoders, record, limits);
+    const stored = readRecord(this.filter, this.#decoders, record, limits);
+    if (stored === undefined || !readsPayload(this.filter.root) || stored.shown === stored) return stored;
+    const reason = reasonOf(this.#judge(stored.shown));
+    return isDataFault(reason) && reason !== SCHEMA_PENDING ? stored : stored.shown;
   }
 
   /** Evaluates one leaf, and flags any mismatch in `values`. */
@@ -123,7 +143,10 @@ export class Evaluator {
     // (docs/contract/schema-payloads.md §6).
     const hasFoundText = truth === MATCH && leaf.node === 'expression' && loneSearchOf(leaf) !== undefined;
     if (hasFoundText) return truth;
-    return values.ciphertextIn(readsOf(leaf)) === undefined ? truth : { unjudged: UNKNOWN_SCHEMA };
+    if (values.ciphertextIn(readsOf(leaf)) !== undefined) return { unjudged: UNKNOWN_SCHEMA };
+    const cause = unpacks(this.filter) ? packedCause(leaf, truth, (part) => values.packedOf(part)) : undefined;
+    values.packedCause ??= cause;
+    return cause === undefined ? truth : UNKNOWN;
   }
 
   /** Evaluates a leaf that tests one value. */

@@ -1,13 +1,15 @@
 /**
  * Says why a record couldn't be evaluated, for messages and explanations. No verdict depends on it.
  *
- * The cause is the first of these that the filter reads: a payload that doesn't decode, a key that doesn't decode, or
- * an encrypted field.
+ * The cause is the first of these that the filter reads: a payload that doesn't unpack or decode, a key that doesn't
+ * decode, an encrypted field, or a value that stayed packed.
  */
 import type { SchemaName } from '../../codec/schema-source.js';
-import { CAUSE_WORDS } from '../../core/record/fault-advice.js';
+import { CAUSE_WORDS, MISREAD_WORDS } from '../../core/record/fault-advice.js';
+import { UNKNOWN } from '../../core/record/truth.js';
 import { MALFORMED, MISSING_SCHEMA_FAULT } from '../../core/record/verdict.js';
 import { forEachLeaf, type Predicate, readsPayload, sourcesOf } from '../ir.js';
+import { packedCause } from '../term-packed.js';
 import { readsBelow } from '../term-reads.js';
 import type { Ciphertext, RecordValues } from './record-values.js';
 
@@ -23,6 +25,7 @@ export function faultCauseOf(values: RecordValues | undefined): FaultCause {
   if (values === undefined) return { detail: undefined, schema: undefined };
   const { root } = values.filter;
   const payload = readsPayload(root) ? values.datum : null;
+  if (payload !== null && values.compression !== undefined) return compressedCause(values);
   if (payload?.decoded.ok === false) {
     const { reason, detail } = payload.decoded;
     const mayBeOtherCodec = (reason === MALFORMED || reason === MISSING_SCHEMA_FAULT) && payload.name === undefined;
@@ -37,7 +40,16 @@ export function faultCauseOf(values: RecordValues | undefined): FaultCause {
   }
   const ciphertext = values.ciphertextIn(readsBelow(root));
   if (ciphertext !== undefined) return { detail: ciphertextDetail(ciphertext), schema: ciphertext.datum.name };
-  return { detail: undefined, schema: payload?.name };
+  let packed: string | undefined;
+  forEachLeaf(root, (leaf) => (packed ??= packedCause(leaf, UNKNOWN, (part) => values.packedOf(part))));
+  return { detail: packed, schema: payload?.name };
+}
+
+function compressedCause({ unpacked, compression }: RecordValues): FaultCause {
+  if (typeof unpacked !== 'object') return { detail: unpacked, schema: undefined };
+  const { detail, schema } = faultCauseOf(unpacked);
+  const otherwise = `the payload ${MISREAD_WORDS.compressed} ${compression}, and the filter can't judge what it holds`;
+  return { detail: detail === undefined ? otherwise : `after ${compression} is unpacked, ${detail}`, schema };
 }
 
 /** A search reads the key too. */

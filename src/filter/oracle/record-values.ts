@@ -5,17 +5,32 @@
  * The payload and the key are each decoded whole, once, when a leaf first asks for them. So a filter that a header
  * decides never meets the fault of a bad payload.
  */
+import { withinSmallHeap } from '../../codec/heap-budget.js';
 import { decodeJson } from '../../codec/json/decode.js';
 import type { PayloadDecoders, RecordDecoders } from '../../codec/schema-decoders.js';
+import type { PackedParts } from '../../codec/schema-source.js';
 import { childOf, type Decoded, type Value } from '../../codec/value.js';
 import type { DecoderLimits, NameRules } from '../../codec/walker.js';
 import { contentTypesOf } from '../../core/codecs.js';
+import { type Compression, compressionOf } from '../../core/record/compression.js';
+import { MISREAD_WORDS } from '../../core/record/fault-advice.js';
 import { CONTENT_TYPE_KEY, CONTENT_TYPE_NAMES, type HeaderValue } from '../../core/record/header-value.js';
+import { mayEndInWindow, WINDOW_BYTES } from '../../core/record/key-window.js';
 import type { Path } from '../../core/record/path.js';
-import { Fault, FOREIGN_CODEC, type Reason } from '../../core/record/verdict.js';
-import { isKeyFault, judgesHeaders, KEY_RULES, limitsFor, readsNames, readsPayload } from '../ir.js';
+import { Fault, FOREIGN_CODEC, MALFORMED, NO_REASON, type Reason, TOO_LARGE } from '../../core/record/verdict.js';
+import {
+  isKeyFault,
+  judgesHeaders,
+  KEY_RULES,
+  limitsFor,
+  mayBeCompressed,
+  readsNames,
+  readsPayload,
+  unpacks,
+} from '../ir.js';
 import type { EvaluationLimits, LoweredFilter, ValueSource } from '../ir.js';
 import { finderOf } from '../listed-schemas.js';
+import { wholePacked } from '../term-packed.js';
 import type { LeafRead } from '../term-reads.js';
 import type { TermInput } from '../term.js';
 import type { TermValue } from '../typed-values.js';
@@ -57,6 +72,8 @@ export interface Ciphertext {
   readonly isInKey: boolean;
 }
 
+const TOO_MANY_VALUES: Datum = { decoded: { ok: false, reason: TOO_LARGE } };
+
 /** A filter needs all headers if it tests headers or uses schema ids, and the content type if it reads the payload. */
 export function headerNeed(filter: LoweredFilter): HeaderNeed {
   if (!filter.heedsHeaders) return 'nothing';
@@ -80,14 +97,20 @@ export function readRecord(
 export class RecordValues {
   /** Set by the evaluator when a leaf meets a type that it can't compare. */
   mismatched = false;
+  /** Set by the evaluator when a leaf is unknown because a value stayed packed. It says which. */
+  packedCause: string | undefined;
   readonly filter: LoweredFilter;
+  /** The payload that is read, or null for a tombstone. */
+  readonly payload: Uint8Array | null;
   readonly #decoders: RecordDecoders;
   readonly #limits: DecoderLimits;
   readonly #headers: ReadonlyMap<string, HeaderValue>;
-  readonly #payload: Uint8Array | null;
   readonly #record: EvaluatedRecord;
   #datum: Datum | undefined;
   #keyDatum: Datum | undefined;
+  /** True if `payload` is what the stored one holds. */
+  isUnpacked = false;
+  #unpacked: RecordValues | string | undefined;
 
   constructor(
     filter: LoweredFilter,
@@ -100,7 +123,7 @@ export class RecordValues {
     this.#decoders = recordDecodersOf(decoders);
     this.#limits = limits;
     this.#headers = headers;
-    this.#payload = record.payload;
+    this.payload = record.payload;
     this.#record = record;
   }
 
@@ -108,7 +131,7 @@ export class RecordValues {
   findInput(input: TermInput): { readonly subject: TermValue | undefined } | Unjudged {
     if (input.from === 'search') {
       try {
-        return { subject: searchRecord(input, this, this.#payload, this.#record.key) };
+        return { subject: searchRecord(input, this, this.payload, this.#record.key) };
       } catch (thrown) {
         if (thrown instanceof Fault) return { unjudged: thrown.reason };
         throw thrown;
@@ -162,21 +185,70 @@ export class RecordValues {
 
   /** The payload and how it was read, or null for a tombstone. */
   get datum(): Datum | null {
-    return this.#payload === null ? null : (this.#datum ??= this.#lookIntoPayload(this.#payload));
+    const { payload } = this;
+    if (payload === null) return null;
+    const read = (): Datum => this.#lookIntoPayload(payload);
+    return (this.#datum ??= this.isUnpacked ? (withinSmallHeap(read) ?? TOO_MANY_VALUES) : read());
+  }
+
+  /** The format in which the payload is compressed, if it is and the filter unpacks. */
+  get compression(): Compression | undefined {
+    const { payload, filter } = this;
+    if (payload === null || !unpacks(filter) || payload.length > this.#limits.maxPayloadBytes) return undefined;
+    const name = compressionOf(payload, 0, payload.length);
+    if (name === undefined || this.#isForeign()) return undefined;
+    const decoded = this.decoded!;
+    return mayBeCompressed(filter.codec, decoded.ok ? NO_REASON : decoded.reason) ? name : undefined;
+  }
+
+  /** The record with what its compressed payload holds, or words about why it can't be unpacked. */
+  get unpacked(): RecordValues | string | undefined {
+    if (this.#unpacked !== undefined || this.compression === undefined) return this.#unpacked;
+    if (this.isUnpacked) return `the payload ${MISREAD_WORDS.compressed} ${this.compression} too`;
+    const payload = this.#decoders.unpack?.(this.payload!, this.#limits.maxPayloadBytes);
+    if (typeof payload !== 'object') return (this.#unpacked = payload);
+    const record = { ...this.#record, payload };
+    const values = new RecordValues(this.filter, this.#decoders, this.#limits, this.#headers, record);
+    values.isUnpacked = true;
+    return (this.#unpacked = values);
+  }
+
+  /** The record as people see it: unpacked, if it can be. */
+  get shown(): RecordValues {
+    return typeof this.unpacked === 'object' ? this.unpacked : this;
+  }
+
+  /** Returns the parts of the payload or the key that stayed packed, if there are any. */
+  packedOf(part: LeafRead['part']): PackedParts | undefined {
+    if (part === 'payload' && this.compression !== undefined) return wholePacked('the payload is compressed');
+    const decoded = (part === 'key' ? this.keyDatum : this.datum)?.decoded;
+    return decoded?.ok === true ? undefined : undefined;
   }
 
   /** The key as JSON, Avro or Protobuf, or null if the record has none. */
   get keyDatum(): Datum | null {
-    return (this.#keyDatum ??= this.#keyReader?.read()) ?? null;
+    const { key } = this.#record;
+    return key ? (this.#keyDatum ??= this.#lookIntoKey(key)) : null;
   }
 
   get keyNamesSchema(): boolean {
-    return this.#keyReader?.namesSchema === true;
+    const { key } = this.#record;
+    return key ? this.#keyReaderOf(key).namesSchema : false;
   }
 
-  get #keyReader(): DatumReader | null {
-    const { key = null } = this.#record;
-    return key && this.#readerOf(key, KEY_RULES, limitsFor({ ...this.filter, ...KEY_RULES }, this.#limits));
+  /** A key that doesn't decode whole may do so without its window. */
+  #lookIntoKey(key: Uint8Array): Datum {
+    const whole = this.#keyReaderOf(key).read();
+    if (whole.decoded.ok || whole.decoded.reason !== MALFORMED) return whole;
+    for (const length of WINDOW_BYTES.filter((one) => mayEndInWindow(key, 0, key.length, one))) {
+      const datum = this.#keyReaderOf(key.subarray(0, -length)).read();
+      if (datum.decoded.ok) return { ...datum, window: key.subarray(-length) };
+    }
+    return whole;
+  }
+
+  #keyReaderOf(key: Uint8Array): DatumReader {
+    return this.#readerOf(key, KEY_RULES, limitsFor({ ...this.filter, ...KEY_RULES }, this.#limits));
   }
 
   get headerValues(): readonly HeaderValue[] {
@@ -202,7 +274,7 @@ export class RecordValues {
 
   /** What the decoders advise for a payload that may be in another codec, or undefined. */
   get payloadAdvice(): string | undefined {
-    return this.#payload === null ? undefined : this.#decoders.advise?.(this.#payload);
+    return this.payload === null ? undefined : this.#decoders.advise?.(this.payload);
   }
 
   /** True if the key can't be read for a reason that is a fault. Any other such key is just not structured. */

@@ -11,6 +11,7 @@ import type { DecoderLimits } from '../../codec/walker.js';
 import { type PlainCodec, takesSchemas } from '../../core/codecs.js';
 import { Refusal } from '../../core/error-codes.js';
 import type { LoweredFilter } from '../../filter/ir.js';
+import { unpackPayload } from '../../segment/compressed-payload.js';
 
 /**
  * Returns a function that finds the decoders for each filter of one request. The filters share them, so a record is
@@ -29,6 +30,7 @@ export function sharedDecoders(schemas: SchemaFinder<WriterSchema>): (filter: Lo
       plain: byCodec.get(name)!,
       ofPayloads: byReader.get(readerSchema)!,
       ofKeys,
+      unpack: unpackPayload,
       ...(findsSchemas === true && { advise: (payload: Uint8Array) => fittingCodec(payload, codec) }),
     };
   };

@@ -8,6 +8,7 @@ import { ValueTape } from '../../core/record/value-tape.js';
 import type { EvaluationLimits } from '../../filter/ir.js';
 import type { ProgramDeps } from '../../filter/engine/deps.js';
 import type { RegexEngine } from '../../filter/text/regex.js';
+import { unpackPayload } from '../../segment/compressed-payload.js';
 import { HeaderTape } from '../../segment/header-tape.js';
 import { recordKeyStart } from '../../segment/kafka/stored-record.js';
 import { headerReader } from '../../segment/kernel-headers.js';
@@ -25,7 +26,8 @@ export function programInputs(
     limits,
     tape,
     ...walkerMakers(kernel),
-    portable: walkerMakers(),
+    portable: { ...walkerMakers(), makeHeaders: (keys) => headerReader(keys, undefined) },
+    unpackPayload,
     mayHideText,
     writeHeadersTape: (...block) => headers.writeTape(...block),
     someHeader: (bytes, start, end, keyStart, test) => headers.some(bytes, start, end, keyStart, test),

@@ -9,7 +9,7 @@ import { base64Of } from '../../segment/header-reply.js';
 import type { ScanCompiler } from '../compile/compile.js';
 import { planReading } from '../plan/plan-filter.js';
 import type { DescribeReply, DescribeTask, FoundRecord } from '../task.js';
-import { RecordDecoder, undecodedOf } from './record-decoder.js';
+import { type ReadableKey, RecordDecoder, undecodedOf } from './record-decoder.js';
 import { describe, objectText, type WrittenMembers } from './record-text.js';
 
 /** The members whose length a record's producer chooses. */
@@ -50,7 +50,12 @@ function foundOf(record: FoundRecord) {
   return { ...undecodedOf(record), partition: record.partition, fault: record.fault };
 }
 
-function frameOf(found: Found, keyJson: string | undefined, decoder: RecordDecoder, task: DescribeTask): string {
+function frameOf(
+  found: Found,
+  readableKey: ReadableKey | undefined,
+  decoder: RecordDecoder,
+  task: DescribeTask,
+): string {
   const { partition, fault } = found;
   const { offset, key } = found.record;
   if (fault !== undefined)
@@ -60,7 +65,7 @@ function frameOf(found: Found, keyJson: string | undefined, decoder: RecordDecod
       offset,
       ...decoder.faultOf(found, fault, task.isRegistryDown),
     });
-  const { members, written } = describe(found, decoder.readable(found), keyJson, partition);
+  const { members, written } = describe(found, decoder.readable(found), readableKey, partition);
   const short: Record<string, unknown> = { frame: 'record', ...members, payload_bytes: found.payload?.length };
   const long: WrittenMembers = {};
   for (const name of LONG_MEMBERS) [long[name], short[name]] = [JSON.stringify(short[name]), undefined];

@@ -8,9 +8,11 @@
 import { isUtf8 } from 'node:buffer';
 import type { PayloadDecoders } from '../../codec/schema-decoders.js';
 import { bufferOf } from '../../core/record/buffer-of.js';
+import { compressionOf, isPlainText } from '../../core/record/compression.js';
 import { isJson } from '../../core/json/is-json.js';
 import { type NamedFault, schemaMembers } from '../../core/record/fault-advice.js';
 import { SCHEMA_ID_KEY } from '../../core/record/header-value.js';
+import { type KeyWindow, windowedTextEnd, windowOf } from '../../core/record/key-window.js';
 import { NOT_LOOKED_UP } from '../../core/record/not-looked-up.js';
 import { KEY_SCHEMA_HEADERS, PAYLOAD_SCHEMA_HEADERS } from '../../core/record/schema-headers.js';
 import { type EvaluationLimits, limitsFor, type LoweredFilter } from '../../filter/ir.js';
@@ -56,6 +58,12 @@ export interface Readable {
   readonly names: { readonly schema?: string | undefined } & ReturnType<typeof schemaMembers>;
 }
 
+/** A key for people: its JSON, and the window that Kafka Streams has appended, if any. */
+export interface ReadableKey {
+  readonly json: string;
+  readonly window: KeyWindow | undefined;
+}
+
 const OPENING_BRACE = 0x7b;
 const SCHEMA_NAMES: readonly string[] = [SCHEMA_ID_KEY, ...Object.values(PAYLOAD_SCHEMA_HEADERS)];
 const KEY_SCHEMA_NAMES: readonly string[] = Object.values(KEY_SCHEMA_HEADERS);
@@ -79,7 +87,9 @@ export class RecordDecoder {
   /** True if the payload needs no decoding to be read. It is a quick test, so false proves nothing. */
   isPlain(found: Undecoded): boolean {
     const { codec } = this.filter;
-    if (found.payload === null || codec === 'text') return true;
+    if (found.payload === null) return true;
+    if (compressionOf(found.payload, 0, found.payload.length) !== undefined) return false;
+    if (codec === 'text') return true;
     return (
       (codec === 'auto' || codec === 'json') && found.payload[0] === OPENING_BRACE && !hasHeader(found, SCHEMA_NAMES)
     );
@@ -93,29 +103,34 @@ export class RecordDecoder {
     // The reference decoder is slow, and most records don't need it.
     const own = mayBeJson && !hasHeader(found, SCHEMA_NAMES) ? jsonText(payload) : undefined;
     if (own !== undefined && payload[0] === OPENING_BRACE) return { json: own, isPlain: true, names: {} };
-    const { decoded, name, writer, bytes = payload } = this.readingOf(found).datum!;
+    const reading = this.readingOf(found).shown;
+    const unpacked = reading.isUnpacked ? reading.payload! : undefined;
+    const { decoded, name, writer, bytes = payload } = reading.datum!;
     const ids = { ...schemaMembers(name), ...(writer?.id !== undefined && { schema_id: writer.id }) };
     // The id of a container file's schema is made up.
     const names = { schema: writer?.typeName, ...(found.schemas === undefined && ids) };
+    if (!decoded.ok && unpacked !== undefined && isPlainText(unpacked, 0, unpacked.length))
+      return { json: JSON.stringify(bufferOf(unpacked).toString()), isPlain: false, names };
     if (!decoded.ok) return { json: own, isPlain: own !== undefined, names };
     const isReadAsJson = mayBeJson && writer === undefined;
     return {
       json: (isReadAsJson ? jsonText(bytes) : undefined) ?? readableJson(decoded.value),
-      isPlain: codec === 'text' || (isReadAsJson && bytes.length === payload.length),
+      isPlain: unpacked === undefined && (codec === 'text' || (isReadAsJson && bytes.length === payload.length)),
       names,
     };
   }
 
-  /** Returns a key as JSON, if it is a JSON object or names its schema. */
-  readableKey(found: Undecoded): string | undefined {
+  /** Decodes a key that is a JSON object, names its schema or has a window. */
+  readableKey(found: Undecoded): ReadableKey | undefined {
     const key = 'record' in found ? found.record.key : null;
     if (!key) return undefined;
     // Most keys are plain words, and the decoder is slow to find that out. No object or prefix begins like one.
-    if (/\w/.test(String.fromCharCode(key[0] ?? 0)) && !hasHeader(found, KEY_SCHEMA_NAMES)) return undefined;
-    const datum = this.readingOf(found).keyDatum;
+    const isWord = /\w/.test(String.fromCharCode(key[0] ?? 0)) && !hasHeader(found, KEY_SCHEMA_NAMES);
+    const datum = isWord ? null : this.readingOf(found).keyDatum;
     if (datum?.decoded.ok !== true || (datum.name === undefined && !(datum.decoded.value instanceof Map)))
-      return undefined;
-    return (datum.writer === undefined ? jsonText(datum.bytes!) : undefined) ?? readableJson(datum.decoded.value);
+      return windowedText(key);
+    const json = (datum.writer === undefined ? jsonText(datum.bytes!) : undefined) ?? readableJson(datum.decoded.value);
+    return { json, window: datum.window && windowOf(datum.window) };
   }
 
   /** Finds out what is wrong with a bad record. */
@@ -145,6 +160,12 @@ export class RecordDecoder {
     const record = { payload, key: stored?.key, headers: () => headers };
     return new RecordValues(this.filter, decoders, limitsFor(this.filter, this.limits), headers, record);
   }
+}
+
+function windowedText(key: Uint8Array): ReadableKey | undefined {
+  const end = windowedTextEnd(key, 0, key.length);
+  if (end < 0) return undefined;
+  return { json: JSON.stringify(bufferOf(key).toString('utf8', 0, end)), window: windowOf(key.subarray(end)) };
 }
 
 function hasHeader(found: Undecoded, names: readonly string[]): boolean {

@@ -8,7 +8,7 @@ import { bufferOf } from '../../core/record/buffer-of.js';
 import type { HeaderValue } from '../../core/record/header-value.js';
 import { base64Of, replyValue } from '../../segment/header-reply.js';
 import { headersOf, JSON_NOTATION, recordMembers } from '../../segment/record-parts.js';
-import type { LogRecord, Readable, Undecoded } from './record-decoder.js';
+import type { LogRecord, Readable, ReadableKey, Undecoded } from './record-decoder.js';
 
 /** Members whose values are JSON text already. Undefined ones are left out. */
 export type WrittenMembers = Record<string, string | undefined>;
@@ -20,17 +20,26 @@ const TIME_END_US = 253_402_300_800_000_000n;
 export function describe(
   found: Undecoded,
   { json, names }: Readable,
-  keyJson: string | undefined,
+  key: ReadableKey | undefined,
   partition?: number,
 ): { members: object; written: WrittenMembers } {
+  const stored = 'line' in found ? { line: found.line } : storedMembers(found.record, partition);
   return {
-    members: { ...('line' in found ? { line: found.line } : storedMembers(found.record, partition)), ...names },
+    members: { ...stored, ...names, ...windowMember(key) },
     written: {
-      key_value: keyJson,
+      key_value: key?.json,
       payload: json,
       payload_base64: json === undefined ? `"${found.payload!.toString('base64')}"` : undefined,
     },
   };
+}
+
+/** Returns the member `key_window` if the key has a window. */
+export function windowMember(key: ReadableKey | undefined): object {
+  if (key?.window === undefined) return {};
+  const { startMs, endMs } = key.window;
+  const end = endMs === undefined ? undefined : new Date(endMs).toISOString();
+  return { key_window: { start: new Date(startMs).toISOString(), end } };
 }
 
 /** Writes an object that has some `members`, at least one, followed by the `written` ones. */

@@ -113,7 +113,7 @@ class FieldsProgram extends ExplainingProgram {
       this.noteUndecoded(MALFORMED, 'the headers are malformed');
       return outcome(SELECTED, NO_REASON);
     }
-    const reading = new RecordValues(filter, this.decoders, limitsFor(filter, this.limits), headers, record);
+    const reading = new RecordValues(filter, this.decoders, limitsFor(filter, this.limits), headers, record).shown;
     const { datum } = reading;
     const key = found.keySchemas.size < KEY_SCHEMAS_MAX ? reading.keyDatum : null;
     if (isPending(key)) found.keySchemas.add(key!.name);

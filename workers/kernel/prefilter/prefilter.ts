@@ -17,6 +17,7 @@ import { isEntry } from '../headers';
 import { hasBackslash, mapPayload } from '../json/json-bitmaps';
 import { NAMES_AT, PREFILTER_AT, READ_BUFFER_AT } from '../layout';
 import { mayHide, mayShow } from './clauses';
+import { mayBeCompressed } from './compressed';
 
 /** `src/core/record/record-marks.ts`. */
 export const MARK_RULED_OUT: u8 = 16;
@@ -70,7 +71,8 @@ export function rulesOut(payload: usize, end: usize, headers: usize, headersEnd:
   }
   if (siftsAllHeaders() && mayBeInHeaders(headers, headersEnd)) return false;
   const depth = load<i32>(PREFILTER_AT, 4);
-  if (depth == 0) return !mayHide(clause, payload, end) && ++unvalidated % SAMPLE_EVERY != 0;
+  if (depth == 0)
+    return !mayHide(clause, payload, end) && !mayBeCompressed(payload, end) && ++unvalidated % SAMPLE_EVERY != 0;
   const datum = payload + <usize>load<u32>(format, 40);
   // Only some filters allow NaN, so a record that has one is left to them.
   if ((load<u8>(datum) & 0xdf) != 0x5b || !mapPayload(datum, end, depth, false)) return false;

@@ -186,7 +186,7 @@ export class PageSink implements ReadSink {
 }
 
 async function decodingsOf(found: Undecoded, payloads: Payloads): Promise<Decodings> {
-  const key = await payloads.readableKey(found);
+  const key = await payloads.decodedKey(found);
   if (payloads.isPlain(found)) return { key };
   const { json, isPlain, names } = await payloads.readable(found);
   return { key, names, payload: isPlain ? undefined : json };

@@ -5,8 +5,8 @@
  */
 import type { CommandOutput } from '../../command-output.js';
 import type { HeaderValue } from '../../../core/record/header-value.js';
-import type { LogRecord, Readable } from '../../../scan/describe/record-decoder.js';
-import { bytesAs, objectText, storedMembers, textOf } from '../../../scan/describe/record-text.js';
+import type { LogRecord, Readable, ReadableKey } from '../../../scan/describe/record-decoder.js';
+import { bytesAs, objectText, storedMembers, textOf, windowMember } from '../../../scan/describe/record-text.js';
 import { base64Of, replyValue } from '../../../segment/header-reply.js';
 import { headersOf } from '../../../segment/record-parts.js';
 import { cut, shown } from '../../terminal-text.js';
@@ -17,10 +17,10 @@ export interface PrintedRecord {
   readonly payload: Buffer | null;
 }
 
-/** What decoding adds to a record. `payload` and `key` are JSON, and are absent where the stored bytes say as much. */
+/** What decoding adds to a record. `payload` is JSON. It and `key` are absent where the stored bytes say as much. */
 export interface Decodings {
   readonly payload?: string | undefined;
-  readonly key?: string | undefined;
+  readonly key?: ReadableKey | undefined;
   readonly names?: Readable['names'];
 }
 
@@ -49,8 +49,9 @@ export class NdjsonPrinter implements RecordPrinter {
           ...bytesAs('payload', payload),
           ...(unevaluated === undefined ? {} : { unevaluated }),
           ...decodings.names,
+          ...windowMember(decodings.key),
         },
-        { key_value: decodings.key, payload_value: decodings.payload },
+        { key_value: decodings.key?.json, payload_value: decodings.payload },
       ),
     );
   }
@@ -78,7 +79,7 @@ export class TablePrinter implements RecordPrinter {
     if (this.isFirst) this.output.out(row('offset', 'time', 'headers', 'payload'));
     this.isFirst = false;
     const headers = [
-      ...(record.key ? [`kafka.key=${decodings.key ?? bytesText(record.key)}`] : []),
+      ...(record.key ? [`kafka.key=${decodings.key?.json ?? bytesText(record.key)}`] : []),
       ...headersOf(record).map(
         ({ key, value }) => `${typeof key === 'string' ? key : base64Of(key)}=${headerText(value)}`,
       ),

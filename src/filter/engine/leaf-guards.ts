@@ -1,11 +1,13 @@
 /**
- * Makes a leaf a fault if it reads an encrypted field (docs/contract/schema-payloads.md §6). Few records have one, so a
- * filter is compiled a second time with these guards, and only such records pay for them.
+ * Makes a leaf a fault if it reads an encrypted field (docs/contract/schema-payloads.md §6), and unknown if it rests on
+ * a value that stayed packed (`../term-packed.ts`). Few records have either, so a filter is compiled a second time with
+ * these guards, and only such records pay for them.
  */
-import { MATCH } from '../../core/record/truth.js';
+import { MATCH, UNKNOWN } from '../../core/record/truth.js';
 import { NO_REASON, UNKNOWN_SCHEMA } from '../../core/record/verdict.js';
-import type { Leaf, LoweredFilter } from '../ir.js';
+import { type Leaf, type LoweredFilter, unpacks } from '../ir.js';
 import { loneSearchOf } from '../term.js';
+import { packedCause, type PackedOf } from '../term-packed.js';
 import { type LeafRead, readsOf } from '../term-reads.js';
 import type { SearchParts } from './expression/record-search.js';
 import type { Test } from './leaf-tests.js';
@@ -15,6 +17,11 @@ export function guardedTest(filter: LoweredFilter, leaf: Leaf, test: Test, parts
   const { record } = parts;
   const checks = readsOf(leaf).map((read) => checkOf(filter, read, parts));
   const isSearch = leaf.node === 'expression' && loneSearchOf(leaf) !== undefined;
+  const packedOf: PackedOf = (part) => {
+    if (part === 'payload') return parts.payloadOf(filter).packed();
+    const key = parts.keyOf(filter);
+    return key.load() === NO_REASON ? key.packed() : undefined;
+  };
   return () => {
     // The test comes first, because it loads the payload and the key.
     const truth = test();
@@ -24,7 +31,9 @@ export function guardedTest(filter: LoweredFilter, leaf: Leaf, test: Test, parts
       record.fault = UNKNOWN_SCHEMA;
       return FAULTED;
     }
-    return truth;
+    if (!unpacks(filter) || packedCause(leaf, truth, packedOf) === undefined) return truth;
+    record.restsOnPacked = true;
+    return UNKNOWN;
   };
 }
 

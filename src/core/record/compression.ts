@@ -1,0 +1,98 @@
+/**
+ * Recognises a payload that its producer compressed (docs/contract/packed-values.md §1). It allocates nothing.
+ *
+ *     payload  [00 id(4)] compressed      a registry's prefix may stay outside
+ *
+ * Invariant: `workers/kernel/prefilter/compressed.ts` lets every such payload through.
+ */
+import { isUtf8 } from '../utf8.js';
+
+export type Compression = (typeof MARKED)[number][0] | 'zlib';
+
+/** The formats that begin with a mark, which is in hexadecimal. Snappy has one only in the framing of snappy-java. */
+const MARKED = [
+  ['gzip', '1f8b08'],
+  ['zstd', '28b52ffd'],
+  ['lz4', '04224d18'],
+  ['snappy', '82534e4150505900'],
+  ['the stream format of Snappy', 'ff060000734e61507059'],
+  ["lz4-java's block stream", '4c5a34426c6f636b'],
+  ['xz', 'fd377a585a00'],
+  ['zip', '504b0304'],
+  ['bzip2', '425a68'],
+  ["AWS Glue's zlib", '0305'],
+] as const;
+
+/** No two marks begin with the same byte. */
+const MARKS = Array.from({ length: 256 }, (_, byte) => {
+  const [name, hex] = MARKED.find(([, mark]) => Number.parseInt(mark.slice(0, 2), 16) === byte) ?? [];
+  return name && { name, bytes: Buffer.from(hex!, 'hex') };
+});
+
+/** Deflate with a window of 32 KiB, and then each level with its check bits. */
+const ZLIB_METHOD = 0x78;
+const ZLIB_LEVELS: readonly number[] = [0x01, 0x5e, 0x9c, 0xda];
+
+const PREFIX_BYTES = 5;
+
+/** Returns where the compressed bytes of a payload begin, if it has any. */
+export function compressedStart(bytes: Uint8Array, start: number, end: number): number {
+  return end - start > PREFIX_BYTES && bytes[start] === 0 ? start + PREFIX_BYTES : start;
+}
+
+/** Returns the format that the payload at `start`…`end` seems to be in. Plain text is in none, however it begins. */
+export function compressionOf(bytes: Uint8Array, start: number, end: number): Compression | undefined {
+  const from = compressedStart(bytes, start, end);
+  if (end - from < 3) return undefined;
+  const name = markAt(bytes, from, end) ?? (from === start && isSnappyBlock(bytes, start, end) ? 'snappy' : undefined);
+  return name === undefined || isPlainText(bytes, from, end) ? undefined : name;
+}
+
+function markAt(bytes: Uint8Array, start: number, end: number): Compression | undefined {
+  if (bytes[start] === ZLIB_METHOD) return ZLIB_LEVELS.includes(bytes[start + 1]!) ? 'zlib' : undefined;
+  const mark = MARKS[bytes[start]!];
+  if (mark === undefined || mark.bytes.length > end - start) return undefined;
+  for (let at = 1; at < mark.bytes.length; at++) if (bytes[start + at] !== mark.bytes[at]) return undefined;
+  return mark.name;
+}
+
+/** A bare block has no mark. It counts if its elements add up to the length in front (see `segment/portable/snappy.ts`). */
+function isSnappyBlock(bytes: Uint8Array, start: number, end: number): boolean {
+  let at = start;
+  let total = 0;
+  for (let shift = 0, byte = 0x80; byte >= 0x80; shift += 7) {
+    if (at === end || shift > 21) return false;
+    byte = bytes[at++]!;
+    total |= (byte & 0x7f) << shift;
+  }
+  let length = 0;
+  while (at < end && length < total) {
+    const kind = bytes[at]! & 3;
+    let count = bytes[at++]! >> 2;
+    if (kind !== 0) {
+      if (length === 0) return false;
+      length += kind === 1 ? (count & 7) + 4 : count + 1;
+      at += kind === 3 ? 4 : kind;
+      continue;
+    }
+    if (count >= 60) {
+      const width = count - 59;
+      if (width > end - at) return false;
+      count = 0;
+      for (let place = width - 1; place >= 0; place--) count = 256 * count + bytes[at + place]!;
+      at += width;
+    }
+    length += count + 1;
+    at += count + 1;
+  }
+  return at === end && length === total;
+}
+
+/** Of the control characters, text has only white space and the escape that begins a colour. */
+export function isPlainText(bytes: Uint8Array, start: number, end: number): boolean {
+  for (let at = start; at < end; at++) {
+    const byte = bytes[at]!;
+    if (byte < 0x09 || (byte > 0x0d && byte < 0x1b)) return false;
+  }
+  return isUtf8(bytes, start, end);
+}
