@@ -8,14 +8,17 @@
  * | an enum's symbol | `status == "PAID"` |
  * | a default of the reader schema | `region == "north"` |
  * | an integer or boolean key of a Protobuf map | `"7" in stock` |
+ * | a UUID in 16 bytes | `id == "0f8fad5b-d9cb-469f-a165-70867728950e"` |
  * | the empty text of an unset Protobuf field | `note == ""` |
  *
  * Numbers, decimals, times and durations are no texts. Only `search` prints them, and `SoughtText` knows if that matters.
  */
 import { Refusal } from '../core/error-codes.js';
 import { type Path, pathKey } from '../core/record/path.js';
+import { mayBeInUuid, UUID_BYTES } from '../core/record/uuid.js';
 import { resolveAvro } from './avro/resolve.js';
-import type { AvroSchema, AvroType } from './avro/schema.js';
+import type { AvroConstant, AvroSchema, AvroType } from './avro/schema.js';
+import { meaningOf } from './avro/type-tree.js';
 import type { WriterSchema } from './codecs.js';
 import { meaningOfMessage } from './protobuf/meanings.js';
 import type { ProtobufField, ProtobufMessage, ProtobufSchema } from './protobuf/message.js';
@@ -25,6 +28,8 @@ const HIDDEN_LENGTH_MAX = 32_768;
 
 /** Stands for the text of every integer. */
 const INTEGER = '-0';
+/** Stands for the text of every UUID. */
+const UUID = '<UUID>';
 
 interface Known {
   readonly reader: WriterSchema | undefined;
@@ -58,7 +63,8 @@ export function mayHideText(
   if (last.key !== key) last.hidden = joined(seen.family === 'avro' ? inAvro(seen, names) : inProtobuf(seen, names));
   last.key = key;
   const { hidden = null } = last;
-  return hidden === null || hidden.includes(folded(text)) || (/^-?\d+$/.test(text) && hidden.includes(INTEGER));
+  if (hidden === null || hidden.includes(folded(text))) return true;
+  return (/^-?\d+$/.test(text) && hidden.includes(INTEGER)) || (mayBeInUuid(text) && hidden.includes(UUID));
 }
 
 /** Returns the schema as a filter sees it, or null if no search of the bytes can be trusted. */
@@ -104,6 +110,13 @@ function* inAvro({ root }: AvroSchema, steps: string[]): Iterable<string> {
     if (type.kind === 'enum') yield* type.symbols;
     if (type.kind === 'constant' && typeof type.value === 'string') yield type.value;
     if (type.kind === 'record') for (const { name } of type.fields) yield name;
+    const meaning = meaningOf(type)?.kind;
+    if (meaning === 'uuid') yield UUID;
+    // A default of bytes may hold a text, or a UUID that `search` finds.
+    if (meaning === 'bytes' && type.kind === 'tuple') {
+      yield Buffer.from(type.items.map((byte) => Number((byte as AvroConstant).value))).toString();
+      if (type.items.length >= UUID_BYTES) yield UUID;
+    }
     for (const part of partsOf(type)) types.add(part);
   }
 }

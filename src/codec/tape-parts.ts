@@ -7,7 +7,6 @@
  */
 import type { Kernel } from '../core/kernel.js';
 import {
-  SLOT_ARRAY,
   SLOT_DOUBLE,
   SLOT_INTEGER,
   SLOT_INTEGER_WIDE,
@@ -20,9 +19,7 @@ import {
 } from '../core/record/slots.js';
 import { type TapeColumn, ValueTape } from '../core/record/value-tape.js';
 
-const TYPED_KINDS = [SLOT_INTEGER, SLOT_INTEGER_WIDE, SLOT_NEGATIVE_WIDE, SLOT_ARRAY, SLOT_OBJECT].map(
-  (kind) => kind + SLOT_TYPED,
-);
+const TYPED_KINDS = Array.from({ length: SLOT_OBJECT + 1 - SLOT_INTEGER }, (_, at) => SLOT_TYPED + SLOT_INTEGER + at);
 
 export class TapeParts {
   private readonly writeTapePart: (base: number) => number;
@@ -68,7 +65,7 @@ function append(tape: ValueTape, part: ValueTape, count: number): void {
     copy(tape.slots.high, slots.high);
     copy(tape.slots.low, slots.low);
   }
-  if (has(slots.kinds, SLOT_STRING, SLOT_STRING_ESCAPED)) {
+  if (has(slots.kinds, SLOT_STRING, SLOT_STRING_ESCAPED, SLOT_TYPED + SLOT_STRING, SLOT_TYPED + SLOT_STRING_ESCAPED)) {
     copy(tape.slots.starts, slots.starts);
     copy(tape.slots.ends, slots.ends);
   }

@@ -11,7 +11,7 @@ import {
 } from '../core/limits/expression-limits.js';
 import { isNanos, isNumeric } from './term-values.js';
 import type { Term } from './term.js';
-import { isContainer, shownAs } from './typed-values.js';
+import { isContainer, shownAs, textInBytes } from './typed-values.js';
 
 /** The work that a term costs before it is evaluated. */
 export function callWork(term: Term): number {
@@ -41,11 +41,12 @@ export function deepWork(whole: Value): number {
   return work;
 }
 
-/** The work of going through a value as people see it. */
-export function shownWork(whole: Value, printsNumbers: boolean): number {
+/** The work of going through a value as people see it. With `readsBytes`, bytes that hold a text are one value. */
+export function shownWork(whole: Value, printsNumbers: boolean, readsBytes: boolean = false): number {
   const value = shownAs(whole);
   const isSlow = typeof value === 'bigint' ? !Number.isSafeInteger(Number(value)) : isNumeric(value) || isNanos(value);
   let work = TERM_WORK + sizeWork(unwrapped(whole)) + (isSlow && printsNumbers ? PRINT_WORK : 0);
-  if (isContainer(value)) for (const inner of value.values()) work += shownWork(inner, printsNumbers);
+  if (!isContainer(value) || (readsBytes && textInBytes(unwrapped(whole)) !== undefined)) return work;
+  for (const inner of value.values()) work += shownWork(inner, printsNumbers, readsBytes);
   return work;
 }

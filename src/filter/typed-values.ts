@@ -2,11 +2,15 @@
  * Works out what a decoded value means, and which of its two readings an operation takes
  * (docs/contract/typed-values.md). The reference evaluator uses this, and so does whoever shows a payload to people.
  */
+import { isUtf8 } from 'node:buffer';
 import { plainOf, type PlainValue, Typed, unwrapped, type Value } from '../codec/value.js';
 import { DECIMAL_BYTES_MAX, MESSAGE_SECONDS_MAX } from '../core/record/meaning.js';
-import { isScaled, type Scaled, scaledOf, scaledText, unitsOf } from './term-decimals.js';
-import { type Nanos, nanosOf, nanosText, SECOND_NANOS } from './term-times.js';
-import { type Atom, isNanos, orderAtoms } from './term-values.js';
+import { uuidText } from '../core/record/uuid.js';
+import { isScaled, type Scaled, scaledOf, unitsOf } from './term-decimals.js';
+import { clockText } from './clock-text.js';
+import { shortestOf } from './term-floats.js';
+import { type Nanos, nanosOf, parseTime, SECOND_NANOS } from './term-times.js';
+import { type Atom, atomText, isNanos, orderAtoms } from './term-values.js';
 
 const DAY_NANOS = 86_400n * SECOND_NANOS;
 
@@ -14,18 +18,27 @@ const DAY_NANOS = 86_400n * SECOND_NANOS;
  * Returns the second reading of a value that is no wrapper, or undefined if it has none. A time or duration may be
  * outside CEL's range.
  */
-export function meantOf(value: unknown): Scaled | Nanos | string | undefined {
+export function meantOf(value: unknown): Scaled | Nanos | Uint8Array | string | number | undefined {
   if (!(value instanceof Typed)) return undefined;
   const { kind, scale, names } = value.meaning;
   const field = (name: string): Value => (value.plain as Map<string, Value>).get(name)!;
   switch (kind) {
     case 'enum':
       return names[0];
+    case 'float':
+      return shortestOf(value.plain as number);
+    case 'bytes':
+      return bytesOf(value);
+    case 'uuid':
+      return uuidText(bytesOf(value));
+    case 'timeText':
+      return parseTime(value.plain as string);
     case 'decimal':
       return decimalOf(value.plain, scale);
     case 'Decimal':
       return decimalOf(field('value'), Number(field('scale')));
     case 'time':
+    case 'clock':
     case 'span': {
       const unitNanos = scale === 0 ? DAY_NANOS : 10n ** BigInt(9 - scale);
       return { kind: kind === 'time' ? 'time' : 'duration', nanos: (value.plain as bigint) * unitNanos };
@@ -42,8 +55,22 @@ export function meantOf(value: unknown): Scaled | Nanos | string | undefined {
 }
 
 function decimalOf(list: Value, scale: number): Scaled | undefined {
-  const bytes = list as bigint[];
+  const bytes = plainOf(list) as bigint[];
   return bytes.length > DECIMAL_BYTES_MAX ? undefined : scaledOf(unitsOf(Uint8Array.from(bytes, Number)), scale);
+}
+
+/** A loop may ask for the same bytes many times, and pays for them only once. */
+const knownBytes = new WeakMap<Typed, Uint8Array>();
+
+function bytesOf(value: Typed): Uint8Array {
+  if (!knownBytes.has(value)) knownBytes.set(value, Uint8Array.from(value.plain as bigint[], Number));
+  return knownBytes.get(value)!;
+}
+
+/** Returns the text that bytes hold. Undefined if they aren't UTF-8, or if the value is no bytes. */
+export function textInBytes(value: TermValue): string | undefined {
+  const bytes = meantOf(value) ?? value;
+  return bytes instanceof Uint8Array && isUtf8(bytes) ? Buffer.from(bytes).toString() : undefined;
 }
 
 /** A value of an expression, and one that has no meaning any more. */
@@ -62,7 +89,7 @@ function areAlike(a: TypedReading, b: TypedReading): boolean {
   return isAtom(a) && isAtom(b) && orderAtoms(a, b) !== undefined;
 }
 
-/** Returns an enum's name, and the plain reading of any other value. */
+/** Returns an enum's name, a UUID's text, and the plain reading of any other value. */
 export function byName(value: TermValue): TypedReading {
   const meant = meantOf(value);
   return typeof meant === 'string' ? meant : plainOf(value);
@@ -70,33 +97,51 @@ export function byName(value: TermValue): TypedReading {
 
 /** True if `value` is an enum, and `text` is one of its names. */
 export function isNamed(value: TermValue, text: TermValue): boolean {
-  return value instanceof Typed && value.meaning.kind === 'enum' && value.meaning.names.some((name) => name === text);
+  return (
+    value instanceof Typed &&
+    value.meaning.kind === 'enum' &&
+    value.meaning.names.some((name) => name === plainOf(text))
+  );
 }
 
 /**
  * Returns the reading in which `value` is compared with `other`: what it means, if that can be compared with a reading
- * of the other. Two enums are compared by number.
+ * of the other. Two enums are compared by number. A float also equals the exact value of its bits.
  */
 export function comparedAs(value: TermValue, other: TermValue): TypedReading {
   const meant = meantOf(value);
   if (meant === undefined) return plainOf(value);
+  const [plain, otherPlain] = [plainOf(value), plainOf(other)];
+  if (typeof plain === 'number' && isAtom(otherPlain) && orderAtoms(plain, otherPlain) === 0) return plain;
   const isWanted =
-    areAlike(meant, plainOf(other)) || (typeof meant !== 'string' && areAlike(meant, meantOf(other) ?? null));
-  return isWanted ? meant : plainOf(value);
+    areAlike(meant, otherPlain) || (typeof meant !== 'string' && areAlike(meant, meantOf(other) ?? null));
+  return isWanted ? meant : plain;
 }
 
 /** Returns the reading in which `value` takes part in arithmetic. An integer stays one beside a number or decimal. */
 export function calculatedAs(value: TermValue, other: TermValue): TypedReading {
   const plain = plainOf(value);
-  return areAlike(plain, plainOf(other)) || areAlike(plain, meantOf(other) ?? null) ? plain : (meantOf(value) ?? plain);
+  const meant = meantOf(value) ?? plain;
+  const otherReading = isContainer(plainOf(other)) ? (meantOf(other) ?? null) : plainOf(other);
+  return typeof meant !== 'number' && areAlike(plain, otherReading) ? plain : meant;
 }
 
-/** Returns the reading in which people see a value: what it means, unless that is a time outside CEL's range. */
+/**
+ * Returns the reading in which people see a value: what it means, unless that is a time outside CEL's range. Bytes stay
+ * a list, and a text stays as it is written.
+ */
 export function shownAs(whole: Value): TypedReading {
   const value = unwrapped(whole);
   const meant = meantOf(value);
   const isBeyondRange = isNanos(meant) && nanosOf(meant.kind, meant.nanos) === undefined;
-  return meant === undefined || isBeyondRange ? plainOf(value) : meant;
+  const staysPlain = meant instanceof Uint8Array || typeof plainOf(value) === 'string';
+  return meant === undefined || isBeyondRange || staysPlain ? plainOf(value) : meant;
+}
+
+/** Prints the result of `shownAs` for `whole`, if that is no container. */
+export function shownText(whole: Value, shown: Exclude<Atom, Uint8Array>): string {
+  const isClock = whole instanceof Typed && whole.meaning.kind === 'clock';
+  return isClock && isNanos(shown) ? clockText(shown.nanos) : atomText(shown);
 }
 
 /**
@@ -105,8 +150,8 @@ export function shownAs(whole: Value): TypedReading {
  */
 export function readableJson(whole: Value): string {
   const plain = shownAs(whole);
-  if (isScaled(plain)) return scaledText(plain);
-  if (isNanos(plain)) return `"${nanosText(plain)}"`;
+  if (isScaled(plain)) return shownText(whole, plain);
+  if (isNanos(plain)) return `"${shownText(whole, plain)}"`;
   if (Array.isArray(plain)) return `[${plain.map(readableJson).join(',')}]`;
   if (plain instanceof Map) {
     return `{${Array.from(plain, ([key, member]) => `${JSON.stringify(key)}:${readableJson(member)}`).join(',')}}`;

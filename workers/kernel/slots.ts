@@ -76,8 +76,10 @@ export function putEnd(slot: i32, end: usize): void {
 }
 /** Gives the value that is already in the slot a meaning. */
 export function putMeaning(slot: i32, meaning: i32): void {
-  putKind(slot, load<u8>(kindsAt + <usize>slot) | SLOT_TYPED);
-  putEnd(slot, <usize>meaning);
+  const kind = load<u8>(kindsAt + <usize>slot);
+  putKind(slot, kind | SLOT_TYPED);
+  // A text needs its end.
+  store<i32>((kind == SLOT_STRING || kind == SLOT_STRING_ESCAPED ? highAt : endsAt) + ((<usize>slot) << 2), meaning);
 }
 export function putNumber(slot: i32, value: f64): void {
   store<f64>(numbersAt + ((<usize>slot) << 3), value);

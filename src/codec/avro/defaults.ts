@@ -59,7 +59,8 @@ class DefaultReader {
   }
 
   private text(type: AvroType, text: string, level: number): AvroType | undefined {
-    if (type.kind === 'string' || (type.kind === 'enum' && type.symbols.includes(text))) return constant(text);
+    if (type.kind === 'string' || (type.kind === 'enum' && type.symbols.includes(text)))
+      return withMeaning(constant(text), meaningOf(type));
     if (type.kind !== 'bytes' && (type.kind !== 'fixed' || type.size !== text.length)) return undefined;
     this.spend(text.length, level);
     // Each character stands for one byte.
@@ -81,7 +82,7 @@ class DefaultReader {
       if (value === undefined) return undefined;
       fields.push({ name: field.name, type: value });
     }
-    return { kind: 'record', name: '', fields };
+    return withMeaning({ kind: 'record', name: '', fields }, meaningOf(type));
   }
 }
 
@@ -92,7 +93,8 @@ function numberOf(type: AvroType, integer: bigint | undefined, double: number): 
     return fits ? withMeaning(constant(integer), meaningOf(type)) : undefined;
   }
   const value = kind === 'float' ? Math.fround(double) : double;
-  return (kind === 'float' || kind === 'double') && Number.isFinite(value) ? constant(value) : undefined;
+  const fits = (kind === 'float' || kind === 'double') && Number.isFinite(value);
+  return fits ? withMeaning(constant(value), meaningOf(type)) : undefined;
 }
 
 function constant(value: AvroConstant['value']): AvroConstant {

@@ -27,7 +27,7 @@
  *     OBJECT_END begun slot
  *     CLEAR      begun from to            slots that an earlier entry under the same key may have filled
  *     CONSTANT   begun slot type          a wanted scalar of a default
- *     TUPLE      begun slot type          a wanted array of a default, or a wanted decimal
+ *     TUPLE      begun slot type          a wanted array of a default, or wanted bytes with a meaning
  *     PROMOTED   begun slot to            turns the INT or LONG that was just read into a FLOAT or DOUBLE
  *     TYPED      begun slot meaning       gives the value that was just read its meaning
  *

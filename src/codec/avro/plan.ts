@@ -118,10 +118,10 @@ class Planner {
     if (!isCounted) this.pending++;
     const slot = this.slotOf(node);
     const meaning = slot === NONE ? 0 : this.types.meaningOf(type);
-    // The meaning takes the place of the slot's end. So a decimal's slot names its type, which tells where it ends.
-    const isDecimal = meaning !== 0 && (type.kind === 'bytes' || type.kind === 'fixed');
-    if (isDecimal) this.read(op.TUPLE, slot, this.types.entryOf(type));
-    this.plainValue(type, node, isDecimal ? NONE : slot, level);
+    // The meaning takes the place of the slot's end. So the slot of bytes names their type, which tells where they end.
+    const isTypedBytes = meaning !== 0 && (type.kind === 'bytes' || type.kind === 'fixed');
+    if (isTypedBytes) this.read(op.TUPLE, slot, this.types.entryOf(type));
+    this.plainValue(type, node, isTypedBytes ? NONE : slot, level);
     if (meaning !== 0) this.read(op.TYPED, slot, meaning);
   }
 

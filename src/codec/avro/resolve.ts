@@ -9,9 +9,11 @@
  * recursion in `SchemaFacts` and the planner too.
  */
 import { refuse } from '../../core/error-codes.js';
+import type { Meaning } from '../../core/record/meaning.js';
 import { defaultOf, type Spend } from './defaults.js';
+import { fittingFields } from './meanings.js';
 import { type AvroEnum, type AvroField, type AvroRecord, type AvroSchema, type AvroType, quoted } from './schema.js';
-import { meaningOf, withMeaning } from './type-tree.js';
+import { declaredMeaningOf, setMeaning, withMeaning } from './type-tree.js';
 
 /**
  * The steps that matching one writer schema with a reader schema may take. A schema of 1 MiB has about 40,000 types.
@@ -61,9 +63,8 @@ class Resolver {
     if ((writer.kind === 'int' || writer.kind === 'long') && (reader.kind === 'float' || reader.kind === 'double'))
       return { kind: 'promoted', from: writer.kind, to: reader.kind };
     // Text and bytes are encoded alike. The remaining promotions don't change the value.
-    if (reader.kind === 'string') return reader;
-    // The writer knows the unit or scale of what it wrote. The reader's counts only if the writer names none.
-    return withMeaning(reader.kind === 'bytes' ? reader : writer, meaningOf(writer) ?? meaningOf(reader));
+    if (writer.kind !== reader.kind && (reader.kind === 'string' || reader.kind === 'bytes')) return reader;
+    return withMeaning(writer, meaningBetween(writer, reader));
   }
 
   /** Picks the same type if the reader has it, otherwise the first that fits. */
@@ -80,7 +81,8 @@ class Resolver {
   private record(writer: AvroRecord, reader: AvroRecord, level: number): AvroType {
     this.spend(reader.fields.length, level);
     const fields: AvroField[] = [];
-    const record = this.keep(writer, reader, { kind: 'record', name: reader.name, fields });
+    const record: AvroRecord = { kind: 'record', name: reader.name, fields };
+    this.keep(writer, reader, record);
     const placeOf = ({ name }: AvroField): string => `Field ${quoted(name)} of ${quoted(reader.name)}`;
     const readers = fieldsByWrittenName(writer, reader);
     for (const field of writer.fields) {
@@ -102,7 +104,7 @@ class Resolver {
       if (type === undefined) fail(`${placeOf(field)} is not written. Give it a default of its type, or an alias.`);
       fields.push({ name: field.name, type });
     }
-    return record;
+    return setMeaning(record, fittingFields(meaningBetween(writer, reader), fields));
   }
 
   private enumeration(writer: AvroEnum, reader: AvroEnum, level: number): AvroType {
@@ -128,6 +130,11 @@ class Resolver {
     if (level > RESOLUTION_DEPTH_MAX) fail(`Types and defaults nest more than ${RESOLUTION_DEPTH_MAX} levels deep.`);
     if (this.steps > RESOLUTION_STEPS_MAX) fail('The two are too complex together. Use smaller unions and defaults.');
   };
+}
+
+/** The writer knows the unit or scale of what it wrote. The reader's counts only if the writer names none. */
+function meaningBetween(writer: AvroType, reader: AvroType): Meaning | undefined {
+  return declaredMeaningOf(writer) ?? declaredMeaningOf(reader);
 }
 
 /** Named types match by their name without the namespace, or by an alias of the reader. */

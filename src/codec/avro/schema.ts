@@ -16,11 +16,12 @@ import type { JsonArray, JsonNode, JsonObject, JsonString } from '../../core/jso
 import { pointerToken } from '../../core/json/json-pointer.js';
 import { refuse } from '../../core/error-codes.js';
 import { SCHEMA_BYTES_MAX, SCHEMA_DEPTH_MAX } from '../../core/limits/limits.js';
-import { DECIMAL_SCALE_MAX, Meaning } from '../../core/record/meaning.js';
+import type { Meaning } from '../../core/record/meaning.js';
 import type { ProblemExtras } from '../../core/text-place.js';
 import type { SchemaReference } from '../schema-source.js';
+import { meaningByAttributes } from './meanings.js';
 import type { Aliased, AvroEnum, AvroField, AvroFixed, AvroNamed, AvroPrimitive, AvroRecord } from './type-tree.js';
-import { type AvroSchema, type AvroType, type AvroUnion, PRIMITIVES, withMeaning } from './type-tree.js';
+import { type AvroSchema, type AvroType, type AvroUnion, PRIMITIVES, setMeaning, withMeaning } from './type-tree.js';
 
 export type * from './type-tree.js';
 
@@ -55,14 +56,6 @@ const NAME = /^[A-Za-z_][A-Za-z0-9_-]*$/;
 const FULL_NAME = /^[A-Za-z_][A-Za-z0-9_-]*(?:\.[A-Za-z_][A-Za-z0-9_-]*)*$/;
 /** Error messages quote at most this many characters of a name. */
 const SHOWN_MAX = 64;
-
-/** The logical types of times, each after the type that it needs. A time without a zone is taken as UTC. */
-const TIMES = new Map([
-  ['int date', new Meaning('time')],
-  ...Object.entries({ millis: 3, micros: 6, nanos: 9 }).flatMap(([unit, scale]) =>
-    ['', 'local-'].map((zone) => [`long ${zone}timestamp-${unit}`, new Meaning('time', { scale })] as const),
-  ),
-]);
 
 /** The location of a type within the schema. */
 interface Around {
@@ -162,8 +155,11 @@ class SchemaReader {
           kind: 'map',
           values: this.type(this.attribute(node, 'values', around.pointer), inside(around, 'values')),
         };
-      default:
-        return withMeaning(this.reference(type, inner), this.meaning(node, type.value));
+      default: {
+        const known = this.reference(type, inner);
+        // A named type means what its own definition says.
+        return 'name' in known ? known : withMeaning(known, this.meaning(node, known));
+      }
     }
   }
 
@@ -185,15 +181,17 @@ class SchemaReader {
     return earlier ?? type;
   }
 
-  /** Returns what the `logicalType` of a definition means, if it fits the type. */
-  private meaning(node: JsonObject, type: string): Meaning | undefined {
-    const logical = lastMember(node, 'logicalType');
-    if (logical?.kind !== 'string') return undefined;
-    if (logical.value !== 'decimal') return TIMES.get(`${type} ${logical.value}`);
-    const given = lastMember(node, 'scale');
-    const scale = given === undefined ? 0 : given.kind === 'number' ? this.document.doubleOf(given) : -1;
-    const isValid = Number.isInteger(scale) && scale >= 0 && scale <= DECIMAL_SCALE_MAX;
-    return isValid && (type === 'bytes' || type === 'fixed') ? new Meaning('decimal', { scale }) : undefined;
+  /** Returns what the attributes of a definition say that its type means. */
+  private meaning(node: JsonObject, type: AvroType): Meaning | undefined {
+    const scale = lastMember(node, 'scale');
+    const parameters = lastMember(node, 'connect.parameters');
+    const connectScale = parameters?.kind === 'object' ? textOf(parameters, 'scale') : undefined;
+    return meaningByAttributes(type, {
+      logicalType: textOf(node, 'logicalType'),
+      scale: scale && (scale.kind === 'number' ? this.document.doubleOf(scale) : NaN),
+      connectName: textOf(node, 'connect.name'),
+      connectScale: /^\d+$/.test(connectScale ?? '') ? Number(connectScale) : undefined,
+    });
   }
 
   private record(node: JsonObject, around: Around, name: string, namespace: string): AvroRecord {
@@ -219,7 +217,7 @@ class SchemaReader {
       const defaulted = byDefault && { defaultText: this.document.sourceOf(byDefault) };
       fields.push({ name: fieldName, type, ...aliasesOf(item), ...tagsOf(item), ...defaulted });
     }
-    return record;
+    return setMeaning(record, this.meaning(node, record));
   }
 
   private enumeration(node: JsonObject, around: Around, name: string): AvroEnum {
@@ -245,7 +243,7 @@ class SchemaReader {
       );
     }
     const plain: AvroFixed = { kind: 'fixed', name, size: value, ...aliasesOf(node) };
-    return withMeaning(plain, this.meaning(node, 'fixed'));
+    return withMeaning(plain, this.meaning(node, plain));
   }
 
   /** Returns the full name of the type that `node` defines, and the namespace for names inside it. */
@@ -340,6 +338,11 @@ class SchemaReader {
 
 function lastMember({ members }: JsonObject, name: string): JsonNode | undefined {
   return members.findLast(({ key }) => key.value === name)?.value;
+}
+
+function textOf(node: JsonObject, name: string): string | undefined {
+  const member = lastMember(node, name);
+  return member?.kind === 'string' ? member.value : undefined;
 }
 
 function aliasesOf(node: JsonObject): Aliased {

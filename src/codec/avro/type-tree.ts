@@ -1,9 +1,9 @@
 /** The types of a compiled Avro schema. They are shared by reference, so a recursive type is a cycle. */
-import type { Meaning } from '../../core/record/meaning.js';
+import { BYTES_MEANING, FLOAT_MEANING, type Meaning } from '../../core/record/meaning.js';
 
 export const PRIMITIVES = ['null', 'boolean', 'int', 'long', 'float', 'double', 'bytes', 'string'] as const;
 
-/** A type that may have a `logicalType`. */
+/** A type whose attributes may give it a meaning (`meanings.ts`). */
 interface Logical {
   readonly meaning?: Meaning;
 }
@@ -60,7 +60,7 @@ export interface AvroField extends Aliased {
 }
 
 /** The fields have distinct names and are listed in the order they are encoded. */
-export interface AvroRecord extends Aliased {
+export interface AvroRecord extends Aliased, Logical {
   readonly kind: 'record';
   /** Full name. */
   readonly name: string;
@@ -98,13 +98,29 @@ type AvroResolved = AvroConstant | AvroTuple | AvroPromoted | AvroHidden;
 export type AvroNamed = AvroFixed | AvroEnum | AvroRecord;
 export type AvroType = AvroPrimitive | AvroNamed | AvroArray | AvroMap | AvroUnion | AvroResolved;
 
+const MEANINGS_OF_KINDS: Partial<Record<AvroType['kind'], Meaning>> = {
+  bytes: BYTES_MEANING,
+  fixed: BYTES_MEANING,
+  float: FLOAT_MEANING,
+};
+
 export function meaningOf(type: AvroType): Meaning | undefined {
+  return declaredMeaningOf(type) ?? MEANINGS_OF_KINDS[type.kind];
+}
+
+/** Leaves out the meanings that all types of a kind have. */
+export function declaredMeaningOf(type: AvroType): Meaning | undefined {
   return 'meaning' in type ? type.meaning : undefined;
 }
 
-/** Returns a copy of an integer or bytes type with the meaning, or the type itself if there is none. */
+/** Returns a copy of a type with the meaning, or the type itself if there is none. */
 export function withMeaning<Type extends AvroType>(type: Type, meaning: Meaning | undefined): Type {
   return meaning === undefined ? type : { ...type, meaning };
+}
+
+/** Gives a record its meaning in place, because it is known by reference before its fields are read. */
+export function setMeaning(record: AvroRecord, meaning: Meaning | undefined): AvroRecord {
+  return meaning === undefined ? record : Object.assign(record, { meaning });
 }
 
 /** A compiled writer schema. */

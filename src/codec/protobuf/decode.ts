@@ -13,7 +13,7 @@ import { Fault, MALFORMED, TOO_DEEP, TOO_LARGE } from '../../core/record/verdict
 import { HeapBudget } from '../heap-budget.js';
 import { type Decoded, type PayloadDecoder, type PlainValue, Typed, type Value } from '../value.js';
 import type { DecoderLimits } from '../walker.js';
-import { meaningOfMessage } from './meanings.js';
+import { meaningOfField, meaningOfMessage } from './meanings.js';
 import type { ProtobufField, ProtobufMessage, ProtobufSchema } from './message.js';
 import { withMaps } from './written-maps.js';
 
@@ -339,17 +339,18 @@ class Finisher {
     return this.typed(fields, meaningOfMessage(type));
   }
 
-  private part(part: Part, field: ProtobufField): Value {
+  /** `isList` is true for all elements of a repeated field. A single `bytes` is an array too. */
+  private part(part: Part, field: ProtobufField, isList: boolean = field.shape === 'repeated'): Value {
     this.heap.addValues();
     if (part instanceof Message || part instanceof Map) this.heap.addContainers();
     if (part instanceof Message) return this.message(part);
-    if (Array.isArray(part)) return part.map((item) => this.part(item, field));
+    if (isList) return (part as Part[]).map((item) => this.part(item, field, false));
     if (part instanceof Map) {
       const valueField = field.message!.byNumber.get(2)!;
       return new Map(Array.from(part, ([key, value]) => [key, this.part(value, valueField)]));
     }
     if (typeof part === 'number' && !Number.isFinite(part) && !this.isTyped) throw new Fault(MALFORMED);
-    return this.typed(part, field.enumeration);
+    return this.typed(part as PlainValue, meaningOfField(field));
   }
 
   private typed(plain: PlainValue, meaning: Meaning | undefined): Value {

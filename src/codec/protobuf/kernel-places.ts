@@ -103,7 +103,7 @@ export class Places {
   private addElements(place: Parent, node: PathNode, { record, message }: Step): void {
     const isList = record.shape === SHAPES.repeated;
     if (!isList && record.type !== TYPES.bytes.type) return;
-    const element = { ...record, shape: SHAPES.singular, type: isList ? record.type : RAW_BYTE };
+    const element = { ...record, shape: SHAPES.singular, ...(!isList && { type: RAW_BYTE, meaning: 0 }) };
     for (const [index, child] of [...node.indexes].toSorted(([a], [b]) => b - a)) {
       this.add(place, child, { record: element, message, index });
     }

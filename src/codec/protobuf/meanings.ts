@@ -4,7 +4,7 @@
  * A schema may declare anything under a well-known name. So a message counts only if it has the expected fields too, and
  * whoever reads its value can rely on them.
  */
-import { Meaning } from '../../core/record/meaning.js';
+import { BYTES_MEANING, FLOAT_MEANING, Meaning } from '../../core/record/meaning.js';
 import type { Path } from '../../core/record/path.js';
 import type { DeclaredEnum } from './declaration.js';
 import type { ProtobufField, ProtobufMessage } from './message.js';
@@ -65,7 +65,9 @@ export function meaningOfMessage(message: ProtobufMessage): Meaning | undefined 
 }
 
 /** Returns the meaning of one value of the field. */
-export function meaningOfField({ message, enumeration }: ProtobufField): Meaning | undefined {
+export function meaningOfField({ type, message, enumeration }: ProtobufField): Meaning | undefined {
+  if (type === 'bytes') return BYTES_MEANING;
+  if (type === 'float') return FLOAT_MEANING;
   return message === null ? enumeration : meaningOfMessage(message);
 }
 

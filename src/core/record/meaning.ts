@@ -6,12 +6,17 @@
  * |---|---|---|
  * | `decimal` | list of bytes | a two's complement integer, divided by 10^`scale` |
  * | `time`, `span` | integer | a time since 1970, or a duration, in 10^−`scale` seconds; in days if `scale` is 0 |
+ * | `clock` | integer | a time of day: a duration since midnight, in 10^−`scale` seconds |
+ * | `timeText` | text | the time that it spells, if any. `scale` is the most digits of its fraction, or 0 if unknown |
+ * | `float` | double | the shortest decimal that gives this 32-bit float |
+ * | `bytes` | list of bytes | CEL's bytes, which may hold a text |
+ * | `uuid` | list of 16 bytes | the text of that UUID |
  * | `enum` | integer | each of `names`; there are none if the schema doesn't know the number |
- * | `Decimal`, `Timestamp`, `Duration` | that Protobuf message | a decimal, a time, a duration |
+ * | `Decimal`, `Timestamp`, `Duration` | an object with the fields of that Protobuf message | a decimal, a time, a duration |
  * | `wrapper` | a message with the fields `names` | the one field that is set, or null |
  * | `message` | any other message | itself, but its fields `names` are null if they are unset |
  */
-import type { Slots } from './slots.js';
+import { SLOT_PLAIN, SLOT_STRING, SLOT_STRING_ESCAPED, SLOT_TYPED, type Slots } from './slots.js';
 
 export const MEANING_KINDS = [
   'decimal',
@@ -23,7 +28,15 @@ export const MEANING_KINDS = [
   'Duration',
   'wrapper',
   'message',
+  'clock',
+  'timeText',
+  'float',
+  'bytes',
+  'uuid',
 ] as const;
+
+/** The kinds of integers and texts that mean a time, or a time of day. */
+export const TIME_KINDS: readonly Meaning['kind'][] = ['time', 'clock', 'timeText'];
 
 /** Bounds the work on one decimal. 64 bytes hold 153 digits, twice as many as the widest SQL decimals. */
 export const DECIMAL_BYTES_MAX = 64;
@@ -36,6 +49,7 @@ interface MeaningParts {
   readonly scale?: number;
   readonly names?: readonly string[];
   readonly symbols?: ReadonlyMap<number, Meaning>;
+  readonly isCountSought?: boolean;
 }
 
 export class Meaning {
@@ -44,13 +58,21 @@ export class Meaning {
   readonly names: readonly string[];
   /** For an enum as a whole: the meaning of each number that has a name. */
   readonly symbols: ReadonlyMap<number, Meaning> | undefined;
+  /** True if `search` sees the plain integer as well as what it means. */
+  readonly isCountSought: boolean;
   #utf8: readonly Uint8Array[] | undefined;
 
-  constructor(kind: Meaning['kind'], { scale = 0, names = [], symbols }: MeaningParts = {}) {
+  constructor(kind: Meaning['kind'], { scale = 0, names = [], symbols, isCountSought = false }: MeaningParts = {}) {
     this.kind = kind;
     this.scale = scale;
     this.names = names;
     this.symbols = symbols;
+    this.isCountSought = isCountSought;
+  }
+
+  /** For a list or an object: false if its meaning can't be compared with a number, a text, a boolean or null. */
+  get meetsLiterals(): boolean {
+    return this.kind !== 'message' && this.kind !== 'bytes';
   }
 
   /** The names in UTF-8. */
@@ -62,6 +84,11 @@ export class Meaning {
 /** The meaning of the difference of two times, by their scale. */
 export const SPANS: readonly Meaning[] = Array.from({ length: 10 }, (_, scale) => new Meaning('span', { scale }));
 
+/** The meanings that all codecs share. */
+export const BYTES_MEANING = new Meaning('bytes');
+export const FLOAT_MEANING = new Meaning('float');
+export const UUID_MEANING = new Meaning('uuid');
+
 /** Whoever fills slots with typed values. */
 export interface MeaningSource {
   readonly meanings?: readonly (Meaning | undefined)[];
@@ -69,8 +96,20 @@ export interface MeaningSource {
 
 /** Returns the meaning of the typed value in `slots[index]`, which must not be SLOT_UNSET. */
 export function meaningAt({ meanings }: MeaningSource, slots: Slots, index: number): Meaning {
-  const meaning = meanings![slots.ends[index]!]!;
+  const meaning = meanings![meaningsColumn(slots, index)[index]!]!;
   return meaning.symbols?.get(slots.numbers[index]! | 0) ?? meaning;
+}
+
+/** Gives the plain value in `slots[index]` the meaning with this number. */
+export function putMeaning(slots: Slots, index: number, meaning: number): void {
+  slots.kinds[index]! += SLOT_TYPED;
+  meaningsColumn(slots, index)[index] = meaning;
+}
+
+/** A text needs its `ends`, and no other value does. */
+function meaningsColumn({ kinds, ends, high }: Slots, index: number): Int32Array | Uint32Array {
+  const kind = kinds[index]! & SLOT_PLAIN;
+  return kind === SLOT_STRING || kind === SLOT_STRING_ESCAPED ? high : ends;
 }
 
 /** Numbers the meanings that one walker puts in slots. The number 0 stands for none. */

@@ -37,8 +37,8 @@ export const SLOT_ARRAY = 10;
 export const SLOT_OBJECT = 11;
 
 /**
- * Is added to the kind of an integer, array or object that has a meaning (`meaning.ts`). `ends` is then the meaning's
- * index in the walker's `meanings`. Only walkers with `isTyped` in their limits write such kinds.
+ * Is added to the kind of a value that has a meaning (`meaning.ts`). `ends` is then the meaning's index in the walker's
+ * `meanings`, or `high` for a text. Only walkers with `isTyped` in their limits write such kinds.
  */
 export const SLOT_TYPED = 16;
 /** `kind & SLOT_PLAIN` is the kind without SLOT_TYPED. */

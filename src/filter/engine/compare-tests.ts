@@ -9,6 +9,7 @@
 import { meaningAt } from '../../core/record/meaning.js';
 import {
   SLOT_ARRAY,
+  SLOT_DOUBLE,
   SLOT_FALSE,
   SLOT_MISSING,
   SLOT_NULL,
@@ -164,6 +165,8 @@ class TypedComparison implements ValueComparison {
   private readonly plain: ValueComparison;
   private readonly read: TypedReader;
   private literals: readonly Operand[] | undefined;
+  /** The floats that the literals round to. */
+  private floats: NumberPlaces | undefined;
 
   constructor(texts: Texts, leaf: CompareLeaf, plain: ValueComparison, read: TypedReader) {
     this.texts = texts;
@@ -178,7 +181,7 @@ class TypedComparison implements ValueComparison {
     const { texts, leaf, op } = this;
     if (slots.kinds[index] === SLOT_UNSET) return leaf.undecided.nullValue;
     const kind = slots.kinds[index]! & SLOT_PLAIN;
-    if (kind < SLOT_ARRAY ? !this.hasText : meaningAt(texts.walker, slots, index).kind === 'message') {
+    if (this.isPlainEnough(kind, slots, index)) {
       PLAIN.take(0, slots, index);
       PLAIN.kinds[0] = kind;
       return this.plain.at(PLAIN, 0);
@@ -197,6 +200,28 @@ class TypedComparison implements ValueComparison {
     }
     return incomparable(texts, leaf.undecided);
   }
+
+  /** True if the plain reading of the value gives the same result. It is quicker. */
+  private isPlainEnough(kind: number, slots: Slots, index: number): boolean {
+    switch (kind) {
+      case SLOT_STRING:
+      case SLOT_STRING_ESCAPED:
+        return true;
+      case SLOT_ARRAY:
+      case SLOT_OBJECT:
+        return !meaningAt(this.texts.walker, slots, index).meetsLiterals;
+      case SLOT_DOUBLE:
+        // Both readings of a float lie on the same side of a number that rounds to another float.
+        return (this.floats ??= floatsOf(this.leaf.literals)).placeOf(slots, index) < 0;
+      default:
+        return !this.hasText;
+    }
+  }
+}
+
+function floatsOf(literals: readonly Literal[]): NumberPlaces {
+  const numbers = literals.flatMap((one) => (one.kind === 'integer' || one.kind === 'double' ? Number(one.value) : []));
+  return new NumberPlaces(numbers.map(Math.fround));
 }
 
 function operandOf(literal: Literal): Operand {

@@ -15,7 +15,8 @@ import {
   SLOT_INTEGER_WIDE,
   SLOT_NEGATIVE_WIDE,
   SLOT_NULL,
-  type Slots,
+  SLOT_PLAIN,
+  Slots,
   SLOT_STRING,
   SLOT_STRING_ESCAPED,
   SLOT_TRUE,
@@ -23,6 +24,7 @@ import {
 } from '../../core/record/slots.js';
 import { CompareLiteral, FORM_SAFE } from '../compare.js';
 import type { Scalar } from '../ir.js';
+import { shortenFloat } from '../term-floats.js';
 import type { LiteralKind } from './equality.js';
 
 /** The part of a walker that decodes escaped text, and knows the meanings of typed values. */
@@ -36,6 +38,10 @@ export const UNDECIDED = -2;
 export const UNKNOWN_VALUE = -3;
 
 const TYPED_INTEGER = SLOT_TYPED + SLOT_INTEGER;
+const FLOAT = SLOT_TYPED + SLOT_DOUBLE;
+
+/** Holds the shortest decimal of a float. */
+const SHORTEST = new Slots(1);
 
 /** The answer for a value of another kind than the literals. A typed value may mean one of any kind. */
 function ofOtherKind(kind: number | undefined): number {
@@ -101,8 +107,9 @@ export class TextTable implements LiteralTable {
   }
 
   find(bytes: Uint8Array, slots: Slots, index: number, walker: Unescaper): number {
-    const kind = slots.kinds[index];
-    if (kind === SLOT_STRING) return this.placeOf(bytes, slots.starts[index]!, slots.ends[index]!);
+    const kind = slots.kinds[index]!;
+    // A typed text is compared with a text as it is written.
+    if ((kind & SLOT_PLAIN) === SLOT_STRING) return this.placeOf(bytes, slots.starts[index]!, slots.ends[index]!);
     if (kind === TYPED_INTEGER) {
       const { utf8 } = meaningAt(walker, slots, index);
       if (utf8.length === 1) return this.placeOf(utf8[0]!, 0, utf8[0]!.length);
@@ -183,6 +190,16 @@ export class NumberPlaces {
     }
     return ABSENT;
   }
+
+  /** The same for a float, which equals two numbers. Returns UNKNOWN_VALUE if the table has both. */
+  placeOfFloat(slots: Slots, index: number): number {
+    SHORTEST.numbers[0] = slots.numbers[index]!;
+    if (this.hasOthers || !Number.isFinite(SHORTEST.numbers[0])) return UNKNOWN_VALUE;
+    shortenFloat(SHORTEST.numbers);
+    const exact = this.placeOf(slots, index);
+    const shortest = this.placeOf(SHORTEST, 0);
+    return exact === ABSENT || exact === shortest ? shortest : shortest === ABSENT ? exact : UNKNOWN_VALUE;
+  }
 }
 
 /** A table of double literals. An integer value can equal one of them. */
@@ -198,6 +215,8 @@ class DoubleTable implements LiteralTable {
       case SLOT_INTEGER:
       case TYPED_INTEGER:
         return this.places.placeOf(slots, index);
+      case FLOAT:
+        return this.places.placeOfFloat(slots, index);
       case SLOT_DOUBLE:
         return Number.isFinite(slots.numbers[index]!) ? this.places.placeOf(slots, index) : UNKNOWN_VALUE;
       case SLOT_INTEGER_WIDE:
@@ -223,6 +242,8 @@ class IntegerTable implements LiteralTable {
       case SLOT_INTEGER:
       case TYPED_INTEGER:
         break;
+      case FLOAT:
+        return this.places.placeOfFloat(slots, index);
       case SLOT_DOUBLE:
         // A double may equal a wide literal, and NaN can't be ordered at all.
         if (this.places.hasOthers || !Number.isFinite(slots.numbers[index]!)) return UNKNOWN_VALUE;

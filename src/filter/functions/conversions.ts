@@ -4,9 +4,9 @@ import { scaledOf, unitsAt } from '../term-decimals.js';
 import { secondsOf } from '../term-times.js';
 import { atomText, doubleOf, INT_MAX, INT_MIN, parseDouble, parseInteger, within } from '../term-values.js';
 import { shownWork } from '../term-work.js';
-import { readableJson } from '../typed-values.js';
+import { readableJson, textInBytes } from '../typed-values.js';
 import { type Callee, type CelFunction, overload } from './declaration.js';
-import { BOOLEAN, container, DECIMAL, DOUBLE, DURATION, INTEGER, TEXT, TIME, written } from './parameters.js';
+import { BOOLEAN, BYTES, container, DECIMAL, DOUBLE, DURATION, INTEGER, TEXT, TIME, written } from './parameters.js';
 import { FIELD_TYPES } from './value-types.js';
 
 /** The operator in `-a`. No filter calls it by name. */
@@ -26,9 +26,10 @@ export const STRING_OF_ATOM: Callee = {
   name: 'string of an atom',
   isConversion: true,
   cost: { work: PRINT_WORK, score: 60, growth: 1, printedBytes: 32 },
-  overloads: [TEXT, BOOLEAN, INTEGER, DOUBLE, DECIMAL, TIME, DURATION].map((one) =>
-    overload([one], 'a text', atomText),
-  ),
+  overloads: [
+    ...[TEXT, BOOLEAN, INTEGER, DOUBLE, DECIMAL, TIME, DURATION].map((one) => overload([one], 'a text', atomText)),
+    overload([BYTES], 'a text', textInBytes),
+  ],
 };
 
 export const CONVERSIONS: readonly CelFunction[] = [
@@ -81,7 +82,7 @@ export const CONVERSIONS: readonly CelFunction[] = [
   {
     name: 'string',
     form: 'function',
-    description: 'a value as text; of a list or an object, its JSON',
+    description: 'a value as text; of bytes, their UTF-8; of a list or an object, its JSON',
     example: { call: 'string(code)', payload: '{"code":404}', gives: '"404"' },
     isConversion: true,
     cost: STRING_OF_ATOM.cost,

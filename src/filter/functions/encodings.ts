@@ -4,17 +4,19 @@ import { EMBEDDED_JSON_DEPTH_MAX, JSON_BYTE_WORK } from '../../core/limits/expre
 import { Fault, MALFORMED } from '../../core/record/verdict.js';
 import { unitsOf } from '../term-decimals.js';
 import { type CelFunction, type ContainedValue, overload } from './declaration.js';
-import { AS_BYTES, PLAIN_TEXT, written } from './parameters.js';
+import { AS_BYTES, PLAIN_TEXT, TEXT_IN_BYTES, written } from './parameters.js';
 import { FIELD_TYPES, TYPED_FIELD_TYPES } from './value-types.js';
 
 export const ENCODINGS: readonly CelFunction[] = [
   {
     name: 'json',
     form: 'function',
-    description: 'the JSON in a text',
+    description: 'the JSON in a text or in bytes',
     example: { call: 'json(after).status', payload: String.raw`{"after":"{\"status\":\"paid\"}"}`, gives: '"paid"' },
     cost: { work: 256, score: 1000, isHeavy: true },
-    overloads: [overload([PLAIN_TEXT], FIELD_TYPES, jsonIn, (text) => JSON_BYTE_WORK * Buffer.byteLength(text))],
+    overloads: [PLAIN_TEXT, TEXT_IN_BYTES].map((one) =>
+      overload([one], FIELD_TYPES, jsonIn, (text) => JSON_BYTE_WORK * Buffer.byteLength(text)),
+    ),
   },
   {
     name: 'hex',

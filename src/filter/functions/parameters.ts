@@ -10,7 +10,7 @@ import { isScaled, type Scaled } from '../term-decimals.js';
 import type { Nanos } from '../term-times.js';
 import { isNanos } from '../term-values.js';
 import { deepWork } from '../term-work.js';
-import { byName, isContainer, meantOf, type TermValue } from '../typed-values.js';
+import { byName, isContainer, meantOf, type TermValue, textInBytes } from '../typed-values.js';
 import type { Container, Parameter } from './declaration.js';
 import type { Types } from './value-types.js';
 
@@ -34,13 +34,16 @@ function byMeaning(value: TermValue): unknown {
 
 export const BOOLEAN = parameter('boolean', ['a condition'], plainOf, (value) => typeof value === 'boolean');
 export const INTEGER = parameter('integer', ['an integer'], plainOf, (value) => typeof value === 'bigint');
-export const DOUBLE = parameter('double', ['a double'], plainOf, (value) => typeof value === 'number');
+export const DOUBLE = parameter('double', ['a double'], byMeaning, (value) => typeof value === 'number');
 export const DECIMAL: Parameter<Scaled> = parameter('decimal', [], byMeaning, isScaled);
 
-/** A text, or the name of an enum. */
+/** A text, the name of an enum, or a UUID. */
 export const TEXT = parameter('text', ['a text'], byName, (value) => typeof value === 'string');
 /** A text, but no enum. */
 export const PLAIN_TEXT = parameter('text', ['a text'], plainOf, (value) => typeof value === 'string');
+
+/** The text in bytes that are UTF-8. */
+export const TEXT_IN_BYTES = parameter('bytes', ['a text'], textInBytes, (value) => typeof value === 'string');
 
 export const TIME = parameter('time', ['a time'], byMeaning, (value) => isNanosOf('time', value));
 export const DURATION = parameter('duration', ['a duration'], byMeaning, (value) => isNanosOf('duration', value));
@@ -49,11 +52,11 @@ function isNanosOf(kind: Nanos['kind'], value: unknown): value is Nanos {
   return isNanos(value) && value.kind === kind;
 }
 
-/** A key or a header that is not UTF-8. */
+/** A key or a header that is not UTF-8, or bytes in a payload. */
 export const BYTES: Parameter<Uint8Array> = parameter(
   'bytes',
   ['a text'],
-  plainOf,
+  byMeaning,
   (value) => value instanceof Uint8Array,
 );
 /** The same, or the UTF-8 of a text, or a list of integers from 0 to 255, which is how payloads hold bytes. */

@@ -1,14 +1,14 @@
 /** Looks for a text anywhere in a record, the obvious way (`search` in docs/contract/expressions.md). */
-import type { Value } from '../../codec/value.js';
+import { Typed, unwrapped, type Value } from '../../codec/value.js';
 import { PRINT_WORK, TERM_WORK } from '../../core/limits/expression-limits.js';
 import type { HeaderValue } from '../../core/record/header-value.js';
 import { Fault, MALFORMED, SCHEMA_PENDING, TOO_LARGE } from '../../core/record/verdict.js';
 import { mayBeBinaryId } from '../ir.js';
-import { atomText, isNumber } from '../term-values.js';
+import { isNumber } from '../term-values.js';
 import { shownWork } from '../term-work.js';
 import type { SearchInput } from '../term.js';
 import { SoughtText } from '../text/sought-text.js';
-import { isContainer, shownAs } from '../typed-values.js';
+import { isContainer, meantOf, shownAs, shownText, textInBytes } from '../typed-values.js';
 import type { Datum } from './decode-by-schema.js';
 
 /** What a search needs of `RecordValues`. */
@@ -33,6 +33,7 @@ export function searchRecord(
 ): boolean {
   const sought = new SoughtText(input);
   const has = (text: string | Uint8Array): boolean => sought.isIn(Buffer.from(text));
+  const hasInBytes = (bytes: string | Uint8Array): boolean => sought.isInBytes(Buffer.from(bytes));
   let workLeft = input.workMax;
   const spend = (work: number): void => {
     if ((workLeft -= work) < 0) throw new Fault(TOO_LARGE);
@@ -40,17 +41,22 @@ export function searchRecord(
   const isInHeader = ({ value }: HeaderValue): boolean => {
     const isBytes = typeof value === 'string' || value instanceof Uint8Array;
     spend(isBytes ? TERM_WORK + Buffer.byteLength(value) : PRINT_WORK);
-    return isBytes ? has(value) : isNumber(value) && has(String(value));
+    return isBytes ? hasInBytes(value) : isNumber(value) && has(String(value));
   };
   const isInValue = (whole: Value): boolean => {
     const value = shownAs(whole);
     if (value === null || typeof value === 'boolean') return false;
-    if (isContainer(value)) return [...value.values()].some(isInValue);
-    return has(value instanceof Uint8Array ? value : atomText(value));
+    const typed = unwrapped(whole);
+    const meant = meantOf(typed);
+    if (meant instanceof Uint8Array && hasInBytes(meant)) return true;
+    if (isContainer(value)) return textInBytes(typed) === undefined && [...value.values()].some(isInValue);
+    if (typed instanceof Typed && typed.meaning.isCountSought && isInValue(typed.plain)) return true;
+    if (typed instanceof Typed && typed.meaning.kind === 'uuid') return sought.isInUuid(Buffer.from(value as string));
+    return has(value instanceof Uint8Array ? value : shownText(typed, value));
   };
   const isInDatum = ({ decoded, writer, bytes }: Datum, stored: Uint8Array, mayBeJson: boolean): boolean => {
     if (decoded.ok && (writer !== undefined || !mayBeJson)) {
-      spend(TERM_WORK + shownWork(decoded.value, sought.mayBeInNumber));
+      spend(TERM_WORK + shownWork(decoded.value, sought.mayBeInNumber, true));
       return isInValue(decoded.value);
     }
     // A key's bytes were paid for before it was decoded.
@@ -72,7 +78,7 @@ export function searchRecord(
     const decoded = isNamed || key[0] === '{'.charCodeAt(0) ? reading.keyDatum!.decoded : undefined;
     if (decoded?.ok === false && isNamed && reading.isKeyFault && !mayBeBinaryId(decoded.reason, key.length))
       doubt = decoded.reason;
-    if (doubt !== SCHEMA_PENDING && (decoded?.ok === true ? isInDatum(reading.keyDatum!, key, true) : has(key)))
+    if (doubt !== SCHEMA_PENDING && (decoded?.ok === true ? isInDatum(reading.keyDatum!, key, true) : hasInBytes(key)))
       return true;
   }
   if (doubt !== undefined) throw new Fault(doubt);

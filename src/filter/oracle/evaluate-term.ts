@@ -4,7 +4,7 @@
  */
 import { childOf, plainOf, Typed, UNSET, unwrapped, type Value } from '../../codec/value.js';
 import { TERM_WORK } from '../../core/limits/expression-limits.js';
-import { SPANS } from '../../core/record/meaning.js';
+import { SPANS, TIME_KINDS } from '../../core/record/meaning.js';
 import { MATCH, NO_MATCH, UNKNOWN } from '../../core/record/truth.js';
 import { Fault, type Reason, TOO_LARGE } from '../../core/record/verdict.js';
 import { resultOf } from '../functions/call.js';
@@ -214,7 +214,7 @@ class Evaluation {
     return container.some((whole) => {
       const element = unwrapped(whole);
       const isRead = typeof item === 'string' || item instanceof Typed || whole instanceof Typed;
-      if (isRead && typeof element === 'string') this.#spend(sizeWork(element));
+      if (isRead && typeof plainOf(element) === 'string') this.#spend(sizeWork(element));
       return this.#equals(item, element);
     });
   }
@@ -251,14 +251,15 @@ function decide<Item>(
 
 /** Returns the value in which `key` is looked up. A wrapper's own fields go first. */
 function holderOf(value: TermValue, key: TermValue): TermValue {
-  return value instanceof Typed && value.meaning.names.some((name) => name === key) ? value : unwrapped(value);
+  return value instanceof Typed && value.meaning.names.some((name) => name === plainOf(key)) ? value : unwrapped(value);
 }
 
-/** The difference of two typed integers that count time in the same unit is such an integer too. */
+/** Two typed times subtract to a duration. If both count time in the same unit, it is such a count too. */
 function calculated(op: Arithmetic, first: TermValue, second: TermValue): TermValue | undefined {
-  if (op === 'subtract' && isCountedTime(first) && isCountedTime(second)) {
-    const { scale } = first.meaning;
-    if (scale !== second.meaning.scale) return calculate(op, meantOf(first)!, meantOf(second)!);
+  if (op === 'subtract' && isTypedTime(first) && isTypedTime(second)) {
+    const { kind, scale } = first.meaning;
+    if (kind === 'timeText' || kind !== second.meaning.kind || scale !== second.meaning.scale)
+      return calculate(op, meantOf(first)!, meantOf(second)!);
     const count = calculate(op, first.plain as bigint, second.plain as bigint);
     return typeof count === 'bigint' ? new Typed(count, SPANS[scale]!) : undefined;
   }
@@ -266,8 +267,8 @@ function calculated(op: Arithmetic, first: TermValue, second: TermValue): TermVa
   return isAtom(a) && isAtom(b) ? calculate(op, a, b) : undefined;
 }
 
-function isCountedTime(value: TermValue): value is Typed {
-  return value instanceof Typed && value.meaning.kind === 'time';
+function isTypedTime(value: TermValue): value is Typed {
+  return value instanceof Typed && TIME_KINDS.includes(value.meaning.kind) && meantOf(value) !== undefined;
 }
 
 function isEqual(left: TermValue, right: TermValue): boolean {

@@ -7,6 +7,7 @@
  * A subject may be any bytes. The time is linear in the subject, and nothing is allocated unless a buffer has to grow.
  */
 import { TERM_MEMORY_BYTES_KEPT } from '../../core/limits/expression-limits.js';
+import { uuidBytes } from '../../core/record/uuid.js';
 import { utf8Length, writeUtf8 } from '../../core/utf8.js';
 import { LiteralSearch, LOWER_ASCII, SAME_BYTES } from './text-search.js';
 
@@ -17,6 +18,8 @@ export class SoughtText {
   readonly #search: LiteralSearch;
   /** No shorter subject has the text. Most values are short, so this spares most searches. */
   readonly #bytesMin: number;
+  /** Set if the text is a whole UUID: the searches for its 16 bytes, and for its text in lower case. */
+  readonly #uuid: { readonly asBytes: LiteralSearch; readonly asText: LiteralSearch } | undefined;
 
   constructor({ text, ignoresCase }: { readonly text: string; readonly ignoresCase: boolean }) {
     const given = Buffer.from(text);
@@ -26,6 +29,21 @@ export class SoughtText {
     this.#bytesMin = ignoresCase ? Array.from(text).length : given.length;
     this.#search = new LiteralSearch(literal, ignoresCase ? LOWER_ASCII : SAME_BYTES);
     this.mayBeInNumber = /^[-+.:\det]*[sz]?$/i.test(literal.toString()) || this.isIn(Buffer.from('NaN -Infinity'));
+    const uuid = uuidBytes(text);
+    this.#uuid = uuid && {
+      asBytes: new LiteralSearch(uuid, SAME_BYTES),
+      asText: new LiteralSearch(Buffer.from(text.toLowerCase()), SAME_BYTES),
+    };
+  }
+
+  /** For a subject that needn't be a text, and may hold a UUID in 16 bytes. */
+  isInBytes(bytes: Uint8Array, start: number = 0, end: number = bytes.length): boolean {
+    return this.isIn(bytes, start, end) || this.#uuid?.asBytes.test(bytes, start, end) === true;
+  }
+
+  /** For the text that 16 bytes are printed as. The bytes have no case, so a whole UUID is found in either. */
+  isInUuid(bytes: Uint8Array, start: number = 0, end: number = bytes.length): boolean {
+    return this.#uuid?.asText.test(bytes, start, end) ?? this.isIn(bytes, start, end);
   }
 
   isIn(bytes: Uint8Array, start: number = 0, end: number = bytes.length): boolean {

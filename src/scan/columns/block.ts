@@ -12,7 +12,7 @@ import { decodeMsgpack, encodeMsgpack } from '../../wire/msgpack.js';
 import { isWhole, type PackedIntegers, unpackIntegers } from './packed-integers.js';
 
 /** Part of every segment's key. Raise it when this format changes, or what a reader or codec makes of some bytes. */
-export const BLOCK_FORMAT = 2;
+export const BLOCK_FORMAT = 3;
 
 /** The code of a record whose header block is malformed. */
 export const CODE_BROKEN_HEADERS = 0;

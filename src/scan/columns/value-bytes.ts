@@ -11,7 +11,7 @@
  */
 import type { PayloadWalker } from '../../codec/walker.js';
 import { COLUMN_VALUE_BYTES_MAX } from './limits.js';
-import { Meaning, MEANING_KINDS, meaningAt } from '../../core/record/meaning.js';
+import { Meaning, MEANING_KINDS, meaningAt, putMeaning } from '../../core/record/meaning.js';
 import {
   SLOT_ARRAY,
   SLOT_DOUBLE,
@@ -60,7 +60,7 @@ export class ValueWriter {
       return;
     }
     const isMeant =
-      reader.kind >= SLOT_TYPED && meaningAt(reader.texts.walker, reader.slots, reader.index).kind !== 'message';
+      reader.kind >= SLOT_TYPED && meaningAt(reader.texts.walker, reader.slots, reader.index).meetsLiterals;
     if (detail === 'whole' || isMeant) return this.cell(reader.tape, reader.writeTape(), reader.texts);
     this.byte(kind);
     this.byte(END);
@@ -89,9 +89,9 @@ export class ValueWriter {
     const { view } = this;
     if (slots.kinds[index] === SLOT_UNSET) return this.byte(SLOT_UNSET);
     const kind = slots.kinds[index]! & SLOT_PLAIN;
+    this.meaning(slots, index, texts);
     if (kind === SLOT_STRING || kind === SLOT_STRING_ESCAPED)
       return this.text(texts.ofValue(slots, index), texts.start, texts.end);
-    this.meaning(slots, index, texts);
     const number = slots.numbers[index]!;
     const isSmall = kind === SLOT_INTEGER && (number | 0) === number;
     this.byte(isSmall ? SMALL_INTEGER : kind);
@@ -229,9 +229,8 @@ export class KeptValues implements PayloadWalker {
       names.push(Buffer.from(bytes.subarray(at + 2, at + 2 + bytes[at + 1]!)).toString());
     }
     const next = this.put(slots, index, at + 1);
-    slots.kinds[index]! += SLOT_TYPED;
-    slots.ends[index] =
-      this.meanings.push(new Meaning(MEANING_KINDS[bytes[start + 1]!]!, { scale: bytes[start + 2]!, names })) - 1;
+    const meaning = new Meaning(MEANING_KINDS[bytes[start + 1]!]!, { scale: bytes[start + 2]!, names });
+    putMeaning(slots, index, this.meanings.push(meaning) - 1);
     return next;
   }
 }

@@ -24,7 +24,10 @@ const TYPE_NAMES: Partial<Record<ShapeType, string>> = { integer: 'int', array: 
 const MEANT_TYPES: Partial<Record<Meaning['kind'], readonly [ShapeType, string]>> = {
   decimal: ['array', 'decimal'],
   time: ['integer', 'timestamp'],
+  span: ['integer', 'duration'],
+  clock: ['integer', 'duration'],
   enum: ['integer', 'enum'],
+  uuid: ['array', 'uuid'],
   Decimal: ['object', 'decimal'],
   Timestamp: ['object', 'timestamp'],
   Duration: ['object', 'duration'],

@@ -5,11 +5,12 @@
  * - A path is admitted when it is first seen or never, so its count of records is exact.
  * - A value's `filter` selects at least its `records` of the sample, and exactly those unless the field is approximate.
  */
-import { childOf, plainOf, unwrapped, type Value } from '../../codec/value.js';
+import { childOf, plainOf, type Typed, unwrapped, type Value } from '../../codec/value.js';
 import type { Path } from '../../core/record/path.js';
 import { EXPRESSIONS } from '../../filter/dialect/dialects.js';
 import { isScaled, scaledText } from '../../filter/term-decimals.js';
 import { nanosOf, nanosText } from '../../filter/term-times.js';
+import { isNanos } from '../../filter/term-values.js';
 import { meantOf } from '../../filter/typed-values.js';
 import type { Field, TopValue } from '../../wire/browse/fields.js';
 import { addTo } from '../counters.js';
@@ -97,13 +98,13 @@ function countLiteral(node: FieldNode, literal: string): void {
 
 function typeAndLiteral(value: Value | Uint8Array): readonly [type: string, literal?: string] {
   const meant = meantOf(value);
-  if (typeof meant === 'string') return ['enum', literalText(meant)];
+  if (typeof meant === 'string') return [(value as Typed).meaning.kind, literalText(meant)];
   if (isScaled(meant)) return ['decimal', scaledText(meant)];
-  if (meant !== undefined && nanosOf(meant.kind, meant.nanos) !== undefined) {
+  if (isNanos(meant) && typeof plainOf(value) !== 'string' && nanosOf(meant.kind, meant.nanos) !== undefined) {
     const type = meant.kind === 'time' ? 'timestamp' : 'duration';
     return [type, `${type}("${nanosText(meant)}")`];
   }
-  const plain = plainOf(value);
+  const plain = typeof meant === 'number' ? meant : plainOf(value);
   if (plain instanceof Uint8Array) return plain.length > TEXT_LENGTH_MAX ? ['bytes'] : ['bytes', literalText(plain)];
   if (typeof plain === 'string') {
     const isCut = plain.length >= TEXT_LENGTH_MAX;

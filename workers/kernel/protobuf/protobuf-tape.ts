@@ -140,6 +140,7 @@ function writeTapeValue(field: ImageField, first: usize, last: usize): void {
     linkDefaults(field);
   } else if (field.type == BYTES) {
     open(SLOT_ARRAY, field);
+    if (field.meaning != 0) putMeaning(cell - 1, field.meaning);
     if (last != 0) pushContents(RAW_BYTES, field, last);
   } else capture(field, last, addCell());
 }

@@ -164,7 +164,7 @@ function keyInput(key: KeyValues, path: Path, { embedded, room }: TermRun, out: 
     const { walker, record } = values.texts;
     const length = walker.unescape(record.bytes, starts[cell]!, ends[cell]!);
     ({ start: starts[cell], end: ends[cell] } = room.copy(walker.unescaped, 0, length, out));
-    kinds[cell] = SLOT_STRING;
+    kinds[cell]! += SLOT_STRING - SLOT_STRING_ESCAPED;
   };
   return {
     isPresent,
@@ -177,8 +177,9 @@ function keyInput(key: KeyValues, path: Path, { embedded, room }: TermRun, out: 
       values.writeTape(slot, tape);
       const { slots, past, keyKinds, keyStarts, keyEnds } = tape;
       for (let cell = first; cell < tape.count; cell++) {
-        if (slots.kinds[cell] === SLOT_STRING_ESCAPED) moveText(slots.kinds, slots.starts, slots.ends, cell);
-        if ((slots.kinds[cell]! & SLOT_PLAIN) !== SLOT_OBJECT) continue;
+        const kind = slots.kinds[cell]! & SLOT_PLAIN;
+        if (kind === SLOT_STRING_ESCAPED) moveText(slots.kinds, slots.starts, slots.ends, cell);
+        if (kind !== SLOT_OBJECT) continue;
         for (let member = cell + 1; member < past[cell]!; member = past[member]!) {
           moveText(keyKinds, keyStarts, keyEnds, member);
         }

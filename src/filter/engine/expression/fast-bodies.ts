@@ -4,14 +4,26 @@
  *
  * A function that isn't listed here works too, through `obvious-body.ts`.
  */
-import type { Meaning } from '../../../core/record/meaning.js';
 import type { Call } from '../../functions/call.js';
 import { NEGATE, STRING_OF_ATOM } from '../../functions/conversions.js';
 import { jsonText } from './json-text.js';
-import { booleanOf, BYTES, INTEGER, IS_MISMATCH, LIST, type Operand, refused, TEXT } from './operand.js';
+import {
+  booleanOf,
+  BYTES,
+  DOUBLE,
+  DURATION,
+  INTEGER,
+  IS_MISMATCH,
+  LIST,
+  type Operand,
+  refused,
+  TEXT,
+  TIME,
+} from './operand.js';
 import {
   bigEndian,
   printed,
+  textInBytes,
   timeOfCount,
   toDouble,
   toDuration,
@@ -24,7 +36,7 @@ import { negated } from './term-operations.js';
 import type { Body, TermRun } from './term-run.js';
 import { countCodePoints, hasPart, hasPrefix, hasSuffix, type TextRoom } from './term-texts.js';
 import { isBeyondRange } from './time-text.js';
-import { byName } from './typed-operands.js';
+import { asBytes, byName } from './typed-operands.js';
 
 /** Makes the body for one call in a filter. The body may write its result to `out`. */
 type BodyMaker = (run: TermRun, out: Operand, call: Call) => Body;
@@ -43,40 +55,42 @@ const TIME_FORMS: Readonly<Record<string, Conversion>> = {
 export const FAST_BODIES: ReadonlyMap<string, BodyMaker> = new Map(
   Object.entries<BodyMaker>({
     [NEGATE.name]: converter(negated),
-    [STRING_OF_ATOM.name]: converter(printed, 'enum'),
+    [STRING_OF_ATOM.name]: converter(printed, TEXT),
     size: (_run, out) => (value) => sizeOf(value, out),
     int: converter(toInt),
     uint: converter(toUint),
     double: converter(toDouble),
     string(run, out, call) {
-      const ofAtom = converter(printed, 'enum')(run, out, call);
+      const ofAtom = converter(printed, TEXT)(run, out, call);
       return (value) => (value.kind >= LIST && !value.typing?.meant ? jsonText(run, value, out) : ofAtom(value));
     },
     timestamp(run, out, call) {
       const [form] = call.words;
-      return converter(form === undefined ? toTime : TIME_FORMS[form]!, 'time')(run, out, call);
+      return converter(form === undefined ? toTime : TIME_FORMS[form]!, TIME)(run, out, call);
     },
-    duration: converter(toDuration, 'span'),
-    json: (run, out) => (text) => (text.kind === TEXT ? run.json(text, out) : refused(text)),
+    duration: converter(toDuration, DURATION),
+    json: (run, out) => (given) => {
+      const value = asBytes(given);
+      const text = value.kind === BYTES ? textInBytes(value, out) : value;
+      return text.kind === TEXT ? run.json(text, out) : refused(text);
+    },
     hex: (run, out) => (bytes) => (bytes.kind === BYTES ? run.room.hex(bytes, out) : refused(bytes)),
     bigEndian: (_run, out) => (bytes) => bigEndian(bytes, out),
     contains: textTest(hasPart),
     startsWith: textTest(hasPrefix),
     endsWith: textTest(hasSuffix),
-    lowerAscii: converter(
-      (text, out, room) => (text.kind === TEXT ? room.lowerAscii(text, out) : refused(text)),
-      'enum',
-    ),
+    lowerAscii: converter((text, out, room) => (text.kind === TEXT ? room.lowerAscii(text, out) : refused(text)), TEXT),
   }),
 );
 
-/** A typed list or object is converted by its meaning, and so is a typed integer of the `wanted` kind. */
-function converter(convert: Conversion, wanted?: Meaning['kind']): BodyMaker {
+/** A float or a typed list or object is converted by its meaning, and so is a value that means the `wanted` kind. */
+function converter(convert: Conversion, wanted?: number): BodyMaker {
   return ({ room }, out) =>
     (given) => {
       if (given.typing === null) return convert(given, out, room);
-      const { meant, meaning, plain } = given.typing;
-      const value = meant !== null && (given.kind >= LIST || meaning.kind === wanted) ? meant : plain;
+      const { meant, plain } = given.typing;
+      const isMeant = meant !== null && (given.kind >= LIST || given.kind === DOUBLE || meant.kind === wanted);
+      const value = isMeant ? meant : plain;
       return isBeyondRange(value) ? IS_MISMATCH : convert(value, out, room);
     };
 }

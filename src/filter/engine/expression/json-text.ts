@@ -2,7 +2,7 @@
 import { SLOT_STRING_ESCAPED } from '../../../core/record/slots.js';
 import { DOUBLE, FAULT_TOO_LARGE, IS_TOO_LARGE, LIST, NULL, OBJECT, Operand, TIME } from './operand.js';
 import type { TermCells } from './term-cells.js';
-import { printed, printWork, shownAs } from './term-conversions.js';
+import { printWork, shownAs, shownText } from './term-conversions.js';
 import type { TermRun } from './term-run.js';
 import { TextRoom } from './term-texts.js';
 
@@ -24,12 +24,13 @@ export function jsonText(run: TermRun, container: Operand, out: Operand): Operan
 
 /** Returns false if the work is used up. The finished text will count as work too, so it stops when that is sure. */
 function write(run: TermRun, whole: Operand, depth: number): boolean {
-  const value = shownAs(run.counted(whole));
+  const typed = run.counted(whole);
+  const value = shownAs(typed);
   if (value.kind >= FAULT_TOO_LARGE || !run.spend(printWork(value)) || json.used > run.workLeft) return false;
   if (value.kind === NULL) writeAscii('null');
   else if (value.kind < LIST) {
     const isQuoted = value.kind >= TIME || (value.kind === DOUBLE && !Number.isFinite(value.number));
-    writeText(printed(value, piece, run.room), isQuoted);
+    writeText(shownText(typed, value, piece, run.room), isQuoted);
   } else return writeEntries(run, value, depth);
   return true;
 }

@@ -161,12 +161,13 @@ export class Typing {
   /** The same value without a meaning. */
   readonly plain: Operand;
   meaning: Meaning;
-  /** A decimal, a time, a duration or an enum's name, if the value is one. */
+  /** What the value means, unless it is a wrapper, a message, or beyond the limits of its meaning. */
   meant: Operand | null = null;
   /** What a wrapper stands for. */
   inner: Operand | null = null;
-  /** Room for these two. */
+  /** Room for these two. `meantOut` owns its `bytes`, so a meaning whose bytes lie elsewhere goes to `bytesOut`. */
   readonly meantOut = new Operand();
+  readonly bytesOut = new Operand();
   readonly innerOut = new Operand();
 
   constructor(plain: Operand, meaning: Meaning) {

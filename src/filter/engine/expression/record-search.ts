@@ -9,6 +9,7 @@ import { MARK_KEY_LAST } from '../../../core/record/record-marks.js';
 import { SLOT_OBJECT, SLOT_STRING, type Slots } from '../../../core/record/slots.js';
 import { MATCH, NO_MATCH } from '../../../core/record/truth.js';
 import { MALFORMED, NO_REASON, type Reason, SCHEMA_PENDING, TOO_LARGE } from '../../../core/record/verdict.js';
+import { isUtf8 } from '../../../core/utf8.js';
 import { type LoweredFilter, mayBeBinaryId } from '../../ir.js';
 import type { SearchInput } from '../../term.js';
 import { SoughtText } from '../../text/sought-text.js';
@@ -17,9 +18,10 @@ import type { KeyValues } from '../key-values.js';
 import type { TestResult } from '../leaf-tests.js';
 import type { Payload } from '../payloads.js';
 import { FAULTED, type ProgramRecord } from '../record.js';
-import { FAULT_TOO_LARGE, INTEGER, LIST, NO, Operand, TEXT, YES } from './operand.js';
-import { printed, printWork, shownAs } from './term-conversions.js';
+import { BYTES, FAULT_TOO_LARGE, INTEGER, LIST, NO, Operand, TEXT, YES } from './operand.js';
+import { printed, printWork, shownAs, shownText } from './term-conversions.js';
 import { type CompiledTerm, runOn, type TermRun } from './term-run.js';
+import { asBytes } from './typed-operands.js';
 
 const SPACE = 0x20;
 const QUOTE = 0x22;
@@ -107,7 +109,7 @@ export class RecordSearch {
     const isBytes = kind === SLOT_STRING || kind === SLOT_OBJECT;
     // True ends the search, and the caller sees that the work is used up.
     if (!this.spend(isBytes ? TERM_WORK + slots.ends[0]! - slots.starts[0]! : PRINT_WORK)) return true;
-    if (isBytes) return sought.isIn(this.record.bytes, slots.starts[0], slots.ends[0]);
+    if (isBytes) return sought.isInBytes(this.record.bytes, slots.starts[0], slots.ends[0]);
     if (!sought.mayBeInNumber || !run.taped.scalar(slots, 0, out).isNumber) return false;
     return this.isInText(printed(out, out, run.room), 0);
   };
@@ -127,7 +129,7 @@ export class RecordSearch {
   private mayBeInKey(start: number): boolean {
     const { bytes, headersEnd: end } = this.record;
     if (bytes[start] === OPEN_OBJECT) for (let at = start; at < end; at++) if (bytes[at] === BACKSLASH) return true;
-    return this.key.namesSchema(start, end) || this.sought.isIn(bytes, start, end);
+    return this.key.namesSchema(start, end) || this.sought.isInBytes(bytes, start, end);
   }
 
   private isInKey(start: number): boolean {
@@ -141,7 +143,7 @@ export class RecordSearch {
       return plainStart < 0 ? this.isOnTape(this.inKey) : this.isInJson(plainStart, end);
     }
     if (isNamed && fault !== NO_REASON && !mayBeBinaryId(fault, end - start)) this.doubt = fault;
-    return fault !== SCHEMA_PENDING && this.sought.isIn(bytes, start, end);
+    return fault !== SCHEMA_PENDING && this.sought.isInBytes(bytes, start, end);
   }
 
   /** Takes valid JSON, for whose bytes the caller has paid. */
@@ -182,15 +184,22 @@ export class RecordSearch {
   private isInValue(whole: Operand, depth: number): boolean {
     const { run, sought } = this;
     const { used } = run.room;
-    const value = shownAs(run.counted(whole));
+    const typed = run.counted(whole);
+    const value = shownAs(typed);
+    const meaning = typed.typing?.meaning;
     if (value.kind < INTEGER || value.kind >= FAULT_TOO_LARGE) return false;
+    if (meaning?.kind === 'uuid') return sought.isInUuid(value.bytes, value.start, value.end);
     if (value.kind === TEXT) return this.isInText(value, used);
     if (value.kind < LIST) {
       if (!sought.mayBeInNumber || !run.spend(printWork(value))) return false;
-      return this.isInText(printed(value, this.out, run.room), used);
+      if (meaning?.isCountSought === true && this.isInText(printed(typed, this.out, run.room), used)) return true;
+      return this.isInText(shownText(typed, value, this.out, run.room), used);
     }
+    const { kind, bytes, start, end } = asBytes(value);
+    let isFound = kind === BYTES && sought.isInBytes(bytes, start, end);
+    // Bytes that hold no text are also the numbers that they print as.
+    if (kind === BYTES && isUtf8(bytes, start, end)) return isFound;
     const cells = run.cellsOf(value);
-    let isFound = false;
     for (let place = 0; place < value.entries && run.workLeft >= 0; place++) {
       if (this.isInValue(cells.value(cells.entry(value, place), run.spare(depth)), depth + 1)) isFound = true;
       run.room.used = used;

@@ -5,11 +5,14 @@
  * An index is a run of words in one pool: a head, the cells of the entries, and for an object a hash table of its keys.
  * A bucket has two words, the entry and its key's hash, so a search never decodes a long key that it doesn't want.
  * A repeated key has one entry, at the place of the first member and with the value of the last.
+ *
+ * In place of the table, a list that means bytes has those bytes, and a UUID has its text.
  */
 import { TERM_MEMORY_BYTES_KEPT } from '../../../core/limits/expression-limits.js';
 import {
   DECIMAL_BYTES_MAX,
   DECIMAL_SCALE_MAX,
+  type Meaning,
   meaningAt,
   type MeaningSource,
   MESSAGE_SECONDS_MAX,
@@ -30,12 +33,14 @@ import {
   SLOT_UNSET,
   type Slots,
 } from '../../../core/record/slots.js';
+import { UUID_TEXT_BYTES, writeUuid } from '../../../core/record/uuid.js';
 import type { ValueTape } from '../../../core/record/value-tape.js';
 import { scaledOf, unitsOf } from '../../term-decimals.js';
 import { UNREAD_NUMBER } from './embedded-json.js';
 import { hashOf } from '../literal-table.js';
 import { readNumber } from './number-text.js';
 import {
+  BYTES,
   DECIMAL,
   DOUBLE,
   DURATION,
@@ -83,6 +88,8 @@ export class TermCells {
   keyWalker: MeaningSource = {};
   private readonly room: TextRoom;
   private pool: Int32Array = new Int32Array(0);
+  /** The same memory. An operand keeps the old one if the pool grows. */
+  private poolBytes: Uint8Array = new Uint8Array(0);
   private used = FIRST_INDEX;
   /** For each cell: where its index is in the pool, or 0. */
   private indexes: Int32Array = new Int32Array(0);
@@ -99,7 +106,7 @@ export class TermCells {
     if (this.used === FIRST_INDEX) return;
     for (let index = FIRST_INDEX; index < this.used; index = pool[index + PAST]!) indexes[pool[index + CELL]!] = 0;
     this.used = FIRST_INDEX;
-    if (4 * pool.length > TERM_MEMORY_BYTES_KEPT) this.pool = new Int32Array(0);
+    if (4 * pool.length > TERM_MEMORY_BYTES_KEPT) this.usePool(new Int32Array(0));
     if (4 * indexes.length > TERM_MEMORY_BYTES_KEPT) this.indexes = new Int32Array(0);
   }
 
@@ -115,10 +122,11 @@ export class TermCells {
     const kind = slots.kinds[index]!;
     if (kind < SLOT_TYPED) return this.plainScalar(kind, slots, index, out);
     if (kind === SLOT_UNSET) return IS_UNSET;
-    return typedTwin(
-      this.plainScalar(kind & SLOT_PLAIN, slots, index, out),
-      meaningAt(this.texts?.walker ?? this.keyWalker, slots, index),
-    );
+    return typedTwin(this.plainScalar(kind & SLOT_PLAIN, slots, index, out), this.meaningAt(slots, index));
+  }
+
+  private meaningAt(slots: Slots, index: number): Meaning {
+    return meaningAt(this.texts?.walker ?? this.keyWalker, slots, index);
   }
 
   private plainScalar(kind: number, slots: Slots, index: number, out: Operand): Operand {
@@ -160,7 +168,7 @@ export class TermCells {
     out.isEmbedded = this.texts === null;
     out.entries = this.pool[index + ENTRIES]!;
     if (kind < SLOT_TYPED) return out;
-    const twin = typedTwin(out, meaningAt(this.texts?.walker ?? this.keyWalker, slots, cell));
+    const twin = typedTwin(out, this.meaningAt(slots, cell));
     this.readContainer(cell, twin.typing!);
     return twin;
   }
@@ -171,6 +179,11 @@ export class TermCells {
     if (meaning.kind === 'wrapper') {
       const inner = innerCell(this.tape, cell);
       typing.inner = inner === NOWHERE ? NULL_VALUE : this.value(inner, innerOut);
+    } else if (meaning.kind === 'bytes' || meaning.kind === 'uuid') {
+      const index = this.indexes[cell]!;
+      const start = 4 * this.pool[index + TABLE]!;
+      const end = start + meantBytes(meaning, this.pool[index + ENTRIES]!);
+      typing.meant = typing.bytesOut.setBytes(meaning.kind === 'uuid' ? TEXT : BYTES, this.poolBytes, start, end);
     } else if (meaning.kind === 'decimal') {
       typing.meant = this.decimal(cell, meaning.scale, meantOut);
     } else if (meaning.kind === 'Decimal') {
@@ -259,10 +272,15 @@ export class TermCells {
   }
 
   private indexList(cell: number): number {
-    const { past } = this.tape;
+    const { past, slots } = this.tape;
     const count = this.countFrom(cell + 1, cell);
-    const index = this.addIndex(cell, count, 0);
-    const { pool } = this;
+    const meaning = slots.kinds[cell]! < SLOT_TYPED ? undefined : this.meaningAt(slots, cell);
+    const length = meantBytes(meaning, count);
+    const index = this.addIndex(cell, count, Math.ceil(length / 4));
+    const { pool, poolBytes } = this;
+    const start = 4 * pool[index + TABLE]!;
+    if (meaning?.kind === 'uuid') writeUuid(slots.numbers, cell + 1, poolBytes, start);
+    else for (let at = 0; at < length; at++) poolBytes[start + at] = slots.numbers[cell + 1 + at]!;
     pool[index + ENTRIES] = pool[index + OWN] = count;
     for (let at = 0, element = cell + 1; at < count; at++, element = past[element]!) {
       pool[index + HEAD_WORDS + at] = element;
@@ -307,12 +325,18 @@ export class TermCells {
     const index = this.used;
     const table = index + HEAD_WORDS + entries;
     this.used = table + tableWords;
-    const pool = (this.pool = grown(this.pool, this.used));
+    if (this.used > this.pool.length) this.usePool(grown(this.pool, this.used));
+    const { pool } = this;
     pool[index + CELL] = cell;
     pool[index + TABLE] = table;
     pool[index + PAST] = this.used;
     for (let bucket = table; bucket < this.used; bucket += 2) pool[bucket] = 0;
     return index;
+  }
+
+  private usePool(pool: Int32Array): void {
+    this.pool = pool;
+    this.poolBytes = new Uint8Array(pool.buffer);
   }
 
   /** Returns the key's bucket in an object's table, or the empty one where it would go, with the hash filled in. */
@@ -333,6 +357,11 @@ export class TermCells {
     if (texts === null) return isText(key, this.room.bytes, tape.keyStarts[member]!, tape.keyEnds[member]!);
     return isText(key, texts.ofKey(tape, member), texts.start, texts.end);
   }
+}
+
+/** Returns the length of the bytes or the text that a list of so many entries means, or 0. */
+function meantBytes(meaning: Meaning | undefined, entries: number): number {
+  return meaning?.kind === 'bytes' ? entries : meaning?.kind === 'uuid' ? UUID_TEXT_BYTES : 0;
 }
 
 function grown(words: Int32Array, length: number): Int32Array {

@@ -5,8 +5,10 @@
  * spellings such as `.5`, `string()` of a fraction, a decimal or a time, and decimals of more than 15 digits.
  */
 import { PRINT_WORK } from '../../../core/limits/expression-limits.js';
+import { isUtf8 } from '../../../core/utf8.js';
+import { clockText } from '../../clock-text.js';
 import { type Scaled, unitsAt } from '../../term-decimals.js';
-import { parseDuration } from '../../term-times.js';
+import { type Nanos, parseDuration } from '../../term-times.js';
 import { type Atom, atomText, parseDouble, parseInteger, within } from '../../term-values.js';
 import { digitsEnd, isInRange, numberEnd, readDouble, readInteger } from './number-text.js';
 import {
@@ -39,7 +41,18 @@ const DOUBLE_OF_DECIMAL = new Operand();
 /** Returns the reading in which people see a value that is no wrapper, as `shownAs` in `typed-values.ts` does. */
 export function shownAs(value: Operand): Operand {
   const meant = value.typing?.meant ?? null;
-  return meant === null || isBeyondRange(meant) ? value : meant;
+  return meant === null || meant.kind === BYTES || value.kind === TEXT || isBeyondRange(meant) ? value : meant;
+}
+
+/** Prints the result of `shownAs` for `value`, as `shownText` in `typed-values.ts` does. */
+export function shownText(value: Operand, shown: Operand, out: Operand, room: TextRoom): Operand {
+  const isClock = shown.kind === DURATION && value.typing?.meaning.kind === 'clock';
+  return isClock ? out.setConstant(clockText((atomOf(shown) as Nanos).nanos)) : printed(shown, out, room);
+}
+
+/** Returns the text in bytes, which must be UTF-8. */
+export function textInBytes({ bytes, start, end }: Operand, out: Operand): Operand {
+  return isUtf8(bytes, start, end) ? out.setBytes(TEXT, bytes, start, end) : IS_MISMATCH;
 }
 
 /** The extra work of printing a result of `shownAs`. Only integers below 2^53 are quick. */
@@ -72,7 +85,8 @@ export function printed(value: Operand, out: Operand, room: TextRoom): Operand {
   if (value.kind === TEXT) return value;
   if (value.kind === BOOLEAN) return BOOLEAN_TEXTS[value.number]!;
   if (value.isNumber && isSafe(value) && value.number % 1 === 0) return printInteger(value, out, room);
-  if (value.kind === NULL || value.kind >= BYTES) return refused(value);
+  if (value.kind === BYTES) return textInBytes(value, out);
+  if (value.kind === NULL || value.kind > BYTES) return refused(value);
   return out.setConstant(atomText(atomOf(value) as Exclude<Atom, Uint8Array>));
 }
 

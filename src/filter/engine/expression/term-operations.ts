@@ -4,7 +4,7 @@
  * Usual values are handled in place. The rare ones go to the rules in `term-values.ts`, which allocate: products and
  * quotients of integers beyond 2^53, and decimals of more than 15 digits.
  */
-import { DECIMAL_SCALE_MAX, SPANS } from '../../../core/record/meaning.js';
+import { DECIMAL_SCALE_MAX, SPANS, TIME_KINDS } from '../../../core/record/meaning.js';
 import type { Scaled } from '../../term-decimals.js';
 import { type Arithmetic, type Atom, calculate, doubleOf } from '../../term-values.js';
 import { isInRange } from './number-text.js';
@@ -30,13 +30,18 @@ const INTEGER_ZERO = new Operand(INTEGER);
 
 export function arithmetic(op: Arithmetic, left: Operand, right: Operand, out: Operand, room: TextRoom): Operand {
   if (left.typing === null && right.typing === null) return plainArithmetic(op, left, right, out, room);
-  const first = left.typing?.meaning;
-  const second = right.typing?.meaning;
-  if (op !== 'subtract' || first?.kind !== 'time' || second?.kind !== 'time') {
+  if (op !== 'subtract' || !isTypedTime(left) || !isTypedTime(right)) {
     return plainArithmetic(op, calculatedAs(left, right), calculatedAs(right, left), out, room);
   }
-  if (first.scale !== second.scale) return plainArithmetic(op, left.typing!.meant!, right.typing!.meant!, out, room);
+  const first = left.typing!.meaning;
+  const second = right.typing!.meaning;
+  if (first.kind === 'timeText' || first.kind !== second.kind || first.scale !== second.scale)
+    return plainArithmetic(op, left.typing!.meant!, right.typing!.meant!, out, room);
   return addIntegers(left, -1, right, out) === out ? typedTwin(out, SPANS[first.scale]!) : IS_MISMATCH;
+}
+
+function isTypedTime({ typing }: Operand): boolean {
+  return typing !== null && typing.meant !== null && TIME_KINDS.includes(typing.meaning.kind);
 }
 
 function plainArithmetic(op: Arithmetic, left: Operand, right: Operand, out: Operand, room: TextRoom): Operand {

@@ -179,9 +179,8 @@ export class TermCompiler {
       const holder = holderOf(run.countedWrapped(term()), value);
       if (holder.kind < LIST || holder.kind >= ABSENT) return refused(holder);
       if (holder.kind === LIST) return booleanOf(run.contains(holder, value));
-      return value.kind === NULL || value.kind >= LIST
-        ? refused(value)
-        : booleanOf(run.contains(holder, byName(value)));
+      const key = byName(value);
+      return key.kind === NULL || key.kind >= LIST ? refused(key) : booleanOf(run.contains(holder, key));
     });
   }
 

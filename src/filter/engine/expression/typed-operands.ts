@@ -5,9 +5,24 @@
 import type { Meaning } from '../../../core/record/meaning.js';
 import { SLOT_INTEGER, SLOT_OBJECT, SLOT_TYPED } from '../../../core/record/slots.js';
 import type { ValueTape } from '../../../core/record/value-tape.js';
+import { EQUAL } from '../../compare.js';
+import { shortenFloat } from '../../term-floats.js';
 import { TextTable } from '../literal-table.js';
 import { NOWHERE } from '../values.js';
-import { areAlike, DURATION, INTEGER, LIST, NANOS_PER_SECOND, Operand, TEXT, TIME, Typing } from './operand.js';
+import {
+  areAlike,
+  DOUBLE,
+  DURATION,
+  INTEGER,
+  LIST,
+  NANOS_PER_SECOND,
+  Operand,
+  orderOf,
+  TEXT,
+  TIME,
+  Typing,
+} from './operand.js';
+import { readTime } from './time-text.js';
 
 const DAY_SECONDS = 86_400;
 
@@ -35,7 +50,7 @@ export function hasName(meaning: Meaning, bytes: Uint8Array, start: number, end:
   return namesOf(meaning).table.placeOf(bytes, start, end) >= 0;
 }
 
-/** Returns the typed twin of `plain`. An integer gets its second reading here, and a container from the caller. */
+/** Returns the typed twin of `plain`. A scalar gets its second reading here, and a container from the caller. */
 export function typedTwin(plain: Operand, meaning: Meaning): Operand {
   const twin = (plain.twin ??= new Operand());
   const typing = (twin.typing ??= new Typing(plain, meaning));
@@ -47,9 +62,29 @@ export function typedTwin(plain: Operand, meaning: Meaning): Operand {
   twin.entries = plain.entries;
   typing.meaning = meaning;
   typing.inner = null;
-  if (plain.kind !== INTEGER) typing.meant = null;
-  else typing.meant = meaning.kind === 'enum' ? namesOf(meaning).first : nanosOfCount(plain, meaning, typing.meantOut);
+  if (plain.kind === TEXT) twin.setBytes(TEXT, plain.bytes, plain.start, plain.end);
+  typing.meant = meantOfScalar(plain, meaning, typing.meantOut);
   return twin;
+}
+
+const FLOAT = new Float64Array(1);
+
+function meantOfScalar(plain: Operand, meaning: Meaning, out: Operand): Operand | null {
+  switch (plain.kind) {
+    case INTEGER:
+      return meaning.kind === 'enum' ? namesOf(meaning).first : nanosOfCount(plain, meaning, out);
+    case DOUBLE:
+      FLOAT[0] = plain.number;
+      shortenFloat(FLOAT);
+      out.kind = DOUBLE;
+      out.number = FLOAT[0];
+      out.rest = 0;
+      return out;
+    case TEXT:
+      return readTime(plain, out) === out ? out : null;
+    default:
+      return null;
+  }
 }
 
 function nanosOfCount({ number, rest }: Operand, { kind, scale }: Meaning, out: Operand): Operand {
@@ -89,10 +124,15 @@ export function holderOf(value: Operand, key: Operand): Operand {
   return key.kind === TEXT && hasName(typing.meaning, key.bytes, key.start, key.end) ? value : typing.inner;
 }
 
-/** Returns an enum's name, and any other operand as it is. */
+/** Returns an enum's name, a UUID's text, and any other operand as it is. */
 export function byName(value: Operand): Operand {
   const meant = value.typing?.meant;
   return meant?.kind === TEXT ? meant : value;
+}
+
+/** Returns the bytes that a payload's list of bytes stands for, and any other operand as it is. */
+export function asBytes(value: Operand): Operand {
+  return value.typing?.meaning.kind === 'bytes' ? value.typing.meant! : value;
 }
 
 /** True if `value` is an enum, and `text` is one of its names. */
@@ -102,10 +142,13 @@ export function isNamed({ typing }: Operand, text: Operand): boolean {
   );
 }
 
-/** Returns the reading in which `value` is compared with `other`. Two enums are compared by number. */
+/**
+ * Returns the reading in which `value` is compared with `other`. Two enums are compared by number. A float also equals
+ * the exact value of its bits.
+ */
 export function comparedAs(value: Operand, other: Operand): Operand {
   const meant = value.typing?.meant ?? null;
-  if (meant === null) return value;
+  if (meant === null || (value.kind === DOUBLE && other.isNumber && orderOf(value, other) === EQUAL)) return value;
   const otherMeant = other.typing?.meant ?? null;
   const isWanted =
     areAlike(meant, other) || (otherMeant !== null && meant.kind !== TEXT && areAlike(meant, otherMeant));
@@ -116,7 +159,9 @@ export function comparedAs(value: Operand, other: Operand): Operand {
 export function calculatedAs(value: Operand, other: Operand): Operand {
   const meant = value.typing?.meant ?? null;
   return meant !== null &&
-    (value.kind >= LIST || !areAlike(value, other.kind >= LIST ? (other.typing?.meant ?? other) : other))
+    (value.kind >= LIST ||
+      value.kind === DOUBLE ||
+      !areAlike(value, other.kind >= LIST ? (other.typing?.meant ?? other) : other))
     ? meant
     : value;
 }
