@@ -45,6 +45,11 @@ function collect(text: string, before: readonly string[] = []): readonly string[
   return [...before, text];
 }
 
+/** For an option that takes a list with commas: `--select a --select b` is `--select a,b`. */
+export function joinLists(text: string, before: string | undefined): string {
+  return before === undefined ? text : `${before},${text}`;
+}
+
 /** Returns the options that were given, as members of a request. Refuses a number or file that can't be read. */
 export function optionsFrom(flags: OptionFlags): GivenOptions {
   const given = FILTER_OPTION_LIST.filter((option) => givenFor(option, flags) !== undefined);

@@ -28,3 +28,17 @@ it('tells of a field that `headers` hides, though records matched', async () => 
     error: 'winnow grep: no record has the header `host`; did you mean `payload.headers.host`?\n',
   });
 });
+
+it("offers Kibana's term as a condition first, and as text second", async () => {
+  const { error } = await winnow(['grep', 'action:opened'], RECORD);
+  expect(error).toMatch(/^[^\n]*Did you mean `action == "opened"`\?.*\n.*give -F action:opened\n/);
+});
+
+it.each([
+  [['--select', 'action', '--select', 'sender.login,action'], '{"action":"opened","sender.login":"a"}\n'],
+  [['--count-by', 'action', '--count-by', 'price,id'], '1\topened\t2\t(missing)\n'],
+  [['--count-by', 'action', '--count-by', 'price', '--csv'], 'count,action,price\r\n1,opened,2\r\n'],
+  [['-m', '0', '-m', '1', '-c'], '1\n'],
+])('combines the lists of %j, and takes the last of other values', async (words, out) => {
+  expect((await winnow(['grep', 'true', ...words], RECORD)).out).toBe(out);
+});

@@ -58,7 +58,7 @@ describe('counts by value', () => {
   it('have one unmistakable row for each value, most frequent first', () => {
     const tally = new Tally();
     const values = ['"é"', '"\\u00e9"', '"é"', undefined, undefined, '"(missing)"', '200', '"200"', '"a\\tb\\n\\\\"'];
-    for (const json of values) tally.add(json);
+    for (const json of values) tally.add([json]);
     expect(tally.rows().map(({ count, label }) => `${count} ${label}`)).toEqual([
       '3 é',
       '2 (missing)',
@@ -70,9 +70,30 @@ describe('counts by value', () => {
     expect(tally.error).toBe(0);
   });
 
+  it('have a row for each combination of several fields, and quote a text only within its column', () => {
+    const tally = new Tally();
+    const none = undefined;
+    for (const row of [
+      ['"1"', '1'],
+      ['"1"', '1'],
+      ['"1"', '"1"'],
+      [none, '"a"'],
+      ['"a"', none],
+      [none, none],
+    ])
+      tally.add(row);
+    expect(tally.rows().map(({ count, label }) => `${count} ${label}`)).toEqual([
+      '2 1\t1',
+      '1 (missing)\t(missing)',
+      '1 (missing)\ta',
+      '1 1\t"1"',
+      '1 a\t(missing)',
+    ]);
+  });
+
   it('write control characters as escapes, so that a binary key gives a line of text', () => {
     const tally = new Tally();
-    tally.add(JSON.stringify('\0*'));
+    tally.add([JSON.stringify('\0*')]);
     expect(tally.rows()[0]!.label).toBe(String.raw`\u0000*`);
   });
 
@@ -84,7 +105,7 @@ describe('counts by value', () => {
     const truth = new Map<string, number>();
     for (let n = 0; n < 9000; n++) {
       const value = String(n < 2000 ? n % 40 : n % 20 === 0 ? -1 : n);
-      tally.add(value);
+      tally.add([value]);
       truth.set(value, (truth.get(value) ?? 0) + 1);
     }
     const counts = new Map(tally.rows().map(({ label, count }) => [label, count]));

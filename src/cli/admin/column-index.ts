@@ -14,6 +14,7 @@ import {
   hasFilter,
   refuseWithoutFilter,
 } from '../filter-options.js';
+import { joinLists } from '../option-flags.js';
 import {
   EXIT_DONE,
   memberLines,
@@ -54,7 +55,7 @@ export function register(program: Command): void {
       .argument('<stream>')
       .argument('<topic>')
       .requiredOption('--store <name>', 'store that has the partitions; for a single file, use POST /v1/index/build')
-      .requiredOption('--partition <ids>', 'the partitions, such as 0 or 0,1,2')
+      .requiredOption('--partition <ids>', 'the partitions, such as 0 or 0,1,2', joinLists)
       .option('--filter <file>', 'filter file, - for standard input')
       .addOption(new Option('--group <name>', "use this group's filter").conflicts(['filter', 'where']))
       .addOption(

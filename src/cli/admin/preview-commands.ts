@@ -21,7 +21,8 @@ import { boundsOf, checkStandardInput, type RangeArguments, rangeOptions } from 
 import { type Adviser, GROUP_ADVISER } from '../faults.js';
 import { type GivenFilter, hasFilter, hasOptions } from '../filter-options.js';
 import { bytesOf } from '../input/bytes.js';
-import { formOf } from '../input/json-form.js';
+import { refuseEach } from '../input/each-path.js';
+import { chunksOf } from '../input/open.js';
 import { segmentOf } from '../input/segment-argument.js';
 import { headOfFile, wrappingOf } from '../input/segment-format.js';
 import { registryOptionsOf } from '../schemas-option.js';
@@ -96,6 +97,7 @@ export async function previewView(
 
 function rangeOf(names: readonly string[], options: PreviewArguments): GroupPreview {
   const { partition, from } = options;
+  if (names.length === 0) refuseEach(options);
   if (partition !== undefined && names.length > 0)
     refuse('invalid_request', 'Give either --partition or an input, such as kafka://HOST:PORT/TOPIC/PARTITION.');
   if (partition === undefined && from !== undefined && names.length === 0)
@@ -117,6 +119,8 @@ async function segmentSent(
   options: PreviewArguments,
 ): Promise<GroupPreview | undefined> {
   if (options.store !== undefined) {
+    if (options.each !== undefined)
+      refuse('invalid_request', "--each goes with the command's own files, not with --store.");
     if (others.length > 0) refuse('invalid_request', '--store goes with one file, or with none for the whole topic.');
     const format = checkSegmentFormat(options.format ?? 'iggy', '--format');
     const base = format === 'ndjson' ? { base_offset: countOf(options.baseOffset ?? '0', '--base-offset') } : {};
@@ -128,15 +132,19 @@ async function segmentSent(
   if (!stats || !stats.isFile() || stats.size > SENT_BYTES_MAX) return undefined;
   const head = headOfFile(file!);
   const format = options.format ?? recogniseFormat(head);
-  if (format === undefined || options.skipPrefix === true || wrappingOf(head)) return undefined;
-  if (
-    format === 'ndjson' &&
-    (await formOf(bytesOf(file!, new AbortController().signal), undefined, false))[0] !== 'lines'
-  )
+  if (format === undefined || options.skipPrefix === true || options.each !== undefined || wrappingOf(head))
     return undefined;
+  if (format === 'ndjson' && !(await hasLinesAsRecords(file!, options))) return undefined;
   const { partitionId, segment } = segmentOf(file!, options);
   const { store: _store, path: _path, ...read } = segment;
   return { partition_id: partitionId, segments: [{ ...read, bytes: readWhole(file!) }] };
+}
+
+/** False if the command makes other records of the file than the service would, as of an array or of Docker's log. */
+async function hasLinesAsRecords(file: string, options: PreviewArguments): Promise<boolean> {
+  for await (const { next } of chunksOf(bytesOf(file, new AbortController().signal), options, {}))
+    return next !== undefined;
+  return false;
 }
 
 /** A file in a store is out of the command's reach, so its format can't be detected. The wrong one looks like damage. */

@@ -5,7 +5,7 @@ import { PREVIEW_EXAMINED_MAX } from '../../core/limits/service-limits.js';
 import type { DiffPart, Origin, RangeRead } from '../../wire/preview.js';
 import { countOf } from '../command-output.js';
 import { schemaText, tornText } from '../faults.js';
-import { type InputArguments, prefixOption, segmentOptions } from '../input/segment-argument.js';
+import { type InputArguments, inputOptions, segmentOptions } from '../input/segment-argument.js';
 import { figure, shown } from '../terminal-text.js';
 
 const EXAMPLES_SHOWN = 3;
@@ -25,7 +25,7 @@ export interface RangeArguments extends InputArguments, BoundsArguments {
 export function rangeOptions(command: Command, byDefault = 'standard input'): Command {
   const inputs =
     'files (their first records), folders, kafka://HOST:PORT/TOPIC[/PARTITION] or iggy://USER:PASSWORD@HOST:PORT/STREAM/TOPIC[/PARTITION] (the newest records)';
-  return prefixOption(segmentOptions(command.argument('[inputs...]', `${inputs}; default: ${byDefault}`)))
+  return inputOptions(segmentOptions(command.argument('[inputs...]', `${inputs}; default: ${byDefault}`)))
     .option('--from <offset>', 'start at this offset, in one file or partition')
     .option(
       '--examine <count>',

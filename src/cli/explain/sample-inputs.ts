@@ -12,7 +12,9 @@ import type { Origin, RangeRead } from '../../wire/preview.js';
 import type { CommandOutput } from '../command-output.js';
 import { maySkip } from '../../core/record/fault-advice.js';
 import { EXPRESSION_DIALECT, type FilterArguments, type GivenFilter } from '../filter-options.js';
+import { refuseEach } from '../input/each-path.js';
 import { rethrowWithHints, unsealedHints } from '../input/file-hints.js';
+import { documentAdvice } from '../input/inner-list.js';
 import { type Input, InputList, type Records, type TopicInput } from '../input/list.js';
 import { type InputReader, readInput } from '../input/open.js';
 import { hasPrefix } from '../input/prefix.js';
@@ -73,6 +75,7 @@ async function sampleList<Answer extends RangeRead>(
     const named = namesInputs ? { input: input.name } : undefined;
     try {
       if (input.kind === 'topic' || (input.kind === 'partition' && options.from === undefined)) {
+        refuseEach(options);
         const { log, partitions } = logOf(input);
         const ranges = await rangesOf(runner, { ...log, partitions }, {}, cliAsker(clock), NEVER);
         for (const tail of tailsOf(sample, log, ranges, named)) tails.push(tail);
@@ -120,6 +123,7 @@ async function readFirst(
   const enough = new AbortController();
   let left = share;
   let notes: string[] = [];
+  let document: string | undefined;
   const read = async ({ place, schemas }: Records): Promise<RangeRead | undefined> => {
     const [part] = left > 0 ? await sample.read([{ place, schemas, origin, from, recordsMax: left }]) : [];
     if (part === undefined) sample.cut();
@@ -136,6 +140,10 @@ async function readFirst(
         // `fields` and most fault policies go on after a bad line.
         if (first && !isJson(first) && (stop === 'fault' || hasPrefix(first)))
           notes = [otherTextKind(chunk.bytes) ?? []].flat();
+        // A document is alone in its file, or too large for a record.
+        const isDocument =
+          options.each === undefined && left >= share - 1 && (stop === 'fault' || chunk.lines.length === 1);
+        document = isDocument ? documentAdvice(chunk.bytes) : undefined;
         if (stop !== 'end_of_visible') return enough.abort();
       }
     },
@@ -146,5 +154,5 @@ async function readFirst(
     },
   };
   await readInput(input, options, reader, enough.signal).finally(() => enough.abort());
-  return notes;
+  return document === undefined ? notes : [...notes, document];
 }

@@ -4,10 +4,13 @@
  * It checks the grammar of objects and arrays, because that decides where a record ends. Strings and numbers are copied
  * as they are, and the engine validates them. After a mistake nothing tells a nested value from a record, so the reading
  * ends there. Only RFC 7464 marks where the next record begins.
+ *
+ * What lies around the records, such as the brackets of a split array, is checked in the same way, but isn't kept.
  */
 import { refuse } from '../../core/error-codes.js';
 import { FRAME_BYTES_MAX } from '../../core/limits/limits.js';
 import type { ByteChunks } from './bytes.js';
+import type { EachWalk } from './each-walk.js';
 import { LINE_FEED, LineChunk, type LineChunks, tooLongText } from './lines.js';
 
 /** `elements` are the values with each top-level array split. In a `sequence`, a record separator precedes each. */
@@ -34,6 +37,7 @@ export class ValueSplitter {
   /** The mistake that ended the reading. */
   failure: string | undefined;
   private readonly form: ValuesForm;
+  private readonly each: EachWalk | undefined;
   private line = 1;
   private starts: number[] = [];
   /** The finished records, and from `start` to `length` the unfinished one, which began in `startLine`. */
@@ -41,19 +45,26 @@ export class ValueSplitter {
   private start = 0;
   private length = 0;
   private startLine = 1;
-  /** The closing bracket of each open value. Those of a split array belong to no record. */
+  /** The closing bracket of each open value. The first `outerLevels` are around the unfinished record. */
   private readonly closers: number[] = [];
   private outerLevels = 0;
   private inside: 'nothing' | 'string' | 'escape' | 'word' | 'damage' = 'nothing';
   private expected: 'a value' | 'a key' | 'a colon' | 'a comma' = 'a value';
   private mayClose = false;
 
-  constructor(form: ValuesForm) {
+  /** With `each`, the values are documents, and it picks the records in them. */
+  constructor(form: ValuesForm, each?: EachWalk) {
     this.form = form;
+    this.each = each;
   }
 
   get isOpen(): boolean {
-    return this.length > this.start || this.closers.length > 0;
+    return this.isKeeping || this.closers.length > 0;
+  }
+
+  /** True within a record, and within a key that `each` wants to see. */
+  private get isKeeping(): boolean {
+    return this.length > this.start;
   }
 
   /** The finished records. */
@@ -97,7 +108,8 @@ export class ValueSplitter {
   }
 
   private isTooLong(): boolean {
-    if (this.length - this.start > FRAME_BYTES_MAX) this.failure = tooLongText(this.startLine);
+    if (this.length - this.start > FRAME_BYTES_MAX)
+      this.failure = tooLongText(this.startLine, this.each ? undefined : this.out.subarray(this.start));
     return this.failure !== undefined;
   }
 
@@ -107,13 +119,13 @@ export class ValueSplitter {
     let [at, to] = [from, this.length];
     for (; at < bytes.length && bytes[at]! >= SPACE && bytes[at] !== QUOTE && bytes[at] !== BACKSLASH; at++)
       out[to++] = bytes[at]!;
-    this.length = to;
+    if (this.isKeeping) this.length = to;
     return at;
   }
 
   private step(byte: number): void {
     const { inside } = this;
-    const isSeparator = byte === SEPARATOR && this.form === 'sequence';
+    const isSeparator = byte === SEPARATOR && (this.form === 'sequence' || this.each !== undefined);
     if (inside === 'damage') {
       if (isSeparator) this.inside = 'nothing';
     } else if (inside === 'string' || inside === 'escape') {
@@ -137,8 +149,8 @@ export class ValueSplitter {
       this.write(byte);
       closers.pop();
       this.expected = 'a value';
-      if (closers.length < this.outerLevels) this.outerLevels = 0;
-      else this.endValue();
+      if (!this.isKeeping) this.each?.close(closers.length);
+      this.endValue();
     } else if (expected === 'a comma' ? byte === COMMA : expected === 'a colon' && byte === COLON) {
       this.write(byte);
       this.expected = byte === COMMA && closer === CLOSE_OBJECT ? 'a key' : 'a value';
@@ -152,8 +164,7 @@ export class ValueSplitter {
     const isBracket = byte === OPEN_ARRAY || byte === OPEN_OBJECT;
     if (!isBracket && byte !== QUOTE && !IS_WORD[byte]) return this.fail(byte, 'a value');
     if (closers.length === NESTING_MAX) return this.fail(byte, `at most ${NESTING_MAX} levels`);
-    if (byte === OPEN_ARRAY && closers.length === 0 && this.form === 'elements') this.outerLevels = 1;
-    else this.write(byte, true);
+    this.write(byte, !this.isKeeping && this.beginsKept(byte));
     if (!isBracket) this.inside = byte === QUOTE ? 'string' : 'word';
     else {
       closers.push(byte === OPEN_ARRAY ? CLOSE_ARRAY : CLOSE_OBJECT);
@@ -162,25 +173,38 @@ export class ValueSplitter {
     }
   }
 
+  /** Is asked about each value and key that is in no record. */
+  private beginsKept(byte: number): boolean {
+    const { each, form } = this;
+    const level = this.closers.length;
+    if (each === undefined) return byte !== OPEN_ARRAY || level > 0 || form !== 'elements';
+    return this.expected === 'a key' ? each.wantsKeys(level) : each.begin(byte, level, this.line);
+  }
+
   /** Also ends a key. */
   private endValue(): void {
     const levels = this.closers.length;
     this.inside = 'nothing';
     this.expected = this.expected === 'a key' ? 'a colon' : levels > 0 ? 'a comma' : 'a value';
     this.mayClose = this.expected === 'a comma';
-    if (levels > this.outerLevels) return;
-    if (this.isTooLong()) return;
+    if (levels > this.outerLevels || !this.isKeeping || this.isTooLong()) return;
+    if (this.expected === 'a colon') {
+      this.each!.key(this.out.toString('utf8', this.start, this.length));
+      this.length = this.start;
+      return;
+    }
     this.starts.push(this.start);
     this.lines.push(this.startLine);
     this.out[this.length++] = LINE_FEED;
     this.start = this.length;
   }
 
-  /** The commas and the closing bracket of a split array come when no record is open, and are left out. */
+  /** What comes while nothing is being kept is left out. */
   private write(byte: number, mayBegin = false): void {
-    if (this.length === this.start) {
+    if (!this.isKeeping) {
       if (!mayBegin) return;
       this.startLine = this.line;
+      this.outerLevels = this.closers.length;
     }
     this.out[this.length++] = byte;
   }
@@ -202,11 +226,10 @@ export class ValueSplitter {
 /** An unfinished record waits for its end. If a sealed stream ends first, that is reported. */
 export async function* valueChunks(
   source: ByteChunks,
-  form: ValuesForm,
+  splitter: ValueSplitter,
   baseOffset: number,
   isSealed: boolean,
 ): LineChunks {
-  const splitter = new ValueSplitter(form);
   let offset = baseOffset;
   for await (const bytes of source) {
     splitter.push(bytes);

@@ -9,9 +9,12 @@ import { FRAME_BYTES_MAX } from '../../core/limits/limits.js';
 import { placeOfSegments } from '../../scan/plan/query.js';
 import type { SchemaInput } from '../../wire/scan-request.js';
 import type { ByteChunks } from './bytes.js';
+import { documentAdvice } from './inner-list.js';
+import { STEP_BYTES } from './limits.js';
 import type { InputPlace, Records } from './list.js';
 
 export const LINE_FEED = 0x0a;
+const NEWLINE = Buffer.of(LINE_FEED);
 const MARK_BYTES = 3;
 
 export type LineChunks = AsyncGenerator<LineChunk, void, void>;
@@ -58,6 +61,37 @@ export class LineChunk implements Records {
   record(index: number): { readonly line: number; readonly payload: Buffer } & OwnSchemas {
     return { line: this.lines[index]!, payload: this.text(index) };
   }
+
+  /** Blank lines count for the record before them. */
+  hasLineOver(bytes: number): boolean {
+    return this.starts.some((start, index) => (this.starts[index + 1] ?? this.bytes.length) - start > bytes);
+  }
+
+  /** The same records, for a reading whose offsets don't count the input's own lines. */
+  movedTo(firstOffset: number): LineChunk {
+    return new LineChunk(this.bytes, firstOffset, this.lines, this.starts);
+  }
+}
+
+/** A record in pieces, with the line on which it starts. */
+export interface PartedLine {
+  readonly line: number;
+  readonly parts: readonly Buffer[];
+}
+
+export function chunkOf(records: readonly PartedLine[], firstOffset: number): LineChunk {
+  const pieces: Buffer[] = [];
+  const starts: number[] = [];
+  let bytes = 0;
+  for (const { parts } of records) {
+    starts.push(bytes);
+    for (const piece of [...parts, NEWLINE]) {
+      pieces.push(piece);
+      bytes += piece.length;
+    }
+  }
+  const lines = records.map(({ line }) => line);
+  return new LineChunk(Buffer.concat(pieces), firstOffset, lines, starts);
 }
 
 /** An unfinished line waits for its end. It counts if a sealed stream ends, but not if the stream fails. */
@@ -95,7 +129,8 @@ export async function* lineChunks(
     }
   }
   for await (const bytes of source) {
-    if (openBytes + lineEnd(bytes, 0) > FRAME_BYTES_MAX) refuse('too_large', tooLongText(line));
+    if (openBytes + lineEnd(bytes, 0) > FRAME_BYTES_MAX)
+      refuse('too_large', tooLongText(line, Buffer.concat([...open, bytes], STEP_BYTES)));
     const end = bytes.lastIndexOf(LINE_FEED) + 1;
     if (end > 0) {
       yield* chunksOf(Buffer.concat([...open, bytes.subarray(0, end)]));
@@ -108,8 +143,10 @@ export async function* lineChunks(
   if (isSealed) yield* chunksOf(Buffer.concat(open));
 }
 
-export function tooLongText(line: number): string {
-  return `Line ${line} begins a record of over ${FRAME_BYTES_MAX} bytes. The rest was not read.`;
+/** `head` is the start of the record, if that may be a document with records inside. */
+export function tooLongText(line: number, head?: Buffer): string {
+  const advice = head && documentAdvice(head);
+  return `Line ${line} begins a record of over ${FRAME_BYTES_MAX} bytes. The rest was not read.${advice ? ` ${advice}` : ''}`;
 }
 
 export function lineEnd(bytes: Buffer, from: number): number {

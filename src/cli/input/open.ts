@@ -8,9 +8,12 @@ import { openFile } from '../../source/files/stored-file.js';
 import type { SegmentSource } from '../../source/segment-source.js';
 import { countOf } from '../command-output.js';
 import { type ByteChunks, bytesFrom, bytesOf, gathered, peek } from './bytes.js';
+import { withDockerLines } from './docker.js';
+import { refuseEach } from './each-path.js';
+import { eachChunks } from './each-records.js';
 import { followed } from './follow.js';
 import { formOf, type FormQuestion } from './json-form.js';
-import { valueChunks } from './json-values.js';
+import { valueChunks, ValueSplitter } from './json-values.js';
 import { type LineChunk, type LineChunks, lineChunks } from './lines.js';
 import { type Input, type InputPlace, SPOOL_STORE } from './list.js';
 import { withoutPrefixes } from './prefix.js';
@@ -30,11 +33,11 @@ export interface PlainFile {
 export interface InputReader {
   /** What the records are judged by, which decides whether a lone array is split. Without it, objects are wanted. */
   readonly question?: FormQuestion | undefined;
-  /** True if offsets must count lines, as in a store. Other layouts of JSON and Avro files are then not read. */
+  /** True if offsets must count lines, as in a store. Other layouts of JSON and Avro files are then not read, and no lines are joined. */
   readonly keepsLines?: boolean;
   /** Is called again each time a followed file was rotated. */
   lines(chunks: AsyncIterable<LineChunk>, file?: PlainFile): Promise<void>;
-  /** Takes the failure of a followed file that was rotated inside a record. Its successor is then read. */
+  /** Takes a failure after which the reading goes on: a rotation inside a record, or a document without `--each`'s path. */
   passOver?(thrown: unknown): Promise<void>;
   /** Is called whenever all that a followed file has was handed on. Nothing is then read ahead. */
   caughtUp?(tail: Buffer): void;
@@ -54,12 +57,16 @@ export async function readInput(
   signal: AbortSignal,
 ): Promise<void> {
   if (input.kind === 'unreadable') return refuse('not_found', input.why);
-  if (input.kind === 'partition') return reader.log(input.place, { mayGrow: true });
+  if (input.kind === 'partition') {
+    refuseEach(options);
+    return reader.log(input.place, { mayGrow: true });
+  }
   const readChunks = (bytes: ByteChunks): Promise<void> => reader.lines(chunksOf(gathered(bytes), options, reader));
   const { path } = input;
   const stored = input.kind === 'file' ? headOfFile(path) : undefined;
   if (input.kind === 'file' && stored !== undefined && !['gzip', 'zstd'].includes(wrappingOf(stored) ?? '')) {
     if (isLog(stored, options, reader)) {
+      refuseEach(options);
       const unsealed = options.unsealed === true || options.follow === true;
       return reader.log(placeOf(path, { ...options, unsealed }, { store: input.store }), { mayGrow: true, file: path });
     }
@@ -87,6 +94,7 @@ export async function readInput(
   if (!isLog(head, options, reader)) return readChunks(all);
   // A shorter head is all there is, or the stream has failed, which the copying reports.
   if (head.length >= HEAD_BYTES && (options.format ?? recogniseFormat(head)) === undefined) refuseUnknown(head);
+  refuseEach(options);
   reader.copying?.();
   return withSpooled(all, (file) => {
     const place = placeOf(file, options, { store: SPOOL_STORE, path: `${basename(dirname(file))}/${basename(file)}` });
@@ -98,21 +106,30 @@ export async function readInput(
 export async function* chunksOf(
   source: ByteChunks,
   options: InputOptions,
-  { question, keepsLines = false }: Pick<InputReader, 'question' | 'keepsLines'>,
+  reader: Pick<InputReader, 'question' | 'keepsLines' | 'passOver'>,
 ): LineChunks {
+  const { question, keepsLines = false } = reader;
   const baseOffset = countOf(options.baseOffset ?? '0', '--base-offset');
   const isSealed = options.unsealed !== true;
   const [head, all] = await peek(source, (bytes) => bytes.length >= MAGIC_BYTES || bytes.includes('\n'));
   const encoding = wrappingOf(headOf(head));
-  if (encoding === 'avro' && !keepsLines)
+  if (encoding === 'avro' && !keepsLines) {
+    refuseEach(options);
     return yield* (await import('./avro-file.js')).avroChunks(all, baseOffset, isSealed);
+  }
   const text = encoding?.startsWith('utf-16') ? fromUtf16(all, encoding === 'utf-16be', isSealed) : all;
+  if (options.each !== undefined)
+    return yield* eachChunks(text, options.each, baseOffset, isSealed, reader.passOver?.bind(reader));
   const isJson = [undefined, 'auto', 'json'].includes(options.codec);
-  if (options.skipPrefix === true)
-    return yield* withoutPrefixes(lineChunks(text, baseOffset, isSealed), isJson, isSealed);
-  if (!isJson || keepsLines || options.format !== undefined) return yield* lineChunks(text, baseOffset, isSealed);
+  const isAsStored = keepsLines || options.format !== undefined;
+  const linesOf = (bytes: ByteChunks): LineChunks => {
+    const lines = lineChunks(bytes, baseOffset, isSealed);
+    return isAsStored ? lines : withDockerLines(lines, isSealed);
+  };
+  if (options.skipPrefix === true) return yield* withoutPrefixes(linesOf(text), isJson, isSealed);
+  if (!isJson || isAsStored) return yield* linesOf(text);
   const [form, json] = await formOf(text, question, options.follow === true);
-  yield* form === 'lines' ? lineChunks(json, baseOffset, isSealed) : valueChunks(json, form, baseOffset, isSealed);
+  yield* form === 'lines' ? linesOf(json) : valueChunks(json, new ValueSplitter(form), baseOffset, isSealed);
 }
 
 function headOf(bytes: Buffer): SegmentHead {

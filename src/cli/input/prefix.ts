@@ -1,7 +1,7 @@
 /** Skips the text that container runtimes and syslog put before each line, for `--skip-prefix`. */
 import { refuse } from '../../core/error-codes.js';
 import { FRAME_BYTES_MAX } from '../../core/limits/limits.js';
-import { LineChunk, type LineChunks, tooLongText } from './lines.js';
+import { chunkOf, type LineChunks, tooLongText } from './lines.js';
 
 /** Names of pods, containers and hosts have at most 253 bytes each, and a prefix has three of them. */
 const PREFIX_BYTES_MAX = 1024;
@@ -41,18 +41,13 @@ interface Message {
   bytes: number;
 }
 
-const NEWLINE = Buffer.from('\n');
-
 /** A line without a prefix stays as it is. Parts are joined for each stream, because the two streams take turns. */
 export async function* withoutPrefixes(chunks: LineChunks, isJson: boolean, isSealed: boolean): LineChunks {
   const pattern = isJson ? BEFORE_JSON : BEFORE_TEXT;
   const open = new Map<string | undefined, Message>();
   let offset: number | undefined;
   for await (const chunk of chunks) {
-    const parts: Buffer[] = [];
-    const lines: number[] = [];
-    const starts: number[] = [];
-    let bytes = 0;
+    const finished: Message[] = [];
     let tooLong: Message | undefined;
     for (let index = 0; index < chunk.lines.length && tooLong === undefined; index++) {
       const text = chunk.text(index);
@@ -65,17 +60,11 @@ export async function* withoutPrefixes(chunks: LineChunks, isJson: boolean, isSe
       open.delete(stream);
       if (message.bytes > FRAME_BYTES_MAX) tooLong = message;
       else if (tag === 'P') open.set(stream, message);
-      else if (!message.parts.every(isBlank)) {
-        for (const part of message.parts) parts.push(part);
-        parts.push(NEWLINE);
-        lines.push(message.line);
-        starts.push(bytes);
-        bytes += message.bytes + 1;
-      }
+      else if (!message.parts.every(isBlank)) finished.push(message);
     }
     offset ??= chunk.firstOffset;
-    if (lines.length > 0) yield new LineChunk(Buffer.concat(parts), offset, lines, starts);
-    offset += lines.length;
+    if (finished.length > 0) yield chunkOf(finished, offset);
+    offset += finished.length;
     if (tooLong !== undefined) refuse('too_large', tooLongText(tooLong.line));
   }
   const [cut] = open.values();

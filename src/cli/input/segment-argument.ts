@@ -2,13 +2,14 @@
  * The segment file argument and the options for reading it, shared by all commands that take one.
  */
 import { basename, dirname, resolve } from 'node:path';
-import { type Command, Option } from 'commander';
+import { type Command, InvalidArgumentError, Option } from 'commander';
 import type { StoreRoot } from '../../core/store-root.js';
 import { SEGMENT_FORMAT_NAMES, SEGMENT_FORMATS, type SegmentFormatName } from '../../segment/formats.js';
 import { openFile } from '../../source/files/stored-file.js';
 import type { SegmentInput } from '../../wire/scan-request.js';
 import { countOf } from '../command-output.js';
 import { addOptions } from '../help.js';
+import { type EachPath, eachPathOf } from './each-path.js';
 import { formatOf, partitionOf } from './segment-format.js';
 
 /** The parsed options. */
@@ -41,13 +42,23 @@ export function segmentOptions(command: Command): Command {
 /** The parsed options of a command that reads every form of input. */
 export interface InputArguments extends SegmentArguments {
   readonly skipPrefix?: boolean;
+  readonly each?: EachPath;
 }
 
-/** Adds the option that only such a command has. */
-export function prefixOption(command: Command): Command {
+/** Adds the options that only such a command has. */
+export function inputOptions(command: Command): Command {
   return addOptions(command, 'files', [
     new Option('--skip-prefix', 'skip the text that Docker, Kubernetes or syslog put before each line'),
+    new Option('--each <path>', "take the records from a list inside each JSON document, such as Records or '.items[]'")
+      .argParser(parseEach)
+      .conflicts('skipPrefix'),
   ]);
+}
+
+function parseEach(text: string): EachPath {
+  const path = eachPathOf(text);
+  if (path !== undefined) return path;
+  throw new InvalidArgumentError("Write only a path, such as Records, '.items[]' or '.hits.hits[]._source'.");
 }
 
 /** The store under which a local engine finds the file. */

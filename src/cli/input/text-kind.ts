@@ -1,6 +1,7 @@
 /** Names a text whose lines aren't JSON records. It is a guess, so it never decides which records are read. */
 import { isJson } from '../../core/json/is-json.js';
 import { HEAD_BYTES } from '../../segment/head.js';
+import { documentAdvice } from './inner-list.js';
 import { hasPrefix } from './prefix.js';
 
 const NOT_LINES = 'not one JSON record per line';
@@ -38,7 +39,9 @@ export function textKindForScan(head: Uint8Array): string | undefined {
     : LAYOUTS.find(([pattern]) => pattern.test(text))?.[1];
   if (layout !== undefined) return `This is ${layout}, ${NOT_LINES}. Read it with winnow grep.`;
   const kind = otherTextKind(head);
-  return kind?.startsWith(PREFIXED) === true ? `${PREFIXED} Read them with winnow grep --skip-prefix.` : kind;
+  return kind?.startsWith(PREFIXED) === true
+    ? `${PREFIXED} Read them with winnow grep --skip-prefix.`
+    : (kind ?? documentAdvice(head, 'winnow grep '));
 }
 
 function startOf(head: Uint8Array): string {

@@ -12,12 +12,14 @@ import { basename, join } from 'node:path';
 import { setImmediate, setTimeout } from 'node:timers/promises';
 import { bytesDigest } from '../../core/digest.js';
 import { refuse } from '../../core/error-codes.js';
+import { PAYLOAD_BYTES_MAX } from '../../core/limits/limits.js';
 import { DEADLINE_MS_MAX } from '../../core/limits/limits.js';
 import { type PlannedPartition, planSegments } from '../../scan/plan/plan-segments.js';
 import type { SegmentSpec } from '../../scan/plan/spec.js';
 import { openFile } from '../../source/files/stored-file.js';
 import type { SchemaInput } from '../../wire/scan-request.js';
 import { transactionNotes } from '../input/file-hints.js';
+import { documentAdvice } from '../input/inner-list.js';
 import { STEP_BYTES } from '../input/limits.js';
 import { LINE_FEED, type LineChunk } from '../input/lines.js';
 import { type Input, type InputPlace, SPOOL_STORE } from '../input/list.js';
@@ -128,6 +130,7 @@ export class FileLog implements InputReader {
     for await (const chunk of chunks) {
       const { bytes, next, firstOffset, lines } = chunk;
       let piece = this.pieces.at(-1);
+      if (piece === undefined && around.options.each === undefined) this.adviseOn(chunk.text(0));
       const position = (next?.position ?? 0) - bytes.length;
       // Scans know a byte order mark only at a file's start, so the rest is copied after a gap that may be one.
       const isPlain = piece ? !piece.isCopy && position - piece.length < 3 : next !== undefined && this.isInPlace();
@@ -177,6 +180,11 @@ export class FileLog implements InputReader {
     if (segment.store !== SPOOL_STORE) return;
     renameSync(file!, join(this.around.folder, this.copyName));
     this.segment = { ...place, segments: [{ ...segment, store: FILES, path: this.copyName }] };
+  }
+
+  private adviseOn(first: Buffer): void {
+    const advice = first.length > PAYLOAD_BYTES_MAX ? documentAdvice(first) : undefined;
+    if (advice !== undefined) this.around.warn(`${this.input.name} begins with a large document. ${advice}`);
   }
 
   private async read(): Promise<void> {

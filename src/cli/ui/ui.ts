@@ -2,7 +2,7 @@
 import { type Command, Option } from 'commander';
 import { configOption } from '../admin/config-options.js';
 import { guarded, STANDARD_OUTPUT } from '../command-output.js';
-import { prefixOption, segmentOptions } from '../input/segment-argument.js';
+import { inputOptions, segmentOptions } from '../input/segment-argument.js';
 import { schemasOption } from '../schemas-option.js';
 import type { UiArguments } from './ui-config.js';
 
@@ -28,7 +28,7 @@ export function register(program: Command): void {
     .addOption(
       new Option('--codec <name>', 'text: each line is a record, whatever it holds').choices(['auto', 'text']),
     );
-  segmentOptions(prefixOption(schemasOption(command)))
+  segmentOptions(inputOptions(schemasOption(command)))
     .addHelpText('after', EXAMPLES)
     .action(async (inputs: string[], options: UiArguments) => {
       const { runUi } = await import('./ui-run.js');

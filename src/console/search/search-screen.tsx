@@ -167,9 +167,7 @@ function TopicSearch({ place, params }: { place: ShownPlace; params: Params }): 
           >
             Plain text
           </button>
-          <span class="muted cut grow">
-            {isText && 'Finds this text in payloads, keys and headers, in any letter case.'}
-          </span>
+          <span class="muted cut grow">{isText && plainTextNote(draft.q)}</span>
           <div class="row">
             {partitions && (
               <button
@@ -342,4 +340,11 @@ function useSlashKey(): void {
     addEventListener('keydown', listen);
     return () => removeEventListener('keydown', listen);
   }, []);
+}
+
+/** `level:ERROR` is found in no JSON record. As a filter it is refused with the same in CEL. */
+function plainTextNote(text: string): string {
+  return /^\s*(?:not\s+|-)?[A-Za-z_@][\w@.-]*:(?!\/\/)/i.test(text)
+    ? 'Finds this text within one value. For a field and its value, turn off Plain text.'
+    : 'Finds this text in payloads, keys and headers, in any letter case.';
 }

@@ -79,6 +79,15 @@ describe('a hint', () => {
     [recordOf('{}', { region: 'eu' }), 'region == "eu"', 'region', 'headers.region'],
     [recordOf('{}', { 'trace-id': 't' }), 'headers.trace-id == "t"', 'headers.trace-id', 'headers["trace-id"]'],
     ['{"x":1}', 'value.x == 1', 'value.x', 'x'],
+    ['{"x":{"y":1},"message":"a"}', 'message.x.y == 1', 'message.x.y', 'x.y'],
+    [recordOf('{}', {}, 'A1'), 'keyAsText == "A1"', 'keyAsText', 'record.key'],
+    ['{"x":"abc"}', 'valueAsText.contains("b")', 'valueAsText', 'string(payload)'],
+    ['{"payload":"{\\"id\\":8}"}', 'json(payload).id == 8', 'payload', 'payload.payload'],
+    ['{"payload":"{\\"id\\":8}"}', 'payload.id == 8', 'payload.id', 'json(payload.payload).id'],
+    ['{"payload":"up"}', 'payload.startsWith("u")', 'payload', 'payload.payload'],
+    ['{"payload":"up"}', 'payload == "up"', 'payload', 'payload.payload'],
+    ['{"payload":null}', 'payload == null', 'payload', 'payload.payload'],
+    ['{"payload":[1,2]}', 'size(payload) == 2', 'payload', 'payload.payload'],
     ['{"log.level":"error"}', 'log.level == "error"', 'log.level', 'payload["log.level"]'],
     ['{"a":{"b.c":{"d":1}}}', 'a.b.c.d == 1', 'a.b.c.d', 'a["b.c"].d'],
     ['{"request-id":"r1"}', 'request-id == "r1"', 'request-id', 'payload["request-id"]'],
@@ -171,6 +180,19 @@ describe('a hint', () => {
       ]);
     },
   );
+
+  it('tells a search that selects of a field `payload`, unless that is an envelope or only its text is read', () => {
+    const told = (typed: string, record: string): string[] => hintsOf(typed, [record]).lines('all', true);
+    expect([
+      told('payload != null', '{"payload":null}'),
+      told('payload != null', '{"payload":{}}'),
+      told('string(payload).contains("a")', '{"payload":"a"}'),
+    ]).toEqual([
+      ['`payload` is the whole payload, not its field of that name; did you mean `payload.payload`?'],
+      [],
+      [],
+    ]);
+  });
 
   it('lists the fields that are there in a preview', () => {
     expect(hintsOf('a.zzz == 1 && n > 1', ['{"n":"2"}', '{"a":{"b-c":1},"n":"3"}']).sentences()).toEqual([

@@ -7,6 +7,7 @@ import { refuse } from '../../../core/error-codes.js';
 import { stringOf, textAt } from '../../../core/json/text-at.js';
 import type { Path } from '../../../core/record/path.js';
 import { csvCell } from '../../../core/safe-text.js';
+import { PAYLOAD_NAMES } from '../../../filter/dialect/cel/hints/other-names.js';
 import { EXPRESSIONS } from '../../../filter/dialect/dialects.js';
 import { nearestWord } from '../../../filter/dialect/nearest-word.js';
 import { headersByName, textOf, timeOf } from '../../../scan/describe/record-text.js';
@@ -35,11 +36,8 @@ const ONE_PATH = /(?:"(?:[^"\\]|\\.)*"|'(?:[^'\\]|\\.)*'|[^,])+/g;
 
 /** Returns undefined if whole records are printed. */
 export function columnsOf({ select, countBy }: GrepArguments): Columns | undefined {
-  if (countBy === undefined) return select === undefined ? undefined : new Columns(select, '--select');
-  const columns = new Columns(countBy, '--count-by');
-  if (columns.names.length > 1)
-    refuse('invalid_request', '--count-by takes one path. For several, use --select and add | sort | uniq -c.');
-  return columns;
+  if (countBy !== undefined) return new Columns(countBy, '--count-by');
+  return select === undefined ? undefined : new Columns(select, '--select');
 }
 
 export class Columns {
@@ -49,6 +47,8 @@ export class Columns {
   private readonly readsPayload: boolean;
   /** The payload of the first row, for advice. */
   private example: string | undefined;
+  /** For each path such as `headers.error.class`, the header that has its dots in its name, once a row had it. */
+  private readonly dottedHeaders = new Map<Column, string>();
 
   constructor(list: string, option: string) {
     this.names = [...new Set(Array.from(list.match(ONE_PATH) ?? [''], (name) => name.trim()))];
@@ -73,7 +73,7 @@ export class Columns {
       let value: string | undefined;
       if (root === 'payload') value = textAt(payload, path);
       else if (!('record' in found)) value = path[0] === 'offset' && root === 'record' ? `${found.offset}` : undefined;
-      else if (root === 'headers') value = textAt(JSON.stringify(headersByName(found.record)), path);
+      else if (root === 'headers') value = this.headerOf(column, JSON.stringify(headersByName(found.record)));
       else if (path[0] === 'key') value = textAt((await payloads.readableKey(found)) ?? keyText(found), path.slice(1));
       else if (path[0] === 'time') value = JSON.stringify(timeOf(found.record.timestamp));
       else value = textAt(JSON.stringify({ ...names, partition: found.partition, offset: found.record.offset }), path);
@@ -89,9 +89,16 @@ export class Columns {
     if (example === undefined) return [];
     return this.columns.flatMap((column) => {
       if (column.isSeen) return [];
-      const meant = meantBy(column, example);
+      const meant = this.dottedHeaders.get(column) ?? meantBy(column, example);
       return `no selected record has \`${column.name}\`${meant === undefined ? '' : `; did you mean \`${meant}\`?`}`;
     });
+  }
+
+  private headerOf(column: Column, headers: string): string | undefined {
+    const { path } = column;
+    if (path.length > 1 && !column.isSeen && textAt(headers, [path.join('.')]) !== undefined)
+      this.dottedHeaders.set(column, fieldText([path.join('.')], 'headers'));
+    return textAt(headers, path);
   }
 }
 
@@ -114,7 +121,12 @@ function meantBy({ name, root, path }: Column, payload: string): string | undefi
   const parent = textAt(payload, path.slice(0, -1));
   const keys = root === 'payload' && parent?.startsWith('{') ? Object.keys(JSON.parse(parent) as object) : [];
   const near = nearestWord(String(path.at(-1)), keys);
-  const guesses = [[root, ...path], [name], ...(near === undefined ? [] : [[...path.slice(0, -1), near]])];
+  const guesses = [
+    [root, ...path],
+    [name],
+    ...(root === 'payload' && PAYLOAD_NAMES.has(path[0]) && path.length > 1 ? [path.slice(1)] : []),
+    ...(near === undefined ? [] : [[...path.slice(0, -1), near]]),
+  ];
   const meant = guesses.find((guess) => textAt(payload, guess) !== undefined);
   return meant ? fieldText(meant) : RECORD_FIELDS.includes(name) ? `record.${name}` : undefined;
 }

@@ -3,8 +3,9 @@ import { type Command, Option } from 'commander';
 import { guarded, STANDARD_OUTPUT } from '../../command-output.js';
 import { codecOptions, validateOptions } from '../../filter-options.js';
 import { addOptions } from '../../help.js';
+import { joinLists } from '../../option-flags.js';
 import type { GrepArguments } from './arguments.js';
-import { prefixOption, segmentOptions } from '../../input/segment-argument.js';
+import { inputOptions, segmentOptions } from '../../input/segment-argument.js';
 import { untilOption } from '../time-options.js';
 
 /** The options that print something else than the record, and those that print something before it. */
@@ -20,6 +21,7 @@ Examples with files and pipes:
   winnow grep -iF timeout app.log           # text anywhere in a record
   winnow grep 'labels["app-name"] == "web"' app.ndjson   # a name with odd characters
   winnow grep 'level == "error"' logs/ --select ts,user.id,msg --csv
+  winnow grep 'eventName == "ConsoleLogin"' trail.json.gz --each Records   # records inside a document
   curl -sN "$URL" | winnow grep 'level in ["warn", "error"] || msg.contains("timeout")'
 
 Examples with topics:
@@ -57,10 +59,15 @@ export function register(program: Command): void {
     )
     .option('--follow', 'wait for more records at the end, also if a file is rotated');
   addOptions(command, 'output', [
-    new Option('--select <paths>', 'print only these fields, such as id,user.name,record.time').conflicts(OUTPUTS),
-    new Option('--count-by <path>', 'print how many matches have each value of a field, most frequent first').conflicts(
-      [...OUTPUTS, ...PREFIXES, 'select', 'follow'],
-    ),
+    new Option('--select <paths>', 'print only these fields, such as id,user.name,record.time; may be repeated')
+      .argParser(joinLists)
+      .conflicts(OUTPUTS),
+    new Option(
+      '--count-by <paths>',
+      'count the matches by their values of these fields, most frequent first; may be repeated',
+    )
+      .argParser(joinLists)
+      .conflicts([...OUTPUTS, ...PREFIXES, 'select', 'follow']),
     new Option('--csv', 'with --select or --count-by: print a table with a header row').conflicts(PREFIXES),
     new Option('--json', 'print objects with the place, time, key and headers of each record, and its payload'),
     new Option('-l, --files-with-matches', 'print only the names of inputs with a match').conflicts(['json', 'count']),
@@ -83,7 +90,7 @@ export function register(program: Command): void {
     new Option('--strict', "stop at the first record or file that can't be read, instead of skipping it"),
     new Option('-s, --no-messages', "say nothing about records and inputs that can't be read"),
   ]);
-  prefixOption(segmentOptions(validateOptions(codecOptions(command))))
+  inputOptions(segmentOptions(validateOptions(codecOptions(command))))
     .addHelpText('after', EXAMPLES)
     .action(async (expression: string, files: string[], options: GrepArguments) => {
       const { runGrep } = await import('./run.js');

@@ -8,6 +8,8 @@ import type { LeftOut } from '../../../wire/page.js';
 import { addLeftOut, type Adviser, leftOutLines, schemaText, tornText } from '../../faults.js';
 import { transactionNotes, unsealedHints } from '../../input/file-hints.js';
 import { bytesFrom } from '../../input/bytes.js';
+import { refuseEach } from '../../input/each-path.js';
+import { documentAdvice } from '../../input/inner-list.js';
 import { type LineChunk, type LineChunks, lineChunks } from '../../input/lines.js';
 import { type Input, logOf, type InputPlace, type TopicInput } from '../../input/list.js';
 import { type InputReader, type PlainFile, readInput } from '../../input/open.js';
@@ -69,6 +71,10 @@ export class InputGrep implements InputReader {
   private isOpen = false;
   /** Set while the text seems to be of another kind, such as CSV. One message then stands for all its bad lines. */
   private otherKind: string | undefined;
+  /** The advice for a record that is too large because it holds the records. */
+  private eachAdvice: string | undefined;
+  /** The chunks that are being judged or printed, in order. */
+  private readonly printing: Promise<void>[] = [];
 
   constructor(run: GrepRun, input: Input | TopicInput) {
     this.run = run;
@@ -81,6 +87,7 @@ export class InputGrep implements InputReader {
     const { options, printer, limit } = this.run;
     if (stop.signal.aborted || limit === 0) return;
     try {
+      if (input.kind === 'topic') refuseEach(options);
       if (input.kind === 'topic') await this.search(input.log, options.follow === true);
       else await readInput(input, options, this, stop.signal);
     } catch (thrown) {
@@ -91,6 +98,7 @@ export class InputGrep implements InputReader {
       await this.say(`and ${figure(this.bad - this.listed)} more that can't be read`);
     const advise: Adviser = (fault) => this.run.advise(this.examples.get(fault.reason) ?? fault);
     for (const line of leftOutLines(this.leftOut, advise)) await this.say(line);
+    if (this.eachAdvice !== undefined) await this.say(`  ${this.eachAdvice}`);
     if (this.hasSampledBroken) await this.say(`  ${(this.bad === 0 && this.otherKind) || ONLY_SAMPLED}`);
     if (this.unasked !== undefined) {
       const { count, first } = this.unasked;
@@ -111,7 +119,7 @@ export class InputGrep implements InputReader {
     if (options.newest === true) refuse('invalid_request', NO_WAY_BACK);
     if (this.isOpen) await printer.message(`${this.input.name}: the file was rotated; reading from its start`);
     this.isOpen = true;
-    const printing: Promise<void>[] = [];
+    const { printing } = this;
     const hasSpans = mayReadSpans(question, columns?.names);
     let isFirst = true;
     try {
@@ -130,8 +138,9 @@ export class InputGrep implements InputReader {
     }
   }
 
-  passOver(thrown: unknown): Promise<void> {
-    return this.report(troubleText(thrown));
+  async passOver(thrown: unknown): Promise<void> {
+    await this.printing.at(-1);
+    if (!this.stop.signal.aborted) await this.report(troubleText(thrown));
   }
 
   async log(place: InputPlace, { mayGrow, file }: Parameters<InputReader['log']>[1]): Promise<void> {
@@ -261,7 +270,7 @@ export class InputGrep implements InputReader {
         continue;
       }
       if (prints && this.selected === 0 && row === undefined) await this.noteMissingSchema(found);
-      if (tally !== undefined) tally.add(row![0]);
+      if (tally !== undefined) tally.add(row!);
       else if (prints) await printer.record(this.input, found, row);
       status.selected += 1;
       this.selected += 1;
@@ -301,6 +310,14 @@ export class InputGrep implements InputReader {
     this.bad += 1;
     this.run.status.bad += 1;
     addLeftOut(this.leftOut, { [reason]: 1 });
+    if (
+      reason === 'too_large' &&
+      'line' in found &&
+      found.payload !== null &&
+      this.bad <= BAD_LISTED_MAX &&
+      this.run.options.each === undefined
+    )
+      this.eachAdvice ??= documentAdvice(found.payload);
     // The guess is only believed if the very first line is bad.
     if (this.bad === 1 && 'line' in found && found.line > 1) this.otherKind = undefined;
     if (this.otherKind !== undefined) return this.bad === 1 ? this.report(this.otherKind) : undefined;

@@ -94,8 +94,8 @@ export class GrepPrinter {
   }
 
   tally(tally: Tally): void {
-    for (const { count, json, label } of tally.rows()) {
-      if (this.options.csv === true) this.csv([String(count), json]);
+    for (const { count, row, label } of tally.rows()) {
+      if (this.options.csv === true) this.csv([String(count), ...row]);
       else this.line(`${count}\t${label}`);
     }
   }

@@ -57,8 +57,9 @@ export function refuseExpression(thrown: unknown, { filter, isText }: GrepQuesti
   if (!(thrown instanceof Refusal) || thrown.problem.position === undefined || isText) throw thrown;
   const lines = thrown.problem.detail.split('\n');
   const text = filter.filter_text;
-  // What has no mark of a condition is most likely text.
-  if (!CEL_MARK.test(text)) lines.unshift(offerOf(text));
+  // What has no mark of a condition is most likely text, unless it is a condition of another tool.
+  const meant = /Did you mean `(.*)`\?/.exec(lines[0]!)?.[1] ?? '';
+  if (!CEL_MARK.test(text)) lines.splice(CEL_MARK.test(meant) ? 1 : 0, 0, offerOf(text));
   else if (!lines[0]!.includes('Did you mean `')) lines.splice(1, 0, offerOf(text));
   throw new Refusal({ ...thrown.problem, detail: lines.join('\n') });
 }

@@ -78,6 +78,7 @@ export async function runGrep(argument: string, files: readonly string[], option
 
 /** Says what to know about the result: that it is approximate, that a path is in no record, or why it is empty. */
 async function notesOf({
+  options,
   question,
   columns,
   tally,
@@ -100,6 +101,8 @@ async function notesOf({
   const hasSelected = selected > 0 || question.isInverted;
   const offer = question.isText ? sample.storedTextHint(payloads, examined) : textOffer(question);
   notes.push(...(await sample.hints(payloads, examined, hasSelected)));
+  const each = options.each === undefined ? sample.eachHint(notes, question.filter.filter_text) : undefined;
+  if (each !== undefined) notes.push(each);
   return hasSelected || offer === undefined ? notes : [...notes, offer];
 }
 

@@ -1,7 +1,8 @@
 /** Keeps the first records of a search, for the hints at its end (docs/guides/why-nothing-matched.md). */
 import { Hints } from '../../../filter/advice/hints.js';
-import { dialectNamed } from '../../../filter/dialect/dialects.js';
+import { dialectNamed, EXPRESSIONS } from '../../../filter/dialect/dialects.js';
 import { SoughtText } from '../../../filter/text/sought-text.js';
+import { eachAdvice, innerListOf } from '../../input/inner-list.js';
 import { SAMPLE_BYTES_MAX, SAMPLE_RECORDS_MAX } from '../../input/limits.js';
 import type { GrepMatch } from './search.js';
 import type { Payloads } from '../payloads.js';
@@ -30,6 +31,20 @@ export class WhySample {
     const mayBeLater = this.records.length < examined && /["\\]/.test(source.text);
     if (!mayBeLater && !this.records.some(({ payload }) => payload !== null && sought.isIn(payload))) return undefined;
     return '-F skips names, quotes, escapes and bytes. To search the stored text, add --codec text.';
+  }
+
+  /**
+   * Offers `--each` after `notes` on fields that no record has: if the first record is little more than a list, or if a
+   * note has found the field in a list that the expression doesn't name.
+   */
+  eachHint(notes: readonly string[], expression: string): string | undefined {
+    const [first] = this.records;
+    const missing = notes.filter((note) => /^no(?:ne of .*| selected record| record) has (?:the field )?`/.test(note));
+    const list = missing.length > 0 && first?.payload && 'line' in first ? innerListOf(first.payload) : undefined;
+    if (list === undefined) return undefined;
+    const field = EXPRESSIONS.writing!.fieldText(list.keys);
+    const isFoundThere = !expression.includes(field) && missing.some((note) => note.includes(`\`${field}.exists(`));
+    return list.isMost || isFoundThere ? eachAdvice(list) : undefined;
   }
 
   /** A search that has selected something is only told of hidden fields, and decodes nothing unless there may be one. */

@@ -1,5 +1,6 @@
 /** The hints that `winnow scan` prints after the summary of a file. */
 import type { ScanQuery } from '../../../scan/plan/query.js';
+import { isDockerLog } from '../../input/docker.js';
 import { transactionNotes, unsealedHints } from '../../input/file-hints.js';
 import type { SegmentArguments } from '../../input/segment-argument.js';
 import { headOfFile } from '../../input/segment-format.js';
@@ -20,6 +21,8 @@ export async function hintsFor(
     const kind = textKindForScan(headOfFile(file).bytes);
     if (kind !== undefined) hints.push(kind);
   }
+  if (segment.format === 'ndjson' && report.matched === 0 && isDockerLog(Buffer.from(headOfFile(file).bytes)))
+    hints.push('Docker splits lines of over 16 KiB, and a scan tests each part. winnow grep joins them.');
   if (segment.format !== 'kafka') return hints;
   return [...hints, ...(await transactionNotes(file, Number(options.from ?? 0), report.nextScanOffset ?? 0))];
 }

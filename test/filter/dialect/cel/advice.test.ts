@@ -98,6 +98,14 @@ describe('with a schema', () => {
     expect(problemFrom(() => validated(text, avro))).toMatchObject({ position, detail });
   });
 
+  it.each([
+    ['message.mode == "a"', 'need no `message.` in front'],
+    ['value.mode == "a"', 'need no `value.` in front'],
+    ['record.time > now', '--since'],
+  ])('%s is refused with what its first name is here', (text, words) => {
+    expect(problemFrom(() => validated(text, avro)).detail).toContain(words);
+  });
+
   it('asking for an absent field, or comparing another type, is only a warning', () => {
     expect(warned('!has(moed) || mode == 3', avro)).toEqual([
       'path_not_in_schema moed) || mode == 3',

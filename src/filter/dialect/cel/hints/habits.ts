@@ -4,6 +4,8 @@
  */
 import type { CodecName } from '../../../../core/codecs.js';
 import { Refusal } from '../../../../core/error-codes.js';
+import { CEL_LIMITS } from '../../../../core/limits/expression-limits.js';
+import { shellWord } from '../../../../core/shell-word.js';
 import { refuseIn } from '../../../../core/text-place.js';
 import { QUOTED } from '../build.js';
 import { canonicalText } from '../canonical.js';
@@ -18,6 +20,9 @@ export const FIX_LENGTH_MAX = 300;
 
 /** A header's name with dots, as in `headers.error.class`. The name of a method is no part of it. */
 const DOTTED_HEADER = /(?<![\w.])(?:record\.headers?|headers)\.(\w+(?:-\w+)*(?:\.\w+(?:-\w+)*\b(?!\s*\())+)/g;
+
+/** The list of `.Records[] | select(…)`. A file's outer list is split without being named. */
+const JQ_LIST = /^\s*(\.\S+\[\])\s*\|\s*select\b/;
 
 /** Each text in quotes is `"N"` while these apply. They apply in order. */
 const HABITS: readonly (readonly [RegExp, string])[] = [
@@ -36,7 +41,7 @@ const HABITS: readonly (readonly [RegExp, string])[] = [
   [/(?<=has\(\s*)record\.timestamp\b/g, 'record.time'],
   [/(?<![\w.])record\.timestamp\b(?=\.|\s*[-+<>=!]=?\s*(?:timestamp|duration|now)\b)/g, 'record.time'],
   [/(?<![\w.])record\.timestamp\b/g, '(int(record.time) * 1000 + record.time.getMilliseconds())'],
-  [/^\s*(?:\.\[\]\s*\|\s*)?select\s*\((.*)\)\s*$/s, '$1'],
+  [/^\s*(?:\.\S*\[\]\s*\|\s*)?select\s*\((.*)\)\s*$/s, '$1'],
   [/(?<![\w\])"]\s*)\.(?=[A-Za-z_["])|(?<=\b(?:and|or|in)\s+)\./g, 'payload.'],
   [/\.(?:\[("\d+")\]|("\d+"))/g, '[$1$2]'],
   [/\s*\|\s*(?:test|match)\(/g, '.matches('],
@@ -53,7 +58,10 @@ const NAMES: readonly (readonly [RegExp, string])[] = [
   [/(?<![\w.])record\.valueAsText\b/, 'Write `string(payload)` for `record.valueAsText`.'],
   [/(?<![\w.])record\.keyAsText\b/, 'Write `record.key` for `record.keyAsText`.'],
   [/(?<![\w.])record\.headers?\b/, 'The headers are `headers`, as in `headers["error.class"]`.'],
-  [/(?<![\w.])record\.timestamp(?:Ms)?\b/, 'Compare `record.time` with a time, as in `timestamp(1769846400000, "ms")`.'],
+  [
+    /(?<![\w.])record\.timestamp(?:Ms)?\b/,
+    'Compare `record.time` with a time, as in `timestamp(1769846400000, "ms")`.',
+  ],
   [/(?<![\w.])sets\.contains\(/, 'To test that the list `a` has all of `b`, write `b.all(x, x in a)`.'],
 ];
 
@@ -77,10 +85,12 @@ export function withHabitsAdvice(detail: string, text: string, codec: CodecName)
   };
   const [mistake = '', ...ownAdvice] = detail.split(/(?<=\.) (?=[A-Z])/);
   const isShort = text.length <= FIX_LENGTH_MAX;
-  const bare = text.replaceAll(QUOTED, '""');
+  const bare = text.slice(0, CEL_LIMITS.source_bytes_max).replaceAll(QUOTED, '""');
   const meant = isShort ? offer(withoutHabits(text)) : undefined;
   const isKibana = isShort && meant === undefined && looksLikeKibana(text);
   const advice = isKibana ? kibanaAdvice(text, offer) : habitsAdvice(bare, meant, ownAdvice, codec);
+  const each = meant === undefined ? undefined : JQ_LIST.exec(text)?.[1];
+  if (each !== undefined) advice.push(`To test each element in a file, add --each ${shellWord(each)}`);
   const lacksClock = /(?<![\w.])now\b/.test(isKibana ? text : bare) && !advice.join().includes('--since');
   return [mistake, ...advice, ...(lacksClock ? [clockAdvice(text)] : [])].join(' ');
 }

@@ -186,7 +186,8 @@ function wildcardTest(field: string, pieces: readonly string[]): string {
   const texts = pieces.filter(Boolean);
   const text = literalText(texts.join(''));
   if (pieces.length === 1) return `${field} == ${text}`;
-  if (texts.length === 1) return `${field}.${pieces[0] ? 'startsWith' : pieces.at(-1) ? 'endsWith' : 'contains'}(${text})`;
+  if (texts.length === 1)
+    return `${field}.${pieces[0] ? 'startsWith' : pieces.at(-1) ? 'endsWith' : 'contains'}(${text})`;
   const pattern = pieces.map((piece) => piece.replaceAll(/[$()*+.?[\\\]^{|}]/g, '\\$&')).join('.*');
   return `${field}.matches(${literalText(`(?s)^${pattern}$`)})`;
 }

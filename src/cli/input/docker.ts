@@ -1,0 +1,116 @@
+/**
+ * Joins the parts of long lines in the files of Docker's `json-file` driver.
+ *
+ *     {"log":"TEXT\n","stream":"stdout","attrs":{…},"time":"2026-01-31T08:00:00.123456789Z"}
+ *
+ * Docker writes an entry for each line of a container, and one without the `\n` whenever 16 KiB have come that hold no
+ * line end. Entries of the other stream may lie between the parts. A joined line keeps the members of its first part.
+ *
+ * Invariant: only a part of exactly that size is joined with the next, so other tools' entries of this shape stay apart.
+ */
+import { refuse } from '../../core/error-codes.js';
+import { isJson } from '../../core/json/is-json.js';
+import { FRAME_BYTES_MAX } from '../../core/limits/limits.js';
+import { chunkOf, type LineChunk, type LineChunks, lineEnd, type PartedLine, tooLongText } from './lines.js';
+
+const PART_BYTES = 16 * 1024;
+
+const OPENING = Buffer.from('{"log":"');
+/** A text's own quotes have a backslash, so this is never inside it. */
+const AFTER_TEXT = Buffer.from('","stream":"');
+const ENDING = /^","stream":"(stdout|stderr)",(?:"attrs":\{.*\},)?"time":"[^"]*"(?:,"attrs":\{.*\})?\}\r?$/;
+
+/** A line of which only full parts have come. */
+interface OpenLine extends PartedLine {
+  readonly parts: Buffer[];
+  readonly ending: Buffer;
+  bytes: number;
+}
+
+/** The first record tells whether the file is Docker's. Any other file's chunks are handed on as they are. */
+export async function* withDockerLines(chunks: LineChunks, isSealed: boolean): LineChunks {
+  const { value: first } = await chunks.next();
+  if (first === undefined) return;
+  const all = (async function* (): LineChunks {
+    try {
+      yield first;
+      yield* chunks;
+    } finally {
+      await chunks.return();
+    }
+  })();
+  yield* isDockerLog(first.text(0)) ? joined(all, first.firstOffset, isSealed) : all;
+}
+
+/** Looks at the first line of `head`. */
+export function isDockerLog(head: Buffer): boolean {
+  return endingOf(head.subarray(0, lineEnd(head, 0))) !== undefined;
+}
+
+async function* joined(chunks: LineChunks, firstOffset: number, isSealed: boolean): LineChunks {
+  const open = new Map<string, OpenLine>();
+  let offset = firstOffset;
+  for await (const chunk of chunks) {
+    const isPlain = open.size === 0 && !chunk.hasLineOver(PART_BYTES);
+    const whole = isPlain ? chunk.movedTo(offset) : chunkOf(finishedIn(chunk, open), offset);
+    if (whole.lines.length > 0) yield whole;
+    offset += whole.lines.length;
+    for (const { line, bytes } of open.values()) if (bytes > FRAME_BYTES_MAX) refuse('too_large', tooLongText(line));
+  }
+  if (open.size === 0 || !isSealed) return;
+  // What has come can still be searched.
+  const cut = [...open.values()];
+  yield chunkOf(cut.map(closed), offset);
+  const lines = cut.map(({ line }) => `line ${line}`).join(' and ');
+  refuse('source_corrupt', `Docker split what begins in ${lines} into parts, and the file ends before the last one.`);
+}
+
+/** Stops at a line that grows too long, which stays open. */
+function finishedIn(chunk: LineChunk, open: Map<string, OpenLine>): PartedLine[] {
+  const finished: PartedLine[] = [];
+  for (const [index, line] of chunk.lines.entries()) {
+    const entry = chunk.text(index);
+    const part = open.size > 0 || entry.length > PART_BYTES ? partOf(entry) : undefined;
+    const before = part && open.get(part.stream);
+    if (part === undefined || (before === undefined && !part.goesOn)) {
+      finished.push({ line, parts: [entry] });
+      continue;
+    }
+    // The copies let go of their chunks, which may be 4 MiB for each part.
+    const long = before ?? { line, parts: [OPENING], ending: Buffer.from(part.ending), bytes: 0 };
+    open.set(part.stream, long);
+    long.parts.push(Buffer.from(part.text));
+    long.bytes += part.text.length;
+    if (long.bytes > FRAME_BYTES_MAX) break;
+    if (part.goesOn) continue;
+    open.delete(part.stream);
+    finished.push(closed(long));
+  }
+  return finished;
+}
+
+function closed({ line, parts, ending }: OpenLine): PartedLine {
+  return { line, parts: [...parts, ending] };
+}
+
+/** Only looks at the end, because `tail -c` cuts off the start of a first line. */
+function endingOf(entry: Buffer): { stream: string; ending: Buffer } | undefined {
+  const at = entry.indexOf(AFTER_TEXT);
+  // Labels of this size would be no container's, and the pattern would be slow on them.
+  if (at < 0 || entry.length - at > PART_BYTES) return undefined;
+  const stream = ENDING.exec(entry.toString('latin1', at))?.[1];
+  return stream === undefined ? undefined : { stream, ending: entry.subarray(at) };
+}
+
+/** `text` is as it is written, with its escapes. Returns undefined for a broken entry, which stays a bad record. */
+function partOf(entry: Buffer): { stream: string; ending: Buffer; text: Buffer; goesOn: boolean } | undefined {
+  const end = entry.subarray(0, OPENING.length).equals(OPENING) ? endingOf(entry) : undefined;
+  if (end === undefined) return undefined;
+  const text = entry.subarray(OPENING.length, entry.length - end.ending.length);
+  const quoted = `"${text.toString()}"`;
+  if (!isJson(quoted)) return undefined;
+  const log = JSON.parse(quoted) as string;
+  // A character that the cut went through has become U+FFFD, which takes three bytes for each of its own.
+  const isFull = log.length <= PART_BYTES && Buffer.byteLength(log) >= PART_BYTES;
+  return { ...end, text, goesOn: isFull && !log.endsWith('\n') };
+}

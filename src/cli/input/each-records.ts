@@ -1,0 +1,37 @@
+/** Reads the records inside the JSON documents of a stream, for `--each`. Only one record at a time needs room. */
+import { Refusal, refuse } from '../../core/error-codes.js';
+import type { ByteChunks } from './bytes.js';
+import type { EachPath } from './each-path.js';
+import { EachWalk } from './each-walk.js';
+import { valueChunks, ValueSplitter } from './json-values.js';
+import type { LineChunks } from './lines.js';
+
+/**
+ * Reads on where the path is missing, and fails with the count at the end. A stream may have no end, so `passOver` gets
+ * the first such place at once.
+ */
+export async function* eachChunks(
+  source: ByteChunks,
+  path: EachPath,
+  baseOffset: number,
+  isSealed: boolean,
+  passOver?: (thrown: unknown) => Promise<void>,
+): LineChunks {
+  const walk = new EachWalk(path);
+  async function* watched(): ByteChunks {
+    for await (const bytes of source) {
+      yield bytes;
+      const detail = passOver && walk.takeFirstMiss();
+      if (detail !== undefined) await passOver!(new Refusal({ code: 'not_found', detail }));
+    }
+  }
+  try {
+    yield* valueChunks(watched(), new ValueSplitter('values', walk), baseOffset, isSealed);
+  } catch (thrown) {
+    const misses = walk.summary();
+    if (misses === undefined || !(thrown instanceof Refusal)) throw thrown;
+    throw new Refusal({ ...thrown.problem, detail: `${misses} ${thrown.problem.detail}` });
+  }
+  const misses = walk.summary();
+  if (misses !== undefined) refuse('not_found', misses);
+}

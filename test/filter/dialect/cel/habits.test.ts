@@ -1,0 +1,179 @@
+/** What people bring from other tools gets advice that, if it is followed, selects the record and no other. */
+import { describe, expect, it } from 'vitest';
+import type { HeaderValue } from '../../../../src/core/record/header-value.js';
+import { SELECTED, verdictOf } from '../../../../src/core/record/verdict.js';
+import { compileCel } from '../../../../src/filter/dialect/cel/compile.js';
+import { Evaluator } from '../../../../src/filter/oracle/evaluate.js';
+import { cachedRegexEngine as regex } from '../../../support/filter/regex-engine.js';
+import { decodersOf, NO_SOURCES } from '../../../support/filter/schemas.js';
+import { problemFrom } from '../../../support/refused.js';
+
+interface Given {
+  readonly value?: unknown;
+  readonly headers?: Record<string, string>;
+  readonly ms?: number;
+}
+
+const compiled = (text: string) => compileCel(text, { strict: true, regex, seeksMistakes: true });
+
+function selects(text: string, { value = {}, headers = {}, ms = 1 }: Given): boolean {
+  const { lowered } = compiled(text);
+  const values = Object.entries(headers).map(([name, one]): [string, HeaderValue] => [
+    name,
+    { kind: 'raw', value: Buffer.from(one) },
+  ]);
+  const payload = value === null ? null : Buffer.from(JSON.stringify(value));
+  const record = { payload, key: null, offset: 0n, timestamp: BigInt(ms) * 1000n, headers: () => new Map(values) };
+  const evaluator = new Evaluator(lowered, decodersOf(lowered, NO_SOURCES), regex);
+  return verdictOf(evaluator.evaluate(record, { maxPayloadBytes: 2 ** 20 })) === SELECTED;
+}
+
+const adviceFor = (typed: string): string => problemFrom(() => compiled(typed)).detail.split('\n')[0]!;
+
+/** The expression in the sentence that has `words`. */
+function offerFor(typed: string, words = 'Did you mean'): string {
+  const advice = adviceFor(typed);
+  expect(advice).toContain(words);
+  return /`(.*?)`/.exec(advice.slice(advice.indexOf(words)))![1]!;
+}
+
+describe('a filter of kafbat or Conduktor', () => {
+  const [north, south] = [{ headers: { region: 'north' } }, { headers: { region: 'south' } }];
+  const timeout = { headers: { 'error.class': 'Timeout', 'x-b3.trace-id': 't' } };
+
+  it.each<[string, Given, Given]>([
+    ['!has(record.value)', { value: null }, {}],
+    ['has(record.valueAsText) && record.offset == 0', {}, { value: null }],
+    ['record.valueAsText == null', { value: null }, {}],
+    ['has(record.value.a.b) && record.value.a.b > 1', { value: { a: { b: 2 } } }, { value: { a: {} } }],
+    ["record.header.region == 'north'", north, south],
+    ["'region' in record.headers && record.headers['region'] == 'north'", north, south],
+    ["record.header.error.class == 'Timeout'", timeout, north],
+    ['headers.error.class == "Timeout"', timeout, north],
+    ['has(headers.error.class) && headers.error.class.startsWith("Time")', timeout, north],
+    ['has(headers.x-b3.trace-id)', timeout, north],
+    ['record.timestamp == 98717823712', { ms: 98_717_823_712 }, { ms: 98_717_823_713 }],
+    ['record.timestampMs > 1769846400000 - 500', { ms: 1_769_846_399_501 }, { ms: 1_769_846_399_500 }],
+    [
+      'record.timestampMs - record.value.sent > 100',
+      { ms: 1201, value: { sent: 1100 } },
+      { ms: 1200, value: { sent: 1100 } },
+    ],
+    ['record.timestamp > timestamp("2026-01-01T00:00:00Z")', { ms: 1_769_846_400_000 }, {}],
+  ])('such as %s is offered in CEL', (typed, wanted, other) => {
+    const offer = offerFor(typed);
+    expect([selects(offer, wanted), selects(offer, other)], offer).toEqual([true, false]);
+  });
+
+  it.each(['record.timestampMs', 'record.timestamp', 'record.header.x', 'record.value.x', 'record.keyAsText'])(
+    'is told the name for %s, if something else is wrong too',
+    (name) => {
+      const advice = adviceFor(`${name} == 1 && size(a) > "3"`);
+      expect(advice).not.toContain('payload.record');
+      expect(advice).toMatch(/Write `|The headers are|Compare `/);
+    },
+  );
+
+  it('is told that the stored text needs another codec', () => {
+    expect(adviceFor(`record.valueAsText.contains('"a": 1')`)).toContain('--codec text');
+  });
+
+  it('is told what else a dot after a header may mean', () => {
+    const typed = 'headers.error.class == "a"';
+    expect(selects(`${offerFor(typed, 'For JSON')} == "a"`, { headers: { error: '{"class":"a"}' } })).toBe(true);
+    const value = { headers: { error: { class: 'a' } } };
+    expect(selects(`${offerFor(typed, 'of the payload')} == "a"`, { value })).toBe(true);
+  });
+});
+
+describe('a query of Kibana', () => {
+  it.each<[string, object, object]>([
+    ['level:ERROR', { level: 'ERROR' }, { level: 'INFO' }],
+    ['level : "a \\"b\\" or c"', { level: 'a "b" or c' }, { level: 'c' }],
+    ['level.keyword:ERROR AND host.name:web-1', { level: 'ERROR', host: { name: 'web-1' } }, { level: 'ERROR' }],
+    ['a:1 or b:2 and c:true', { a: 1 }, { b: 2, c: false }],
+    ['(a:1 || b:2) && c:-1.5', { b: 2, c: -1.5 }, { a: 1 }],
+    ['level:(WARN OR ERROR)', { level: 'WARN' }, { level: 'INFO' }],
+    ['NOT log.level:INFO', {}, { log: { level: 'INFO' } }],
+    ['a:1 and not level:(INFO or DEBUG)', { a: 1 }, { a: 1, level: 'DEBUG' }],
+    ['-level:INFO', { level: 'WARN' }, { level: 'INFO' }],
+    ['user:*', { user: '' }, { user: null }],
+    ['not _exists_:user', { user: null }, { user: 'a' }],
+    ['zip:01234', { zip: '01234' }, { zip: 1234 }],
+    ['host:web*', { host: 'web-1' }, { host: 'a-web' }],
+    ['host:*.eu', { host: 'a.eu' }, { host: 'a.eu.com' }],
+    ['path:/a.b/*/c\\*', { path: '/a.b/7/c*' }, { path: '/axb/7/c*' }],
+    ['url:http://a/b', { url: 'http://a/b' }, {}],
+    ['message:"Connection refused"', { message: 'db: connection refused!' }, { message: 'refused' }],
+    ['status:>=500', { status: 500 }, { status: 499 }],
+    ['status >= 500 and level:ERROR', { status: 500, level: 'ERROR' }, { status: 499, level: 'ERROR' }],
+    ['status:[400 TO 500}', { status: 400 }, { status: 500 }],
+    ['status:{400 TO *]', { status: 401 }, { status: 400 }],
+    [
+      '@timestamp:[2026-01-01 TO 2026-01-31]',
+      { '@timestamp': '2026-01-31T08:00:00Z' },
+      { '@timestamp': '2026-02-01T00:00:00Z' },
+    ],
+    ['timeout AND namespace:shop', { namespace: 'shop', why: 'a Timeout' }, { namespace: 'shop' }],
+  ])('such as %s is offered in CEL', (typed, wanted, other) => {
+    const offer = offerFor(typed);
+    expect([selects(offer, { value: wanted }), selects(offer, { value: other })], offer).toEqual([true, false]);
+  });
+
+  it('is offered for the other mappings of its fields too', () => {
+    expect(selects(offerFor('log.text:timeout', 'within a text'), { value: { log: { text: 'A Timeout' } } })).toBe(
+      true,
+    );
+    expect(selects(offerFor('log.level:ERROR', 'the dots'), { value: { 'log.level': 'ERROR' } })).toBe(true);
+  });
+
+  it.each(['a:1 b:2', 'a:b c', 'a:/b.*/', 'a:b~2', 'a:(b', 'a:', 'a:1 and'])(
+    'such as %s is not guessed at',
+    (typed) => {
+      expect(adviceFor(typed)).toMatch(/^[^?]*Compare with `==`/);
+    },
+  );
+
+  it.each(['http://example.com', 'a ? b : ', '12:30', 'a == 1 && b:'])('is not seen in %s', (typed) => {
+    expect(adviceFor(typed)).not.toMatch(/Did you mean|"ERROR"/);
+  });
+});
+
+describe('`now`', () => {
+  it('gets one warning that leads to --since, unless it is written as a field', () => {
+    expect(compiled('record.time > now - duration("90m") && record.time < now').warnings).toEqual([
+      expect.objectContaining({ position: 14, reason: 'now_is_a_field', hint: expect.stringContaining('--since 90m') }),
+    ]);
+    expect(compiled('payload.now == 1 && a.now == 2 && a.exists(now, now)').warnings).not.toContainEqual(
+      expect.objectContaining({ reason: 'now_is_a_field' }),
+    );
+  });
+
+  it.each(['record.time > now() - duration("1h")', '@timestamp > now-1h', 'at:[now-1h TO now]'])(
+    'leads there once if %s is refused',
+    (typed) => expect(adviceFor(typed).match(/--since 1h/g)).toHaveLength(1),
+  );
+});
+
+describe('a function of another extension', () => {
+  it.each<[string, string, object]>([
+    ['a.first()', '== 1', { a: [1, 2] }],
+    ['a.last()', '== 2', { a: [1, 2] }],
+    ['math.greatest(a, b)', '== 2', { a: 1, b: 2 }],
+    ['math.least(a, b)', '== 1', { a: 1, b: 2 }],
+    ['math.abs(a)', '== 1', { a: -1 }],
+    ['sets.intersects(a, b)', '', { a: [1, 2], b: [2, 3] }],
+    ['sets.equivalent(a, b)', '', { a: [1, 2], b: [2, 1, 1] }],
+    ['sets.contains(a, b)', '', { a: [1, 2], b: [2] }],
+    ['a.isEmail()', '', { a: 'a@b.c' }],
+    ['a.isUuid()', '', { a: '123E4567-e89b-12d3-a456-426614174000' }],
+  ])('such as %s is written out', (call, rest, value) => {
+    const [, offer] = /`([^`]*)`\.$/.exec(adviceFor(`${call} ${rest}`))!;
+    expect(selects(`${offer} ${rest}`, { value }), offer).toBe(true);
+  });
+
+  it.each(['a.slice(0, 1)', 'a.sort()', 'a.flatten()', 'cel.bind(x, a, x)', 'a.decode()'])(
+    'such as %s is taken for no misspelling',
+    (call) => expect(adviceFor(`${call} == b`)).not.toContain('Did you mean'),
+  );
+});
