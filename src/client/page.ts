@@ -57,6 +57,8 @@ export interface ScanPage {
   readonly skippedOffsets?: number | undefined;
   /** The highest offset that is known to be there. */
   readonly frontier: number | undefined;
+  /** How many offsets after it an open transaction hides; undefined for none. */
+  readonly heldBack?: number | undefined;
   readonly stop: StopName;
   readonly fault: PageFault | undefined;
   /** The limits that applied to the evaluation. Undefined if every record could be evaluated. */
@@ -104,6 +106,7 @@ export function pageOf(wire: WirePage, wanted: ExpectedPage): ScanPage {
     logMark: wire.log_mark,
     skippedOffsets: wire.skipped_offsets,
     frontier: wire.frontier,
+    heldBack: wire.held_back,
     stop: wire.stop,
     fault: wire.fault,
     evaluationLimits: wire.evaluation_limits,

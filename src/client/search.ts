@@ -17,7 +17,7 @@ import type { ViewFilter } from './view.js';
 
 /** A match. `payload_json` and `key_json` are JSON text. */
 export type SearchRecord = Omit<SearchFrame<'record'>, 'frame' | 'payload' | 'key_value'>;
-/** A record that can't be judged, deleted offsets, or a partition or registry that can't be read. */
+/** A record that can't be judged, deleted or unread offsets, or a partition or registry that can't be read. */
 export type SearchProblem = Omit<SearchFrame<'problem'>, 'frame'>;
 /** Its `totals` count all requests of the search, and its `histogram` only the current one. */
 export type SearchProgress = Omit<SearchFrame<'progress'>, 'frame'>;
@@ -31,7 +31,7 @@ type Budgets = 'max_examined' | 'max_examined_bytes' | 'deadline_ms';
 /** With a budget, the search is a single request. Values are cut only if you set `max_value_bytes`. */
 export interface SearchOptions extends Pick<
   SearchRequest,
-  Passed | Budgets | 'continuation' | 'histogram' | 'max_value_bytes' | 'raw'
+  Passed | Budgets | 'read_to_end' | 'continuation' | 'histogram' | 'max_value_bytes' | 'raw'
 > {
   /** A filter, a revision of a saved one, or that of a group. */
   readonly filter: ViewFilter | { readonly group: string };

@@ -20,6 +20,8 @@ export interface LogState {
   readonly start?: number | undefined;
   /** The offset after the last record. Absent if nobody needed to know. */
   readonly end?: number | undefined;
+  /** How many offsets after the last visible record an open transaction hides. A broker reports it with every chunk. */
+  readonly heldBack?: number | undefined;
   /** True if the broker may have more records than its files. */
   readonly lags?: boolean;
   /** Kafka's id of the topic. */

@@ -39,13 +39,14 @@ export class ProgressReport {
 export function endFrame({ filters }: ScanEnd): EndFrame {
   return {
     frame: 'end',
-    filters: filters.map(({ stop, budget, filled_by, fault, frontier, ...filter }) => ({
+    filters: filters.map(({ stop, budget, filled_by, fault, frontier, held_back, ...filter }) => ({
       id: filter.id,
       stop,
       ...(budget === undefined ? {} : { budget }),
       ...(filled_by === undefined ? {} : { filled_by }),
       ...(fault === undefined ? {} : { fault }),
       ...(frontier === undefined ? {} : { frontier }),
+      ...(held_back === undefined ? {} : { held_back }),
       totals: filter.totals,
       ...offsets(filter),
       continuation: filter.continuation,

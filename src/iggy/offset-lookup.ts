@@ -73,5 +73,6 @@ async function rangeOf(log: IggyPartition, { end, count }: PartitionSize, wanted
     end: untilUs === undefined ? end : await at(untilUs),
     ...(wantsNewest && last && { newestUs: BigInt(last.timestamp) }),
     ...(wantsIdentity && last && { identity: identityOfStamp(last) }),
+    ...(wanted.wantsVisibleEnd && { visibleEnd: end }),
   };
 }

@@ -1,14 +1,16 @@
 /**
- * Wraps the program of a scan that belongs to a search (`search/`). It inverts verdicts if asked to, and notes the
- * times of the examined records. Other scans don't run through it, so they pay nothing for either.
+ * Wraps the program of a scan that belongs to a search (`search/`). It rejects the records outside the search's times,
+ * inverts the verdicts on the others if asked to, and notes the times of all. Other scans don't run through it, so they
+ * pay nothing for that.
  */
 import { Histogram } from '../core/histogram.js';
 import type { FrameTable, Prefilter } from '../core/kernel.js';
 import { FAULT, type Outcome, REJECTED, SELECTED, verdictOf } from '../core/record/verdict.js';
+import { latenessOf, type TimeOrder } from '../core/time-order.js';
 import type { Program } from '../filter/engine/program.js';
 import type { LogEntry } from '../filter/engine/record.js';
 import type { CompiledFilterEntry } from './compile/compile.js';
-import type { ScanSpec } from './plan/spec.js';
+import type { SearchSpec } from './plan/spec.js';
 import { type ExaminedTimes, RUN_RECORDS } from './task.js';
 
 export class SearchProgram implements Program {
@@ -17,14 +19,24 @@ export class SearchProgram implements Program {
   readonly candidates = new Int32Array(1);
   readonly #program: Program;
   readonly #isInverted: boolean;
+  readonly #readsOnlyTimes: boolean;
+  readonly #sinceUs: number;
+  readonly #untilUs: number;
   readonly #histogram: Histogram | undefined;
+  readonly #order: TimeOrder = { lowestUs: Infinity, highestUs: 0, lateUs: 0, lastOlder: -1 };
+  #outside = 0;
+  /** How many records of the last `select` (0 or 1) or `skipRejected` the filter was to judge. */
+  #judged = 0;
   readonly #runs: ExaminedTimes['runs'][number][] = [];
   /** The current record. It is noted only once the scan is past it, because a record that stops a page isn't counted. */
   readonly #record = { offset: Infinity, timeUs: 0, matched: 0, isCandidate: false };
 
-  constructor(program: Program, { isInverted, bucketUs }: NonNullable<ScanSpec['search']>) {
+  constructor(program: Program, { isInverted, bucketUs, sinceUs = 0, untilUs = Infinity, readsOnlyTimes }: SearchSpec) {
     this.#program = program;
     this.#isInverted = isInverted;
+    this.#readsOnlyTimes = readsOnlyTimes === true;
+    this.#sinceUs = sinceUs;
+    this.#untilUs = untilUs;
     this.#histogram = bucketUs === undefined ? undefined : new Histogram(bucketUs);
   }
 
@@ -39,20 +51,20 @@ export class SearchProgram implements Program {
   }
 
   get evaluatedInSkipping(): number {
-    return this.#program.evaluatedInSkipping;
+    return this.#readsOnlyTimes ? 0 : this.#program.evaluatedInSkipping;
   }
 
   get ruledOut(): number {
-    return this.#program.ruledOut;
+    return Math.min(this.#program.ruledOut, this.#judged);
   }
 
   get unvalidated(): number {
-    return this.#program.unvalidated;
+    return Math.min(this.#program.unvalidated, this.#judged);
   }
 
   /** An inverted search delivers the records that a prefilter would rule out, so it needs their bytes. */
   prefilterFor(): Prefilter | null {
-    return this.#program.prefilterFor(this.#isInverted ? [] : undefined);
+    return this.#program.prefilterFor(this.#isInverted || this.#readsOnlyTimes ? [] : undefined);
   }
 
   setActive(filter: number, isActive: boolean): void {
@@ -72,10 +84,12 @@ export class SearchProgram implements Program {
     if (record.offset < entry!.offset) this.#note();
     record.offset = entry!.offset;
     record.timeUs = entry!.timestampHigh * 2 ** 32 + entry!.timestampLow;
-    this.#program.begin(bytes, payloadStart, payloadEnd, headersStart, headersEnd, marks, entry);
+    this.#judged = this.#isInside() ? 1 : 0;
+    if (this.#judged > 0) this.#program.begin(bytes, payloadStart, payloadEnd, headersStart, headersEnd, marks, entry);
   }
 
   select(): number {
+    if (this.#judged === 0) return 0;
     this.#record.isCandidate = this.#program.select() > 0;
     return this.#record.isCandidate || this.#isInverted ? 1 : 0;
   }
@@ -89,20 +103,34 @@ export class SearchProgram implements Program {
   }
 
   skipRejected(frames: FrameTable, bytes: Uint8Array, from: number, end: number): number {
-    const count = this.#isInverted ? 0 : this.#program.skipRejected(frames, bytes, from, end);
+    const count = this.#rejectedRows(frames, bytes, from, end);
     const { offsets, timestampHigh, timestampLow } = frames;
+    let judged = 0;
     for (let row = from; row < from + count; row++) {
       if (this.#record.offset < offsets[row]!) this.#note();
       this.#record.offset = offsets[row]!;
       this.#record.timeUs = timestampHigh[row]! * 2 ** 32 + timestampLow[row]!;
+      if (this.#isInside()) judged += 1;
     }
+    this.#judged = judged;
     return count;
   }
 
   /** Call it once, at the end of the slice. The scan goes on at `nextOffset`. */
   timesBelow(nextOffset: number): ExaminedTimes {
     if (this.#record.offset < nextOffset) this.#note();
-    return { runs: this.#runs, histogram: this.#histogram?.counts() };
+    return { runs: this.#runs, histogram: this.#histogram?.counts(), outside: this.#outside, order: this.#order };
+  }
+
+  #rejectedRows(frames: FrameTable, bytes: Uint8Array, from: number, end: number): number {
+    if (this.#readsOnlyTimes) return end - from;
+    return this.#isInverted ? 0 : this.#program.skipRejected(frames, bytes, from, end);
+  }
+
+  /** True if the filter is to judge the current record. One without a time has only its offset to place it. */
+  #isInside(): boolean {
+    const { timeUs } = this.#record;
+    return !this.#readsOnlyTimes && ((timeUs >= this.#sinceUs && timeUs < this.#untilUs) || timeUs === 0);
   }
 
   /** PERF: as an argument, the time would be allocated on the heap in every call. */
@@ -116,6 +144,17 @@ export class SearchProgram implements Program {
     run.records += 1;
     if (timeUs < run.lowestUs) run.lowestUs = timeUs;
     if (timeUs > run.highestUs) run.highestUs = timeUs;
-    this.#histogram?.add(timeUs, 1, matched);
+    if (this.#isInside()) this.#histogram?.add(timeUs, 1, matched);
+    else this.#outside += 1;
+    if (this.#untilUs < Infinity && timeUs > 0) this.#noteOrder();
+  }
+
+  #noteOrder(): void {
+    const { offset, timeUs } = this.#record;
+    const order = this.#order;
+    if (timeUs >= order.highestUs) order.highestUs = timeUs;
+    else order.lateUs = Math.max(order.lateUs, latenessOf(order.highestUs, timeUs, this.#untilUs));
+    if (timeUs < order.lowestUs) order.lowestUs = timeUs;
+    if (timeUs < this.#untilUs) order.lastOlder = offset;
   }
 }

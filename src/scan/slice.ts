@@ -211,6 +211,7 @@ export class SliceRunner {
       pages: [],
       buffers: this.buffers,
       frontier: Math.max(state.cursor.frontier, (task.chunk?.end ?? 0) - 1),
+      heldBack: task.chunk?.heldBack ?? spec.log?.heldBack,
       kept: (bytes) => {
         bufferedBytes += bytes;
         if (bufferedBytes >= OPEN_PAGES_BYTES_MAX) control.endSlice();

@@ -16,6 +16,7 @@ import type { ChunkWanted, LogChunk } from '../source/remote/log-chunk.js';
 import type { ColumnReport, MadeBlock, WantedBlock } from './columns/exchange.js';
 import type { Problem } from '../core/error-codes.js';
 import type { TimeCounts } from '../core/histogram.js';
+import type { TimeOrder } from '../core/time-order.js';
 import type { StoreRoot } from '../core/store-root.js';
 import type { SegmentFormatName } from '../segment/formats.js';
 import type { CursorMark } from '../source/cursor-place.js';
@@ -100,6 +101,7 @@ export interface FilterProgress {
   filled_by?: 'count' | 'reply_bytes';
   fault?: PageFault;
   frontier?: number;
+  held_back?: number;
   /** Of the last page that had any. */
   torn_bytes?: number;
   totals: FilterTotals;
@@ -220,6 +222,10 @@ export interface ExaminedTimes {
   /** For one run of records after another. */
   readonly runs: readonly { records: number; lowestUs: number; highestUs: number }[];
   readonly histogram: TimeCounts | undefined;
+  /** Those whose times lie outside the search's. No filter has judged them, and the histogram lacks them. */
+  readonly outside: number;
+  /** It is kept only if the search has `until`. */
+  readonly order: TimeOrder;
 }
 
 export interface SliceReply {

@@ -36,8 +36,8 @@ export class BrokerTopic {
   }
 
   /** Returns the log as the scan of a window sees it. Forwards it ends with the first chunk, so no chunk is cut up. */
-  async logOf({ cursor, from, to, offsets, roomBytes }: Window, signal: AbortSignal): Promise<FetchedLog> {
-    const { partition, isNewest } = cursor;
+  async logOf({ cursor, kind, from, to, offsets, roomBytes }: Window, signal: AbortSignal): Promise<FetchedLog> {
+    const { partition } = cursor;
     const key = String(partition);
     const known = this.#partitions.get(partition) ?? {
       log: await this.#remote.open(this.#name, partition, signal).catch(marked),
@@ -71,7 +71,7 @@ export class BrokerTopic {
       const chunk = fits && offset < kept.nextOffset ? kept : await fetch(offset, ending);
       if (offset === from) this.#kept.set(key, chunk, chunk.bytes.buffer.byteLength);
       this.#kept.trim(roomBytes);
-      return { ...chunk, end: isNewest ? to : Math.min(to, chunk.nextOffset) };
+      return { ...chunk, end: kind === 'newest' ? to : Math.min(to, chunk.nextOffset) };
     };
     return { reading: { next }, state: await known.log.stateFor([], [cursor.identity], signal).catch(marked) };
   }

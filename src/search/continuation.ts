@@ -9,6 +9,7 @@ import { domainDigest } from '../core/digest.js';
 import { refuse } from '../core/error-codes.js';
 import { readSearchToken, writeSearchToken } from '../wire/continuation.js';
 import { AT_ONCE, Cursor } from './cursor.js';
+import type { SavedLookAhead } from './look-ahead.js';
 import type { SearchQuery } from './query.js';
 import type { TimeRange } from './ranges.js';
 import { replyOf } from './window-scans.js';
@@ -20,7 +21,7 @@ export interface SearchPlace extends TimeRange {
   readonly cursors: readonly Cursor[];
 }
 
-/** JSON has null for an infinite number. A partition that wasn't measured has only its id. */
+/** JSON has null for an infinite number. A partition that wasn't measured has only its id. 0.3.0 ends with `identity`. */
 type Row =
   | [partition: number]
   | [
@@ -32,6 +33,8 @@ type Row =
       rank: number | null,
       deleted: number,
       identity: string,
+      isHeldBack?: 0 | 1 | null,
+      ahead?: SavedLookAhead,
     ];
 
 type Saved = Omit<SearchPlace, 'cursors'> & { readonly binding: string; readonly rows: Row[] };
@@ -41,11 +44,17 @@ export function writePlace(
   query: SearchQuery,
   { cursors, ...place }: SearchPlace,
 ): string {
-  const rows = cursors.map(({ partition, isMeasured, start, end, next, counted, rank, deleted, identity = '' }): Row =>
-    isMeasured ? [partition, start, end - start, next - start, counted - next, rank, deleted, identity] : [partition],
-  );
-  const saved: Saved = { ...place, binding: bindingOf(query), rows };
+  const saved: Saved = { ...place, binding: bindingOf(query), rows: cursors.map(rowOf) };
   return writeSearchToken(keys[0]!, deflateRawSync(JSON.stringify(saved), { level: 1 }));
+}
+
+function rowOf(cursor: Cursor): Row {
+  const { partition, start, end, next, counted, deleted, identity = '', isHeldBack, ahead } = cursor;
+  if (!cursor.isMeasured) return [partition];
+  const rank = cursor.looksAhead && cursor.held.length === 0 ? cursor.bound : cursor.rank;
+  const row = [partition, start, end - start, next - start, counted - next, rank, deleted, identity] as const;
+  const flag = isHeldBack === undefined ? null : isHeldBack ? 1 : 0;
+  return ahead === undefined ? [...row, flag] : [...row, flag, ahead.save()];
 }
 
 /** Throws `invalid_request` for a token that we didn't sign, and `conflict` for that of another search. */
@@ -61,10 +70,11 @@ export function readPlace(keys: readonly Uint8Array[], query: SearchQuery, token
     );
   }
   const cursors = rows.map((row) => {
-    const cursor = new Cursor(row[0], query.order === 'newest');
+    const cursor = new Cursor(row[0], { ...query, untilUs });
     if (row.length === 1) return cursor;
-    const [, start, length, next, counted, rank, deleted, identity] = row;
+    const [, start, length, next, counted, rank, deleted, identity, isHeldBack = null, ahead] = row;
     cursor.measure(start, start + (length ?? Infinity));
+    if (ahead !== undefined) cursor.ahead!.restore(ahead);
     const read = start + next;
     return Object.assign(cursor, {
       read,
@@ -72,6 +82,7 @@ export function readPlace(keys: readonly Uint8Array[], query: SearchQuery, token
       bound: rank ?? AT_ONCE,
       deleted,
       identity: identity || undefined,
+      isHeldBack: isHeldBack === null ? undefined : isHeldBack === 1,
     });
   });
   return { ...place, cursors };
@@ -81,5 +92,6 @@ function bindingOf(query: SearchQuery): string {
   const { log, order = 'oldest', offsets, isInverted = false } = query;
   const partitions = log.partitions?.toSorted((a, b) => a - b);
   const place = [log.store, log.broker, log.isolation ?? 'committed', partitions, offsets?.start, offsets?.end];
-  return domainDigest('winnow.search', JSON.stringify([place, order, isInverted, replyOf(query) === 'count']));
+  const kind = [order, isInverted, replyOf(query) === 'count', ...(query.readsToEnd === true ? ['to_end'] : [])];
+  return domainDigest('winnow.search', JSON.stringify([place, ...kind]));
 }

@@ -4,11 +4,15 @@
  * Three offsets move through the range, upwards or downwards. Up to `next` everything is delivered. Up to `read` it is
  * delivered or held. Up to `counted` it is in the totals. If matches find no room, or the search ends before their turn,
  * `read` falls back behind `counted`. Those records are then read again, but not counted again.
+ *
+ * With `until`, the look-ahead (`look-ahead.ts`) may extend the range. It has its turn whenever the range is read up, and
+ * backwards also before the first window, because the newest records come first.
  */
 import type { Problem } from '../core/error-codes.js';
 import { type ExaminedTimes, RUN_RECORDS } from '../scan/task.js';
 import { FIRST_WINDOW_OFFSETS, RECORD_BYTES_GUESS, STRETCH_RECORDS } from './limits.js';
-import type { FoundRecord, PartitionReport, SearchProblem } from './query.js';
+import { LookAhead } from './look-ahead.js';
+import type { FoundRecord, PartitionReport, SearchProblem, SearchQuery } from './query.js';
 
 /** A match or a problem, and the offsets that it stands for. */
 export interface SearchFinding {
@@ -24,6 +28,8 @@ export interface SearchFinding {
 /** The offsets from `from` to `to`. The scan may stop earlier, after about `offsets` or at one of the other limits. */
 export interface Window {
   readonly cursor: Cursor;
+  /** The window of a look-ahead reads only times. That of a search for the `newest` counts only if it was read whole. */
+  readonly kind: 'oldest' | 'newest' | 'ahead';
   readonly from: number;
   readonly to: number;
   readonly offsets: number;
@@ -36,6 +42,9 @@ export interface Window {
 }
 
 export const AT_ONCE = -Infinity;
+
+/** The rank of a partition that no match waits for. */
+const LAST = Infinity;
 
 export class Cursor {
   readonly partition: number;
@@ -50,7 +59,13 @@ export class Cursor {
   deleted = 0;
   identity: string | undefined;
   problem: Problem | undefined;
-  /** True once a record has reached `until`. */
+  /** Set if the search has `until`. */
+  readonly ahead: LookAhead | undefined;
+  /** True if the range is to be read before the look-ahead, which has met damage. */
+  isAheadPostponed = false;
+  /** True if an open transaction hides the newest records. Undefined until the log was asked. */
+  isHeldBack: boolean | undefined;
+  /** True once a live search waits for no more records, because they and the clock have reached `until`. */
   isClosed = false;
   /** The rank that the first unread match is known or taken to have at least. */
   bound = AT_ONCE;
@@ -69,14 +84,27 @@ export class Cursor {
   /** The last STRETCH_RECORDS that were examined, in runs, with the lowest rank of each. */
   #stretch: { records: number; rank: number }[] = [];
 
-  constructor(partition: number, isNewest: boolean) {
+  constructor(partition: number, { order, untilUs, readsToEnd }: Pick<SearchQuery, 'order' | 'untilUs' | 'readsToEnd'>) {
     this.partition = partition;
-    this.isNewest = isNewest;
+    this.isNewest = order === 'newest';
+    this.ahead = untilUs === undefined ? undefined : new LookAhead(untilUs, readsToEnd === true);
   }
 
   measure(start: number, end: number): void {
     [this.isMeasured, this.start, this.end, this.problem] = [true, start, end, undefined];
     this.read = this.counted = this.isNewest ? end : start;
+  }
+
+  /** False once a search that goes backwards has read the top of its range. */
+  get mayExtend(): boolean {
+    return !this.isNewest || this.counted === this.end;
+  }
+
+  /** Adds the offsets up to `end`. The look-ahead has found nothing between the range and `from`. */
+  extend(from: number, end: number): void {
+    if (this.start === this.end) this.measure(from, end);
+    else if (this.isNewest) this.measure(this.start, end);
+    else this.end = end;
   }
 
   get next(): number {
@@ -88,6 +116,28 @@ export class Cursor {
     return this.isNewest ? this.read > this.start : this.read < this.end;
   }
 
+  /** True if its next window is one of the look-ahead. */
+  get looksAhead(): boolean {
+    const comesFirst = this.isNewest && this.mayExtend && !this.isAheadPostponed;
+    return this.ahead?.wantsMore === true && (comesFirst || !this.hasUnread);
+  }
+
+  get needsWindow(): boolean {
+    return this.hasUnread || this.looksAhead;
+  }
+
+  /** An offset that its next window will have. */
+  get wantedOffset(): number {
+    if (this.looksAhead) return this.ahead!.at;
+    return this.isNewest ? this.read - 1 : this.read;
+  }
+
+  /** True if all that may match was read and delivered. */
+  get isWhole(): boolean {
+    const isRead = this.held.length === 0 && !this.hasUnread && this.ahead?.isSure !== false;
+    return isRead && this.problem === undefined && this.deleted === 0;
+  }
+
   /** True if it was searched backwards without a match, but not yet for a whole stretch. */
   get hasFoundNothingYet(): boolean {
     return this.isNewest && this.read < this.end && !this.#hasFound && this.bound === AT_ONCE;
@@ -95,8 +145,13 @@ export class Cursor {
 
   /** Its place in the merge. */
   get rank(): number {
-    const bound = this.read <= this.older.offset ? Math.max(this.bound, this.older.rank) : this.bound;
-    return this.held.at(-1)?.rank ?? (this.problem === undefined ? bound : AT_ONCE);
+    return this.held.at(-1)?.rank ?? (this.problem === undefined ? this.#unreadRank : AT_ONCE);
+  }
+
+  get #unreadRank(): number {
+    if (!this.looksAhead) return this.read <= this.older.offset ? Math.max(this.bound, this.older.rank) : this.bound;
+    if (this.isNewest) return this.mayExtend ? AT_ONCE : LAST;
+    return this.ahead!.records < STRETCH_RECORDS ? this.bound : LAST;
   }
 
   /** How far it has been searched, as a rank. Without a match in hand, that is about its last examined record. */
@@ -148,13 +203,13 @@ export class Cursor {
   }
 
   report(): PartitionReport {
-    const { partition, start, end, next, deleted, problem } = this;
-    const range = end === Infinity ? { start } : { start, end };
+    const { partition, start, end, next, deleted, ahead, problem } = this;
     const read = this.isNewest ? { start: next, end } : { start, end: next };
     return {
       partition,
-      ...(this.isMeasured && { range, read }),
+      ...(this.isMeasured && { range: rangeOf(start, end), read }),
       ...(deleted > 0 && { deleted }),
+      ...(ahead?.hasGivenUp === true && { unread: rangeOf(ahead.at, ahead.end) }),
       ...(problem && { problem }),
     };
   }
@@ -169,4 +224,12 @@ export class Cursor {
   #before({ from, to }: SearchFinding): number {
     return this.isNewest ? to : from;
   }
+}
+
+export function heldBackOf(cursors: readonly Cursor[]): number[] {
+  return cursors.filter(({ isHeldBack }) => isHeldBack === true).map(({ partition }) => partition);
+}
+
+function rangeOf(start: number, end: number): { start: number; end?: number } {
+  return end === Infinity ? { start } : { start, end };
 }

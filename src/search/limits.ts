@@ -2,7 +2,7 @@
 
 const MIB = 1024 * 1024;
 
-/** The partitions of one search. A continuation takes under 100 characters for each. */
+/** The partitions of one search. A continuation takes under 150 characters for each. */
 export const PARTITIONS_MAX = 16_384;
 
 /** The windows that are read at once: enough to fetch some while workers judge others. */
@@ -48,6 +48,26 @@ export const RECORD_BYTES_GUESS = 256;
  * by a few batches when producers retry or their clocks differ, and that is far less.
  */
 export const STRETCH_RECORDS = 4096;
+
+/**
+ * A search looks past `until` for a stretch of records, or for so many bytes if that comes first: two batches of Kafka's
+ * largest default size. It takes the least number of records in any case, so that one huge record doesn't end it.
+ */
+export const LOOK_AHEAD_BYTES = 2 * MIB;
+export const LOOK_AHEAD_RECORDS_MIN = 16;
+
+/**
+ * The times of several producers interleave by the time that they batch and by the skew of their clocks, which is some
+ * milliseconds. A step back of up to this much is no disorder, unless it crosses `until`.
+ */
+export const JITTER_US = 1_000_000;
+
+/** How far a search looks past `until` once it has seen disorder. That takes about a second for each partition. */
+export const DISORDER_RECORDS = 250_000;
+export const DISORDER_BYTES = 64 * MIB;
+
+/** How often a live search asks whether a transaction is open. Most end within a second, and then hide nothing. */
+export const HELD_BACK_POLL_MS = 5000;
 
 /** How often one search asks a broker's time index. It pays for the first rare matches, and costs the broker CPU. */
 export const TIME_LOOKUPS_MAX = 8;

@@ -9,7 +9,7 @@
  */
 import { Histogram } from '../core/histogram.js';
 import { identityOfPage, markOfIdentity, stampOfIdentity } from '../core/log-identity.js';
-import { AT_ONCE, type Cursor, type SearchFinding, type Window } from './cursor.js';
+import { AT_ONCE, type Cursor, heldBackOf, type SearchFinding, type Window } from './cursor.js';
 import { ROOM_BYTES_PER_RECORD, WINDOW_GROWTH, WINDOWS_AT_ONCE } from './limits.js';
 import type { SearchQuery, SearchStatus, SearchTotals } from './query.js';
 import type { Room } from './room.js';
@@ -19,7 +19,7 @@ import { replyOf, sumOf, type WindowRead } from './window-scans.js';
 const FINDINGS_MIN = 16;
 
 /** How many cursors after the next one may be read ahead. */
-const LOOK_AHEAD = 64;
+const READ_AHEAD_CURSORS = 64;
 
 /** Keeps a window across a large gap within 32-bit arithmetic. */
 const WIDTH_MAX = 2 ** 30;
@@ -87,16 +87,18 @@ export class Merge {
    */
   plan(running: readonly Window[], hasMoved: boolean): Window | undefined {
     const least = hasMoved ? 0 : 1;
-    const left = (name: 'examined' | 'bytes'): number => Math.max(this.#left[name] - sumOf(running, name), least);
-    const [examined, bytes] = [
-      Math.min(left('examined'), Math.floor(this.#room.bytes / ROOM_BYTES_PER_RECORD)),
-      Math.min(left('bytes'), this.#room.bytes),
-    ];
+    const left = (name: 'examined' | 'bytes', windows: readonly Window[]): number =>
+      Math.max(this.#left[name] - sumOf(windows, name), least);
+    const judging = running.filter(({ kind }) => kind !== 'ahead');
+    const examined = Math.min(left('examined', judging), Math.floor(this.#room.bytes / ROOM_BYTES_PER_RECORD));
+    const bytes = Math.min(left('bytes', running), this.#room.bytes);
     const mayReadAhead = hasMoved && this.#heldBytes < this.#room.bytes;
     const cursor = this.#queue
-      .slice(mayReadAhead ? -LOOK_AHEAD : -1)
+      .slice(mayReadAhead ? -READ_AHEAD_CURSORS : -1)
       .findLast((one) => this.#wantsMore(one) && !running.some((window) => window.cursor === one));
-    if (cursor === undefined || examined === 0 || bytes === 0) return undefined;
+    if (cursor === undefined || bytes === 0) return undefined;
+    if (cursor.looksAhead) return this.#planAhead(cursor, bytes);
+    if (examined === 0) return undefined;
 
     const { read, counted, start, end, bytesPerOffset } = cursor;
     // Where the last window had no record, the budgets say nothing about offsets.
@@ -112,10 +114,11 @@ export class Merge {
     };
     if (cursor.isNewest) {
       const from = Math.max(read - offsets, counted < read ? counted : start);
-      return { ...window, from, to: read, examined: Math.min(examined, read - from) };
+      return { ...window, kind: 'newest', from, to: read, examined: Math.min(examined, read - from) };
     }
     return {
       ...window,
+      kind: 'oldest',
       from: read,
       to: counted > read ? counted : end,
       // A broker's chunk may have more records than were expected.
@@ -124,8 +127,42 @@ export class Merge {
     };
   }
 
+  /** No filter judges its records, so of the budgets only the bytes bound it. */
+  #planAhead(cursor: Cursor, bytesLeft: number): Window {
+    const { at, end, width, wanted } = cursor.ahead!;
+    const bytes = Math.min(bytesLeft, wanted.bytes);
+    const offsets = Math.min(width, wanted.records, Math.ceil(bytes / cursor.bytesPerOffset));
+    const limits = { offsets, examined: Math.min(wanted.records, offsets * WINDOW_GROWTH), bytes, findings: Infinity };
+    return { cursor, kind: 'ahead', from: at, to: end, ...limits, roomBytes: this.#room.bytes, bucketUs: undefined };
+  }
+
   /** Takes in a window that was read. Returns false if that was in vain, and a narrower one has to be read. */
-  apply({ cursor, from, to, offsets }: Window, { reached, stop, pages, findings, times }: WindowRead): boolean {
+  apply(window: Window, read: WindowRead): boolean {
+    if (window.kind !== 'ahead') return this.#applyToRange(window, read);
+    this.#queue.splice(this.#queue.lastIndexOf(window.cursor), 1);
+    this.#applyAhead(window, read);
+    this.#insert(window.cursor);
+    return true;
+  }
+
+  #applyAhead({ cursor, from, to }: Window, { reached, stop, pages, times, resume }: WindowRead): void {
+    const ahead = cursor.ahead!;
+    const [orders, bytes] = [times.map(({ order }) => order), sumOf(pages, 'examined_bytes')];
+    this.#left.bytes -= bytes;
+    // Offsets that were deleted meanwhile may have had older records too. In the range, they are reported.
+    const deletedEnd = Math.min(from + sumOf(pages, 'skipped_offsets'), to);
+    const end = orders.reduce((most, { lastOlder }) => Math.max(most, lastOlder + 1), deletedEnd);
+    if (end > from && !cursor.mayExtend) return void (ahead.isBlocked = true);
+    if (end > from) cursor.extend(from, end);
+    ahead.advance(Math.max(reached, end), orders, sumOf(pages, 'examined'), bytes);
+    if (stop === 'end_of_visible' && to === Infinity) ahead.end = ahead.at;
+    ahead.width = Math.min(ahead.width * WINDOW_GROWTH, WIDTH_MAX);
+    ahead.resume = resume;
+    cursor.bytesPerOffset = bytes / Math.max(reached - from, 1);
+  }
+
+  #applyToRange({ cursor, from, to, offsets }: Window, read: WindowRead): boolean {
+    const { reached, stop, pages, findings, times } = read;
     const [examined, bytes] = [sumOf(pages, 'examined'), sumOf(pages, 'examined_bytes')];
     const { isNewest } = cursor;
     this.#left.examined -= examined;
@@ -137,7 +174,7 @@ export class Merge {
     }
     if (cursor.read === cursor.counted) {
       const { leftOut } = this.totals;
-      this.totals.examined += examined;
+      this.totals.examined += examined - sumOf(times, 'outside');
       this.totals.examinedBytes += bytes;
       for (const { unvalidated } of pages)
         if (unvalidated !== undefined) this.totals.unvalidated = (this.totals.unvalidated ?? 0) + unvalidated;
@@ -148,19 +185,19 @@ export class Merge {
       for (const [reason, count] of pages.flatMap((page) => Object.entries(page.left_out ?? {})))
         leftOut[reason] = (leftOut[reason] ?? 0) + count;
       for (const { histogram } of times) if (histogram) this.#histogram!.merge(histogram);
+      const orders = times.map(({ order }) => order);
+      cursor.ahead?.noteRange(orders, isNewest);
     }
     const span = Math.max(reached - from, 1);
     cursor.bytesPerOffset = bytes / span;
     if (findings.length > 0) cursor.bytesPerFinding = sumOf(findings, 'bytes') / findings.length;
     const filling = Math.ceil((span * this.#findingsWanted(cursor)) / findings.length);
     cursor.width = Math.min(Math.max(offsets, Math.min(cursor.width, span)) * WINDOW_GROWTH, filling, WIDTH_MAX);
-    const last = pages.at(-1);
     // Backwards, the first page is the one that a cut would reach first.
     const isFixed = isNewest && (stampOfIdentity(cursor.identity) ?? markOfIdentity(cursor.identity)) !== undefined;
-    if (!isFixed) cursor.identity = identityOfPage(last ?? {}) ?? cursor.identity;
-    if (this.#query.log.segments !== undefined && last?.next_scan_offset !== undefined)
-      cursor.resume = { offset: last.next_scan_offset, token: last.continuation };
-    cursor.isClosed ||= stop === 'until';
+    if (!isFixed) cursor.identity = identityOfPage(pages.at(-1) ?? {}) ?? cursor.identity;
+    cursor.resume = read.resume ?? cursor.resume;
+    if (stop === 'until') cursor.ahead!.begin(reached, to);
     if (stop === 'until' || (stop === 'end_of_visible' && to === Infinity)) cursor.end = reached;
 
     const keepsOne = cursor.held.length === 0 && (cursor === this.next || this.#heldBytes < this.#room.bytes);
@@ -196,12 +233,13 @@ export class Merge {
       shareRead: !isKnown ? undefined : all === 0 ? 1 : read / all,
       reachedUs: rank === AT_ONCE ? undefined : Math.abs(rank),
       histogram: this.#histogram?.counts(),
+      heldBack: heldBackOf(cursors),
     };
   }
 
   /** With a limit, what is held may already be enough. Without one, reading ahead keeps the workers busy. */
   #wantsMore(cursor: Cursor): boolean {
-    if (!cursor.hasUnread || cursor.problem !== undefined) return false;
+    if (!cursor.needsWindow || cursor.problem !== undefined) return false;
     if (this.#query.limit === undefined) return cursor.heldBytes < this.#roomOf(cursor) / 2;
     return cursor.held.length === 0 && this.next!.held.length === 0;
   }
@@ -232,8 +270,8 @@ export class Merge {
   }
 }
 
-function hasMore({ held, hasUnread, problem }: Cursor): boolean {
-  return held.length > 0 || hasUnread || problem !== undefined;
+function hasMore({ held, needsWindow, problem }: Cursor): boolean {
+  return held.length > 0 || needsWindow || problem !== undefined;
 }
 
 function compare(a: Cursor, b: Cursor): number {

@@ -60,10 +60,11 @@ async function explainTopic<Answer extends RangeRead>(
   const log = { source, ...(store && { store }), ...(broker && { broker }), ...(isolation && { isolation }) };
   const sample = await Sample.begin<Answer>(runner, plan, asker, gone);
   const partitions = partition_id === undefined ? undefined : [partition_id];
-  const ranges = await rangesOf(runner, { ...log, partitions }, {}, asker, gone);
+  const ranges = await rangesOf(runner, { ...log, partitions }, { wantsVisibleEnd: true }, asker, gone);
   if (from_offset === undefined) await readNewest(sample, tailsOf(sample, log, ranges));
   else {
     const [origin, from] = [sample.cover({ partition: partition_id! }), offsetOf(from_offset, '/from_offset')];
+    sample.noteHeldBack(origin, ranges.partitions[0]!);
     await sample.read([
       { place: { ...log, partition_id: partition_id! }, origin, from, recordsMax: sample.recordsLeft },
     ]);
@@ -80,6 +81,7 @@ export function tailsOf(
 ): Tail[] {
   return partitions.flatMap((range) => {
     const origin = sample.cover({ ...input, partition: range.partition });
+    sample.noteHeldBack(origin, range);
     if ('start' in range) return new Tail({ ...log, partition_id: range.partition }, origin, range.start, range.end);
     sample.fail(origin, range.problem);
     return [];

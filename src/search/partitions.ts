@@ -3,15 +3,17 @@
  *
  * Invariant: a partition that can't be measured gets a problem, and never an empty range.
  */
+import { PROCESS_CLOCK, WALL_CLOCK } from '../core/clock.js';
 import { asRefusal, type Problem, Refusal, refuse } from '../core/error-codes.js';
 import { areOfTwoLogs, markOfIdentity, stampOfIdentity } from '../core/log-identity.js';
 import type { Asker } from '../run/run-request.js';
 import type { Runner } from '../run/runner.js';
+import type { WantedRanges } from '../source/remote/remote-log.js';
 import type { BrokerTopic } from './broker-topic.js';
 import { Cursor } from './cursor.js';
-import { MARKS_AT_ONCE, PARTITIONS_MAX, TIME_LOOKUPS_MAX } from './limits.js';
+import { HELD_BACK_POLL_MS, MARKS_AT_ONCE, PARTITIONS_MAX, TIME_LOOKUPS_MAX } from './limits.js';
 import type { SearchQuery } from './query.js';
-import { rangesOf, type TimeRange } from './ranges.js';
+import { type PartitionRange, rangesOf } from './ranges.js';
 import { isOfPartition } from './window-scans.js';
 
 export class Partitions {
@@ -24,6 +26,8 @@ export class Partitions {
   readonly #lookedUp = new Set<number>();
   /** The cursors that {@link mark} has yet to look at. */
   readonly #unmarked: Cursor[];
+  /** When a live search asks again about open transactions. */
+  #heldBackDueAtMs = 0;
 
   /** `cursors` are those of a continuation. */
   constructor(runner: Runner, query: SearchQuery, asker: Asker, signal: AbortSignal, cursors: readonly Cursor[]) {
@@ -42,24 +46,42 @@ export class Partitions {
     const { log, order, sinceUs, untilUs, offsets } = this.#query;
     // Then a file can be read without being measured, which would take a pass, and would fail at damage.
     const isFromStart = order !== 'newest' && sinceUs === undefined && offsets === undefined;
-    const unknown = this.all.filter(({ isMeasured }) => !isMeasured).map(({ partition }) => partition);
+    // A continuation of 0.3.0 has ranges, but doesn't say what lies after them.
+    const unknown = this.all.filter(({ isHeldBack }) => isHeldBack === undefined).map(({ partition }) => partition);
     if (this.#cursors.size > 0 && unknown.length === 0) return;
-    if (log.segments !== undefined && isFromStart) return this.#cursor(log.partitions?.[0] ?? 0).measure(0, Infinity);
-    const wanted = { sinceUs, untilUs, wantsIdentity: true } as const;
+    if (log.segments !== undefined && isFromStart) return this.#add(log.partitions?.[0] ?? 0, Infinity);
+    const wanted = { sinceUs, untilUs, wantsIdentity: true, wantsVisibleEnd: true } as const;
     const { identity, partitions } = await this.#ranges(unknown.length > 0 ? unknown : log.partitions, wanted);
     const problems = partitions.flatMap((range) => ('problem' in range ? [range.problem] : []));
     const general = problems.find((problem) => problem.code !== 'unavailable' && !isOfPartition(problem));
     if (general !== undefined) throw new Refusal(general);
     for (const range of partitions) {
       const cursor = this.#cursor(range.partition);
-      cursor.identity = 'identity' in range ? range.identity : identity;
-      if (!('problem' in range)) {
-        const end = Math.min(range.end, offsets?.end ?? Infinity);
-        cursor.measure(Math.min(Math.max(range.start, offsets?.start ?? 0), end), end);
-      } else if (range.problem.code === 'source_corrupt' && isFromStart) cursor.measure(0, Infinity);
-      else cursor.problem = range.problem;
+      if (!cursor.isMeasured) cursor.identity = 'identity' in range ? range.identity : identity;
+      if (!('problem' in range)) this.#takeRange(cursor, range);
+      else if (range.problem.code !== 'source_corrupt' || !isFromStart) cursor.problem = range.problem;
+      else if (!cursor.isMeasured) this.#add(range.partition, Infinity);
       this.#unmarked.push(cursor);
     }
+    this.#heldBackDueAtMs = PROCESS_CLOCK.nowMs() + HELD_BACK_POLL_MS;
+  }
+
+  #takeRange(cursor: Cursor, range: PartitionRange): void {
+    const { start = 0, end: last = Infinity } = this.#query.offsets ?? {};
+    const { visibleEnd = range.end } = range;
+    const end = Math.min(range.end, last);
+    if (!cursor.isMeasured) cursor.measure(Math.min(Math.max(range.start, start), end), end);
+    cursor.isHeldBack = range.isHeldBack === true && visibleEnd < last;
+    // A live search reads on until it meets the cut.
+    if (this.#query.follow !== true && cursor.end < Infinity)
+      cursor.ahead?.begin(Math.max(cursor.end, start), Math.min(visibleEnd, last));
+  }
+
+  /** Adds a partition that is read from its start, without being measured. */
+  #add(partition: number, end: number): void {
+    const cursor = this.#cursor(partition);
+    cursor.measure(0, end);
+    cursor.isHeldBack = false;
   }
 
   /**
@@ -79,12 +101,43 @@ export class Partitions {
 
   /** Moves the ends to where the logs end now, adds new partitions, and takes up those that can be reached again. */
   async grow(broker: BrokerTopic | undefined): Promise<void> {
+    const wereOpen = this.all.filter(isOpen);
+    await this.#moveEnds(broker);
+    const areDue = PROCESS_CLOCK.nowMs() >= this.#heldBackDueAtMs;
+    if (areDue) this.#heldBackDueAtMs = PROCESS_CLOCK.nowMs() + HELD_BACK_POLL_MS;
+    await this.#askHeldBack(wereOpen.filter(({ problem, isClosed }) => problem === undefined && (areDue || isClosed)));
+  }
+
+  /** What the log doesn't tell stays as it was. */
+  async #askHeldBack(cursors: readonly Cursor[]): Promise<void> {
+    const { log } = this.#query;
+    const hasNone = log.isolation === 'uncommitted' || this.#runner.logs.of(log).remote?.hasTransactions === false;
+    if (cursors.length === 0 || hasNone || log.segments !== undefined) return;
+    const ids = cursors.map(({ partition }) => partition);
+    const found = await this.#ranges(ids, { wantsVisibleEnd: true }).catch(asRefusal);
+    for (const range of found instanceof Refusal ? [] : found.partitions)
+      if ('start' in range) this.#cursor(range.partition).isHeldBack = range.isHeldBack === true;
+  }
+
+  /**
+   * Moves the end of the range or, past the cut, that of the look-ahead. Before the clock has reached `until`, the record
+   * at the cut is from a clock that runs ahead, so the partition stays open.
+   */
+  #moveEnd(cursor: Cursor, end: number, nowUs: number): void {
+    if (!isOpen(cursor)) return;
+    const part = cursor.ahead?.hasBegun === true ? cursor.ahead : cursor;
+    part.end = Math.max(part.end, end);
+    cursor.isClosed = part !== cursor && nowUs >= this.#query.untilUs!;
+  }
+
+  async #moveEnds(broker: BrokerTopic | undefined): Promise<void> {
+    const nowUs = WALL_CLOCK.unixMs() * 1000;
     const { log } = this.#query;
     const { partitions } = log;
     if (broker === undefined) {
       const ids = partitions === undefined ? await this.#runner.logs.partitions(log, this.#asker) : [];
-      for (const id of ids) if (!this.#cursors.has(id)) this.#cursor(id).measure(0, 0);
-      for (const cursor of this.#cursors.values()) if (isOpen(cursor)) cursor.end = Infinity;
+      for (const id of ids) if (!this.#cursors.has(id)) this.#add(id, 0);
+      for (const cursor of this.#cursors.values()) this.#moveEnd(cursor, Infinity, nowUs);
       return;
     }
     const known = this.all;
@@ -96,10 +149,10 @@ export class Partitions {
         cursor.problem ??= await broker.changeFor(cursor, this.#signal);
     ends.forEach((end, id) => {
       if (end === undefined || partitions?.includes(id) === false) return;
-      if (!this.#cursors.has(id)) this.#cursor(id).measure(0, 0);
+      if (!this.#cursors.has(id)) this.#add(id, 0);
       const cursor = this.#cursor(id);
       if (cursor.isMeasured && cursor.problem?.code === 'unavailable') cursor.problem = undefined;
-      if (isOpen(cursor)) cursor.end = Math.max(cursor.end, end);
+      this.#moveEnd(cursor, end, nowUs);
     });
     if (known.some(({ isMeasured, partition }) => !isMeasured && ends[partition] !== undefined)) await this.measure();
   }
@@ -144,12 +197,12 @@ export class Partitions {
     return true;
   }
 
-  #ranges(partitions: readonly number[] | undefined, times: TimeRange) {
+  #ranges(partitions: readonly number[] | undefined, times: WantedRanges) {
     return rangesOf(this.#runner, { ...this.#query.log, partitions }, times, this.#asker, this.#signal);
   }
 
   #cursor(partition: number): Cursor {
-    const cursor = this.#cursors.get(partition) ?? new Cursor(partition, this.#query.order === 'newest');
+    const cursor = this.#cursors.get(partition) ?? new Cursor(partition, this.#query);
     if (this.#cursors.set(partition, cursor).size <= PARTITIONS_MAX) return cursor;
     const detail = `A search reads at most ${PARTITIONS_MAX} partitions. Name some of them.`;
     return refuse('too_large', detail, { limit: PARTITIONS_MAX });

@@ -25,6 +25,8 @@ interface SearchOptions {
   offsets: Optional<{ start: number; end: number }>;
   /** Goes on with new records after the range. */
   follow: boolean;
+  /** Looks for records before `until` up to the end of every partition, whatever their order. */
+  readsToEnd: boolean;
   /** The most matches. */
   limit: number;
   /** Default: none. `deadlineMs` counts from the request's arrival. */
@@ -48,12 +50,14 @@ export interface PartitionReport {
   readonly read?: { readonly start: number; readonly end: number };
   /** The offsets in `read` that were deleted before the search got to them. */
   readonly deleted?: number;
+  /** Set if times are out of order, and the search has stopped looking: these offsets may hold more of its time range. */
+  readonly unread?: { readonly start: number; readonly end?: number };
   readonly problem?: Problem;
 }
 
 /** The totals of a search and of its continuations add up: each record is counted once. */
 export interface SearchTotals {
-  /** May include records that were read ahead of the last match. */
+  /** The records in the time range. It may include some that were read ahead of the last match. */
   examined: number;
   examinedBytes: number;
   /** Matches that were delivered or, with `countsOnly`, counted. */
@@ -77,9 +81,11 @@ export interface SearchStatus {
   readonly reachedUs: number | undefined;
   /** Of the records in `totals.examined`. */
   readonly histogram: TimeCounts | undefined;
+  /** The partitions in which an open transaction hides the newest records. */
+  readonly heldBack: readonly number[];
 }
 
-export interface SearchBegin extends Omit<FilterPolicy, 'id'> {
+export interface SearchBegin extends Omit<FilterPolicy, 'id'>, Pick<SearchStatus, 'heldBack'> {
   readonly kind: 'begin';
   readonly ranges: readonly PartitionReport[];
   /** The filter and its schemas as workers get them. */

@@ -18,7 +18,7 @@ export interface SearchedLog extends TopicPlace {
   readonly partitions?: readonly number[] | undefined;
 }
 
-/** Microseconds, half-open. Each stands for the first record at or after it, or for the end if there is none. */
+/** Microseconds, half-open. */
 export interface TimeRange {
   readonly sinceUs?: number | undefined;
   readonly untilUs?: number | undefined;
@@ -45,7 +45,7 @@ export interface LogRanges {
 export async function rangesOf(
   runner: Runner,
   log: SearchedLog,
-  times: TimeRange & Pick<WantedRanges, 'wantsIdentity'>,
+  times: Omit<WantedRanges, 'indexes'>,
   asker: Asker,
   signal: AbortSignal,
 ): Promise<LogRanges> {
@@ -69,22 +69,6 @@ export function logOf(runner: Runner, searched: SearchedLog): Log {
   if ([store, broker, segments].filter((given) => given !== undefined).length !== 1)
     refuse('invalid_request', 'Give either `store` or `broker`.', { field: '/broker' });
   return runner.logs.of(searched);
-}
-
-/** The partitions in which an open transaction hides the newest records. Null if any of them couldn't be checked. */
-export type HeldBack = number[] | null;
-
-export async function heldBack(runner: Runner, log: SearchedLog, asker: Asker, signal: AbortSignal): Promise<HeldBack> {
-  if (log.isolation === 'uncommitted' || runner.logs.of(log).remote?.hasTransactions !== true) return [];
-  const measure = async (as: 'committed' | 'uncommitted'): Promise<readonly PartitionRange[] | undefined> => {
-    const found = await rangesOf(runner, { ...log, isolation: as }, {}, asker, signal).catch(asRefusal);
-    return 'partitions' in found && found.partitions.every((one) => 'end' in one) ? found.partitions : undefined;
-  };
-  // In this order, records that arrive meanwhile don't seem hidden.
-  const all = await measure('uncommitted');
-  const visible = all && (await measure('committed'));
-  if (all === undefined || visible === undefined) return null;
-  return all.filter(({ end }, at) => (visible[at]?.end ?? end) < end).map(({ partition }) => partition);
 }
 
 function wantedOf({ source, partitions }: SearchedLog, ids: readonly number[]): readonly number[] {

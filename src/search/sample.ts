@@ -21,6 +21,7 @@ import { EVERY_RECORD, type PartitionPlace, type ScanQuery } from '../scan/plan/
 import type { ScanSpec } from '../scan/plan/spec.js';
 import type { ExplainJob } from '../scan/task.js';
 import type { Origin, RangeRead } from '../wire/preview.js';
+import type { PartitionProblem, PartitionRange } from './ranges.js';
 
 /** Parts of a broker's log are fetched this many ahead, which hides the round trips. Each holds one small chunk. */
 const PARTS_AHEAD = 16;
@@ -52,6 +53,7 @@ export class Sample<Answer extends RangeRead> {
   private readonly gone: AbortSignal;
   private readonly origins = new Set<Origin>();
   private readonly examinedIn = new Set<Origin | undefined>();
+  private readonly heldBack: Origin[] = [];
   private readonly problems = new Map<Origin, Problem>();
   /** These three are set by `begin`. The spec has the filter, its schemas and the budgets. */
   private spec!: ScanSpec;
@@ -117,6 +119,11 @@ export class Sample<Answer extends RangeRead> {
     this.problems.set(origin, problem);
   }
 
+  /** Lists a partition whose newest records an open transaction hides, if its range says so. */
+  noteHeldBack(origin: Origin, range: PartitionRange | PartitionProblem): void {
+    if ('start' in range && range.isHeldBack === true) this.heldBack.push(origin);
+  }
+
   /** Notes that there are records for which no budget is left. */
   cut(): void {
     this.cutBy ??= this.bytes >= this.spec.budgets.max_examined_bytes ? 'examined_bytes' : 'examined';
@@ -169,6 +176,7 @@ export class Sample<Answer extends RangeRead> {
       partitions: origins.size,
       partitions_examined: this.examinedIn.size,
       is_whole: answer.stop === 'end_of_visible' && problems.size === 0,
+      ...(this.heldBack.length > 0 && { held_back: this.heldBack }),
       ...(last.fault && { stopped_in: lastPart!.origin! }),
       problems: Array.from(problems, ([origin, { code, detail }]) => ({ ...origin, code, detail })),
     };

@@ -17,7 +17,7 @@ import type { Runner } from '../run/runner.js';
 import { REVOKED } from '../run/slice-driver.js';
 import { BROKER_FIELD } from './broker-topic.js';
 import { CONTINUATION_FIELD, readPlace, writePlace } from './continuation.js';
-import type { Cursor, Window } from './cursor.js';
+import { type Cursor, heldBackOf, type Window } from './cursor.js';
 import { BUSY_START_MS_MAX, EVENT_BYTES, PROGRESS_MS, WINDOW_BYTES_LEAST, WINDOWS_AT_ONCE } from './limits.js';
 import { POLL_MS, POLL_MS_PER_STORED_PARTITION } from './limits.js';
 import { Merge } from './merge.js';
@@ -57,7 +57,8 @@ export async function* search(
       if (runner.stopped.aborted) refuseShutdown();
       throw thrown;
     });
-    yield { kind: 'begin', ...begin, ranges: partitions.all.map((cursor) => cursor.report()) };
+    const { all } = partitions;
+    yield { kind: 'begin', ...begin, ranges: all.map((cursor) => cursor.report()), heldBack: heldBackOf(all) };
     yield* new Search({
       query,
       scans,
@@ -126,13 +127,11 @@ class Search {
       await Promise.all(this.#running.values());
     }
     const { all } = partitions;
-    const isWhole = (cursor: Cursor): boolean =>
-      cursor.held.length === 0 && !cursor.hasUnread && cursor.problem === undefined && cursor.deleted === 0;
     const end: SearchEvent = {
       kind: 'end',
       ...ending,
       ...this.#merge.status(all),
-      isComplete: ending.stop !== 'failed' && all.every(isWhole),
+      isComplete: ending.stop !== 'failed' && all.every(({ isWhole }) => isWhole),
       partitions: all.map((cursor) => cursor.report()),
       continuation: continuation(),
     };
@@ -226,24 +225,26 @@ class Search {
   }
 
   async #apply(window: Window, outcome: Outcome): Promise<void> {
-    const { cursor, from, to } = window;
+    const { cursor, kind, from, to } = window;
     const { scans, partitions } = this.#parts;
     this.#running.delete(window);
     if (cursor.problem !== undefined) return;
     if (!('thrown' in outcome)) {
       if (this.#merge.apply(window, outcome)) this.#hasMoved = true;
-      return scans.broker?.keepOnly(cursor.partition, cursor.isNewest ? cursor.read - 1 : cursor.read);
+      return scans.broker?.keepOnly(cursor.partition, cursor.wantedOffset);
     }
     if (!(outcome.thrown instanceof Refusal) || !isOfPartition(outcome.thrown.problem)) throw outcome.thrown;
     const problem: Problem = outcome.thrown.problem;
-    if (problem.code === 'source_corrupt' && cursor.isNewest && to - from > 1) {
+    if (problem.code === 'source_corrupt' && kind === 'newest' && to - from > 1) {
       // The records above the damage may still be readable.
       cursor.width = (to - from) >> 1;
       return;
     }
-    cursor.problem = problem;
+    // Damage after the range must not keep the search from reading the range.
+    if (problem.code === 'source_corrupt' && kind === 'ahead' && cursor.hasUnread) cursor.isAheadPostponed = true;
+    else cursor.problem = problem;
     if (scans.broker !== undefined && problem.field === BROKER_FIELD)
-      await partitions.lookUpRanges(({ hasUnread }) => hasUnread);
+      await partitions.lookUpRanges(({ needsWindow }) => needsWindow);
     this.#merge.gather(partitions.all, this.#told);
   }
 

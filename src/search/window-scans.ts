@@ -18,10 +18,11 @@ import type { PlannedScan } from '../run/slice-driver.js';
 import { type PlainPage, recordsOf, timestampOf } from '../scan/pages/plain-page.js';
 import { withSchemas } from '../scan/plan/plan-schemas.js';
 import type { ScanQuery } from '../scan/plan/query.js';
+import type { SearchSpec } from '../scan/plan/spec.js';
 import type { ExaminedTimes } from '../scan/task.js';
 import type { StartInput } from '../wire/scan-request.js';
 import { BROKER_FIELD, BrokerTopic, changeProblem } from './broker-topic.js';
-import { AT_ONCE, type SearchFinding, type Window } from './cursor.js';
+import { AT_ONCE, type Cursor, type SearchFinding, type Window } from './cursor.js';
 import { FILE_RETRIES, RECORD_BYTES_GUESS, RETRY_MS } from './limits.js';
 import type { FoundRecord, SearchBegin, SearchQuery } from './query.js';
 import { logOf } from './ranges.js';
@@ -35,6 +36,8 @@ export interface WindowRead {
   /** In the order of the search. */
   readonly findings: readonly SearchFinding[];
   readonly times: readonly ExaminedTimes[];
+  /** Only for a file. */
+  readonly resume: Cursor['resume'];
 }
 
 interface Frames {
@@ -106,13 +109,14 @@ export class WindowScans {
   }
 
   async #read(window: Window, signal: AbortSignal): Promise<WindowRead> {
-    const { cursor, from, to, findings, bucketUs } = window;
-    const { log: searched, untilUs, follow, isInverted = false } = this.#query;
+    const { cursor, kind, from, to, findings } = window;
+    const { log: searched, untilUs } = this.#query;
     const count = Math.min(findings, COUNT_MAX);
     const query = this.#queryOf({
       place: { ...searched, partition_id: cursor.partition },
       start: startOf(window),
-      untilUs: follow === true || to === Infinity ? untilUs : undefined,
+      // A log that grows or wasn't measured shows its cut only when it is read.
+      untilUs: cursor.ahead?.hasBegun === false ? untilUs : undefined,
       // A broker's chunks end with the window anyway.
       end: this.broker === undefined ? to : undefined,
       reply: replyOf(this.#query),
@@ -132,7 +136,7 @@ export class WindowScans {
       const offset = lastKnownOffset(window, fetching !== undefined);
       const change = spec.log && changeProblem(spec.log, { offset, log_identity });
       if (change !== undefined) throw new Refusal(change);
-      const search = { isInverted, ...(bucketUs !== undefined && { bucketUs }) };
+      const search = searchSpecOf(this.#query, window);
       return { ...planned, spec: { ...spec, search }, onTimes: (more) => void times.push(more) };
     });
     if (pages.some(({ policy }) => JSON.stringify(policy) !== this.#policy))
@@ -150,9 +154,11 @@ export class WindowScans {
         times.flatMap(({ runs }) => runs),
         'records',
       );
-    if (problem !== undefined && (cursor.isNewest || reached === from || !isWhole)) throw new Refusal(problem);
+    if (problem !== undefined && (kind === 'newest' || reached === from || !isWhole)) throw new Refusal(problem);
     if (stop === 'deadline' && reached === from) throw new LateScan();
-    return { reached, stop, pages, times, findings: findingsOf(window, pages) };
+    const { next_scan_offset: offset, continuation: token } = pages.at(-1) ?? {};
+    const resume = searched.segments === undefined || offset === undefined ? undefined : { offset, token: token! };
+    return { reached, stop, pages, times, resume, findings: kind === 'ahead' ? [] : findingsOf(window, pages) };
   }
 
   /** Adds what all scans of the search have in common. */
@@ -196,6 +202,12 @@ export function replyOf({ countsOnly, limit }: SearchQuery): 'records' | 'offset
   return countsOnly !== true ? 'records' : limit === undefined ? 'count' : 'offsets';
 }
 
+/** A live search gives what arrives, also if its time is from before `since`. */
+function searchSpecOf({ isInverted = false, follow, sinceUs, untilUs }: SearchQuery, window: Window): SearchSpec {
+  const times = { sinceUs: follow === true ? undefined : sinceUs, untilUs };
+  return { isInverted, bucketUs: window.bucketUs, ...times, readsOnlyTimes: window.kind === 'ahead' };
+}
+
 /** Repeats `attempt` while the service has no capacity for it, but not past `untilMs`. */
 export async function whenFree<T>(untilMs: number, signal: AbortSignal, attempt: () => Promise<T>): Promise<T> {
   for (;;) {
@@ -226,18 +238,19 @@ export function sumOf<Name extends string>(all: readonly Partial<Record<NoInfer<
 }
 
 /** Returns an offset that the log is known to have had. A log that no longer reaches it was cut or replaced. */
-function lastKnownOffset({ cursor, from, to }: Window, isOnBroker: boolean): number {
+function lastKnownOffset({ cursor, kind, from, to }: Window, isOnBroker: boolean): number {
   // A backward search of a broker began at the measured end, and has read down from there.
-  if (cursor.isNewest && isOnBroker) return cursor.end - 1;
+  if (kind === 'newest' && isOnBroker) return cursor.end - 1;
   // A window without an end shows only that the offsets before it exist.
   if (to === Infinity) return from - 1;
   return to - 1;
 }
 
-function startOf({ cursor: { resume, end }, from }: Window): StartInput {
-  if (resume?.offset === from) return { continue: resume.token };
+function startOf({ cursor, from, to }: Window): StartInput {
+  const resume = [cursor.resume, cursor.ahead?.resume].find((one) => one?.offset === from);
+  if (resume !== undefined) return { continue: resume.token };
   // The log wasn't measured, so it may begin later without having lost anything.
-  return from === 0 && end === Infinity ? 'first' : { offset: from };
+  return from === 0 && Math.max(cursor.end, to) === Infinity ? 'first' : { offset: from };
 }
 
 function findingsOf({ cursor, from, to }: Window, pages: readonly PlainPage[]): SearchFinding[] {

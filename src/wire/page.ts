@@ -51,6 +51,12 @@ export const UNVALIDATED_MEMBER = {
   ),
 } as const;
 
+export const HELD_BACK_MEMBER = {
+  held_back: Type.Optional(
+    Type.Integer({ minimum: 1, description: 'How many offsets after `frontier` an open transaction hides.' }),
+  ),
+} as const;
+
 /** Details for the stops `fault`, `oversized_record` and `corrupt`. The members present depend on the stop. */
 export const PageFaultSchema = Type.Object({
   offset: Type.Optional(Uint53),
@@ -146,6 +152,7 @@ const PAGE_MEMBERS = {
     Type.Integer({ minimum: 1, description: 'How many of the requested offsets the broker had already deleted.' }),
   ),
   frontier: Type.Optional(Uint53),
+  ...HELD_BACK_MEMBER,
   stop: words(STOP_NAMES, 'Why the page ends.'),
   budget: Type.Optional(words(['examined', 'examined_bytes'], 'Which budget ran out, if `stop` is `budget`.')),
   filled_by: Type.Optional(words(['count', 'reply_bytes'], 'Which limit the page reached, if `stop` is `filled`.')),

@@ -102,7 +102,10 @@ const SampleSchema = Type.Object(
   {
     partitions: Uint53,
     partitions_examined: Type.Integer({ minimum: 0, description: 'Those of which a record was examined.' }),
-    is_whole: Type.Boolean({ description: 'True if every record of every partition was examined.' }),
+    is_whole: Type.Boolean({ description: 'True if every visible record of every partition was examined.' }),
+    held_back: Type.Optional(
+      Type.Array(Type.Object(ORIGIN_MEMBERS), { description: 'Where an open transaction hides the newest records.' }),
+    ),
     stopped_in: Type.Optional(Type.Object(ORIGIN_MEMBERS, { description: 'Where `fault` is.' })),
     problems: Type.Array(Type.Object({ ...ORIGIN_MEMBERS, code: Type.String(), detail: Type.String() }), {
       description: 'The partitions that could not be read.',

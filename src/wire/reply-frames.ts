@@ -8,7 +8,7 @@
 import * as Type from 'typebox';
 import { PagePolicySchema } from './policy.js';
 import { STOP_NAMES } from '../core/stop-names.js';
-import { BudgetsSchema, LeftOutSchema, PageFaultSchema, UNVALIDATED_MEMBER } from './page.js';
+import { BudgetsSchema, HELD_BACK_MEMBER, LeftOutSchema, PageFaultSchema, UNVALIDATED_MEMBER } from './page.js';
 import { Uint53, words } from './primitives.js';
 import { ProblemSchema } from './problem.js';
 import { WARNINGS_MEMBER } from './warnings.js';
@@ -60,6 +60,7 @@ export const EndFrameSchema = Type.Object(
         filled_by: Type.Optional(words(['count', 'reply_bytes'], 'Which limit the last page reached.')),
         fault: Type.Optional(PageFaultSchema),
         frontier: Type.Optional(Uint53),
+        ...HELD_BACK_MEMBER,
         totals: TotalsSchema,
         next_scan_offset: Type.Optional(Uint53),
         safe_ack_offset: Type.Optional(Uint53),

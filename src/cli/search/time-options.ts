@@ -1,19 +1,18 @@
 /** Times on the command line, and the `--until` option of `scan` and `grep`. */
 import { type Command, Option } from 'commander';
 import { refuse } from '../../core/error-codes.js';
-import { Instant, parseRfc3339 } from '../../filter/coerce-instant.js';
+import { readUserTime } from '../../core/time-text.js';
 import { addOptions } from '../help.js';
 
 export interface UntilArgument {
   readonly until?: string;
 }
 
-const UNIT_MS: Readonly<Record<string, number>> = { s: 1000, m: 60_000, h: 3_600_000, d: 86_400_000, w: 604_800_000 };
+/** By their digits: counts since 1970 in other units than milliseconds. */
+const OTHER_UNITS: Readonly<Record<number, string>> = { 10: 'seconds', 16: 'microseconds', 19: 'nanoseconds' };
 
-export function untilOption(command: Command): Command {
-  return addOptions(command, 'topics', [
-    new Option('--until <time>', 'stop before the first record of this time or later'),
-  ]);
+export function untilOption(command: Command, help = 'stop before the first record of this time or later'): Command {
+  return addOptions(command, 'topics', [new Option('--until <time>', help)]);
 }
 
 /** Returns microseconds as decimal text. */
@@ -21,25 +20,40 @@ export function untilOf({ until }: UntilArgument): string | undefined {
   return until === undefined ? undefined : String(microsOf(until, '--until'));
 }
 
-/**
- * Reads a time, or a duration back from the start of the command. A time must include its zone, so that it means the
- * same on every machine.
- */
+/** A time without a zone is in UTC, so that it means the same on every machine, and as in the output. */
 export function microsOf(text: string, option: string, nowMs = performance.timeOrigin): bigint {
-  if (/^(now|(\d{1,9}[smhdw])+)$/.test(text)) {
-    const parts = [...text.matchAll(/(\d+)(.)/g)];
-    const agoMs = parts.reduce((sum, [, count, unit]) => sum + Number(count) * UNIT_MS[unit!]!, 0);
-    return BigInt(Math.max(Math.floor(nowMs) - agoMs, 0)) * 1000n;
-  }
-  const bytes = Buffer.from(text);
-  const time = new Instant();
-  if (!parseRfc3339(bytes, 0, bytes.length, time) || time.seconds < 0) {
-    const example = /^2\d{3}-\d\d-\d\d$/.test(text) ? `${text}T00:00:00Z` : '2026-01-31T08:00:00Z';
-    refuse(
-      'invalid_request',
-      `${option} takes a time from 1970 on, such as ${example}, not ${JSON.stringify(text)}. ` +
-        'It also takes now, or how long ago: 30s, 15m, 1h30m, 2d, 1w.',
-    );
-  }
-  return BigInt(time.seconds) * 1_000_000n + BigInt(time.micros);
+  const time = readUserTime(text, nowMs);
+  if (time !== undefined) return time.us;
+  const unit = /^\d+$/.test(text) ? OTHER_UNITS[text.length] : undefined;
+  return refuse(
+    'invalid_request',
+    unit === undefined
+      ? `${option} takes a time from 1970 on, such as 2026-01-31, 14:30 or 2026-01-31T14:30+01:00, not ${JSON.stringify(text)}. ` +
+          'It also takes milliseconds since 1970, now, or how long ago: 30s, 15m, 1h30m, 2d, 1w.'
+      : `${option} takes milliseconds since 1970, but ${text} looks like ${unit}. Write ${text.padEnd(13, '0').slice(0, 13)}.`,
+  );
+}
+
+/**
+ * Says how the times were read where the user may have meant another: without a zone on a machine that isn't on UTC, or
+ * a `--since` of today that is still to come. Call it once they have been accepted.
+ */
+export function timeNotes(options: UntilArgument & { readonly since?: string }, nowMs = performance.timeOrigin): string[] {
+  return (['since', 'until'] as const).flatMap((name) => {
+    const text = options[name];
+    if (text === undefined) return [];
+    const { us, hasZone, hasDay } = readUserTime(text, nowMs)!;
+    const time = new Date(Number(us / 1000n));
+    const meaning = `--${name} ${text} means ${time.toISOString().replace('.000', '')}`;
+    if (!hasZone && time.getTimezoneOffset() !== 0)
+      return `${meaning}. For local time, write ${text.includes(':') ? text.replace(' ', 'T') : `${text}T00:00`}${zoneOf(time)}.`;
+    const isToCome = name === 'since' && !hasDay && time.getTime() > nowMs;
+    return isToCome ? `${meaning}, which is still to come. For another day, add its date.` : [];
+  });
+}
+
+/** Returns the machine's zone, such as `+01:00`, at the moment when its clocks show what `time` shows in UTC. */
+function zoneOf(time: Date): string {
+  const minutes = -new Date(time.toISOString().slice(0, -1)).getTimezoneOffset();
+  return (minutes < 0 ? '-' : '+') + new Date(Math.abs(minutes) * 60_000).toISOString().slice(11, 16);
 }

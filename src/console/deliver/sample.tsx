@@ -3,7 +3,7 @@ import './deliver.css';
 import type { VNode } from 'preact';
 import type { FilterDefinition, SavedFilters } from '../../client/client.js';
 import { Select } from '../parts/controls.js';
-import { counted, countText, reasonsText, shareText, sumOf, tornText } from '../parts/format.js';
+import { countText, counted, heldBackText, reasonsText, shareText, sumOf, tornText } from '../parts/format.js';
 import { membersOf, type ShownPlace } from '../parts/place.js';
 import { type Session, useSession } from '../parts/session.js';
 import { Notes } from '../parts/states.js';
@@ -51,6 +51,7 @@ export function gapsOf({ stop, fault, sample, torn_bytes: torn }: Read): (string
     fault && `The sample ends early, because record ${at} stops the filter (${fault.detail ?? fault.reason}).`,
     stop === 'deadline' && 'The sample ends early, because its time ran out.',
     problem && `The sample lacks ${counted(1 + more.length, 'partition')}: ${problem.detail}`,
+    sample?.held_back && heldBackText(sample.held_back.length),
     torn !== undefined && tornText(torn),
   ];
 }

@@ -6,7 +6,7 @@ import type { Field, FieldsReply, TopValue } from '../../client/client.js';
 import { fieldsOf, type KnownField, typesOf } from '../cel/fields.js';
 import { otherThan, presenceOf } from '../cel/paths.js';
 import { FindBox, moveFocus, SignButton } from '../parts/controls.js';
-import { counted, countText, shareText, sumOf, tornText } from '../parts/format.js';
+import { countText, counted, heldBackText, shareText, sumOf, tornText } from '../parts/format.js';
 import { Loaded, Notes } from '../parts/states.js';
 import type { Load } from '../parts/use-load.js';
 import { escaped } from '../records/hidden.js';
@@ -105,6 +105,7 @@ function gapsOf(reply: FieldsReply): string[] {
   if (problem) gaps.push(`The sample lacks ${counted(1 + others.length, 'partition')}: ${problem.detail}`);
   if (!['end_of_visible', 'budget', 'deadline'].includes(stop))
     gaps.push(`The sample ends early: ${fault?.detail ?? fault?.reason ?? stop}`);
+  if (sample?.held_back) gaps.push(heldBackText(sample.held_back.length));
   if (torn !== undefined) gaps.push(tornText(torn));
   if (withMore > 0)
     gaps.push(`Some fields of ${counted(withMore, 'record')} aren't listed. They are too many, too deep or too long.`);

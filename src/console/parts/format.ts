@@ -24,6 +24,11 @@ export function reasonsText(counts: Readonly<Record<string, number>>): string {
   return texts.join(', ');
 }
 
+/** Describes the `held_back` of a search or a sample. */
+export function heldBackText(partitions: number): string {
+  return `An open transaction hides the newest records of ${counted(partitions, 'partition')}.`;
+}
+
 /** Describes the `torn_bytes` of a sample. */
 export function tornText(bytes: number): string {
   return `The sample skips ${counted(bytes, 'byte')} of unfinished writes, which are not records.`;

@@ -2,10 +2,10 @@
 import type { FilterDefinition, PayloadCodec, SearchOptions } from '../../client/client.js';
 import { CEL_MARK } from '../../core/filter-mark.js';
 import { shellWord } from '../../core/shell-word.js';
+import { readUserTime } from '../../core/time-text.js';
 import { textSearch } from '../cel/literals.js';
 import { operandOf } from '../cel/parts.js';
 import type { Params } from '../parts/address.js';
-import { sumOf } from '../parts/format.js';
 import { membersOf, type ShownPlace } from '../parts/place.js';
 import { escapeOf } from '../records/hidden.js';
 
@@ -18,8 +18,6 @@ export type SearchQuestion = Pick<
 > & {
   readonly filter: FilterDefinition;
 };
-
-const UNIT_MS: Readonly<Record<string, number>> = { s: 1000, m: 60_000, h: 3_600_000, d: 86_400_000, w: 604_800_000 };
 
 export function isPlainText({ q, as }: FilterBoxText): boolean {
   const looksLikeFilter = CEL_MARK.test(q) || /^\s*(?:true|false)\s*$/.test(q);
@@ -75,16 +73,11 @@ export function isLive({ live, until }: Params): boolean {
   return live === '1' && !until;
 }
 
-/** Reads how long ago, such as `1h30m`, or a time with its zone, so that a link means the same everywhere. */
+/** A time needs its day and zone, because the page shows local times, and a link must mean the same everywhere. */
 function timeOf(text: string | undefined, nowMs: number): Date | undefined {
   if (!text) return undefined;
-  if (/^(now|(\d{1,9}[smhdw])+)$/.test(text)) {
-    const parts = [...text.matchAll(/(\d+)(.)/g)].map(([, count, unit]) => Number(count) * UNIT_MS[unit!]!);
-    return new Date(Math.max(nowMs - sumOf(parts), 0));
-  }
-  const day = /^(\d{4}-\d\d-\d\d)T[\d:.]+(Z|[+-]\d\d:\d\d)$/.exec(text)?.[1] ?? '';
-  // `Date` takes 31 February for a day in March.
-  if (new Date(day).getUTCDate() === Number(day.slice(-2)) && Date.parse(text) >= 0) return new Date(text);
+  const time = readUserTime(text, nowMs);
+  if (time?.hasZone === true && time.hasDay) return new Date(Number(time.us / 1000n));
   throw new Error(`"${text}" is not a time such as 15m or 2026-01-31T08:00:00Z. Choose another time range.`);
 }
 

@@ -57,6 +57,8 @@ export class SearchReader {
   isComplete = false;
   /** The partitions in which an open transaction hides newer records. Null if the broker didn't tell. */
   heldBack: readonly number[] | null = [];
+  /** The partitions whose times are out of order, and that may have more records of the time range. */
+  unsure: readonly number[] = [];
   matches = 0;
   /** The matches that had come by the last progress. Only they belong with its figures. */
   reported = 0;
@@ -131,6 +133,7 @@ export class SearchReader {
       this.leftOut = { ...leftOut, ...Object.fromEntries(sums) };
       this.times = sumOfTimes([times, progress.histogram]);
       this.progress = progress;
+      this.heldBack = progress.held_back === undefined ? [] : progress.held_back;
       for (const found of early.splice(0)) take(found);
       this.reported = this.matches;
       this.#listener.onProgress?.(progress);
@@ -156,8 +159,8 @@ export class SearchReader {
     }
     if (signal.aborted) return 'stopped';
     if (search?.summary === undefined) return this.error?.name === 'ConnectionError' ? 'cut off' : 'failed';
-    const { stop, is_complete, partitions, held_back = [] } = search.summary;
-    this.heldBack = held_back;
+    const { stop, is_complete, partitions } = search.summary;
+    this.unsure = partitions.filter(({ unread }) => unread !== undefined).map(({ partition }) => partition);
     // A live search may have missed records of a partition that is back, so its trouble stays.
     for (const { partition, problem } of partitions)
       if (problem !== undefined) this.troubles.set(partition, problem.detail);
@@ -168,7 +171,9 @@ export class SearchReader {
   }
 
   #note(problem: SearchProblem): void {
-    const { partition, offset, deleted } = problem;
+    const { partition, offset, deleted, unread } = problem;
+    // The last frame lists these too.
+    if (unread !== undefined) return;
     if (offset === undefined) return void this.troubles.set(partition, problem.problem!.detail);
     const count = this.#advance(partition!, offset, deleted);
     if (deleted === undefined) this.broken += count;

@@ -4,7 +4,7 @@
  * Invariant: the words "No match" appear only if the whole range was read, and the filter judged a fair part of it.
  */
 import { ServiceError, WinnowError } from '../../client/client.js';
-import { counted, countText, sumOf, timeText } from '../parts/format.js';
+import { counted, countText, heldBackText, sumOf, timeText } from '../parts/format.js';
 import type { Phase, SearchReader } from './reading.js';
 import type { SearchRun } from './run.js';
 
@@ -48,6 +48,7 @@ export function statusOf(run: SearchRun, nowMs: number): StatusText {
     `${isOn ? 'Live' : 'Live is stopped'}: ${found}`,
     lag > 0 && `It is ${countText(lag)} s behind. A narrower filter helps it to keep up.`,
     dropped > 0 && `Dropped ${counted(dropped, 'older match', 'older matches')} from view.`,
+    !!live.heldBack?.length && !past.heldBack?.length && heldBackText(live.heldBack.length),
     dropped === 0 && past.phase !== 'new' && `Before that: ${text}`,
   ];
   return { text: parts.filter(Boolean).join(' '), tone: !isOn || lag > 0 ? 'warn' : dropped > 0 ? 'plain' : tone };
@@ -63,18 +64,31 @@ function overlapOf(past: SearchReader, live: SearchReader): number {
 
 /** `whyFull` replaces the usual reason for an early end. `overlap` records don't count as read. */
 export function statusOfReading(reading: SearchReader, whyFull?: string, overlap: number = 0): StatusText {
-  const { phase, matches, broken, error, progress, options, heldBack } = reading;
+  const status = statusOfRecords(reading, whyFull, overlap);
+  const doubts = doubtsOf(reading);
+  if (doubts.length === 0) return status;
+  return { text: [status.text, ...doubts].join(' '), tone: status.tone === 'bad' ? 'bad' : 'warn' };
+}
+
+/** Says why there may be matches that the search can't give. */
+function doubtsOf({ heldBack, unsure }: SearchReader): string[] {
+  const disorder = `Times are out of order in ${counted(unsure.length, 'partition')}, so more records of the time range may follow its end. To be sure, leave "To" empty.`;
+  return [
+    ...(heldBack === null ? ["The broker didn't tell whether an open transaction hides newer ones."] : []),
+    ...(heldBack?.length ? [heldBackText(heldBack.length)] : []),
+    ...(unsure.length > 0 ? [disorder] : []),
+  ];
+}
+
+function statusOfRecords(reading: SearchReader, whyFull: string | undefined, overlap: number): StatusText {
+  const { phase, matches, broken, error, progress, options } = reading;
   const examined = Math.max(reading.examined - overlap, matches + broken);
   const found = counted(reading.reported, 'match', 'matches');
+  if (phase === 'ended' && reading.deleted === 0 && doubtsOf(reading).length > 0)
+    return { text: `${found} so far in ${counted(examined, 'record')}.`, tone: 'warn' };
   if (reading.isComplete) {
     if (matches > 0)
       return { text: `${found} in ${examined > 1 ? 'all ' : ''}${counted(examined, 'record')}.`, tone: 'plain' };
-    if (heldBack?.length !== 0) {
-      const hidden = heldBack
-        ? `An open transaction hides the newest records of ${counted(heldBack.length, 'partition')}.`
-        : "The broker didn't tell whether an open transaction hides newer ones.";
-      return { text: `${found} so far in ${counted(examined, 'record')}. ${hidden}`, tone: 'warn' };
-    }
     const where = (options.since ?? options.until) ? 'time range' : options.partitions ? 'part of the topic' : 'topic';
     if (examined === 0 && broken === 0) return { text: `This ${where} is empty.`, tone: 'plain', nothing: 'empty' };
     const unjudged = broken + sumOf(Object.values(reading.leftOut));

@@ -39,6 +39,21 @@ export function codecProblem({ totals }: SearchStatus): Problem | undefined {
   };
 }
 
+/** Returns a problem for each partition that may have more records of the time range, once the search has ended. */
+export function unreadProblems({ stop, partitions }: SearchEnd, requestId: string): SearchFrame<'problem'>[] {
+  return (stop === 'end_of_range' ? partitions : []).flatMap(({ partition, unread }) => {
+    if (unread === undefined) return [];
+    const detail =
+      `The times in partition ${partition} are out of order, so it may have more records of the time range from offset ` +
+      `${unread.start} on. To be sure, search again with "read_to_end": true.`;
+    return { frame: 'problem', partition, unread, problem: problemDocument({ code: 'conflict', detail }, requestId) };
+  });
+}
+
+export function heldBackMember({ heldBack }: Pick<SearchStatus, 'heldBack'>): Pick<SearchFrame<'end'>, 'held_back'> {
+  return heldBack.length === 0 ? {} : { held_back: [...heldBack] };
+}
+
 export function progressFrame(status: SearchStatus, continuation: string): SearchFrame<'progress'> {
   const { totals, shareRead, reachedUs, histogram } = status;
   const { examined, examinedBytes, leftOut, ...others } = totals;
@@ -53,6 +68,7 @@ export function progressFrame(status: SearchStatus, continuation: string): Searc
         buckets: histogram.buckets.map(({ startUs, ...counts }) => ({ timestamp: startUs, ...counts })),
       },
     }),
+    ...heldBackMember(status),
     continuation,
   };
 }

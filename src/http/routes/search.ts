@@ -12,7 +12,6 @@ import { DEADLINE_MS_DEFAULT, PROGRESS_MS_DEFAULT } from '../../core/limits/limi
 import { refuseClientGone } from '../../run/acquire.js';
 import type { RecordDescriber, Described } from '../../run/record-describer.js';
 import type { SearchBegin, SearchEvent, SearchQuery } from '../../search/query.js';
-import { type HeldBack, heldBack } from '../../search/ranges.js';
 import { search } from '../../search/search.js';
 import { problemDocument } from '../../wire/problem.js';
 import {
@@ -29,7 +28,8 @@ import { cutWhenNotTaken, ReplyStream } from '../reply-stream.js';
 import { faultPlace } from '../log.js';
 import { type RouteCall, route } from '../route.js';
 import { SATELLITES } from './openapi-examples.js';
-import { codecProblem, inRequest, lastFrame, partitionsOf, progressFrame, timeWarnings } from './search-reply.js';
+import { codecProblem, heldBackMember, inRequest, lastFrame, partitionsOf, progressFrame } from './search-reply.js';
+import { timeWarnings, unreadProblems } from './search-reply.js';
 import { withWarnings } from './warnings.js';
 
 /** The bad records of one reply that get a `detail`. Each costs a task, and a wrong codec makes every record bad. */
@@ -156,6 +156,7 @@ class SearchReply {
       limit,
       sinceUs: request.since?.timestamp,
       untilUs: request.until?.timestamp,
+      readsToEnd: request.read_to_end,
       budgets: { examined: budgets.max_examined, bytes: budgets.max_examined_bytes, deadlineMs: budgets.deadline_ms },
       continuation: request.continuation,
       wantsHistogram: request.histogram,
@@ -193,20 +194,13 @@ class SearchReply {
       case 'end': {
         const last = lastFrame(event, trace.requestId);
         if (last.frame === 'error') trace.outcome = last.problem.code;
-        const held = last.is_complete && last.totals.matched === 0 ? await this.heldBack() : [];
-        return yield { ...last, ...(held?.length !== 0 && { held_back: held }) };
+        yield* unreadProblems(event, trace.requestId);
+        return yield last;
       }
     }
   }
 
-  /** It costs two more looks at the broker, so only a reply that may pass for "no match" asks. */
-  private async heldBack(): Promise<HeldBack> {
-    const { runner, trace } = this.call;
-    if ((this.request.until ?? this.request.offsets?.end) !== undefined) return [];
-    return heldBack(runner(), this.log, trace, trace.gone);
-  }
-
-  private async begin({ spec, policy, ranges }: SearchBegin): Promise<SearchFrame<'begin'>> {
+  private async begin({ spec, policy, ranges, heldBack }: SearchBegin): Promise<SearchFrame<'begin'>> {
     const { request, budgets, call } = this;
     const { requestId } = call.trace;
     const { max_value_bytes: valueBytesMax = VALUE_BYTES_DEFAULT, raw = false, json_as_text: isText = false } = request;
@@ -220,6 +214,7 @@ class SearchReply {
       budgets,
       policy,
       partitions,
+      ...heldBackMember({ heldBack }),
       ...timeWarnings(request),
     } as const;
     // As in a scan, a group's readers learn nothing about its filter, and going on costs nothing.

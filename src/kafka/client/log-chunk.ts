@@ -25,6 +25,7 @@ export function chunkOf(fetched: Fetched, fromOffset: number, isCommitted: boole
     nextOffset: Math.max(fromOffset, lastOffset + 1),
     logStart,
     end: isCommitted ? lastStableOffset : highWatermark,
+    ...(isCommitted && lastStableOffset < highWatermark && { heldBack: highWatermark - lastStableOffset }),
     aborted,
     epochs: batches.epochs(),
   };

@@ -158,26 +158,38 @@ export class KafkaOffsetLookup implements OffsetLookup {
             time === undefined ? time : this.#ask(leader, offsetsAt({ topic, isCommitted }, indexes, time)),
           ),
         );
-      // The end is asked for first, so that a record which arrives between two answers isn't skipped.
-      const answers = await ask(LOG_START, LOG_END)
-        .then(async (bounds) => [...bounds, ...(await ask(sinceMs, untilMs, wanted.wantsNewest && NEWEST))])
-        .catch(asRefusal);
-      for (const index of indexes)
-        partitions[index] = answers instanceof Refusal ? answers : this.#rangeOf(answers.map((of) => of?.(index)));
+      // In this order, a record that arrives between two answers neither seems hidden nor is skipped.
+      const askAll = async () => {
+        const mayHide = isCommitted && wanted.wantsVisibleEnd === true;
+        const all = offsetsAt({ topic, isCommitted: false }, indexes, LOG_END);
+        const written = mayHide ? await this.#ask(leader, all) : undefined;
+        const bounds = await ask(LOG_START, LOG_END);
+        return [written, ...bounds, ...(await ask(sinceMs, untilMs, wanted.wantsNewest && NEWEST))];
+      };
+      const answers = await askAll().catch(asRefusal);
+      for (const index of indexes) {
+        const own = answers instanceof Refusal ? answers : answers.map((of) => of?.(index));
+        partitions[index] = own instanceof Refusal ? own : this.#rangeOf(own, wanted);
+      }
     };
     await Promise.all([...new Set(asked.flatMap((index) => leaders[index] ?? []))].map(askLeader));
     return { id, log: { topicId: printedId(id) || undefined }, partitions };
   }
 
-  #rangeOf(answers: readonly (ListedOffset | undefined)[]): Range | Refusal {
+  #rangeOf(answers: readonly (ListedOffset | undefined)[], { wantsVisibleEnd }: WantedRanges): Range | Refusal {
     const error = answers.slice(0, -1).find((one) => one?.error)?.error;
     if (error !== undefined) return this.#refusal(error);
-    const [first, last, since, until] = answers.map((one) => one?.offset);
+    const [written = -1, first, last, since, until] = answers.map((one) => one?.offset);
     // Kafka answers −1 if all records are older.
     const within = (offset: number, least: number) => (offset < 0 ? last! : Math.min(Math.max(offset, least), last!));
     const start = within(since ?? first!, first!);
     const newestMs = answers.at(-1)?.timeMs;
-    return { start, end: within(until ?? last!, start), ...(newestMs !== undefined && { newestUs: newestMs * 1000n }) };
+    return {
+      start,
+      end: within(until ?? last!, start),
+      ...(newestMs !== undefined && { newestUs: newestMs * 1000n }),
+      ...(wantsVisibleEnd && { visibleEnd: last!, isHeldBack: written > last! }),
+    };
   }
 
   /** Each broker lists the groups that it coordinates. */

@@ -23,21 +23,22 @@ export async function scannedRange(
     if (page.stop !== 'deadline' && page.stop !== 'cancelled') return page;
     return refuse('unavailable', 'This partition was not measured in time. Try again.');
   };
-  const whole = await wholeRange(readOne);
+  const { isHeldBack, ...whole } = await wholeRange(readOne);
   if (wanted === undefined) return whole;
   const { sinceUs, untilUs, wantsNewest } = wanted;
   const start = sinceUs === undefined ? Math.min(whole.start, whole.end) : await offsetAt(readOne, sinceUs, whole.end);
   const end = untilUs === undefined ? whole.end : Math.max(start, await offsetAt(readOne, untilUs, whole.end));
   const newestUs = wantsNewest && (await timeOfLast(readOne));
-  return { start, end, ...(newestUs !== undefined && { newestUs }) };
+  const visible = wanted.wantsVisibleEnd && { visibleEnd: whole.end, isHeldBack };
+  return { start, end, ...(newestUs !== undefined && { newestUs }), ...visible };
 }
 
-async function wholeRange(readOne: ReadOne): Promise<Range> {
+async function wholeRange(readOne: ReadOne): Promise<Range & { readonly isHeldBack: boolean }> {
   const first = await readOne('first');
   const end = await endOf(readOne);
   // `next_scan_offset` alone wouldn't do: it may be past markers and aborted records that follow the first record.
   const start = first.offsets?.[0] ?? first.next_scan_offset;
-  return { start: start ?? (first.stop === 'corrupt' ? 0 : end), end };
+  return { start: start ?? (first.stop === 'corrupt' ? 0 : end), end, isHeldBack: first.held_back !== undefined };
 }
 
 async function endOf(readOne: ReadOne): Promise<number> {

@@ -48,6 +48,8 @@ export interface SliceContext {
   readonly faultFacts: FactsOfFault;
   /** Highest offset known so far, −1 if none. */
   frontier: number;
+  /** How many offsets after the frontier an open transaction hides, if any. */
+  readonly heldBack?: number | undefined;
   /** Called with the memory that each delivered record takes. Ends the slice when the scan's limit is reached. */
   kept(bytes: number): void;
   /** Returns the member `warnings` for a filter, if it gets one. */
@@ -254,7 +256,7 @@ export class FilterPager {
   /** Writes the page. `stoppedAt` is the offset of the record that stopped it, −1 where none did. */
   private close(ending: Ending, stoppedAt: number): void {
     const { context, change, table, index, entry } = this;
-    const { spec, frontier, counters } = context;
+    const { spec, frontier, heldBack, counters } = context;
     const startedAtMs = context.nowMs();
     const { budget, torn_bytes: unfinishedBytes = 0, ...rest } = ending;
     const tornBytes = unfinishedBytes + table.pageTorn(index, stoppedAt >= 0 || ending.stop === 'end_of_visible');
@@ -280,6 +282,7 @@ export class FilterPager {
       ...identityMembers(logIdentity),
       ...(skipped === 0 ? {} : { skipped_offsets: skipped }),
       ...(frontier < 0 ? {} : { frontier }),
+      ...(heldBack === undefined ? {} : { held_back: heldBack }),
       // A stream has them in its first frame.
       ...(spec.framed ? {} : context.warningsOf(index)),
       continuation,
@@ -301,6 +304,7 @@ export class FilterPager {
     if (ending.budget !== undefined) change.budget = ending.budget;
     if (ending.fault !== undefined) change.fault = ending.fault;
     if (context.frontier >= 0) change.frontier = context.frontier;
+    if (context.heldBack !== undefined) change.held_back = context.heldBack;
   }
 }
 

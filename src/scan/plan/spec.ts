@@ -121,6 +121,17 @@ export interface FilterSetSpec {
   readonly schemas: readonly SchemaSpec[];
 }
 
+export interface SearchSpec {
+  readonly isInverted: boolean;
+  /** With it, the scan makes a histogram. */
+  readonly bucketUs?: number | undefined;
+  /** Records with a time outside this half-open range are rejected without being judged. */
+  readonly sinceUs?: number | undefined;
+  readonly untilUs?: number | undefined;
+  /** True if all records are rejected that way, because only their times are wanted. */
+  readonly readsOnlyTimes?: boolean;
+}
+
 export interface ScanSpec extends FilterSetSpec {
   readonly requestId: string;
   readonly stream: string;
@@ -133,8 +144,8 @@ export interface ScanSpec extends FilterSetSpec {
   readonly filters: readonly FilterEntrySpec[];
   /** Filters stop before their first record of this time or later. Microseconds as decimal text. */
   readonly until?: string;
-  /** Set if the scan belongs to a search (`scan/search-program.ts`). With `bucketUs`, it also makes a histogram. */
-  readonly search?: { readonly isInverted: boolean; readonly bucketUs?: number };
+  /** Set if the scan belongs to a search (`scan/search-program.ts`). */
+  readonly search?: SearchSpec;
   readonly reply: ReplyForm;
   readonly encoding: ReplyEncoding;
   /** True: frames with a `frame` member (NDJSON lines or MessagePack back to back); false: one bare page object. */

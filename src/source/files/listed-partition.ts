@@ -84,6 +84,8 @@ export interface ListedLog {
   readonly end: number;
   /** The offset after the last visible record. */
   readonly visibleEnd: number;
+  /** How many offsets from there on an open transaction hides. Absent if none. */
+  readonly heldBack?: number;
 }
 
 export interface ListedPartition {

@@ -32,6 +32,8 @@ export interface LogChunk {
   readonly logStart: number;
   /** Past the last visible record. */
   readonly end: number;
+  /** How many offsets after the log's last visible record an open transaction hides. Absent if none. */
+  readonly heldBack?: number | undefined;
   /** Transactions to leave out, as far as they lie in this chunk. */
   readonly aborted: readonly AbortedTransaction[];
   /** The leader epochs of this chunk, and of what was read before it. */

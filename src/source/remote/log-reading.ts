@@ -21,7 +21,8 @@ export interface FetchedLog {
 export class LogReading {
   private readonly log: Log;
   private bytesMax = BROKER_FIRST_CHUNK_BYTES;
-  private end = Infinity;
+  /** What the reply that fixed the end has said of it. */
+  private ending: Pick<LogChunk, 'end' | 'heldBack'> = { end: Infinity };
 
   constructor(log: Log) {
     this.log = log;
@@ -30,13 +31,15 @@ export class LogReading {
   /** Fetches the next chunk, which is empty past the end of the log. Refuses like `RemotePartition.read`. */
   async next(wanted: ChunkWanted, signal: AbortSignal): Promise<LogChunk> {
     const from = await this.place(wanted, signal);
-    if (from >= this.end) return nothing(from, this.end);
+    const { end } = this.ending;
+    if (from >= end) return { ...nothing(from), ...this.ending };
     const bytesMax = Math.min(this.bytesMax, Math.max(BROKER_FIRST_CHUNK_BYTES, Math.ceil(wanted.bytesMax)));
     const chunk = await this.log.read(from, bytesMax, signal);
     this.bytesMax = Math.min(this.bytesMax * BROKER_CHUNK_GROWTH, BROKER_CHUNK_BYTES);
     // A new leader may report a lower end for a while. Records that were already read stay valid.
-    if (this.end === Infinity || chunk.bytes.length === 0) this.end = Math.min(this.end, chunk.end);
-    return { ...chunk, end: this.end };
+    if (end === Infinity || (chunk.bytes.length === 0 && chunk.end < end))
+      this.ending = { end: chunk.end, heldBack: chunk.heldBack };
+    return { ...chunk, ...this.ending };
   }
 
   private async place({ offset, timestamp, isLast }: ChunkWanted, signal: AbortSignal): Promise<number> {
@@ -61,7 +64,7 @@ export function readingUpTo(end: number | undefined, reading: Pick<LogReading, '
   };
 }
 
-function nothing(from: number, end: number): LogChunk {
+function nothing(from: number): Omit<LogChunk, 'end'> {
   const bytes = new Uint8Array(new SharedArrayBuffer(0));
-  return { bytes, firstOffset: from, nextOffset: from, logStart: 0, end, aborted: [] };
+  return { bytes, firstOffset: from, nextOffset: from, logStart: 0, aborted: [] };
 }

@@ -59,7 +59,7 @@ export interface OffsetLookup {
   ends(topic: RemoteTopic, identity: string | undefined): Promise<(number | undefined)[]>;
 }
 
-/** A part of a topic. A time stands for the first record at or after it, or for the end if there is none. */
+/** A part of a topic. A time stands for the first offset at or after it, which may be a marker, or else for the end. */
 export interface WantedRanges {
   readonly sinceUs?: number | undefined;
   readonly untilUs?: number | undefined;
@@ -67,6 +67,7 @@ export interface WantedRanges {
   readonly indexes?: readonly number[] | undefined;
   readonly wantsNewest?: true;
   readonly wantsIdentity?: true | undefined;
+  readonly wantsVisibleEnd?: true;
 }
 
 export interface TopicRanges {
@@ -86,6 +87,9 @@ export interface Range {
   readonly newestUs?: bigint;
   /** Of the log that was measured. Only if it was wanted, and the partition's last record identifies the log. */
   readonly identity?: string;
+  /** Only if it was wanted: the `end` without regard to times, and whether an open transaction hides records from there. */
+  readonly visibleEnd?: number;
+  readonly isHeldBack?: boolean;
 }
 
 /** All its chunks come from the same log. Once that is cut, purged or created again, reads refuse `source_changed`. */

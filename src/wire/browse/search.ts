@@ -39,8 +39,9 @@ export const SearchRequestSchema = Type.Object(
     ...CATALOG_MEMBERS,
     schemas,
     order: Type.Optional(words(['oldest', 'newest'], 'Which records come first. Default `oldest`.')),
-    since: time('Each partition starts at its first record at or after this time, in microseconds.'),
-    until: time('Each partition ends before its first record at or after this time, in microseconds.'),
+    since: time('Only records of this time or later, in microseconds.'),
+    until: time('Only records before this time, in microseconds.'),
+    read_to_end: flag('Look for records before `until` up to the end of every partition, however late they are.'),
     offsets: Type.Optional(
       Type.Object(
         { start: Type.Optional(Uint53), end: Type.Optional(Uint53) },
@@ -64,6 +65,23 @@ export const SearchRequestSchema = Type.Object(
 );
 export type SearchRequest = Type.Static<typeof SearchRequestSchema>;
 
+const UNREAD_MEMBER = {
+  unread: Type.Optional(
+    Type.Object(
+      { start: Uint53, end: Type.Optional(Uint53) },
+      { description: 'Times are out of order, so these offsets may hold more records of the time range.' },
+    ),
+  ),
+};
+
+const HELD_BACK_MEMBER = {
+  held_back: Type.Optional(
+    Type.Union([Type.Array(PartitionId), Type.Null()], {
+      description: "Where an open transaction hides the newest records. Only 0.3.0 sends null, if the broker didn't tell.",
+    }),
+  ),
+};
+
 const PartitionsSchema = Type.Array(
   Type.Object({
     partition: PartitionId,
@@ -72,6 +90,7 @@ const PartitionsSchema = Type.Array(
       Type.Object({ start: Uint53, end: Uint53 }, { description: 'The part of `range` that is done so far.' }),
     ),
     deleted: Type.Optional(Uint53),
+    ...UNREAD_MEMBER,
     problem: Type.Optional(ProblemSchema),
   }),
 );
@@ -95,6 +114,7 @@ const STATUS_MEMBERS = {
       buckets: Type.Array(Type.Object({ timestamp: Type.Number(), examined: Uint53, matched: Uint53 })),
     }),
   ),
+  ...HELD_BACK_MEMBER,
   continuation: Type.String(),
 };
 const LAST_MEMBERS = {
@@ -116,6 +136,7 @@ export const SEARCH_FRAMES = [
     budgets: Type.Object({ max_examined: Uint53, max_examined_bytes: Uint53, deadline_ms: Type.Optional(Uint53) }),
     policy: PagePolicySchema,
     ...WARNINGS_MEMBER,
+    ...HELD_BACK_MEMBER,
     partitions: PartitionsSchema,
   }),
   frame('record', {
@@ -145,16 +166,12 @@ export const SEARCH_FRAMES = [
     detail: Type.Optional(FaultDetailSchema),
     ...FAULT_SCHEMA_MEMBERS,
     deleted: Type.Optional(Uint53),
+    ...UNREAD_MEMBER,
     problem: Type.Optional(ProblemSchema),
   }),
   frame('progress', STATUS_MEMBERS),
   frame('end', {
     stop: words(['end_of_range', 'limit', 'budget', 'deadline', 'cancelled'], 'Why the reply ends.'),
-    held_back: Type.Optional(
-      Type.Union([Type.Array(PartitionId), Type.Null()], {
-        description: "Without a match: where an open transaction hides newer records. Null if the broker didn't tell.",
-      }),
-    ),
     ...LAST_MEMBERS,
   }),
   frame('error', { problem: ProblemSchema, ...LAST_MEMBERS }),

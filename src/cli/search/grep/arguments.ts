@@ -7,6 +7,7 @@ export interface GrepArguments extends InputArguments, FilterArguments, UntilArg
   readonly fixedStrings?: boolean;
   readonly ignoreCase?: boolean;
   readonly since?: string;
+  readonly readToEnd?: boolean;
   readonly newest?: boolean;
   readonly select?: string;
   readonly countBy?: string;

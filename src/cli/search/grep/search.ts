@@ -7,7 +7,6 @@ import { type LogRecord, undecodedOf } from '../../../scan/describe/record-decod
 import type { PlainPage } from '../../../scan/pages/plain-page.js';
 import type { ScanQuery } from '../../../scan/plan/query.js';
 import type { FoundRecord, SearchEvent, SearchQuery } from '../../../search/query.js';
-import { type HeldBack, heldBack } from '../../../search/ranges.js';
 import { search } from '../../../search/search.js';
 import type { LeftOut } from '../../../wire/page.js';
 import { addLeftOut } from '../../faults.js';
@@ -95,10 +94,6 @@ export class GrepSearch {
   log(log: GrepLog, more: Partial<SearchQuery>, signal: AbortSignal): AsyncGenerator<SearchEvent, void, void> {
     const { isText: _isText, ...question } = this.question;
     return search(this.engine.runner, { log, ...question, ...more }, cliAsker(this.engine.clock), signal);
-  }
-
-  heldBack(log: GrepLog, signal: AbortSignal): Promise<HeldBack> {
-    return heldBack(this.engine.runner, log, cliAsker(this.engine.clock), signal);
   }
 
   /** Yields the first records of the range. A budget could run out before the merge has seen every partition. */

@@ -37,6 +37,10 @@ export class ScanReport {
   examinedBytes = 0;
   nextScanOffset: number | undefined;
   tornBytes = 0;
+  /** The offsets that an open transaction hides, by the last page. */
+  heldBack: number | undefined;
+  /** True if a record has reached `--until`. */
+  isCutByTime = false;
   /** Why the scan failed. Undefined if it reached the end or `--limit`. */
   trouble: string | undefined;
   /** The record that stopped the filter, if any. */
@@ -60,6 +64,8 @@ export class ScanReport {
       lines.push('  The codec may be wrong. With --validate all and the fault policy stop, the scan says why.');
     if (this.unvalidated > 0) lines.push(`${figure(this.unvalidated)} of the rejected records were not validated`);
     if (this.tornBytes > 0) lines.push(tornText(this.tornBytes));
+    if (this.heldBack !== undefined) lines.push(`an open transaction hides the newest ${figure(this.heldBack)} of the offsets`);
+    if (this.isCutByTime) lines.push('stopped at the first record from --until on; winnow grep also finds older ones after it');
     if (this.trouble !== undefined) lines.push(withAdvice(this.trouble, this.fault, advise));
     return lines;
   }
@@ -131,6 +137,8 @@ export class PageSink implements ReadSink {
     report.examinedBytes += page.examined_bytes;
     if (page.next_scan_offset !== undefined) report.nextScanOffset = page.next_scan_offset + shift;
     report.tornBytes += page.torn_bytes ?? 0;
+    report.heldBack = page.held_back;
+    report.isCutByTime = page.stop === 'until';
     this.left -= page.matched + page.unevaluated_count;
     const printing = this.print(page, shift, this.printing).then(() => {
       if (this.printing === printing) this.printing = undefined;

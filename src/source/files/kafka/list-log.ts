@@ -62,11 +62,14 @@ export function listLog(
     // Read these last: the broker lists an aborted transaction before it moves the stable offset past it.
     aborted = readAborted(files, lowestOffset(wanted), lastMarker);
   }
+  visibleEnd = Math.max(visibleEnd, facts.start);
+  const heldBack = Math.min(facts.highWatermark, facts.end) - visibleEnd;
   const log: ListedLog = {
     ...(facts.topicId === undefined ? {} : { topicId: facts.topicId }),
     start: facts.start,
     end: facts.end,
-    visibleEnd: Math.max(visibleEnd, facts.start),
+    visibleEnd,
+    ...(heldBack > 0 && { heldBack }),
   };
   const place = findPlace(files, log, wanted, aborted, seen.time, isOver);
   if ('checksum' in place) return { seen: { ...known, time: place } };
