@@ -84,7 +84,10 @@ export class Cursor {
   /** The last STRETCH_RECORDS that were examined, in runs, with the lowest rank of each. */
   #stretch: { records: number; rank: number }[] = [];
 
-  constructor(partition: number, { order, untilUs, readsToEnd }: Pick<SearchQuery, 'order' | 'untilUs' | 'readsToEnd'>) {
+  constructor(
+    partition: number,
+    { order, untilUs, readsToEnd }: Pick<SearchQuery, 'order' | 'untilUs' | 'readsToEnd'>,
+  ) {
     this.partition = partition;
     this.isNewest = order === 'newest';
     this.ahead = untilUs === undefined ? undefined : new LookAhead(untilUs, readsToEnd === true);

@@ -9,7 +9,6 @@ import { writePlace } from '../../src/search/continuation.js';
 import { Cursor } from '../../src/search/cursor.js';
 import { PARTITIONS_MAX } from '../../src/search/limits.js';
 import type { SearchQuery } from '../../src/search/query.js';
-import { heldBack } from '../../src/search/ranges.js';
 import { readSearchToken, SEARCH_CONTINUATION_CHARACTERS_MAX, writeSearchToken } from '../../src/wire/continuation.js';
 import { releaseTest, releaseTests } from '../support/release-test.js';
 import { Seeded } from '../support/random/seeded.js';
@@ -244,7 +243,7 @@ describe('a continuation', () => {
     const cursors = Array.from({ length: PARTITIONS_MAX }, (_, partition) => {
       const [start, read, counted, end] = [large(), large(), large(), large()].toSorted((a, b) => a - b);
       const identity = `iggy@${large()}=${random.below(2 ** 32).toString(16)}-${large()}/${random.below(2 ** 32)}`;
-      return Object.assign(new Cursor(partition, false), {
+      return Object.assign(new Cursor(partition, {}), {
         isMeasured: true,
         start,
         read,
@@ -322,20 +321,6 @@ describe('a live search', () => {
     expect(passed.end).toMatchObject({ stop: 'end_of_range', isComplete: true, totals: { matched: 2 } });
     const dead = await stage.search(query, ({ kind }) => void (kind === 'records' && (stage.down = [1, 2])));
     expect([dead.end.isComplete, dead.problems.length]).toEqual([false, 2]);
-  });
-});
-
-describe('the question about open transactions', () => {
-  it.each([
-    [[], []],
-    [[2], null],
-    [[1, 2], null],
-  ])('with the nodes %j down gets %j', async (down, held) => {
-    const log = stage.topic(numbered(2, 1));
-    stage.down = down;
-    const { runner } = stage.runtime;
-    const asker = { shard: 'default', arrivedAtMs: 0, requestId: 'test' };
-    expect(await heldBack(runner, log, asker, runner.stopped)).toEqual(held);
   });
 });
 

@@ -68,7 +68,9 @@ export function rangeLine(reply: RangeRead, unit = 'partition'): string {
   if (sample === undefined) return end;
   const all = `${figure(sample.partitions)} ${unit}${sample.partitions === 1 ? '' : 's'}`;
   const part = unit === 'partition' && next === undefined ? 'the newest records of' : 'a sample from';
-  return `in ${sample.is_whole ? all : `${part} ${figure(sample.partitions_examined)} of ${all}`}, ${end}`;
+  const hidden = sample.held_back?.map(originText).join(', ');
+  const held = hidden === undefined ? '' : `; an open transaction hides the newest records of ${hidden}`;
+  return `in ${sample.is_whole ? all : `${part} ${figure(sample.partitions_examined)} of ${all}`}, ${end}${held}`;
 }
 
 /** For example `17`, or in a sample `2:17` for partition 2, or `17 in a.ndjson`. */

@@ -6,7 +6,7 @@ import { Refusal, refuse } from '../../core/error-codes.js';
 import { isJson } from '../../core/json/is-json.js';
 import type { ExplainPlan, RangeInput } from '../../scan/plan/plan-preview.js';
 import { readNewest, type Tail, tailsOf } from '../../search/newest-records.js';
-import { rangesOf } from '../../search/ranges.js';
+import { type LogRanges, rangesOf } from '../../search/ranges.js';
 import { Sample } from '../../search/sample.js';
 import type { Origin, RangeRead } from '../../wire/preview.js';
 import type { CommandOutput } from '../command-output.js';
@@ -70,19 +70,22 @@ async function sampleList<Answer extends RangeRead>(
   const sample = await Sample.begin<Answer>(runner, plan, cliAsker(clock), NEVER);
   const notes: string[] = [];
   const tails: Tail[] = [];
+  const measure = (input: Parameters<typeof logOf>[0]): Promise<LogRanges> => {
+    const { log, partitions } = logOf(input);
+    return rangesOf(runner, { ...log, partitions }, { wantsVisibleEnd: true }, cliAsker(clock), NEVER);
+  };
   // Small files come first, so that the others get what they leave.
   for (const [index, input] of inputs.toSorted((a, b) => sizeOf(a) - sizeOf(b)).entries()) {
     const named = namesInputs ? { input: input.name } : undefined;
     try {
       if (input.kind === 'topic' || (input.kind === 'partition' && options.from === undefined)) {
         refuseEach(options);
-        const { log, partitions } = logOf(input);
-        const ranges = await rangesOf(runner, { ...log, partitions }, {}, cliAsker(clock), NEVER);
-        for (const tail of tailsOf(sample, log, ranges, named)) tails.push(tail);
+        for (const tail of tailsOf(sample, logOf(input).log, await measure(input), named)) tails.push(tail);
         continue;
       }
       const origin = input.kind === 'partition' ? { ...named, partition: input.place.partition_id } : named;
       if (origin !== undefined) sample.cover(origin);
+      if (input.kind === 'partition') sample.noteHeldBack(origin!, (await measure(input)).partitions[0]!);
       const share = Math.ceil(sample.recordsLeft / (inputs.length - index + tails.length));
       if (!sample.isOver) notes.push(...(await readFirst(sample, input, origin, share, options)));
     } catch (thrown) {

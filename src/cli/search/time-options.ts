@@ -36,13 +36,17 @@ export function microsOf(text: string, option: string, nowMs = performance.timeO
 
 /**
  * Says how the times were read where the user may have meant another: without a zone on a machine that isn't on UTC, or
- * a `--since` of today that is still to come. Call it once they have been accepted.
+ * a `--since` of today that is still to come.
  */
-export function timeNotes(options: UntilArgument & { readonly since?: string }, nowMs = performance.timeOrigin): string[] {
+export function timeNotes(
+  options: UntilArgument & { readonly since?: string },
+  nowMs = performance.timeOrigin,
+): string[] {
   return (['since', 'until'] as const).flatMap((name) => {
     const text = options[name];
-    if (text === undefined) return [];
-    const { us, hasZone, hasDay } = readUserTime(text, nowMs)!;
+    const read = text === undefined ? undefined : readUserTime(text, nowMs);
+    if (text === undefined || read === undefined) return [];
+    const { us, hasZone, hasDay } = read;
     const time = new Date(Number(us / 1000n));
     const meaning = `--${name} ${text} means ${time.toISOString().replace('.000', '')}`;
     if (!hasZone && time.getTimezoneOffset() !== 0)

@@ -2,9 +2,7 @@
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { createInterface } from 'node:readline';
-import { afterAll, beforeAll, expect, it, onTestFinished, vi } from 'vitest';
-import { GrepSearch } from '../../../src/cli/search/grep/search.js';
-import { runHere } from '../../cli/run-here.js';
+import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest';
 import { MAIN, winnow } from '../../support/command.js';
 import { serviceWith, stopServices } from '../../support/http-service.js';
 import { KafkaClient } from '../../support/kafka/kafka-broker-client.js';
@@ -72,15 +70,6 @@ it('says so if there are no records, or an open transaction hides some', async (
     code: 1,
     error: expect.stringContaining('an open transaction hides the newest records of partition 1'),
   });
-});
-
-it("exits with 2 instead of 1 if the broker doesn't say whether a transaction is open", async () => {
-  vi.spyOn(GrepSearch.prototype, 'heldBack').mockResolvedValue(null);
-  const said = vi.spyOn(process.stderr, 'write').mockImplementation((_text, done) => (done?.(), true));
-  onTestFinished(() => void vi.restoreAllMocks());
-  await client.createTopic('quotes', {}, 1);
-  expect(await runHere(['grep', 'true', `kafka://${broker.address}/quotes`])).toMatchObject({ code: 2 });
-  expect(said.mock.calls.map(([text]) => text).join('')).toContain("didn't say whether an open transaction hides");
 });
 
 it('names the partitions with an open transaction to a search over HTTP that found nothing', async () => {

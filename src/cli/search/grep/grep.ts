@@ -83,9 +83,15 @@ export function register(program: Command): void {
   ]);
   addOptions(command, 'topics', [
     new Option('--newest', 'read backwards, so the newest match is first').conflicts('follow'),
-    new Option('--since <time>', 'start at a time (2026-01-31T08:00:00Z), a while ago (15m, 2d) or now'),
+    new Option(
+      '--since <time>',
+      'only records from a time on: 2026-01-31, 14:30 (today; both UTC), 2026-01-31T14:30+01:00, epoch milliseconds, 15m (ago) or now',
+    ),
   ]);
-  untilOption(command);
+  untilOption(command, 'only records before a time');
+  addOptions(command, 'topics', [
+    new Option('--read-to-end', 'with --until: look for older records up to the end, however late they were written'),
+  ]);
   addOptions(command, 'faults', [
     new Option('--strict', "stop at the first record or file that can't be read, instead of skipping it"),
     new Option('-s, --no-messages', "say nothing about records and inputs that can't be read"),

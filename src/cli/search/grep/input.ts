@@ -3,7 +3,7 @@ import { type Problem, problemOf, Refusal, refuse } from '../../../core/error-co
 import { brokenOf, type NamedFault, schemaMembers } from '../../../core/record/fault-advice.js';
 import { wasNotLookedUp } from '../../../core/record/not-looked-up.js';
 import { REASON_NAMES } from '../../../core/record/verdict.js';
-import type { SearchProblem } from '../../../search/query.js';
+import type { SearchEnd, SearchProblem } from '../../../search/query.js';
 import type { LeftOut } from '../../../wire/page.js';
 import { addLeftOut, type Adviser, leftOutLines, schemaText, tornText } from '../../faults.js';
 import { transactionNotes, unsealedHints } from '../../input/file-hints.js';
@@ -35,7 +35,7 @@ export interface GrepRun extends SpanRun {
   readonly status: GrepStatus;
   readonly sample: WhySample;
   readonly advise: Adviser;
-  readonly outcome: Record<'hasTrouble' | 'isCutShort' | 'hasMetLimit' | 'hasToldOfRegistry', boolean>;
+  readonly outcome: Record<'hasTrouble' | 'isCutShort' | 'isHeldBack' | 'hasMetLimit' | 'hasToldOfRegistry', boolean>;
   stopAll(): void;
 }
 
@@ -69,6 +69,8 @@ export class InputGrep implements InputReader {
   /** The records whose schemas were not looked up. */
   private unasked: { readonly first: Extract<GrepMatch, { record: unknown }>; count: number } | undefined;
   private isOpen = false;
+  /** The partitions of which it has said that an open transaction hides records. */
+  private readonly heldBack = new Set<number>();
   /** Set while the text seems to be of another kind, such as CSV. One message then stands for all its bad lines. */
   private otherKind: string | undefined;
   /** The advice for a record that is too large because it holds the records. */
@@ -205,6 +207,7 @@ export class InputGrep implements InputReader {
     const gaps: Gap[] = [];
     const counted = { examined: 0, matched: 0, unvalidated: 0 };
     for await (const event of search.log(log, query, this.stop.signal)) {
+      if ('heldBack' in event && (follow || event.kind === 'end')) await this.noteHeldBack(event.heldBack);
       if (event.kind === 'begin') this.isOpen = true;
       else if (event.kind === 'records') await this.take(event.records.map(foundOf));
       else if (event.kind !== 'problem') {
@@ -222,6 +225,7 @@ export class InputGrep implements InputReader {
         this.leaveOut(leftOut);
         if (event.totals.torn_bytes !== undefined) await this.say(tornText(event.totals.torn_bytes));
         await this.reportGaps(gaps);
+        await this.reportUnread(event);
         if (event.problem !== undefined) throw new Refusal(event.problem);
         if (event.stop !== 'end_of_range' && event.stop !== 'limit') refuseEarly(event.stop);
       } else if (!('reason' in event)) {
@@ -240,14 +244,11 @@ export class InputGrep implements InputReader {
       }
     }
     if (status.selected > 0 || this.run.outcome.isCutShort) return;
-    if (log.broker !== undefined && options.until === undefined && options.quiet !== true) {
-      const held = await search.heldBack(log, this.stop.signal);
-      const advice = search.engine.runner.logs.hasStreams(log.broker) ? '' : IF_VIEW;
-      if (held === null) refuse('unavailable', "The broker didn't say whether an open transaction hides records.");
-      if (held.length > 0) await this.say(`an open transaction hides the newest records of ${partitionsText(held)}`);
-      else if (counted.examined === 0 && options.since === undefined) await this.say(`there are no records.${advice}`);
-    }
-    if (sample.isFull) return;
+    const isEmpty =
+      counted.examined === 0 && (options.since ?? options.until) === undefined && this.heldBack.size === 0;
+    if (isEmpty && log.broker !== undefined && options.quiet !== true)
+      await this.say(`there are no records.${search.engine.runner.logs.hasStreams(log.broker) ? '' : IF_VIEW}`);
+    if (sample.isFull || counted.examined === 0) return;
     for await (const found of search.sample(log, this.stop.signal)) {
       sample.add(found);
       if (sample.isFull) break;
@@ -356,6 +357,24 @@ export class InputGrep implements InputReader {
           : `${lost} before they were read.`,
       );
     }
+  }
+
+  private async reportUnread({ partitions }: SearchEnd): Promise<void> {
+    const unsure = partitions.filter(({ unread }) => unread !== undefined).map(({ partition }) => partition);
+    if (unsure.length === 0) return;
+    const place = this.input.kind === 'topic' ? ` in ${partitionsText(unsure)}` : '';
+    this.run.outcome.isCutShort = true;
+    await this.report(
+      `Times are out of order${place}, so more records from before --until may follow where the search stopped. To be sure, add --read-to-end.`,
+    );
+  }
+
+  private async noteHeldBack(partitions: readonly number[]): Promise<void> {
+    const news = partitions.filter((partition) => !this.heldBack.has(partition));
+    if (news.length === 0 || this.run.options.quiet === true) return;
+    for (const partition of news) this.heldBack.add(partition);
+    this.run.outcome.isHeldBack = true;
+    await this.say(`an open transaction hides the newest records of ${partitionsText(news)}`);
   }
 
   /** Ends the input. What goes wrong after it has given enough doesn't matter. */

@@ -16,6 +16,7 @@ export interface GrepQuestion {
   readonly isInverted: boolean;
   readonly sinceUs: number | undefined;
   readonly untilUs: number | undefined;
+  readonly readsToEnd: boolean;
 }
 
 const { fieldText, literalText } = EXPRESSIONS.writing!;
@@ -38,7 +39,14 @@ export function questionOf(argument: string, options: GrepArguments): GrepQuesti
   const isInverted = options.invertMatch === true;
   const validate = isInverted ? 'all' : (options.validate ?? (isText ? 'candidates' : 'all'));
   const given = filterOf(undefined, { ...options, where, validate, faultPolicy: 'pass', foreignPolicy: 'pass' });
-  return { filter: { ...given, passesToReport: true }, isText, isInverted, sinceUs, untilUs };
+  return {
+    filter: { ...given, passesToReport: true },
+    isText,
+    isInverted,
+    sinceUs,
+    untilUs,
+    readsToEnd: options.readToEnd === true,
+  };
 }
 
 /** Guesses from the text whether records take no longer than to validate. Threads start before it can be compiled. */

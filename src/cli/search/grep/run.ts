@@ -22,6 +22,7 @@ import { GrepStatus } from './status.js';
 import { Tally } from './tally.js';
 import { WhySample } from './why.js';
 import { Payloads } from '../payloads.js';
+import { timeNotes } from '../time-options.js';
 import { BYTES_PER_THREAD, BYTES_PER_THREAD_IF_QUICK, SCAN_THREADS_MAX } from '../reader/limits.js';
 
 const WARNINGS_OUTPUT = { ...STANDARD_OUTPUT, error: (line: string) => STANDARD_OUTPUT.error(`winnow grep: ${line}`) };
@@ -31,6 +32,7 @@ export async function runGrep(argument: string, files: readonly string[], option
   const { quiet = false, filesWithMatches = false } = options;
   const question = questionOf(argument, options);
   const { filter } = question;
+  for (const note of timeNotes(options)) WARNINGS_OUTPUT.error(note);
   const columns = columnsOf(options);
   const most = options.maxCount === undefined ? Infinity : countOf(options.maxCount, '--max-count');
   const list = new InputList(files);
@@ -61,7 +63,13 @@ export async function runGrep(argument: string, files: readonly string[], option
       sample: new WhySample(),
       advise: localAdviser(filter, deps),
       limit: filesWithMatches || quiet ? Math.min(most, 1) : most,
-      outcome: { hasTrouble: false, isCutShort: false, hasMetLimit: false, hasToldOfRegistry: false },
+      outcome: {
+        hasTrouble: false,
+        isCutShort: false,
+        isHeldBack: false,
+        hasMetLimit: false,
+        hasToldOfRegistry: false,
+      },
       stopAll: () => greps.forEach((one) => one.stop.abort()),
     };
     const greps = inputs.map((input) => new InputGrep(run, input));
@@ -97,7 +105,8 @@ async function notesOf({
     );
   }
   if (outcome.isCutShort || limit === 0) return notes;
-  if (examined === 0 && (question.sinceUs ?? question.untilUs) !== undefined) return ['that time range has no records'];
+  if (examined === 0 && (question.sinceUs ?? question.untilUs) !== undefined)
+    return [`that time range has no ${outcome.isHeldBack ? 'visible ' : ''}records`];
   const hasSelected = selected > 0 || question.isInverted;
   const offer = question.isText ? sample.storedTextHint(payloads, examined) : textOffer(question);
   notes.push(...(await sample.hints(payloads, examined, hasSelected)));

@@ -34,7 +34,7 @@ import { scanSpans } from './spans.js';
 import { schemaDepsOf } from '../../schemas-option.js';
 import { type SegmentArguments, segmentOf, segmentOptions, storeOf } from '../../input/segment-argument.js';
 import { headOfFile, wrappingOf } from '../../input/segment-format.js';
-import { type UntilArgument, untilOf, untilOption } from '../time-options.js';
+import { timeNotes, type UntilArgument, untilOf, untilOption } from '../time-options.js';
 
 const EXIT_MATCHED = 0;
 const EXIT_NONE = 1;
@@ -100,6 +100,7 @@ export async function runScanCommand(
   const filter = filterOf(options.filter, options);
   const limit = options.limit === undefined ? EVERYTHING : countOf(options.limit, '--limit');
   const threads = threadsOf(options.threads);
+  for (const note of timeNotes(options)) output.error(note);
   if (files.length > 1 || !isOneLog(file)) {
     const { scanInputs } = await import('./inputs.js');
     const queryAt = (records: Records): ScanQuery => queryFor(records, options, filter);
