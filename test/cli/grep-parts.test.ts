@@ -4,7 +4,7 @@ import { Columns, csvLine } from '../../src/cli/search/grep/columns.js';
 import { isQuick, questionOf, textOffer, timeAdvice } from '../../src/cli/search/grep/question.js';
 import { GrepStatus } from '../../src/cli/search/grep/status.js';
 import { Tally } from '../../src/cli/search/grep/tally.js';
-import { microsOf } from '../../src/cli/search/time-options.js';
+import { microsOf, timeNotes } from '../../src/cli/search/time-options.js';
 import { partitionsText } from '../../src/cli/terminal-text.js';
 
 const asked = (argument: string, options = {}) => questionOf(argument, { color: 'never', messages: true, ...options });
@@ -123,16 +123,51 @@ describe('times', () => {
     ['2d', '2026-01-29T08:00:00Z'],
     ['9999w', '1970-01-01T00:00:00Z'],
     ['2026-01-01T01:00:00+01:00', '2026-01-01T00:00:00Z'],
+    ['2026-01-01t00:00:00.250000000z', '2026-01-01T00:00:00.250Z'],
+    ['2026-03-04', '2026-03-04T00:00:00Z'],
+    ['2026-03-04 14:30', '2026-03-04T14:30:00Z'],
+    ['2026-03-04T14:00+01:00', '2026-03-04T13:00:00Z'],
+    ['7:05', '2026-01-31T07:05:00Z'],
+    ['23:59:59.5', '2026-01-31T23:59:59.500Z'],
+    ['22:00-0900', '2026-01-31T07:00:00Z'],
+    ['1769846400123', '2026-01-31T08:00:00.123Z'],
   ])('read %s', (text, time) => {
     expect(microsOf(text, '--since', Date.parse('2026-01-31T08:00:00Z'))).toBe(BigInt(Date.parse(time)) * 1000n);
   });
 
-  it.each([{ since: '15' }, { since: '2026-01-31' }, { since: '1h', until: '2h' }])('refuse %j', (options) => {
+  it.each([
+    ...['15', '20260131', '2026-02-31', '2026-13-01', '2026-01-31T', '24:00', '1969-12-31'].map((since) => ({ since })),
+    { since: '1h', until: '2h' },
+  ])('refuse %j', (options) => {
     expect(() => asked('true', options)).toThrow('--since');
   });
 
-  it('show how to write a date', () => {
-    expect(() => microsOf('2026-03-04', '--since')).toThrow('such as 2026-03-04T00:00:00Z');
+  it.each(['1769846400', '1769846400000000'])('show how to write %s in milliseconds', (text) => {
+    expect(() => microsOf(text, '--since')).toThrow('Write 1769846400000.');
+  });
+
+  it.each([
+    ['UTC', { since: '2026-01-30', until: '09:00' }, []],
+    [
+      'UTC',
+      { since: '09:00' },
+      ['--since 09:00 means 2026-01-31T09:00:00Z, which is still to come. For another day, add its date.'],
+    ],
+    ['Asia/Kolkata', { since: '1h', until: '09:00Z' }, []],
+    [
+      'Asia/Kolkata',
+      { until: '09:00' },
+      ['--until 09:00 means 2026-01-31T09:00:00Z. For local time, write 09:00+05:30.'],
+    ],
+    [
+      'America/New_York',
+      { since: '2025-07-01' },
+      ['--since 2025-07-01 means 2025-07-01T00:00:00Z. For local time, write 2025-07-01T00:00-04:00.'],
+    ],
+  ])('in %s, %j get the notes %j', (zone, options, notes) => {
+    vi.stubEnv('TZ', zone);
+    onTestFinished(() => void vi.unstubAllEnvs());
+    expect(timeNotes(options, Date.parse('2026-01-31T08:00:00Z'))).toEqual(notes);
   });
 
   it.each([

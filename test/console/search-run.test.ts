@@ -104,6 +104,17 @@ test.each([
     [end('end_of_range', { examined: 10 }, { held_back: [1] })],
     '0 matches so far in 10 records. An open transaction hides the newest records of 1 partition.',
   ],
+  [[end('budget', { examined: 7 }, { held_back: [1] })], 'The rest was not read. An open transaction hides'],
+  [
+    [
+      end(
+        'end_of_range',
+        { examined: 10 },
+        { is_complete: false, partitions: [{ partition: 0, unread: { start: 99 } }] },
+      ),
+    ],
+    '0 matches so far in 10 records. Times are out of order in 1 partition',
+  ],
   [[end('end_of_range', { examined: 10 }, { held_back: null })], "The broker didn't tell whether an open transaction"],
 ])('a reply without a match that ends with %j says: %s', async (frames, text, nothing = undefined) => {
   const { service, run } = await started();

@@ -19,28 +19,27 @@ let stage: SearchStage;
 beforeAll(async () => void (stage = await SearchStage.start({ WINNOW_SLICE_RECORDS_MAX: '100' })));
 afterAll(() => stage.close());
 
-function randomPartition(random: Seeded, largeShare: number): ModelPartition {
+function randomPartition(random: Seeded, largeShare: number, mayStayOpen: boolean): ModelPartition {
   const partition = new ModelPartition();
   let timeMs = 2000 + random.below(300);
   for (let batches = random.pick(largeShare > 0 ? [4] : [0, 1, 5, 40]); batches > 0; batches--) {
     const records = Array.from({ length: 1 + random.below(random.pick([3, 30])) }, () => ({
-      timeMs: (timeMs += random.below(4)) - (random.chance(0.1) ? random.below(200) : 0),
+      timeMs: (timeMs += random.below(4)) + (random.chance(0.1) ? random.below(400) - 200 : 0),
       value: random.chance(0.02)
         ? BROKEN
         : `{"n":${random.below(100)},"p":"${random.chance(largeShare) ? PADDING : ''}"}`,
       gap: random.chance(0.05) ? random.pick([1, 7, 5000]) : 0,
     }));
-    partition.append(records, random.pick([undefined, undefined, 'commit', 'abort'] as const));
+    const ending = random.pick([undefined, undefined, 'commit', 'abort'] as const);
+    partition.append(records, mayStayOpen && random.chance(0.01) ? 'open' : ending, random.pick([timeMs, 9000]));
   }
   return partition;
 }
 
-/** The records between the offsets that the times give, in the order of the search. */
+/** The records of the time range, in the order of the search. The partitions are shorter than the look-ahead. */
 function plainRead(log: ModelPartition, partition: number, { sinceUs, untilUs, order }: SearchQuery): Placed[] {
-  const start = sinceUs === undefined ? 0 : (log.offsetAt(sinceUs / 1000) ?? log.end);
-  const end = untilUs === undefined ? log.end : (log.offsetAt(untilUs / 1000) ?? log.end);
   const records = log.records
-    .filter(({ offset }) => offset >= start && offset < end)
+    .filter(({ timeMs }) => timeMs * 1000 >= (sinceUs ?? 0) && timeMs * 1000 < (untilUs ?? Infinity))
     .map((one) => ({ ...one, partition }));
   return order === 'newest' ? records.toReversed() : records;
 }
@@ -84,7 +83,9 @@ async function inSteps(random: Seeded, query: SearchQuery, between: () => void):
 
 async function trial(random: Seeded, place: 'broker' | 'kafka' | 'iggy'): Promise<void> {
   const largeShare = random.chance(0.05) ? 0.5 : 0;
-  const partitions = Array.from({ length: 1 + random.below(5) }, () => randomPartition(random, largeShare));
+  const partitions = Array.from({ length: 1 + random.below(5) }, () =>
+    randomPartition(random, largeShare, place !== 'iggy'),
+  );
   const below = random.pick([0, 2, 30, 100]);
   const time = () => (random.chance(0.4) ? (1950 + random.below(700)) * 1000 - random.pick([0, 1]) : undefined);
   const query: SearchQuery = {
@@ -93,6 +94,8 @@ async function trial(random: Seeded, place: 'broker' | 'kafka' | 'iggy'): Promis
     order: random.pick(['oldest', 'newest'] as const),
     sinceUs: time(),
     untilUs: time(),
+    // A few large records would fill the look-ahead.
+    readsToEnd: largeShare > 0,
     isInverted: random.chance(0.2),
     countsOnly: random.chance(0.2),
     wantsHistogram: true,
@@ -100,6 +103,7 @@ async function trial(random: Seeded, place: 'broker' | 'kafka' | 'iggy'): Promis
   const isMatch = ({ value }: Placed) =>
     value !== BROKEN && (JSON.parse(value) as { n: number }).n < below !== query.isInverted;
   const plain = partitions.map((log, partition) => plainRead(log, partition, query));
+  const heldBack = partitions.flatMap((log, partition) => (log.stableEnd < log.end ? partition : []));
   const deletes = random.chance(0.3);
   const others = random.chance(0.5) ? new Room(stage.rooms) : undefined;
   const steps = await inSteps(random, query, () => {
@@ -108,7 +112,7 @@ async function trial(random: Seeded, place: 'broker' | 'kafka' | 'iggy'): Promis
     stage.nowMs += random.pick([0, STALLED_MS]);
     if (others !== undefined) stage.rooms.takeFromStalled();
     const log = random.pick(partitions);
-    if (deletes && random.chance(0.3)) log.retain(random.below(log.end + 1));
+    if (deletes && random.chance(0.3)) log.retain(random.below(log.stableEnd + 1));
   });
 
   others?.keep(0);
@@ -139,6 +143,7 @@ async function trial(random: Seeded, place: 'broker' | 'kafka' | 'iggy'): Promis
       .toSorted(),
   );
   expect(end.isComplete).toBe(gaps.length === 0);
+  for (const step of steps) expect(step.end.heldBack).toEqual(heldBack);
   expect(end.partitions.reduce((sum, { deleted = 0 }) => sum + deleted, 0)).toBe(total('deleted'));
   if (query.countsOnly === true) expect(found).toEqual([]);
   if (gaps.length > 0) {

@@ -72,6 +72,20 @@ it('says so if there are no records, or an open transaction hides some', async (
   });
 });
 
+it('tells of an open transaction also with a match, in grep, scan and preview', async () => {
+  await client.createTopic('quotes', {}, 1);
+  await client.produce({ topic: 'quotes', partition: 0, records: [{ value: '{}' }] });
+  await client.produce({ topic: 'quotes', partition: 0, transaction: 'open', records: [{ value: '{}' }] });
+  for (const words of [
+    ['grep', '--until', 'now', 'true'],
+    ['scan', '--where', 'true'],
+    ['preview', '--where', 'true'],
+  ]) {
+    const { code, out, error } = await winnow([...words, `kafka://${broker.address}/quotes`]);
+    expect([code, out + error]).toEqual([0, expect.stringContaining('an open transaction hides the newest')]);
+  }
+});
+
 it('names the partitions with an open transaction to a search over HTTP that found nothing', async () => {
   await client.createTopic('refunds', {}, 2);
   await client.produce({ topic: 'refunds', partition: 1, transaction: 'open', records: [{ value: '{}' }] });

@@ -20,6 +20,8 @@ interface Batch {
   readonly bytes: Uint8Array;
   /** Those that a reader sees. */
   readonly records: readonly ModelRecord[];
+  /** What the broker's time index knows, which includes markers and aborted records. */
+  readonly times: readonly Omit<ModelRecord, 'value'>[];
 }
 
 export class ModelPartition {
@@ -27,13 +29,21 @@ export class ModelPartition {
   readonly aborted: { producerId: bigint; firstOffset: number; lastOffset: number }[] = [];
   start = 0;
   end = 0;
+  /** The first offset of a transaction that never ends. */
+  private openFrom = Infinity;
   /** The first offset of each leader epoch that the log has. */
   readonly epochs = [{ epoch: 0, first: 0 }];
   private folder: string | undefined;
   private written = 0;
 
   get records(): ModelRecord[] {
-    return this.batches.flatMap(({ records }) => records).filter(({ offset }) => offset >= this.start);
+    return this.batches
+      .flatMap(({ records }) => records)
+      .filter(({ offset }) => offset >= this.start && offset < this.openFrom);
+  }
+
+  get stableEnd(): number {
+    return Math.max(this.start, Math.min(this.openFrom, this.end));
   }
 
   get epoch(): number {
@@ -49,10 +59,14 @@ export class ModelPartition {
     return this;
   }
 
-  /** Appends one batch. `gap` offsets before a record were compacted away. */
-  append(given: readonly { timeMs: number; value: string; gap?: number }[], ending?: 'commit' | 'abort'): this {
+  /** Appends one batch. `gap` offsets before a record were compacted away. A marker has its own time. */
+  append(
+    given: readonly { timeMs: number; value: string; gap?: number }[],
+    ending?: 'commit' | 'abort' | 'open',
+    markerMs = 0,
+  ): this {
     const records = given.map(({ timeMs, value, gap = 0 }) => ({ offset: (this.end += gap + 1) - 1, timeMs, value }));
-    const [first, producerId] = [records[0]!.offset, ending === undefined ? -1n : 7n];
+    const [first, producerId] = [records[0]!.offset, ending === undefined ? -1n : ending === 'open' ? 8n : 7n];
     const inputs = records.map(({ offset, timeMs, value }) => ({ offset, timestamp: timeMs, value }));
     const bytes = kafkaBatch({
       baseOffset: first,
@@ -70,18 +84,22 @@ export class ModelPartition {
       last: this.end - 1,
       bytes: sealBatch(bytes),
       records: ending === 'abort' ? [] : records,
+      times: records,
     });
-    if (ending === undefined) return this;
+    if (ending === 'open') this.openFrom = Math.min(this.openFrom, first);
+    if (ending === undefined || ending === 'open') return this;
     const last = this.end++;
     const marker = { key: Uint8Array.of(0, 0, 0, ending === 'commit' ? 1 : 0), value: new Uint8Array(6) };
     const control = kafkaBatch({
       baseOffset: last,
-      records: [marker],
+      records: [{ ...marker, timestamp: markerMs }],
       producerId,
       attributes: TRANSACTIONAL | CONTROL,
     });
     new DataView(control.buffer, control.byteOffset).setInt32(12, this.epoch);
-    this.batches.push({ first: last, last, bytes: control, records: [] });
+    new DataView(control.buffer, control.byteOffset).setBigInt64(35, BigInt(markerMs));
+    const times = [{ offset: last, timeMs: markerMs }];
+    this.batches.push({ first: last, last, bytes: sealBatch(control), records: [], times });
     if (ending === 'abort') this.aborted.push({ producerId, firstOffset: first, lastOffset: last });
     return this;
   }
@@ -93,8 +111,10 @@ export class ModelPartition {
     return this;
   }
 
+  /** As Kafka answers ListOffsets. */
   offsetAt(timeMs: number): number | undefined {
-    return this.records.find((record) => record.timeMs >= timeMs)?.offset;
+    const all = this.batches.flatMap(({ times }) => times);
+    return all.find((one) => one.timeMs >= timeMs && one.offset >= this.start)?.offset;
   }
 
   /** Writes files of `batchesEach` batches. A second call adds the new ones. */

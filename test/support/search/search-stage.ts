@@ -142,12 +142,13 @@ export class SearchStage {
       );
     }
     if (name === 'ListOffsets') {
-      const partitions = LIST_OFFSETS.request.read(body, version).topics[0]!.partitions.map(({ index, timeMs }) => {
+      const { topics, isCommitted } = LIST_OFFSETS.request.read(body, version);
+      const partitions = topics[0]!.partitions.map(({ index, timeMs }) => {
         const [log, time] = [this.partitions[index]!, Number(timeMs)];
-        return {
-          index,
-          offset: time === LOG_START ? log.start : time === LOG_END ? log.end : (log.offsetAt(time) ?? -1),
-        };
+        const end = isCommitted ? log.stableEnd : log.end;
+        if (time === LOG_START || time === LOG_END) return { index, offset: time === LOG_END ? end : log.start };
+        const offset = log.offsetAt(time) ?? end;
+        return { index, offset: offset < end ? offset : -1 };
       });
       return LIST_OFFSETS.reply.write({ topics: [{ partitions }] }, version);
     }
@@ -159,20 +160,30 @@ export class SearchStage {
       return OFFSET_FOR_LEADER_EPOCH.reply.write({ topics: [{ partitions }] }, version);
     }
     this.onFetch();
-    const { index, offset, bytesMax, leaderEpoch } = FETCH.request.read(body, version).topics[0]!.partitions[0]!;
+    const { topics, isCommitted } = FETCH.request.read(body, version);
+    const { index, offset, bytesMax, leaderEpoch } = topics[0]!.partitions[0]!;
     const log = this.partitions[index]!;
     const partitions = [
-      { index, ...(leaderEpoch < log.epoch ? { error: 74 } : this.fetch(log, Number(offset), bytesMax)) },
+      {
+        index,
+        ...(leaderEpoch < log.epoch ? { error: 74 } : this.fetch(log, Number(offset), bytesMax, isCommitted)),
+      },
     ];
     return FETCH.reply.write({ topics: [{ id: this.topicId, partitions }] }, version);
   }
 
   /** Like Kafka, it sends the first batch whole, and cuts the last one. */
-  private fetch({ batches, aborted, start, end }: ModelPartition, from: number, bytesMax: number) {
+  private fetch(
+    { batches, aborted, start, end, stableEnd }: ModelPartition,
+    from: number,
+    bytesMax: number,
+    isCommitted: boolean,
+  ) {
     if (from < start || from > end) return { error: 1 };
     const parts: Uint8Array[] = [];
     let length = 0;
     for (const { last, bytes } of batches) {
+      if (isCommitted && last >= stableEnd) break;
       if (last < from || (length > 0 && length >= bytesMax)) continue;
       parts.push(length === 0 ? bytes : bytes.subarray(0, bytesMax - length));
       length += parts.at(-1)!.length;
@@ -180,7 +191,7 @@ export class SearchStage {
     this.fetchedBytes += length;
     return {
       highWatermark: BigInt(end),
-      lastStableOffset: BigInt(end),
+      lastStableOffset: BigInt(stableEnd),
       logStart: BigInt(start),
       aborted: aborted.filter(({ lastOffset }) => lastOffset >= from),
       records: Buffer.concat(parts),
