@@ -20,7 +20,7 @@ export interface DecoderLimits {
   readonly isLenient?: boolean;
   /** If true, JSON may have `NaN`, `Infinity` and `-Infinity`, as Python writes them. They are doubles. */
   readonly allowsNonFinite?: boolean;
-  /** If true, Avro and Protobuf values mean what their schema says, and NaN is a double. */
+  /** If true, values mean what their schema or their encoding says, and NaN in Avro and Protobuf is a double. */
   readonly isTyped?: boolean;
   /** The names of Protobuf fields that stay lists of entries even if typed values would make them maps. */
   readonly entryLists?: readonly string[];
@@ -47,7 +47,7 @@ export interface PayloadWalker {
   readonly slots: Slots;
   /** The output of `unescape`. Read this property after each call, because a longer string replaces the buffer. */
   readonly unescaped: Uint8Array;
-  /** What the typed values in its slots mean. Only walkers with schemas have any. */
+  /** What the typed values in its slots mean. Walkers of JSON and text have none. */
   readonly meanings?: MeaningTable['meanings'];
   /**
    * Set if an object's members on the tape may not be in the decoder's order. With `by_name_start`, sorting the fields of

@@ -299,9 +299,14 @@ export function limitsFor(filter: LoweredFilter, limits: EvaluationLimits): Deco
     maxDepth: limits.maxDepth ?? filter.depthMax,
     ...(readsLeniently(filter) && { isLenient: true }),
     ...(filter.codec === 'auto' && { allowsNonFinite: true }),
-    ...(filter.findsSchemas === true && takesSchemas(filter.codec) && { isTyped: true }),
+    ...(readsTyped(filter) && { isTyped: true }),
     ...(filter.entryLists && { entryLists: filter.entryLists }),
   };
+}
+
+/** True if the filter sees typed values (docs/contract/typed-values.md). JSON and text have none. */
+export function readsTyped({ findsSchemas, codec }: LoweredFilter): boolean {
+  return findsSchemas === true && (takesSchemas(codec) || codec === 'cbor' || codec === 'msgpack');
 }
 
 /** The codec `json` has one set of rules, so filters of all languages share its walks and columns. */

@@ -71,17 +71,17 @@ export class Payloads {
     return this.decoder.isPlain(found);
   }
 
-  readable(found: Undecoded): Promise<Readable> {
-    return this.read('payloads', () => this.decoder.readable(found));
+  readable(found: Undecoded, padsTimes?: boolean): Promise<Readable> {
+    return this.read('payloads', () => this.decoder.readable(found, padsTimes));
   }
 
   /** Binary keys can look like prefixes. Their misses must not use up the requests that payloads need. */
-  decodedKey(found: Undecoded): Promise<ReadableKey | undefined> {
-    return this.read('keys', () => this.decoder.readableKey(found));
+  decodedKey(found: Undecoded, padsTimes?: boolean): Promise<ReadableKey | undefined> {
+    return this.read('keys', () => this.decoder.readableKey(found, padsTimes));
   }
 
-  async readableKey(found: Undecoded): Promise<string | undefined> {
-    return (await this.decodedKey(found))?.json;
+  async readableKey(found: Undecoded, padsTimes?: boolean): Promise<string | undefined> {
+    return (await this.decodedKey(found, padsTimes))?.json;
   }
 
   /** Returns the line of `winnow grep --json`. It begins with the members of `first`. */

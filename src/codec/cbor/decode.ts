@@ -10,9 +10,11 @@
  */
 import { isUtf8 } from 'node:buffer';
 import { CBOR_BIGNUM_BYTES_MAX } from '../../core/limits/limits.js';
+import { BYTES_MEANING, FLOAT_MEANING, type Meaning, UUID_MEANING } from '../../core/record/meaning.js';
+import { UUID_BYTES } from '../../core/record/uuid.js';
 import { MALFORMED, type Reason, TOO_DEEP, TOO_LARGE } from '../../core/record/verdict.js';
 import { HeapBudget } from '../heap-budget.js';
-import type { Decoded, Value } from '../value.js';
+import { type Decoded, type PlainValue, Typed, type Value } from '../value.js';
 import type { DecoderLimits } from '../walker.js';
 
 /** Decodes the payload. Reasons: `too_large` before all others, then whichever of `too_deep`, `malformed` comes first. */
@@ -57,16 +59,18 @@ class Reader {
   readonly #view: DataView;
   readonly #maxDepth: number;
   readonly #isLenient: boolean;
+  readonly #isTyped: boolean;
   readonly #heap = new HeapBudget();
   #at = 0;
   /** Where the last head is, or should be. */
   headAt = 0;
 
-  constructor(payload: Uint8Array, { maxDepth, isLenient = false }: DecoderLimits) {
+  constructor(payload: Uint8Array, { maxDepth, isLenient = false, isTyped = false }: DecoderLimits) {
     this.#payload = payload;
     this.#view = new DataView(payload.buffer, payload.byteOffset, payload.byteLength);
     this.#maxDepth = maxDepth;
     this.#isLenient = isLenient;
+    this.#isTyped = isTyped;
   }
 
   readWhole(): Value {
@@ -80,8 +84,9 @@ class Reader {
     if (depth > this.#maxDepth) throw new PayloadFault(TOO_DEEP, `nested deeper than ${this.#maxDepth} levels`);
     this.#heap.addValues();
     let head = this.#head();
+    let tag: bigint | undefined;
     for (; head >> 5 === TAG; head = this.#head()) {
-      const tag = this.#argument(head & 31);
+      tag = this.#argument(head & 31);
       if (isReference(tag)) throw malformed(`tag ${tag} refers to data elsewhere, which is not supported`);
       this.#allow('a tag');
       if (tag === DECIMAL) return this.#decimal();
@@ -101,8 +106,10 @@ class Reader {
         if (value < INTEGER_MIN) this.#allow('an integer below -2^63');
         return numberOf(value);
       }
-      case BYTES:
-        return this.#heap.integers(this.#string(BYTES, info));
+      case BYTES: {
+        const meaning = tag === UUID && info === UUID_BYTES ? UUID_MEANING : BYTES_MEANING;
+        return this.#typed(this.#heap.integers(this.#string(BYTES, info)), meaning);
+      }
       case TEXT:
         return this.#text(info);
       case ARRAY: {
@@ -122,6 +129,12 @@ class Reader {
       default:
         return this.#simple(info);
     }
+  }
+
+  #typed(plain: PlainValue, meaning: Meaning): Value {
+    if (!this.#isTyped || plain === null) return plain;
+    this.#heap.addValues();
+    return new Typed(plain, meaning);
   }
 
   /** Fails under the strict rules, which don't allow `what`. */
@@ -187,7 +200,7 @@ class Reader {
     return numberOf(mantissa, exponent);
   }
 
-  #float(value: number): Value {
+  #float(value: number): number | null {
     if (Number.isFinite(value)) return value;
     this.#allow('a float that is not finite');
     return null;
@@ -260,7 +273,7 @@ class Reader {
       case 25:
         return this.#float(halfFloat(this.#view.getUint16(this.#skip(2))));
       case 26:
-        return this.#float(this.#view.getFloat32(this.#skip(4)));
+        return this.#typed(this.#float(this.#view.getFloat32(this.#skip(4))), FLOAT_MEANING);
       case 27:
         return this.#float(this.#view.getFloat64(this.#skip(8)));
       default:
@@ -294,6 +307,9 @@ function halfFloat(bits: number): number {
 const BIGNUM = 2n;
 const NEGATIVE_BIGNUM = 3n;
 const DECIMAL = 4n;
+
+/** The tag that makes a UUID of 16 bytes. */
+const UUID = 37n;
 
 /** String references (25), shared values (29), packed CBOR (6, 51, 113) and the older records of `cbor-x` (105). */
 const REFERENCES: readonly bigint[] = [6n, 25n, 29n, 51n, 105n, 113n];

@@ -34,7 +34,7 @@ export function cborTree(trie: PathTrie, limits: DecoderLimits, count: number, i
   };
   const placeOf = (node: number) => (node === NONE ? NO_NODE : imageAt + (HEADER_WORDS + node * NODE_WORDS) * 4);
   const { table, marks, nextInBucket } = keyTable(trie);
-  put(0, [limits.maxPayloadBytes, Math.min(limits.maxDepth, DEPTH_CEILING), count]);
+  put(0, [limits.maxPayloadBytes, Math.min(limits.maxDepth, DEPTH_CEILING), count, Number(limits.isTyped === true)]);
   randomFillSync(image, SEED_AT, SEED_BYTES);
   for (let node = 0; node < nodes; node++) {
     put((HEADER_WORDS + node * NODE_WORDS) * 4, [

@@ -8,9 +8,10 @@
  * Invariants: the depth limit bounds recursion, and the bytes read bound memory.
  */
 import { type Head, type Mistake, MsgpackReader } from '../../core/msgpack-reader.js';
+import { BYTES_MEANING, FLOAT_MEANING, Meaning } from '../../core/record/meaning.js';
 import { MALFORMED, type Reason, TOO_DEEP, TOO_LARGE } from '../../core/record/verdict.js';
 import { HeapBudget } from '../heap-budget.js';
-import type { Decoded, Value } from '../value.js';
+import { type Decoded, type PlainValue, Typed, type Value } from '../value.js';
 import type { DecoderLimits } from '../walker.js';
 
 /** Made once, because a stack trace takes longer than decoding a short payload. */
@@ -22,10 +23,16 @@ const MISTAKES: Readonly<Record<Mistake, string>> = {
   unused_byte: 'no value starts with c1',
 };
 
+/** The first byte of a 32-bit float. */
+const FLOAT_32 = 0xca;
+
+/** A timestamp counts nanoseconds. */
+const TIME_TEXT = new Meaning('timeText', { scale: 9 });
+
 /** Decodes the payload. Reasons: `too_large` before all others, then whichever of `too_deep`, `malformed` comes first. */
 export function decodeMsgpackPayload(payload: Uint8Array, limits: DecoderLimits): Decoded {
   if (payload.length > limits.maxPayloadBytes) return { ok: false, reason: TOO_LARGE };
-  const reader = new PayloadReader(payload, limits.maxDepth);
+  const reader = new PayloadReader(payload, limits);
   try {
     return { ok: true, value: reader.readWhole() };
   } catch (thrown) {
@@ -39,12 +46,14 @@ class PayloadReader extends MsgpackReader {
   reason: Reason = MALFORMED;
   detail = '';
   private readonly maxDepth: number;
+  private readonly isTyped: boolean;
   private readonly heap = new HeapBudget();
   /** Where the last head is, or should be. */
   private headAt = 0;
 
-  constructor(payload: Uint8Array, maxDepth: number) {
+  constructor(payload: Uint8Array, { maxDepth, isTyped = false }: DecoderLimits) {
     super(payload);
+    this.isTyped = isTyped;
     this.maxDepth = maxDepth;
   }
 
@@ -68,12 +77,13 @@ class PayloadReader extends MsgpackReader {
   private value(depth: number): Value {
     const head = this.head();
     if (depth > this.maxDepth) this.fail(`nested deeper than ${this.maxDepth} levels`, TOO_DEEP);
-    if (head.is === 'scalar') return head.value;
+    if (head.is === 'scalar')
+      return this.bytes[this.headAt] === FLOAT_32 ? this.typed(head.value, FLOAT_MEANING) : head.value;
     if (head.is === 'text') return this.text(head.length);
     this.heap.addContainers();
     switch (head.is) {
       case 'bytes':
-        return this.heap.integers(this.take(head.length));
+        return this.bytesValue(this.take(head.length));
       case 'extension':
         return this.extensionValue(head.type, this.take(head.length));
       case 'list': {
@@ -98,9 +108,19 @@ class PayloadReader extends MsgpackReader {
 
   private extensionValue(type: number, data: Uint8Array): Value {
     const time = type === TIMESTAMP_TYPE ? timeText(data) : undefined;
-    if (time !== undefined) return time;
+    if (time !== undefined) return this.typed(time, TIME_TEXT);
     this.heap.addContainers(2);
-    return new Map<string, Value>().set('type', BigInt(type)).set('data', this.heap.integers(data));
+    return new Map<string, Value>().set('type', BigInt(type)).set('data', this.bytesValue(data));
+  }
+
+  private bytesValue(bytes: Uint8Array): Value {
+    return this.typed(this.heap.integers(bytes), BYTES_MEANING);
+  }
+
+  private typed(plain: PlainValue, meaning: Meaning): Value {
+    if (!this.isTyped) return plain;
+    this.heap.addValues();
+    return new Typed(plain, meaning);
   }
 
   private fail(what: string, reason: Reason = MALFORMED): never {

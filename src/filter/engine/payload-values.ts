@@ -1,11 +1,11 @@
 /** Keeps the values of the current payload for the filters that see it alike, and walks it no more than needed. */
 import type { PackedParts } from '../../codec/schema-source.js';
 import type { PayloadWalker, RowJudge, SchemaWalker } from '../../codec/walker.js';
-import { needsSchema } from '../../core/codecs.js';
+import { needsSchema, takesSchemas } from '../../core/codecs.js';
 import { SLOT_ARRAY, SLOT_MISSING, SLOT_OBJECT, SLOT_PLAIN, type Slots } from '../../core/record/slots.js';
 import type { ValueTape } from '../../core/record/value-tape.js';
 import { NO_REASON, type Reason } from '../../core/record/verdict.js';
-import type { LoweredFilter } from '../ir.js';
+import { type LoweredFilter, readsTyped } from '../ir.js';
 import { type ProgramRecord, type SlotSource, Texts } from './record.js';
 
 /** Filters with the same key have the same `PayloadValues`, so they can share what is on the tape. */
@@ -13,7 +13,21 @@ export function valuesKey(filter: LoweredFilter): string {
   const { codec, payloadBytesMax, depthMax, readerSchema, findsSchemas, entryLists } = filter;
   if (needsSchema(codec))
     return JSON.stringify([codec, payloadBytesMax, depthMax, readerSchema, findsSchemas, entryLists]);
+  return walkersKey(filter);
+}
+
+/** Filters with the same key have the same paths, and the same walkers for payloads without a schema. */
+export function walkersKey(filter: LoweredFilter): string {
+  return isTypedWithoutSchema(filter) ? `typed ${filter.codec}` : plainCodecOf(filter);
+}
+
+/** `auto` reads a payload without a schema as JSON. */
+export function plainCodecOf({ codec }: LoweredFilter): Exclude<LoweredFilter['codec'], 'auto'> {
   return codec === 'auto' ? 'json' : codec;
+}
+
+export function isTypedWithoutSchema(filter: LoweredFilter): boolean {
+  return readsTyped(filter) && !takesSchemas(filter.codec);
 }
 
 const NO_SCHEMA = -1;

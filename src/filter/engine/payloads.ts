@@ -22,11 +22,12 @@ import {
   mayBeCompressed,
   readsLeniently,
   readsNames,
+  readsTyped,
   sourcesOf,
 } from '../ir.js';
 import { wholePacked } from '../term-packed.js';
 import type { FamilySchema, ProgramDeps } from './deps.js';
-import { PayloadValues, type Walk, walkBy } from './payload-values.js';
+import { isTypedWithoutSchema, PayloadValues, plainCodecOf, type Walk, walkBy, walkersKey } from './payload-values.js';
 import { type ProgramRecord, SlotSource } from './record.js';
 import { SchemaReading } from './schema-reading.js';
 import { SchemaWalks } from './schema-walks.js';
@@ -65,7 +66,7 @@ export interface ReadingSetting<Schema extends FamilySchema> {
 /** Filters with the same key read the payload from the same source. */
 export function payloadKey(filter: LoweredFilter): string {
   const { codec, schemaRefs, readerSchema, payloadBytesMax, depthMax, heedsHeaders } = filter;
-  const rules = [heedsHeaders, readsLeniently(filter), readsNames(filter) && filter.findsSchemas];
+  const rules = [heedsHeaders, readsLeniently(filter), readsTyped(filter), readsNames(filter) && filter.findsSchemas];
   return [codec, payloadBytesMax, depthMax, rules, readerSchema, schemaRefs, JSON.stringify(filter.entryLists)].join(
     ' ',
   );
@@ -80,11 +81,13 @@ export function payloadSources<Schema extends FamilySchema>(
   const payloads = new Map<string, Payload>();
   const headers = slotsOfHeaders(PAYLOAD_SCHEMA_HEADERS, setting.keySlots);
   const hasAuto = filters.some(({ codec }) => codec === 'auto');
-  for (const [codec, readers] of groupBy(filters, (one) => (one.codec === 'auto' ? 'json' : one.codec))) {
+  for (const readers of groupBy(filters, walkersKey).values()) {
+    const codec = plainCodecOf(readers[0]!);
     if (codec === 'headers_only') continue;
     const paths = wantedPaths(readers);
     const slots = new Map(paths.map((path, slot) => [pathKey(path), slot]));
-    const plain = needsSchema(codec) ? null : plainReadings(codec, readers, paths, setting);
+    const isAlone = readers.length === filters.filter((filter) => plainCodecOf(filter) === codec).length;
+    const plain = needsSchema(codec) ? null : plainReadings(codec, readers, paths, isAlone, setting);
     const views = groupBy(readers, (reader) => {
       const { maxPayloadBytes, maxDepth, isTyped } = limitsFor(reader, deps.limits);
       return `${maxPayloadBytes} ${maxDepth} ${isTyped} ${reader.readerSchema} ${JSON.stringify(reader.entryLists)}`;
@@ -153,27 +156,33 @@ export function slotsOfHeaders(
 /**
  * Sets up reading for a codec without schemas. A payload is walked once with the smallest depth limit and the
  * strictest rules of all filters. It is walked again only if that fails and some filter allows more.
+ *
+ * Typed and plain readers of CBOR each have their own walk. Unless these readers are the codec's only ones (`isAlone`),
+ * they keep a copy of the kernel's slots.
  */
 function plainReadings<Schema extends FamilySchema>(
   codec: PlainCodec,
   readers: readonly LoweredFilter[],
   paths: readonly Path[],
+  isAlone: boolean,
   { record, deps }: ReadingSetting<Schema>,
 ) {
   const depths = new Set(readers.map((reader) => limitsFor(reader, deps.limits).maxDepth));
   const least = Math.min(...depths);
   const areAllLenient = readers.every(readsLeniently);
+  const typing = isTypedWithoutSchema(readers[0]!) && { isTyped: true };
   const walks = new Map<string, Walk>();
   const walkOf = (maxDepth: number, isLenient: boolean): Walk => {
     const key = `${maxDepth} ${isLenient}`;
     // Of the readers of JSON, only `auto` is lenient.
     const rules = isLenient && { isLenient, ...(codec === 'json' && { allowsNonFinite: true }) };
-    const limits = { maxPayloadBytes: deps.limits.maxPayloadBytes, maxDepth, ...rules };
+    const limits = { maxPayloadBytes: deps.limits.maxPayloadBytes, maxDepth, ...rules, ...typing };
     if (!walks.has(key)) walks.set(key, walkBy(deps.makeWalker(codec, paths, limits)));
     return walks.get(key)!;
   };
   const first = walkOf(least, areAllLenient);
-  const values = new PayloadValues(record, deps.tape, first.walker.slots, first.walker);
+  const slots = isAlone ? first.walker.slots : new Slots(paths.length);
+  const values = new PayloadValues(record, deps.tape, slots, first.walker);
   const readingOf = (reader: LoweredFilter) => {
     const { maxDepth } = limitsFor(reader, deps.limits);
     const own =

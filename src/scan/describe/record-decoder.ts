@@ -7,6 +7,7 @@
  */
 import { isUtf8 } from 'node:buffer';
 import type { PayloadDecoders } from '../../codec/schema-decoders.js';
+import type { Value } from '../../codec/value.js';
 import { bufferOf } from '../../core/record/buffer-of.js';
 import { compressionOf, isPlainText } from '../../core/record/compression.js';
 import { isJson } from '../../core/json/is-json.js';
@@ -27,6 +28,7 @@ import { sharedDecoders } from '../compile/payload-decoders.js';
 import { type DeliveredRecord, partsOf } from '../pages/plain-page.js';
 import { planSchemas } from '../plan/plan-schemas.js';
 import type { FilterTextSpec, SchemaSpec } from '../plan/spec.js';
+import { withPaddedTimes } from './padded-times.js';
 
 /**
  * A line of a text, or a record of a log. A null payload is a tombstone. A record of an
@@ -95,7 +97,8 @@ export class RecordDecoder {
     );
   }
 
-  readable(found: Undecoded): Readable {
+  /** With `padsTimes`, each typed time has the width of its type. */
+  readable(found: Undecoded, padsTimes: boolean = false): Readable {
     const { payload } = found;
     if (payload === null) return { json: 'null', isPlain: true, names: {} };
     const { codec } = this.filter;
@@ -114,14 +117,14 @@ export class RecordDecoder {
     if (!decoded.ok) return { json: own, isPlain: own !== undefined, names };
     const isReadAsJson = mayBeJson && writer === undefined;
     return {
-      json: (isReadAsJson ? jsonText(bytes) : undefined) ?? readableJson(decoded.value),
+      json: (isReadAsJson ? jsonText(bytes) : undefined) ?? printed(decoded.value, padsTimes),
       isPlain: unpacked === undefined && (codec === 'text' || (isReadAsJson && bytes.length === payload.length)),
       names,
     };
   }
 
   /** Decodes a key that is a JSON object, names its schema or has a window. */
-  readableKey(found: Undecoded): ReadableKey | undefined {
+  readableKey(found: Undecoded, padsTimes: boolean = false): ReadableKey | undefined {
     const key = 'record' in found ? found.record.key : null;
     if (!key) return undefined;
     // Most keys are plain words, and the decoder is slow to find that out. No object or prefix begins like one.
@@ -129,7 +132,8 @@ export class RecordDecoder {
     const datum = isWord ? null : this.readingOf(found).keyDatum;
     if (datum?.decoded.ok !== true || (datum.name === undefined && !(datum.decoded.value instanceof Map)))
       return windowedText(key);
-    const json = (datum.writer === undefined ? jsonText(datum.bytes!) : undefined) ?? readableJson(datum.decoded.value);
+    const json =
+      (datum.writer === undefined ? jsonText(datum.bytes!) : undefined) ?? printed(datum.decoded.value, padsTimes);
     return { json, window: datum.window && windowOf(datum.window) };
   }
 
@@ -160,6 +164,10 @@ export class RecordDecoder {
     const record = { payload, key: stored?.key, headers: () => headers };
     return new RecordValues(this.filter, decoders, limitsFor(this.filter, this.limits), headers, record);
   }
+}
+
+function printed(value: Value, padsTimes: boolean): string {
+  return readableJson(padsTimes ? withPaddedTimes(value) : value);
 }
 
 function windowedText(key: Uint8Array): ReadableKey | undefined {

@@ -23,7 +23,7 @@ import {
   SHORT_TEXT_BYTES,
   TEXT,
 } from './cbor-heads';
-import { isTag, pastTaggedNumber, pastTags, putOddNumber } from './cbor-tags';
+import { isTag, isUuid, pastTaggedNumber, pastTags, putOddNumber } from './cbor-tags';
 import {
   childByKey,
   clearSubtree,
@@ -41,7 +41,7 @@ import {
   slotCount,
   slotOf,
 } from './cbor-tree';
-import { putBytes, putItem } from './cbor-values';
+import { MEANS_BYTES, MEANS_UUID, putBytes, putItem, putType } from './cbor-values';
 import { CBOR_SLOTS_AT, JSON_TEXT_AT, READ_BUFFER_AT } from '../layout';
 import { openRow, putKind, putRange, SLOT_ARRAY, SLOT_OBJECT, SLOT_STRING_ESCAPED } from '../slots';
 import { isText } from '../texts';
@@ -85,11 +85,18 @@ function readOther(p: usize, end: usize, node: usize, room: i32): usize {
   let past = p + plainSize(head);
   if (isTag(p)) {
     const item = pastTags(p, end);
-    if (item != p) return item == 0 ? 0 : readItem(item, end, node, room);
+    if (item != p) return item == 0 ? 0 : readTagged(p, item, end, node, room);
     past = pastTaggedNumber(p, end);
   }
   if (past <= p || past > end) return 0;
   if (node != NO_NODE && slotOf(node) >= 0) putOddNumber(slotOf(node), p);
+  return past;
+}
+
+/** Reads the item that follows some tags. */
+function readTagged(tags: usize, item: usize, end: usize, node: usize, room: i32): usize {
+  const past = readItem(item, end, node, room);
+  if (past != 0 && node != NO_NODE && slotOf(node) >= 0 && isUuid(tags, item)) putType(slotOf(node), MEANS_UUID);
   return past;
 }
 
@@ -101,6 +108,7 @@ function readString(p: usize, end: usize, node: usize): usize {
   if (!isChunked) putItem(node, p, past);
   else {
     putSpan(node, head < TEXT ? SLOT_ARRAY : SLOT_STRING_ESCAPED, p, past);
+    if (head < TEXT && slotOf(node) >= 0) putType(slotOf(node), MEANS_BYTES);
     if (head < TEXT && firstIndexOf(node) != NO_NODE) putBytes(node, JSON_TEXT_AT, unescapeCbor(p - READ_BUFFER_AT));
   }
   return past;

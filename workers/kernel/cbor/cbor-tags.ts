@@ -23,6 +23,7 @@ import { putKind, putNumber, SLOT_DOUBLE, SLOT_NULL } from '../slots';
 const BIGNUM: u64 = 2;
 const NEGATIVE_BIGNUM: u64 = 3;
 const DECIMAL: u64 = 4;
+const UUID: u64 = 37;
 
 /** As `CBOR_BIGNUM_BYTES_MAX` in `src/core/limits/limits.ts`. */
 const BIGNUM_BYTES_MAX: usize = 128;
@@ -55,6 +56,14 @@ export function pastTags(start: usize, end: usize): usize {
     p = next;
   }
   return p;
+}
+
+/** True if the valid tags at `tags`…`item` end with that of a UUID, and the item has the short head of 16 bytes. */
+export function isUuid(tags: usize, item: usize): bool {
+  if (tags == item || <u32>load<u8>(item) != BYTES + 16) return false;
+  let last = tags;
+  while (contentAt(last) != item) last = contentAt(last);
+  return argumentAt(last) == UUID;
 }
 
 /** As in `src/codec/cbor/decode.ts`. */

@@ -17,8 +17,8 @@ import {
   TAG,
   TEXT,
 } from './cbor-heads';
-import { isTag, pastTaggedNumber, pastTags, putOddNumber } from './cbor-tags';
-import { putValue } from './cbor-values';
+import { isTag, isUuid, pastTaggedNumber, pastTags, putOddNumber } from './cbor-tags';
+import { MEANS_BYTES, MEANS_UUID, putType, putValue } from './cbor-values';
 import { READ_BUFFER_AT, READ_BUFFER_BYTES } from '../layout';
 import {
   putKind,
@@ -97,6 +97,7 @@ function fill(first: i32, cells: i32, isLenient: bool): i32 {
       p = key + <usize>argumentAt(p);
       putMemberKey(cell, SLOT_STRING, key - READ_BUFFER_AT, p - READ_BUFFER_AT);
     }
+    const tags = p;
     if (isLenient && parent != BYTES && isTag(p)) p = pastTags(p, END);
     const from = p;
     const head = <u32>load<u8>(from);
@@ -107,6 +108,7 @@ function fill(first: i32, cells: i32, isLenient: bool): i32 {
       p++;
     } else if (major == ARRAY || major == MAP || major == BYTES) {
       putKind(cell, major == MAP ? SLOT_OBJECT : SLOT_ARRAY);
+      if (isLenient && major == BYTES) putType(cell, isUuid(tags, from) ? MEANS_UUID : MEANS_BYTES);
       store<i32>(level, left);
       level += LEVEL_BYTES;
       store<u8>(level, major, 4);

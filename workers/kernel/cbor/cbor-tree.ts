@@ -2,8 +2,9 @@
  * Reads the wanted paths at `CBOR_IMAGE_AT`: a tree of keys and indexes whose nodes are identified by address. The host
  * builds it in `src/codec/cbor/kernel-tree.ts`.
  *
- * The header has 32-bit words for the payload size limit, the depth limit and the slots per record. Random bytes
- * for the duplicate checks follow, and then the root node. A node's keyed children are in a chained hash table.
+ * The header has 32-bit words for the payload size limit, the depth limit, the slots per record, and whether values
+ * are typed. Random bytes for the duplicate checks follow, and then the root node. A node's keyed children are in a
+ * chained hash table.
  */
 import { shortText, SHORT_TEXT_BYTES } from './cbor-heads';
 import { CBOR_IMAGE_AT } from '../layout';
@@ -28,6 +29,10 @@ export function depthMax(): usize {
 }
 export function slotCount(): usize {
   return load<u32>(CBOR_IMAGE_AT, 8);
+}
+/** True if bytes, floats and UUIDs get their meanings. */
+export function isTyped(): bool {
+  return load<u32>(CBOR_IMAGE_AT, 12) != 0;
 }
 /** Returns a secret odd number. */
 export function cellFactor(): u64 {

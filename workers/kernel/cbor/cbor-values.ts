@@ -3,10 +3,11 @@
  * become doubles, and byte strings become arrays.
  */
 import { argumentAt, ARRAY, BYTES, contentAt, MAP, NEGATIVE, SIMPLE, TEXT } from './cbor-heads';
-import { firstIndexOf, indexOf, NO_NODE, nextIndexOf, slotOf } from './cbor-tree';
+import { firstIndexOf, indexOf, isTyped, NO_NODE, nextIndexOf, slotOf } from './cbor-tree';
 import { READ_BUFFER_AT } from '../layout';
 import {
   putKind,
+  putMeaning,
   putNumber,
   putRange,
   putWords,
@@ -24,6 +25,16 @@ import {
 
 /** 2^53 − 1. */
 const SAFE_MAX: u64 = 0x1fffffffffffff;
+
+// The numbers of the meanings: `src/codec/cbor/kernel-walker.ts`.
+export const MEANS_BYTES: i32 = 1;
+const MEANS_FLOAT: i32 = 2;
+export const MEANS_UUID: i32 = 3;
+
+/** Gives the value in a slot or tape cell a meaning, if values are typed. */
+export function putType(slot: i32, meaning: i32): void {
+  if (isTyped()) putMeaning(slot, meaning);
+}
 
 /** Fills the slot of `node` from the childless item at `from`…`past`, and those of any bytes wanted by index. */
 export function putItem(node: usize, from: usize, past: usize): void {
@@ -55,6 +66,7 @@ export function putValue(slot: i32, head: u32, from: usize, past: usize): void {
   } else {
     putKind(slot, head >= MAP ? SLOT_OBJECT : SLOT_ARRAY);
     putRange(slot, from - READ_BUFFER_AT, past - READ_BUFFER_AT);
+    if (head < TEXT) putType(slot, MEANS_BYTES);
   }
 }
 
@@ -73,6 +85,7 @@ function putSimple(slot: i32, head: u32, from: usize): void {
   if (head >= 0xf8) {
     putKind(slot, SLOT_DOUBLE);
     putNumber(slot, head == 0xfb ? reinterpret<f64>(argumentAt(from)) : shortFloat(head, <u32>argumentAt(from)));
+    if (head == 0xfa) putType(slot, MEANS_FLOAT);
     return;
   }
   putKind(slot, head == 0xf4 ? SLOT_FALSE : head == 0xf5 ? SLOT_TRUE : SLOT_NULL);

@@ -6,7 +6,7 @@
  * algorithm): tables indexed by the halves of a byte give the buckets of probes that may have it there.
  * `src/filter/engine/prefilter/image.ts` writes a clause as:
  *
- *     clause    probes u32 | hider u32 | the places of the two bytes u32 u32, equal if Teddy is used | Teddy's six tables |
+ *     clause    probes u32 | hiders u32 | the places of the two bytes u32 u32, equal if Teddy is used | Teddy's six tables |
  *            for each `\u` escape, whether it may hide a probe u8 × 256 | probes
  *     probe  text × 32 | mask × 32 | length u32 | check u32 | the place of Teddy's bytes u32 | bytes before u8 × 4 |
  *            lowest f64 | highest f64 | the end of the key × 16 | its mask × 16
@@ -26,8 +26,11 @@ const AFTER_KEY: u32 = 1;
 const BEFORE_NUMBER: u32 = 2;
 const AFTER_LENGTH: u32 = 3;
 
-// What can hide a text. 0 is nothing.
+// What can hide a text, as bits.
 const JSON_ESCAPE: u32 = 1;
+const TEXT_CHUNKS: u32 = 2;
+const BYTE_CHUNKS: u32 = 4;
+const TAGGED_UUID: u32 = 8;
 
 const COLON: u8 = 0x3a;
 
@@ -159,19 +162,30 @@ function isDigit(at: usize): bool {
 }
 
 /**
- * True if JSON has a `\u` escape for a character of a probe, or CBOR a text in chunks (7f, then the head of a text).
+ * True if the bytes have one of the clause's hiders: in JSON a `\u` escape for a character of a probe, and in CBOR a text
+ * or bytes in chunks, or a UUID with its tag.
  */
 export function mayHide(clause: usize, start: usize, end: usize): bool {
-  if (load<u32>(clause, 4) == 0) return false;
-  const isJson = load<u32>(clause, 4) == JSON_ESCAPE;
-  const first = i8x16.splat(isJson ? 0x5c : 0x7f);
+  const hiders = load<u32>(clause, 4);
+  if (hiders == JSON_ESCAPE) return inline.always(hasPair(clause, start, end, 0x5c, 0x75, -1));
+  return (
+    ((hiders & TEXT_CHUNKS) != 0 && hasPair(clause, start, end, 0x7f, 0x60, -32)) ||
+    ((hiders & BYTE_CHUNKS) != 0 && hasPair(clause, start, end, 0x5f, 0x40, -32)) ||
+    ((hiders & TAGGED_UUID) != 0 && hasPair(clause, start, end, 0x25, 0x50, -1))
+  );
+}
+
+/** True if `byte` is followed by one that is `second` in the bits of `mask`. An escape must also be a probe's. */
+function hasPair(clause: usize, start: usize, end: usize, byte: i8, second: i8, mask: i8): bool {
+  const isJson = byte == 0x5c;
+  const first = i8x16.splat(byte);
   for (let at = start; at < end; at += 64) {
     const front = v128.or(i8x16.eq(v128.load(at), first), i8x16.eq(v128.load(at, 16), first));
     const back = v128.or(i8x16.eq(v128.load(at, 32), first), i8x16.eq(v128.load(at, 48), first));
     if (!v128.any_true(v128.or(front, back))) continue;
     for (let part = at; part < at + 64; part += 16) {
-      const next = v128.and(v128.load(part, 1), i8x16.splat(isJson ? -1 : -32));
-      const pairs = v128.and(i8x16.eq(v128.load(part), first), i8x16.eq(next, i8x16.splat(isJson ? 0x75 : 0x60)));
+      const next = v128.and(v128.load(part, 1), i8x16.splat(mask));
+      const pairs = v128.and(i8x16.eq(v128.load(part), first), i8x16.eq(next, i8x16.splat(second)));
       for (let hits = i8x16.bitmask(pairs); hits != 0; hits &= hits - 1) {
         const found = part + <usize>ctz(hits);
         if (found >= end) return false;

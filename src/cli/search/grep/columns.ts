@@ -1,7 +1,8 @@
 /**
  * The paths of `--select` and `--count-by`, and their values in a record.
  *
- * Invariant: a value is JSON text, cut out of what `--json` prints. So it is the same in every codec, and is exact.
+ * Invariant: a value is JSON text, cut out of what `--json` prints. So it is the same in every codec, and is exact. Only
+ * the times of `--csv` differ: they have the width of their type.
  */
 import { refuse } from '../../../core/error-codes.js';
 import { stringOf, textAt } from '../../../core/json/text-at.js';
@@ -10,6 +11,8 @@ import { csvCell } from '../../../core/safe-text.js';
 import { PAYLOAD_NAMES } from '../../../filter/dialect/cel/hints/other-names.js';
 import { EXPRESSIONS } from '../../../filter/dialect/dialects.js';
 import { nearestWord } from '../../../filter/dialect/nearest-word.js';
+import { withFraction } from '../../../scan/describe/padded-times.js';
+import type { LogRecord } from '../../../scan/describe/record-decoder.js';
 import { headersByName, textOf, timeOf } from '../../../scan/describe/record-text.js';
 import { base64Of } from '../../../segment/header-reply.js';
 import type { JsonRoot } from '../../input/json-form.js';
@@ -35,9 +38,9 @@ const RECORD_FIELDS = ['key', 'time', 'partition', 'offset', 'schema', 'schema_i
 const ONE_PATH = /(?:"(?:[^"\\]|\\.)*"|'(?:[^'\\]|\\.)*'|[^,])+/g;
 
 /** Returns undefined if whole records are printed. */
-export function columnsOf({ select, countBy }: GrepArguments): Columns | undefined {
-  if (countBy !== undefined) return new Columns(countBy, '--count-by');
-  return select === undefined ? undefined : new Columns(select, '--select');
+export function columnsOf({ select, countBy, csv = false }: GrepArguments): Columns | undefined {
+  if (countBy !== undefined) return new Columns(countBy, '--count-by', csv);
+  return select === undefined ? undefined : new Columns(select, '--select', csv);
 }
 
 export class Columns {
@@ -45,12 +48,15 @@ export class Columns {
   readonly root: JsonRoot;
   private readonly columns: readonly Column[];
   private readonly readsPayload: boolean;
+  /** True if all times of a type have one width. */
+  private readonly padsTimes: boolean;
   /** The payload of the first row, for advice. */
   private example: string | undefined;
   /** For each path such as `headers.error.class`, the header that has its dots in its name, once a row had it. */
   private readonly dottedHeaders = new Map<Column, string>();
 
-  constructor(list: string, option: string) {
+  constructor(list: string, option: string, padsTimes: boolean = false) {
+    this.padsTimes = padsTimes;
     this.names = [...new Set(Array.from(list.match(ONE_PATH) ?? [''], (name) => name.trim()))];
     this.columns = this.names.map((name) => columnOf(name, option));
     this.root = this.columns.some(({ path }) => typeof path[0] === 'number') ? 'lists' : 'objects';
@@ -61,7 +67,8 @@ export class Columns {
 
   /** Returns undefined if the payload is needed and doesn't decode. With `takesText`, plain text counts as a string. */
   async rowOf(found: GrepMatch, payloads: Payloads, takesText: boolean): Promise<Row | undefined> {
-    const { json, names } = this.readsPayload ? await payloads.readable(found) : { json: 'null', names: {} };
+    const { padsTimes } = this;
+    const { json, names } = this.readsPayload ? await payloads.readable(found, padsTimes) : { json: 'null', names: {} };
     const isText = takesText && names.schema_id === undefined && names.schema_guid === undefined;
     const payload = json ?? (isText ? JSON.stringify(found.payload!.toString()) : undefined);
     if (payload === undefined) return undefined;
@@ -74,8 +81,9 @@ export class Columns {
       if (root === 'payload') value = textAt(payload, path);
       else if (!('record' in found)) value = path[0] === 'offset' && root === 'record' ? `${found.offset}` : undefined;
       else if (root === 'headers') value = this.headerOf(column, JSON.stringify(headersByName(found.record)));
-      else if (path[0] === 'key') value = textAt((await payloads.readableKey(found)) ?? keyText(found), path.slice(1));
-      else if (path[0] === 'time') value = JSON.stringify(timeOf(found.record.timestamp));
+      else if (path[0] === 'key')
+        value = textAt((await payloads.readableKey(found, padsTimes)) ?? keyText(found), path.slice(1));
+      else if (path[0] === 'time') value = JSON.stringify(recordTime(found.record, padsTimes));
       else value = textAt(JSON.stringify({ ...names, partition: found.partition, offset: found.record.offset }), path);
       column.isSeen ||= value !== undefined;
       row.push(value);
@@ -110,6 +118,12 @@ function columnOf(name: string, option: string): Column {
     ? `A record has ${RECORD_FIELDS.map((one) => `record.${one}`).join(', ')}.`
     : `For a field of that name, write ${fieldText([name])}.`;
   return refuse('invalid_request', `${option} takes paths such as user.id or items[0], not "${name}". ${advice}`);
+}
+
+/** Iggy's records, which have an id, count microseconds. Kafka's count milliseconds, and so have one width anyway. */
+function recordTime({ id, timestamp }: LogRecord, isPadded: boolean): string | undefined {
+  const time = timeOf(timestamp);
+  return time !== undefined && isPadded && id !== undefined ? withFraction(time, 6) : time;
 }
 
 function keyText({ record: { key } }: Extract<GrepMatch, { record: unknown }>): string | undefined {

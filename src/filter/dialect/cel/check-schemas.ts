@@ -7,6 +7,7 @@ import type { PathShape, ShapeType } from '../../../codec/schema-shape.js';
 import { takesSchemas } from '../../../core/codecs.js';
 import type { Meaning } from '../../../core/record/meaning.js';
 import type { Path } from '../../../core/record/path.js';
+import { uuidBytes } from '../../../core/record/uuid.js';
 import type { RefuseAt } from '../../../core/text-place.js';
 import { textTestOf } from '../../functions/table.js';
 import type { LoweredFilter } from '../../ir.js';
@@ -31,12 +32,17 @@ const COMPARABLE: Readonly<Record<string, readonly ShapeType[]>> = {
 };
 
 /** The type with which a typed value is compared too. */
-const MEANT: Partial<Record<Meaning['kind'], ShapeType>> = { decimal: 'double', Decimal: 'double', enum: 'string' };
+const MEANT: Partial<Record<Meaning['kind'], ShapeType>> = {
+  decimal: 'double',
+  Decimal: 'double',
+  enum: 'string',
+  uuid: 'string',
+};
 
 /** The meanings that are compared with the result of each function. */
 const TEMPORAL: Readonly<Record<string, readonly Meaning['kind'][]>> = {
-  timestamp: ['time', 'Timestamp'],
-  duration: ['Duration'],
+  timestamp: ['time', 'timeText', 'Timestamp'],
+  duration: ['span', 'clock', 'Duration'],
 };
 
 /** For each type, the test that a field doesn't have its default. `x` stands for the field. */
@@ -154,7 +160,12 @@ class SchemaCheck {
     if (path === undefined || types === undefined || this.mayBe(path, types)) return;
     const actual = new Set(this.shapesAt(path).flatMap((shape) => (shape.kind === 'value' ? [...shape.types] : [])));
     if (actual.size === 0) return;
-    const hint = `\`${shown(canonicalText(field))}\` has the type ${[...actual].join(' or ')}, and this value has another.`;
+    const name = shown(canonicalText(field));
+    const text = textOf(literal);
+    const hint =
+      text !== undefined && this.meaningsAt(path).some(({ kind }) => kind === 'bytes')
+        ? bytesHint(name, text)
+        : `\`${name}\` has the type ${[...actual].join(' or ')}, and this value has another.`;
     this.findings.push({ at: literal.start, reason: 'type_never_compares', hint });
   }
 
@@ -207,6 +218,7 @@ class SchemaCheck {
     const mayBeAnyText = (shape: PathShape): boolean =>
       shape.kind === 'value' ? shape.types.has('string') && shape.symbols === undefined : shape.kind === 'open';
     if (shapes.some(mayBeAnyText)) return;
+    if (this.meaningsAt(path).some(({ kind }) => kind === 'uuid')) return this.uuid(subject, literal, text);
     const symbols = this.meaningsAt(path).flatMap((meaning) => [...(meaning.symbols?.values() ?? [])]);
     // `string` gives only the first name of a number.
     const ofProtobuf = symbols.flatMap((symbol) => (isPrinted ? symbol.names.slice(0, 1) : symbol.names));
@@ -215,6 +227,15 @@ class SchemaCheck {
     const names = [...new Set([...ofProtobuf, ...ofAvro])];
     if (names.length === 0 || names.includes(text)) return;
     const hint = `\`${shown(canonicalText(subject))}\` is never \`${shown(text)}\`; ${nearKey(text, names)}`;
+    this.findings.push({ at: literal.start, reason: 'type_never_compares', hint });
+  }
+
+  /** Warns about a text that no UUID of 16 bytes is printed as. */
+  private uuid(subject: CelNode, literal: CelNode, text: string): void {
+    const isUuid = uuidBytes(text) !== undefined;
+    if (isUuid && text === text.toLowerCase()) return;
+    const advice = isUuid ? `Write "${text.toLowerCase()}".` : 'Write all 32 digits, in groups of 8-4-4-4-12.';
+    const hint = `\`${shown(canonicalText(subject))}\` is a UUID in lower case. ${advice}`;
     this.findings.push({ at: literal.start, reason: 'type_never_compares', hint });
   }
 
@@ -265,6 +286,13 @@ class SchemaCheck {
   private shapesAt(path: Path): readonly PathShape[] {
     return this.schemas.map(({ schema }) => schema.describe(path, true));
   }
+}
+
+/** Says how to compare a field of bytes with a text. */
+function bytesHint(field: string, text: string): string {
+  const uuid = uuidBytes(text);
+  const forUuid = uuid && ` For a UUID in 16 bytes, write \`hex(${field}) == "${Buffer.from(uuid).toString('hex')}"\`.`;
+  return `\`${field}\` holds bytes. For their text, write \`string(${field})\`.${forUuid ?? ''}`;
 }
 
 /** Returns `timestamp` or `duration` if the node is a call of that function, or the record's time. */

@@ -12,7 +12,7 @@ import type { ProgramRecord } from '../record.js';
 import type { PayloadFormat } from './payload-format.js';
 import { type Clause, clausesOf } from './clauses.js';
 import { CLAUSES_MAX, OBVIOUS_SEARCH_BYTES_MAX, PROBES_MAX } from './limits.js';
-import { type Encoding, holdsSome, type Probe, probeOf } from './probes.js';
+import { type Encoding, holdsSome, type Probe, probeOf, uuidProbesOf } from './probes.js';
 
 export class FilterProbes {
   /** Empty if the filter gains nothing from a prefilter. */
@@ -47,7 +47,8 @@ export class FilterProbes {
     this.depthMax = maxDepth;
     forEachLeaf(filter.root, (leaf) => this.searches.push(...sourcesOf(leaf).filter((one) => one.from === 'search')));
     const wanted = this.clauses.flat();
-    this.inHeaders = wanted.flatMap((one) => (one.kind === 'text' && one.search ? (probeOf(one, 'json') ?? []) : []));
+    const texts = wanted.flatMap((one) => (one.kind === 'text' && one.search ? (probeOf(one, 'json') ?? []) : []));
+    this.inHeaders = [...texts, ...wanted.flatMap(uuidProbesOf)];
     const searchable = this.validates ? REGEX_SUBJECT_BYTES_FLOOR : OBVIOUS_SEARCH_BYTES_MAX / wanted.length;
     this.payloadBytesMax = Math.min(maxPayloadBytes, searchable);
     // No byte of a header block costs a search more than PRINT_WORK.
@@ -72,7 +73,8 @@ export class FilterProbes {
         // A search needs its probe for header blocks too.
         return isHidden || (one.kind === 'text' && one.search && !probeOf(one, 'json')) ? null : probeOf(one, encoding);
       });
-      return probes.every((probe) => probe !== null) ? [probes] : [];
+      const uuids = encoding === 'json' || encoding === 'text' ? [] : clause.flatMap(uuidProbesOf);
+      return probes.every((probe) => probe !== null) ? [[...probes, ...uuids]] : [];
     });
     this.known.set(schema ?? this, clauses);
     return clauses;

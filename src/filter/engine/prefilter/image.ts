@@ -1,5 +1,5 @@
 /** Writes what the kernel's prefilter reads. `workers/kernel/prefilter/` has the layouts. */
-import type { Encoding, Probe } from './probes.js';
+import { type Encoding, hidersOf, type Probe } from './probes.js';
 
 const HEAD_BYTES = 32;
 const FORMAT_BYTES = 384;
@@ -13,7 +13,6 @@ const PROBES = 368;
 const PROBE_BYTES = 128;
 const BUCKETS = 8;
 const TEDDY_BYTES = 3;
-const HIDERS: Partial<Record<Encoding, number>> = { json: 1, cbor: 2 };
 
 /** Of a probe's rarest bytes, so many are tried in pairs. */
 const BYTES_TRIED = 4;
@@ -71,7 +70,7 @@ export function clauseImage(probes: readonly Probe[], encoding: Encoding, sample
   const words = new Uint32Array(image.buffer);
   const first = probes[0]!;
   const isAlone = probes.length === 1 && first.bytes.length > 1 && !first.ignoresCase;
-  words.set([probes.length, HIDERS[encoding] ?? 0, ...(isAlone ? rarestPair(first.bytes, sample) : [0, 0])]);
+  words.set([probes.length, hidersOf(probes, encoding), ...(isAlone ? rarestPair(first.bytes, sample) : [0, 0])]);
   const triples = isAlone ? null : countTriples(sample);
   for (const [index, probe] of probes.entries()) {
     const at = PROBES + index * PROBE_BYTES;

@@ -6,6 +6,7 @@
  * finds, so a record that the kernel rules out lacks the probes here too.
  */
 import type { PayloadCodec } from '../../../core/codecs.js';
+import { mayBeInUuid, uuidBytes } from '../../../core/record/uuid.js';
 import { SoughtText } from '../../text/sought-text.js';
 import { LiteralSearch, LOWER_ASCII } from '../../text/text-search.js';
 import type { Wanted, WantedText } from './clauses.js';
@@ -24,6 +25,28 @@ export interface Probe {
   readonly afterLength?: readonly number[];
   /** In JSON: the characters whose `\u` escapes could hide the probe. */
   readonly characters?: string;
+  /** In CBOR: what could hide the probe besides a text in chunks, as a sum of hiders. */
+  readonly hiders?: number;
+}
+
+// The hiders: what may show a filter a text that the bytes don't have in one piece.
+const JSON_ESCAPE = 1;
+const TEXT_CHUNKS = 2;
+const BYTE_CHUNKS = 4;
+const TAGGED_UUID = 8;
+
+/** The two bytes with which each hider of CBOR begins, and the bits of the second that count. */
+const CBOR_HIDERS = [
+  { hider: TEXT_CHUNKS, first: 0x7f, second: 0x60, mask: 0xe0 },
+  { hider: BYTE_CHUNKS, first: 0x5f, second: 0x40, mask: 0xe0 },
+  // However the tag 37 is written, this is its last byte.
+  { hider: TAGGED_UUID, first: 0x25, second: 0x50, mask: 0xff },
+];
+
+/** Returns the sum of the hiders of these probes. */
+export function hidersOf(probes: readonly Probe[], encoding: Encoding): number {
+  if (encoding !== 'cbor') return encoding === 'json' ? JSON_ESCAPE : 0;
+  return probes.reduce((sum, { hiders = 0 }) => sum | hiders, TEXT_CHUNKS);
 }
 
 /** The kernel compares two vectors of a probe, and one of its key. */
@@ -60,6 +83,12 @@ export function probeOf(wanted: Wanted, encoding: Encoding): Probe | null {
   return { ...probe, characters: ignoresCase ? piece + piece.toUpperCase() : piece };
 }
 
+/** A search for a whole UUID also finds its 16 bytes in a key, a header, or the bytes of a binary payload. */
+export function uuidProbesOf(wanted: Wanted): Probe[] {
+  const bytes = wanted.kind === 'text' && wanted.search ? uuidBytes(wanted.text) : undefined;
+  return bytes === undefined ? [] : [{ bytes }];
+}
+
 function binaryProbeOf(wanted: WantedText, encoding: Exclude<Encoding, 'json'>): Probe | null {
   const { piece, isFirst, isLast, ignoresCase } = longestPiece(wanted, NOT_IN_BINARY);
   if (piece === '' || mayBeMadeUp(wanted, encoding)) return null;
@@ -69,6 +98,9 @@ function binaryProbeOf(wanted: WantedText, encoding: Exclude<Encoding, 'json'>):
     bytes: bytes.slice(0, PROBE_BYTES_MAX),
     ignoresCase,
     ...(isWhole && { afterLength: lengthEnds(bytes.length, encoding) }),
+    ...(encoding === 'cbor' && {
+      hiders: (wanted.search ? BYTE_CHUNKS : 0) | (mayBeInUuid(wanted.text) ? TAGGED_UUID : 0),
+    }),
   };
 }
 
@@ -102,7 +134,6 @@ const NULL_START = 0x6e;
 const LETTER_U = 0x75;
 const COLON = 0x3a;
 const BACKSLASH = 0x5c;
-const CBOR_CHUNKS = 0x7f;
 
 /** True if `bytes` holds one of the probes, or something that could hide one. */
 export function holdsSome(probes: readonly Probe[], encoding: Encoding, bytes: Buffer): boolean {
@@ -154,14 +185,20 @@ function skipSpace(bytes: Buffer, at: number, step: number): number {
 const HEX_DIGITS = Array.from({ length: 256 }, (_, byte) => Number.parseInt(String.fromCharCode(byte), 16));
 
 function mayHide(probes: readonly Probe[], encoding: Encoding, bytes: Buffer): boolean {
-  const first = encoding === 'json' ? BACKSLASH : encoding === 'cbor' ? CBOR_CHUNKS : undefined;
-  if (first === undefined || !bytes.includes(first)) return false;
+  const hiders = hidersOf(probes, encoding);
+  if (hiders !== JSON_ESCAPE) {
+    return CBOR_HIDERS.some(
+      ({ hider, first, second, mask }) =>
+        (hiders & hider) !== 0 &&
+        bytes.includes(first) &&
+        bytes.some((byte, at) => byte === first && (bytes[at + 1]! & mask) === second),
+    );
+  }
+  if (!bytes.includes(BACKSLASH)) return false;
   const characters = probes.flatMap((probe) => probe.characters?.split('') ?? []);
   const codes = new Set(characters.map((character) => character.charCodeAt(0)));
-  for (let at = 0; at < bytes.length; at++) {
-    if (bytes[at] !== first) continue;
-    if (first === CBOR_CHUNKS ? bytes[at + 1]! >> 5 === 3 : codes.has(escapedCode(bytes, at))) return true;
-  }
+  for (let at = 0; at < bytes.length; at++)
+    if (bytes[at] === BACKSLASH && codes.has(escapedCode(bytes, at))) return true;
   return false;
 }
 
