@@ -14,6 +14,7 @@ const SAMPLED_TYPES: Readonly<Record<ValueType, readonly string[]>> = {
   'an integer': ['int'],
   'a double': ['double', 'decimal'],
   'a text': ['string'],
+  bytes: [],
   'a list or an object': ['list', 'map'],
   'a time': ['timestamp'],
   'a duration': ['duration'],

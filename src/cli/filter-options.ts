@@ -108,7 +108,7 @@ export async function patternsOf(expression: string): Promise<{ pattern: string;
   const { childrenOf, textOf } = await import('../filter/dialect/cel/tree.js');
   const below = (node: CelNode): CelNode[] => [
     ...childrenOf(node).flatMap(below),
-    ...(node.kind === 'call' && node.name === 'matches' ? [node.args[1]!] : []),
+    ...(node.kind === 'call' && node.name === 'matches' && textOf(node.args[1]!) !== undefined ? [node.args[1]!] : []),
   ];
   const tree = parseCel(expression, refuseIn(expression));
   return below(tree).map((node) => ({ pattern: textOf(node)!, start: node.start }));

@@ -332,14 +332,14 @@ export function readsPayload(predicate: Predicate): boolean {
 
 function needsPayload(source: ValueSource | TermInput): boolean {
   if (source.from === 'record') return source.field === 'schema' || source.field === 'schema_id';
-  return source.from !== 'header' && source.from !== 'key';
+  return source.from !== 'header' && source.from !== 'headers' && source.from !== 'key';
 }
 
 /** Returns true if some leaf reads a single header or the whole header block. */
 export function readsHeaders(predicate: Predicate): boolean {
   let found = false;
   forEachLeaf(predicate, (leaf) => {
-    found ||= sourcesOf(leaf).some(({ from }) => from === 'header' || from === 'metadata' || from === 'search');
+    found ||= sourcesOf(leaf).some(({ from }) => ['header', 'headers', 'metadata', 'search'].includes(from));
   });
   return found;
 }

@@ -8,7 +8,7 @@
  */
 import { MATCH, NO_MATCH } from '../core/record/truth.js';
 import type { CompareLeaf, Leaf, Predicate, Undecided } from './ir.js';
-import { loneSearchOf, type Term } from './term.js';
+import { loneSearchOf, makesEntries, operandsOf, type Term } from './term.js';
 
 /** Returns a predicate that matches the records that meet the requirement. It reads nothing that `root` doesn't. */
 export function requirementOf(root: Predicate): Predicate {
@@ -20,7 +20,8 @@ export function requirementOf(root: Predicate): Predicate {
 export function requiredTexts(root: Predicate): Leaf[] {
   return conjunctsOf(root).flatMap((leaf): Leaf[] => {
     if (leaf.node === 'expression' && loneSearchOf(leaf)) return [leaf];
-    if (leaf.node === 'expression') return textTermsOf(leaf.term).map((term) => ({ ...leaf, term }));
+    if (leaf.node === 'expression')
+      return textTermsOf(leaf.term).flatMap((term) => (usesMadeEntries(term) ? [] : { ...leaf, term }));
     return textsOf(leaf).length > 0 ? [leaf] : [];
   });
 }
@@ -72,6 +73,11 @@ function textTermsOf(term: Term): Term[] {
   if (term.term !== 'quantify') return textsOfTerm(term).length > 0 ? [term] : [];
   if (term.quantifier === 'all') return [];
   return textTermsOf(term.where).map((where) => ({ ...term, quantifier: 'exists', where }));
+}
+
+/** `ref.split("/")[1] == "tags"` asks for no value "tags" in the record. */
+function usesMadeEntries(term: Term): boolean {
+  return makesEntries(term) || operandsOf(term).some(usesMadeEntries);
 }
 
 function textsOfTerm(term: Term): RequiredText[] {

@@ -6,7 +6,7 @@
  * |---|---|---|
  * | looks up a value inside the part | `event.tries > 2` | true or false, since a missing value decides nothing |
  * | asks what the part has, or takes it whole | `has(event.tries)`, `search("x")` | true, since a find is a find |
- * | does that under a `!` of its own | `events.all(e, !has(e.tries))` | neither |
+ * | does that under a `!`, `filter` or `map` of its own | `events.all(e, !has(e.tries))` | neither |
  */
 import type { PackedParts } from '../codec/schema-source.js';
 import { MATCH, type Truth, UNKNOWN } from '../core/record/truth.js';
@@ -61,7 +61,7 @@ function factsOf(leaf: Leaf): LeafFacts {
   const facts = { negates: false, asksPresence: leaf.node === 'presence', lookups };
   if (leaf.node === 'expression') {
     forEachTerm(leaf.term, ({ term }) => {
-      facts.negates ||= term === 'not';
+      facts.negates ||= term === 'not' || term === 'collect';
       facts.asksPresence ||= term === 'present';
     });
   }

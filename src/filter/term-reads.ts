@@ -74,6 +74,13 @@ function readsOfExpression({ inputs, term: whole }: ExpressionLeaf): LeafRead[] 
       case 'quantify':
         variables[term.level] = inside(read(term.of, false), null);
         return void read(term.where, true);
+      case 'collect': {
+        const place = read(term.of, false);
+        variables[term.level] = inside(place, null);
+        read(term.where, true);
+        // The elements that `filter` keeps are still where they were.
+        return term.collector === 'filter' ? place : undefined;
+      }
       case 'has':
         return void read(term.of, false);
       case 'call':

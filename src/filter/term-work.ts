@@ -4,6 +4,7 @@ import {
   ENTRY_WORK,
   EXPRESSION_WORK_MAX,
   MEMBER_WORK,
+  OBVIOUS_CALL_WORK,
   PATTERN_CALL_WORK,
   PATTERN_SEARCHES_MAX,
   PRINT_WORK,
@@ -15,8 +16,12 @@ import { isContainer, shownAs, textInBytes } from './typed-values.js';
 
 /** The work that a term costs before it is evaluated. */
 export function callWork(term: Term): number {
-  if (term.term === 'call') return term.callee.cost.work;
-  return term.term === 'matches' ? PATTERN_CALL_WORK : 0;
+  if (term.term === 'matches_computed') return OBVIOUS_CALL_WORK;
+  if (term.term !== 'call') return term.term === 'matches' ? PATTERN_CALL_WORK : 0;
+  const { callee, args, overloads } = term;
+  const more = (arg: Term, at: number): number =>
+    arg.term === 'constant' ? 0 : (overloads[0]!.takes[at]!.computedWork ?? 0);
+  return args.reduce((work, arg, at) => work + more(arg, at), callee.cost.work);
 }
 
 /** The work of one `matches` on a text of `bytes`, for a pattern that reads at most `subjectBytesMax`. */

@@ -3,7 +3,8 @@
  * can't, such as `before.state != after.state` or `items.exists(i, i.price * i.qty > 100)`.
  *
  * A term gives a value or an error. The values are those of payloads (null, boolean, integer in −2^63 … 2^64−1, double,
- * text, list, object), and also NaN and the infinities, bytes (a header or key that is not UTF-8), times and durations.
+ * text, list, object), and also NaN and the infinities, bytes, times and durations. The lists and objects that a term
+ * makes may hold all of these, and the keys of such an object may also be integers and booleans.
  *
  * There are two errors, and both make the leaf unknown:
  * - *absent*: a field, element or header is missing, or an operation that takes no null got one in any operand.
@@ -32,6 +33,8 @@ export type RecordField = 'key' | 'offset' | 'time' | 'partition' | 'schema' | '
 export type TermInput =
   | { readonly from: 'payload'; readonly path: Path; readonly written?: string }
   | { readonly from: 'header'; readonly key: string }
+  /** An object with the last value of each header. The record's key is not among them. */
+  | { readonly from: 'headers' }
   | { readonly from: 'record'; readonly field: RecordField }
   /** A value inside a key that holds JSON, Avro or Protobuf. The empty path is the whole decoded key. */
   | { readonly from: 'key'; readonly keyPath: Path }
@@ -52,6 +55,7 @@ export interface SearchInput {
 }
 
 export type Quantifier = 'exists' | 'all' | 'exists_one';
+export type Collector = 'filter' | 'map';
 
 export type Term =
   | { readonly term: 'constant'; readonly value: Constant }
@@ -59,9 +63,9 @@ export type Term =
   | { readonly term: 'input'; readonly index: number }
   /** Whether the leaf's input with this index is there. Never an error. */
   | { readonly term: 'present'; readonly index: number }
-  /** The current element of an enclosing `quantify`. */
+  /** The current element of an enclosing `quantify` or `collect`. */
   | { readonly term: 'variable'; readonly level: number }
-  /** A text key in an object, or a whole number (`1` or `1.0`) in a list. Every other pair of values is *absent*. */
+  /** A key in an object, or a whole number (`1` or `1.0`) in a list. Every other pair of values is *absent*. */
   | { readonly term: 'member'; readonly of: Term; readonly key: Term }
   /** Whether a value is an object with this key. */
   | { readonly term: 'has'; readonly of: Term; readonly key: string }
@@ -70,6 +74,10 @@ export type Term =
    * stays as it is.
    */
   | { readonly term: 'bytes'; readonly of: Term }
+  /** The items of a map are its keys and values by turns. A repeated key is a *mismatch*. */
+  | { readonly term: 'list' | 'map'; readonly items: readonly Term[] }
+  /** Joins two lists, or bytes with bytes. For all other values it is the `arithmetic` that adds. */
+  | { readonly term: 'join'; readonly left: Term; readonly right: Term }
   /** A declared function. `args` are its arguments without the words. */
   | ({ readonly term: 'call'; readonly args: readonly Term[] } & Call)
   | { readonly term: 'arithmetic'; readonly op: Arithmetic; readonly left: Term; readonly right: Term }
@@ -84,6 +92,8 @@ export type Term =
   | { readonly term: 'among'; readonly item: Term; readonly among: readonly Term[] }
   /** Takes a text. The pattern is in the regex engine's syntax; a text over its bound is a `too_large` fault. */
   | { readonly term: 'matches'; readonly of: Term; readonly pattern: string }
+  /** Takes two texts, of which the second is a pattern in RE2's syntax (`text/computed-pattern.ts`). */
+  | { readonly term: 'matches_computed'; readonly of: Term; readonly pattern: Term }
   | { readonly term: 'not'; readonly of: Term }
   /**
    * Evaluates conditions in written order until one decides (false for `and`, true for `or`). If none does, an error
@@ -100,6 +110,17 @@ export type Term =
   | {
       readonly term: 'quantify';
       readonly quantifier: Quantifier;
+      readonly level: number;
+      readonly of: Term;
+      readonly where: Term;
+    }
+  /**
+   * Goes over the same elements as `quantify`, and gives a list. `filter` keeps the elements for which `where` is true,
+   * and `map` the values of `where`. The first error is the result.
+   */
+  | {
+      readonly term: 'collect';
+      readonly collector: Collector;
       readonly level: number;
       readonly of: Term;
       readonly where: Term;
@@ -141,6 +162,12 @@ export function operandsOf(term: Term): readonly Term[] {
       return [];
     case 'member':
       return [term.of, term.key];
+    case 'list':
+    case 'map':
+      return term.items;
+    case 'matches_computed':
+      return [term.of, term.pattern];
+    case 'join':
     case 'arithmetic':
     case 'relation':
       return [term.left, term.right];
@@ -156,10 +183,17 @@ export function operandsOf(term: Term): readonly Term[] {
     case 'choose':
       return [term.condition, term.ifTrue, term.ifFalse];
     case 'quantify':
+    case 'collect':
       return [term.of, term.where];
     default:
       return [term.of];
   }
+}
+
+/** True if the term makes a list or an object, whose entries are then no parts of the record. */
+export function makesEntries(term: Term): boolean {
+  if (term.term !== 'call') return ['list', 'map', 'join', 'collect'].includes(term.term);
+  return term.overloads.every(({ gives }) => gives.every((type) => type === 'a list or an object'));
 }
 
 /** Calls `visit` on a term and on every term below it, parents first. */

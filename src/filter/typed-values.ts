@@ -153,8 +153,9 @@ export function readableJson(whole: Value): string {
   if (isScaled(plain)) return shownText(whole, plain);
   if (isNanos(plain)) return `"${shownText(whole, plain)}"`;
   if (Array.isArray(plain)) return `[${plain.map(readableJson).join(',')}]`;
+  if (plain instanceof Uint8Array) return `[${plain.join(',')}]`;
   if (plain instanceof Map) {
-    return `{${Array.from(plain, ([key, member]) => `${JSON.stringify(key)}:${readableJson(member)}`).join(',')}}`;
+    return `{${Array.from(plain, ([key, member]) => `${JSON.stringify(String(key))}:${readableJson(member)}`).join(',')}}`;
   }
   if (typeof plain === 'bigint') return String(plain);
   return typeof plain === 'number' && !Number.isFinite(plain) ? `"${plain}"` : JSON.stringify(plain);

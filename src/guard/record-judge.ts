@@ -84,7 +84,11 @@ export class RecordJudge {
     this.own = { filter, finder, regex };
     this.withFloor = {
       ...this.own,
-      regex: { compile: regex.compile.bind(regex), subjectBytesMax: REGEX_SUBJECT_BYTES_FLOOR },
+      regex: {
+        compile: regex.compile.bind(regex),
+        compileBriefly: regex.compileBriefly.bind(regex),
+        subjectBytesMax: REGEX_SUBJECT_BYTES_FLOOR,
+      },
     };
     const codec = filter.codec === 'auto' ? 'json' : filter.codec;
     this.asReleased = { ...this.own, filter: { ...filter, codec, findsSchemas: false } };

@@ -58,15 +58,22 @@ export class HeaderTape {
   }
 
   /** Like `ProgramDeps.someHeader`. Repeated keys all count. */
-  some(bytes: Uint8Array, start: number, end: number, keyStart: number, test: (slots: Slots) => boolean): boolean {
+  some(
+    bytes: Uint8Array,
+    start: number,
+    end: number,
+    keyStart: number,
+    test: (slots: Slots, nameStart: number, nameEnd: number) => boolean,
+  ): boolean {
     for (let p = start; p < end;) {
       const isNamed = bytes[p] === TEXT_KEY_KIND;
-      const keyEnd = p + PREFIX_BYTES + readU32(bytes, p + 1);
+      const nameStart = p + PREFIX_BYTES;
+      const keyEnd = nameStart + readU32(bytes, p + 1);
       const valueStart = keyEnd + PREFIX_BYTES;
       p = valueStart + readU32(bytes, keyEnd + 1);
       if (!isNamed || valueStart === keyStart) continue;
       this.reader.readGoodValue(bytes[keyEnd]!, bytes, valueStart, p);
-      if (test(this.reader.slots)) return true;
+      if (test(this.reader.slots, nameStart, keyEnd)) return true;
     }
     return false;
   }

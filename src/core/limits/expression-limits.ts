@@ -12,6 +12,9 @@
  * - `in` over a list costs the size of each text in it that it compares with a text.
  * - `json` costs `JSON_BYTE_WORK` for each byte of its text.
  * - `matches` costs `PATTERN_CALL_WORK` and `patternWork` (filter/term-work.ts).
+ * - With a pattern from the record, it costs what `filter/text/computed-pattern.ts` spends instead of `patternWork`.
+ * - Each value that is put into a list or an object costs `HOLD_WORK`. Unless `filter` keeps it, it also costs its size
+ *   with all keys and values in it. So nothing that a term makes is larger than the work that it took.
  * - `string` of a list or an object costs a term for each value in it, and `PRINT_WORK` for a double, a decimal, a
  *   time or an integer from 2^53 on.
  * - A `search` has as much work as a leaf. It pays a term for each header, or `PRINT_WORK` for one that isn't bytes,
@@ -32,6 +35,28 @@ export const PRINT_WORK = 256;
 
 /** Calling the regex engine takes as long as four other terms, even on a short text. */
 export const PATTERN_CALL_WORK = 64;
+
+/** For each 16 letters of a pattern from the record. Reading and compiling so many takes up to 0.5 ms. */
+export const PATTERN_COMPILE_WORK = 2 ** 16;
+/** For each byte of its program. The largest takes 16 ms to compile. */
+export const PATTERN_PROGRAM_BYTE_WORK = 8;
+/** For each of its steps on each byte of the text. A step takes up to 15 ns. */
+export const PATTERN_STEP_WORK = 2;
+
+/** The engine takes about 1 µs to hand short values to an obvious body. */
+export const OBVIOUS_CALL_WORK = 128;
+
+/** Each part that `split` or `replace` cuts from a text takes up to 0.5 µs. */
+export const PIECE_WORK = 64;
+
+/**
+ * A value in a list or an object that a term makes takes 150 bytes, or 700 if it is typed. So one leaf holds at most a
+ * quarter of a million, in a third of a worker's heap.
+ */
+export const HOLD_WORK = 128;
+
+/** The headers of a record as one map, repeated ones included. They take less memory than `HOLD_WORK` allows. */
+export const HEADER_MAP_ENTRIES_MAX = 2 ** 16;
 
 /**
  * A list or an object that an obvious body looks into costs so many times the size of all that it holds. The engine
@@ -71,9 +96,9 @@ export const CEL_LIMITS = {
   depth_max: 64,
   /** Names, literals and operations, without the literals of lists: about as many conditions as `iii` allows. */
   nodes_max: 1024,
-  /** The items of one list. So many ids of a dozen characters fill the canonical text. */
+  /** The items of one list or map. So many ids of a dozen characters fill the canonical text. */
   in_items_max: 1024,
-  /** Calls of `exists`, `all` and `exists_one`. So many can each test 100,000 elements within `FILTER_WORK_MAX`. */
+  /** Loops, such as `exists`, and maps of all headers. So many can each test 100,000 elements within `FILTER_WORK_MAX`. */
   loops_max: 16,
 } as const;
 

@@ -123,7 +123,7 @@ function searchesOf(leaf: Leaf): number {
 }
 
 function isHeavyTerm(term: Term): boolean {
-  if (term.term === 'quantify' || term.term === 'matches') return true;
+  if (['quantify', 'collect', 'matches', 'matches_computed'].includes(term.term)) return true;
   return (term.term === 'call' && term.callee.cost.isHeavy === true) || operandsOf(term).some(isHeavyTerm);
 }
 
@@ -194,7 +194,8 @@ function leafUnits(leaf: Leaf): number {
 
 /** A term is priced like the leaf that does similar work. */
 function termUnits(term: Term): number {
-  if (term.term === 'quantify') return termUnits(term.of) + TAPE_UNITS + ELEMENTS_EXPECTED * termUnits(term.where);
+  if (term.term === 'quantify' || term.term === 'collect')
+    return termUnits(term.of) + TAPE_UNITS + ELEMENTS_EXPECTED * termUnits(term.where);
   return operandsOf(term).reduce((units, operand) => units + termUnits(operand), ownUnits(term));
 }
 
@@ -203,8 +204,12 @@ function ownUnits(term: Term): number {
     case 'call':
       return term.callee.cost.score;
     case 'matches':
+    case 'matches_computed':
       return REGEX_UNITS;
     case 'in':
+    case 'list':
+    case 'map':
+    case 'join':
       return TAPE_UNITS;
     default:
       return INTEGER_LITERAL_UNITS;

@@ -24,7 +24,12 @@ export function summarize(root: Predicate): FilterSummary {
     for (const source of sourcesOf(leaf)) {
       if (source.from === 'header') headerKeys.add(source.key);
       else if (source.from === 'search') paths.add('payload');
-      else if (source.from !== 'record' && source.from !== 'key' && leaf.node !== 'constant') {
+      else if (
+        source.from !== 'record' &&
+        source.from !== 'key' &&
+        source.from !== 'headers' &&
+        leaf.node !== 'constant'
+      ) {
         paths.add(sourceText(source));
         if (leaf.node === 'presence') optionalPaths.add(sourceText(source));
       }

@@ -71,13 +71,13 @@ export interface ProgramDeps<Schema extends FamilySchema = FamilySchema> {
    */
   mayHideText(writer: Schema, reader: Schema | undefined, path: Path | null, text: string): boolean;
   readonly writeHeadersTape: WriteHeadersTape;
-  /** Tests the value of each header in a valid block, which is in slot 0. It leaves out the one at `keyStart`. */
+  /** Tests each header in a valid block, whose value is in slot 0. It leaves out the one whose value is at `keyStart`. */
   readonly someHeader: (
     bytes: Uint8Array,
     start: number,
     end: number,
     keyStart: number,
-    test: (slots: Slots) => boolean,
+    test: (slots: Slots, nameStart: number, nameEnd: number) => boolean,
   ) => boolean;
   /** Returns where the key begins in the header block of a record with MARK_KEY_LAST. It ends with the block. */
   readonly recordKeyStart: (bytes: Uint8Array, start: number, end: number) => number;

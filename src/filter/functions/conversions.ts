@@ -1,12 +1,25 @@
-/** The functions that make a number or a text of a value. */
-import { PRINT_WORK } from '../../core/limits/expression-limits.js';
+/** The functions that make a number, a text, a boolean or bytes of a value. */
+import { OBVIOUS_CALL_WORK, PRINT_WORK } from '../../core/limits/expression-limits.js';
 import { scaledOf, unitsAt } from '../term-decimals.js';
 import { secondsOf } from '../term-times.js';
 import { atomText, doubleOf, INT_MAX, INT_MIN, parseDouble, parseInteger, within } from '../term-values.js';
 import { shownWork } from '../term-work.js';
 import { readableJson, textInBytes } from '../typed-values.js';
 import { type Callee, type CelFunction, overload } from './declaration.js';
-import { BOOLEAN, BYTES, container, DECIMAL, DOUBLE, DURATION, INTEGER, TEXT, TIME, written } from './parameters.js';
+import {
+  AS_BYTES,
+  BOOLEAN,
+  BYTES,
+  container,
+  DECIMAL,
+  DOUBLE,
+  DURATION,
+  INTEGER,
+  TEXT,
+  textFor,
+  TIME,
+  written,
+} from './parameters.js';
 import { FIELD_TYPES } from './value-types.js';
 
 /** The operator in `-a`. No filter calls it by name. */
@@ -31,6 +44,8 @@ export const STRING_OF_ATOM: Callee = {
     overload([BYTES], 'a text', textInBytes),
   ],
 };
+
+const BOOLEAN_TEXT = textFor(parseBoolean, 'It takes true, True, TRUE, t and 1, and false in the same ways');
 
 export const CONVERSIONS: readonly CelFunction[] = [
   {
@@ -92,6 +107,26 @@ export const CONVERSIONS: readonly CelFunction[] = [
     ],
   },
   {
+    name: 'bool',
+    form: 'function',
+    description: 'true or false, from a text such as "true" or "0"',
+    example: { call: 'bool(paid)', payload: '{"paid":"True"}', gives: 'true' },
+    isConversion: true,
+    cost: { work: OBVIOUS_CALL_WORK, score: 250, growth: 1 },
+    overloads: [
+      overload([BOOLEAN], 'a condition', (value) => value),
+      overload([BOOLEAN_TEXT], 'a condition', parseBoolean),
+    ],
+  },
+  {
+    name: 'bytes',
+    form: 'function',
+    description: 'the UTF-8 of a text, or the bytes in a list of numbers',
+    example: { call: 'bytes(name)', payload: '{"name":"é"}', gives: String.raw`b"\xc3\xa9"` },
+    cost: { work: 0, score: 60, growth: 1 },
+    overloads: [overload([AS_BYTES], 'bytes', (bytes) => bytes)],
+  },
+  {
     name: 'dyn',
     form: 'function',
     description: 'the value, without the check of its type',
@@ -100,6 +135,10 @@ export const CONVERSIONS: readonly CelFunction[] = [
     overloads: [{ takes: [written('value')], gives: FIELD_TYPES }],
   },
 ];
+
+function parseBoolean(text: string): boolean | undefined {
+  return /^(?:1|t|true|True|TRUE)$/.test(text) ? true : /^(?:0|f|false|False|FALSE)$/.test(text) ? false : undefined;
+}
 
 function signed(integer: bigint | undefined): bigint | undefined {
   return within(integer, INT_MIN, INT_MAX);

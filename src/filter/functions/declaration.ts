@@ -127,6 +127,8 @@ export interface Parameter<Taken = unknown> {
   readonly words?: readonly string[];
   /** The checker refuses a text in quotes that breaks this rule, and tells the user what the rule `says`. */
   readonly literalRule?: { readonly holds: (text: string) => boolean; readonly says: string };
+  /** The work that a call takes in addition if this argument is no literal. */
+  readonly computedWork?: number;
   /** True if a text or a list of bytes is first turned into bytes. All overloads must agree on that. */
   readonly makesBytes?: boolean;
   /** Set if it takes a list or an object and looks inside. Returns the work of that. */

@@ -1,11 +1,13 @@
 /** The functions that read what a text or bytes encode, or that encode them. */
 import { decodeJson } from '../../codec/json/decode.js';
-import { EMBEDDED_JSON_DEPTH_MAX, JSON_BYTE_WORK } from '../../core/limits/expression-limits.js';
+import { EMBEDDED_JSON_DEPTH_MAX, JSON_BYTE_WORK, OBVIOUS_CALL_WORK } from '../../core/limits/expression-limits.js';
 import { Fault, MALFORMED } from '../../core/record/verdict.js';
 import { unitsOf } from '../term-decimals.js';
 import { type CelFunction, type ContainedValue, overload } from './declaration.js';
-import { AS_BYTES, PLAIN_TEXT, TEXT_IN_BYTES, written } from './parameters.js';
+import { AS_BYTES, PLAIN_TEXT, TEXT_IN_BYTES, textFor, written } from './parameters.js';
 import { FIELD_TYPES, TYPED_FIELD_TYPES } from './value-types.js';
+
+const BASE64_TEXT = textFor(fromBase64, 'It takes letters, digits, + and /, and may end in =');
 
 export const ENCODINGS: readonly CelFunction[] = [
   {
@@ -25,6 +27,22 @@ export const ENCODINGS: readonly CelFunction[] = [
     example: { call: 'hex(headers.trace)', headers: { trace: 'Az' }, gives: '"417a"' },
     cost: { work: 0, score: 60, growth: 2 },
     overloads: [overload([AS_BYTES], 'a text', (bytes) => Buffer.from(bytes).toString('hex'))],
+  },
+  {
+    name: 'base64.encode',
+    form: 'function',
+    description: 'bytes as base64',
+    example: { call: 'base64.encode(bytes(user))', payload: '{"user":"u-1"}', gives: '"dS0x"' },
+    cost: { work: OBVIOUS_CALL_WORK, score: 250, growth: 2, printedBytes: 4 },
+    overloads: [overload([AS_BYTES], 'a text', (bytes) => Buffer.from(bytes).toString('base64'))],
+  },
+  {
+    name: 'base64.decode',
+    form: 'function',
+    description: 'the bytes in base64, with or without padding',
+    example: { call: 'string(base64.decode(data))', payload: '{"data":"dS0x"}', gives: '"u-1"' },
+    cost: { work: OBVIOUS_CALL_WORK, score: 250, growth: 1 },
+    overloads: [overload([BASE64_TEXT], 'bytes', fromBase64)],
   },
   {
     name: 'bigEndian',
@@ -48,6 +66,14 @@ export const ENCODINGS: readonly CelFunction[] = [
     overloads: [{ takes: [written('record.key')], gives: TYPED_FIELD_TYPES }],
   },
 ];
+
+/** Node's decoder steps over what doesn't belong, so the text is checked first. */
+function fromBase64(text: string): Uint8Array | undefined {
+  const padding = text.endsWith('==') ? 2 : text.endsWith('=') ? 1 : 0;
+  const hasWholeGroups = padding === 0 ? text.length % 4 !== 1 : text.length % 4 === 0;
+  const hasOnlyDigits = !/[^A-Za-z\d+/]/.test(text.slice(0, text.length - padding));
+  return hasWholeGroups && hasOnlyDigits ? Buffer.from(text, 'base64') : undefined;
+}
 
 /** Bad JSON is a mismatch. Nesting over `EMBEDDED_JSON_DEPTH_MAX` is a `too_deep` fault. */
 function jsonIn(text: string): ContainedValue | undefined {

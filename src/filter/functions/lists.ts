@@ -2,10 +2,8 @@
 import type { CelFunction, Signature } from './declaration.js';
 import { written } from './parameters.js';
 
-const LOOP: Signature = {
-  takes: [written('list | object', ['a list or an object']), written('name'), written('condition')],
-  gives: ['a condition'],
-};
+const HEAD = [written('list | object', ['a list or an object']), written('name')];
+const LOOP: Signature = { takes: [...HEAD, written('condition')], gives: ['a condition'] };
 const ITEMS = '{"items":[{"qty":1},{"qty":2}]}';
 
 export const LIST_FUNCTIONS: readonly CelFunction[] = [
@@ -35,5 +33,26 @@ export const LIST_FUNCTIONS: readonly CelFunction[] = [
     completion: 'x, |',
     isMacro: true,
     overloads: [LOOP],
+  },
+  {
+    name: 'filter',
+    form: 'method',
+    description: 'the list of the elements that pass a test',
+    example: { call: 'items.filter(i, i.qty > 1)', payload: ITEMS, gives: '[{"qty": 2}]' },
+    completion: 'x, |',
+    isMacro: true,
+    overloads: [{ ...LOOP, gives: ['a list or an object'] }],
+  },
+  {
+    name: 'map',
+    form: 'method',
+    description: 'the list of one value for each element, or for each that passes a test',
+    example: { call: 'items.map(i, i.qty)', payload: ITEMS, gives: '[1, 2]' },
+    completion: 'x, |',
+    isMacro: true,
+    overloads: [
+      { takes: [...HEAD, written('value')], gives: ['a list or an object'] },
+      { takes: [...LOOP.takes, written('value')], gives: ['a list or an object'] },
+    ],
   },
 ];

@@ -12,7 +12,7 @@ import { isNanos } from '../term-values.js';
 import { deepWork } from '../term-work.js';
 import { byName, isContainer, meantOf, type TermValue, textInBytes } from '../typed-values.js';
 import type { Container, Parameter } from './declaration.js';
-import type { Types } from './value-types.js';
+import { ALL_TYPES, type Types } from './value-types.js';
 
 /** A parameter that takes the values whose `reading` passes a test. */
 function parameter<Taken>(
@@ -43,7 +43,7 @@ export const TEXT = parameter('text', ['a text'], byName, (value) => typeof valu
 export const PLAIN_TEXT = parameter('text', ['a text'], plainOf, (value) => typeof value === 'string');
 
 /** The text in bytes that are UTF-8. */
-export const TEXT_IN_BYTES = parameter('bytes', ['a text'], textInBytes, (value) => typeof value === 'string');
+export const TEXT_IN_BYTES = parameter('bytes', ['a text', 'bytes'], textInBytes, (value) => typeof value === 'string');
 
 export const TIME = parameter('time', ['a time'], byMeaning, (value) => isNanosOf('time', value));
 export const DURATION = parameter('duration', ['a duration'], byMeaning, (value) => isNanosOf('duration', value));
@@ -55,26 +55,36 @@ function isNanosOf(kind: Nanos['kind'], value: unknown): value is Nanos {
 /** A key or a header that is not UTF-8, or bytes in a payload. */
 export const BYTES: Parameter<Uint8Array> = parameter(
   'bytes',
-  ['a text'],
+  ['a text', 'bytes'],
   byMeaning,
   (value) => value instanceof Uint8Array,
 );
 /** The same, or the UTF-8 of a text, or a list of integers from 0 to 255, which is how payloads hold bytes. */
-export const AS_BYTES: Parameter<Uint8Array> = { ...BYTES, types: ['a text', 'a list or an object'], makesBytes: true };
+export const AS_BYTES: Parameter<Uint8Array> = {
+  ...BYTES,
+  types: [...BYTES.types, 'a list or an object'],
+  makesBytes: true,
+};
+
+/** Every value, also null. A body can't look into a list or an object that it gets this way. */
+export const ANY: Parameter<TermValue> = { name: 'value', types: ALL_TYPES, read: (value) => value };
 
 const CONTAINER_TYPES: Types = ['a list or an object'];
 
-function copyWork(value: Container): number {
+export function copyWork(value: Container): number {
   return COPY_WORK_FACTOR * deepWork(value);
 }
 
-/** The entries of these two keep their meanings, so read them with a parameter, as in `TEXT.read(entry)`. */
+/**
+ * These two don't take a value that is only stored as a list or an object, such as a decimal. Their entries keep their
+ * meanings, so read them with a parameter, as in `TEXT.read(entry)`.
+ */
 export const LIST: Parameter<Value[]> = {
-  ...parameter('list', CONTAINER_TYPES, plainOf, (value): value is Value[] => Array.isArray(value)),
+  ...parameter('list', CONTAINER_TYPES, byMeaning, (value): value is Value[] => Array.isArray(value)),
   entriesWork: copyWork,
 };
 export const OBJECT: Parameter<Map<string, Value>> = {
-  ...parameter('object', CONTAINER_TYPES, plainOf, (value): value is Map<string, Value> => value instanceof Map),
+  ...parameter('object', CONTAINER_TYPES, byMeaning, (value): value is Map<string, Value> => value instanceof Map),
   entriesWork: copyWork,
 };
 

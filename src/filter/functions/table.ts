@@ -4,11 +4,24 @@ import type { CelFunction } from './declaration.js';
 import { ENCODINGS } from './encodings.js';
 import { LIST_FUNCTIONS } from './lists.js';
 import { RECORD_FUNCTIONS } from './records.js';
+import { STRING_FUNCTIONS } from './strings.js';
 import { TEXT_FUNCTIONS } from './texts.js';
+import { TIME_PARTS } from './time-parts.js';
 import { TIME_FUNCTIONS } from './times.js';
+import { TYPE } from './type-names.js';
 import type { Types } from './value-types.js';
 
-const GROUPS = [RECORD_FUNCTIONS, CONVERSIONS, TIME_FUNCTIONS, ENCODINGS, TEXT_FUNCTIONS, LIST_FUNCTIONS];
+const GROUPS = [
+  RECORD_FUNCTIONS,
+  CONVERSIONS,
+  [TYPE],
+  TIME_FUNCTIONS,
+  TIME_PARTS,
+  ENCODINGS,
+  TEXT_FUNCTIONS,
+  STRING_FUNCTIONS,
+  LIST_FUNCTIONS,
+];
 
 export const FUNCTIONS: ReadonlyMap<string, CelFunction> = new Map(GROUPS.flat().map((one) => [one.name, one]));
 

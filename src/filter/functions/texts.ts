@@ -38,9 +38,9 @@ export const TEXT_FUNCTIONS: readonly CelFunction[] = [
     description: 'whether a regular expression finds a match in it',
     example: { call: 'name.matches("^a+$")', payload: '{"name":"aaa"}', gives: 'true' },
     completion: 'r"|"',
-    // Its pattern is compiled with the filter.
+    // A literal pattern is compiled with the filter.
     isMacro: true,
-    overloads: [{ takes: [TEXT, written('"pattern"', ['a text'])], gives: ['a condition'] }],
+    overloads: [{ takes: [TEXT, written('pattern', ['a text'])], gives: ['a condition'] }],
   },
   {
     name: 'lowerAscii',

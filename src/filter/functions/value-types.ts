@@ -1,6 +1,6 @@
 /**
- * The types that the checker knows, under the names that its messages use. Bytes count as a text. A decimal has no type
- * here, because only a field can be one.
+ * The types that the checker knows, under the names that its messages use. A key or a header counts as a text, even if
+ * it turns out to be bytes. A decimal has no type here, because only a field can be one.
  */
 
 export type ValueType =
@@ -9,6 +9,7 @@ export type ValueType =
   | 'an integer'
   | 'a double'
   | 'a text'
+  | 'bytes'
   | 'a list or an object'
   | 'a time'
   | 'a duration';
@@ -20,3 +21,4 @@ export const HEADER_TYPES: Types = ['null', 'a condition', 'an integer', 'a doub
 export const FIELD_TYPES: Types = [...HEADER_TYPES, 'a list or an object'];
 /** Only a schema can say that a field is a time. */
 export const TYPED_FIELD_TYPES: Types = [...FIELD_TYPES, 'a time', 'a duration'];
+export const ALL_TYPES: Types = [...TYPED_FIELD_TYPES, 'bytes'];

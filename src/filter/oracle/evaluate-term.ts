@@ -3,11 +3,13 @@
  * `core/limits/expression-limits.ts` what it costs.
  */
 import { childOf, plainOf, Typed, UNSET, unwrapped, type Value } from '../../codec/value.js';
-import { TERM_WORK } from '../../core/limits/expression-limits.js';
+import { HOLD_WORK, TERM_WORK } from '../../core/limits/expression-limits.js';
 import { SPANS, TIME_KINDS } from '../../core/record/meaning.js';
 import { MATCH, NO_MATCH, UNKNOWN } from '../../core/record/truth.js';
 import { Fault, type Reason, TOO_LARGE } from '../../core/record/verdict.js';
 import { resultOf } from '../functions/call.js';
+import { BYTES, LIST } from '../functions/parameters.js';
+import { ComputedPatterns } from '../text/computed-pattern.js';
 import { subjectBytesMaxOf } from '../text/pattern-bound.js';
 import type { CompiledRegex, RegexEngine } from '../text/regex.js';
 import { type Arithmetic, calculate, isNumber, orderAtoms, relationHolds } from '../term-values.js';
@@ -41,7 +43,7 @@ export function expressionJudge(leaf: ExpressionLeaf, engine: RegexEngine): Expr
   const patterns = patternsOf(leaf, engine);
   return (inputs) => {
     try {
-      const result = new Evaluation(inputs, patterns, leaf.workMax).condition(leaf.term);
+      const result = new Evaluation(inputs, patterns, engine, leaf.workMax).condition(leaf.term);
       return { truth: isFailure(result) ? UNKNOWN : result ? MATCH : NO_MATCH, mismatch: result === MISMATCH };
     } catch (thrown) {
       if (thrown instanceof Fault) return thrown.reason;
@@ -59,7 +61,7 @@ export function valueOfTerm(
   inputs: readonly (TermValue | undefined)[],
   variables: readonly Value[],
 ): TermValue | undefined {
-  const result = new Evaluation(inputs, patternsOf(leaf, engine), leaf.workMax).within(variables, leaf.term);
+  const result = new Evaluation(inputs, patternsOf(leaf, engine), engine, leaf.workMax).within(variables, leaf.term);
   return isFailure(result) ? undefined : result;
 }
 
@@ -76,13 +78,15 @@ function patternsOf(leaf: ExpressionLeaf, engine: RegexEngine): Patterns {
 class Evaluation {
   readonly #inputs: readonly (TermValue | undefined)[];
   readonly #patterns: Patterns;
+  readonly #computedPatterns: ComputedPatterns;
   readonly #variables: Value[] = [];
   #workLeft: number;
 
-  constructor(inputs: readonly (TermValue | undefined)[], patterns: Patterns, workMax: number) {
+  constructor(inputs: readonly (TermValue | undefined)[], patterns: Patterns, engine: RegexEngine, workMax: number) {
     this.#workLeft = workMax;
     this.#inputs = inputs;
     this.#patterns = patterns;
+    this.#computedPatterns = new ComputedPatterns(engine, (work) => this.#spend(work));
   }
 
   condition(term: Term): boolean | Failure {
@@ -127,6 +131,12 @@ class Evaluation {
       }
       case 'quantify':
         return this.#quantify(term);
+      case 'collect':
+        return this.#collect(term);
+      case 'list':
+        return this.#list(term.items);
+      case 'map':
+        return this.#map(term.items);
       default: {
         const values: TermValue[] = [];
         for (const operand of operandsOf(term)) {
@@ -150,7 +160,10 @@ class Evaluation {
         const holder = holderOf(values[0]!, second);
         const plain = plainOf(holder);
         const name = byName(second);
-        if (plain instanceof Map && typeof name === 'string') return orAbsent(childOf(holder as Value, name));
+        if (plain instanceof Map) {
+          const named = typeof name === 'string' ? childOf(holder as Value, name) : undefined;
+          return orAbsent(named === undefined ? plain.get(otherKeyOf(second)) : named);
+        }
         return Array.isArray(plain) && isNumber(b) ? orAbsent(plain[Number(b)]) : ABSENT;
       }
       case 'has': {
@@ -165,6 +178,8 @@ class Evaluation {
         return resultOf(term, values.map(unwrapped), (work) => this.#spend(work));
       case 'arithmetic':
         return calculated(term.op, first, second);
+      case 'join':
+        return this.#join(first, second);
       case 'relation': {
         if (term.op === 'eq' || term.op === 'ne') return this.#equals(first, second) === (term.op === 'eq');
         const [left, right] = [comparedAs(first, second), comparedAs(second, first)];
@@ -179,6 +194,11 @@ class Evaluation {
         const text = byName(first);
         return typeof text === 'string' ? this.#matches(Buffer.from(text), term.pattern) : undefined;
       }
+      case 'matches_computed': {
+        const [text, pattern] = [byName(first), byName(second)];
+        if (typeof text !== 'string' || typeof pattern !== 'string') return undefined;
+        return this.#computedPatterns.search(pattern, Buffer.from(text));
+      }
       case 'not':
         return typeof a === 'boolean' ? !a : undefined;
       default:
@@ -186,11 +206,74 @@ class Evaluation {
     }
   }
 
-  #quantify({ quantifier, level, of, where }: TermOf<'quantify'>): boolean | Failure {
+  /** Evaluates an entry of a list or an object, and pays for holding it. A made one may hold any value of a term. */
+  #entry(term: Term): Value | Failure {
+    const value = unwrapped(this.#evaluate(term)) as Value | Failure;
+    if (!isFailure(value)) this.#spend(HOLD_WORK + deepWork(value));
+    return value;
+  }
+
+  #list(items: readonly Term[]): Result {
+    const list: Value[] = [];
+    for (const item of items) {
+      const value = this.#entry(item);
+      if (isFailure(value)) return value;
+      list.push(value);
+    }
+    return list;
+  }
+
+  #map(items: readonly Term[]): Result {
+    const map = new Map<string, Value>();
+    for (let at = 0; at < items.length; at += 2) {
+      const given = unwrapped(this.#evaluate(items[at]!));
+      if (isFailure(given)) return given;
+      const key = Array.isArray(plainOf(given)) ? byName(given) : plainOf(given);
+      if (typeof key !== 'string' && typeof key !== 'bigint' && typeof key !== 'boolean') return failureOf([key]);
+      const value = this.#entry(items[at + 1]!);
+      if (isFailure(value)) return value;
+      map.set(key as string, value);
+    }
+    return 2 * map.size === items.length ? map : MISMATCH;
+  }
+
+  #join(first: TermValue, second: TermValue): TermValue | undefined {
+    const [leftBytes, rightBytes] = [BYTES.read(first), BYTES.read(second)];
+    if (leftBytes !== undefined && rightBytes !== undefined) return Buffer.concat([leftBytes, rightBytes]);
+    const [left, right] = [LIST.read(first), LIST.read(second)];
+    if (left === undefined || right === undefined) return calculated('add', first, second);
+    const list = [...left, ...right].map(unwrapped);
+    for (const element of list) this.#spend(HOLD_WORK + deepWork(element));
+    return list;
+  }
+
+  #collect({ collector, level, of, where }: TermOf<'collect'>): Result {
+    const elements = this.#elementsOf(of);
+    if (typeof elements === 'symbol') return elements;
+    const list: Value[] = [];
+    for (const element of elements) {
+      this.#variables[level] = element;
+      const result = collector === 'map' ? this.#entry(where) : this.condition(where);
+      if (isFailure(result)) return result;
+      if (collector === 'map') list.push(result);
+      else if (result === true) {
+        this.#spend(HOLD_WORK);
+        list.push(unwrapped(this.#evaluate({ term: 'variable', level })) as Value);
+      }
+    }
+    return list;
+  }
+
+  #elementsOf(of: Term): Iterable<Value> | Failure {
     const range = plainOf(unwrapped(this.#evaluate(of)));
     if (isFailure(range)) return range;
     if (!isContainer(range)) return failureOf([range]);
-    const elements: Iterable<Value> = range instanceof Map ? range.keys() : range;
+    return range instanceof Map ? range.keys() : range;
+  }
+
+  #quantify({ quantifier, level, of, where }: TermOf<'quantify'>): boolean | Failure {
+    const elements = this.#elementsOf(of);
+    if (typeof elements === 'symbol') return elements;
     const test = (element: Value): boolean | Failure => {
       this.#variables[level] = element;
       return this.condition(where);
@@ -209,7 +292,10 @@ class Evaluation {
 
   #isIn(item: TermValue, container: TypedReading): boolean | Failure {
     const key = byName(item);
-    if (container instanceof Map) return isAtom(key) ? typeof key === 'string' && container.has(key) : failureOf([key]);
+    if (container instanceof Map) {
+      if (!isAtom(key)) return failureOf([key]);
+      return (typeof key === 'string' && container.has(key)) || container.has(otherKeyOf(item));
+    }
     if (!Array.isArray(container)) return failureOf([container]);
     return container.some((whole) => {
       const element = unwrapped(whole);
@@ -252,6 +338,13 @@ function decide<Item>(
 /** Returns the value in which `key` is looked up. A wrapper's own fields go first. */
 function holderOf(value: TermValue, key: TermValue): TermValue {
   return value instanceof Typed && value.meaning.names.some((name) => name === plainOf(key)) ? value : unwrapped(value);
+}
+
+/** The key of a made object may also be an integer or a boolean. A whole double finds that integer. */
+function otherKeyOf(key: TermValue): string {
+  const plain = plainOf(key);
+  // SAFETY: it is only looked up, and a `Map` takes any key.
+  return (Number.isInteger(plain) ? BigInt(plain as number) : plain) as string;
 }
 
 /** Two typed times subtract to a duration. If both count time in the same unit, it is such a count too. */

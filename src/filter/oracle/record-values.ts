@@ -13,10 +13,12 @@ import { childOf, type Decoded, type Value } from '../../codec/value.js';
 import type { DecoderLimits, NameRules } from '../../codec/walker.js';
 import { contentTypesOf } from '../../core/codecs.js';
 import { type Compression, compressionOf } from '../../core/record/compression.js';
+import { HEADER_MAP_ENTRIES_MAX } from '../../core/limits/expression-limits.js';
 import { MISREAD_WORDS } from '../../core/record/fault-advice.js';
 import { CONTENT_TYPE_KEY, CONTENT_TYPE_NAMES, type HeaderValue } from '../../core/record/header-value.js';
 import { mayEndInWindow, WINDOW_BYTES } from '../../core/record/key-window.js';
 import type { Path } from '../../core/record/path.js';
+import { RECORD_KEY_HEADER } from '../../core/record/record-marks.js';
 import { Fault, FOREIGN_CODEC, MALFORMED, NO_REASON, type Reason, TOO_LARGE } from '../../core/record/verdict.js';
 import {
   isKeyFault,
@@ -142,6 +144,7 @@ export class RecordValues {
       if (decoded?.ok === true) return { subject: follow(decoded.value, input.keyPath) };
       return this.isKeyFault ? { unjudged: decoded!.reason } : { subject: undefined };
     }
+    if (input.from === 'headers') return this.#headerMap();
     if (input.from !== 'record') return this.find(input);
     const { key = null, offset, timeNanos, partition } = this.#record;
     switch (input.field) {
@@ -282,6 +285,13 @@ export class RecordValues {
     const datum = this.keyDatum;
     const { hasRegistry } = this.#decoders.ofKeys.options;
     return datum?.decoded.ok === false && isKeyFault(datum.decoded.reason, datum.name, hasRegistry);
+  }
+
+  #headerMap(): { readonly subject: TermValue } | Unjudged {
+    if (this.headerValues.length > HEADER_MAP_ENTRIES_MAX) return { unjudged: TOO_LARGE };
+    const map = new Map(Array.from(this.#headers, ([name, header]) => [name, headerSubject(header) as Value]));
+    if (this.#record.key) map.delete(RECORD_KEY_HEADER);
+    return { subject: map };
   }
 
   /** JSON is read without its schema, so its GUID may not be known yet. */

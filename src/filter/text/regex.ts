@@ -14,4 +14,9 @@ export interface RegexEngine {
   readonly subjectBytesMax?: number;
   /** Compiles a pattern, or throws an `invalid_request` refusal that quotes the engine's error message. */
   compile(pattern: string, caseInsensitive: boolean): CompiledRegex;
+  /**
+   * Like `compile`, but the result is valid only until the next call. All such patterns share one piece of memory, so
+   * every record may bring another.
+   */
+  compileBriefly(pattern: string): CompiledRegex;
 }

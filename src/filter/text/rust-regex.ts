@@ -10,6 +10,7 @@
  * ABI: `rregex_new(ptr, len) → [regex, error, failed]` and `rregex_isMatch(regex, ptr, len) → 0|1` both take
  * ownership of (and free) the bytes at `ptr`, which must come from `__wbindgen_malloc(len, 1)` with exactly that length.
  * `error` is an index into the table of external references, where the engine has put its message.
+ * `__wbg_rregex_free(regex, 0)` frees a compiled pattern.
  */
 import { Refusal, refuse } from '../../core/error-codes.js';
 import type { CompiledRegex, RegexEngine } from './regex.js';
@@ -20,6 +21,7 @@ interface Engine {
   readonly allocate: (length: number, align: number) => number;
   readonly compile: (pointer: number, length: number) => [number, number, number];
   readonly isMatch: (regex: number, pointer: number, length: number) => number;
+  readonly free: (regex: number, isFinalized: 0) => void;
   readonly references: WebAssembly.Table;
 }
 
@@ -39,7 +41,11 @@ const FOLD_CASE = '(?i)';
  * the next search gets a fresh instance.
  */
 export function rustRegexEngine(module: WebAssembly.Module): RegexEngine {
+  let brief: RustRegex | undefined;
   return {
+    compileBriefly(pattern) {
+      return (brief ??= new RustRegex(module, '')).changeTo(pattern);
+    },
     compile(pattern, caseInsensitive) {
       if (!caseInsensitive) return new RustRegex(module, pattern);
       try {
@@ -55,7 +61,7 @@ export function rustRegexEngine(module: WebAssembly.Module): RegexEngine {
 
 class RustRegex implements CompiledRegex {
   readonly #module: WebAssembly.Module;
-  readonly #pattern: string;
+  #pattern: string;
   #engine: Engine;
   #regex: number;
   #memory: Uint8Array;
@@ -85,6 +91,18 @@ class RustRegex implements CompiledRegex {
       this.#trapped = true;
       return refuse('backend', `The regex engine failed while searching ${length} bytes: ${thrown.message}`);
     }
+  }
+
+  /** Compiles another pattern in the same instance. If that is refused, the pattern stays what it was. */
+  changeTo(pattern: string): this {
+    if (this.#trapped) this.#renew();
+    if (pattern === this.#pattern) return this;
+    // A refusal leaves its message in the instance, or comes from a trap.
+    this.#trapped = true;
+    const regex = compileIn(this.#engine, pattern);
+    this.#engine.free(this.#regex, 0);
+    [this.#pattern, this.#regex, this.#trapped] = [pattern, regex, false];
+    return this;
   }
 
   #renew(): void {
@@ -141,6 +159,7 @@ function instantiate(module: WebAssembly.Module): Engine {
     allocate: exports['__wbindgen_malloc'],
     compile: exports['rregex_new'],
     isMatch: exports['rregex_isMatch'],
+    free: exports['__wbg_rregex_free'],
     references: exports['__wbindgen_export_2'],
   } as Engine;
   (exports['__wbindgen_start'] as () => void)();

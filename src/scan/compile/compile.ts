@@ -499,6 +499,10 @@ class PatternCache implements RegexEngine {
     return compiled;
   }
 
+  compileBriefly(pattern: string): CompiledRegex {
+    return this.engine.compileBriefly(pattern);
+  }
+
   /** Patterns kept now. */
   get size(): number {
     return this.kept.size;

@@ -61,7 +61,8 @@ function typeOf(result: Result): string {
   if (result === null) return 'null';
   if (isNanos(result)) return `a ${result.kind}`;
   if (isScaled(result) || typeof result === 'number') return 'a double';
-  if (typeof result === 'string' || result instanceof Uint8Array) return 'a text';
+  if (typeof result === 'string') return 'a text';
+  if (result instanceof Uint8Array) return 'bytes';
   if (typeof result === 'object') return 'a list or an object';
   return typeof result === 'bigint' ? 'an integer' : 'a condition';
 }

@@ -5,11 +5,11 @@ import { NET_OPTIONS } from '../../../src/filter/dialect/net/compile.js';
 import type { RegexEngine } from '../../../src/filter/text/regex.js';
 
 /** The language has no patterns; whoever asks for one is wrong. */
-const noPatterns: RegexEngine = {
-  compile(pattern) {
-    throw new Error(`a pattern where there are none: ${pattern}`);
-  },
-};
+function refusePattern(pattern: string): never {
+  throw new Error(`a pattern where there are none: ${pattern}`);
+}
+
+const noPatterns: RegexEngine = { compile: refusePattern, compileBriefly: refusePattern };
 
 export function netOptions(
   filterOptions: Partial<FilterOptions> = {},

@@ -11,6 +11,7 @@ const compiled = new Map<string, CompiledRegex>();
 
 /** Refuses what the engine refuses, every time; keeps what it made. */
 export const cachedRegexEngine: RegexEngine = {
+  compileBriefly: (pattern) => engine.compileBriefly(pattern),
   compile(pattern, caseInsensitive) {
     const key = `${caseInsensitive}${pattern}`;
     const regex = compiled.get(key) ?? engine.compile(pattern, caseInsensitive);

@@ -4,6 +4,7 @@ import { MARK_KEY_LAST, MARK_ODD_HEADERS } from '../../../src/core/record/record
 import { encodeHeaders } from '../../../src/segment/header-encode.js';
 import { loweredIn } from '../filter/languages.js';
 import { breakJson } from './random-json.js';
+import { randomMadeCondition, randomMadeValue } from './random-made-values.js';
 import { maybeOdd, randomRecord } from './random-record.js';
 import type { Seeded } from './seeded.js';
 import type { RecordBytes } from '../codec/staged-batch.js';
@@ -67,6 +68,8 @@ function condition(random: Seeded, names: readonly string[], depth: number): str
     () => `${any()}.${random.pick(['startsWith', 'endsWith', 'contains'])}(${other()})`,
     () => random.pick([`${any()}.matches("^a+b")`, `has(${any()}.a)`, 'has(a)', '"h" in headers', any()]),
     () => randomSearch(random, SOUGHT),
+    () => randomMadeCondition(random, any),
+    () => randomMadeCondition(random, () => random.pick(names)),
     () => `string(${random.pick(['payload', ...names])}).contains(${JSON.stringify(random.pick(IN_JSON_TEXTS))})`,
   ];
   const groups = [
@@ -91,6 +94,8 @@ function value(random: Seeded, names: readonly string[], depth: number): string 
     () => `${random.pick(['size', 'json'])}(${inner()})`,
     () => random.pick([`${inner()}.lowerAscii()`, `(-${inner()})`]),
     () => `(${inner()} ${random.pick(words('+ + - * / %'))} ${random.pick(['2', inner()])})`,
+    () => randomMadeValue(random, inner),
+    () => randomMadeValue(random, inner),
   ])();
 }
 

@@ -22,6 +22,7 @@ const TIGHTEST = RANKS.length;
 export function canonicalText(node: CelNode, variables: readonly string[] = []): string {
   switch (node.kind) {
     case 'literal':
+      if (node.isType === true) return String(node.value);
       return literalText(node.value) + (node.isUnsigned === true ? 'u' : '');
     case 'root':
     case 'variable':
@@ -30,6 +31,8 @@ export function canonicalText(node: CelNode, variables: readonly string[] = []):
       return memberText(node, variables);
     case 'list':
       return `[${listText(node.items, variables)}]`;
+    case 'map':
+      return `{${node.entries.map((entry) => entry.map((part) => canonicalText(part, variables)).join(': ')).join(', ')}}`;
     case 'call':
       return callText(node, variables);
     case 'loop': {

@@ -13,7 +13,9 @@ import { countBeforeWords, overloadsFor, parametersAt } from '../../functions/ca
 import { NEGATE } from '../../functions/conversions.js';
 import type { Callee, Macro, Signature } from '../../functions/declaration.js';
 import { FUNCTIONS } from '../../functions/table.js';
+import { TYPE_NAMES } from '../../functions/type-names.js';
 import {
+  ALL_TYPES,
   FIELD_TYPES,
   HEADER_TYPES,
   TYPED_FIELD_TYPES,
@@ -22,13 +24,16 @@ import {
 } from '../../functions/value-types.js';
 import { type Atom, calculate, isNanos, orderAtoms } from '../../term-values.js';
 import { shown } from '../filter-reader.js';
+import { isBytes, isMade, shapeOf } from './made-values.js';
 import {
   ARITHMETIC,
   type CelNode,
-  isBytes,
+  equatedBy,
   isRecordKey,
   isRoot,
+  isTypeCall,
   type NodeOf,
+  pathOf,
   refuseOver,
   RELATIONS,
   textOf,
@@ -40,6 +45,7 @@ const SAMPLES: Readonly<Record<ValueType, readonly Atom[]>> = {
   'an integer': [1n, 2n],
   'a double': [0.5],
   'a text': ['0', '2026-01-31T08:00:00Z'],
+  bytes: [new Uint8Array(0)],
   'a list or an object': [],
   'a time': [{ kind: 'time', nanos: 0n }],
   'a duration': [{ kind: 'duration', nanos: 0n }],
@@ -48,6 +54,9 @@ const SAMPLES: Readonly<Record<ValueType, readonly Atom[]>> = {
 const CONDITION: Types = ['a condition'];
 const TEXT: Types = ['a text'];
 const CONTAINER: Types = ['a list or an object'];
+const KEY: Types = ['a text', 'an integer', 'a condition'];
+const INDEX: Types = ['a text', 'an integer', 'a double'];
+const JOINED: Types = ['bytes', 'a list or an object'];
 const RECORD_FIELDS = new Map<string, Types>([
   ['key', TEXT],
   ['offset', ['an integer']],
@@ -62,7 +71,7 @@ const ROOT_USES: Readonly<Record<string, string>> = {
   record: `A record has ${[...RECORD_FIELDS.keys()].map((name) => `\`record.${name}\``).join(', ')}.`,
 };
 
-const BYTES_USE = 'Bytes are only compared, as in `headers.x == b"\\x00\\xc8"`. For other tests, use `hex(headers.x)`.';
+const TYPE_USE = `A type is compared with one of ${TYPE_NAMES.join(', ')}.`;
 const SEARCH_USE =
   '`search` takes a text in quotes, as in `search("42")`, and then "i" to ignore case. For one field, write `name.contains("a")`.';
 
@@ -89,7 +98,9 @@ class Check {
     const types = this.typesOf(node);
     if (types.some((type) => wanted.includes(type))) return types;
     const example = wanted === CONDITION ? ' such as `mode == "safe"`' : '';
-    return this.refuseAt(node.start, `${user} needs ${wanted.join(', ')}${example}, but this is ${nameOf(types)}.`);
+    const hint = isBytes(node) && wanted.includes('a text') ? ' Read their text with `string(…)`.' : '';
+    const detail = `${user} needs ${wanted.join(', ')}${example}, but this is ${nameOf(types)}.${hint}`;
+    return this.refuseAt(node.start, detail);
   }
 
   private typesOf(node: CelNode): Types {
@@ -97,33 +108,54 @@ class Check {
     refuseOver(this.refuseAt, node.at, this.nodes, CEL_LIMITS.nodes_max, 'names, literals and operations');
     switch (node.kind) {
       case 'literal':
-        if (isBytes(node)) this.refuseAt(node.at, BYTES_USE);
         return [typeOf(node.value)];
       case 'root':
-        if (node.name !== 'payload') this.refuseRoot(node.name, node.at);
-        this.readPayload(node);
-        return this.field;
+        return this.root(node);
       case 'variable':
-        return this.field;
+        return isMade(node) ? ALL_TYPES : this.field;
       case 'member':
         return this.member(node.of, node.key);
       case 'list':
-        return this.refuseAt(node.at, 'A list is written only to the right of `in`, as in `mode in ["safe", "idle"]`.');
+        this.itemsOf(node, node.items);
+        return CONTAINER;
+      case 'map':
+        this.entries(node);
+        return CONTAINER;
       case 'call':
         return this.call(node);
       case 'loop':
-        this.loops += 1;
-        refuseOver(
-          this.refuseAt,
-          node.at,
-          this.loops,
-          CEL_LIMITS.loops_max,
-          'calls of `exists`, `all` and `exists_one`',
-        );
+        this.countLoop(node);
         this.expectContainer(node.of, `\`${node.quantifier}\``);
-        this.expect(node.where, CONDITION, `\`${node.quantifier}\``);
-        return CONDITION;
+        this.expect(node.where, node.quantifier === 'map' ? ALL_TYPES : CONDITION, `\`${node.quantifier}\``);
+        return shapeOf(node) === 'list' ? CONTAINER : CONDITION;
     }
+  }
+
+  private root(node: NodeOf<'root'>): Types {
+    if (node.name === 'record') this.refuseRoot(node.name, node.at);
+    if (node.name === 'payload') this.readPayload(node);
+    // Making the map of all headers is a loop too.
+    else this.countLoop(node);
+    return node.name === 'payload' ? this.field : CONTAINER;
+  }
+
+  private countLoop({ at }: CelNode): void {
+    this.loops += 1;
+    refuseOver(this.refuseAt, at, this.loops, CEL_LIMITS.loops_max, 'loops, such as `exists` and `filter`');
+  }
+
+  /** The literals of a list or a map don't count as nodes. */
+  private itemsOf({ kind, at }: CelNode, items: readonly CelNode[]): Types[] {
+    refuseOver(this.refuseAt, at, items.length, CEL_LIMITS.in_items_max, `items in a ${kind}`);
+    return items.map((item) => (item.kind === 'literal' ? [typeOf(item.value)] : this.typesOf(item)));
+  }
+
+  private entries(node: NodeOf<'map'>): void {
+    for (const [key] of node.entries) this.expect(key, KEY, 'The key of a map');
+    this.itemsOf(
+      node,
+      node.entries.map(([, value]) => value),
+    );
   }
 
   private readPayload({ at }: CelNode): void {
@@ -131,9 +163,9 @@ class Check {
       this.refuseAt(at, 'Codec `headers_only` reads no payload. Name the codec of the payload, or test `headers`.');
   }
 
-  /** Like `typesOf`, for one side of a comparison. Bytes are compared with a text's bytes, so they count as a text. */
+  /** Like `typesOf`, for one side of a comparison, where a bytes literal doesn't count as a node. */
   private compared(node: CelNode): Types {
-    return isBytes(node) ? TEXT : this.typesOf(node);
+    return node.kind === 'literal' && isBytes(node) ? ['bytes'] : this.typesOf(node);
   }
 
   /** `record.key` is typed as a text, but it is allowed here too, as in `record.key.id`. */
@@ -146,6 +178,11 @@ class Check {
     if (isRoot(of, 'record') && name?.startsWith('schema') === true) this.readPayload(key);
     if (isRoot(of, 'record')) return RECORD_FIELDS.get(name ?? '') ?? this.refuseRoot('record', key.start);
     if (isRoot(of, 'headers')) {
+      if (key.kind !== 'literal') {
+        this.typesOf(of);
+        this.expect(key, TEXT, 'The name of a header');
+        return HEADER_TYPES;
+      }
       if (name === undefined || name === '') this.refuseRoot('headers', key.start);
       refuseOver(
         this.refuseAt,
@@ -157,18 +194,17 @@ class Check {
       return HEADER_TYPES;
     }
     this.expectContainer(of, name === undefined ? 'An index' : `The field \`${shown(name)}\``);
-    if (name === undefined) this.expect(key, ['a text', 'an integer', 'a double'], 'An index');
-    return this.field;
+    if (name === undefined) this.expect(key, isMade(of) ? [...INDEX, 'a condition'] : INDEX, 'An index');
+    return isMade(of) ? ALL_TYPES : this.field;
   }
 
   private call(node: NodeOf<'call'>): Types {
     const { name, args } = node;
     const [first, second, third] = args as [CelNode, CelNode, CelNode];
     const user = `\`${name}\``;
-    if (name in RELATIONS) return this.relation(node, this.compared(first), this.compared(second));
-    if (name in ARITHMETIC) {
-      return this.tried(node, this.typesOf(first), this.typesOf(second), (a, b) => calculate(ARITHMETIC[name]!, a, b));
-    }
+    this.typeNames(equatedBy(node));
+    if (name in RELATIONS) return this.comparison(node, this.compared(first), this.compared(second));
+    if (name in ARITHMETIC) return this.arithmetic(node, this.typesOf(first), this.typesOf(second));
     switch (name) {
       case '&&':
       case '||':
@@ -203,6 +239,26 @@ class Check {
       default:
         return this.declared(node, name === 'negate' ? NEGATE : FUNCTIONS.get(name)!);
     }
+  }
+
+  /** Refuses what no type equals, as in `type(a) == number`. */
+  private typeNames(equated: readonly CelNode[]): void {
+    if (!equated.some(isTypeCall)) return;
+    const wrong = equated.find((one) =>
+      one.kind === 'literal' ? !TYPE_NAMES.includes(textOf(one) ?? '') : pathOf(one) !== undefined,
+    );
+    if (wrong !== undefined) this.refuseAt(wrong.start, TYPE_USE);
+  }
+
+  private arithmetic(node: NodeOf<'call'>, left: Types, right: Types): Types {
+    const rule = (a: Atom, b: Atom): Atom | undefined => calculate(ARITHMETIC[node.name]!, a, b);
+    if (node.joins !== true) return this.tried(node, left, right, rule);
+    // Beside bytes, a text is taken as bytes.
+    if (isBytes(node))
+      return this.tried(node, asText(left), asText(right), rule).map((type) => (type === 'a text' ? 'bytes' : type));
+    const areMaps = node.args.some((arg) => shapeOf(arg) === 'map');
+    const joined = JOINED.filter((type) => !areMaps && left.includes(type) && right.includes(type));
+    return this.tried(node, left, right, rule, joined);
   }
 
   /** Checks a call against the overloads of its function, and returns what those that fit it give. */
@@ -244,28 +300,45 @@ class Check {
   }
 
   private membership(node: NodeOf<'call'>, item: CelNode, of: CelNode): void {
+    if (isRoot(of, 'headers') && item.kind !== 'literal') return void this.member(of, item);
     const types = this.typesOf(item);
     if (isRoot(of, 'headers')) this.member(of, item);
-    else if (of.kind === 'list') {
-      refuseOver(this.refuseAt, of.at, of.items.length, CEL_LIMITS.in_items_max, 'items in a list');
-      for (const one of of.items)
-        this.relation(node, types, one.kind === 'literal' ? [typeOf(one.value)] : this.typesOf(one));
-    } else {
+    else if (of.kind === 'list') for (const other of this.itemsOf(of, of.items)) this.relation(node, types, other);
+    else {
       this.expectContainer(of, '`in`');
-      this.relation(node, types, this.field);
+      this.relation(node, types, isMade(of) ? ALL_TYPES : this.field);
     }
+  }
+
+  /** Refuses a list or a map beside what is never one, as in `headers != null`, because every record gives the same. */
+  private comparison(node: NodeOf<'call'>, left: Types, right: Types): Types {
+    const shapes = node.args.map((arg, at) => ([left, right][at]!.length === 1 ? shapeOf(arg) : undefined));
+    const at = shapes.findIndex((shape) => shape === 'list' || shape === 'map');
+    const [other, otherShape = shapes[at]] = [at === 0 ? right : left, shapes[1 - at]];
+    if (at < 0 || (other.includes('a list or an object') && otherShape === shapes[at]))
+      return this.relation(node, left, right);
+    const otherName = other.includes('a list or an object') ? `a ${otherShape}` : nameOf(other);
+    const hint = 'To ask whether it has entries, write `size(…) > 0`.';
+    return this.refuseAt(node.at, `\`${node.name}\` does not take a ${shapes[at]} and ${otherName}. ${hint}`);
   }
 
   /** Values of different types are simply unequal. But a time against a text or a plain field is always a mistake. */
   private relation(node: NodeOf<'call'>, left: Types, right: Types): Types {
-    if (/^[<>]/.test(node.name) || isTemporal(left) || isTemporal(right)) this.tried(node, left, right, orderAtoms);
+    if (/^[<>]/.test(node.name) || isTemporal(left) || isTemporal(right))
+      this.tried(node, asText(left), asText(right), orderAtoms);
     return CONDITION;
   }
 
-  /** Returns the types that an operator's rule gives, and refuses if it takes no samples of these types. */
-  private tried(node: NodeOf<'call'>, left: Types, right: Types, rule: (a: Atom, b: Atom) => Atom | undefined): Types {
+  /** Returns the types that an operator's rule gives for samples of these types, and `more`. Refuses if there are none. */
+  private tried(
+    node: NodeOf<'call'>,
+    left: Types,
+    right: Types,
+    rule: (a: Atom, b: Atom) => Atom | undefined,
+    more: Types = [],
+  ): Types {
     const results = samplesOf(left).flatMap((a) => samplesOf(right).flatMap((b) => rule(a, b) ?? []));
-    if (results.length > 0) return [...new Set(results.map(typeOf))];
+    if (results.length + more.length > 0) return [...new Set([...results.map(typeOf), ...more])];
     const hint = isTemporal(left) === isTemporal(right) ? '' : ' Convert with `timestamp(…)` or `duration(…)`.';
     return this.refuseAt(node.at, doesNotTake(node.name, [left, right]) + hint);
   }
@@ -284,6 +357,11 @@ function unionOf(lists: readonly Types[]): Types {
   return lists.length === 1 ? lists[0]! : [...new Set(lists.flat())];
 }
 
+/** Bytes are compared with a text's bytes, so they count as a text there. */
+function asText(types: Types): Types {
+  return types.includes('bytes') ? [...new Set(types.map((type) => (type === 'bytes' ? 'a text' : type)))] : types;
+}
+
 function samplesOf(types: Types): Atom[] {
   return types.flatMap((type) => SAMPLES[type]);
 }
@@ -291,6 +369,7 @@ function samplesOf(types: Types): Atom[] {
 function typeOf(value: Atom | null): ValueType {
   if (value === null) return 'null';
   if (isNanos(value)) return `a ${value.kind}`;
+  if (value instanceof Uint8Array) return 'bytes';
   if (typeof value === 'boolean') return 'a condition';
   return typeof value === 'bigint' ? 'an integer' : typeof value === 'number' ? 'a double' : 'a text';
 }
@@ -300,7 +379,7 @@ function isTemporal(types: Types): boolean {
 }
 
 function nameOf(types: Types): string {
-  return types === FIELD_TYPES || types === TYPED_FIELD_TYPES
+  return types === FIELD_TYPES || types === TYPED_FIELD_TYPES || types === ALL_TYPES
     ? 'a field'
     : types === HEADER_TYPES
       ? 'a header'

@@ -147,6 +147,7 @@ class Translation<Written> {
   private loop(node: NodeOf<'loop'>, wanted: boolean): Written {
     if (node.quantifier === 'exists_one') this.inexact(node, 'It cannot count elements.');
     const field = this.field(node.of);
+    if (field.root === 'headers') this.inexact(node, 'It cannot go through the names of headers.');
     this.level += 1;
     const where = this.condition(node.where, wanted);
     this.level -= 1;

@@ -1,29 +1,35 @@
 /** Lowers any checked condition to one `expression` leaf. Parts that read nothing are worked out here, once. */
-import { EXPRESSION_WORK_MAX } from '../../../core/limits/expression-limits.js';
+import { CEL_LIMITS, EXPRESSION_WORK_MAX } from '../../../core/limits/expression-limits.js';
 import { PATH_BYTES_MAX, PATH_INDEX_MAX, PATH_SEGMENTS_MAX } from '../../../core/limits/limits.js';
 import { callOf, countBeforeWords, parametersAt, resultOf } from '../../functions/call.js';
 import { NEGATE, STRING_OF_ATOM } from '../../functions/conversions.js';
 import type { Callee } from '../../functions/declaration.js';
 import { calleeNamed } from '../../functions/table.js';
+import { knownType } from '../../functions/type-names.js';
 import { pathText } from '../../paths.js';
 import { isScaled } from '../../term-decimals.js';
 import { calculate, INT_MAX } from '../../term-values.js';
 import { type ExpressionLeaf, operandsOf, type RecordField, type Term, type TermInput } from '../../term.js';
 import { isContainer } from '../../typed-values.js';
 import { canonicalText } from './canonical.js';
+import { isBytes, shapeOf } from './made-values.js';
 import type { Patterns } from './patterns.js';
 import {
   ARITHMETIC,
   type CelNode,
-  isBytes,
+  childrenOf,
   isPayload,
   isRecordKey,
   isRoot,
+  isTypeCall,
   type NodeOf,
   pathOf,
   RELATIONS,
   textOf,
 } from './tree.js';
+
+/** The level of a loop that the lowering adds. No written one is so deep. */
+const OWN_LEVEL = CEL_LIMITS.depth_max;
 
 export function expressionLeaf(node: CelNode, patterns: Patterns): ExpressionLeaf {
   const lowering = new TermLowering(patterns);
@@ -33,7 +39,8 @@ export function expressionLeaf(node: CelNode, patterns: Patterns): ExpressionLea
 
 /** What a node reads, if the walkers can fetch it. The rest of a longer path is followed by `member` terms. */
 export function inputOf(node: CelNode): TermInput | undefined {
-  if (node.kind === 'member' && isRoot(node.of, 'headers')) return { from: 'header', key: textOf(node.key)! };
+  if (isRoot(node, 'headers')) return { from: 'headers' };
+  if (node.kind === 'member' && isRoot(node.of, 'headers')) return headerNamed(node.key);
   if (node.kind === 'member' && isRoot(node.of, 'record'))
     return { from: 'record', field: textOf(node.key) as RecordField };
   const keyPath = pathOf(node, isRecordKey);
@@ -44,9 +51,14 @@ export function inputOf(node: CelNode): TermInput | undefined {
   return keyPath === undefined ? { from: 'payload', path, written: canonicalText(node) } : { from: 'key', keyPath };
 }
 
+function headerNamed(name: CelNode): TermInput | undefined {
+  const key = textOf(name);
+  return key === undefined ? undefined : { from: 'header', key };
+}
+
 /** The input that `has(name)`, `has(headers.name)` or `"name" in headers` asks for. These are never errors. */
 export function soughtInput({ name, args: [first, second] }: NodeOf<'call'>): TermInput | undefined {
-  if (name === 'in' && isRoot(second!, 'headers')) return { from: 'header', key: textOf(first!)! };
+  if (name === 'in' && isRoot(second!, 'headers')) return headerNamed(first!);
   if (name !== 'has' || first!.kind !== 'member') return undefined;
   return first!.of.kind === 'root' || isRecordKey(first!.of) ? inputOf(first!) : undefined;
 }
@@ -70,9 +82,15 @@ class TermLowering {
         return { term: 'variable', level: node.level };
       case 'member':
         return { term: 'member', of: this.container(node.of), key: this.term(node.key) };
+      case 'list':
+      case 'map':
+        return { term: node.kind, items: childrenOf(node).map((item) => this.term(item)) };
       case 'loop': {
         const { quantifier, level } = node;
-        return { term: 'quantify', quantifier, level, of: this.container(node.of), where: this.term(node.where) };
+        const loop = { level, of: this.container(node.of), where: this.term(node.where) };
+        return quantifier === 'filter' || quantifier === 'map'
+          ? { term: 'collect', collector: quantifier, ...loop }
+          : { term: 'quantify', quantifier, ...loop };
       }
       case 'call':
         return this.call(node);
@@ -86,10 +104,32 @@ class TermLowering {
     return isRecordKey(node) ? { term: 'input', index: this.indexOf({ from: 'key', keyPath: [] }) } : this.term(node);
   }
 
-  /** Lowers values that are compared with each other. Beside a bytes literal, all of them are taken as bytes. */
+  /**
+   * Lowers values that are compared or joined. Beside bytes, all of them are taken as bytes, except for a list that the
+   * expression makes.
+   */
   private compared(nodes: readonly CelNode[]): Term[] {
     const terms = nodes.map((node) => this.term(node));
-    return nodes.some(isBytes) ? terms.map((of) => ({ term: 'bytes', of })) : terms;
+    if (!nodes.some(isBytes)) return terms;
+    return terms.map((of, at) => (shapeOf(nodes[at]!) === 'list' ? of : { term: 'bytes', of }));
+  }
+
+  private membership(item: CelNode, container: CelNode): Term {
+    if (container.kind === 'list') {
+      const [first, ...among] = this.compared([item, ...container.items]);
+      return { term: 'among', item: first!, among };
+    }
+    const term = { term: 'in', item: this.term(item), of: this.container(container) } as const;
+    if (!isBytes(item)) return term;
+    const where: Term = { term: 'bytes', of: { term: 'variable', level: OWN_LEVEL } };
+    return { ...term, of: { term: 'collect', collector: 'map', level: OWN_LEVEL, of: term.of, where } };
+  }
+
+  private matches(text: CelNode, pattern: CelNode): Term {
+    const of = this.term(text);
+    return textOf(pattern) === undefined
+      ? { term: 'matches_computed', of, pattern: this.term(pattern) }
+      : { term: 'matches', of, pattern: this.patterns.forTerm(pattern) };
   }
 
   private relation({ name, args }: NodeOf<'call'>): Term {
@@ -117,17 +157,16 @@ class TermLowering {
     if (sought !== undefined) return { term: 'present', index: this.indexOf(sought) };
     if (name === 'has' && first.kind === 'member')
       return { term: 'has', of: this.term(first.of), key: textOf(first.key)! };
-    if (name === 'matches') return { term: 'matches', of: this.term(first), pattern: this.patterns.forTerm(second) };
+    if (name === 'matches') return this.matches(first, second);
     if (name === 'search') return this.search(textOf(first)!, args.length > 1);
     if (name === 'decoded') return this.container(first);
     if (name in RELATIONS) return this.relation(node);
-    if (name === 'in' && second.kind !== 'list')
-      return { term: 'in', item: this.term(first), of: this.container(second) };
-    if (name === 'in' && second.kind === 'list') {
-      const [item, ...among] = this.compared([first, ...second.items]);
-      return { term: 'among', item: item!, among };
+    if (name === 'in') return this.membership(first, second);
+    if (node.joins === true && integerTypeOf(node) === undefined) {
+      const [left, right] = this.compared(args) as [Term, Term];
+      return { term: 'join', left, right };
     }
-    const callee = name === 'negate' ? NEGATE : calleeNamed(name);
+    const callee = calleeOf(node);
     const term = folded(callee === undefined ? this.operation(node) : this.declared(callee, args));
     const range = keepsIntegerType(name) ? integerTypeOf(node) : undefined;
     return range === undefined ? term : folded(callTerm(calleeNamed(range)!, [term]));
@@ -174,6 +213,13 @@ class TermLowering {
     if (!this.indexes.has(key)) this.indexes.set(key, this.inputs.push(input) - 1);
     return this.indexes.get(key)!;
   }
+}
+
+/** Values don't say whether they are unsigned or a type, so `type` has to learn that from the text. */
+function calleeOf({ name, args: [first] }: NodeOf<'call'>): Callee | undefined {
+  if (name === 'type' && isTypeCall(first!)) return knownType('type');
+  if (name === 'type' && integerTypeOf(first!) === 'uint') return knownType('uint');
+  return name === 'negate' ? NEGATE : calleeNamed(name);
 }
 
 function callTerm(callee: Callee, given: readonly Term[], words: readonly string[] = []): Term {

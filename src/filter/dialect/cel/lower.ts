@@ -78,11 +78,10 @@ function valueLeaf(node: NodeOf<'call'>, patterns: Patterns): ValueLeaf | undefi
   const kind = textTestOf(name);
   if (kind === undefined && name !== 'matches') return undefined;
   const source = sourceOf(inputOf(first));
-  if (source === undefined) return undefined;
-  if (kind === undefined) return { node: 'text', source, kind: 'regex', ...patterns.forLeaf(second), undecided: TYPED };
   const pattern = textOf(second);
-  return pattern === undefined
-    ? undefined
+  if (source === undefined || pattern === undefined) return undefined;
+  return kind === undefined
+    ? { node: 'text', source, kind: 'regex', ...patterns.forLeaf(second), undecided: TYPED }
     : { node: 'text', source, kind, pattern, caseInsensitive: false, undecided: TYPED };
 }
 

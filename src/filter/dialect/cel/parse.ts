@@ -9,18 +9,32 @@ import type { parse } from '@bufbuild/cel';
 import { CEL_LIMITS } from '../../../core/limits/expression-limits.js';
 import { lazyModule } from '../../../core/lazy-module.js';
 import type { RefuseAt } from '../../../core/text-place.js';
+import { parametersAt } from '../../functions/call.js';
 import { FUNCTIONS } from '../../functions/table.js';
+import { TYPE_NAMES } from '../../functions/type-names.js';
 import { INT_MIN, UINT_MAX } from '../../term-values.js';
 import { shown } from '../filter-reader.js';
 import { insteadOf } from './hints/other-functions.js';
+import { isBytes, isMade, joining } from './made-values.js';
 import { type Token, tokensOf } from './tokens.js';
-import { type CelNode, type LiteralValue, type TextSpan, refuseOver, ROOTS } from './tree.js';
+import {
+  type CelNode,
+  isTypeCall,
+  type LiteralValue,
+  type NodeOf,
+  pathOf,
+  type TextSpan,
+  refuseOver,
+  ROOTS,
+} from './tree.js';
 
 /** The whole library, with its evaluator and Protobuf types, takes over 100 ms to load. */
 const library = lazyModule<{ parse: typeof parse }>('@bufbuild/cel', './parse.js');
 
 type Expr = NonNullable<ReturnType<typeof parse>['expr']>;
 type Part<Case> = (Expr['exprKind'] & { case: Case })['value'];
+
+const LOOPS: readonly NodeOf<'loop'>['quantifier'][] = ['exists', 'all', 'exists_one', 'filter', 'map'];
 
 export function parseCel(text: string, refuseAt: RefuseAt): CelNode {
   refuseOver(refuseAt, 0, Buffer.byteLength(text), CEL_LIMITS.source_bytes_max, 'bytes');
@@ -49,7 +63,7 @@ class TreeBuilder {
   /** Gives the index of the token that starts a name, a literal, a list or a function, or of an operator. */
   private readonly tokenOf: (expr: Expr) => number;
   private readonly refuseAt: RefuseAt;
-  private readonly variables: string[] = [];
+  private readonly variables: { readonly name: string; readonly isMade: boolean }[] = [];
 
   constructor(tokens: readonly Token[], tokenOf: (expr: Expr) => number, refuseAt: RefuseAt) {
     this.tokens = tokens;
@@ -74,6 +88,8 @@ class TreeBuilder {
           items: part.value.elements.map((item) => this.node(item, depth + 1)),
           ...this.place(index),
         };
+      case 'structExpr':
+        return this.map(part.value, index, depth);
       case 'callExpr':
         return part.value.function === '_'
           ? this.call(part.value, index, depth)
@@ -95,11 +111,18 @@ class TreeBuilder {
     return { kind: 'literal', value, isUnsigned: constant.case === 'uint64Value', ...place };
   }
 
+  private map({ entries: given }: Part<'structExpr'>, index: number, depth: number): CelNode {
+    const entries = given.map(
+      ({ keyKind, value }) => [this.node(keyKind.value as Expr, depth + 1), this.node(value!, depth + 1)] as const,
+    );
+    return { kind: 'map', entries, ...this.place(index) };
+  }
+
   private name(index: number): CelNode {
     const name = this.tokens[index]!.text;
     const place = this.place(index);
-    const level = this.variables.lastIndexOf(name);
-    if (level >= 0) return { kind: 'variable', name, level, ...place };
+    const level = this.variables.findLastIndex((variable) => variable.name === name);
+    if (level >= 0) return { kind: 'variable', ...this.variables[level]!, level, ...place };
     return ROOTS.has(name)
       ? { kind: 'root', name, ...place }
       : this.field({ kind: 'root', name: 'payload', ...place }, index);
@@ -115,9 +138,9 @@ class TreeBuilder {
     const operands = name === '&&' || name === '||' ? chainOf(call) : call.args;
     const args = operands.map((operand) => this.node(operand, depth + 1));
     const place = this.place(index, args);
-    return name === '[]'
-      ? { kind: 'member', of: args[0]!, key: args[1]!, ...place }
-      : { kind: 'call', name, args, ...place };
+    if (name === '[]') return { kind: 'member', of: joining(args[0]!), key: args[1]!, ...place };
+    const node: CelNode = { kind: 'call', name, args: operandsOf(name, args), ...place };
+    return name === '+' && args.some(isMade) ? joining(node) : node;
   }
 
   private call({ target, args: given }: Part<'callExpr'>, first: number, depth: number): CelNode {
@@ -125,7 +148,9 @@ class TreeBuilder {
     const index = target === undefined ? first : first + 1;
     const qualified = this.qualifiedName(target, index);
     const name = qualified ?? this.tokens[index]!.text;
-    const args = target === undefined || qualified !== undefined ? [] : [this.node(target, depth + 1)];
+    // `a.map(x, p, f)` becomes `a.filter(x, p).map(x, f)`, which is one level deeper.
+    const below = depth + (name === 'map' && given.length === 3 ? 2 : 1);
+    const args = target === undefined || qualified !== undefined ? [] : [this.node(target, below)];
     const before = qualified === undefined ? args : [this.place(index - 2)];
     const place = this.place(index, [...before, this.place(index + 1)]);
     const declared =
@@ -135,18 +160,34 @@ class TreeBuilder {
     if (!hasForm || !declared.overloads.some(({ takes }) => takes.length === args.length + given.length)) {
       this.refuseAt(place.at, `Call \`${name}\` as in \`${declared.example.call}\`.`);
     }
-    if (name !== 'exists' && name !== 'all' && name !== 'exists_one') {
-      const others = given.map((arg) => this.node(arg, depth + 1));
-      return { kind: 'call', name, args: [...args, ...others], isMethod, ...place };
+    const quantifier = LOOPS.find((one) => one === name);
+    if (quantifier === undefined) {
+      const all = [...args, ...given.map((arg) => this.node(arg, below))].map((arg, at) => {
+        const types = parametersAt(declared.overloads, at).flatMap((parameter) => parameter.types);
+        return types.length > 0 && types.every((type) => type === 'a list or an object') ? joining(arg) : arg;
+      });
+      return { kind: 'call', name, args: all, isMethod, ...place };
     }
     const { text: variable, start, kind } = this.tokens[index + 2]!;
     if (kind !== 'name' || given[0]!.exprKind.case !== 'identExpr' || ROOTS.has(variable)) {
       this.refuseAt(start, `\`${name}\` first needs a new name for the element, as in \`${declared.example.call}\`.`);
     }
-    const level = this.variables.push(variable) - 1;
-    const where = this.node(given[1]!, depth + 1);
+    const of = given.length === 3 ? this.loop('filter', args[0]!, variable, given[1]!, below, place) : args[0]!;
+    return this.loop(quantifier, of, variable, given.at(-1)!, depth + 1, place);
+  }
+
+  private loop(
+    quantifier: NodeOf<'loop'>['quantifier'],
+    of: CelNode,
+    variable: string,
+    body: Expr,
+    depth: number,
+    place: TextSpan,
+  ): CelNode {
+    const level = this.variables.push({ name: variable, isMade: isMade(of) }) - 1;
+    const where = this.node(body, depth);
     this.variables.pop();
-    return { kind: 'loop', quantifier: name, variable, level, of: args[0]!, where, ...place };
+    return { kind: 'loop', quantifier, variable, level, of: joining(of), where, ...place };
   }
 
   /**
@@ -178,6 +219,27 @@ class TreeBuilder {
       at: tokens[index]!.start,
     };
   }
+}
+
+/** Reads the operands of a comparison in the light of each other. */
+function operandsOf(name: string, args: readonly CelNode[]): readonly CelNode[] {
+  const [left, right] = args as [CelNode, CelNode];
+  if (name === 'in') {
+    const isOfTypes = isTypeCall(left) && right.kind === 'list';
+    return [left, isOfTypes ? { ...right, items: right.items.map(asTypeName) } : joining(right)];
+  }
+  if (name !== '==' && name !== '!=') return args;
+  if (args.some(isTypeCall)) return args.map(asTypeName);
+  return args.some((arg) => isMade(arg) && !isBytes(arg)) ? args.map(joining) : args;
+}
+
+/** `int`, `list` and `type` are fields everywhere but beside a call of `type`. */
+function asTypeName(node: CelNode): CelNode {
+  const value = pathOf(node)?.join('.');
+  const { start, end, at } = node;
+  return value !== undefined && TYPE_NAMES.includes(value)
+    ? { kind: 'literal', value, isType: true, start, end, at }
+    : node;
 }
 
 /** The operands of `a && b && c`, which the library gives as a balanced tree. */

@@ -3,14 +3,14 @@ import { Refusal } from '../../../core/error-codes.js';
 import { COMPILED_PATTERNS_MAX, PATTERN_BYTES_MAX, REGEX_PROGRAM_BYTES_MAX } from '../../../core/limits/limits.js';
 import type { RefuseAt } from '../../../core/text-place.js';
 import { flaggedProgramBytes } from '../../text/pattern-size.js';
+import { fromRe2 } from '../../text/re2.js';
 import type { RegexEngine } from '../../text/regex.js';
-import { fromRe2 } from './re2.js';
 import { readText } from './tokens.js';
 import { type CelNode, refuseOver, textOf } from './tree.js';
 
 const IGNORE_CASE = '(?i)';
 
-/** The patterns of one expression. */
+/** The literal patterns of one expression. */
 export class Patterns {
   private readonly text: string;
   private readonly engine: RegexEngine;
@@ -41,7 +41,7 @@ export class Patterns {
   private rewritten(node: CelNode): string {
     const { refuseAt } = this;
     const { start } = node;
-    const written = textOf(node) ?? refuseAt(start, 'The pattern of `matches` must be a text in quotes.');
+    const written = textOf(node)!;
     this.count += 1;
     refuseOver(refuseAt, start, this.count, COMPILED_PATTERNS_MAX, 'patterns');
     refuseOver(refuseAt, start, Buffer.byteLength(written), PATTERN_BYTES_MAX, 'bytes in a pattern');

@@ -27,7 +27,7 @@ const NUMBER = /0x\p{AHex}+[uU]?|\d*\.\d+(?:[eE][+-]?\d+)?|\d+(?:[eE][+-]?\d+|[u
 const WORD = /[A-Za-z_]\w*/y;
 const MARK = /[=!<>]=|&&|\|\||./suy;
 const INFIX: ReadonlySet<string> = new Set('== != < <= > >= in && || + - * / %'.split(' '));
-const CLOSERS: Readonly<Record<string, string>> = { '(': ')', '[': ']', '?': ':' };
+const CLOSERS: Readonly<Record<string, string>> = { '(': ')', '[': ']', '{': '}', '?': ':' };
 
 /** What to write instead of the tokens that people bring from other languages. The first that fits is used. */
 const HINTS: readonly (readonly [RegExp, string])[] = [
@@ -93,13 +93,21 @@ export function readText(text: string, start: number, refuseAt: RefuseAt): { end
   return { end: at + quote.length, places };
 }
 
+interface Opened {
+  readonly mark: string;
+  readonly index: number;
+  readonly hasItems: boolean;
+  /** In a map: true from a `:` to the next comma. */
+  hasKey?: boolean;
+}
+
 /** Values and operators must take turns, and brackets must pair up. */
 class TokenOrder {
   readonly tokens: Token[] = [];
   private readonly text: string;
   private readonly refuseAt: RefuseAt;
   /** The open brackets and `?`. A `:` stays too, because the parser recurses into what follows it. */
-  private readonly open: { readonly mark: string; readonly index: number; readonly hasItems: boolean }[] = [];
+  private readonly open: Opened[] = [];
   private wants: 'value' | 'operator' | 'field' = 'value';
 
   constructor(text: string, refuseAt: RefuseAt) {
@@ -108,8 +116,8 @@ class TokenOrder {
   }
 
   add(token: Token): void {
-    if (token.text === '{') {
-      this.refuseAt(token.start, 'A filter cannot build a map or a message with `{…}`. Compare the fields one by one.');
+    if (token.text === '{' && this.wants === 'operator' && this.tokens.at(-1)!.kind === 'name') {
+      this.refuseAt(token.start, 'A filter cannot build a message with `Name{…}`. Compare the fields one by one.');
     }
     if (this.wants === 'value') this.addValue(token);
     else if (this.wants === 'operator') this.addOperator(token);
@@ -124,11 +132,13 @@ class TokenOrder {
   private addValue(token: Token): void {
     const { kind, text, start } = token;
     const before = this.tokens.at(-1)?.text;
-    const isEmptyEnd = text === ')' ? before === '(' : text === ']' && (before === '[' || before === ',');
+    const inner = this.open.at(-1);
+    const isEnd = inner?.hasItems === true && text === CLOSERS[inner.mark];
+    const isEmptyEnd = isEnd && (before === inner.mark || (before === ',' && text !== ')'));
     if (RESERVED.has(text) || text === 'in') this.refuseReserved(token, 'payload');
     else if (kind !== 'mark' && kind !== 'end') this.wants = 'operator';
-    else if (text === '(' || text === '[') this.enter(token, text === '[');
-    else if (isEmptyEnd && this.open.at(-1)!.hasItems) this.addOperator(token);
+    else if (text === '(' || text === '[' || text === '{') this.enter(token, text !== '(');
+    else if (isEmptyEnd) this.close(token);
     else if (text !== '!' && text !== '-') this.refuse(token, 'a field or a value');
     else if (before === (text === '!' ? '-' : '!')) {
       this.refuseAt(start, `\`${text}\` cannot follow \`${before}\`: one is for conditions and one for numbers.`);
@@ -153,15 +163,21 @@ class TokenOrder {
       if (token.kind !== 'end') this.refuse(token, 'an operator');
       return;
     }
-    if (token.text === ',' && inner.hasItems) return;
-    if (token.text !== CLOSERS[inner.mark]) this.refuse(token, `an operator or \`${CLOSERS[inner.mark]}\``);
-    this.open.pop();
-    if (token.text === ':') {
+    if (inner.mark === '{') inner.hasKey = inner.hasKey !== true;
+    const closer = inner.hasKey === true ? ':' : CLOSERS[inner.mark];
+    if (token.text === ',' && inner.hasItems && closer !== ':') return;
+    if (token.text !== closer) this.refuse(token, `an operator or \`${closer}\``);
+    if (closer !== ':') this.close(token);
+    else if (inner.mark === '?') {
+      this.open.pop();
       this.enter(token, false);
-      return;
     }
-    token.partner = inner.index;
-    this.tokens[inner.index]!.partner = this.tokens.length;
+  }
+
+  private close(token: Token): void {
+    const { index } = this.open.pop()!;
+    token.partner = index;
+    this.tokens[index]!.partner = this.tokens.length;
     this.wants = 'operator';
   }
 

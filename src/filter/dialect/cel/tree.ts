@@ -2,7 +2,7 @@
 import type { Path } from '../../../core/record/path.js';
 import type { RefuseAt } from '../../../core/text-place.js';
 import type { Arithmetic, Relation } from '../../term-values.js';
-import type { Quantifier } from '../../term.js';
+import type { Collector, Quantifier } from '../../term.js';
 
 /** Where a node is written, in UTF-16 indices. `at` is its operator or name, to which a refusal points. */
 export interface TextSpan {
@@ -15,21 +15,36 @@ export type LiteralValue = null | boolean | bigint | number | string;
 
 export type CelNode = TextSpan &
   (
-    | { readonly kind: 'literal'; readonly value: LiteralValue | Uint8Array; readonly isUnsigned?: boolean }
+    | {
+        readonly kind: 'literal';
+        readonly value: LiteralValue | Uint8Array;
+        readonly isUnsigned?: boolean;
+        /** True for the name of a type without quotes, as in `type(a) == int`. */
+        readonly isType?: boolean;
+      }
     /** One of `ROOTS`. The plain name `a` is a member of the root `payload`. */
     | { readonly kind: 'root'; readonly name: string }
-    | { readonly kind: 'variable'; readonly name: string; readonly level: number }
+    /** `made-values.ts` explains `isMade`, and the `joins` of a sum. */
+    | { readonly kind: 'variable'; readonly name: string; readonly level: number; readonly isMade?: boolean }
     /** Both `a.b` and `a["b"]`. */
     | { readonly kind: 'member'; readonly of: CelNode; readonly key: CelNode }
     | { readonly kind: 'list'; readonly items: readonly CelNode[] }
+    | { readonly kind: 'map'; readonly entries: readonly (readonly [key: CelNode, value: CelNode])[] }
     /**
      * A function or an operator. The target of a method is its first argument. Operators are named as written, except
      * `negate` and `?:`. `&&` and `||` have two or more arguments. `isMethod` says how the canonical text calls it.
      */
-    | { readonly kind: 'call'; readonly name: string; readonly args: readonly CelNode[]; readonly isMethod?: boolean }
+    | {
+        readonly kind: 'call';
+        readonly name: string;
+        readonly args: readonly CelNode[];
+        readonly isMethod?: boolean;
+        readonly joins?: boolean;
+      }
+    /** `where` is a condition, but in `map` it is any value. */
     | {
         readonly kind: 'loop';
-        readonly quantifier: Quantifier;
+        readonly quantifier: Quantifier | Collector;
         readonly variable: string;
         readonly level: number;
         readonly of: CelNode;
@@ -69,6 +84,8 @@ export function childrenOf(node: CelNode): readonly CelNode[] {
       return [node.of, node.key];
     case 'list':
       return node.items;
+    case 'map':
+      return node.entries.flat();
     case 'call':
       return node.args;
     case 'loop':
@@ -87,8 +104,14 @@ export function textOf(node: CelNode): string | undefined {
   return node.kind === 'literal' && typeof node.value === 'string' ? node.value : undefined;
 }
 
-export function isBytes(node: CelNode): boolean {
-  return node.kind === 'literal' && node.value instanceof Uint8Array;
+export function isTypeCall(node: CelNode): boolean {
+  return node.kind === 'call' && node.name === 'type';
+}
+
+/** What `==`, `!=` or `in` compares with each other, if the node is one of them. `a in b` compares no two nodes. */
+export function equatedBy({ name, args }: NodeOf<'call'>): readonly CelNode[] {
+  const [left, right] = args as [CelNode, CelNode];
+  return name === '==' || name === '!=' ? args : name === 'in' && right.kind === 'list' ? [left, ...right.items] : [];
 }
 
 export function isPayload(node: CelNode): boolean {

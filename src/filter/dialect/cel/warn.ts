@@ -15,7 +15,17 @@ import { longTextHint, RESERVED_KEYS } from '../laser/warn-leaf.js';
 import { canonicalText } from './canonical.js';
 import { clockAdvice, isNow } from './hints/clock.js';
 import type { LoweredCel } from './lower.js';
-import { ARITHMETIC, type CelNode, childrenOf, isRecordKey, isRoot, type NodeOf, RELATIONS, textOf } from './tree.js';
+import {
+  ARITHMETIC,
+  type CelNode,
+  childrenOf,
+  isRecordKey,
+  isRoot,
+  type NodeOf,
+  pathOf,
+  RELATIONS,
+  textOf,
+} from './tree.js';
 
 /**
  * The tests and list items that `validate` compares with each other to find contradictions. The work grows with their
@@ -66,6 +76,11 @@ function isNamed(node: CelNode): node is NodeOf<'member'> {
   return node.kind === 'member' && textOf(node.key) !== undefined && !isRoot(node.of, 'record');
 }
 
+/** The operands of a sum, however it is bracketed. */
+function partsOf(node: CelNode): readonly CelNode[] {
+  return node.kind === 'call' && node.name === '+' ? node.args.flatMap(partsOf) : [node];
+}
+
 function isDouble(node: CelNode): boolean {
   if (node.kind !== 'call') return node.kind === 'literal' && typeof node.value === 'number';
   return givesOnly(node.name, ['a double']) || (node.name in ARITHMETIC && node.args.some(isDouble));
@@ -84,9 +99,8 @@ class MistakeWalk {
   }
 
   visit(node: CelNode, isNegated: boolean): void {
-    if (node.kind === 'member' && isRoot(node.of, 'headers')) this.header(node.key);
+    if (node.kind === 'member' && isRoot(node.of, 'headers') && isNamed(node)) this.header(node.key);
     if (isNow(node)) this.now(node);
-    if (node.kind === 'list') this.repeats(node.items, 'in_repeated_item');
     if (node.kind === 'call') this.call(node, isNegated);
     if (node.kind !== 'call' || (node.name !== 'int' && node.name !== 'uint'))
       childrenOf(node).forEach(this.division, this);
@@ -97,6 +111,8 @@ class MistakeWalk {
   private call({ name, args }: NodeOf<'call'>, isNegated: boolean): void {
     const [first, second] = args as [CelNode, CelNode];
     if (name === '&&' || name === '||') this.repeats(args, 'duplicate_child');
+    if (name === 'in' && second.kind === 'list') this.repeats(second.items, 'in_repeated_item');
+    if (name === 'size') this.sizeOfSum(first);
     if (name in RELATIONS || (name === 'in' && second.kind === 'list')) this.numericKey(args);
     if (name === 'has' && first.kind === 'member') this.nestedHas(first, isNegated);
     const isTextTest = textTestOf(name) !== undefined || name === 'matches';
@@ -120,6 +136,14 @@ class MistakeWalk {
     if (this.findings.some(({ reason }) => reason === 'now_is_a_field')) return;
     const hint = `\`now\` is read as a field; if you mean that, write \`payload.now\`. ${clockAdvice(canonicalText(this.tree))}`;
     this.warn(node, 'now_is_a_field', hint);
+  }
+
+  private sizeOfSum(sum: CelNode): void {
+    const parts = partsOf(sum);
+    if (parts.length === 1 || parts.some((part) => pathOf(part) === undefined)) return;
+    const sizes = parts.map((part) => `size(${quoted(part)})`).join(' + ');
+    const hint = `Between two fields, \`+\` joins texts but not lists. To count both, write \`(${sizes})\`.`;
+    this.warn(sum, 'type_never_compares', hint);
   }
 
   private numericKey(args: readonly CelNode[]): void {

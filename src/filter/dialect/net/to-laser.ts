@@ -48,11 +48,11 @@ const INTEGER_NOTE =
   'Each integer is compared twice, because 5.0 equals 5 in `laser`. ' +
   'If your records have no such floats, you can remove the `pred_as`.';
 
-const NO_PATTERNS: RegexEngine = {
-  compile() {
-    throw new Error('a converted filter has no patterns');
-  },
-};
+const NO_PATTERNS: RegexEngine = { compile: refusePattern, compileBriefly: refusePattern };
+
+function refusePattern(): never {
+  throw new Error('a converted filter has no patterns');
+}
 
 /** Converts the text of a `net` filter; the fault policy is the default of `net`, `drop`. */
 export function netToLaser(text: string, { netCompat }: Pick<FilterOptions, 'netCompat'>): ConvertedFilter {

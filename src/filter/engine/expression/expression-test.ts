@@ -31,6 +31,7 @@ import {
   FAULT_TOO_LARGE,
   INTEGER,
   IS_ABSENT,
+  IS_TOO_LARGE,
   IS_UNSET,
   MISMATCH,
   NO,
@@ -45,6 +46,7 @@ import type { Payload } from '../payloads.js';
 import type { PlaceOf } from '../equality-index.js';
 import { FAULTED, type ProgramRecord } from '../record.js';
 import type { TapeTests } from '../tape-tests.js';
+import { headerMap } from './made-containers.js';
 import { RecordSearch, type SearchParts } from './record-search.js';
 import { runOn, type TermRun } from './term-run.js';
 import { type CompiledInput, TermCompiler } from './terms.js';
@@ -74,14 +76,14 @@ export function expressionTest(filter: LoweredFilter, leaf: ExpressionLeaf, part
     return { value: () => (known[at] ??= value()), isPresent };
   });
   const compiled = new TermCompiler(run, inputs, deps.regex).compile(leaf.term);
-  // A loop frees the cells and texts that were made inside it, so the values of a key are made before the term runs.
-  const inKey = inputs.filter((_, at) => leaf.inputs[at]!.from === 'key');
-  const withKey = (): Operand => {
-    for (const input of inKey) input.value();
+  // A loop frees the cells and texts that were made inside it, so these inputs are made before the term runs.
+  const early = inputs.filter((_, at) => ['key', 'headers'].includes(leaf.inputs[at]!.from));
+  const withEarly = (): Operand => {
+    for (const input of early) if (input.value() === IS_TOO_LARGE) return IS_TOO_LARGE;
     return compiled();
   };
-  const key = inKey.length === 0 ? null : parts.keyOf(filter);
-  const term = key === null ? compiled : withKey;
+  const key = leaf.inputs.some(({ from }) => from === 'key') ? parts.keyOf(filter) : null;
+  const term = early.length === 0 ? compiled : withEarly;
   return () => {
     if (payload !== null && !payload.isReady && !payload.load()) return FAULTED;
     for (let at = 0; at < loads.length; at++) if ((record.fault = loads[at]!()) !== NO_REASON) return FAULTED;
@@ -134,6 +136,7 @@ function inputOf(filter: LoweredFilter, input: Exclude<TermInput, SearchInput>, 
   const out = new Operand();
   const run = runOn(parts.deps.tape);
   if (input.from === 'key') return keyInput(parts.keyOf(filter), input.keyPath, run, out);
+  if (input.from === 'headers') return { value: headerMap(run, parts.record, parts.deps), isPresent: () => true };
   if (input.from === 'record') {
     const read = RECORD_FIELDS[input.field];
     const named = input.field === 'schema' || input.field === 'schema_id' ? parts.payloadOf(filter).named : null;

@@ -75,6 +75,7 @@ export const FAST_BODIES: ReadonlyMap<string, BodyMaker> = new Map(
       return text.kind === TEXT ? run.json(text, out) : refused(text);
     },
     hex: (run, out) => (bytes) => (bytes.kind === BYTES ? run.room.hex(bytes, out) : refused(bytes)),
+    bytes: () => (bytes) => (bytes.kind === BYTES ? bytes : refused(bytes)),
     bigEndian: (_run, out) => (bytes) => bigEndian(bytes, out),
     contains: textTest(hasPart),
     startsWith: textTest(hasPrefix),

@@ -1,8 +1,8 @@
 /** Prints a list or an object for `string(x)`. The text is that of `readableJson` in `../../typed-values.ts`. */
 import { SLOT_STRING_ESCAPED } from '../../../core/record/slots.js';
-import { DOUBLE, FAULT_TOO_LARGE, IS_TOO_LARGE, LIST, NULL, OBJECT, Operand, TIME } from './operand.js';
+import { BYTES, DOUBLE, FAULT_TOO_LARGE, IS_TOO_LARGE, LIST, NULL, OBJECT, Operand, TIME } from './operand.js';
 import type { TermCells } from './term-cells.js';
-import { printWork, shownAs, shownText } from './term-conversions.js';
+import { printed, printWork, shownAs, shownText } from './term-conversions.js';
 import type { TermRun } from './term-run.js';
 import { TextRoom } from './term-texts.js';
 
@@ -28,6 +28,7 @@ function write(run: TermRun, whole: Operand, depth: number): boolean {
   const value = shownAs(typed);
   if (value.kind >= FAULT_TOO_LARGE || !run.spend(printWork(value)) || json.used > run.workLeft) return false;
   if (value.kind === NULL) writeAscii('null');
+  else if (value.kind === BYTES) writeNumbers(value);
   else if (value.kind < LIST) {
     const isQuoted = value.kind >= TIME || (value.kind === DOUBLE && !Number.isFinite(value.number));
     writeText(shownText(typed, value, piece, run.room), isQuoted);
@@ -47,7 +48,7 @@ function writeEntries(run: TermRun, container: Operand, depth: number): boolean 
     const cell = fields?.[place] ?? cells.entry(container, place);
     if (place > 0) writeAscii(',');
     if (isObject) {
-      writeText(cells.keyOf(cell, piece), true);
+      writeText(printed(cells.keyOf(cell, piece), piece, run.room), true);
       writeAscii(':');
     }
     if (!write(run, cells.value(cell, run.spare(depth)), depth + 1)) return false;
@@ -80,6 +81,13 @@ function writeText({ bytes, start, end }: Operand, isQuoted: boolean): void {
     else writeAscii(escape);
   }
   if (isQuoted) writeAscii('"');
+}
+
+/** Bytes that a term has put into a container look like those of a payload. */
+function writeNumbers({ bytes, start, end }: Operand): void {
+  writeAscii('[');
+  for (let at = start; at < end; at++) writeAscii(at > start ? `,${bytes[at]}` : `${bytes[at]}`);
+  writeAscii(']');
 }
 
 function writeAscii(text: string): void {

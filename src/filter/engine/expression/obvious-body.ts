@@ -3,6 +3,7 @@
  * the body in the function's declaration, and makes an operand of the result. All of that allocates.
  */
 import { type PlainValue, Typed, type Value } from '../../../codec/value.js';
+import { COPY_WORK_FACTOR } from '../../../core/limits/expression-limits.js';
 import {
   SLOT_ARRAY,
   SLOT_DOUBLE,
@@ -14,24 +15,21 @@ import {
 } from '../../../core/record/slots.js';
 import { Fault, TOO_DEEP, TOO_LARGE } from '../../../core/record/verdict.js';
 import { type Call, parametersAt, resultOf } from '../../functions/call.js';
-import type { ContainedValue, Result } from '../../functions/declaration.js';
+import type { ContainedValue, Parameter, Result } from '../../functions/declaration.js';
+import { copyWork } from '../../functions/parameters.js';
 import { isContainer, type TermValue } from '../../typed-values.js';
 import { UNREAD_NUMBER } from './embedded-json.js';
 import { declaredOrder } from './json-text.js';
 import { booleanOf, IS_ABSENT, IS_MISMATCH, IS_TOO_DEEP, IS_TOO_LARGE, LIST, NULL, Operand } from './operand.js';
 import type { Body, TermRun } from './term-run.js';
+import { asBytes } from './typed-operands.js';
 
 export function obviousBody(run: TermRun, out: Operand, call: Call): Body {
-  const spend = (work: number): void => {
-    if (!run.spend(work)) throw new Fault(TOO_LARGE);
-  };
-  const looksInside = call.overloads[0]!.takes.map((_, at) =>
-    parametersAt(call.overloads, at).some(({ entriesWork }) => entriesWork !== undefined),
-  );
+  const readers = call.overloads[0]!.takes.map((_, at) => readerOf(run, parametersAt(call.overloads, at)));
   return (...args) => {
     try {
-      const values = args.map((arg, at) => valueOf(run, arg, looksInside[at]!));
-      const result = resultOf(call, values, spend);
+      const values = args.map((arg, at) => readers[at]!(asBytes(arg)));
+      const result = resultOf(call, values, run.spendOrThrow);
       if (result !== undefined) return operandOf(run, result, out);
       return args.some(({ kind }) => kind === NULL) ? IS_ABSENT : IS_MISMATCH;
     } catch (thrown) {
@@ -39,6 +37,27 @@ export function obviousBody(run: TermRun, out: Operand, call: Call): Body {
       throw thrown;
     }
   };
+}
+
+/** Returns what copies an argument, but no more of a list or an object than these parameters pay for. */
+function readerOf(run: TermRun, parameters: readonly Parameter[]): (argument: Operand) => TermValue {
+  const entriesWork = parameters.find((parameter) => parameter.entriesWork !== undefined)?.entriesWork;
+  const isCounted = parameters.some(({ onlyCounts }) => onlyCounts);
+  return (argument) => {
+    if (argument.kind < LIST || argument.typing?.meant) return valueOf(run, argument, true);
+    if (entriesWork === undefined && !isCounted) return argument.kind === LIST ? [] : new Map();
+    if (entriesWork === copyWork && !canPayForCopy(run, argument)) throw new Fault(TOO_LARGE);
+    return valueOf(run, argument, entriesWork !== undefined);
+  };
+}
+
+/** The copy is paid for once it exists. One that would use up the work must not be made. */
+function canPayForCopy(run: TermRun, container: Operand): boolean {
+  const { workLeft } = run;
+  run.workLeft = Math.floor(workLeft / COPY_WORK_FACTOR);
+  const canPay = run.spendOn(container, 0);
+  run.workLeft = canPay ? workLeft : -1;
+  return canPay;
 }
 
 /**

@@ -39,7 +39,9 @@ import { scaledOf, unitsOf } from '../../term-decimals.js';
 import { UNREAD_NUMBER } from './embedded-json.js';
 import { hashOf } from '../literal-table.js';
 import { readNumber } from './number-text.js';
+import { EQUAL } from '../../compare.js';
 import {
+  areAlike,
   BYTES,
   DECIMAL,
   DOUBLE,
@@ -53,6 +55,7 @@ import {
   NULL_VALUE,
   OBJECT,
   Operand,
+  orderOf,
   TEXT,
   TIME,
   type Typing,
@@ -62,6 +65,9 @@ import type { Texts } from '../record.js';
 import type { TextRoom } from './term-texts.js';
 import { innerCell, typedTwin } from './typed-operands.js';
 import { NOWHERE } from '../values.js';
+
+/** The kind of a cell or key whose value is `held[starts]`. SLOT_TYPED is added if that has a meaning. */
+export const HELD = UNREAD_NUMBER + 1;
 
 // The head of an index. ENTRIES includes the shared members, and OWN doesn't. PAST is where the next index begins.
 const CELL = 0;
@@ -86,6 +92,8 @@ export class TermCells {
   texts: Texts | null = null;
   /** Without `texts`, the only typed cells are those of the record's key. This walker wrote them. */
   keyWalker: MeaningSource = {};
+  /** The entries and keys of the containers that terms have made (`made-containers.ts`). */
+  readonly held: Operand[] = [];
   private readonly room: TextRoom;
   private pool: Int32Array = new Int32Array(0);
   /** The same memory. An operand keeps the old one if the pool grows. */
@@ -103,6 +111,7 @@ export class TermCells {
   /** Forgets every index. */
   clear(): void {
     const { pool, indexes } = this;
+    if (this.held.length > 0) this.held.length = 0;
     if (this.used === FIRST_INDEX) return;
     for (let index = FIRST_INDEX; index < this.used; index = pool[index + PAST]!) indexes[pool[index + CELL]!] = 0;
     this.used = FIRST_INDEX;
@@ -162,6 +171,7 @@ export class TermCells {
     const kind = slots.kinds[cell]!;
     if ((kind & SLOT_PLAIN) < SLOT_ARRAY) return this.scalar(slots, cell, out);
     if (kind === UNREAD_NUMBER) return this.number(cell, out);
+    if ((kind & SLOT_PLAIN) === HELD) return this.held[slots.starts[cell]!]!;
     const index = this.indexOf(cell);
     out.kind = (kind & SLOT_PLAIN) === SLOT_ARRAY ? LIST : OBJECT;
     out.cell = cell;
@@ -217,10 +227,11 @@ export class TermCells {
   /** Returns the key of an object's member. */
   keyOf(member: number, out: Operand): Operand {
     const { keyKinds, keyStarts, keyEnds } = this.tape;
+    if (keyKinds[member] === HELD) return this.held[keyStarts[member]!]!;
     return this.text(keyKinds[member]!, keyStarts[member]!, keyEnds[member]!, out);
   }
 
-  /** Returns the cell of the member with this key, or NOWHERE. */
+  /** Returns the cell of the member with this key, or NOWHERE. Only a made object has keys that are no texts. */
   member(object: number, key: Operand): number {
     const index = this.indexOf(object);
     const entry = this.pool[this.bucketOf(index, key)]!;
@@ -290,7 +301,7 @@ export class TermCells {
 
   /** Members that replace a shared one are put at the end of the entries, where only the table finds them. */
   private indexObject(cell: number): number {
-    const { tape, room, key } = this;
+    const { tape, room } = this;
     const shared = tape.sharedOf(cell);
     const sharedIndex = shared < 0 ? 0 : this.indexOf(shared);
     const first = tape.firstMember(cell);
@@ -301,7 +312,8 @@ export class TermCells {
     let own = 0;
     let last = count;
     for (let member = first; member < tape.past[cell]!; member = tape.past[member]!) {
-      const bucket = this.bucketOf(index, this.keyOf(member, key));
+      const key = this.keyOf(member, this.key);
+      const bucket = this.bucketOf(index, key);
       if (pool[bucket] === 0) {
         const isOwn = shared < 0 || pool[this.bucketOf(sharedIndex, key)] === 0;
         pool[bucket] = index + HEAD_WORDS + (isOwn ? own++ : --last);
@@ -344,7 +356,7 @@ export class TermCells {
     const { pool } = this;
     const table = pool[index + TABLE]!;
     const mask = pool[index + PAST]! - table - 2;
-    const hash = hashOf(key.bytes, key.start, key.end) | 0;
+    const hash = key.kind === TEXT ? hashOf(key.bytes, key.start, key.end) | 0 : key.number << 1;
     for (let at = hash & mask; ; at = (at + 2) & mask) {
       const entry = pool[table + at]!;
       if (entry === 0) pool[table + at + 1] = hash;
@@ -354,6 +366,11 @@ export class TermCells {
 
   private hasKey(member: number, key: Operand): boolean {
     const { tape, texts } = this;
+    if (tape.keyKinds[member] === HELD) {
+      const own = this.held[tape.keyStarts[member]!]!;
+      return areAlike(own, key) && orderOf(own, key) === EQUAL;
+    }
+    if (key.kind !== TEXT) return false;
     if (texts === null) return isText(key, this.room.bytes, tape.keyStarts[member]!, tape.keyEnds[member]!);
     return isText(key, texts.ofKey(tape, member), texts.start, texts.end);
   }

@@ -52,6 +52,11 @@ export function expressionMayFault(
 export function isLinear(term: Term, level: number = -1): boolean {
   switch (term.term) {
     case 'matches':
+    case 'matches_computed':
+    case 'list':
+    case 'map':
+    case 'join':
+    case 'collect':
       return false;
     case 'call':
       return isLinearCallee(term.callee) && term.args.every((arg) => isLinear(arg, level));

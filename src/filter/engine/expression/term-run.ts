@@ -5,11 +5,14 @@
 import { ENTRY_WORK, JSON_BYTE_WORK, MEMBER_WORK, TERM_WORK } from '../../../core/limits/expression-limits.js';
 import { SLOT_STRING, SLOT_STRING_ESCAPED, SLOT_TYPED } from '../../../core/record/slots.js';
 import { ValueTape } from '../../../core/record/value-tape.js';
+import { Fault, TOO_LARGE } from '../../../core/record/verdict.js';
 import { EQUAL } from '../../compare.js';
+import type { ComputedPatterns } from '../../text/computed-pattern.js';
 import { EmbeddedJson } from './embedded-json.js';
 import {
   ABSENT,
   areAlike,
+  BOOLEAN,
   BYTES,
   FAULT_TOO_LARGE,
   INTEGER,
@@ -24,7 +27,7 @@ import {
 import type { Texts } from '../record.js';
 import { TermCells } from './term-cells.js';
 import { TextRoom } from './term-texts.js';
-import { comparedAs, isNamed, unwrap } from './typed-operands.js';
+import { byName, comparedAs, isNamed, unwrap } from './typed-operands.js';
 import { NOWHERE } from '../values.js';
 
 /** Evaluates one term. The result is valid until the term is evaluated again. */
@@ -47,6 +50,8 @@ export class TermRun {
   /** True once an operand may refer to the tape, which must then not be cleared. */
   holdsCells = false;
   workLeft = 0;
+  /** Is made when an evaluation meets its first such pattern. */
+  patterns: ComputedPatterns | null = null;
   readonly parser = new EmbeddedJson(this.embedded.tape, this.room);
   /** Two operands for each level of the containers that are being compared. */
   private readonly spares: Operand[] = [];
@@ -61,6 +66,7 @@ export class TermRun {
     const { taped, embedded } = this;
     this.workLeft = workMax;
     this.holdsCells = false;
+    this.patterns = null;
     taped.texts = texts;
     try {
       return this.counted(term());
@@ -99,6 +105,11 @@ export class TermRun {
     return (this.workLeft -= work) >= 0;
   }
 
+  /** Like `spend`, for code that the oracle shares. It throws a `Fault`. */
+  readonly spendOrThrow = (work: number): void => {
+    if (!this.spend(work)) throw new Fault(TOO_LARGE);
+  };
+
   cellsOf(container: Operand): TermCells {
     return container.isEmbedded ? this.embedded : this.taped;
   }
@@ -128,10 +139,19 @@ export class TermRun {
     return (!isDeep || (this.spendOn(left, 0) && this.spendOn(right, 0))) && this.isEqual(left, right, 0);
   }
 
+  /** Returns the cell of an object's member, or NOWHERE. An enum is sought by its name, and then by its number. */
+  memberCell(object: Operand, key: Operand): number {
+    const cells = this.cellsOf(object);
+    const name = byName(key);
+    const cell = name.kind === TEXT ? cells.member(object.cell, name) : NOWHERE;
+    const mayBeHeld = cell === NOWHERE && object.isEmbedded && (key.isNumber || key.kind === BOOLEAN);
+    return mayBeHeld ? cells.member(object.cell, key) : cell;
+  }
+
   /** True if the item is an element of the list or a key of the object. */
   contains(container: Operand, item: Operand): boolean {
+    if (container.kind === OBJECT) return this.memberCell(container, item) !== NOWHERE;
     const cells = this.cellsOf(container);
-    if (container.kind === OBJECT) return item.kind === TEXT && cells.member(container.cell, item) !== NOWHERE;
     const { used } = this.room;
     for (let place = 0; place < container.entries && this.workLeft >= 0; place++) {
       const cell = cells.entry(container, place);
@@ -148,7 +168,7 @@ export class TermRun {
   }
 
   /** Spends the size of a value and of all keys and values in it. */
-  private spendOn(value: Operand, depth: number): boolean {
+  spendOn(value: Operand, depth: number): boolean {
     if (!this.spend(sizeWork(value))) return false;
     if (value.kind < LIST) return true;
     const cells = this.cellsOf(value);

@@ -4,13 +4,16 @@
  * Invariant: whoever calls a term passes the result through `run.counted` or its like, so work is counted as in the oracle.
  */
 import { MATCH } from '../../../core/record/truth.js';
+import { Fault } from '../../../core/record/verdict.js';
 import { opCode, truthOfOrder } from '../../compare.js';
+import { ComputedPatterns } from '../../text/computed-pattern.js';
 import { subjectBytesMaxOf } from '../../text/pattern-bound.js';
 import type { RegexEngine } from '../../text/regex.js';
 import type { Relation } from '../../term-values.js';
 import { callWork, patternWork } from '../../term-work.js';
 import type { Term, TermOf } from '../../term.js';
 import { FAST_BODIES } from './fast-bodies.js';
+import { finish, joined, keep, nextCell, put, putKey } from './made-containers.js';
 import { obviousBody } from './obvious-body.js';
 import {
   ABSENT,
@@ -18,7 +21,9 @@ import {
   BOOLEAN,
   booleanOf,
   FAULT_TOO_LARGE,
+  INTEGER,
   IS_ABSENT,
+  IS_MISMATCH,
   IS_TOO_LARGE,
   IS_UNSET,
   LIST,
@@ -48,7 +53,7 @@ export class TermCompiler {
   private readonly run: TermRun;
   private readonly inputs: readonly CompiledInput[];
   private readonly regex: RegexEngine;
-  /** For each level of `quantify` around the term that is being compiled: what gives its current element. */
+  /** For each loop around the term that is being compiled: what gives its current element. */
   private readonly variables: CompiledTerm[] = [];
 
   constructor(run: TermRun, inputs: readonly CompiledInput[], regex: RegexEngine) {
@@ -86,6 +91,12 @@ export class TermCompiler {
         return this.has(term.of, out.setConstant(term.key));
       case 'bytes':
         return this.unary(term.of, (of) => run.bytes(of, out));
+      case 'list':
+        return this.list(term.items, out);
+      case 'map':
+        return this.map(term.items, out);
+      case 'join':
+        return this.binary(term.left, term.right, (left, right) => joined(run, left, right, out));
       case 'call':
         return this.call(term, out);
       case 'arithmetic':
@@ -98,6 +109,8 @@ export class TermCompiler {
         return this.among(term);
       case 'matches':
         return this.matches(term);
+      case 'matches_computed':
+        return this.binary(term.of, term.pattern, (text, pattern) => matchesComputed(run, this.regex, text, pattern));
       case 'not':
         return this.unary(term.of, (of) => (of.kind === BOOLEAN ? booleanOf(of === NO) : refused(of)));
       case 'and':
@@ -107,6 +120,8 @@ export class TermCompiler {
         return this.choose(term);
       case 'quantify':
         return this.quantify(term);
+      case 'collect':
+        return this.collect(term, out);
     }
   }
 
@@ -149,6 +164,40 @@ export class TermCompiler {
     };
   }
 
+  private list(items: readonly Term[], out: Operand): CompiledTerm {
+    const { run } = this;
+    const terms = items.map((item) => this.compile(item));
+    return () => {
+      const list = nextCell(run);
+      for (let at = 0; at < terms.length; at++) {
+        const cell = nextCell(run);
+        const value = run.counted(terms[at]!());
+        if (value.kind >= ABSENT) return value;
+        if (!put(run, cell, value)) return IS_TOO_LARGE;
+      }
+      return finish(run, list, LIST, out);
+    };
+  }
+
+  private map(items: readonly Term[], out: Operand): CompiledTerm {
+    const { run } = this;
+    const terms = items.map((item) => this.compile(item));
+    return () => {
+      const map = nextCell(run);
+      for (let at = 0; at < terms.length; at += 2) {
+        const cell = nextCell(run);
+        const given = run.counted(terms[at]!());
+        const key = given.kind === LIST ? byName(given) : (given.typing?.plain ?? given);
+        if (key.kind !== TEXT && key.kind !== INTEGER && key.kind !== BOOLEAN) return refused(key);
+        putKey(run, cell, key);
+        const value = run.counted(terms[at + 1]!());
+        if (value.kind >= ABSENT) return value;
+        if (!put(run, cell, value)) return IS_TOO_LARGE;
+      }
+      return 2 * finish(run, map, OBJECT, out).entries === terms.length ? out : IS_MISMATCH;
+    };
+  }
+
   private member({ of, key }: TermOf<'member'>, out: Operand): CompiledTerm {
     const { run } = this;
     const ofTerm = this.compile(of);
@@ -180,7 +229,7 @@ export class TermCompiler {
       if (holder.kind < LIST || holder.kind >= ABSENT) return refused(holder);
       if (holder.kind === LIST) return booleanOf(run.contains(holder, value));
       const key = byName(value);
-      return key.kind === NULL || key.kind >= LIST ? refused(key) : booleanOf(run.contains(holder, key));
+      return key.kind === NULL || key.kind >= LIST ? refused(key) : booleanOf(run.contains(holder, value));
     });
   }
 
@@ -236,25 +285,17 @@ export class TermCompiler {
 
   private quantify({ quantifier, level, of, where }: TermOf<'quantify'>): CompiledTerm {
     const { run } = this;
-    const out = new Operand();
-    let range = out;
-    let place = 0;
-    // The element is read on use, because only a use counts as work.
-    this.variables[level] = () => {
-      const cells = run.cellsOf(range);
-      const cell = cells.entry(range, place);
-      return range.kind === LIST ? cells.value(cell, out) : cells.keyOf(cell, out);
-    };
+    const loop = this.loopAt(level);
     const test = this.compile(where);
     const isCounting = quantifier === 'exists_one';
     const decisive = isCounting ? null : booleanOf(quantifier === 'exists');
     const stopsAt = isCounting ? MISMATCH : FAULT_TOO_LARGE;
     return this.unary(of, (container) => {
       if (container.kind < LIST) return refused(container);
-      range = container;
+      loop.range = container;
       let result = booleanOf(decisive === NO);
       let count = 0;
-      for (place = 0; place < container.entries; place++) {
+      for (loop.place = 0; loop.place < container.entries; loop.place++) {
         const holds = conditionOf(run, test);
         if (holds === decisive || holds.kind >= stopsAt) return holds;
         if (holds.kind > result.kind) result = holds;
@@ -262,6 +303,42 @@ export class TermCompiler {
       }
       return isCounting && result.kind === BOOLEAN ? booleanOf(count === 1) : result;
     });
+  }
+
+  private collect({ collector, level, of, where }: TermOf<'collect'>, out: Operand): CompiledTerm {
+    const { run } = this;
+    const loop = this.loopAt(level);
+    const element = this.variables[level]!;
+    const body = this.compile(where);
+    return this.unary(of, (container) => {
+      if (container.kind < LIST) return refused(container);
+      loop.range = container;
+      const list = nextCell(run);
+      for (loop.place = 0; loop.place < container.entries; loop.place++) {
+        const holds = collector === 'filter' ? conditionOf(run, body) : YES;
+        if (holds === NO) continue;
+        if (holds !== YES) return holds;
+        const cell = nextCell(run);
+        const value = run.counted(collector === 'filter' ? element() : body());
+        if (value.kind >= ABSENT) return value;
+        if (!(collector === 'filter' ? keep : put)(run, cell, value)) return IS_TOO_LARGE;
+      }
+      return finish(run, list, LIST, out);
+    });
+  }
+
+  /** Makes the variable of a loop. Its element is read on use, because only a use counts as work. */
+  private loopAt(level: number): { range: Operand; place: number } {
+    const { run } = this;
+    const out = new Operand();
+    const loop = { range: out, place: 0 };
+    this.variables[level] = () => {
+      const { range, place } = loop;
+      const cells = run.cellsOf(range);
+      const cell = cells.entry(range, place);
+      return range.kind === LIST ? cells.value(cell, out) : cells.keyOf(cell, out);
+    };
+    return loop;
   }
 }
 
@@ -271,6 +348,20 @@ function conditionOf(run: TermRun, term: CompiledTerm): Operand {
   const result = run.counted(term());
   run.embedded.truncate(count);
   return result.kind === BOOLEAN ? result : refused(result);
+}
+
+/** Allocates. */
+function matchesComputed(run: TermRun, regex: RegexEngine, subject: Operand, written: Operand): Operand {
+  const [text, pattern] = [byName(subject), byName(written)];
+  if (text.kind !== TEXT || pattern.kind !== TEXT) return refused(text, pattern);
+  try {
+    run.patterns ??= new ComputedPatterns(regex, run.spendOrThrow);
+    const isFound = run.patterns.search(pattern.toConstant() as string, text.bytes.subarray(text.start, text.end));
+    return isFound === undefined ? IS_MISMATCH : booleanOf(isFound);
+  } catch (thrown) {
+    if (thrown instanceof Fault) return IS_TOO_LARGE;
+    throw thrown;
+  }
 }
 
 function relationOf(run: TermRun, relation: Relation): Binary {
@@ -287,10 +378,10 @@ function relationOf(run: TermRun, relation: Relation): Binary {
 
 function memberOf(run: TermRun, of: Operand, key: Operand, out: Operand): Operand {
   const cells = run.cellsOf(of);
-  const name = byName(key);
-  if (of.kind === OBJECT && name.kind === TEXT) {
-    const cell = cells.member(of.cell, name);
-    const meaning = cell === NOWHERE ? of.typing?.meaning : undefined;
+  if (of.kind === OBJECT) {
+    const cell = run.memberCell(of, key);
+    const name = byName(key);
+    const meaning = cell === NOWHERE && name.kind === TEXT ? of.typing?.meaning : undefined;
     return meaning?.kind === 'message' && hasName(meaning, name.bytes, name.start, name.end)
       ? IS_UNSET
       : cells.value(cell, out);

@@ -1,15 +1,14 @@
 /**
  * Runs CEL's public conformance cases as filters. A case that expects a value becomes `(EXPRESSION) == VALUE`, and its
- * variables become payload fields. So do its constant lists and maps, which a filter can't build.
+ * variables become payload fields.
  */
-import { parse, unparse } from '@bufbuild/cel';
 import { getConformanceSuite, type IncrementalTest } from '@bufbuild/cel-spec/testdata/tests.js';
 import { Refusal } from '../../../../src/core/error-codes.js';
+import { agreedVerdict } from '../../../support/filter/function-examples.js';
 import { celAnswerOf } from './judge.js';
 
 type Case = IncrementalTest['original'];
 type Value = (Case['resultMatcher'] & { case: 'value' })['value'];
-type Expr = NonNullable<ReturnType<typeof parse>['expr']>;
 
 /** The cases under names such as `logic/AND/all_true`. */
 export const CASES: readonly (readonly [string, Case])[] = getConformanceSuite().suites.flatMap((file) =>
@@ -18,79 +17,77 @@ export const CASES: readonly (readonly [string, Case])[] = getConformanceSuite()
   ),
 );
 
-/** Returns why a case doesn't hold, or undefined if it does. */
-export function failureOf(test: Case): string | undefined {
-  const failure = failureWith(test, test.expr, []);
-  if (!/^A list is written|^A filter cannot build/.test(failure ?? '')) return failure;
-  // The library can't parse optional fields and quoted names.
-  if (/[.[{] ?\?|, \?|`/.test(test.expr)) return failure;
-  const fields: string[] = [];
-  const parsed = parse(test.expr.replaceAll(/\.(exists|all|exists_one|existsOne|map|filter)\(/g, '.macro_$1('));
-  lift(parsed.expr!, fields);
-  return fields.length === 0 ? failure : failureWith(test, unparse(parsed).replaceAll('.macro_', '.'), fields);
-}
-
-function failureWith(
-  { bindings, resultMatcher: result, checkOnly }: Case,
-  expr: string,
-  fields: string[],
-): string | undefined {
+/** Returns why a case doesn't hold, or undefined if it does. Throws if an engine differs from the oracle. */
+export function failureOf({
+  expr,
+  bindings,
+  resultMatcher: result,
+  checkOnly,
+  disableCheck,
+}: Case): string | undefined {
   if (checkOnly) return 'the case asks for a type';
-  for (const [name, { kind }] of Object.entries(bindings)) {
-    const json = kind.case === 'value' ? jsonOf(kind.value) : undefined;
-    if (json === undefined) return 'a variable is not JSON';
-    fields.push(`"${name}":${json}`);
-  }
+  const payload = objectJson(
+    Object.entries(bindings).map(([name, { kind }]) => [
+      JSON.stringify(name),
+      kind.case === 'value' ? jsonOf(kind.value) : undefined,
+    ]),
+  );
+  if (payload === undefined) return 'a variable is not JSON';
   const isError = result.case === 'evalError' || result.case === 'anyEvalErrors';
   const value =
     result.case === 'value' ? result.value : result.case === 'typedResult' ? result.value.result : undefined;
-  const json = value === undefined ? 'true' : jsonOf(value);
-  const isOddDouble = json === undefined && value?.kind.case === 'doubleValue';
-  fields.push(`"wanted":${isOddDouble ? `"${String(value.kind.value)}"` : (json ?? 'null')}`);
+  const wanted = value === undefined ? 'true' : literalOf(value);
+  if (wanted === undefined) return 'the result is a message or an enum';
+  // NaN equals nothing.
+  const filter = wanted === 'double("NaN")' ? `string(${expr}\n) == "NaN"` : `dyn(${expr}\n) == dyn(${wanted})`;
   try {
-    const answer = celAnswerOf(`${isOddDouble ? 'string' : 'dyn'}(${expr}\n) == wanted`, `{${fields.join()}}`);
-    if (json === undefined && !isOddDouble) return 'the result is not JSON';
+    const answer = celAnswerOf(filter, payload);
+    agreedVerdict(filter, { payload });
     return answer === (isError ? 'error' : true) ? undefined : `the answer is ${answer}`;
   } catch (thrown) {
     if (!(thrown instanceof Refusal)) throw thrown;
     const { detail } = thrown.problem;
-    return isError && /does not take|, but this is|cannot read/.test(detail) ? undefined : detail;
+    const isOfTypes = /does not take|, but this is|cannot read/.test(detail);
+    return isError && (isOfTypes || (disableCheck && detail.startsWith('Call `'))) ? undefined : detail;
   }
 }
 
-/** Moves constant lists and maps from the tree to `fields`. */
-function lift(expr: Expr, fields: string[]): void {
-  const { exprKind: part } = expr;
-  const json = part.case === 'constExpr' ? undefined : constantJson(expr);
-  if (json !== undefined) {
-    expr.exprKind = parse(`lifted${fields.length}`).expr!.exprKind;
-    fields.push(`"lifted${fields.length}":${json}`);
-  } else if (part.case === 'selectExpr') lift(part.value.operand!, fields);
-  else if (part.case === 'callExpr') {
-    for (const inner of [part.value.target ?? [], part.value.args].flat()) lift(inner, fields);
+/** A type is written as its name, which is what `type` gives. */
+function literalOf(value: Value): string | undefined {
+  const { kind } = value;
+  switch (kind.case) {
+    case 'listValue':
+      return arrayJson(kind.value.values.map(literalOf));
+    case 'mapValue':
+      return bracedOf(kind.value.entries.map((entry) => [literalOf(entry.key!), literalOf(entry.value!)]));
+    case 'bytesValue':
+      return `b"${Buffer.from(kind.value).toString('hex').replaceAll(/../g, '\\x$&')}"`;
+    case 'typeValue':
+      return `"${kind.value}"`;
+    case 'doubleValue':
+      return jsonOf(value) ?? `double("${kind.value}")`;
+    default:
+      return jsonOf(value);
   }
-}
-
-function constantJson({ exprKind: part }: Expr): string | undefined {
-  if (part.case === 'constExpr') return scalarJson(part.value.constantKind);
-  if (part.case === 'listExpr') return arrayJson(part.value.elements.map(constantJson));
-  if (part.case !== 'structExpr' || part.value.messageName !== '') return undefined;
-  return objectJson(
-    part.value.entries.map(({ keyKind, value }) => [constantJson(keyKind.value as Expr), constantJson(value!)]),
-  );
 }
 
 function jsonOf({ kind }: Value): string | undefined {
-  if (kind.case === 'listValue') return arrayJson(kind.value.values.map(jsonOf));
-  if (kind.case !== 'mapValue') return scalarJson(kind);
-  return objectJson(kind.value.entries.map(({ key, value }) => [jsonOf(key!), jsonOf(value!)]));
-}
-
-function scalarJson({ case: kind, value }: { case: string | undefined; value?: unknown }): string | undefined {
-  if (kind === 'nullValue') return 'null';
-  if (kind === 'stringValue') return JSON.stringify(value);
-  if (typeof value === 'number') return Number.isFinite(value) ? value.toExponential() : undefined;
-  return typeof value === 'bigint' || typeof value === 'boolean' ? String(value) : undefined;
+  switch (kind.case) {
+    case 'listValue':
+      return arrayJson(kind.value.values.map(jsonOf));
+    case 'mapValue':
+      return objectJson(kind.value.entries.map(({ key, value }) => [jsonOf(key!), jsonOf(value!)]));
+    case 'bytesValue':
+      return `[${kind.value.join()}]`;
+    case 'nullValue':
+      return 'null';
+    case 'stringValue':
+      return JSON.stringify(kind.value);
+    case 'doubleValue':
+      return Number.isFinite(kind.value) ? kind.value.toExponential() : undefined;
+    default:
+      return typeof kind.value === 'bigint' || typeof kind.value === 'boolean' ? String(kind.value) : undefined;
+  }
 }
 
 function arrayJson(items: readonly (string | undefined)[]): string | undefined {
@@ -98,6 +95,9 @@ function arrayJson(items: readonly (string | undefined)[]): string | undefined {
 }
 
 function objectJson(entries: readonly (string | undefined)[][]): string | undefined {
-  const isJson = entries.every(([key, value]) => key?.startsWith('"') === true && value !== undefined);
-  return isJson ? `{${entries.map((entry) => entry.join(':')).join()}}` : undefined;
+  return entries.every(([key]) => key?.startsWith('"')) ? bracedOf(entries) : undefined;
+}
+
+function bracedOf(entries: readonly (string | undefined)[][]): string | undefined {
+  return entries.flat().includes(undefined) ? undefined : `{${entries.map((entry) => entry.join(':')).join()}}`;
 }

@@ -17,7 +17,9 @@ describe('the conformance cases', { timeout: 60_000 }, () => {
   it('hold unless they are listed', () => {
     const cases = CASES.filter(([name]) => entryOf(name) === undefined);
     expect(cases.map(([name, test]) => [name, failureOf(test)]).filter(([, failure]) => failure)).toEqual([]);
-    expect(CONTRACT).toContain(`${cases.length} of the ${CASES.length.toLocaleString('en')} cases`);
+    expect(CONTRACT).toContain(
+      `${cases.length.toLocaleString('en')} of the ${CASES.length.toLocaleString('en')} cases`,
+    );
   });
 
   it("are listed only if they exist and don't hold", () => {

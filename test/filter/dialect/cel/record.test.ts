@@ -156,8 +156,7 @@ describe('a mistake', () => {
     ['timestamp(a, "Europe/Oslo") > timestamp(0)', '"UTC" for a text'],
     ['timestamp(a, unit) > timestamp(0)', '"ms"'],
     ['timestamp("soon", "UTC") > timestamp(0)', 'a date and a time'],
-    ['a.startsWith(b"x")', '`hex('],
-    ['b"x" in a', 'only compared'],
+    ['a.startsWith(b"x")', '`string(…)`'],
     [String.raw`a == b"\u00e9"`, 'each byte'],
     ['record.topic == "a"', '`record.partition`'],
   ])('in %s is refused with advice', (text, advice) => {

@@ -246,14 +246,14 @@ function useOf({ node, parent, condition }: Site): { kinds: string[]; literals: 
   if (node === condition) return { kinds: ['a boolean'], literals: [] };
   const { name = '', args = [] } = parent?.kind === 'call' ? parent : {};
   // A key is decoded where a list is needed.
-  if (parent?.kind === 'loop' || (name === 'in' && args[1] === node))
+  if ((parent?.kind === 'loop' && parent.of === node) || (name === 'in' && args[1] === node))
     return { kinds: isRecordKey(node) ? [] : ['a list', 'an object'], literals: [] };
   const other = args.find((arg) => arg !== node);
   if (/^[*/%]$/.test(name)) return { kinds: ['a number'], literals: [] };
   if (other === undefined || !(textTestOf(name) !== undefined || /^(?:[<>]=?|[=!]=|in|matches)$/.test(name)))
     return { kinds: [], literals: [] };
   if (other.kind === 'call' && other.name === 'timestamp') return { kinds: ['a time'], literals: [other] };
-  const literals = other.kind === 'list' ? other.items : [other];
+  const literals = name === 'in' && other.kind === 'list' ? other.items : [other];
   const kinds = literals.map((one) => (one.kind === 'literal' ? kindOf(one.value) : ''));
   return { kinds: kinds.every((kind) => /text|number|boolean/.test(kind)) ? kinds : [], literals };
 }
@@ -284,7 +284,7 @@ function partsOf(field: CelNode): { owner: CelNode; path: Path } {
 
 function takesAsCondition(parent: CelNode, child: CelNode): boolean {
   return parent.kind === 'loop'
-    ? parent.where === child
+    ? parent.where === child && parent.quantifier !== 'map'
     : parent.kind === 'call' && /^(?:&&|\|\||!)$/.test(parent.name);
 }
 

@@ -2,8 +2,8 @@
  * Rewrites a pattern from RE2's syntax, which CEL uses, to that of our regex engine. The two mostly agree, but in RE2
  * `\d`, `\w`, `\s` and `\b` are ASCII, classes neither nest nor have `&&`, and a `{` that starts no count is itself.
  */
-import type { RefuseAt } from '../../../core/text-place.js';
-import { matchAt } from '../../text/pattern-classes.js';
+import type { RefuseAt } from '../../core/text-place.js';
+import { matchAt } from './pattern-classes.js';
 
 /** RE2's own bound on the counts in `x{n,m}`. */
 const RE2_REPEAT_MAX = 1000;

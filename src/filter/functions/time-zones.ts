@@ -1,0 +1,44 @@
+/** Says how far a zone's clocks are from UTC. Names are looked up in the time zone database that Node was built with. */
+
+/** Asking a known zone for its offset takes 3 µs. */
+export const ZONE_OFFSET_WORK = 384;
+/** Looking up a new name takes 100 µs, also if there is no such zone. */
+export const ZONE_LOOKUP_WORK = 2 ** 14;
+
+const OFFSET = /^([+-]?)([01]?\d|2[0-3]):([0-5]\d)(?::(\d\d))?$/;
+/** The longest name has 32 letters. */
+const NAME = /^[a-z][\w+/-]{1,63}$/i;
+
+/** Node knows more names of three letters than the database has, and takes `BST` for Bangladesh. */
+const SHORT_NAME = /^(?:CET|EET|EST|GMT|HST|MET|MST|PRC|ROC|ROK|UCT|UTC|WET)$/i;
+
+/** By name in lower case. Only zones that exist get here, and there are about 600. */
+const formats = new Map<string, Intl.DateTimeFormat>();
+
+/** `zone` is a name such as `Europe/Berlin`, or an offset such as `+05:30`. Returns undefined for any other text. */
+export function offsetSecondsIn(zone: string, timeMs: number): number | undefined {
+  if (zone === 'UTC') return 0;
+  if (!NAME.test(zone)) return secondsIn(zone);
+  // It prints "2026, GMT+01:00", and in some versions only "2026, GMT" for no offset.
+  const offset = formatOf(zone)?.format(timeMs).split('GMT')[1];
+  return offset === undefined ? undefined : secondsIn(offset || '00:00');
+}
+
+function secondsIn(offset: string): number | undefined {
+  const found = OFFSET.exec(offset);
+  if (found === null) return undefined;
+  const [, sign, hours, minutes, seconds = 0] = found;
+  return (sign === '-' ? -1 : 1) * (Number(hours) * 3600 + Number(minutes) * 60 + Number(seconds));
+}
+
+function formatOf(timeZone: string): Intl.DateTimeFormat | undefined {
+  if (timeZone.length === 3 && !SHORT_NAME.test(timeZone)) return undefined;
+  const key = timeZone.toLowerCase();
+  try {
+    if (!formats.has(key))
+      formats.set(key, new Intl.DateTimeFormat('en-US', { timeZone, timeZoneName: 'longOffset', year: 'numeric' }));
+  } catch (thrown) {
+    if (!(thrown instanceof RangeError)) throw thrown;
+  }
+  return formats.get(key);
+}
