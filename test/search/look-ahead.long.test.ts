@@ -152,10 +152,11 @@ function randomPartition(random: Seeded): ModelPartition {
   const jumpsIn = random.pick([0, 0.05, 0.2]);
   const jump = (): number => (random.chance(jumpsIn) ? random.pick([-1, 1]) * random.pick([0.02, 5, 60, 150]) : 0);
   for (let n = 0; n < 14_000;) {
-    const [ofBatch, ofFirst] = [jump() / 2, jump()];
+    const [first, ofBatch, ofFirst] = [n, jump() / 2, jump()];
     const records = Array.from({ length: 1 + random.below(1000) }, (_, row) =>
-      at(n++ / 100 + ofBatch + (row === 0 ? ofFirst : 0)),
+      at((first + row) / 100 + ofBatch + (row === 0 ? ofFirst : 0)),
     );
+    n += records.length;
     const ending = random.chance(0.01) ? 'open' : random.pick([undefined, 'commit', 'commit', 'abort'] as const);
     partition.append(records, ending, random.pick([records.at(-1)!.timeMs, LATER_MS]));
   }

@@ -74,7 +74,8 @@ export function keyValues<Schema extends FamilySchema>(
   /** A key that doesn't decode whole may do so without its window. */
   const read = (start: number, end: number): Reason => {
     const whole = reading.read(start, (key.end = end));
-    for (let form = 0; whole === MALFORMED && form < WINDOW_BYTES.length; form++) {
+    if (whole !== MALFORMED) return whole;
+    for (let form = 0; form < WINDOW_BYTES.length; form++) {
       const length = WINDOW_BYTES[form]!;
       if (!mayEndInWindow(record.bytes, start, end, length)) continue;
       if (reading.read(start, (key.end = end - length)) === NO_REASON) return NO_REASON;
@@ -90,7 +91,7 @@ export function keyValues<Schema extends FamilySchema>(
     end: 0,
     packed: (): PackedParts | undefined => (key.state === 'structured' ? values.packed : undefined),
     namesSchema: (start: number, end: number) => reading.namesSchema(start, end),
-    isEncrypted: (read: ValueRead): boolean => key.state === 'structured' && reading.encrypted?.(read) !== undefined,
+    isEncrypted: (value: ValueRead): boolean => key.state === 'structured' && reading.encrypted?.(value) !== undefined,
     load(): Reason {
       if (serial === record.serial) return fault;
       serial = record.serial;
