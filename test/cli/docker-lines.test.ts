@@ -55,9 +55,11 @@ it("keeps the first part's members, and ends a line where its container did", as
   ]);
 });
 
-it('goes on past a first line that is cut off, and past a broken one', async () => {
-  const lines = [SHORT.slice(9), entry(FULL), '{"log":"broken', SHORT];
-  expect(await read(lines)).toEqual([`1:${lines[0]}`, `3:${lines[2]}`, `2:${entry(`${FULL}up\n`)}`]);
+it.each([9, SHORT.length - 5])('knows the file though %i bytes are cut off its first line', async (cut) => {
+  expect(await read([SHORT.slice(cut), entry(FULL), SHORT])).toEqual([
+    `1:${SHORT.slice(cut)}`,
+    `2:${entry(`${FULL}up\n`)}`,
+  ]);
 });
 
 it('hands on a line without its last part and reports it, unless the file may grow', async () => {
@@ -74,7 +76,8 @@ it.each<[string, string[], Reading?]>([
   ['entries without line ends', [entry('a'), entry(`${FULL}x`), entry(FULL.slice(1)), entry('b')]],
   ['a whole line of 16 KiB', [entry(`${FULL.slice(1)}\n`), SHORT]],
   ['entries with other members', [entry(FULL, 'stdout', { pod: 'a' }), entry('b', 'stdout', { pod: 'b' })]],
-  ['another file', ['{"a":1}', entry(FULL), SHORT]],
+  ['the entries around a broken one', [entry(FULL), '{"log":"broken', SHORT]],
+  ['another file', ['{"a":1}', '{"a":2}', entry(FULL), SHORT]],
   ['lines with --format', [entry(FULL), SHORT], { options: { format: 'ndjson' } }],
   ['lines whose offsets count', [entry(FULL), SHORT], { reader: { keepsLines: true } }],
 ])('leaves %s as they are', async (_, lines, reading) => {

@@ -62,12 +62,27 @@ it('refuses --each for records that have their own frames', async () => {
   expect([code, error]).toEqual([2, expect.stringContaining('--each is for JSON documents')]);
 });
 
-it("joins Docker's parts also far into a file, where workers would read its lines", async () => {
+/** Has one error in two parts, from line 9001 on, and then a short one. */
+function dockerLog(): string {
   const long = `${JSON.stringify({ trace: 'x'.repeat(20_000), level: 'error' })}\n`;
-  const logs = [...Array.from({ length: 9000 }, () => '{"level":"info"}\n'), long.slice(0, 16_384), long.slice(16_384)];
-  const text = logs
+  const short = Array.from({ length: 9000 }, () => '{"level":"info"}\n');
+  return [...short, long.slice(0, 16_384), long.slice(16_384), '{"level":"error"}\n']
     .map((log) => `${JSON.stringify({ log, stream: 'stdout', time: '2026-01-31T08:00:00Z' })}\n`)
     .join('');
-  const words = ['grep', 'json(log).level == "error"', fileOf('web-json.log', text), '-n', '--select', 'stream'];
-  expect(await winnow(words)).toEqual({ code: 0, out: '9001:{"stream":"stdout"}\n', error: '' });
+}
+
+const ERRORS = 'json(log).level == "error"';
+
+it("joins Docker's parts also far into a file, where workers would read its lines", async () => {
+  const words = ['grep', ERRORS, fileOf('web-json.log', dockerLog()), '-n', '--select', 'stream'];
+  const out = '9001:{"stream":"stdout"}\n9003:{"stream":"stdout"}\n';
+  expect(await winnow(words)).toEqual({ code: 0, out, error: '' });
+});
+
+it.each([
+  ['a file', dockerLog()],
+  ['a packed file', gzipSync(dockerLog())],
+])("tells a scan of %s that Docker's parts stay apart, also if other lines match", async (_, content) => {
+  const { out, error } = await winnow(['scan', '--where', ERRORS, '--count', fileOf('web-json.log.1', content)]);
+  expect([out, error]).toEqual(['1\n', expect.stringContaining('winnow grep joins them')]);
 });

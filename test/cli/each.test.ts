@@ -25,6 +25,7 @@ describe('a path', () => {
     ['items[]', '.items[]'],
     ['$.items[*]', '.items[]'],
     ['.', '.[]'],
+    ['.items | .[] | ."a | .b"', '.items[]."a | .b"'],
     ['.[].items[]', '.[].items[]'],
     ['hits.hits[]._source', '.hits.hits[]._source'],
     ['.data[0].log-events', '.data[0]."log-events"[]'],
@@ -34,7 +35,7 @@ describe('a path', () => {
     expect(eachPathOf(meant)!.steps).toEqual(eachPathOf(written)!.steps);
   });
 
-  it.each(['', '..', 'a.', 'a[', 'a[-1]', 'a[1:2]', '.a[] | .b', '.a[]?', 'a,b', 'a[]b', '."\\x"'])(
+  it.each(['', '..', 'a.', 'a[', 'a[-1]', 'a[1:2]', '.a[] | b', '.a[]?', 'a,b', 'a[]b', '."\\x"'])(
     'is not %j',
     (text) => expect(eachPathOf(text)).toBeUndefined(),
   );

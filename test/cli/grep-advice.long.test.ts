@@ -42,3 +42,11 @@ it.each([
 ])('combines the lists of %j, and takes the last of other values', async (words, out) => {
   expect((await winnow(['grep', 'true', ...words], RECORD)).out).toBe(out);
 });
+
+it.each(['record.value.sender.login', 'value.sender.login', '.sender.login'])(
+  "offers the path that another tool's %s stands for",
+  async (path) => {
+    const { error } = await winnow(['grep', 'true', '--select', path], RECORD);
+    expect(error).toMatch(/id you mean `?sender\.login`?\?/);
+  },
+);

@@ -37,7 +37,9 @@ describe('paths', () => {
   it.each([
     ['request-id', 'write payload["request-id"].'],
     ['@timestamp', 'write payload["@timestamp"].'],
-    ['record.value', 'A record has record.key, '],
+    ['record.size', 'A record has record.key, '],
+    ['record.value', 'Did you mean payload?'],
+    ['headers.x-b3.trace-id', 'Did you mean headers["x-b3.trace-id"]?'],
   ])('refuse %s with advice', (path, advice) => {
     expect(() => new Columns(path, '--select')).toThrow(advice);
   });

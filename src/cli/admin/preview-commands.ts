@@ -143,8 +143,8 @@ async function segmentSent(
 /** False if the command makes other records of the file than the service would, as of an array or of Docker's log. */
 async function hasLinesAsRecords(file: string, options: PreviewArguments): Promise<boolean> {
   for await (const { next } of chunksOf(bytesOf(file, new AbortController().signal), options, {}))
-    return next !== undefined;
-  return false;
+    if (next === undefined) return false;
+  return true;
 }
 
 /** A file in a store is out of the command's reach, so its format can't be detected. The wrong one looks like damage. */

@@ -11,9 +11,13 @@
 import { refuse } from '../../core/error-codes.js';
 import { isJson } from '../../core/json/is-json.js';
 import { FRAME_BYTES_MAX } from '../../core/limits/limits.js';
-import { chunkOf, type LineChunk, type LineChunks, lineEnd, type PartedLine, tooLongText } from './lines.js';
+import type { SegmentSource } from '../../source/segment-source.js';
+import { chunkOf, LINE_FEED, type LineChunk, type LineChunks, lineEnd, type PartedLine, tooLongText } from './lines.js';
 
-const PART_BYTES = 16 * 1024;
+export const PART_BYTES = 16 * 1024;
+
+/** The lines at a file's start that tell whether it is Docker's. The first may be cut off, as by `tail -c`. */
+const TELLING_LINES = 2;
 
 const OPENING = Buffer.from('{"log":"');
 /** A text's own quotes have a backslash, so this is never inside it. */
@@ -27,32 +31,18 @@ interface OpenLine extends PartedLine {
   bytes: number;
 }
 
-/** The first record tells whether the file is Docker's. Any other file's chunks are handed on as they are. */
-export async function* withDockerLines(chunks: LineChunks, isSealed: boolean): LineChunks {
-  const { value: first } = await chunks.next();
-  if (first === undefined) return;
-  const all = (async function* (): LineChunks {
-    try {
-      yield first;
-      yield* chunks;
-    } finally {
-      await chunks.return();
-    }
-  })();
-  yield* isDockerLog(first.text(0)) ? joined(all, first.firstOffset, isSealed) : all;
-}
-
-/** Looks at the first line of `head`. */
-export function isDockerLog(head: Buffer): boolean {
-  return endingOf(head.subarray(0, lineEnd(head, 0))) !== undefined;
-}
-
-async function* joined(chunks: LineChunks, firstOffset: number, isSealed: boolean): LineChunks {
+/** Chunks are handed on as they are until the file is known to be Docker's. `isDocker` says that it is known already. */
+export async function* withDockerLines(chunks: LineChunks, isSealed: boolean, isDocker: boolean = false): LineChunks {
   const open = new Map<string, OpenLine>();
-  let offset = firstOffset;
+  let linesSeen = 0;
+  let offset = 0;
   for await (const chunk of chunks) {
-    const isPlain = open.size === 0 && !chunk.hasLineOver(PART_BYTES);
+    if (linesSeen === 0) offset = chunk.firstOffset;
+    isDocker ||= isDockerLog(chunk.bytes, TELLING_LINES - linesSeen);
+    linesSeen += chunk.lines.length;
+    const isPlain = !isDocker || (open.size === 0 && !chunk.hasLineOver(PART_BYTES));
     const whole = isPlain ? chunk.movedTo(offset) : chunkOf(finishedIn(chunk, open), offset);
+    if (isPlain) whole.next = chunk.next && { ...chunk.next, isDocker };
     if (whole.lines.length > 0) yield whole;
     offset += whole.lines.length;
     for (const { line, bytes } of open.values()) if (bytes > FRAME_BYTES_MAX) refuse('too_large', tooLongText(line));
@@ -65,12 +55,34 @@ async function* joined(chunks: LineChunks, firstOffset: number, isSealed: boolea
   refuse('source_corrupt', `Docker split what begins in ${lines} into parts, and the file ends before the last one.`);
 }
 
+export function isDockerLog(head: Buffer, lines: number = TELLING_LINES): boolean {
+  if (lines <= 0) return false;
+  const end = lineEnd(head, 0);
+  return endingOf(head.subarray(0, end)) !== undefined || isDockerLog(head.subarray(end + 1), lines - 1);
+}
+
+/** True if a line from `start` to `end` is long enough to be a part. It reads one window for each 16 KiB. */
+export function mayHaveParts(source: SegmentSource, start: number, end: number): boolean {
+  const window = Buffer.allocUnsafe(PART_BYTES);
+  for (let at = start; at + PART_BYTES < end;) {
+    const last = window.subarray(0, source.read(at, window, 0, PART_BYTES)).lastIndexOf(LINE_FEED);
+    if (last < 0) return true;
+    at += last + 1;
+  }
+  return false;
+}
+
 /** Stops at a line that grows too long, which stays open. */
 function finishedIn(chunk: LineChunk, open: Map<string, OpenLine>): PartedLine[] {
   const finished: PartedLine[] = [];
   for (const [index, line] of chunk.lines.entries()) {
     const entry = chunk.text(index);
     const part = open.size > 0 || entry.length > PART_BYTES ? partOf(entry) : undefined;
+    // A broken entry may have been the last part, and then the next line must stay a record of its own.
+    if (part === undefined && open.size > 0) {
+      finished.push(...Array.from(open.values(), closed));
+      open.clear();
+    }
     const before = part && open.get(part.stream);
     if (part === undefined || (before === undefined && !part.goesOn)) {
       finished.push({ line, parts: [entry] });
@@ -93,7 +105,6 @@ function closed({ line, parts, ending }: OpenLine): PartedLine {
   return { line, parts: [...parts, ending] };
 }
 
-/** Only looks at the end, because `tail -c` cuts off the start of a first line. */
 function endingOf(entry: Buffer): { stream: string; ending: Buffer } | undefined {
   const at = entry.indexOf(AFTER_TEXT);
   // Labels of this size would be no container's, and the pattern would be slow on them.

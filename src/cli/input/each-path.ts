@@ -11,8 +11,10 @@ export interface EachPath {
 }
 
 const QUOTED = String.raw`"(?:[^"\\\p{Control}]|\\["\\/bfnrt]|\\u\p{AHex}{4})*"|'[^']*'`;
+/** In jq, `.a | .b` is `.a.b`. */
+const DOT = String.raw`(?:\s*\|\s*)?\.`;
 const STEP = new RegExp(
-  String.raw`(?:^|\.)(?<key>[^\s.[\]"'|,()?*]+|${QUOTED})|\.?\[(?:(?<inBrackets>${QUOTED})|(?<index>\d{1,15})|\*?)\]`,
+  String.raw`(?:^|${DOT})(?<key>[^\s.[\]"'|,()?*]+|${QUOTED})|(?:${DOT})?\[(?:(?<inBrackets>${QUOTED})|(?<index>\d{1,15})|\*?)\]`,
   'guy',
 );
 

@@ -26,6 +26,8 @@ type OwnSchemas = { readonly schemas?: readonly SchemaInput[] };
 export interface LinePlace {
   readonly position: number;
   readonly line: number;
+  /** True if long lines from here on may be parts that must be joined. */
+  readonly isDocker?: boolean;
 }
 
 /** Some records of an input. Whatever their form in the input was, each is one line of `bytes`. */

@@ -133,7 +133,7 @@ export class FileLog implements InputReader {
       if (piece === undefined && around.options.each === undefined) this.adviseOn(chunk.text(0));
       const position = (next?.position ?? 0) - bytes.length;
       // Scans know a byte order mark only at a file's start, so the rest is copied after a gap that may be one.
-      const isPlain = piece ? !piece.isCopy && position - piece.length < 3 : next !== undefined && this.isInPlace();
+      const isPlain = next !== undefined && (piece ? !piece.isCopy && position - piece.length < 3 : this.isInPlace());
       const startsAt = isPlain ? position : piece?.isCopy ? piece.length : 0;
       if (!isPlain) {
         checkRoom(startsAt + bytes.length, freeBytes);

@@ -68,6 +68,8 @@ export interface Dialect {
     fieldText(this: void, path: Path, owner?: string): string;
     /** The inverse of `fieldText`. Returns undefined for any other text. */
     fieldOf(this: void, text: string): { readonly root: string; readonly path: Path } | undefined;
+    /** Returns the field that a path in the spelling of another tool stands for, such as `record.value.id`. */
+    meantField(this: void, text: string): { readonly root: string; readonly path: Path } | undefined;
     literalText(this: void, value: string | bigint | number | Uint8Array): string;
   };
 }

@@ -81,6 +81,7 @@ describe('a hint', () => {
     ['{"x":1}', 'value.x == 1', 'value.x', 'x'],
     ['{"x":{"y":1},"message":"a"}', 'message.x.y == 1', 'message.x.y', 'x.y'],
     [recordOf('{}', {}, 'A1'), 'keyAsText == "A1"', 'keyAsText', 'record.key'],
+    [recordOf('{}', { region: 'eu' }), 'header.region == "eu"', 'header.region', 'headers.region'],
     ['{"x":"abc"}', 'valueAsText.contains("b")', 'valueAsText', 'string(payload)'],
     ['{"payload":"{\\"id\\":8}"}', 'json(payload).id == 8', 'payload', 'payload.payload'],
     ['{"payload":"{\\"id\\":8}"}', 'payload.id == 8', 'payload.id', 'json(payload.payload).id'],
@@ -251,7 +252,7 @@ describe('a refusal', () => {
     ['has(a.x-b3-id)', 'has(a["x-b3-id"])'],
   ])('of %s offers %s', (typed, meant) => {
     const { detail } = problemFrom(() => evaluatorOf(typed));
-    expect(detail).toContain(`. Did you mean \`${meant}\`?\n`);
+    expect(detail).toContain(`. Did you mean \`${meant}\`?`);
     expect(detail).not.toContain('payload.record');
     expect(() => evaluatorOf(meant)).not.toThrow();
   });

@@ -8,7 +8,6 @@ import { refuse } from '../../../core/error-codes.js';
 import { stringOf, textAt } from '../../../core/json/text-at.js';
 import type { Path } from '../../../core/record/path.js';
 import { csvCell } from '../../../core/safe-text.js';
-import { PAYLOAD_NAMES } from '../../../filter/dialect/cel/hints/other-names.js';
 import { EXPRESSIONS } from '../../../filter/dialect/dialects.js';
 import { nearestWord } from '../../../filter/dialect/nearest-word.js';
 import { withFraction } from '../../../scan/describe/padded-times.js';
@@ -31,7 +30,7 @@ interface Column {
 /** A value as JSON text for each column. Undefined if the record doesn't have it. */
 export type Row = readonly (string | undefined)[];
 
-const { fieldOf, fieldText } = EXPRESSIONS.writing!;
+const { fieldOf, fieldText, meantField } = EXPRESSIONS.writing!;
 
 const RECORD_FIELDS = ['key', 'time', 'partition', 'offset', 'schema', 'schema_id'];
 /** A path ends at a comma that is outside of quotes. */
@@ -114,10 +113,18 @@ function columnOf(name: string, option: string): Column {
   const field = fieldOf(name);
   if (field !== undefined && (field.root !== 'record' || RECORD_FIELDS.includes(String(field.path[0]))))
     return { name, ...field, isSeen: false };
-  const advice = /^record\b/.test(name)
-    ? `A record has ${RECORD_FIELDS.map((one) => `record.${one}`).join(', ')}.`
-    : `For a field of that name, write ${fieldText([name])}.`;
+  const advice = adviceFor(name);
   return refuse('invalid_request', `${option} takes paths such as user.id or items[0], not "${name}". ${advice}`);
+}
+
+function adviceFor(name: string): string {
+  const meant = meantField(name);
+  const literal = fieldText([name]);
+  const offer = meant === undefined ? literal : fieldText(meant.path, meant.root);
+  if (offer !== literal) return `Did you mean ${offer}?`;
+  return /^record\b/.test(name)
+    ? `A record has ${RECORD_FIELDS.map((one) => `record.${one}`).join(', ')}.`
+    : `For a field of that name, write ${literal}.`;
 }
 
 /** Iggy's records, which have an id, count microseconds. Kafka's count milliseconds, and so have one width anyway. */
@@ -130,15 +137,16 @@ function keyText({ record: { key } }: Extract<GrepMatch, { record: unknown }>): 
   return key ? JSON.stringify(textOf(key) ?? { base64: base64Of(key) }) : undefined;
 }
 
-/** Looks in one payload for the path under its root's name, as one key with dots, and with its last name misspelt. */
+/** Looks in one payload for the path under its root's name, as one key with dots, without `value.`, and misspelt. */
 function meantBy({ name, root, path }: Column, payload: string): string | undefined {
   const parent = textAt(payload, path.slice(0, -1));
   const keys = root === 'payload' && parent?.startsWith('{') ? Object.keys(JSON.parse(parent) as object) : [];
   const near = nearestWord(String(path.at(-1)), keys);
+  const habit = meantField(name);
   const guesses = [
     [root, ...path],
     [name],
-    ...(root === 'payload' && PAYLOAD_NAMES.has(path[0]) && path.length > 1 ? [path.slice(1)] : []),
+    ...(habit?.root === 'payload' && habit.path.length > 0 ? [habit.path] : []),
     ...(near === undefined ? [] : [[...path.slice(0, -1), near]]),
   ];
   const meant = guesses.find((guess) => textAt(payload, guess) !== undefined);

@@ -8,6 +8,7 @@ import type { LeftOut } from '../../../wire/page.js';
 import { addLeftOut, type Adviser, leftOutLines, schemaText, tornText } from '../../faults.js';
 import { transactionNotes, unsealedHints } from '../../input/file-hints.js';
 import { bytesFrom } from '../../input/bytes.js';
+import { withDockerLines } from '../../input/docker.js';
 import { refuseEach } from '../../input/each-path.js';
 import { documentAdvice } from '../../input/inner-list.js';
 import { type LineChunk, type LineChunks, lineChunks } from '../../input/lines.js';
@@ -170,7 +171,9 @@ export class InputGrep implements InputReader {
       await printing.at(-1);
       const rest = await grepSpans(run, file, chunk.next, (findings) => this.takeChunk(findings), stop.signal);
       if (stop.signal.aborted) return;
-      return yield* lineChunks(bytesFrom(file.source, rest.position), 0, run.options.unsealed !== true, rest);
+      const isSealed = run.options.unsealed !== true;
+      const left = lineChunks(bytesFrom(file.source, rest.position), 0, isSealed, rest);
+      return yield* chunk.next.isDocker === true ? withDockerLines(left, isSealed, true) : left;
     }
   }
 

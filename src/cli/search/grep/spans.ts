@@ -2,11 +2,13 @@
  * Has workers read a file of lines for `winnow grep`, a span each. A span's offsets number its lines from 1.
  *
  * Invariant: a span counts only if it was read to its end. Otherwise the command reads on from its start, through the
- * file that it has open. So a line that is too long for a page, or a file that is replaced, needs no rules here.
+ * file that it has open. So a line that is too long for a page or that Docker has split, or a file that is replaced,
+ * needs no rules here.
  */
 import { bufferOf } from '../../../core/record/buffer-of.js';
 import { type PlainPage, recordsOf } from '../../../scan/pages/plain-page.js';
 import { placeOfSegments, type ScanQuery } from '../../../scan/plan/query.js';
+import { mayHaveParts } from '../../input/docker.js';
 import type { LinePlace } from '../../input/lines.js';
 import type { PlainFile } from '../../input/open.js';
 import type { GrepArguments } from './arguments.js';
@@ -47,7 +49,10 @@ export async function grepSpans(
   const turns = readSpans(engine, {
     spans: textSpans(file.source, from.position, strideBytes),
     spansAhead: () => run.workers,
-    readingOf: (span) => readingOf(run, file, span, onlyCounts),
+    readingOf: (span) =>
+      from.isDocker === true && mayHaveParts(file.source, span.start, span.end)
+        ? undefined
+        : readingOf(run, file, span, onlyCounts),
   });
   for await (const turn of turns) {
     let { pages, isWhole } = turn;

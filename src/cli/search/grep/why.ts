@@ -35,7 +35,7 @@ export class WhySample {
 
   /**
    * Offers `--each` after `notes` on fields that no record has: if the first record is little more than a list, or if a
-   * note has found the field in a list that the expression doesn't name.
+   * note has found the field in a list.
    */
   eachHint(notes: readonly string[], expression: string): string | undefined {
     const [first] = this.records;
@@ -43,7 +43,9 @@ export class WhySample {
     const list = missing.length > 0 && first?.payload && 'line' in first ? innerListOf(first.payload) : undefined;
     if (list === undefined) return undefined;
     const field = EXPRESSIONS.writing!.fieldText(list.keys);
-    const isFoundThere = !expression.includes(field) && missing.some((note) => note.includes(`\`${field}.exists(`));
+    // With `--each`, an expression that goes into the list would find nothing.
+    if (expression.includes(`${field}.`) || expression.includes(`${field}[`)) return undefined;
+    const isFoundThere = missing.some((note) => note.includes(`\`${field}.exists(`));
     return list.isMost || isFoundThere ? eachAdvice(list) : undefined;
   }
 

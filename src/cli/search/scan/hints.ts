@@ -1,11 +1,15 @@
 /** The hints that `winnow scan` prints after the summary of a file. */
 import type { ScanQuery } from '../../../scan/plan/query.js';
-import { isDockerLog } from '../../input/docker.js';
+import { openFile } from '../../../source/files/stored-file.js';
+import { isDockerLog, mayHaveParts } from '../../input/docker.js';
 import { transactionNotes, unsealedHints } from '../../input/file-hints.js';
+import { STEP_BYTES } from '../../input/limits.js';
 import type { SegmentArguments } from '../../input/segment-argument.js';
 import { headOfFile } from '../../input/segment-format.js';
 import { textKindForScan } from '../../input/text-kind.js';
 import type { ScanReport } from './pages.js';
+
+export const DOCKER_PARTS = 'Docker splits lines of over 16 KiB, and a scan tests each part. winnow grep joins them.';
 
 /** Returns the hints that apply to a finished scan of a file. A scan of a broker needs none. */
 export async function hintsFor(
@@ -21,8 +25,19 @@ export async function hintsFor(
     const kind = textKindForScan(headOfFile(file).bytes);
     if (kind !== undefined) hints.push(kind);
   }
-  if (segment.format === 'ndjson' && report.matched === 0 && isDockerLog(Buffer.from(headOfFile(file).bytes)))
-    hints.push('Docker splits lines of over 16 KiB, and a scan tests each part. winnow grep joins them.');
+  if (segment.format === 'ndjson' && hasDockerParts(file)) hints.push(DOCKER_PARTS);
   if (segment.format !== 'kafka') return hints;
   return [...hints, ...(await transactionNotes(file, Number(options.from ?? 0), report.nextScanOffset ?? 0))];
+}
+
+function hasDockerParts(file: string): boolean {
+  const source = openFile(file);
+  try {
+    const head = Buffer.allocUnsafe(Math.min(STEP_BYTES, source.length));
+    return (
+      isDockerLog(head.subarray(0, source.read(0, head, 0, head.length))) && mayHaveParts(source, 0, source.length)
+    );
+  } finally {
+    source.close();
+  }
 }

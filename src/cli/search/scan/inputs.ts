@@ -3,13 +3,14 @@ import { placeOfSegments, type ScanQuery } from '../../../scan/plan/query.js';
 import { type CommandOutput, EXIT_TROUBLE } from '../../command-output.js';
 import { localAdviser } from '../../faults.js';
 import type { FilterArguments, GivenFilter } from '../../filter-options.js';
+import { isDockerLog, PART_BYTES } from '../../input/docker.js';
 import { type Input, InputList, partitionsOf, type Records } from '../../input/list.js';
 import { type InputReader, readInput } from '../../input/open.js';
 import { topicOf } from '../../input/topic.js';
 import { troubleText } from '../../input/trouble.js';
 import { type LocalEngine, withLocalEngine } from '../../local-engine.js';
 import { Payloads } from '../payloads.js';
-import { hintsFor } from './hints.js';
+import { DOCKER_PARTS, hintsFor } from './hints.js';
 import { PageSink, readToTheEnd } from './pages.js';
 import { NdjsonPrinter, TablePrinter } from './print.js';
 import { ProgressLine } from '../progress-line.js';
@@ -73,7 +74,10 @@ async function scanInput(
   const reader: InputReader = {
     keepsLines: true,
     async lines(chunks) {
+      let isDocker: boolean | undefined;
       for await (const chunk of chunks) {
+        isDocker ??= isDockerLog(chunk.bytes);
+        if (isDocker && chunk.hasLineOver(PART_BYTES) && !hints.includes(DOCKER_PARTS)) hints.push(DOCKER_PARTS);
         await readToTheEnd(engine, { query: queryAt(chunk) }, sink);
         const offset = sink.last?.fault?.offset;
         if (offset !== undefined) {

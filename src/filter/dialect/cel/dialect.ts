@@ -13,6 +13,8 @@ import type { Dialect } from '../compiled-filter.js';
 import { fieldText, literalText } from './canonical.js';
 import { CEL_OPTIONS, compileCel } from './compile.js';
 import { FROM_CEL } from './conversions.js';
+import { withoutHabits } from './hints/habits.js';
+import { PAYLOAD_NAMES } from './hints/other-names.js';
 import { suspectsOf } from './hints/suspects.js';
 import { parseCel } from './parse.js';
 import { isRoot, pathOf, ROOTS } from './tree.js';
@@ -33,8 +35,14 @@ export const cel: Dialect = {
   compile: compileCel,
   conversions: FROM_CEL,
   suspectsOf,
-  writing: { fieldText, fieldOf, literalText },
+  writing: { fieldText, fieldOf, meantField, literalText },
 };
+
+function meantField(text: string): { root: string; path: Path } | undefined {
+  const [first, ...rest] = text.split('.');
+  const meant = withoutHabits(PAYLOAD_NAMES.has(first) ? ['record.value', ...rest].join('.') : text);
+  return meant === undefined ? undefined : fieldOf(meant);
+}
 
 function fieldOf(text: string): { root: string; path: Path } | undefined {
   try {

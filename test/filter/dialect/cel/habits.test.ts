@@ -23,7 +23,7 @@ function selects(text: string, { value = {}, headers = {}, ms = 1 }: Given): boo
     { kind: 'raw', value: Buffer.from(one) },
   ]);
   const payload = value === null ? null : Buffer.from(JSON.stringify(value));
-  const record = { payload, key: null, offset: 0n, timestamp: BigInt(ms) * 1000n, headers: () => new Map(values) };
+  const record = { payload, key: null, offset: 0n, timeNanos: BigInt(ms) * 1_000_000n, headers: () => new Map(values) };
   const evaluator = new Evaluator(lowered, decodersOf(lowered, NO_SOURCES), regex);
   return verdictOf(evaluator.evaluate(record, { maxPayloadBytes: 2 ** 20 })) === SELECTED;
 }
@@ -52,6 +52,7 @@ describe('a filter of kafbat or Conduktor', () => {
     ['headers.error.class == "Timeout"', timeout, north],
     ['has(headers.error.class) && headers.error.class.startsWith("Time")', timeout, north],
     ['has(headers.x-b3.trace-id)', timeout, north],
+    ["record.header.region = 'north' AND record.offset <> 7", north, south],
     ['record.timestamp == 98717823712', { ms: 98_717_823_712 }, { ms: 98_717_823_713 }],
     ['record.timestampMs > 1769846400000 - 500', { ms: 1_769_846_399_501 }, { ms: 1_769_846_399_500 }],
     [
@@ -96,6 +97,9 @@ describe('a query of Kibana', () => {
     ['level:(WARN OR ERROR)', { level: 'WARN' }, { level: 'INFO' }],
     ['NOT log.level:INFO', {}, { log: { level: 'INFO' } }],
     ['a:1 and not level:(INFO or DEBUG)', { a: 1 }, { a: 1, level: 'DEBUG' }],
+    ['not status:>=500', { status: null }, { status: 500 }],
+    ['not host:web*', { host: null }, { host: 'web-1' }],
+    ['timeout OR "no route"', { why: 'No route to host' }, { why: 'route' }],
     ['-level:INFO', { level: 'WARN' }, { level: 'INFO' }],
     ['user:*', { user: '' }, { user: null }],
     ['not _exists_:user', { user: null }, { user: 'a' }],
@@ -124,10 +128,12 @@ describe('a query of Kibana', () => {
     expect(selects(offerFor('log.text:timeout', 'within a text'), { value: { log: { text: 'A Timeout' } } })).toBe(
       true,
     );
+    const quoted = offerFor('code:>=500 AND NOT code:503', 'in quotes');
+    expect(['500', '503', '99'].map((code) => selects(quoted, { value: { code } }))).toEqual([true, false, false]);
     expect(selects(offerFor('log.level:ERROR', 'the dots'), { value: { 'log.level': 'ERROR' } })).toBe(true);
   });
 
-  it.each(['a:1 b:2', 'a:b c', 'a:/b.*/', 'a:b~2', 'a:(b', 'a:', 'a:1 and'])(
+  it.each(['a:1 b:2', 'a:b c', 'a:/b.*/', 'a:b~2', 'a:b?c', 'a:(b', 'a:', 'a:1 and'])(
     'such as %s is not guessed at',
     (typed) => {
       expect(adviceFor(typed)).toMatch(/^[^?]*Compare with `==`/);

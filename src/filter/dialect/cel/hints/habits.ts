@@ -24,7 +24,7 @@ const DOTTED_HEADER = /(?<![\w.])(?:record\.headers?|headers)\.(\w+(?:-\w+)*(?:\
 /** The list of `.Records[] | select(…)`. A file's outer list is split without being named. */
 const JQ_LIST = /^\s*(\.\S+\[\])\s*\|\s*select\b/;
 
-/** Each text in quotes is `"N"` while these apply. They apply in order. */
+/** Each text in quotes is `"N"` while these apply, also one that they write. They apply in order. */
 const HABITS: readonly (readonly [RegExp, string])[] = [
   // kafbat leaves the value out of a tombstone.
   [/!\s*has\(\s*record\.value(?:AsText)?\s*\)/g, '(payload == null)'],
@@ -49,7 +49,7 @@ const HABITS: readonly (readonly [RegExp, string])[] = [
   [/\s*\|\s*contains\(/g, '.contains('],
   [/\s*\|\s*length\b/g, '.size()'],
   [/\.([A-Za-z_]\w*(?:-\w+)+)/g, "['$1']"],
-  [/(?<![\w.'-])[A-Za-z_]\w*(?:-\w+)+/g, "payload['$&']"],
+  [/(?<![\w.-])[A-Za-z_]\w*(?:-\w+)+/g, "payload['$&']"],
 ];
 
 /** What to write for a name, if the whole expression can't be offered. */
@@ -68,6 +68,7 @@ const NAMES: readonly (readonly [RegExp, string])[] = [
 /** The other ways to read a query of Kibana. */
 const MAPPINGS: readonly (readonly [Mapping, string])[] = [
   [{ seeksWords: true }, 'To find the words within a text'],
+  [{ quotesNumbers: true }, 'If the numbers are in quotes'],
   [{ isFlat: true }, 'If the dots are part of a name'],
 ];
 
@@ -114,7 +115,7 @@ function habitsAdvice(bare: string, meant: string | undefined, ownAdvice: string
   const advice = [`Did you mean \`${meant}\`?`];
   if (meant.includes('string(payload)') && bare.includes('valueAsText') && codec !== 'text') advice.push(STORED_TEXT);
   const [[written, name] = []] = bare.matchAll(DOTTED_HEADER);
-  if (written?.startsWith('headers') === true && !written.includes('-')) {
+  if (written !== undefined && /^headers(?:\.[A-Za-z_]\w*)+$/.test(written)) {
     const inHeader = name!.replace(/\w+/, 'json(headers.$&)');
     advice.push(`For JSON in a header, write \`${inHeader}\`, and for a field of the payload \`payload.${written}\`.`);
   }
@@ -133,12 +134,21 @@ export function validTree(text: string, codec: CodecName): CelNode | undefined {
   }
 }
 
-function withoutHabits(text: string): string | undefined {
+/** Returns undefined if the text has none. The result may be refused. */
+export function withoutHabits(text: string): string | undefined {
   const quoted: string[] = [];
-  const masked = text.replaceAll(QUOTED, (one) => (one.startsWith('//') ? '' : `"${quoted.push(one) - 1}"`));
-  const rewritten = HABITS.reduce((rest, [habit, instead]) => rest.replace(habit, instead), masked);
+  const mask = (one: string): string => (one.startsWith('//') ? '' : `"${quoted.push(one) - 1}"`);
+  const masked = text.replaceAll(QUOTED, mask);
+  const rewritten = HABITS.reduce(
+    (rest, [habit, instead]) => rest.replace(habit, instead).replaceAll(/'[^']*'/g, mask),
+    masked,
+  );
   if (rewritten === masked) return undefined;
+  // Conduktor's SQL has the same names as its CEL.
   return rewritten
-    .replaceAll(/\s(and|or)\s/g, (_, word) => (word === 'and' ? ' && ' : ' || '))
+    .replaceAll(/\sand\s/gi, ' && ')
+    .replaceAll(/\sor\s/gi, ' || ')
+    .replaceAll(/(?<![=!<>])=(?!=)/g, '==')
+    .replaceAll('<>', '!=')
     .replaceAll(/"(\d+)"/g, (_, at) => quoted[Number(at)]!);
 }

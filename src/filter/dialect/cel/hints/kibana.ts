@@ -16,6 +16,8 @@ import { ROOTS } from '../tree.js';
 export interface Mapping {
   /** A value is sought within the text of every field. By default that holds for `message` and `msg`. */
   readonly seeksWords?: boolean;
+  /** Numbers are texts in the records, which an index converts. */
+  readonly quotesNumbers?: boolean;
   /** `log.level` is one key. */
   readonly isFlat?: boolean;
 }
@@ -25,13 +27,15 @@ const FIELD_AND_MARK = new RegExp(String.raw`(${FIELD})\s*(:\s*[<>]=?|:|[<>]=?)`
 const BEGINS_TERM = new RegExp(String.raw`(?:^|[\s(!+-])${FIELD}\s*:(?!//|:)`, 'u');
 const VALUE = /"(?:[^"\\]|\\.)*"|'[^'\\]*'|(?:[^\s"'\\()[\]{}<>=&|~^]|\\.)+/y;
 const NUMBER = /^-?(?:0|[1-9]\d{0,17})(?:\.\d+)?$/;
-/** Lucene's patterns, date math, and an operator where a value should be. */
-const OTHER_SYNTAX = /^(?:\/.*\/|now(?:[-+/].*)?|and|or|not)$/i;
+/** Lucene's patterns, date math, an operator where a value should be, and `?`, which is a wildcard only in Lucene. */
+const OTHER_SYNTAX = /^(?:\/.*\/|now(?:[-+/].*)?|and|or|not|(?!["'])(?:[^\\?]|\\.)*\?.*)$/i;
+/** `timeout OR "no route"`, whose texts are `"_"`. */
+const ONLY_WORDS = /^(?=.*\s(?:AND|OR)\s)[\w\s"()]+$/;
 
-/** True if the text has a term such as `level:ERROR`. A `?` makes the colon CEL's. */
+/** True if the text has a term such as `level:ERROR`, or only joins words. A `?` makes the colon CEL's. */
 export function looksLikeKibana(text: string): boolean {
   const bare = text.replaceAll(/"(?:[^"\\]|\\.)*"|'[^']*'/g, '"_"');
-  return BEGINS_TERM.test(bare) && !/==|\s\?|[{,]\s*"_"\s*:/.test(bare);
+  return ONLY_WORDS.test(bare) || (BEGINS_TERM.test(bare) && !/==|\s\?|[{,]\s*"_"\s*:/.test(bare));
 }
 
 /** Returns undefined if the text is no such query. The result has spare brackets, and may be refused. */
@@ -112,7 +116,8 @@ class Translation {
     if (written === '*') return '';
     const field = this.stepsTo(name).at(-1)!;
     const text = piecesOf(written).join('*');
-    if (NUMBER.test(text)) return `${field} ${relation} ${text}`;
+    if (NUMBER.test(text))
+      return `${this.mapping.quotesNumbers === true ? `double(${field})` : field} ${relation} ${text}`;
     // A date stands for its whole day.
     const clock = relation === '>' || relation === '<=' ? '23:59:59.999999999' : '00:00:00';
     const time = [text, `${text}Z`, `${text}T${clock}Z`].find((one) => parseTime(one) !== undefined);
@@ -127,22 +132,29 @@ class Translation {
     const field = this.stepsTo(name).at(-1)!;
     const pieces = piecesOf(written);
     const isConstant = NUMBER.test(written) || written === 'true' || written === 'false';
+    const isBare = isConstant && !(this.mapping.quotesNumbers === true && NUMBER.test(written));
     const isProse = /(?:^|\.)(?:message|msg)$/.test(name);
     const seeksWords = isProse || (this.mapping.seeksWords === true && !isConstant && !name.endsWith('.keyword'));
-    if (!seeksWords) return this.guarded(name, isConstant ? `${field} == ${written}` : wildcardTest(field, pieces));
+    const test = isBare ? `${field} == ${written}` : wildcardTest(field, pieces);
+    if (!seeksWords) return this.guarded(name, test, pieces.length === 1);
     const lower = pieces.filter(Boolean).map((piece) => piece.replaceAll(/[A-Z]/g, (one) => one.toLowerCase()));
     return this.guarded(name, wildcardTest(`${field}.lowerAscii()`, ['', ...lower, '']));
   }
 
   /** For Kibana, a field that is null doesn't exist. */
   private presence(name: string): string {
-    return this.guarded(name, `${this.stepsTo(name).at(-1)!} != null`);
+    return this.guarded(name, `${this.stepsTo(name).at(-1)!} != null`, true);
   }
 
-  /** `NOT level:INFO` also finds the records without `level`, which `!(level == "INFO")` doesn't. */
-  private guarded(name: string, test: string): string {
-    const guards = this.isNegated ? this.stepsTo(name).map((field) => `has(${field})`) : [];
-    return [...guards, test].join(' && ');
+  /**
+   * `NOT level:INFO` also finds the records without `level`, which `!(level == "INFO")` doesn't. Only `==` and `!=` take
+   * null, so other tests get a guard against that too.
+   */
+  private guarded(name: string, test: string, takesNull: boolean = false): string {
+    if (!this.isNegated) return test;
+    const steps = this.stepsTo(name);
+    const notNull = takesNull ? [] : [`${steps.at(-1)!} != null`];
+    return [...steps.map((field) => `has(${field})`), ...notNull, test].join(' && ');
   }
 
   /** Returns `a` and `a.b` for `a.b`, as CEL writes them. */
