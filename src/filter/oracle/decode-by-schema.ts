@@ -45,6 +45,8 @@ export interface Datum {
   readonly lacksSchemas?: boolean;
   /** The bytes after a key's datum, if they are a window. */
   readonly window?: Uint8Array;
+  /** True if its schema is known, but the reader schema can't read it. */
+  readonly misfitsReader?: boolean | undefined;
 }
 
 export interface DatumSetting {
