@@ -5,7 +5,7 @@
  * Decoded text has no place in the record's bytes. Every text therefore poses as escaped text, whose range is an index
  * into a list of strings.
  */
-import { MeaningTable } from '../core/record/meaning.js';
+import { MeaningTable, putMeaning } from '../core/record/meaning.js';
 import type { Path } from '../core/record/path.js';
 import {
   SLOT_ARRAY,
@@ -19,7 +19,6 @@ import {
   SLOT_OBJECT,
   SLOT_STRING_ESCAPED,
   SLOT_TRUE,
-  SLOT_TYPED,
   SLOT_UNSET,
   Slots,
 } from '../core/record/slots.js';
@@ -101,9 +100,8 @@ export class Adapter implements SchemaWalker {
 
   private put(slots: Slots, index: number, value: Value | undefined): void {
     this.putPlain(slots, index, plainOf(value));
-    if (!(value instanceof Typed)) return;
-    slots.kinds[index] = value === UNSET ? SLOT_UNSET : slots.kinds[index]! + SLOT_TYPED;
-    slots.ends[index] = this.table.numberOf(value.meaning);
+    if (value === UNSET) slots.kinds[index] = SLOT_UNSET;
+    else if (value instanceof Typed) putMeaning(slots, index, this.table.numberOf(value.meaning));
   }
 
   private putPlain(slots: Slots, index: number, value: PlainValue | undefined): void {
