@@ -24,13 +24,24 @@ import {
 } from '../core/record/slots.js';
 import type { ValueTape } from '../core/record/value-tape.js';
 import { NO_REASON, type Reason } from '../core/record/verdict.js';
-import { childOf, type PayloadDecoder, plainOf, type PlainValue, Typed, UNSET, type Value } from './value.js';
+import type { PackedParts } from './schema-source.js';
+import {
+  childOf,
+  type Decoded,
+  type PayloadDecoder,
+  plainOf,
+  type PlainValue,
+  Typed,
+  UNSET,
+  type Value,
+} from './value.js';
 import type { DecoderLimits, SchemaWalker } from './walker.js';
 
 export class Adapter implements SchemaWalker {
   readonly slots: Slots;
   unescaped: Uint8Array = new Uint8Array(0);
   readonly meanings: MeaningTable['meanings'];
+  packed: PackedParts | undefined;
   private readonly table: MeaningTable;
   private readonly paths: readonly Path[];
   private readonly limits: DecoderLimits;
@@ -64,8 +75,13 @@ export class Adapter implements SchemaWalker {
   }
 
   walk(bytes: Uint8Array, start: number, end: number): Reason {
-    const decoded = this.decoders[this.schema]!(bytes.subarray(start, end), this.limits);
+    return this.take(this.decoders[this.schema]!(bytes.subarray(start, end), this.limits));
+  }
+
+  /** Like `walk`, for a payload that the caller has decoded. */
+  take(decoded: Decoded): Reason {
     if (!decoded.ok) return decoded.reason;
+    this.packed = decoded.packed;
     this.texts = [];
     this.values = this.paths.map((path) => path.reduce(childOf, decoded.value));
     this.values.forEach((value, slot) => this.put(this.slots, this.slots.base + slot, value));

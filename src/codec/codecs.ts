@@ -20,7 +20,7 @@ import { CborKernelWalker } from './cbor/kernel-walker.js';
 import { decodeJson } from './json/decode.js';
 import { JsonKernelWalker } from './json/kernel-walker.js';
 import { decodeMsgpackPayload } from './msgpack/decode.js';
-import { protobufDecoder } from './protobuf/decode.js';
+import { unpackingDecoder } from './protobuf/any.js';
 import { describePath as describeProtobufPath } from './protobuf/describe-path.js';
 import { ProtobufKernelWalker } from './protobuf/kernel-walker.js';
 import type { IndexedMessage } from './protobuf/message.js';
@@ -83,7 +83,7 @@ const TABLE = {
       proto_text: ({ text, messageType, references }) => compileProtoText(text, messageType, references),
     },
     describePath: describeProtobufPath,
-    decoder: protobufDecoder,
+    decoder: unpackingDecoder,
     KernelWalker: ProtobufKernelWalker,
   },
 } satisfies PlainRows & SchemaRows;

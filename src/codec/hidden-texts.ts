@@ -9,6 +9,7 @@
  * | a default of the reader schema | `region == "north"` |
  * | an integer or boolean key of a Protobuf map | `"7" in stock` |
  * | a UUID in 16 bytes | `id == "0f8fad5b-d9cb-469f-a165-70867728950e"` |
+ * | anything in a `google.protobuf.Any`, whose type only the payload names | `event.status == "PAID"` |
  * | the empty text of an unset Protobuf field | `note == ""` |
  *
  * Numbers, decimals, times and durations are no texts. Only `search` prints them, and `SoughtText` knows if that matters.
@@ -30,6 +31,8 @@ const HIDDEN_LENGTH_MAX = 32_768;
 const INTEGER = '-0';
 /** Stands for the text of every UUID. */
 const UUID = '<UUID>';
+/** Stands for whatever a field of bytes has in compressed form. */
+const BYTES = '<#>';
 
 interface Known {
   readonly reader: WriterSchema | undefined;
@@ -52,19 +55,29 @@ export function mayHideText(
   path: Path | null,
   text: string,
 ): boolean {
+  const hidden = hiddenTexts(schema, reader, path);
+  if (hidden === null || hidden.includes(folded(text))) return true;
+  return (/^-?\d+$/.test(text) && hidden.includes(INTEGER)) || (mayBeInUuid(text) && hidden.includes(UUID));
+}
+
+/** Returns false only if a filter sees no field of bytes. */
+export function mayHaveBytes(schema: WriterSchema, reader: WriterSchema | undefined): boolean {
+  return hiddenTexts(schema, reader, null)?.includes(BYTES) !== false;
+}
+
+/** Returns null if any text may be hidden. */
+function hiddenTexts(schema: WriterSchema, reader: WriterSchema | undefined, path: Path | null): string | null {
   let last = known.get(schema);
   if (last === undefined || last.reader !== reader)
     known.set(schema, (last = { reader, seen: asSeen(schema, reader) }));
   const { seen } = last;
-  if (seen === null) return true;
+  if (seen === null) return null;
   // An index doesn't change the type, so arrays are looked through.
   const names = (path ?? []).filter((step) => typeof step === 'string');
   const key = pathKey(names);
   if (last.key !== key) last.hidden = joined(seen.family === 'avro' ? inAvro(seen, names) : inProtobuf(seen, names));
   last.key = key;
-  const { hidden = null } = last;
-  if (hidden === null || hidden.includes(folded(text))) return true;
-  return (/^-?\d+$/.test(text) && hidden.includes(INTEGER)) || (mayBeInUuid(text) && hidden.includes(UUID));
+  return last.hidden ?? null;
 }
 
 /** Returns the schema as a filter sees it, or null if no search of the bytes can be trusted. */
@@ -80,11 +93,11 @@ function asSeen(schema: WriterSchema, reader: WriterSchema | undefined): WriterS
   }
 }
 
-/** Returns null if they are too many. */
-function joined(texts: Iterable<string>): string | null {
+/** Returns null if they are too many, or if one is null, which stands for every text. */
+function joined(texts: Iterable<string | null>): string | null {
   let all = '';
   for (const text of texts) {
-    if (all.length + text.length > HIDDEN_LENGTH_MAX) return null;
+    if (text === null || all.length + text.length > HIDDEN_LENGTH_MAX) return null;
     all += `${text}\n`;
   }
   return folded(all);
@@ -112,6 +125,7 @@ function* inAvro({ root }: AvroSchema, steps: string[]): Iterable<string> {
     if (type.kind === 'record') for (const { name } of type.fields) yield name;
     const meaning = meaningOf(type)?.kind;
     if (meaning === 'uuid') yield UUID;
+    if (meaning === 'bytes') yield BYTES;
     // A default of bytes may hold a text, or a UUID that `search` finds.
     if (meaning === 'bytes' && type.kind === 'tuple') {
       yield Buffer.from(type.items.map((byte) => Number((byte as AvroConstant).value))).toString();
@@ -129,14 +143,16 @@ function partsOf(type: AvroType): readonly AvroType[] {
   return 'items' in type ? [type.items].flat() : [];
 }
 
-function* inProtobuf({ root }: ProtobufSchema, steps: string[]): Iterable<string> {
+function* inProtobuf({ root }: ProtobufSchema, steps: string[]): Iterable<string | null> {
   let reached: Pick<ProtobufField, 'message' | 'enumeration'> | undefined = { message: root };
   for (const step of steps) {
     const message: ProtobufMessage | null | undefined = reached?.message;
     // A step into a map or a wrapper needn't name a field, so all that is inside counts.
     if (!message || isEntry(message) || meaningOfMessage(message)?.kind === 'wrapper') break;
+    if (message.anyTypes !== undefined && step !== 'type_url') break;
     reached = message.fields.find(({ name }) => name === step);
   }
+  if (reached?.message?.mayHaveAny === true) yield null;
   const fields = reached ? [reached] : [];
   const seen = new Set<ProtobufMessage>();
   for (const { message, enumeration } of fields) {
@@ -146,6 +162,7 @@ function* inProtobuf({ root }: ProtobufSchema, steps: string[]): Iterable<string
     const keyType = isEntry(message) ? message.byNumber.get(1)!.type : 'string';
     if (keyType !== 'string') yield keyType === 'bool' ? 'true false' : INTEGER;
     if (!message.isMapEntry) for (const { name } of message.fields) yield name;
+    if (message.fields.some(({ type }) => type === 'bytes')) yield BYTES;
     for (const field of message.fields) fields.push(field);
   }
 }

@@ -9,6 +9,7 @@ import type { Slots } from '../core/record/slots.js';
 import type { ValueTape } from '../core/record/value-tape.js';
 import type { Reason } from '../core/record/verdict.js';
 import type { Adapter } from './adapter.js';
+import type { Decoded } from './value.js';
 import type { SchemaWalker } from './walker.js';
 
 export abstract class KernelWalker implements SchemaWalker {
@@ -17,10 +18,10 @@ export abstract class KernelWalker implements SchemaWalker {
   protected readonly kernel: Kernel;
   /** The index of the chosen schema. */
   protected schema = 0;
-  private readonly adapter: Adapter;
+  protected readonly adapter: Adapter;
   /** The only bytes that the kernel can read for this walker. Null if the program doesn't fit. */
   private readonly readBuffer: Uint8Array | null;
-  private isAdapted = false;
+  protected isAdapted = false;
 
   /** The walker uses the adapter's slots. They are in the kernel's memory if, and only if, the program fits. */
   constructor(kernel: Kernel, adapter: Adapter) {
@@ -56,6 +57,13 @@ export abstract class KernelWalker implements SchemaWalker {
 
   lendSlots(): void {
     this.disown();
+  }
+
+  /** Replaces the values of the last walk. */
+  protected adapt(decoded: Decoded): Reason {
+    this.isAdapted = true;
+    this.disown();
+    return this.adapter.take(decoded);
   }
 
   /** Like `walk`, for a payload in the kernel's read buffer. */

@@ -2,6 +2,7 @@
 import type { SchemaCodec } from '../core/codecs.js';
 import { Meaning } from '../core/record/meaning.js';
 import type { Reason } from '../core/record/verdict.js';
+import type { PackedParts } from './schema-source.js';
 import type { DecoderLimits } from './walker.js';
 
 /**
@@ -42,7 +43,8 @@ export function unwrapped<Other>(value: Typed | Other): Value | Other {
 /** Takes one step of a path. A wrapper's own fields go first; any other step looks into what it stands for. */
 export function childOf(value: Value | undefined, step: string | number): Value | undefined {
   const isNamed = value instanceof Typed && value.meaning.names.some((name) => name === step);
-  const parent = plainOf(isNamed ? value : unwrapped(value));
+  if (!isNamed && value instanceof Typed && value.meaning.kind === 'wrapper') return childOf(unwrapped(value), step);
+  const parent = plainOf(value);
   if (typeof step === 'number') return Array.isArray(parent) ? parent[step] : undefined;
   if (!(parent instanceof Map)) return undefined;
   return isNamed && value.meaning.kind === 'message' && !parent.has(step) ? UNSET : parent.get(step);
@@ -53,7 +55,7 @@ export function childOf(value: Value | undefined, step: string | number): Value 
  * `byte 21: expected , or }`. Bytes count from 1. It never quotes the payload, because it may end up in a log.
  */
 export type Decoded =
-  | { readonly ok: true; readonly value: Value }
+  | { readonly ok: true; readonly value: Value; readonly packed?: PackedParts | undefined }
   | { readonly ok: false; readonly reason: Reason; readonly detail?: string };
 
 /** Decodes a whole payload; reasons are `too_large`, `too_deep`, `malformed`, in the codec's order of checks. */

@@ -86,6 +86,10 @@ class TimedWalker implements PayloadWalker {
     return this.walker.memberOrder;
   }
 
+  get packed(): PayloadWalker['packed'] {
+    return this.walker.packed;
+  }
+
   get unescaped(): Uint8Array {
     return this.walker.unescaped;
   }

@@ -57,6 +57,8 @@ function describeFrom(root: ProtobufMessage, path: Path, isTyped: boolean): Path
       message = field.message;
       continue;
     }
+    // It may hold any message.
+    if (isTyped && message?.anyTypes !== undefined && key !== 'type_url') return { kind: 'open' };
     if (message !== null) {
       const found: ProtobufField | undefined = message.fields.find(({ name }) => name === key);
       if (found === undefined) return { kind: 'closed-missing', step, candidates: message.fields.map(nameOf) };
@@ -68,6 +70,7 @@ function describeFrom(root: ProtobufMessage, path: Path, isTyped: boolean): Path
     if (field?.type !== 'bytes' || typeof key !== 'number') return missing(step);
     return step === path.length - 1 ? oneType('integer') : missing(step + 1);
   }
+  if (isTyped && message?.anyTypes !== undefined) return { kind: 'open' };
   if (isTyped && message !== null && meaningOfMessage(message)?.kind === 'wrapper') {
     return message.fields.length > 1 ? { kind: 'open' } : oneType(typeOf(message.fields[0]!, false));
   }

@@ -1,6 +1,7 @@
 /**
  * The Protobuf walker. Each call has the kernel walk one payload into one row of slots, or write one of its values to
- * the tape.
+ * the tape. The kernel can't look into a `google.protobuf.Any`. So if a payload has one that a path may lead into, the
+ * adapter shows that payload.
  *
  * Invariant: if another walker has used the kernel, this one reloads its image before it walks or writes a tape.
  */
@@ -9,18 +10,24 @@ import { MeaningTable } from '../../core/record/meaning.js';
 import type { Path } from '../../core/record/path.js';
 import { Slots } from '../../core/record/slots.js';
 import type { ValueTape } from '../../core/record/value-tape.js';
-import type { Reason } from '../../core/record/verdict.js';
+import { NO_REASON, type Reason } from '../../core/record/verdict.js';
 import { Adapter } from '../adapter.js';
 import { KernelWalker } from '../kernel-walker.js';
+import type { PackedParts } from '../schema-source.js';
 import { TapeParts } from '../tape-parts.js';
 import type { DecoderLimits } from '../walker.js';
-import { protobufDecoder } from './decode.js';
+import { hasAny, meetingIn } from './any-places.js';
+import { allPacked, decodeUnpacked, unpackingDecoder } from './any.js';
 import { type ProtobufImage, protobufImage } from './kernel-image.js';
 import type { ProtobufSchema } from './schema.js';
 
 export class ProtobufKernelWalker extends KernelWalker {
   readonly meanings: MeaningTable['meanings'];
   readonly memberOrder = 'by_name_start';
+  packed: PackedParts | undefined;
+  private readonly limits: DecoderLimits;
+  /** Each schema in which a path may meet an `Any`, and null for the others. */
+  private readonly unpacking: readonly (ProtobufSchema | null)[];
   /** Null if the program doesn't fit. The adapter then reads all payloads. */
   private readonly image: ProtobufImage | null;
   private readonly imageRegion: Uint8Array;
@@ -39,11 +46,26 @@ export class ProtobufKernelWalker extends KernelWalker {
     const image = protobufImage(exports, paths, limits, schemas);
     const memory = image === null ? undefined : { buffer, at: exports.PROTOBUF_SLOTS_AT.value, rows: 1 };
     const table = image?.meanings ?? new MeaningTable();
-    super(kernel, new Adapter(paths, limits, schemas.map(protobufDecoder), new Slots(paths.length, memory), table));
+    super(kernel, new Adapter(paths, limits, schemas.map(unpackingDecoder), new Slots(paths.length, memory), table));
     this.meanings = table.meanings;
+    this.limits = limits;
+    const meetsAny = ({ root }: ProtobufSchema): boolean =>
+      paths.some((path) => meetingIn(root, { path, isDeep: true }, limits.entryLists) !== undefined);
+    this.unpacking = schemas.map((schema) => (limits.isTyped === true && meetsAny(schema) ? schema : null));
     this.image = image;
     this.imageRegion = new Uint8Array(buffer, exports.PROTOBUF_IMAGE_AT.value, exports.PROTOBUF_IMAGE_BYTES.value);
     this.keyText = new Uint8Array(buffer, exports.PROTOBUF_KEY_AT.value, exports.PROTOBUF_KEY_BYTES.value);
+  }
+
+  override walk(bytes: Uint8Array, start: number, end: number): Reason {
+    const reason = super.walk(bytes, start, end);
+    const schema = this.unpacking[this.schema]!;
+    this.packed = this.isAdapted ? this.adapter.packed : undefined;
+    if (schema === null || reason !== NO_REASON || this.isAdapted) return reason;
+    if (!hasAny(schema.root, bytes, start, end, this.limits.maxDepth)) return NO_REASON;
+    const decoded = decodeUnpacked(schema, bytes.subarray(start, end), this.limits);
+    this.packed = decoded?.ok === true ? decoded.packed : allPacked(schema, this.limits);
+    return decoded === undefined ? NO_REASON : this.adapt(decoded);
   }
 
   protected walkInKernel(start: number, end: number): Reason {

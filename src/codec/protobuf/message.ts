@@ -30,6 +30,10 @@ export interface ProtobufMessage {
   readonly isMapEntry: boolean;
   /** True for a map entry that the text spells out as an ordinary message. Only `cel` reads it as an entry. */
   readonly isWrittenEntry?: boolean;
+  /** True if this is a `google.protobuf.Any`, or one can be reached from here. */
+  readonly mayHaveAny?: boolean;
+  /** Only for `google.protobuf.Any`: the schemas of the messages that it can be unpacked to, by their full names. */
+  readonly anyTypes?: ReadonlyMap<string, ProtobufSchema>;
   /** The number of oneofs that the message declares. */
   readonly oneofCount: number;
 }

@@ -47,6 +47,8 @@ export function linkSchema(files: readonly DeclaredFile[], messageType: string):
 interface LinkedMessage extends ProtobufMessage {
   readonly fields: ProtobufField[];
   readonly byNumber: Map<number, ProtobufField>;
+  mayHaveAny?: boolean;
+  anyTypes?: ReadonlyMap<string, ProtobufSchema>;
 }
 
 /** A message or an enum under its full name. */
@@ -65,7 +67,7 @@ class Linker {
   private readonly files: readonly DeclaredFile[];
   private readonly named = new Map<string, Named>();
   /** The error text for each message that contains a group. */
-  private readonly groups = new Map<ProtobufMessage, string>();
+  private readonly groups = new Map<LinkedMessage, string>();
 
   constructor(files: readonly DeclaredFile[]) {
     this.files = files;
@@ -119,7 +121,8 @@ class Linker {
   private schemaOf(root: NamedMessage): ProtobufSchema {
     const messages: IndexedMessage[] = [];
     const schema: ProtobufSchema = { family: 'protobuf', root: root.linked, messages };
-    const withGroups = this.messagesWithGroups();
+    const withGroups = this.messagesThatReach(this.groups.keys());
+    this.linkAny(schema, withGroups);
     const indexed = (scope: string, declared: DeclaredMessage): IndexedMessage => {
       const { linked } = this.named.get(scope === '' ? declared.name : `${scope}.${declared.name}`) as NamedMessage;
       const nested = declared.messages.map((inner) => indexed(linked.name, inner));
@@ -131,14 +134,27 @@ class Linker {
     return schema;
   }
 
-  /** Returns the messages from which a group can be reached. */
-  private messagesWithGroups(): ReadonlySet<ProtobufMessage> {
-    const all = [...this.named.values()].flatMap((named) => (named.kind === 'message' ? [named.linked] : []));
-    const holders = new Map<ProtobufMessage, ProtobufMessage[]>(all.map((message) => [message, []]));
+  /** Tells `google.protobuf.Any`, if the files have it, about all their messages that can be read. */
+  private linkAny(schema: ProtobufSchema, withGroups: ReadonlySet<ProtobufMessage>): void {
+    const any = this.named.get('google.protobuf.Any');
+    if (any?.kind !== 'message' || !isAny(any.linked)) return;
+    const readable = this.messages.filter((message) => !message.isMapEntry && !withGroups.has(message));
+    any.linked.anyTypes = new Map(readable.map((root) => [root.name, { ...schema, root }]));
+    for (const message of this.messagesThatReach([any.linked])) message.mayHaveAny = true;
+  }
+
+  private get messages(): LinkedMessage[] {
+    return [...this.named.values()].flatMap((named) => (named.kind === 'message' ? [named.linked] : []));
+  }
+
+  /** Returns these messages, and those from which one of them can be reached. */
+  private messagesThatReach(targets: Iterable<LinkedMessage>): ReadonlySet<LinkedMessage> {
+    const all = this.messages;
+    const holders = new Map<ProtobufMessage, LinkedMessage[]>(all.map((message) => [message, []]));
     for (const holder of all) {
       for (const { message } of holder.fields) if (message !== null) holders.get(message)!.push(holder);
     }
-    const found = new Set(this.groups.keys());
+    const found = new Set(targets);
     for (const message of found) for (const holder of holders.get(message)!) found.add(holder);
     return found;
   }
@@ -293,11 +309,19 @@ class Linker {
   private refuseGroups(root: ProtobufMessage): void {
     const seen = new Set([root]);
     for (const message of seen) {
-      const group = this.groups.get(message);
+      const group = this.groups.get(message as LinkedMessage);
       if (group !== undefined) refuse('invalid_request', group);
       for (const field of message.fields) if (field.message !== null) seen.add(field.message);
     }
   }
+}
+
+/** A schema may declare anything under that name. */
+function isAny({ fields }: ProtobufMessage): boolean {
+  const described = fields.map(
+    ({ shape, presence, type, name, number }) => `${shape} ${presence} ${type} ${name} ${number}`,
+  );
+  return described.join() === 'singular implicit string type_url 1,singular implicit bytes value 2';
 }
 
 function isMapEntry({ fields, byNumber }: ProtobufMessage): boolean {

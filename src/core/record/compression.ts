@@ -1,11 +1,12 @@
 /**
  * Recognises a payload that its producer compressed (docs/contract/packed-values.md §1). It allocates nothing.
  *
- *     payload  [00 id(4)] compressed      a registry's prefix may stay outside
+ *     payload  [00 id(4) [00]] compressed      a registry's prefix may stay outside, with the index of Protobuf's first message
  *
  * Invariant: `workers/kernel/prefilter/compressed.ts` lets every such payload through.
  */
 import { isUtf8 } from '../utf8.js';
+import { UUID_BYTES } from './uuid.js';
 
 export type Compression = (typeof MARKED)[number][0] | 'zlib';
 
@@ -29,23 +30,40 @@ const MARKS = Array.from({ length: 256 }, (_, byte) => {
   return name && { name, bytes: Buffer.from(hex!, 'hex') };
 });
 
+/** A field may hold any bytes, so only these long marks count there. */
+const FIELD_FORMATS: readonly string[] = ['gzip', 'zstd', 'lz4', 'snappy'];
+export const FIELD_MARKS: readonly Uint8Array[] = MARKS.flatMap((mark) =>
+  mark && FIELD_FORMATS.includes(mark.name) ? [mark.bytes] : [],
+);
+
 /** Deflate with a window of 32 KiB, and then each level with its check bits. */
 const ZLIB_METHOD = 0x78;
 const ZLIB_LEVELS: readonly number[] = [0x01, 0x5e, 0x9c, 0xda];
 
 const PREFIX_BYTES = 5;
+const OPEN_OBJECT = 0x7b;
 
 /** Returns where the compressed bytes of a payload begin, if it has any. */
 export function compressedStart(bytes: Uint8Array, start: number, end: number): number {
-  return end - start > PREFIX_BYTES && bytes[start] === 0 ? start + PREFIX_BYTES : start;
+  if (end - start <= PREFIX_BYTES || bytes[start] !== 0) return start;
+  return start + PREFIX_BYTES + Number(bytes[start + PREFIX_BYTES] === 0);
 }
 
 /** Returns the format that the payload at `start`…`end` seems to be in. Plain text is in none, however it begins. */
 export function compressionOf(bytes: Uint8Array, start: number, end: number): Compression | undefined {
   const from = compressedStart(bytes, start, end);
   if (end - from < 3) return undefined;
-  const name = markAt(bytes, from, end) ?? (from === start && isSnappyBlock(bytes, start, end) ? 'snappy' : undefined);
-  return name === undefined || isPlainText(bytes, from, end) ? undefined : name;
+  const name = markAt(bytes, from, end);
+  if (name !== undefined) return isPlainText(bytes, from, end) ? undefined : name;
+  if (from > start || !isSnappyBlock(bytes, start, end)) return undefined;
+  // Snappy leaves a short JSON object as it is, behind two bytes that may be printable.
+  return bytes[start + 2] === OPEN_OBJECT || !isPlainText(bytes, start, end) ? 'snappy' : undefined;
+}
+
+/** True if a field of bytes begins with one of FIELD_MARKS. A UUID may do so by chance, so it has to be longer. */
+export function isCompressedField(bytes: Uint8Array, start: number, end: number): boolean {
+  const name = end - start > UUID_BYTES ? markAt(bytes, start, end) : undefined;
+  return name !== undefined && FIELD_FORMATS.includes(name);
 }
 
 function markAt(bytes: Uint8Array, start: number, end: number): Compression | undefined {

@@ -70,6 +70,8 @@ export interface ProgramDeps<Schema extends FamilySchema = FamilySchema> {
    * payload, right after its length.
    */
   mayHideText(writer: Schema, reader: Schema | undefined, path: Path | null, text: string): boolean;
+  /** Returns false only if a filter sees no field of bytes in the writer's payloads. */
+  mayHaveBytes(writer: Schema, reader: Schema | undefined): boolean;
   readonly writeHeadersTape: WriteHeadersTape;
   /** Tests each header in a valid block, whose value is in slot 0. It leaves out the one whose value is at `keyStart`. */
   readonly someHeader: (

@@ -555,7 +555,7 @@ class FilterProgram implements InspectableProgram {
     if (unpacked !== undefined) return unpacked;
     if (!this.isExcused(i, stored)) return stored;
     // That compressed bytes lack a text says nothing, so the record isn't taken for a broken one that can't match.
-    return isCompressed ? filter.faultOutcome(PACKED) : outcome(REJECTED, reasonOf(stored));
+    return outcome(REJECTED, isCompressed ? PACKED : reasonOf(stored));
   }
 
   private isExcused(i: number, result: Outcome): boolean {

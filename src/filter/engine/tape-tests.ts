@@ -280,7 +280,13 @@ function stepInto(tape: ValueTape, texts: Texts, from: number, steps: readonly P
 /** Returns the cell in which a key of a typed value is looked up. A wrapper's own fields go first. */
 function holderCell(tape: ValueTape, texts: Texts, cell: number, { utf8 }: MemberKey): number {
   const meaning = meaningAt(texts.walker, tape.slots, cell);
-  return meaning.kind !== 'wrapper' || hasName(meaning, utf8, 0, utf8.length) ? cell : innerCell(tape, cell);
+  return hasName(meaning, utf8, 0, utf8.length) ? cell : unwrappedCell(tape, texts, cell);
+}
+
+function unwrappedCell(tape: ValueTape, texts: Texts, cell: number): number {
+  const isWrapper =
+    tape.slots.kinds[cell] === SLOT_TYPED + SLOT_OBJECT && meaningAt(texts.walker, tape.slots, cell).kind === 'wrapper';
+  return isWrapper ? unwrappedCell(tape, texts, innerCell(tape, cell)) : cell;
 }
 
 /**

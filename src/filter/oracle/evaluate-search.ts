@@ -1,9 +1,12 @@
 /** Looks for a text anywhere in a record, the obvious way (`search` in docs/contract/expressions.md). */
+import type { RecordDecoders } from '../../codec/schema-decoders.js';
 import { Typed, unwrapped, type Value } from '../../codec/value.js';
 import { PRINT_WORK, TERM_WORK } from '../../core/limits/expression-limits.js';
+import { isCompressedField } from '../../core/record/compression.js';
 import type { HeaderValue } from '../../core/record/header-value.js';
 import { Fault, MALFORMED, SCHEMA_PENDING, TOO_LARGE } from '../../core/record/verdict.js';
 import { mayBeBinaryId } from '../ir.js';
+import { isInCompressed } from '../text/compressed-fields.js';
 import { isNumber } from '../term-values.js';
 import { shownWork } from '../term-work.js';
 import type { SearchInput } from '../term.js';
@@ -19,19 +22,25 @@ interface Searched {
   readonly keyDatum: Datum | null;
   readonly keyNamesSchema: boolean;
   readonly isKeyFault: boolean;
+  readonly unpack: RecordDecoders['unpack'];
+  readonly maxPayloadBytes: number;
 }
 
 /** In valid JSON: a string, with the colon that follows a member's name, or a number. */
 const JSON_TOKEN = /("[^"\\]*(?:\\.[^"\\]*)*")(\s*:)?|[-\dNI][-+.\w]*/g;
 
-/** Returns whether the record has the text. Throws a `Fault` if nobody can tell. */
+/**
+ * Returns whether the record has the text, or words about a compressed field that may have it. Throws a `Fault` if
+ * nobody can tell for another reason.
+ */
 export function searchRecord(
   input: SearchInput,
   reading: Searched,
   payload: Uint8Array | null,
   key?: Uint8Array | null,
-): boolean {
+): boolean | string {
   const sought = new SoughtText(input);
+  const compressed: Uint8Array[] = [];
   const has = (text: string | Uint8Array): boolean => sought.isIn(Buffer.from(text));
   const hasInBytes = (bytes: string | Uint8Array): boolean => sought.isInBytes(Buffer.from(bytes));
   let workLeft = input.workMax;
@@ -49,6 +58,7 @@ export function searchRecord(
     const typed = unwrapped(whole);
     const meant = meantOf(typed);
     if (meant instanceof Uint8Array && hasInBytes(meant)) return true;
+    if (meant instanceof Uint8Array && isCompressedField(meant, 0, meant.length)) compressed.push(meant);
     if (isContainer(value)) return textInBytes(typed) === undefined && [...value.values()].some(isInValue);
     if (typed instanceof Typed && typed.meaning.isCountSought && isInValue(typed.plain)) return true;
     if (typed instanceof Typed && typed.meaning.kind === 'uuid') return sought.isInUuid(Buffer.from(value as string));
@@ -82,5 +92,5 @@ export function searchRecord(
       return true;
   }
   if (doubt !== undefined) throw new Fault(doubt);
-  return false;
+  return isInCompressed(sought, compressed, reading.unpack, Math.min(input.workMax, reading.maxPayloadBytes));
 }

@@ -161,7 +161,7 @@ export class Evaluator {
 
   #truthOfExpression(leaf: ExpressionLeaf, values: RecordValues): Truth | Unjudged {
     const inputs = inputsOf(leaf, values);
-    if ('unjudged' in inputs) return inputs;
+    if ('unjudged' in inputs) return inputs.unjudged === PACKED ? UNKNOWN : inputs;
     const judgement = this.#expressions.get(leaf)!(inputs);
     if (typeof judgement === 'number') return { unjudged: judgement };
     // A path into a key that is plain text, such as `user-7`, meets the wrong type rather than a missing field.

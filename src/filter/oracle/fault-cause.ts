@@ -40,9 +40,17 @@ export function faultCauseOf(values: RecordValues | undefined): FaultCause {
   }
   const ciphertext = values.ciphertextIn(readsBelow(root));
   if (ciphertext !== undefined) return { detail: ciphertextDetail(ciphertext), schema: ciphertext.datum.name };
-  let packed: string | undefined;
-  forEachLeaf(root, (leaf) => (packed ??= packedCause(leaf, UNKNOWN, (part) => values.packedOf(part))));
-  return { detail: packed, schema: payload?.name };
+  return { detail: packedDetail(values), schema: payload?.name };
+}
+
+function packedDetail(values: RecordValues): string | undefined {
+  let detail: string | undefined;
+  forEachLeaf(values.filter.root, (leaf) => {
+    detail ??= packedCause(leaf, UNKNOWN, (part) => values.packedOf(part));
+    // Only a search meets the fields of bytes that are compressed, and notes those that stay so.
+    for (const source of sourcesOf(leaf)) if (source.from === 'search') values.findInput(source);
+  });
+  return detail ?? values.packedCause;
 }
 
 function compressedCause({ unpacked, compression }: RecordValues): FaultCause {

@@ -16,10 +16,18 @@ import { type Compression, compressionOf } from '../../core/record/compression.j
 import { HEADER_MAP_ENTRIES_MAX } from '../../core/limits/expression-limits.js';
 import { MISREAD_WORDS } from '../../core/record/fault-advice.js';
 import { CONTENT_TYPE_KEY, CONTENT_TYPE_NAMES, type HeaderValue } from '../../core/record/header-value.js';
-import { mayEndInWindow, WINDOW_BYTES } from '../../core/record/key-window.js';
+import { mayEndInWindow, WINDOW_BYTES, windowedTextEnd } from '../../core/record/key-window.js';
 import type { Path } from '../../core/record/path.js';
 import { RECORD_KEY_HEADER } from '../../core/record/record-marks.js';
-import { Fault, FOREIGN_CODEC, MALFORMED, NO_REASON, type Reason, TOO_LARGE } from '../../core/record/verdict.js';
+import {
+  Fault,
+  FOREIGN_CODEC,
+  MALFORMED,
+  NO_REASON,
+  PACKED,
+  type Reason,
+  TOO_LARGE,
+} from '../../core/record/verdict.js';
 import {
   isKeyFault,
   judgesHeaders,
@@ -133,7 +141,10 @@ export class RecordValues {
   findInput(input: TermInput): { readonly subject: TermValue | undefined } | Unjudged {
     if (input.from === 'search') {
       try {
-        return { subject: searchRecord(input, this, this.payload, this.#record.key) };
+        const found = searchRecord(input, this, this.payload, this.#record.key);
+        if (typeof found === 'boolean') return { subject: found };
+        this.packedCause ??= found;
+        return { unjudged: PACKED };
       } catch (thrown) {
         if (thrown instanceof Fault) return { unjudged: thrown.reason };
         throw thrown;
@@ -149,6 +160,8 @@ export class RecordValues {
     const { key = null, offset, timeNanos, partition } = this.#record;
     switch (input.field) {
       case 'key':
+        return { subject: key && headerSubject({ kind: 'raw', value: withoutWindow(key) }) };
+      case 'stored_key':
         return { subject: key && headerSubject({ kind: 'raw', value: key }) };
       case 'offset':
         return { subject: offset };
@@ -207,7 +220,8 @@ export class RecordValues {
   /** The record with what its compressed payload holds, or words about why it can't be unpacked. */
   get unpacked(): RecordValues | string | undefined {
     if (this.#unpacked !== undefined || this.compression === undefined) return this.#unpacked;
-    if (this.isUnpacked) return `the payload ${MISREAD_WORDS.compressed} ${this.compression} too`;
+    if (this.isUnpacked)
+      return `the payload ${MISREAD_WORDS.compressed} ${this.compression} inside another compression`;
     const payload = this.#decoders.unpack?.(this.payload!, this.#limits.maxPayloadBytes);
     if (typeof payload !== 'object') return (this.#unpacked = payload);
     const record = { ...this.#record, payload };
@@ -225,7 +239,7 @@ export class RecordValues {
   packedOf(part: LeafRead['part']): PackedParts | undefined {
     if (part === 'payload' && this.compression !== undefined) return wholePacked('the payload is compressed');
     const decoded = (part === 'key' ? this.keyDatum : this.datum)?.decoded;
-    return decoded?.ok === true ? undefined : undefined;
+    return decoded?.ok === true ? decoded.packed : undefined;
   }
 
   /** The key as JSON, Avro or Protobuf, or null if the record has none. */
@@ -257,6 +271,14 @@ export class RecordValues {
   get headerValues(): readonly HeaderValue[] {
     const { key } = this.#record;
     return this.#record.headerValues?.() ?? [...this.#headers.values()].filter(({ value }) => value !== key);
+  }
+
+  get unpack(): RecordDecoders['unpack'] {
+    return this.#decoders.unpack;
+  }
+
+  get maxPayloadBytes(): number {
+    return this.#limits.maxPayloadBytes;
   }
 
   /** True if a payload that no schema reads is JSON. */
@@ -337,6 +359,11 @@ export function recordDecodersOf(decoders: PayloadDecoders): RecordDecoders {
   const isPlain = typeof decoders === 'function';
   const finder = finderOf(isPlain ? new Map() : decoders);
   return { plain: isPlain ? decoders : decodeJson, ofPayloads: finder, ofKeys: finder };
+}
+
+function withoutWindow(key: Uint8Array): Uint8Array {
+  const end = windowedTextEnd(key, 0, key.length);
+  return end < 0 ? key : key.subarray(0, end);
 }
 
 /** Raw bytes that are valid UTF-8 compare as text; other raw bytes are composite and stay bytes. */

@@ -11,7 +11,8 @@ const EXAMINED_MAX = 10 * RULED_OUT + 10_000;
 describe('scans and fetches with a prefilter', FUZZ_SUITE, () => {
   // `auto` has JSON, Avro and Protobuf in one log.
   it.each(testSize === 'quick' ? (['auto'] as const) : PAYLOAD_CODECS)('agree with the oracle in %s', (codec) => {
-    const isEnough = ({ ruledOut, examined }: Spread): boolean => ruledOut > RULED_OUT || examined > EXAMINED_MAX;
+    const isEnough = ({ ruledOut, delivered, examined }: Spread): boolean =>
+      (ruledOut > RULED_OUT && delivered > RULED_OUT / 100) || examined > EXAMINED_MAX;
     const { ruledOut, delivered } = runPrefilterTrials(codec, fuzzSeed(1), isEnough);
     expect(ruledOut).toBeGreaterThan(RULED_OUT);
     expect(delivered).toBeGreaterThan(RULED_OUT / 100);

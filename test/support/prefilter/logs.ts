@@ -6,6 +6,7 @@ import { compileAvro } from '../../../src/codec/avro/schema.js';
 import { fingerprintOf } from '../../../src/codec/avro/fingerprint.js';
 import type { SchemaSource } from '../../../src/codec/schema-source.js';
 import { PAYLOAD_CODECS, type PayloadCodec } from '../../../src/core/codecs.js';
+import { randomlyCompressed } from '../compressors.js';
 import { breakJson } from '../random/random-json.js';
 import type { Seeded } from '../random/seeded.js';
 import { dullDocument, dullText, hostileDocument, Members, nearText, some, type Theme } from './documents.js';
@@ -143,10 +144,13 @@ class RecordWriter {
     const stranger = (): Producer =>
       randomProducer(random, random.pick(PAYLOAD_CODECS.filter((codec) => codec !== 'auto')), false);
     const broken = (): LogRecord => ({ ...record, payload: breakJson(random, Uint8Array.from(payload)) });
+    const compressed = (): LogRecord => ({ ...record, payload: randomlyCompressed(random, payload) });
     return random.pick<() => LogRecord>([
       broken,
       broken,
       broken,
+      compressed,
+      compressed,
       () => ({ ...record, payload: payload.subarray(0, random.below(8)) }),
       () => ({ ...record, payload: this.format === 'kafka' ? null : new Uint8Array(0) }),
       () => ({ ...record, payload: Buffer.concat([payload, Buffer.alloc(PAYLOAD_BYTES_MAX, ' ')]) }),

@@ -163,6 +163,7 @@ class Judged {
     // The result may lack those of the oracle's reasons that aren't evident, if it says that it didn't validate.
     const least = noResult();
     for (let offset = 0; offset < end; offset++) if (this.isEvident(offset)) countLeftOut(least, this.reasonAt(offset));
+    [result, wanted, least].forEach(countPackedAsMalformed);
     let unseen = 0;
     for (const reason of Object.keys({ ...wanted.leftOut, ...result.leftOut })) {
       const [low = 0, count = 0, high = 0] = [least, result, wanted].map(({ leftOut }) => leftOut[reason]);
@@ -221,6 +222,12 @@ class Judged {
     });
     return `offset ${offset} (reason: ${this.reasonAt(offset)}) ${record}`;
   }
+}
+
+/** Under `candidates`, a compressed payload that is no fault is counted as packed, where `all` says malformed. */
+function countPackedAsMalformed({ leftOut }: PassResult): void {
+  if (leftOut['packed'] !== undefined) leftOut['malformed'] = leftOut['packed'] + (leftOut['malformed'] ?? 0);
+  delete leftOut['packed'];
 }
 
 function differing(result: PassResult, wanted: PassResult): string | undefined {

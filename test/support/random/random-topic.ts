@@ -6,6 +6,7 @@ import avsc from 'avsc';
 import { pack } from 'msgpackr';
 import protobuf from 'protobufjs';
 import type { RegistrySchema, SchemaName, SchemaSource } from '../../../src/codec/schema-source.js';
+import { randomlyCompressed } from '../compressors.js';
 import type { KafkaRecordInput } from '../kafka/kafka-writer.js';
 import { randomExpression } from './random-expressions.js';
 import type { Seeded } from './seeded.js';
@@ -40,8 +41,15 @@ const PROTO_ORDER = `enum Status { NEW = 0; PAID = 1; SENT = 2; }
     google.protobuf.StringValue region = 7;
     map<string, string> tags = 8;
     bool paid = 9;
-  }`;
-const PROTO_IMPORTS = ['confluent/type/decimal', 'google/protobuf/timestamp', 'google/protobuf/wrappers']
+    google.protobuf.Any event = 10;
+    repeated google.protobuf.Any events = 11;
+    bytes body = 12;
+  }
+  message Login { string user = 1; int32 value = 2; Status status = 3; }`;
+const PROTO_IMPORTS = [
+  'confluent/type/decimal',
+  ...['any', 'timestamp', 'wrappers'].map((name) => `google/protobuf/${name}`),
+]
   .map((file) => `import "${file}.proto";`)
   .join('\n');
 
@@ -69,15 +77,35 @@ const SOURCES = new Map<number, SchemaSource | null>([
   [JSON_SCHEMA, null],
 ]);
 
-const protoOrder = protobuf
-  .parse(
-    `syntax = "proto3";
+const protoRoot = protobuf.parse(
+  `syntax = "proto3";
     message Decimal { bytes value = 1; int32 scale = 3; }
     message Timestamp { int64 seconds = 1; int32 nanos = 2; }
+    message Any { string typeUrl = 1; bytes value = 2; }
     message StringValue { string value = 1; }
     ${PROTO_ORDER.replaceAll(/confluent\.type\.|google\.protobuf\./g, '')}`,
-  )
-  .root.lookupType('Order');
+).root;
+
+function encoded(type: string, fields: object): Uint8Array {
+  const message = protoRoot.lookupType(type);
+  return message.encode(message.fromObject(fields)).finish();
+}
+
+function randomAny(random: Seeded): object {
+  const user = random.pick(['north', 'refund', '']);
+  const login = encoded('Login', { user, value: random.below(9), status: random.pick(STATUSES) });
+  const [type, value] = random.pick<() => readonly [string, Uint8Array]>([
+    () => ['shop.Login', login],
+    () => ['shop.Login', login],
+    () => ['shop.Login', login.subarray(0, -1)],
+    () => ['shop.Logout', login],
+    () => ['shop.Order', encoded('Order', { qty: 7, event: randomAny(random) })],
+    () => ['google.protobuf.Any', encoded('Any', randomAny(random))],
+    () => ['google.protobuf.StringValue', encoded('StringValue', { value: user })],
+    () => ['google.protobuf.Timestamp', encoded('Timestamp', { seconds: NEW_YEAR_MS / 1000 })],
+  ])();
+  return { typeUrl: `type.googleapis.com/${type}`, value };
+}
 
 const guidOf = (id: number): string => `00000000-0000-4000-8000-00000000000${id}`;
 
@@ -128,8 +156,11 @@ function datumOf(random: Seeded, id: number, order: Order): Uint8Array {
     amount: { value: amount, scale: 1 },
     at: { seconds: Math.floor(at / 1000), nanos: (at % 1000) * 1e6 },
     region: region === null ? null : { value: region },
+    event: random.chance(0.3) ? randomAny(random) : null,
+    events: random.chance(0.1) ? [randomAny(random), randomAny(random)] : [],
+    body: random.chance(0.1) ? randomlyCompressed(random, Buffer.from(random.pick(['refund', 'A1', 'other']))) : null,
   };
-  return protoOrder.encode(protoOrder.fromObject({ ...order, ...typed })).finish();
+  return encoded('Order', { ...order, ...typed });
 }
 
 type Header = readonly [string, Uint8Array | string];
@@ -174,6 +205,11 @@ const STRAYS: readonly Producer[] = [
   plain((random, order) => jsonOf(random, order).subarray(0, -1)),
 ];
 
+/** What Kafka Streams appends to a key. */
+const WINDOWS = ['0000019b76daa800', '0000019b76db00000000019b76daa800', '0000019b76daa80000000001'].map((hex) =>
+  Buffer.from(hex, 'hex'),
+);
+
 /** Returns a record that the producer for `codec` wrote, or with the chance `strayShare` any other. */
 export function topicRecord(random: Seeded, codec: TopicCodec, strayShare: number): KafkaRecordInput {
   const value = (random.chance(strayShare) ? random.pick(STRAYS) : PRODUCERS[codec])(random);
@@ -181,7 +217,13 @@ export function topicRecord(random: Seeded, codec: TopicCodec, strayShare: numbe
     ? framed(random, random.chance(0.95) ? KEY : UNREGISTERED, 'key')
     : { bytes: random.pick([null, 'A1', '{"id":7}']), headers: [] };
   const own: Header[] = random.chance(0.5) ? [['unit', random.pick(['a', 'b'])]] : [];
-  return { key: key.bytes, value: value.bytes, headers: [...own, ...key.headers, ...value.headers] };
+  const hasWindow = key.bytes !== null && random.chance(0.1);
+  return {
+    key: hasWindow ? Buffer.concat([Buffer.from(key.bytes!), random.pick(WINDOWS)]) : key.bytes,
+    value:
+      value.bytes !== null && random.chance(strayShare / 2) ? randomlyCompressed(random, value.bytes) : value.bytes,
+    headers: [...own, ...key.headers, ...value.headers],
+  };
 }
 
 const lines = (text: string): string[] => text.split(/ *[;\n] */);
@@ -199,6 +241,10 @@ const OTHERS = lines(`qty > 5; qty <= 2; amount > 10; amount < 0.5; amount != 10
   payload == null; payload != null; headers.unit > "a"; record.key == "A1"; record.key.id == 7; record.partition == 0
   record.schema == "shop.Order"; record.schema_id > 1; record.schema_id == 3
   string(payload).contains('"qty":7,"amount"'); string(tags) == '{"gift":"yes"}'`);
+const ON_ANY = lines(`event.user == "north"; event.status == "PAID"; event.value > 4; event == "north"; event != null
+  event.type_url.endsWith("Login"); size(event.value) > 4; has(event.user); has(event); event.event.user == "refund"
+  events.exists(e, e.status == "SENT"); events.all(e, !has(e.user)); size(events) == 2; events[1].user != ""
+  string(event).contains("PAID"); event == events[0]; event.seconds > 0; "user" in event`);
 /** A codec without schemas refuses these. */
 const ON_TIMES = lines(`at > timestamp("2026-01-01T00:00:00Z"); at == timestamp("2026-01-01T00:00:00Z")
   at - timestamp("2026-01-01T00:00:00Z") < duration("1h")`);
@@ -211,6 +257,7 @@ export function topicFilter(random: Seeded, codec: TopicCodec): object {
   const any = (): string => {
     if (codec === 'text') return random.pick(ON_TEXT);
     if (isAuto && random.chance(0.05)) return random.pick(ON_TIMES);
+    if (codec !== 'msgpack' && random.chance(codec === 'protobuf' ? 0.3 : 0.05)) return random.pick(ON_ANY);
     if (random.chance(0.9)) return random.pick(random.pick([REQUIRED, OTHERS]));
     return `(${randomExpression(random, [random.pick(['amount', 'price', 'at', 'status', 'region'])])})`;
   };

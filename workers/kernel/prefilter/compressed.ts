@@ -7,7 +7,7 @@ const PREFIX_BYTES: usize = 5;
 
 /** Takes addresses. */
 export function mayBeCompressed(payload: usize, end: usize): bool {
-  if (load<u8>(payload) == 0) return isMarked(payload + PREFIX_BYTES);
+  if (load<u8>(payload) == 0) return isMarked(payload + PREFIX_BYTES + <usize>(load<u8>(payload, PREFIX_BYTES) == 0));
   return isMarked(payload) || isSnappyBlock(payload, end);
 }
 

@@ -6,11 +6,13 @@ import { CODEC_NAMES, takesSchemas } from '../../../core/codecs.js';
 import { domainDigest } from '../../../core/digest.js';
 import { CEL_LIMITS } from '../../../core/limits/expression-limits.js';
 import { DEPTH_MAX, PAYLOAD_BYTES_CEILING } from '../../../core/limits/limits.js';
+import { ANY_BYTES } from '../../../core/record/any-bytes.js';
 import { byteOffset, type RefuseAt, refuseIn } from '../../../core/text-place.js';
 import { summarize } from '../../advice/summary.js';
 import type { LoweredFilter, Span } from '../../ir.js';
 import { optionDefaults } from '../filter-options.js';
 import type { OptionRules, CompiledFilter, CompileOptions } from '../compiled-filter.js';
+import { readsValueAsBytes } from './bytes-reads.js';
 import { canonicalText } from './canonical.js';
 import { checkCel } from './check.js';
 import { checkSchemas } from './check-schemas.js';
@@ -50,6 +52,7 @@ export function compileCel(text: string, options: CompileOptions): CompiledFilte
   const digest = domainDigest(DIGEST_DOMAIN, canonical);
   const { root, origins } = lowerCel(tree, new Patterns(text, options.regex, refuseAt));
   const entryLists = takesSchemas(codec) ? entryListsOf(tree) : [];
+  if (takesSchemas(codec) && readsValueAsBytes(tree)) entryLists.push(ANY_BYTES);
   const lowered: LoweredFilter = {
     digest,
     codec,

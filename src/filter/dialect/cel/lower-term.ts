@@ -11,6 +11,7 @@ import { isScaled } from '../../term-decimals.js';
 import { calculate, INT_MAX } from '../../term-values.js';
 import { type ExpressionLeaf, operandsOf, type RecordField, type Term, type TermInput } from '../../term.js';
 import { isContainer } from '../../typed-values.js';
+import { storedKeysIn } from './bytes-reads.js';
 import { canonicalText } from './canonical.js';
 import { isBytes, shapeOf } from './made-values.js';
 import type { Patterns } from './patterns.js';
@@ -30,6 +31,8 @@ import {
 
 /** The level of a loop that the lowering adds. No written one is so deep. */
 const OWN_LEVEL = CEL_LIMITS.depth_max;
+
+const STORED_KEY: TermInput = { from: 'record', field: 'stored_key' };
 
 export function expressionLeaf(node: CelNode, patterns: Patterns): ExpressionLeaf {
   const lowering = new TermLowering(patterns);
@@ -66,6 +69,7 @@ export function soughtInput({ name, args: [first, second] }: NodeOf<'call'>): Te
 class TermLowering {
   readonly inputs: TermInput[] = [];
   private readonly indexes = new Map<string, number>();
+  private readonly storedKeys = new Set<CelNode>();
   private readonly patterns: Patterns;
 
   constructor(patterns: Patterns) {
@@ -73,8 +77,9 @@ class TermLowering {
   }
 
   term(node: CelNode): Term {
-    const input = inputOf(node);
+    const input = this.storedKeys.has(node) ? STORED_KEY : inputOf(node);
     if (input !== undefined) return { term: 'input', index: this.indexOf(input) };
+    for (const key of storedKeysIn(node)) this.storedKeys.add(key);
     switch (node.kind) {
       case 'literal':
         return { term: 'constant', value: node.value };

@@ -1,6 +1,7 @@
 /** Compiles an `expression` leaf: connects its inputs to the record, and turns its result into a truth. */
 import { NO_ID } from '../../../codec/walker.js';
 import { FILTER_WORK_MAX } from '../../../core/limits/expression-limits.js';
+import { windowedTextEnd } from '../../../core/record/key-window.js';
 import { type Path, pathKey } from '../../../core/record/path.js';
 import { MARK_KEY_LAST } from '../../../core/record/record-marks.js';
 import {
@@ -195,7 +196,12 @@ function keyInput(key: KeyValues, path: Path, { embedded, room }: TermRun, out: 
 const MICROS_PER_SECOND = 1_000_000;
 
 const RECORD_FIELDS: Record<RecordField, (parts: ProgramParts, out: Operand, named: Payload['named']) => Operand> = {
-  key({ record: { marks, bytes, headersStart, headersEnd: end }, deps }, out) {
+  key(parts, out) {
+    const stored = RECORD_FIELDS.stored_key(parts, out, null);
+    const textEnd = windowedTextEnd(stored.bytes, stored.start, stored.end);
+    return textEnd < 0 ? stored : out.setBytes(TEXT, stored.bytes, stored.start, textEnd);
+  },
+  stored_key({ record: { marks, bytes, headersStart, headersEnd: end }, deps }, out) {
     if ((marks & MARK_KEY_LAST) === 0) return NULL_VALUE;
     const start = deps.recordKeyStart(bytes, headersStart, end);
     return out.setBytes(isUtf8(bytes, start, end) ? TEXT : BYTES, bytes, start, end);

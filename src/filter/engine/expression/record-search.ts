@@ -5,12 +5,14 @@
  * of the parts decides which fault shows, so it is that of the oracle: headers, payload, key.
  */
 import { FILTER_WORK_MAX, PRINT_WORK, TERM_WORK } from '../../../core/limits/expression-limits.js';
+import { isCompressedField } from '../../../core/record/compression.js';
 import { MARK_KEY_LAST } from '../../../core/record/record-marks.js';
 import { SLOT_OBJECT, SLOT_STRING, type Slots } from '../../../core/record/slots.js';
-import { MATCH, NO_MATCH } from '../../../core/record/truth.js';
+import { MATCH, NO_MATCH, UNKNOWN } from '../../../core/record/truth.js';
 import { MALFORMED, NO_REASON, type Reason, SCHEMA_PENDING, TOO_LARGE } from '../../../core/record/verdict.js';
 import { isUtf8 } from '../../../core/utf8.js';
 import { type LoweredFilter, mayBeBinaryId } from '../../ir.js';
+import { isInCompressed } from '../../text/compressed-fields.js';
 import type { SearchInput } from '../../term.js';
 import { SoughtText } from '../../text/sought-text.js';
 import type { ProgramDeps } from '../deps.js';
@@ -42,7 +44,7 @@ export interface SearchParts {
   readonly record: ProgramRecord;
   readonly payloadOf: (filter: LoweredFilter) => Payload;
   readonly keyOf: (filter: LoweredFilter) => KeyValues;
-  readonly deps: Pick<ProgramDeps, 'regex' | 'tape' | 'recordKeyStart' | 'someHeader'>;
+  readonly deps: Pick<ProgramDeps, 'regex' | 'tape' | 'recordKeyStart' | 'someHeader' | 'unpackPayload' | 'limits'>;
 }
 
 export class RecordSearch {
@@ -60,6 +62,8 @@ export class RecordSearch {
   /** Why a part of this record couldn't be read, so that "not found" would be a guess. */
   private doubt: Reason = NO_REASON;
   private workLeft = 0;
+  /** Copies of this record's fields of bytes that are compressed. */
+  private compressed: Uint8Array[] | null = null;
 
   /** The two terms give the whole payload and the whole decoded key. */
   constructor(filter: LoweredFilter, input: SearchInput, parts: SearchParts, payload: CompiledTerm, key: CompiledTerm) {
@@ -80,6 +84,7 @@ export class RecordSearch {
     const { record } = this;
     const { source } = this.payload;
     this.doubt = NO_REASON;
+    this.compressed = null;
     if (!source.isReady && !source.load()) {
       if (record.fault === SCHEMA_PENDING || record.fault === TOO_LARGE) return FAULTED;
       if (record.fault !== MALFORMED || this.payload.named?.lacksSchemas() === true) this.doubt = record.fault;
@@ -89,7 +94,18 @@ export class RecordSearch {
     const isFound = this.isInHeaders(keyStart) || this.isInPayload() || (this.workLeft >= 0 && this.isInKey(keyStart));
     record.work = Math.min(record.work + this.workMax - this.workLeft, FILTER_WORK_MAX);
     record.fault = this.workLeft < 0 ? TOO_LARGE : isFound ? NO_REASON : this.doubt;
-    return record.fault !== NO_REASON ? FAULTED : isFound ? MATCH : NO_MATCH;
+    if (record.fault !== NO_REASON) return FAULTED;
+    return isFound ? MATCH : this.compressed === null ? NO_MATCH : this.testCompressed(this.compressed);
+  }
+
+  private testCompressed(fields: readonly Uint8Array[]): TestResult {
+    const { record, deps } = this.parts;
+    const bytesMax = Math.min(this.workMax, deps.limits.maxPayloadBytes);
+    const result = isInCompressed(this.sought, fields, deps.unpackPayload, bytesMax);
+    record.work = FILTER_WORK_MAX;
+    if (typeof result === 'boolean') return result ? MATCH : NO_MATCH;
+    record.needsGuards = record.restsOnPacked = true;
+    return UNKNOWN;
   }
 
   /** Returns −1 if the record has no key. */
@@ -140,7 +156,7 @@ export class RecordSearch {
     const fault = isNamed || bytes[start] === OPEN_OBJECT ? key.load() : MALFORMED;
     if (fault === NO_REASON && key.state === 'structured') {
       const { plainStart } = key.values;
-      return plainStart < 0 ? this.isOnTape(this.inKey) : this.isInJson(plainStart, end);
+      return plainStart < 0 ? this.isOnTape(this.inKey) : this.isInJson(plainStart, key.end);
     }
     if (isNamed && fault !== NO_REASON && !mayBeBinaryId(fault, end - start)) this.doubt = fault;
     return fault !== SCHEMA_PENDING && this.sought.isInBytes(bytes, start, end);
@@ -197,6 +213,8 @@ export class RecordSearch {
     }
     const { kind, bytes, start, end } = asBytes(value);
     let isFound = kind === BYTES && sought.isInBytes(bytes, start, end);
+    if (kind === BYTES && isCompressedField(bytes, start, end))
+      (this.compressed ??= []).push(Buffer.from(bytes.subarray(start, end)));
     // Bytes that hold no text are also the numbers that they print as.
     if (kind === BYTES && isUtf8(bytes, start, end)) return isFound;
     const cells = run.cellsOf(value);

@@ -3,7 +3,7 @@
  * but allocates only the first time that it meets a name.
  */
 import type { Meaning } from '../../../core/record/meaning.js';
-import { SLOT_INTEGER, SLOT_OBJECT, SLOT_TYPED } from '../../../core/record/slots.js';
+import { SLOT_INTEGER, SLOT_TYPED } from '../../../core/record/slots.js';
 import type { ValueTape } from '../../../core/record/value-tape.js';
 import { EQUAL } from '../../compare.js';
 import { shortenFloat } from '../../term-floats.js';
@@ -100,28 +100,29 @@ function nanosOfCount({ number, rest }: Operand, { kind, scale }: Meaning, out: 
   return out;
 }
 
-/** Returns the cell of what the wrapper at `cell` stands for, or NOWHERE for null. */
+/** Returns the cell of what the wrapper at `cell` holds, which may be another wrapper, or NOWHERE for null. */
 export function innerCell(tape: ValueTape, cell: number): number {
-  // A wrapper has one field, which is written or has its default. Only a `Value` has more, of which at most one is set.
+  // A wrapper has one field, which is written or has its default. Of those of a `Value`, at most one is set, and an
+  // `Any` has its message first.
   const own = tape.firstMember(cell);
   const shared = tape.sharedOf(cell);
   const inner = own < tape.past[cell]! ? own : shared < 0 ? NOWHERE : shared + 1;
   const kind = inner === NOWHERE ? undefined : tape.slots.kinds[inner];
-  if (kind === SLOT_TYPED + SLOT_OBJECT) return innerCell(tape, inner);
   // The only typed integer in a wrapper is the `null_value` of a `Value`.
   return kind === SLOT_TYPED + SLOT_INTEGER ? NOWHERE : inner;
 }
 
 /** Returns what a wrapper stands for, and any other operand as it is. */
 export function unwrap(value: Operand): Operand {
-  return value.typing?.inner ?? value;
+  const inner = value.typing?.inner ?? null;
+  return inner === null ? value : unwrap(inner);
 }
 
 /** Returns the operand in which `key` is looked up. A wrapper's own fields go first. */
 export function holderOf(value: Operand, key: Operand): Operand {
   const { typing } = value;
   if (typing === null || typing.inner === null) return value;
-  return key.kind === TEXT && hasName(typing.meaning, key.bytes, key.start, key.end) ? value : typing.inner;
+  return key.kind === TEXT && hasName(typing.meaning, key.bytes, key.start, key.end) ? value : unwrap(value);
 }
 
 /** Returns an enum's name, a UUID's text, and any other operand as it is. */

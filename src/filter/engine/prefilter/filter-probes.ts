@@ -12,7 +12,7 @@ import type { ProgramRecord } from '../record.js';
 import type { PayloadFormat } from './payload-format.js';
 import { type Clause, clausesOf } from './clauses.js';
 import { CLAUSES_MAX, OBVIOUS_SEARCH_BYTES_MAX, PROBES_MAX } from './limits.js';
-import { type Encoding, holdsSome, type Probe, probeOf, uuidProbesOf } from './probes.js';
+import { COMPRESSION_PROBES, type Encoding, holdsSome, type Probe, probeOf, uuidProbesOf } from './probes.js';
 
 export class FilterProbes {
   /** Empty if the filter gains nothing from a prefilter. */
@@ -67,14 +67,17 @@ export class FilterProbes {
   clausesIn({ encoding, schema, reader }: PayloadFormat): Probe[][] {
     let clauses = this.known.get(schema ?? this);
     if (clauses !== undefined) return clauses;
+    const isBinary = encoding !== 'json' && encoding !== 'text';
+    const mayHaveBytes = isBinary && (!schema || this.deps.mayHaveBytes(schema, reader));
     clauses = this.clauses.flatMap((clause) => {
       const probes = clause.map((one) => {
         const isHidden = schema && one.kind === 'text' && this.deps.mayHideText(schema, reader, one.path, one.text);
         // A search needs its probe for header blocks too.
         return isHidden || (one.kind === 'text' && one.search && !probeOf(one, 'json')) ? null : probeOf(one, encoding);
       });
-      const uuids = encoding === 'json' || encoding === 'text' ? [] : clause.flatMap(uuidProbesOf);
-      return probes.every((probe) => probe !== null) ? [[...probes, ...uuids]] : [];
+      const uuids = isBinary ? clause.flatMap(uuidProbesOf) : [];
+      const marks = mayHaveBytes && clause.some((one) => one.kind === 'text' && one.search) ? COMPRESSION_PROBES : [];
+      return probes.every((probe) => probe !== null) ? [[...probes, ...uuids, ...marks]] : [];
     });
     this.known.set(schema ?? this, clauses);
     return clauses;

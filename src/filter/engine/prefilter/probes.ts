@@ -6,6 +6,7 @@
  * finds, so a record that the kernel rules out lacks the probes here too.
  */
 import type { PayloadCodec } from '../../../core/codecs.js';
+import { FIELD_MARKS } from '../../../core/record/compression.js';
 import { mayBeInUuid, uuidBytes } from '../../../core/record/uuid.js';
 import { SoughtText } from '../../text/sought-text.js';
 import { LiteralSearch, LOWER_ASCII } from '../../text/text-search.js';
@@ -88,6 +89,9 @@ export function uuidProbesOf(wanted: Wanted): Probe[] {
   const bytes = wanted.kind === 'text' && wanted.search ? uuidBytes(wanted.text) : undefined;
   return bytes === undefined ? [] : [{ bytes }];
 }
+
+/** A search also looks into the fields of bytes that begin with one of these. */
+export const COMPRESSION_PROBES: readonly Probe[] = FIELD_MARKS.map((bytes) => ({ bytes }));
 
 function binaryProbeOf(wanted: WantedText, encoding: Exclude<Encoding, 'json'>): Probe | null {
   const { piece, isFirst, isLast, ignoresCase } = longestPiece(wanted, NOT_IN_BINARY);
