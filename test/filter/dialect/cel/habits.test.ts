@@ -99,7 +99,6 @@ describe('a query of Kibana', () => {
     ['a:1 and not level:(INFO or DEBUG)', { a: 1 }, { a: 1, level: 'DEBUG' }],
     ['not status:>=500', { status: null }, { status: 500 }],
     ['not host:web*', { host: null }, { host: 'web-1' }],
-    ['timeout OR "no route"', { why: 'No route to host' }, { why: 'route' }],
     ['-level:INFO', { level: 'WARN' }, { level: 'INFO' }],
     ['user:*', { user: '' }, { user: null }],
     ['not _exists_:user', { user: null }, { user: 'a' }],
@@ -122,6 +121,11 @@ describe('a query of Kibana', () => {
   ])('such as %s is offered in CEL', (typed, wanted, other) => {
     const offer = offerFor(typed);
     expect([selects(offer, { value: wanted }), selects(offer, { value: other })], offer).toEqual([true, false]);
+  });
+
+  it('that only joins words is offered as a search', () => {
+    const offer = offerFor('timeout OR "no route"', 'for the words');
+    expect(['No route to host', 'route'].map((why) => selects(offer, { value: { why } }))).toEqual([true, false]);
   });
 
   it('is offered for the other mappings of its fields too', () => {

@@ -13,7 +13,7 @@ import { checkCel } from '../check.js';
 import { parseCel } from '../parse.js';
 import type { CelNode } from '../tree.js';
 import { clockAdvice } from './clock.js';
-import { fromKibana, looksLikeKibana, type Mapping } from './kibana.js';
+import { fromKibana, joinsWords, looksLikeKibana, type Mapping } from './kibana.js';
 
 /** A longer fix is no help on one line, and compiling it takes over 3 ms. */
 export const FIX_LENGTH_MAX = 300;
@@ -90,6 +90,8 @@ export function withHabitsAdvice(detail: string, text: string, codec: CodecName)
   const meant = isShort ? offer(withoutHabits(text)) : undefined;
   const isKibana = isShort && meant === undefined && looksLikeKibana(text);
   const advice = isKibana ? kibanaAdvice(text, offer) : habitsAdvice(bare, meant, ownAdvice, codec);
+  const words = isShort && joinsWords(text) ? offer(fromKibana(text)) : undefined;
+  if (words !== undefined) advice.push(`To search for the words, write \`${words}\`.`);
   const each = meant === undefined ? undefined : JQ_LIST.exec(text)?.[1];
   if (each !== undefined) advice.push(`To test each element in a file, add --each ${shellWord(each)}`);
   const lacksClock = /(?<![\w.])now\b/.test(isKibana ? text : bare) && !advice.join().includes('--since');

@@ -29,13 +29,20 @@ const VALUE = /"(?:[^"\\]|\\.)*"|'[^'\\]*'|(?:[^\s"'\\()[\]{}<>=&|~^]|\\.)+/y;
 const NUMBER = /^-?(?:0|[1-9]\d{0,17})(?:\.\d+)?$/;
 /** Lucene's patterns, date math, an operator where a value should be, and `?`, which is a wildcard only in Lucene. */
 const OTHER_SYNTAX = /^(?:\/.*\/|now(?:[-+/].*)?|and|or|not|(?!["'])(?:[^\\?]|\\.)*\?.*)$/i;
-/** `timeout OR "no route"`, whose texts are `"_"`. */
-const ONLY_WORDS = /^(?=.*\s(?:AND|OR)\s)[\w\s"()]+$/;
 
-/** True if the text has a term such as `level:ERROR`, or only joins words. A `?` makes the colon CEL's. */
+/** True if the text has a term such as `level:ERROR`. A `?` makes the colon CEL's. */
 export function looksLikeKibana(text: string): boolean {
-  const bare = text.replaceAll(/"(?:[^"\\]|\\.)*"|'[^']*'/g, '"_"');
-  return ONLY_WORDS.test(bare) || (BEGINS_TERM.test(bare) && !/==|\s\?|[{,]\s*"_"\s*:/.test(bare));
+  const bare = withoutTexts(text);
+  return BEGINS_TERM.test(bare) && !/==|\s\?|[{,]\s*"_"\s*:/.test(bare);
+}
+
+/** True for `timeout OR "no route"`. */
+export function joinsWords(text: string): boolean {
+  return /^(?=.*\s(?:and|or)\s)[\w\s"()]+$/i.test(withoutTexts(text));
+}
+
+function withoutTexts(text: string): string {
+  return text.replaceAll(/"(?:[^"\\]|\\.)*"|'[^']*'/g, '"_"');
 }
 
 /** Returns undefined if the text is no such query. The result has spare brackets, and may be refused. */
