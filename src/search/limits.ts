@@ -2,7 +2,7 @@
 
 const MIB = 1024 * 1024;
 
-/** The partitions of one search. A continuation takes under 100 characters for each, and a few dozen more with `until`. */
+/** The partitions of one search. A continuation takes under 100 characters for each, or 170 with `until`. */
 export const PARTITIONS_MAX = 16_384;
 
 /** The windows that are read at once: enough to fetch some while workers judge others. */

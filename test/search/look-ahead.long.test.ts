@@ -143,6 +143,10 @@ describe('disorder, with more after it than a search looks at', () => {
     expect(first.summary).toMatchObject({ stop: 'end_of_range', is_complete: false, partitions: [{ unread: {} }] });
     await read(new Winnow({ address }).search({ ...options, order: 'newest', read_to_end: true }));
     expect(offsets).toEqual([2, 0, last, 2, 0]);
+    // Its match may not be the newest.
+    await expect(read(new Winnow({ address }).search({ ...options, order: 'newest', limit: 1 }))).rejects.toThrow(
+      'out of order',
+    );
   });
 });
 

@@ -140,3 +140,21 @@ it('compares two filters over all partitions', async () => {
   expect(reply).toMatchObject({ examined: 5, both: { count: 1 }, sample: { is_whole: true } });
   expect(reply.only_a.example_places).toEqual([0, 1].map((partition) => ({ partition, offset: 1 })));
 });
+
+it.each(['broker', 'kafka'] as const)(
+  'names the partitions with an open transaction, unless it reads uncommitted records: %s',
+  async (place) => {
+    const partitions = filled(2, 2);
+    partitions[1]!.append([recordOf(2)], 'open').append([recordOf(3)]);
+    const log = stage.topic(partitions, place);
+    for (const [given, examined, heldBack] of [
+      [{}, 4, [{ partition: 1 }]],
+      [{ partition_id: 1, from_offset: 1 }, 1, [{ partition: 1 }]],
+      [{ partition_id: 0 }, 2, undefined],
+      [{ isolation: 'uncommitted' }, 6, undefined],
+    ] as const) {
+      const reply = await preview({ ...log, ...given });
+      expect([reply.examined, reply.sample!.held_back]).toEqual([examined, heldBack]);
+    }
+  },
+);

@@ -7,7 +7,7 @@ import { DEADLINE_MS_MAX } from '../../src/core/limits/limits.js';
 import { fileNameOf } from '../../src/source/files/segment-name.js';
 import { writePlace } from '../../src/search/continuation.js';
 import { Cursor } from '../../src/search/cursor.js';
-import { PARTITIONS_MAX } from '../../src/search/limits.js';
+import { DISORDER_BYTES, DISORDER_RECORDS, PARTITIONS_MAX } from '../../src/search/limits.js';
 import type { SearchQuery } from '../../src/search/query.js';
 import { readSearchToken, SEARCH_CONTINUATION_CHARACTERS_MAX, writeSearchToken } from '../../src/wire/continuation.js';
 import { releaseTest, releaseTests } from '../support/release-test.js';
@@ -237,25 +237,31 @@ describe('a continuation', () => {
     expect([records, problems]).toMatchObject([[], [{ problem: { code: 'source_changed' } }]]);
   });
 
-  releaseTest('is within its limit for the most partitions, with the longest offsets and identities', () => {
-    const random = new Seeded(1);
-    const large = () => Math.floor(random.next() * 2 ** 25) * 2 ** 26 + random.below(2 ** 26);
-    const cursors = Array.from({ length: PARTITIONS_MAX }, (_, partition) => {
-      const [start, read, counted, end] = [large(), large(), large(), large()].toSorted((a, b) => a - b);
-      const identity = `iggy@${large()}=${random.below(2 ** 32).toString(16)}-${large()}/${random.below(2 ** 32)}`;
-      return Object.assign(new Cursor(partition, {}), {
-        isMeasured: true,
-        start,
-        read,
-        counted,
-        end,
-        bound: large(),
-        identity,
+  releaseTest(
+    'is within its limit for the most partitions, with the longest offsets, identities and look-aheads',
+    () => {
+      const random = new Seeded(1);
+      const large = () => Math.floor(random.next() * 2 ** 25) * 2 ** 26 + random.below(2 ** 26);
+      const cursors = Array.from({ length: PARTITIONS_MAX }, (_, partition) => {
+        const [start, read, counted, end] = [large(), large(), large(), large()].toSorted((a, b) => a - b);
+        const identity = `iggy@${large()}=${random.below(2 ** 32).toString(16)}-${large()}/${random.below(2 ** 32)}`;
+        const cursor = new Cursor(partition, { untilUs: large() });
+        const [records, bytes] = [random.below(DISORDER_RECORDS), random.below(DISORDER_BYTES)];
+        cursor.ahead!.restore([end! + records, large(), records, bytes, large(), large(), -large(), 0]);
+        return Object.assign(cursor, {
+          isMeasured: true,
+          start,
+          read,
+          counted,
+          end,
+          bound: large(),
+          identity,
+        });
       });
-    });
-    const token = writePlace([new Uint8Array(32)], { log: stage.topic([]), filter: ALL }, { scanToken: '', cursors });
-    expect(token.length).toBeLessThan(SEARCH_CONTINUATION_CHARACTERS_MAX);
-  });
+      const token = writePlace([new Uint8Array(32)], { log: stage.topic([]), filter: ALL }, { scanToken: '', cursors });
+      expect(token.length).toBeLessThan(SEARCH_CONTINUATION_CHARACTERS_MAX);
+    },
+  );
 });
 
 describe('a live search', () => {

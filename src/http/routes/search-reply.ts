@@ -39,9 +39,9 @@ export function codecProblem({ totals }: SearchStatus): Problem | undefined {
   };
 }
 
-/** Returns a problem for each partition that may have more records of the time range, once the search has ended. */
+/** Returns a problem for each partition that may have more records of the time range, unless the caller must go on. */
 export function unreadProblems({ stop, partitions }: SearchEnd, requestId: string): SearchFrame<'problem'>[] {
-  return (stop === 'end_of_range' ? partitions : []).flatMap(({ partition, unread }) => {
+  return (stop === 'end_of_range' || stop === 'limit' ? partitions : []).flatMap(({ partition, unread }) => {
     if (unread === undefined) return [];
     const detail =
       `The times in partition ${partition} are out of order, so it may have more records of the time range from offset ` +

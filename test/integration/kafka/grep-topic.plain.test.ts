@@ -102,3 +102,28 @@ it('names the partitions with an open transaction to a search over HTTP that fou
   const uncommitted = await lastFrame({ isolation: 'uncommitted' });
   expect([uncommitted.totals.examined, uncommitted.held_back]).toEqual([1, undefined]);
 });
+
+it('counts the offsets that an open transaction hides in the page and the last frame of a scan', async () => {
+  await client.createTopic('bids', {}, 1);
+  await client.produce({ topic: 'bids', partition: 0, records: [{ value: '{}' }] });
+  await client.produce({ topic: 'bids', partition: 0, transaction: 'open', records: [{ value: '{}' }] });
+  await client.produce({ topic: 'bids', partition: 0, records: [{ value: '{}' }] });
+  const service = await serviceWith({ WINNOW_BROKERS_MAIN: `kafka://${broker.address}` });
+  onTestFinished(stopServices);
+  const lastLine = async (more = {}, accept = 'application/json') => {
+    const place = { source: { stream: 'main', topic: 'bids' }, broker: 'main', partition_id: 0 };
+    const filters = [{ id: 'f', dialect: 'cel', filter_text: 'true' }];
+    const body = JSON.stringify({ v: 1, ...place, filters, start: 'first', ...more });
+    const headers = { 'content-type': 'application/json', accept };
+    const reply = await fetch(`${service.address}/v1/scan`, { method: 'POST', headers, body });
+    return JSON.parse((await reply.text()).trim().split('\n').at(-1)!);
+  };
+  expect(await lastLine()).toMatchObject({ matched: 1, held_back: 2 });
+  expect(await lastLine({ start: { offset: 1 }, wait_ms: 50 })).toMatchObject({ matched: 0, held_back: 2 });
+  expect(await lastLine({ start: { timestamp: Date.now() * 2000 } })).toMatchObject({ matched: 0, held_back: 2 });
+  expect(await lastLine({ pages: 0 }, 'application/x-ndjson')).toMatchObject({
+    frame: 'end',
+    filters: [{ held_back: 2 }],
+  });
+  expect(await lastLine({ isolation: 'uncommitted' })).not.toHaveProperty('held_back');
+});

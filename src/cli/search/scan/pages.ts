@@ -64,8 +64,10 @@ export class ScanReport {
       lines.push('  The codec may be wrong. With --validate all and the fault policy stop, the scan says why.');
     if (this.unvalidated > 0) lines.push(`${figure(this.unvalidated)} of the rejected records were not validated`);
     if (this.tornBytes > 0) lines.push(tornText(this.tornBytes));
-    if (this.heldBack !== undefined)
-      lines.push(`an open transaction hides the newest ${figure(this.heldBack)} of the offsets`);
+    if (this.heldBack !== undefined) {
+      const offsets = this.heldBack === 1 ? 'offset' : `${figure(this.heldBack)} offsets`;
+      lines.push(`an open transaction hides the newest ${offsets}`);
+    }
     if (this.isCutByTime)
       lines.push('stopped at the first record from --until on; winnow grep also finds older ones after it');
     if (this.trouble !== undefined) lines.push(withAdvice(this.trouble, this.fault, advise));
