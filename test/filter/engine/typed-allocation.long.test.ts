@@ -20,6 +20,7 @@ import {
   TYPED_PROTOBUF,
   units,
 } from '../../support/random/random-typed.js';
+import { debeziumType, floatLE, UUID_BYTES, UUID_TYPE } from '../../support/random/random-written.js';
 
 const RECORDS = 20_000;
 const LATER = 'timestamp("2030-01-01T00:00:00Z")';
@@ -37,6 +38,20 @@ it.each([
       long(1_767_225_600n * 10n ** 9n),
     ),
     text: `amount > 50 || wide < 10.5 || amount * 2 == 1.5 || double(amount) < 1.0 || at > ${LATER} || at - at > duration("1s")`,
+  },
+  {
+    codec: 'avro',
+    source: avroSource(
+      recordType('R', { body: 'bytes', price: 'float', id: UUID_TYPE, at: debeziumType('string', 'ZonedTimestamp') }),
+    ),
+    payload: join(
+      Buffer.alloc(5),
+      sized(Buffer.from('{"a":1}')),
+      floatLE(19.99),
+      UUID_BYTES,
+      sized(Buffer.from('2026-01-01T00:00:00Z')),
+    ),
+    text: `string(body) == "" || json(body).a == 2 || price < 19.99 || price * 2 < 1.5 || id == "" || at > ${LATER} || search("zq")`,
   },
   {
     codec: 'protobuf',

@@ -30,12 +30,15 @@ export type Item = null | boolean | string | Spelled | Uint8Array | Item[] | Mem
 export type Place = readonly (string | number)[];
 
 export const TIME_TEXT = '2031-03-09T14:15:16Z';
+export const UUID_TEXT = '0f8fad5b-d9cb-469f-a165-70867728950e';
+export const UUID_ITEM = Buffer.from(UUID_TEXT.replaceAll('-', ''), 'hex');
 
 /** Short and long, with every kind of escape, and like what schemas and codecs add: symbols, names, defaults, digits. */
 const WORDS = [
   ['safe', 'safe', 'lock', 'Lock.raised', 'kiss', 'K', 'on', 'ΟΔΟΣ', '🚢', 'été', ' ', ''],
   ['"quoted\\"', 'line\nbreak', 'application/json', '/', 'a/b', '\u0000\u001f', '\\u0073', 'a\uFFFDb', '\u007f`'],
   ['PAID', 'AID', 'OTHER', 'north', 'sku', 'type', 'data', 'true', '17', '-3', '2.5', TIME_TEXT, '09T14'],
+  [UUID_TEXT, UUID_TEXT, 'd9cb-469f'],
   [23, 24, 31, 32, 33, 64, 130, 256].map((length) => 'a text of some length, '.repeat(12).slice(0, length)),
 ].flat();
 
@@ -49,6 +52,7 @@ const TEXT_PLACES: readonly Place[] = [
   ['b'],
   ['status'],
   ['c'],
+  ['id'],
   ['inner', 'a'],
   ['tags', 0],
   ['attrs', 'k'],
@@ -165,6 +169,8 @@ export function hostileDocument(random: Seeded, theme: Theme): Item {
   if (random.chance(0.15)) put(['items', 1], new Members({ sku: text(), qty: number() }));
   if (random.chance(0.1)) put(['stock'], new Members({ [random.pick(['17', '-3', '117'])]: 'z' }));
   if (random.chance(0.1)) put(['blob'], Buffer.from(text()));
+  if (theme.words.some((word) => UUID_TEXT.includes(word)) && random.chance(0.3))
+    put([random.pick(['id', 'blob'])], UUID_ITEM);
   if (random.chance(0.05)) put(['at'], TIME_TEXT);
   if (random.chance(0.3)) document.entries.reverse();
   return document;

@@ -5,7 +5,7 @@
 import type { SchemaSource } from '../../../src/codec/schema-source.js';
 import { spellString } from '../random/random-json.js';
 import type { Seeded } from '../random/seeded.js';
-import { type Item, Members, Spelled, TIME_TEXT } from './documents.js';
+import { type Item, Members, Spelled, TIME_TEXT, UUID_ITEM } from './documents.js';
 
 const SYMBOLS = ['zq', 'safe', 'lock', 'kiss', 'K', 'PAID'];
 const TIME_SECONDS = Date.parse(TIME_TEXT) / 1000;
@@ -33,6 +33,7 @@ function avroOrder(a: unknown, status: object, ...more: object[]): SchemaSource 
     at: { type: 'long', logicalType: 'timestamp-millis' },
     blob: 'bytes',
     b: 'string',
+    id: { type: 'fixed', name: 'Id', size: 16, logicalType: 'uuid' },
   };
   return { kind: 'avro', schema: JSON.stringify(record('Order', fields, ...more)) };
 }
@@ -50,7 +51,8 @@ export const AVRO_READER = avroOrder(
 const protoOrder = (name: string, a: string): string => `message ${name} {
   int64 n = 1; string pad = 2; ${a} a = 3; double x = 4; Status status = 5; repeated string tags = 6;
   repeated int64 sizes = 7; map<string, string> attrs = 8; map<int32, string> stock = 9; Inner inner = 10;
-  repeated Line items = 11; google.protobuf.Timestamp at = 12; bytes blob = 13; google.protobuf.StringValue b = 14; }`;
+  repeated Line items = 11; google.protobuf.Timestamp at = 12; bytes blob = 13; google.protobuf.StringValue b = 14;
+  bytes id = 15; }`;
 
 /** Its second message has `a` as an enum. */
 export const PROTO_ORDERS: SchemaSource = {
@@ -128,6 +130,9 @@ export class PayloadWriter {
     const integer = (value: number): number[] => (value < 0 ? head(1, -1 - value) : head(0, value));
     const write = (one: Item): Buffer => {
       if (typeof one === 'string') return join(isLenient && this.takes(0.05) ? [0xc0] : [], text(one));
+      if (one === UUID_ITEM && isLenient && this.random.chance(0.7)) return join(head(6, 37), [0x50], UUID_ITEM);
+      if (one instanceof Uint8Array && isLenient && this.takes(0.3))
+        return join([0x5f], sized(2, one.subarray(0, 2)), sized(2, one.subarray(2)), [0xff]);
       if (one instanceof Uint8Array) return sized(2, one);
       if (one instanceof Spelled)
         return isInteger(one.text) ? join(integer(+one.text)) : join([0xfb], doubleBytes(+one.text).reverse());
@@ -190,6 +195,7 @@ export class PayloadWriter {
       long(order.get('at') === undefined ? 0 : 1000 * TIME_SECONDS),
       bytes(bytesOf(order.get('blob'))),
       text(order.get('b')),
+      order.get('id') === UUID_ITEM ? UUID_ITEM : Buffer.alloc(16),
     );
   }
 
@@ -217,6 +223,7 @@ export class PayloadWriter {
       at: () => [sized(12, integer(1, TIME_SECONDS))],
       blob: (one) => [sized(13, bytesOf(one))],
       b: (one) => [sized(14, text(1, one))],
+      id: (one) => [sized(15, bytesOf(one))],
     };
     return join(...membersOf(item).entries.flatMap(([name, value]) => writers[name]?.(value) ?? []));
   }

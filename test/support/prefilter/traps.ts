@@ -6,6 +6,7 @@ import type { PayloadCodec } from '../../../src/core/codecs.js';
 import { bytesOf } from '../filter/mixed-topic.js';
 import { avroSource } from '../filter/schema-verdicts.js';
 import { newKernel } from '../kernel.js';
+import { UUID_ITEM, UUID_TEXT } from './documents.js';
 import {
   type FilterEntry,
   type LogRecord,
@@ -25,6 +26,9 @@ const FOLDER = new Map([
   [2, record({ name: 'a', type: CODE })],
   [3, record({ name: 'a', type: 'string' }, { name: 'c', type: 'string', default: 'north' })],
   [4, { kind: 'proto_text', text: PROTO, messageType: '' } as const],
+  [5, record({ name: 'a', type: { type: 'fixed', name: 'Id', size: 16, logicalType: 'uuid' } })],
+  [6, record({ name: 'a', type: 'bytes' })],
+  [7, record({ name: 'a', type: 'string' }, { name: 'c', type: 'bytes', default: 'north' })],
 ]);
 
 /** Payloads are text in JSON, and otherwise as for `bytesOf`. */
@@ -69,6 +73,10 @@ function trapsIn(
 }
 
 const SAFE = 'a == "safe"';
+const UUID = UUID_ITEM.toString('hex');
+const UUID_SEARCH = `search("${UUID_TEXT}")`;
+const AFTER_UUIDS = { dull: `00 00000005 ${'00'.repeat(16)}` };
+const AFTER_BYTES = { dull: '00 00000006 04 `zq`' };
 const LONG = 'x'.repeat(200);
 const [SELECTED, RULED_OUT] = ['selected', 'ruled out'];
 const exact = (text: string): FilterEntry => ({ filter_text: text, validate: 'all' });
@@ -132,6 +140,8 @@ export const TRAPS: readonly Trap[] = [
     ['the Kelvin sign', 'search("lock", "i")', '{"a":"loc\u212A"}', SELECTED],
     ['a text in a header', 'search("safe")', '{}', SELECTED, { headers: [['h', Buffer.from('safe')]] }],
     ['a text in the key', 'search("safe")', '{}', SELECTED, { key: Buffer.from('{"k":"\\u0073afe"}') }],
+    ['a key that is a UUID in 16 bytes', UUID_SEARCH, '{}', SELECTED, { key: UUID_ITEM }],
+    ['a header that is a UUID in 16 bytes', UUID_SEARCH, '{}', SELECTED, { headers: [['h', UUID_ITEM]] }],
     ['a number in a header', 'search("117")', '{}', SELECTED, { headers: [['h', 117]] }],
     ['a broken payload without the text', SAFE, '{"a":"zq"', RULED_OUT],
     ['a broken payload with the text', SAFE, '{"a":"safe"', 'stops malformed'],
@@ -174,6 +184,17 @@ export const TRAPS: readonly Trap[] = [
       '00 00000001 00',
       SELECTED,
     ],
+    ['a UUID', `a == "${UUID_TEXT}"`, `00 00000005 ${UUID}`, SELECTED, AFTER_UUIDS],
+    ['a part of a UUID', 'search("d9cb-469f")', `00 00000005 ${UUID}`, SELECTED, AFTER_UUIDS],
+    ['a UUID in plain bytes', UUID_SEARCH, `00 00000006 20 ${UUID}`, SELECTED, AFTER_BYTES],
+    ['other bytes than a UUID', UUID_SEARCH, '00 00000006 08 `safe`', RULED_OUT, AFTER_BYTES],
+    ['a text in bytes', 'search("safe")', '00 00000006 08 `safe`', SELECTED, AFTER_BYTES],
+    [
+      'a text in a default of bytes',
+      { filter_text: 'search("north") && size(a) < 2', reader_schema: 7 },
+      '00 00000001 00',
+      SELECTED,
+    ],
     ["a field's name", '"a" in payload && size(a) < 2', '00 00000001 00', SELECTED],
     ['an unknown schema', SAFE, '00 00000009 04 `zq`', 'stops unknown_schema'],
   ]),
@@ -189,6 +210,9 @@ export const TRAPS: readonly Trap[] = [
   ...trapsIn('cbor', [
     ['a padded length', SAFE, 'a1 61 `a` 79 0004 `safe`', SELECTED],
     ['a text in chunks', SAFE, 'a1 61 `a` 7f 62 `sa` 62 `fe` ff', SELECTED],
+    ['bytes in chunks', 'search("sort")', 'a1 61 `a` 5f 42 `so` 42 `rt` ff', SELECTED],
+    ['a UUID', `a == "${UUID_TEXT}"`, `a1 61 \`a\` d90025 50 ${UUID}`, SELECTED],
+    ['a part of a UUID', 'search("d9cb-469f")', `a1 61 \`a\` d825 50 ${UUID}`, SELECTED],
     ['an integer key', '"17" in payload', 'a1 11 00', SELECTED],
     ['the text inside a longer one', SAFE, 'a1 61 `a` 66 `unsafe`', RULED_OUT],
   ]),

@@ -200,8 +200,20 @@ const CALLS = [
   'timestamp(@, "s")',
 ];
 
+/** The literals of random conditions, and the texts that they search for. */
+export interface Vocabulary {
+  readonly literals: readonly string[];
+  readonly sought: readonly string[];
+}
+
 /** Returns a condition about `fields`. CEL may refuse it for its types. */
-export function randomTypedCondition(random: Seeded, fields: readonly string[], depth = 0): string {
+export function randomTypedCondition(
+  random: Seeded,
+  fields: readonly string[],
+  vocabulary: Vocabulary = { literals: LITERALS, sought: SOUGHT },
+  depth = 0,
+): string {
+  const { literals, sought } = vocabulary;
   const name = () => random.pick(fields);
   const value = (): string =>
     random.pick([
@@ -213,19 +225,19 @@ export function randomTypedCondition(random: Seeded, fields: readonly string[], 
       () => `dyn(${name()})[${other()}]`,
       () => `(${random.pick(['true', 'false'])} ? ${name()} : ${name()})${random.pick(['', '.value'])}`,
     ])();
-  const other = (): string => random.pick([name, () => random.pick(LITERALS), () => random.pick(TIMES)])();
+  const other = (): string => random.pick([name, () => random.pick(literals), () => random.pick(TIMES)])();
   const relation = () => random.pick(words('== == != < <= > >='));
-  const inner = (names: readonly string[]) => randomTypedCondition(random, names, depth + 1);
+  const inner = (names: readonly string[]) => randomTypedCondition(random, names, vocabulary, depth + 1);
   const simple = [
-    () => `${name()} ${relation()} ${random.pick(LITERALS)}`,
-    () => `${name()} ${relation()} ${random.pick(LITERALS)}`,
-    () => `${name()} in [${random.pick(LITERALS)}, ${random.pick(LITERALS)}]`,
+    () => `${name()} ${relation()} ${random.pick(literals)}`,
+    () => `${name()} ${relation()} ${random.pick(literals)}`,
+    () => `${name()} in [${random.pick(literals)}, ${random.pick(literals)}]`,
     () => `${value()} ${relation()} ${other()}`,
     () => `${value()} ${relation()} ${value()}`,
     () => `${other()} in ${name()}`,
     () => `${value()}.${random.pick(['startsWith("P")', 'contains("or")', 'matches("^[Pn4]")'])}`,
     () => `has(${name()}${random.pick(['', '.value', '.a'])})`,
-    () => randomSearch(random, SOUGHT),
+    () => randomSearch(random, sought),
     () => `size(string(${random.pick(['payload', name()])})) % 2 == 0`,
     name,
   ];

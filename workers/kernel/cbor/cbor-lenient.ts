@@ -96,7 +96,10 @@ function readOther(p: usize, end: usize, node: usize, room: i32): usize {
 /** Reads the item that follows some tags. */
 function readTagged(tags: usize, item: usize, end: usize, node: usize, room: i32): usize {
   const past = readItem(item, end, node, room);
-  if (past != 0 && node != NO_NODE && slotOf(node) >= 0 && isUuid(tags, item)) putType(slotOf(node), MEANS_UUID);
+  if (past == 0 || node == NO_NODE || slotOf(node) < 0 || !isUuid(tags, item)) return past;
+  // The tape is written from the slot's start, and needs the tag too.
+  putSpan(node, SLOT_ARRAY, tags, past);
+  putType(slotOf(node), MEANS_UUID);
   return past;
 }
 

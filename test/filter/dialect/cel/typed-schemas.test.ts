@@ -8,6 +8,7 @@ import { optionDefaults } from '../../../../src/filter/dialect/filter-options.js
 import type { KnownSchema } from '../../../../src/filter/dialect/known-schemas.js';
 import { cachedRegexEngine } from '../../../support/filter/regex-engine.js';
 import { TYPED_AVRO, TYPED_PROTOBUF } from '../../../support/random/random-typed.js';
+import { UUID, WRITTEN_AVRO } from '../../../support/random/random-written.js';
 
 function known(source: SchemaSource): KnownSchema {
   const schema = compileSchema(source);
@@ -16,6 +17,7 @@ function known(source: SchemaSource): KnownSchema {
 
 const AVRO = known(TYPED_AVRO);
 const PROTOBUF = known(TYPED_PROTOBUF);
+const WRITTEN = known(WRITTEN_AVRO);
 
 /** The schema has the id 7, and is the topic's latest. */
 function warnings(text: string, schema?: KnownSchema, codec: CodecName = 'auto', schemaRefs: number[] = []): string[] {
@@ -37,6 +39,8 @@ describe('the checks against schemas', () => {
     ['has(region) && region == "north" && count.value > 1 && meta.a.b == 1 && list[0].x == "y" && any == 1', PROTOBUF],
     ['string(status) == "9" && string(int(status)) == "1" && string(status) + note == "PAID1"', PROTOBUF],
     ['amount in [0.0, 40.580, -1e21, 1.5e-7, .5] && ratio == 0.12345678901234567891', AVRO],
+    [`id == "${UUID}" && amount > 10 && zoned > at && day > timestamp(0) && zoned > timestamp(0)`, WRITTEN],
+    ['clock > duration("8h") && took > duration("1s") && price == 19.99 && string(body) == "a"', WRITTEN],
   ])('say nothing about %s', (text, schema) => {
     expect(warnings(text, schema, schema.family, [7])).toEqual([]);
   });
@@ -60,6 +64,15 @@ describe('the checks against schemas', () => {
     ['statsu == 2', 'path_not_in_schema: In schema 7, the payload has no `statsu`; did you mean `status`?'],
   ])("warn about %s with the topic's latest schema", (text, hint) => {
     expect(warnings(text, PROTOBUF)).toEqual([expect.stringContaining(hint)]);
+  });
+
+  it.each([
+    ['body == "PAID"', 'write `string(body)`'],
+    [`body == "${UUID}"`, `write \`hex(body) == "${UUID.replaceAll('-', '')}"\``],
+    [`id == "${UUID.toUpperCase()}"`, `Write "${UUID}"`],
+    ['id in ["0f8fad5b"]', 'Write all 32 digits'],
+  ])('warn about %s on bytes', (text, hint) => {
+    expect(warnings(text, WRITTEN)).toEqual([expect.stringContaining(hint)]);
   });
 
   it('warn about a misspelt symbol of an Avro enum', () => {
