@@ -142,6 +142,11 @@ it.each(['avro', 'cbor'] as const)('a value that %s calls a UUID is its text, an
   expect(notHoldingIn(codec, conditions)).toEqual([]);
 });
 
+it.each([2 ** 30, -1_234_567.25, 999_999.75])('a double that CBOR stores in 32 bits is still %d', (double) => {
+  const conditions = `payload + 0 == ${double} && search("${double}")`;
+  expect(notHolding(conditions, optionsOf('cbor'), join(0xfa, floatBE(double)))).toEqual([]);
+});
+
 describe("Debezium's types", () => {
   it('compare and are found as what they mean, and as they are stored', () => {
     const conditions = `

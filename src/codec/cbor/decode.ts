@@ -132,7 +132,7 @@ class Reader {
   }
 
   #typed(plain: PlainValue, meaning: Meaning): Value {
-    if (!this.#isTyped || plain === null) return plain;
+    if (!this.#isTyped) return plain;
     this.#heap.addValues();
     return new Typed(plain, meaning);
   }
@@ -200,7 +200,7 @@ class Reader {
     return numberOf(mantissa, exponent);
   }
 
-  #float(value: number): number | null {
+  #float(value: number): Value {
     if (Number.isFinite(value)) return value;
     this.#allow('a float that is not finite');
     return null;
@@ -272,8 +272,10 @@ class Reader {
         return null;
       case 25:
         return this.#float(halfFloat(this.#view.getUint16(this.#skip(2))));
-      case 26:
-        return this.#typed(this.#float(this.#view.getFloat32(this.#skip(4))), FLOAT_MEANING);
+      case 26: {
+        const float = this.#view.getFloat32(this.#skip(4));
+        return Math.abs(float) < TYPED_FLOAT_BELOW ? this.#typed(float, FLOAT_MEANING) : this.#float(float);
+      }
       case 27:
         return this.#float(this.#view.getFloat64(this.#skip(8)));
       default:
@@ -307,6 +309,12 @@ function halfFloat(bits: number): number {
 const BIGNUM = 2n;
 const NEGATIVE_BIGNUM = 3n;
 const DECIMAL = 4n;
+
+/**
+ * Encoders also store a double in 32 bits if that loses nothing (RFC 8949 §4.1), and 1073741824 must not become
+ * 1073741800. Below this size, every float with up to two decimal places is its own shortest decimal.
+ */
+const TYPED_FLOAT_BELOW = 1e6;
 
 /** The tag that makes a UUID of 16 bytes. */
 const UUID = 37n;

@@ -26,6 +26,9 @@ import {
 /** 2^53 − 1. */
 const SAFE_MAX: u64 = 0x1fffffffffffff;
 
+/** As in `src/codec/cbor/decode.ts`. */
+const TYPED_FLOAT_BELOW: f32 = 1e6;
+
 // The numbers of the meanings: `src/codec/cbor/kernel-walker.ts`.
 export const MEANS_BYTES: i32 = 1;
 const MEANS_FLOAT: i32 = 2;
@@ -85,7 +88,7 @@ function putSimple(slot: i32, head: u32, from: usize): void {
   if (head >= 0xf8) {
     putKind(slot, SLOT_DOUBLE);
     putNumber(slot, head == 0xfb ? reinterpret<f64>(argumentAt(from)) : shortFloat(head, <u32>argumentAt(from)));
-    if (head == 0xfa) putType(slot, MEANS_FLOAT);
+    if (head == 0xfa && abs(reinterpret<f32>(<u32>argumentAt(from))) < TYPED_FLOAT_BELOW) putType(slot, MEANS_FLOAT);
     return;
   }
   putKind(slot, head == 0xf4 ? SLOT_FALSE : head == 0xf5 ? SLOT_TRUE : SLOT_NULL);
