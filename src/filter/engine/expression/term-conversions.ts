@@ -6,7 +6,7 @@
  */
 import { PRINT_WORK } from '../../../core/limits/expression-limits.js';
 import { isUtf8 } from '../../../core/utf8.js';
-import { clockText } from '../../clock-text.js';
+import { clockText } from '../../term-clocks.js';
 import { type Scaled, unitsAt } from '../../term-decimals.js';
 import { type Nanos, parseDuration } from '../../term-times.js';
 import { type Atom, atomText, parseDouble, parseInteger, within } from '../../term-values.js';
