@@ -31,7 +31,9 @@ function randomPartition(random: Seeded, largeShare: number, mayStayOpen: boolea
       gap: random.chance(0.05) ? random.pick([1, 7, 5000]) : 0,
     }));
     const ending = random.pick([undefined, undefined, 'commit', 'abort'] as const);
-    partition.append(records, mayStayOpen && random.chance(0.01) ? 'open' : ending, random.pick([timeMs, 9000]));
+    // Kafka compacts nothing in an open transaction, and keeps the batch before it.
+    const staysOpen = mayStayOpen && random.chance(0.01) && records[0]!.gap === 0;
+    partition.append(records, staysOpen ? 'open' : ending, random.pick([timeMs, 9000]));
   }
   return partition;
 }
