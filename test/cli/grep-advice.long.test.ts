@@ -50,3 +50,9 @@ it.each(['record.value.sender.login', 'value.sender.login', '.sender.login'])(
     expect(error).toMatch(/id you mean `?sender\.login`?\?/);
   },
 );
+
+it('leads from a field and its value under -F to a test that finds the record', async () => {
+  const [, test = ''] =
+    /search for '(.*)' without -F/.exec((await winnow(['grep', '-F', 'price:2'], RECORD)).error) ?? [];
+  expect((await winnow(['grep', test], RECORD)).out).toBe(`${RECORD}\n`);
+});

@@ -267,3 +267,22 @@ it('names a busy port in one line', async () => {
   );
   expect(readdirSync(second.temporary)).toEqual([]);
 });
+
+it("joins Docker's parts after lines that are read in place", async () => {
+  const entry = (log: string): string => JSON.stringify({ log, stream: 'stdout', time: '2026-01-31T08:00:00Z' });
+  const long = 'x'.repeat(16_384);
+  const logs = [...Array.from({ length: 5000 }, () => 'up\n'), long, 'y\n', 'down\n'];
+  const cwd = newFolder();
+  writeUnder(cwd, 'web-json.log', `${logs.map(entry).join('\n')}\n`);
+  const ui = await started([], { cwd });
+  expect(await found(ui, 'web-json.log', { filter: cel`!log.startsWith("up")`, order: 'newest' })).toEqual([
+    entry('down\n'),
+    entry(`${long}y\n`),
+  ]);
+});
+
+it('has the records inside a document with --each', async () => {
+  const cwd = newFolder();
+  writeUnder(cwd, 'pods.json', `{"kind":"List","items":[\n${texts(0, 9).join(',\n')}\n]}`);
+  expect(await found(await started(['--each', 'items'], { cwd }), 'pods.json')).toEqual(texts(0, 9));
+});

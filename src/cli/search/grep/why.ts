@@ -1,4 +1,5 @@
 /** Keeps the first records of a search, for the hints at its end (docs/guides/why-nothing-matched.md). */
+import { shellWord } from '../../../core/shell-word.js';
 import { Hints } from '../../../filter/advice/hints.js';
 import { dialectNamed, EXPRESSIONS } from '../../../filter/dialect/dialects.js';
 import { SoughtText } from '../../../filter/text/sought-text.js';
@@ -29,8 +30,14 @@ export class WhySample {
     if (source?.from !== 'search' || filter.codec === 'text') return undefined;
     const sought = new SoughtText(source);
     const mayBeLater = this.records.length < examined && /["\\]/.test(source.text);
-    if (!mayBeLater && !this.records.some(({ payload }) => payload !== null && sought.isIn(payload))) return undefined;
-    return '-F skips names, quotes, escapes and bytes. To search the stored text, add --codec text.';
+    if (mayBeLater || this.records.some(({ payload }) => payload !== null && sought.isIn(payload)))
+      return '-F skips names, quotes, escapes and bytes. To search the stored text, add --codec text.';
+    // Kibana's `level:ERROR`, or logfmt's `level=ERROR`.
+    const [, name, value] = /^([\w@-]+)\s*[:=]\s*([\w.-]+)$/.exec(source.text) ?? [];
+    if (name === undefined || !this.records.some(({ payload }) => payload?.includes(`"${name}"`))) return undefined;
+    const { fieldText, literalText } = EXPRESSIONS.writing!;
+    const test = `string(${fieldText([name])}) == ${literalText(value!)}`;
+    return `-F looks within each value. To test the field, search for ${shellWord(test)} without -F or -i.`;
   }
 
   /**

@@ -54,6 +54,8 @@ describe('a filter of kafbat or Conduktor', () => {
     ['has(headers.x-b3.trace-id)', timeout, north],
     ["record.header.region = 'north' AND record.offset <> 7", north, south],
     ['record.timestamp == 98717823712', { ms: 98_717_823_712 }, { ms: 98_717_823_713 }],
+    ['record.timestampMs / 1000 == 1769846400', { ms: 1_769_846_400_999 }, { ms: 1_769_846_401_000 }],
+    ['record.headers.size() == 1 && record.headers.exists(k, k.startsWith("re"))', north, timeout],
     ['record.timestampMs > 1769846400000 - 500', { ms: 1_769_846_399_501 }, { ms: 1_769_846_399_500 }],
     [
       'record.timestampMs - record.value.sent > 100',
@@ -78,6 +80,11 @@ describe('a filter of kafbat or Conduktor', () => {
   it('is told that the stored text needs another codec', () => {
     expect(adviceFor(`record.valueAsText.contains('"a": 1')`)).toContain('--codec text');
   });
+
+  it.each(['headers["error"]["class"] == "a"', 'headers.error.class == "a" && size(a) > "3"'])(
+    'is told both spellings for %s, which has no offer',
+    (typed) => expect(adviceFor(typed)).toMatch(/`headers\["a.b"\]`.*`json\(headers.a\).b`/),
+  );
 
   it('is told what else a dot after a header may mean', () => {
     const typed = 'headers.error.class == "a"';
@@ -159,9 +166,9 @@ describe('`now`', () => {
     );
   });
 
-  it.each(['record.time > now() - duration("1h")', '@timestamp > now-1h', 'at:[now-1h TO now]'])(
+  it.each(['record.time > now() - duration("24h")', '@timestamp > now-24h', 'at:[now-24h TO now]'])(
     'leads there once if %s is refused',
-    (typed) => expect(adviceFor(typed).match(/--since 1h/g)).toHaveLength(1),
+    (typed) => expect(adviceFor(typed).match(/--since 24h/g)).toHaveLength(1),
   );
 });
 

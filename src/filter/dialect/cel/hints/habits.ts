@@ -38,6 +38,7 @@ const HABITS: readonly (readonly [RegExp, string])[] = [
   // Both kafbat and Conduktor count milliseconds.
   [/(?<![\w.])record\.timestampMs\b/g, 'record.timestamp'],
   [/(?<=^|[(&|]\s*)record\.timestamp\s*([<>=!]=?)\s*(\d+)(?=\s*(?:$|[)&|]))/g, "record.time $1 timestamp($2, 'ms')"],
+  [/(?<![\w.]|[*/%]\s*)record\.timestamp\s*\/\s*1000(?![\w.])/g, 'int(record.time)'],
   [/(?<=has\(\s*)record\.timestamp\b/g, 'record.time'],
   [/(?<![\w.])record\.timestamp\b(?=\.|\s*[-+<>=!]=?\s*(?:timestamp|duration|now)\b)/g, 'record.time'],
   [/(?<![\w.])record\.timestamp\b/g, '(int(record.time) * 1000 + record.time.getMilliseconds())'],
@@ -62,6 +63,10 @@ const NAMES: readonly (readonly [RegExp, string])[] = [
     /(?<![\w.])record\.timestamp(?:Ms)?\b/,
     'Compare `record.time` with a time, as in `timestamp(1769846400000, "ms")`.',
   ],
+  [
+    /(?<![\w.])headers(?:\.\w+|\[""\])(?:\[""\]|\.\w+\b(?!\s*\())/,
+    'Write `headers["a.b"]` for a name with dots, and `json(headers.a).b` for JSON in a header.',
+  ],
   [/(?<![\w.])sets\.contains\(/, 'To test that the list `a` has all of `b`, write `b.all(x, x in a)`.'],
 ];
 
@@ -84,7 +89,7 @@ export function withHabitsAdvice(detail: string, text: string, codec: CodecName)
     const tree = rewritten === undefined ? undefined : validTree(rewritten, codec);
     return tree && canonicalText(tree);
   };
-  const [mistake = '', ...ownAdvice] = detail.split(/(?<=\.) (?=[A-Z])/);
+  const [mistake = '', ...ownAdvice] = detail.replace(clockAdvice(), clockAdvice(text)).split(/(?<=\.) (?=[A-Z])/);
   const isShort = text.length <= FIX_LENGTH_MAX;
   const bare = text.slice(0, CEL_LIMITS.source_bytes_max).replaceAll(QUOTED, '""');
   const meant = isShort ? offer(withoutHabits(text)) : undefined;

@@ -21,7 +21,7 @@ const INSTEAD: readonly (readonly [RegExp, string])[] = [
   [/^(?:is(?:Ip|Uri|Host)\w*|test|regex)$/, 'Match a pattern with `name.matches("^a")`.'],
   [/^includes$/, 'Write `a.contains("x")` for a text, or `"x" in a` for a list.'],
   [/^(?:len|length|count)$/, 'Use `size(x)`.'],
-  [/^(?:to)?(?:lower|upper)(?:case)?$/i, 'Use `x.lowerAscii()`, and compare with a text in lower case.'],
+  [/^(?:to)?(?:lower|upper)(?:case)?$/i, 'Use `x.lowerAscii()` or `x.upperAscii()`.'],
   [/^(?:decode|encode)$/, 'For base64, write `string(base64.decode(a))` or `base64.encode(bytes(a))`.'],
   [/^not$/i, 'Write `!(…)`.'],
 ];
