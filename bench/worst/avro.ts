@@ -35,13 +35,27 @@ function worst(name: string, type: unknown, payload: WorstCase['payload'], expr:
   return { name, payload, filters: [{ dialect: 'laser', document }], schema: { kind: 'avro', schema } };
 }
 
+/** The same for a condition in `cel`, which sees typed values. */
+function typed(name: string, type: unknown, payload: WorstCase['payload'], condition: string): WorstCase {
+  return { ...worst(name, type, payload), filters: [{ dialect: 'cel', document: condition }] };
+}
+
+const bytesOf =
+  (hex: string): WorstCase['payload'] =>
+  (bytes) =>
+    block(hex)(bytes).subarray(0, -1);
+
+const UUID = { type: 'fixed', name: 'Id', size: 16, logicalType: 'uuid' };
+const TIME_TEXT = { type: 'string', 'connect.name': 'io.debezium.time.ZonedTimestamp' };
+const CLOCK = { type: 'int', 'connect.name': 'io.debezium.time.Time' };
+
 export const AVRO_CASES: WorstCase[] = [
   worst('`contains` in zeros', array('long'), block('00')),
   worst('`contains` in nulls, which take no bytes', array('null'), block('', 1)),
   worst('`contains` in unions', array(['null', 'long']), block('00')),
   worst('`contains` in linked lists', array(record('Link', ['null', 'Link'])), block(`${'02'.repeat(29)}00`, 31)),
   worst('`contains` in one-byte `fixed`', array({ type: 'fixed', name: 'Byte', size: 1 }), block('00')),
-  worst('`contains` in bytes', 'bytes', (bytes) => block('00')(bytes).subarray(0, -1)),
+  worst('`contains` in bytes', 'bytes', bytesOf('00')),
   worst(
     'a key among 120 similar wanted keys',
     map('null'),
@@ -53,5 +67,19 @@ export const AVRO_CASES: WorstCase[] = [
     map('null'),
     block('026b'),
     anyPresent((key) => `a.k.k${key}`),
+  ),
+  typed('floats of nine digits', array('float'), block('d0cc2c41'), 'a.exists(x, x < 0)'),
+  typed('floats, in a loop in a loop', array('float'), block('ffff7f00'), 'a.exists(x, a.exists(y, x + y < 0))'),
+  typed('`search` in floats', array('float'), block('d0cc2c41'), 'search("-")'),
+  typed('`search` in bytes that are no text', 'bytes', bytesOf('ff'), 'search("-")'),
+  typed('`search` in empty bytes', array('bytes'), block('00'), 'search("-")'),
+  typed('the text of bytes, in a loop', 'bytes', bytesOf('61'), 'a.exists(x, string(a) == "")'),
+  typed('`search` in UUIDs', array(UUID), block('00'.repeat(16)), 'search("00000000-1")'),
+  typed('`search` in times of day', array(CLOCK), block('02'), 'search("-")'),
+  typed(
+    'texts that are times',
+    array(TIME_TEXT),
+    block(`28${Buffer.from('2026-01-01T00:00:00Z').toString('hex')}`),
+    'a.exists(x, a.exists(y, x < timestamp(0) || y < timestamp(0)))',
   ),
 ];

@@ -116,6 +116,15 @@ describe.each(['avro', 'protobuf', 'cbor', 'msgpack'] as const)('in %s', (codec)
     expect(notHoldingIn(codec, conditions)).toEqual([]);
   });
 
+  it('lists, maps and the functions of the extensions see the same values', () => {
+    const conditions = `
+      [price] == [19.99] && {"a": price}.a == 19.99 && [price].map(x, x)[0] >= 19.99 && 19.99 in [price]
+      "%s".format([price]) == "19.99" && type(price) == double
+      body == b'${BODY}' && bytes(body) == body && base64.encode(body) == "${BODY.toString('base64')}"
+      string([body][0]).contains("PAID") && "%s".format([body]).contains("PAID") && body.filter(x, x == 80) == [80]`;
+    expect(notHoldingIn(codec, conditions)).toEqual([]);
+  });
+
   it('search finds a whole UUID in 16 bytes, in either case', () => {
     expect(notHoldingIn(codec, `search("${UUID}") && search("${UUID.toUpperCase()}")`)).toEqual([]);
   });
@@ -157,6 +166,7 @@ describe("Debezium's types", () => {
       zoned == "2026-01-01T01:00:00+01:00"
       zoned.endsWith("+01:00") && string(zoned) + "" == zoned + "" && size(zoned) == 25 && search("01:00:00+")
       clock > duration("8h30m") && clock == 30605250000 && search("08:30:05.25") && clock - clock == duration("0s")
+      at.getFullYear() == 2026 && zoned.getHours() == 0 && clock.getHours() == 8
       took == duration("1.5s") && took == 1500000 && search("1.5s")`;
     expect(notHoldingIn('avro', conditions)).toEqual([]);
   });

@@ -122,7 +122,9 @@ function randomMsgpack(random: Seeded): Buffer {
 }
 
 const words = (all: string): string[] => all.split(/\s+/);
-const FIELDS = words('body body[0] price id id[0] list list[0] list[1] json(body) json(body).a string(body)');
+const FIELDS =
+  words(`body body body[0] price price price id id id[0] list list[0] list[1] json(body) json(body).a string(body)
+  bytes(body) base64.encode(id) dyn(id).upperAscii() [price,id,body] list.map(e,e) {"a":price}.a "%s".format([price])`);
 
 export const WRITTEN = {
   avro: {
