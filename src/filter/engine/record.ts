@@ -10,7 +10,7 @@
 import { contentTypesOf, type PayloadCodec } from '../../core/codecs.js';
 import { CONTENT_TYPE_NAMES, SCHEMA_ID_MAX } from '../../core/record/header-value.js';
 import { MARK_NULL_PAYLOAD, MARK_ODD_HEADERS } from '../../core/record/record-marks.js';
-import { SLOT_INTEGER, SLOT_STRING, type Slots } from '../../core/record/slots.js';
+import { SLOT_INTEGER, SLOT_PLAIN, SLOT_STRING, type Slots } from '../../core/record/slots.js';
 import type { ValueTape } from '../../core/record/value-tape.js';
 import { FOREIGN_CODEC, NO_REASON, type Reason } from '../../core/record/verdict.js';
 import type { HeaderReader } from './deps.js';
@@ -191,7 +191,7 @@ export class Texts {
 
   /** Returns bytes that hold the text in `slots[index]` at `start`…`end`, until the next call. */
   ofValue(slots: Slots, index: number): Uint8Array {
-    return this.locate(slots.kinds[index]!, slots.starts[index]!, slots.ends[index]!);
+    return this.locate(slots.kinds[index]! & SLOT_PLAIN, slots.starts[index]!, slots.ends[index]!);
   }
 
   /** Like `ofValue`, for the key of an object's member. */
