@@ -16,6 +16,7 @@ import { encodeHeaders } from '../../src/segment/header-encode.js';
 import { regex, theKernel } from '../programs.js';
 import { AVRO_CASES } from './avro.js';
 import { CBOR_CASES } from './cbor.js';
+import { CEL_CASES } from './cel.js';
 import { JSON_CASES } from './json.js';
 import { PROTOBUF_CASES } from './protobuf.js';
 import { PREFILTER_CASES } from './prefilter.js';
@@ -29,6 +30,7 @@ const CASES: Record<string, readonly WorstCase[]> = {
 
   protobuf: PROTOBUF_CASES,
   prefilter: PREFILTER_CASES,
+  cel: CEL_CASES,
 };
 
 /** Enough to wake a prefilter and to give it its sample. */

@@ -11,7 +11,7 @@ import type { SchemaFinder, SchemaName } from '../codec/schema-source.js';
 import type { HeaderValue } from '../core/record/header-value.js';
 import type { Kernel } from '../core/kernel.js';
 import { DEPTH_CEILING, REGEX_SUBJECT_BYTES_FLOOR, PAYLOAD_BYTES_CEILING } from '../core/limits/limits.js';
-import { MARK_KEY_LAST, MARK_NULL_PAYLOAD, MARK_ODD_HEADERS } from '../core/record/record-marks.js';
+import { MARK_KEY_LAST, MARK_NULL_PAYLOAD, MARK_ODD_HEADERS, RECORD_KEY_HEADER } from '../core/record/record-marks.js';
 import {
   FAULT,
   isDataFault,
@@ -29,7 +29,6 @@ import type { RegexEngine } from '../filter/text/regex.js';
 import { commonSubjectBytesMax } from '../filter/text/pattern-bound.js';
 import { programInputs } from '../scan/compile/program-inputs.js';
 import { encodeHeaders, type HeaderInput, type HeaderValueInput } from '../segment/header-encode.js';
-import { RECORD_KEY_HEADER } from '../segment/kafka/stored-record.js';
 import type { Page } from '../wire/page.js';
 
 export interface GuardedRecord {

@@ -1,6 +1,6 @@
 /** The parts of a time, in UTC or in a zone, and those of a duration. They count from where CEL counts. */
 import { OBVIOUS_CALL_WORK } from '../../core/limits/expression-limits.js';
-import { type Nanos, SECOND_NANOS, secondsOf } from '../term-times.js';
+import { type Nanos, nanosOf, SECOND_NANOS, secondsOf } from '../term-times.js';
 import { type CelFunction, overload, type Parameter } from './declaration.js';
 import { DURATION, textFor, TIME } from './parameters.js';
 import { offsetSecondsIn, ZONE_LOOKUP_WORK, ZONE_OFFSET_WORK } from './time-zones.js';
@@ -98,7 +98,9 @@ export const TIME_PARTS: readonly CelFunction[] = PARTS.map(({ name, description
   };
 });
 
+/** The time of a record may lie beyond the years of CEL, and beyond those of a `Date`. */
 function clockIn(zone: string, { nanos }: Nanos): Date | undefined {
+  if (nanosOf('time', nanos) === undefined) return undefined;
   const seconds = secondsOf(nanos);
   const timeMs = Number(seconds) * 1000 + Number((nanos - seconds * SECOND_NANOS) / MILLISECOND_NANOS);
   const offset = offsetSecondsIn(zone, timeMs);

@@ -6,6 +6,7 @@ import { Refusal } from '../../core/error-codes.js';
 import {
   PATTERN_COMPILE_WORK,
   PATTERN_PROGRAM_BYTE_WORK,
+  PATTERN_REFUSAL_WORK,
   PATTERN_STEP_WORK,
 } from '../../core/limits/expression-limits.js';
 import { PATTERN_BYTES_MAX, REGEX_PROGRAM_BYTES_MAX } from '../../core/limits/limits.js';
@@ -53,8 +54,9 @@ export class ComputedPatterns {
       this.#paid = written;
       return regex.search(text, 0, text.length);
     } catch (thrown) {
-      if (thrown instanceof Refusal && thrown.code === 'invalid_request') return undefined;
-      throw thrown;
+      if (!(thrown instanceof Refusal) || thrown.code !== 'invalid_request') throw thrown;
+      this.#spend(PATTERN_REFUSAL_WORK);
+      return undefined;
     }
   }
 }

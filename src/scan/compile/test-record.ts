@@ -14,7 +14,7 @@ import { pointerToken } from '../../core/json/json-pointer.js';
 import { OFFSET_MAX } from '../../core/limits/limits.js';
 import { plainJson, type PlainJson } from '../../core/json/plain-json.js';
 import type { EvaluatedRecord } from '../../filter/oracle/record-values.js';
-import { RECORD_KEY_HEADER } from '../../segment/kafka/stored-record.js';
+import { RECORD_KEY_HEADER } from '../../core/record/record-marks.js';
 import { storedHeaders } from '../preview/explained-record.js';
 
 const ROOT = '/record';

@@ -13,7 +13,7 @@ import { type EvaluationLimits, limitsFor, type LoweredFilter } from '../../filt
 import type { Datum } from '../../filter/oracle/decode-by-schema.js';
 import { faultCauseOf } from '../../filter/oracle/fault-cause.js';
 import { RecordValues } from '../../filter/oracle/record-values.js';
-import { RECORD_KEY_HEADER } from '../../segment/kafka/stored-record.js';
+import { RECORD_KEY_HEADER } from '../../core/record/record-marks.js';
 import type { FieldsReply } from '../../wire/browse/fields.js';
 import type { CompiledScan } from '../compile/compile.js';
 import { sharedDecoders } from '../compile/payload-decoders.js';

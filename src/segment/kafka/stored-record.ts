@@ -12,6 +12,7 @@ import { isUtf8 } from '../../core/utf8.js';
 import { copyChunk } from '../copy-chunk.js';
 import { TEXT_KEY_KIND } from '../../core/record/header-value.js';
 import { readU32, writeU32 } from '../little-endian.js';
+import { RECORD_KEY_HEADER } from '../../core/record/record-marks.js';
 import {
   MARK_KEY_LAST,
   MARK_NO_TIMESTAMP,
@@ -22,9 +23,6 @@ import {
   PLAIN_MARKS_AT,
 } from '../plain-frame.js';
 import { Varints } from './varints.js';
-
-/** The record's key as a header. */
-export const RECORD_KEY_HEADER = 'kafka.key';
 
 const utf8 = new TextEncoder();
 const RECORD_KEY = utf8.encode(RECORD_KEY_HEADER);

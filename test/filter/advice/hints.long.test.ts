@@ -122,6 +122,10 @@ describe('a hint', () => {
     ['{"ts":"2026-02-01 08:00:00"}', `timestamp(ts) > ${AFTER}`, 'timestamp(ts)', 'timestamp(ts, "UTC")'],
     ['{"ts":"2026-02-01"}', `timestamp(ts) > ${AFTER}`, 'timestamp(ts)', 'timestamp(ts + "T00:00:00Z")'],
     ['{"a":[{"n":"1.5"}]}', 'a.exists(i, int(i.n) > 1)', 'int(i.n)', 'double(i.n)'],
+    ['{"ts":"2026-02-01T08:00:00Z"}', 'ts.getHours() == 8', 'ts.getHours()', 'timestamp(ts).getHours()'],
+    ['{"ts":1769846400000}', 'ts.getHours("CET") == 9', 'ts.getHours("CET")', 'timestamp(ts, "ms").getHours("CET")'],
+    ['{"n":404}', 'n.substring(0, 1) == "4"', 'n.substring(0, 1)', 'string(n).substring(0, 1)'],
+    ['{"a":[{"sku":"a"}]}', 'a.map(i, i.skuu) == ["a"]', 'i.skuu', 'i.sku'],
     ['{"a":{"n":1}}', 'json(a).n == 1', 'json(a)', 'a'],
     ['{"a":["2"]}', 'int(a) == 2', '', 'a.exists(x, int(x) == 2)'],
   ])('for %s and %s selects the record', (record, typed, part, fix) => {

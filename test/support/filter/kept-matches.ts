@@ -38,7 +38,9 @@ export function keptMatches(
     if (writer.length > COLUMN_VALUE_BYTES_MAX) return null;
     conditions.begin(writer.bytes, 0, writer.length, 0, 0);
     const truth = conditions.truthOf(0);
-    // A column doesn't keep the order of members, so it leaves the text of an object to the record.
-    return truth === FAULTED && labelOf(filter.root).includes('string(') ? null : truth === MATCH;
+    // A column doesn't keep the order of members, so it leaves an object's text or list of keys to the record.
+    return truth === FAULTED && /\b(?:string|format|join|filter|map)\(/.test(labelOf(filter.root))
+      ? null
+      : truth === MATCH;
   });
 }

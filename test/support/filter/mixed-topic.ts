@@ -3,7 +3,12 @@
  * engine judge the records, and must agree.
  */
 import { schemaHash, type SchemaName, type SchemaSource } from '../../../src/codec/schema-source.js';
-import { MARK_KEY_LAST, MARK_NULL_PAYLOAD, MARK_ODD_HEADERS } from '../../../src/core/record/record-marks.js';
+import {
+  MARK_KEY_LAST,
+  MARK_NULL_PAYLOAD,
+  MARK_ODD_HEADERS,
+  RECORD_KEY_HEADER,
+} from '../../../src/core/record/record-marks.js';
 import { type Outcome, reasonOf, SCHEMA_PENDING } from '../../../src/core/record/verdict.js';
 import { compileProgram } from '../../../src/filter/engine/program.js';
 import type { LoweredFilter } from '../../../src/filter/ir.js';
@@ -13,7 +18,6 @@ import { sharedDecoders } from '../../../src/scan/compile/payload-decoders.js';
 import { SchemaCache } from '../../../src/scan/compile/schema-cache.js';
 import { storedHeaders } from '../../../src/scan/preview/explained-record.js';
 import { encodeHeaders, type HeaderInput } from '../../../src/segment/header-encode.js';
-import { RECORD_KEY_HEADER } from '../../../src/segment/kafka/stored-record.js';
 import { beginStaged, gapsFor, type RecordBytes, stageBatch } from '../codec/staged-batch.js';
 import { BATCH_RECORDS_MAX } from '../codec/walker-engine.js';
 import { WALKER_ENGINES } from '../codec/walker-engines.js';

@@ -3,7 +3,12 @@ import { gzipSync } from 'node:zlib';
 import { compressFrameSync } from 'lz4-napi';
 import { schemaHash, type SchemaName, type SchemaSource } from '../../../src/codec/schema-source.js';
 import type { Kernel } from '../../../src/core/kernel.js';
-import { MARK_KEY_LAST, MARK_NULL_PAYLOAD, MARK_ODD_HEADERS } from '../../../src/core/record/record-marks.js';
+import {
+  MARK_KEY_LAST,
+  MARK_NULL_PAYLOAD,
+  MARK_ODD_HEADERS,
+  RECORD_KEY_HEADER,
+} from '../../../src/core/record/record-marks.js';
 import { type Outcome, type Reason, REASON_NAMES } from '../../../src/core/record/verdict.js';
 import type { LoweredFilter } from '../../../src/filter/ir.js';
 import { Evaluator } from '../../../src/filter/oracle/evaluate.js';
@@ -17,7 +22,6 @@ import type { SliceRunner } from '../../../src/scan/slice.js';
 import { CONTROL_CELLS, type SliceBounds } from '../../../src/scan/task.js';
 import { encodeHeaders, type HeaderInput } from '../../../src/segment/header-encode.js';
 import { kafkaReader } from '../../../src/segment/kafka/reader.js';
-import { RECORD_KEY_HEADER } from '../../../src/segment/kafka/stored-record.js';
 import { encodeMsgpack } from '../../../src/wire/msgpack.js';
 import type { PageRecord } from '../../../src/wire/page.js';
 import { cachedRegexEngine } from '../filter/regex-engine.js';

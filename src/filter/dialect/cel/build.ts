@@ -7,7 +7,7 @@ export { fieldText as celField } from './canonical.js';
 
 type Single = null | boolean | number | bigint | string | Uint8Array | Date;
 
-/** What a template may hold. A list belongs to the right of `in`. */
+/** What a template may hold. */
 export type ExpressionValue = Single | readonly Single[];
 
 /** A filter for groups, saved filters and the guard. Spread it to add a codec or policies. */

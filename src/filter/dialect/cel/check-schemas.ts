@@ -20,7 +20,7 @@ import { canonicalText, fieldText } from './canonical.js';
 import { entryMistakes } from './entry-lists.js';
 import { withOtherName } from './hints/other-names.js';
 import { roundingHint } from './long-literal.js';
-import { type CelNode, childrenOf, isRoot, type NodeOf, RELATIONS, textOf } from './tree.js';
+import { type CelNode, childrenOf, isRoot, type NodeOf, RELATIONS, textOf, unfiltered } from './tree.js';
 import { type CelWarning, soughtFields } from './warn.js';
 
 /** The types of a schema with which a literal can be compared, by the literal's `typeof`. */
@@ -102,7 +102,7 @@ class SchemaCheck {
   visit(node: CelNode, elements: Elements): void {
     if (node.kind === 'loop') {
       this.visit(node.of, elements);
-      const path = pathIn(node.of, elements);
+      const path = pathIn(unfiltered(node.of), elements);
       // A loop over an object tests its keys, which have no path.
       this.visit(node.where, [
         ...elements,

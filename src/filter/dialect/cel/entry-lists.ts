@@ -11,7 +11,7 @@ import { givesOnly } from '../../functions/table.js';
 import { shown } from '../filter-reader.js';
 import type { NamedSchema } from '../schema-ids.js';
 import { canonicalText } from './canonical.js';
-import { type CelNode, childrenOf, isRecordKey, isRoot, pathOf, textOf } from './tree.js';
+import { type CelNode, childrenOf, isRecordKey, isRoot, pathOf, textOf, unfiltered } from './tree.js';
 import type { CelWarning } from './warn.js';
 
 /** The operators that give a number, a time or a duration, whatever they are given. */
@@ -32,7 +32,7 @@ export function entryListsOf(tree: CelNode): string[] {
     if (node.kind === 'loop') {
       if (node.of.kind === 'variable') names.add(loops[node.of.level]);
       visit(node.of, loops);
-      return visit(node.where, [...loops, nameOf(node.of)]);
+      return visit(node.where, [...loops, nameOf(unfiltered(node.of))]);
     }
     for (const child of childrenOf(node)) visit(child, loops);
     if (node.kind === 'member') names.add(listReadBy(node.of, node.key, loops));
@@ -115,7 +115,7 @@ interface Uses {
 function findUses(node: CelNode, loops: readonly CelNode[], uses: Uses): void {
   if (node.kind === 'loop') {
     findUses(node.of, loops, uses);
-    return findUses(node.where, [...loops, node.of], uses);
+    return findUses(node.where, [...loops, unfiltered(node.of)], uses);
   }
   for (const child of childrenOf(node)) findUses(child, loops, uses);
   const isIn = node.kind === 'call' && node.name === 'in' && node.args[1]!.kind !== 'list';

@@ -104,6 +104,11 @@ export function textOf(node: CelNode): string | undefined {
   return node.kind === 'literal' && typeof node.value === 'string' ? node.value : undefined;
 }
 
+/** Returns `a` for `a.filter(…)`, whose elements are those of `a`. Any other node stays as it is. */
+export function unfiltered(node: CelNode): CelNode {
+  return node.kind === 'loop' && node.quantifier === 'filter' ? unfiltered(node.of) : node;
+}
+
 export function isTypeCall(node: CelNode): boolean {
   return node.kind === 'call' && node.name === 'type';
 }

@@ -13,6 +13,7 @@ import type { Relation } from '../../term-values.js';
 import { callWork, patternWork } from '../../term-work.js';
 import type { Term, TermOf } from '../../term.js';
 import { FAST_BODIES } from './fast-bodies.js';
+import { declaredOrder } from './json-text.js';
 import { finish, joined, keep, nextCell, put, putKey } from './made-containers.js';
 import { obviousBody } from './obvious-body.js';
 import {
@@ -48,6 +49,13 @@ export interface CompiledInput {
 }
 
 type Binary = (left: Operand, right: Operand) => Operand;
+
+interface Loop {
+  range: Operand;
+  /** The cells of the entries, if the loop needs them in another order than they have. */
+  order: readonly number[] | undefined;
+  place: number;
+}
 
 export class TermCompiler {
   private readonly run: TermRun;
@@ -312,7 +320,11 @@ export class TermCompiler {
     const body = this.compile(where);
     return this.unary(of, (container) => {
       if (container.kind < LIST) return refused(container);
+      const order = declaredOrder(run.cellsOf(container), container);
+      // A fault makes the caller ask the record itself.
+      if (order === 'lost') return IS_TOO_LARGE;
       loop.range = container;
+      loop.order = order;
       const list = nextCell(run);
       for (loop.place = 0; loop.place < container.entries; loop.place++) {
         const holds = collector === 'filter' ? conditionOf(run, body) : YES;
@@ -328,14 +340,14 @@ export class TermCompiler {
   }
 
   /** Makes the variable of a loop. Its element is read on use, because only a use counts as work. */
-  private loopAt(level: number): { range: Operand; place: number } {
+  private loopAt(level: number): Loop {
     const { run } = this;
     const out = new Operand();
-    const loop = { range: out, place: 0 };
+    const loop: Loop = { range: out, order: undefined, place: 0 };
     this.variables[level] = () => {
-      const { range, place } = loop;
+      const { range, order, place } = loop;
       const cells = run.cellsOf(range);
-      const cell = cells.entry(range, place);
+      const cell = order === undefined ? cells.entry(range, place) : order[place]!;
       return range.kind === LIST ? cells.value(cell, out) : cells.keyOf(cell, out);
     };
     return loop;

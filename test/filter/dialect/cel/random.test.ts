@@ -34,9 +34,10 @@ const ENV = celEnv({
       celFunc(name, [INT, DOUBLE], DOUBLE, (a, b) => apply(Number(a), b)),
       celFunc(name, [DOUBLE, INT], DOUBLE, (a, b) => apply(a, Number(b))),
     ]),
-    // By the contract, `+` doesn't join lists.
-    celFunc('_+_', [listType(DYN), listType(DYN)], listType(DYN), () => {
-      throw new Error('no such overload');
+    // By the contract, `+` doesn't join two fields, and those lists are empty. The library's macros append with it.
+    celFunc('_+_', [listType(DYN), listType(DYN)], listType(DYN), (left, right) => {
+      if (right.size === 0) throw new Error('no such overload');
+      return [...left, ...right];
     }),
     // The library reads "" as 0 and "a" as NaN, and takes a key whose value is null for absent.
     celFunc('int', [STRING], INT, (text) => BigInt(numeral(text))),

@@ -48,6 +48,8 @@ describe('the checks against schemas', () => {
   it.each([
     ['status == "PAYD"', 'type_never_compares: `status` is never `PAYD`; did you mean `PAID`?'],
     ['history.exists(s, s in ["OPEN", "paid"])', 'did you mean `PAID`?'],
+    ['history.filter(s, s > 0).exists(s, s == "paid")', 'did you mean `PAID`?'],
+    ['size(items.map(i, true, i.statsu)) > 0', 'did you mean `status`?'],
     ['string(status) == "SETTLED"', '`string(status)` is never `SETTLED`'],
     ['string(status) == "1"', 'write `string(int(status))`'],
     ['string(status) in ["OPEN", "2"]', 'write `string(int(status))`'],

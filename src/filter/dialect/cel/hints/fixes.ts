@@ -6,7 +6,8 @@ import { plainOf, unwrapped } from '../../../../codec/value.js';
 import { EMBEDDED_JSON_DEPTH_MAX } from '../../../../core/limits/expression-limits.js';
 import type { Path } from '../../../../core/record/path.js';
 import type { Fix, Specimen } from '../../../advice/hints.js';
-import { callOf, resultOf } from '../../../functions/call.js';
+import { callOf, parametersAt, resultOf } from '../../../functions/call.js';
+import { TIME } from '../../../functions/parameters.js';
 import { calleeNamed } from '../../../functions/table.js';
 import { parseTime, secondsOf, timeOfCount } from '../../../term-times.js';
 import { isNanos, isNumber } from '../../../term-values.js';
@@ -168,11 +169,19 @@ export function* caseFixes(site: Site, values: TermValue[], literal: CelNode, is
 
 /** Fixes a conversion that fails for this operand, or that reads it in the wrong unit. */
 export function* conversionFixes(site: Site, value: TermValue): Generator<Fix> {
-  const { name, args } = site.node as NodeOf<'call'>;
+  const { name, args, isMethod } = site.node as NodeOf<'call'>;
   const operand = canonicalText(args[0]!, site.variables);
   const forms = name === 'timestamp' ? timeForms(operand, value) : [];
   if (name === 'json' && typeof value !== 'string') forms.push(operand);
-  if (name === 'lowerAscii' && !Array.isArray(value)) forms.push(`string(${operand}).lowerAscii()`);
+  if (isMethod === true && !Array.isArray(value)) {
+    const call = `.${name}(${args
+      .slice(1)
+      .map((arg) => canonicalText(arg))
+      .join(', ')})`;
+    const takesTime = parametersAt(calleeNamed(name)!.overloads, 0).includes(TIME);
+    const asText = typeof value === 'string' ? [] : [`string(${operand})`];
+    forms.push(...(takesTime ? timeForms(operand, value) : asText).map((target) => target + call));
+  }
   const isNumeric = isNumber(value) || (typeof value === 'string' && convert('double', value) !== undefined);
   if (/^(?:u?int|bigEndian)$/.test(name) && isNumeric) forms.push(`double(${operand})`);
   for (const form of forms) yield* fix(form, `write \`${form}\``, edited(site, [site.node, form]));

@@ -1,0 +1,71 @@
+/**
+ * The CEL functions and forms that make values, each on what it is slowest on. Most run in a loop until the work of
+ * their condition is used up, so the times show whether that work is priced right.
+ */
+import type { WorstCase } from './worst-case.js';
+
+const ROUNDS = 50_000;
+
+/** `a` is the list to loop over, `s` is `unit` so often as fits, and `more` has other members. */
+function looped(name: string, call: string, unit: string = 'a', more: object = {}): WorstCase {
+  return {
+    name: `${name}: \`${call.replaceAll('|', '\\|')}\``,
+    payload: (bytes) => {
+      const rest = { a: Array.from({ length: ROUNDS }, (_, at) => at), ...more };
+      const room = bytes - Buffer.byteLength(JSON.stringify({ ...rest, s: '' }));
+      const count = Math.floor(room / (Buffer.byteLength(JSON.stringify(unit)) - 2));
+      return Buffer.from(JSON.stringify({ ...rest, s: unit.repeat(Math.max(count, 0)) }));
+    },
+    filters: [{ dialect: 'cel', document: `a.exists(x, a.exists(y, dyn(${call}) == "absent"))` }],
+  };
+}
+
+const ALMOST = { part: `${'a'.repeat(50_000)}b` };
+const TIME = { t: '2026-01-31T08:00:00Z' };
+const PARTS = 'FullYear Month Date DayOfMonth DayOfWeek DayOfYear Hours Minutes Seconds Milliseconds'.split(' ');
+
+export const CEL_CASES: WorstCase[] = [
+  looped('kept elements', 'a.filter(z, true)'),
+  looped('lists of lists', 'a.map(z, [[z], []])'),
+  looped('lists of maps', 'a.map(z, {z: z, "k": true})'),
+  looped('copies of a long text', 'a.map(z, s)'),
+  looped('a list that doubles', '[a].map(z, [z, z]).map(z, [z, z]).map(z, [z, z]).map(z, [z, z])'),
+  looped('joined lists', 'a + a + []'),
+  looped('joined bytes', 'bytes(s) + bytes(s)'),
+  looped('the type of a list', 'type(a)'),
+  looped('short calls', 'bool(flag)', 'a', { flag: 't' }),
+  looped('a plain loop, for comparison', 'x + y'),
+  looped('a long text', 'bool(s)'),
+  looped('wide letters', 's.upperAscii()', 'é'),
+  looped('only spaces', 's.trim()', ' '),
+  looped('the last letter', 's.charAt(size(s) - 1)'),
+  looped('the second half', 's.substring(300000, 600000)'),
+  looped('short calls', '"abc".substring(1)'),
+  looped('a part that almost fits', 's.indexOf(part)', 'a', ALMOST),
+  looped('a part that almost fits', 's.lastIndexOf(part)', 'a', ALMOST),
+  looped('short calls', '"abc".lastIndexOf("b")'),
+  looped('every letter', 'part.replace("", "é")', 'a', ALMOST),
+  looped('a text in itself', 's.replace("a", s)'),
+  looped('short calls', '"a-b".replace("-", "")'),
+  looped('letters', 'part.split("")', 'a', ALMOST),
+  looped('short calls', '"a-b".split("-")'),
+  looped('empty texts', 'texts.join()', 'a', { texts: Array(50_000).fill('') }),
+  looped('a long separator', 'texts.join(s)', 'a', { texts: Array(50_000).fill('') }),
+  looped('single letters', 's.reverse()'),
+  looped('escapes', 'strings.quote(s)', '\n'),
+  looped('percent signs', 's.format([])', '%%'),
+  looped('the smallest double', '"%.100e".format([5e-324])'),
+  looped('the largest doubles', '"%s".format([doubles])', 'a', { doubles: Array(1000).fill(1.7e308) }),
+  looped('broken UTF-8', '"%s".format([base64.decode(s)])', '77+9'),
+  looped('a long text', 'base64.encode(bytes(s))'),
+  looped('a long text', 'base64.decode(s)', 'QUJD'),
+  ...PARTS.map((part) => looped('a named zone', `timestamp(y).get${part}("Europe/Berlin")`)),
+  looped('zones that are unknown', 'timestamp(t).getHours("Europe/" + string(y))', 'a', TIME),
+  looped('new short patterns', '"a".matches("\\\\pL" + string(y))'),
+  looped('new large patterns', '"a".matches(r"\\pL{5}" + string(y))'),
+  looped('broken patterns', '"a".matches(r"\\p{No}" + string(y))'),
+  looped('a pattern with many states', 'part.matches(p)', 'a', {
+    p: '[01]*1[01]{20}2',
+    part: Array.from({ length: 5000 }, (_, at) => Math.imul(at, 2_654_435_761).toString(2).slice(-20)).join(''),
+  }),
+];
