@@ -2,16 +2,17 @@
  * Offers what to write instead of a field or a conversion, given the values of one record. The likeliest comes first.
  */
 import { decodeJson } from '../../../../codec/json/decode.js';
-import { plainOf, unwrapped } from '../../../../codec/value.js';
+import { plainOf, Typed, unwrapped } from '../../../../codec/value.js';
 import { EMBEDDED_JSON_DEPTH_MAX } from '../../../../core/limits/expression-limits.js';
 import type { Path } from '../../../../core/record/path.js';
+import { uuidBytes } from '../../../../core/record/uuid.js';
 import type { Fix, Specimen } from '../../../advice/hints.js';
 import { callOf, parametersAt, resultOf } from '../../../functions/call.js';
 import { TIME } from '../../../functions/parameters.js';
 import { calleeNamed } from '../../../functions/table.js';
-import { parseTime, secondsOf, timeOfCount } from '../../../term-times.js';
+import { parseDuration, parseTime, secondsOf, timeOfCount } from '../../../term-times.js';
 import { isNanos, isNumber } from '../../../term-values.js';
-import type { TermValue } from '../../../typed-values.js';
+import { meantOf, type TermValue, textInBytes } from '../../../typed-values.js';
 import { nearestWord } from '../../nearest-word.js';
 import { canonicalText, fieldText } from '../canonical.js';
 import { type CelNode, type NodeOf, type TextSpan, RELATIONS, textOf } from '../tree.js';
@@ -102,12 +103,14 @@ export function nearName(name: string, keys: readonly string[]): string | undefi
 
 function spotsIn(spot: Spot, site: Site, record: Specimen): Spot[] {
   const { field, rest, loops = [] } = spot;
-  const value = plainOf(unwrapped(spot.value));
+  const typed = unwrapped(spot.value);
+  const value = plainOf(typed);
   const [step] = rest;
   const spend = (keys: number): boolean => record.keysLeft >= keys && (record.keysLeft -= keys) >= 0;
   const mayBeJson = (one: unknown): one is string => typeof one === 'string' && /^\s*[{[]/.test(one);
-  if (mayBeJson(value) && spend(value.length / JSON_PER_KEY))
-    return [{ ...spot, value: jsonIn(value), field: `json(${field})` }];
+  const text = typed instanceof Typed && typeof step === 'string' ? (textInBytes(typed) ?? value) : value;
+  if (mayBeJson(text) && spend(text.length / JSON_PER_KEY))
+    return [{ ...spot, value: jsonIn(text), field: `json(${field})` }];
   if (Array.isArray(value) && typeof step === 'number')
     return [{ ...spot, value: value[step], field: fieldText([step], field), rest: rest.slice(1) }];
   if (Array.isArray(value) && site.text.length <= FIX_LENGTH_MAX && spend(value.length)) {
@@ -133,13 +136,23 @@ function spotsIn(spot: Spot, site: Site, record: Specimen): Spot[] {
 }
 
 /** Fixes a field whose value is of another kind than the `wanted` one. */
-export function* kindFixes(site: Site, value: TermValue, wanted: string, literals: readonly CelNode[]): Generator<Fix> {
+export function* kindFixes(site: Site, typed: TermValue, wanted: string, literals: readonly CelNode[]): Generator<Fix> {
   const { text, node, parent } = site;
   const field = text.slice(node.start, node.end);
   const [literal = node] = literals;
   const quoted = (parent?.kind === 'call' && parent.name in RELATIONS && textOf(literal)) || '';
   const write = (...edits: Edit[]): Fix[] => whole(edited(site, ...edits));
-  if (Array.isArray(value)) {
+  const value = meantOf(typed) ?? typed;
+  if (value instanceof Uint8Array && wanted === 'text') {
+    const uuid = uuidBytes(quoted);
+    if (uuid !== undefined) yield* write([node, `hex(${field})`], [literal, `"${Buffer.from(uuid).toString('hex')}"`]);
+    if (textInBytes(value) !== undefined) yield* write([node, `string(${field})`]);
+  } else if (isNanos(value)) {
+    const clock = /^(\d+):(\d\d)(?::([\d.]+))?$/.exec(quoted);
+    const inner = clock === null ? quoted : `${clock[1]}h${clock[2]}m${clock[3] ?? 0}s`;
+    const [name, parse] = value.kind === 'time' ? ['timestamp', parseTime] : ['duration', parseDuration];
+    if (parse(inner) !== undefined) yield* write([literal, `${name}("${inner}")`]);
+  } else if (Array.isArray(plainOf(typed)) && (value === typed || value instanceof Uint8Array)) {
     const variable = freeName(site, 0);
     yield* inList(site, variable, [`${field}.exists(${variable}, `]);
   } else if (wanted === 'a time') {
@@ -151,16 +164,16 @@ export function* kindFixes(site: Site, value: TermValue, wanted: string, literal
     else if (jsonIn(value) !== undefined) yield* write([node, `json(${field})`]);
   } else if (wanted === 'text' && parseTime(quoted) !== undefined) {
     for (const form of timeForms(field, value)) yield* write([node, form], [literal, `timestamp("${quoted}")`]);
-  } else if (wanted === 'text' && value !== null && !(value instanceof Uint8Array)) {
+  } else if (wanted === 'text' && value !== null) {
     yield* write(/^(?:-?\d+(?:\.\d+)?|true|false)$/.test(quoted) ? [literal, quoted] : [node, `string(${field})`]);
   }
 }
 
 /** Fixes a text that differs from the literal only in letter case. With `isPart`, it has to contain the literal. */
-export function* caseFixes(site: Site, values: TermValue[], literal: CelNode, isPart: boolean): Generator<Fix> {
+export function* caseFixes(site: Site, values: string[], literal: CelNode, isPart: boolean): Generator<Fix> {
   const lower = textOf(literal)!.toLowerCase();
   const lowered: Edit = [site.node, `${canonicalText(site.node, site.variables)}.lowerAscii()`];
-  for (const value of values.filter((one) => typeof one === 'string')) {
+  for (const value of values) {
     if (!isPart && value.toLowerCase() === lower) yield* whole(edited(site, [literal, JSON.stringify(value)]));
     if (isPart && value.toLowerCase().includes(lower))
       yield* whole(edited(site, lowered, [literal, JSON.stringify(lower)]));

@@ -12,7 +12,7 @@ import { nanosText } from '../../../term-times.js';
 import { atomText, isNanos, isNumber } from '../../../term-values.js';
 import type { ExpressionLeaf } from '../../../term.js';
 import type { RegexEngine } from '../../../text/regex.js';
-import { readableJson, type TermValue } from '../../../typed-values.js';
+import { byName, isNamed, meantOf, readableJson, shownAs, type TermValue } from '../../../typed-values.js';
 import { shown } from '../../filter-reader.js';
 import { canonicalText, fieldText, literalText } from '../canonical.js';
 import { expressionLeaf } from '../lower-term.js';
@@ -154,7 +154,9 @@ function ofConversion(record: Specimen, site: Site): Sighting {
   const { node, valuesOf, variables } = site;
   const call = node as NodeOf<'call'>;
   if (innerPayloadOf(record, site, call.args[0]!, call) !== undefined) return NOTHING;
-  const operands = valuesOf(record, call.args[0]!).filter((one) => one !== null);
+  const operands = valuesOf(record, call.args[0]!)
+    .filter((one) => one !== null)
+    .map((one) => (typeof plainOf(one) === 'number' ? shownAs(one as Value) : one));
   const [operand] = operands;
   if (operand === undefined) return NOTHING;
   const results = valuesOf(record, node);
@@ -218,11 +220,10 @@ function ofField(record: Specimen, site: Site, wanted: Truth): Sighting {
 function ofValues(values: TermValue[], site: Site, name: string, wanted: Truth): Sighting {
   const { kinds, literals } = useOf(site);
   const value = values.find((one) => one !== null) ?? null;
-  const kind = kindOf(value);
-  // A decimal, a time or an enum compares with more than one kind.
-  if (kinds.length === 0 || values.some((one) => one instanceof Typed || (one !== null && kindOf(one) !== kind)))
+  const [kind, plainKind] = kindsOf(value);
+  if (kinds.length === 0 || kind === undefined || values.some((one) => one !== null && kindsOf(one)[0] !== kind))
     return undefined;
-  if (!kinds.includes(kind)) {
+  if (!kinds.includes(kind) && !kinds.includes(plainKind)) {
     const end = `, but is ${literals.length > 0 ? 'compared with' : 'used as'} ${kinds[0]}`;
     const stage = value === null ? STAGE_NULL : STAGE_VALUE;
     const { owner, path } = partsOf(site.node);
@@ -235,9 +236,11 @@ function ofValues(values: TermValue[], site: Site, name: string, wanted: Truth):
   const text = literal && textOf(literal);
   const isPart = textTestOf(operator) !== undefined;
   if (wanted !== MATCH || literals.length !== 1 || !text || !(isPart || operator === '==')) return undefined;
-  if (values.some((one) => typeof one === 'string' && (isPart ? one.includes(text) : one === text))) return undefined;
+  const texts = values.map(byName).filter((one) => typeof one === 'string');
+  if (texts.some((one) => (isPart ? one.includes(text) : one === text))) return undefined;
+  if (values.some((one) => isNamed(one, text))) return undefined;
   const end = ` has ${shown(JSON.stringify(text))} in ${name}`;
-  const fixes = caseFixes(site, values, literal, isPart);
+  const fixes = caseFixes(site, texts, literal, isPart);
   return { symptom: { stage: STAGE_VALUE, records: 'none', end, needsFix: true }, fixes };
 }
 
@@ -263,9 +266,17 @@ function valueText(value: TermValue): string {
   return isNanos(value) || isScaled(value) ? atomText(value) : readableJson(value);
 }
 
+/** The kinds of a value's meaning and of its plain reading. The first is undefined for a wrapper or a message. */
+function kindsOf(value: TermValue): [string | undefined, string] {
+  const meant = value instanceof Typed ? meantOf(value) : value;
+  return [meant === undefined ? undefined : kindOf(meant), kindOf(plainOf(value))];
+}
+
 function kindOf(value: TermValue): string {
   if (value === null) return 'null';
   if (value instanceof Uint8Array) return 'binary';
+  if (isNanos(value)) return `a ${value.kind}`;
+  if (isScaled(value)) return 'a number';
   if (typeof value === 'object') return Array.isArray(value) ? 'a list' : 'an object';
   if (typeof value === 'string') return 'text';
   return typeof value === 'boolean' ? 'a boolean' : 'a number';
