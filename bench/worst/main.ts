@@ -18,6 +18,7 @@ import { AVRO_CASES } from './avro.js';
 import { CBOR_CASES } from './cbor.js';
 import { CEL_CASES } from './cel.js';
 import { JSON_CASES } from './json.js';
+import { PACKED_CASES } from './packed.js';
 import { PROTOBUF_CASES } from './protobuf.js';
 import { PREFILTER_CASES } from './prefilter.js';
 import type { WorstCase } from './worst-case.js';
@@ -29,6 +30,7 @@ const CASES: Record<string, readonly WorstCase[]> = {
   avro: AVRO_CASES,
 
   protobuf: PROTOBUF_CASES,
+  packed: PACKED_CASES,
   prefilter: PREFILTER_CASES,
   cel: CEL_CASES,
 };

@@ -24,11 +24,11 @@ function varint(value: number): number[] {
   return value < 128 ? [value] : [(value & 127) | 128, ...varint(value >>> 7)];
 }
 
-function sized(number: number, contents: Uint8Array | readonly number[]): Buffer {
+export function sized(number: number, contents: Uint8Array | readonly number[]): Buffer {
   return Buffer.concat([Buffer.from([number * 8 + 2, ...varint(contents.length)]), Buffer.from(contents)]);
 }
 
-function repeated(bytes: number, unit: Uint8Array | readonly number[]): Buffer {
+export function repeated(bytes: number, unit: Uint8Array | readonly number[]): Buffer {
   return Buffer.alloc(bytes - (bytes % unit.length), Buffer.from(unit));
 }
 

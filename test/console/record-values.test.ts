@@ -4,7 +4,7 @@ import { expect, test } from 'vitest';
 import { celField, type SearchRecord } from '../../src/client/client.js';
 import { escaped } from '../../src/console/records/hidden.js';
 import { childrenOf, indented, type Json, jsonOf, typeOf } from '../../src/console/records/json.js';
-import { pathOf, plainText, valueAt } from '../../src/console/records/values.js';
+import { keyPath, pathOf, plainText, valueAt } from '../../src/console/records/values.js';
 
 function shown(members: Partial<SearchRecord>, path: string): string {
   const value = valueAt({ partition: 0, offset: 7, timestamp: 1, payload_bytes: 1, ...members }, pathOf(path));
@@ -16,6 +16,14 @@ function rebuilt(json: Json): unknown {
   if (typeOf(json) === 'object') return Object.fromEntries(children);
   return typeOf(json) === 'list' ? children.map(([, child]) => child) : JSON.parse(json.text);
 }
+
+test('a windowed text is tested as the key itself, and a text in Avro as the decoded key', () => {
+  const owners = ['u-2', '\0\0\0\0\x01\x06u-2'].map((stored) => {
+    const key = btoa(`${stored}\0\0\x01\x9b\x76\xda\xa8\0`);
+    return keyPath({ partition: 0, offset: 7, timestamp: 1, key, key_json: '"u-2"' }).owner;
+  });
+  expect(owners).toEqual(['record.key', 'decoded(record.key)']);
+});
 
 test('any JSON is read and indented as JSON.parse and JSON.stringify do it', () => {
   const values = fc.jsonValue({ maxDepth: 5 });

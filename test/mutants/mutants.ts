@@ -39,8 +39,8 @@ export const MUTANTS: Readonly<Record<string, readonly Mutant[]>> = {
     {
       rule: 'a type mismatch does not carry over to the next record',
       file: 'src/filter/engine/program.ts',
-      from: 'record.mismatch = false; let truth',
-      to: 'let truth',
+      from: 'record.mismatch = false; const truth: TestResult',
+      to: 'const truth: TestResult',
     },
     {
       rule: 'a type mismatch counts only if the truth is unknown',
@@ -264,6 +264,18 @@ export const MUTANTS: Readonly<Record<string, readonly Mutant[]>> = {
     },
   ],
   'check-prefilter': [
+    {
+      rule: 'a compressed payload is never ruled out',
+      file: 'workers/kernel/prefilter/prefilter.ts',
+      from: '!mayBeCompressed(payload, end)',
+      to: 'true',
+    },
+    {
+      rule: 'an Any may hide any text',
+      file: 'src/codec/hidden-texts.ts',
+      from: 'reached?.message?.mayHaveAny === true',
+      to: 'false',
+    },
     {
       rule: 'one branch of `any` gives no clause',
       file: 'src/filter/engine/prefilter/clauses.ts',

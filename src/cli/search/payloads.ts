@@ -60,10 +60,10 @@ export class Payloads {
     this.registry = registry;
   }
 
-  /** Returns the record with its payload decoded. */
+  /** Returns the record with its payload unpacked and decoded. */
   async readingOf(found: Undecoded): Promise<RecordValues> {
     let reading!: RecordValues;
-    await this.read('payloads', () => (reading = this.decoder.readingOf(found)).datum);
+    await this.read('payloads', () => (reading = this.decoder.readingOf(found).shown).datum);
     return reading;
   }
 

@@ -2,7 +2,7 @@
  * Finds out where a `google.protobuf.Any` can be, and whether a payload has one, without decoding. Only such payloads
  * and such reads leave the kernel (see `any.ts`).
  */
-import { ANY_BYTES } from '../../core/record/any-bytes.js';
+import { ANY_BYTES } from '../../core/record/any.js';
 import type { ValueRead } from '../schema-source.js';
 import type { ProtobufField, ProtobufMessage } from './message.js';
 

@@ -8,7 +8,7 @@
  * share one small heap.
  */
 import { UNPACKED_PAYLOAD_BYTES_MAX } from '../../core/limits/limits.js';
-import { ANY_BYTES } from '../../core/record/any-bytes.js';
+import { ANY_BYTES, TYPE_MEMBER } from '../../core/record/any.js';
 import { Meaning } from '../../core/record/meaning.js';
 import { TOO_DEEP } from '../../core/record/verdict.js';
 import { withinSmallHeap } from '../heap-budget.js';
@@ -23,9 +23,6 @@ import { withMaps } from './written-maps.js';
 
 const WITH_BYTES = new Meaning('wrapper', { names: ['type_url', 'value'] });
 const WITHOUT_BYTES = new Meaning('wrapper', { names: ['type_url'] });
-
-/** The member that names a held message's type, as in Protobuf's JSON. */
-const TYPE_MEMBER = '@type';
 
 /** Like `protobufDecoder`, but unpacks if values are typed. */
 export function unpackingDecoder(schema: ProtobufSchema): PayloadDecoder {

@@ -124,8 +124,11 @@ export function plainText(value: ShownValue): string | undefined {
 /** Returns the most readable way to test a record's key, as `POST /v1/fields` chooses it. */
 export function keyPath(record: SearchRecord): ValuePath {
   const { key_json: json } = record;
-  if (json !== undefined) return { owner: /^ *\{/.test(json) ? 'record.key' : 'decoded(record.key)', steps: [] };
   const bytes = keyBytes(record);
+  // A window begins with a zero byte.
+  const isWindowedText = json?.[0] === '"' && new TextDecoder().decode(bytes).startsWith(`${JSON.parse(json)}\0`);
+  if (json !== undefined && !isWindowedText)
+    return { owner: /^ *\{/.test(json) ? 'record.key' : 'decoded(record.key)', steps: [] };
   const isInteger = bytes[0] === 0 && (bytes.length === 4 || bytes.length === 8);
   return { owner: isInteger ? 'bigEndian(record.key)' : 'record.key', steps: [] };
 }

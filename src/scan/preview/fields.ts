@@ -123,7 +123,8 @@ class FieldsProgram extends ExplainingProgram {
     else values.set('payload', datum && datum.decoded.value).set('record.schema', datum?.writer?.typeName);
     const header = (name: string) => (reading.find({ from: 'header', key: name }) as { subject: Value }).subject;
     const names = [...headers.keys()].filter((name) => name !== RECORD_KEY_HEADER || !record.key);
-    if (record.key) values.set(...keyField(record.key, key, header(RECORD_KEY_HEADER)));
+    const plainKey = reading.findInput({ from: 'record', field: 'key' }) as { subject: Value };
+    if (record.key) values.set(...keyField(record.key, key, plainKey.subject));
     values.set('headers', new Map(names.map((name) => [name, header(name)])));
     const counted = [...values].map(([owner, value]) => value === undefined || countValue(found, owner, value));
     if (counted.includes(false)) found.withMore += 1;

@@ -145,7 +145,15 @@ export const SEARCH_FRAMES = [
     ...STORED_MEMBERS,
     time: text('The timestamp in RFC 3339.'),
     key_text: text('The key, if it is UTF-8.'),
-    key_value: Type.Optional(Type.Unknown({ description: 'The key, if it is a JSON object or names its schema.' })),
+    key_value: Type.Optional(
+      Type.Unknown({ description: 'The key, if it is a JSON object, names its schema or has a window.' }),
+    ),
+    key_window: Type.Optional(
+      Type.Object(
+        { start: Type.String(), end: text('Only a session has one.') },
+        { ...CLOSED, description: 'The window that Kafka Streams has appended to the key, in RFC 3339.' },
+      ),
+    ),
     key_json: text('With `json_as_text`: the JSON text of `key_value`.'),
     headers_text: Type.Optional(Type.Record(Type.String(), Type.Unknown(), { description: 'The headers by name.' })),
     schema: text("The full name of the payload's Avro or Protobuf type."),

@@ -7,6 +7,7 @@ import { groupSubject, readerProblems } from '../../../src/cli/admin/group-statu
 import { LEFT_OUT_RECENT_RECORDS } from '../../../src/core/limits/status-limits.js';
 import { faultAdvice } from '../../../src/core/record/fault-advice.js';
 import { GROUP } from '../../support/catalog/catalog-scene.js';
+import { COMPRESSORS, XZ } from '../../support/compressors.js';
 import { kafkaBatch, type KafkaRecordInput } from '../../support/kafka/kafka-writer.js';
 import { batchOf, FetchStage, savedOf, share } from './stage.js';
 
@@ -28,6 +29,14 @@ it('counts by reason in the status, the metrics and one line of the log', async 
       ),
     },
   ]);
+});
+
+it('delivers a compressed match, and counts a payload that stays packed without stopping', async () => {
+  const stage = await FetchStage.open(savedOf('search("yes")'));
+  const values = [XZ, ...['"no"', '"yes"'].map((text) => COMPRESSORS.gzip(Buffer.from(text)))];
+  stage.logs = [kafkaBatch({ records: values.map((value) => ({ value })) })];
+  expect(await stage.read(0)).toEqual([[2]]);
+  expect(await stage.counted('records_left_out_total')).toEqual({ packed: 1 });
 });
 
 it('counts the record of a stop only when it is skipped, and what comes before it once', async () => {

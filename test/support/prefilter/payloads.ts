@@ -3,6 +3,7 @@
  * space, padded lengths, chunks, tags and integer keys.
  */
 import type { SchemaSource } from '../../../src/codec/schema-source.js';
+import { randomlyCompressed } from '../compressors.js';
 import { spellString } from '../random/random-json.js';
 import type { Seeded } from '../random/seeded.js';
 import { type Item, Members, Spelled, TIME_TEXT, UUID_ITEM } from './documents.js';
@@ -48,18 +49,19 @@ export const AVRO_READER = avroOrder(
   { name: 'c', type: 'string', default: 'north' },
 );
 
-const protoOrder = (name: string, a: string): string => `message ${name} {
+const protoOrder = (name: string, a: string, inner: string): string => `message ${name} {
   int64 n = 1; string pad = 2; ${a} a = 3; double x = 4; Status status = 5; repeated string tags = 6;
-  repeated int64 sizes = 7; map<string, string> attrs = 8; map<int32, string> stock = 9; Inner inner = 10;
+  repeated int64 sizes = 7; map<string, string> attrs = 8; map<int32, string> stock = 9; ${inner} inner = 10;
   repeated Line items = 11; google.protobuf.Timestamp at = 12; bytes blob = 13; google.protobuf.StringValue b = 14;
   bytes id = 15; }`;
 
-/** Its second message has `a` as an enum. */
+/** Its second message has `a` as an enum, and `inner` in an `Any`. */
 export const PROTO_ORDERS: SchemaSource = {
   kind: 'proto_text',
   messageType: '',
   text: `syntax = "proto3"; import "google/protobuf/timestamp.proto"; import "google/protobuf/wrappers.proto";
-    ${protoOrder('Order', 'optional string')} ${protoOrder('CodedOrder', 'Status')}
+    import "google/protobuf/any.proto";
+    ${protoOrder('Order', 'optional string', 'Inner')} ${protoOrder('CodedOrder', 'Status', 'google.protobuf.Any')}
     message Inner { string a = 1; int64 n = 2; } message Line { string sku = 1; int64 qty = 2; }
     enum Status { ${SYMBOLS.map((symbol, index) => `${symbol} = ${index};`).join(' ')} }`,
 };
@@ -193,7 +195,7 @@ export class PayloadWriter {
       pair(order.get('inner'), 'a', 'n'),
       list('items', (line) => pair(line, 'sku', 'qty')),
       long(order.get('at') === undefined ? 0 : 1000 * TIME_SECONDS),
-      bytes(bytesOf(order.get('blob'))),
+      bytes(this.blob(order.get('blob'))),
       text(order.get('b')),
       order.get('id') === UUID_ITEM ? UUID_ITEM : Buffer.alloc(16),
     );
@@ -218,14 +220,22 @@ export class PayloadWriter {
       sizes: (one) => listOf(one).map((size) => integer(7, integerOf(size))),
       attrs: (one) => membersOf(one).entries.map(([key, value]) => sized(8, text(1, key), text(2, value))),
       stock: (one) => membersOf(one).entries.map(([key]) => sized(9, integer(1, isInteger(key) ? +key : 0))),
-      inner: (one) => [pair(10, one, 'a', 'n')],
+      inner: (one) => [
+        isCoded
+          ? sized(10, text(1, this.takes(0.3) ? '/Other' : '/Inner'), pair(2, one, 'a', 'n'))
+          : pair(10, one, 'a', 'n'),
+      ],
       items: (one) => listOf(one).map((line) => pair(11, line, 'sku', 'qty')),
       at: () => [sized(12, integer(1, TIME_SECONDS))],
-      blob: (one) => [sized(13, bytesOf(one))],
+      blob: (one) => [sized(13, this.blob(one))],
       b: (one) => [sized(14, text(1, one))],
       id: (one) => [sized(15, bytesOf(one))],
     };
     return join(...membersOf(item).entries.flatMap(([name, value]) => writers[name]?.(value) ?? []));
+  }
+
+  private blob(item?: Item): Uint8Array {
+    return this.takes(0.3) ? randomlyCompressed(this.random, bytesOf(item)) : bytesOf(item);
   }
 
   private varint(value: bigint): number[] {

@@ -3,6 +3,7 @@
  * scanned after enough dull records to turn the prefilter on.
  */
 import type { PayloadCodec } from '../../../src/core/codecs.js';
+import { COMPRESSORS, XZ } from '../compressors.js';
 import { bytesOf } from '../filter/mixed-topic.js';
 import { avroSource } from '../filter/schema-verdicts.js';
 import { newKernel } from '../kernel.js';
@@ -18,8 +19,9 @@ import {
 
 const record = (...fields: object[]) => avroSource({ type: 'record', name: 'R', fields });
 const CODE = { type: 'enum', name: 'Code', symbols: ['zq', 'safe'] };
-const PROTO = `syntax = "proto3"; enum Code { zq = 0; safe = 1; }
-  message Plain { string a = 1; map<int32, int32> m = 2; } message Coded { Code a = 1; }`;
+const PROTO = `syntax = "proto3"; import "google/protobuf/any.proto"; enum Code { zq = 0; safe = 1; }
+  message Plain { string a = 1; map<int32, int32> m = 2; } message Coded { Code a = 1; }
+  message Envelope { google.protobuf.Any event = 1; }`;
 
 const FOLDER = new Map([
   [1, record({ name: 'a', type: 'string' })],
@@ -81,6 +83,11 @@ const LONG = 'x'.repeat(200);
 const [SELECTED, RULED_OUT] = ['selected', 'ruled out'];
 const exact = (text: string): FilterEntry => ({ filter_text: text, validate: 'all' });
 const IN_HEADER = [['__value_schema_id', bytesOf('00 00000001')]] as const;
+const GZIP = COMPRESSORS.gzip(Buffer.from('safe')).toString('hex');
+const GZIP_BYTES = GZIP.length / 2;
+const hexByte = (value: number): string => value.toString(16).padStart(2, '0');
+const envelope = (type: string, code: string): string => `00 00000004 0204 0a0b 0a05 \`${type}\` 1202 08${code}`;
+const IN_ENVELOPES = { dull: envelope('Coded', '00') };
 const laser = (expr: object): FilterEntry => ({
   dialect: 'laser',
   filter_text: JSON.stringify({ v: 1, evaluator_version: 1, codec: 'json', expr }),
@@ -223,7 +230,34 @@ export const TRAPS: readonly Trap[] = [
     ['an extension', '"data" in a', '81 a1 `a` d4 09 09', SELECTED],
     ['the text inside a longer one', SAFE, '81 a1 `a` a6 `unsafe`', RULED_OUT],
   ]),
+  ...trapsIn('protobuf', [
+    ['an enum in an Any', 'event.a == "safe"', envelope('Coded', '01'), SELECTED, IN_ENVELOPES],
+    ['an Any of an unknown type', 'event.a == "safe"', envelope('Other', '01'), 'packed', IN_ENVELOPES],
+    ['an Any of an unknown type in a search', 'search("safe")', envelope('Other', '01'), 'packed', IN_ENVELOPES],
+    ['another type of Any', 'event.type_url == "Plain"', envelope('Other', '01'), RULED_OUT, IN_ENVELOPES],
+    [
+      'gzip behind the prefix',
+      SAFE,
+      `00 00000004 00 ${COMPRESSORS.gzip(bytesOf('0a04 `safe`')).toString('hex')}`,
+      SELECTED,
+    ],
+  ]),
+  ...trapsIn('avro', [
+    [
+      'gzip in bytes',
+      'search("safe")',
+      `00 00000006 ${hexByte(2 * GZIP_BYTES)} ${GZIP}`,
+      SELECTED,
+      { dull: '00 00000006 00' },
+    ],
+    ['xz behind the prefix', SAFE, `00 00000001 ${XZ.toString('hex')}`, 'packed'],
+  ]),
+  ...trapsIn('cbor', [['gzip in bytes', 'search("safe")', `81 58 ${hexByte(GZIP_BYTES)} ${GZIP}`, SELECTED]]),
   ...trapsIn('text', [
+    ...Object.entries(COMPRESSORS).map(
+      ([name, compress]) =>
+        [name, 'payload.contains("safe")', compress(Buffer.from('fesa'.repeat(20))).toString('hex'), SELECTED] as const,
+    ),
     ['bytes that are not UTF-8', 'payload == "ab\uFFFDc"', '`ab` ff `c`', SELECTED],
     ['another text', 'payload == "safe"', '`lock`', RULED_OUT],
   ]),

@@ -6,6 +6,7 @@
  */
 import { refuse } from '../../../core/error-codes.js';
 import { stringOf, textAt } from '../../../core/json/text-at.js';
+import { TYPE_MEMBER } from '../../../core/record/any.js';
 import type { Path } from '../../../core/record/path.js';
 import { csvCell } from '../../../core/safe-text.js';
 import { EXPRESSIONS } from '../../../filter/dialect/dialects.js';
@@ -77,11 +78,11 @@ export class Columns {
     for (const column of this.columns) {
       const { root, path } = column;
       let value: string | undefined;
-      if (root === 'payload') value = textAt(payload, path);
+      if (root === 'payload') value = valueAt(payload, path);
       else if (!('record' in found)) value = path[0] === 'offset' && root === 'record' ? `${found.offset}` : undefined;
       else if (root === 'headers') value = this.headerOf(column, JSON.stringify(headersByName(found.record)));
       else if (path[0] === 'key')
-        value = textAt((await payloads.readableKey(found, padsTimes)) ?? keyText(found), path.slice(1));
+        value = valueAt((await payloads.readableKey(found, padsTimes)) ?? keyText(found), path.slice(1));
       else if (path[0] === 'time') value = JSON.stringify(recordTime(found.record, padsTimes));
       else value = textAt(JSON.stringify({ ...names, partition: found.partition, offset: found.record.offset }), path);
       column.isSeen ||= value !== undefined;
@@ -107,6 +108,12 @@ export class Columns {
       this.dottedHeaders.set(column, fieldText([path.join('.')], 'headers'));
     return textAt(headers, path);
   }
+}
+
+/** An `Any` that is unpacked prints its `type_url` under another name. */
+function valueAt(json: string | undefined, path: Path): string | undefined {
+  const value = textAt(json, path);
+  return value ?? (path.at(-1) === 'type_url' ? textAt(json, [...path.slice(0, -1), TYPE_MEMBER]) : undefined);
 }
 
 function columnOf(name: string, option: string): Column {

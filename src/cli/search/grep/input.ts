@@ -307,6 +307,8 @@ export class InputGrep implements InputReader {
   /** With `-v`, records with a field of another type are printed. */
   private leaveOut(leftOut: LeftOut): void {
     this.hasSampledBroken ||= brokenOf(leftOut) > 0;
+    // Unlike the broken records that `--fast` passes over, these may match.
+    this.run.outcome.hasTrouble ||= 'packed' in leftOut;
     if (!this.run.question.isInverted) addLeftOut(this.leftOut, leftOut);
   }
 

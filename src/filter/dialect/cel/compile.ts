@@ -6,7 +6,7 @@ import { CODEC_NAMES, takesSchemas } from '../../../core/codecs.js';
 import { domainDigest } from '../../../core/digest.js';
 import { CEL_LIMITS } from '../../../core/limits/expression-limits.js';
 import { DEPTH_MAX, PAYLOAD_BYTES_CEILING } from '../../../core/limits/limits.js';
-import { ANY_BYTES } from '../../../core/record/any-bytes.js';
+import { ANY_BYTES } from '../../../core/record/any.js';
 import { byteOffset, type RefuseAt, refuseIn } from '../../../core/text-place.js';
 import { summarize } from '../../advice/summary.js';
 import type { LoweredFilter, Span } from '../../ir.js';
