@@ -22,6 +22,9 @@ const CONTAINER_BYTES = 192;
  */
 const UNPACKED_BYTES_MAX = 96 * 1024 * 1024;
 
+/** PERF: each new `bigint` is an object on the heap. */
+const BYTE_INTEGERS = Array.from({ length: 256 }, (_, byte) => BigInt(byte));
+
 /** What all decoders share while `withinSmallHeap` runs. */
 let shared: { left: number } | undefined;
 
@@ -54,7 +57,9 @@ export class HeapBudget {
   /** Turns bytes into the array of integers that filters see. */
   integers(bytes: Uint8Array): bigint[] {
     this.addValues(bytes.length);
-    return Array.from(bytes, BigInt);
+    const integers: bigint[] = [];
+    for (const byte of bytes) integers.push(BYTE_INTEGERS[byte]!);
+    return integers;
   }
 
   private take(bytes: number): void {

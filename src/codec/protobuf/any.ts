@@ -118,7 +118,7 @@ class Unpacker {
     const what = `a google.protobuf.Any holds ${/^[\w.]{1,200}$/.test(name) ? name : 'a type without a valid name'}`;
     if (schema === undefined) return { value: own, left: `${what}, which the schema neither declares nor imports` };
     const maxDepth = limits.maxDepth - depth - 1;
-    const decoded = protobufDecoder(schema)(Uint8Array.from(bytes, Number), { ...limits, maxDepth });
+    const decoded = protobufDecoder(schema)(new Uint8Array(bytes.map(Number)), { ...limits, maxDepth });
     if (!decoded.ok)
       return {
         value: own,

@@ -185,10 +185,15 @@ class Reader {
   }
 
   private tag(end: number): { number: number; wireType: number } {
-    const tag = this.varint(end);
-    const number = tag >> 3n;
-    if (number < 1n || number > 2n ** 29n - 1n) throw new Fault(MALFORMED);
-    return { number: Number(number), wireType: Number(tag & 7n) };
+    const tag = this.count(end);
+    const number = Math.floor(tag / 8);
+    if (number < 1 || number > 2 ** 29 - 1) throw new Fault(MALFORMED);
+    return { number, wireType: tag % 8 };
+  }
+
+  /** A varint that is exact up to 2^53. PERF: most have one byte, and need no `bigint`. */
+  private count(end: number): number {
+    return this.at < end && this.bytes[this.at]! < 0x80 ? this.bytes[this.at++]! : Number(this.varint(end));
   }
 
   /** At most ten bytes, 64 bits. */
@@ -208,9 +213,9 @@ class Reader {
 
   /** Reads a length prefix and returns where the value ends. */
   private lengthEnd(end: number): number {
-    const length = this.varint(end);
-    if (length > BigInt(end - this.at)) throw new Fault(MALFORMED);
-    return this.at + Number(length);
+    const length = this.count(end);
+    if (length > end - this.at) throw new Fault(MALFORMED);
+    return this.at + length;
   }
 
   /** Skips `size` bytes and returns where they start. */
@@ -291,9 +296,11 @@ function unzigzag(value: bigint): bigint {
   return (value >> 1n) ^ -(value & 1n);
 }
 
+const UTF8 = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true });
+
 function text(bytes: Uint8Array): string {
   try {
-    return new TextDecoder('utf-8', { fatal: true, ignoreBOM: true }).decode(bytes);
+    return UTF8.decode(bytes);
   } catch {
     throw new Fault(MALFORMED);
   }
