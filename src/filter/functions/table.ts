@@ -11,6 +11,7 @@ import { TIME_FUNCTIONS } from './times.js';
 import { TYPE } from './type-names.js';
 import type { Types } from './value-types.js';
 
+/** The console offers functions in this order, so those that are used most come first. */
 const GROUPS = [
   RECORD_FUNCTIONS,
   CONVERSIONS,
@@ -19,8 +20,8 @@ const GROUPS = [
   TIME_PARTS,
   ENCODINGS,
   TEXT_FUNCTIONS,
-  STRING_FUNCTIONS,
   LIST_FUNCTIONS,
+  STRING_FUNCTIONS,
 ];
 
 export const FUNCTIONS: ReadonlyMap<string, CelFunction> = new Map(GROUPS.flat().map((one) => [one.name, one]));
