@@ -19,7 +19,7 @@ export type PackedOf = (part: LeafRead['part']) => PackedParts | undefined;
 
 /** Returns words about the packed part that leaves the leaf unknown, or undefined if `truth` stands. */
 export function packedCause(leaf: Leaf, truth: Truth, packedOf: PackedOf): string | undefined {
-  const { negates, asksPresence, lookups } = factsOf(leaf);
+  const { negates, asksPresence, testsNull, lookups } = factsOf(leaf);
   if (truth === MATCH && !negates) return undefined;
   const isUnknown = truth === UNKNOWN;
   for (const read of readsOf(leaf)) {
@@ -27,8 +27,10 @@ export function packedCause(leaf: Leaf, truth: Truth, packedOf: PackedOf): strin
     if (found !== undefined && (!found.isInside || isUnknown)) return placed(read, found.detail);
   }
   for (const read of isUnknown || asksPresence ? lookups : []) {
-    const found = packedOf(read.part)?.(read);
-    if (found?.isInside === true) return placed(read, found.detail);
+    // A test for null may lie anywhere below an input, as in `events.exists(e, e.note == null)`.
+    const isDeep = isUnknown && testsNull;
+    const found = packedOf(read.part)?.({ ...read, isDeep });
+    if (found !== undefined && (found.isInside || isDeep)) return placed(read, found.detail);
   }
   return undefined;
 }
@@ -46,6 +48,7 @@ function placed({ part }: LeafRead, detail: string): string {
 interface LeafFacts {
   negates: boolean;
   asksPresence: boolean;
+  testsNull: boolean;
   /** The paths of its inputs. `readsOf` leaves out those that are only tested for presence or null. */
   readonly lookups: readonly LeafRead[];
 }
@@ -58,9 +61,11 @@ function factsOf(leaf: Leaf): LeafFacts {
     if (source.from === 'key') return [{ part: 'key', path: source.keyPath, isDeep: false }];
     return source.from === 'payload' ? [{ part: 'payload', path: source.path, isDeep: false }] : [];
   });
-  const facts = { negates: false, asksPresence: leaf.node === 'presence', lookups };
+  const facts = { negates: false, asksPresence: leaf.node === 'presence', testsNull: false, lookups };
   if (leaf.node === 'expression') {
-    forEachTerm(leaf.term, ({ term }) => {
+    forEachTerm(leaf.term, (one) => {
+      const { term } = one;
+      facts.testsNull ||= term === 'constant' && one.value === null;
       facts.negates ||= term === 'not' || term === 'collect';
       facts.asksPresence ||= term === 'present';
     });

@@ -200,6 +200,8 @@ describe('a google.protobuf.Any', () => {
     ['search("absent")', PACKED],
     ['events.all(e, !has(e.tries))', PACKED],
     ['events.exists(e, e.tries > 9)', PACKED],
+    ['events.exists(e, e.tries == null)', PACKED],
+    ['event.tries != null', PACKED],
     ['events.exists(e, e.tries == 4)', YES],
     ['search("u-2")', YES],
     ['event.tries > 2 || id == "e1"', YES],
