@@ -63,7 +63,12 @@ export const CEL_CASES: WorstCase[] = [
   looped('zones that are unknown', 'timestamp(t).getHours("Europe/" + string(y))', 'a', TIME),
   looped('new short patterns', '"a".matches("\\\\pL" + string(y))'),
   looped('new large patterns', '"a".matches(r"\\pL{5}" + string(y))'),
-  looped('broken patterns', '"a".matches(r"\\p{No}" + string(y))'),
+  looped('small classes', '"a".matches(r"\\p{No}" + string(y))'),
+  looped('unknown classes', '"a".matches(r"\\p{Nothing}" + string(y))'),
+  looped('long patterns', '"a".matches(p + string(y))', 'a', { p: `(?i)${'k'.repeat(1000)}` }),
+  ...[String.raw`[\x{0}-\x{10ffff}]`, String.raw`(?:\pL){0}`, String.raw`[\D\d]`, '[[:^alpha:]a]'].map((wide) =>
+    looped(`${wide} in any case`, '"a".matches(p + string(y))', 'a', { p: `(?i)${wide.repeat(7)}` }),
+  ),
   looped('a pattern with many states', 'part.matches(p)', 'a', {
     p: '[01]*1[01]{20}2',
     part: Array.from({ length: 5000 }, (_, at) => Math.imul(at, 2_654_435_761).toString(2).slice(-20)).join(''),

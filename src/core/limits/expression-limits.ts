@@ -36,12 +36,14 @@ export const PRINT_WORK = 256;
 /** Calling the regex engine takes as long as four other terms, even on a short text. */
 export const PATTERN_CALL_WORK = 64;
 
-/** For each 16 letters of a pattern from the record. Reading and compiling so many takes up to 0.5 ms. */
-export const PATTERN_COMPILE_WORK = 2 ** 16;
-/** For each byte of its program. The 43 KB of `\pL` take up to 7 ms to compile. */
-export const PATTERN_PROGRAM_BYTE_WORK = 24;
-/** For a pattern that the engine refuses. Its instance is then replaced, which takes 8 ms. */
-export const PATTERN_REFUSAL_WORK = 2 ** 20;
+/** For a pattern from the record. The shortest takes up to 8 ms to compile, or to refuse. */
+export const PATTERN_COMPILE_WORK = 2 ** 20;
+/** For each of its letters. Reading one takes up to 30 µs. */
+export const PATTERN_LETTER_WORK = 2 ** 12;
+/** For each byte of its program. The largest takes 30 ms to compile. */
+export const PATTERN_PROGRAM_BYTE_WORK = 16;
+/** For each of its classes beyond ASCII, if it ignores case. Folding all of Unicode takes 16 ms. */
+export const PATTERN_FOLD_WORK = 2 ** 21;
 /** For each of its steps on each byte of the text. A step takes up to 15 ns. */
 export const PATTERN_STEP_WORK = 2;
 

@@ -5,14 +5,15 @@
 import { Refusal } from '../../core/error-codes.js';
 import {
   PATTERN_COMPILE_WORK,
+  PATTERN_FOLD_WORK,
+  PATTERN_LETTER_WORK,
   PATTERN_PROGRAM_BYTE_WORK,
-  PATTERN_REFUSAL_WORK,
   PATTERN_STEP_WORK,
 } from '../../core/limits/expression-limits.js';
 import { PATTERN_BYTES_MAX, REGEX_PROGRAM_BYTES_MAX } from '../../core/limits/limits.js';
 import { Fault, TOO_LARGE } from '../../core/record/verdict.js';
 import { refuseIn } from '../../core/text-place.js';
-import { flaggedProgramBytes, regexSteps } from './pattern-size.js';
+import { flaggedProgramBytes, mayIgnoreCase, regexSteps } from './pattern-size.js';
 import { fromRe2 } from './re2.js';
 import type { RegexEngine } from './regex.js';
 
@@ -22,7 +23,11 @@ interface Prepared {
   readonly pattern: string;
   readonly programBytes: number;
   readonly steps: number;
+  readonly foldedClasses: number;
 }
+
+/** What can make a class wide: a property, a negation, or a range that ends beyond ASCII. It may find too much. */
+const WIDE_CLASS = /\\[pP]|\[:?\^|-(?:\\x\{\p{AHex}{3}|\P{ASCII})/gu;
 
 /** Records often bring the same pattern. */
 let last: Prepared | undefined;
@@ -44,19 +49,19 @@ export class ComputedPatterns {
     if (Buffer.byteLength(written) > PATTERN_BYTES_MAX) throw new Fault(TOO_LARGE);
     const isNew = written !== this.#paid;
     this.#paid = undefined;
-    if (isNew) this.#spend(PATTERN_COMPILE_WORK * (1 + (written.length >> 4)));
+    if (isNew) this.#spend(PATTERN_COMPILE_WORK + PATTERN_LETTER_WORK * written.length);
     try {
       if (written !== last?.written) last = prepared(written);
-      const { pattern, programBytes, steps } = last;
+      const { pattern, programBytes, steps, foldedClasses } = last;
       if (programBytes > REGEX_PROGRAM_BYTES_MAX) throw new Fault(TOO_LARGE);
-      this.#spend((isNew ? PATTERN_PROGRAM_BYTE_WORK * programBytes : 0) + PATTERN_STEP_WORK * steps * text.length);
+      if (isNew) this.#spend(PATTERN_PROGRAM_BYTE_WORK * programBytes + PATTERN_FOLD_WORK * foldedClasses);
+      this.#spend(PATTERN_STEP_WORK * steps * text.length);
       const regex = this.#engine.compileBriefly(pattern);
       this.#paid = written;
       return regex.search(text, 0, text.length);
     } catch (thrown) {
-      if (!(thrown instanceof Refusal) || thrown.code !== 'invalid_request') throw thrown;
-      this.#spend(PATTERN_REFUSAL_WORK);
-      return undefined;
+      if (thrown instanceof Refusal && thrown.code === 'invalid_request') return undefined;
+      throw thrown;
     }
   }
 }
@@ -68,5 +73,6 @@ function prepared(written: string): Prepared {
     pattern,
     programBytes: flaggedProgramBytes(pattern, refuseIn(pattern)),
     steps: regexSteps(pattern),
+    foldedClasses: mayIgnoreCase(pattern) ? (pattern.match(WIDE_CLASS)?.length ?? 0) : 0,
   };
 }

@@ -37,8 +37,12 @@ export function regexProgramBytes(pattern: string, caseInsensitive: boolean, ref
 
 /** Like `regexProgramBytes`, for a pattern that may set flags. If a part ignores case, the whole is counted so. */
 export function flaggedProgramBytes(pattern: string, refuseAt: RefuseAt): number {
-  const { bytes } = new PatternWalk(pattern, /\(\?[msU]*i/.test(pattern), refuseAt, FLAGGED_GROUP).whole();
+  const { bytes } = new PatternWalk(pattern, mayIgnoreCase(pattern), refuseAt, FLAGGED_GROUP).whole();
   return Math.min(bytes, Number.MAX_SAFE_INTEGER);
+}
+
+export function mayIgnoreCase(pattern: string): boolean {
+  return /\(\?[msU]*i/.test(pattern);
 }
 
 /** Returns the most steps that a search takes per byte of text. The pattern must have been validated. */

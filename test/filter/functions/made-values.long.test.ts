@@ -79,3 +79,18 @@ it.each([
   const headers = Object.fromEntries(Array.from({ length }, (_, at) => [at.toString(36), 'a']));
   expect(agreedVerdict(`size(headers) == ${length}`, { headers })).toBe(verdict);
 });
+
+describe('too much work', () => {
+  const payload = JSON.stringify({ a: Array(300).fill(0), s: 'a'.repeat(100_000), p: 'a{999}'.repeat(9) });
+
+  it.each([
+    's.replace("a", s) == ""',
+    'a.map(x, s).join(s) == ""',
+    `[s]${'.map(x, [x, x, x, x])'.repeat(15)} == []`,
+    's.matches(p)',
+    's.matches(s)',
+    `"a".matches("(?i)" + r"${'(?:\\pL){0}'.repeat(20)}")`,
+  ])('in `%s` is a fault', (text) => {
+    expect(agreedVerdict(text, { payload })).toBe('too_large');
+  });
+});

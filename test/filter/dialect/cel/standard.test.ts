@@ -82,20 +82,6 @@ it("a record's time beyond the year 9999 has no parts", () => {
   expect(answerOf('record.time.getHours() >= 0', record)).toBe('mismatch');
 });
 
-describe('too much work', () => {
-  const payload = JSON.stringify({ a: Array(300).fill(0), s: 'a'.repeat(100_000), p: 'a{999}'.repeat(9) });
-
-  it.each([
-    's.replace("a", s) == ""',
-    'a.map(x, s).join(s) == ""',
-    `[s]${'.map(x, [x, x, x, x])'.repeat(15)} == []`,
-    's.matches(p)',
-    's.matches(s)',
-  ])('in `%s` is a fault', (text) => {
-    expect(agreedVerdict(text, { payload })).toBe('too_large');
-  });
-});
-
 it.each([
   ['a + b > 5 && mode == "safe"', 1],
   ['ref.split("/")[1] == "tags"', 0],
