@@ -12,8 +12,10 @@ const POWER_MAX = 38;
 /** Every integer up to this is a float, and its own shortest decimal. */
 const WHOLE_MAX = 2 ** 24;
 
-/** From this size on, no two decimals of six digits give the same float. So shorter ones needn't be tried. */
-const NORMAL_MIN = 2 ** -126;
+/** From 2^−126 on, no two decimals of six digits give the same float. So shorter ones needn't be tried. */
+const NORMAL_EXPONENT_MIN = -125;
+
+const LOG10_OF_2 = Math.log10(2);
 
 /** Nine digits take 30 bits, so their product with this many bits is exact. */
 const PART_BITS = 23n;
@@ -36,9 +38,9 @@ function partsOf(power: number): number[] {
 export function shortenFloat(cell: Float64Array): void {
   const size = Math.abs(cell[0]!);
   if (!(size < Infinity) || (size <= WHOLE_MAX && size === Math.floor(size))) return;
-  for (let power = Math.floor(Math.log10(size)) - (size < NORMAL_MIN ? 0 : 5); power >= POWER_MIN; power--) {
+  for (let power = firstPowerOf(cell); power >= POWER_MIN; power--) {
     const at = 3 * (power - POWER_MIN);
-    const digits = Math.round(size / (PARTS[at]! + PARTS[at + 1]! + PARTS[at + 2]!));
+    const digits = Math.floor(size / (PARTS[at]! + PARTS[at + 1]! + PARTS[at + 2]!) + 0.5);
     const high = digits * PARTS[at]!;
     const middle = digits * PARTS[at + 1]!;
     // What the first sum loses is added again, so the decimal is rounded only once, as a literal is.
@@ -48,6 +50,17 @@ export function shortenFloat(cell: Float64Array): void {
     cell[0] = cell[0]! < 0 ? -decimal : decimal;
     return;
   }
+}
+
+const FLOAT = new Float32Array(1);
+const FLOAT_BITS = new Int32Array(FLOAT.buffer);
+
+/** Returns at least the power of ten of the sixth digit or, for the smallest floats, of the first. */
+function firstPowerOf(cell: Float64Array): number {
+  FLOAT[0] = cell[0]!;
+  const exponent = ((FLOAT_BITS[0]! >> 23) & 0xff) - 126;
+  // The float is below 2^exponent. PERF: this spares a logarithm.
+  return Math.floor(exponent * LOG10_OF_2) - (exponent === NORMAL_EXPONENT_MIN - 1 ? 0 : 5);
 }
 
 /** Like `shortenFloat`, for callers that may allocate. */

@@ -11,6 +11,7 @@ import {
   SLOT_ARRAY,
   SLOT_DOUBLE,
   SLOT_FALSE,
+  SLOT_INTEGER,
   SLOT_MISSING,
   SLOT_NULL,
   SLOT_OBJECT,
@@ -167,12 +168,15 @@ class TypedComparison implements ValueComparison {
   private literals: readonly Operand[] | undefined;
   /** The floats that the literals round to. */
   private floats: NumberPlaces | undefined;
+  /** The same for a lone number, which needs no table. Otherwise NaN. */
+  private readonly onlyFloat: number;
 
   constructor(texts: Texts, leaf: CompareLeaf, plain: ValueComparison, read: TypedReader) {
     this.texts = texts;
     this.leaf = leaf;
     this.op = opCode(leaf.op);
     this.hasText = leaf.literals.some(({ kind }) => kind === 'string');
+    this.onlyFloat = leaf.literals.length === 1 ? floatOf(leaf.literals[0]!) : NaN;
     this.plain = plain;
     this.read = read;
   }
@@ -182,7 +186,8 @@ class TypedComparison implements ValueComparison {
     if (slots.kinds[index] === SLOT_UNSET) return leaf.undecided.nullValue;
     const kind = slots.kinds[index]! & SLOT_PLAIN;
     if (this.isPlainEnough(kind, slots, index)) {
-      PLAIN.take(0, slots, index);
+      if (kind === SLOT_DOUBLE || kind === SLOT_INTEGER) PLAIN.numbers[0] = slots.numbers[index]!;
+      else PLAIN.take(0, slots, index);
       PLAIN.kinds[0] = kind;
       return this.plain.at(PLAIN, 0);
     }
@@ -212,16 +217,16 @@ class TypedComparison implements ValueComparison {
         return !meaningAt(this.texts.walker, slots, index).meetsLiterals;
       case SLOT_DOUBLE:
         // Both readings of a float lie on the same side of a number that rounds to another float.
-        return (this.floats ??= floatsOf(this.leaf.literals)).placeOf(slots, index) < 0;
+        if (!Number.isNaN(this.onlyFloat)) return slots.numbers[index] !== this.onlyFloat;
+        return (this.floats ??= new NumberPlaces(this.leaf.literals.map(floatOf))).placeOf(slots, index) < 0;
       default:
         return !this.hasText;
     }
   }
 }
 
-function floatsOf(literals: readonly Literal[]): NumberPlaces {
-  const numbers = literals.flatMap((one) => (one.kind === 'integer' || one.kind === 'double' ? Number(one.value) : []));
-  return new NumberPlaces(numbers.map(Math.fround));
+function floatOf(literal: Literal): number {
+  return literal.kind === 'integer' || literal.kind === 'double' ? Math.fround(Number(literal.value)) : NaN;
 }
 
 function operandOf(literal: Literal): Operand {

@@ -290,8 +290,9 @@ export class TermCells {
     const index = this.addIndex(cell, count, Math.ceil(length / 4));
     const { pool, poolBytes } = this;
     const start = 4 * pool[index + TABLE]!;
-    if (meaning?.kind === 'uuid') writeUuid(slots.numbers, cell + 1, poolBytes, start);
-    else for (let at = 0; at < length; at++) poolBytes[start + at] = slots.numbers[cell + 1 + at]!;
+    const { numbers } = slots;
+    if (meaning?.kind === 'uuid') writeUuid(numbers, cell + 1, poolBytes, start);
+    else for (let at = 0; at < length; at++) poolBytes[start + at] = numbers[cell + 1 + at]!;
     pool[index + ENTRIES] = pool[index + OWN] = count;
     for (let at = 0, element = cell + 1; at < count; at++, element = past[element]!) {
       pool[index + HEAD_WORDS + at] = element;
