@@ -19,6 +19,7 @@ import {
 } from '../../support/random/random-typed.js';
 import { debeziumType, WRITTEN } from '../../support/random/random-written.js';
 import { Seeded } from '../../support/random/seeded.js';
+import { releaseTest } from '../../support/release-test.js';
 
 /** Most conditions read one field, so that a column can answer them, and are true for about half of the results. */
 function randomCondition(random: Seeded, fields: readonly string[]): string {
@@ -72,12 +73,12 @@ it('a column keeps the text of a time that is stored as one', () => {
   expect(keptMatches(filter, [sized(Buffer.from('2026-01-31T09:00:00+01:00'))], source)).toEqual([true]);
 });
 
-it.each([
-  [HEADER_MAP_ENTRIES_MAX, 'selected'],
-  [HEADER_MAP_ENTRIES_MAX + 1, 'too_large'],
-])('the map of %i headers gives %s', (length, verdict) => {
-  const headers = Object.fromEntries(Array.from({ length }, (_, at) => [at.toString(36), 'a']));
-  expect(agreedVerdict(`size(headers) == ${length}`, { headers })).toBe(verdict);
+releaseTest('the map of all headers has an exact bound', () => {
+  const verdicts = [HEADER_MAP_ENTRIES_MAX, HEADER_MAP_ENTRIES_MAX + 1].map((length) => {
+    const headers = Object.fromEntries(Array.from({ length }, (_, at) => [at.toString(36), 'a']));
+    return agreedVerdict(`size(headers) == ${length}`, { headers });
+  });
+  expect(verdicts).toEqual(['selected', 'too_large']);
 });
 
 describe('too much work', () => {
