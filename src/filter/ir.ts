@@ -13,6 +13,7 @@
 import type { SchemaName } from '../codec/schema-source.js';
 import type { DecoderLimits, NameRules } from '../codec/walker.js';
 import { type CodecName, needsSchema, takesSchemas } from '../core/codecs.js';
+import { binaryIdEnd } from '../core/record/key-window.js';
 import type { Path } from '../core/record/path.js';
 import type { Truth } from '../core/record/truth.js';
 import { NO_REASON, type Reason, SCHEMA_PENDING, TOO_DEEP, TOO_LARGE, UNKNOWN_SCHEMA } from '../core/record/verdict.js';
@@ -279,11 +280,11 @@ export function isKeyFault(reason: Reason, name: SchemaName | undefined, hasRegi
 }
 
 /**
- * True if a key's schema is unknown, and the key has the size of a long or a UUID. Those often begin like a prefix, so a
- * search takes the key as bytes.
+ * True if a key's schema is unknown, and the key has the size of a long or a UUID, or is a binary id with a window. Those
+ * often begin like a prefix, so a search takes the key as bytes.
  */
-export function mayBeBinaryId(reason: Reason, keyBytes: number): boolean {
-  return reason === UNKNOWN_SCHEMA && (keyBytes === 8 || keyBytes === 16);
+export function mayBeBinaryId(reason: Reason, bytes: Uint8Array, start: number, end: number): boolean {
+  return reason === UNKNOWN_SCHEMA && (end - start === 8 || end - start === 16 || binaryIdEnd(bytes, start, end) < end);
 }
 
 /** The caller's limits on payloads. Without `maxDepth`, the filter's own `depthMax` applies. */

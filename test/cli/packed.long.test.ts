@@ -1,5 +1,6 @@
 /** The commands and a search find what is packed, print it unpacked, and tell of what stays packed. */
 import { join } from 'node:path';
+import { deflateRawSync } from 'node:zlib';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { fileNameOf } from '../../src/source/files/segment-name.js';
 import { winnow } from '../support/command.js';
@@ -65,6 +66,34 @@ describe('winnow grep', () => {
     const { code, out, error } = await winnow(['grep', ...options, '-F', 'PHONE', EVENTS]);
     expect(JSON.parse(out)).toEqual({ 'event.way': 'PHONE', 'event.type_url': '/SignIn' });
     expect([code, error]).toEqual([2, expect.stringContaining('offset 501: a google.protobuf.Any holds Logout')]);
+  });
+
+  it('says that a path counts as missing in an Any of an unknown type', async () => {
+    const { error } = await winnow([
+      'grep',
+      '--schema-registry',
+      registry.url,
+      '--count-by',
+      'event.way',
+      'true',
+      EVENTS,
+    ]);
+    expect(error).toContain(
+      '`event.way` counts as missing in 1 of the records, where it lies in a google.protobuf.Any',
+    );
+  });
+
+  it('offers a path to the type of an Any that works', async () => {
+    const select = (path: string) =>
+      winnow(['grep', '--schema-registry', registry.url, '--select', path, '-m1', 'true', EVENTS]);
+    const [, offer] = /Did you mean (.*)\?/.exec((await select('event.@type')).error)!;
+    expect((await select(offer!)).out).toContain('/SignIn');
+  });
+
+  it('says that it has searched a payload without a mark only as it is stored', async () => {
+    const bare = topic('bare', [{ value: deflateRawSync(`{"id":"cust-42","note":"${'again '.repeat(30)}"}`) }]);
+    expect((await winnow(['grep', '-F', 'cust-42', bare])).error).toContain('searched as they are stored');
+    expect((await winnow(['grep', '-F', 'cust-42', topic('words', [{ value: 'up' }])])).error).toBe('');
   });
 });
 

@@ -122,7 +122,7 @@ describe('a compressed field of bytes', () => {
   const BODY = `\`cust-42 ${'again '.repeat(30)}\``;
   const capture = (hex: string): string => prefixed(11, varint(hex.length) + hex);
 
-  it.each(['gzip', 'zstd', 'lz4', 'snappy'] as const)('in %s is searched', (format) => {
+  it.each(['gzip', 'zlib', 'zstd', 'lz4', 'snappy'] as const)('in %s is searched', (format) => {
     const payload = capture(packed(BODY, format));
     expect([verdict('search("again again again")', payload), verdict('search("absent")', payload)]).toEqual([YES, NO]);
   });
@@ -133,6 +133,26 @@ describe('a compressed field of bytes', () => {
     expect(verdict('search("absent") || size(body) > 0', payload)).toBe(YES);
     expect(detail('search("absent")', payload)).toContain('a field of bytes has gzip');
   });
+
+  it.each([
+    ['xz', XZ.toString('hex')],
+    ['bzip2', '`BZh91AY&SY`'],
+    ['zip', '504b0304'],
+    ['the stream format of Snappy', 'ff060000 `sNaPpY`'],
+    ['zlib', packed('20'.repeat(5000), 'zlib')],
+  ])('in %s that stays packed is counted and named', (name, start) => {
+    const payload = capture(bytesOf(`${start} ${'00'.repeat(16)}`).toString('hex'));
+    expect(verdict('search("absent")', payload)).toBe(PACKED);
+    expect(detail('search("absent")', payload)).toContain(`a field of bytes has ${name}`);
+  });
+
+  it.each(['789c ff00', '`BZh` 00', '0305 00', '`x^2`', '`LZ4Block`'])(
+    'is not seen in a hash or a text that begins with %s',
+    (start) => {
+      const payload = capture(bytesOf(`${start} ${'61'.repeat(28)}`).toString('hex'));
+      expect(verdict('search("absent")', payload)).toBe(NO);
+    },
+  );
 
   it('shares the limit with the others', () => {
     const field = packed('20'.repeat(3000));
@@ -265,6 +285,21 @@ describe('a key with a window', () => {
       expect([verdict(text, record), verdict(`!(${text})`, record)]).toEqual([YES, NO]);
     });
 
+    it.each([
+      ['0000002a', 42],
+      ['000000000000012c', 300],
+      ['0000000100000000', 2 ** 32],
+      ['fffffffe', -2],
+    ])('is the number %s for bigEndian', (key, number) => {
+      const texts = [`bigEndian(record.key) == ${number}`, 'bigEndian(record.key) == 7'];
+      expect(texts.map((text) => verdict(text, keyed(key)))).toEqual([YES, NO]);
+    });
+
+    it.each(['0000002a', '0000000100000000', '008fad5bd9cb469fa16570867728950e'])(
+      'names no schema for a search if it is the id %s',
+      (key) => expect(verdict('search("absent")', keyed(key))).toBe(NO),
+    );
+
     it('is decoded from a text in Avro', () => {
       expect(verdict('decoded(record.key) == "u-2"', keyed(prefixed(12, '06 `u-2`')))).toBe(YES);
     });
@@ -272,6 +307,8 @@ describe('a key with a window', () => {
 
   it('is not taken for one if a text is followed by a number that is no likely time', () => {
     expect(verdict('record.key == "u-2"', { payload: '`{}`', key: '`u-2` 0000000000000007' })).toBe(NO);
+    const number = { payload: '`{}`', key: '0000002a 0000000000000007' };
+    expect(verdict('bigEndian(record.key) == 42', number)).toBe('rejected type_mismatch');
   });
 
   it('is counted if other bytes follow its datum', () => {

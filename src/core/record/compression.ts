@@ -30,15 +30,19 @@ const MARKS = Array.from({ length: 256 }, (_, byte) => {
   return name && { name, bytes: Buffer.from(hex!, 'hex') };
 });
 
-/** A field may hold any bytes, so only these long marks count there. */
-const FIELD_FORMATS: readonly string[] = ['gzip', 'zstd', 'lz4', 'snappy'];
-export const FIELD_MARKS: readonly Uint8Array[] = MARKS.flatMap((mark) =>
-  mark && FIELD_FORMATS.includes(mark.name) ? [mark.bytes] : [],
-);
-
 /** Deflate with a window of 32 KiB, and then each level with its check bits. */
 const ZLIB_METHOD = 0x78;
 const ZLIB_LEVELS: readonly number[] = [0x01, 0x5e, 0x9c, 0xda];
+
+/** A field may hold a hash or any other bytes, so Glue's short mark doesn't count there. zlib's is tried by unpacking. */
+const NOT_IN_FIELDS: Compression = "AWS Glue's zlib";
+export const FIELD_MARKS: readonly Uint8Array[] = [
+  ...MARKS.flatMap((mark) => (mark && mark.name !== NOT_IN_FIELDS ? [mark.bytes] : [])),
+  ...ZLIB_LEVELS.map((level) => Uint8Array.of(ZLIB_METHOD, level)),
+];
+
+/** The first two bytes of bzip2's first block, which follows the mark and the level. */
+const BZIP2_BLOCK = { at: 4, first: 0x31, second: 0x41 };
 
 const PREFIX_BYTES = 5;
 const OPEN_OBJECT = 0x7b;
@@ -63,7 +67,10 @@ export function compressionOf(bytes: Uint8Array, start: number, end: number): Co
 /** True if a field of bytes begins with one of FIELD_MARKS. A UUID may do so by chance, so it has to be longer. */
 export function isCompressedField(bytes: Uint8Array, start: number, end: number): boolean {
   const name = end - start > UUID_BYTES ? markAt(bytes, start, end) : undefined;
-  return name !== undefined && FIELD_FORMATS.includes(name);
+  if (name === undefined || name === NOT_IN_FIELDS) return false;
+  const { at, first, second } = BZIP2_BLOCK;
+  if (name === 'bzip2' && (bytes[start + at] !== first || bytes[start + at + 1] !== second)) return false;
+  return !isPlainText(bytes, start, end);
 }
 
 function markAt(bytes: Uint8Array, start: number, end: number): Compression | undefined {

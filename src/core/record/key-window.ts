@@ -13,6 +13,9 @@ import { isPlainText } from './compression.js';
 /** The lengths of the suffixes, in the order in which they are tried. */
 export const WINDOW_BYTES: readonly number[] = [8, 12, 16];
 
+/** A long, an int and a UUID. A long goes first, because with its window it can look like either of the others. */
+const ID_BYTES: readonly number[] = [8, 4, 16];
+
 const TIME_BYTES = 8;
 const SESSION_BYTES = 16;
 
@@ -36,11 +39,24 @@ export function mayEndInWindow(bytes: Uint8Array, start: number, end: number, le
 export function windowedTextEnd(bytes: Uint8Array, start: number, end: number): number {
   for (let form = 0; form < WINDOW_BYTES.length; form++) {
     const at = end - WINDOW_BYTES[form]!;
-    if (!mayEndInWindow(bytes, start, end, end - at)) continue;
-    const ms = timeAt(bytes, at);
-    if (ms >= LIKELY_MS.min && ms < LIKELY_MS.max && isPlainText(bytes, start, at)) return at;
+    if (isLikelyWindow(bytes, start, end, at) && isPlainText(bytes, start, at)) return at;
   }
   return -1;
+}
+
+/** Returns where the id ends if the key is an int, a long or a UUID, and a window. Otherwise it returns `end`. */
+export function binaryIdEnd(bytes: Uint8Array, start: number, end: number): number {
+  for (let form = 0; form < ID_BYTES.length; form++) {
+    const at = start + ID_BYTES[form]!;
+    if (WINDOW_BYTES.includes(end - at) && isLikelyWindow(bytes, start, end, at)) return at;
+  }
+  return end;
+}
+
+function isLikelyWindow(bytes: Uint8Array, start: number, end: number, at: number): boolean {
+  if (!mayEndInWindow(bytes, start, end, end - at)) return false;
+  const ms = timeAt(bytes, at);
+  return ms >= LIKELY_MS.min && ms < LIKELY_MS.max;
 }
 
 /** Takes the whole suffix. */

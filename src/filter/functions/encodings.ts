@@ -1,6 +1,7 @@
 /** The functions that read what a text or bytes encode, or that encode them. */
 import { decodeJson } from '../../codec/json/decode.js';
 import { EMBEDDED_JSON_DEPTH_MAX, JSON_BYTE_WORK, OBVIOUS_CALL_WORK } from '../../core/limits/expression-limits.js';
+import { binaryIdEnd } from '../../core/record/key-window.js';
 import { Fault, MALFORMED } from '../../core/record/verdict.js';
 import { unitsOf } from '../term-decimals.js';
 import { type CelFunction, type ContainedValue, overload } from './declaration.js';
@@ -51,9 +52,10 @@ export const ENCODINGS: readonly CelFunction[] = [
     example: { call: 'bigEndian(record.key)', key: '\0\0\x01\x02', gives: '258' },
     cost: { work: 0, score: 60, growth: 1 },
     overloads: [
-      overload([AS_BYTES], 'an integer', (bytes) =>
-        bytes.length >= 1 && bytes.length <= 8 ? unitsOf(bytes) : undefined,
-      ),
+      overload([AS_BYTES], 'an integer', (bytes) => {
+        const end = binaryIdEnd(bytes, 0, bytes.length);
+        return end >= 1 && end <= 8 ? unitsOf(bytes.subarray(0, end)) : undefined;
+      }),
     ],
   },
   {

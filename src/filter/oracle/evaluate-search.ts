@@ -86,7 +86,7 @@ export function searchRecord(
     spend(key.length);
     const isNamed = reading.keyNamesSchema;
     const decoded = isNamed || key[0] === '{'.charCodeAt(0) ? reading.keyDatum!.decoded : undefined;
-    if (decoded?.ok === false && isNamed && reading.isKeyFault && !mayBeBinaryId(decoded.reason, key.length))
+    if (decoded?.ok === false && isNamed && reading.isKeyFault && !mayBeBinaryId(decoded.reason, key, 0, key.length))
       doubt = decoded.reason;
     if (doubt !== SCHEMA_PENDING && (decoded?.ok === true ? isInDatum(reading.keyDatum!, key, true) : hasInBytes(key)))
       return true;

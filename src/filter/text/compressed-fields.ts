@@ -1,6 +1,7 @@
 /** Lets `search` look into fields of bytes that are compressed (docs/contract/packed-values.md §1). */
 import type { RecordDecoders } from '../../codec/schema-decoders.js';
 import { compressionOf } from '../../core/record/compression.js';
+import { MISREAD_WORDS } from '../../core/record/fault-advice.js';
 import type { SoughtText } from './sought-text.js';
 
 /** Unpacking even a few bytes takes some 20 µs, and a payload has room for 50,000 such fields. */
@@ -18,11 +19,16 @@ export function isInCompressed(
 ): boolean | string {
   if (fields.length > FIELDS_MAX) return `more than ${FIELDS_MAX} fields of bytes are compressed`;
   const share = Math.ceil(bytesMax / fields.length);
-  const failed: string[] = [];
+  let failed: string | undefined;
   for (const field of fields) {
     const held = unpack?.(field, share);
-    if (typeof held !== 'object') failed.push(compressionOf(field, 0, field.length)!);
-    else if (sought.isInBytes(held)) return true;
+    if (typeof held === 'object') {
+      if (sought.isInBytes(held)) return true;
+      continue;
+    }
+    const name = compressionOf(field, 0, field.length)!;
+    // One in 16,384 hashes begins like zlib, so only one that does unpack, but to too much, is taken for it.
+    if (name !== 'zlib' || held?.includes(MISREAD_WORDS.compressed) === true) failed ??= name;
   }
-  return failed.length > 0 && `a field of bytes has ${failed[0]} that is damaged, or unpacks to too much`;
+  return failed !== undefined && `a field of bytes has ${failed} that can't be unpacked`;
 }

@@ -16,6 +16,7 @@ import type { LogRecord } from '../../../scan/describe/record-decoder.js';
 import { headersByName, textOf, timeOf } from '../../../scan/describe/record-text.js';
 import { base64Of } from '../../../segment/header-reply.js';
 import type { JsonRoot } from '../../input/json-form.js';
+import { figure } from '../../terminal-text.js';
 import type { GrepArguments } from './arguments.js';
 import type { GrepMatch } from './search.js';
 import type { Payloads } from '../payloads.js';
@@ -26,6 +27,8 @@ interface Column {
   readonly root: string;
   readonly path: Path;
   isSeen: boolean;
+  /** The rows in which the path leads into an `Any` that stayed packed. */
+  packed: number;
 }
 
 /** A value as JSON text for each column. Undefined if the record doesn't have it. */
@@ -85,17 +88,20 @@ export class Columns {
         value = valueAt((await payloads.readableKey(found, padsTimes)) ?? keyText(found), path.slice(1));
       else if (path[0] === 'time') value = JSON.stringify(recordTime(found.record, padsTimes));
       else value = textAt(JSON.stringify({ ...names, partition: found.partition, offset: found.record.offset }), path);
+      if (value === undefined && root === 'payload' && isInPackedAny(payload, path)) column.packed += 1;
       column.isSeen ||= value !== undefined;
       row.push(value);
     }
     return row;
   }
 
-  /** Returns a message for each path that none of the rows had. */
+  /** Returns a message for each path that none of the rows had, or that some may have had unseen. */
   unseenLines(): string[] {
     const { example } = this;
     if (example === undefined) return [];
     return this.columns.flatMap((column) => {
+      if (column.packed > 0)
+        return `\`${column.name}\` counts as missing in ${figure(column.packed)} of the records, where it lies in a google.protobuf.Any that can't be unpacked`;
       if (column.isSeen) return [];
       const meant = this.dottedHeaders.get(column) ?? meantBy(column, example);
       return `no selected record has \`${column.name}\`${meant === undefined ? '' : `; did you mean \`${meant}\`?`}`;
@@ -116,10 +122,16 @@ function valueAt(json: string | undefined, path: Path): string | undefined {
   return value ?? (path.at(-1) === 'type_url' ? textAt(json, [...path.slice(0, -1), TYPE_MEMBER]) : undefined);
 }
 
+/** Only an `Any` that stays packed prints a `type_url`. */
+function isInPackedAny(json: string, path: Path): boolean {
+  if (!json.includes('"type_url":')) return false;
+  return path.some((_, depth) => textAt(json, [...path.slice(0, depth), 'type_url']) !== undefined);
+}
+
 function columnOf(name: string, option: string): Column {
   const field = fieldOf(name);
   if (field !== undefined && (field.root !== 'record' || RECORD_FIELDS.includes(String(field.path[0]))))
-    return { name, ...field, isSeen: false };
+    return { name, ...field, isSeen: false, packed: 0 };
   const advice = adviceFor(name);
   return refuse('invalid_request', `${option} takes paths such as user.id or items[0], not "${name}". ${advice}`);
 }
@@ -129,9 +141,9 @@ function adviceFor(name: string): string {
   const literal = fieldText([name]);
   const offer = meant === undefined ? literal : fieldText(meant.path, meant.root);
   if (offer !== literal) return `Did you mean ${offer}?`;
-  return /^record\b/.test(name)
-    ? `A record has ${RECORD_FIELDS.map((one) => `record.${one}`).join(', ')}.`
-    : `For a field of that name, write ${literal}.`;
+  if (/^record\b/.test(name)) return `A record has ${RECORD_FIELDS.map((one) => `record.${one}`).join(', ')}.`;
+  const steps = /^[^.[\]]+(?:\.[^.[\]]+)+$/.test(name) ? `Did you mean ${fieldText(name.split('.'))}? ` : '';
+  return `${steps}For a field of that name, write ${literal}.`;
 }
 
 /** Iggy's records, which have an id, count microseconds. Kafka's count milliseconds, and so have one width anyway. */

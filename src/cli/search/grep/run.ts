@@ -110,6 +110,8 @@ async function notesOf({
   const hasSelected = selected > 0 || question.isInverted;
   const offer = question.isText ? sample.storedTextHint(payloads, examined) : textOffer(question);
   notes.push(...(await sample.hints(payloads, examined, hasSelected)));
+  const undecoded = question.isText && !hasSelected ? await sample.undecodedHint(payloads) : undefined;
+  if (undecoded !== undefined) notes.push(undecoded);
   const each = options.each === undefined ? sample.eachHint(notes, question.filter.filter_text) : undefined;
   if (each !== undefined) notes.push(each);
   return hasSelected || offer === undefined ? notes : [...notes, offer];

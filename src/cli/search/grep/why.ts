@@ -1,4 +1,6 @@
 /** Keeps the first records of a search, for the hints at its end (docs/guides/why-nothing-matched.md). */
+import { isPlainText } from '../../../core/record/compression.js';
+import { MALFORMED } from '../../../core/record/verdict.js';
 import { shellWord } from '../../../core/shell-word.js';
 import { Hints } from '../../../filter/advice/hints.js';
 import { dialectNamed, EXPRESSIONS } from '../../../filter/dialect/dialects.js';
@@ -38,6 +40,17 @@ export class WhySample {
     const { fieldText, literalText } = EXPRESSIONS.writing!;
     const test = `string(${fieldText([name])}) == ${literalText(value!)}`;
     return `-F looks within each value. To test the field, search for ${shellWord(test)} without -F or -i.`;
+  }
+
+  /** For a `-F` that found nothing. Nothing marks Brotli or bare deflate, so they look like any other binary payload. */
+  async undecodedHint(payloads: Payloads): Promise<string | undefined> {
+    for (const found of this.records) {
+      if (found.payload === null || isPlainText(found.payload, 0, found.payload.length)) continue;
+      const { decoded, compression } = await payloads.readingOf(found);
+      if (decoded?.ok === false && decoded.reason === MALFORMED && compression === undefined)
+        return "binary payloads that don't decode were searched as they are stored. They may need another --codec, or be compressed in a format without a mark, such as Brotli, bare deflate or an LZ4 block.";
+    }
+    return undefined;
   }
 
   /**

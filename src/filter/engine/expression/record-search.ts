@@ -158,7 +158,7 @@ export class RecordSearch {
       const { plainStart } = key.values;
       return plainStart < 0 ? this.isOnTape(this.inKey) : this.isInJson(plainStart, key.end);
     }
-    if (isNamed && fault !== NO_REASON && !mayBeBinaryId(fault, end - start)) this.doubt = fault;
+    if (isNamed && fault !== NO_REASON && !mayBeBinaryId(fault, bytes, start, end)) this.doubt = fault;
     return fault !== SCHEMA_PENDING && this.sought.isInBytes(bytes, start, end);
   }
 

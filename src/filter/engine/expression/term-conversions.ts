@@ -5,6 +5,7 @@
  * spellings such as `.5`, `string()` of a fraction, a decimal or a time, and decimals of more than 15 digits.
  */
 import { PRINT_WORK } from '../../../core/limits/expression-limits.js';
+import { binaryIdEnd } from '../../../core/record/key-window.js';
 import { isUtf8 } from '../../../core/utf8.js';
 import { clockText } from '../../term-clocks.js';
 import { type Scaled, unitsAt } from '../../term-decimals.js';
@@ -108,8 +109,10 @@ export function toDuration(value: Operand, out: Operand): Operand {
 }
 
 export function bigEndian(value: Operand, out: Operand): Operand {
-  const { kind, bytes, start, end } = value;
-  if (kind !== BYTES || end === start || end - start > 8) return refused(value);
+  const { kind, bytes, start } = value;
+  if (kind !== BYTES) return refused(value);
+  const end = value.end - start > 8 ? binaryIdEnd(bytes, start, value.end) : value.end;
+  if (end === start || end - start > 8) return refused(value);
   // The last two bytes go to `rest`, so that both parts are exact as doubles.
   const split = Math.max(start + 1, end - 2);
   out.number = (bytes[start]! << 24) >> 24;
