@@ -305,6 +305,11 @@ export function limitsFor(filter: LoweredFilter, limits: EvaluationLimits): Deco
   };
 }
 
+/** True if the filter sees a 32-bit float in a header as it was written. Only `cel` does, whatever its codec. */
+export function readsTypedHeaders({ findsSchemas }: LoweredFilter): boolean {
+  return findsSchemas === true;
+}
+
 /** True if the filter sees typed values (docs/contract/typed-values.md). JSON and text have none. */
 export function readsTyped({ findsSchemas, codec }: LoweredFilter): boolean {
   return findsSchemas === true && (takesSchemas(codec) || codec === 'cbor' || codec === 'msgpack');

@@ -25,6 +25,7 @@ import {
 import { type EvaluationLimits, type LoweredFilter, limitsFor } from '../filter/ir.js';
 import { compileProgram, type Program } from '../filter/engine/program.js';
 import type { LogEntry } from '../filter/engine/record.js';
+import { shortestOf } from '../filter/term-floats.js';
 import type { RegexEngine } from '../filter/text/regex.js';
 import { commonSubjectBytesMax } from '../filter/text/pattern-bound.js';
 import { programInputs } from '../scan/compile/program-inputs.js';
@@ -119,7 +120,7 @@ export class RecordJudge {
     }
     const limits = limitsFor(this.filter, { maxPayloadBytes, maxDepth });
     for (const record of records) {
-      const faultIn = (variant: Variant) => this.recordFault(this.programFor(limits, variant), record);
+      const faultIn = (variant: Variant) => this.faultInEveryWidth(this.programFor(limits, variant), record);
       const fault = faultIn(this.own);
       if (fault === undefined) continue;
       if (isFloor && record.unevaluated === 'too_large' && faultIn(this.withFloor) === undefined) continue;
@@ -132,6 +133,15 @@ export class RecordJudge {
       return `record ${record.offset} names schema ${this.lacking}. Add it to the guard's "schemas" option`;
     }
     return undefined;
+  }
+
+  /** A reply doesn't say how wide a float in a header is, so the page is right if some choice of widths agrees with it. */
+  private faultInEveryWidth(program: Program, record: GuardedRecord): string | undefined {
+    const fault = this.recordFault(program, record);
+    if (fault === undefined) return undefined;
+    for (const headers of narrowedHeaders(record.headers))
+      if (this.recordFault(program, { ...record, headers }) === undefined) return undefined;
+    return fault;
   }
 
   private recordFault(program: Program, record: GuardedRecord): string | undefined {
@@ -204,7 +214,25 @@ function entryOf({ offset, timestamp = 0n }: GuardedRecord): LogEntry {
   return { offset, timestampHigh: Number(timestamp >> 32n), timestampLow: Number(BigInt.asUintN(32, timestamp)) };
 }
 
-/** Widens numbers to 64 bits. Filters can't tell the widths apart. */
+/** Bounds the evaluations of one record to 2^6. Further floats share the width of an earlier one. */
+const WIDTHS_TRIED_MAX = 6;
+
+/** Yields the headers with each choice of floats that may have had 32 bits, and would then mean another number. */
+function* narrowedHeaders(headers: GuardedRecord['headers']): Generator<GuardedRecord['headers']> {
+  const floats = headers.flatMap(({ key, value: { kind, value } }, at) =>
+    kind === 'float' && Math.fround(value) === value && shortestOf(value) !== value ? [{ at, key, value }] : [],
+  );
+  for (let choice = 2 ** Math.min(floats.length, WIDTHS_TRIED_MAX) - 1; choice > 0; choice--) {
+    const narrowed = [...headers];
+    for (const [place, { at, key, value }] of floats.entries()) {
+      const is32Bit = ((choice >> (place % WIDTHS_TRIED_MAX)) & 1) === 1;
+      if (is32Bit) narrowed[at] = { key, value: { kind: 'float', value, is32Bit } };
+    }
+    yield narrowed;
+  }
+}
+
+/** Widens integers to 64 bits. Filters can't tell their widths apart. */
 function storedValue(header: HeaderValue): HeaderValueInput {
   switch (header.kind) {
     case 'int':
@@ -212,7 +240,7 @@ function storedValue(header: HeaderValue): HeaderValueInput {
     case 'uint':
       return { kind: 'u64', value: header.value };
     case 'float':
-      return { kind: 'f64', value: header.value };
+      return { kind: header.is32Bit ? 'f32' : 'f64', value: header.value };
     default:
       return header;
   }

@@ -153,7 +153,7 @@ function decodeFixed(kind: number, content: Uint8Array): HeaderValue | undefined
     case 12:
       return { kind: 'uint', value: view.getBigUint64(0, true) };
     case 14:
-      return { kind: 'float', value: view.getFloat32(0, true) };
+      return { kind: 'float', value: view.getFloat32(0, true), is32Bit: true };
     case 15:
       return { kind: 'float', value: view.getFloat64(0, true) };
     default:

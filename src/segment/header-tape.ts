@@ -13,6 +13,7 @@ import {
   SLOT_INTEGER,
   SLOT_NULL,
   SLOT_OBJECT,
+  SLOT_PLAIN,
   SLOT_STRING,
   SLOT_STRING_ESCAPED,
   type Slots,
@@ -91,6 +92,7 @@ export class HeaderTape {
       tape.past[array] = tape.count;
       return;
     }
+    slots.kinds[0]! &= SLOT_PLAIN;
     if (slots.kinds[0] === SLOT_DOUBLE && Number.isNaN(slots.numbers[0])) slots.kinds[0] = SLOT_NULL;
     tape.addScalar(slots, 0);
   }

@@ -16,6 +16,7 @@ import {
   Slots,
   SLOT_DOUBLE,
   SLOT_FALSE,
+  SLOT_FLOAT,
   SLOT_INTEGER,
   SLOT_INTEGER_WIDE,
   SLOT_MISSING,
@@ -222,7 +223,7 @@ export class HeaderWalker {
     if (slot === NONE) return true;
     const view = this.floatBytes;
     for (let at = 0; at < width; at++) view.setUint8(at, bytes[start + at]!);
-    this.slots.kinds[slot] = SLOT_DOUBLE;
+    this.slots.kinds[slot] = width === 4 ? SLOT_FLOAT : SLOT_DOUBLE;
     this.slots.numbers[slot] = width === 4 ? view.getFloat32(0, true) : view.getFloat64(0, true);
     return true;
   }

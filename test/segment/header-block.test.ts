@@ -16,7 +16,8 @@ function headersOf(block: Uint8Array, contentTypeOnly: boolean): ReadonlyMap<str
 test.each(blockCases())('$id: $why', ({ block, contentTypeOnly, entries }) => {
   const headers = headersOf(block, contentTypeOnly);
   const sorted = headers && [...headers].toSorted(([a], [b]) => Buffer.compare(Buffer.from(a), Buffer.from(b)));
-  expect(sorted?.map(([key, value]) => ({ key, value }))).toEqual(entries);
+  // The corpus doesn't give the width of a float.
+  expect(sorted?.map(([key, { kind, value }]) => ({ key, value: { kind, value } }))).toEqual(entries);
 });
 
 test('every case of the corpus is run', () => {

@@ -47,6 +47,7 @@ function expected(input: HeaderInput['value']): unknown {
     case 'null':
       return input;
     case 'f32':
+      return { kind: 'float', value: input.value, is32Bit: true };
     case 'f64':
       return { kind: 'float', value: input.value };
     default:

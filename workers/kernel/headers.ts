@@ -34,6 +34,7 @@ const NEGATIVE_WIDE: u8 = 6;
 const DOUBLE: u8 = 7;
 const STRING: u8 = 8;
 const OBJECT: u8 = 11;
+const FLOAT: u8 = 23;
 
 const SAFE_MAX: i64 = (1 << 53) - 1;
 
@@ -338,7 +339,7 @@ function keepValue(cell: u32, kind: u32, start: usize, length: u32): bool {
       return length == 8;
     }
     case 14:
-      putNumber(cell, DOUBLE, <f64>load<f32>(start));
+      putNumber(cell, FLOAT, <f64>load<f32>(start));
       return length == 4;
     case 15:
       putNumber(cell, DOUBLE, load<f64>(start));

@@ -4,12 +4,12 @@
  *
  * `int` and `uint` are exact integers of up to 64 bits. `float` is any double, including NaN and the infinities. `raw`
  * covers everything kept as bytes: kind 1, 128-bit integers and unknown kinds. `null` is a Kafka header without a
- * value.
+ * value. Only a stored block tells that a float `is32Bit`; replies don't.
  */
 export type HeaderValue =
   | { readonly kind: 'bool'; readonly value: boolean }
   | { readonly kind: 'int' | 'uint'; readonly value: bigint }
-  | { readonly kind: 'float'; readonly value: number }
+  | { readonly kind: 'float'; readonly value: number; readonly is32Bit?: true }
   | { readonly kind: 'string'; readonly value: string }
   | { readonly kind: 'raw'; readonly value: Uint8Array }
   | { readonly kind: 'null'; readonly value: null };

@@ -16,7 +16,7 @@
  * | `wrapper` | a message with the fields `names` | the one field that is set, or null |
  * | `message` | any other message | itself, but its fields `names` are null if they are unset |
  */
-import { SLOT_PLAIN, SLOT_STRING, SLOT_STRING_ESCAPED, SLOT_TYPED, type Slots } from './slots.js';
+import { SLOT_FLOAT, SLOT_PLAIN, SLOT_STRING, SLOT_STRING_ESCAPED, SLOT_TYPED, type Slots } from './slots.js';
 
 export const MEANING_KINDS = [
   'decimal',
@@ -96,6 +96,7 @@ export interface MeaningSource {
 
 /** Returns the meaning of the typed value in `slots[index]`, which must not be SLOT_UNSET. */
 export function meaningAt({ meanings }: MeaningSource, slots: Slots, index: number): Meaning {
+  if (slots.kinds[index] === SLOT_FLOAT) return FLOAT_MEANING;
   const meaning = meanings![meaningsColumn(slots, index)[index]!]!;
   return meaning.symbols?.get(slots.numbers[index]! | 0) ?? meaning;
 }

@@ -38,13 +38,18 @@ export const SLOT_OBJECT = 11;
 
 /**
  * Is added to the kind of a value that has a meaning (`meaning.ts`). `ends` is then the meaning's index in the walker's
- * `meanings`, or `high` for a text. Only walkers with `isTyped` in their limits write such kinds.
+ * `meanings`, or `high` for a text. A payload's walker writes such kinds only with `isTyped` in its limits.
  */
 export const SLOT_TYPED = 16;
 /** `kind & SLOT_PLAIN` is the kind without SLOT_TYPED. */
 export const SLOT_PLAIN = SLOT_TYPED - 1;
 /** A Protobuf wrapper that isn't set. It is missing, but compares as null. */
 export const SLOT_UNSET = SLOT_TYPED + SLOT_MISSING;
+/**
+ * A 32-bit float in `numbers`. A double has no other meaning, so this one needs no index. Header walkers always write
+ * it, because filters of all languages share their slots.
+ */
+export const SLOT_FLOAT = SLOT_TYPED + SLOT_DOUBLE;
 
 /** Bytes that one slot takes. */
 export const SLOT_BYTES = 25;

@@ -86,10 +86,10 @@ export function comparisonOf(leaf: CompareLeaf, texts: Texts, tape: ValueTape | 
   return new Comparison(texts, opCode(op), prepared[0]!, wholes[0]!, leaf);
 }
 
-/** Compiles a comparison leaf whose value is in a slot. */
+/** Compiles a comparison leaf whose value is in a slot. Without `readTyped`, it takes the plain reading. */
 export function compareTest(source: SlotSource, slot: number, leaf: CompareLeaf, readTyped?: TypedReader): Test {
   const comparison = comparisonOf(leaf, source.texts, null);
-  const typed = new TypedComparison(source.texts, leaf, comparison, readTyped!);
+  const typed = new TypedComparison(source.texts, leaf, comparison, readTyped);
   const { undecided, literals } = leaf;
   const [literal] = literals;
   if (leaf.op === 'eq' && literal?.kind === 'string') {
@@ -164,14 +164,14 @@ class TypedComparison implements ValueComparison {
   private readonly op: OpCode;
   private readonly hasText: boolean;
   private readonly plain: ValueComparison;
-  private readonly read: TypedReader;
+  private readonly read: TypedReader | undefined;
   private literals: readonly Operand[] | undefined;
   /** The floats that the literals round to. */
   private floats: NumberPlaces | undefined;
   /** The same for a lone number, which needs no table. Otherwise NaN. */
   private readonly onlyFloat: number;
 
-  constructor(texts: Texts, leaf: CompareLeaf, plain: ValueComparison, read: TypedReader) {
+  constructor(texts: Texts, leaf: CompareLeaf, plain: ValueComparison, read: TypedReader | undefined) {
     this.texts = texts;
     this.leaf = leaf;
     this.op = opCode(leaf.op);
@@ -185,7 +185,7 @@ class TypedComparison implements ValueComparison {
     const { texts, leaf, op } = this;
     if (slots.kinds[index] === SLOT_UNSET) return leaf.undecided.nullValue;
     const kind = slots.kinds[index]! & SLOT_PLAIN;
-    if (this.isPlainEnough(kind, slots, index)) {
+    if (this.read === undefined || this.isPlainEnough(kind, slots, index)) {
       if (kind === SLOT_DOUBLE || kind === SLOT_INTEGER) PLAIN.numbers[0] = slots.numbers[index]!;
       else PLAIN.take(0, slots, index);
       PLAIN.kinds[0] = kind;

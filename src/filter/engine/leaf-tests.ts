@@ -86,8 +86,8 @@ export function textTest(
       return search(texts.ofValue(slots, index), texts.start, texts.end);
     if (kind === SLOT_MISSING) return undecided.missing;
     if (kind === SLOT_NULL) return undecided.nullValue;
-    if (kind < SLOT_TYPED) return incomparable(texts, undecided);
-    const value = byName(readTyped!());
+    if (kind < SLOT_TYPED || readTyped === undefined) return incomparable(texts, undecided);
+    const value = byName(readTyped());
     if (value.kind === TEXT) return search(value.bytes, value.start, value.end);
     return value.kind === NULL ? undecided.nullValue : incomparable(texts, undecided);
   };

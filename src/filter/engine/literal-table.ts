@@ -11,6 +11,7 @@ import { meaningAt, type MeaningSource } from '../../core/record/meaning.js';
 import {
   SLOT_DOUBLE,
   SLOT_FALSE,
+  SLOT_FLOAT,
   SLOT_INTEGER,
   SLOT_INTEGER_WIDE,
   SLOT_NEGATIVE_WIDE,
@@ -38,7 +39,6 @@ export const UNDECIDED = -2;
 export const UNKNOWN_VALUE = -3;
 
 const TYPED_INTEGER = SLOT_TYPED + SLOT_INTEGER;
-const FLOAT = SLOT_TYPED + SLOT_DOUBLE;
 
 /** Holds the shortest decimal of a float. */
 const SHORTEST = new Slots(1);
@@ -215,7 +215,7 @@ class DoubleTable implements LiteralTable {
       case SLOT_INTEGER:
       case TYPED_INTEGER:
         return this.places.placeOf(slots, index);
-      case FLOAT:
+      case SLOT_FLOAT:
         return this.places.placeOfFloat(slots, index);
       case SLOT_DOUBLE:
         return Number.isFinite(slots.numbers[index]!) ? this.places.placeOf(slots, index) : UNKNOWN_VALUE;
@@ -242,7 +242,7 @@ class IntegerTable implements LiteralTable {
       case SLOT_INTEGER:
       case TYPED_INTEGER:
         break;
-      case FLOAT:
+      case SLOT_FLOAT:
         return this.places.placeOfFloat(slots, index);
       case SLOT_DOUBLE:
         // A double may equal a wide literal, and NaN can't be ordered at all.

@@ -260,7 +260,10 @@ function compileNode(node: Predicate, leafTest: (leaf: Leaf) => Test): Test {
 function compileLeaf(filter: LoweredFilter, node: Leaf, parts: ProgramParts): Test {
   const place = (leaf: ValueLeaf) => parts.placeOf(filter, leaf.source);
   const onTape = (leaf: ValueLeaf) => parts.tapeTests.test(filter, leaf);
-  const typed = (leaf: ValueLeaf) => parts.tapeTests.typedReader(filter, leaf.source);
+  const typed = (leaf: ValueLeaf) =>
+    leaf.source.from === 'header'
+      ? parts.tapeTests.headerReader(filter, ...place(leaf))
+      : parts.tapeTests.typedReader(filter, leaf.source);
   switch (node.node) {
     case 'compare':
       return needsTape(node) ? onTape(node) : compareTest(...place(node), node, typed(node));

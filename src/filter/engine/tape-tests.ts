@@ -25,6 +25,7 @@ import {
   type Step,
   type ValueLeaf,
   type ValueSource,
+  readsTypedHeaders,
 } from '../ir.js';
 import { comparisonOf, containsTest } from './compare-tests.js';
 import type { ProgramDeps } from './deps.js';
@@ -34,7 +35,7 @@ import { hasName, innerCell } from './expression/typed-operands.js';
 import type { Test, TypedReader } from './leaf-tests.js';
 import { valuesKey } from './payload-values.js';
 import type { Payload } from './payloads.js';
-import { FAULTED, type ProgramRecord, type Texts } from './record.js';
+import { FAULTED, type ProgramRecord, type SlotSource, type Texts } from './record.js';
 import { type CellTest, elementAt, lastUnder, type MemberKey, memberKey, NOWHERE } from './values.js';
 
 /** Equals no epoch of a tape, so it marks a cached cell as not yet set. */
@@ -146,8 +147,15 @@ export class TapeTests {
     return () => (read ??= this.sharedReader(filter, source))();
   }
 
+  /** Like `typedReader`, for the header in `slot`. Undefined if the filter takes the plain reading. */
+  headerReader(filter: LoweredFilter, { slots }: SlotSource, slot: number): TypedReader | undefined {
+    if (!readsTypedHeaders(filter)) return undefined;
+    let out: Operand | undefined;
+    return () => runOn(this.tape).taped.scalar(slots, slots.base + slot, (out ??= new Operand()));
+  }
+
   private sharedReader(filter: LoweredFilter, source: ValueSource): TypedReader {
-    if (source.from !== 'payload') throw new Error('only a payload has typed values');
+    if (source.from !== 'payload') throw new Error('a typed value is outside the payload');
     const key = tapedKey(filter, source.path);
     if (this.typed.has(key)) return this.typed.get(key)!;
     const payload = this.payloadOf(filter);

@@ -1,10 +1,10 @@
 /** Shows one value of a program's current record exactly as a filter's leaves get it, so that it can be kept. */
 import type { ValueRead } from '../../codec/schema-source.js';
 import { pathKey } from '../../core/record/path.js';
-import { SLOT_MISSING, type Slots } from '../../core/record/slots.js';
+import { SLOT_MISSING, SLOT_PLAIN, type Slots } from '../../core/record/slots.js';
 import type { ValueTape } from '../../core/record/value-tape.js';
 import { NO_REASON, PACKED, type Reason, UNKNOWN_SCHEMA } from '../../core/record/verdict.js';
-import { EVERYTHING, judgesHeaders, type LoweredFilter, type ValueSource } from '../ir.js';
+import { EVERYTHING, judgesHeaders, type LoweredFilter, readsTypedHeaders, type ValueSource } from '../ir.js';
 import type { Payload } from './payloads.js';
 import type { SlotSource, Texts } from './record.js';
 
@@ -32,6 +32,8 @@ export class ValueReader {
   private readonly wanted: ValueRead | null;
   private readonly needsAllHeaders: boolean;
   private readonly needsContentType: boolean;
+  /** True if the filter doesn't see a meaning that the slot may have. */
+  private readonly isPlain: boolean;
 
   /** `filter` must be one of the program's, and read `source`. */
   constructor(places: ProgramPlaces, filter: LoweredFilter, source: ReadSource) {
@@ -49,6 +51,7 @@ export class ValueReader {
     this.texts = this.source.texts;
     this.needsAllHeaders = this.payload === null || judgesHeaders({ ...filter, root: EVERYTHING.root });
     this.needsContentType = filter.heedsHeaders;
+    this.isPlain = this.isHeader && !readsTypedHeaders(filter);
   }
 
   /** Reads what the program hasn't read yet. The value may be used only if this returns NO_REASON. */
@@ -73,7 +76,8 @@ export class ValueReader {
   }
 
   get kind(): number {
-    return this.slot < 0 ? SLOT_MISSING : this.slots.kinds[this.index]!;
+    const kind = this.slot < 0 ? SLOT_MISSING : this.slots.kinds[this.index]!;
+    return this.isPlain ? kind & SLOT_PLAIN : kind;
   }
 
   /** Writes an array or object of the payload to the tape, and returns its cell. */

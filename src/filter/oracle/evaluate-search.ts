@@ -7,6 +7,7 @@ import type { HeaderValue } from '../../core/record/header-value.js';
 import { Fault, MALFORMED, SCHEMA_PENDING, TOO_LARGE } from '../../core/record/verdict.js';
 import { mayBeBinaryId } from '../ir.js';
 import { isInCompressed } from '../text/compressed-fields.js';
+import { shortestOf } from '../term-floats.js';
 import { isNumber } from '../term-values.js';
 import { shownWork } from '../term-work.js';
 import type { SearchInput } from '../term.js';
@@ -47,9 +48,11 @@ export function searchRecord(
   const spend = (work: number): void => {
     if ((workLeft -= work) < 0) throw new Fault(TOO_LARGE);
   };
-  const isInHeader = ({ value }: HeaderValue): boolean => {
+  const isInHeader = (header: HeaderValue): boolean => {
+    const { value } = header;
     const isBytes = typeof value === 'string' || value instanceof Uint8Array;
     spend(isBytes ? TERM_WORK + Buffer.byteLength(value) : PRINT_WORK);
+    if (header.kind === 'float' && header.is32Bit && has(String(shortestOf(header.value)))) return true;
     return isBytes ? hasInBytes(value) : isNumber(value) && has(String(value));
   };
   const isInValue = (whole: Value): boolean => {

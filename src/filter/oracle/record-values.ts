@@ -9,7 +9,7 @@ import { withinSmallHeap } from '../../codec/heap-budget.js';
 import { decodeJson } from '../../codec/json/decode.js';
 import type { PayloadDecoders, RecordDecoders } from '../../codec/schema-decoders.js';
 import type { PackedParts } from '../../codec/schema-source.js';
-import { childOf, type Decoded, type Value } from '../../codec/value.js';
+import { childOf, type Decoded, Typed, type Value } from '../../codec/value.js';
 import type { DecoderLimits, NameRules } from '../../codec/walker.js';
 import { contentTypesOf } from '../../core/codecs.js';
 import { type Compression, compressionOf } from '../../core/record/compression.js';
@@ -17,6 +17,7 @@ import { HEADER_MAP_ENTRIES_MAX } from '../../core/limits/expression-limits.js';
 import { MISREAD_WORDS } from '../../core/record/fault-advice.js';
 import { CONTENT_TYPE_KEY, CONTENT_TYPE_NAMES, type HeaderValue } from '../../core/record/header-value.js';
 import { mayEndInWindow, WINDOW_BYTES, windowedTextEnd } from '../../core/record/key-window.js';
+import { FLOAT_MEANING } from '../../core/record/meaning.js';
 import type { Path } from '../../core/record/path.js';
 import { RECORD_KEY_HEADER } from '../../core/record/record-marks.js';
 import {
@@ -36,6 +37,7 @@ import {
   mayBeCompressed,
   readsNames,
   readsPayload,
+  readsTypedHeaders,
   unpacks,
 } from '../ir.js';
 import type { EvaluationLimits, LoweredFilter, ValueSource } from '../ir.js';
@@ -178,7 +180,7 @@ export class RecordValues {
 
   /** Returns the value at a source, or the reason why the payload can't be read. */
   find(source: ValueSource): { readonly subject: Subject } | Unjudged {
-    if (source.from === 'header') return { subject: headerSubject(this.#headers.get(source.key)) };
+    if (source.from === 'header') return { subject: this.#header(this.#headers.get(source.key)) };
     const payload = this.decoded;
     if (payload?.ok === false) return { unjudged: payload.reason };
     const root = payload?.value;
@@ -309,9 +311,14 @@ export class RecordValues {
     return datum?.decoded.ok === false && isKeyFault(datum.decoded.reason, datum.name, hasRegistry);
   }
 
+  #header(header: HeaderValue | undefined): Subject {
+    const isTyped = header?.kind === 'float' && header.is32Bit && readsTypedHeaders(this.filter);
+    return isTyped ? new Typed(header.value, FLOAT_MEANING) : headerSubject(header);
+  }
+
   #headerMap(): { readonly subject: TermValue } | Unjudged {
     if (this.headerValues.length > HEADER_MAP_ENTRIES_MAX) return { unjudged: TOO_LARGE };
-    const map = new Map(Array.from(this.#headers, ([name, header]) => [name, headerSubject(header) as Value]));
+    const map = new Map(Array.from(this.#headers, ([name, header]) => [name, this.#header(header) as Value]));
     if (this.#record.key) map.delete(RECORD_KEY_HEADER);
     return { subject: map };
   }

@@ -20,6 +20,7 @@ import {
   type LoweredFilter,
   type Predicate,
   readsHeaders,
+  readsTypedHeaders,
   schemaIdsOf,
   sourcesOf,
 } from '../../filter/ir.js';
@@ -86,7 +87,7 @@ export function planColumns(
   function columnOf(filter: LoweredFilter, source: ReadSource, detail: Detail): number {
     const what =
       source?.from === 'header'
-        ? source.key
+        ? [source.key, detail !== 'presence' && readsTypedHeaders(filter)]
         : [source?.path, filter.codec, limitsFor(filter, limits), filter.heedsHeaders, schemasOf(filter)];
     const name = domainDigest('winnow.column', JSON.stringify([what, detail])).slice(0, 32);
     return columns.indexOf(name, { name, filter, source, detail });

@@ -53,7 +53,7 @@ export class ValueWriter {
     this.length = 0;
     const kind = reader.kind & SLOT_PLAIN;
     if (detail === 'presence') return this.byte(kind === SLOT_MISSING ? SLOT_MISSING : SLOT_NULL);
-    if (kind < SLOT_ARRAY) return this.scalar(reader.slots, reader.index, reader.texts);
+    if (kind < SLOT_ARRAY) return this.scalar(reader.kind, reader.slots, reader.index, reader.texts);
     if (detail === 'whole' && reader.isHeader) {
       // Bytes that are no text have no encoding here, so the record is asked.
       this.length = COLUMN_VALUE_BYTES_MAX + 1;
@@ -68,7 +68,7 @@ export class ValueWriter {
 
   private cell(tape: ValueTape, cell: number, texts: Texts): void {
     const kind = tape.slots.kinds[cell]! & SLOT_PLAIN;
-    if (kind < SLOT_ARRAY) return this.scalar(tape.slots, cell, texts);
+    if (kind < SLOT_ARRAY) return this.scalar(tape.slots.kinds[cell]!, tape.slots, cell, texts);
     this.meaning(tape.slots, cell, texts);
     this.byte(kind);
     // Shared members go first, because the last member with a key wins.
@@ -85,11 +85,11 @@ export class ValueWriter {
     }
   }
 
-  private scalar(slots: Slots, index: number, texts: Texts): void {
+  private scalar(seenKind: number, slots: Slots, index: number, texts: Texts): void {
     const { view } = this;
-    if (slots.kinds[index] === SLOT_UNSET) return this.byte(SLOT_UNSET);
-    const kind = slots.kinds[index]! & SLOT_PLAIN;
-    this.meaning(slots, index, texts);
+    if (seenKind === SLOT_UNSET) return this.byte(SLOT_UNSET);
+    const kind = seenKind & SLOT_PLAIN;
+    if (seenKind >= SLOT_TYPED) this.meaning(slots, index, texts);
     if (kind === SLOT_STRING || kind === SLOT_STRING_ESCAPED)
       return this.text(texts.ofValue(slots, index), texts.start, texts.end);
     const number = slots.numbers[index]!;

@@ -136,6 +136,13 @@ export function edgeRecord(random: Seeded): RecordBytes {
       timestampLow: random.pick([0, 1_000_000, 2 ** 32 - 1]),
     },
   };
+  if (random.chance(0.15)) {
+    const floats = ['h', 'n', 'kind'].map((key) => {
+      const number = random.pick([0.1, 19.99, 1.5, -0, 123_456_789, 2 ** 63, 1e-40, NaN, Infinity]);
+      return { key, value: { kind: random.pick(['f32', 'f32', 'f64'] as const), value: number } };
+    });
+    return { ...record, headerBlock: encodeHeaders(floats) };
+  }
   if (random.chance(0.6)) return maybeOdd(random, record);
   const entries = ['raw', 'kind', 'kafka.key'].map((key) => {
     const bytes = random.chance(0.2) ? Buffer.of(0xff) : Buffer.from(random.pick(['a', '', edgeJson(random, 1)]));

@@ -31,6 +31,7 @@ export function seen({ slots }: Pick<HeaderReader, 'slots'>, slot: number, bytes
     case slotKinds.SLOT_NEGATIVE_WIDE:
       return BigInt.asIntN(64, wide);
     case slotKinds.SLOT_DOUBLE:
+    case slotKinds.SLOT_FLOAT:
       return numbers[index]!;
     case slotKinds.SLOT_STRING:
       return strictText(content)!;
@@ -89,6 +90,8 @@ export function compareWholeAt(walker: HeaderReader, bytes: Uint8Array, start: n
       const { base, kinds, high } = walker.slots;
       const isInteger = kinds[base + slot] === slotKinds.SLOT_INTEGER;
       if (isInteger && (high[base + slot] === 1) !== (header?.kind === 'uint')) throw differs(`another sign of ${key}`);
+      const is32Bit = header?.kind === 'float' && header.is32Bit === true;
+      if ((kinds[base + slot] === slotKinds.SLOT_FLOAT) !== is32Bit) throw differs(`another width of ${key}`);
     }
   }
   return entries !== undefined;
@@ -161,7 +164,7 @@ function randomValue(random: Seeded): HeaderValueInput {
       return { kind: 'u64', value: random.pick([2n ** 64n - 1n, 2n ** 53n - 1n, 2n ** 53n, 1n, bits(64)]) };
     case 8:
       return random.chance(0.5)
-        ? { kind: random.pick(['f32', 'f64'] as const), value: random.pick([NaN, -0, 1.5, Infinity, -1e-40]) }
+        ? { kind: random.pick(['f32', 'f64'] as const), value: random.pick([NaN, -0, 1.5, 19.99, Infinity, -1e-40]) }
         : { kind: 'i128', value: -1n };
     default:
       return random.chance(0.5)

@@ -212,7 +212,9 @@ function headerValue(random: Seeded): HeaderValueInput {
     case 6:
       return { kind: 'raw', value: random.pick([Uint8Array.of(0xff), Uint8Array.of(0x35), utf8.encode('é')]) };
     case 7:
-      return random.chance(0.5) ? { kind: 'i128', value: -1n } : { kind: 'f32', value: 1.5 };
+      return random.chance(0.5)
+        ? { kind: 'i128', value: -1n }
+        : { kind: 'f32', value: integer % 2n === 0n ? Number(integer) : 0.1 };
     default: {
       const text = random.pick(FILTER_TEXTS);
       return { kind: 'string', value: text === '' ? 'a' : text };

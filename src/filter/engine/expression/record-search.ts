@@ -126,8 +126,12 @@ export class RecordSearch {
     // True ends the search, and the caller sees that the work is used up.
     if (!this.spend(isBytes ? TERM_WORK + slots.ends[0]! - slots.starts[0]! : PRINT_WORK)) return true;
     if (isBytes) return sought.isInBytes(this.record.bytes, slots.starts[0], slots.ends[0]);
-    if (!sought.mayBeInNumber || !run.taped.scalar(slots, 0, out).isNumber) return false;
-    return this.isInText(printed(out, out, run.room), 0);
+    if (!sought.mayBeInNumber) return false;
+    const { isNumber, typing } = run.taped.scalar(slots, 0, out);
+    if (!isNumber) return false;
+    // Replies show all digits of a 32-bit float, so both of its readings count.
+    if (this.isInText(printed(out, out, run.room), 0)) return true;
+    return typing !== null && this.isInText(printed(typing.meant!, out, run.room), 0);
   };
 
   private isInPayload(): boolean {
