@@ -216,6 +216,15 @@ it('values keep their meanings under a reader schema, and its defaults have them
   expect(notHolding(conditions, { ...optionsOf('avro'), readerSchema: 1 }, payload, ...sources)).toEqual([]);
 });
 
+it("MessagePack's timestamp is a time, and still its text", () => {
+  const payload = join(0x81, 0xa2, text('at'), 0xd6, 0xff, units(1_767_225_660n, 4));
+  const conditions = `
+    at > ${NEW_YEAR} && ${NEW_YEAR} < at && at != ${NEW_YEAR}
+    at - ${NEW_YEAR} == duration("1m") && at - duration("1m") == ${NEW_YEAR} && at.getMinutes() == 1
+    at.startsWith("2026-") && at + "!" == "2026-01-01T00:01:00Z!" && size(at + at) == 40`;
+  expect(notHolding(conditions, { codec: 'msgpack' }, payload)).toEqual([]);
+});
+
 it('padded times have the digits of their type', () => {
   const padded = (source: SchemaSource | 'msgpack', payload: Buffer): unknown =>
     JSON.parse(readableJson(withPaddedTimes(decoded(source, payload))));

@@ -19,6 +19,6 @@ export type Types = readonly ValueType[];
 
 export const HEADER_TYPES: Types = ['null', 'a condition', 'an integer', 'a double', 'a text'];
 export const FIELD_TYPES: Types = [...HEADER_TYPES, 'a list or an object'];
-/** Only a schema can say that a field is a time. */
+/** Only a schema or MessagePack can say that a field is a time. */
 export const TYPED_FIELD_TYPES: Types = [...FIELD_TYPES, 'a time', 'a duration'];
 export const ALL_TYPES: Types = [...TYPED_FIELD_TYPES, 'bytes'];

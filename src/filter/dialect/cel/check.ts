@@ -89,7 +89,7 @@ class Check {
 
   constructor(codec: CodecName, refuseAt: RefuseAt) {
     this.isHeadersOnly = codec === 'headers_only';
-    this.field = takesSchemas(codec) ? TYPED_FIELD_TYPES : FIELD_TYPES;
+    this.field = takesSchemas(codec) || codec === 'msgpack' ? TYPED_FIELD_TYPES : FIELD_TYPES;
     this.refuseAt = refuseAt;
   }
 
