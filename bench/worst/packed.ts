@@ -1,6 +1,6 @@
 /** The compressed payloads and the nested `Any`s that keep a worker longest. The plain decoders read them. */
 import { gzipSync } from 'node:zlib';
-import { UNPACKED_PAYLOAD_BYTES_MAX } from '../../src/core/limits/limits.js';
+import { UNPACKED_CONTAINERS_MAX, UNPACKED_PAYLOAD_BYTES_MAX } from '../../src/core/limits/limits.js';
 import { repeated, sized } from './protobuf.js';
 import type { WorstCase } from './worst-case.js';
 
@@ -25,7 +25,12 @@ function inJson(name: string, element: string): WorstCase {
 
 function inProtobuf(name: string, payload: (bytes: number) => Uint8Array): WorstCase {
   const schema = { kind: 'proto_text', text: SCHEMA, messageType: 'M' } as const;
-  return { name, payload: (bytes) => payload(bytes - SPARE_BYTES), filters, schema };
+  return {
+    name,
+    payload: (bytes) => payload(Math.min(bytes, UNPACKED_PAYLOAD_BYTES_MAX) - SPARE_BYTES),
+    filters,
+    schema,
+  };
 }
 
 function event(type: string, held: Buffer): Buffer {
@@ -36,6 +41,12 @@ function nested(levels: number, inner: Buffer): Buffer {
   return levels === 0 ? inner : nested(levels - 1, event('M', inner));
 }
 
+/** Nearly as many as are unpacked, if each takes this many containers. */
+function mostAnys(type: string, containers: number): Buffer {
+  const count = Math.floor(UNPACKED_CONTAINERS_MAX / containers) - 10;
+  return Buffer.concat(Array<Buffer>(count).fill(event(type, Buffer.of())));
+}
+
 export const PACKED_CASES: WorstCase[] = [
   inJson('gzip of empty objects', '{}'),
   inJson('gzip of digits', '0'),
@@ -44,8 +55,10 @@ export const PACKED_CASES: WorstCase[] = [
     const field = sized(3, gzipSync(Buffer.alloc(bytes / 64)));
     return repeated(64 * field.length, field);
   }),
-  inProtobuf('small Anys of a known type', (bytes) => repeated(bytes, event('M', Buffer.of()))),
-  inProtobuf('small Anys of an unknown type', (bytes) => repeated(bytes, event('X', Buffer.of()))),
+  inProtobuf('the most Anys of a known type', () => mostAnys('M', 6)),
+  inProtobuf('the most Anys of an unknown type', () => mostAnys('X', 3)),
+  inProtobuf('too many Anys', (bytes) => repeated(bytes, event('M', Buffer.of()))),
+  inProtobuf('gzip of too many Anys', (bytes) => gzipSync(repeated(bytes, event('M', Buffer.of())))),
   inProtobuf('an Any of empty messages', (bytes) => nested(1, repeated(bytes, sized(2, [])))),
   inProtobuf('30 Anys in each other', (bytes) => nested(30, sized(3, Buffer.alloc(bytes)))),
 ];

@@ -30,7 +30,7 @@ import type { SchemaDecoder } from './schema-decoders.js';
 import { SchemaPrefix } from './schema-prefix.js';
 import { addingLength, asConfluentWrites, messageNamed, namedTypeOf, type RootedAvro } from './schema-roots.js';
 import type { PathShape } from './schema-shape.js';
-import type { Encryption, SchemaFinder, SchemaSource } from './schema-source.js';
+import type { Encryption, SchemaFinder, SchemaSource, ValueRead } from './schema-source.js';
 import { decodeText } from './text/decode.js';
 import { TextWalker } from './text/walker.js';
 import type { PayloadDecoder } from './value.js';
@@ -58,7 +58,10 @@ interface SchemaRow<Schema> {
   readonly compilers: Partial<Compilers<Schema>>;
   readonly describePath: (schema: Schema, path: Path, isTyped?: boolean) => PathShape;
   readonly decoder: (schema: Schema) => PayloadDecoder;
-  readonly KernelWalker: new (kernel: Kernel, ...wanted: [...WalkerArguments, schemas: Schema[]]) => SchemaWalker;
+  readonly KernelWalker: new (
+    kernel: Kernel,
+    ...wanted: [...WalkerArguments, schemas: Schema[], reads?: readonly ValueRead[]]
+  ) => SchemaWalker;
 }
 
 type SourceOf<Kind extends SchemaSource['kind']> = SchemaSource & { readonly kind: Kind };
@@ -190,12 +193,13 @@ export function walkerMakers(kernel?: Kernel) {
       paths: readonly Path[],
       limits: DecoderLimits,
       schemas: readonly WriterSchema[],
+      reads?: readonly ValueRead[],
     ) {
       const { KernelWalker } = schemaRow(codec);
       const own = schemas.filter(({ family }) => family === codec);
       return kernel === undefined || own.some(lacksLength)
         ? new Adapter(paths, limits, own.map(schemaDecoder))
-        : new KernelWalker(kernel, paths, limits, own);
+        : new KernelWalker(kernel, paths, limits, own, reads);
     },
   };
 }

@@ -5,6 +5,7 @@
  * would be a verdict that scans don't give, and `drop` would lose the record.
  */
 import { Refusal, refuse } from '../core/error-codes.js';
+import { UNPACKED_CONTAINERS_MAX } from '../core/limits/limits.js';
 
 /**
  * The heap that the values of one payload may take in a plain decoder, by estimate. That is up to 7 million values. The
@@ -16,22 +17,19 @@ const DECODED_BYTES_MAX = 352 * 1024 * 1024;
 const VALUE_BYTES = 48;
 const CONTAINER_BYTES = 192;
 
-/**
- * The same for what is unpacked. That is 2 million scalars or 400,000 objects, which take under a second. Ordinary
- * payloads of 2 MiB have a tenth of that.
- */
+/** The same for what is unpacked. That is 2 million scalars: the bytes of a full `Any`, and again those inside it. */
 const UNPACKED_BYTES_MAX = 96 * 1024 * 1024;
 
 /** PERF: each new `bigint` is an object on the heap. */
 const BYTE_INTEGERS = Array.from({ length: 256 }, (_, byte) => BigInt(byte));
 
 /** What all decoders share while `withinSmallHeap` runs. */
-let shared: { left: number } | undefined;
+let shared: { left: number; containers: number } | undefined;
 
 /** Runs plain decoders on what the kernel can't see. Returns undefined if they make too many values together. */
 export function withinSmallHeap<Result>(decode: () => Result): Result | undefined {
   const outer = shared;
-  shared = { left: UNPACKED_BYTES_MAX };
+  shared = { left: UNPACKED_BYTES_MAX, containers: UNPACKED_CONTAINERS_MAX };
   try {
     return decode();
   } catch (thrown) {
@@ -44,14 +42,15 @@ export function withinSmallHeap<Result>(decode: () => Result): Result | undefine
 
 /** Counts what one payload's values take. Each method throws `too_large` once that is too much. */
 export class HeapBudget {
-  private readonly room = shared ?? { left: DECODED_BYTES_MAX };
+  private readonly room = shared ?? { left: DECODED_BYTES_MAX, containers: Infinity };
 
   addValues(count = 1): void {
     this.take(count * VALUE_BYTES);
   }
 
   addContainers(count = 1): void {
-    this.take(count * CONTAINER_BYTES);
+    this.room.containers -= count;
+    this.take(this.room.containers < 0 ? Infinity : count * CONTAINER_BYTES);
   }
 
   /** Turns bytes into the array of integers that filters see. */

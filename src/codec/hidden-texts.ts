@@ -9,10 +9,10 @@
  * | a default of the reader schema | `region == "north"` |
  * | an integer or boolean key of a Protobuf map | `"7" in stock` |
  * | a UUID in 16 bytes | `id == "0f8fad5b-d9cb-469f-a165-70867728950e"` |
- * | anything in a `google.protobuf.Any`, whose type only the payload names | `event.status == "PAID"` |
  * | the empty text of an unset Protobuf field | `note == ""` |
  *
  * Numbers, decimals, times and durations are no texts. Only `search` prints them, and `SoughtText` knows if that matters.
+ * A `google.protobuf.Any` can hide every text, but only from a filter that looks into it.
  */
 import { Refusal } from '../core/error-codes.js';
 import { type Path, pathKey } from '../core/record/path.js';
@@ -21,8 +21,10 @@ import { resolveAvro } from './avro/resolve.js';
 import type { AvroConstant, AvroSchema, AvroType } from './avro/schema.js';
 import { meaningOf } from './avro/type-tree.js';
 import type { WriterSchema } from './codecs.js';
+import { mayMeetAny } from './protobuf/any-places.js';
 import { meaningOfMessage } from './protobuf/meanings.js';
 import type { ProtobufField, ProtobufMessage, ProtobufSchema } from './protobuf/message.js';
+import type { ValueRead } from './schema-source.js';
 
 /** Each text of each filter is looked for in the hidden ones, so only this many characters are collected. */
 const HIDDEN_LENGTH_MAX = 32_768;
@@ -60,6 +62,11 @@ export function mayHideText(
   return (/^-?\d+$/.test(text) && hidden.includes(INTEGER)) || (mayBeInUuid(text) && hidden.includes(UUID));
 }
 
+/** Returns false only if the reads see nothing that an `Any` holds. `mayHideText` leaves that out. */
+export function mayReadPacked(schema: WriterSchema, reads: readonly ValueRead[]): boolean {
+  return schema.family === 'protobuf' && mayMeetAny(schema.root, reads);
+}
+
 /** Returns false only if a filter sees no field of bytes. */
 export function mayHaveBytes(schema: WriterSchema, reader: WriterSchema | undefined): boolean {
   return hiddenTexts(schema, reader, null)?.includes(BYTES) !== false;
@@ -93,11 +100,11 @@ function asSeen(schema: WriterSchema, reader: WriterSchema | undefined): WriterS
   }
 }
 
-/** Returns null if they are too many, or if one is null, which stands for every text. */
-function joined(texts: Iterable<string | null>): string | null {
+/** Returns null if they are too many. */
+function joined(texts: Iterable<string>): string | null {
   let all = '';
   for (const text of texts) {
-    if (text === null || all.length + text.length > HIDDEN_LENGTH_MAX) return null;
+    if (all.length + text.length > HIDDEN_LENGTH_MAX) return null;
     all += `${text}\n`;
   }
   return folded(all);
@@ -143,16 +150,14 @@ function partsOf(type: AvroType): readonly AvroType[] {
   return 'items' in type ? [type.items].flat() : [];
 }
 
-function* inProtobuf({ root }: ProtobufSchema, steps: string[]): Iterable<string | null> {
+function* inProtobuf({ root }: ProtobufSchema, steps: string[]): Iterable<string> {
   let reached: Pick<ProtobufField, 'message' | 'enumeration'> | undefined = { message: root };
   for (const step of steps) {
     const message: ProtobufMessage | null | undefined = reached?.message;
     // A step into a map or a wrapper needn't name a field, so all that is inside counts.
     if (!message || isEntry(message) || meaningOfMessage(message)?.kind === 'wrapper') break;
-    if (message.anyTypes !== undefined && step !== 'type_url') break;
     reached = message.fields.find(({ name }) => name === step);
   }
-  if (reached?.message?.mayHaveAny === true) yield null;
   const fields = reached ? [reached] : [];
   const seen = new Set<ProtobufMessage>();
   for (const { message, enumeration } of fields) {

@@ -62,6 +62,10 @@ export interface EncryptionRules {
 export interface ValueRead {
   readonly path: readonly (string | number | null)[];
   readonly isDeep: boolean;
+  /** True if all that counts is whether the value is there, and whether it is null. */
+  readonly isLookup?: boolean;
+  /** Set if all that counts about an object is whether it has this member. */
+  readonly member?: string;
 }
 
 /** Returns the full name of an encrypted field that is read, if there is one. Asking again allocates nothing. */

@@ -3,25 +3,55 @@
  * (docs/contract/schema-payloads.md §6).
  *
  * `items.exists(i, i.sku == "A")` reads the list `items` and every `items[].sku`, but no other field of an item. A test
- * for presence or null reads nothing, because encryption changes neither.
+ * for presence or null is only a *lookup*, because encryption changes neither. Its path may still lead into a packed value.
  */
 import type { ValueRead } from '../codec/schema-source.js';
 import { parametersAt } from './functions/call.js';
-import { forEachLeaf, type Leaf, type Predicate, type ValueLeaf } from './ir.js';
+import { forEachLeaf, type Leaf, type Predicate, sourcesOf, type ValueLeaf } from './ir.js';
 import { type ExpressionLeaf, operandsOf, type Term } from './term.js';
 
 export interface LeafRead extends ValueRead {
   readonly part: 'payload' | 'key';
 }
 
-type Place = Omit<LeafRead, 'isDeep'>;
+type Place = Pick<LeafRead, 'part' | 'path'>;
 
-const READS = new WeakMap<Leaf, readonly LeafRead[]>();
+const KNOWN = new WeakMap<Leaf, { readonly reads: readonly LeafRead[]; readonly lookups: readonly LeafRead[] }>();
 
 /** Returns the same objects for the same leaf. */
 export function readsOf(leaf: Leaf): readonly LeafRead[] {
-  if (!READS.has(leaf)) READS.set(leaf, leaf.node === 'expression' ? readsOfExpression(leaf) : readsOfValue(leaf));
-  return READS.get(leaf)!;
+  return knownOf(leaf).reads;
+}
+
+/** Returns the leaf's inputs, and what it tests for null below them. */
+export function lookupsOf(leaf: Leaf): readonly LeafRead[] {
+  return knownOf(leaf).lookups;
+}
+
+/** Returns the reads and the lookups in the payload. */
+export function payloadReadsOf(predicate: Predicate): LeafRead[] {
+  const reads: LeafRead[] = [];
+  forEachLeaf(predicate, (leaf) => reads.push(...readsOf(leaf), ...lookupsOf(leaf)));
+  return reads.filter(({ part }) => part === 'payload');
+}
+
+function knownOf(leaf: Leaf) {
+  if (!KNOWN.has(leaf)) {
+    const inputs = sourcesOf(leaf).flatMap((source): LeafRead[] => {
+      if (source.from === 'key') return [lookupAt({ part: 'key', path: source.keyPath })];
+      return source.from === 'payload' ? [lookupAt({ part: 'payload', path: source.path })] : [];
+    });
+    const all = [...inputs, ...(leaf.node === 'expression' ? readsOfExpression(leaf) : readsOfValue(leaf))];
+    KNOWN.set(leaf, {
+      reads: all.filter(({ isLookup }) => !isLookup),
+      lookups: all.filter(({ isLookup }) => isLookup),
+    });
+  }
+  return KNOWN.get(leaf)!;
+}
+
+function lookupAt(place: Place): LeafRead {
+  return { ...place, isDeep: false, isLookup: true };
 }
 
 export function readsBelow(predicate: Predicate): LeafRead[] {
@@ -81,8 +111,19 @@ function readsOfExpression({ inputs, term: whole }: ExpressionLeaf): LeafRead[] 
         // The elements that `filter` keeps are still where they were.
         return term.collector === 'filter' ? place : undefined;
       }
-      case 'has':
-        return void read(term.of, false);
+      case 'has': {
+        const place = placeOf(term.of);
+        if (place !== undefined) reads.push({ ...place, isDeep: false, member: term.key });
+        return undefined;
+      }
+      case 'in': {
+        const { item } = term;
+        read(item, true);
+        const place = placeOf(term.of);
+        const asked = item.term === 'constant' && typeof item.value === 'string' && { member: item.value };
+        if (place !== undefined) reads.push({ ...place, isDeep: true, ...asked });
+        return undefined;
+      }
       case 'call':
         for (const [at, arg] of term.args.entries())
           read(arg, !parametersAt(term.overloads, at).some(({ onlyCounts }) => onlyCounts));
@@ -92,8 +133,8 @@ function readsOfExpression({ inputs, term: whole }: ExpressionLeaf): LeafRead[] 
         const testsNull =
           term.term === 'relation' && operands.some((one) => one.term === 'constant' && one.value === null);
         for (const operand of operands) {
-          if (testsNull) placeOf(operand);
-          else read(operand, true);
+          const place = placeOf(operand);
+          if (place !== undefined) reads.push(testsNull ? lookupAt(place) : { ...place, isDeep: true });
         }
         return undefined;
       }

@@ -273,7 +273,7 @@ export const MUTANTS: Readonly<Record<string, readonly Mutant[]>> = {
     {
       rule: 'an Any may hide any text',
       file: 'src/codec/hidden-texts.ts',
-      from: 'reached?.message?.mayHaveAny === true',
+      from: 'mayMeetAny(schema.root, reads)',
       to: 'false',
     },
     {

@@ -9,30 +9,47 @@ import type { ProtobufField, ProtobufMessage } from './message.js';
 /** How a read meets an `Any`: its path goes on into the message that is held, or it takes that message whole. */
 export type Meeting = 'inside' | 'whole' | undefined;
 
-/** Says how the rest of a path, from an `Any` on, meets what that holds. */
-export function meetingAt(step: ValueRead['path'][number] | undefined, entryLists: readonly string[] = []): Meeting {
+/** Says how a read meets what an `Any` holds, if the first `at` steps of its path lead to that. */
+export function meetingAt(
+  { path, isDeep, isLookup, member }: ValueRead,
+  at: number,
+  entryLists: readonly string[] = [],
+): Meeting {
+  const step = path[at];
+  if (step === undefined && (isLookup === true || (member === 'type_url' && !isDeep))) return undefined;
   if (step === 'type_url' || (step === 'value' && entryLists.includes(ANY_BYTES))) return undefined;
   // The message may have a field `value`. If that isn't known, the bytes are no answer.
   return step === undefined || step === 'value' ? 'whole' : 'inside';
 }
 
 /** Says how a read may meet an `Any` in some message of this type. In doubt, it does. */
-export function meetingIn(root: ProtobufMessage, { path, isDeep }: ValueRead, entryLists?: readonly string[]): Meeting {
+export function meetingIn(root: ProtobufMessage, read: ValueRead, entryLists?: readonly string[]): Meeting {
+  const { path, isDeep } = read;
+  const takesMembers = isDeep && read.member === undefined;
   let message: ProtobufMessage | null | undefined = root;
   for (let at = 0; message?.mayHaveAny === true; at++) {
-    if (message.anyTypes !== undefined) return meetingAt(path[at], entryLists);
-    if (at === path.length) return isDeep ? 'whole' : undefined;
+    if (message.anyTypes !== undefined) return meetingAt(read, at, entryLists);
+    if (at === path.length) return takesMembers ? 'whole' : undefined;
     const step = path[at];
     if (step === null) return 'whole';
     const field: ProtobufField | undefined = message.fields.find(({ name }) => name === step);
     message = field?.message;
     if (field === undefined || field.shape === 'singular' || message?.mayHaveAny !== true) continue;
-    if (++at === path.length) return isDeep ? 'whole' : undefined;
+    if (++at === path.length) return (field.shape === 'map' ? takesMembers : isDeep) ? 'whole' : undefined;
     // Filters see written entries as a list or as a map.
     if (message.isWrittenEntry === true) return 'whole';
     if (field.shape === 'map') message = message.byNumber.get(2)!.message;
   }
   return undefined;
+}
+
+/** False only if no `Any` in a message of this type has to be unpacked for these reads. */
+export function mayMeetAny(
+  root: ProtobufMessage,
+  reads: readonly ValueRead[],
+  entryLists?: readonly string[],
+): boolean {
+  return reads.some((read) => meetingIn(root, read, entryLists) !== undefined);
 }
 
 const WIRE_VARINT = 0;

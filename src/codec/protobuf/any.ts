@@ -4,8 +4,8 @@
  * Such an `Any` becomes a wrapper: its first member is the message that it holds, and its own fields follow. Any other
  * stays the plain message that it is, and its place is noted.
  *
- * Invariants: what an `Any` holds never makes the payload a fault. The depth limit counts through all levels, and they
- * share one small heap.
+ * Invariants: what an `Any` holds never makes the payload a fault, nor the `Any` null. The depth limit counts through
+ * all levels, and they share one small heap.
  */
 import { UNPACKED_PAYLOAD_BYTES_MAX } from '../../core/limits/limits.js';
 import { ANY_BYTES, TYPE_MEMBER } from '../../core/record/any.js';
@@ -13,7 +13,7 @@ import { Meaning } from '../../core/record/meaning.js';
 import { TOO_DEEP } from '../../core/record/verdict.js';
 import { withinSmallHeap } from '../heap-budget.js';
 import type { PackedParts, ValueRead } from '../schema-source.js';
-import { type Decoded, type PayloadDecoder, plainOf, Typed, type Value } from '../value.js';
+import { type Decoded, type PayloadDecoder, plainOf, Typed, unwrapped, type Value } from '../value.js';
 import type { DecoderLimits } from '../walker.js';
 import { hasAny, meetingAt, meetingIn } from './any-places.js';
 import { protobufDecoder } from './decode.js';
@@ -53,7 +53,7 @@ export function decodeUnpacked(
 
 /** The packed parts of a payload that is too large to unpack. */
 export function allPacked({ root }: ProtobufSchema, { entryLists }: DecoderLimits): PackedParts {
-  const detail = 'the payload is too large to unpack its google.protobuf.Any';
+  const detail = 'the payload is too large, or has too many values, to unpack its google.protobuf.Any';
   return (read) => {
     const meeting = meetingIn(root, read, entryLists);
     return meeting && { detail, isInside: meeting === 'inside' };
@@ -124,13 +124,14 @@ class Unpacker {
         value: own,
         left: `${what}, which is ${decoded.reason === TOO_DEEP ? 'nested too deeply' : 'malformed'}`,
       };
-    const { value, left } = this.message(decoded.value, withMaps(schema, limits.entryLists).root, depth + 1);
+    const { value: held, left } = this.message(decoded.value, withMaps(schema, limits.entryLists).root, depth + 1);
+    // Protobuf's JSON writes a null in this form too.
+    const isNull = unwrapped(held) === null;
+    const value = isNull ? new Map([['value', null]]) : held;
     const isMessage =
       schema.root.anyTypes === undefined && !(value instanceof Typed && value.meaning.kind !== 'message');
-    const hidesBytes =
-      isMessage &&
-      schema.root.fields.some((field) => field.name === 'value') &&
-      !limits.entryLists?.includes(ANY_BYTES);
+    const hasValue = isNull || (isMessage && schema.root.fields.some((field) => field.name === 'value'));
+    const hidesBytes = hasValue && !limits.entryLists?.includes(ANY_BYTES);
     if (hidesBytes) own.delete('value');
     const members = new Map([['', isMessage ? withType(value, url) : value], ...own]);
     return { value: new Typed(members, hidesBytes ? WITHOUT_BYTES : WITH_BYTES), left };
@@ -145,10 +146,11 @@ function withType(message: Value, url: string): Value {
 function findIn(left: Left, read: ValueRead, at: number, limits: DecoderLimits): ReturnType<PackedParts> {
   const step = read.path[at];
   if (typeof left === 'string') {
-    const meeting = meetingAt(step, limits.entryLists);
+    const meeting = meetingAt(read, at, limits.entryLists);
     return meeting && { detail: left, isInside: meeting === 'inside' };
   }
-  if (step === undefined && !read.isDeep) return undefined;
+  const isObject = typeof left.keys().next().value === 'string';
+  if (step === undefined && (!read.isDeep || (isObject && read.member !== undefined))) return undefined;
   for (const inner of step === undefined || step === null ? left.values() : [left.get(step)]) {
     const found = inner === undefined ? undefined : findIn(inner, read, at + 1, limits);
     if (found !== undefined) return found;

@@ -1,7 +1,7 @@
 /**
  * The Protobuf walker. Each call has the kernel walk one payload into one row of slots, or write one of its values to
- * the tape. The kernel can't look into a `google.protobuf.Any`. So if a payload has one that a path may lead into, the
- * adapter shows that payload.
+ * the tape. The kernel can't look into a `google.protobuf.Any`. So if a payload has one whose content a read may
+ * depend on, the adapter shows that payload.
  *
  * Invariant: if another walker has used the kernel, this one reloads its image before it walks or writes a tape.
  */
@@ -13,10 +13,10 @@ import type { ValueTape } from '../../core/record/value-tape.js';
 import { NO_REASON, type Reason } from '../../core/record/verdict.js';
 import { Adapter } from '../adapter.js';
 import { KernelWalker } from '../kernel-walker.js';
-import type { PackedParts } from '../schema-source.js';
+import type { PackedParts, ValueRead } from '../schema-source.js';
 import { TapeParts } from '../tape-parts.js';
 import type { DecoderLimits } from '../walker.js';
-import { hasAny, meetingIn } from './any-places.js';
+import { hasAny, mayMeetAny } from './any-places.js';
 import { allPacked, decodeUnpacked, unpackingDecoder } from './any.js';
 import { type ProtobufImage, protobufImage } from './kernel-image.js';
 import type { ProtobufSchema } from './schema.js';
@@ -26,7 +26,7 @@ export class ProtobufKernelWalker extends KernelWalker {
   readonly memberOrder = 'by_name_start';
   packed: PackedParts | undefined;
   private readonly limits: DecoderLimits;
-  /** Each schema in which a path may meet an `Any`, and null for the others. */
+  /** Each schema in which a read may meet an `Any`, and null for the others. */
   private readonly unpacking: readonly (ProtobufSchema | null)[];
   /** Null if the program doesn't fit. The adapter then reads all payloads. */
   private readonly image: ProtobufImage | null;
@@ -41,7 +41,14 @@ export class ProtobufKernelWalker extends KernelWalker {
   private epoch = 0;
   private turn = 0;
 
-  constructor(kernel: Kernel, paths: readonly Path[], limits: DecoderLimits, schemas: readonly ProtobufSchema[]) {
+  /** `reads` says what is read at the paths. By default that is everything. */
+  constructor(
+    kernel: Kernel,
+    paths: readonly Path[],
+    limits: DecoderLimits,
+    schemas: readonly ProtobufSchema[],
+    reads: readonly ValueRead[] = paths.map((path) => ({ path, isDeep: true })),
+  ) {
     const { exports, buffer } = kernel;
     const image = protobufImage(exports, paths, limits, schemas);
     const memory = image === null ? undefined : { buffer, at: exports.PROTOBUF_SLOTS_AT.value, rows: 1 };
@@ -49,9 +56,9 @@ export class ProtobufKernelWalker extends KernelWalker {
     super(kernel, new Adapter(paths, limits, schemas.map(unpackingDecoder), new Slots(paths.length, memory), table));
     this.meanings = table.meanings;
     this.limits = limits;
-    const meetsAny = ({ root }: ProtobufSchema): boolean =>
-      paths.some((path) => meetingIn(root, { path, isDeep: true }, limits.entryLists) !== undefined);
-    this.unpacking = schemas.map((schema) => (limits.isTyped === true && meetsAny(schema) ? schema : null));
+    this.unpacking = schemas.map((schema) =>
+      limits.isTyped === true && mayMeetAny(schema.root, reads, limits.entryLists) ? schema : null,
+    );
     this.image = image;
     this.imageRegion = new Uint8Array(buffer, exports.PROTOBUF_IMAGE_AT.value, exports.PROTOBUF_IMAGE_BYTES.value);
     this.keyText = new Uint8Array(buffer, exports.PROTOBUF_KEY_AT.value, exports.PROTOBUF_KEY_BYTES.value);

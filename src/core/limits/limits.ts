@@ -19,10 +19,16 @@ export const PAYLOAD_BYTES_CEILING = 32 * MIB;
 
 /**
  * The most that a compressed payload unpacks to, and the largest payload in which an `Any` is unpacked, whatever
- * `limits.max_payload_bytes` allows. The plain decoders read these, at up to 300 ms for each MiB, and a slice is killed
+ * `limits.max_payload_bytes` allows. The plain decoders read these, at up to 500 ms for each MiB, and a slice is killed
  * after 2 s.
  */
-export const UNPACKED_PAYLOAD_BYTES_MAX = 2 * MIB;
+export const UNPACKED_PAYLOAD_BYTES_MAX = 1 * MIB;
+
+/**
+ * The most lists and objects that the plain decoders make of such a payload. A Protobuf message counts as three. Each
+ * costs about 2 µs however small it is, and a MiB can hold over a million.
+ */
+export const UNPACKED_CONTAINERS_MAX = 150_000;
 
 /**
  * How many more values than bytes an Avro datum may have. Nulls and records take no bytes, so five bytes can announce

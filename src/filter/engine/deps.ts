@@ -2,7 +2,7 @@
  * The dependencies of a program. The caller supplies them, because this folder knows codecs, schemas and header blocks
  * only through interfaces.
  */
-import type { SchemaFinder } from '../../codec/schema-source.js';
+import type { SchemaFinder, ValueRead } from '../../codec/schema-source.js';
 import type { SchemaFamily } from '../../codec/value.js';
 import type { DecoderLimits, NameReader, NameRules, PayloadWalker, SchemaWalker } from '../../codec/walker.js';
 import type { PlainCodec } from '../../core/codecs.js';
@@ -51,12 +51,16 @@ export interface ProgramDeps<Schema extends FamilySchema = FamilySchema> {
    * sorted by `comparePaths`.
    */
   makeWalker(codec: PlainCodec, paths: readonly Path[], limits: DecoderLimits): PayloadWalker;
-  /** Creates a walker for a codec with schemas. `schemas` lists each of its schemas that the filters use, once. */
+  /**
+   * Creates a walker for a codec with schemas. `schemas` lists each of its schemas that the filters use, once. With
+   * `reads`, it needn't unpack a value that none of them looks into.
+   */
   makeSchemaWalker(
     codec: SchemaFamily,
     paths: readonly Path[],
     limits: DecoderLimits,
     schemas: readonly Schema[],
+    reads?: readonly ValueRead[],
   ): SchemaWalker;
   /** Creates readers that use no kernel. They are slow, but disturb no other reader and take any schema. */
   readonly portable: Pick<ProgramDeps<Schema>, 'makeWalker' | 'makeSchemaWalker' | 'makeHeaders'>;
@@ -70,6 +74,8 @@ export interface ProgramDeps<Schema extends FamilySchema = FamilySchema> {
    * payload, right after its length.
    */
   mayHideText(writer: Schema, reader: Schema | undefined, path: Path | null, text: string): boolean;
+  /** Returns false only if the reads see nothing inside a packed value, where every text may be hidden. */
+  mayReadPacked(writer: Schema, reads: readonly ValueRead[]): boolean;
   /** Returns false only if a filter sees no field of bytes in the writer's payloads. */
   mayHaveBytes(writer: Schema, reader: Schema | undefined): boolean;
   readonly writeHeadersTape: WriteHeadersTape;

@@ -5,13 +5,14 @@
  * The listed schemas of a codec share one walker. Any other schema gets its own when a record first names it, so a new
  * one never costs more than its own plan.
  */
-import type { SchemaFinder } from '../../codec/schema-source.js';
+import type { SchemaFinder, ValueRead } from '../../codec/schema-source.js';
 import type { SchemaFamily } from '../../codec/value.js';
 import type { DecoderLimits, PayloadWalker } from '../../codec/walker.js';
 import { Refusal } from '../../core/error-codes.js';
 import { SCHEMA_WALKERS_MAX } from '../../core/limits/schema-limits.js';
 import type { Path } from '../../core/record/path.js';
 import type { LoweredFilter } from '../ir.js';
+import { payloadReadsOf } from '../term-reads.js';
 import type { FamilySchema, ProgramDeps } from './deps.js';
 import { type Walk, walkBy } from './payload-values.js';
 
@@ -24,6 +25,7 @@ export class SchemaWalks<Schema extends FamilySchema> {
   /** A walker of listed schemas, if there are any. */
   readonly first: PayloadWalker | undefined;
   private readonly paths: readonly Path[];
+  private readonly reads: readonly ValueRead[];
   private readonly limits: DecoderLimits;
   private readonly makers: WalkerMakers<Schema>;
   readonly reader: Schema | undefined;
@@ -40,6 +42,7 @@ export class SchemaWalks<Schema extends FamilySchema> {
     finder: SchemaFinder<Schema>,
   ) {
     this.paths = paths;
+    this.reads = filters.flatMap(({ root }) => payloadReadsOf(root));
     this.limits = limits;
     this.makers = makers;
     const schemaOf = (id: number): Schema | null => {
@@ -58,7 +61,7 @@ export class SchemaWalks<Schema extends FamilySchema> {
     }
     for (const [family, schemas] of byFamily) {
       const seen = Array.from(schemas, (writer) => this.asSeen(writer));
-      const walker = makers.makeSchemaWalker(family, paths, limits, seen);
+      const walker = makers.makeSchemaWalker(family, paths, limits, seen, this.reads);
       for (const [index, schema] of [...schemas].entries()) this.listed.set(schema, walkBy(walker, index));
       this.first ??= walker;
     }
@@ -77,7 +80,7 @@ export class SchemaWalks<Schema extends FamilySchema> {
     // The kernel's plan for a schema can be too large. The adapter needs none.
     const walker =
       seen &&
-      (unlessRefused(() => makers.makeSchemaWalker(writer.family, paths, limits, seen)) ??
+      (unlessRefused(() => makers.makeSchemaWalker(writer.family, paths, limits, seen, this.reads)) ??
         makers.portable.makeSchemaWalker(writer.family, paths, limits, seen));
     walk = walker && walkBy(walker, 0);
     this.met.set(writer, walk);

@@ -37,8 +37,8 @@ export function buildBlock(
   openCursor(cursor, { ...scan.spec, segments }, segment, source, opened, leadIn, 0);
 
   // The cursor has no prefilter now, so every record has its bytes and is validated, whatever the filters ask for.
-  const { program } = scan;
-  const recorder = new BlockRecorder(plan, scan.columns.places);
+  const program = scan.columns.recording();
+  const recorder = new BlockRecorder(plan, program.places);
   const made = (): MadeBlock => columns.finish(keyed, index, recorder);
   const endsAtMs = clock.nowMs() + BLOCK_WORK_MS_MAX;
   const { frame } = cursor;
@@ -48,7 +48,7 @@ export function buildBlock(
     const status = cursor.next();
     // A scan that jumped to the end of these rows would not see that their last batch is damaged.
     if (status === CURSOR_DAMAGED && cursor.unpacks && mark.ordinal > 0)
-      return { made: columns.finish(keyed, index, new BlockRecorder(plan, scan.columns.places)) };
+      return { made: columns.finish(keyed, index, new BlockRecorder(plan, program.places)) };
     if (status !== CURSOR_FRAME && status !== CURSOR_SKIPPED) break;
     // Pages count the bytes that a crash left behind, so a scan must not jump over them.
     isRecording &&= cursor.skippedBytes === 0;

@@ -1,12 +1,17 @@
 /** Collects the rows of one block from a program, record by record. */
 import { BLOCK_COLUMNS_MAX, BLOCK_FRAME_BYTES_MAX, BLOCK_ROWS_MAX } from './limits.js';
+import type { SchemaFinder } from '../../codec/schema-source.js';
+import { MATCH } from '../../core/record/truth.js';
 import { NO_REASON } from '../../core/record/verdict.js';
+import type { FamilySchema, ProgramDeps } from '../../filter/engine/deps.js';
+import { compileProgram, type InspectableProgram } from '../../filter/engine/program.js';
 import { BROKEN_HEADERS, type ProgramPlaces, ValueReader } from '../../filter/engine/value-reader.js';
+import type { Leaf } from '../../filter/ir.js';
 import type { Frame } from '../../segment/frame.js';
 import { type Block, CODE_BROKEN_HEADERS, CODE_NOT_KEPT, encodeBlock } from './block.js';
 import { Dictionary } from './dictionary.js';
 import { IntegerList } from './packed-integers.js';
-import type { ColumnPlan } from './plan.js';
+import type { ColumnPlan, PlannedColumn } from './plan.js';
 import { type Detail, ValueWriter } from './value-bytes.js';
 
 interface RecordedColumn {
@@ -20,6 +25,26 @@ interface RecordedColumn {
 /** The largest step between offsets that can be packed. */
 const OFFSET_STEP_MAX = 2 ** 31 - 1;
 
+/**
+ * Compiles the program whose values are recorded. The scan's own won't do: it unpacks only what its filters look into,
+ * and a column serves other filters too.
+ */
+export function compileRecording<Schema extends FamilySchema>(
+  { columns }: ColumnPlan,
+  deps: ProgramDeps<Schema>,
+  finder: SchemaFinder<Schema>,
+): InspectableProgram {
+  const filters = columns.map((column) => ({ ...column.filter, root: leafThatReads(column) }));
+  return compileProgram(filters, deps, { finder, isIndexed: false });
+}
+
+/** The leaf is never evaluated. */
+function leafThatReads({ source, detail }: PlannedColumn): Leaf {
+  if (source === null) return { node: 'constant', source: { from: 'payload', path: [] }, truth: MATCH };
+  if (source.from === 'header' || detail === 'presence') return { node: 'presence', source, wanted: true };
+  return { node: 'expression', inputs: [source], term: { term: 'input', index: 0 }, workMax: 0, text: '' };
+}
+
 export class BlockRecorder {
   private lastOffset = -1;
   private lastPosition = 0;
@@ -32,7 +57,7 @@ export class BlockRecorder {
   private readonly columns: readonly RecordedColumn[];
   private readonly writer = new ValueWriter();
 
-  /** `places` are those of a program of the plan's filters. */
+  /** `places` are those of the program from `compileRecording`. */
   constructor(plan: ColumnPlan, places: ProgramPlaces) {
     this.columns = plan.columns.map(({ name, detail, filter, source }) => {
       const reader = new ValueReader(places, filter, source);

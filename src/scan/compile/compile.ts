@@ -271,7 +271,6 @@ export class ScanCompiler {
     );
     const columns = filterColumns({
       key,
-      places: program.places,
       filters: lowered,
       deps: inputs,
       finder: schemas,

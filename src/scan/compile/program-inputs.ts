@@ -2,7 +2,7 @@
  * Connects filter programs to the payload walkers and header readers, which `filter/` knows only as interfaces.
  */
 import { walkerMakers, type WriterSchema } from '../../codec/codecs.js';
-import { mayHaveBytes, mayHideText } from '../../codec/hidden-texts.js';
+import { mayHaveBytes, mayHideText, mayReadPacked } from '../../codec/hidden-texts.js';
 import type { Kernel } from '../../core/kernel.js';
 import { ValueTape } from '../../core/record/value-tape.js';
 import type { EvaluationLimits } from '../../filter/ir.js';
@@ -29,6 +29,7 @@ export function programInputs(
     portable: { ...walkerMakers(), makeHeaders: (keys) => headerReader(keys, undefined) },
     unpackPayload,
     mayHideText,
+    mayReadPacked,
     mayHaveBytes,
     writeHeadersTape: (...block) => headers.writeTape(...block),
     someHeader: (bytes, start, end, keyStart, test) => headers.some(bytes, start, end, keyStart, test),

@@ -78,4 +78,24 @@ describe('the oracle, both engines and columns', { timeout: FUZZ_SUITE.timeout }
     expect(seen.filter(({ matched }) => matched > 0).length / seen.length).toBeGreaterThan(0.25);
     expect(seen.some((page) => page.left_out !== undefined)).toBe(true);
   });
+
+  it.each([
+    ['event != null', 'event == "north"'],
+    ['size(events) == 2', 'events.exists(e, e == "north")'],
+  ])('agree if %s, which unpacks no Any, made the column for %s', (maker, user) => {
+    const random = new Seeded(1);
+    const records = Array.from({ length: 1500 }, () => topicRecord(random, 'protobuf', 0));
+    writeFileSync(join(folder, 'any.log'), kafkaBatch({ baseOffset: 0, records }));
+    const asking = (text: string) =>
+      request('any.log', [{ id: 'f', dialect: 'cel', filter_text: text, fault_policy: 'drop' }]);
+    const options = { framed: true, wantsWholePages: true, pickRunner: () => 0 };
+    stage.forget();
+    stage.with(asking(maker), options);
+    stage.build(BATCHES);
+    const { skipped } = stage.totals;
+    const pages = pagesOf(stage.with(asking(user), options), 'f');
+    expect(stage.totals.skipped).toBeGreaterThan(skipped);
+    expect(pages[0]!.matched).toBeGreaterThan(0);
+    expect(pages).toEqual(pagesOf(stage.byOracle(asking(user), options), 'f'));
+  });
 });

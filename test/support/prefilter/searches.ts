@@ -31,7 +31,7 @@ export function isRuledOut(payload: Uint8Array, around: Uint8Array = NONE): bool
 }
 
 export function wantedText(text: string, more: Partial<Wanted> = {}): Wanted {
-  return { kind: 'text', text, isStart: false, isEnd: false, path: [], ...more } as Wanted;
+  return { kind: 'text', text, isStart: false, isEnd: false, path: [], reads: [], ...more } as Wanted;
 }
 
 const WORDS = ['a', 'b', 'ab', 'aba', 'bab', 'aaab', 'é', 'ab'.repeat(8), `${'a'.repeat(31)}b`, `${'a'.repeat(40)}b`];

@@ -21,7 +21,8 @@ const record = (...fields: object[]) => avroSource({ type: 'record', name: 'R', 
 const CODE = { type: 'enum', name: 'Code', symbols: ['zq', 'safe'] };
 const PROTO = `syntax = "proto3"; import "google/protobuf/any.proto"; enum Code { zq = 0; safe = 1; }
   message Plain { string a = 1; map<int32, int32> m = 2; } message Coded { Code a = 1; }
-  message Envelope { google.protobuf.Any event = 1; }`;
+  message Envelope { google.protobuf.Any event = 1; } message Batch { repeated Item items = 1; }
+  message Item { string a = 1; google.protobuf.Any event = 2; }`;
 
 const FOLDER = new Map([
   [1, record({ name: 'a', type: 'string' })],
@@ -88,6 +89,8 @@ const GZIP_BYTES = GZIP.length / 2;
 const hexByte = (value: number): string => value.toString(16).padStart(2, '0');
 const envelope = (type: string, code: string): string => `00 00000004 0204 0a0b 0a05 \`${type}\` 1202 08${code}`;
 const IN_ENVELOPES = { dull: envelope('Coded', '00') };
+const batch = (text: string): string => `00 00000004 0206 0a0f 0a02 \`${text}\` 1209 0a07 \`Unknown\``;
+const IN_BATCHES = { dull: '00 00000004 0206 0a04 0a02 `zq`' };
 const laser = (expr: object): FilterEntry => ({
   dialect: 'laser',
   filter_text: JSON.stringify({ v: 1, evaluator_version: 1, codec: 'json', expr }),
@@ -235,6 +238,31 @@ export const TRAPS: readonly Trap[] = [
     ['an Any of an unknown type', 'event.a == "safe"', envelope('Other', '01'), 'packed', IN_ENVELOPES],
     ['an Any of an unknown type in a search', 'search("safe")', envelope('Other', '01'), 'packed', IN_ENVELOPES],
     ['another type of Any', 'event.type_url == "Plain"', envelope('Other', '01'), RULED_OUT, IN_ENVELOPES],
+    ['another text beside an Any', 'items.exists(i, i.a == "ok")', batch('no'), RULED_OUT, IN_BATCHES],
+    ['the text beside an Any', 'items.exists(i, i.a == "ok")', batch('ok'), SELECTED, IN_BATCHES],
+    [
+      'another type of Any in a list',
+      'items.exists(i, i.event.type_url == "Plain")',
+      batch('no'),
+      RULED_OUT,
+      IN_BATCHES,
+    ],
+    ['an Any of an unknown type in a list', 'items.exists(i, i.event.a == "safe")', batch('no'), 'packed', IN_BATCHES],
+    ['damage, and no text for an Any', 'event.a == "safe"', `${envelope('Coded', '00')} ff`, 'malformed', IN_ENVELOPES],
+    [
+      'damage, and no text for a search',
+      'has(event) && search("safe")',
+      `${envelope('Coded', '00')} ff`,
+      'malformed',
+      IN_ENVELOPES,
+    ],
+    [
+      'damage, and the text for an Any',
+      'event.a == "safe"',
+      `${envelope('Coded', '00')} 0f 04 \`safe\``,
+      'stops malformed',
+      IN_ENVELOPES,
+    ],
     [
       'gzip behind the prefix',
       SAFE,

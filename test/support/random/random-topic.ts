@@ -244,7 +244,10 @@ const OTHERS = lines(`qty > 5; qty <= 2; amount > 10; amount < 0.5; amount != 10
 const ON_ANY = lines(`event.user == "north"; event.status == "PAID"; event.value > 4; event == "north"; event != null
   event.type_url.endsWith("Login"); size(event.value) > 4; has(event.user); has(event); event.event.user == "refund"
   events.exists(e, e.status == "SENT"); events.all(e, !has(e.user)); size(events) == 2; events[1].user != ""
-  string(event).contains("PAID"); event == events[0]; event.seconds > 0; "user" in event`);
+  string(event).contains("PAID"); event == events[0]; event.seconds > 0; "user" in event
+  events.exists(e, e.user == null); events.exists(e, e == null || e.type_url.endsWith("Logout")); has(event.value)
+  has(event.type_url); "north" in events
+  "type_url" in event; "event" in payload; events.exists(e, has(e.value)); size(events.filter(e, e.type_url != "")) > 1`);
 /** A codec without schemas refuses these. */
 const ON_TIMES = lines(`at > timestamp("2026-01-01T00:00:00Z"); at == timestamp("2026-01-01T00:00:00Z")
   at - timestamp("2026-01-01T00:00:00Z") < duration("1h")`);

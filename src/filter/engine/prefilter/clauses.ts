@@ -4,10 +4,12 @@
  * A *clause* is a list of wanted things, of which every match has at least one. `table == "orders" && qty > 5` has two
  * clauses, and a record that lacks either can't match. `a == "x" || b == "y"` has one clause with two texts. `not` has none.
  */
+import type { ValueRead } from '../../../codec/schema-source.js';
 import { REGEX_SUBJECT_BYTES_FLOOR } from '../../../core/limits/limits.js';
 import { type Path, pathKey } from '../../../core/record/path.js';
 import { type CompareLeaf, forEachLeaf, type Leaf, type LoweredFilter, type Predicate } from '../../ir.js';
 import { conjunctsOf, mayMatchUndecided, type RequiredText, requiredTexts, textsOf } from '../../requirement.js';
+import { payloadReadsOf } from '../../term-reads.js';
 import { loneSearchOf, type SearchInput } from '../../term.js';
 import { expressionMayFault, isLinear } from '../expression/term-faults.js';
 
@@ -15,6 +17,8 @@ export interface WantedText extends RequiredText {
   readonly kind: 'text';
   /** The text is in a string at or below this path. */
   readonly path: Path;
+  /** What the leaf that wants the text reads. */
+  readonly reads: readonly ValueRead[];
   /** The key whose value begins with the text, if that is known. */
   readonly key?: string | undefined;
   /** Set if the text may also be in the record's key or headers. */
@@ -86,19 +90,26 @@ function exactClausesOf(root: Predicate): Clause[] {
 }
 
 function textClauseOf(leaf: Leaf): Clause[] {
+  const reads = payloadReadsOf(leaf);
   if (leaf.node !== 'expression') {
     if (leaf.source.from !== 'payload') return [];
     const { path } = leaf.source;
     return [
-      textsOf(leaf).map((text) => ({ kind: 'text', ...text, path, key: text.isStart ? keyOf(leaf) : undefined })),
+      textsOf(leaf).map((text) => ({
+        kind: 'text',
+        ...text,
+        path,
+        reads,
+        key: text.isStart ? keyOf(leaf) : undefined,
+      })),
     ];
   }
   const search = loneSearchOf(leaf);
-  if (search) return [[{ kind: 'text', text: search.text, isStart: false, isEnd: false, path: [], search }]];
+  if (search) return [[{ kind: 'text', text: search.text, isStart: false, isEnd: false, path: [], reads, search }]];
   // A linear term reads no JSON in a text, so each text that it finds is a string of the payload.
   const paths = leaf.inputs.flatMap((input) => (input.from === 'payload' ? [input.path] : []));
   if (paths.length < leaf.inputs.length || !isLinear(leaf.term)) return [];
-  return [textsOf(leaf).map((text) => ({ kind: 'text', ...text, path: paths.length === 1 ? paths[0]! : [] }))];
+  return [textsOf(leaf).map((text) => ({ kind: 'text', ...text, path: paths.length === 1 ? paths[0]! : [], reads }))];
 }
 
 /** Takes only literals that every rule for numbers compares by value with a payload's number of up to 15 digits. */

@@ -2,7 +2,7 @@
 import type { ValueRead } from '../../../codec/schema-source.js';
 import { FILTER_WORK_MAX, PRINT_WORK } from '../../../core/limits/expression-limits.js';
 import { REGEX_SUBJECT_BYTES_FLOOR } from '../../../core/limits/limits.js';
-import { type Reason, UNKNOWN_SCHEMA } from '../../../core/record/verdict.js';
+import { MALFORMED, type Reason, TOO_DEEP, UNKNOWN_SCHEMA } from '../../../core/record/verdict.js';
 import { forEachLeaf, limitsFor, type LoweredFilter, sourcesOf } from '../../ir.js';
 import type { SearchInput } from '../../term.js';
 import { readsBelow } from '../../term-reads.js';
@@ -32,6 +32,7 @@ export class FilterProbes {
   private readonly deps: ProgramDeps;
   /** By schema, or by the filter itself for payloads without one. */
   private readonly known = new WeakMap<object, Probe[][]>();
+  private readonly knownIfBroken = new WeakMap<object, Probe[][]>();
 
   constructor(filter: LoweredFilter, payload: Payload, record: ProgramRecord, deps: ProgramDeps) {
     const { maxPayloadBytes, maxDepth } = limitsFor(filter, deps.limits);
@@ -63,15 +64,24 @@ export class FilterProbes {
     return encrypted && this.reads.some((read) => encrypted(read) !== undefined) ? null : format;
   }
 
-  /** Returns the clauses that have probes in payloads with this payload format. */
-  clausesIn({ encoding, schema, reader }: PayloadFormat): Probe[][] {
-    let clauses = this.known.get(schema ?? this);
+  /**
+   * Returns the clauses that have probes in payloads with this payload format. A broken payload may have more, since
+   * nothing in it is unpacked.
+   */
+  clausesIn({ encoding, schema, reader }: PayloadFormat, isBroken = false): Probe[][] {
+    const { deps } = this;
+    const known = isBroken ? this.knownIfBroken : this.known;
+    let clauses = known.get(schema ?? this);
     if (clauses !== undefined) return clauses;
     const isBinary = encoding !== 'json' && encoding !== 'text';
-    const mayHaveBytes = isBinary && (!schema || this.deps.mayHaveBytes(schema, reader));
+    const mayHaveBytes = isBinary && (!schema || deps.mayHaveBytes(schema, reader));
     clauses = this.clauses.flatMap((clause) => {
       const probes = clause.map((one) => {
-        const isHidden = schema && one.kind === 'text' && this.deps.mayHideText(schema, reader, one.path, one.text);
+        const isHidden =
+          schema &&
+          one.kind === 'text' &&
+          (deps.mayHideText(schema, reader, one.path, one.text) ||
+            (!isBroken && deps.mayReadPacked(schema, one.reads)));
         // A search needs its probe for header blocks too.
         return isHidden || (one.kind === 'text' && one.search && !probeOf(one, 'json')) ? null : probeOf(one, encoding);
       });
@@ -79,7 +89,7 @@ export class FilterProbes {
       const marks = mayHaveBytes && clause.some((one) => one.kind === 'text' && one.search) ? COMPRESSION_PROBES : [];
       return probes.every((probe) => probe !== null) ? [[...probes, ...uuids, ...marks]] : [];
     });
-    this.known.set(schema ?? this, clauses);
+    known.set(schema ?? this, clauses);
     return clauses;
   }
 
@@ -100,7 +110,8 @@ export class FilterProbes {
     };
     if (this.inHeaders.length > 0 && (mayBeBeside || holds(this.inHeaders, 'json', headersStart, headersEnd)))
       return false;
-    return this.clausesIn(format).some((clause) => !holds(clause, format.encoding, payloadStart, payloadEnd));
+    const clauses = this.clausesIn(format, fault === MALFORMED || fault === TOO_DEEP);
+    return clauses.some((clause) => !holds(clause, format.encoding, payloadStart, payloadEnd));
   }
 }
 
