@@ -183,6 +183,7 @@ const SEARCH: Makers<SearchRequest> = {
   max_value_bytes: oneOf(0, 20),
   raw: flag,
   json_as_text: flag,
+  read_to_end: flag,
 };
 
 /** Without the registry it delivers every record, so it is not among the groups that are picked at random. */

@@ -9,13 +9,12 @@ import type { CheckReport } from '../../../src/cli/admin/kafka-report.js';
 import { Winnow } from '../../../src/client/winnow.js';
 import { MAIN, winnow } from '../../support/command.js';
 import { KafkaClient } from '../../support/kafka/kafka-broker-client.js';
-import { freePorts } from '../../support/kafka/kafka-broker.js';
-import { sharedBroker } from '../../support/kafka/shared-broker.js';
+import { freePorts, type KafkaBroker, startKafkaBroker } from '../../support/kafka/kafka-broker.js';
 import { TEST_SETTINGS } from '../../support/test-settings.js';
 
 const SAFE = { dialect: 'cel', filter: 'mode == "safe"' } as const;
 const folder = mkdtempSync(join(tmpdir(), 'winnow-kafka-check-'));
-const broker = sharedBroker();
+let broker: KafkaBroker;
 let service: ServiceProcess;
 let client: Winnow;
 let listen: string;
@@ -23,6 +22,8 @@ let advertised: string;
 let closed: string;
 
 beforeAll(async () => {
+  // The command reports on every group of the broker, so no other test may use this one.
+  broker = await startKafkaBroker();
   const official = KafkaClient.start(broker.address);
   await official.createTopic('changes');
   // The broken record holds the wanted value, so it stops a view too.
@@ -42,7 +43,7 @@ beforeAll(async () => {
 }, 180_000);
 
 afterAll(async () => {
-  await service?.stop();
+  await Promise.all([service?.stop(), broker?.stop()]);
   rmSync(folder, { recursive: true });
 }, 60_000);
 
