@@ -1,7 +1,7 @@
 /** The commands and a search find what is packed, print it unpacked, and tell of what stays packed. */
 import { join } from 'node:path';
 import { deflateRawSync } from 'node:zlib';
-import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import { fileNameOf } from '../../src/source/files/segment-name.js';
 import { winnow } from '../support/command.js';
 import { COMPRESSORS, XZ } from '../support/compressors.js';
@@ -66,6 +66,20 @@ describe('winnow grep', () => {
     const { code, out, error } = await winnow(['grep', ...options, '-F', 'PHONE', EVENTS]);
     expect(JSON.parse(out)).toEqual({ 'event.way': 'PHONE', 'event.type_url': '/SignIn' });
     expect([code, error]).toEqual([2, expect.stringContaining('offset 501: a google.protobuf.Any holds Logout')]);
+  });
+
+  it('advises a reference for an import that is not at hand, which then finds the record', async () => {
+    const schema = `syntax = "proto3"; import "google/protobuf/any.proto"; import "logout.proto";
+      message Envelope { google.protobuf.Any event = 1; }`;
+    const own = await new MockRegistry().start();
+    onTestFinished(() => own.stop());
+    const logouts = topic('logouts', [{ value: event('Logout', '01') }]);
+    const grep = () => winnow(['grep', '-c', '--schema-registry', own.url, 'event.way == 1', logouts]);
+    own.add(1, schema, [], 'PROTOBUF');
+    expect((await grep()).error).toMatch(/none of the schema's files at hand.*as a reference.*--include_imports/s);
+    own.add('logout.proto', 'syntax = "proto3"; message Logout { int32 way = 1; }', [], 'PROTOBUF');
+    own.add(1, schema, ['logout.proto'], 'PROTOBUF');
+    expect(await grep()).toMatchObject({ code: 0, out: '1\n' });
   });
 
   it('says that a path counts as missing in an Any of an unknown type', async () => {

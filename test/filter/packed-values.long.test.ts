@@ -237,7 +237,7 @@ describe('a google.protobuf.Any', () => {
   const nested = (depth: number): string => (depth === 0 ? LOGIN : any('google.protobuf.Any', nested(depth - 1)));
 
   it.each([
-    [STRANGE, 'holds shop.Logout, which the schema neither declares nor imports'],
+    [STRANGE, "holds shop.Logout, which is in none of the schema's files at hand"],
     [any('shop.Login', '0a05'), 'holds shop.Login, which is malformed'],
     [any('a\nb', '00'), 'holds a type without a valid name'],
     [nested(70), 'is nested too deeply'],

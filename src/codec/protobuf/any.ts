@@ -116,7 +116,7 @@ class Unpacker {
     const schema = types.get(name) ?? wellKnownType(name);
     // A detail may end up in a log, so it shows nothing but a name.
     const what = `a google.protobuf.Any holds ${/^[\w.]{1,200}$/.test(name) ? name : 'a type without a valid name'}`;
-    if (schema === undefined) return { value: own, left: `${what}, which the schema neither declares nor imports` };
+    if (schema === undefined) return { value: own, left: `${what}, which is in none of the schema's files at hand` };
     const maxDepth = limits.maxDepth - depth - 1;
     const decoded = protobufDecoder(schema)(new Uint8Array(bytes.map(Number)), { ...limits, maxDepth });
     if (!decoded.ok)

@@ -28,7 +28,7 @@ export interface Advised {
 
 /** What makes a packed value readable. */
 export const UNPACK_ADVICE =
-  "If it is a google.protobuf.Any, the record's schema must declare or import its type. If it is compressed, it must be intact gzip, zlib, zstd, lz4 or snappy, and unpack to a payload within the size limit.";
+  "If it is a google.protobuf.Any, the record's schema must declare its type, or import it from a file that is at hand: in a registry, as a reference; in a schema folder, in a descriptor set made with protoc --include_imports and added under a new id or to a new folder. If it is compressed, it must be intact gzip, zlib, zstd, lz4 or snappy, and unpack to a payload within the size limit.";
 
 const REMEDIES: Readonly<Record<string, string>> = {
   foreign_codec: 'Give the filter the codec that the header agdx.ct names.',
