@@ -5,7 +5,7 @@ import { asScaled, type Scaled, scaledText, unitsAt } from '../term-decimals.js'
 import { atomText, isNumeric } from '../term-values.js';
 import { shownWork } from '../term-work.js';
 import { shownAs } from '../typed-values.js';
-import { BYTES, TEXT } from './parameters.js';
+import { BYTES, TEXT, textFor } from './parameters.js';
 
 const CLAUSE = /%(?:%|(?:\.(\d+))?(.?))/gs;
 const PRECISION_DEFAULT = 6;
@@ -16,6 +16,18 @@ const PRECISION_MAX = 100;
 const VALUE_WORK = 2048;
 /** A text of nothing but `%%` takes 60 ns a byte. */
 const TEMPLATE_BYTE_WORK = 8;
+
+/** The checker refuses a text in quotes with a clause that no value fits. Every sound clause takes an integer. */
+export const TEMPLATE = textFor(
+  (template) => formatted(template, Array<Value>(clauseCount(template)).fill(0n)),
+  'There are no widths or flags: to pad `n` to five digits, write `("00000" + string(n)).substring(size(string(n)))`. ' +
+    `Write %% for a percent sign. A clause is %s, %d, %f, %e, %x, %X, %o or %b, with a precision of at most ${PRECISION_MAX}`,
+);
+
+/** The number of values that a template takes. */
+export function clauseCount(template: string): number {
+  return Array.from(template.matchAll(CLAUSE)).filter(([clause]) => clause !== '%%').length;
+}
 
 /** Returns undefined if a clause has no value, or one that it doesn't take. Values without a clause are ignored. */
 export function formatted(template: string, values: readonly Value[]): string | undefined {

@@ -8,7 +8,7 @@ import { OBVIOUS_CALL_WORK, PIECE_WORK } from '../../core/limits/expression-limi
 import { unwrapped, type Value } from '../../codec/value.js';
 import { LiteralSearch, SAME_BYTES } from '../text/text-search.js';
 import { type CelFunction, type Cost, overload } from './declaration.js';
-import { formatted, formatWork } from './format.js';
+import { formatted, formatWork, TEMPLATE } from './format.js';
 import { INTEGER, LIST, TEXT } from './parameters.js';
 
 /** The cost of a body that is linear, and whose result is no longer than its text. */
@@ -135,7 +135,7 @@ export const STRING_FUNCTIONS: readonly CelFunction[] = [
     example: { call: '"%s: %.1f".format([id, kg])', payload: '{"id":"a","kg":2.26}', gives: '"a: 2.3"' },
     completion: '[|]',
     cost: MEASURED,
-    overloads: [overload([TEXT, LIST], 'a text', formatted, formatWork)],
+    overloads: [overload([TEMPLATE, LIST], 'a text', formatted, formatWork)],
   },
   {
     name: 'strings.quote',

@@ -4,6 +4,7 @@ import { byteOffset } from '../../../core/text-place.js';
 import { isHeavyLeaf } from '../../advice/cost.js';
 import { exclusionOf } from '../../advice/leaf-overlap.js';
 import type { WarningReason } from '../../advice/warning-reasons.js';
+import { clauseCount } from '../../functions/format.js';
 import { givesOnly, textTestOf } from '../../functions/table.js';
 import { forEachLeaf, type Leaf, type Predicate, readsPayload, type ValueLeaf } from '../../ir.js';
 import { subjectBytesMaxOf } from '../../text/pattern-bound.js';
@@ -15,6 +16,7 @@ import { longTextHint, RESERVED_KEYS } from '../laser/warn-leaf.js';
 import { canonicalText } from './canonical.js';
 import { clockAdvice, isNow } from './hints/clock.js';
 import type { LoweredCel } from './lower.js';
+import { isMade, shapeOf } from './made-values.js';
 import {
   ARITHMETIC,
   type CelNode,
@@ -100,6 +102,7 @@ class MistakeWalk {
 
   visit(node: CelNode, isNegated: boolean): void {
     if (node.kind === 'member' && isRoot(node.of, 'headers') && isNamed(node)) this.header(node.key);
+    if (node.kind === 'member') this.negativeIndex(node);
     if (isNow(node)) this.now(node);
     if (node.kind === 'call') this.call(node, isNegated);
     if (node.kind !== 'call' || (node.name !== 'int' && node.name !== 'uint'))
@@ -112,6 +115,7 @@ class MistakeWalk {
     const [first, second] = args as [CelNode, CelNode];
     if (name === '&&' || name === '||') this.repeats(args, 'duplicate_child');
     if (name === 'in' && second.kind === 'list') this.repeats(second.items, 'in_repeated_item');
+    if (name === 'format') this.lackingValues(first, second);
     if (name === 'size') this.sizeOfSum(first);
     if (name in RELATIONS || (name === 'in' && second.kind === 'list')) this.numericKey(args);
     if (name === 'has' && first.kind === 'member') this.nestedHas(first, isNegated);
@@ -136,6 +140,21 @@ class MistakeWalk {
     if (this.findings.some(({ reason }) => reason === 'now_is_a_field')) return;
     const hint = `\`now\` is read as a field; if you mean that, write \`payload.now\`. ${clockAdvice(canonicalText(this.tree))}`;
     this.warn(node, 'now_is_a_field', hint);
+  }
+
+  /** Only a map that the expression makes can have a negative key. */
+  private negativeIndex({ of, key }: NodeOf<'member'>): void {
+    if (key.kind !== 'literal' || typeof key.value !== 'bigint' || key.value >= 0n) return;
+    if (isMade(of) && shapeOf(of) !== 'list') return;
+    const hint = `A negative index finds nothing. To count from the end of a list, write the index as \`size(${quoted(of)}) - ${-key.value}\`.`;
+    this.warn(key, 'path_never_there', hint);
+  }
+
+  private lackingValues(template: CelNode, values: CelNode): void {
+    const clauses = clauseCount(textOf(template) ?? '');
+    if (values.kind !== 'list' || values.items.length >= clauses) return;
+    const hint = `\`format\` always fails here: it needs a value for each clause, and has ${values.items.length} of ${clauses}. Write %% for a percent sign.`;
+    this.warn(values, 'type_never_compares', hint);
   }
 
   private sizeOfSum(sum: CelNode): void {

@@ -172,6 +172,36 @@ describe('`now`', () => {
   );
 });
 
+describe('a negative index', () => {
+  const value = { ref: 'refs/tags/v1', tags: ['a', 'v1', 'b'] };
+
+  it.each(['ref.split("/")[-1] == "v1"', 'tags[-2] == "v1"'])('in %s gets a warning with one that works', (typed) => {
+    const { hint } = compiled(typed).warnings.find(({ reason }) => reason === 'path_never_there')!;
+    const fixed = typed.replace(/-\d/, /`(.*)`/.exec(hint)![1]!);
+    expect([selects(typed, { value }), selects(fixed, { value })]).toEqual([false, true]);
+  });
+
+  it('is a key like any other in a map that the expression makes', () => {
+    expect(compiled('{-1: ref}[-1] == "v1"').warnings).toEqual([]);
+  });
+});
+
+describe('`format`', () => {
+  it.each(['%05d', '%-8s', '%v', '5%', '%.101f'])('is refused with the clause %s', (template) => {
+    expect(adviceFor(`"${template}".format([n]) == "a"`)).toContain('A clause is %s');
+  });
+
+  it('offers a way to pad that works', () => {
+    const padded = /write `(.*?)`/.exec(adviceFor('"%05d".format([n]) == "00503"'))![1]!;
+    expect(selects(`${padded} == "00503"`, { value: { n: 503 } })).toBe(true);
+  });
+
+  it('gets a warning if it has fewer values than clauses', () => {
+    expect(compiled('"%s %d".format([n]) == "a"').warnings).toMatchObject([{ reason: 'type_never_compares' }]);
+    expect(compiled('"%.1f%%".format([n]) == "a"').warnings).toEqual([]);
+  });
+});
+
 describe('a function of another extension', () => {
   it.each<[string, string, object]>([
     ['a.first()', '== 1', { a: [1, 2] }],
