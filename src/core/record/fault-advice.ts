@@ -36,7 +36,7 @@ const REMEDIES: Readonly<Record<string, string>> = {
     'Use a cel filter that has the codec of these records, and their schema as the only one in schema_refs.',
   schema_not_allowed: "Add the id in the header agdx.sid to the filter's schema_refs.",
   schema_mismatch: "Give the filter the codec of these records' schema, or auto if it is in cel.",
-  type_mismatch: `Compare each field with a value of its own type. ${PREVIEW_HINT}`,
+  type_mismatch: `Either a field has another type than its test needs, or a function can't take a value, such as an index past the end of a text. Compare each field with a value of its own type, and guard such a call, as in size(id) >= 3 && id.substring(0, 3) == "ORD". ${PREVIEW_HINT}`,
   malformed:
     "Check that the filter's codec is the one that the producer writes. Avro and Protobuf also need schemas.registry_url or a schema folder.",
   too_large:

@@ -1,7 +1,8 @@
 /** What people bring from other tools gets advice that, if it is followed, selects the record and no other. */
 import { describe, expect, it } from 'vitest';
 import type { HeaderValue } from '../../../../src/core/record/header-value.js';
-import { SELECTED, verdictOf } from '../../../../src/core/record/verdict.js';
+import { faultAdvice } from '../../../../src/core/record/fault-advice.js';
+import { type Outcome, SELECTED, verdictOf } from '../../../../src/core/record/verdict.js';
 import { compileCel } from '../../../../src/filter/dialect/cel/compile.js';
 import { Evaluator } from '../../../../src/filter/oracle/evaluate.js';
 import { cachedRegexEngine as regex } from '../../../support/filter/regex-engine.js';
@@ -16,7 +17,7 @@ interface Given {
 
 const compiled = (text: string) => compileCel(text, { strict: true, regex, seeksMistakes: true });
 
-function selects(text: string, { value = {}, headers = {}, ms = 1 }: Given): boolean {
+function judged(text: string, { value = {}, headers = {}, ms = 1 }: Given): Outcome {
   const { lowered } = compiled(text);
   const values = Object.entries(headers).map(([name, one]): [string, HeaderValue] => [
     name,
@@ -25,8 +26,10 @@ function selects(text: string, { value = {}, headers = {}, ms = 1 }: Given): boo
   const payload = value === null ? null : Buffer.from(JSON.stringify(value));
   const record = { payload, key: null, offset: 0n, timeNanos: BigInt(ms) * 1_000_000n, headers: () => new Map(values) };
   const evaluator = new Evaluator(lowered, decodersOf(lowered, NO_SOURCES), regex);
-  return verdictOf(evaluator.evaluate(record, { maxPayloadBytes: 2 ** 20 })) === SELECTED;
+  return evaluator.evaluate(record, { maxPayloadBytes: 2 ** 20 });
 }
+
+const selects = (text: string, given: Given): boolean => verdictOf(judged(text, given)) === SELECTED;
 
 const adviceFor = (typed: string): string => problemFrom(() => compiled(typed)).detail.split('\n')[0]!;
 
@@ -199,6 +202,16 @@ describe('`format`', () => {
   it('gets a warning if it has fewer values than clauses', () => {
     expect(compiled('"%s %d".format([n]) == "a"').warnings).toMatchObject([{ reason: 'type_never_compares' }]);
     expect(compiled('"%.1f%%".format([n]) == "a"').warnings).toEqual([]);
+  });
+});
+
+describe('the advice on a mismatch', () => {
+  it('shows a guard with which a text that is too short is simply no match', () => {
+    const [, guarded = ''] = /as in (.*?")\./.exec(faultAdvice({ reason: 'type_mismatch' })) ?? [];
+    const outcomeOf = (text: string, id: string) => judged(text, { value: { id } });
+    expect(outcomeOf(guarded, 'x')).toBe(outcomeOf(guarded, 'other'));
+    expect(outcomeOf(guarded.split('&&')[1]!, 'x')).not.toBe(outcomeOf(guarded, 'other'));
+    expect(selects(guarded, { value: { id: 'ORD-1' } })).toBe(true);
   });
 });
 
