@@ -41,6 +41,7 @@ beforeAll(async () => {
   const schema = `syntax = "proto3"; import "google/protobuf/any.proto"; enum Way { WEB = 0; PHONE = 1; }
     message Envelope { google.protobuf.Any event = 1; } message SignIn { Way way = 1; }`;
   (await registry.start()).add(1, schema, [], 'PROTOBUF');
+  registry.add(2, 'syntax = "proto3"; message Capture { bytes z = 1; }', [], 'PROTOBUF');
 });
 afterAll(() => Promise.all([registry.stop(), stopServices()]).then(removeFolders));
 
@@ -60,6 +61,18 @@ describe('winnow grep', () => {
     const { error } = await winnow(['grep', 'custmer == 1', topic('only', [{ value: gzip('{"customer":1}') }])]);
     expect(error).toContain('`customer');
   });
+
+  it.each(['json(z).s == "secret"', 'string(z).contains("secret")', 'z.contains("secret")'])(
+    'names the compression of a field for %s, and offers a search that finds the record',
+    async (typed) => {
+      const packed = gzip('{"s":"secret"}');
+      const value = Buffer.concat([bytesOf('00 00000002 00 0a'), Buffer.of(packed.length), packed]);
+      const rest = ['-c', '--schema-registry', registry.url, topic('captures', [{ value }])];
+      const { error } = await winnow(['grep', typed, ...rest]);
+      const [, offer = ''] = /compressed with gzip.*write `(.*)`/.exec(error) ?? [];
+      expect([offer, (await winnow(['grep', offer, ...rest])).out]).toEqual(['search("secret")', '1\n']);
+    },
+  );
 
   it('finds an enum in an Any, and names a type that is unknown', async () => {
     const options = ['--schema-registry', registry.url, '--select', 'event.way,event.type_url'];

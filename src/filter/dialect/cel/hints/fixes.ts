@@ -4,17 +4,18 @@
 import { decodeJson } from '../../../../codec/json/decode.js';
 import { plainOf, Typed, unwrapped } from '../../../../codec/value.js';
 import { EMBEDDED_JSON_DEPTH_MAX } from '../../../../core/limits/expression-limits.js';
+import { type Compression, compressionOf, isCompressedField } from '../../../../core/record/compression.js';
 import type { Path } from '../../../../core/record/path.js';
 import { uuidBytes } from '../../../../core/record/uuid.js';
 import type { Fix, Specimen } from '../../../advice/hints.js';
 import { callOf, parametersAt, resultOf } from '../../../functions/call.js';
 import { TIME } from '../../../functions/parameters.js';
-import { calleeNamed } from '../../../functions/table.js';
+import { calleeNamed, textTestOf } from '../../../functions/table.js';
 import { parseDuration, parseTime, secondsOf, timeOfCount } from '../../../term-times.js';
 import { isNanos, isNumber } from '../../../term-values.js';
 import { meantOf, type TermValue, textInBytes } from '../../../typed-values.js';
 import { nearestWord } from '../../nearest-word.js';
-import { canonicalText, fieldText } from '../canonical.js';
+import { canonicalText, fieldText, literalText } from '../canonical.js';
 import { type CelNode, type NodeOf, type TextSpan, RELATIONS, textOf } from '../tree.js';
 import { FIX_LENGTH_MAX } from './habits.js';
 import { PART_NAMES, PAYLOAD_NAMES } from './other-names.js';
@@ -201,6 +202,24 @@ export function* conversionFixes(site: Site, value: TermValue): Generator<Fix> {
   if (!Array.isArray(value)) return;
   const variable = freeName(site, 0);
   yield* inList({ ...site, node: args[0]! }, variable, [`${operand}.exists(${variable}, `]);
+}
+
+/** Returns the format of bytes that are compressed. */
+export function compressionIn(value: TermValue): Compression | undefined {
+  const bytes = meantOf(value) ?? value;
+  const isCompressed = bytes instanceof Uint8Array && isCompressedField(bytes, 0, bytes.length);
+  return isCompressed ? compressionOf(bytes, 0, bytes.length) : undefined;
+}
+
+/** Fixes a test for a text in a compressed field, which only `search` unpacks. */
+export function searchFixes(site: Site): Fix[] {
+  const { condition } = site;
+  if (condition.kind !== 'call' || (condition.name !== '==' && textTestOf(condition.name) === undefined)) return [];
+  const text = condition.args.map(textOf).find(Boolean);
+  if (text === undefined) return [];
+  const search = `search(${literalText(text)})`;
+  const advice = `to find the text there, or anywhere else in the record, write \`${search}\``;
+  return fix(search, advice, edited(site, [condition, search]));
 }
 
 /** The conversions that make a likely time of this value. */

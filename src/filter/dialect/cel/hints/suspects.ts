@@ -22,12 +22,14 @@ import { Patterns } from '../patterns.js';
 import { type CelNode, childrenOf, isRecordKey, isRoot, type NodeOf, pathOf, textOf } from '../tree.js';
 import {
   caseFixes,
+  compressionIn,
   conversionFixes,
   innerPayloadFixes,
   isLikelyTime,
   kindFixes,
   nameFixes,
   nearName,
+  searchFixes,
   type Site,
 } from './fixes.js';
 import { validTree } from './habits.js';
@@ -166,6 +168,11 @@ function ofConversion(record: Specimen, site: Site): Sighting {
   const value = shown(valueText(operand));
   const name = `\`${shown(canonicalText(node, variables))}\``;
   const start = `${name} ${isNanos(result) ? 'gives an unlikely time' : 'fails'} in `;
+  const compression = compressionIn(operand);
+  if (compression !== undefined) {
+    const end = `, as for bytes that are compressed with ${compression}`;
+    return { symptom: { stage: STAGE_VALUE, start, records: 'all', end }, fixes: searchFixes(site) };
+  }
   const end = isNanos(result) ? `, such as ${nanosText(result)} for ${value}` : `, as for ${value}`;
   const symptom = { stage: STAGE_VALUE, start, records: 'all', end, needsFix: result !== undefined } as const;
   return { symptom, fixes: conversionFixes(site, operand) };
@@ -228,8 +235,10 @@ function ofValues(values: TermValue[], site: Site, name: string, wanted: Truth):
     const stage = value === null ? STAGE_NULL : STAGE_VALUE;
     const { owner, path } = partsOf(site.node);
     const isExpected = value === null && site.isGuarded(owner, path);
-    const symptom = { stage, start: `${name} is ${kind} in `, records: 'all', end, isExpected } as const;
-    return { symptom, fixes: kindFixes(site, value, kinds[0]!, literals) };
+    const compression = compressionIn(value);
+    const start = `${name} is ${compression === undefined ? kind : `compressed with ${compression}`} in `;
+    const fixes = compression === undefined ? kindFixes(site, value, kinds[0]!, literals) : searchFixes(site);
+    return { symptom: { stage, start, records: 'all', end, isExpected }, fixes };
   }
   const operator = site.parent?.kind === 'call' ? site.parent.name : '';
   const [literal] = literals;
