@@ -32,6 +32,14 @@ it.each([
   expect(await winnow(['grep', WANTED, file, '--each', path])).toEqual(FOUND);
 });
 
+it('advises --each for a field that the document has too, but only if an element matches', async () => {
+  const pod = { kind: 'Pod', metadata: { name: 'a' } };
+  const text = JSON.stringify({ items: [pod], kind: 'List' }, null, 2);
+  const [, path = ''] = /--each '(.*)'/.exec((await winnow(['grep', 'kind == "Pod"'], text)).error) ?? [];
+  expect((await winnow(['grep', 'kind == "Pod"', '--each', path], text)).out).toBe(`${JSON.stringify(pod)}\n`);
+  expect((await winnow(['grep', 'kind == "Job"'], text)).error).toBe('');
+});
+
 it("takes jq's program apart into an expression and --each", async () => {
   const text = JSON.stringify(trailOf(1));
   const { error } = await winnow(['grep', '.Records[] | select(.eventName == "ConsoleLogin")'], text);

@@ -112,8 +112,12 @@ async function notesOf({
   notes.push(...(await sample.hints(payloads, examined, hasSelected)));
   const undecoded = question.isText && !hasSelected ? await sample.undecodedHint(payloads) : undefined;
   if (undecoded !== undefined) notes.push(undecoded);
-  const each = options.each === undefined ? sample.eachHint(notes, question.filter.filter_text) : undefined;
-  if (each !== undefined) notes.push(each);
+  if (options.each === undefined) {
+    const each =
+      sample.eachHint(notes, question.filter.filter_text) ??
+      (hasSelected ? undefined : await sample.innerMatchHint(payloads));
+    if (each !== undefined) notes.push(each);
+  }
   return hasSelected || offer === undefined ? notes : [...notes, offer];
 }
 

@@ -1,10 +1,14 @@
 /** Keeps the first records of a search, for the hints at its end (docs/guides/why-nothing-matched.md). */
+import { decodeJson } from '../../../codec/json/decode.js';
+import { childOf, type Value } from '../../../codec/value.js';
 import { isPlainText } from '../../../core/record/compression.js';
-import { MALFORMED } from '../../../core/record/verdict.js';
+import { MALFORMED, SELECTED, verdictOf } from '../../../core/record/verdict.js';
 import { shellWord } from '../../../core/shell-word.js';
 import { Hints } from '../../../filter/advice/hints.js';
 import { dialectNamed, EXPRESSIONS } from '../../../filter/dialect/dialects.js';
+import { Evaluator } from '../../../filter/oracle/evaluate.js';
 import { SoughtText } from '../../../filter/text/sought-text.js';
+import { readableJson } from '../../../filter/typed-values.js';
 import { eachAdvice, innerListOf } from '../../input/inner-list.js';
 import { SAMPLE_BYTES_MAX, SAMPLE_RECORDS_MAX } from '../../input/limits.js';
 import type { GrepMatch } from './search.js';
@@ -67,6 +71,24 @@ export class WhySample {
     if (expression.includes(`${field}.`) || expression.includes(`${field}[`)) return undefined;
     const isFoundThere = missing.some((note) => note.includes(`\`${field}.exists(`));
     return list.isMost || isFoundThere ? eachAdvice(list) : undefined;
+  }
+
+  /** For a search that selected nothing. Offers `--each` if the first record is little more than a list with a match. */
+  async innerMatchHint(payloads: Payloads): Promise<string | undefined> {
+    const [first] = this.records;
+    if (!first?.payload || !('line' in first)) return undefined;
+    const list = innerListOf(first.payload);
+    if (list?.isMost !== true) return undefined;
+    const { decoded } = await payloads.readingOf(first);
+    const elements = decoded?.ok ? list.keys.reduce<Value | undefined>((value, key) => childOf(value, key), decoded.value) : undefined;
+    if (!Array.isArray(elements)) return undefined;
+    const { filter, regex, limits } = payloads;
+    const evaluator = new Evaluator(filter, decodeJson, regex);
+    const hasMatch = elements.slice(0, SAMPLE_RECORDS_MAX).some((element) => {
+      const record = { payload: Buffer.from(readableJson(element)), headers: () => new Map() };
+      return verdictOf(evaluator.evaluate(record, limits)) === SELECTED;
+    });
+    return hasMatch ? eachAdvice(list) : undefined;
   }
 
   /** A search that has selected something is only told of hidden fields, and decodes nothing unless there may be one. */
