@@ -37,7 +37,8 @@ Examples with topics:
 Expressions and paths may also name record.key, record.time, record.partition, record.offset
 and headers.NAME.
 
-Exit code: 0 if a record was selected, 1 if none was, 2 if a record, file or partition couldn't be read.`;
+Exit code: 0 if a record was selected, 1 if none was, 2 if a record, file or partition couldn't be read,
+or if times out of order may hide a match.`;
 
 /** Adds the command to the program. */
 export function register(program: Command): void {

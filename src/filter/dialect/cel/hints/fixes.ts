@@ -16,7 +16,7 @@ import { isNanos, isNumber } from '../../../term-values.js';
 import { meantOf, type TermValue, textInBytes } from '../../../typed-values.js';
 import { nearestWord } from '../../nearest-word.js';
 import { canonicalText, fieldText, literalText } from '../canonical.js';
-import { type CelNode, type NodeOf, type TextSpan, RELATIONS, textOf } from '../tree.js';
+import { type CelNode, childrenOf, type NodeOf, type TextSpan, RELATIONS, textOf } from '../tree.js';
 import { FIX_LENGTH_MAX } from './habits.js';
 import { PART_NAMES, PAYLOAD_NAMES } from './other-names.js';
 
@@ -28,6 +28,8 @@ export interface Site {
   /** The innermost condition around the node, and the variables of the loops around it. */
   readonly condition: CelNode;
   readonly variables: readonly string[];
+  /** Those loops, the outermost first. */
+  readonly loops: readonly NodeOf<'loop'>[];
   /** True if the filter asks anywhere whether this field, or one inside it, is there or null. */
   readonly isGuarded: (owner: CelNode, path: Path) => boolean;
   /** Takes a node in the same loops, or the text of what the record has of its own, such as `payload`. */
@@ -95,6 +97,21 @@ export function innerPayloadFixes(site: Site, inner: TermValue): Fix[] {
   const field = fieldText(['payload']);
   const isOfHiddenField = !(inner instanceof Map);
   return fix(field, `did you mean \`${field}\`?`, edited(site, [site.node, field]), { isOfHiddenField });
+}
+
+/** Fixes a loop over a map whose variable is read as an entry, as in `headers.exists(h, h.key == "a")`. */
+export function entryFixes(site: Site, { variable, level, of, where }: NodeOf<'loop'>): Fix[] {
+  const parts = new Map([
+    ['key', variable],
+    ['value', `${site.text.slice(of.start, of.end)}[${variable}]`],
+  ]);
+  const editsIn = (node: CelNode): Edit[] => {
+    const isOfVariable = node.kind === 'member' && node.of.kind === 'variable' && node.of.level === level;
+    const part = isOfVariable ? parts.get(textOf(node.key) ?? '') : undefined;
+    return part === undefined ? childrenOf(node).flatMap(editsIn) : [[node, part]];
+  };
+  const edits = editsIn(where);
+  return edits.length === 0 ? [] : whole(edited(site, ...edits));
 }
 
 /** Any letter is one edit away from any other, so a name of one letter has no misspelling. */

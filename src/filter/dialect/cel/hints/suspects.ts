@@ -1,5 +1,5 @@
 /** Finds the fields and conversions of an expression, and says what is wrong with each in a record. */
-import { childOf, plainOf, Typed, type Value } from '../../../../codec/value.js';
+import { childOf, plainOf, Typed, unwrapped, type Value } from '../../../../codec/value.js';
 import type { Path } from '../../../../core/record/path.js';
 import { MATCH, negate, type Truth } from '../../../../core/record/truth.js';
 import { refuseIn } from '../../../../core/text-place.js';
@@ -24,6 +24,7 @@ import {
   caseFixes,
   compressionIn,
   conversionFixes,
+  entryFixes,
   innerPayloadFixes,
   isLikelyTime,
   kindFixes,
@@ -89,6 +90,7 @@ function suspectsIn(
       parent,
       condition: [...above, node].findLast((one, at) => at === 0 || takesAsCondition(above[at - 1]!, one))!,
       variables,
+      loops,
       isGuarded: (owner, path) => guards.has(keyOf(owner, path)),
       valuesOf: (record, one) => record.valuesOf(lower(one), typeof one === 'string' ? [] : lists()),
     };
@@ -204,6 +206,11 @@ function ofField(record: Specimen, site: Site, wanted: Truth): Sighting {
   }
   let holder = valuesOf(record, owner)[0] as Value | undefined;
   if (holder === undefined) return NOTHING;
+  const loop = owner.kind === 'variable' ? site.loops[owner.level] : undefined;
+  if (loop !== undefined && plainOf(unwrapped(valuesOf(record, loop.of)[0])) instanceof Map) {
+    const start = `\`${shown(loop.variable)}\` is a name in \`${shown(canonicalText(loop.of, variables))}\`, and has no fields`;
+    return { symptom: { stage: 0, start }, fixes: entryFixes(site, loop) };
+  }
   let stage = 0;
   for (; childOf(holder, path[stage]!) !== undefined; stage += 1) holder = childOf(holder, path[stage]!);
   const plain = plainOf(holder);
