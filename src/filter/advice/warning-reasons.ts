@@ -42,7 +42,8 @@ export const WARNING_REASONS = {
   path_never_there: 'a path that no record has: a negative index, or one that the `document` setting rules out',
   path_not_declared: 'a path that a JSON Schema neither declares nor rules out',
   schema_not_followed: 'a path that is not checked because its JSON Schema uses an unsupported construct',
-  type_never_compares: 'a literal or test for a type that the schemas do not allow at that path, or a call that lacks values',
+  type_never_compares:
+    'a literal or test for a type that the schemas do not allow at that path, or a call that lacks values',
   always_present: '`has` of a Protobuf field that reads as its default if it is not written, and so is always there',
   encrypted_fields: 'a schema with an `ENCRYPT` rule, so that some of its fields hold ciphertext',
   smaller_payloads: 'so many conditions on array elements that the filter gets a lower payload size limit',

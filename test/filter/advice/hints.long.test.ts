@@ -100,7 +100,12 @@ describe('a hint', () => {
     ['{"items":[{"sku":"a"}]}', 'items.exists(i, i.SKU == "a")', 'i.SKU', 'i.sku'],
     ['{"after":"{\\"n\\":1}"}', 'after.n == 1', 'after.n', 'json(after).n'],
     ['{"after":"{\\"name\\":1}"}', 'json(after).nmae == 1', 'json(after).nmae', 'json(after).name'],
-    [recordOf('{}', { ce_type: 'a' }), 'headers.exists(h, h.key == "ce_type")', '', 'headers.exists(h, h == "ce_type")'],
+    [
+      recordOf('{}', { ce_type: 'a' }),
+      'headers.exists(h, h.key == "ce_type")',
+      '',
+      'headers.exists(h, h == "ce_type")',
+    ],
     [
       recordOf('{}', { t: 'a' }),
       'headers.exists(h, h.key == "t" && h.value == "a")',

@@ -80,7 +80,9 @@ export class WhySample {
     const list = innerListOf(first.payload);
     if (list?.isMost !== true) return undefined;
     const { decoded } = await payloads.readingOf(first);
-    const elements = decoded?.ok ? list.keys.reduce<Value | undefined>((value, key) => childOf(value, key), decoded.value) : undefined;
+    const elements = decoded?.ok
+      ? list.keys.reduce<Value | undefined>((value, key) => childOf(value, key), decoded.value)
+      : undefined;
     if (!Array.isArray(elements)) return undefined;
     const { filter, regex, limits } = payloads;
     const evaluator = new Evaluator(filter, decodeJson, regex);

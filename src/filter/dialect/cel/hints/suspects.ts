@@ -234,6 +234,13 @@ function ofField(record: Specimen, site: Site, wanted: Truth): Sighting {
 function ofValues(values: TermValue[], site: Site, name: string, wanted: Truth): Sighting {
   const { kinds, literals } = useOf(site);
   const value = values.find((one) => one !== null) ?? null;
+  const operator = site.parent?.kind === 'call' ? site.parent.name : '';
+  const compression = compressionIn(value);
+  if (compression !== undefined && (operator === 'string' || kinds.includes('text'))) {
+    // It starts as for other bytes, so that a record in which they aren't compressed doesn't clear it.
+    const [start, end] = [`${name} is binary in `, `, such as bytes that are compressed with ${compression}`];
+    return { symptom: { stage: STAGE_VALUE, start, records: 'all', end }, fixes: searchFixes(site) };
+  }
   const [kind, plainKind] = kindsOf(value);
   if (kinds.length === 0 || kind === undefined || values.some((one) => one !== null && kindsOf(one)[0] !== kind))
     return undefined;
@@ -242,12 +249,9 @@ function ofValues(values: TermValue[], site: Site, name: string, wanted: Truth):
     const stage = value === null ? STAGE_NULL : STAGE_VALUE;
     const { owner, path } = partsOf(site.node);
     const isExpected = value === null && site.isGuarded(owner, path);
-    const compression = compressionIn(value);
-    const start = `${name} is ${compression === undefined ? kind : `compressed with ${compression}`} in `;
-    const fixes = compression === undefined ? kindFixes(site, value, kinds[0]!, literals) : searchFixes(site);
-    return { symptom: { stage, start, records: 'all', end, isExpected }, fixes };
+    const symptom = { stage, start: `${name} is ${kind} in `, records: 'all', end, isExpected } as const;
+    return { symptom, fixes: kindFixes(site, value, kinds[0]!, literals) };
   }
-  const operator = site.parent?.kind === 'call' ? site.parent.name : '';
   const [literal] = literals;
   const text = literal && textOf(literal);
   const isPart = textTestOf(operator) !== undefined;
