@@ -58,6 +58,7 @@ export function readListener({ kafka, brokers }: Settings, faults: string[]): Li
   if (broker.addresses.some(({ host, port }) => port === listen.port && [listen.host, advertisedHost].includes(host))) {
     refuse('broker', "this is the listener's own address, so give the broker's");
   }
+  checkPrivateBases(kafka.private_bases, broker, refuse);
   const isOpen = tls?.ca === undefined && !isLoopback(listen.host);
   if (isOpen && broker.tls?.cert !== undefined) {
     refuse('tls_ca', 'required, because anyone who reaches the listener would get the certificate of kafka.broker');
@@ -92,6 +93,19 @@ function readBroker(
   if (!text.includes(':')) return refuse('broker', 'expected HOST:PORT, a kafka:// URL or a name from [brokers]');
   const read = readBrokerUrl(text.includes('://') ? text : `kafka://${text}`);
   return 'fault' in read ? refuse('broker', read.fault) : read;
+}
+
+function checkPrivateBases(patterns: readonly string[], { login }: BrokerSettings, refuse: Refuse): void {
+  for (const pattern of patterns) {
+    if (!/^[\w.*-]+$/.test(pattern))
+      refuse('private_bases', `expected a topic's name, in which * stands for any text, given ${shown(pattern)}`);
+  }
+  if (patterns.length === 0 || login !== undefined) return;
+  refuse(
+    'private_bases',
+    "needs a SASL login in kafka.broker, or every client would have Winnow's rights and could read the bases. Name " +
+      'a SASL port of the brokers, as in kafkas://USER:PASSWORD@HOST:PORT?sasl=scram-sha-512',
+  );
 }
 
 function readTls(cert: string, key: string, ca: string, refuse: Refuse): ListenerSettings['tls'] {

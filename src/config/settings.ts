@@ -264,6 +264,11 @@ export const SETTINGS = {
         'Fetches each base once for all its views, with the login of `kafka.broker`. Quotas and audit entries then ' +
         'go to that login, and it needs Read on the bases. `auto` is `true` unless `kafka.broker` has a SASL login.',
     }),
+    private_bases: list((items) => items, {
+      doc:
+        'The topics that may be the base of a [private view](contract/views.md#private-views), which the login of ' +
+        '`kafka.broker` reads for its consumers. `*` stands for any text. That login must use SASL.',
+    }),
     tail_interval: duration('20ms', {
       min: 0,
       max: '1s',

@@ -9,7 +9,7 @@
  * - A pattern in `kafka.clients` replaces no group's filter, so it waits as long as a group would take to show itself.
  * - A client is forgotten with its last connection, so the bound on connections bounds this table.
  */
-import { clientEntry, isPattern } from '../config/client-patterns.js';
+import { clientEntry, isPattern } from '../config/name-patterns.js';
 import type { ListenerSettings } from '../config/listener-settings.js';
 import type { Clock } from '../core/clock.js';
 import { GROUPS_KEPT_MAX } from './limits.js';

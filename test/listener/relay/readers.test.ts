@@ -1,6 +1,6 @@
 /** Which group a connection reads for, while programs come and go. */
 import { beforeEach, describe, expect, it } from 'vitest';
-import { clientEntry } from '../../../src/config/client-patterns.js';
+import { clientEntry } from '../../../src/config/name-patterns.js';
 import { Link, type ClientProgram, Readers } from '../../../src/listener/readers.js';
 
 const SETTLE_MS = 6_000;

@@ -1,4 +1,4 @@
-/** The keys of `kafka.clients`: client ids, and patterns in which `*` stands for any text, as in `flink-*`. */
+/** The names in `kafka.clients` and `kafka.private_bases`. In both, `*` stands for any text, as in `flink-*`. */
 
 export function isPattern(key: string): boolean {
   return key.includes('*');
@@ -11,6 +11,10 @@ export function isPattern(key: string): boolean {
 export function clientEntry<Filter>(clients: ReadonlyMap<string, Filter>, id: string): [string, Filter] | undefined {
   const rank = (key: string): number => (isPattern(key) ? key.replaceAll('*', '').length : id.length + 1);
   return [...clients].filter(([key]) => matches(key, id)).sort(([a], [b]) => rank(b) - rank(a))[0];
+}
+
+export function isListed(patterns: readonly string[], name: string): boolean {
+  return patterns.some((pattern) => matches(pattern, name));
 }
 
 /** Takes each piece at its first place, which never needs a second try. */
