@@ -47,6 +47,7 @@ import { GroupMonitor, logFaultEvent } from './run/groups/group-monitor.js';
 import { Policies } from './run/groups/policies.js';
 import { type Runtime, type RuntimeOptions, startRuntime } from './runtime.js';
 import { optionMembers } from './scan/plan/plan-options.js';
+import { PrivateProblems } from './views/private-problems.js';
 import { TopicAdmin } from './views/topic-admin.js';
 import { ViewReconciler } from './views/view-reconciler.js';
 import { type DialectDetails, EVALUATOR_VERSION } from './wire/capabilities.js';
@@ -217,6 +218,12 @@ async function startWithCatalog(config: Config, options: ServiceOptions): Promis
       'no API keys are configured: anyone who can reach this address can scan and read every store',
     );
   }
+  if (!isGuarded(config.auth) && config.kafka?.private_bases.length) {
+    log.warn(
+      { host: config.http.host },
+      'no API keys are configured: anyone who can reach this address can read the bases of private views, and publish them',
+    );
+  }
   const reconciling = kafkaSide?.reconciler.run(stopping.signal);
   const listener = new HttpListener(app, log);
   let kafka: KafkaListener | undefined;
@@ -267,15 +274,17 @@ function brokerSideOf(
   const cluster = new Cluster('kafka.broker', settings.broker, ADMIN_ANSWER_MS_MAX);
   const admin = new TopicAdmin(cluster, settings.broker, stopped);
   const topics = () => policies.kafkaTopics(settings.stream);
+  const privateProblems = new PrivateProblems(admin, settings.private_bases);
   const reconciler = new ViewReconciler({
     admin,
+    privateProblems,
     catalog,
     views: async () => (await topics()).views,
     info: (fields, message) => log.info(fields, message),
     warn: (fields, message) => log.warn(fields, message),
     onFault: (fault) => log.error({ fault: faultPlace(fault) }, 'fault in the check of views'),
   });
-  return { settings, cluster, admin, reconciler, topics };
+  return { settings, cluster, admin, privateProblems, reconciler, topics };
 }
 
 /** Loads the listener's code only for a service that uses it. */

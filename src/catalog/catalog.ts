@@ -159,7 +159,7 @@ export type Mutation =
       readonly partition_id: number;
       readonly to: ResetTarget;
     }
-  | ({ readonly kind: 'put_view' } & ViewName & ViewTopics & FilterUse)
+  | ({ readonly kind: 'put_view'; readonly private?: true } & ViewName & ViewTopics & FilterUse)
   | ({ readonly kind: 'set_view_paused'; readonly paused: boolean } & ViewName)
   /** `forget` says that the empty topic is gone or given back, so that nothing needs to be remembered. */
   | ({ readonly kind: 'delete_view'; readonly forget?: true } & ViewName);

@@ -27,8 +27,13 @@ export function allowsMoreSchemas(before: Definition, after: Definition): boolea
 
 /** Returns what a filter with these `options` does if `validate` is asked of it. A `pass` policy implies `all`. */
 export function validationOf(options: Definition['options'], validate: unknown): 'all' | 'candidates' {
-  const [, fault, foreign, mismatch] = JSON.parse(options) as Options;
-  return validate === 'candidates' && ![fault, foreign, mismatch].includes('pass') ? validate : 'all';
+  return validate === 'candidates' && passPolicyOf(options) === undefined ? validate : 'all';
+}
+
+/** Returns the name of the first policy that is `pass`. */
+export function passPolicyOf(options: Definition['options']): string | undefined {
+  const [, fault_policy, foreign_policy, mismatch_policy] = JSON.parse(options) as Options;
+  return Object.entries({ fault_policy, foreign_policy, mismatch_policy }).find(([, policy]) => policy === 'pass')?.[0];
 }
 
 /** Returns the revision as a view runs it. */

@@ -28,7 +28,13 @@ export {
   type Revision,
   type Warned,
 } from './change.js';
-export { View, type ChangeViewOptions, type DeleteViewOptions, type ViewFilter } from './view.js';
+export {
+  View,
+  type ChangeViewOptions,
+  type CreateViewOptions,
+  type DeleteViewOptions,
+  type ViewFilter,
+} from './view.js';
 export { Me, type GroupRights, type ViewRights } from './me.js';
 export { ReaderBuilder, type Start } from './reader-builder.js';
 export { GroupReader, type Waiting } from './reader.js';
@@ -70,7 +76,16 @@ export type {
   ViewReader,
 } from '../wire/group-status.js';
 export type { FilterCheck, Finding } from '../wire/filter-request.js';
-export type { OffsetFall, ViewCheck, ViewFetching, ViewObject, ViewProblem, ViewStatus } from '../wire/views.js';
+export type {
+  OffsetFall,
+  ViewAccess,
+  ViewAcl,
+  ViewCheck,
+  ViewFetching,
+  ViewObject,
+  ViewProblem,
+  ViewStatus,
+} from '../wire/views.js';
 export type { DeclaredField, Field, FieldsReply, FieldsRequest, TopValue } from '../wire/browse/fields.js';
 export type { Source, TopicEntry, TopicPartition } from '../wire/browse/topics.js';
 export type { LeftOut } from '../wire/page.js';

@@ -62,9 +62,16 @@ export type PreviewRange = RangeRequest & Pick<PreviewRequest, 'max_records' | '
 
 /** Who is to get a filter. A view that is to be created has a `topic`. */
 export type CheckTarget =
-  | { readonly view: string; readonly topic?: string | undefined }
+  | { readonly view: string; readonly topic?: string | undefined; readonly private?: boolean | undefined }
   | { readonly stream: string; readonly topic: string; readonly group: string }
   | { readonly saved: string; readonly topic?: string | undefined };
+
+/** The warnings about a view's name that are no likely mistake. */
+const NAME_LEVELS: Readonly<Record<string, Finding['level']>> = {
+  base_not_checked: 'unchecked',
+  acls_not_checked: 'unchecked',
+  wide_acl: 'note',
+};
 
 export class SavedFilters {
   private readonly connection: Connection;
@@ -150,7 +157,9 @@ export class SavedFilters {
    */
   async check(target: CheckTarget, filter?: ViewFilter): Promise<FilterCheck> {
     const ofName =
-      'view' in target && target.topic !== undefined ? await this.checkName(target.view, target.topic) : [];
+      'view' in target && target.topic !== undefined
+        ? await this.checkName(target.view, target.topic, target.private)
+        : [];
     const body = { ...target, ...(filter && 'filter' in filter ? definitionBody(filter) : filter) };
     const reply = await this.post<FilterCheck>('/v1/filters/check', body).catch((thrown: unknown) => ({
       findings: [uncheckedOf(thrown, 'filter_not_checked', 'the filter')],
@@ -158,13 +167,10 @@ export class SavedFilters {
     return { ...reply, findings: [...ofName, ...reply.findings] };
   }
 
-  private async checkName(name: string, topic: string): Promise<Finding[]> {
+  private async checkName(name: string, topic: string, isPrivate: boolean | undefined): Promise<Finding[]> {
     try {
-      const { warnings = [] } = await new View(this.connection, name).check(topic);
-      return warnings.map((warning) => ({
-        level: warning.reason === 'base_not_checked' ? 'unchecked' : 'mistake',
-        ...warning,
-      }));
+      const { warnings = [] } = await new View(this.connection, name).check(topic, { private: isPrivate });
+      return warnings.map((warning) => ({ level: NAME_LEVELS[warning.reason] ?? 'mistake', ...warning }));
     } catch (thrown) {
       return [uncheckedOf(thrown, 'name_not_checked', "the view's name")];
     }
@@ -197,6 +203,8 @@ export class SavedFilters {
 /** Throws again unless the change itself might still work. */
 function uncheckedOf(thrown: unknown, reason: string, what: string): Finding {
   if (!(thrown instanceof ServiceError)) throw thrown;
+  // The service refuses this topic to everyone, so it isn't the caller who lacks a right to the check.
+  if (thrown.problem.field === '/topic') throw thrown;
   const isTooOld = thrown.message.startsWith('Unknown path');
   if (!isTooOld && !['forbidden', 'unavailable', 'capacity_exhausted'].includes(thrown.code)) throw thrown;
   const why = isTooOld ? 'The service is older than this check. Upgrade it.' : thrown.message;

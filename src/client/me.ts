@@ -3,7 +3,7 @@
  * come from the service's own rules and the grants at the time of `winnow.me()`. A task that the service doesn't offer
  * is false too.
  */
-import { type Caller, mayDo, permit, type PermissionCheck, SCOPES, SEE_VIEW } from '../core/access/caller.js';
+import { type Caller, mayDo, maySeeView, permit, type PermissionCheck, SCOPES } from '../core/access/caller.js';
 import { type GrantPattern, readPattern } from '../core/access/grant-pattern.js';
 import { type Action, readPermission, type Resource } from '../core/access/permission.js';
 import { topicAccess, type WantedLog } from '../core/access/scan-access.js';
@@ -70,14 +70,16 @@ export class Me {
   }
 
   /** `base` is the topic that the view filters. */
-  onView(name: string, base: string): ViewRights {
+  onView(name: string, base: string, { private: isPrivate = false } = {}): ViewRights {
     const { kafka } = this.info;
     const may = (action: Action, topic = name): boolean =>
       kafka !== undefined && this.may(action, viewKey(kafka.stream, topic));
+    const source = { stream: kafka?.stream ?? '', topic: base };
+    const mayPublish = !isPrivate || this.maySearch({ source, broker: source.stream });
     return {
-      see: SEE_VIEW.some((action) => may(action)),
+      see: kafka !== undefined && maySeeView(this.caller, { ...source, name, private: isPrivate }),
       readFilter: may('filter:read'),
-      change: may('filter:admin') && may('filter:admin', base),
+      change: may('filter:admin') && may('filter:admin', base) && mayPublish,
       pause: may('filter:admin'),
       skip: may('offset:store'),
       delete: may('filter:delete'),

@@ -9,6 +9,11 @@ import type { Connection } from './connection.js';
 /** A filter of the view's own, or a revision of a saved filter. */
 export type ViewFilter = FilterDefinition | { readonly filter_id: number; readonly revision: number };
 
+export interface CreateViewOptions extends ChangeOptions {
+  /** Its consumers then need Read on the view's topic, and no right on its base. A change of filter keeps this. */
+  readonly private?: boolean | undefined;
+}
+
 export type ChangeViewOptions = ChangeOptions;
 
 export interface DeleteViewOptions extends ChangeOptions {
@@ -30,14 +35,17 @@ export class View {
   /**
    * Throws what {@link create} would throw about this name and `topic`, and changes nothing. It warns `topic_exists` if
    * the view would take over a topic that accepts writes, and `base_differs` if a lost view of this name had another base.
+   * For a private view it has the warnings about ACLs too.
    */
-  check(topic: string): Promise<ViewCheck> {
-    return this.connection.askAgain({ method: 'POST', path: `${this.path}/check`, body: { topic } });
+  check(topic: string, options?: Pick<CreateViewOptions, 'private'>): Promise<ViewCheck> {
+    const body = { topic, ...privacyOf(options) };
+    return this.connection.askAgain({ method: 'POST', path: `${this.path}/check`, body });
   }
 
   /** Creates the view of `topic`, and its empty topic on the broker. The same definition again changes nothing. */
-  create(topic: string, filter: ViewFilter, options?: ChangeOptions): Promise<Warned<ViewObject>> {
-    return change(this.connection, { method: 'PUT', path: this.path, body: { topic, ...bodyOf(filter) } }, options);
+  create(topic: string, filter: ViewFilter, options?: CreateViewOptions): Promise<Warned<ViewObject>> {
+    const body = { topic, ...privacyOf(options), ...bodyOf(filter) };
+    return change(this.connection, { method: 'PUT', path: this.path, body }, options);
   }
 
   /** Replaces the filter. The new one applies from each consumer's position on. */
@@ -75,6 +83,11 @@ export class View {
     const path = `${this.path}?delete_topic=${deleteTopic}${giveBack ? '&give_back=true' : ''}`;
     return change(this.connection, { method: 'DELETE', path }, options);
   }
+}
+
+/** An older service refuses a member that it doesn't know. */
+function privacyOf(options: Pick<CreateViewOptions, 'private'> | undefined): object {
+  return options?.private ? { private: true } : {};
 }
 
 function bodyOf(filter: ViewFilter): object {

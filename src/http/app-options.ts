@@ -12,6 +12,7 @@ import type { Cluster } from '../kafka/client/cluster.js';
 import type { Metrics } from '../metrics/metrics.js';
 import type { GroupMonitor } from '../run/groups/group-monitor.js';
 import type { Runner } from '../run/runner.js';
+import type { PrivateProblems } from '../views/private-problems.js';
 import type { TopicAdmin } from '../views/topic-admin.js';
 import type { ViewReconciler } from '../views/view-reconciler.js';
 import type { DialectDetails } from '../wire/capabilities.js';
@@ -49,6 +50,7 @@ export interface KafkaSide {
   /** The broker behind the listener, with Winnow's own login. */
   readonly cluster: Cluster;
   readonly admin: TopicAdmin;
+  readonly privateProblems: PrivateProblems;
   readonly reconciler: ViewReconciler;
   /** Returns the `HOST:PORT` that clients are told. */
   address(): string;

@@ -8,12 +8,11 @@ import { randomUUID } from 'node:crypto';
 import type { ServerResponse } from 'node:http';
 import { DEFAULT_SHARD } from '../admission/shard.js';
 import type { KafkaTopics } from '../catalog/views/views.js';
-import { type Caller, mayDo, permit, type PermissionCheck, SEE_VIEW } from '../core/access/caller.js';
+import { type Caller, mayDo, maySeeView, permit, type PermissionCheck } from '../core/access/caller.js';
 import { isRestricted } from '../core/access/scan-access.js';
 import type { Config } from '../config/load.js';
 import type { Clock, WallClock } from '../core/clock.js';
 import type { Problem } from '../core/error-codes.js';
-import { viewKey } from '../core/view-key.js';
 import type { Metrics } from '../metrics/metrics.js';
 import type { Asker, Rights, ScanSlot } from '../run/run-request.js';
 import { statusOf } from '../wire/problem.js';
@@ -74,9 +73,8 @@ export class RequestTrace implements RequestAtWork {
     const stream = config.kafka?.stream;
     this.listenersBroker = stream === undefined || Object.hasOwn(config.brokers, stream) ? undefined : stream;
     this.baseOfView = async (topicId) => {
-      const [view, { caller }] = [(await kafka?.topics())?.viewWithId(topicId), this];
-      if (view === undefined || caller === undefined) return view?.topic;
-      return SEE_VIEW.some((action) => mayDo(caller, action, viewKey(view.stream, view.name))) ? view.topic : null;
+      const view = (await kafka?.topics())?.viewWithId(topicId);
+      return view && (maySeeView(this.caller, view) ? view.topic : null);
     };
     this.route = route;
     this.reply = reply;

@@ -18,6 +18,7 @@ import { Relay, type RelayContext } from './relay.js';
 import { TopicIds } from './topic-ids.js';
 import { dialerOf, type Greet, greeterOf } from './transport.js';
 import type { FindsLostViews } from './views/lost-views.js';
+import { PrivateBases } from './views/private-bases.js';
 import { type TopicSource, ViewRequests } from './views/view-requests.js';
 
 export interface ListenerOptions {
@@ -65,6 +66,7 @@ export class KafkaListener {
       filtered: new MessageMemory(settings.buffer_max, 0),
       topicIds,
       lostViews: options.lostViews,
+      privateBases: new PrivateBases(settings, clock, (reason) => this.warn('readers of private views wait', reason)),
       views: options.topics && new ViewRequests(options.topics, settings.stream),
       onViewTrouble: (reason, fields) => this.warn('a request for a view was refused', reason, fields),
       readers: new Readers(settings, clock),
@@ -140,6 +142,7 @@ export class KafkaListener {
     await Promise.race([Promise.all(this.relays.values()), isOver]);
     clearTimeout(timer);
     for (const relay of this.relays.keys()) relay.end();
+    this.context.privateBases.close();
     this.options.handleFetch.close?.();
   }
 

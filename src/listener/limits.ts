@@ -72,6 +72,16 @@ export const LOST_VIEW_LIMITS = {
   shortWaitMs: 500,
 } as const;
 
+/** For the login's questions about the bases of private views. All are in ms. */
+export const PRIVATE_BASE_LIMITS = {
+  /** The request's other topics wait this long too. It covers a new connection, and is below all clients' timeouts. */
+  metadataMsMax: 3_000,
+  /** A broker may have to look in remote storage. Most clients give up after 30 s. */
+  offsetsMsMax: 20_000,
+  /** How long the login isn't tried after a failure. */
+  restMs: 1_000,
+} as const;
+
 /** Groups kept for a connection, and for the closed connections of a client. Two already make it unclear. */
 export const GROUPS_KEPT_MAX = 2;
 

@@ -13,7 +13,7 @@ import type { ListenerSettings } from '../config/listener-settings.js';
 import type { Clock } from '../core/clock.js';
 import { BROKER_CONNECT_MS_MAX } from '../core/limits/broker-limits.js';
 import { LOGIN_APIS } from '../kafka/protocol/apis.js';
-import { METADATA } from '../kafka/protocol/messages.js';
+import { METADATA, SASL_AUTHENTICATE, SASL_LIFE_FROM } from '../kafka/protocol/messages.js';
 import {
   ROOM_BYTES_MIN,
   ROOM_SHARE_MAX,
@@ -38,6 +38,7 @@ import type { AskTopics, TopicIds } from './topic-ids.js';
 import type { Dial } from './transport.js';
 import type { ViewCall } from './views/bases.js';
 import type { FindsLostViews } from './views/lost-views.js';
+import type { PrivateBases } from './views/private-bases.js';
 import { CORRECTIONS, type ViewRequests } from './views/view-requests.js';
 
 /** What all connections share. */
@@ -53,6 +54,7 @@ export interface RelayContext {
   readonly topicIds: TopicIds;
   readonly views: ViewRequests | undefined;
   readonly lostViews: FindsLostViews;
+  readonly privateBases: PrivateBases;
   readonly dial: Dial;
   readonly handleFetch: FetchHandler;
   onUnreachable(): void;
@@ -205,14 +207,17 @@ export class Relay {
     if (LOGIN_APIS.has(name)) this.rights.forget();
     if (name === 'SaslHandshake') this.isLoggingIn = this.link?.isAccepted !== true;
     else if (this.isLoggingIn && !LOGIN_APIS.has(name)) await this.endLogin(request);
+    if (name === 'SaslAuthenticate') return this.authenticate(request);
     if (name === 'Fetch' || name === 'ShareFetch') return this.fetch(name, request);
     const [groups, isAnswered] = [groupsNamed(request), hasReply(request)];
     // The reply to a JoinGroup can take minutes, and the client's other connections may be fetching.
     if (this.link?.isAccepted) this.learn(request, groups);
-    const { views, lostViews, cluster, topicIds, onViewTrouble } = this.context;
+    const { views, lostViews, privateBases, cluster, topicIds, onViewTrouble } = this.context;
     const call: ViewCall = {
       request,
       lostViews,
+      privateBases,
+      broker: () => this.brokerAddress!,
       ask: (...question) => this.askTopics(request, ...question),
       topicNamed: (id) => topicIds.nameOf(id),
       forward: (changed) => this.forward(request, changed),
@@ -253,6 +258,22 @@ export class Relay {
       advertised: cluster.advertised,
       forward: (changed) => this.forward(request, changed),
     });
+  }
+
+  /**
+   * Passes one step of a login on, and learns when that login expires. A broker ends it even if the client's version can't
+   * say when. So for private views it is asked in the next version, whose request is the same.
+   */
+  private async authenticate(request: Request): Promise<readonly Uint8Array[]> {
+    const { settings, clock } = this.context;
+    const isTooOld = request.version < SASL_LIFE_FROM && settings.private_bases.length > 0;
+    const sent = isTooOld ? questionAfter(request, request.name, SASL_LIFE_FROM, request.body) : request;
+    const sentAtMs = clock.nowMs();
+    const body = await this.forward(sent, sent.body);
+    if (sent.version < SASL_LIFE_FROM) return [body];
+    const reply = SASL_AUTHENTICATE.reply.read(body, sent.version);
+    this.rights.noteLogin(sentAtMs, Number(reply.lifeMs));
+    return [isTooOld ? SASL_AUTHENTICATE.reply.write(reply, request.version) : body];
   }
 
   /**

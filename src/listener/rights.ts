@@ -1,21 +1,23 @@
 /**
  * What the broker lets one connection read. Only a set bit in Metadata's "authorized operations" is a yes, so an error
  * and a login that isn't finished both mean no.
+ *
+ * Invariant: an answer outlasts neither the login that it was given to, nor RIGHTS_TRUSTED_MS.
  */
 import type { Clock } from '../core/clock.js';
 import { KAFKA_ERRORS } from '../kafka/protocol/error-codes.js';
 import { METADATA_IDS_FROM } from '../kafka/protocol/messages.js';
+import { isAuthorized } from '../kafka/protocol/operations.js';
 import type { ReadRights } from './exchange.js';
 import { RIGHTS_TRUSTED_MS } from './limits.js';
 import type { AskTopics } from './topic-ids.js';
 
-const READ_BIT = 1 << 3;
-
 export class Rights {
   readonly #clock: Clock;
-  /** Only the bases of views get here, so the catalog bounds it. */
+  /** Only views and their bases get here, so the catalog bounds it. */
   #known = new Map<string, boolean | undefined>();
   #askedAtMs = -Infinity;
+  #loginEndsAtMs = Infinity;
 
   constructor(clock: Clock) {
     this.#clock = clock;
@@ -24,17 +26,24 @@ export class Rights {
   /** The answer may have other topics too. */
   async toRead(names: readonly string[], ask: AskTopics): Promise<ReadRights> {
     const nowMs = this.#clock.nowMs();
-    if (nowMs - this.#askedAtMs >= RIGHTS_TRUSTED_MS) this.forget();
+    if (nowMs - this.#askedAtMs >= RIGHTS_TRUSTED_MS || nowMs >= this.#loginEndsAtMs) this.forget();
     if (names.every((name) => this.#known.has(name))) return this.#known;
     const asked = [...new Set(names)].filter((name) => !this.#known.has(name)).map((name) => ({ name }));
     const topics = new Map((await ask(asked, METADATA_IDS_FROM, true)).map((topic) => [topic.name, topic]));
     if (this.#known.size === 0) this.#askedAtMs = nowMs;
     for (const { name } of asked) {
       const { error, operations = 0 } = topics.get(name) ?? {};
-      const isTold = error !== KAFKA_ERRORS.none || operations >= 0;
-      this.#known.set(name, isTold ? error === KAFKA_ERRORS.none && (operations & READ_BIT) !== 0 : undefined);
+      this.#known.set(name, error === KAFKA_ERRORS.none && isAuthorized(operations, 'Read'));
     }
     return this.#known;
+  }
+
+  /**
+   * `lifeMs` is the broker's answer to a step of a login that was sent at `sentAtMs`, and 0 if the login doesn't expire.
+   * After that time the broker is asked for each Fetch, and closes the connection.
+   */
+  noteLogin(sentAtMs: number, lifeMs: number): void {
+    this.#loginEndsAtMs = lifeMs === 0 ? Infinity : sentAtMs + lifeMs;
   }
 
   /** Call it at each step of a login. */

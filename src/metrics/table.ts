@@ -46,6 +46,8 @@ const WITHHELD_REASONS = [
   'view_paused',
   'view_deleted',
   'view_lost',
+  'view_forbidden',
+  'base_forbidden',
   'base_replaced',
   'view_in_share_group',
 ] as const;

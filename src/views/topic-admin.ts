@@ -15,6 +15,8 @@ import { type WriteLimit, writeLimitsOf, writtenTopics } from '../kafka/client/v
 import * as admin from '../kafka/protocol/admin-messages.js';
 import { OFFSET_COMMIT } from '../kafka/protocol/commit-messages.js';
 import { KAFKA_ERRORS } from '../kafka/protocol/error-codes.js';
+import type { ValueOf } from '../kafka/protocol/fields.js';
+import { isAuthorized } from '../kafka/protocol/operations.js';
 import { BrokerFault } from '../source/remote/retries.js';
 
 // Brokers from 3.0 on have these versions, and name topics by id in them.
@@ -22,13 +24,19 @@ const CREATE = speak(admin.CREATE_TOPICS, 7, 7);
 const GROW = speak(admin.CREATE_PARTITIONS, 3, 3);
 const DELETE = speak(admin.DELETE_TOPICS, 6, 6);
 const ALTER = speak(admin.ALTER_CONFIGS, 1, 1);
+const ACLS = speak(admin.DESCRIBE_ACLS, 1, 2);
 const COMMIT = speak(OFFSET_COMMIT, 8, 8);
 
 /** The controller's time for a change: less than ADMIN_ANSWER_MS_MAX, so that its refusal still arrives. */
 const timeoutMs = 10_000;
 
-// Kafka's numbers for two changes to a setting, and the bits of two ACL operations.
-const [SET, UNSET, MAY_READ, MAY_DELETE] = [0, 1, 1 << 3, 1 << 6];
+// Kafka's numbers for two changes to a setting, and for two choices in a search of ACLs.
+const [SET, UNSET] = [0, 1];
+const [ANY, MATCHING] = [1, 2];
+
+type Tool = 'topics' | 'configs' | 'consumer-groups' | 'acls';
+
+export type AclAnswer = Pick<ValueOf<typeof admin.DESCRIBE_ACLS.reply>, 'error' | 'resources'>;
 
 /** How the broker answered for one topic. */
 export interface TopicAnswer {
@@ -54,14 +62,24 @@ export class TopicAdmin {
     setMaxListeners(0, stopped);
   }
 
+  /** The login, as ACLs name it. Only the broker knows whom a token names, so that is a word for the user to replace. */
+  get principal(): string {
+    const { login } = this.#broker;
+    return `User:${login !== undefined && 'user' in login ? login.user : 'WINNOW_USER'}`;
+  }
+
   /** Tells the user to make a change with one of Kafka's tools. The command comes last, so that it can be pasted. */
-  advice(tool: 'topics' | 'configs' | 'consumer-groups', name: string, options: string): string {
-    const { addresses, login, tls } = this.#broker;
-    const word = shellWord(addressText(addresses[0]!));
+  advice(tool: Tool, name: string, options: string): string {
+    const { login, tls } = this.#broker;
     const who = (login ?? tls) ? ", with an administrator's login in --command-config FILE" : '';
+    return `Run this${who}: ${this.command(tool, name, options)}`;
+  }
+
+  command(tool: Tool, name: string, options: string): string {
+    const word = shellWord(addressText(this.#broker.addresses[0]!));
     // To change or delete topics, kafka-topics takes a pattern: `eu.x` would also delete `eu-x`.
     const topic = tool === 'topics' && !options.startsWith('--create') ? name.replaceAll('.', '[.]') : name;
-    return `Run this${who}: kafka-${tool} --bootstrap-server ${word} --topic ${shellWord(topic)} ${options}`;
+    return `kafka-${tool} --bootstrap-server ${word} --topic ${shellWord(topic)} ${options}`;
   }
 
   topics(names: readonly string[]): Promise<readonly TopicOutline[]> {
@@ -84,19 +102,27 @@ export class TopicAdmin {
   mayDelete(name: string): Promise<boolean> {
     const asked = { topics: [{ name }], createsTopics: false, wantsTopicOperations: true };
     return this.#ask(
-      METADATA_WITH_IDS.question(asked, ({ topics }) => topics.some((one) => one.operations & MAY_DELETE)),
+      METADATA_WITH_IDS.question(asked, ({ topics }) => topics.some((one) => isAuthorized(one.operations, 'Delete'))),
     );
   }
 
-  /** Leaves out a topic for which the broker doesn't tell the login's operations, which it shows as a negative number. */
-  unreadable(names: readonly string[]): Promise<ReadonlySet<string>> {
-    const topics = [...new Set(names)].map((name) => ({ name }));
-    const question = METADATA_WITH_IDS.question({ topics, createsTopics: false, wantsTopicOperations: true }, (reply) =>
-      reply.topics.filter(({ error, operations }) =>
-        error ? error === KAFKA_ERRORS.topicForbidden : operations >= 0 && !(operations & MAY_READ),
-      ),
-    );
-    return this.#ask(question).then((denied) => new Set(denied.map(({ name }) => name!)));
+  /** Says for each topic that exists whether the login may read it, or undefined if the broker doesn't tell. */
+  async readable(names: readonly string[]): Promise<ReadonlyMap<string, boolean | undefined>> {
+    const asked = {
+      topics: [...new Set(names)].map((name) => ({ name })),
+      createsTopics: false,
+      wantsTopicOperations: true,
+    };
+    const topics = await this.#ask(METADATA_WITH_IDS.question(asked, (reply) => reply.topics));
+    const known = topics.filter(({ error }) => !error || error === KAFKA_ERRORS.topicForbidden);
+    return new Map(known.map(({ name, error, operations }) => [name!, !error && isAuthorized(operations, 'Read')]));
+  }
+
+  /** Lists the ACLs that apply to a topic's name, also by a prefix or a wildcard. The topic needn't exist. */
+  acls(name: string): Promise<AclAnswer> {
+    const asked = { type: TOPIC_RESOURCE, name, patternType: MATCHING, operation: ANY, permissionType: ANY };
+    const otherwise = (): AclAnswer => ({ error: KAFKA_ERRORS.unsupportedVersion, resources: [] });
+    return this.#ask({ ...ACLS.question(asked, (reply): AclAnswer => reply), otherwise });
   }
 
   /** By id, so that it never hits a later topic of the same name. */

@@ -32,8 +32,11 @@ export function* mismatchesOf(
     const what = `The base ${topic} was ${fate(base)}, so the view ${name} delivers nothing.`;
     const detail = `${what} Its groups' offsets fit no other topic, and must go too. ${anew(name, '--delete-topic')}`;
     yield { code: base.error ? 'base_missing' : 'base_replaced', detail };
-  } else if (base.error) yield { code: 'unknown', detail: declined('describe', topic, base) };
-  else if (refusal !== undefined) {
+  } else if (base.error) {
+    // For a private view, that is the problem `base_forbidden`.
+    const isKnown = view.private && base.error === KAFKA_ERRORS.topicForbidden;
+    if (!isKnown) yield { code: 'unknown', detail: declined('describe', topic, base) };
+  } else if (refusal !== undefined) {
     const what = `The view ${name} delivers only ${has} of the ${needs} partitions of ${topic}.`;
     const advice = growAdvice(admin, { name, partitions: needs });
     yield { code: 'topic_too_small', detail: `${what} ${declined('grow', name, refusal)} ${advice}` };

@@ -15,6 +15,7 @@ import { Refusal } from '../core/error-codes.js';
 import type { TopicReaders } from '../kafka/client/offset-lookup.js';
 import type { ViewProblem } from '../wire/views.js';
 import { watchOffsets } from './offset-watch.js';
+import type { PrivateProblems } from './private-problems.js';
 import type { TopicAdmin, TopicSize } from './topic-admin.js';
 import { isGone, mismatchesOf, recordsProblem, type Sighting } from './view-problems.js';
 
@@ -33,6 +34,7 @@ const STATUS_MS_MAX = 15_000;
 
 export interface ReconcilerOptions {
   readonly admin: TopicAdmin;
+  readonly privateProblems: PrivateProblems;
   readonly catalog: Pick<Catalog, 'apply' | 'topicNotes'>;
   /** Must be cheap while the catalog doesn't change. */
   views(): Promise<readonly StoredView[]>;
@@ -67,7 +69,7 @@ export class ViewReconciler {
     ]);
   }
 
-  /** Costs one question to the broker while all is well, and none if there are no views. */
+  /** Costs one question to the broker while all is well, two if some views are private, and none if there are no views. */
   async round(): Promise<void> {
     const views = await this.#options.views();
     const problems = await this.#problemsOf(views, false);
@@ -116,19 +118,25 @@ export class ViewReconciler {
     }
   }
 
-  async #problemsOf(views: readonly StoredView[], seeksRecords: boolean): Promise<ViewProblem[][]> {
-    const { admin } = this.#options;
+  async #problemsOf(views: readonly StoredView[], isForStatus: boolean): Promise<ViewProblem[][]> {
+    const { admin, privateProblems } = this.#options;
     if (views.length === 0) return [];
     try {
       const topics = await admin.topics(views.flatMap(({ name, topic }) => [name, topic]));
       const all = views.map((view, at) => ({ view, own: topics[2 * at]!, base: topics[2 * at + 1]! }));
       const refusals = await admin.grow(all.flatMap(growthOf));
       for (const one of all) await this.#forgetIfGone(one);
-      const sought = all.flatMap(({ view, own }) => (seeksRecords && own.id === view.topic_id ? [view.name] : []));
+      const sought = all.flatMap(({ view, own }) => (isForStatus && own.id === view.topic_id ? [view.name] : []));
       const written = await admin.written(sought);
+      const guarded = new Set(views.filter((view) => view.private && view.state !== 'deleted'));
+      const ofBases = await privateProblems.of(
+        Array.from(guarded, ({ topic }) => topic),
+        !isForStatus,
+      );
       return all.map((one) => {
-        const { name, state } = one.view;
+        const { name, topic, state } = one.view;
         const problems = state === 'deleted' ? [] : [...mismatchesOf(admin, one, refusals.get(name))];
+        if (guarded.has(one.view)) problems.push(...ofBases.get(topic)!);
         const isDoubtful = sought.includes(name) && written.get(name) !== false;
         return isDoubtful ? [...problems, recordsProblem(admin, one.view, written.get(name))] : problems;
       });

@@ -201,6 +201,9 @@ export const ViewObjectSchema = Type.Object({
   base_id: Type.String({ description: "Kafka's id of the base, in 32 hex digits." }),
   topic_id: Type.String({ description: "Kafka's id of the empty topic that has the view's name." }),
   state: words(['active', 'paused', 'deleted'], 'The consumers of a paused or deleted view wait.'),
+  private: Type.Optional(
+    Type.Literal(true, { description: "Its consumers need Read on the view's topic, and no right on the base." }),
+  ),
   binding: GroupObjectSchema.properties.binding,
   policy_generation: GroupObjectSchema.properties.policy_generation,
   changed_at: GroupObjectSchema.properties.changed_at,

@@ -110,6 +110,7 @@ export const CheckRequestSchema = Type.Object(
     saved: nameOf('The name of the saved filter whose latest revision it is to be.'),
     stream: nameOf("The group's stream."),
     topic: nameOf("The group's topic, the base of a new view, or a topic of the listener to try a saved filter on."),
+    private: Type.Optional(Type.Boolean({ description: 'True if the new view is to be private.' })),
   },
   { ...CLOSED, $id: 'CheckRequest', description: 'Without a filter, only the topic is checked.' },
 );

@@ -8,9 +8,18 @@ import { WarningsSchema } from './warnings.js';
 
 const { filter_id, revision } = ConfigureGroupRequestSchema.properties;
 
+const IsPrivate = Type.Optional(
+  Type.Boolean({
+    description:
+      "If true, consumers need Read on the view's topic, and no right on the base. The default is false, and " +
+      '`replace` keeps what the view has.',
+  }),
+);
+
 export const PutViewRequestSchema = Type.Object(
   {
     topic: Type.Optional(Type.String({ description: 'The base topic. Required unless `replace` is true.' })),
+    private: IsPrivate,
     filter_id,
     revision,
     ...DEFINITION_MEMBERS,
@@ -19,14 +28,18 @@ export const PutViewRequestSchema = Type.Object(
   { ...CLOSED, $id: 'PutViewRequest', description: 'Send a filter, or the `filter_id` and `revision` of a saved one.' },
 );
 
-export const CheckViewRequestSchema = Type.Object({ topic: Type.String() }, { ...CLOSED, $id: 'CheckViewRequest' });
+export const CheckViewRequestSchema = Type.Object(
+  { topic: Type.String(), private: IsPrivate },
+  { ...CLOSED, $id: 'CheckViewRequest' },
+);
 export const CheckViewReplySchema = Type.Object(
   {
     stream: Type.String(),
     warnings: Type.Optional(
       Type.Array(WarningsSchema.items, {
         description:
-          '`topic_exists` if the view would take over a topic. `base_differs` or `base_not_checked` for the topic of a lost view.',
+          '`topic_exists` if the view would take over a topic. `base_differs` or `base_not_checked` for the topic of a lost view. ' +
+          'For a private view, those of `access` in its status.',
       }),
     ),
   },
@@ -56,6 +69,8 @@ const ViewProblemSchema = Type.Object({
       'topic_has_records',
       'topic_too_small',
       'topic_too_large',
+      'base_forbidden',
+      'no_authorizer',
     ],
     '`unknown` means that the broker could not be asked. `topic` is the empty topic.',
   ),
@@ -80,7 +95,11 @@ const ViewFetchingSchema = Type.Object(
       "`once`: Winnow's login fetches the base for all its views. Otherwise each consumer's connection does: `off` " +
         'because `kafka.fetch_once` is off, `fallback` although it is on.',
     ),
-    detail: Type.Optional(Type.String({ description: 'The reason for a `fallback`, and what to do.' })),
+    detail: Type.Optional(
+      Type.String({
+        description: 'Why the login fails, and what to do. A private view has no `fallback`, so its readers wait.',
+      }),
+    ),
     bytes_fetched: Type.Optional({ ...Uint53, description: "What Winnow's login has fetched of the base." }),
     bytes_spared: Type.Optional({
       ...Uint53,
@@ -92,6 +111,28 @@ const ViewFetchingSchema = Type.Object(
       'How this replica fetches the base. The bytes are those of all its views since the replica started. They are ' +
       'absent with `off`, and for a caller without a permission on the base. A deleted view lacks this member.',
   },
+);
+
+const ViewAclSchema = Type.Object({
+  principal: Type.String(),
+  permission: words(['allow', 'deny'], 'A denial wins.'),
+  operations: Type.Array(Type.String(), { description: 'As `kafka-acls` spells them, such as `Read`.' }),
+  pattern: Type.String({ description: "The view's name, `*`, or a prefix followed by `*`." }),
+  host: Type.String({ description: "The broker compares it with Winnow's address, not with the consumer's." }),
+});
+
+const ViewAccessSchema = Type.Object(
+  {
+    acls: Type.Optional(
+      Type.Array(ViewAclSchema, { description: "Those that match the view's name. Absent if they can't be listed." }),
+    ),
+    warnings: Type.Array(WarningsSchema.items, { description: '`no_acl`, `wide_acl` or `acls_not_checked`.' }),
+    commands: Type.Array(Type.String(), {
+      description:
+        "Lines for a shell that give Winnow's login its ACL, and let the user READER read in the group GROUP.",
+    }),
+  },
+  { description: 'Who may read a private view. Only with `filter:read` or `filter:admin`.' },
 );
 
 const { groups } = ViewFiguresSchema.properties;
@@ -107,6 +148,7 @@ export const ViewStatusSchema = Type.Object(
       Type.Literal(true, { description: "The topic accepted writes before it was the view's." }),
     ),
     fetching: Type.Optional(ViewFetchingSchema),
+    access: Type.Optional(ViewAccessSchema),
     ...ViewFiguresSchema.properties,
     groups: Type.Array(Type.Object({ ...groups.items.properties, fell_to_zero: Type.Optional(OffsetFallSchema) }), {
       description: 'The Kafka groups that have commits on the view, by name.',
@@ -126,6 +168,8 @@ export const ViewListSchema = Type.Object(
 export type PutViewRequest = Type.Static<typeof PutViewRequestSchema>;
 export type ViewCheck = Type.Static<typeof CheckViewReplySchema>;
 export type OffsetFall = Type.Static<typeof OffsetFallSchema>;
+export type ViewAccess = Type.Static<typeof ViewAccessSchema>;
+export type ViewAcl = Type.Static<typeof ViewAclSchema>;
 export type ViewFetching = Type.Static<typeof ViewFetchingSchema>;
 export type ViewProblem = Type.Static<typeof ViewProblemSchema>;
 export type ViewStatus = Type.Static<typeof ViewStatusSchema>;

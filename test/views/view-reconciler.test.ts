@@ -4,6 +4,7 @@ import type { Mutation, OperationOutcome } from '../../src/catalog/catalog.js';
 import type { StoredView } from '../../src/catalog/views/view.js';
 import { type BrokerSettings, readBrokerUrl } from '../../src/config/broker-url.js';
 import { Cluster } from '../../src/kafka/client/cluster.js';
+import { PrivateProblems } from '../../src/views/private-problems.js';
 import { TopicAdmin } from '../../src/views/topic-admin.js';
 import { ViewReconciler } from '../../src/views/view-reconciler.js';
 import { FakeCatalog } from '../support/catalog/fake-catalog.js';
@@ -26,8 +27,10 @@ beforeEach(async () => {
   [views, changes, warnings] = [[], [], []];
   broker = await AdminBroker.start(2);
   broker.add('orders');
+  const admin = adminAt(`kafka://${broker.address}`);
   reconciler = new ViewReconciler({
-    admin: adminAt(`kafka://${broker.address}`),
+    admin,
+    privateProblems: new PrivateProblems(admin, []),
     catalog: {
       topicNotes: new FakeCatalog().topicNotes,
       apply: async ({ mutation, if_changed_at }) => {

@@ -91,6 +91,9 @@ const TOPIC_NOTES: readonly string[] = [
   'CREATE INDEX views_by_topic_id ON views (topic_id)',
 ];
 
+/** NULL for an ordinary view (`catalog/views/privacy.ts`). */
+const PRIVATE_VIEWS: readonly string[] = ['ALTER TABLE views ADD COLUMN private_seal TEXT'];
+
 export interface Migration {
   /** They must work in both databases. */
   readonly statements: readonly string[];
@@ -106,6 +109,7 @@ export const MIGRATIONS: readonly Migration[] = [
   { statements: LISTENER_SKIPS, oldest: 4 },
   { statements: VIEWS, oldest: 5 },
   { statements: TOPIC_NOTES, oldest: 5 },
+  { statements: PRIVATE_VIEWS, oldest: 5 },
 ];
 
 /** The first schema that has epochs. */

@@ -6,6 +6,7 @@
  * - A view is bound unless it is deleted.
  * - A view keeps its base while its empty topic exists, because that topic holds the offsets of its groups.
  * - No base is a view.
+ * - A view is private or not from its creation to its deletion, and a private one has no `pass` policy.
  */
 import { refuse } from '../../core/error-codes.js';
 import { commandText } from '../../core/shell-word.js';
@@ -14,18 +15,22 @@ import type { Mutation } from '../catalog.js';
 import type { Change } from '../change.js';
 import type { Sql } from '../db/database.js';
 import { chooseFilter, deleteGroup, deleteGroupFilter, setBinding } from '../groups/group-mutations.js';
-import { beginIdentity, checkRoom, findGroupRow } from '../groups/groups.js';
+import { beginIdentity, checkRoom, findGroupRow, groupRow } from '../groups/groups.js';
 import { checkView } from '../naming.js';
+import { readRevision } from '../revisions.js';
 import { textOf } from '../rows.js';
+import { checkPrivateFilter, checkSamePrivacy, sealOf } from './privacy.js';
 import { dropTopicNotes } from './topic-notes.js';
 import type { ViewName, StoredView, ViewTopics } from './view.js';
 import { findView, readView, refuseMissingView } from './views.js';
 
 type Asked<Kind extends Mutation['kind']> = Extract<Mutation, { kind: Kind }>;
 
-const SAVE_VIEW = `INSERT INTO views (stream, name, base, base_id, topic_id, state) VALUES (?, ?, ?, ?, ?, ?)
+const SAVE_VIEW = `INSERT INTO views (stream, name, base, base_id, topic_id, state, private_seal)
+  VALUES (?, ?, ?, ?, ?, ?, ?)
   ON CONFLICT (stream, name) DO UPDATE
-  SET base = excluded.base, base_id = excluded.base_id, topic_id = excluded.topic_id, state = excluded.state`;
+  SET base = excluded.base, base_id = excluded.base_id, topic_id = excluded.topic_id, state = excluded.state,
+    private_seal = excluded.private_seal`;
 
 export async function putView(change: Change, asked: Asked<'put_view'>): Promise<StoredView> {
   checkView(asked);
@@ -34,6 +39,11 @@ export async function putView(change: Change, asked: Asked<'put_view'>): Promise
   const living = before?.state === 'deleted' ? undefined : before;
   if (asked.replace && living === undefined) refuseMissingView(asked.name);
   if (before !== undefined) checkSameTopics(before, asked);
+  if (living !== undefined) checkSamePrivacy(living, asked.private ?? false);
+  if (asked.private) {
+    const { use } = asked;
+    checkPrivateFilter('definition' in use ? use.definition : await readRevision(sql, use.filter_id, use.revision));
+  }
   await checkNotNested(sql, asked);
   const key = viewKey(asked.stream, asked.name);
   const current = await findGroupRow(sql, key);
@@ -78,7 +88,8 @@ async function saveView(
     stream,
     name,
   );
-  await change.sql.run(SAVE_VIEW, stream, name, topic, base_id, topic_id, state);
+  const seal = view.private ? sealOf(await groupRow(change.sql, viewKey(stream, name))) : null;
+  await change.sql.run(SAVE_VIEW, stream, name, topic, base_id, topic_id, state, seal);
   return readView(change.sql, view);
 }
 

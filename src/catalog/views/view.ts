@@ -22,6 +22,8 @@ export interface ViewTopics {
 
 export interface StoredView extends ViewName, ViewTopics {
   readonly state: (typeof VIEW_STATES)[number];
+  /** Its readers need Read on its own topic, and no right on the base. */
+  readonly private?: true;
   /** Only a deleted view has none. */
   readonly binding?: Binding;
   readonly policy_generation: number;

@@ -4,6 +4,7 @@ import type { StreamTopics } from '../catalog.js';
 import { GROUP_COLUMNS } from '../db/columns.js';
 import type { Sql, SqlRow } from '../db/database.js';
 import { groupRowOf, refuseDamage, textOf } from '../rows.js';
+import { sealOf } from './privacy.js';
 import { VIEW_STATES, type ViewName, type StoredView } from './view.js';
 
 /** What the Kafka listener must know about the topics of a stream. It is one snapshot, and no call searches. */
@@ -18,7 +19,7 @@ export interface KafkaTopics {
 }
 
 /** A view that has lost its identity is damage. An inner join would hide it, and its topic would pass as ordinary. */
-const SELECT_VIEWS = `SELECT ${GROUP_COLUMNS}, v.base, v.base_id, v.topic_id, v.state FROM views v
+const SELECT_VIEWS = `SELECT ${GROUP_COLUMNS}, v.base, v.base_id, v.topic_id, v.state, v.private_seal FROM views v
   LEFT JOIN group_identities g ON g.stream = v.stream AND g.topic = v.name AND g.group_name = '' AND g.is_current = 1
   WHERE v.stream = ?`;
 
@@ -65,7 +66,8 @@ export function indexTopics({ views, filtered }: StreamTopics): KafkaTopics {
 }
 
 function viewOf(row: SqlRow): StoredView {
-  const { stream, topic: name, binding, policy_generation, changed_at } = groupRowOf(row).group;
+  const groupRow = groupRowOf(row);
+  const { stream, topic: name, binding, policy_generation, changed_at } = groupRow.group;
   return {
     stream,
     name,
@@ -73,6 +75,7 @@ function viewOf(row: SqlRow): StoredView {
     base_id: textOf(row, 'base_id'),
     topic_id: textOf(row, 'topic_id'),
     state: VIEW_STATES.find((known) => known === row['state']) ?? refuseDamage('state'),
+    ...(row['private_seal'] === sealOf(groupRow) && { private: true }),
     ...(binding && { binding }),
     policy_generation,
     changed_at,

@@ -95,6 +95,10 @@ async function viewReaders(winnow: Winnow, { problems, warnings }: KafkaFindings
     if (state !== 'deleted') for (const problem of viewProblems(status)) problems.push(problem);
     else if (groups.length === 0) continue;
     else warnings.push(`View ${view} is deleted, so any consumer that still reads it waits.`);
+    for (const { reason, hint } of status.access?.warnings ?? []) {
+      // Without an ACL, either everybody can read the view or nobody can. A wide one may be just what was meant.
+      if (reason !== 'wide_acl') (reason === 'no_acl' ? problems : warnings).push(`View ${view}: ${reason}. ${hint}`);
+    }
     const fallback = fallbackWarning(status);
     if (fallback !== undefined && !warnings.includes(fallback)) warnings.push(fallback);
     const delivery: Delivery = isServed(status)

@@ -5,6 +5,7 @@ import type { ViewObject, ViewStatus } from '../../wire/views.js';
 import { cut, shown } from '../terminal-text.js';
 import { knownLag, lagText, membershipLines, readerProblems, statusMembers, type GroupOrView } from './group-status.js';
 import { type PrintedMember, memberLines } from './service-command.js';
+import { aclMembers, grantLines } from './view-access.js';
 
 export const VIEW_HEADINGS = ['view', 'topic', 'groups', 'highest lag', 'state', 'filter'];
 
@@ -24,7 +25,7 @@ export function viewRow(status: ViewStatus): string[] {
     groups_problem === undefined && lags.length === groups.length && lags.length > 0
       ? String(lags.reduce((a, b) => Math.max(a, b)))
       : '-',
-    stateText(status),
+    stateText(status) + (status.private ? ', private' : ''),
     cut(shown(revision?.filter_text ?? '-'), FILTER_CHARACTERS_SHOWN),
   ];
 }
@@ -58,12 +59,14 @@ export function definitionLines(
   return memberLines([
     ['view', name],
     ['topic', topic],
+    ['private', view.private && `yes: consumers need Read on ${name}, and no right on ${topic}`],
     ['filter', revision?.filter_text],
     ['saved as', saved_filter && `${saved_filter}, revision ${revision?.revision}`],
     ['options', options.join(' ')],
     ['state', stateText(view, findings) + (resume === undefined ? '' : `. ${resume}`)],
     ['locked', isKept ? `Its topic existed before the view. To give it back: ${giveBack}` : undefined],
     ...problems.map(({ detail }): PrintedMember => ['problem', detail]),
+    ...aclMembers(view.access),
     ...more,
   ]);
 }
@@ -75,7 +78,8 @@ export function viewLines(status: ViewStatus): string[] {
     ['command', reader.fell_to_zero?.command],
     ...membershipLines(reader),
   ]);
-  return definitionLines(status, [
+  const lines = definitionLines(status, [
+    ...(status.access?.warnings ?? []).map(({ reason, hint }): PrintedMember => ['warning', `${reason}. ${hint}`]),
     ['address', status.address],
     ...statusMembers(status, subjectOf(status)),
     ...fetchingMembers(status),
@@ -90,13 +94,14 @@ export function viewLines(status: ViewStatus): string[] {
           : undefined,
     ],
   ]);
+  return status.access === undefined ? lines : [...lines, '', ...grantLines(status.access)];
 }
 
-function fetchingMembers({ topic, fetching }: ViewStatus): PrintedMember[] {
+function fetchingMembers({ topic, fetching, private: isPrivate }: ViewStatus): PrintedMember[] {
   if (fetching === undefined) return [];
   const { mode, detail, bytes_fetched: fetched, bytes_spared: spared } = fetching;
   const how = {
-    once: `once for all views of ${topic}, with Winnow's login`,
+    once: `once for all ${isPrivate ? 'private ' : ''}views of ${topic}, with Winnow's login${detail === undefined ? '' : `. ${detail}`}`,
     off: "through each consumer's own connection, because kafka.fetch_once is off",
     fallback: `through each consumer's own connection. ${detail}`,
   };

@@ -25,6 +25,7 @@ import {
   unless,
   withService,
 } from './service-command.js';
+import { grantLines } from './view-access.js';
 import { type DeleteArguments, deleteOptions, deleteView } from './view-delete.js';
 import { definitionLines, isServed, VIEW_HEADINGS, viewLines, viewRow } from './view-status.js';
 
@@ -32,6 +33,7 @@ const EXAMPLES = `
 Examples:
   winnow view create eu-orders --topic orders --where 'region == "eu"'
   kcat -C -b 127.0.0.1:9192 -t eu-orders
+  winnow view create billing-orders --topic orders --where 'paid' --private
   winnow view preview eu-orders
   winnow view preview eu-orders --where 'region in ["eu", "uk"]'
   winnow view change eu-orders --where 'region in ["eu", "uk"]'
@@ -41,6 +43,7 @@ Examples:
 /** The options of all these commands. Each has only those that it declares. */
 interface ViewArguments extends ServiceArguments, ChoiceArguments, DeleteArguments {
   readonly topic: string;
+  readonly private?: true;
   readonly partition: string;
   readonly offset: string;
 }
@@ -80,10 +83,9 @@ export function register(program: Command): void {
       });
 
   choiceOptions(
-    command('create', 'create a view, and an empty topic of its name on the broker', create).requiredOption(
-      '--topic <name>',
-      'the topic whose records the view filters',
-    ),
+    command('create', 'create a view, and an empty topic of its name on the broker', create)
+      .requiredOption('--topic <name>', 'the topic whose records the view filters')
+      .option('--private', 'let consumers read it with an ACL on the view alone, and no right on that topic'),
   );
   choiceOptions(command('change', "replace a view's filter, or only some of its options", change)).addOption(
     resetOption(),
@@ -127,17 +129,26 @@ async function create(call: ViewCall): Promise<Result> {
   const { winnow, view, name, file, options } = call;
   const { topic } = options;
   const filter = await chosenFilter(winnow.filters, file, options);
-  const created = await checkFirst(call, { target: { view: name, topic }, filter, file }, options, async (check) => ({
-    ...(await view.create(topic, filter)),
+  const privacy = { private: options.private };
+  const target = { view: name, topic, ...privacy };
+  const created = await checkFirst(call, { target, filter, file }, options, async (check) => ({
+    ...(await view.create(topic, filter, privacy)),
     check,
   }));
   const { registry_url } = created.check;
   const alias = registry_url === undefined ? [] : [...aliasLines(registry_url, name, topic), ''];
-  return described(call, created, alias, ({ address, ...status }) => {
-    if (!isServed(status)) return `The view ${name} exists, but delivers nothing now.`;
-    const where = address && `at ${address}, for example: kcat -C -b ${address} -t ${name}`;
-    return `Consumers read the topic ${name} ${where ?? 'from the Kafka listener.'}`;
-  });
+  return described(call, created, (status) => [
+    ...alias,
+    ...(status.access ? [...grantLines(status.access), ''] : []),
+    whereToRead(status),
+  ]);
+}
+
+function whereToRead(status: ViewObject & Partial<ViewStatus>): string {
+  const { name, address } = status;
+  if (!isServed(status)) return `The view ${name} exists, but delivers nothing now.`;
+  const how = status.private ? 'each with its own SASL login.' : `for example: kcat -C -b ${address} -t ${name}`;
+  return `Consumers read the topic ${name} ${address ? `at ${address}, ${how}` : 'from the Kafka listener.'}`;
 }
 
 async function change(call: ViewCall): Promise<Result> {
@@ -154,20 +165,19 @@ async function change(call: ViewCall): Promise<Result> {
   }));
   const left =
     status?.saved_filter === undefined ? '' : `The view no longer runs the saved filter ${status.saved_filter}. `;
-  return described(call, changed, [], () => left + APPLIES_FROM_NOW);
+  return described(call, changed, () => [left + APPLIES_FROM_NOW]);
 }
 
 /** The change has been made, so the command succeeds even if the caller may not read the status. */
 async function described(
   { view }: ViewCall,
   { check, ...reply }: Warned<ViewObject> & { readonly check: FilterCheck },
-  more: readonly string[],
-  lastLine: (status: ViewObject & Partial<ViewStatus>) => string,
+  lastLines: (status: ViewObject & Partial<ViewStatus>) => readonly string[],
 ): Promise<Result> {
   const status: ViewObject & Partial<ViewStatus> = (await unless(view.status())) ?? reply;
   return [
-    { ...reply, address: status.address },
-    [...definitionLines(status, [], check.findings), '', ...more, lastLine(status)],
+    { ...reply, address: status.address, access: status.access },
+    [...definitionLines(status, [], check.findings), '', ...lastLines(status)],
   ];
 }
 

@@ -29,7 +29,7 @@ const tableWith = (more: object, required: string[] = []) => ({
 const SECTIONS = {
   filters: { names: ['NAME'], schema: tableWith({ archived: { type: 'boolean' } }, ['filter']) },
   groups: { names: ['STREAM', 'TOPIC', 'GROUP'], schema: tableWith({ generation: TEXT, saved: TEXT }) },
-  views: { names: ['NAME'], schema: tableWith({ topic: TEXT, saved: TEXT }, ['topic']) },
+  views: { names: ['NAME'], schema: tableWith({ topic: TEXT, private: { type: 'boolean' }, saved: TEXT }, ['topic']) },
 };
 
 type Table = Omit<ApplyEntry, 'section' | 'names' | 'definition'> & { filter?: string; dialect?: string };
@@ -76,7 +76,7 @@ function refuseUnknownKey(section: ApplyEntry['section'], [name]: string[], tabl
 }
 
 function entryOf(section: ApplyEntry['section'], names: string[], table: Table): ApplyEntry {
-  const { topic, generation, description, archived, saved, filter, ...options } = table;
+  const { topic, private: isPrivate, generation, description, archived, saved, filter, ...options } = table;
   const [name = '', groupTopic = '', group = ''] = names;
   if (section === 'filters') naming.checkFilterName(name);
   if (section === 'groups') naming.checkGroupKey({ stream: name, topic: groupTopic, group });
@@ -91,7 +91,7 @@ function entryOf(section: ApplyEntry['section'], names: string[], table: Table):
     refuse('invalid_request', 'A view needs filter or saved.');
   const definition =
     filter === undefined ? undefined : definitionOf(options.dialect ?? EXPRESSION_DIALECT, filter, options);
-  return { section, names, topic, generation, description, archived, saved, definition };
+  return { section, names, topic, private: isPrivate, generation, description, archived, saved, definition };
 }
 
 /** Puts an entry's heading before a refusal, be it ours or the service's. */
@@ -115,7 +115,8 @@ export function exported(entry: ApplyEntry, entries: ReadonlyMap<string, ApplyEn
 }
 
 /** Returns the keys of an entry's table, without those that have their default. */
-export function tableOf({ topic, generation, description, archived, saved, definition }: ApplyEntry): object {
+export function tableOf(entry: ApplyEntry): object {
+  const { topic, private: isPrivate, generation, description, archived, saved, definition } = entry;
   const defaults: Record<string, unknown> = {
     ...(definition && definitionOf(definition.dialect, '', {})),
     dialect: EXPRESSION_DIALECT,
@@ -123,8 +124,17 @@ export function tableOf({ topic, generation, description, archived, saved, defin
     generation: '',
     description: '',
     archived: false,
+    private: false,
   };
-  const members = Object.entries({ topic, generation, description, archived, saved, ...definition });
+  const members = Object.entries({
+    topic,
+    private: isPrivate,
+    generation,
+    description,
+    archived,
+    saved,
+    ...definition,
+  });
   return Object.fromEntries(members.filter(([key, value]) => value !== undefined && value !== defaults[key]));
 }
 

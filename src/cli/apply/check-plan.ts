@@ -73,10 +73,11 @@ function selectionOf({ section, names, topic, definition }: ApplyEntry): string 
   return JSON.stringify([section, topic ?? names.slice(0, 2), definition.dialect, definition.filter]);
 }
 
-function targetOf({ section, names, topic: base }: ApplyEntry, isNew: boolean): CheckTarget {
+function targetOf({ section, names, topic: base, private: isPrivate }: ApplyEntry, isNew: boolean): CheckTarget {
   const [name = '', topic = '', group = ''] = names;
   if (section === 'groups') return { stream: name, topic, group };
-  return section === 'filters' ? { saved: name } : { view: name, topic: isNew ? base : undefined };
+  if (section === 'filters') return { saved: name };
+  return isNew ? { view: name, topic: base, ...(isPrivate && { private: true }) } : { view: name };
 }
 
 /** The headings of the groups and views that the steps delete, by their own name. */

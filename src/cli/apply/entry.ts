@@ -15,6 +15,7 @@ export interface ApplyEntry {
   readonly names: readonly string[];
   /** The base of a view. */
   readonly topic?: string | undefined;
+  readonly private?: boolean | undefined;
   /** The source generation of a group. */
   readonly generation?: string | undefined;
   /** Of a saved filter, or of the filter that a group or a view owns. */

@@ -7,6 +7,7 @@
  * - A step fails with `conflict` if its object has changed since it was read.
  * - After any step, a new plan does the rest.
  */
+import { checkSamePrivacy } from '../../catalog/views/privacy.js';
 import { change, definitionBody, type FilterObject, type GroupObject, type Warned } from '../../client/change.js';
 import { pathNamed } from '../../client/group-address.js';
 import { refuse } from '../../core/error-codes.js';
@@ -111,16 +112,16 @@ export class Planner {
   }
 
   async #baseOf(
-    { names: [name], topic }: ApplyEntry,
+    { names: [name], topic, private: isPrivate = false }: ApplyEntry,
     held: Held | undefined,
   ): Promise<Record<'stream' | 'topic', string> | undefined> {
     if (topic === undefined) return undefined;
     if (this.#wanted.has(headingOf('views', topic))) refuse('conflict', `${topic} is a view, so it can't be a base.`);
-    const check = { method: 'POST', path: `/v1/views/${name}/check`, body: { topic } } as const;
+    if (held !== undefined) checkSamePrivacy(this.#held.views.get(name!)!, isPrivate);
     const { stream } =
       held?.topic === topic
         ? this.#held.views.get(name!)!
-        : await this.#access.connection.askAgain<{ stream: string }>(check);
+        : await this.#access.winnow.view(name!).check(topic, { private: isPrivate });
     const group = this.#topicsWithGroups.get(JSON.stringify([stream, name]));
     if (group !== undefined)
       refuse('conflict', `A view gives every group the same records, so it can't have ${group}.`);
@@ -160,7 +161,7 @@ export class Planner {
     const [query, more] = held
       ? ['?replace=true', {}]
       : topic
-        ? ['', { topic }]
+        ? ['', { topic, ...(entry.private && { private: true }) }]
         : ['?create=true', { source_generation }];
     const run = async (): Promise<void> => {
       const own = held?.filter;

@@ -58,10 +58,12 @@ export async function readCatalog(access: ServiceAccess): Promise<HeldCatalog> {
     const generation = identity.source_generation;
     add({ section: 'groups', names: [stream, topic, group], generation, changedAt, revision, hasOffsets });
   }
-  for (const { name, topic, state, changed_at: changedAt, revision } of views.values()) {
+  for (const { name, topic, private: isPrivate, state, changed_at: changedAt, revision } of views.values()) {
     if (state === 'deleted') continue;
-
-    add({ section: 'views', names: [name], topic, changedAt, revision: revision ?? refuseChanging() }, state);
+    add(
+      { section: 'views', names: [name], topic, private: isPrivate, changedAt, revision: revision ?? refuseChanging() },
+      state,
+    );
   }
   for (const filter of filters.values()) {
     const { id, name, state, changed_at: changedAt, owner_view } = filter;

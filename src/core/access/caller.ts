@@ -6,7 +6,7 @@
  * nothing, because a token can expire or a key can be revoked in between.
  */
 import { refuse } from '../error-codes.js';
-import { isViewKey } from '../view-key.js';
+import { isViewKey, viewKey } from '../view-key.js';
 import { type GrantPattern, isGranted } from './grant-pattern.js';
 import { type Action, isPermitted, isRuledOut, type Permission, type Resource } from './permission.js';
 
@@ -42,6 +42,9 @@ export interface Caller {
 
 /** Any of these shows a view, and with it the listener's address. */
 export const SEE_VIEW: readonly Action[] = ['source:read', 'filter:read', 'filter:admin'];
+
+/** Any of these shows who may read a private view. */
+export const MANAGE_VIEW: readonly Action[] = ['filter:read', 'filter:admin'];
 
 /** Throws `forbidden` unless one of `actions` is allowed on `resource`. */
 export type PermissionCheck = (actions: readonly Action[], resource: Resource) => void;
@@ -85,4 +88,14 @@ export function mayDo({ grant }: Caller, action: Action, resource: Resource): bo
     isGranted(streams, resource.stream, resource.topic) &&
     !isRuledOut(permissions, action, resource)
   );
+}
+
+/** A status tells of the base, such as its name and faults. So the right to read a private view doesn't show that view. */
+export function maySeeView(
+  caller: Caller | undefined,
+  view: { readonly stream: string; readonly name: string; readonly topic: string; readonly private?: boolean },
+): boolean {
+  const may = (actions: readonly Action[], topic: string): boolean =>
+    caller === undefined || actions.some((action) => mayDo(caller, action, viewKey(view.stream, topic)));
+  return may(SEE_VIEW, view.name) && (!view.private || may(MANAGE_VIEW, view.name) || may(SEE_VIEW, view.topic));
 }

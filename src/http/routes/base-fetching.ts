@@ -10,14 +10,16 @@ import type { TopicAdmin } from '../../views/topic-admin.js';
 import type { ViewFetching } from '../../wire/views.js';
 
 /** A sound broker takes milliseconds. If it is silent, the status has the problem `unknown`. */
-const ANSWER_MS_MAX = 5000;
+export const ANSWER_MS_MAX = 5000;
 
-const NONE: ReadonlySet<string> = new Set();
+type Readable = Awaited<ReturnType<TopicAdmin['readable']>>;
 
-/** Returns those of `bases` that the login is known not to be allowed to read. */
-export function unreadableAmong(admin: TopicAdmin, bases: readonly string[]): Promise<ReadonlySet<string>> {
+const NONE: Readable = new Map();
+
+/** Says whether the login may read each of `bases`, as far as the broker tells that in time. */
+export function readableAmong(admin: TopicAdmin, bases: readonly string[]): Promise<Readable> {
   if (bases.length === 0) return Promise.resolve(NONE);
-  const asked = admin.unreadable(bases).catch((thrown: unknown) => {
+  const asked = admin.readable(bases).catch((thrown: unknown) => {
     if (thrown instanceof Refusal) return NONE;
     throw thrown;
   });
@@ -27,18 +29,18 @@ export function unreadableAmong(admin: TopicAdmin, bases: readonly string[]): Pr
 interface FetchingFacts {
   /** The setting `kafka.fetch_once`. */
   readonly isOn: boolean;
+  readonly isPrivate: boolean;
   readonly isUnreadable: boolean;
   /** The bytes tell how much the base's other views are read, so they take a permission on the base. */
   readonly maySeeBase: boolean;
 }
 
-export function fetchingOf(read: BaseRead, { isOn, isUnreadable, maySeeBase }: FetchingFacts): ViewFetching {
+export function fetchingOf(read: BaseRead, { isOn, isPrivate, isUnreadable, maySeeBase }: FetchingFacts): ViewFetching {
+  const bytes = maySeeBase ? { bytes_fetched: read.bytesFetched, bytes_spared: read.bytesSpared } : {};
+  if (isPrivate) return { mode: 'once', ...(read.fallback && { detail: read.fallback }), ...bytes };
   if (!isOn) return { mode: 'off' };
   const detail = isUnreadable
     ? `The login in kafka.broker may not read ${read.topic}. Give it Read on that topic, or set kafka.fetch_once = false.`
     : read.fallback && `${read.fallback} Winnow tries again within a minute, if a consumer is reading.`;
-  return {
-    ...(detail === undefined ? { mode: 'once' } : { mode: 'fallback', detail }),
-    ...(maySeeBase && { bytes_fetched: read.bytesFetched, bytes_spared: read.bytesSpared }),
-  };
+  return detail === undefined ? { mode: 'once', ...bytes } : { mode: 'fallback', detail, ...bytes };
 }

@@ -21,6 +21,8 @@ export interface WantedChange {
   readonly operationId: string | number | undefined;
   readonly actions: readonly Action[];
   readonly resource: Resource;
+  /** Throws if the caller lacks something else that the change needs. It runs in the transaction too. */
+  readonly permitMore?: (() => void) | undefined;
   /** If this is a function, its refusals include the operation id too. */
   readonly mutation: Mutation | (() => Mutation | Promise<Mutation>);
   /** Finds the target of an offset reset in the log. Skipped on a retry, because the log may have grown since. */
@@ -65,7 +67,7 @@ export function callerOf({ trace }: RouteCall): string {
 /** Applies a change and returns its outcome. */
 export async function applyChange(
   call: RouteCall,
-  { operationId: inBody, actions, resource, mutation, locate }: WantedChange,
+  { operationId: inBody, actions, resource, permitMore, mutation, locate }: WantedChange,
 ): Promise<OperationOutcome> {
   const { request, trace, catalog } = call;
   const operation_id = operationIdOf(request, inBody);
@@ -82,7 +84,11 @@ export async function applyChange(
     };
     const who = whoOf(call);
     const log = (fields: object, message: string): void => call.log.info({ ...who, ...fields }, message);
-    const outcome = await catalog().apply(operation, () => trace.permit(actions, resource), log);
+    const permit = (): void => {
+      trace.permit(actions, resource);
+      permitMore?.();
+    };
+    const outcome = await catalog().apply(operation, permit, log);
     return appliedOutcome(call, outcome);
   } catch (thrown) {
     if (thrown instanceof Refusal) throw new Refusal({ ...thrown.problem, operation_id });

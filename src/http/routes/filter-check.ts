@@ -5,6 +5,7 @@
  * Invariants: it changes nothing, and a check that couldn't be made is a finding too.
  */
 import type { LogPlace } from '../../catalog/catalog.js';
+import { checkPrivateFilter } from '../../catalog/views/privacy.js';
 import type { Action } from '../../core/access/permission.js';
 import { refuse } from '../../core/error-codes.js';
 import { viewKey } from '../../core/view-key.js';
@@ -49,9 +50,10 @@ interface Reading {
 interface Consumers {
   readonly readings: readonly Reading[];
   readonly findings?: readonly Finding[];
+  readonly isPrivate?: boolean | undefined;
 }
 
-type Filter = Omit<CheckRequest, 'view' | 'group' | 'saved' | 'stream' | 'topic'>;
+type Filter = Omit<CheckRequest, 'view' | 'group' | 'saved' | 'stream' | 'topic' | 'private'>;
 
 const CHECK_ROUTE = route({
   id: 'checkFilter',
@@ -77,9 +79,9 @@ const CHECK_ROUTE = route({
     },
   },
   handle: async ({ body, ...call }): Promise<FilterCheck> => {
-    const { view, group: _group, saved: _saved, stream: _stream, topic: _topic, ...filter } = body;
-    const { readings, findings = [] } = await consumersOf(call, body);
-    const found = [...findings, ...(await findingsOf(call, filter, readings))];
+    const { view, group: _group, saved: _saved, stream: _stream, topic: _topic, private: _private, ...filter } = body;
+    const consumers = await consumersOf(call, body);
+    const found = [...(consumers.findings ?? []), ...(await findingsOf(call, filter, consumers))];
     const registry_url = view === undefined ? undefined : call.config.schemas.registry?.url;
     return {
       findings: [...new Map(found.map((one) => [JSON.stringify(one), one])).values()],
@@ -97,22 +99,29 @@ export const FILTER_CHECK: RouteGroup = {
 
 function consumersOf(
   call: RouteCall,
-  { view, group, saved, stream, topic }: CheckRequest,
+  { view, group, saved, stream, topic, private: isPrivate }: CheckRequest,
 ): Promise<Consumers> | Consumers {
   if ([view, group, saved].filter((name) => name !== undefined).length !== 1)
     refuse('invalid_request', 'Say who gets the filter with one of "view", "group" and "saved".', { field: '' });
   if ((stream !== undefined) !== (group !== undefined) || (group !== undefined && topic === undefined))
     refuse('invalid_request', 'A group needs "stream" and "topic". Nothing else takes "stream".', { field: '/stream' });
-  if (view !== undefined) return ofView(call, view, topic);
+  if (view !== undefined) return ofView(call, view, topic, isPrivate);
+  if (isPrivate) refuse('invalid_request', 'Only a view can be private.', { field: '/private' });
   return saved === undefined ? ofGroup(call, { stream: stream!, topic: topic! }, group!) : ofSaved(call, saved, topic);
 }
 
-async function ofView(call: RouteCall, name: string, base: string | undefined): Promise<Consumers> {
+async function ofView(
+  call: RouteCall,
+  name: string,
+  base: string | undefined,
+  isPrivate?: boolean,
+): Promise<Consumers> {
   const stream = listenersStream(call);
   call.trace.permit(PLANS_BINDING, viewKey(stream, name));
-  const topic = base ?? (await call.catalog().view(stream, name)).topic;
+  const view = base === undefined ? await call.catalog().view(stream, name) : { topic: base, private: isPrivate };
+  const { topic } = view;
   call.trace.permit(PLANS_BINDING, viewKey(stream, topic));
-  return { readings: [{ source: { stream, topic }, place: { broker: stream } }] };
+  return { readings: [{ source: { stream, topic }, place: { broker: stream } }], isPrivate: view.private };
 }
 
 async function ofGroup(call: RouteCall, source: CheckedTopic, group: string): Promise<Consumers> {
@@ -153,10 +162,11 @@ function listenersStream({ config }: RouteCall): string {
   return config.kafka?.stream ?? refuse('unsupported', `That needs the Kafka listener. ${advice}`);
 }
 
-async function findingsOf(call: RouteCall, wanted: Filter, readings: readonly Reading[]): Promise<Finding[]> {
+async function findingsOf(call: RouteCall, wanted: Filter, { readings, isPrivate }: Consumers): Promise<Finding[]> {
   const hasFilter = Object.keys(wanted).length > 0;
   // It refuses an invalid filter in the same words as the change.
-  if (hasFilter) await filterUseOf(call, wanted);
+  const use = hasFilter ? (await filterUseOf(call, wanted)).use : undefined;
+  if (isPrivate && use !== undefined && 'definition' in use) checkPrivateFilter(use.definition);
   const filter = hasFilter ? await visibleEntry(call, wanted) : undefined;
   const isHidden = hasFilter && filter === undefined;
   const lists = [isHidden ? [unchecked('saved_not_checked', 'the saved filter', 'That needs filter:read on it.')] : []];

@@ -6,42 +6,42 @@
  */
 import type { FilterUse, Mutation, OperationOutcome } from '../../catalog/catalog.js';
 import { checkTopicName, checkView } from '../../catalog/naming.js';
-import { inView, validationOf } from '../../catalog/selection.js';
+import { checkPrivateFilter, checkSamePrivacy } from '../../catalog/views/privacy.js';
 import type { ViewName, StoredView, ViewTopics } from '../../catalog/views/view.js';
 import { checkSameTopics } from '../../catalog/views/view-mutations.js';
 import { refuseMissingView } from '../../catalog/views/views.js';
 import type { Action } from '../../core/access/permission.js';
 import { refuse } from '../../core/error-codes.js';
-import { STATUS_LIST_MS } from '../../core/limits/status-limits.js';
 import { viewKey } from '../../core/view-key.js';
+import { accessOf } from '../../views/acls.js';
 import { checkDeletable, checkProvidable, deleteTopic, isThere, provideTopic } from '../../views/empty-topic.js';
 import { checkGivable, giveBack, giveBackIfUnused, givenBack, type Giving } from '../../views/give-back.js';
 import { wrongBaseWarnings } from '../../views/lost-view.js';
-import { fallOf } from '../../views/offset-watch.js';
 import { LIST_QUERY } from '../../wire/catalog.js';
 import { AcknowledgeReplySchema } from '../../wire/groups.js';
 import * as wire from '../../wire/views.js';
 import type { Warning } from '../../wire/warnings.js';
 import type { KafkaSide } from '../app-options.js';
-import { mayDo, SEE_VIEW } from '../../core/access/caller.js';
+import { MANAGE_VIEW, maySeeView, SEE_VIEW } from '../../core/access/caller.js';
 import { type RouteCall, type RouteGroup, route } from '../route.js';
-import { fetchingOf, unreadableAmong } from './base-fetching.js';
 import { appliedOutcome, applyChange, change, firstOutcome, ifThere, whoOf } from './catalog-change.js';
 import { PAST_VIEW, VIEW, VIEW_STATUS } from './catalog-examples.js';
 import { flagOf, listQueryOf, operationIdOf } from './catalog-request.js';
-import { lagMeasurementOf } from './group-log.js';
-import { filterUseOf, runningOf, visibleEntry } from './groups.js';
+import { filterUseOf, visibleEntry } from './groups.js';
 import { KAFKA_ROUTE } from './kafka.js';
 import { SATELLITES } from './openapi-examples.js';
+import { checkGuarded, permitPublishing } from './private-views.js';
+import { statusesOf } from './view-status.js';
 import { withWarnings } from './warnings.js';
 
 const ADMIN: readonly Action[] = ['filter:admin'];
-const PLAN: readonly Action[] = ['filter:read', 'filter:admin'];
 const DELETE: readonly Action[] = ['filter:delete'];
 const SKIP: readonly Action[] = ['offset:store'];
 
 /** What a deletion is to do with the view's topic. */
 type TopicFate = 'delete' | 'give_back' | 'unsaid';
+
+type ViewUse = FilterUse & Pick<StoredView, 'private'>;
 
 type Save = (topics: ViewTopics) => Promise<OperationOutcome>;
 
@@ -74,8 +74,8 @@ export const VIEWS: RouteGroup = {
       handle: async ({ query: { after = '', ...query }, ...call }) => {
         const { page_size } = listQueryOf(query);
         const all = await call.catalog().views(kafkaOf(call).settings.stream);
-        const left = all.filter((view) => view.name > after && SEE_VIEW.some((action) => may(call, action, view)));
-        const views = await statusesOf(call, left.slice(0, page_size));
+        const left = all.filter((view) => view.name > after && maySeeView(call.trace.caller, view));
+        const views = await statusesOf(call, kafkaOf(call), left.slice(0, page_size));
         return { views, ...(left.length > page_size && { next_after: left[page_size - 1]!.name }) };
       },
     }),
@@ -87,7 +87,8 @@ export const VIEWS: RouteGroup = {
       reply: { description: 'The view.', schema: wire.ViewStatusSchema, example: VIEW_STATUS },
       handle: async (call) => {
         const view = (await storedView(call)) ?? refuseMissingView(viewOf(call).name);
-        return (await statusesOf(call, [view], { hasMembers: true }))[0];
+        if (!maySeeView(call.trace.caller, view)) permit(call, MANAGE_VIEW, view.name);
+        return (await statusesOf(call, kafkaOf(call), [view], { hasMembers: true }))[0];
       },
     }),
     route({
@@ -102,7 +103,7 @@ export const VIEWS: RouteGroup = {
       handle: (call) => putView(call, call.body, flagOf('replace', call.query.replace)),
     }),
     route({
-      ...ofView(PLAN),
+      ...ofView(MANAGE_VIEW),
       id: 'checkView',
       method: 'POST',
       url: '/v1/views/:name/check',
@@ -110,24 +111,7 @@ export const VIEWS: RouteGroup = {
       body: wire.CheckViewRequestSchema,
       examples: [{ topic: VIEW.topic }],
       reply: { description: "The view's stream.", schema: wire.CheckViewReplySchema, example: { stream: VIEW.stream } },
-      handle: async ({ body: { topic }, ...call }) => {
-        const view = viewOf(call);
-        checkView({ ...view, topic });
-        permit(call, PLAN, topic);
-        await checkNames(call, topic);
-        const stored = await storedView(call);
-        const living = stored?.state === 'deleted' ? undefined : stored;
-        const { admin } = kafkaOf(call);
-        const topics = await checkProvidable(admin, view.name, topic, living);
-        if (stored !== undefined) checkSameTopics(stored, topics);
-        const hint =
-          `A topic ${view.name} exists already, without records. The view would take it over, and its producers ` +
-          'could no longer write. Choose another name, unless nobody writes to that topic.';
-        const isLost = topics.isLocked && stored?.topic_id !== topics.topic_id;
-        const warnings = isLost ? await wrongBaseWarnings(admin, view.name, topic) : [];
-        if (topics.isTakeOver) warnings.push({ pointer: '', reason: 'topic_exists', hint });
-        return { stream: view.stream, ...(warnings.length > 0 && { warnings }) };
-      },
+      handle: ({ body, ...call }) => checkNewView(call, body.topic, body.private),
     }),
     route({
       ...ofView(ADMIN),
@@ -187,7 +171,7 @@ export const VIEWS: RouteGroup = {
 };
 
 async function putView(call: RouteCall, body: wire.PutViewRequest, isReplacing: boolean): Promise<OperationOutcome> {
-  const { operation_id, topic: named, ...wanted } = body;
+  const { operation_id, topic: named, private: wantsPrivate, ...wanted } = body;
   const view = viewOf(call);
   const operationId = operationIdOf(call.request, operation_id);
   const first = await firstOutcome(call, operationId);
@@ -198,10 +182,20 @@ async function putView(call: RouteCall, body: wire.PutViewRequest, isReplacing: 
   const topic = named ?? (isReplacing ? stored?.topic : undefined);
   if (topic === undefined) refuse('invalid_request', 'Name the base of the view in "topic".', { field: '/topic' });
   checkView({ ...view, topic });
-  permit(call, ADMIN, topic);
-  const use = { ...(await filterUseOf(call, wanted)), ...(isReplacing && { replace: true as const }) };
+  // The catalog refuses the change if the view is private by then, and this says that it isn't.
+  const isPrivate = wantsPrivate ?? (isReplacing && stored?.private === true);
+  const permitOnBase = (): void => {
+    permit(call, ADMIN, topic);
+    if (isPrivate) permitPublishing(call, kafkaOf(call), topic);
+  };
+  permitOnBase();
+  const use: ViewUse = {
+    ...(await filterUseOf(call, wanted)),
+    ...(isReplacing && { replace: true }),
+    ...(isPrivate && { private: true }),
+  };
   const save: Save = ({ base_id, topic_id }) =>
-    changeView(call, operationId, ADMIN, { kind: 'put_view', ...view, topic, base_id, topic_id, ...use });
+    changeView(call, operationId, ADMIN, { kind: 'put_view', ...view, topic, base_id, topic_id, ...use }, permitOnBase);
   // A living view keeps its topics: its groups' offsets would mean other records in a base that was created again.
   const living = stored?.state === 'deleted' ? undefined : stored;
   const [problems = []] = living && !first && !isReplacing ? await kafkaOf(call).reconciler.problemsOf([living]) : [];
@@ -210,6 +204,29 @@ async function putView(call: RouteCall, body: wire.PutViewRequest, isReplacing: 
   const outcome = await (living ? save(living) : createView(call, topic, use, save));
   const entry = await ifThere(() => visibleEntry(call, wanted));
   return entry === undefined ? outcome : withWarnings(call, outcome, entry, viewKey(view.stream, topic));
+}
+
+async function checkNewView(call: RouteCall, topic: string, isPrivate: boolean | undefined): Promise<wire.ViewCheck> {
+  const view = viewOf(call);
+  checkView({ ...view, topic });
+  permit(call, MANAGE_VIEW, topic);
+  await checkNames(call, topic);
+  const stored = await storedView(call);
+  const living = stored?.state === 'deleted' ? undefined : stored;
+  if (living !== undefined && isPrivate !== undefined) checkSamePrivacy(living, isPrivate);
+  const kafka = kafkaOf(call);
+  const { admin } = kafka;
+  if (isPrivate) await checkGuarded(kafka, topic);
+  const topics = await checkProvidable(admin, view.name, topic, living);
+  if (stored !== undefined) checkSameTopics(stored, topics);
+  const hint =
+    `A topic ${view.name} exists already, without records. The view would take it over, and its producers ` +
+    'could no longer write. Choose another name, unless nobody writes to that topic.';
+  const isLost = topics.isLocked && stored?.topic_id !== topics.topic_id;
+  const warnings = isLost ? await wrongBaseWarnings(admin, view.name, topic) : [];
+  if (topics.isTakeOver) warnings.push({ pointer: '', reason: 'topic_exists', hint });
+  if (isPrivate) warnings.push(...(await accessOf(admin, view.name)).warnings);
+  return { stream: view.stream, ...(warnings.length > 0 && { warnings }) };
 }
 
 async function checkNames(call: RouteCall, topic: string): Promise<void> {
@@ -222,17 +239,26 @@ async function checkNames(call: RouteCall, topic: string): Promise<void> {
 }
 
 /** Refuses what it can before it touches the broker. */
-async function createView(call: RouteCall, topic: string, { use }: FilterUse, save: Save): Promise<OperationOutcome> {
+async function createView(
+  call: RouteCall,
+  topic: string,
+  { use, private: isPrivate }: ViewUse,
+  save: Save,
+): Promise<OperationOutcome> {
   const { stream, name } = viewOf(call);
   await checkNames(call, topic);
-  if ('filter_id' in use) await call.catalog().revision(use.filter_id, use.revision);
-  return provideTopic(kafkaOf(call).admin, name, topic, {
+  const definition = 'filter_id' in use ? await call.catalog().revision(use.filter_id, use.revision) : use.definition;
+  const kafka = kafkaOf(call);
+  if (isPrivate) {
+    checkPrivateFilter(definition);
+    await checkGuarded(kafka, topic);
+  }
+  const ofAcls = isPrivate ? (await accessOf(kafka.admin, name)).warnings : [];
+  return provideTopic(kafka.admin, name, topic, {
     save: async (topics, isClosed) => {
       const hint = `The topic ${name} existed, without records. It is now the view's, and refuses writes.`;
-      return {
-        ...(await save(topics)),
-        ...(isClosed && { warnings: [{ pointer: '', reason: 'topic_closed', hint }] }),
-      };
+      const warnings = isClosed ? [{ pointer: '', reason: 'topic_closed', hint }, ...ofAcls] : ofAcls;
+      return { ...(await save(topics)), ...(warnings.length > 0 && { warnings }) };
     },
     noteTakeOver: (topicId, takeOver) => call.catalog().topicNotes.noteTakeOver(topicId, takeOver),
     abandon: async (topicId, undo) => {
@@ -304,62 +330,10 @@ function changeView(
   operationId: string | number | undefined,
   actions: readonly Action[],
   mutation: Extract<Mutation, ViewName>,
+  permitMore?: () => void,
 ): Promise<OperationOutcome> {
-  return applyChange(call, { operationId, actions, resource: viewKey(mutation.stream, mutation.name), mutation });
-}
-
-/** All views share their questions to the broker. */
-async function statusesOf(
-  call: RouteCall,
-  views: readonly StoredView[],
-  { hasMembers = false } = {},
-): Promise<wire.ViewStatus[]> {
-  const { admin, reconciler, address, settings } = kafkaOf(call);
-  const lags = lagMeasurementOf(call, { gone: call.trace.gone, groupMsMax: STATUS_LIST_MS });
-  await call.groupMonitor?.saved();
-  const measured = async (view: StoredView) => {
-    const progress = await call.catalog().progress.of(viewKey(view.stream, view.name));
-    const runs = progress?.revision && inView(progress.revision);
-    const figures = await lags.ofView(progress, view);
-    const names = hasMembers ? figures.groups.map(({ group }) => group) : [];
-    const members = await lags.kafkaMembers(view.stream, view.name, names);
-    return {
-      ...view,
-      address: address(),
-      ...((await call.catalog().topicNotes.takeOverOf(view.topic_id)) && { taken_over: true as const }),
-      ...(await runningOf(call, progress)),
-      ...(runs && { validate: validationOf(runs.options, runs.beside['validate']) }),
-      ...figures,
-      groups: figures.groups.map((reader, at) => ({ ...reader, ...members[at] })),
-    };
-  };
-  const inTurn = async () => {
-    const known = await reconciler.follow(views, () => lags.kafkaReaders(settings.stream));
-    const statuses = [];
-    for (const view of views) statuses.push(await measured(view));
-    return [known, statuses] as const;
-  };
-  const [problems, unreadable, [known, statuses]] = await Promise.all([
-    reconciler.problemsOf(views),
-    unreadableAmong(admin, settings.fetch_once ? views.map(({ topic }) => topic) : []),
-    inTurn(),
-  ]);
-  const byGroup = new Map(known.map((one) => [one.topicId + one.group, one]));
-  return statuses.map((status, at) => {
-    const groups = status.groups.map((reader) => {
-      const offsets = byGroup.get(status.topic_id + reader.group);
-      const fall = offsets && fallOf(offsets, status.name, address());
-      return { ...reader, ...(fall && { fell_to_zero: fall }) };
-    });
-    const { stream, topic, state } = status;
-    // SAFETY: a service with a listener has a catalog, and so a monitor.
-    const fetching = fetchingOf(call.groupMonitor!.baseReads.of(topic), {
-      isOn: settings.fetch_once,
-      isUnreadable: unreadable.has(topic),
-      maySeeBase: SEE_VIEW.some((action) => may(call, action, { stream, name: topic })),
-    });
-    return { ...status, groups, problems: problems[at]!, ...(state !== 'deleted' && { fetching }) };
-  });
+  const resource = viewKey(mutation.stream, mutation.name);
+  return applyChange(call, { operationId, actions, resource, permitMore, mutation });
 }
 
 function kafkaOf({ kafka }: RouteCall): KafkaSide {
@@ -387,8 +361,4 @@ async function livingView(call: RouteCall): Promise<StoredView> {
 
 function permit(call: RouteCall, actions: readonly Action[], topic: string): void {
   call.trace.permit(actions, viewKey(kafkaOf(call).settings.stream, topic));
-}
-
-function may({ trace: { caller } }: RouteCall, action: Action, { stream, name }: ViewName): boolean {
-  return caller === undefined || mayDo(caller, action, viewKey(stream, name));
 }

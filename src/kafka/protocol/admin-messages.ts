@@ -1,4 +1,4 @@
-/** Kafka's messages that create, grow, configure and delete topics. `messages.ts` explains the conventions. */
+/** Kafka's messages that create, grow, configure and delete topics, and list their ACLs. `messages.ts` explains the conventions. */
 import { api, OUTCOME } from './declare.js';
 import { boolean, int8, int16, int32, lazy, list, string, struct, uuid } from './fields.js';
 
@@ -76,4 +76,23 @@ const ALTERED_SETTING = struct({ name: string(), operation: int8(), value: strin
 export const ALTER_CONFIGS = api('IncrementalAlterConfigs', {
   request: { resources: list(struct({ ...RESOURCE, settings: list(ALTERED_SETTING) })), isTrial: boolean() },
   reply: { throttleMs: int32(), results: list(struct({ ...OUTCOME, ...RESOURCE })) },
+});
+
+const ACL = struct({ principal: string(), host: string(), operation: int8(), permissionType: int8() });
+export const DESCRIBE_ACLS = api('DescribeAcls', {
+  /** Null stands for any. */
+  request: {
+    type: int8(),
+    name: string('0+', null),
+    patternType: int8('1+'),
+    principal: string('0+', null),
+    host: string('0+', null),
+    operation: int8(),
+    permissionType: int8(),
+  },
+  reply: {
+    throttleMs: int32(),
+    ...OUTCOME,
+    resources: list(struct({ ...RESOURCE, patternType: int8('1+'), acls: list(ACL) })),
+  },
 });

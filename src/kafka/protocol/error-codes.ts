@@ -12,11 +12,14 @@ export const KAFKA_ERRORS = {
   invalidGroupId: 24,
   topicForbidden: 29,
   groupForbidden: 30,
+  clusterForbidden: 31,
   unsupportedVersion: 35,
   topicExists: 36,
   /** For a topic that is to grow: it has as many already. */
   invalidPartitions: 37,
   notController: 41,
+  /** The broker has no authorizer. */
+  securityDisabled: 54,
   notAttempted: 55,
   wrongPassword: 58,
   groupNotFound: 69,

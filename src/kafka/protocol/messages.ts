@@ -11,6 +11,9 @@ import { ADDRESS, api, OUTCOME, topics, UNREAD } from './declare.js';
 import { boolean, bytes, DROPPED, int8, int16, int32, int64, offset, string, uuid } from './fields.js';
 import { lazy, list, Message, neverCompact, rest, struct, tagged } from './fields.js';
 
+/** What a consumer sends in place of a replica's id. */
+export const CONSUMER_ID = -1;
+
 const START = { key: int16(), version: int16(), correlationId: int32() };
 const ENDPOINTS = list(struct({ ...ADDRESS, rack: string('0+', null) }));
 const LEADER = struct({ nodeId: int32('0+', -1), epoch: int32('0+', -1) });
@@ -42,6 +45,7 @@ export const SASL_HANDSHAKE = api('SaslHandshake', {
   reply: { error: int16(), mechanisms: list(string()) },
 });
 
+export const SASL_LIFE_FROM = 1;
 export const SASL_AUTHENTICATE = api('SaslAuthenticate', {
   request: { bytes: bytes() },
   reply: { ...OUTCOME, bytes: bytes(), lifeMs: int64('1+') },

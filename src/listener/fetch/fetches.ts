@@ -25,17 +25,18 @@ import { keyOf, readFetchRequest, writeFetchReply } from './messages.js';
 import type { Answered, FetchedPartition, PartitionToServe } from './messages.js';
 import { PartitionTurns } from './partition-turns.js';
 import { needsOwnWatermark, RejectedStretches } from './progress.js';
-import { type FetchRoute, routeOf } from './routes.js';
+import { closeForbidden, type FetchRoute, isForbidden, routeOf } from './routes.js';
 import { type Chunk, type Fetching, FetchServing, type Served } from './serving.js';
 import type { TimedCall } from './timed-call.js';
 
 /** By the client's name or id of the topic. */
-type Routes = ReadonlyMap<string, FetchRoute>;
+type Routes = Map<string, FetchRoute>;
 type Connection = Omit<Fetching, 'call' | 'request' | 'confirmed'>;
 
 const ERRORS: Partial<Record<Closed['reason'], number>> = {
   group_unclear: KAFKA_ERRORS.invalidGroupId,
   topic_unknown: KAFKA_ERRORS.unknownTopicId,
+  view_forbidden: KAFKA_ERRORS.topicForbidden,
 };
 
 export class Fetches {
@@ -45,7 +46,7 @@ export class Fetches {
   readonly #shared: SharedFetches | undefined;
   readonly #connections = new WeakMap<FetchCall['gone'], Connection>();
 
-  /** Without `shared`, views too are fetched over their clients' connections. */
+  /** Without `shared`, ordinary views too are fetched over their clients' connections. */
   constructor(options: FilteringOptions, selections: Selections, warnings: Warnings, shared?: SharedFetches) {
     this.#options = options;
     this.#warnings = warnings;
@@ -72,16 +73,18 @@ export class Fetches {
     if (version >= FETCH_TOPIC_IDS_FROM) await call.learnTopics(names);
     // The catalog isn't asked yet, because the client may not even have logged in.
     const guessed = this.#route(call, names);
+    await closeForbidden(guessed, call);
     const isPaused = this.#serving.pausesOf(fetching);
     const awake = request.partitions
       .map((asked) => ({ key: keyOf(asked), asked, sent: stretches.ahead(asked, request) }))
-      .filter((one) => !isPaused(one));
+      .filter((one) => !isPaused(one) || isForbidden(guessed.get(one.asked.topic)!));
     const wanted = routed(awake, guessed);
     const { answers, waitMs, reply, read } = await gather(fetching, timed, wanted, this.#shared, this.#options.metrics);
     let routes: Routes;
     let served: Served;
     try {
       routes = await this.#confirm(fetching, awake, reply?.partitions ?? []);
+      await closeForbidden(routes, call);
       served = await this.#serving.serve(fetching, chunksOf(turns.inOrder(answers), routes));
     } finally {
       read?.end();
@@ -98,7 +101,9 @@ export class Fetches {
         topic,
         index,
       });
-      return isOwn && !one.records?.length ? { ...one, highWatermark: offset } : one;
+      return isOwn && !one.records?.length && one.error !== KAFKA_ERRORS.topicForbidden
+        ? { ...one, highWatermark: offset }
+        : one;
     });
     const told = reply?.endpoints ?? read?.endpoints;
     const endpoints = told && (await advertise(told, call));
@@ -143,17 +148,17 @@ export class Fetches {
     }
   }
 
-  #route(call: FetchCall, names: readonly string[], confirmed?: KafkaTopics): Map<string, FetchRoute> {
+  #route(call: FetchCall, names: readonly string[], confirmed?: KafkaTopics): Routes {
     const { policies, settings } = this.#options;
     const topics = confirmed ?? policies.lastKafkaTopics(settings.stream);
-    return new Map([...new Set(names)].map((name) => [name, routeOf(name, call, topics, settings.require_filter)]));
+    return new Map([...new Set(names)].map((name) => [name, routeOf(name, call, topics, settings)]));
   }
 
-  /** Returns the errors of the topics that weren't asked for, and still can't be. Most get none. */
+  /** Returns the errors of the topics that are forbidden, or weren't asked for and still can't be. Most get none. */
   #reportClosed(call: FetchCall, guessed: Routes, routes: Routes): Map<string, number | undefined> {
     const errors = new Map<string, number | undefined>();
     for (const [name, route] of routes) {
-      if ('source' in route || 'source' in guessed.get(name)!) continue;
+      if ('source' in route || ('source' in guessed.get(name)! && !isForbidden(route))) continue;
       this.#warnings.closed(call, route);
       errors.set(name, ERRORS[route.reason]);
     }
@@ -192,13 +197,18 @@ function routed(partitions: readonly PartitionToServe[], routes: Routes): Wanted
   return wanted;
 }
 
-/** An answer counts only if it is from the topic that the confirmed route names. A new base can have the old one's name. */
+/**
+ * An answer counts only if it is from the topic that the confirmed route names, and under the right that this route needs.
+ * A new base can have the old one's name, and a view can be created again as a private or an ordinary one.
+ */
 function chunksOf(answers: readonly Answer[], routes: Routes): Chunk[] {
   const chunks: Chunk[] = [];
   for (const { key, asked, sent, view, fetched, leaderEpoch, kept } of answers) {
     const route = routes.get(asked.topic);
     if (route === undefined || !('source' in route) || route.source !== sent.topic) continue;
-    const isOwnBase = route.reader.is === 'view' && route.reader.view.base_id === view?.base_id;
+    const confirmed = route.reader.is === 'view' ? route.reader.view : undefined;
+    if (confirmed?.private !== view?.private) continue;
+    const isOwnBase = confirmed !== undefined && confirmed.base_id === view?.base_id;
     if (leaderEpoch === undefined || isOwnBase) chunks.push({ key, asked, sent, route, fetched, leaderEpoch, kept });
   }
   return chunks;

@@ -2,8 +2,9 @@
  * Gets the answers for one Fetch from its two sources: kept logs for views, and the client's connection for all else
  * (docs/contract/kafka-fetches.md).
  *
- * Invariant: the broker has answered on the client's connection before anything is returned. It closes one that hasn't
- * logged in.
+ * Invariants:
+ * - The broker has answered on the client's connection before anything is returned. It closes one that hasn't logged in.
+ * - The base of a private view is never asked for on the client's connection. Without a kept log, its reader waits.
  */
 import type { StoredView } from '../../catalog/views/view.js';
 import { PAUSE_MS } from '../../core/limits/fetch-limits.js';
@@ -73,7 +74,7 @@ async function gatherOnce(
 ): Promise<Gathered> {
   const { call, request, turns, sizes } = fetching;
   const kept: ReadonlyMap<Wanted, unknown> | undefined = read?.places;
-  const others = kept === undefined ? wanted : wanted.filter((one) => !kept.has(one));
+  const others = wanted.filter((one) => kept?.has(one) !== true && !one.view?.private);
   const { taken, mayWait } = others.length === 0 ? { taken: [], mayWait: true } : turns.toAsk(others);
   const isWhole = taken.length + (kept?.size ?? 0) === request.partitions.length;
   const waitMs = isWhole ? request.waitMs : Math.min(request.waitMs, PAUSE_MS);
@@ -92,6 +93,7 @@ async function gatherOnce(
     reply = await (read === undefined ? forward(mayWait ? leftMs : 0) : inSteps(forward, read, timed, ownWaitMs));
     answers.push(...answersIn(reply, taken));
     for (const { records } of reply.partitions) metrics.fetches.recordFetched('client', records.length);
+    if (others.length === 0 && wanted.length > 0) await timed.idle(waitMs);
   } else {
     await timed.waiting(read.wait(timed.endOf(ownWaitMs)));
   }

@@ -11,7 +11,8 @@ import { TimedCall } from './timed-call.js';
 export function createFetchHandler(options: FilteringOptions): FetchHandler {
   const warnings = new Warnings(options);
   const selections = new Selections(options);
-  const shared = options.settings.fetch_once ? new SharedFetches(options) : undefined;
+  const { fetch_once, private_bases } = options.settings;
+  const shared = fetch_once || private_bases.length > 0 ? new SharedFetches(options, warnings) : undefined;
   const kinds = {
     Fetch: new Fetches(options, selections, warnings, shared),
     ShareFetch: new ShareFetches(options, selections, warnings),

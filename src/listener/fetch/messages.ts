@@ -6,9 +6,8 @@
 import { TOPIC_NAME_CHARS_MAX } from '../../core/limits/fetch-limits.js';
 import type { Writable, ValueOf } from '../../kafka/protocol/fields.js';
 import { BrokenMessage } from '../../kafka/protocol/message-reader.js';
-import { FETCH, FETCH_TOPIC_IDS_FROM, SHARE_FETCH } from '../../kafka/protocol/messages.js';
+import { CONSUMER_ID, FETCH, FETCH_TOPIC_IDS_FROM, SHARE_FETCH } from '../../kafka/protocol/messages.js';
 
-const CONSUMER_ID = -1;
 const NO_SESSION = { sessionId: 0, sessionEpoch: -1, forgotten: [] };
 
 /** `topic` is a name, or 32 hex digits in versions that have topic ids. */

@@ -3,12 +3,15 @@
  *
  * Invariants:
  * - A view is read from its base and under its own filter, whoever the reader is.
+ * - A private view is open only while the broker says, on the reader's own connection, that it may read the view.
  * - A reader whose group isn't known reads a topic only if no group has a filter there, so its group can't matter.
  */
 import type { KafkaTopics } from '../../catalog/views/views.js';
 import type { StoredView } from '../../catalog/views/view.js';
+import { isListed } from '../../config/name-patterns.js';
 import { FETCH_TOPIC_IDS_FROM } from '../../kafka/protocol/messages.js';
 import type { FetchCall } from '../exchange.js';
+import type { FilteringOptions } from '../filtering/options.js';
 import type { ReaderOfTopic } from '../filtering/selections.js';
 import type { Closed } from '../filtering/warnings.js';
 
@@ -24,21 +27,46 @@ export function routeOf(
   topic: string,
   call: FetchCall,
   topics: KafkaTopics | undefined,
-  needsFilter: boolean,
+  settings: FilteringOptions['settings'],
 ): FetchRoute {
   const hasIds = call.version >= FETCH_TOPIC_IDS_FROM;
   const view = hasIds ? viewWithId(topic, call, topics) : topics?.viewNamed(topic);
-  if (view?.state === 'active')
-    return { reader: { is: 'view', view }, topic: view.topic, source: hasIds ? view.base_id : view.topic };
-  if (view !== undefined) return { reason: `view_${view.state}`, view: view.name };
+  if (view !== undefined) return routeOfView(view, hasIds, settings.private_bases);
   const name = hasIds ? call.topicNamed(topic) : topic;
   if (name === undefined) return { reason: 'topic_unknown' };
   const reader = call.reader();
   if (reader.is === 'group' || reader.is === 'named') return { reader, topic: name, source: topic };
   const { otherwise } = reader;
-  if (topics?.hasGroupFilter(name) === false && (otherwise !== undefined || !needsFilter))
+  if (topics?.hasGroupFilter(name) === false && (otherwise !== undefined || !settings.require_filter))
     return { reader: { is: 'named', filter: otherwise ?? null }, topic: name, source: topic };
   return { reason: `group_${reader.is}`, topic: name, ...(reader.is === 'unclear' && { groups: reader.groups }) };
+}
+
+function routeOfView(view: StoredView, hasIds: boolean, privateBases: readonly string[]): FetchRoute {
+  const { name, topic, state } = view;
+  if (state !== 'active') return { reason: `view_${state}`, view: name, ...(view.private && { private: true }) };
+  if (view.private && !isListed(privateBases, topic)) return { reason: 'base_forbidden', view: name, private: true };
+  return { reader: { is: 'view', view }, topic, source: hasIds ? view.base_id : topic };
+}
+
+/** Closes the private views that this connection may not read, whatever their state. */
+export async function closeForbidden(routes: Map<string, FetchRoute>, call: FetchCall): Promise<void> {
+  const views = [...routes.values()].map(privateViewOf).filter((view) => view !== undefined);
+  if (views.length === 0) return;
+  const rights = await call.mayRead(views);
+  for (const [name, route] of routes) {
+    const view = privateViewOf(route);
+    if (view !== undefined && rights.get(view) !== true) routes.set(name, { reason: 'view_forbidden', view });
+  }
+}
+
+export function isForbidden(route: FetchRoute): boolean {
+  return 'reason' in route && route.reason === 'view_forbidden';
+}
+
+function privateViewOf(route: FetchRoute): string | undefined {
+  if ('reason' in route) return route.private && route.view;
+  return route.reader.is === 'view' && route.reader.view.private ? route.reader.view.name : undefined;
 }
 
 /** A broker may create a view's empty topic anew after someone has deleted it. It is still the view, under a new id. */

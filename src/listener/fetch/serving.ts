@@ -137,14 +137,17 @@ export class FetchServing {
     return ({ key, sent }) => pauses?.has(`${sent.offset} ${key}`) === true;
   }
 
-  /** Withholds the views whose base is gone. An answer to the base's id, as a kept log's, is the base's own, unless it is an error. */
+  /**
+   * Withholds the views whose base is gone. An answer to the base's id, as a kept log's, is the base's own, unless it is
+   * an error. The reader of a private view can't ask for the base, but the login has done so just before any error.
+   */
   async #withoutReplaced(fetching: Fetching, chunks: readonly Chunk[]): Promise<Chunk[]> {
     const { call } = fetching;
     const replaced = new Map<OpenRoute, boolean>();
     for (const { route, fetched, leaderEpoch } of chunks) {
       const isByName = call.version < FETCH_TOPIC_IDS_FROM && leaderEpoch === undefined;
       const isInDoubt = isByName || fetched.error !== KAFKA_ERRORS.none;
-      if (route.reader.is !== 'view' || !isInDoubt || replaced.has(route)) continue;
+      if (route.reader.is !== 'view' || route.reader.view.private || !isInDoubt || replaced.has(route)) continue;
       replaced.set(route, await call.isBaseReplaced(route.reader.view));
       if (replaced.get(route)) this.#warnings.closed(call, { reason: 'base_replaced', view: route.reader.view.name });
     }

@@ -9,7 +9,14 @@ import type { FiltersFetches } from './filter-request.js';
 export interface FilteringOptions {
   readonly settings: Pick<
     ListenerSettings,
-    'stream' | 'compression' | 'require_filter' | 'broker' | 'fetch_once' | 'tail_interval' | 'cache_max'
+    | 'stream'
+    | 'compression'
+    | 'require_filter'
+    | 'broker'
+    | 'fetch_once'
+    | 'private_bases'
+    | 'tail_interval'
+    | 'cache_max'
   >;
   /** The listener needs a catalog, because only that can say that a group has no filter. */
   readonly policies: Policies;

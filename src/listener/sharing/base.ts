@@ -3,7 +3,8 @@
  *
  * Invariants:
  * - A log begins with an answer of the broker for its epoch, and ends with any error or a newer epoch.
- * - While the base has fallen back, it has no logs, and its views use their clients' connections.
+ * - A failure of the login ends all logs. Ordinary views then fall back to their clients' connections. Private ones have
+ *   no other way, so they try the login again sooner.
  */
 import type { Clock } from '../../core/clock.js';
 import { FetchedBatches } from '../../kafka/client/fetched-batches.js';
@@ -13,7 +14,7 @@ import type { Base as BaseName } from '../exchange.js';
 import type { FetchedPartition } from '../fetch/messages.js';
 import type { FiltersFetches } from '../filtering/filter-request.js';
 import { type Isolation, KeptLog, wake } from './kept-log.js';
-import { BASE_KEPT_MS, FALLBACK_MS_MAX, FALLBACK_MS_MIN, LOG_KEPT_MS } from './limits.js';
+import { BASE_KEPT_MS, FALLBACK_MS_MAX, FALLBACK_MS_MIN, LOG_KEPT_MS, RETRY_MS_MAX } from './limits.js';
 import type { Login } from './login.js';
 
 export interface BaseOptions {
@@ -29,18 +30,23 @@ export interface BaseOptions {
 const FORBIDDEN =
   "At its last try, the login in kafka.broker lacked Read on this topic. Grant that if you haven't yet.";
 
+const GONE_ERRORS: readonly number[] = [KAFKA_ERRORS.none, KAFKA_ERRORS.unknownTopic, KAFKA_ERRORS.unknownTopicId];
+
 export class Base {
   readonly topic: string;
   readonly id: string;
   readonly login: Login;
   /** By partition and isolation. */
   readonly logs = new Map<string, KeptLog>();
+  /** True if the last failure was that the broker lacks a topic with this id. */
+  isGone = false;
   readonly #options: BaseOptions;
   /** The partitions that have shown a transaction. Each has a log for each isolation level. */
   readonly #transactional = new Set<number>();
   #usedAtMs: number;
   #fallbackMs = 0;
   #fallbackUntilMs = -Infinity;
+  #retryAtMs = -Infinity;
 
   constructor({ topic, base_id }: BaseName, login: Login, options: BaseOptions) {
     this.topic = topic;
@@ -50,17 +56,17 @@ export class Base {
     this.#usedAtMs = options.clock.nowMs();
   }
 
-  /** Returns false while the base has fallen back. */
-  use(nowMs: number): boolean {
+  /** Returns false while such a view must do without the login. */
+  use(nowMs: number, isPrivate = false): boolean {
     this.#usedAtMs = nowMs;
-    return nowMs >= this.#fallbackUntilMs;
+    return nowMs >= (isPrivate ? this.#retryAtMs : this.#fallbackUntilMs);
   }
 
   /** Returns the log for a reader that the broker has just answered without an error, unless that answer is outdated. */
   logFor(answer: FetchedPartition, leaderEpoch: number, isCommitted: boolean): KeptLog | undefined {
     const { index } = answer;
     const nowMs = this.#options.clock.nowMs();
-    if (!this.use(nowMs)) return undefined;
+    if (nowMs < this.#retryAtMs) return undefined;
     for (const log of this.logsOf(index)) {
       if (log.leaderEpoch > leaderEpoch) return undefined;
       if (log.leaderEpoch < leaderEpoch) this.end(log);
@@ -91,8 +97,9 @@ export class Base {
 
   /** The login has read the base. */
   noteSuccess(): void {
-    if (this.#fallbackMs === 0 || this.#options.clock.nowMs() < this.#fallbackUntilMs) return;
+    if (this.#fallbackMs === 0 || this.#options.clock.nowMs() < this.#retryAtMs) return;
     this.#fallbackMs = 0;
+    this.#fallbackUntilMs = -Infinity;
     this.#options.onFallback(this.topic, undefined);
   }
 
@@ -107,10 +114,11 @@ export class Base {
     wake([log]);
   }
 
-  /** For an error that the login got, and that the readers might not. */
+  /** For an error that the login got, and that the readers might not. Without an error, the base's name has another id. */
   failWith(error: number): void {
     if (error === KAFKA_ERRORS.topicForbidden) this.fallBack(FORBIDDEN, true);
     else this.fallBack(undefined, false);
+    this.isGone = GONE_ERRORS.includes(error);
   }
 
   fail(thrown: unknown): void {
@@ -124,10 +132,12 @@ export class Base {
   fallBack(detail: string | undefined, isFinal: boolean): void {
     const nowMs = this.#options.clock.nowMs();
     // Requests that fail together count once.
-    if (nowMs < this.#fallbackUntilMs) return;
+    if (nowMs < this.#retryAtMs) return;
+    this.isGone = false;
     const isLasting = isFinal || this.#fallbackMs > FALLBACK_MS_MIN;
     this.#fallbackMs = isFinal ? FALLBACK_MS_MAX : Math.min(2 * this.#fallbackMs || FALLBACK_MS_MIN, FALLBACK_MS_MAX);
     this.#fallbackUntilMs = nowMs + this.#fallbackMs;
+    this.#retryAtMs = nowMs + Math.min(this.#fallbackMs, RETRY_MS_MAX);
     if (isLasting && detail !== undefined) this.#options.onFallback(this.topic, detail);
     for (const log of this.logs.values()) this.end(log);
   }

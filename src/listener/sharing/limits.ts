@@ -71,3 +71,6 @@ export const EMPTY_PAUSE_MS = 50;
 /** How long a base's views use the clients' connections after a failure. It doubles with each, and a refusal gets the most. */
 export const FALLBACK_MS_MIN = 1000;
 export const FALLBACK_MS_MAX = 60_000;
+
+/** The readers of a private view wait meanwhile, so the login is tried again after this at the latest. */
+export const RETRY_MS_MAX = 2000;

@@ -6,7 +6,7 @@ import { BROKER_THROTTLE_MS_MAX } from '../../core/limits/broker-limits.js';
 import type { Cluster } from '../../kafka/client/cluster.js';
 import { METADATA_WITH_IDS, type TopicOutline, topicsNamed } from '../../kafka/client/questions.js';
 import { KAFKA_ERRORS } from '../../kafka/protocol/error-codes.js';
-import { FETCH } from '../../kafka/protocol/messages.js';
+import { FETCH, FETCH_TOPIC_IDS_FROM } from '../../kafka/protocol/messages.js';
 import type { ReplyMemory } from '../../source/remote/reply-socket.js';
 import { BrokerFault } from '../../source/remote/retries.js';
 import { type OwnFetch, readFetchReply, writeFetchRequest } from '../fetch/messages.js';
@@ -49,16 +49,16 @@ export class Login {
   }
 
   /**
-   * Sends a Fetch in exactly this version. One that may take long names a `line`, which is a connection of its own. A
-   * throttled reply may lack partitions. Throws a {@link BrokerFault}.
+   * Sends a Fetch in this version, or in the broker's newest if a reader has named a later one. One that may take long
+   * names a `line`, which is a connection of its own. A throttled reply may lack partitions. Throws a {@link BrokerFault}.
    */
-  async fetch(request: OwnFetch, version: number, line?: string, memory?: ReplyMemory): Promise<FetchReply> {
+  async fetch(request: OwnFetch, newest: number, line?: string, memory?: ReplyMemory): Promise<FetchReply> {
     await this.ready();
     const question = {
-      api: { ...FETCH.api, oldest: version, newest: version },
-      write: () =>
+      api: { ...FETCH.api, oldest: Math.min(newest, FETCH_TOPIC_IDS_FROM), newest },
+      write: (version: number) =>
         writeFetchRequest({ ...request, bytesMax: Math.min(request.bytesMax ?? Infinity, this.#bytesMax) }, version),
-      read: (body: Buffer, _: number, onThrottle?: (ms: number) => void) => {
+      read: (body: Buffer, version: number, onThrottle?: (ms: number) => void) => {
         const reply = readFetchReply(body, version);
         if (reply.throttleMs > 0) onThrottle?.(reply.throttleMs);
         return reply;

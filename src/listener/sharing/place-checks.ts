@@ -13,6 +13,9 @@ import type { Place } from './place.js';
 /** The tagged field with which a broker says that the reader has records that its log has lost. */
 const DIVERGING_EPOCH_TAG = 0;
 
+/** A broker closes a connection for a broken tagged field, and all readers share the login's. So a reader's tags stay out. */
+const AS_CHECK = { bytesMax: 1, tags: [] };
+
 /** The places have one base and one isolation level. Ends their checks, and never rejects. */
 export async function checkPlaces(base: Base, places: readonly Place[], version: number): Promise<void> {
   try {
@@ -22,7 +25,7 @@ export async function checkPlaces(base: Base, places: readonly Place[], version:
     const questions = new Map(places.map((place) => [place, firstQuestionOf(place)]));
     while (questions.size > 0) {
       // A broker answers only one entry for a partition, so views that ask for different places take turns.
-      const round = new Map([...questions.values()].map((one) => [one.index, { ...one, topic, bytesMax: 1 }]));
+      const round = new Map([...questions.values()].map((one) => [one.index, { ...one, topic, ...AS_CHECK }]));
       const { isCommitted } = places[0]!;
       const request = { waitMs: 0, bytesMin: 0, bytesMax: 1, isCommitted, partitions: [...round.values()] };
       const { partitions, endpoints, throttleMs } = await base.login.fetch(request, version);

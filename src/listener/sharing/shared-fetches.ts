@@ -3,7 +3,8 @@
  * (docs/contract/kafka-fetches.md).
  *
  * Invariant: a reader gets a place in a kept log only while the broker says, on the reader's own connection, that it may
- * read the base. Anyone else fetches over that connection, and so gets the broker's own answer.
+ * read the base, or the view if that is private. Any other reader of an ordinary view fetches over that connection, and so
+ * gets the broker's own answer.
  */
 import type { StoredView } from '../../catalog/views/view.js';
 import { REQUEST_ITEMS_MAX } from '../../core/limits/broker-limits.js';
@@ -13,6 +14,7 @@ import type { FetchCall } from '../exchange.js';
 import { compressionFor } from '../fetch/compression.js';
 import type { FetchRequest } from '../fetch/messages.js';
 import type { FilteringOptions } from '../filtering/options.js';
+import type { Warnings } from '../filtering/warnings.js';
 import { BaseFetcher } from './base-fetcher.js';
 import { Base, type BaseOptions } from './base.js';
 import { BatchMemory } from './batch-memory.js';
@@ -21,7 +23,7 @@ import { BATCHES_KEPT_MS, SWEEP_MS } from './limits.js';
 import { Login } from './login.js';
 import { checkPlaces } from './place-checks.js';
 import { Place } from './place.js';
-import { SharedRead, type ViewPartition } from './shared-read.js';
+import { guardOf, SharedRead, type ViewPartition } from './shared-read.js';
 
 interface Connection {
   /** By the client's name of the partition. */
@@ -37,6 +39,7 @@ const UNTOLD =
 export class SharedFetches {
   readonly #memory: BatchMemory;
   readonly #options: FilteringOptions;
+  readonly #warnings: Warnings;
   readonly #baseOptions: BaseOptions;
   readonly #cluster: Cluster;
   readonly #stopped = new AbortController();
@@ -48,11 +51,12 @@ export class SharedFetches {
   readonly #fetchers = new WeakMap<Base, readonly [BaseFetcher, BaseFetcher]>();
   readonly #connections = new WeakMap<FetchCall['gone'], Connection>();
 
-  constructor(options: FilteringOptions) {
+  constructor(options: FilteringOptions, warnings: Warnings) {
     const { settings, clock, fetchFilter, metrics, groupMonitor, log, onFault } = options;
     const { baseReads } = groupMonitor;
     this.#memory = new BatchMemory(Math.floor(settings.cache_max * (1 - CACHE_RESULTS_SHARE)));
     this.#options = options;
+    this.#warnings = warnings;
     this.#cluster = new Cluster('of the listener', settings.broker);
     this.#cluster.onThrottle = (ms) => metrics.recordThrottle(ms);
     this.#sweeps = setInterval(() => this.#sweep(), SWEEP_MS).unref();
@@ -67,7 +71,10 @@ export class SharedFetches {
       onFallback: (topic, detail) => {
         if (this.#stopped.signal.aborted) return;
         if (detail !== undefined && baseReads.of(topic).fallback === undefined)
-          log.warn({ topic, detail }, "the views of a topic are fetched through their clients' connections");
+          log.warn(
+            { topic, detail },
+            "the login can't fetch a base: its private views wait, and the others use their clients' connections",
+          );
         baseReads.noteFallback(topic, detail);
       },
     };
@@ -81,15 +88,17 @@ export class SharedFetches {
   ): Promise<SharedRead | undefined> {
     const { clock, settings } = this.#options;
     const views = [...new Set(wanted.map(({ view }) => view))];
-    const usable = views.filter((view) => this.#baseOf(call, view)?.use(clock.nowMs()) !== false);
+    const usable = views.filter(
+      (view) => view.private || (settings.fetch_once && this.#baseOf(call, view)?.use(clock.nowMs()) !== false),
+    );
     if (usable.length === 0) return undefined;
-    const rights = await call.mayRead(usable.map(({ topic }) => topic));
+    const rights = await call.mayRead(usable.map(guardOf));
     call.gone.throwIfAborted();
     const connection = this.#connectionOf(call);
     const nowMs = clock.nowMs();
     const places = new Map<ViewPartition, Place>();
     const unchecked = new Map<Base, Place[]>();
-    const bases = new Map(usable.map((view) => [view, this.#baseFor(call, view, rights.get(view.topic))]));
+    const bases = new Map(usable.map((view) => [view, this.#baseFor(call, view, rights.get(guardOf(view)))]));
     for (const partition of wanted) {
       const { key, sent, view } = partition;
       const base = bases.get(view);
@@ -118,12 +127,15 @@ export class SharedFetches {
     void this.#cluster.close();
   }
 
-  /** Returns undefined if the reader must use its own connection. */
+  /** Returns undefined if the reader must use its own connection, or wait for a private view. */
   #baseFor(call: FetchCall, view: StoredView, mayRead: boolean | undefined): Base | undefined {
-    if (mayRead === false) return undefined;
+    if (mayRead === false || (view.private && mayRead === undefined)) return undefined;
     const base = this.#baseOf(call, view) ?? this.#addBase(call, view);
     if (mayRead === undefined) base.fallBack(UNTOLD, true);
-    return mayRead && base.use(this.#options.clock.nowMs()) ? base : undefined;
+    if (mayRead && base.use(this.#options.clock.nowMs(), view.private)) return base;
+    const reason = base.isGone ? 'base_replaced' : 'base_forbidden';
+    if (view.private) this.#warnings.closed(call, { reason, view: view.name });
+    return undefined;
   }
 
   #baseOf({ broker }: FetchCall, { base_id }: StoredView): Base | undefined {

@@ -33,6 +33,11 @@ export interface KeptAnswer extends ViewPartition {
   readonly kept: { readonly source: KeptSource; readonly bytes: number } | undefined;
 }
 
+/** The topic on which a reader of the view needs Read. */
+export function guardOf(view: StoredView): string {
+  return view.private ? view.name : view.topic;
+}
+
 export class SharedRead {
   readonly places: ReadonlyMap<ViewPartition, Place>;
   /** True once the Fetch should be answered. */
@@ -144,8 +149,8 @@ export class SharedRead {
       if (answer?.kept !== undefined) fetcher ??= this.#fetcherOf(place.base, place.log!);
     }
     if (fetcher !== undefined) fetcher.replies += 1;
-    const rights = await this.#call.mayRead(answers.map(({ view }) => view.topic));
-    return answers.filter(({ view }) => rights.get(view.topic) === true);
+    const rights = await this.#call.mayRead(answers.map(({ view }) => guardOf(view)));
+    return answers.filter(({ view }) => rights.get(guardOf(view)) === true);
   }
 
   /** Call it once the reply is made, or never will be. */

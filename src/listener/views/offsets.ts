@@ -1,9 +1,13 @@
 /** Answers ListOffsets and OffsetForLeaderEpoch for views from their bases, and holds back those of lost views. */
 import { isDeepStrictEqual } from 'node:util';
+import type { StoredView } from '../../catalog/views/view.js';
 import type { KafkaTopics } from '../../catalog/views/views.js';
+import { speak } from '../../kafka/client/questions.js';
 import { KAFKA_ERRORS } from '../../kafka/protocol/error-codes.js';
-import { LIST_OFFSETS, OFFSET_FOR_LEADER_EPOCH } from '../../kafka/protocol/messages.js';
-import { findBases, TRY_AGAIN, type ViewCall } from './bases.js';
+import type { ValueOf } from '../../kafka/protocol/fields.js';
+import { CONSUMER_ID, LIST_OFFSETS, OFFSET_FOR_LEADER_EPOCH } from '../../kafka/protocol/messages.js';
+import { isAuthorized } from '../../kafka/protocol/operations.js';
+import { findBases, forbiddenBase, TRY_AGAIN, type ViewCall } from './bases.js';
 import { mayMislead } from './lost-views.js';
 
 /** A partition in the reply to either request. Version 0 of ListOffsets has a list. */
@@ -13,6 +17,14 @@ interface Answer {
   readonly offsets?: readonly bigint[];
   readonly endOffset?: bigint;
 }
+
+type OffsetRequest = ValueOf<typeof LIST_OFFSETS.request>;
+type Asked = OffsetRequest['topics'][number]['partitions'][number];
+
+/** Sends the client's request with other topics, and returns those of the reply. */
+type AskOffsets = (
+  topics: readonly { readonly name: string; readonly partitions: readonly Asked[] }[],
+) => Promise<ValueOf<typeof LIST_OFFSETS.reply>['topics']>;
 
 /**
  * `body` is the broker's answer to the request as it came. Returns undefined if that names no view. Without `catalog`
@@ -27,29 +39,15 @@ export async function askBases(call: ViewCall, body: Buffer, catalog?: KafkaTopi
   const doubted = reply.topics.filter(({ partitions }) => mayBeEmpty(partitions)).map((topic) => topic.name);
   if (catalog !== undefined && views.length === 0 && doubted.length === 0) return undefined;
   const request = messages.request.read(call.request.body, version);
-  const wanted = request.topics.flatMap((topic) => {
-    const view = catalog?.viewNamed(topic.name);
-    return view === undefined ? [] : topic.partitions.map((one) => ({ view, one }));
-  });
-  // A broker refuses a request that has a partition twice. So views of one base share equal questions, and take turns.
-  const open = new Map(wanted.map((entry) => [keyOf(entry.view.name, entry.one), entry]));
-  const answers = new Map<string, object | undefined>();
-  while (open.size > 0) {
-    const round = new Map([...open.values()].map((entry) => [keyOf(entry.view.topic, entry.one), entry]));
-    const asked = new Map(views.map(({ topic }) => [topic, [] as object[]]));
-    for (const { view, one } of round.values()) asked.get(view.topic)?.push(one);
-    const topics = [...asked].flatMap(([base, partitions]) =>
-      partitions.length > 0 ? { name: base, partitions } : [],
-    );
+  const askClient: AskOffsets = async (topics) => {
     const sent = await call.forward(messages.request.write({ ...request, topics }, version));
-    const answered = messages.reply.read(Buffer.from(sent), version).topics;
-    const byBase = new Map(answered.flatMap((base) => base.partitions.map((one) => [keyOf(base.name, one), one])));
-    for (const [key, { view, one }] of open) {
-      if (!isDeepStrictEqual(one, round.get(keyOf(view.topic, one))!.one)) continue;
-      answers.set(key, byBase.get(keyOf(view.topic, one)));
-      open.delete(key);
-    }
-  }
+    return messages.reply.read(Buffer.from(sent), version).topics;
+  };
+  const ordinary = views.filter((view) => !view.private);
+  const answers = new Map([
+    ...(await answersFor(ordinary, request, askClient)),
+    ...(await answersFor(await allowedPrivate(call, views), request, loginAsker(call, messages, request))),
+  ]);
   // This comes last, so that no answer can be from a topic that has replaced the base.
   const bases = await findBases(call, views);
   const others = catalog === undefined ? [] : doubted.filter((topic) => !bases.has(topic));
@@ -64,6 +62,61 @@ export async function askBases(call: ViewCall, body: Buffer, catalog?: KafkaTopi
     return { ...topic, partitions: topic.partitions.map(answerTo) };
   });
   return messages.reply.write({ ...reply, topics }, version);
+}
+
+/** Returns the private views that the client may describe, and whose bases the login may read. */
+async function allowedPrivate(call: ViewCall, views: readonly StoredView[]): Promise<StoredView[]> {
+  const asked = views.filter((view) => view.private);
+  const bases = await findBases(call, asked);
+  const allowed: StoredView[] = [];
+  for (const view of asked) {
+    const base = bases.get(view.name);
+    if (base?.error !== KAFKA_ERRORS.none) continue;
+    if (isAuthorized(base.operations!, 'Read')) allowed.push(view);
+    else forbiddenBase(call, view);
+  }
+  return allowed;
+}
+
+/** Asks as a consumer, because a replica learns of records that aren't committed. No tagged field of the client's goes along. */
+function loginAsker(call: ViewCall, messages: typeof LIST_OFFSETS, request: OffsetRequest): AskOffsets {
+  const { version } = call.request;
+  return async (bases) => {
+    const topics = bases.map((base) => ({ ...base, partitions: base.partitions.map((one) => ({ ...one, tags: [] })) }));
+    const asked = { ...request, replicaId: CONSUMER_ID, topics, tags: [] };
+    const question = speak(messages, version, version).question(asked, (reply) => reply.topics);
+    const answered = (await call.privateBases.askOffsets(call.broker(), question)) ?? [];
+    return answered.filter(({ partitions }) => partitions.every(({ error }) => error !== KAFKA_ERRORS.topicForbidden));
+  };
+}
+
+/** Returns the bases' answers, by the partitions of these views. */
+async function answersFor(
+  views: readonly StoredView[],
+  request: OffsetRequest,
+  ask: AskOffsets,
+): Promise<Map<string, object | undefined>> {
+  const baseOf = new Map(views.map(({ name, topic }) => [name, topic]));
+  const open = new Map<string, { readonly base: string; readonly one: Asked }>();
+  for (const { name, partitions } of request.topics) {
+    const base = baseOf.get(name);
+    if (base !== undefined) for (const one of partitions) open.set(keyOf(name, one), { base, one });
+  }
+  const answers = new Map<string, object | undefined>();
+  // A broker refuses a request that has a partition twice. So views of one base share equal questions, and take turns.
+  while (open.size > 0) {
+    const round = new Map([...open.values()].map((entry) => [keyOf(entry.base, entry.one), entry]));
+    const asked = new Map([...round.values()].map(({ base }) => [base, [] as Asked[]]));
+    for (const { base, one } of round.values()) asked.get(base)!.push(one);
+    const answered = await ask(Array.from(asked, ([name, partitions]) => ({ name, partitions })));
+    const byBase = new Map(answered.flatMap((base) => base.partitions.map((one) => [keyOf(base.name, one), one])));
+    for (const [key, { base, one }] of open) {
+      if (!isDeepStrictEqual(one, round.get(keyOf(base, one))!.one)) continue;
+      answers.set(key, byBase.get(keyOf(base, one)));
+      open.delete(key);
+    }
+  }
+  return answers;
 }
 
 /** True unless the answers show that the topic has held a record, or that the client can't use it. */

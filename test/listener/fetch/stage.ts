@@ -121,7 +121,12 @@ export class FetchStage {
     this.policies = new Policies({ ...shared, catalog: this.scene.catalog, cache, onFault() {}, ...timeouts });
     this.#handle = createFetchHandler({
       ...shared,
-      settings: { stream: GROUP.stream, compression: this.compression, require_filter: this.require_filter },
+      settings: {
+        stream: GROUP.stream,
+        compression: this.compression,
+        require_filter: this.require_filter,
+        private_bases: [],
+      },
       policies: this.policies,
       groupMonitor: this.monitor,
       fetchFilter: this.filtering.fetchFilter,

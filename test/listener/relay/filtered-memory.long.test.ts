@@ -26,7 +26,7 @@ it("batches that grow stay within the bound while many clients don't read, and a
   const topics = [{ name: GROUP.topic, partitions: [{ records: BATCH, highWatermark: 25n }] }];
   broker.answers.Fetch = () => FETCH.reply.write({ topics }, 12);
   const handle = createFetchHandler({
-    settings: { stream: GROUP.stream, compression: 'none', require_filter: false },
+    settings: { stream: GROUP.stream, compression: 'none', require_filter: false, private_bases: [] },
     clock: PROCESS_CLOCK,
     policies,
     metrics,

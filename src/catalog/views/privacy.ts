@@ -1,0 +1,35 @@
+/**
+ * What makes a view private in the catalog (docs/contract/views.md, "Private views").
+ *
+ * A replica of 0.3.0 can give a view any filter, without the checks that a private one needs. So the catalog stores no
+ * flag, but a *seal* that names the binding which was checked. Any change of the binding breaks the seal, unless this
+ * release makes it and seals the view again.
+ */
+import { refuse } from '../../core/error-codes.js';
+import { commandText } from '../../core/shell-word.js';
+import type { Definition } from '../catalog.js';
+import type { GroupRow } from '../rows.js';
+import { passPolicyOf } from '../selection.js';
+import type { StoredView } from './view.js';
+
+/** A view that is created again has a new identity. A deleted one has no binding, and stays private so that its readers wait. */
+export function sealOf({ identity, group: { binding } }: GroupRow): string {
+  return [identity, ...(binding ? [binding.filter_id, binding.revision, binding.bound_at_micros] : [])].join(' ');
+}
+
+export function checkSamePrivacy({ name, private: was }: StoredView, isPrivate: boolean): void {
+  if (isPrivate === (was ?? false)) return;
+  const detail =
+    `The view ${name} is ${was ? 'private' : 'not private'}. To make it ${was ? 'an ordinary one' : 'private'}, run ` +
+    `\`${commandText('winnow view delete', [name])}\` and create it again. Its groups keep their offsets.`;
+  refuse('conflict', detail, { field: '/private' });
+}
+
+export function checkPrivateFilter({ options }: Definition): void {
+  const policy = passPolicyOf(options);
+  if (policy === undefined) return;
+  const detail =
+    `A private view can't have the ${policy} "pass", which delivers records that its filter hasn't judged. ` +
+    `Use ${policy === 'fault_policy' ? '"stop" or "drop"' : '"reject"'}.`;
+  refuse('invalid_request', detail);
+}

@@ -1,0 +1,44 @@
+/** What the routes of views check and show for a private one (docs/contract/views.md, "Private views"). */
+import { setTimeout as pause } from 'node:timers/promises';
+import type { StoredView } from '../../catalog/views/view.js';
+import { escapedName } from '../../core/access/grant-pattern.js';
+import { topicAccess } from '../../core/access/scan-access.js';
+import { isAllowed, refuse } from '../../core/error-codes.js';
+import { accessOf, unlistedAccess } from '../../views/acls.js';
+import type { ViewAccess } from '../../wire/views.js';
+import type { KafkaSide } from '../app-options.js';
+import type { RouteCall } from '../route.js';
+import { ANSWER_MS_MAX } from './base-fetching.js';
+
+/** A private view publishes records of its base. So whoever chooses its filter must be allowed to read them all. */
+export function permitPublishing({ trace }: RouteCall, { settings, privateProblems }: KafkaSide, topic: string): void {
+  const { stream } = settings;
+  if (!isAllowed(() => topicAccess(trace, { source: { stream, topic }, broker: stream }))) {
+    const name = `${escapedName(stream)}/${escapedName(topic)}`;
+    refuse(
+      'forbidden',
+      `A private view publishes records of ${topic}, so your API key or token must be allowed to read them. It ` +
+        `needs the grants scan stream:${name} broker:${name}, and no denial of source:read there.`,
+    );
+  }
+  checkListed(privateProblems, topic);
+}
+
+function checkListed(problems: KafkaSide['privateProblems'], topic: string): void {
+  const detail = problems.whyUnlisted(topic);
+  if (detail !== undefined) refuse('forbidden', detail, { field: '/topic' });
+}
+
+/** Refuses if the broker couldn't serve or guard a private view of this base. */
+export async function checkGuarded({ privateProblems }: KafkaSide, topic: string): Promise<void> {
+  checkListed(privateProblems, topic);
+  const [problem] = (await privateProblems.of([topic])).get(topic)!;
+  if (problem !== undefined) refuse('conflict', `The view can't be private (${problem.code}). ${problem.detail}`);
+}
+
+/** Returns the member `access` of a status, which only a living private view has. */
+export async function accessInStatus({ admin }: KafkaSide, view: StoredView): Promise<ViewAccess | undefined> {
+  if (!view.private || view.state === 'deleted') return undefined;
+  const access = await Promise.race([accessOf(admin, view.name), pause(ANSWER_MS_MAX, undefined, { ref: false })]);
+  return access ?? unlistedAccess(admin, view.name, "The broker doesn't answer in time.");
+}

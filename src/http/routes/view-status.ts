@@ -1,0 +1,85 @@
+/** Puts the status of views together, from the catalog, the broker and this replica (docs/contract/views.md, "Status"). */
+import { inView, validationOf } from '../../catalog/selection.js';
+import type { StoredView, ViewName } from '../../catalog/views/view.js';
+import { MANAGE_VIEW, mayDo, SEE_VIEW } from '../../core/access/caller.js';
+import type { Action } from '../../core/access/permission.js';
+import { STATUS_LIST_MS } from '../../core/limits/status-limits.js';
+import { viewKey } from '../../core/view-key.js';
+import { fallOf } from '../../views/offset-watch.js';
+import type { ViewStatus } from '../../wire/views.js';
+import type { KafkaSide } from '../app-options.js';
+import type { RouteCall } from '../route.js';
+import { fetchingOf, readableAmong } from './base-fetching.js';
+import { lagMeasurementOf } from './group-log.js';
+import { runningOf } from './groups.js';
+import { accessInStatus } from './private-views.js';
+
+/** All views share their questions to the broker. */
+export async function statusesOf(
+  call: RouteCall,
+  kafka: KafkaSide,
+  views: readonly StoredView[],
+  { hasMembers = false } = {},
+): Promise<ViewStatus[]> {
+  const { admin, reconciler, address, settings } = kafka;
+  const lags = lagMeasurementOf(call, { gone: call.trace.gone, groupMsMax: STATUS_LIST_MS });
+  await call.groupMonitor?.saved();
+  const measured = async (view: StoredView) => {
+    const progress = await call.catalog().progress.of(viewKey(view.stream, view.name));
+    const runs = progress?.revision && inView(progress.revision);
+    const figures = await lags.ofView(progress, view);
+    const names = hasMembers ? figures.groups.map(({ group }) => group) : [];
+    const members = await lags.kafkaMembers(view.stream, view.name, names);
+    return {
+      ...view,
+      address: address(),
+      ...((await call.catalog().topicNotes.takeOverOf(view.topic_id)) && { taken_over: true as const }),
+      ...(await runningOf(call, progress)),
+      ...(runs && { validate: validationOf(runs.options, runs.beside['validate']) }),
+      ...figures,
+      groups: figures.groups.map((reader, at) => ({ ...reader, ...members[at] })),
+    };
+  };
+  const accessIfShown = async (view: StoredView) =>
+    MANAGE_VIEW.some((action) => may(call, action, view)) ? accessInStatus(kafka, view) : undefined;
+  const inTurn = async () => {
+    const known = await reconciler.follow(views, () => lags.kafkaReaders(settings.stream));
+    const statuses = [];
+    for (const view of views) statuses.push(await measured(view));
+    return [known, statuses] as const;
+  };
+  const [problems, readable, accesses, [known, statuses]] = await Promise.all([
+    reconciler.problemsOf(views),
+    readableAmong(admin, settings.fetch_once ? views.map(({ topic }) => topic) : []),
+    Promise.all(views.map(accessIfShown)),
+    inTurn(),
+  ]);
+  const byGroup = new Map(known.map((one) => [one.topicId + one.group, one]));
+  return statuses.map((status, at) => {
+    const groups = status.groups.map((reader) => {
+      const offsets = byGroup.get(status.topic_id + reader.group);
+      const fall = offsets && fallOf(offsets, status.name, address());
+      return { ...reader, ...(fall && { fell_to_zero: fall }) };
+    });
+    const { stream, topic, state } = status;
+    // SAFETY: a service with a listener has a catalog, and so a monitor.
+    const fetching = fetchingOf(call.groupMonitor!.baseReads.of(topic), {
+      isOn: settings.fetch_once,
+      isPrivate: status.private === true,
+      isUnreadable: readable.get(topic) === false,
+      maySeeBase: SEE_VIEW.some((action) => may(call, action, { stream, name: topic })),
+    });
+    const access = accesses[at];
+    return {
+      ...status,
+      groups,
+      problems: problems[at]!,
+      ...(state !== 'deleted' && { fetching }),
+      ...(access && { access }),
+    };
+  });
+}
+
+function may({ trace: { caller } }: RouteCall, action: Action, { stream, name }: ViewName): boolean {
+  return caller === undefined || mayDo(caller, action, viewKey(stream, name));
+}

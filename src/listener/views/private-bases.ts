@@ -1,0 +1,83 @@
+/**
+ * Asks about the bases of private views with the login in `kafka.broker` (docs/contract/views.md, "Private views").
+ * `../sharing/` fetches their records.
+ *
+ * Invariants:
+ * - The caller has had the reader's right confirmed first.
+ * - A failure of the login is an answer of undefined, so it never ends a reader's connection.
+ */
+import { addressText, type BrokerAddress } from '../../config/broker-url.js';
+import type { ListenerSettings } from '../../config/listener-settings.js';
+import { isListed } from '../../config/name-patterns.js';
+import type { Clock } from '../../core/clock.js';
+import { Cluster } from '../../kafka/client/cluster.js';
+import { type BrokerQuestion, METADATA_WITH_IDS } from '../../kafka/client/questions.js';
+import { BrokerFault } from '../../source/remote/retries.js';
+import { PRIVATE_BASE_LIMITS } from '../limits.js';
+import type { TopicMetadata } from '../topic-ids.js';
+
+const { metadataMsMax, offsetsMsMax, restMs } = PRIVATE_BASE_LIMITS;
+
+export class PrivateBases {
+  readonly #settings: ListenerSettings;
+  readonly #clock: Clock;
+  readonly #onFailure: (reason: string) => void;
+  readonly #cluster: Cluster;
+  /** By connection: until when it isn't tried. Readers retry many times a second, and each try would be a login. */
+  readonly #restsUntilMs = new Map<string, number>();
+  #isClosed = false;
+
+  constructor(settings: ListenerSettings, clock: Clock, onFailure: (reason: string) => void) {
+    this.#settings = settings;
+    this.#clock = clock;
+    this.#onFailure = onFailure;
+    this.#cluster = new Cluster('of the listener', settings.broker);
+  }
+
+  isListed(topic: string): boolean {
+    return isListed(this.#settings.private_bases, topic);
+  }
+
+  /** Returns the topics by name, each with the login's operations. Those that aren't listed or answered are missing. */
+  async describe(broker: BrokerAddress, names: readonly string[]): Promise<ReadonlyMap<string | null, TopicMetadata>> {
+    const topics = [...new Set(names)].filter((name) => this.isListed(name)).map((name) => ({ name }));
+    const asked = { topics, createsTopics: false, wantsTopicOperations: true };
+    const question = METADATA_WITH_IDS.question(asked, (reply) => reply.topics);
+    const found = topics.length === 0 ? [] : await this.#ask(broker, question, 'metadata', metadataMsMax);
+    return new Map(found?.map((topic) => [topic.name, topic]));
+  }
+
+  /** A search for a time can be slow, so offsets have a connection of their own. */
+  askOffsets<Answer>(broker: BrokerAddress, question: BrokerQuestion<Answer>): Promise<Answer | undefined> {
+    return this.#ask(broker, question, 'offsets', offsetsMsMax);
+  }
+
+  close(): void {
+    this.#isClosed = true;
+    void this.#cluster.close();
+  }
+
+  async #ask<Answer>(
+    broker: BrokerAddress,
+    question: BrokerQuestion<Answer>,
+    purpose: string,
+    waitMsMax: number,
+  ): Promise<Answer | undefined> {
+    const line = `${addressText(broker)} ${purpose}`;
+    if (this.#isClosed || this.#clock.nowMs() < (this.#restsUntilMs.get(line) ?? -Infinity)) return undefined;
+    let timer: NodeJS.Timeout | undefined;
+    const late = new Promise<never>((_, reject) => {
+      timer = setTimeout(() => reject(new BrokerFault(`(${addressText(broker)}) doesn't answer in time`)), waitMsMax);
+    });
+    try {
+      return await Promise.race([this.#cluster.ask(broker, question, line), late]);
+    } catch (thrown) {
+      if (!(thrown instanceof BrokerFault)) throw thrown;
+      this.#restsUntilMs.set(line, this.#clock.nowMs() + restMs);
+      if (!this.#isClosed) this.#onFailure(`the broker of kafka.broker ${thrown.message}`);
+      return undefined;
+    } finally {
+      clearTimeout(timer);
+    }
+  }
+}

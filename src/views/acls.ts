@@ -1,0 +1,91 @@
+/** Finds the ACLs that decide who reads a private view, and words what they mean (docs/contract/views.md). */
+import { Refusal } from '../core/error-codes.js';
+import { shellWord } from '../core/shell-word.js';
+import { KAFKA_ERRORS } from '../kafka/protocol/error-codes.js';
+import { type Operation, OPERATIONS } from '../kafka/protocol/operations.js';
+import type { ViewAccess, ViewAcl } from '../wire/views.js';
+import type { Warning } from '../wire/warnings.js';
+import type { AclAnswer, TopicAdmin } from './topic-admin.js';
+
+/** Kafka's numbers for a pattern that is a prefix, and for an ACL that allows. */
+const [PREFIXED, ALLOW] = [4, 3];
+
+/** What the login does with a view's topic. Where a topic without ACLs is open to all, a reader's ACL would end that. */
+const LOGIN_OPERATIONS: readonly Operation[] = ['Describe', 'DescribeConfigs', 'Alter', 'Delete'];
+
+/** A warning names this many principals, so that it stays readable. The status has all. */
+const PRINCIPALS_NAMED_MAX = 5;
+
+export async function accessOf(admin: TopicAdmin, name: string): Promise<ViewAccess> {
+  try {
+    const answer = await admin.acls(name);
+    if (answer.error !== KAFKA_ERRORS.none) return unlistedAccess(admin, name, whyUnlisted(answer));
+    const acls = aclsIn(answer);
+    return { acls, warnings: warningsOf(admin, name, acls), commands: grantCommands(admin, name) };
+  } catch (thrown) {
+    if (!(thrown instanceof Refusal)) throw thrown;
+    return unlistedAccess(admin, name, thrown.problem.detail);
+  }
+}
+
+export function unlistedAccess(admin: TopicAdmin, name: string, why: string): ViewAccess {
+  const advice = admin.advice('acls', name, '--list --resource-pattern-type match');
+  const hint = `Couldn't list the ACLs that decide who reads ${name}. ${why} You can list them yourself. ${advice}`;
+  return { warnings: [{ pointer: '', reason: 'acls_not_checked', hint }], commands: grantCommands(admin, name) };
+}
+
+function whyUnlisted({ error }: AclAnswer): string {
+  if (error === KAFKA_ERRORS.clusterForbidden)
+    return 'The login in kafka.broker needs Describe on the cluster for that.';
+  return error === KAFKA_ERRORS.securityDisabled
+    ? 'The broker has no authorizer.'
+    : `The broker answers with Kafka's error ${error}.`;
+}
+
+/** One entry has all operations of a principal on a pattern. Brokers answer in no fixed order, so they are sorted. */
+function aclsIn({ resources }: AclAnswer): ViewAcl[] {
+  const entries = new Map<string, ViewAcl>();
+  for (const { name, patternType, acls } of resources) {
+    const pattern = patternType === PREFIXED ? `${name}*` : name;
+    for (const { principal, host, operation, permissionType } of acls) {
+      const permission = permissionType === ALLOW ? 'allow' : 'deny';
+      const key = JSON.stringify([principal, pattern, permission, host]);
+      const operations = [...(entries.get(key)?.operations ?? []), OPERATIONS[operation] ?? String(operation)];
+      entries.set(key, { principal, permission, operations: operations.toSorted(), pattern, host });
+    }
+  }
+  return [...entries.keys()].toSorted().map((key) => entries.get(key)!);
+}
+
+function warningsOf(admin: TopicAdmin, name: string, acls: readonly ViewAcl[]): Warning[] {
+  if (acls.length === 0) {
+    const hint =
+      `No ACL matches ${name}. If the brokers have allow.everyone.if.no.acl.found, every user can read this view. ` +
+      `Any ACL closes it, such as one for Winnow's login. ${admin.advice('acls', name, loginGrant(admin))}`;
+    return [{ pointer: '', reason: 'no_acl', hint }];
+  }
+  const wide = acls.filter((acl) => isWideRead(acl) && acl.principal !== admin.principal);
+  if (wide.length === 0) return [];
+  const named = wide.slice(0, PRINCIPALS_NAMED_MAX).map(({ principal, pattern }) => `${principal} on ${pattern}`);
+  const more = wide.length > named.length ? `, and ${wide.length - named.length} more` : '';
+  const hint =
+    `ACLs with a wildcard or prefix allow reading ${name}: ${named.join(', ')}${more}. If those users mustn't get ` +
+    'its records, give the view another name, or deny them Read on it.';
+  return [{ pointer: '', reason: 'wide_acl', hint }];
+}
+
+function isWideRead({ principal, permission, operations, pattern }: ViewAcl): boolean {
+  const allowsRead = permission === 'allow' && (operations.includes('Read') || operations.includes('All'));
+  return allowsRead && (pattern.endsWith('*') || principal.endsWith(':*'));
+}
+
+/** The login's ACL is its own command, so that it stays when someone turns the reader's into `--remove`. */
+function grantCommands(admin: TopicAdmin, name: string): string[] {
+  const grants = [loginGrant(admin), '--add --allow-principal User:READER --consumer --group GROUP'];
+  return grants.map((options) => admin.command('acls', name, options));
+}
+
+function loginGrant({ principal }: TopicAdmin): string {
+  const operations = LOGIN_OPERATIONS.map((operation) => `--operation ${operation}`);
+  return `--add --allow-principal ${shellWord(principal)} ${operations.join(' ')}`;
+}

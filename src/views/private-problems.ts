@@ -1,0 +1,68 @@
+/** Finds what keeps private views from being served, or from being private (docs/contract/views.md, "Problems"). */
+import { isListed } from '../config/name-patterns.js';
+import { PROCESS_CLOCK } from '../core/clock.js';
+import { shellWord } from '../core/shell-word.js';
+import { KAFKA_ERRORS } from '../kafka/protocol/error-codes.js';
+import type { ViewProblem } from '../wire/views.js';
+import type { TopicAdmin } from './topic-admin.js';
+
+/** A broker needs a restart to lose its authorizer. And it writes each refused question for ACLs to its audit log. */
+const AUTHORIZER_TRUSTED_MS = 60_000;
+
+const NO_AUTHORIZER: ViewProblem = {
+  code: 'no_authorizer',
+  detail:
+    'The broker has no authorizer, so every user can read every topic, and no view is private. Set ' +
+    'authorizer.class.name on the brokers and controllers.',
+};
+
+export class PrivateProblems {
+  readonly #admin: TopicAdmin;
+  readonly #patterns: readonly string[];
+  #authorizerSeenAtMs = -Infinity;
+
+  /** `patterns` are those of `kafka.private_bases`. */
+  constructor(admin: TopicAdmin, patterns: readonly string[]) {
+    this.#admin = admin;
+    this.#patterns = patterns;
+  }
+
+  /** Returns the problems of private views, by their base. With `isRoutine`, a recent sight of the authorizer counts. */
+  async of(bases: readonly string[], isRoutine = false): Promise<ReadonlyMap<string, readonly ViewProblem[]>> {
+    if (bases.length === 0) return new Map();
+    const readable = await this.#admin.readable(bases);
+    const ofCluster = (await this.#hasAuthorizer(bases[0]!, isRoutine)) ? [] : [NO_AUTHORIZER];
+    return new Map(
+      bases.map((base) => {
+        const detail = this.whyUnlisted(base) ?? this.#whyUnreadable(base, readable);
+        return [base, detail === undefined ? ofCluster : [{ code: 'base_forbidden', detail }, ...ofCluster]];
+      }),
+    );
+  }
+
+  /** Returns undefined if private views may have this base. */
+  whyUnlisted(base: string): string | undefined {
+    if (isListed(this.#patterns, base)) return undefined;
+    return (
+      `${base} isn't in kafka.private_bases, so it can't be the base of a private view. Add it there on every ` +
+      'replica, and restart them.'
+    );
+  }
+
+  #whyUnreadable(base: string, readable: ReadonlyMap<string, boolean | undefined>): string | undefined {
+    if (!readable.has(base) || readable.get(base) === true) return undefined;
+    if (readable.get(base) === undefined)
+      return `The broker doesn't tell who may read ${base} (its authorized operations), and private views need that.`;
+    const grant = `--add --allow-principal ${shellWord(this.#admin.principal)} --operation Read`;
+    const advice = this.#admin.advice('acls', base, grant);
+    return `The login in kafka.broker may not read ${base}, which its private views need. ${advice}`;
+  }
+
+  async #hasAuthorizer(anyTopic: string, isRoutine: boolean): Promise<boolean> {
+    const nowMs = PROCESS_CLOCK.nowMs();
+    if (isRoutine && nowMs - this.#authorizerSeenAtMs < AUTHORIZER_TRUSTED_MS) return true;
+    const hasOne = (await this.#admin.acls(anyTopic)).error !== KAFKA_ERRORS.securityDisabled;
+    this.#authorizerSeenAtMs = hasOne ? nowMs : -Infinity;
+    return hasOne;
+  }
+}
