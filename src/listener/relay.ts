@@ -207,7 +207,8 @@ export class Relay {
     if (LOGIN_APIS.has(name)) this.rights.forget();
     if (name === 'SaslHandshake') this.isLoggingIn = this.link?.isAccepted !== true;
     else if (this.isLoggingIn && !LOGIN_APIS.has(name)) await this.endLogin(request);
-    if (name === 'SaslAuthenticate') return this.authenticate(request);
+    if (name === 'SaslAuthenticate' && this.context.settings.private_bases.length > 0)
+      return this.authenticate(request);
     if (name === 'Fetch' || name === 'ShareFetch') return this.fetch(name, request);
     const [groups, isAnswered] = [groupsNamed(request), hasReply(request)];
     // The reply to a JoinGroup can take minutes, and the client's other connections may be fetching.
@@ -261,16 +262,14 @@ export class Relay {
   }
 
   /**
-   * Passes one step of a login on, and learns when that login expires. A broker ends it even if the client's version can't
-   * say when. So for private views it is asked in the next version, whose request is the same.
+   * Passes one step of a login on, and learns for private views when that login expires. A broker ends it even if the
+   * client's version can't say when. It is then asked in the next version, whose request is the same.
    */
   private async authenticate(request: Request): Promise<readonly Uint8Array[]> {
-    const { settings, clock } = this.context;
-    const isTooOld = request.version < SASL_LIFE_FROM && settings.private_bases.length > 0;
+    const isTooOld = request.version < SASL_LIFE_FROM;
     const sent = isTooOld ? questionAfter(request, request.name, SASL_LIFE_FROM, request.body) : request;
-    const sentAtMs = clock.nowMs();
+    const sentAtMs = this.context.clock.nowMs();
     const body = await this.forward(sent, sent.body);
-    if (sent.version < SASL_LIFE_FROM) return [body];
     const reply = SASL_AUTHENTICATE.reply.read(body, sent.version);
     this.rights.noteLogin(sentAtMs, Number(reply.lifeMs));
     return [isTooOld ? SASL_AUTHENTICATE.reply.write(reply, request.version) : body];

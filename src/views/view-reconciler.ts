@@ -135,8 +135,8 @@ export class ViewReconciler {
       );
       return all.map((one) => {
         const { name, topic, state } = one.view;
-        const problems = state === 'deleted' ? [] : [...mismatchesOf(admin, one, refusals.get(name))];
-        if (guarded.has(one.view)) problems.push(...ofBases.get(topic)!);
+        const ofBase = guarded.has(one.view) ? ofBases.get(topic)! : [];
+        const problems = state === 'deleted' ? [] : [...mismatchesOf(admin, one, refusals.get(name)), ...ofBase];
         const isDoubtful = sought.includes(name) && written.get(name) !== false;
         return isDoubtful ? [...problems, recordsProblem(admin, one.view, written.get(name))] : problems;
       });

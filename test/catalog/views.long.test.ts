@@ -164,7 +164,7 @@ describe.each(testDatabases())('views in %s', (_, { createPlace }) => {
     const [place, copy, backup] = [createPlace(), createPlace(), newFile()];
     const scene = new CatalogScene((await openCatalog({ ...place, ...DEFAULT_SETTINGS }))!);
     onTestFinished(() => scene.catalog.close());
-    for (const mutation of [PUT, PAUSE, { ...PUT, name: 'Zoo' }, { ...DELETE, name: 'Zoo' }])
+    for (const mutation of [{ ...PUT, private: true }, PAUSE, { ...PUT, name: 'Zoo' }, { ...DELETE, name: 'Zoo' }])
       await scene.done(mutation);
     await backupCatalog(place, backup);
     await restoreCatalog(copy, backup);
@@ -173,6 +173,7 @@ describe.each(testDatabases())('views in %s', (_, { createPlace }) => {
     const { views } = await restored.kafkaTopics('shop');
     expect(views).toEqual(await scene.catalog.views('shop'));
     expect(views.map(({ state }) => state)).toEqual(['deleted', 'paused']);
+    expect(views.map((view) => view.private)).toEqual([undefined, true]);
 
     const database = (await openDatabase(copy))!;
     onTestFinished(() => database.close());
@@ -182,6 +183,24 @@ describe.each(testDatabases())('views in %s', (_, { createPlace }) => {
       'identities of views that are missing: 1',
     ]);
     expect(await refusalOf(restored.kafkaTopics('shop'))).toMatchObject({ code: 'catalog_unavailable' });
+  });
+});
+
+describe('a private view', () => {
+  it.each([
+    ['changed its filter', [CHANGE]],
+    ['deleted it', [DELETE]],
+    ['created it again with the same filter', [DELETE, PUT]],
+  ] as const)('is ordinary once a release that leaves its seal alone has %s', async (_, mutations) => {
+    const place = { file: newFile(), url: '' };
+    const scene = new CatalogScene((await openCatalog({ ...place, ...DEFAULT_SETTINGS }))!);
+    const database = (await openDatabase(place))!;
+    onTestFinished(() => Promise.all([scene.catalog.close(), database.close()]));
+    expect(await scene.done({ ...PUT, private: true })).toMatchObject({ private: true });
+    const [{ private_seal }] = await database.read((sql) => sql.rows('SELECT private_seal FROM views'));
+    for (const mutation of mutations) await scene.done({ ...mutation, private: true });
+    await database.write((sql) => sql.run('UPDATE views SET private_seal = ?', private_seal));
+    expect(await scene.catalog.view(VIEW.stream, VIEW.name)).not.toHaveProperty('private');
   });
 });
 

@@ -44,7 +44,7 @@ const REMEDIES: Readonly<Record<string, string>> = {
   too_deep: 'Have the producer nest its values less deeply.',
   unknown_schema:
     "The schema must be in the registry (schemas.registry_url) or, from the service's start, in the schema folder. A payload's schema must also be in schema_refs, if the filter has them. Reading then goes on at this record.",
-  packed: `A value couldn't be unpacked, and may match. ${UNPACK_ADVICE} "winnow grep" with the same expression names each. To deliver such records unjudged, set the foreign policy to pass.`,
+  packed: `A value couldn't be unpacked, and may match. ${UNPACK_ADVICE} "winnow grep" with the same expression names each. To deliver such records unjudged, set the foreign policy to pass, except in a private view.`,
   schema_pending: 'Reading goes on by itself when the schema registry answers.',
 } satisfies Record<Exclude<(typeof REASON_NAMES)[number], 'none'>, string>;
 
@@ -81,7 +81,7 @@ const CAUSE_REMEDIES: Readonly<Record<Cause, string>> = {
   notLookedUp:
     'Read again from this offset in a few seconds, as a Kafka consumer does by itself. Then find the producer whose records name unknown schemas.',
   encrypted:
-    'Winnow has no keys, so test only fields that are not encrypted. Or set the fault policy to pass: such records are then delivered unjudged, and the consumer must test them after it decrypts them.',
+    'Winnow has no keys, so test only fields that are not encrypted. Or set the fault policy to pass, except in a private view: such records are then delivered unjudged, and the consumer must test them after it decrypts them.',
   key: "If the keys are binary numbers, they only seem to name a schema: test bigEndian(record.key) instead. Otherwise the registry must have the key's schema.",
   reader: 'Use a reader schema that can read this schema, or none.',
   notListed: "Add the schema's id to the filter's schema_refs. Reading then goes on at this record.",
@@ -93,7 +93,7 @@ const CAUSE_REMEDIES: Readonly<Record<Cause, string>> = {
   jsonOnly: USE_THAT_CODEC,
   glue: 'Test only the key or the headers of such records.',
   compressed:
-    'The record may be sound. Test only the key or the headers of such records, or set the fault policy to pass: they are then delivered unjudged.',
+    'The record may be sound. Test only the key or the headers of such records, or set the fault policy to pass, except in a private view: they are then delivered unjudged.',
   binary: FIND_THE_FORMAT,
   otherFormat: FIND_THE_FORMAT,
   otherSchema:
@@ -175,8 +175,10 @@ export function groupAdvice(
   if (faults.some((fault) => NEEDS_OTHER_FILTER.has(causeOf(fault) ?? fault.reason)))
     advice.push(`To change the filter or its options, run ${change()} with the new ones. The offsets stay.`);
   if (skipHint === undefined) return advice;
-  if (faults.some(({ reason }) => reason === 'too_large' || reason === 'too_deep'))
-    return [...advice, `To deliver such records whether they match or not, run ${change('--fault-policy pass')}.`];
+  if (faults.some(({ reason }) => reason === 'too_large' || reason === 'too_deep')) {
+    const pass = `To deliver such records whether they match or not, run ${change('--fault-policy pass')}.`;
+    return [...advice, kind === 'view' ? `${pass} A private view refuses that.` : pass];
+  }
   if (!faults.some(maySkip)) return advice;
   const drop = `To leave out all such records, run ${change('--fault-policy drop')}.`;
   return [

@@ -225,7 +225,7 @@ async function checkNewView(call: RouteCall, topic: string, isPrivate: boolean |
   const isLost = topics.isLocked && stored?.topic_id !== topics.topic_id;
   const warnings = isLost ? await wrongBaseWarnings(admin, view.name, topic) : [];
   if (topics.isTakeOver) warnings.push({ pointer: '', reason: 'topic_exists', hint });
-  if (isPrivate) warnings.push(...(await accessOf(admin, view.name)).warnings);
+  if (isPrivate) for (const warning of (await accessOf(admin, view.name)).warnings) warnings.push(warning);
   return { stream: view.stream, ...(warnings.length > 0 && { warnings }) };
 }
 

@@ -136,6 +136,11 @@ export class Consumer {
     for (const { node } of this.places) await ask(await this.#connection(node), FIND_COORDINATOR, 2, { key });
   }
 
+  /** Sends any request on the connection that fetches its first partition. */
+  async ask<Request, Reply>(api: Messages<Request, Reply>, version: number, asked: Writable<Request>): Promise<Reply> {
+    return ask(await this.#connection(this.place.node), api, version, asked);
+  }
+
   /** Logs in again on the open connections. */
   async logIn(user: string): Promise<void> {
     this.terms = { ...this.terms, user };

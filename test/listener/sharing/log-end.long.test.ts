@@ -9,8 +9,11 @@ import { type Base, only, SLEEPING, Stage } from './stage.js';
 
 const KINDS = 'abcdefghij';
 
+/** A pause of 2 ms in a worker would make a filter look slow, and its reader would be woken for a pass of its own. */
+const STILL_CLOCK = new URL('../../../dist/test/support/later-worker.js', import.meta.url);
+
 describe('at the end of a base', () => {
-  const stage = new Stage({ kafka: { tail_interval: '0ms' } });
+  const stage = new Stage({ kafka: { tail_interval: '0ms' }, workerUrl: STILL_CLOCK });
 
   it('the broker sends each batch once for ten views, whatever their clients are', async () => {
     const base = stage.base();
@@ -279,7 +282,7 @@ describe('at the end of a base', () => {
 });
 
 describe('with kafka.tail_interval', () => {
-  const stage = new Stage({ kafka: { tail_interval: '100ms' } });
+  const stage = new Stage({ kafka: { tail_interval: '100ms' }, workerUrl: STILL_CLOCK });
 
   it('the loop fetches at most once in that time, however often records arrive', async () => {
     const base = stage.base();

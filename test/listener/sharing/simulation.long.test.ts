@@ -12,6 +12,8 @@ describe.each([
   { kafka: { fetch_once: 'true' }, paddingMax: 300, seed: 2000 },
   { kafka: { tail_interval: '0ms', compression: 'keep' }, paddingMax: 300, seed: 3000 },
   { kafka: { tail_interval: '2ms', cache_max: '1 MiB' }, paddingMax: 40_000, seed: 4000 },
+  { kafka: { fetch_once: 'false', private_bases: '*' }, paddingMax: 300, seed: 5000 },
+  { kafka: { fetch_once: 'true', private_bases: '*' }, paddingMax: 300, seed: 6000 },
 ])('with $kafka', ({ kafka, paddingMax, seed }) => {
   const stage = new Stage({ kafka, nodes: 2, env: () => ({ WINNOW_POOL_WORKERS: '2' }) });
 
@@ -23,6 +25,6 @@ describe.each([
     expect(counts['record']).toBeGreaterThan(100 * rounds);
     if (testSize !== 'quick') expect(Object.keys(counts)).toEqual(expect.arrayContaining(RARE_CASES));
     const isShared = (await stage.metric('bytes_fetched_total', { login: 'own' })) > 0;
-    expect(isShared).toBe(kafka.fetch_once !== 'false');
+    expect(isShared).toBe(kafka.fetch_once !== 'false' || 'private_bases' in kafka);
   });
 });

@@ -87,6 +87,10 @@ export class Simulation {
     }
   }
 
+  get #hasPrivateViews(): boolean {
+    return 'WINNOW_KAFKA_PRIVATE_BASES' in this.#stage.env;
+  }
+
   async #prepare(): Promise<void> {
     const [base, other] = [this.#stage.base(PARTITIONS), this.#stage.base(PARTITIONS)];
     for (const topic of [base, other]) {
@@ -101,7 +105,8 @@ export class Simulation {
     for (let number = 0; number < VIEWS; number++) {
       const [filter, chosen] = this.#filter();
       const rules = [{ ...chosen, replacedAt: Infinity }];
-      this.#views.set(await base.view(`${number}`, filter), { isView: true, logs, rules, skips: new Set(), chosen });
+      const name = await base.view(`${number}`, filter, this.#hasPrivateViews && number % 2 === 0);
+      this.#views.set(name, { isView: true, logs, rules, skips: new Set(), chosen });
     }
     for (let count = 0; count < READERS_MAX / 2; count++) await this.#join();
   }
@@ -311,7 +316,7 @@ export class Simulation {
       [`kind != "${one}"`, (_, kind) => kind !== one],
       [`int(n) % ${period} == 1`, (n) => n % period === 1],
     ]);
-    const faults = random.pick(['stop', 'stop', 'drop', 'pass'] as const);
+    const faults = random.pick(['stop', 'stop', 'drop', this.#hasPrivateViews ? 'drop' : 'pass'] as const);
     const filter = { dialect: 'cel', filter: `${text} || kind == "${FOR_ALL}"`, fault_policy: faults } as const;
     return [
       this.#has.faults ? { ...filter, validate: 'all' } : filter,

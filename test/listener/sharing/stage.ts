@@ -57,9 +57,9 @@ export class Base {
     this.log(partition).append(records, how);
   }
 
-  async view(label: string, filter = only(label)): Promise<string> {
+  async view(label: string, filter = only(label), isPrivate = false): Promise<string> {
     const name = `${this.name}-${label}`;
-    await this.#stage.winnow.view(name).create(this.name, filter);
+    await this.#stage.winnow.view(name).create(this.name, filter, { private: isPrivate });
     return name;
   }
 

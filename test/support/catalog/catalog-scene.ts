@@ -35,7 +35,7 @@ function definition(digest: string, codec: string): Definition {
     dialect: 'laser',
     filter_text: `{"v":1,"expr":{"present":"${digest}"}}`,
     digest: digest.repeat(64),
-    options: `{"codec":"${codec}"}`,
+    options: JSON.stringify([codec, 'stop', 'reject', 'reject', []]),
     beside: { codec },
   };
 }

@@ -10,7 +10,7 @@ import * as admin from '../../../src/kafka/protocol/admin-messages.js';
 import { type ApiName, APIS_BY_KEY, headerVersions } from '../../../src/kafka/protocol/apis.js';
 import { OFFSET_COMMIT } from '../../../src/kafka/protocol/commit-messages.js';
 import type { Messages } from '../../../src/kafka/protocol/declare.js';
-import type { Writable } from '../../../src/kafka/protocol/fields.js';
+import type { ValueOf, Writable } from '../../../src/kafka/protocol/fields.js';
 import * as groups from '../../../src/kafka/protocol/group-messages.js';
 import * as messages from '../../../src/kafka/protocol/messages.js';
 
@@ -53,6 +53,10 @@ export class AdminBroker {
   readonly running = new Set<string>();
   /** The requests that the login may not make. */
   readonly denied = new Set<ApiName>();
+  /** `USER TOPIC` for each user who has no right on a topic. */
+  readonly hidden = new Set<string>();
+  /** The answer to DescribeAcls, for any topic. */
+  aclReply: Writable<ValueOf<typeof admin.DESCRIBE_ACLS.reply>> = {};
   readonly asked: ApiName[] = [];
   /** Runs before each answer. */
   onRequest: (name: ApiName, node: number) => void = () => {};
@@ -62,7 +66,7 @@ export class AdminBroker {
   readonly behind = new Map<number, Topics>();
   private readonly servers: Server[] = [];
   private readonly ports: number[] = [];
-  private readonly sockets = new Set<Socket>();
+  private readonly sockets = new Map<Socket, BrokerCall['session']>();
   private readonly answers = new Map<ApiName, Answer>();
 
   /** `address` is the last node's, so with several nodes it isn't the controller's. */
@@ -99,9 +103,14 @@ export class AdminBroker {
     this.add(name, { ...this.topics.get(name)!, ...more });
   }
 
+  /** Closes a user's connections. */
+  disconnect(user: string): void {
+    for (const [socket, session] of this.sockets) if (session.user === user) socket.destroy();
+  }
+
   stop(): void {
     for (const server of this.servers) server.close();
-    for (const socket of this.sockets) socket.destroy();
+    for (const socket of this.sockets.keys()) socket.destroy();
   }
 
   protected leaderOf(_topic: string, _index: number): { leaderId: number; leaderEpoch: number } {
@@ -125,7 +134,8 @@ export class AdminBroker {
       topics: (topics ?? [...this.topics].map(([name, { id }]) => ({ name, id }))).map((asked) => {
         const name = asked.name || this.nameOf(asked.id);
         if (name === undefined) return { id: asked.id, error: NO_ID };
-        if (this.denied.has('Metadata')) return { name, error: FORBIDDEN };
+        if (this.denied.has('Metadata') || this.hidden.has(`${call.session.user} ${name}`))
+          return { name, error: FORBIDDEN };
         if (createsTopics && !this.topics.has(name)) this.add(name);
         const topic = (this.behind.get(node) ?? this.topics).get(name);
         if (topic === undefined) return { name, error: NO_TOPIC };
@@ -162,6 +172,7 @@ export class AdminBroker {
         }),
       })),
     }));
+    this.on(admin.DESCRIBE_ACLS, () => this.aclReply);
     this.on(admin.DESCRIBE_CONFIGS, ({ resources }) => ({
       results: resources.map(({ name, keys }) => {
         if (this.denied.has('DescribeConfigs')) return { name, error: FORBIDDEN };
@@ -267,7 +278,10 @@ export class AdminBroker {
     const session = { node, socket };
     let left = Buffer.alloc(0);
     let answered: Promise<unknown> = Promise.resolve();
-    this.sockets.add(socket.setNoDelay(true).on('error', () => {}));
+    this.sockets.set(
+      socket.setNoDelay(true).on('error', () => {}),
+      session,
+    );
     socket.on('close', () => this.sockets.delete(socket));
     socket.on('data', (chunk: Buffer) => {
       left = Buffer.concat([left, chunk]);

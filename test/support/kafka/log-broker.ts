@@ -36,6 +36,12 @@ export class LogBroker extends AdminBroker {
   readonly fetches: SeenFetch[] = [];
   /** `USER TOPIC` for each user who may describe a topic but not read it. */
   readonly unreadable = new Set<string>();
+  /** How long a login lasts. With 0 it doesn't expire. */
+  loginMs = 0;
+  /** The users whose password is refused. */
+  readonly lockedOut = new Set<string>();
+  /** Each ListOffsets request, as `USER REPLICA_ID TOPIC`. */
+  readonly offsetsAsked: string[] = [];
   /** The topics for which Metadata doesn't tell the authorized operations. */
   readonly untold = new Set<string>();
   /** The topics whose `compression.type` is zstd, which an old Fetch can't have. */
@@ -100,12 +106,16 @@ export class LogBroker extends AdminBroker {
     this.on(messages.SASL_HANDSHAKE, () => ({ mechanisms: ['PLAIN'] }));
     this.on(messages.SASL_AUTHENTICATE, ({ bytes }, _, { session }) => {
       session.user = Buffer.from(bytes).toString().split('\0')[1]!;
-      return {};
+      return this.lockedOut.has(session.user)
+        ? { error: KAFKA_ERRORS.wrongPassword }
+        : { lifeMs: BigInt(this.loginMs) };
     });
-    this.on(messages.LIST_OFFSETS, ({ topics, isCommitted }) => ({
+    this.on(messages.LIST_OFFSETS, ({ topics, isCommitted, replicaId }, _, { session }) => ({
       topics: topics.map(({ name, partitions }) => ({
         name,
         partitions: partitions.map(({ index, timeMs }) => {
+          this.offsetsAsked.push(`${session.user} ${replicaId} ${name}`);
+          if (this.hidden.has(`${session.user} ${name}`)) return { index, error: KAFKA_ERRORS.topicForbidden };
           if (!this.topics.has(name)) return { index, error: KAFKA_ERRORS.unknownTopic };
           const { start, now } = this.log(name, index);
           return { index, offset: timeMs === LOG_START ? start : now.endFor(isCommitted), leaderEpoch: now.epoch };
@@ -131,7 +141,9 @@ export class LogBroker extends AdminBroker {
       Object.assign(fetch, { throttleMs, endedAtMs: PROCESS_CLOCK.nowMs() });
       return { throttleMs };
     }
-    const forbidden = partitions.filter(({ topic }) => this.unreadable.has(`${session.user} ${topic}`));
+    const forbidden = partitions.filter(({ topic }) =>
+      [this.unreadable, this.hidden].some((list) => list.has(`${session.user} ${topic}`)),
+    );
     let answers: Answered[] = [];
     await this.#waitUntil(waitMs, call, () => {
       let bytes = 0;

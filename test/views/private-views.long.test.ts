@@ -1,0 +1,167 @@
+/** Who may make a private view, and what routes, client and commands say about it (docs/contract/views.md). */
+import { createHash } from 'node:crypto';
+import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
+import { cel, Winnow } from '../../src/client/client.js';
+import { loadConfig } from '../../src/config/load.js';
+import { ACTIONS } from '../../src/core/access/permission.js';
+import { KAFKA_ERRORS } from '../../src/kafka/protocol/error-codes.js';
+import { LOGIN, Stage } from '../listener/sharing/stage.js';
+import { winnow } from '../support/command.js';
+
+const [EU, UK, PRIVATE] = [cel`region == "eu"`, cel`region == "uk"`, { private: true }];
+const [ADMIN, PREVIEW] = ['filter:admin:*/*/*', 'scan stream:kafka/* broker:kafka/*'];
+
+/** A key's name is also its secret. */
+const KEYS = {
+  all: `${ACTIONS.map((action) => `${action}:*/*/*`).join(' ')} ${PREVIEW}`,
+  publisher: `${ADMIN} ${PREVIEW}`,
+  'only-admin': ADMIN,
+  'no-admin': PREVIEW,
+  'no-broker': `${ADMIN} scan stream:kafka/*`,
+  'no-stream': `${ADMIN} scan stream:kafka/for-* broker:kafka/*`,
+  denied: `${ADMIN} ${PREVIEW} deny:source:read:kafka/*/*`,
+  reader: 'scan stream:kafka/for-* broker:kafka/for-*',
+};
+const WINNOW_AUTH_KEYS = Object.entries(KEYS)
+  .map(([key, grants]) => `${key} sha256:${createHash('sha256').update(key).digest('hex')} ${grants}`)
+  .join(',');
+
+const stage = new Stage({ kafka: { private_bases: 'topic*' }, env: () => ({ WINNOW_AUTH_KEYS }) });
+let [base, name] = ['', ''];
+
+const clientOf = (token = 'all') => new Winnow({ address: stage.service.address, token });
+const viewFor = (token?: string) => clientOf(token).view(name);
+const run = (words: string, input = '') => winnow([...words.split(' '), '--address', stage.service.address], input);
+const codeOf = (call: Promise<unknown>) =>
+  call.then(
+    () => 'ok',
+    ({ code }) => code,
+  );
+const readBy = (principal: string) => [{ principal, host: '*', operation: 3, permissionType: 3 }];
+
+beforeEach(() => {
+  base = stage.base().name;
+  name = `for-${base}`;
+  vi.stubEnv('WINNOW_TOKEN', 'all');
+});
+afterEach(async () => {
+  vi.unstubAllEnvs();
+  stage.broker.aclReply = {};
+  await codeOf(viewFor().delete({ deleteTopic: true }));
+});
+
+it.each(['kafka://one:9092', 'kafkas://one:9093?cert=/a.pem&key=/a.key'])(
+  'kafka.private_bases refuses %s',
+  (broker) => {
+    const text = `[kafka]\nlisten = "127.0.0.1:9192"\nbroker = "${broker}"\nprivate_bases = ["orders"]`;
+    expect(() => loadConfig(text, {})).toThrow('kafka.private_bases: needs a SASL login');
+  },
+);
+
+describe('a private view', () => {
+  it('is made and changed only by those who may read its base, as the client foretells', async () => {
+    for (const key of Object.keys(KEYS)) {
+      const isAllowed = key === 'all' || key === 'publisher';
+      const codes = [await codeOf(viewFor(key).create(base, EU, PRIVATE)), await codeOf(viewFor(key).change(EU))];
+      expect(codes, key).toEqual(isAllowed ? ['ok', 'ok'] : ['forbidden', 'forbidden']);
+      expect((await clientOf(key).me()).onView(name, base, PRIVATE).change, key).toBe(isAllowed);
+    }
+  });
+
+  it('stays private through changes, and switches only when it is created again', async () => {
+    const view = viewFor();
+    expect(await view.create(base, EU, PRIVATE)).toMatchObject(PRIVATE);
+    expect([await view.change(UK), await view.pause(), await view.status()]).toMatchObject([PRIVATE, PRIVATE, PRIVATE]);
+    expect(await codeOf(view.create(base, UK))).toBe('conflict');
+    await view.delete();
+    expect(await view.create(base, UK)).not.toHaveProperty('private');
+    expect(await codeOf(view.create(base, UK, PRIVATE))).toBe('conflict');
+  });
+
+  it.each(['fault_policy', 'foreign_policy', 'mismatch_policy'])('has no %s pass, sent or saved', async (policy) => {
+    const sent = { ...EU, [policy]: 'pass' };
+    const saved = { filter_id: (await clientOf().filters.register({ ...sent, name: policy })).id, revision: 1 };
+    for (const filter of [sent, saved]) await expect(viewFor().create(base, filter, PRIVATE)).rejects.toThrow(policy);
+    expect(stage.broker.topics.has(name)).toBe(false);
+    await viewFor().create(base, EU, PRIVATE);
+    for (const filter of [sent, saved]) await expect(viewFor().change(filter)).rejects.toThrow(policy);
+    await expect(clientOf().filters.check({ view: name }, sent)).rejects.toThrow(policy);
+  });
+
+  it('needs its base in kafka.private_bases', async () => {
+    stage.broker.add('salaries');
+    const refusal = { code: 'forbidden', message: expect.stringContaining('kafka.private_bases') };
+    await expect(viewFor().create('salaries', EU, PRIVATE)).rejects.toMatchObject(refusal);
+    await expect(clientOf().filters.check({ view: name, topic: 'salaries', ...PRIVATE })).rejects.toMatchObject(
+      refusal,
+    );
+  });
+
+  it.each([
+    ['base_forbidden', "the login can't read", () => stage.broker.unreadable.add(`${LOGIN} ${base}`)],
+    ['base_forbidden', "the login can't describe", () => stage.broker.hidden.add(`${LOGIN} ${base}`)],
+    ['base_forbidden', 'no operations are told', () => stage.broker.untold.add(base)],
+    ['no_authorizer', 'security is off', () => (stage.broker.aclReply = { error: KAFKA_ERRORS.securityDisabled })],
+  ])('has the problem %s if %s, and no other is made', async (code, _, spoil) => {
+    await viewFor().create(base, EU, PRIVATE);
+    spoil();
+    const { problems } = await viewFor().status();
+    expect(problems).toMatchObject([{ code }]);
+    await expect(clientOf().view('another').create(base, EU, PRIVATE)).rejects.toThrow(code);
+    expect(stage.broker.topics.has('another')).toBe(false);
+    expect(await run('kafka check')).toMatchObject({ code: 1, out: expect.stringContaining(problems[0]!.detail) });
+  });
+
+  it("doesn't tell its base to a key that may only read it", async () => {
+    await viewFor().create(base, EU, PRIVATE);
+    expect(await codeOf(viewFor('reader').status())).toBe('forbidden');
+    expect(await clientOf('reader').views().next()).toMatchObject({ done: true });
+    expect(await viewFor('no-admin').status()).not.toHaveProperty('access');
+  });
+});
+
+describe('the commands', () => {
+  const create = (more = '') => run(`view create ${name} --topic ${base} --where true --private${more}`);
+
+  it('warn of a view without an ACL, and print the commands that give it some', async () => {
+    expect(await create(' --strict')).toMatchObject({ code: 2, error: expect.stringContaining('no_acl') });
+    const { code, out, error } = await create();
+    expect([code, error.match(/no_acl/g)]).toEqual([0, ['no_acl']]);
+    const start = `kafka-acls --bootstrap-server ${stage.broker.address} --topic ${name} --add --allow-principal`;
+    expect(out).toContain(`${start} User:${LOGIN} --operation Describe`);
+    expect(out).toContain(`${start} User:READER --consumer --group GROUP`);
+    expect((await run('view list')).out).toContain('ok, private');
+    expect((await run(`view show ${name}`)).out).toMatch(/private +yes[^]*ACLs +none/);
+    expect(await run('kafka check')).toMatchObject({ code: 1, out: expect.stringContaining('no_acl') });
+  });
+
+  it("list the ACLs that match, and warn of a prefix that isn't the login's", async () => {
+    const resources = [
+      { name, patternType: 3, acls: readBy('User:billing') },
+      { name: 'for-', patternType: 4, acls: [...readBy('User:sales'), ...readBy(`User:${LOGIN}`)] },
+    ];
+    stage.broker.aclReply = { resources };
+    const { out, error } = await create();
+    expect(out).toMatch(new RegExp(`allow User:billing Read on ${name}\\nACL +allow User:sales Read on for-\\*`));
+    expect(error).toMatch(/wide_acl.*: User:sales on for-\*\. /);
+  });
+
+  it("say so if the ACLs can't be listed", async () => {
+    stage.broker.aclReply = { error: KAFKA_ERRORS.clusterForbidden };
+    expect(await create()).toMatchObject({
+      code: 0,
+      out: expect.stringContaining("couldn't be listed"),
+      error: expect.stringMatching(/acls_not_checked.*Describe on the cluster/),
+    });
+  });
+
+  it('apply and export it, and refuse a file that has lost the line', async () => {
+    const file = `[views.${name}]\ntopic = "${base}"\nprivate = true\nfilter = "true"\n`;
+    expect(await run('apply -', file)).toMatchObject({ code: 0, error: expect.stringContaining('no_acl') });
+    const { out } = await run('export');
+    expect(out).toContain('private = true');
+    expect((await run('apply -', out)).out).toContain('No changes.');
+    const refused = await run('apply - --dry-run', file.replace('private = true\n', ''));
+    expect(refused).toMatchObject({ code: 2, error: expect.stringContaining('is private') });
+  });
+});
