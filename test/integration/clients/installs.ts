@@ -45,7 +45,7 @@ const GO: Download = {
   what: 'franz-go, sarama and kafka-go',
   tool: 'Go',
   folder: GO_FOLDER,
-  sources: ['go.mod', 'go.sum', 'reader.go'].map((file) => `${PROGRAMS}/${file}`),
+  sources: ['go.mod', 'go.sum', 'reader.go', 'security.go'].map((file) => `${PROGRAMS}/${file}`),
   // Without optimisation, the first build takes much less time.
   commands: [['go', '-C', PROGRAMS, 'build', '-buildvcs=false', '-gcflags=all=-N -l', '-o', join(GO_FOLDER, 'reader')]],
 };

@@ -4,6 +4,8 @@
  * A program in `programs/` takes ADDRESS TOPICS GROUP [NAME=VALUE …], with commas between topics. It reads from the
  * beginning, prints "TOPIC PARTITION OFFSET VALUE" for each record, and closes its consumer on SIGTERM. Anything else
  * that it prints is an error, from the program or from the library's log.
+ *
+ * With READER_MECHANISM in its environment, it logs in as READER_USER with READER_SECRET. With READER_CA, it uses TLS.
  */
 import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
@@ -20,7 +22,24 @@ import type { Client } from './clients.js';
 const RECORD = /^\S+ \d+ \d+ /;
 /** kafka-go allows a reply one second more than its wait, and kafkajs a connection. A busy machine can take longer. */
 const STALL = /i\/o timeout|Connection timeout/;
+/** Java says so when it takes options from its environment. */
+const JAVA_NOTE = /Picked up \w+_OPTIONS/;
 const RESTORED = /^restored (\d+) (\d+)$/;
+
+export interface Login {
+  readonly mechanism: 'PLAIN' | 'SCRAM-SHA-512' | 'OAUTHBEARER';
+  readonly user: string;
+  /** A password, or a token without a signature. Java and librdkafka make such a token themselves. */
+  readonly secret: string;
+}
+
+export interface Access {
+  readonly login?: Login;
+  /** The PEM file that checks the server's certificate. Only for Java, librdkafka and franz-go. */
+  readonly ca?: string;
+  /** More variables for the program's environment. */
+  readonly env?: Readonly<Record<string, string>>;
+}
 
 export class Reader {
   readonly errors: string[] = [];
@@ -31,10 +50,13 @@ export class Reader {
   readonly #ended: Promise<void>;
   #hasEnded = false;
 
-  constructor(client: Client, address: string, topics: string, group: string) {
+  constructor(client: Client, address: string, topics: string, group: string, access: Access = {}) {
     const scratch = mkdtempSync(join(tmpdir(), 'winnow-reader-'));
     const [program, ...parameters] = [...client.command(scratch), address, topics, group, ...(client.settings ?? [])];
-    this.#process = spawn(...endingWithUs('KILL', program!, parameters), { stdio: ['ignore', 'pipe', 'pipe'] });
+    this.#process = spawn(...endingWithUs('KILL', program!, parameters), {
+      stdio: ['ignore', 'pipe', 'pipe'],
+      env: environmentOf(access),
+    });
     createInterface({ input: this.#process.stderr! }).on('line', (line) => this.#report(line));
     createInterface({ input: this.#process.stdout! }).on('line', (line) => {
       const restored = RESTORED.exec(line);
@@ -73,7 +95,7 @@ export class Reader {
   }
 
   #report(line: string): void {
-    if (!STALL.test(line)) this.errors.push(line);
+    if (!STALL.test(line) && !JAVA_NOTE.test(line)) this.errors.push(line);
   }
 }
 
@@ -83,6 +105,17 @@ export function linesOf(
   records: readonly Pick<ConsumedRecord, 'partition' | 'offset' | 'value'>[],
 ): string[] {
   return records.map(({ partition, offset, value }) => `${topic} ${partition} ${offset} ${value}`);
+}
+
+function environmentOf({ login, ca, env }: Access): NodeJS.ProcessEnv {
+  return {
+    ...process.env,
+    READER_MECHANISM: login?.mechanism,
+    READER_USER: login?.user,
+    READER_SECRET: login?.secret,
+    READER_CA: ca,
+    ...env,
+  };
 }
 
 function byPartition(lines: readonly string[]): string[] {

@@ -1,5 +1,6 @@
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.ArrayList;
 import java.util.Collection;
 import java.util.List;
 import org.apache.kafka.connect.cli.ConnectStandalone;
@@ -15,12 +16,16 @@ public final class ConnectReader extends FileStreamSinkConnector {
     Path folder = Files.createTempDirectory("connect");
     String text = "org.apache.kafka.connect.storage.StringConverter";
     List<String> worker =
-        List.of(
-            "bootstrap.servers=" + program.address(),
-            "listeners=http://127.0.0.1:0",
-            "key.converter=" + text,
-            "value.converter=" + text,
-            "offset.storage.file.filename=" + folder.resolve("offsets"));
+        new ArrayList<>(
+            List.of(
+                "bootstrap.servers=" + program.address(),
+                "listeners=http://127.0.0.1:0",
+                "key.converter=" + text,
+                "value.converter=" + text,
+                "offset.storage.file.filename=" + folder.resolve("offsets")));
+    for (String prefix : List.of("", "consumer.")) {
+      Program.security().forEach((name, value) -> worker.add(prefix + name + "=" + value));
+    }
     String topics = String.join(",", program.topics());
     List<String> sink = List.of("name=" + program.group(), "connector.class=ConnectReader", "topics=" + topics);
     ConnectStandalone.main(

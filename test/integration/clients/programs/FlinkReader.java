@@ -1,6 +1,7 @@
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import java.util.List;
+import java.util.Properties;
 import org.apache.flink.api.common.eventtime.WatermarkStrategy;
 import org.apache.flink.api.common.typeinfo.TypeInformation;
 import org.apache.flink.api.common.typeinfo.Types;
@@ -27,9 +28,12 @@ public final class FlinkReader implements KafkaRecordDeserializationSchema<Strin
     Configuration cluster = new Configuration();
     HOSTS.forEach(name -> cluster.setString(name, "127.0.0.1"));
     cluster.setString("rest.bind-port", "0");
+    Properties security = new Properties();
+    security.putAll(Program.security());
     KafkaSource<String> source =
         KafkaSource.<String>builder()
             .setBootstrapServers(program.address())
+            .setProperties(security)
             .setTopics(program.topics())
             .setGroupId(program.group())
             .setDeserializer(new FlinkReader())

@@ -7,8 +7,31 @@ import java.util.Map;
 record Program(String address, List<String> topics, String group, Map<String, Object> settings) {
   static Program of(String[] arguments) {
     Map<String, Object> settings = new HashMap<>(Map.of("bootstrap.servers", arguments[0]));
+    settings.putAll(security());
     Arrays.stream(arguments).skip(3).map(one -> one.split("=", 2)).forEach(pair -> settings.put(pair[0], pair[1]));
     return new Program(arguments[0], List.of(arguments[1].split(",")), arguments[2], settings);
+  }
+
+  /** The settings for the login and the TLS that the environment asks for. */
+  static Map<String, String> security() {
+    String mechanism = System.getenv("READER_MECHANISM");
+    String ca = System.getenv("READER_CA");
+    Map<String, String> settings = new HashMap<>();
+    settings.put("security.protocol", (mechanism == null ? "" : "SASL_") + (ca == null ? "PLAINTEXT" : "SSL"));
+    if (ca != null) settings.putAll(Map.of("ssl.truststore.type", "PEM", "ssl.truststore.location", ca));
+    if (mechanism != null) settings.putAll(Map.of("sasl.mechanism", mechanism, "sasl.jaas.config", login(mechanism)));
+    return settings;
+  }
+
+  private static String login(String mechanism) {
+    String module =
+        switch (mechanism) {
+          case "PLAIN" -> "plain.PlainLoginModule required username='%s' password='%s';";
+          case "OAUTHBEARER" -> "oauthbearer.OAuthBearerLoginModule required unsecuredLoginStringClaim_sub='%s';";
+          default -> "scram.ScramLoginModule required username='%s' password='%s';";
+        };
+    return "org.apache.kafka.common.security."
+        + module.formatted(System.getenv("READER_USER"), System.getenv("READER_SECRET"));
   }
 
   /** The settings of a consumer in the group that starts at the beginning. */

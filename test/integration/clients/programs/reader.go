@@ -48,7 +48,7 @@ func report(running context.Context, err error) {
 func readFranz(running context.Context, address string, topics []string, group string, more ...kgo.Opt) {
 	logger := kgo.WithLogger(kgo.BasicLogger(os.Stderr, kgo.LogLevelError, nil))
 	options := append(more, kgo.SeedBrokers(address), kgo.ConsumeTopics(topics...), kgo.ConsumerGroup(group), logger)
-	client, err := kgo.NewClient(options...)
+	client, err := kgo.NewClient(append(options, franzSecurity()...)...)
 	if err != nil {
 		log.Fatal(err)
 	}
@@ -86,6 +86,7 @@ func readSarama(running context.Context, address string, topics []string, group 
 	sarama.Logger = log.New(errorLines{}, "", 0)
 	config := sarama.NewConfig()
 	config.Consumer.Offsets.Initial = sarama.OffsetOldest
+	setSaramaLogin(config)
 	consumer, err := sarama.NewConsumerGroup([]string{address}, group, config)
 	if err != nil {
 		log.Fatal(err)
@@ -101,6 +102,7 @@ func readKafkaGo(running context.Context, address string, topics []string, group
 		Brokers:     []string{address},
 		GroupTopics: topics,
 		GroupID:     group,
+		Dialer:      kafkaGoDialer(),
 		ErrorLogger: log.Default(),
 	})
 	defer reader.Close()

@@ -2,12 +2,14 @@
 
 import asyncio
 import logging
+import os
 import signal
 import sys
 import threading
 
 library, address, names, group, *settings = sys.argv[1:]
 topics = names.split(",")
+mechanism, user, secret, ca = (os.environ.get(f"READER_{name}") for name in ("MECHANISM", "USER", "SECRET", "CA"))
 ending = threading.Event()
 
 
@@ -15,10 +17,23 @@ def show(topic, partition, offset, value):
     print(topic, partition, offset, (value or b"").decode(), flush=True)
 
 
+def confluent_security():
+    security = {"security.protocol": ("SASL_" if mechanism else "") + ("SSL" if ca else "PLAINTEXT")}
+    if ca:
+        security["ssl.ca.location"] = ca
+    if mechanism:
+        security["sasl.mechanism"] = mechanism
+    if mechanism == "OAUTHBEARER":
+        security |= {"enable.sasl.oauthbearer.unsecure.jwt": True, "sasl.oauthbearer.config": f"principal={user}"}
+    elif mechanism:
+        security |= {"sasl.username": user, "sasl.password": secret}
+    return security
+
+
 def read_confluent():
     from confluent_kafka import Consumer
 
-    own = {"bootstrap.servers": address, "group.id": group, "auto.offset.reset": "earliest"}
+    own = {"bootstrap.servers": address, "group.id": group, "auto.offset.reset": "earliest", **confluent_security()}
     consumer = Consumer({**own, **dict(setting.split("=", 1) for setting in settings)}, logger=logging.getLogger())
     consumer.subscribe(topics)
     while not ending.is_set():
@@ -38,6 +53,28 @@ def show_batches(batches):
             show(message.topic, message.partition, message.offset, message.value)
 
 
+def python_options(make_token_provider):
+    """kafka-python and aiokafka have the same options, but each has its own class for tokens."""
+    options = {"bootstrap_servers": address, "group_id": group, "auto_offset_reset": "earliest"}
+    if mechanism:
+        options |= {"security_protocol": "SASL_PLAINTEXT", "sasl_mechanism": mechanism}
+    if mechanism == "OAUTHBEARER":
+        options["sasl_oauth_token_provider"] = make_token_provider()
+    elif mechanism:
+        options |= {"sasl_plain_username": user, "sasl_plain_password": secret}
+    return options
+
+
+def kafka_python_tokens():
+    from kafka.net.sasl.oauth import AbstractTokenProvider
+
+    class Tokens(AbstractTokenProvider):
+        def token(self):
+            return secret
+
+    return Tokens()
+
+
 def read_kafka_python():
     from kafka import KafkaConsumer, __version__
     from kafka.errors import KafkaConnectionError
@@ -45,7 +82,7 @@ def read_kafka_python():
     # If 3.0 finds no coordinator, it asks for metadata, and `poll` raises a failure of that request. A broker's
     # restart has the same effect. The guide says to poll again.
     passing = KafkaConnectionError if __version__.startswith("3.") else ()
-    consumer = KafkaConsumer(*topics, bootstrap_servers=address, group_id=group, auto_offset_reset="earliest")
+    consumer = KafkaConsumer(*topics, **python_options(kafka_python_tokens))
     while not ending.is_set():
         try:
             show_batches(consumer.poll(500))
@@ -56,8 +93,13 @@ def read_kafka_python():
 
 async def read_aiokafka():
     from aiokafka import AIOKafkaConsumer
+    from aiokafka.abc import AbstractTokenProvider
 
-    consumer = AIOKafkaConsumer(*topics, bootstrap_servers=address, group_id=group, auto_offset_reset="earliest")
+    class Tokens(AbstractTokenProvider):
+        async def token(self):
+            return secret
+
+    consumer = AIOKafkaConsumer(*topics, **python_options(Tokens))
     async with consumer:
         while not ending.is_set():
             show_batches(await consumer.getmany(timeout_ms=500))
