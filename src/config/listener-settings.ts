@@ -3,6 +3,7 @@ import { isIPv6 } from 'node:net';
 import { isLoopback } from '../core/loopback.js';
 import { type BrokerAddress, type BrokerSettings, NOT_KAFKA, readAddress, readBrokerUrl } from './broker-url.js';
 import { hasStreams, type RemoteSettings } from './remote-url.js';
+import { ServerNames } from './server-names.js';
 import { shown } from './setting.js';
 import type { Settings } from './settings.js';
 
@@ -19,6 +20,10 @@ export interface ListenerSettings extends Omit<
   readonly broker: BrokerSettings;
   /** Ports by node id. Any other broker gets the port of `listen` + 1 + its node id. */
   readonly ports: ReadonlyMap<number, number>;
+  /** `server_names`, if it is set. Brokers then have no ports of their own. */
+  readonly serverNames?: ServerNames;
+  /** The port that goes with `advertised_host`, if that is a balancer's and not the one of `listen`. */
+  readonly advertisedPort?: number;
   /** Client ids that read without a group, each with the name of a saved filter, or null to read everything. */
   readonly clients: ReadonlyMap<string, string | null>;
   readonly compression: 'auto' | 'keep' | 'none';
@@ -47,6 +52,7 @@ export function readListener({ kafka, brokers }: Settings, faults: string[]): Li
     refuse('compression', `expected auto, keep or none, given ${shown(kafka.compression)}`);
   const tls = readTls(kafka.tls_cert, kafka.tls_key, kafka.tls_ca, refuse);
   const ports = readPorts(kafka.ports, refuse);
+  const serverNames = readServerNames(kafka, refuse);
   const clients = readClients(kafka.clients, refuse);
   if (listen === undefined || broker === undefined || compression === undefined) return undefined;
   const advertisedHost = kafka.advertised_host === '' ? listen.host : kafka.advertised_host.replace(/^\[(.+)\]$/, '$1');
@@ -55,9 +61,13 @@ export function readListener({ kafka, brokers }: Settings, faults: string[]): Li
   } else if (/[\s:/@,[\]]/.test(advertisedHost) && !isIPv6(advertisedHost)) {
     refuse('advertised_host', `expected one host without a scheme or a port, given ${shown(kafka.advertised_host)}`);
   }
-  if (broker.addresses.some(({ host, port }) => port === listen.port && [listen.host, advertisedHost].includes(host))) {
-    refuse('broker', "this is the listener's own address, so give the broker's");
-  }
+  // The host of `listen` is no balancer, so it keeps its own port.
+  const advertisedPort = kafka.advertised_host === '' ? undefined : serverNames?.port;
+  const isOurs = ({ host, port }: BrokerAddress): boolean =>
+    (host === listen.host && port === listen.port) ||
+    (host === advertisedHost && port === (advertisedPort ?? listen.port)) ||
+    (serverNames?.nodeOf(host) !== undefined && port === (serverNames.port ?? listen.port));
+  if (broker.addresses.some(isOurs)) refuse('broker', "this is the listener's own address, so give the broker's");
   checkPrivateBases(kafka.private_bases, broker, refuse);
   const isOpen = tls?.ca === undefined && !isLoopback(listen.host);
   if (isOpen && broker.tls?.cert !== undefined) {
@@ -75,6 +85,8 @@ export function readListener({ kafka, brokers }: Settings, faults: string[]): Li
     broker,
     advertised_host: advertisedHost,
     ports,
+    ...(serverNames && { serverNames }),
+    ...(advertisedPort !== undefined && { advertisedPort }),
     clients,
     compression,
     fetch_once: kafka.fetch_once === 'auto' ? broker.login === undefined : kafka.fetch_once,
@@ -124,6 +136,18 @@ function readPorts(entries: readonly string[], refuse: Refuse): ListenerSettings
     } else ports.set(nodeId, port);
   }
   return ports;
+}
+
+function readServerNames(
+  { server_names, tls_cert, ports }: Settings['kafka'],
+  refuse: Refuse,
+): ServerNames | undefined {
+  if (server_names === '') return undefined;
+  if (tls_cert === '')
+    refuse('server_names', 'needs kafka.tls_cert and kafka.tls_key, because clients send a server name only with TLS');
+  if (ports.length > 0) refuse('server_names', 'all brokers then share one port, so remove kafka.ports');
+  const read = ServerNames.read(server_names);
+  return 'fault' in read ? refuse('server_names', read.fault) : read;
 }
 
 /** Reading everything takes an explicit `*`, so that a forgotten name never widens what a client gets. */

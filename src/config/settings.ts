@@ -238,6 +238,13 @@ export const SETTINGS = {
         'Ports for brokers, each written as `NODE_ID=PORT`. Any other broker gets the port of `kafka.listen` + 1 + ' +
         'its node id.',
     }),
+    server_names: text('', {
+      range: '`HOST`, `HOST:PORT`',
+      doc:
+        'Gives each broker a host name in place of a port, such as `broker-{node}.winnow.example`, where `{node}` is ' +
+        "its id. All then share the port of `kafka.listen`. Add `:PORT` if a balancer's port differs. It needs " +
+        '`kafka.tls_cert`, and excludes `kafka.ports`.',
+    }),
     clients: list((items) => items, {
       doc:
         'Clients without a group, each written as `CLIENT_ID=SAVED_FILTER`, or `CLIENT_ID=*` for all records. ' +

@@ -1,6 +1,7 @@
 /**
  * Asks the cluster for its brokers. Clients that outlive our restart come straight back to the brokers' ports, so these
- * must open before any client has asked. And a broker that can't be reached may have a new address.
+ * must open before any client has asked. A broker that can't be reached may have a new address. And a client may come
+ * for a new broker that only another replica has heard of.
  */
 import { setTimeout as pause } from 'node:timers/promises';
 import { Cluster } from '../kafka/client/cluster.js';

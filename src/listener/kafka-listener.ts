@@ -2,6 +2,7 @@
 import type { Socket } from 'node:net';
 import { BrokenMessage } from '../kafka/protocol/message-reader.js';
 import { addressText } from '../config/broker-url.js';
+import { CertifiedNames } from '../config/certified-names.js';
 import type { ListenerSettings } from '../config/listener-settings.js';
 import { BROKER_REPLY_BYTES_MAX } from '../core/limits/broker-limits.js';
 import type { Clock } from '../core/clock.js';
@@ -12,7 +13,7 @@ import { ConnectionFault } from './connection-fault.js';
 import { Discovery } from './discovery.js';
 import type { FetchHandler } from './exchange.js';
 import { MessageMemory } from './message-memory.js';
-import { Ports, type PortRoute } from './ports.js';
+import { type FindRoute, Ports } from './ports.js';
 import { Readers } from './readers.js';
 import { Relay, type RelayContext } from './relay.js';
 import { TopicIds } from './topic-ids.js';
@@ -55,8 +56,13 @@ export class KafkaListener {
     const { settings, clock, handleFetch } = options;
     const topicIds = new TopicIds(clock);
     this.options = options;
-    this.ports = new Ports(settings, (socket, route) => this.accept(socket, route));
     this.greet = greeterOf(settings, (reason) => this.warn(CLOSED, reason));
+    const certified = CertifiedNames.of(settings);
+    this.warnOfCertificate(certified?.bootstrapFault());
+    this.ports = new Ports(settings, {
+      onConnection: (socket, findRoute) => this.accept(socket, findRoute),
+      onNewBroker: (nodeId) => this.warnOfCertificate(certified?.brokerFault(nodeId)),
+    });
     this.context = {
       settings,
       clock,
@@ -117,7 +123,7 @@ export class KafkaListener {
 
   /** `HOST:PORT`, for `bootstrap.servers`. */
   get address(): string {
-    return addressText({ host: this.options.settings.advertised_host, port: this.ports.first });
+    return addressText(this.ports.bootstrap);
   }
 
   get connections(): number {
@@ -146,7 +152,7 @@ export class KafkaListener {
     this.options.handleFetch.close?.();
   }
 
-  private accept(socket: Socket, route: PortRoute): void {
+  private accept(socket: Socket, findRoute: FindRoute): void {
     if (this.connections >= this.options.settings.connections_max) {
       this.warn(CLOSED, 'kafka.connections_max is reached', { address: socket.remoteAddress });
       socket.destroy();
@@ -154,14 +160,20 @@ export class KafkaListener {
     }
     this.arriving.add(socket);
     socket.once('close', () => this.arriving.delete(socket));
-    this.greet(socket, (ready) => {
+    this.greet(socket, (ready, serverName) => {
       this.arriving.delete(socket);
+      const route = findRoute(serverName);
+      if (route.isStandIn) void this.discovery.run();
       const relay = new Relay(ready, route, this.context);
       this.relays.set(
         relay,
         relay.run().then(() => this.relays.delete(relay)),
       );
     });
+  }
+
+  private warnOfCertificate(fault: string | undefined): void {
+    if (fault !== undefined) this.warn("Kafka clients will refuse the listener's certificate", fault);
   }
 
   private warn(message: string, reason: string, fields: object = {}): void {

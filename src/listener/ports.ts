@@ -1,12 +1,15 @@
 /**
- * Opens the listener's ports, and knows to which broker each leads.
+ * Opens the listener's ports, and knows to which broker each port or server name leads.
  *
- * Invariant: a broker's port follows from its node id and the settings alone. Clients keep addresses over our restart,
- * and replicas behind one name must agree. Only with port 0 in `listen` does every broker get a free one.
+ * Invariants:
+ * - A broker's port or name follows from its node id and the settings alone. Clients keep addresses over our restart,
+ *   and replicas behind one name must agree. Only with port 0 in `listen` does every broker get a free port.
+ * - A client's server name only picks among the addresses from the settings and the brokers. Nothing is kept of it.
  */
 import { once } from 'node:events';
 import { type AddressInfo, createServer, type Server, type Socket } from 'node:net';
 import type { ListenerSettings } from '../config/listener-settings.js';
+import type { ServerNames } from '../config/server-names.js';
 import { isLoopback } from '../core/loopback.js';
 import { BROKER_PORTS_MAX } from './limits.js';
 import { ConnectionFault } from './connection-fault.js';
@@ -16,17 +19,27 @@ import type { BrokerAddress } from './exchange.js';
 export interface PortRoute {
   /** To be tried in this order. */
   readonly addresses: readonly BrokerAddress[];
-  /** The port's own broker isn't known yet, so another one answers until it has told us. */
+  /** The broker of this port or name isn't known yet, so another one answers until it has told us. */
   readonly isStandIn: boolean;
 }
 
+/** Finds a connection's route, once its handshake has told the server name. */
+export type FindRoute = (serverName: string | undefined) => PortRoute;
+
+export interface PortEvents {
+  onConnection(socket: Socket, findRoute: FindRoute): void;
+  /** Called once for each broker. */
+  onNewBroker(nodeId: number): void;
+}
+
 const PORT_MAX = 65_535;
+const TOO_MANY = `there are over ${BROKER_PORTS_MAX} brokers`;
 
 export class Ports {
   /** The port of `listen`. */
-  first = 0;
+  private first = 0;
   private readonly settings: ListenerSettings;
-  private readonly accept: (socket: Socket, route: PortRoute) => void;
+  private readonly events: PortEvents;
   private readonly servers: Server[] = [];
   private readonly ports = new Map<number, Promise<number>>();
   private readonly brokers = new Map<number, BrokerAddress>();
@@ -35,9 +48,14 @@ export class Ports {
   private turn = 0;
   private isClosed = false;
 
-  constructor(settings: ListenerSettings, accept: (socket: Socket, route: PortRoute) => void) {
+  constructor(settings: ListenerSettings, events: PortEvents) {
     this.settings = settings;
-    this.accept = accept;
+    this.events = events;
+  }
+
+  /** The address for `bootstrap.servers`. */
+  get bootstrap(): BrokerAddress {
+    return { host: this.settings.advertised_host, port: this.settings.advertisedPort ?? this.first };
   }
 
   get knowsBrokers(): boolean {
@@ -52,17 +70,18 @@ export class Ports {
 
   /** Learns a broker's address, and returns ours for it once that port is open. */
   async advertised(nodeId: number, address: BrokerAddress): Promise<BrokerAddress> {
-    const host = this.settings.advertised_host;
+    const { advertised_host: host, serverNames } = this.settings;
     if (nodeId < 0 || address.port < 1 || address.port > PORT_MAX) {
       throw new ConnectionFault(`broker ${nodeId} has an invalid address`);
     }
-    const isOurHost = address.host === host || (isLoopback(address.host) && isLoopback(host));
+    if (serverNames !== undefined) return this.named(nodeId, address, serverNames);
+    const isOurHost = isSameHost(address.host, host);
     if (isOurHost && address.port === this.first) return { host, port: this.shareFirst(nodeId) };
     const port = await this.portOf(nodeId);
     if (isOurHost && address.port === port) {
       throw new ConnectionFault(`broker ${nodeId} advertises the listener's port ${port}. Let it advertise its own`);
     }
-    this.brokers.set(nodeId, address);
+    this.learn(nodeId, address);
     return { host, port };
   }
 
@@ -70,6 +89,24 @@ export class Ports {
   close(): void {
     this.isClosed = true;
     for (const server of this.servers.splice(0)) server.close();
+  }
+
+  private named(nodeId: number, address: BrokerAddress, names: ServerNames): BrokerAddress {
+    const port = names.port ?? this.first;
+    const entrances = [this.bootstrap, { host: this.settings.listen.host, port: this.first }];
+    const isOurs =
+      (names.nodeOf(address.host) !== undefined && address.port === port) ||
+      entrances.some((one) => isSameHost(address.host, one.host) && address.port === one.port);
+    if (isOurs)
+      throw new ConnectionFault(`broker ${nodeId} advertises the listener's address. Let it advertise its own`);
+    if (this.brokers.size === BROKER_PORTS_MAX && !this.brokers.has(nodeId)) throw new ConnectionFault(TOO_MANY);
+    this.learn(nodeId, address);
+    return { host: names.nameOf(nodeId), port };
+  }
+
+  private learn(nodeId: number, address: BrokerAddress): void {
+    if (!this.brokers.has(nodeId)) this.events.onNewBroker(nodeId);
+    this.brokers.set(nodeId, address);
   }
 
   private shareFirst(nodeId: number): number {
@@ -84,7 +121,7 @@ export class Ports {
     const { listen, ports } = this.settings;
     const port = ports.get(nodeId) ?? (listen.port === 0 ? 0 : listen.port + 1 + nodeId);
     if (port === this.first) return this.shareFirst(nodeId);
-    if (this.ports.size === BROKER_PORTS_MAX) throw new ConnectionFault(`there are over ${BROKER_PORTS_MAX} brokers`);
+    if (this.ports.size === BROKER_PORTS_MAX) throw new ConnectionFault(TOO_MANY);
     const opened = this.listen(port, nodeId).catch(({ code }: NodeJS.ErrnoException) => {
       this.ports.delete(nodeId);
       throw new ConnectionFault(`port ${port} for broker ${nodeId} can't be opened (${code}). Set one in kafka.ports`);
@@ -94,7 +131,8 @@ export class Ports {
   }
 
   private async listen(port: number, nodeId: number | undefined): Promise<number> {
-    const server = createServer((socket) => this.accept(socket, this.routeOf(nodeId)));
+    const findRoute: FindRoute = (name = '') => this.routeOf(nodeId ?? this.settings.serverNames?.nodeOf(name));
+    const server = createServer((socket) => this.events.onConnection(socket, findRoute));
     await once(server.listen(port, this.settings.listen.host), 'listening');
     // A failed accept, for lack of file descriptors for example, costs one connection, which the client retries.
     server.on('error', () => {});
@@ -114,4 +152,8 @@ export class Ports {
       isStandIn: nodeId !== undefined,
     };
   }
+}
+
+function isSameHost(one: string, other: string): boolean {
+  return one === other || (isLoopback(one) && isLoopback(other));
 }

@@ -1,4 +1,5 @@
 /** Sets up plain or TLS connections, from clients and to brokers. */
+import { constants } from 'node:crypto';
 import { connect as connectTcp, isIP, type OnReadOpts, type Socket } from 'node:net';
 import { connect as connectTls, createSecureContext, createServer } from 'node:tls';
 import type { ListenerSettings } from '../config/listener-settings.js';
@@ -8,8 +9,11 @@ import type { BrokerAddress } from './exchange.js';
 /** Starts to connect, and calls `onReady` once the broker may be written to. */
 export type Dial = (address: BrokerAddress, onread: OnReadOpts, onReady: () => void) => Socket;
 
-/** Calls `onReady` with the socket that carries the client's messages, unless the handshake fails. */
-export type Greet = (socket: Socket, onReady: (socket: Socket) => void) => void;
+/** Gets the socket that carries the client's messages, and the server name in its handshake, which can be any text. */
+type OnGreeted = (socket: Socket, serverName?: string) => void;
+
+/** Calls `onReady`, unless the handshake fails. */
+export type Greet = (socket: Socket, onReady: OnGreeted) => void;
 
 export function dialerOf({ broker: { tls } }: ListenerSettings): Dial {
   if (tls === undefined) return (address, onread, onReady) => connectTcp({ ...address, onread }, onReady);
@@ -19,13 +23,26 @@ export function dialerOf({ broker: { tls } }: ListenerSettings): Dial {
     connectTls({ host, port, secureContext, ...(isIP(host) === 0 ? { servername: host } : {}) }, onReady);
 }
 
-export function greeterOf({ tls, transfer_timeout }: ListenerSettings, onFault: (reason: string) => void): Greet {
+export function greeterOf(
+  { tls, serverNames, transfer_timeout }: ListenerSettings,
+  onFault: (reason: string) => void,
+): Greet {
   if (tls === undefined) return (socket, onReady) => onReady(socket);
   // This server never listens. It does the handshakes of all ports, and checks the clients' certificates.
   const files = readTlsFiles('kafka.tls_cert, tls_key and tls_ca', tls);
-  const server = createServer({ ...files, requestCert: tls.ca !== undefined, handshakeTimeout: transfer_timeout });
-  const greeting = new Map<string, (socket: Socket) => void>();
-  server.on('secureConnection', (socket) => (greeting.get(endsOf(socket)) ?? (() => socket.destroy()))(socket));
+  const server = createServer({
+    ...files,
+    requestCert: tls.ca !== undefined,
+    handshakeTimeout: transfer_timeout,
+    // Node tells no server name for a resumed session of TLS 1.2, which would then reach the wrong broker.
+    ...(serverNames && { secureOptions: constants.SSL_OP_NO_TICKET }),
+  });
+  const greeting = new Map<string, OnGreeted>();
+  server.on('secureConnection', (socket) => {
+    const onReady = greeting.get(endsOf(socket));
+    if (onReady === undefined) socket.destroy();
+    else onReady(socket, typeof socket.servername === 'string' ? socket.servername : undefined);
+  });
   server.on('tlsClientError', ({ code, message }: NodeJS.ErrnoException, socket) => {
     onFault(`the TLS handshake failed (${String(socket.authorizationError ?? code ?? message)})`);
     socket.destroy();

@@ -97,6 +97,7 @@ export const KafkaSummarySchema = Type.Object(
   {
     address: Type.String({ description: 'The `HOST:PORT` that clients connect to.' }),
     tls: Type.Boolean(),
+    server_names: Type.Optional(Type.String({ description: '`kafka.server_names`, if it is set.' })),
     stream: Type.String(),
     require_filter: Type.Boolean(),
     clients: Type.Array(Type.Object({ client_id: Type.String(), filter: Type.Optional(Type.String()) }), {

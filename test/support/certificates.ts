@@ -1,6 +1,7 @@
-/** Certificates for localhost, from openssl. */
+/** Certificates from openssl. */
 import { execFileSync } from 'node:child_process';
 import { readFileSync, writeFileSync } from 'node:fs';
+import { isIP } from 'node:net';
 import { join } from 'node:path';
 
 /** Paths of PEM files. `both` has the key and the certificate. */
@@ -10,10 +11,16 @@ export interface Identity {
   readonly both: string;
 }
 
-/** The certificate is its own issuer. With negative `days` it has expired. */
-export function makeIdentity(folder: string, name: string, days = 2): Identity {
+/** The certificate is its own issuer. With negative `days` it has expired. `hosts` are its alternative names. */
+export function makeIdentity(
+  folder: string,
+  name: string,
+  days = 2,
+  hosts: readonly string[] = ['localhost'],
+): Identity {
   const openssl = (words: string): unknown => execFileSync('openssl', words.split(' '), { cwd: folder, stdio: 'pipe' });
-  const subject = `-subj /CN=${name} -addext subjectAltName=DNS:localhost`;
+  const listed = hosts.map((host) => `${isIP(host) === 0 ? 'DNS' : 'IP'}:${host}`).join();
+  const subject = `-subj /CN=${name}${listed === '' ? '' : ` -addext subjectAltName=${listed}`}`;
   openssl(`req -new -nodes -newkey ec -pkeyopt ec_paramgen_curve:P-256 ${subject} -keyout ${name}.key -out request`);
   openssl(`x509 -req -in request -copy_extensions copy -key ${name}.key -days ${days} -out ${name}.crt`);
   const [cert, key, both] = [join(folder, `${name}.crt`), join(folder, `${name}.key`), join(folder, `${name}.pem`)];

@@ -60,7 +60,11 @@ async function checkFiles({ auth, brokers, catalog, kafka, schemas, stores }: Co
     refuse('not_found', `The folder of catalog.file, ${dirname(catalog.file)}, does not exist. Create it.`);
   else if (catalog.file === '' && kafka !== undefined) refuse('invalid_request', NO_CATALOG);
   if (auth.jwt !== undefined) await (await import('../../http/auth/tokens.js')).TokenReader.open(auth.jwt, WALL_CLOCK);
-  if (kafka !== undefined) (await import('../../listener/transport.js')).greeterOf(kafka, () => undefined);
+  if (kafka !== undefined) {
+    (await import('../../listener/transport.js')).greeterOf(kafka, () => undefined);
+    const fault = (await import('../../config/certified-names.js')).CertifiedNames.of(kafka)?.bootstrapFault();
+    if (fault !== undefined) STANDARD_OUTPUT.error(`warning: ${fault}`);
+  }
   for (const [name, { folder }] of Object.entries(stores)) {
     // A service starts without it, because the folder may be mounted later.
     if (!existsSync(folder)) STANDARD_OUTPUT.error(`warning: stores.${name}: the folder ${folder} does not exist`);

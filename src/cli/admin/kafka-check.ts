@@ -28,18 +28,33 @@ import type { ServiceAccess } from './service-command.js';
 const TOPICS_PER_QUESTION = 100;
 
 /** The service doesn't tell `broker`, which may hold a password. Without it, only the listener is asked. */
-type Settings = Pick<ListenerSettings, 'listen' | 'advertised_host' | 'stream' | 'clients' | 'require_filter'> & {
+type Settings = Pick<
+  ListenerSettings,
+  'listen' | 'advertised_host' | 'advertisedPort' | 'server_names' | 'stream' | 'clients' | 'require_filter'
+> & {
   readonly tls?: object;
   readonly broker?: BrokerSettings;
 };
 
 export async function settingsOfService(access: ServiceAccess): Promise<Settings> {
-  const { address, tls, clients, ...others } =
-    (await summaryOf(access, 'not_found')) ??
-    refuse('unsupported', "This service doesn't tell its listener's address. Give its configuration: --config FILE.");
+  const {
+    address,
+    tls,
+    clients,
+    server_names = '',
+    ...others
+  } = (await summaryOf(access, 'not_found')) ??
+  refuse('unsupported', "This service doesn't tell its listener's address. Give its configuration: --config FILE.");
   const listen = readAddress(address)!;
   const entries = clients.map(({ client_id, filter = null }) => [client_id, filter] as const);
-  return { ...others, listen, advertised_host: listen.host, clients: new Map(entries), ...(tls && { tls: {} }) };
+  return {
+    ...others,
+    listen,
+    advertised_host: listen.host,
+    server_names,
+    clients: new Map(entries),
+    ...(tls && { tls: {} }),
+  };
 }
 
 /** `url` is the listener's address from the command line, if any. */
@@ -54,7 +69,7 @@ export async function checkListener(
   const broker = settings.broker && new Cluster('kafka.broker', settings.broker);
   try {
     const direct = broker && (await outlineOfBroker(broker, settings.broker!.addresses));
-    const seen = await outlineOfListener(listener, entrance.addresses[0]!, findings);
+    const seen = await outlineOfListener(listener, entrance.addresses[0]!, settings, findings);
     if (direct instanceof BrokerFault) {
       // A broker may be closed to this machine, or want a login that only clients have.
       if (seen === undefined) findings.problems.push(`The broker ${direct.message}. Check kafka.broker.`);
@@ -70,7 +85,7 @@ export async function checkListener(
     }
     const nodes = [...(seen?.nodes ?? [])].sort(([a], [b]) => a - b);
     const groups: (readonly KafkaGroup[])[] = [];
-    for (const [nodeId, address] of nodes) groups.push(await visitNode(listener, nodeId, address, findings));
+    for (const [nodeId, address] of nodes) groups.push(await visitNode(listener, nodeId, address, settings, findings));
     const readers = await checkReaders(settings, groups.flat(), access, findings);
     if (seen !== undefined) {
       const topics = [...new Set(readers.flatMap(({ topic, view }) => (view === undefined ? (topic ?? []) : [])))];
@@ -88,17 +103,21 @@ export async function checkListener(
 }
 
 /** The login of `kafka.broker` goes only to the configured listener, never to an address from the command line. */
-function entranceOf({ listen, advertised_host, tls, broker }: Settings, url: string | undefined): BrokerSettings {
+function entranceOf(
+  { listen, advertised_host, advertisedPort, tls, broker }: Settings,
+  url: string | undefined,
+): BrokerSettings {
   if (url !== undefined) {
     const given = readBrokerUrl(url.includes('://') ? url : `${tls === undefined ? 'kafka' : 'kafkas'}://${url}`);
     if ('fault' in given) return refuse('invalid_request', `Invalid address of the listener: ${given.fault}.`);
     return given.addresses.length === 1 ? given : refuse('invalid_request', 'Check one listener at a time.');
   }
-  if (listen.port === 0) refuse('invalid_request', "kafka.listen has no fixed port. Give the listener's HOST:PORT.");
+  const port = advertisedPort ?? listen.port;
+  if (port === 0) refuse('invalid_request', "kafka.listen has no fixed port. Give the listener's HOST:PORT.");
   // A password that is configured to travel over TLS must not cross a network without it.
   const isExposed = broker?.tls !== undefined && tls === undefined && !isLoopback(advertised_host);
   return {
-    addresses: [{ host: advertised_host, port: listen.port }],
+    addresses: [{ host: advertised_host, port }],
     ...(tls === undefined ? {} : { tls: {} }),
     ...(broker?.login === undefined || isExposed ? {} : { login: broker.login }),
   };
@@ -116,6 +135,7 @@ async function outlineOfBroker(
 async function outlineOfListener(
   listener: Cluster,
   address: BrokerAddress,
+  { server_names }: Settings,
   { problems }: KafkaFindings,
 ): Promise<ClusterOutline | undefined> {
   const ask = askAt(listener, address);
@@ -124,7 +144,9 @@ async function outlineOfListener(
     const advice = outline.message.includes('ECONNREFUSED')
       ? 'Start "winnow serve" with this configuration.'
       : "See the service's log. For TLS or a login, give this command the service's file with --config, or a URL: kafkas://USER:PASSWORD@HOST:PORT?sasl=plain&ca=FILE";
-    problems.push(`The listener ${outline.message}. ${advice}`);
+    const problem = `The listener ${outline.message}. ${advice}`;
+    if (server_names === '') problems.push(problem);
+    else problems.push(nameProblem(outline, address, 'for bootstrap.servers (kafka.advertised_host)') ?? problem);
     return undefined;
   }
   if (outline === undefined) problems.push(bypassAt(address));
@@ -136,14 +158,13 @@ async function visitNode(
   listener: Cluster,
   nodeId: number,
   address: BrokerAddress,
+  { server_names }: Settings,
   { problems, warnings }: KafkaFindings,
 ): Promise<readonly KafkaGroup[]> {
   const ask = askAt(listener, address);
   const isOurs = await orFault(isListener(ask));
   if (isOurs instanceof BrokerFault) {
-    problems.push(
-      `The port for broker ${nodeId} ${isOurs.message}. Clients must reach it (kafka.advertised_host, kafka.ports), and the service must reach the address that the broker advertises.`,
-    );
+    problems.push(nodeProblem(isOurs, nodeId, address, server_names !== ''));
     return [];
   }
   if (!isOurs) problems.push(bypassAt(address));
@@ -151,6 +172,28 @@ async function visitNode(
   if (!(groups instanceof BrokerFault)) return groups;
   warnings.push(`Groups without a filter may be missing here: broker ${nodeId} ${groups.message}.`);
   return [];
+}
+
+function nodeProblem(fault: BrokerFault, nodeId: number, address: BrokerAddress, isNamed: boolean): string {
+  const onwards = 'the service must reach the address that the broker advertises';
+  if (!isNamed)
+    return `The port for broker ${nodeId} ${fault.message}. Clients must reach it (kafka.advertised_host, kafka.ports), and ${onwards}.`;
+  return (
+    nameProblem(fault, address, `of broker ${nodeId} (kafka.server_names)`) ??
+    `The host of broker ${nodeId} ${fault.message}. Its name must lead to the listener (kafka.server_names), a balancer must pass TLS through, and ${onwards}.`
+  );
+}
+
+/** For a listener with server names. Returns undefined unless the fault lies in DNS, the certificate or the port. */
+function nameProblem({ message }: BrokerFault, { host, port }: BrokerAddress, role: string): string | undefined {
+  const subject = `The host ${host} ${role}`;
+  if (/can't be reached: (ENOTFOUND|EAI_)/.test(message))
+    return `${subject} doesn't resolve. Add a DNS record that leads it to the listener or its balancer.`;
+  if (message.includes(`:${port}) has a certificate for another host`))
+    return `${subject} isn't in the certificate. Add it to kafka.tls_cert or change the setting, and restart the service. A balancer must pass TLS through.`;
+  if (message.includes("can't be reached: ECONNREFUSED"))
+    return `${subject} refuses connections on port ${port}. Check that "winnow serve" runs. Behind a balancer, end kafka.server_names with the balancer's :PORT.`;
+  return undefined;
 }
 
 async function checkTopics(listener: Cluster, topics: readonly string[], { warnings }: KafkaFindings): Promise<void> {

@@ -71,7 +71,8 @@ export async function uiConfigOf(names: readonly string[], options: UiArguments,
   // A configured catalog may be in use, and must not be given a listener that it was not meant for.
   const [only, ...others] = [...section('brokers').keys()].filter((name) => mayHaveListener(urlOf(name)));
   if (!hasListener && inputs.length === 0 && others.length === 0 && !hasCatalog) set('kafka', 'broker', only);
-  for (const key of ['advertised_host', 'ports', 'tls_cert', 'tls_key', 'tls_ca']) section('kafka').delete(key);
+  for (const key of ['advertised_host', 'ports', 'server_names', 'tls_cert', 'tls_key', 'tls_ca'])
+    section('kafka').delete(key);
   const broker = given.value('kafka', 'broker') as string | undefined;
   set('kafka', 'listen', broker ? `${HOST}:0` : '');
 

@@ -33,11 +33,12 @@ export const KAFKA_ROUTE = route({
     // The reply names clients of any topic.
     trace.permit(['filter:read'], undefined);
     if (kafka === undefined) return refuse('unsupported', 'This service has no Kafka listener. Start it with --kafka.');
-    const { tls, stream, require_filter, clients, fetch_once } = kafka.settings;
+    const { tls, server_names, stream, require_filter, clients, fetch_once } = kafka.settings;
     const bases = groupMonitor?.baseReads.list() ?? [];
     return {
       address: kafka.address(),
       tls: tls !== undefined,
+      ...(server_names !== '' && { server_names }),
       stream,
       require_filter,
       clients: Array.from(clients, ([client_id, filter]) => ({ client_id, ...(filter !== null && { filter }) })),

@@ -1,0 +1,68 @@
+/** Compares the listener's certificate with the names that clients are sent to under `kafka.server_names`. */
+import { X509Certificate } from 'node:crypto';
+import { isIP } from 'node:net';
+import { refuse } from '../core/error-codes.js';
+import type { ListenerSettings } from './listener-settings.js';
+import type { ServerNames } from './server-names.js';
+import { readLoginFile } from './tls-files.js';
+
+/** Go's clients are the strictest. They ignore the common name, and wildcards such as `broker-*`. */
+const STRICTLY = { subject: 'never', partialWildcards: false } as const;
+
+export class CertifiedNames {
+  private readonly certificate: X509Certificate;
+  private readonly names: ServerNames;
+  private readonly bootstrapHost: string;
+
+  private constructor(certificate: X509Certificate, names: ServerNames, bootstrapHost: string) {
+    this.certificate = certificate;
+    this.names = names;
+    this.bootstrapHost = bootstrapHost;
+  }
+
+  /**
+   * Returns undefined without server names. The brokers aren't known yet, so it refuses only a certificate that covers
+   * no node id at all. `readTlsFiles` must have accepted the file.
+   */
+  static of({ serverNames, tls, advertised_host }: ListenerSettings): CertifiedNames | undefined {
+    if (serverNames === undefined || tls === undefined) return undefined;
+    const certificate = new X509Certificate(readLoginFile('kafka.tls_cert', tls.cert));
+    const certified = new CertifiedNames(certificate, serverNames, advertised_host);
+    if (certified.coversSomeBroker()) return certified;
+    const { wildcard, pattern } = serverNames;
+    return refuse(
+      'invalid_request',
+      `kafka.server_names: the certificate ${tls.cert} doesn't cover ${pattern}. Its subject alternative names must ` +
+        `have ${wildcard === undefined ? '' : `${wildcard} or `}each broker's full name, such as ` +
+        `${serverNames.nameOf(1)}. It has ${certificate.subjectAltName ?? 'none'}.`,
+    );
+  }
+
+  /** Says why clients would refuse the address that we print for `bootstrap.servers`, if they would. */
+  bootstrapFault(): string | undefined {
+    if (this.covers(this.bootstrapHost)) return undefined;
+    return `kafka.tls_cert doesn't cover ${this.bootstrapHost}, the host for bootstrap.servers. Set kafka.advertised_host to a name that it covers`;
+  }
+
+  /** The same for a broker's name. */
+  brokerFault(nodeId: number): string | undefined {
+    const name = this.names.nameOf(nodeId);
+    if (this.covers(name)) return undefined;
+    return `kafka.tls_cert doesn't cover ${name}, the name of broker ${nodeId}. Add it to the certificate, and restart the service`;
+  }
+
+  private coversSomeBroker(): boolean {
+    const [firstLabel] = this.names.nameOf(1).split('.');
+    const entries = this.certificate.subjectAltName?.split(', ') ?? [];
+    return entries.some((entry) => {
+      const name = entry.replace(/^DNS:/, '').replace(/^\*/, firstLabel!);
+      return this.names.nodeOf(name) !== undefined && this.covers(name);
+    });
+  }
+
+  private covers(host: string): boolean {
+    if (isIP(host) === 0) return this.certificate.checkHost(host, STRICTLY) !== undefined;
+    // A certificate can't name the zone of an IPv6 address, as in fe80::1%eth0.
+    return this.certificate.checkIP(host.replace(/%.*/, '')) !== undefined;
+  }
+}
