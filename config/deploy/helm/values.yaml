@@ -24,11 +24,15 @@ secrets:
   values: {}
 
 # The Kafka listener (docs/guides/kafka-listener.md). It is on if `settings.kafka.broker` or the secret kafka_broker is
-# set. If that broker has a SASL login, `settings.kafka.fetch_once: true` makes views share their fetches.
+# set. If that broker has a SASL login, `settings.kafka.fetch_once: true` makes views share their fetches, and
+# `settings.kafka.private_bases` lists the topics that may have private views.
 listener:
   port: 9192
   # A port for each broker, by node id, such as {0: 9193, 1: 9194, 2: 9195}. The Service forwards only these.
   brokerPorts: {}
+  # In place of brokerPorts, a host name for each broker, such as 'broker-{node}.winnow.example'. All then share one TLS
+  # port, so set `settings.kafka.tls_cert` and `tls_key`. With `:PORT` at the end, the Service has that port.
+  serverNames: ''
   # The host that clients are told to connect to. Empty takes the Service's name in the cluster.
   advertisedHost: ''
   # ClusterIP or LoadBalancer.

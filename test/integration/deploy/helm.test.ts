@@ -2,13 +2,14 @@
  * The Helm chart, with the values of docs/operating/deploy.md. No cluster runs: a pod is a process with its files and
  * variables.
  */
-import { symlinkSync } from 'node:fs';
+import { cpSync, symlinkSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
 import { parse, parseAllDocuments } from 'yaml';
 import { SHUTDOWN_GRACE_MS } from '../../../src/core/limits/service-limits.js';
 import { read } from '../../docs/pages.js';
 import { startPostgres } from '../../support/catalog/postgres.js';
+import { makeIdentity } from '../../support/certificates.js';
 import { helmProgram } from '../../support/installed.js';
 import { freePorts } from '../../support/kafka/kafka-broker.js';
 import { TEST_SETTINGS } from '../../support/test-settings.js';
@@ -18,18 +19,32 @@ import { DEPLOY, Host, PAGE_BLOCKS, run, serve, statusOf, type Variables } from 
 type Manifest = ReturnType<typeof JSON.parse>;
 
 const CHART = join(DEPLOY, 'helm');
+const TLS_VALUES = parse(PAGE_BLOCKS.find(({ file }) => file === 'tls-values.yaml')!.text);
+const NAMES = TLS_VALUES.listener.serverNames;
 
 /** Runs Helm with the page's values, and `changes` over them. */
-function helm(command: readonly string[], changes: object = {}): Promise<string> {
+function helm(command: readonly string[], changes: object = {}, chart = CHART): Promise<string> {
   const host = new Host();
   host.write('page.yaml', PAGE_BLOCKS.find(({ file }) => file === 'winnow-values.yaml')!.text);
   host.write('changes.yaml', JSON.stringify(changes));
-  return run([helmProgram(), ...command, CHART, '-f', 'page.yaml', '-f', 'changes.yaml'], { cwd: host.root });
+  return run([helmProgram(), ...command, chart, '-f', 'page.yaml', '-f', 'changes.yaml'], { cwd: host.root });
 }
 
 async function render(changes?: object): Promise<Manifest[]> {
   const text = await helm(['template', 'winnow', '--namespace', 'logs'], changes);
   return parseAllDocuments(text).map((document) => document.toJS());
+}
+
+/** Only `helm install` prints the notes, and it may call a cluster. So a copy of the chart renders them as an object. */
+async function notesOf(changes: object): Promise<string> {
+  const copy = new Host();
+  cpSync(CHART, copy.root, { recursive: true });
+  copy.write('templates/notes.yaml', 'notes: {{ include (print .Template.BasePath "/NOTES.txt") . | quote }}');
+  return parse(await helm(['template', 'winnow', '--show-only', 'templates/notes.yaml'], changes, copy.root)).notes;
+}
+
+function withNames(serverNames: unknown): object {
+  return { ...TLS_VALUES, listener: { ...TLS_VALUES.listener, serverNames } };
 }
 
 function find(objects: Manifest[], kind: string, name = 'winnow'): Manifest {
@@ -149,6 +164,37 @@ it('forwards each port of the listener under its own number, apart from the HTTP
   expect(forwarded('winnow-kafka')).toEqual([9192, 9194, 9195].map((port) => [port, port]));
 });
 
+it.each([
+  [NAMES, 9192],
+  [`${NAMES}:443`, 443],
+])('needs no list of brokers with %s, and has only the port %i', async (names, port) => {
+  const objects = await render(withNames(names));
+  expect(find(objects, 'Service', 'winnow-kafka').spec.ports).toMatchObject([{ port, targetPort: 'kafka-9192' }]);
+  expect(podOf(objects).spec.containers[0].ports.slice(1)).toEqual([{ name: 'kafka-9192', containerPort: 9192 }]);
+  const notes = await notesOf(withNames(names));
+  expect(notes).toContain(`bootstrap.servers=kafka.winnow.example:${port}.`);
+  expect(notes).toContain(`reach each broker at ${names}.`);
+});
+
+it('renders server names and private bases that the service accepts', async () => {
+  const host = new Host();
+  await host.makeKeys();
+  const { cert, key } = makeIdentity(host.root, 'listener', 2, ['*.winnow.example']);
+  const objects = await render({
+    ...TLS_VALUES,
+    settings: { kafka: { broker: null, tls_cert: cert, tls_key: key, private_bases: ['orders', 'logs-*'] } },
+    secrets: { values: { kafka_broker: 'kafkas://winnow:secret@127.0.0.1:9093?sasl=scram-sha-512' } },
+  });
+  const variables = mountPod(host, objects, {
+    catalog_url: 'postgres://winnow@127.0.0.1/winnow',
+    auth_keys: host.read('auth_keys'),
+    continuation_keys: host.read('continuation_keys'),
+  });
+  const effective = await run(['winnow', 'config', 'check'], host.withWinnow(variables));
+  for (const text of [`server_names = "${NAMES}"`, 'ports = []', 'private_bases = ["orders","logs-*"]'])
+    expect(effective).toContain(text);
+});
+
 it("keeps the consumers' addresses behind a load balancer, unless it is told not to", async () => {
   const policy = async (listener: object): Promise<string> =>
     find(await render({ listener }), 'Service', 'winnow-kafka').spec.externalTrafficPolicy;
@@ -237,6 +283,14 @@ it.each<[string, object]>([
   ['Set listener.advertisedHost.', { settings: { kafka: { advertised_host: 'winnow.example' } } }],
   ['Set listener.brokerPorts', { listener: { brokerPorts: null } }],
   ['but no broker', { settings: { kafka: { broker: '' } } }],
+  ['listener.serverNames is set, but no broker', { ...TLS_VALUES, settings: { kafka: { broker: '' } } }],
+  ['Set listener.serverNames.', { settings: { kafka: { server_names: NAMES } } }],
+  ['Remove listener.brokerPorts', { ...TLS_VALUES, listener: { serverNames: NAMES } }],
+  ['listener.serverNames needs TLS', { listener: TLS_VALUES.listener }],
+  ['{node} once and a dot', withNames('*.winnow.example')],
+  ['{node} once and a dot', withNames('broker-{node}')],
+  ['A port may follow', withNames(`${NAMES}:65536`)],
+  ['serverNames', withNames([NAMES])],
   ['reaches the broker', { settings: { kafka: { allow_anonymous: false } } }],
   ['ClusterIP or LoadBalancer', { listener: { serviceType: 'NodePort' } }],
   ["the load balancer's name", { listener: { serviceType: 'LoadBalancer' } }],

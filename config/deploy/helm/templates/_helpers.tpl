@@ -41,6 +41,11 @@ app.kubernetes.io/managed-by: {{ .Release.Service }}
 {{ .Values.listener.advertisedHost | default (printf "%s-kafka.%s.svc" (include "winnow.name" .) .Release.Namespace) }}
 {{- end }}
 
+{{/* The port at the end of listener.serverNames, or nothing. */}}
+{{- define "winnow.namesPort" -}}
+{{ .Values.listener.serverNames | default "" | regexFind ":[0-9]+$" | trimPrefix ":" }}
+{{- end }}
+
 {{/* The text of winnow.toml: the user's settings, and the addresses that the Services expect. */}}
 {{- define "winnow.toml" -}}
 {{- $own := dict "http" (dict "host" "0.0.0.0" "port" 7373) }}
@@ -49,6 +54,7 @@ app.kubernetes.io/managed-by: {{ .Release.Service }}
   {{- range $node, $port := .Values.listener.brokerPorts }}{{ $ports = append $ports (printf "%s=%d" $node (int $port)) }}{{ end }}
   {{- $listen := printf "0.0.0.0:%d" (int .Values.listener.port) }}
   {{- $_ := set $own "kafka" (dict "listen" $listen "ports" $ports "advertised_host" (include "winnow.advertisedHost" .)) }}
+  {{- with .Values.listener.serverNames }}{{ $_ := set $own.kafka "server_names" . }}{{ end }}
 {{- end }}
 {{- mergeOverwrite (include "winnow.settings" . | fromJson) $own | toToml }}
 {{- end }}

@@ -30,7 +30,7 @@
   {{- fail "Move the tag from image.repository to image.tag." }}
 {{- end }}
 {{- if regexMatch "^[^:]*:[0-9]+$|://" .Values.listener.advertisedHost }}
-  {{- fail "Give listener.advertisedHost as a name alone. Its ports are listener.port and listener.brokerPorts." }}
+  {{- fail "Give listener.advertisedHost as a name alone. Its ports are listener.port and listener.brokerPorts, or the one in listener.serverNames." }}
 {{- end }}
 
 {{- if ne (empty .Values.secrets.existing) (empty .Values.secrets.existingKeys) }}
@@ -50,6 +50,7 @@
   "http.port" "The chart sets it."
   "kafka.listen" "Set listener.port."
   "kafka.ports" "Set listener.brokerPorts."
+  "kafka.server_names" "Set listener.serverNames."
   "kafka.advertised_host" "Set listener.advertisedHost."
   "catalog.file" "Pods can't share a SQLite file, and lose it when they stop. Give the secret catalog_url, for PostgreSQL."
   "catalog.url" "A ConfigMap isn't secret. Give the secret catalog_url."
@@ -81,8 +82,20 @@
   {{- if not (has "catalog_url" $secrets) }}
     {{- fail "Give the secret catalog_url. The listener needs PostgreSQL to keep views and filters in." }}
   {{- end }}
-  {{- if not .Values.listener.brokerPorts }}
-    {{- fail "Set listener.brokerPorts to a port for each broker's node id, such as {0: 9193, 1: 9194}. Clients reach only the ports that the Service lists." }}
+  {{- if .Values.listener.serverNames }}
+    {{- $names := .Values.listener.serverNames }}
+    {{- if .Values.listener.brokerPorts }}
+      {{- fail "Remove listener.brokerPorts. With listener.serverNames, all brokers share one port." }}
+    {{- end }}
+    {{- $isName := regexMatch "^[A-Za-z0-9.-]*\\{node\\}[A-Za-z0-9.-]*(:[1-9][0-9]{0,4})?$" $names }}
+    {{- if not (and $isName (contains "." $names) (le (include "winnow.namesPort" . | int) 65535)) }}
+      {{- fail "Give listener.serverNames as a host name with {node} once and a dot, such as broker-{node}.winnow.example. A port may follow, as in :443." }}
+    {{- end }}
+    {{- if not (and (dig "kafka" "tls_cert" "" $settings) (dig "kafka" "tls_key" "" $settings)) }}
+      {{- fail "listener.serverNames needs TLS. Set settings.kafka.tls_cert and tls_key, and mount those files with extraVolumes and extraVolumeMounts." }}
+    {{- end }}
+  {{- else if not .Values.listener.brokerPorts }}
+    {{- fail "Set listener.brokerPorts to a port for each broker's node id, such as {0: 9193, 1: 9194}. Clients reach only the ports that the Service lists. With TLS, you can set listener.serverNames instead." }}
   {{- end }}
   {{- if not (or (dig "kafka" "tls_ca" "" $settings) (dig "kafka" "allow_anonymous" false $settings)) }}
     {{- fail "Whoever reaches the listener reaches the broker. Set settings.kafka.tls_ca, or settings.kafka.allow_anonymous if the broker or a firewall controls access." }}
@@ -93,6 +106,10 @@
   {{- if and (eq .Values.listener.serviceType "LoadBalancer") (not .Values.listener.advertisedHost) }}
     {{- fail "Set listener.advertisedHost to the load balancer's name. Clients outside the cluster can't resolve the Service's." }}
   {{- end }}
-{{- else if .Values.listener.brokerPorts }}
-  {{- fail "listener.brokerPorts is set, but no broker. Set settings.kafka.broker, or give the secret kafka_broker." }}
+{{- else }}
+  {{- range list "brokerPorts" "serverNames" }}
+    {{- if get $.Values.listener . }}
+      {{- fail (printf "listener.%s is set, but no broker. Set settings.kafka.broker, or give the secret kafka_broker." .) }}
+    {{- end }}
+  {{- end }}
 {{- end }}

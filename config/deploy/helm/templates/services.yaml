@@ -24,6 +24,6 @@ spec:
   selector: {{- include "winnow.selector" $ | nindent 4 }}
   ports:
     {{- range . }}
-    - { name: kafka-{{ . }}, port: {{ . }}, targetPort: kafka-{{ . }} }
+    - { name: kafka-{{ . }}, port: {{ include "winnow.namesPort" $ | default . }}, targetPort: kafka-{{ . }} }
     {{- end }}
 {{- end }}
