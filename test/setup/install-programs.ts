@@ -68,6 +68,12 @@ const PROGRAMS = {
     dnf: 'golang-github-prometheus',
     macos: 'brew install prometheus',
   },
+  nssWrapper: {
+    what: 'nss_wrapper, which gives Kafka clients a hosts file of their own',
+    apt: 'libnss-wrapper',
+    dnf: 'nss_wrapper',
+    macos: undefined,
+  },
   systemd: { what: 'systemd-analyze, to check the unit', apt: 'systemd', dnf: 'systemd', macos: undefined },
   helm: {
     what: 'Helm (helm on PATH; see https://helm.sh/docs/intro/install/), or micromamba to fetch it',

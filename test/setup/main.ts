@@ -7,12 +7,14 @@ import { spawnSync } from 'node:child_process';
 import { createHash } from 'node:crypto';
 import { existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { testSuite } from '../support/fuzz-mode.js';
 import {
   findChromium,
   findOnPath,
   findPgBouncer,
   findPostgres,
   hasJdk,
+  hasNssWrapper,
   namesNewGo,
   outputOf,
 } from '../support/installed.js';
@@ -42,6 +44,7 @@ const machine: Machine = {
     if (!['curl', 'jq', 'openssl'].every(machine.hasCommand)) missing.push('tools');
     if (!['prometheus', 'promtool'].every(machine.hasCommand)) missing.push('prometheus');
     if (process.platform === 'linux' && !machine.hasCommand('systemd-analyze')) missing.push('systemd');
+    if (process.platform === 'linux' && testSuite === 'release' && !hasNssWrapper()) missing.push('nssWrapper');
     if (tools.has('micromamba') && !machine.hasCommand('micromamba')) missing.push('helm');
     return missing;
   },

@@ -13,6 +13,9 @@ export const GO_MINOR_MIN = 26;
 /** The version of Helm that the set-up fetches if `PATH` has none. */
 export const HELM_VERSION = '4.2.0';
 
+/** With this library in `LD_PRELOAD`, a program takes its host names from the file in `NSS_WRAPPER_HOSTS`. */
+export const NSS_WRAPPER = 'libnss_wrapper.so';
+
 /** Debian and Ubuntu keep the server off `PATH`, in one folder for each version. */
 const DEBIAN_POSTGRES = '/usr/lib/postgresql';
 
@@ -70,6 +73,10 @@ export function helmProgram(): string {
 export function hasJdk(): boolean {
   const compiler = /^jdk\.compiler@(\d+)/m.exec(outputOf('java', '--list-modules') ?? '');
   return compiler !== null && Number(compiler[1]) >= JAVA_VERSION_MIN;
+}
+
+export function hasNssWrapper(): boolean {
+  return outputOf('env', `LD_PRELOAD=${NSS_WRAPPER}`, 'cat', '/proc/self/maps')?.includes(NSS_WRAPPER) === true;
 }
 
 /** True if the text names a version of Go that is new enough, as in "go1.26.2" or in apt's "Version: 2:1.26~1". */
