@@ -201,7 +201,7 @@ export class Relay {
     const body = this.route.isStandIn && name === 'ApiVersions' ? forAnyBroker(request) : request.body;
     if (this.route.isStandIn && !LOGIN_APIS.has(name)) {
       if (name !== 'Metadata' && name !== 'FindCoordinator')
-        throw new ConnectionFault("this port's broker isn't known yet");
+        throw new ConnectionFault("the broker of this port or name isn't known yet");
       this.isDraining = true;
     }
     if (LOGIN_APIS.has(name)) this.rights.forget();

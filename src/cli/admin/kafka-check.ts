@@ -37,14 +37,10 @@ type Settings = Pick<
 };
 
 export async function settingsOfService(access: ServiceAccess): Promise<Settings> {
-  const {
-    address,
-    tls,
-    clients,
-    server_names = '',
-    ...others
-  } = (await summaryOf(access, 'not_found')) ??
-  refuse('unsupported', "This service doesn't tell its listener's address. Give its configuration: --config FILE.");
+  const summary =
+    (await summaryOf(access, 'not_found')) ??
+    refuse('unsupported', "This service doesn't tell its listener's address. Give its configuration: --config FILE.");
+  const { address, tls, clients, server_names = '', ...others } = summary;
   const listen = readAddress(address)!;
   const entries = clients.map(({ client_id, filter = null }) => [client_id, filter] as const);
   return {
