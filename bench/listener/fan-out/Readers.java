@@ -9,6 +9,7 @@ import java.io.OutputStream;
 import java.nio.charset.StandardCharsets;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
@@ -23,8 +24,8 @@ import org.apache.kafka.common.serialization.ByteArrayDeserializer;
 /**
  * Kafka's official consumers, a thread each, which write receipts (receipts.ts). It answers each command with a line:
  *
- *   start FILE ADDRESS TOPIC|- PARTITIONS OFFSET WISH...   one consumer for each wish (workload.ts)
- *   stop                                                   the milliseconds of each poll that had records, as JSON
+ *   start FILE ADDRESS TOPIC|- PARTITIONS OFFSET USER|- WISH...   one consumer for each wish (workload.ts)
+ *   stop                                                          the milliseconds of each poll that had records, as JSON
  *
  * With a topic, each consumer filters for itself with Jackson's streaming parser. With `-`, it reads the view that is named
  * like its wish and keeps all that arrives. It still parses those records, as a program would.
@@ -39,7 +40,7 @@ public final class Readers {
       List<Double> pollsMs = new ArrayList<>();
       try (OutputStream receipts = new FileOutputStream(words[1], true)) {
         List<Reader> readers = new ArrayList<>();
-        for (int word = 6; word < words.length; word++) readers.add(new Reader(word - 6, words[word], words, receipts));
+        for (int word = 7; word < words.length; word++) readers.add(new Reader(word - 7, words[word], words, receipts));
         readers.forEach(Thread::start);
         System.out.println("started");
         commands.readLine();
@@ -66,7 +67,9 @@ public final class Readers {
       this.receipts = receipts;
       wish = wishNamed(name);
       keepsAll = command[3].equals("-");
-      Map<String, Object> settings = Map.of("bootstrap.servers", command[2], "isolation.level", "read_committed");
+      Map<String, Object> settings = new HashMap<>(loginOf(command[6]));
+      settings.put("bootstrap.servers", command[2]);
+      settings.put("isolation.level", "read_committed");
       consumer = new KafkaConsumer<>(settings, new ByteArrayDeserializer(), new ByteArrayDeserializer());
       String topic = keepsAll ? name : command[3];
       List<TopicPartition> partitions =
@@ -97,6 +100,14 @@ public final class Readers {
       }
       if (!lines.isEmpty()) receipts.write(lines.toString().getBytes(StandardCharsets.UTF_8));
     }
+  }
+
+  /** A user's password is its name. */
+  private static Map<String, Object> loginOf(String user) {
+    if (user.equals("-")) return Map.of();
+    String module = "org.apache.kafka.common.security.plain.PlainLoginModule";
+    String jaas = "%s required username=\"%s\" password=\"%s\";".formatted(module, user, user);
+    return Map.of("security.protocol", "SASL_PLAINTEXT", "sasl.mechanism", "PLAIN", "sasl.jaas.config", jaas);
   }
 
   private interface Wish {

@@ -60,7 +60,7 @@ export async function measureBacklog(scene: Scene): Promise<void> {
 /** Throws unless every reader gets exactly its records. */
 async function run(scene: Scene, side: OpenSide, wishes: readonly Wish[], fromRow: number): Promise<Run> {
   const { producer, broker } = scene;
-  const { address, isDirect, listener } = side;
+  const { address, isDirect, user, listener } = side;
   const firstRow = producer.offsets.findIndex((offset, row) => row >= fromRow && offset !== ABORTED);
   const receipts = new Receipts(scene.receiptsPath, producer, wishes, firstRow);
   const [fromOffset, expectedBytes] = [producer.offsets[firstRow]!, receipts.expectedBytes()];
@@ -71,6 +71,7 @@ async function run(scene: Scene, side: OpenSide, wishes: readonly Wish[], fromRo
   const readers = await scene.startReaders({
     address,
     isDirect,
+    user,
     wishes,
     firstReader: 0,
     partitions,

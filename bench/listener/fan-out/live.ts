@@ -94,14 +94,23 @@ function printSide(count: number, side: Side, runs: readonly Run[], firsts: read
 async function run(scene: Scene, side: Side, wishes: readonly Wish[]): Promise<Run> {
   const { producer, options } = scene;
   const open = await scene.open(side, wishes);
-  const { address, isDirect, listener } = open;
+  const { address, isDirect, user, listener } = open;
   const isDiscarded = isDirect && options.readers === 'kcat';
   const stalledWishes = Array.from({ length: isDirect ? 0 : options.stalled }, (_, at) => wishes[at % wishes.length]!);
   const expected = isDiscarded ? [] : [...wishes, ...stalledWishes];
   const receipts = new Receipts(scene.receiptsPath, producer, expected, producer.rows);
   // The last offset is that of a transaction's marker, which the broker may not have written yet.
   const fromOffset = (producer.offsets.at(-1) ?? -1) + 1;
-  const plan = { address, isDirect, wishes, firstReader: 0, partitions: producer.partitions, fromOffset, receipts };
+  const plan = {
+    address,
+    isDirect,
+    user,
+    wishes,
+    firstReader: 0,
+    partitions: producer.partitions,
+    fromOffset,
+    receipts,
+  };
   await producer.fill(Math.ceil(GREETING_RECORDS / producer.partitions), BATCH_RECORDS);
   const readers = await scene.startReaders(plan);
   const stalled = startKcats({ ...plan, wishes: stalledWishes, firstReader: wishes.length });

@@ -2,7 +2,7 @@
  * Reads many views in one process, for when a process each wouldn't fit on the machine. It fetches with the defaults of
  * Kafka's clients and prints receipts. It knows neither compression nor transactions, and ends at the first error.
  *
- * Arguments: `ADDRESS PARTITIONS OFFSET VIEW...`
+ * Arguments: `ADDRESS PARTITIONS OFFSET USER|- VIEW...`
  */
 import { writeSync } from 'node:fs';
 import { readAddress } from '../../../src/config/broker-url.js';
@@ -15,12 +15,13 @@ const FETCH_DEFAULTS = { waitMs: 500, bytesMin: 1, bytesMax: 50 << 20, isCommitt
 const PARTITION_BYTES_MAX = 1 << 20;
 const STDOUT = 1;
 
-const [address, partitionCount, fromOffset, ...views] = process.argv.slice(2);
+const [address, partitionCount, fromOffset, user = '-', ...views] = process.argv.slice(2);
+const login = user === '-' ? undefined : ({ mechanism: 'plain', user, password: user } as const);
 const varints = new Varints();
 await Promise.all(views.map(read));
 
 async function read(name: string, reader: number): Promise<never> {
-  const connection = await BrokerConnection.open(readAddress(address!)!, { tls: undefined, login: undefined });
+  const connection = await BrokerConnection.open(readAddress(address!)!, { tls: undefined, login });
   const positions = Array.from({ length: Number(partitionCount) }, () => Number(fromOffset));
   for (;;) {
     const partitions = positions.map((at, index) => ({ index, offset: BigInt(at), bytesMax: PARTITION_BYTES_MAX }));

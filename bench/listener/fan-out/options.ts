@@ -2,13 +2,14 @@
 import { resolve } from 'node:path';
 import { parseArgs } from 'node:util';
 import { BATCH_RECORDS, type ListenerOptions } from '../stage.js';
-import { BATCH_ROWS_MAX, COMPRESSIONS } from './producer.js';
+import { BATCH_ROWS_MAX, COMPRESSIONS, TOPIC } from './producer.js';
 import { FLEET_WISHES } from './workload.js';
 
 export interface Side {
   readonly name: string;
   /** Undefined if the readers go to the broker, and filter for themselves. */
   readonly listener: ListenerOptions | undefined;
+  readonly isPrivate?: boolean;
 }
 
 export type Options = ReturnType<typeof readOptions>;
@@ -24,6 +25,7 @@ export function readOptions() {
     options: {
       against: text,
       direct: flag,
+      private: flag,
       set: texts,
       variant: texts,
       views: text,
@@ -59,6 +61,7 @@ export function readOptions() {
     settings: Object.fromEntries([...(values.set ?? []), ...settings].map(variableOf)),
   });
   const sides: Side[] = [{ name: 'this build', listener: own([]) }];
+  if (values.private) sides.push({ name: 'private', listener: own([`kafka.private_bases=${TOPIC}`]), isPrivate: true });
   for (const name of values.variant ?? []) sides.push({ name, listener: own(name.split(',')) });
   if (values.against !== undefined)
     sides.push({ name: 'other build', listener: { dist: resolve(values.against, 'dist') } });
@@ -72,6 +75,7 @@ export function readOptions() {
     isFleet,
     isAvro,
     hasTransactions,
+    hasLogins: values.private,
     readers,
     compression,
     partitions: integer('--partitions', values.partitions ?? (isFleet ? '4' : '3'), 1),

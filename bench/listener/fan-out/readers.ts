@@ -12,6 +12,8 @@ export interface ReadPlan {
   readonly address: string;
   /** True if the readers get the whole topic from the broker. Otherwise each reads the view that is named like its wish. */
   readonly isDirect: boolean;
+  /** Who the readers log in as, by SASL PLAIN. It is also the password. */
+  readonly user: string | undefined;
   readonly wishes: readonly Wish[];
   /** The number in the receipts of the first wish's reader. */
   readonly firstReader: number;
@@ -27,29 +29,45 @@ export interface Readers {
 }
 
 /** One process for each reader. `kcat` can't filter, so reading directly it discards everything and writes no receipts. */
-export function startKcats({ address, isDirect, wishes, firstReader, fromOffset, receipts }: ReadPlan): Readers {
+export function startKcats({ address, isDirect, user, wishes, firstReader, fromOffset, receipts }: ReadPlan): Readers {
+  const sasl = [
+    'security.protocol=SASL_PLAINTEXT',
+    'sasl.mechanism=PLAIN',
+    `sasl.username=${user}`,
+    `sasl.password=${user}`,
+  ];
+  const login = user === undefined ? [] : sasl.flatMap((setting) => ['-X', setting]);
   return readersOf(
     wishes.map(({ name }, index) => {
       const topic = isDirect ? ['-t', TOPIC, '-f', ''] : ['-t', name, '-f', `${firstReader + index} %p %o %S\n`];
       // With its own -u, kcat writes each field separately, and the lines of several would mix.
-      const kcat = ['-oL', 'kcat', '-C', '-q', '-b', address, '-o', String(fromOffset), ...topic];
+      const kcat = ['-oL', 'kcat', '-C', '-q', '-b', address, ...login, '-o', String(fromOffset), ...topic];
       return start('stdbuf', kcat, receipts);
     }),
   );
 }
 
 /** One process for all readers, each with its own connection. */
-export function startNodeReaders({ address, wishes, partitions, fromOffset, receipts }: ReadPlan): Readers {
+export function startNodeReaders({ address, user = '-', wishes, partitions, fromOffset, receipts }: ReadPlan): Readers {
   const program = fileURLToPath(new URL('node-readers.js', import.meta.url));
-  const parameters = [program, address, String(partitions), String(fromOffset), ...wishes.map(({ name }) => name)];
+  const parameters = [
+    program,
+    address,
+    String(partitions),
+    String(fromOffset),
+    user,
+    ...wishes.map(({ name }) => name),
+  ];
   return readersOf([start(process.execPath, parameters, receipts)]);
 }
 
 /** One thread for each reader, in a process that outlives them, so that its code stays compiled. */
 export async function startJavaReaders(java: JavaConsumer, plan: ReadPlan): Promise<Readers> {
-  const { address, isDirect, wishes, partitions, fromOffset, receipts } = plan;
+  const { address, isDirect, user = '-', wishes, partitions, fromOffset, receipts } = plan;
   const names = wishes.map(({ name }) => name);
-  await java.ask(['start', receipts.path, address, isDirect ? TOPIC : '-', partitions, fromOffset, ...names].join(' '));
+  await java.ask(
+    ['start', receipts.path, address, isDirect ? TOPIC : '-', partitions, fromOffset, user, ...names].join(' '),
+  );
   return { pids: [java.pid], stop: async () => JSON.parse(await java.ask('stop')) as number[] };
 }
 

@@ -3,12 +3,13 @@ import { mkdtempSync, readdirSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { KafkaClient } from '../../../test/support/kafka/kafka-broker-client.js';
-import { startKafkaBroker } from '../../../test/support/kafka/kafka-broker.js';
+import { freePorts, startKafkaBroker } from '../../../test/support/kafka/kafka-broker.js';
 import { MockRegistry } from '../../../test/support/mock-registry.js';
 import { profileFileMarkdown } from '../../cpu-profile.js';
 import { ORBIT_AVRO, ORBIT_SCHEMA_IDS } from '../../datasets/orbit-schemas.js';
 import { JavaConsumer } from '../../java-consumer.js';
 import { type Listener, startListener } from '../stage.js';
+import { grantRights, guardedBroker, loginUrl, USERS } from './logins.js';
 import { type Metered, socketsAt } from './meter.js';
 import type { Options, Side } from './options.js';
 import { Producer, TOPIC } from './producer.js';
@@ -31,6 +32,7 @@ export interface Scene {
 export interface OpenSide extends Metered {
   readonly address: string;
   readonly isDirect: boolean;
+  readonly user: ReadPlan['user'];
   /** A profile leaves out what came before the first call. */
   endWarmUp(): void;
   close(): Promise<void>;
@@ -40,17 +42,22 @@ export async function onScene(options: Options, work: (scene: Scene) => Promise<
   const folder = mkdtempSync(join(tmpdir(), 'winnow-listener-'));
   const started = new Set<{ stop(): Promise<void> | void }>();
   try {
-    const server = await startKafkaBroker();
+    const { hasLogins } = options;
+    const [loginPort] = hasLogins ? await freePorts(1) : [];
+    const server = await startKafkaBroker(loginPort === undefined ? {} : guardedBroker(loginPort));
     started.add(server);
-    const { address, dataFolder } = server;
+    const { dataFolder } = server;
+    const address = hasLogins ? `localhost:${loginPort}` : server.address;
+    const views = wishesOf(options, Math.max(...options.viewCounts)).map(({ name }) => name);
+    if (hasLogins) await grantRights(server.address, views);
     const java = options.readers === 'java' ? new JavaConsumer(address, 'listener/fan-out/Readers.java') : undefined;
     if (java !== undefined) started.add(java);
-    const admin = KafkaClient.start(address);
+    const admin = KafkaClient.start(server.address);
     await admin.createTopic(TOPIC, {}, options.partitions).finally(() => admin.stop());
     const registry = options.isAvro ? await new MockRegistry().start() : undefined;
     if (registry !== undefined) started.add(registry);
     registry?.add(ORBIT_SCHEMA_IDS.avro, ORBIT_AVRO, [], undefined, { subject: `${TOPIC}-value` });
-    const producer = await Producer.open(address, cycleOf(options), options);
+    const producer = await Producer.open(server.address, cycleOf(options), options);
     started.add({ stop: () => producer.close() });
     const port = Number(address.split(':')[1]);
     const producerSockets = new Set((await socketsAt([port])).map(({ name }) => name));
@@ -61,15 +68,19 @@ export async function onScene(options: Options, work: (scene: Scene) => Promise<
       const profiles = number === 0 && options.profileFolder && mkdtempSync(join(options.profileFolder, 'profile-'));
       const listener: Listener | undefined =
         side.listener &&
-        (await startListener(address, join(folder, `catalog-${number}.db`), {
+        (await startListener(hasLogins ? loginUrl(address) : address, join(folder, `catalog-${number}.db`), {
           ...side.listener,
-          settings: { ...(registry && { WINNOW_SCHEMAS_REGISTRY_URL: registry.url }), ...side.listener.settings },
+          settings: {
+            ...(registry && { WINNOW_SCHEMAS_REGISTRY_URL: registry.url }),
+            ...(hasLogins && { WINNOW_KAFKA_FETCH_ONCE: 'true' }),
+            ...side.listener.settings,
+          },
           nodeArguments: profiles ? ['--cpu-prof', `--cpu-prof-dir=${profiles}`] : [],
         }));
       if (listener !== undefined) started.add(listener.service);
       // The views' empty topics stay on the broker, and the catalogs of the other sides adopt them.
       for (const { name, cel } of wishes)
-        await listener?.winnow.view(name).create(TOPIC, { dialect: 'cel', filter: cel });
+        await listener?.winnow.view(name).create(TOPIC, { dialect: 'cel', filter: cel }, { private: side.isPrivate });
       let warmAtUs: number | undefined;
       return {
         broker,
@@ -77,9 +88,11 @@ export async function onScene(options: Options, work: (scene: Scene) => Promise<
         listener,
         address: listener?.address ?? address,
         isDirect: listener === undefined,
+        user: hasLogins ? USERS[side.isPrivate ? 'ofViews' : 'ofBase'] : undefined,
         endWarmUp: () => void (warmAtUs ??= Number(process.hrtime.bigint() / 1000n)),
         async close() {
           if (listener === undefined) return;
+          if (hasLogins) await checkNoFallback(listener, wishes[0]!.name);
           started.delete(listener.service);
           await listener.service.stop();
           if (!profiles) return;
@@ -95,7 +108,7 @@ export async function onScene(options: Options, work: (scene: Scene) => Promise<
       broker,
       receiptsPath: join(folder, 'receipts'),
       waitingPids: java === undefined ? [] : [java.pid],
-      wishes: (count) => (options.isFleet ? FLEET_WISHES : Array.from({ length: count }, (_, view) => slotWish(view))),
+      wishes: (count) => wishesOf(options, count),
       open,
       async startReaders(plan) {
         if (java !== undefined) return startJavaReaders(java, plan);
@@ -107,6 +120,16 @@ export async function onScene(options: Options, work: (scene: Scene) => Promise<
     for (const one of [...started].reverse()) await Promise.resolve(one.stop()).catch(console.error);
     rmSync(folder, { recursive: true });
   }
+}
+
+function wishesOf({ isFleet }: Options, count: number): readonly Wish[] {
+  return isFleet ? FLEET_WISHES : Array.from({ length: count }, (_, view) => slotWish(view));
+}
+
+/** Ordinary views that fall back deliver the same records at a higher cost, which would flatter the private ones. */
+async function checkNoFallback({ winnow }: Listener, view: string): Promise<void> {
+  const { fetching } = await winnow.view(view).status();
+  if (fetching?.mode === 'fallback') throw new Error(`The base of ${view} wasn't fetched once. ${fetching.detail}`);
 }
 
 /** Runs each side once a round, in alternating order. Returns the results by side, and then by round. */
@@ -123,12 +146,13 @@ export async function inTurns<One, Result>(
 
 /** Says what the topic is like. */
 export function topicText({ options, producer }: Scene): string {
-  const { isAvro, compression, hasTransactions, partitions } = options;
+  const { isAvro, compression, hasTransactions, hasLogins, partitions } = options;
   const valueBytes = producer.cycle.reduce((sum, { value }) => sum + value.length, 0) / producer.cycle.length;
   return [
     `${Math.round(valueBytes)} bytes of ${isAvro ? 'Avro' : 'JSON'} each`,
     `${partitions} partitions`,
     ...(compression === 'none' ? [] : [compression]),
     ...(hasTransactions ? ['transactions'] : []),
+    ...(hasLogins ? ['SASL and ACLs'] : []),
   ].join(', ');
 }
