@@ -79,6 +79,20 @@ export const MeSchema = Type.Object(
           stream: Type.String({ description: 'The stream of its views and groups, and its name as a source.' }),
           address: Type.Optional(Type.String({ description: 'Only for a caller that may see groups or views.' })),
           tls: Type.Boolean(),
+          sasl: Type.Optional(
+            Type.String({
+              description:
+                "The mechanism of Winnow's login, such as `SCRAM-SHA-512`. If it has one, consumers must log in too. " +
+                'Only with `address`.',
+            }),
+          ),
+          has_private_bases: Type.Optional(
+            Type.Literal(true, {
+              description:
+                "`kafka.private_bases` isn't empty. To ask about one topic, use `POST /v1/views/{name}/check`. " +
+                'Only with `address`.',
+            }),
+          ),
           needs_broker_grant: Type.Boolean({ description: "If true, a group's permissions don't open its broker." }),
         },
         { description: 'The Kafka listener, if there is one.' },

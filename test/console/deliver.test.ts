@@ -28,6 +28,19 @@ it('escapes a name for a Java properties file', () => {
   expect(propertyLines(READING)).toContain('security.protocol=SSL');
 });
 
+it.each([
+  ['PLAIN', 'plain.PlainLoginModule required username=', 'sasl.username=READER'],
+  ['SCRAM-SHA-512', 'scram.ScramLoginModule required username=', 'sasl.username=READER'],
+  ['OAUTHBEARER', 'oauthbearer.OAuthBearerLoginModule required clientId=', 'sasl.oauthbearer.method=oidc'],
+])('writes a login by %s for Java and for kcat', (sasl, ofJava, ofKcat) => {
+  expect(propertyLines({ ...READING, sasl })).toContain(
+    `security.protocol=SASL_SSL\nsasl.mechanism=${sasl}\nsasl.jaas.config=org.apache.kafka.common.security.${ofJava}`,
+  );
+  expect(kcatLine({ ...READING, tls: false, sasl })).toContain(
+    `-X security.protocol=SASL_PLAINTEXT -X sasl.mechanism=${sasl} -X ${ofKcat}`,
+  );
+});
+
 it('tells of the unfinished writes that a sample has skipped', () => {
   const gaps = (more: object) => gapsOf({ examined: 1, stop: 'end_of_visible', ...more }).filter(Boolean);
   expect(gaps({})).toEqual([]);

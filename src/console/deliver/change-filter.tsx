@@ -21,11 +21,20 @@ interface ChangeFilterProps {
   readonly proposed?: ViewFilter | undefined;
   /** By default the dialog looks for the topic. */
   readonly place?: ShownPlace | undefined;
+  /** What the user takes the view for. If it has the other privacy by now, the dialog changes nothing. */
+  readonly isPrivate: boolean;
   readonly onChanged: () => void;
   readonly onClose: () => void;
 }
 
-export function ChangeFilterDialog({ target, proposed, place, onChanged, onClose }: ChangeFilterProps): VNode {
+export function ChangeFilterDialog({
+  target,
+  proposed,
+  place,
+  isPrivate,
+  onChanged,
+  onClose,
+}: ChangeFilterProps): VNode {
   const session = useSession();
   const { winnow } = session;
   const saved = proposed && 'filter_id' in proposed ? proposed : undefined;
@@ -33,10 +42,14 @@ export function ChangeFilterDialog({ target, proposed, place, onChanged, onClose
   const load = useLoad(async () => {
     const present = await readPresent(winnow, target);
     if (present === undefined || present.state === 'deleted') throw new Error(`There is no ${name}.`);
+    if (present.isPrivate !== isPrivate) {
+      const now = isPrivate ? 'is no longer private' : 'has become private';
+      throw new Error(`Nothing was done, because the ${name} ${now}. Close this, and look again.`);
+    }
     const revision = saved && (await readRevision(winnow, saved.filter_id, saved.revision));
     return { present, revision, found: place ?? (await findPlace(session, target, present)) };
   }, []);
-  const dialog = { title: `Change the filter of the ${name}`, onClose };
+  const dialog = { title: `Change the filter of the ${isPrivate ? 'private ' : ''}${name}`, onClose };
   if (load.value === undefined)
     return (
       <Dialog {...dialog} isWide>
@@ -71,12 +84,13 @@ export function ChangeFilterDialog({ target, proposed, place, onChanged, onClose
       label="Change the filter"
       place={found}
       checked={checkTargetOf(target)}
-      {...{ before, start, apply, isView }}
+      {...{ before, start, apply, isView, isPrivate }}
       isFixed={!!saved}
     >
       <Notes texts={notes} />
       <p>
         The new filter applies from each consumer's position on. Nothing is read again.
+        {isPrivate && ` They get all its matches, even without a right on ${present.topic}.`}
         {target.kind === 'group' && ' Consumers that use the TypeScript client stop until they rejoin or restart.'}
       </p>
     </ReviewDialog>
@@ -93,6 +107,7 @@ interface ReviewProps {
   readonly start: FilterDefinition;
   readonly isFixed?: boolean;
   readonly isView?: boolean;
+  readonly isPrivate?: boolean;
   readonly apply: (filter: FilterDefinition) => Promise<void>;
   readonly onClose: () => void;
   /** States the effect. */
@@ -100,7 +115,19 @@ interface ReviewProps {
 }
 
 export function ReviewDialog(props: ReviewProps): VNode {
-  const { place, checked, before, start, isFixed, isView, label, apply, children, ...dialog } = props;
+  const {
+    place,
+    checked,
+    before,
+    start,
+    isFixed,
+    isView,
+    isPrivate = false,
+    label,
+    apply,
+    children,
+    ...dialog
+  } = props;
   const session = useSession();
   const [after, setAfter] = useState(start);
   const text = textOf(after);
@@ -135,6 +162,7 @@ export function ReviewDialog(props: ReviewProps): VNode {
         told={toldBy(findings)}
         filter={after}
         isView={isView === true}
+        isPrivate={isPrivate}
         preview={check.value && !diff.error ? preview : undefined}
         onPolicy={isFixed ? undefined : (fault_policy) => setAfter({ ...after, fault_policy })}
       />

@@ -13,11 +13,27 @@ import { groupOf, type DeliveryTarget, targetHref } from './target.js';
 type Choice = readonly [name: string, lines: string, note: string];
 
 const ONLY_WINNOW = "List only this address: a consumer that reaches the broker doesn't get the filter.";
+const EMPTY_AT_BROKER = "List only this address: on the broker, the view's topic is empty.";
 const ONLY_NOW =
   'This address works only while `winnow ui` runs. Its terminal shows the `winnow serve` command that serves for good.';
 const TLS = ' A private certificate authority, a client certificate or SASL needs its usual settings too.';
+const TLS_WITH_SASL = ' A private certificate authority or a client certificate needs its usual settings too.';
+const SASL = " Fill in the consumer's own Kafka login, and its mechanism if that differs from Winnow's.";
+const FOR_JAVA = " The login's settings are Java's. Clients built on librdkafka take those of kcat.";
 
-export function ConsumerLines({ target, place }: { target: DeliveryTarget; place?: ShownPlace | undefined }): VNode {
+/** The kcat of Debian 12 has neither. */
+function kcatNeeds(mechanism = ''): string {
+  if (mechanism === 'OAUTHBEARER') return ' Its librdkafka must be built with OIDC.';
+  return mechanism.startsWith('SCRAM') ? ' Kafka 4 takes SCRAM only from librdkafka 2.6.1 or later.' : '';
+}
+
+interface ConsumerLinesProps {
+  readonly target: DeliveryTarget;
+  readonly place: ShownPlace | undefined;
+  readonly isPrivate: boolean;
+}
+
+export function ConsumerLines({ target, place, isPrivate }: ConsumerLinesProps): VNode {
   const { winnow, me, address } = useSession();
   const [chosen, setChosen] = useState<string>();
   const own = target.kind === 'group' ? target : undefined;
@@ -32,11 +48,13 @@ export function ConsumerLines({ target, place }: { target: DeliveryTarget; place
   const isElsewhere = place !== undefined && (place.kind === 'store' || place.name !== kafka?.stream);
   if (kafka?.address !== undefined && (!own || (own.stream === kafka.stream && !isElsewhere))) {
     const topic = target.kind === 'view' ? target.name : target.topic;
-    const reading = { address: kafka.address, tls: kafka.tls, topic, group: own?.group };
-    const more = kafka.tls ? TLS : '';
+    const { tls, sasl } = kafka;
+    const reading = { address: kafka.address, tls, sasl, topic, group: own?.group, isPrivate };
+    const [ofLogin, ofJava, ofTls] = sasl ? [SASL, FOR_JAVA, TLS_WITH_SASL] : ['', '', TLS];
+    const more = ofLogin + (tls ? ofTls : '');
     const effect = own ? 'It joins the group, so it takes records from the other members.' : 'It moves no offset.';
-    choices.push(['Kafka properties', propertyLines(reading), ONLY_WINNOW + more]);
-    choices.push(['kcat', kcatLine(reading), effect + more]);
+    choices.push(['Kafka properties', propertyLines(reading), (own ? ONLY_WINNOW : EMPTY_AT_BROKER) + more + ofJava]);
+    choices.push(['kcat', kcatLine(reading), effect + more + kcatNeeds(sasl)]);
   }
   if (own && place) {
     const needsKey = me.info.grants !== undefined;

@@ -24,13 +24,24 @@ export function textOf({ filter }: FilterDefinition): string {
   return typeof filter === 'string' ? filter : JSON.stringify(filter);
 }
 
+/** True if its options deliver records that it hasn't judged. */
+export function hasPassPolicy({ fault_policy, foreign_policy, mismatch_policy }: FilterDefinition): boolean {
+  return [fault_policy, foreign_policy, mismatch_policy].includes('pass');
+}
+
 /** The parameters of a search with this filter. Undefined if the search screen can't run it as it is saved. */
 export function searchParamsOf(filter: FilterDefinition): Params | undefined {
-  const { dialect, codec, fault_policy, foreign_policy, mismatch_policy, ...rest } = filter;
+  const {
+    dialect,
+    codec,
+    fault_policy: _fault,
+    foreign_policy: _foreign,
+    mismatch_policy: _mismatch,
+    ...rest
+  } = filter;
   const { filter: _text, schemas: _schemas, validate: _validate, ...others } = rest;
-  const deliversMore = [fault_policy, foreign_policy, mismatch_policy].includes('pass');
   const hasOtherOptions = Object.values(others).some((value) => value !== undefined);
-  if (dialect !== 'cel' || hasOtherOptions || deliversMore) return undefined;
+  if (dialect !== 'cel' || hasOtherOptions || hasPassPolicy(filter)) return undefined;
   return { ...typedAs('filter', textOf(filter)), codec: codec === 'auto' ? undefined : codec };
 }
 

@@ -14,9 +14,11 @@ import { ChangeFilterDialog } from './change-filter.js';
 import { ConsumerLines } from './consumer-lines.js';
 import { EVERY_RECORD, suggestedName } from './definition.js';
 import { afterChecks, ShownFindings, toldBy, useFindings } from './findings.js';
+import { MakeAgainDialog, PrivacyChoice } from './privacy.js';
 import { TextChange } from './revisions.js';
 import { Outlook, readPreview } from './sample.js';
 import { checkTargetOf, readPresent, setFilter, type DeliveryTarget, targetHref, targetText } from './target.js';
+import { LoadedAccess } from './view-access.js';
 
 const KINDS = {
   view: {
@@ -87,6 +89,12 @@ function whyNoView({ me }: Session, { kind, name }: ShownPlace): string | undefi
   return `A view needs a topic on the listener's broker. Choose one from the source ${kafka.stream}, or make a group for this one.`;
 }
 
+function otherPrivacyText(name: string, isPrivate: boolean): string {
+  return isPrivate
+    ? `The view ${name} exists, and is private. To change its filter, tick Private. For an ordinary view, choose another name.`
+    : `The view ${name} exists, and isn't private. Choose another name, or delete that view first.`;
+}
+
 function DeliverDialog({ kind, place, filter: searched, onClose }: Props & { kind: Kind; onClose: () => void }): VNode {
   const session = useSession();
   const { winnow, me } = session;
@@ -94,6 +102,7 @@ function DeliverDialog({ kind, place, filter: searched, onClose }: Props & { kin
   const { title, label, about } = KINDS[kind];
   const [name, setName] = useState(suggestedName(searched, topic));
   const [filter, setFilterOptions] = useState(searched);
+  const [isPrivate, setPrivate] = useState(false);
   const [next, setNext] = useState<VNode>();
   const listId = useId();
   const preview = useLoad(() => readPreview(session, place, filter), [filter]);
@@ -101,7 +110,7 @@ function DeliverDialog({ kind, place, filter: searched, onClose }: Props & { kin
   const obstacle = kind === 'view' ? whyNoView(session, place) : undefined;
   const target: DeliveryTarget = kind === 'view' ? { kind, name } : { kind: 'group', stream, topic, group: name };
   const isAllowed = mayUse(session, kind, place, name);
-  const checked = kind === 'saved' ? { saved: name } : checkTargetOf(target, topic);
+  const checked = kind === 'saved' ? { saved: name } : checkTargetOf(target, topic, isPrivate);
   const findings = useFindings(isAllowed && name !== '' && !obstacle && !next ? checked : undefined, filter);
   if (obstacle)
     return (
@@ -113,14 +122,21 @@ function DeliverDialog({ kind, place, filter: searched, onClose }: Props & { kin
 
   // Such a key can only save under a new name.
   const isUnseen = kind === 'saved' && !me.may('filter:read');
-  const finish = (href: string, what: string, { warnings = [] }: Warned<object>): void =>
+  const choosePrivacy = (isChosen: boolean): void => {
+    setPrivate(isChosen);
+    if (isChosen && filter.fault_policy === 'pass') setFilterOptions({ ...filter, fault_policy: 'stop' });
+  };
+  const finish = (href: string, what: string, { warnings = [] }: Warned<object>): void => {
+    const hints = warnings.map(({ hint }) => hint);
     setNext(
-      <Dialog title={`The ${what} is ready`} isWide={kind !== 'saved'} onClose={onClose}>
-        <Notes texts={warnings.map(({ hint }) => hint)} />
-        {kind !== 'saved' && <ConsumerLines target={target} place={place} />}
+      <Dialog title={`The ${isPrivate ? 'private ' : ''}${what} is ready`} isWide={kind !== 'saved'} onClose={onClose}>
+        <Notes texts={hints} />
+        {isPrivate && <LoadedAccess name={name} told={hints} />}
+        {kind !== 'saved' && <ConsumerLines target={target} place={place} isPrivate={isPrivate} />}
         {!isUnseen && <a href={href}>Open the {what}</a>}
       </Dialog>,
     );
+  };
   const save = async (): Promise<void> => {
     const done = (id: number, reply: Warned<object>): void =>
       finish(hrefOf('filter', { id: String(id), ...paramsOf(place) }), `saved filter ${name}`, reply);
@@ -134,21 +150,30 @@ function DeliverDialog({ kind, place, filter: searched, onClose }: Props & { kin
     const done = (reply: Warned<object> = {}): void => finish(targetHref(target), targetText(target), reply);
     const present = await readPresent(winnow, target);
     const run = (): Promise<void> =>
-      (kind === 'view' ? winnow.view(name).create(topic, filter) : setFilter(winnow, target, filter, 0)).then(done);
+      (kind === 'view'
+        ? winnow.view(name).create(topic, filter, { private: isPrivate })
+        : setFilter(winnow, target, filter, 0)
+      ).then(done);
     if (present === undefined) return run();
     if (present.topic !== topic)
       throw new Error(`The name ${name} belongs to a view of ${present.topic}. Choose another.`);
-    if (present.state !== 'deleted')
-      return setNext(<ChangeFilterDialog {...{ target, place, onClose }} proposed={filter} onChanged={done} />);
-    setNext(
-      <Dialog key="again" title={`Make ${name} again?`} action={{ label, run }} onClose={onClose}>
-        A deleted view had this name. Its groups get this filter's matches from their offsets on, and none before them.
-        <TextChange after={filter} />
-      </Dialog>,
-    );
+    if (present.state === 'deleted') {
+      const onKeepPrivate = (): void => {
+        choosePrivacy(true);
+        setNext(undefined);
+      };
+      const again = { name, place, filter, isPrivate, run, onKeepPrivate, onClose };
+      return setNext(<MakeAgainDialog {...again} wasPrivate={present.isPrivate} />);
+    }
+    if (present.isPrivate !== isPrivate) throw new Error(otherPrivacyText(name, present.isPrivate));
+    setNext(<ChangeFilterDialog {...{ target, place, isPrivate, onClose }} proposed={filter} onChanged={done} />);
   };
   const isKafka = kind === 'group' && !whyNoView(session, place);
-  const action = { label, run: kind === 'saved' ? save : give, isDisabled: !isAllowed || name === '' };
+  const action = {
+    label: isPrivate ? 'Make the private view' : label,
+    run: kind === 'saved' ? save : give,
+    isDisabled: !isAllowed || name === '',
+  };
   return (
     <Dialog title={title} isWide onClose={onClose} action={afterChecks(action, findings)}>
       <TextChange after={searched} />
@@ -162,10 +187,12 @@ function DeliverDialog({ kind, place, filter: searched, onClose }: Props & { kin
         {!isUnseen && 'If Winnow has the name already, you first see what would change.'}
       </p>
       <Notes texts={[!isAllowed && name !== '' && `You may not give ${name} a filter. That needs filter:admin.`]} />
+      {kind === 'view' && <PrivacyChoice place={place} isPrivate={isPrivate} onChoose={choosePrivacy} />}
       <ShownFindings findings={findings} />
       <Outlook
         told={toldBy(findings)}
         isView={kind === 'view'}
+        isPrivate={isPrivate}
         filter={filter}
         preview={preview}
         onPolicy={(fault_policy) => setFilterOptions({ ...filter, fault_policy })}

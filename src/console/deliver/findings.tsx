@@ -34,12 +34,12 @@ export function useFindings(target: FindingsTarget | undefined, filter: ViewFilt
 
 /**
  * After a likely mistake, the button says "anyway". If it is pressed before the checks are done, it waits for them, and
- * goes on only if they find none.
+ * goes on only if they find none, and no ACL that gives a private view more readers than its maker may expect.
  */
 export function afterChecks(action: DialogAction, { value, error, askNow }: Checking): DialogAction {
   const isRisky = value !== undefined && hasMistake(value);
   const run = async (): Promise<unknown> => {
-    const isStopped = (value ?? error) === undefined && (await askNow().then(hasMistake, () => true));
+    const isStopped = (value ?? error) === undefined && (await askNow().then(mustBeSeen, () => true));
     return isStopped ? undefined : action.run();
   };
   return { ...action, label: isRisky ? `${action.label} anyway` : action.label, isRisky, run };
@@ -49,6 +49,10 @@ function hasMistake(findings: Findings): boolean {
   return findings.some(({ level }) => level === 'mistake');
 }
 
+function mustBeSeen(findings: Findings): boolean {
+  return hasMistake(findings) || findings.some(({ reason }) => reason === 'wide_acl');
+}
+
 /** The texts that {@link ShownFindings} has, so that no other part of the dialog repeats them. */
 export function toldBy({ value = [] }: Load<Findings>): string[] {
   return value.filter(({ level }) => level === 'mistake').map(({ hint }) => hint);
@@ -56,7 +60,9 @@ export function toldBy({ value = [] }: Load<Findings>): string[] {
 
 /** The dialog's sample says itself what it lacks, and which records it can't judge. */
 export function ShownFindings({ findings }: { findings: Load<Findings> }): VNode {
-  const gaps = findings.value?.filter(({ level, reason }) => level === 'unchecked' && reason !== 'records_not_checked');
+  const notes = findings.value?.filter(
+    ({ level, reason }) => reason === 'wide_acl' || (level === 'unchecked' && reason !== 'records_not_checked'),
+  );
   return (
     <>
       {toldBy(findings).map((hint) => (
@@ -64,7 +70,7 @@ export function ShownFindings({ findings }: { findings: Load<Findings> }): VNode
           <Message text={hint} />
         </p>
       ))}
-      <Notes texts={[...(gaps ?? []).map(({ hint }) => hint), findings.error?.message]} />
+      <Notes texts={[...(notes ?? []).map(({ hint }) => hint), findings.error?.message]} />
     </>
   );
 }

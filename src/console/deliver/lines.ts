@@ -6,26 +6,58 @@ import { escapeOf } from '../records/hidden.js';
 interface KafkaReading {
   readonly address: string;
   readonly tls: boolean;
+  /** The mechanism, such as `PLAIN`, if consumers must log in. */
+  readonly sasl?: string | undefined;
   readonly topic: string;
   /** Undefined for a view, which any group can read. */
   readonly group: string | undefined;
+  /** The commands that grant a private view name its group GROUP. */
+  readonly isPrivate?: boolean;
 }
 
-export function propertyLines({ address, tls, topic, group }: KafkaReading): string {
+const JAVA_SECURITY = 'org.apache.kafka.common.security';
+const TOKEN_URL = 'sasl.oauthbearer.token.endpoint.url=TOKEN_URL';
+
+export function propertyLines(reading: KafkaReading): string {
+  const { address, topic, group, isPrivate } = reading;
   // The listener tells the group of a fetch by its client id, and most libraries have the same one in every program.
   const ids =
     group === undefined
-      ? ['group.id=my-app']
+      ? [`group.id=${isPrivate ? 'GROUP' : 'my-app'}`]
       : [`group.id=${propertyValue(group)}`, `client.id=${propertyValue(group)}`];
   const first = [`# Subscribe to the topic ${propertyValue(topic)}`, `bootstrap.servers=${address}`];
-  return [...first, ...(tls ? ['security.protocol=SSL'] : []), ...ids, 'auto.offset.reset=earliest'].join('\n');
+  return [...first, ...securitySettings(reading, javaLogin), ...ids, 'auto.offset.reset=earliest'].join('\n');
 }
 
-export function kcatLine({ address, tls, topic, group }: KafkaReading): string {
-  const start = `kcat -b ${shellWord(address)}${tls ? ' -X security.protocol=SSL' : ''}`;
+export function kcatLine(reading: KafkaReading): string {
+  const { address, topic, group } = reading;
+  const start = [`kcat -b ${shellWord(address)}`, ...securitySettings(reading, librdkafkaLogin)].join(' -X ');
   if (group === undefined) return `${start} -C -t ${shellWord(topic)}`;
   const member = `-G ${shellWord(group)} -X ${shellWord(`client.id=kcat-${group}`)} -X auto.offset.reset=earliest`;
   return commandText(`${start} ${member}`, [topic]);
+}
+
+function securitySettings({ tls, sasl }: KafkaReading, loginOf: (mechanism: string) => string[]): string[] {
+  if (sasl === undefined) return tls ? ['security.protocol=SSL'] : [];
+  return [`security.protocol=${tls ? 'SASL_SSL' : 'SASL_PLAINTEXT'}`, `sasl.mechanism=${sasl}`, ...loginOf(sasl)];
+}
+
+function javaLogin(mechanism: string): string[] {
+  if (mechanism === 'OAUTHBEARER')
+    return [
+      `sasl.jaas.config=${JAVA_SECURITY}.oauthbearer.OAuthBearerLoginModule required clientId="READER" clientSecret="SECRET";`,
+      `sasl.login.callback.handler.class=${JAVA_SECURITY}.oauthbearer.OAuthBearerLoginCallbackHandler`,
+      '# Start Java with -Dorg.apache.kafka.sasl.oauthbearer.allowed.urls=TOKEN_URL',
+      TOKEN_URL,
+    ];
+  const module = mechanism === 'PLAIN' ? 'plain.PlainLoginModule' : 'scram.ScramLoginModule';
+  return [`sasl.jaas.config=${JAVA_SECURITY}.${module} required username="READER" password="PASSWORD";`];
+}
+
+function librdkafkaLogin(mechanism: string): string[] {
+  if (mechanism !== 'OAUTHBEARER') return ['sasl.username=READER', 'sasl.password=PASSWORD'];
+  const client = ['sasl.oauthbearer.client.id=READER', 'sasl.oauthbearer.client.secret=SECRET'];
+  return ['sasl.oauthbearer.method=oidc', ...client, TOKEN_URL];
 }
 
 interface ClientReading {

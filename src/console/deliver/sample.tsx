@@ -8,7 +8,7 @@ import { membersOf, type ShownPlace } from '../parts/place.js';
 import { type Session, useSession } from '../parts/session.js';
 import { Notes } from '../parts/states.js';
 import type { Load } from '../parts/use-load.js';
-import { forSample, type FaultPolicyName, policyOf } from './definition.js';
+import { forSample, type FaultPolicyName, hasPassPolicy, policyOf } from './definition.js';
 
 export type Preview = Awaited<ReturnType<SavedFilters['preview']>>;
 type Read = Pick<Preview, 'examined' | 'stop' | 'fault' | 'sample' | 'torn_bytes'>;
@@ -59,6 +59,7 @@ export function gapsOf({ stop, fault, sample, torn_bytes: torn }: Read): (string
 interface OutlookProps {
   readonly filter: FilterDefinition;
   readonly isView: boolean;
+  readonly isPrivate: boolean;
   readonly preview: Load<Preview> | undefined;
   /** The hints that the dialog shows elsewhere. */
   readonly told: readonly string[];
@@ -66,17 +67,17 @@ interface OutlookProps {
   readonly onPolicy: ((policy: FaultPolicyName) => void) | undefined;
 }
 
-export function Outlook({ filter, isView, preview, told, onPolicy }: OutlookProps): VNode {
+export function Outlook({ filter, isView, isPrivate, preview, told, onPolicy }: OutlookProps): VNode {
   const { value, error } = preview ?? {};
   const policy = policyOf(useSession(), filter);
-  const passes = [policy, filter.foreign_policy, filter.mismatch_policy].includes('pass');
-  const parsesAll = passes || (filter.validate ?? (isView ? 'candidates' : 'all')) === 'all';
+  const choices = POLICY_CHOICES.filter(([name]) => !isPrivate || name !== 'pass');
+  const parsesAll = hasPassPolicy(filter) || (filter.validate ?? (isView ? 'candidates' : 'all')) === 'all';
   return (
     <>
       {policy && onPolicy && (
         <label class="labelled">
           If the filter can't judge a record, such as broken JSON
-          <Select value={policy} choices={POLICY_CHOICES} onChoose={onPolicy} />
+          <Select value={policy} choices={choices} onChoose={onPolicy} />
         </label>
       )}
       {policy && !parsesAll && <p class="muted">{ONLY_CANDIDATES}</p>}

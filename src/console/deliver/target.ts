@@ -30,6 +30,7 @@ interface Present {
   /** The filter's name, if it is a saved one. */
   readonly savedAs: string | undefined;
   readonly state?: ViewObject['state'];
+  readonly isPrivate: boolean;
 }
 
 export function targetHref({ kind, ...names }: DeliveryTarget): string {
@@ -40,9 +41,9 @@ export function targetText(target: DeliveryTarget): string {
   return `${target.kind} ${target.kind === 'view' ? target.name : target.group}`;
 }
 
-/** For a view that is to be created, give its `base`. */
-export function checkTargetOf(target: DeliveryTarget, base?: string): FindingsTarget {
-  if (target.kind === 'view') return { view: target.name, topic: base };
+/** For a view that is to be created, give its `base` and privacy. */
+export function checkTargetOf(target: DeliveryTarget, base?: string, isPrivate = false): FindingsTarget {
+  if (target.kind === 'view') return { view: target.name, topic: base, ...(isPrivate && { private: true }) };
   const { stream, topic, group } = target;
   return { stream, topic, group };
 }
@@ -77,13 +78,13 @@ export async function readPresent(winnow: Winnow, target: DeliveryTarget): Promi
     if (view === undefined) return undefined;
     const { stream, topic, state, revision, saved_filter: savedAs, changed_at: changedAt } = view;
     if (!revision && state !== 'deleted') throw new Error("To see this view's filter, you need filter:read.");
-    return { stream, topic, revision, savedAs, changedAt, state };
+    return { stream, topic, revision, savedAs, changedAt, state, isPrivate: view.private === true };
   }
   const group = groupOf(winnow, target);
   const info = await group.info().catch(absent);
   const bound = info?.binding && (await group.filter().get());
   const savedAs = bound?.filter.owner === undefined ? bound?.filter.name : undefined;
-  return info && { ...target, revision: bound?.revision, savedAs, changedAt: info.changed_at };
+  return info && { ...target, revision: bound?.revision, savedAs, changedAt: info.changed_at, isPrivate: false };
 }
 
 /** Fails if the target has changed since `changedAt`. With 0 it creates a group. */

@@ -152,7 +152,7 @@ export function ReleaseDialog(asked: ConfirmationProps<GroupStatus>): VNode {
 
 export function DeleteDialog(asked: ConfirmationProps<ViewStatus>): VNode {
   const { winnow } = useSession();
-  const { name, topic, state, changed_at, taken_over } = asked.status;
+  const { name, topic, state, changed_at, taken_over, private: isPrivate } = asked.status;
   const isDeleted = state === 'deleted';
   const [fate, setFate] = useState<'delete' | 'give back' | undefined>(
     isDeleted ? (taken_over ? 'give back' : 'delete') : undefined,
@@ -172,7 +172,7 @@ export function DeleteDialog(asked: ConfirmationProps<ViewStatus>): VNode {
     delete: 'Its groups lose their offsets for good. Stop their consumers first.',
     'give back': `Producers can write to ${name} again. Its groups are moved to offset 0, because their offsets count the records of ${topic}. Stop their consumers first.`,
   };
-  const kept = 'Its groups keep their offsets. If you make the view again, they go on from there.';
+  const kept = `Its groups keep their offsets. If you make the view again${isPrivate ? ' as a private one' : ''}, they go on from there.`;
   const taken = `The topic ${name} existed before the view. It is given back, unless groups have offsets there. If they do, they keep them.`;
   return (
     <Confirm
@@ -186,7 +186,7 @@ export function DeleteDialog(asked: ConfirmationProps<ViewStatus>): VNode {
     >
       <p>
         Its consumers receive nothing more, and its own filter is deleted with all revisions. The records stay in{' '}
-        <b>{topic}</b>.
+        <b>{topic}</b>.{isPrivate && ' Its ACLs stay on the broker, and apply to any later view or topic of this name.'}
       </p>
       {choice('delete', 'Also delete its empty topic')}
       {choice('give back', 'Make its empty topic an ordinary one')}

@@ -6,6 +6,7 @@ import { ConsumerLines } from '../deliver/consumer-lines.js';
 import { definitionOf, optionsText, searchParamsOf } from '../deliver/definition.js';
 import { Revisions } from '../deliver/revisions.js';
 import { type DeliveryTarget, targetHref } from '../deliver/target.js';
+import { Access, ACCESS_TITLE } from '../deliver/view-access.js';
 import { hrefOf, type Params } from '../parts/address.js';
 import { Snippet } from '../parts/copy.js';
 import { agoText, UNAVAILABLE } from '../parts/format.js';
@@ -17,7 +18,7 @@ import { Visible } from '../records/value-text.js';
 import { DeleteDialog, PauseDialog, ReleaseDialog, type Watched } from './confirmations.js';
 import { Badges, Members, Partitions, Tiles } from './figures.js';
 import { ResetDialog } from './reset-dialog.js';
-import { isView, lagOfGroup, lagText, type GroupOrViewStatus } from './standing.js';
+import { isPrivateView, isView, lagOfGroup, lagText, type GroupOrViewStatus } from './standing.js';
 import { Troubles } from './troubles.js';
 import { placeOfStatus, NO_FILTER_READ, rightsOn, statusOf, targetOf } from './watched.js';
 
@@ -85,6 +86,7 @@ function Actions({ ask, ...asked }: Watched): VNode {
       <ChangeFilterDialog
         target={targetOf(status)}
         place={placeOfStatus(status)}
+        isPrivate={isPrivateView(status)}
         onChanged={changed}
         onClose={() => onEnd()}
       />,
@@ -138,6 +140,11 @@ function Body(watched: Watched): VNode {
           </p>
         )}
       </Section>
+      {isPrivateView(status) && status.state !== 'deleted' && (
+        <Section title={ACCESS_TITLE}>
+          <Access view={status} />
+        </Section>
+      )}
       {isView(status) ? (
         <Section title="Consumer groups">
           {status.groups_problem && <p class="note warn">Groups may be missing. {status.groups_problem.detail}</p>}
@@ -176,7 +183,7 @@ function Body(watched: Watched): VNode {
       )}
       {(binding || !isView(status)) && (
         <Section title="Read it">
-          <ConsumerLines target={targetOf(status)} place={place} />
+          <ConsumerLines target={targetOf(status)} place={place} isPrivate={isPrivateView(status)} />
         </Section>
       )}
       {revision && maySeeAll && (
@@ -196,7 +203,7 @@ function Body(watched: Watched): VNode {
 function noFilterText(status: GroupOrViewStatus): string {
   if (status.binding !== undefined) return `The filter is ${UNAVAILABLE}. ${NO_FILTER_READ}`;
   return isView(status)
-    ? 'The view is deleted, so its consumers wait. If you make it again, they go on.'
+    ? `The view is deleted, so its consumers wait. If you make it again${status.private ? ' as a private one' : ''}, they go on.`
     : 'No filter: the group receives every record.';
 }
 

@@ -4,7 +4,7 @@ import type { ComponentChildren, VNode } from 'preact';
 import { useMemo, useRef } from 'preact/hooks';
 import type { Membership, PartitionStatus, ViewStatus } from '../../client/client.js';
 import { bytesText, counted, countText, reasonsText, shareText, UNAVAILABLE } from '../parts/format.js';
-import { isView, lagOf, lagText, leftOutOf, statesOf, type GroupOrViewStatus } from './standing.js';
+import { isPrivateView, isView, lagOf, lagText, leftOutOf, statesOf, type GroupOrViewStatus } from './standing.js';
 
 /** About two minutes of refreshes. */
 const LAGS_KEPT = 60;
@@ -20,6 +20,7 @@ export function Badges({ status }: { status: GroupOrViewStatus }): VNode {
       {statesOf(status).map(({ label, tone }) => (
         <span class={`badge ${tone}`}>{label}</span>
       ))}
+      {isPrivateView(status) && <span class="badge">private</span>}
     </span>
   );
 }
@@ -56,12 +57,14 @@ export function Tiles({ status }: { status: GroupOrViewStatus }): VNode {
   );
 }
 
-function SparedTile({ view: { topic, fetching } }: { view: ViewStatus }): VNode | null {
+function SparedTile({ view: { topic, fetching, private: isPrivate } }: { view: ViewStatus }): VNode | null {
   if (fetching === undefined) return null;
   const { mode, bytes_fetched: fetched, bytes_spared: spared } = fetching;
   return (
     <Tile title="Broker spared" figure={bytesText(mode === 'off' ? 0 : spared)}>
-      {mode === 'once' ? `Winnow fetches ${topic} once for all its views` : `Each consumer fetches ${topic} for itself`}
+      {mode === 'once'
+        ? `Winnow fetches ${topic} once for all its ${isPrivate ? 'private ' : ''}views`
+        : `Each consumer fetches ${topic} for itself`}
       {mode === 'off'
         ? ', because kafka.fetch_once is off.'
         : fetched === undefined

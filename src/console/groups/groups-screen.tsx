@@ -12,6 +12,7 @@ import { Visible } from '../records/value-text.js';
 import { Badges, NOT_SERVED } from './figures.js';
 import {
   inHeldOrder,
+  isPrivateView,
   isView,
   keyOf,
   lagOf,
@@ -91,6 +92,7 @@ function useList(isOffered: boolean, list: () => AsyncIterable<GroupOrViewStatus
 
 function wordsOf(status: GroupOrViewStatus): string {
   const states = statesOf(status).map(({ label }) => label);
+  if (isPrivateView(status)) states.push('private');
   return [nameOf(status), status.topic, status.revision?.filter_text, ...states].join('\n').toLowerCase();
 }
 

@@ -21,6 +21,10 @@ export function isView(status: GroupOrViewStatus): status is ViewStatus {
   return 'name' in status;
 }
 
+export function isPrivateView(status: GroupOrViewStatus): status is ViewStatus & { private: true } {
+  return isView(status) && status.private === true;
+}
+
 export function nameOf(status: GroupOrViewStatus): string {
   return isView(status) ? status.name : status.group;
 }
@@ -54,6 +58,12 @@ export function lagText({ count, missing }: Lag): string {
   return missing === undefined ? countText(count) : `at least ${countText(count)}`;
 }
 
+/** Says why Winnow's login fails for a private view, which then stands still, unless a problem tells that already. */
+export function loginFailureOf(view: ViewStatus): string | undefined {
+  const isTold = view.problems.some(({ code }) => code === 'base_forbidden');
+  return view.private && !isTold ? view.fetching?.detail : undefined;
+}
+
 /** The worst comes first. A group that has yet to commit has no problem. */
 export function statesOf(status: GroupOrViewStatus): State[] {
   const view = isView(status) ? status : undefined;
@@ -64,6 +74,8 @@ export function statesOf(status: GroupOrViewStatus): State[] {
   if (status.stuck) add('stuck', 'bad');
   if (status.mostly_left_out) add('leaves out nearly all', 'bad');
   for (const { code } of view?.problems ?? []) if (code !== 'unknown') add(code.replaceAll('_', ' '), 'bad');
+  if (view !== undefined && loginFailureOf(view) !== undefined) add("can't fetch", 'bad');
+  if (view?.access?.warnings.some(({ reason }) => reason === 'no_acl')) add('no ACL', 'warn');
   if (view?.groups.some(({ fell_to_zero }) => fell_to_zero)) add('a group fell to 0', 'warn');
   if (view?.state === 'paused' || status.revision?.enabled === false) add('paused', 'warn');
   else if (status.waiting !== undefined) add('waits', 'warn');

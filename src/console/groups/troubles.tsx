@@ -1,7 +1,7 @@
 /** What stops a view or group, with advice: its blocking records, its waits and its problems. */
 import type { VNode } from 'preact';
 import { useState } from 'preact/hooks';
-import { faultAdvice, faultText, type GroupFault } from '../../client/client.js';
+import { faultAdvice, faultText, type GroupFault, type ViewStatus } from '../../client/client.js';
 import { definitionOf } from '../deliver/definition.js';
 import { go, type Params } from '../parts/address.js';
 import { agoText } from '../parts/format.js';
@@ -10,7 +10,7 @@ import { useSession } from '../parts/session.js';
 import { Notes } from '../parts/states.js';
 import { RecordPanel } from '../records/record-panel.js';
 import { SkipDialog, type Watched } from './confirmations.js';
-import { isView, type GroupOrViewStatus } from './standing.js';
+import { isView, loginFailureOf, type GroupOrViewStatus } from './standing.js';
 import { placeOfStatus, rightsOn } from './watched.js';
 
 export function Troubles(watched: Watched): VNode {
@@ -25,10 +25,20 @@ export function Troubles(watched: Watched): VNode {
   );
 }
 
+function viewNotesOf(view: ViewStatus): string[] {
+  const { topic, problems, fetching } = view;
+  const notes = problems.map(({ code, detail }) =>
+    code === 'base_forbidden' ? `Its consumers wait. ${detail}` : detail,
+  );
+  const failure = loginFailureOf(view);
+  if (failure !== undefined) notes.push(`Its consumers wait, because Winnow can't fetch ${topic}. ${failure}`);
+  if (fetching?.mode === 'fallback')
+    notes.push(`The broker sends ${topic} to each consumer separately. ${fetching.detail}`);
+  return notes;
+}
+
 function notesOf(status: GroupOrViewStatus): string[] {
-  const notes = isView(status) ? status.problems.map(({ detail }) => detail) : [];
-  if (isView(status) && status.fetching?.detail !== undefined)
-    notes.push(`The broker sends ${status.topic} to each consumer separately. ${status.fetching.detail}`);
+  const notes = isView(status) ? viewNotesOf(status) : [];
   for (const { partition_id, offset, ...wait } of status.waiting ?? [])
     notes.push(`Partition ${partition_id} waits at offset ${offset}: ${faultText(wait)}\n${faultAdvice(wait)}`);
   const share = status.mostly_left_out ? 'Nearly all' : 'Some';

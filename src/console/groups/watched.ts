@@ -2,7 +2,7 @@
 import type { ConsumerGroup, GroupRights, GroupStatus, Me, ViewRights, Winnow } from '../../client/client.js';
 import { groupOf, type DeliveryTarget } from '../deliver/target.js';
 import { type ShownPlace, placeOf } from '../parts/place.js';
-import { isView, type GroupOrViewStatus } from './standing.js';
+import { isPrivateView, isView, type GroupOrViewStatus } from './standing.js';
 
 export const NO_FILTER_READ = 'Your key lacks filter:read.';
 
@@ -32,6 +32,6 @@ export function placeOfStatus(status: GroupOrViewStatus): ShownPlace | undefined
 }
 
 export function rightsOn(me: Me, status: GroupOrViewStatus): Partial<GroupRights & ViewRights> {
-  if (isView(status)) return me.onView(status.name, status.topic);
+  if (isView(status)) return me.onView(status.name, status.topic, { private: isPrivateView(status) });
   return me.onGroup(status, { isShared: status.saved_filter !== undefined });
 }

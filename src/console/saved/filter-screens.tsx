@@ -3,7 +3,7 @@ import type { VNode } from 'preact';
 import { useState } from 'preact/hooks';
 import type { FilterObject, Revision } from '../../client/client.js';
 import { ChangeFilterDialog } from '../deliver/change-filter.js';
-import { definitionOf, searchParamsOf } from '../deliver/definition.js';
+import { definitionOf, hasPassPolicy, searchParamsOf } from '../deliver/definition.js';
 import { Revisions } from '../deliver/revisions.js';
 import { findPlace, readPresent, type DeliveryTarget, targetHref, targetText } from '../deliver/target.js';
 import { FilterReport } from '../explain/filter-report.js';
@@ -106,8 +106,8 @@ function SavedFilter({ filter, latest, place, reload }: SavedFilterProps): VNode
   };
   const revise = (): void => setDialog(<ReviseDialog {...{ filter, latest, place, onClose }} onDone={reload} />);
   const proposed = { filter_id: id, revision: latest.revision };
-  const move = (target: DeliveryTarget): void =>
-    setDialog(<ChangeFilterDialog {...{ target, proposed, onClose }} onChanged={reload} />);
+  const move = (target: DeliveryTarget, isPrivate: boolean): void =>
+    setDialog(<ChangeFilterDialog {...{ target, proposed, isPrivate, onClose }} onChanged={reload} />);
   const users = usersOf(filter);
   const unlisted = groupCount + viewCount - users.length;
   const isActive = state === 'active';
@@ -150,24 +150,36 @@ function SavedFilter({ filter, latest, place, reload }: SavedFilterProps): VNode
   );
 }
 
-type UserProps = { target: DeliveryTarget; latest: Revision; onMove: ((target: DeliveryTarget) => void) | undefined };
+interface UserProps {
+  readonly target: DeliveryTarget;
+  readonly latest: Revision;
+  readonly onMove: ((target: DeliveryTarget, isPrivate: boolean) => void) | undefined;
+}
 
 function User({ target, latest, onMove }: UserProps): VNode {
   const { winnow, me } = useSession();
   const { value, error } = useLoad(() => readPresent(winnow, target), []);
   const running = value?.revision?.revision;
-  const rights = value && (target.kind === 'view' ? me.onView(target.name, value.topic) : me.onGroup(target));
+  const isPrivate = value?.isPrivate === true;
+  const rights =
+    value &&
+    (target.kind === 'view' ? me.onView(target.name, value.topic, { private: isPrivate }) : me.onGroup(target));
   return (
     <tr>
       <th scope="row">
-        <a href={targetHref(target)}>{targetText(target)}</a>
+        <a href={targetHref(target)}>{targetText(target)}</a> {isPrivate && <span class="badge">private</span>}
       </th>
       <td class="muted">{value?.topic}</td>
       <td title={error?.message}>{error ? UNAVAILABLE : running && `runs revision ${running}`}</td>
       <td class="figure">
-        {onMove && rights?.change && running !== latest.revision && (
-          <button onClick={() => onMove(target)}>Move to revision {latest.revision}</button>
-        )}
+        {onMove &&
+          rights?.change &&
+          running !== latest.revision &&
+          (isPrivate && hasPassPolicy(definitionOf(latest)) ? (
+            <span class="muted">It can't run revision {latest.revision}, which has a "pass" policy.</span>
+          ) : (
+            <button onClick={() => onMove(target, isPrivate)}>Move to revision {latest.revision}</button>
+          ))}
       </td>
     </tr>
   );

@@ -23,6 +23,7 @@ import {
   MeSchema,
 } from '../../wire/capabilities.js';
 import { FORMAT_NAMES } from '../../wire/scan-request.js';
+import type { KafkaSide } from '../app-options.js';
 import { route, type RouteCall, type RouteGroup } from '../route.js';
 import { CAPABILITIES_EXAMPLE } from './openapi-examples.js';
 
@@ -223,12 +224,22 @@ function meOf({ config, kafka, groupMonitor, trace: { caller, listenersBroker } 
     ...(kafka && {
       kafka: {
         stream: kafka.settings.stream,
-        ...(maySeeAddress && { address: kafka.address() }),
+        ...(maySeeAddress && listenerDetailsOf(kafka)),
         tls: kafka.settings.tls !== undefined,
         needs_broker_grant: listenersBroker !== undefined,
       },
     }),
     may_export: config.console.export,
+  };
+}
+
+/** The private bases stay unnamed: even a pattern such as `payroll-*` could tell of topics beyond the caller's grants. */
+function listenerDetailsOf(kafka: KafkaSide): Partial<MeReply['kafka']> {
+  const { broker, private_bases } = kafka.settings;
+  return {
+    address: kafka.address(),
+    ...(broker.login && { sasl: broker.login.mechanism.toUpperCase() }),
+    ...(private_bases.length > 0 && { has_private_bases: true }),
   };
 }
 

@@ -58,6 +58,14 @@ it("doesn't show a search of a view's name as one without matches", async () => 
   expect(await page.getByText("Topic uk is a view's empty topic.").first().innerText()).toContain('its base orders');
 });
 
+it('says what a private view needs where the service has none', async () => {
+  const page = await stage.open('search', { broker: 'kafka', stream: 'kafka', topic: 'orders', q: 'id == 1' });
+  await page.getByRole('button', { name: 'Make a view' }).click();
+  await page.getByText('start Winnow with orders in kafka.private_bases, and a SASL login in kafka.broker.').waitFor();
+  expect(await page.getByRole('checkbox', { name: 'Private' }).isDisabled()).toBe(true);
+  await shoot(page, 'private-unavailable');
+});
+
 it('says how the base is fetched, what the broker was spared, and why a view has fallen back', async () => {
   await stage.winnow.view('us').create('orders', cel`region == "us"`);
   const page = await stage.open('view', { name: 'us' });

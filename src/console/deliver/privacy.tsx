@@ -1,0 +1,92 @@
+/** What the dialogs that give a view its filter ask and say about privacy (docs/contract/views.md, "Private views"). */
+import type { VNode } from 'preact';
+import { useId } from 'preact/hooks';
+import type { FilterDefinition } from '../../client/client.js';
+import { Dialog } from '../parts/dialog.js';
+import type { ShownPlace } from '../parts/place.js';
+import { type Session, useSession } from '../parts/session.js';
+import { Notes } from '../parts/states.js';
+import { TextChange } from './revisions.js';
+
+/**
+ * The service doesn't name its private bases. If this topic isn't one, the dialog's checks say so. The caller comes from
+ * a search of the topic, and so has the grants to publish its records.
+ */
+function whyNotPrivate({ me }: Session, { topic }: ShownPlace): string | undefined {
+  const { sasl, has_private_bases } = me.info.kafka ?? {};
+  if (has_private_bases) return undefined;
+  return `For that, start Winnow with ${topic} in kafka.private_bases${sasl ? '' : ', and a SASL login in kafka.broker'}.`;
+}
+
+interface ChoiceProps {
+  readonly place: ShownPlace;
+  readonly isPrivate: boolean;
+  readonly onChoose: (isPrivate: boolean) => void;
+}
+
+export function PrivacyChoice({ place, isPrivate, onChoose }: ChoiceProps): VNode {
+  const obstacle = whyNotPrivate(useSession(), place);
+  const aboutId = useId();
+  return (
+    <div>
+      <label>
+        <input
+          type="checkbox"
+          checked={isPrivate}
+          disabled={obstacle !== undefined}
+          aria-describedby={aboutId}
+          onChange={() => onChoose(!isPrivate)}
+        />{' '}
+        Private
+      </label>
+      <p id={aboutId} class="muted">
+        The consumers of a private view need an ACL on the view, and no right on {place.topic}.{' '}
+        {obstacle ?? `Those of an ordinary view need Read on ${place.topic}, which lets them read all of it.`}
+      </p>
+    </div>
+  );
+}
+
+interface MakeAgainProps {
+  readonly name: string;
+  readonly place: ShownPlace;
+  readonly filter: FilterDefinition;
+  readonly wasPrivate: boolean;
+  readonly isPrivate: boolean;
+  readonly run: () => Promise<void>;
+  readonly onKeepPrivate: () => void;
+  readonly onClose: () => void;
+}
+
+/** Asks before a view takes the name of a deleted one, whose groups and ACLs it inherits. */
+export function MakeAgainDialog(props: MakeAgainProps): VNode {
+  const { name, place, filter, wasPrivate, isPrivate, run, onKeepPrivate, onClose } = props;
+  const obstacle = whyNotPrivate(useSession(), place);
+  const losesPrivacy = wasPrivate && !isPrivate;
+  const label = losesPrivacy ? 'Make an ordinary view' : isPrivate ? 'Make the private view' : 'Make the view';
+  return (
+    <Dialog title={`Make ${name} again?`} action={{ label, run, isRisky: losesPrivacy }} onClose={onClose}>
+      A deleted view had this name. Its groups get this filter's matches from their offsets on, and none before them.
+      <TextChange after={filter} />
+      {losesPrivacy && (
+        <div class="note warn">
+          That view was private, and this one isn't. Consumers without Read on {place.topic} will be refused.
+          {obstacle === undefined ? (
+            <button type="button" onClick={onKeepPrivate}>
+              Keep it private
+            </button>
+          ) : (
+            ` You can't keep it private now. ${obstacle}`
+          )}
+        </div>
+      )}
+      <Notes
+        texts={[
+          isPrivate &&
+            !wasPrivate &&
+            `That view wasn't private, and this one is. Every user with Read on ${name} gets its records, even without a right on ${place.topic}.`,
+        ]}
+      />
+    </Dialog>
+  );
+}

@@ -1,0 +1,76 @@
+/** Shows who may read a private view, and the commands that let someone. */
+import type { VNode } from 'preact';
+import type { ViewAcl, ViewStatus } from '../../client/client.js';
+import { Snippet } from '../parts/copy.js';
+import { UNAVAILABLE } from '../parts/format.js';
+import { useSession } from '../parts/session.js';
+import { Loaded, Notes } from '../parts/states.js';
+import { useLoad } from '../parts/use-load.js';
+import { Visible } from '../records/value-text.js';
+
+export const ACCESS_TITLE = 'Who may read it';
+
+/** `told` has the warnings that the page shows elsewhere. */
+export function Access({ view, told = [] }: { view: ViewStatus; told?: readonly string[] }): VNode {
+  const { name, topic, access } = view;
+  const about = `Consumers need Read on ${name}, and no right on ${topic}.`;
+  if (access === undefined) return <p>{`${about} The ACLs are ${UNAVAILABLE}. Your key lacks filter:read.`}</p>;
+  const { acls = [], warnings, commands } = access;
+  return (
+    <>
+      <p>{about}</p>
+      <Notes texts={warnings.map(({ hint }) => hint).filter((hint) => !told.includes(hint))} />
+      {acls.length > 0 && <Acls acls={acls} />}
+      <p class="muted">
+        To let a user read it, replace the words in capitals and run these, with an administrator's login in{' '}
+        <code>--command-config FILE</code>. The first is for Winnow's login, so that the view always has an ACL.
+      </p>
+      {commands.map((command) => (
+        <Snippet text={command} />
+      ))}
+    </>
+  );
+}
+
+/** For a view that has just got its filter. That reply has the warnings, but only the status has the ACLs. */
+export function LoadedAccess({ name, told }: { name: string; told: readonly string[] }): VNode {
+  const { winnow } = useSession();
+  const load = useLoad(() => winnow.view(name).status(), [name]);
+  return (
+    <section class="stack" aria-label={ACCESS_TITLE}>
+      <Loaded load={load}>{(view) => <Access view={view} told={told} />}</Loaded>
+    </section>
+  );
+}
+
+function Acls({ acls }: { acls: readonly ViewAcl[] }): VNode {
+  return (
+    <>
+      <table aria-label="ACLs">
+        <thead>
+          <tr>
+            {['Principal', 'Permission', 'Operations', 'Topics', 'Host'].map((heading) => (
+              <th>{heading}</th>
+            ))}
+          </tr>
+        </thead>
+        <tbody>
+          {acls.map(({ principal, permission, operations, pattern, host }) => (
+            <tr>
+              <th scope="row">
+                <Visible text={principal} />
+              </th>
+              <td>{permission === 'deny' ? <b>deny</b> : permission}</td>
+              <td>{operations.join(', ')}</td>
+              <td class="mono">{pattern}</td>
+              <td>{host === '*' ? 'any' : host}</td>
+            </tr>
+          ))}
+        </tbody>
+      </table>
+      {acls.some(({ host }) => host !== '*') && (
+        <p class="muted">The broker compares a host with Winnow's address, not with the consumer's.</p>
+      )}
+    </>
+  );
+}
