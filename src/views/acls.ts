@@ -16,9 +16,11 @@ const LOGIN_OPERATIONS: readonly Operation[] = ['Describe', 'DescribeConfigs', '
 /** A warning names this many principals, so that it stays readable. The status has all. */
 const PRINCIPALS_NAMED_MAX = 5;
 
-export async function accessOf(admin: TopicAdmin, name: string): Promise<ViewAccess> {
+export async function accessOf(admin: TopicAdmin, name: string): Promise<ViewAccess | undefined> {
   try {
     const answer = await admin.acls(name);
+    // That is the problem `no_authorizer`, and no command for ACLs works there.
+    if (answer.error === KAFKA_ERRORS.securityDisabled) return undefined;
     if (answer.error !== KAFKA_ERRORS.none) return unlistedAccess(admin, name, whyUnlisted(answer));
     const acls = aclsIn(answer);
     return { acls, warnings: warningsOf(admin, name, acls), commands: grantCommands(admin, name) };
@@ -37,9 +39,7 @@ export function unlistedAccess(admin: TopicAdmin, name: string, why: string): Vi
 function whyUnlisted({ error }: AclAnswer): string {
   if (error === KAFKA_ERRORS.clusterForbidden)
     return 'The login in kafka.broker needs Describe on the cluster for that.';
-  return error === KAFKA_ERRORS.securityDisabled
-    ? 'The broker has no authorizer.'
-    : `The broker answers with Kafka's error ${error}.`;
+  return `The broker answers with Kafka's error ${error}.`;
 }
 
 /** One entry has all operations of a principal on a pattern. Brokers answer in no fixed order, so they are sorted. */

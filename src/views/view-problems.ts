@@ -30,7 +30,7 @@ export function* mismatchesOf(
   const fate = ({ error }: TopicOutline): string => (error ? 'deleted' : 'deleted and created again');
   if (isGone(base, view.base_id)) {
     const what = `The base ${topic} was ${fate(base)}, so the view ${name} delivers nothing.`;
-    const detail = `${what} Its groups' offsets fit no other topic, and must go too. ${anew(name, '--delete-topic')}`;
+    const detail = `${what} Its groups' offsets fit no other topic, and must go too. ${anew(view, '--delete-topic')}`;
     yield { code: base.error ? 'base_missing' : 'base_replaced', detail };
   } else if (base.error) {
     // For a private view, that is the problem `base_forbidden`.
@@ -46,7 +46,7 @@ export function* mismatchesOf(
   }
   if (isGone(own, view.topic_id)) {
     const what = `The empty topic of the view ${name} was ${fate(own)}, and its groups' offsets are lost.`;
-    yield { code: own.error ? 'topic_missing' : 'topic_replaced', detail: `${what} ${anew(name)}` };
+    yield { code: own.error ? 'topic_missing' : 'topic_replaced', detail: `${what} ${anew(view)}` };
   } else if (own.error) yield { code: 'unknown', detail: declined('describe', name, own) };
 }
 
@@ -68,6 +68,7 @@ export function recordsProblem(
   return { code: 'topic_has_records', detail };
 }
 
-function anew(name: string, ...options: string[]): string {
-  return `Run \`${commandText('winnow view delete', [name], ...options)}\`, and create the view again.`;
+function anew({ name, private: isPrivate }: StoredView, ...options: string[]): string {
+  const how = isPrivate ? ' with --private' : '';
+  return `Run \`${commandText('winnow view delete', [name], ...options)}\`, and create the view again${how}.`;
 }

@@ -85,7 +85,8 @@ describe('a private view', () => {
     expect(stage.broker.topics.has(name)).toBe(false);
     await viewFor().create(base, EU, PRIVATE);
     for (const filter of [sent, saved]) await expect(viewFor().change(filter)).rejects.toThrow(policy);
-    await expect(clientOf().filters.check({ view: name }, sent)).rejects.toThrow(policy);
+    for (const filter of [sent, saved])
+      await expect(clientOf().filters.check({ view: name }, filter)).rejects.toThrow(policy);
   });
 
   it('needs its base in kafka.private_bases', async () => {

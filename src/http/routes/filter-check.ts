@@ -20,7 +20,7 @@ import { note, unchecked } from '../check/finding.js';
 import { recordFindings } from '../check/record-findings.js';
 import { compactionFindings, findLog, type CheckedTopic, viewFinding } from '../check/topic-findings.js';
 import { type RouteCall, type RouteGroup, route } from '../route.js';
-import { filterUseOf, visibleEntry } from './groups.js';
+import { definitionIn, filterUseOf, visibleEntry } from './groups.js';
 import { SATELLITES } from './openapi-examples.js';
 import { validated } from './warnings.js';
 
@@ -166,8 +166,8 @@ async function findingsOf(call: RouteCall, wanted: Filter, { readings, isPrivate
   const hasFilter = Object.keys(wanted).length > 0;
   // It refuses an invalid filter in the same words as the change.
   const use = hasFilter ? (await filterUseOf(call, wanted)).use : undefined;
-  if (isPrivate && use !== undefined && 'definition' in use) checkPrivateFilter(use.definition);
   const filter = hasFilter ? await visibleEntry(call, wanted) : undefined;
+  if (isPrivate && filter !== undefined) checkPrivateFilter(await definitionIn(call, use!));
   const isHidden = hasFilter && filter === undefined;
   const lists = [isHidden ? [unchecked('saved_not_checked', 'the saved filter', 'That needs filter:read on it.')] : []];
   if (filter !== undefined && readings.length === 0) lists.push(mistakesIn(await validated(call, filter, {})));

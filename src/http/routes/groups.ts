@@ -438,6 +438,11 @@ export async function filterUseOf(
   return { use: { filter_id, revision } };
 }
 
+/** Throws `not_found` for a revision that doesn't exist. */
+export async function definitionIn({ catalog }: RouteCall, use: FilterUse['use']): Promise<Definition> {
+  return 'definition' in use ? use.definition : catalog().revision(use.filter_id, use.revision);
+}
+
 /** Returns the filter that the request sends, or the saved one that it names if the caller may read that. */
 export async function visibleEntry(
   { trace: { caller }, catalog }: RouteCall,

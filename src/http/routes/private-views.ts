@@ -6,6 +6,7 @@ import { topicAccess } from '../../core/access/scan-access.js';
 import { isAllowed, refuse } from '../../core/error-codes.js';
 import { accessOf, unlistedAccess } from '../../views/acls.js';
 import type { ViewAccess } from '../../wire/views.js';
+import type { Warning } from '../../wire/warnings.js';
 import type { KafkaSide } from '../app-options.js';
 import type { RouteCall } from '../route.js';
 import { ANSWER_MS_MAX } from './base-fetching.js';
@@ -29,16 +30,21 @@ function checkListed(problems: KafkaSide['privateProblems'], topic: string): voi
   if (detail !== undefined) refuse('forbidden', detail, { field: '/topic' });
 }
 
-/** Refuses if the broker couldn't serve or guard a private view of this base. */
-export async function checkGuarded({ privateProblems }: KafkaSide, topic: string): Promise<void> {
+/** Refuses if the broker couldn't serve or guard a private view of this base. Returns the warnings about its ACLs. */
+export async function checkGuarded(
+  { admin, privateProblems }: KafkaSide,
+  name: string,
+  topic: string,
+): Promise<Warning[]> {
   checkListed(privateProblems, topic);
   const [problem] = (await privateProblems.of([topic])).get(topic)!;
   if (problem !== undefined) refuse('conflict', `The view can't be private (${problem.code}). ${problem.detail}`);
+  return (await accessOf(admin, name))?.warnings ?? [];
 }
 
 /** Returns the member `access` of a status, which only a living private view has. */
 export async function accessInStatus({ admin }: KafkaSide, view: StoredView): Promise<ViewAccess | undefined> {
   if (!view.private || view.state === 'deleted') return undefined;
-  const access = await Promise.race([accessOf(admin, view.name), pause(ANSWER_MS_MAX, undefined, { ref: false })]);
-  return access ?? unlistedAccess(admin, view.name, "The broker doesn't answer in time.");
+  const late = unlistedAccess(admin, view.name, "The broker doesn't answer in time.");
+  return Promise.race([accessOf(admin, view.name), pause(ANSWER_MS_MAX, late, { ref: false })]);
 }

@@ -13,7 +13,6 @@ import { refuseMissingView } from '../../catalog/views/views.js';
 import type { Action } from '../../core/access/permission.js';
 import { refuse } from '../../core/error-codes.js';
 import { viewKey } from '../../core/view-key.js';
-import { accessOf } from '../../views/acls.js';
 import { checkDeletable, checkProvidable, deleteTopic, isThere, provideTopic } from '../../views/empty-topic.js';
 import { checkGivable, giveBack, giveBackIfUnused, givenBack, type Giving } from '../../views/give-back.js';
 import { wrongBaseWarnings } from '../../views/lost-view.js';
@@ -27,7 +26,7 @@ import { type RouteCall, type RouteGroup, route } from '../route.js';
 import { appliedOutcome, applyChange, change, firstOutcome, ifThere, whoOf } from './catalog-change.js';
 import { PAST_VIEW, VIEW, VIEW_STATUS } from './catalog-examples.js';
 import { flagOf, listQueryOf, operationIdOf } from './catalog-request.js';
-import { filterUseOf, visibleEntry } from './groups.js';
+import { definitionIn, filterUseOf, visibleEntry } from './groups.js';
 import { KAFKA_ROUTE } from './kafka.js';
 import { SATELLITES } from './openapi-examples.js';
 import { checkGuarded, permitPublishing } from './private-views.js';
@@ -216,16 +215,15 @@ async function checkNewView(call: RouteCall, topic: string, isPrivate: boolean |
   if (living !== undefined && isPrivate !== undefined) checkSamePrivacy(living, isPrivate);
   const kafka = kafkaOf(call);
   const { admin } = kafka;
-  if (isPrivate) await checkGuarded(kafka, topic);
+  const ofAcls = isPrivate ? await checkGuarded(kafka, view.name, topic) : [];
   const topics = await checkProvidable(admin, view.name, topic, living);
   if (stored !== undefined) checkSameTopics(stored, topics);
   const hint =
     `A topic ${view.name} exists already, without records. The view would take it over, and its producers ` +
     'could no longer write. Choose another name, unless nobody writes to that topic.';
   const isLost = topics.isLocked && stored?.topic_id !== topics.topic_id;
-  const warnings = isLost ? await wrongBaseWarnings(admin, view.name, topic) : [];
+  const warnings = ofAcls.concat(isLost ? await wrongBaseWarnings(admin, view.name, topic) : []);
   if (topics.isTakeOver) warnings.push({ pointer: '', reason: 'topic_exists', hint });
-  if (isPrivate) for (const warning of (await accessOf(admin, view.name)).warnings) warnings.push(warning);
   return { stream: view.stream, ...(warnings.length > 0 && { warnings }) };
 }
 
@@ -247,13 +245,10 @@ async function createView(
 ): Promise<OperationOutcome> {
   const { stream, name } = viewOf(call);
   await checkNames(call, topic);
-  const definition = 'filter_id' in use ? await call.catalog().revision(use.filter_id, use.revision) : use.definition;
+  const definition = await definitionIn(call, use);
   const kafka = kafkaOf(call);
-  if (isPrivate) {
-    checkPrivateFilter(definition);
-    await checkGuarded(kafka, topic);
-  }
-  const ofAcls = isPrivate ? (await accessOf(kafka.admin, name)).warnings : [];
+  if (isPrivate) checkPrivateFilter(definition);
+  const ofAcls = isPrivate ? await checkGuarded(kafka, name, topic) : [];
   return provideTopic(kafka.admin, name, topic, {
     save: async (topics, isClosed) => {
       const hint = `The topic ${name} existed, without records. It is now the view's, and refuses writes.`;

@@ -34,7 +34,7 @@ interface Connection {
 
 const UNTOLD =
   "The broker doesn't tell a client's authorized operations, so Winnow can't check its readers' rights. Set " +
-  'kafka.fetch_once = false to end the tries.';
+  'kafka.fetch_once = false to end the tries for ordinary views.';
 
 export class SharedFetches {
   readonly #memory: BatchMemory;
