@@ -9,8 +9,11 @@ export interface Base {
   readonly base_id: string;
 }
 
-/** By topic. Undefined if the broker doesn't tell. */
-export type ReadRights = ReadonlyMap<string, boolean | undefined>;
+/** `untold` if the broker doesn't tell operations, and `no topic` if it doesn't have the topic. */
+export type ReadRight = 'granted' | 'denied' | 'untold' | 'no topic';
+
+/** By topic. */
+export type ReadRights = ReadonlyMap<string, ReadRight>;
 
 /**
  * Who is reading, as far as the listener knows. `otherwise` comes from a pattern in `kafka.clients`: a saved filter, or

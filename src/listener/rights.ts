@@ -8,14 +8,14 @@ import type { Clock } from '../core/clock.js';
 import { KAFKA_ERRORS } from '../kafka/protocol/error-codes.js';
 import { METADATA_IDS_FROM } from '../kafka/protocol/messages.js';
 import { isAuthorized } from '../kafka/protocol/operations.js';
-import type { ReadRights } from './exchange.js';
+import type { ReadRight, ReadRights } from './exchange.js';
 import { RIGHTS_TRUSTED_MS } from './limits.js';
-import type { AskTopics } from './topic-ids.js';
+import type { AskTopics, TopicMetadata } from './topic-ids.js';
 
 export class Rights {
   readonly #clock: Clock;
   /** Only views and their bases get here, so the catalog bounds it. */
-  #known = new Map<string, boolean | undefined>();
+  #known = new Map<string, ReadRight>();
   #askedAtMs = -Infinity;
   #loginEndsAtMs = Infinity;
 
@@ -31,10 +31,7 @@ export class Rights {
     const asked = [...new Set(names)].filter((name) => !this.#known.has(name)).map((name) => ({ name }));
     const topics = new Map((await ask(asked, METADATA_IDS_FROM, true)).map((topic) => [topic.name, topic]));
     if (this.#known.size === 0) this.#askedAtMs = nowMs;
-    for (const { name } of asked) {
-      const { error, operations = 0 } = topics.get(name) ?? {};
-      this.#known.set(name, error === KAFKA_ERRORS.none && isAuthorized(operations, 'Read'));
-    }
+    for (const { name } of asked) this.#known.set(name, rightOn(topics.get(name)));
     return this.#known;
   }
 
@@ -50,4 +47,11 @@ export class Rights {
   forget(): void {
     this.#known = new Map();
   }
+}
+
+function rightOn(topic: TopicMetadata | undefined): ReadRight {
+  if (topic?.error !== KAFKA_ERRORS.none) return topic?.error === KAFKA_ERRORS.unknownTopic ? 'no topic' : 'denied';
+  const mayRead = isAuthorized(topic.operations, 'Read');
+  if (mayRead === undefined) return 'untold';
+  return mayRead ? 'granted' : 'denied';
 }

@@ -55,7 +55,7 @@ export class PrivateProblems {
       return `The broker doesn't tell who may read ${base} (its authorized operations), and private views need that.`;
     const grant = `--add --allow-principal ${shellWord(this.#admin.principal)} --operation Read`;
     const advice = this.#admin.advice('acls', base, grant);
-    return `The login in kafka.broker may not read ${base}, which its private views need. ${advice}`;
+    return `The login in kafka.broker may not read ${base}, which its private views need. Check that name first. ${advice}`;
   }
 
   async #hasAuthorizer(anyTopic: string, isRoutine: boolean): Promise<boolean> {

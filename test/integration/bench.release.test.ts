@@ -108,6 +108,12 @@ it('four views of a backlog spare their readers 96.9 % of the payload', { timeou
   expect(out).toMatch(/^\| Payload to the consumers, MB .*\n\| … % less than direct \| 96\.9 \| 0\.0 \|$/m);
 });
 
+it('readers of private and ordinary views get the same records', { timeout: BENCHMARKS_MS_MAX }, async () => {
+  const small = ['live', '--views', '2', '--rate', '1000', '--warm-up', '1', '--seconds', '1', '--rounds', '1'];
+  const { out } = await runBuilt([FAN_OUT, ...small, '--private'], BENCHMARKS_MS_MAX);
+  expect(tablesIn(out)[0]).toEqual([expect.stringMatching(/ exact \|$/), expect.stringMatching(/private.* exact \|$/)]);
+});
+
 it('grep finds in a topic what kcat and jq find', { timeout: BENCHMARKS_MS_MAX }, async () => {
   const small = ['--records', '5000', '--rounds', '1'];
   const { out } = await runBuilt([join(DIST, 'bench/topic/main.js'), ...small], BENCHMARKS_MS_MAX);

@@ -14,6 +14,7 @@ export const ACCESS_TITLE = 'Who may read it';
 export function Access({ view, told = [] }: { view: ViewStatus; told?: readonly string[] }): VNode {
   const { name, topic, access } = view;
   const about = `Consumers need Read on ${name}, and no right on ${topic}.`;
+  if (view.problems.some(({ code }) => code === 'no_authorizer')) return <p>Every user, until the broker has ACLs.</p>;
   if (access === undefined) return <p>{`${about} The ACLs are ${UNAVAILABLE}. Your key lacks filter:read.`}</p>;
   const { acls = [], warnings, commands } = access;
   return (

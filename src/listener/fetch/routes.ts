@@ -56,7 +56,8 @@ export async function closeForbidden(routes: Map<string, FetchRoute>, call: Fetc
   const rights = await call.mayRead(views);
   for (const [name, route] of routes) {
     const view = privateViewOf(route);
-    if (view !== undefined && rights.get(view) !== true) routes.set(name, { reason: 'view_forbidden', view });
+    if (view === undefined || rights.get(view) === 'granted') continue;
+    routes.set(name, { reason: rights.get(view) === 'no topic' ? 'view_deleted' : 'view_forbidden', view });
   }
 }
 

@@ -18,7 +18,7 @@ import { Unjudged } from '../filtering/unjudged.js';
 import type { Base } from './base.js';
 import type { BatchMemory, Block } from './batch-memory.js';
 import { type KeptLog, type Piece, wake } from './kept-log.js';
-import { EMPTY_PAUSE_MS, LOGIN_FETCH_BYTES, LOGIN_FETCH_SHARE, LOGIN_PARTITION_BYTES } from './limits.js';
+import { EMPTY_PAUSE_MS, GAP_MARGIN, LOGIN_FETCH_BYTES, LOGIN_FETCH_SHARE, LOGIN_PARTITION_BYTES } from './limits.js';
 import { AHEAD_PART_BYTES, LOOP_IDLE_MS, LOOP_LINES, LOOP_MS_PER_REPLY, LOOP_WAIT_MS } from './limits.js';
 
 /** The offset to fetch from each log. */
@@ -184,7 +184,10 @@ export class BaseFetcher {
     const logs = [...wanted.keys()].sort((one, other) => one.filledAtMs - other.filledAtMs || 0);
     const partitions = logs.map((log) => {
       const { index, leaderEpoch } = log;
-      return { topic: base.id, index, leaderEpoch, offset: BigInt(wanted.get(log)!), bytesMax: share };
+      const from = wanted.get(log)!;
+      // What reaches into the next piece is thrown away.
+      const gapBytes = GAP_MARGIN * log.gapBytes(from);
+      return { topic: base.id, index, leaderEpoch, offset: BigInt(from), bytesMax: Math.min(share, gapBytes) };
     });
     const pieces = new Map<KeptLog, Piece>();
     let block: Block | undefined;

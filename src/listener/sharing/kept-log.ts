@@ -99,6 +99,14 @@ export class KeptLog {
     return this.#pieces[this.#indexAfter(offset)]?.from ?? Infinity;
   }
 
+  /** Guesses the bytes from this offset to the next piece, by the size of that piece's records. A batch can span both. */
+  gapBytes(offset: number): number {
+    const piece = this.#pieces[this.#indexAfter(offset)];
+    if (piece === undefined || piece.batches.isBroken) return Infinity;
+    const { from, next, batches } = piece;
+    return Math.ceil(((from - offset) * batches.bytes.length) / (next - from)) + batches.endOf(0);
+  }
+
   add(piece: Piece): void {
     this.#pieces.splice(this.#indexAfter(piece.from), 0, piece);
   }

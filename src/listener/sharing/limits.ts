@@ -22,6 +22,9 @@ export const THROTTLED_BYTES_MIN = 64 * KIB;
 /** The least that the login asks for from one partition, which is the clients' default. A broker cuts the last batch, and that part is wasted. */
 export const LOGIN_PARTITION_BYTES = MIB;
 
+/** A gap before batches in memory is asked for with this many times its guessed size, so that one fetch mostly fills it. */
+export const GAP_MARGIN = 2;
+
 /** A backlog with several readers is filtered by several workers at once. Each gets at least this, about a slice. */
 export const AHEAD_PART_BYTES = 768 * KIB;
 

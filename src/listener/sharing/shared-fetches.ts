@@ -10,7 +10,7 @@ import type { StoredView } from '../../catalog/views/view.js';
 import { REQUEST_ITEMS_MAX } from '../../core/limits/broker-limits.js';
 import { CACHE_RESULTS_SHARE } from '../../core/limits/fetch-filter-limits.js';
 import { Cluster } from '../../kafka/client/cluster.js';
-import type { FetchCall } from '../exchange.js';
+import type { FetchCall, ReadRight } from '../exchange.js';
 import { compressionFor } from '../fetch/compression.js';
 import type { FetchRequest } from '../fetch/messages.js';
 import type { FilteringOptions } from '../filtering/options.js';
@@ -128,11 +128,11 @@ export class SharedFetches {
   }
 
   /** Returns undefined if the reader must use its own connection, or wait for a private view. */
-  #baseFor(call: FetchCall, view: StoredView, mayRead: boolean | undefined): Base | undefined {
-    if (mayRead === false || (view.private && mayRead === undefined)) return undefined;
+  #baseFor(call: FetchCall, view: StoredView, right: ReadRight | undefined): Base | undefined {
+    if (right !== 'granted' && (right !== 'untold' || view.private)) return undefined;
     const base = this.#baseOf(call, view) ?? this.#addBase(call, view);
-    if (mayRead === undefined) base.fallBack(UNTOLD, true);
-    if (mayRead && base.use(this.#options.clock.nowMs(), view.private)) return base;
+    if (right === 'untold') base.fallBack(UNTOLD, true);
+    if (right === 'granted' && base.use(this.#options.clock.nowMs(), view.private)) return base;
     const reason = base.isGone ? 'base_replaced' : 'base_forbidden';
     if (view.private) this.#warnings.closed(call, { reason, view: view.name });
     return undefined;

@@ -150,7 +150,7 @@ export class SharedRead {
     }
     if (fetcher !== undefined) fetcher.replies += 1;
     const rights = await this.#call.mayRead(answers.map(({ view }) => guardOf(view)));
-    return answers.filter(({ view }) => rights.get(guardOf(view)) === true);
+    return answers.filter(({ view }) => rights.get(guardOf(view)) === 'granted');
   }
 
   /** Call it once the reply is made, or never will be. */

@@ -21,6 +21,12 @@ interface Answer {
 type OffsetRequest = ValueOf<typeof LIST_OFFSETS.request>;
 type Asked = OffsetRequest['topics'][number]['partitions'][number];
 
+/** A view whose base is asked, for the partitions below this number. */
+interface AskedView {
+  readonly view: StoredView;
+  readonly partitions: number;
+}
+
 /** Sends the client's request with other topics, and returns those of the reply. */
 type AskOffsets = (
   topics: readonly { readonly name: string; readonly partitions: readonly Asked[] }[],
@@ -43,7 +49,7 @@ export async function askBases(call: ViewCall, body: Buffer, catalog?: KafkaTopi
     const sent = await call.forward(messages.request.write({ ...request, topics }, version));
     return messages.reply.read(Buffer.from(sent), version).topics;
   };
-  const ordinary = views.filter((view) => !view.private);
+  const ordinary = views.filter((view) => !view.private).map((view) => ({ view, partitions: Infinity }));
   const answers = new Map([
     ...(await answersFor(ordinary, request, askClient)),
     ...(await answersFor(await allowedPrivate(call, views), request, loginAsker(call, messages, request))),
@@ -64,15 +70,18 @@ export async function askBases(call: ViewCall, body: Buffer, catalog?: KafkaTopi
   return messages.reply.write({ ...reply, topics }, version);
 }
 
-/** Returns the private views that the client may describe, and whose bases the login may read. */
-async function allowedPrivate(call: ViewCall, views: readonly StoredView[]): Promise<StoredView[]> {
-  const asked = views.filter((view) => view.private);
+/**
+ * Returns the private views that the client may describe, and whose bases the login may read. All readers share the
+ * login's connection, so it isn't asked for partitions that don't exist.
+ */
+async function allowedPrivate(call: ViewCall, views: readonly StoredView[]): Promise<AskedView[]> {
+  const asked = [...new Set(views)].filter((view) => view.private);
   const bases = await findBases(call, asked);
-  const allowed: StoredView[] = [];
+  const allowed: AskedView[] = [];
   for (const view of asked) {
     const base = bases.get(view.name);
     if (base?.error !== KAFKA_ERRORS.none) continue;
-    if (isAuthorized(base.operations!, 'Read')) allowed.push(view);
+    if (isAuthorized(base.operations!, 'Read')) allowed.push({ view, partitions: base.partitions!.decode().length });
     else forbiddenBase(call, view);
   }
   return allowed;
@@ -92,17 +101,22 @@ function loginAsker(call: ViewCall, messages: typeof LIST_OFFSETS, request: Offs
 
 /** Returns the bases' answers, by the partitions of these views. */
 async function answersFor(
-  views: readonly StoredView[],
+  views: readonly AskedView[],
   request: OffsetRequest,
   ask: AskOffsets,
 ): Promise<Map<string, object | undefined>> {
-  const baseOf = new Map(views.map(({ name, topic }) => [name, topic]));
+  const byName = new Map(views.map((asked) => [asked.view.name, asked]));
+  const answers = new Map<string, object | undefined>();
   const open = new Map<string, { readonly base: string; readonly one: Asked }>();
   for (const { name, partitions } of request.topics) {
-    const base = baseOf.get(name);
-    if (base !== undefined) for (const one of partitions) open.set(keyOf(name, one), { base, one });
+    const asked = byName.get(name);
+    if (asked === undefined) continue;
+    for (const one of partitions) {
+      const { index } = one;
+      if (index >= 0 && index < asked.partitions) open.set(keyOf(name, one), { base: asked.view.topic, one });
+      else answers.set(keyOf(name, one), { index, error: KAFKA_ERRORS.unknownTopic });
+    }
   }
-  const answers = new Map<string, object | undefined>();
   // A broker refuses a request that has a partition twice. So views of one base share equal questions, and take turns.
   while (open.size > 0) {
     const round = new Map([...open.values()].map((entry) => [keyOf(entry.base, entry.one), entry]));

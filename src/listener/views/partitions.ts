@@ -3,7 +3,7 @@ import type { KafkaTopics } from '../../catalog/views/views.js';
 import { KAFKA_ERRORS } from '../../kafka/protocol/error-codes.js';
 import { DESCRIBE_TOPIC_PARTITIONS, METADATA, METADATA_IDS_FROM } from '../../kafka/protocol/messages.js';
 import type { TopicMetadata } from '../topic-ids.js';
-import { findBases, type ViewCall } from './bases.js';
+import { findBases, TRY_AGAIN, type ViewCall } from './bases.js';
 
 /** Metadata doesn't tell which replicas could lead next, and Java can't read a null here. */
 const NONE_ELIGIBLE = { eligible: [], lastEligible: [] };
@@ -29,6 +29,8 @@ export async function showBases(call: ViewCall, body: Buffer, catalog: KafkaTopi
     const base = bases.get(topic.name!);
     if (lost.has(topic.name!)) return withoutEpochs(topic);
     if (base === undefined) return topic;
+    // For an error, librdkafka would give up all its partitions, and with them the positions that it hasn't committed.
+    if (base.error === TRY_AGAIN && catalog.viewNamed(topic.name!)!.private) return withoutEpochs(topic);
     // Some clients fail a whole listing for one error, so a broker lists only topics that the client can use.
     if (base.error !== KAFKA_ERRORS.none) return isListing ? [] : { ...topic, ...withPartitions([], base.error) };
     // A group could read a partition that only the base has, but not commit there.

@@ -133,6 +133,8 @@ describe.each(['true', 'false'])('a private view, with kafka.fetch_once = %s', (
       if (list === 'lockedOut') stage.broker.disconnect(LOGIN);
       const counted = await stage.metric('withheld_total', { reason: 'base_forbidden' });
       for (const reader of [ann, root]) {
+        // Its partition is still listed.
+        await reader.findLeaders();
         expect(await reader.poll()).toMatchObject([WAITS]);
         expect(await endOf(reader)).toMatchObject(TRY_AGAIN);
       }
@@ -144,6 +146,34 @@ describe.each(['true', 'false'])('a private view, with kafka.fetch_once = %s', (
       expect(await endOf(ann)).toMatchObject({ offset: 3 });
     },
   );
+
+  it("lets a reader wait if the view's own topic is gone", async () => {
+    const { view, ann } = await published();
+    stage.broker.topics.delete(view);
+    expect(await ann.poll()).toMatchObject([WAITS]);
+  });
+
+  it("doesn't ask the login for the offsets of partitions that don't exist", async () => {
+    const { base, view, ann } = await published();
+    const partitions = [-1, 0, 1].map((index) => ({ index, timeMs: -1n }));
+    const { topics } = await ann.ask(messages.LIST_OFFSETS, 7, { topics: [{ name: view, partitions }] });
+    expect(topics[0]!.partitions.map(({ error }) => error)).toEqual([
+      KAFKA_ERRORS.unknownTopic,
+      0,
+      KAFKA_ERRORS.unknownTopic,
+    ]);
+    expect(stage.broker.offsetsAsked.filter((one) => one.endsWith(` ${base.name}`))).toHaveLength(1);
+  });
+
+  it("doesn't fetch the rest of the base again for each step that a reader goes back", async () => {
+    const { base, ann } = await published();
+    for (let batch = 0; batch < 200; batch++) base.write('a', { padding: 1000 });
+    for (let offset = 20; offset > 10; offset--) {
+      ann.place.offset = offset;
+      expect((await ann.poll(SLEEPING))[0]!.records[0]).toMatchObject({ offset });
+    }
+    expect(base.bytesSent()).toBeLessThan(2 * base.log().bytes);
+  });
 
   it('delivers nothing of a new topic with the name of its base', async () => {
     const { base, ann } = await published();
@@ -201,7 +231,7 @@ describe.each(['true', 'false'])('a private view, with kafka.fetch_once = %s', (
     const topics = [{ name: view, partitions: [{ index: 0, bytesMax: 1000 }] }];
     const ask = async ({ api, request, reply }, version) =>
       reply.read(await client.ask(api.name, version, request.write({ topics }, version)), version).topics[0];
-    expect(await ask(messages.METADATA, 9)).toMatchObject({ error: TRY_AGAIN.error });
+    expect(await ask(messages.METADATA, 9)).toMatchObject({ error: 0 });
     expect(await ask(messages.LIST_OFFSETS, 7)).toMatchObject({ partitions: [TRY_AGAIN] });
     expect(await ask(messages.FETCH, 12)).toMatchObject({ partitions: [{ error: 0, highWatermark: -1n }] });
     expect(await stat(replica, 'winnow_kafka_withheld_total', { reason: 'base_forbidden' })).toBe(1);
