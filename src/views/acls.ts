@@ -11,7 +11,7 @@ import type { AclAnswer, TopicAdmin } from './topic-admin.js';
 const [PREFIXED, ALLOW] = [4, 3];
 
 /** What the login does with a view's topic. Where a topic without ACLs is open to all, a reader's ACL would end that. */
-const LOGIN_OPERATIONS: readonly Operation[] = ['Describe', 'DescribeConfigs', 'Alter', 'Delete'];
+const LOGIN_OPERATIONS: readonly Operation[] = ['Describe', 'DescribeConfigs', 'Alter'];
 
 /** A warning names this many principals, so that it stays readable. The status has all. */
 const PRINCIPALS_NAMED_MAX = 5;

@@ -29,6 +29,8 @@ interface Provided {
 }
 
 const LOCK = `${WRITE_LIMIT}=${WRITE_LOCK}`;
+const ALLOW_DESCRIBE = 'Allow it the operation Describe on that topic.';
+const ALLOW_MAKING = `${ALLOW_DESCRIBE} To make the view's topic, it needs Create, DescribeConfigs and Alter there too.`;
 const OTHER_NAME = 'Choose another name for the view.';
 
 /** Provides the empty topic `name` for the base `topic`, and saves the view. Both names must be valid. */
@@ -41,7 +43,7 @@ export async function provideTopic<Saved>(
   const [outline, found] = await admin.topics([topic, name]);
   const base = usableBase(topic, outline);
   const size = { name, partitions: base.leaders.length };
-  const made = exists(name, found) ? undefined : await create(admin, size, base.replicas);
+  const made = exists(name, found, ALLOW_MAKING) ? undefined : await create(admin, size, base.replicas);
   const { id, undo } = made ?? (await adopt(admin, size, saving));
   let saved: Saved;
   try {
@@ -72,7 +74,8 @@ export async function checkProvidable(
   const [outline, found] = await admin.topics([topic, name]);
   const base = usableBase(topic, outline);
   const topics = { topic, base_id: base.id, topic_id: found!.id };
-  if (!exists(name, found) || found.id === living?.topic_id) return { ...topics, isTakeOver: false, isLocked: false };
+  if (!exists(name, found, ALLOW_MAKING) || found.id === living?.topic_id)
+    return { ...topics, isTakeOver: false, isLocked: false };
   const { limit } = await checkAdoptable(admin, { name, partitions: base.leaders.length });
   return { ...topics, isTakeOver: !isWriteLock(limit), isLocked: isWriteLock(limit) };
 }
@@ -176,9 +179,9 @@ export function check(verdict: TopicAnswer | undefined, verb: string, name: stri
   if (verdict?.error) refuse('conflict', `${declined(verb, name, verdict)} ${advice}`);
 }
 
-function exists(name: string, topic: TopicOutline | undefined): topic is TopicOutline {
+function exists(name: string, topic: TopicOutline | undefined, advice = ALLOW_DESCRIBE): topic is TopicOutline {
   if (topic!.error === KAFKA_ERRORS.unknownTopic) return false;
-  check(topic, 'describe', name, 'Allow it the operation Describe on that topic.');
+  check(topic, 'describe', name, advice);
   return true;
 }
 

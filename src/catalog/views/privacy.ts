@@ -17,12 +17,14 @@ export function sealOf({ identity, group: { binding } }: GroupRow): string {
   return [identity, ...(binding ? [binding.filter_id, binding.revision, binding.bound_at_micros] : [])].join(' ');
 }
 
-export function checkSamePrivacy({ name, private: was }: StoredView, isPrivate: boolean): void {
+export function checkSamePrivacy({ name, topic, private: was }: StoredView, isPrivate: boolean): void {
   if (isPrivate === (was ?? false)) return;
   const detail =
     `The view ${name} is ${was ? 'private' : 'not private'}. To make it ${was ? 'an ordinary one' : 'private'}, run ` +
-    `\`${commandText('winnow view delete', [name])}\` and create it again. Its groups keep their offsets.`;
-  refuse('conflict', detail, { field: '/private' });
+    `\`${commandText('winnow view delete', [name])}\` and create it again, with the filter and options that ` +
+    '`winnow view show` prints now. Its groups keep their offsets.';
+  const readers = was ? `Give its readers Read on ${topic} first.` : `Then take Read on ${topic} from its readers.`;
+  refuse('conflict', `${detail} ${readers}`);
 }
 
 export function checkPrivateFilter({ options }: Definition): void {

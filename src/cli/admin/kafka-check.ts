@@ -131,7 +131,7 @@ async function outlineOfBroker(
 async function outlineOfListener(
   listener: Cluster,
   address: BrokerAddress,
-  { server_names }: Settings,
+  { server_names, advertised_host }: Settings,
   { problems }: KafkaFindings,
 ): Promise<ClusterOutline | undefined> {
   const ask = askAt(listener, address);
@@ -139,9 +139,9 @@ async function outlineOfListener(
   if (outline instanceof BrokerFault) {
     const advice = outline.message.includes('ECONNREFUSED')
       ? 'Start "winnow serve" with this configuration.'
-      : "See the service's log. For TLS or a login, give this command the service's file with --config, or a URL: kafkas://USER:PASSWORD@HOST:PORT?sasl=plain&ca=FILE";
+      : "See the service's log. For TLS or a login, give this command the service's file with --config, and a private authority's certificate in NODE_EXTRA_CA_CERTS. Or give a URL with all of it: 'kafkas://USER:PASSWORD@HOST:PORT?sasl=MECHANISM&ca=FILE'";
     const problem = `The listener ${outline.message}. ${advice}`;
-    if (server_names === '') problems.push(problem);
+    if (server_names === '' || address.host !== advertised_host) problems.push(problem);
     else problems.push(nameProblem(outline, address, 'for bootstrap.servers (kafka.advertised_host)') ?? problem);
     return undefined;
   }

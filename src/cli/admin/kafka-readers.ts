@@ -6,6 +6,7 @@
  */
 import type { KafkaGroup } from '../../kafka/client/group-members.js';
 import { lostViewAdvice } from '../../kafka/client/view-topics.js';
+import { KAFKA_ERRORS } from '../../kafka/protocol/error-codes.js';
 import type { Revision } from '../../client/change.js';
 import { WinnowError } from '../../client/errors.js';
 import type { SavedFilters } from '../../client/filters.js';
@@ -148,7 +149,13 @@ async function groupReaders(
   const inCatalog = new Set(
     [...readers, ...ofViews].flatMap(({ kind, name, reads_base }) => (kind === 'group' && !reads_base ? name : [])),
   );
-  for (const { group: name } of inKafka.filter(({ group }) => !inCatalog.has(group))) {
+  for (const { group: name, error } of inKafka.filter(({ group }) => !inCatalog.has(group))) {
+    if (error === KAFKA_ERRORS.groupForbidden && ofViews.length > 0) {
+      findings.warnings.push(
+        `Group ${name} can't be described, so it may read a view or everything. Give the login in kafka.broker Describe on that group.`,
+      );
+      continue;
+    }
     readers.push({ kind: 'group', name, receives: 'everything' });
     const other = otherStreams.get(name);
     if (other !== undefined) {

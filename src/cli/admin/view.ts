@@ -165,7 +165,8 @@ async function change(call: ViewCall): Promise<Result> {
   }));
   const left =
     status?.saved_filter === undefined ? '' : `The view no longer runs the saved filter ${status.saved_filter}. `;
-  return described(call, changed, () => [left + APPLIES_FROM_NOW]);
+  const reach = changed.private ? ['A reader that goes back also gets the old records that now match.'] : [];
+  return described(call, changed, () => [left + APPLIES_FROM_NOW, ...reach]);
 }
 
 /** The change has been made, so the command succeeds even if the caller may not read the status. */
