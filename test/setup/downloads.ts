@@ -1,8 +1,10 @@
 /** The brokers, client libraries and tools that tests need beside `node_modules`. Every version is pinned. */
 import { CLIENTS, MIRRORS } from '../integration/clients/clients.js';
 import { PLATFORMATIC_FOLDER } from '../support/consumers/libraries.js';
+import { testSuite } from '../support/fuzz-mode.js';
 import { IGGY_CLIENTS, IGGY_LIBRARY } from '../support/iggy/makers-client.js';
 import { cacheFolder, findOnPath, HELM_VERSION } from '../support/installed.js';
+import { KAFKA_TOOLS } from '../support/kafka/kafka-broker-tools.js';
 import { fetchKafkaCommand, KAFKA_VERSION, kafkaFolder, testedKafkaVersions } from '../support/kafka/kafka-broker.js';
 import { type Download, pipDownload } from './download.js';
 
@@ -29,6 +31,7 @@ export function downloads(): Download[] {
         ['npm', 'ci', '--prefix', PLATFORMATIC_FOLDER, '--ignore-scripts', '--no-audit', '--loglevel=error'],
       ],
     },
+    ...(testSuite === 'release' ? [KAFKA_TOOLS] : []),
     ...(findOnPath('helm') === undefined ? [helmDownload()] : []),
   ];
 }

@@ -1,7 +1,7 @@
 /**
  * `npm run test:setup`: gets everything that the suites other than `npm test` need and `npm ci` doesn't bring.
  * It prints every command before it runs it, and does nothing if all is there. With `TEST_SUITE=release` it also
- * gets the heavy Kafka clients and the older broker.
+ * gets the heavy Kafka clients, Kafka's commands and the older broker.
  */
 import { spawnSync } from 'node:child_process';
 import { createHash } from 'node:crypto';

@@ -2,6 +2,9 @@
 import { testSuite } from '../../support/fuzz-mode.js';
 import { go, type Install, INSTALLS, node } from './installs.js';
 
+export const MECHANISMS = ['PLAIN', 'SCRAM-SHA-512', 'OAUTHBEARER'] as const;
+export type Mechanism = (typeof MECHANISMS)[number];
+
 export interface Client extends Install {
   readonly name: string;
   /** More arguments, each as NAME=VALUE. */
@@ -12,6 +15,8 @@ export interface Client extends Install {
   readonly groupPrefix?: string;
   /** True if it ends when it can't reach any broker. The others read on after a restart of Winnow. */
   readonly endsInOutage?: boolean;
+  /** How it can log in through Winnow. All `MECHANISMS` by default. */
+  readonly mechanisms?: readonly Mechanism[];
 }
 
 /** The broker's default. With KIP-848, librdkafka gives up on a heartbeat after this time, so it must not be short. */
@@ -25,7 +30,14 @@ export const LIBRDKAFKA: Client = { name: 'librdkafka', ...INSTALLS.confluent, c
 export const LIBRDKAFKA_848: Client = { ...LIBRDKAFKA, name: 'librdkafka with KIP-848', settings: KIP_848 };
 export const FRANZ: Client = { name: 'franz-go', ...go('franz-go'), commits: 'match' };
 export const FRANZ_848: Client = { name: 'franz-go with KIP-848', ...go('franz-go-848'), commits: 'match' };
-export const KCAT: Client = { name: 'kcat -C', ...INSTALLS.kcat, commits: 'nothing', endsInOutage: true };
+export const KCAT: Client = {
+  name: 'kcat -C',
+  ...INSTALLS.kcat,
+  commits: 'nothing',
+  endsInOutage: true,
+  // Debian 12's kcat has librdkafka 2.0, whose SCRAM Kafka 4 refuses, also without Winnow.
+  mechanisms: ['PLAIN', 'OAUTHBEARER'],
+};
 export const STREAMS: Client = { name: 'Streams', ...INSTALLS.streams, commits: 'end' };
 const FLINK: Client = { name: 'Flink', ...INSTALLS.flink, commits: 'nothing' };
 
@@ -41,9 +53,9 @@ const LIGHT: readonly Client[] = [
   { name: '@platformatic/kafka', ...node('platformatic'), commits: 'end', endsInOutage: true },
   { name: '@platformatic/kafka with KIP-848', ...node('platformatic-848'), commits: 'end', endsInOutage: true },
   { name: 'sarama', ...go('sarama'), commits: 'match' },
-  { name: 'kafka-go', ...go('kafka-go'), commits: 'match' },
+  { name: 'kafka-go', ...go('kafka-go'), commits: 'match', mechanisms: ['PLAIN', 'SCRAM-SHA-512'] },
   { name: 'kafka-python 3.0', ...INSTALLS.kafkaPython, commits: 'end' },
-  { name: 'kafka-python 2.0', ...INSTALLS.oldKafkaPython, commits: 'match' },
+  { name: 'kafka-python 2.0', ...INSTALLS.oldKafkaPython, commits: 'match', mechanisms: [] },
   { name: 'aiokafka', ...INSTALLS.aiokafka, commits: 'end' },
   KCAT,
   STREAMS,

@@ -17,7 +17,7 @@ import { expect } from 'vitest';
 import type { ConsumedRecord } from '../../support/consumers/protocol.js';
 import { endingWithUs } from '../../support/installed.js';
 import { eventually } from '../listener/scene.js';
-import type { Client } from './clients.js';
+import type { Client, Mechanism } from './clients.js';
 
 const RECORD = /^\S+ \d+ \d+ /;
 /** kafka-go allows a reply one second more than its wait, and kafkajs a connection. A busy machine can take longer. */
@@ -27,7 +27,7 @@ const JAVA_NOTE = /Picked up \w+_OPTIONS/;
 const RESTORED = /^restored (\d+) (\d+)$/;
 
 export interface Login {
-  readonly mechanism: 'PLAIN' | 'SCRAM-SHA-512' | 'OAUTHBEARER';
+  readonly mechanism: Mechanism;
   readonly user: string;
   /** A password, or a token without a signature. Java and librdkafka make such a token themselves. */
   readonly secret: string;

@@ -31,6 +31,26 @@
     </dependency>
   </dependencies>
 
+  <profiles>
+    <!-- Adds kafka-acls and its like, for test/support/kafka/kafka-broker-tools.ts. -->
+    <profile>
+      <id>tools</id>
+      <dependencies>
+        <dependency>
+          <groupId>org.apache.kafka</groupId>
+          <artifactId>kafka-tools</artifactId>
+          <version>${kafka.version}</version>
+          <exclusions>
+            <exclusion>
+              <groupId>org.apache.logging.log4j</groupId>
+              <artifactId>log4j-slf4j-impl</artifactId>
+            </exclusion>
+          </exclusions>
+        </dependency>
+      </dependencies>
+    </profile>
+  </profiles>
+
   <build>
     <pluginManagement>
       <plugins>

@@ -6,7 +6,7 @@
  */
 import type { ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
-import { existsSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { appendFileSync, existsSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -49,8 +49,8 @@ export interface KafkaBroker {
   readonly dataFolder: string;
   /** Ends the broker at once, as a crash would. */
   kill(): Promise<void>;
-  /** Kills the broker if it runs, and starts it on the same data and port. */
-  restart(): Promise<void>;
+  /** Kills the broker if it runs, and starts it on the same data and port. `settings` add to its earlier ones. */
+  restart(settings?: readonly string[]): Promise<void>;
   /** Ends the broker and removes its data. A second time it does nothing. */
   stop(): Promise<void>;
 }
@@ -123,8 +123,9 @@ export async function startKafkaBroker({
     dataFolder,
     pid: () => server.pid!,
     kill: () => end(server, 'SIGKILL'),
-    async restart() {
+    async restart(more = []) {
       await end(server, 'SIGKILL');
+      appendFileSync(properties, [...more, ''].join('\n'));
       server = await startServer(jars, properties);
     },
     async stop() {

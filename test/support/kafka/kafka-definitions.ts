@@ -8,6 +8,7 @@ export interface Field {
   readonly name: string;
   readonly type: string;
   readonly versions: string;
+  readonly nullableVersions?: string;
   readonly tag?: number;
   readonly default?: string;
   readonly fields?: readonly Field[];

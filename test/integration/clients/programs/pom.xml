@@ -16,6 +16,12 @@
           <artifactId>kafka-clients</artifactId>
           <version>${client.version}</version>
         </dependency>
+        <!-- For OAUTHBEARER. -->
+        <dependency>
+          <groupId>com.fasterxml.jackson.core</groupId>
+          <artifactId>jackson-databind</artifactId>
+          <version>2.21.7</version>
+        </dependency>
         <dependency>
           <groupId>org.slf4j</groupId>
           <artifactId>slf4j-simple</artifactId>
@@ -45,6 +51,12 @@
           <groupId>org.springframework.kafka</groupId>
           <artifactId>spring-kafka</artifactId>
           <version>${client.version}</version>
+        </dependency>
+        <!-- For OAUTHBEARER. -->
+        <dependency>
+          <groupId>com.fasterxml.jackson.core</groupId>
+          <artifactId>jackson-databind</artifactId>
+          <version>2.21.7</version>
         </dependency>
         <dependency>
           <groupId>org.slf4j</groupId>
