@@ -12,6 +12,7 @@ import { followFleet } from '../../../examples/fleet-groups.js';
 import { Winnow } from '../../../src/client/client.js';
 import { IggyStandIn } from '../../support/iggy/stand-in.js';
 import { KafkaClient } from '../../support/kafka/kafka-broker-client.js';
+import { writeKafkaTools } from '../../support/kafka/kafka-broker-tools.js';
 import { freePorts, startKafkaBroker } from '../../support/kafka/kafka-broker.js';
 import { RECORDED_RECORDS, startRecordedRegistry, writeTopic } from '../../support/kafka/recorded-topics.js';
 import { blocksOf, GUIDES, isNpmBlock, read, ROOT } from '../../docs/pages.js';
@@ -26,6 +27,8 @@ interface Step {
 type Replacement = readonly [inPage: string, inTest: string];
 
 const KAFKA_ADDRESS = 'localhost:9092';
+/** A page with this command starts a broker of its own. */
+const KAFKA_START = 'kafka-server-start';
 const IGGY_ADDRESS = 'localhost:8090';
 /** This example runs where a page quotes it, against the page's service. */
 const FLEET_EXAMPLE = 'examples/fleet-groups.ts';
@@ -72,6 +75,13 @@ async function startKafka(): Promise<Replacement[]> {
     [KAFKA_ADDRESS, broker.address],
     ['/var/lib/kafka/data', broker.dataFolder],
   ];
+}
+
+/** Gives a page that starts its own broker Kafka's commands, and ports for the broker and its controller. */
+async function prepareOwnKafka(folder: string): Promise<Replacement[]> {
+  writeKafkaTools(folder);
+  const ports = await freePorts(2);
+  return [KAFKA_ADDRESS, 'localhost:9093'].map((address, at) => [address, `127.0.0.1:${ports[at]}`]);
 }
 
 /** Starts a stand-in for an Iggy server, whose topic `fleet/changes` holds the records of `changes.ndjson`. */
@@ -129,14 +139,20 @@ async function startRegistry(folder: string): Promise<Replacement[]> {
   return [[REGISTRY_URL, registry.url]];
 }
 
-it.each(GUIDES.filter((page) => stepsOf(page).length > 0))('the commands in %s work as shown', async (page) => {
+const PAGES = GUIDES.filter((page) => stepsOf(page).length > 0);
+
+// Each of Kafka's commands starts Java, which takes seconds.
+it.each(PAGES)('the commands in %s work as shown', { timeout: 300_000 }, async (page) => {
   const steps = stepsOf(page);
   const folder = mkdtempSync(join(tmpdir(), 'winnow-docs-'));
   onTestFinished(() => rmSync(folder, { recursive: true }));
   const used = blocksOf(page).filter(({ language, file }) => language === 'sh' || file !== undefined);
-  const kafka = used.some(({ text }) => text.includes(KAFKA_ADDRESS)) ? await (sharedKafka ??= startKafka()) : [];
-  const registry = used.some(({ text }) => text.includes(REGISTRY_URL)) ? await startRegistry(folder) : [];
-  const iggy = used.some(({ text }) => text.includes(IGGY_ADDRESS)) ? await startIggy() : [];
+  const uses = (words: string): boolean => used.some(({ text }) => text.includes(words));
+  let kafka: Replacement[] = [];
+  if (uses(KAFKA_START)) kafka = await prepareOwnKafka(folder);
+  else if (uses(KAFKA_ADDRESS)) kafka = await (sharedKafka ??= startKafka());
+  const registry = uses(REGISTRY_URL) ? await startRegistry(folder) : [];
+  const iggy = uses(IGGY_ADDRESS) ? await startIggy() : [];
   const [port, listenerPort, nodePort] = await freePorts(3);
   const replacements: readonly Replacement[] = [
     ['127.0.0.1:7373', `127.0.0.1:${port}`],
@@ -176,6 +192,10 @@ it.each(GUIDES.filter((page) => stepsOf(page).length > 0))('the commands in %s w
     expect(commands, 'npx would fetch a package and run it').not.toContain('npx ');
     if (commands === FLEET_EXAMPLE) {
       await checkFleetExample(`http://127.0.0.1:${port}`, shown!);
+      continue;
+    }
+    if (commands.includes(KAFKA_START)) {
+      await openTerminal().runUntil(localize(commands), 'Kafka Server started');
       continue;
     }
     if (commands.includes('winnow ui')) {
