@@ -118,7 +118,9 @@ export class Stage {
         const id = `order-${region}-${this.#orders.length + at}`;
         return { key: id, value: JSON.stringify({ id, region }), headers: [['trace', id] as const] };
       });
-      const offsets = await this.scene.official.produce({ topic: BASE, partition, records });
+      // This keeps a few orders in one batch, so that a Fetch that waits gets them together.
+      const config = { 'linger.ms': 1000 };
+      const offsets = await this.scene.official.produce({ topic: BASE, partition, records, config });
       for (const [at, { value }] of records.entries()) {
         this.#orders.push({ partition, offset: offsets[at]!, region: regions[at]!, value });
       }
@@ -154,8 +156,8 @@ export class Stage {
     await this.#expectAcls(acl, 0);
   }
 
-  /** Opens a connection that ends with the test. It leads through Winnow to the first broker by default. */
-  connect(address = `127.0.0.1:${this.scene.ports[1]}`): Connection {
+  /** Opens a connection that ends with the test. By default it leads to Winnow's own port, and so to any broker. */
+  connect(address = this.scene.address): Connection {
     const connection = new Connection(address);
     onTestFinished(() => connection.close());
     return connection;
