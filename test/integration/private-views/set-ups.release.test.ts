@@ -167,13 +167,18 @@ describe('with allow.everyone.if.no.acl.found', () => {
     await expectClosed('stranger', 'careful');
   });
 
-  it('the printed commands keep a view closed after its last reader is removed, and Winnow can delete it', async () => {
+  it('the printed commands keep a view closed after its last reader is removed, and delete its topic', async () => {
     const { text } = await create('shared');
     await follow(text);
     await expectOpen('reader', 'shared');
     await follow(/.*User:READER.*/.exec(text)![0].replace('--add', '--remove --force'));
     for (const user of ['reader', 'stranger']) await expectClosed(user, 'shared');
-    await stage.scene.winnow.view('shared').delete({ deleteTopic: true });
+    const view = stage.scene.winnow.view('shared');
+    const refusal = await view.delete({ deleteTopic: true }).then(() => '', String);
+    expect(refusal).toContain('Delete the view without its topic first');
+    await view.delete();
+    await follow(refusal);
+    await eventually(() => expect(stage.scene.official.leaders('shared')).rejects.toThrow('UnknownTopic'));
   });
 });
 
