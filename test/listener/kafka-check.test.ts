@@ -53,6 +53,8 @@ interface Scene {
   readonly filtered?: readonly string[];
   /** The client id of each group's member. */
   readonly members?: Readonly<Record<string, string>>;
+  /** The broker's error for each of those groups. */
+  readonly error?: number;
   readonly clients?: readonly string[];
   readonly waiting?: readonly string[];
   readonly lost?: readonly string[];
@@ -88,6 +90,7 @@ async function check(scene: Scene) {
   const settings = { stream: 's', require_filter: false, clients: new Map(clients.map((key) => [key, null])) };
   const inKafka = Object.entries(members).map(([group, clientId]) => ({
     group,
+    error: scene.error ?? 0,
     members: [{ clientId, clientHost: 'h' }],
   }));
   const findings: KafkaFindings = { problems: [], warnings: [] };
@@ -107,6 +110,12 @@ describe('views', () => {
       problems: [],
       warnings: [],
     });
+  });
+
+  it("may be what a group reads that can't be described, so it isn't said to get everything", async () => {
+    const { readers, warnings } = await check({ views: [{}], members: { hidden: 'c' }, error: 30 });
+    expect(readers).toMatchObject([{ kind: 'view' }]);
+    expect(warnings).toEqual([expect.stringContaining("Group hidden can't be described")]);
   });
 
   it("are a problem if clients wait for one that the catalog doesn't have", async () => {
