@@ -1,7 +1,7 @@
 /** What a view's status says about how its base is fetched. */
 import { expect, it } from 'vitest';
 import { refuse } from '../../../src/core/error-codes.js';
-import { fetchingOf, unreadableAmong } from '../../../src/http/routes/base-fetching.js';
+import { fetchingOf, readableAmong } from '../../../src/http/routes/base-fetching.js';
 import type { TopicAdmin } from '../../../src/views/topic-admin.js';
 
 const READ = { topic: 'orders', bytesFetched: 10, bytesSpared: 90, fallback: undefined, clientReaders: [] };
@@ -25,6 +25,6 @@ it('is a fallback if the listener has met one, or the broker says that it would'
 });
 
 it("calls no base unreadable if the broker can't be asked", async () => {
-  const admin = { unreadable: async () => refuse('unavailable', 'Down.') } as unknown as TopicAdmin;
-  expect(await unreadableAmong(admin, ['orders'])).toEqual(new Set());
+  const admin = { readable: async () => refuse('unavailable', 'Down.') } as unknown as TopicAdmin;
+  expect(await readableAmong(admin, ['orders'])).toEqual(new Map());
 });
