@@ -8,6 +8,12 @@ import { findBases, TRY_AGAIN, type ViewCall } from './bases.js';
 /** Metadata doesn't tell which replicas could lead next, and Java can't read a null here. */
 const NONE_ELIGIBLE = { eligible: [], lastEligible: [] };
 
+/**
+ * Stands for a leader that the reply's list of brokers lacks, because it came up before the base was asked for. Given its
+ * epoch without its address, librdkafka would never ask whether that leader has cut the log, and would skip records.
+ */
+const NO_LEADER = { error: KAFKA_ERRORS.leaderNotAvailable, leaderId: -1, leaderEpoch: -1 };
+
 /** Metadata has leader epochs from this version on. */
 const EPOCHS_FROM = 7;
 
@@ -25,6 +31,8 @@ export async function showBases(call: ViewCall, body: Buffer, catalog: KafkaTopi
   const others = reply.topics.flatMap((one) => (one.error || one.isInternal || bases.has(one.name!) ? [] : one.name!));
   const lost = isListing ? call.lostViews.known(others) : await call.lostViews.among(others);
   if (bases.size === 0 && lost.size === 0) return undefined;
+  const brokers = name === 'Metadata' ? new Set(reply.brokers.map(({ nodeId }) => nodeId)) : undefined;
+  const isUnlisted = (leaderId: number): boolean => leaderId >= 0 && brokers?.has(leaderId) === false;
   const topics = reply.topics.flatMap((topic) => {
     const base = bases.get(topic.name!);
     if (lost.has(topic.name!)) return withoutEpochs(topic);
@@ -36,7 +44,8 @@ export async function showBases(call: ViewCall, body: Buffer, catalog: KafkaTopi
     // A group could read a partition that only the base has, but not commit there.
     const own = new Set(topic.partitions.decode().map(({ index }) => index));
     const shared = base.partitions!.decode().filter(({ index }) => own.has(index));
-    return { ...topic, ...withPartitions(shared, KAFKA_ERRORS.none) };
+    const shown = shared.map((one) => (isUnlisted(one.leaderId) ? { ...one, ...NO_LEADER } : one));
+    return { ...topic, ...withPartitions(shown, KAFKA_ERRORS.none) };
   });
   return messages.reply.write({ ...reply, topics }, version);
 }

@@ -79,11 +79,11 @@ afterAll(async () => {
 }, TIMEOUT_MS);
 
 /** All readers have one client id, and their connections are spread over both replicas. */
-function open(reader: Reader, view: Topic, group = `${view.name}-${reader}`): Member {
+function open(reader: Reader, view: Topic, group = `${view.name}-${reader}`, more: Reading = {}): Member {
   const [library, reading] = READERS[reader];
   const login = { mechanism: 'PLAIN', username: KAFKA_USER, password: KAFKA_PASSWORD, ca } as const;
   const common = { group, login, clientId: 'shared', isolation: 'read_committed', metadataMs: 1000 } as const;
-  return { reader, group, consumer: scene.open(library, view, { ...common, ...reading }) };
+  return { reader, group, consumer: scene.open(library, view, { ...common, ...reading, ...more }) };
 }
 
 function startProducer(): KafkaClient {
@@ -251,7 +251,11 @@ it("a view's readers go back to where a new leader has cut the log", { timeout: 
   const base = await scene.topic(1, { 'unclean.leader.election.enable': 'true' });
   await lead(base.name, [2], [2, 3]);
   const view = await scene.view(base);
-  const members = (['java', 'java-848', 'librdkafka', 'markerless'] as const).map((reader) => open(reader, view));
+  // librdkafka looks for a cut only in a partition that it keeps. After a lost session it takes its commit unchecked.
+  const lasting = { sessionMs: 240_000 };
+  const members = (['java', 'java-848', 'librdkafka', 'markerless'] as const).map((reader) =>
+    open(reader, view, undefined, lasting),
+  );
   const wanted: ConsumedRecord[] = [];
   async function writeAndRead(pattern: string): Promise<number[]> {
     // The broker would refuse an idempotent producer whose last batch it has lost.

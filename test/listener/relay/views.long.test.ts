@@ -121,7 +121,10 @@ beforeEach(async () => {
     const names = named === undefined || (version === 0 && named.length === 0) ? [...topics.keys()] : named;
     for (const name of asked.createsTopics ? names : [])
       if (name !== null && !topics.has(name)) topics.set(name, { id: idOf(9), partitions: 1, mark: 900 });
-    return { brokers: [{ nodeId: 1, host: HOST, port: broker.port }], topics: names.map(described) };
+    // A broker lists every leader that it names.
+    const nodeIds = new Set([1, ...Array.from(topics.values(), ({ mark }) => mark)]);
+    const brokers = Array.from(nodeIds, (nodeId) => ({ nodeId, host: HOST, port: broker.port }));
+    return { brokers, topics: names.map(described) };
   });
   serve(kafka.LIST_OFFSETS, (asked) => ({
     topics: asked.topics.map(({ name, partitions }) => ({

@@ -175,6 +175,16 @@ describe.each(['true', 'false'])('a private view, with kafka.fetch_once = %s', (
     expect(base.bytesSent()).toBeLessThan(2 * base.log().bytes);
   });
 
+  it("names no leader or epoch of a broker that the reply doesn't list, and neither does an ordinary view", async () => {
+    const { base, view } = await published();
+    const asked = { topics: [{ name: view }, { name: await base.view('b') }], createsTopics: false };
+    const root = await stage.open({ [view]: 0 }, { user: 'root' });
+    base.log().elect(7);
+    const { topics } = await root.ask(messages.METADATA, 12, asked);
+    const leaderless = [{ error: KAFKA_ERRORS.leaderNotAvailable, leaderId: -1, leaderEpoch: -1 }];
+    expect(topics.map(({ partitions }) => partitions.decode())).toMatchObject([leaderless, leaderless]);
+  });
+
   it('delivers nothing of a new topic with the name of its base', async () => {
     const { base, ann } = await published();
     stage.broker.add(base.name, { partitions: 1 });
