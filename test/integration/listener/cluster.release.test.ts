@@ -252,9 +252,9 @@ it("a view's readers go back to where a new leader has cut the log", { timeout: 
   await lead(base.name, [2], [2, 3]);
   const view = await scene.view(base);
   // librdkafka looks for a cut only in a partition that it keeps. After a lost session it takes its commit unchecked.
-  const lasting = { sessionMs: 240_000 };
+  const longSession = { sessionMs: 240_000 };
   const members = (['java', 'java-848', 'librdkafka', 'markerless'] as const).map((reader) =>
-    open(reader, view, undefined, lasting),
+    open(reader, view, undefined, longSession),
   );
   const wanted: ConsumedRecord[] = [];
   async function writeAndRead(pattern: string): Promise<number[]> {
