@@ -24,6 +24,10 @@ function valuesText(value: OptionValue): string {
       return 'a number';
     case 'integers':
       return 'a list of numbers';
+    case 'paths':
+      return 'a list of paths; only for a view';
+    case 'view':
+      return 'a name; only for a view';
     case 'jsonSchema':
       return 'a JSON Schema';
   }

@@ -38,7 +38,7 @@ export function filterOptions(command: Command): Command {
   addOptions(command, 'languages', [
     new Option('--dialect <name>', 'language of a filter file: cel, net, iii or laser (the default)'),
   ]);
-  optionFlags(schemasOption(command), ({ value }) => value.kind !== 'jsonSchema');
+  optionFlags(schemasOption(command), ({ value, scope }) => value.kind !== 'jsonSchema' && scope !== 'view');
   return fastOption(command);
 }
 

@@ -9,6 +9,7 @@ import { type Command, Help, type HelpConfiguration, Option } from 'commander';
 export const HEADINGS = {
   common: 'Options:',
   output: 'Output:',
+  hiding: 'Hidden fields:',
   topics: 'Kafka and Iggy topics:',
   service: 'The service:',
   faults: "Records that can't be read:",

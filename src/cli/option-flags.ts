@@ -22,6 +22,8 @@ export type OptionFlags = {
     word: OptionType<Name>;
     integer: string;
     integers: readonly string[];
+    paths: string;
+    view: string;
     jsonSchema: string;
   }[KindOf<Name>];
 };
@@ -37,6 +39,7 @@ function flagOf({ flag, value, about, default: byDefault }: FilterOption): Optio
   if (value.kind === 'switch') return new Option(flag, about);
   const term = `${flag} <${value.placeholder}>`;
   if (value.kind === 'integers') return new Option(term, `${about}; repeat for several`).argParser(collect);
+  if (value.kind === 'paths') return new Option(term, about).argParser(joinLists);
   const option = new Option(term, byDefault === undefined ? about : `${about}; default: ${String(byDefault)}`);
   return value.kind === 'word' ? option.choices(value.flagWords ?? value.words) : option;
 }
@@ -48,6 +51,12 @@ function collect(text: string, before: readonly string[] = []): readonly string[
 /** For an option that takes a list with commas: `--select a --select b` is `--select a,b`. */
 export function joinLists(text: string, before: string | undefined): string {
   return before === undefined ? text : `${before},${text}`;
+}
+
+/** Splits such a list. A path ends at a comma that is outside of quotes. */
+export function pathsIn(list: string): string[] {
+  const paths = list.match(/(?:"(?:[^"\\]|\\.)*"|'(?:[^'\\]|\\.)*'|[^,])+/g) ?? [];
+  return [...new Set(paths.map((path) => path.trim()))];
 }
 
 /** Returns the options that were given, as members of a request. Refuses a number or file that can't be read. */
@@ -68,7 +77,10 @@ function valueOf({ flag, value }: FilterOption, given: unknown): unknown {
   switch (value.kind) {
     case 'switch':
     case 'word':
+    case 'view':
       return given;
+    case 'paths':
+      return pathsIn(given as string);
     case 'integer':
       return countOf(given as string, flag, value.max);
     case 'integers':

@@ -1,11 +1,13 @@
 /** The schemas of the filter options in requests. They follow from the table in `core/options/filter-options.ts`. */
 import * as Type from 'typebox';
+import { LISTED_PATH_LENGTH_MAX, LISTED_PATHS_MAX } from '../core/limits/rewrite-limits.js';
 import type { FilterOption } from '../core/options/declaration.js';
 import {
   FILTER_OPTION_LIST,
   type OptionName,
   type OptionsLike,
   type OptionType,
+  type ViewOptionName,
 } from '../core/options/filter-options.js';
 import { JsonValue, words } from './primitives.js';
 
@@ -14,9 +16,12 @@ type Members<Names extends OptionName> = { readonly [Name in Names]: Type.TOptio
 type JsonSchemaName = OptionsLike<{ value: { kind: 'jsonSchema' } }>;
 
 /** The options that go with a filter in any request. */
-export const OPTION_MEMBERS = membersOf<Exclude<OptionName, JsonSchemaName>>(
-  ({ value }) => value.kind !== 'jsonSchema',
+export const OPTION_MEMBERS = membersOf<Exclude<OptionName, JsonSchemaName | ViewOptionName>>(
+  ({ value, scope }) => value.kind !== 'jsonSchema' && scope !== 'view',
 );
+
+/** The options that only a view's own filter takes. */
+export const VIEW_MEMBERS = membersOf<ViewOptionName>(({ scope }) => scope === 'view');
 
 /** The options that only `POST /v1/filters/validate` takes. */
 export const JSON_SCHEMA_MEMBERS = membersOf<JsonSchemaName>(({ value }) => value.kind === 'jsonSchema');
@@ -24,9 +29,9 @@ export const JSON_SCHEMA_MEMBERS = membersOf<JsonSchemaName>(({ value }) => valu
 /** The options that say how payloads are read. */
 export const READING_MEMBERS = membersOf<OptionsLike<{ heading: 'reading' }>>(({ heading }) => heading === 'reading');
 
-/** The options that the catalog saves with a filter. */
-export const SAVED_MEMBERS = membersOf<Exclude<OptionName, OptionsLike<{ saved: 'never' }>>>(
-  ({ saved }) => saved !== 'never',
+/** The options that the catalog saves with any filter. */
+export const SAVED_MEMBERS = membersOf<Exclude<OptionName, OptionsLike<{ saved: 'never' }> | ViewOptionName>>(
+  ({ saved, scope }) => saved !== 'never' && scope !== 'view',
 );
 
 function membersOf<Names extends OptionName>(isWanted: (option: FilterOption) => boolean): Members<Names> {
@@ -44,6 +49,13 @@ function schemaOf({ value, description }: FilterOption): Type.TSchema {
       return Type.Integer({ minimum: 0, maximum: value.max, description });
     case 'integers':
       return Type.Array(Type.Integer({ minimum: 0, maximum: value.max }), { maxItems: value.itemsMax, description });
+    case 'paths':
+      return Type.Array(Type.String({ maxLength: LISTED_PATH_LENGTH_MAX }), {
+        maxItems: LISTED_PATHS_MAX,
+        description,
+      });
+    case 'view':
+      return Type.String({ minLength: 1, maxLength: 255, description });
     case 'jsonSchema':
       return JsonValue(description);
   }

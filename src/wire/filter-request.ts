@@ -7,7 +7,7 @@
  */
 import * as Type from 'typebox';
 import { DEPTH_CEILING } from '../core/limits/limits.js';
-import { JSON_SCHEMA_MEMBERS } from './filter-options.js';
+import { JSON_SCHEMA_MEMBERS, VIEW_MEMBERS } from './filter-options.js';
 import { FAULT_SCHEMA_MEMBERS, FaultDetailSchema } from './page.js';
 import { CLOSED, JsonValue, words } from './primitives.js';
 import { FILTER_MEMBERS, SchemasSchema, SourceSchema } from './scan-request.js';
@@ -105,6 +105,7 @@ export const CheckRequestSchema = Type.Object(
     schemas: Type.Optional(SchemasSchema),
     filter_id: Type.Optional(Type.Integer({ minimum: 1, maximum: 0xffffffff, description: 'A saved filter.' })),
     revision: Type.Optional(Type.Integer({ minimum: 1, maximum: 0xffffffff, description: 'Its revision.' })),
+    ...VIEW_MEMBERS,
     view: nameOf('The view that is to get the filter.'),
     group: nameOf('The group that is to get the filter. It needs `stream` and `topic`.'),
     saved: nameOf('The name of the saved filter whose latest revision it is to be.'),

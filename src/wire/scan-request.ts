@@ -13,7 +13,7 @@ import {
   SEGMENTS_PER_SCAN_MAX,
 } from '../core/limits/limits.js';
 import { ABORTED_TRANSACTIONS_MAX } from '../core/limits/read-limits.js';
-import { OPTION_MEMBERS } from './filter-options.js';
+import { OPTION_MEMBERS, VIEW_MEMBERS } from './filter-options.js';
 import { Budget, Bytes, CLOSED, JsonValue, Uint53, Uint64Input, words } from './primitives.js';
 
 /** The segment formats. A test checks that this list matches the readers in `segment/formats.ts`. */
@@ -156,7 +156,7 @@ export const CATALOG_MEMBERS = {
 const { filter: _filter, filter_text: _text, dialect: _dialect, expect_digest: _digest, ...SAVED } = FILTER_MEMBERS;
 
 /** The options that are saved with a filter (`Definition.beside`), such as its codec. */
-export const SavedMembersSchema = Type.Object(SAVED, CLOSED);
+export const SavedMembersSchema = Type.Object({ ...SAVED, ...VIEW_MEMBERS }, CLOSED);
 
 export const FilterEntrySchema = Type.Object(
   {

@@ -1,6 +1,7 @@
 /** Schemas for the requests and replies of `/v1/views` (docs/contract/views.md). */
 import * as Type from 'typebox';
 import { OPERATION_MEMBER, DEFINITION_MEMBERS, ViewObjectSchema } from './catalog.js';
+import { VIEW_MEMBERS } from './filter-options.js';
 import { RUNNING_MEMBERS, ViewFiguresSchema } from './group-status.js';
 import { ConfigureGroupRequestSchema, PartitionId } from './groups.js';
 import { CLOSED, Uint53, words } from './primitives.js';
@@ -23,6 +24,7 @@ export const PutViewRequestSchema = Type.Object(
     filter_id,
     revision,
     ...DEFINITION_MEMBERS,
+    ...VIEW_MEMBERS,
     ...OPERATION_MEMBER,
   },
   { ...CLOSED, $id: 'PutViewRequest', description: 'Send a filter, or the `filter_id` and `revision` of a saved one.' },

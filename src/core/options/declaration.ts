@@ -15,6 +15,10 @@ export type OptionValue =
   | { readonly kind: 'integer'; readonly placeholder: string; readonly max: number }
   /** A list of such integers. Its flag is repeated, and so is in the singular. */
   | { readonly kind: 'integers'; readonly placeholder: string; readonly max: number; readonly itemsMax: number }
+  /** A list of paths such as `user.email`. Its flag takes them with commas, and may be repeated. */
+  | { readonly kind: 'paths'; readonly placeholder: 'paths' }
+  /** The name of a view. */
+  | { readonly kind: 'view'; readonly placeholder: 'view' }
   /** A JSON Schema to check the filter against, which only `validate` takes. Its flag names a file. */
   | { readonly kind: 'jsonSchema'; readonly placeholder: 'file' };
 
@@ -25,8 +29,9 @@ export type OptionValue =
  * - `own`: those that name it in their `OptionRules.members`.
  * - `avro`: like `common`, but only if they read Avro.
  * - `all`: all, because it acts outside the language. It is a member of the `FilterTextSpec` itself.
+ * - `view`: like `all`, but only a view's own filter takes it.
  */
-export const OPTION_SCOPES = ['common', 'own', 'avro', 'all'] as const;
+export const OPTION_SCOPES = ['common', 'own', 'avro', 'all', 'view'] as const;
 
 export interface OptionDeclaration {
   readonly value: OptionValue;
@@ -39,7 +44,7 @@ export interface OptionDeclaration {
    */
   readonly saved: 'always' | 'unlessDefault' | 'never';
   /** Its heading in `--help`. Commands and routes that read payloads without a filter take those of `reading`. */
-  readonly heading: 'reading' | 'faults' | 'languages';
+  readonly heading: 'reading' | 'faults' | 'languages' | 'hiding';
   /** One line for `--help` and the docs. */
   readonly about: string;
   /** Its description in `/openapi.json`. */
@@ -61,7 +66,15 @@ export type CamelCase<Name extends string> = Name extends `${infer First}_${infe
 
 export type TypeOf<Value extends OptionValue> = Value extends { readonly words: readonly (infer Word)[] }
   ? Word
-  : { switch: boolean; word: string; integer: number; integers: number[]; jsonSchema: string }[Value['kind']];
+  : {
+      switch: boolean;
+      word: string;
+      integer: number;
+      integers: number[];
+      paths: string[];
+      view: string;
+      jsonSchema: string;
+    }[Value['kind']];
 
 /** Lists the declarations in their order, each with its names. */
 export function listOptions<Name extends string>(

@@ -121,6 +121,41 @@ export const FILTER_OPTIONS = {
     about: 'iii: refuse filters beyond the limits of the language',
     description: 'Only for the iii dialect: refuse filters beyond the limits of the language. Default false.',
   },
+  keep: {
+    value: { kind: 'paths', placeholder: 'paths' },
+    default: [],
+    scope: 'view',
+    saved: 'unlessDefault',
+    heading: 'hiding',
+    about: 'hide all but these fields, such as id,user.name,record.key; also hides fields that are added later',
+    description: 'Everything but these paths is hidden, also the key and the headers. An empty list hides nothing.',
+  },
+  hide: {
+    value: { kind: 'paths', placeholder: 'paths' },
+    default: [],
+    scope: 'view',
+    saved: 'unlessDefault',
+    heading: 'hiding',
+    about: 'hide these fields; one that is added or renamed later is delivered',
+    description: 'These paths are hidden, in any letter case. It goes before `hash` and `keep`.',
+  },
+  hash: {
+    value: { kind: 'paths', placeholder: 'paths' },
+    default: [],
+    scope: 'view',
+    saved: 'unlessDefault',
+    heading: 'hiding',
+    about: 'replace these texts by a keyed hash, so that equal ones stay equal',
+    description: 'These paths are replaced by their hash, and count as listed in `keep`. It needs `views.hash_secret`.',
+  },
+  faults_of: {
+    value: { kind: 'view', placeholder: 'view' },
+    scope: 'view',
+    saved: 'unlessDefault',
+    heading: 'faults',
+    about: "deliver the records that this other view can't read or rewrite, as they are stored",
+    description: 'Makes a view of the faults of this other view. It has no filter or other option of its own.',
+  },
 } as const satisfies Readonly<Record<string, OptionDeclaration>>;
 
 export type OptionName = keyof typeof FILTER_OPTIONS;
@@ -139,6 +174,16 @@ export type GivenOptions<Names extends OptionName = OptionName> = { readonly [Na
 
 /** The options that say how payloads are read. */
 export type ReadingOptions = GivenOptions<OptionsLike<{ heading: 'reading' }>>;
+
+/** The options that only a view's own filter takes. */
+export type ViewOptionName = OptionsLike<{ scope: 'view' }>;
+
+/** `keep`, `hide` and `hash`. An empty list is the same as none. */
+export type FieldLists = { readonly [Name in OptionsLike<{ heading: 'hiding' }>]?: readonly string[] };
+
+export function hidesFields({ keep = [], hide = [], hash = [] }: FieldLists): boolean {
+  return keep.length + hide.length + hash.length > 0;
+}
 
 /** Returns those of a filter's options that say how payloads are read. */
 export function readingOptionsOf(given: GivenOptions): ReadingOptions {

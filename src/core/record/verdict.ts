@@ -35,8 +35,10 @@ export const SCHEMA_PENDING = 10;
 export const MISSING_SCHEMA_FAULT = 11;
 /** The verdict rests on a value that can't be unpacked. Such a record is foreign (docs/contract/packed-values.md §4). */
 export const PACKED = 12;
+/** A match has a value that `keep`, `hide` or `hash` can't be applied to (docs/contract/hidden-fields.md). */
+export const NOT_REWRITABLE = 13;
 
-export type Reason = 0 | 1 | 2 | 3 | 4 | 5 | 6 | 7 | 8 | 9 | 10 | 11 | 12;
+export type Reason = 0 | 1 | 2 | 3 | 4 | 5 | 6 | 7 | 8 | 9 | 10 | 11 | 12 | 13;
 
 /** Wire spelling of each reason, by its number. Index 0 is "no reason" and never leaves the process. */
 export const REASON_NAMES = [
@@ -53,10 +55,11 @@ export const REASON_NAMES = [
   'schema_pending',
   'missing_schema',
   'packed',
+  'not_rewritable',
 ] as const;
 
 /** The names that replies and metrics can show, each once. */
-export const SHOWN_REASONS = [...REASON_NAMES.slice(FOREIGN_CODEC, SCHEMA_PENDING), REASON_NAMES[PACKED]];
+export const SHOWN_REASONS = [...REASON_NAMES.slice(FOREIGN_CODEC, SCHEMA_PENDING), ...REASON_NAMES.slice(PACKED)];
 
 /** True for the reasons that `fault_policy` decides (`stop`, `pass`, `drop`); the others obey a record policy. */
 export function isDataFault(reason: Reason): boolean {

@@ -14,7 +14,7 @@ import type { RegexEngine } from '../text/regex.js';
 import type { KnownSchemas } from './known-schemas.js';
 
 type Values<Names extends OptionName> = { readonly [Name in Names as CamelCase<Name>]: Readonly<OptionType<Name>> };
-type Outside = OptionsLike<{ scope: 'all' }>;
+type Outside = OptionsLike<{ scope: 'all' | 'view' }>;
 type WithDefault = Exclude<OptionsLike<{ default: unknown }>, Outside> | 'codec' | 'fault_policy';
 
 /**

@@ -4,13 +4,14 @@
  */
 import type { FilterOption } from '../../core/options/declaration.js';
 import { FILTER_OPTION_LIST, type GivenOptions, type OptionName } from '../../core/options/filter-options.js';
+import { actsOutside } from '../../core/options/option-scopes.js';
 import type { FilterOptions, OptionRules, OutsideOptions } from './compiled-filter.js';
 
 /** The options that a language compiles a filter with. */
-export const LANGUAGE_OPTIONS = FILTER_OPTION_LIST.filter(({ scope }) => scope !== 'all');
+export const LANGUAGE_OPTIONS = FILTER_OPTION_LIST.filter((option) => !actsOutside(option));
 
 /** The options that act outside the language, such as `validate`. */
-export const OUTSIDE_OPTIONS = FILTER_OPTION_LIST.filter(({ scope }) => scope === 'all');
+export const OUTSIDE_OPTIONS = FILTER_OPTION_LIST.filter(actsOutside);
 
 /** Returns the given options, and the language's default for each of the others. It checks nothing. */
 export function withDefaults(rules: OptionRules, given: GivenOptions): FilterOptions {
@@ -40,7 +41,7 @@ export function savedValues(
   options: readonly FilterOption<OptionName>[],
 ): [name: OptionName, value: unknown][] {
   return options.flatMap(({ name, key, scope, saved, default: byDefault }) => {
-    const value: unknown = Reflect.get(scope === 'all' ? filter : (filter.filterOptions ?? {}), key);
+    const value: unknown = Reflect.get(actsOutside({ scope }) ? filter : (filter.filterOptions ?? {}), key);
     const isDefault = value === undefined || JSON.stringify(value) === JSON.stringify(byDefault);
     return saved === 'always' || (saved === 'unlessDefault' && !isDefault) ? [[name, value]] : [];
   });

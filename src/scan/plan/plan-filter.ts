@@ -31,7 +31,7 @@ export type DefineRequest = FilterMembers & Pick<ValidateRequest, 'schemas'>;
 
 type FilterMembers = Omit<FilterEntryInput, 'id' | 'start' | 'revision' | 'group'> &
   GivenOptions &
-  Pick<FilterTextSpec, 'passesToReport'>;
+  Pick<FilterTextSpec, 'passesToReport' | 'deliversFaults'>;
 
 /** Plans the filter of the entry at `field`, which is empty for `validate` and `test`. Throws a `Refusal`. */
 export function planFilterText(entry: FilterMembers, field: string): FilterTextSpec {
@@ -63,6 +63,7 @@ export function planFilterText(entry: FilterMembers, field: string): FilterTextS
     ...(filterOptions === undefined ? {} : { filterOptions }),
     ...outsideOptionsOf(entry),
     ...(entry.passesToReport && { passesToReport: true }),
+    ...(entry.deliversFaults && { deliversFaults: true }),
     pointer,
     asText,
     ...(entry.expect_digest === undefined ? {} : { expectDigest: entry.expect_digest.toLowerCase() }),

@@ -8,6 +8,7 @@
  */
 import { refuse } from '../../core/error-codes.js';
 import { OFFSET_MAX } from '../../core/limits/limits.js';
+import { hidesFields } from '../../core/options/filter-options.js';
 import { DIALECTS } from '../../filter/dialect/dialects.js';
 import { checked } from '../../wire/check.js';
 import type { ResolvedPolicy } from '../../wire/policy.js';
@@ -34,6 +35,11 @@ export interface ResolvedEntry {
   readonly policy: ResolvedPolicy;
   /** The filter of the policy's revision, or null if the group has no filter. */
   readonly definition: SavedDefinition | null;
+  /**
+   * Set if the entry is a view that is read on its own base: what it delivers. For `faults`, `definition` is that of
+   * the view whose faults they are.
+   */
+  readonly view?: 'matches' | 'faults';
   /** The group's stored offset, null if there is none. Absent if the scan doesn't need it. */
   readonly stored?: ReaderPlace | null;
   /** If the entry names a revision: the group that owns its filter. Absent if no group does. */
@@ -83,7 +89,7 @@ export function nextStart(storedOffset: number | null): StartInput {
 /** Plans the entry at `field`, using the catalog's answer as its filter. */
 export function planResolvedFilter(
   entry: FilterMembers,
-  { policy, definition }: ResolvedEntry,
+  { policy, definition, view }: ResolvedEntry,
   field: string,
 ): Omit<FilterEntrySpec, 'id' | 'start'> {
   const pointer = `${field}/${entry.group === undefined ? 'revision' : 'group'}`;
@@ -94,15 +100,15 @@ export function planResolvedFilter(
   }
   checkExpected(entry, definition.digest, field);
   const saved = planSavedFilter(definition, pointer);
-  const { dialect, text, filterOptions } = saved;
-  const validate = entry.validate ?? saved.validate;
+  if (saved.faultsOf !== undefined || (view === undefined && hidesFields(saved)))
+    refuse('conflict', 'This revision runs only as its view. Read the view by its name.', { field: pointer });
   return {
+    ...saved,
     resolved: policy,
     savedOptions: definition.options,
-    dialect,
-    text,
-    ...(filterOptions === undefined ? {} : { filterOptions }),
-    ...(validate && { validate }),
+    ...(entry.validate && { validate: entry.validate }),
+    ...(view !== undefined && { isOfView: true }),
+    ...(view === 'faults' && { deliversFaults: true }),
     pointer,
     asText: true,
     expectDigest: definition.digest,

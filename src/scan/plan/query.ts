@@ -4,6 +4,7 @@
  *
  * A refusal names the member at fault as that request would, such as `/filters/0/start`.
  */
+import type { GivenOptions, ViewOptionName } from '../../core/options/filter-options.js';
 import type { TopicName } from '../../source/files/listed-partition.js';
 import type { FilterEntryInput, SchemaInput, SegmentInput, StartInput } from '../../wire/scan-request.js';
 import type { ResolvedEntry } from './plan-resolved.js';
@@ -27,7 +28,7 @@ export interface PartitionPlace extends TopicPlace {
 }
 
 /** A filter's text with its options, or the group or revision that has one. */
-export interface QueryFilter extends Omit<FilterEntryInput, 'id'> {
+export interface QueryFilter extends Omit<FilterEntryInput, 'id'>, GivenOptions<ViewOptionName> {
   /** Tells the pages of several filters apart. */
   readonly id?: string;
   /** The catalog's answer, if the caller has it already. */

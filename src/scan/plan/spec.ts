@@ -53,6 +53,10 @@ export interface FilterSpec extends OutsideOptions {
   readonly filterOptions?: FilterOptions;
   /** True if a `pass` policy only brings broken records to a command that reports them. It doesn't imply `all` then. */
   readonly passesToReport?: true;
+  /** True if it runs as the filter of its saved view, on that view's base. Only then does `hash` use the real secret. */
+  readonly isOfView?: true;
+  /** True if its faults are delivered as they are stored, in place of its matches. */
+  readonly deliversFaults?: true;
   /** JSON pointer of the text in the request: `/filters/0/filter` or `/filters/0/filter_text`. */
   readonly pointer: string;
   /** True when the user sent `filter_text`: faults then carry `position` and `filter_field`. */
