@@ -45,6 +45,7 @@ const REMEDIES: Readonly<Record<string, string>> = {
   unknown_schema:
     "The schema must be in the registry (schemas.registry_url) or, from the service's start, in the schema folder. A payload's schema must also be in schema_refs, if the filter has them. Reading then goes on at this record.",
   packed: `A value couldn't be unpacked, and may match. ${UNPACK_ADVICE} "winnow grep" with the same expression names each. To deliver such records unjudged, set the foreign policy to pass, except in a private view.`,
+  not_rewritable: 'has a value that keep, hide or hash does not fit',
   schema_pending: 'Reading goes on by itself when the schema registry answers.',
 } satisfies Record<Exclude<(typeof REASON_NAMES)[number], 'none'>, string>;
 
