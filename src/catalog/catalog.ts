@@ -110,6 +110,12 @@ export interface FilterUse {
   readonly replace?: true;
 }
 
+export interface ViewUse extends FilterUse {
+  readonly private?: true;
+  /** The request has `keep`, `hide` or `hash`, if only as an empty list. No request to 0.3.0 had, so its retries still fit. */
+  readonly names_list?: true;
+}
+
 /** A change to the catalog (docs/contract/catalog.md §2). */
 export type Mutation =
   | { readonly kind: 'register'; readonly name: string; readonly description: string; readonly definition: Definition }
@@ -159,7 +165,7 @@ export type Mutation =
       readonly partition_id: number;
       readonly to: ResetTarget;
     }
-  | ({ readonly kind: 'put_view'; readonly private?: true } & ViewName & ViewTopics & FilterUse)
+  | ({ readonly kind: 'put_view' } & ViewName & ViewTopics & ViewUse)
   | ({ readonly kind: 'set_view_paused'; readonly paused: boolean } & ViewName)
   /** `forget` says that the empty topic is gone or given back, so that nothing needs to be remembered. */
   | ({ readonly kind: 'delete_view'; readonly forget?: true } & ViewName);
@@ -208,7 +214,15 @@ export type GroupPolicy = {
   readonly identity: GroupIdentity;
   readonly policy_generation: number;
   readonly catalog_position: number;
-} & ({ readonly mode: 'unfiltered' } | { readonly mode: 'filtered'; readonly revision: Revision });
+} & (
+  | { readonly mode: 'unfiltered' }
+  | {
+      readonly mode: 'filtered';
+      readonly revision: Revision;
+      /** Only for a view of faults: the present revision of the view that it follows. */
+      readonly followed?: Revision;
+    }
+);
 
 /** One snapshot of a stream's views, deleted ones too, and of the topics on which a group has a filter. */
 export interface StreamTopics {

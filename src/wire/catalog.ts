@@ -204,6 +204,7 @@ export const ViewObjectSchema = Type.Object({
   private: Type.Optional(
     Type.Literal(true, { description: "Its consumers need Read on the view's topic, and no right on the base." }),
   ),
+  faults_of: Type.Optional(Type.String({ description: 'The view whose faults it delivers.' })),
   binding: GroupObjectSchema.properties.binding,
   policy_generation: GroupObjectSchema.properties.policy_generation,
   changed_at: GroupObjectSchema.properties.changed_at,

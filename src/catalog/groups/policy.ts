@@ -5,13 +5,14 @@
  * error. A view is never unfiltered.
  */
 import { refuse } from '../../core/error-codes.js';
-import { isViewKey } from '../../core/view-key.js';
+import { isViewKey, viewKey } from '../../core/view-key.js';
 import type { GroupKey, GroupPolicy } from '../catalog.js';
 import { GROUP_COLUMNS } from '../db/columns.js';
 import type { Sql } from '../db/database.js';
 import { checkIdentity, refuseMissing } from './groups.js';
 import { groupRowOf, integerOf, revisionOf } from '../rows.js';
 import { inView } from '../selection.js';
+import { checkFollowing, followedIn } from '../views/fault-views.js';
 
 /** A single query, to save round trips. The binding comes from the group's row, so a lost revision is noticed. */
 const SELECT_POLICY = `SELECT ${GROUP_COLUMNS}, r.dialect, r.filter_text, r.options, r.beside, r.created_at_micros, r.enabled,
@@ -37,5 +38,15 @@ export async function readPolicy(sql: Sql, key: GroupKey, sourceGeneration: stri
       `Revision ${revision.revision} of filter ${revision.filter_id} is paused. Resume it to read again.`,
     );
   }
-  return { ...about, mode: 'filtered', revision: isViewKey(key) ? inView(revision) : revision };
+  if (!isViewKey(key)) return { ...about, mode: 'filtered', revision };
+  const followed = followedIn(revision);
+  if (followed === undefined) return { ...about, mode: 'filtered', revision: inView(revision) };
+  await checkFollowing(sql, { stream: key.stream, name: key.topic }, followed);
+  const other = await readPolicy(sql, viewKey(key.stream, followed), sourceGeneration);
+  return {
+    ...about,
+    mode: 'filtered',
+    revision,
+    ...(other.mode === 'filtered' && { followed: other.revision }),
+  };
 }

@@ -7,6 +7,7 @@
  * - A view keeps its base while its empty topic exists, because that topic holds the offsets of its groups.
  * - No base is a view.
  * - A view is private or not from its creation to its deletion, and a private one has no `pass` policy.
+ * - A view stops hiding fields only by a request that names a list.
  */
 import { refuse } from '../../core/error-codes.js';
 import { commandText } from '../../core/shell-word.js';
@@ -19,10 +20,12 @@ import { beginIdentity, checkRoom, findGroupRow, groupRow } from '../groups/grou
 import { checkView } from '../naming.js';
 import { readRevision } from '../revisions.js';
 import { textOf } from '../rows.js';
+import { checkFollowable, checkSameKind, followedIn, renewFollowers } from './fault-views.js';
+import { checkListsNamed } from './hiding.js';
 import { checkPrivateFilter, checkSamePrivacy, sealOf } from './privacy.js';
 import { dropTopicNotes } from './topic-notes.js';
 import type { ViewName, StoredView, ViewTopics } from './view.js';
-import { findView, readView, refuseMissingView } from './views.js';
+import { findView, livingOf, readView, refuseMissingView } from './views.js';
 
 type Asked<Kind extends Mutation['kind']> = Extract<Mutation, { kind: Kind }>;
 
@@ -40,11 +43,8 @@ export async function putView(change: Change, asked: Asked<'put_view'>): Promise
   if (asked.replace && living === undefined) refuseMissingView(asked.name);
   if (before !== undefined) checkSameTopics(before, asked);
   if (living !== undefined) checkSamePrivacy(living, asked.private ?? false);
-  if (asked.private) {
-    const { use } = asked;
-    checkPrivateFilter('definition' in use ? use.definition : await readRevision(sql, use.filter_id, use.revision));
-  }
   await checkNotNested(sql, asked);
+  await checkFilter(sql, living, asked);
   const key = viewKey(asked.stream, asked.name);
   const current = await findGroupRow(sql, key);
   if (current === undefined) await checkRoom(change, key);
@@ -52,12 +52,25 @@ export async function putView(change: Change, asked: Asked<'put_view'>): Promise
   const chosen = await chooseFilter(change, key, kept, asked);
   if (chosen === undefined) return living!;
   await setBinding(change, kept ?? (await beginIdentity(change, key, '', current)), chosen);
+  await renewFollowers(change, asked);
   return saveView(change, { ...asked, state: living?.state ?? 'active' });
 }
 
+async function checkFilter(sql: Sql, living: StoredView | undefined, asked: Asked<'put_view'>): Promise<void> {
+  const { stream, name, use } = asked;
+  const definition = 'definition' in use ? use.definition : await readRevision(sql, use.filter_id, use.revision);
+  const followed = followedIn(definition);
+  if (asked.private) checkPrivateFilter(definition);
+  if (living !== undefined) checkSameKind(living, followed);
+  if (followed !== undefined) checkFollowable(asked, livingOf(await readView(sql, { stream, name: followed })));
+  // Without `replace`, other lists are another selection, and refused as that.
+  if (living?.binding === undefined || !asked.replace || asked.names_list) return;
+  const bound = await readRevision(sql, living.binding.filter_id, living.binding.revision);
+  checkListsNamed(name, bound.beside, definition.beside);
+}
+
 export async function setViewPaused(change: Change, asked: Asked<'set_view_paused'>): Promise<StoredView> {
-  const view = await readView(change.sql, asked);
-  if (view.state === 'deleted') refuseMissingView(view.name);
+  const view = livingOf(await readView(change.sql, asked));
   const state = asked.paused ? 'paused' : 'active';
   return view.state === state ? view : saveView(change, { ...view, state });
 }

@@ -24,6 +24,8 @@ export interface StoredView extends ViewName, ViewTopics {
   readonly state: (typeof VIEW_STATES)[number];
   /** Its readers need Read on its own topic, and no right on the base. */
   readonly private?: true;
+  /** The view whose faults it delivers. Its revision says so. */
+  readonly faults_of?: string;
   /** Only a deleted view has none. */
   readonly binding?: Binding;
   readonly policy_generation: number;

@@ -18,9 +18,13 @@ export interface KafkaTopics {
   hasGroupFilter(topic: string): boolean;
 }
 
-/** A view that has lost its identity is damage. An inner join would hide it, and its topic would pass as ordinary. */
-const SELECT_VIEWS = `SELECT ${GROUP_COLUMNS}, v.base, v.base_id, v.topic_id, v.state, v.private_seal FROM views v
+/**
+ * A view that has lost its identity is damage. An inner join would hide it, and its topic would pass as ordinary.
+ * `beside` is read only for a view of faults, because that of another can hold long lists.
+ */
+const SELECT_VIEWS = `SELECT ${GROUP_COLUMNS}, v.base, v.base_id, v.topic_id, v.state, v.private_seal, r.beside FROM views v
   LEFT JOIN group_identities g ON g.stream = v.stream AND g.topic = v.name AND g.group_name = '' AND g.is_current = 1
+  LEFT JOIN filter_revisions r ON r.filter_id = g.filter_id AND r.revision = g.revision AND r.beside LIKE '%"faults_of":%'
   WHERE v.stream = ?`;
 
 /** Returns the views of a stream by name, deleted ones too. */
@@ -28,6 +32,10 @@ export async function readViews(sql: Sql, stream: string): Promise<StoredView[]>
   const views = (await sql.rows(SELECT_VIEWS, stream)).map(viewOf);
   // PostgreSQL would sort by its locale.
   return views.toSorted((a, b) => (a.name < b.name ? -1 : 1));
+}
+
+export async function readFaultViews(sql: Sql, stream: string): Promise<StoredView[]> {
+  return (await sql.rows(`${SELECT_VIEWS} AND r.beside IS NOT NULL`, stream)).map(viewOf);
 }
 
 export async function findView(sql: Sql, { stream, name }: ViewName): Promise<StoredView | undefined> {
@@ -38,6 +46,10 @@ export async function findView(sql: Sql, { stream, name }: ViewName): Promise<St
 /** Returns a view, even a deleted one. Throws `not_found` if there is none. */
 export async function readView(sql: Sql, view: ViewName): Promise<StoredView> {
   return (await findView(sql, view)) ?? refuseMissingView(view.name);
+}
+
+export function livingOf(view: StoredView): StoredView {
+  return view.state === 'deleted' ? refuseMissingView(view.name) : view;
 }
 
 export function refuseMissingView(name: string): never {
@@ -76,6 +88,9 @@ function viewOf(row: SqlRow): StoredView {
     topic_id: textOf(row, 'topic_id'),
     state: VIEW_STATES.find((known) => known === row['state']) ?? refuseDamage('state'),
     ...(row['private_seal'] === sealOf(groupRow) && { private: true }),
+    ...(row['beside'] !== null && {
+      faults_of: textOf(JSON.parse(textOf(row, 'beside')) as SqlRow, 'faults_of'),
+    }),
     ...(binding && { binding }),
     policy_generation,
     changed_at,

@@ -1,7 +1,8 @@
 /** Plans the filters of fetches as a scan would, but only once, because a consumer fetches many times a second. */
 import { RecentlyUsed } from '../../core/recently-used.js';
 import { FETCH_FILTERS_BYTES_MAX, FETCH_FILTERS_MAX } from '../../core/limits/fetch-filter-limits.js';
-import { planResolvedFilter, type ResolvedEntry, type SavedDefinition } from '../../scan/plan/plan-resolved.js';
+import { hidesFields } from '../../core/options/filter-options.js';
+import { planResolvedFilter, type ResolvedEntry } from '../../scan/plan/plan-resolved.js';
 import type { FilterSetSpec, FilterSpec, SchemaSpec } from '../../scan/plan/spec.js';
 import { packed } from '../../wire/msgpack.js';
 import { compileMsOf } from '../../run/compile-time.js';
@@ -15,7 +16,7 @@ export interface FetchProgram {
   readonly compileMs: number;
 }
 
-/** Groups with the same definition have the same object. */
+/** Readers that get the same bytes have the same object. Shared programs, passes and results go by it. */
 export interface PlannedFilter {
   readonly entry: FilterSpec;
   readonly schemas: readonly SchemaSpec[];
@@ -28,7 +29,7 @@ let programs = 0;
 
 export class PlannedFilters {
   private readonly known = new RecentlyUsed<PlannedFilter>(FETCH_FILTERS_MAX, FETCH_FILTERS_BYTES_MAX);
-  private readonly keys = new WeakMap<SavedDefinition, string>();
+  private readonly keys = new WeakMap<ResolvedEntry, string>();
   private readonly fetched: Pick<FetchedSchemas, 'complete'> | undefined;
 
   constructor(fetched: Pick<FetchedSchemas, 'complete'> | undefined) {
@@ -63,13 +64,16 @@ export class PlannedFilters {
     return { scanKey: `fetch ${programs}`, spec: sharedCopyOf(packed(spec)), compileMs: compileMsOf(spec) };
   }
 
-  private keyOf({ definition, policy }: ResolvedEntry): string {
+  private keyOf(resolved: ResolvedEntry): string {
+    const { definition, policy, view } = resolved;
     if (definition === null) return policy.revision === undefined ? 'unfiltered' : 'missing';
-    let key = this.keys.get(definition);
+    let key = this.keys.get(resolved);
     if (key === undefined) {
       const { dialect, digest, options, beside, filter_text: text } = definition;
-      key = JSON.stringify([dialect, digest, options, beside, text]);
-      this.keys.set(definition, key);
+      // Only a view may run lists, so no other reader may find them planned.
+      const role = view === 'faults' || hidesFields(beside) ? view : undefined;
+      key = JSON.stringify([dialect, digest, options, beside, text, role]);
+      this.keys.set(resolved, key);
     }
     return key;
   }

@@ -9,7 +9,7 @@ import type { StoredView } from '../../catalog/views/view.js';
 import { type Problem, Refusal } from '../../core/error-codes.js';
 import { LISTENER_GROUPS_KEPT } from '../../core/limits/fetch-limits.js';
 import { RecentlyUsed } from '../../core/recently-used.js';
-import { isViewKey, viewKey } from '../../core/view-key.js';
+import { isViewKey } from '../../core/view-key.js';
 import { keyOfReader } from '../../run/groups/group-monitor.js';
 import type { Confirmation, KafkaGroup } from '../../run/groups/policies.js';
 import type { FetchFilterRequest } from './filter-request.js';
@@ -44,11 +44,6 @@ export type Selection =
 const NO_FILTER: Problem = {
   code: 'not_found',
   detail: 'The group has no filter for this topic, and kafka.require_filter is set. Give it one.',
-};
-
-const JUST_CHANGED: Problem = {
-  code: 'conflict',
-  detail: 'The view has just changed. The next fetch has its new filter.',
 };
 
 export class Selections {
@@ -92,11 +87,10 @@ export class Selections {
     const { settings, policies, groupMonitor } = this.#options;
     const { stream } = settings;
     if (reader.is === 'named') return this.#ofNamed(reader.filter, topic, isFetched, confirmed);
-    const group = reader.is === 'view' ? viewKey(stream, reader.view.name) : { stream, topic, group: reader.group };
+    let found: KafkaGroup | undefined;
+    if (reader.is === 'view') found = await policies.ofView(reader.view, confirmed);
     // A client can name the group '', which must not reach the filter of a view.
-    const found = reader.is === 'group' && isViewKey(group) ? undefined : await policies.ofKafkaGroup(group, confirmed);
-    if (reader.is === 'view' && reader.view.private && !isFilterOf(reader.view, found))
-      return { is: 'problem', problem: JUST_CHANGED };
+    else if (!isViewKey(reader)) found = await policies.ofKafkaGroup({ stream, topic, group: reader.group }, confirmed);
     if (found !== undefined && isFetched) groupMonitor.takeListenerRead(found.reader);
     if (found !== undefined && found.entry.definition !== null) {
       const stops = this.#stopsOf(found.reader);
@@ -129,12 +123,6 @@ export class Selections {
     if (stops === undefined) this.#stops.set(key, (stops = new GroupStops(reader, this.#options)), 0);
     return stops;
   }
-}
-
-/** A filter is looked up after its view. A newer one may be that of an ordinary view, which nobody has checked. */
-function isFilterOf({ binding }: StoredView, found: KafkaGroup | undefined): boolean {
-  const { filter_id, revision } = found?.entry.policy.revision ?? {};
-  return filter_id === binding?.filter_id && revision === binding?.revision;
 }
 
 function asProblem(thrown: unknown): Selection {

@@ -21,17 +21,20 @@ import type {
 } from '../../catalog/catalog.js';
 import { ownerKey } from '../../catalog/filter-use.js';
 import { SOURCE_NAME_BYTES_MAX } from '../../catalog/naming.js';
+import type { StoredView } from '../../catalog/views/view.js';
 import { indexTopics, type KafkaTopics } from '../../catalog/views/views.js';
 import { LIST_PAGE_MAX } from '../../core/limits/catalog-limits.js';
 import type { Clock } from '../../core/clock.js';
 import { Refusal, refuse } from '../../core/error-codes.js';
 import { identityOfTopic } from '../../core/log-identity.js';
+import { hidesFields } from '../../core/options/filter-options.js';
+import { commandText } from '../../core/shell-word.js';
 import type { Metrics } from '../../metrics/metrics.js';
 import { type ResolvedEntry, catalogNameOf, startInputOf } from '../../scan/plan/plan-resolved.js';
 import { refuseWithoutCatalog } from '../../scan/plan/plan.js';
 import type { QueryFilter, ScanQuery } from '../../scan/plan/query.js';
 import { checkStoredOffset, identityAt, type LogState } from '../../core/same-log.js';
-import { isViewKey } from '../../core/view-key.js';
+import { isViewKey, viewKey } from '../../core/view-key.js';
 import type { ResolvedRevision } from '../../wire/policy.js';
 import { CatalogReads, type CatalogReadsOptions, checkPosition } from './catalog-reads.js';
 import { type Answer, PolicyCache, type PolicyCacheBounds } from './policy-cache.js';
@@ -184,6 +187,24 @@ export class Policies {
   }
 
   /**
+   * Resolves what a view of {@link kafkaTopics} delivers. The entry must run only on that view's base. Throws `conflict`
+   * if the view is paused or deleted, or is a view of faults with nothing to follow.
+   */
+  async ofView(view: StoredView, confirmed = this.confirmation()): Promise<KafkaGroup> {
+    const { stream, name, state, binding } = view;
+    if (state === 'deleted') refuse('conflict', `The view ${name} is deleted.`);
+    if (state === 'paused')
+      refuse('conflict', `The view ${name} is paused. To resume it: ${commandText('winnow view resume', [name])}`);
+    const found = (await this.ofKafkaGroup(viewKey(stream, name), confirmed))!;
+    const { policy, definition } = found.entry;
+    const isNewer = policy.revision!.filter_id !== binding?.filter_id || policy.revision!.revision !== binding.revision;
+    // A filter is looked up after its view. A newer one may be that of a view that isn't private, or has another base.
+    if (isNewer && (view.private || hidesFields(definition!.beside)))
+      refuse('conflict', 'The view has just changed. The next read has its new filter.');
+    return found;
+  }
+
+  /**
    * Returns the views and filtered topics of a stream as they are now, or throws `catalog_unavailable`. It is the same
    * object until the catalog changes, and all callers then share one lookup.
    */
@@ -295,7 +316,7 @@ export class Policies {
   private async group(key: GroupKey, generation: string, field: string, least: number): Promise<Answer> {
     const policy = await this.reads.lookUp(field, (catalog) => catalog.policy(key, generation));
     checkPosition(policy.catalog_position, least);
-    return { entry: entryOfPolicy(policy, field), position: policy.catalog_position };
+    return { entry: entryOfPolicy(key, policy, field), position: policy.catalog_position };
   }
 
   private async revision(
@@ -351,11 +372,15 @@ async function latestRevision(catalog: Catalog, name: string): Promise<ResolvedR
   }
 }
 
-function entryOfPolicy(policy: GroupPolicy, field: string): ResolvedEntry {
+function entryOfPolicy(key: GroupKey, policy: GroupPolicy, field: string): ResolvedEntry {
   const group = { group_id: policy.identity.group_id, policy_generation: policy.policy_generation };
   if (policy.mode === 'unfiltered') return { policy: { group }, definition: null };
-  const { revision } = policy;
-  return { policy: { revision: resolvedRevision(revision, field), group }, definition: revision };
+  const { revision, followed } = policy;
+  return {
+    policy: { revision: resolvedRevision(revision, field), group },
+    definition: followed ?? revision,
+    ...(isViewKey(key) && { view: followed === undefined ? 'matches' : 'faults' }),
+  };
 }
 
 /** Returns the id and number of a revision. Refuses a paused one. */
