@@ -4,8 +4,8 @@
  *
  * Names follow the specification: a name without a dot belongs to the enclosing namespace, and must be defined before
  * it is used. It may also contain hyphens, which tools take from host and table names. Aliases and defaults are kept
- * unchecked, for use in a reader schema. Orders, docs, unknown attributes, and logical types that are unknown or
- * invalid are ignored. A type may be wrapped, as in `{"type": {"type": "int"}}`.
+ * unchecked, for use in a reader schema. Orders, docs and unknown attributes are ignored. A logical type that is
+ * unknown or invalid gives no meaning. A type may be wrapped, as in `{"type": {"type": "int"}}`.
  *
  * Invariants: types are shared by reference, so a recursive type is a cycle. A union contains neither another union nor
  * two indistinguishable branches. The schema depth limit bounds recursion.
@@ -21,7 +21,8 @@ import type { ProblemExtras } from '../../core/text-place.js';
 import type { SchemaReference } from '../schema-source.js';
 import { meaningByAttributes } from './meanings.js';
 import type { Aliased, AvroEnum, AvroField, AvroFixed, AvroNamed, AvroPrimitive, AvroRecord } from './type-tree.js';
-import { type AvroSchema, type AvroType, type AvroUnion, PRIMITIVES, setMeaning, withMeaning } from './type-tree.js';
+import type { AvroSchema, AvroType, AvroUnion } from './type-tree.js';
+import { PRIMITIVES, setMeaning, withConversion, withMeaning } from './type-tree.js';
 
 export type * from './type-tree.js';
 
@@ -158,7 +159,7 @@ class SchemaReader {
       default: {
         const known = this.reference(type, inner);
         // A named type means what its own definition says.
-        return 'name' in known ? known : withMeaning(known, this.meaning(node, known));
+        return 'name' in known ? known : this.withAttributes(node, known);
       }
     }
   }
@@ -179,6 +180,11 @@ class SchemaReader {
     }
     this.named.set(name, earlier ?? type);
     return earlier ?? type;
+  }
+
+  private withAttributes<Type extends AvroType>(node: JsonObject, type: Type): Type {
+    const conversion = { logicalType: textOf(node, 'logicalType'), javaClass: textOf(node, 'java-class') };
+    return withConversion(withMeaning(type, this.meaning(node, type)), conversion);
   }
 
   /** Returns what the attributes of a definition say that its type means. */
@@ -243,7 +249,7 @@ class SchemaReader {
       );
     }
     const plain: AvroFixed = { kind: 'fixed', name, size: value, ...aliasesOf(node) };
-    return withMeaning(plain, this.meaning(node, plain));
+    return this.withAttributes(node, plain);
   }
 
   /** Returns the full name of the type that `node` defines, and the namespace for names inside it. */

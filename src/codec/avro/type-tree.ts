@@ -8,17 +8,27 @@ interface Logical {
   readonly meaning?: Meaning;
 }
 
-export interface AvroPrimitive extends Logical {
+/** What makes a deserializer convert a text or bytes, also if Winnow doesn't know it. It may then refuse some values. */
+export interface Conversion {
+  readonly logicalType: string | undefined;
+  readonly javaClass: string | undefined;
+}
+
+interface Converted {
+  readonly conversion?: Conversion;
+}
+
+export interface AvroPrimitive extends Logical, Converted {
   readonly kind: (typeof PRIMITIVES)[number];
 }
 
-/** Earlier names, as written. They only count in a reader schema, as do defaults. */
+/** Earlier names, as written. For filters they only count in a reader schema, as do defaults. */
 export interface Aliased {
   readonly aliases?: ReadonlySet<string>;
 }
 
 /** A byte string of fixed length. `size` is 0…2^53−1. */
-export interface AvroFixed extends Aliased, Logical {
+export interface AvroFixed extends Aliased, Logical, Converted {
   readonly kind: 'fixed';
   readonly name: string;
   readonly size: number;
@@ -116,6 +126,12 @@ export function declaredMeaningOf(type: AvroType): Meaning | undefined {
 /** Returns a copy of a type with the meaning, or the type itself if there is none. */
 export function withMeaning<Type extends AvroType>(type: Type, meaning: Meaning | undefined): Type {
   return meaning === undefined ? type : { ...type, meaning };
+}
+
+/** Like `withMeaning`. The member isn't enumerable, so that two definitions that filters read alike stay equal. */
+export function withConversion<Type extends AvroType>(type: Type, conversion: Conversion): Type {
+  if (conversion.logicalType === undefined && conversion.javaClass === undefined) return type;
+  return Object.defineProperty({ ...type }, 'conversion', { value: conversion });
 }
 
 /** Gives a record its meaning in place, because it is known by reference before its fields are read. */

@@ -23,10 +23,10 @@ export const SHAPES: Readonly<Record<FieldShape, number>> = { singular: 0, repea
 export const HAS_DEFAULT = 1;
 export const IS_NULLABLE = 2;
 
-const WIRE_VARINT = 0;
-const WIRE_64 = 1;
+export const WIRE_VARINT = 0;
+export const WIRE_64 = 1;
 export const WIRE_BYTES = 2;
-const WIRE_32 = 5;
+export const WIRE_32 = 5;
 
 /** The type of one byte of a `bytes` value. */
 export const RAW_BYTE = 0;

@@ -1,0 +1,175 @@
+/**
+ * Rewrites Protobuf messages (docs/contract/hidden-fields.md).
+ *
+ * Invariants: of a message that is entered, only declared fields with their own wire type stay, because parsers hand on
+ * all others as unknown fields. A message that is kept or hidden as a whole isn't read.
+ */
+import type { ProtobufField, ProtobufSchema } from '../../codec/protobuf/message.js';
+import { fillVarint } from '../binary-cursor.js';
+import { cannotEnter, cannotHash, tooDeep } from '../fault.js';
+import type { FieldRule } from '../field-rule.js';
+import type { RewriteTools, ValueRewriter } from '../value-rewriter.js';
+import { ruleOfKey } from './map-keys.js';
+import { OverwrittenMembers } from './oneofs.js';
+import { type EntryPlan, type FieldPlan, MessagePlan } from './plan.js';
+import { ProtobufReader } from './reader.js';
+import { writeRequired } from './write-required.js';
+
+const NOUNS: Partial<Record<ProtobufField['type'], string>> = { bool: 'a boolean', enum: 'an enum' };
+
+export function protobufRewriter(schema: ProtobufSchema, rule: FieldRule, tools: RewriteTools): ValueRewriter {
+  return new ProtobufRewriter(schema, rule, tools);
+}
+
+class ProtobufRewriter implements ValueRewriter {
+  private readonly schema: ProtobufSchema;
+  private readonly rule: FieldRule;
+  private readonly tools: RewriteTools;
+  private readonly reader: ProtobufReader;
+  private readonly overwritten = new OverwrittenMembers();
+  private root: MessagePlan | undefined;
+
+  constructor(schema: ProtobufSchema, rule: FieldRule, tools: RewriteTools) {
+    this.schema = schema;
+    this.rule = rule;
+    this.tools = tools;
+    this.reader = new ProtobufReader(tools);
+  }
+
+  rewrite(bytes: Uint8Array, start: number, end: number): void {
+    const { reader, overwritten } = this;
+    const { out } = this.tools;
+    const root = (this.root ??= new MessagePlan(this.schema.root, this.rule));
+    const outStart = out.length;
+    overwritten.beginRecord();
+    try {
+      reader.begin(bytes, start, end);
+      this.message(root, start, 0);
+      if (!overwritten.areFound) return;
+      out.length = outStart;
+      reader.begin(bytes, start, end);
+      this.message(root, start, 0);
+    } finally {
+      reader.release();
+    }
+  }
+
+  /** Rewrites the fields up to the reader's end. `oneofs.ts` explains `scope`. */
+  private message({ byNumber, emptied }: MessagePlan, scope: number, depth: number): void {
+    const { reader, overwritten } = this;
+    const { out, maxDepth } = this.tools;
+    if (depth > maxDepth) tooDeep();
+    while (reader.at < reader.end) {
+      const start = reader.at;
+      const tag = reader.tag();
+      const field = byNumber[tag >>> 3];
+      if (field === undefined || (tag !== field.tag && tag !== field.packedTag)) {
+        this.remove(start, tag, depth);
+        continue;
+      }
+      const isHidden = field.action === 'hide';
+      const isOverwritten = field.oneof !== null && overwritten.meet(field.oneof, scope, start, isHidden);
+      if (isHidden || isOverwritten) this.remove(start, tag, depth);
+      else if (field.entries !== null) this.entry(field.entries, start, depth + 1);
+      else this.value(field, tag, scope, depth);
+    }
+    reader.flush();
+    for (const field of emptied) writeRequired(out, field, maxDepth - depth);
+  }
+
+  private remove(start: number, tag: number, depth: number): void {
+    this.reader.skipValue(tag, depth);
+    this.reader.cut(start);
+  }
+
+  private value(field: FieldPlan, tag: number, scope: number, depth: number): void {
+    if (field.action === 'keep') this.reader.skipValue(tag, depth);
+    else if (field.type === 'message') this.nested(field, scope, depth + 1);
+    else this.scalar(field, tag, depth);
+  }
+
+  private nested(field: FieldPlan, scope: number, depth: number): void {
+    const { reader } = this;
+    const head = reader.at;
+    const outerEnd = reader.narrow();
+    const lengthPlace = this.cutLength(head);
+    this.message(field.message, field.isRepeated ? head : scope, depth);
+    this.fillLength(lengthPlace);
+    reader.end = outerEnd;
+  }
+
+  private scalar({ type, action, rule }: FieldPlan, tag: number, depth: number): void {
+    const { reader, tools } = this;
+    const head = reader.at;
+    const start = reader.skipValue(tag, depth);
+    const { bytes, at: end } = reader;
+    if (type === 'bytes' && action === 'enter') cannotEnter(rule, 'bytes');
+    // An empty text, empty bytes, or a packed list without elements.
+    if (start === end) return;
+    const lengthPlace = this.cutLength(head);
+    if (type === 'bytes') tools.hasher.writeBytes(tools.out, bytes, start, end);
+    else if (type !== 'string') (action === 'hash' ? cannotHash : cannotEnter)(rule, NOUNS[type] ?? 'a number');
+    else if (action === 'hash') tools.hasher.writeText(tools.out, bytes, start, end);
+    else tools.enterText(rule, bytes, start, end);
+    this.fillLength(lengthPlace);
+  }
+
+  /**
+   * Reads an entry twice, because its last key counts and may follow the value. Keys and values that later ones
+   * overwrite are removed, since they may be those of a hidden entry. The parts of a message merge, so they all stay.
+   */
+  private entry(plan: EntryPlan, entryStart: number, depth: number): void {
+    const { reader } = this;
+    if (depth > this.tools.maxDepth) tooDeep();
+    const head = reader.at;
+    const outerEnd = reader.narrow();
+    const first = reader.at;
+    let lastKey = -1;
+    let lastValue = -1;
+    let rule: FieldRule | undefined;
+    while (reader.at < reader.end) {
+      const start = reader.at;
+      const tag = reader.tag();
+      const content = reader.skipValue(tag, depth);
+      if (tag === plan.valueTag) lastValue = start;
+      if (tag !== plan.keyTag) continue;
+      lastKey = start;
+      rule = ruleOfKey(plan, reader.bytes, content, reader.at);
+    }
+    rule ??= ruleOfKey(plan, reader.bytes, first, first);
+    if (rule.action === 'hide') {
+      reader.cut(entryStart);
+    } else {
+      reader.at = first;
+      const lengthPlace = this.cutLength(head);
+      this.entryFields(plan.valueUnder(rule), lastKey, lastValue, depth);
+      this.fillLength(lengthPlace);
+    }
+    reader.end = outerEnd;
+  }
+
+  private entryFields(value: FieldPlan, lastKey: number, lastValue: number, depth: number): void {
+    const { reader } = this;
+    const scope = reader.at;
+    while (reader.at < reader.end) {
+      const start = reader.at;
+      const tag = reader.tag();
+      if (start === lastKey) reader.skipValue(tag, depth);
+      else if (start === lastValue || (tag === value.tag && value.type === 'message'))
+        this.value(value, tag, scope, depth);
+      else this.remove(start, tag, depth);
+    }
+    reader.flush();
+  }
+
+  /** Cuts what was read from the length at `head` on, and returns the place for the new length. */
+  private cutLength(head: number): number {
+    this.reader.cut(head);
+    return this.tools.out.reserve(1);
+  }
+
+  private fillLength(place: number): void {
+    const { out } = this.tools;
+    fillVarint(out, place, out.length - place - 1);
+  }
+}
