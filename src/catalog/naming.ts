@@ -40,7 +40,7 @@ export function checkGroupKey({ stream, topic, group }: GroupKey): void {
 }
 
 /** Throws `invalid_request` unless Kafka accepts this name for a topic. */
-export function checkTopicName(name: string, field: 'name' | 'topic'): void {
+export function checkTopicName(name: string, field: 'name' | 'topic' | 'faults_of'): void {
   if (/^(?!\.\.?$)[A-Za-z0-9._-]{1,249}$/.test(name)) return;
   const detail = `The ${field} must be a Kafka topic name: 1 to 249 of A-Z a-z 0-9 . _ - and neither "." nor "..".`;
   refuse('invalid_request', detail, { field: `/${field}` });

@@ -33,6 +33,8 @@ export {
   type ChangeViewOptions,
   type CreateViewOptions,
   type DeleteViewOptions,
+  type ViewDefinition,
+  type ViewFaults,
   type ViewFilter,
 } from './view.js';
 export { Me, type GroupRights, type ViewRights } from './me.js';

@@ -2,12 +2,21 @@
  * A view: a name that Kafka clients read like a topic, and that stands for a topic and a filter
  * (docs/contract/views.md). Constructing this object doesn't call the service.
  */
+import type { FieldLists } from '../core/options/filter-options.js';
 import type { ViewCheck, ViewObject, ViewStatus } from '../wire/views.js';
 import { change, type ChangeOptions, definitionBody, type FilterDefinition, type Warned } from './change.js';
 import type { Connection } from './connection.js';
 
-/** A filter of the view's own, or a revision of a saved filter. */
-export type ViewFilter = FilterDefinition | { readonly filter_id: number; readonly revision: number };
+/** A filter of the view's own. Its `keep`, `hide` and `hash` are lists of paths, such as `user.email`. */
+export interface ViewDefinition extends FilterDefinition, FieldLists {}
+
+/** That, or a revision of a saved filter. Beside a revision, a list can only be empty, to stop hiding fields. */
+export type ViewFilter = ViewDefinition | ({ readonly filter_id: number; readonly revision: number } & FieldLists);
+
+/** In place of a filter: the records that this other view can't read or rewrite, as they are stored. */
+export interface ViewFaults {
+  readonly faults_of: string;
+}
 
 export interface CreateViewOptions extends ChangeOptions {
   /** Its consumers then need Read on the view's topic, and no right on its base. A change of filter keeps this. */
@@ -42,14 +51,24 @@ export class View {
     return this.connection.askAgain({ method: 'POST', path: `${this.path}/check`, body });
   }
 
-  /** Creates the view of `topic`, and its empty topic on the broker. The same definition again changes nothing. */
-  create(topic: string, filter: ViewFilter, options?: CreateViewOptions): Promise<Warned<ViewObject>> {
+  /**
+   * Creates the view of `topic`, and its empty topic on the broker. The same definition again changes nothing. With
+   * lists and no filter, it has every record. A view of faults has the `topic` of the view that it follows.
+   */
+  create(
+    topic: string,
+    filter: ViewFilter | FieldLists | ViewFaults,
+    options?: CreateViewOptions,
+  ): Promise<Warned<ViewObject>> {
     const body = { topic, ...privacyOf(options), ...bodyOf(filter) };
     return change(this.connection, { method: 'PUT', path: this.path, body }, options);
   }
 
-  /** Replaces the filter. The new one applies from each consumer's position on. */
-  change(filter: ViewFilter, options?: ChangeViewOptions): Promise<Warned<ViewObject>> {
+  /**
+   * Replaces the filter and its lists. The new one applies from each consumer's position on. If the view hides fields,
+   * repeat its lists, or give an empty one to stop that. Otherwise this throws `conflict`.
+   */
+  change(filter: ViewFilter | ViewFaults, options?: ChangeViewOptions): Promise<Warned<ViewObject>> {
     const path = `${this.path}?replace=true`;
     return change(this.connection, { method: 'PUT', path, body: bodyOf(filter) }, options);
   }
@@ -90,6 +109,6 @@ function privacyOf(options: Pick<CreateViewOptions, 'private'> | undefined): obj
   return options?.private ? { private: true } : {};
 }
 
-function bodyOf(filter: ViewFilter): object {
+function bodyOf(filter: ViewFilter | FieldLists | ViewFaults): object {
   return 'filter' in filter ? definitionBody(filter) : filter;
 }

@@ -19,7 +19,7 @@ const IsPrivate = Type.Optional(
 
 export const PutViewRequestSchema = Type.Object(
   {
-    topic: Type.Optional(Type.String({ description: 'The base topic. Required unless `replace` is true.' })),
+    topic: Type.Optional(Type.String({ description: 'The base topic. Required without `replace` or `faults_of`.' })),
     private: IsPrivate,
     filter_id,
     revision,
@@ -27,7 +27,11 @@ export const PutViewRequestSchema = Type.Object(
     ...VIEW_MEMBERS,
     ...OPERATION_MEMBER,
   },
-  { ...CLOSED, $id: 'PutViewRequest', description: 'Send a filter, or the `filter_id` and `revision` of a saved one.' },
+  {
+    ...CLOSED,
+    $id: 'PutViewRequest',
+    description: 'Send a filter, the `filter_id` and `revision` of a saved one, or `faults_of`.',
+  },
 );
 
 export const CheckViewRequestSchema = Type.Object(
@@ -73,6 +77,8 @@ const ViewProblemSchema = Type.Object({
       'topic_too_large',
       'base_forbidden',
       'no_authorizer',
+      'hash_secret',
+      'nothing_to_follow',
     ],
     '`unknown` means that the broker could not be asked. `topic` is the empty topic.',
   ),
@@ -144,8 +150,11 @@ export const ViewStatusSchema = Type.Object(
     ...ViewObjectSchema.properties,
     address: Type.String({ description: 'The `HOST:PORT` at which consumers read the view.' }),
     ...RUNNING_MEMBERS,
-    validate: Type.Optional(words(['all', 'candidates'], 'The value that is in effect. A deleted view has none.')),
+    validate: Type.Optional(
+      words(['all', 'candidates'], 'The value that is in effect. A deleted view and a view of faults have none.'),
+    ),
     problems: Type.Array(ViewProblemSchema, { description: 'Empty if the view and its topics are in order.' }),
+    warnings: Type.Optional(Type.Array(WarningsSchema.items, { description: '`not_private`. Only with `revision`.' })),
     taken_over: Type.Optional(
       Type.Literal(true, { description: "The topic accepted writes before it was the view's." }),
     ),

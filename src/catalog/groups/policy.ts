@@ -12,7 +12,8 @@ import type { Sql } from '../db/database.js';
 import { checkIdentity, refuseMissing } from './groups.js';
 import { groupRowOf, integerOf, revisionOf } from '../rows.js';
 import { inView } from '../selection.js';
-import { checkFollowing, followedIn } from '../views/fault-views.js';
+import { followedIn } from '../views/fault-views.js';
+import { checkFollowing } from '../views/following.js';
 
 /** A single query, to save round trips. The binding comes from the group's row, so a lost revision is noticed. */
 const SELECT_POLICY = `SELECT ${GROUP_COLUMNS}, r.dialect, r.filter_text, r.options, r.beside, r.created_at_micros, r.enabled,

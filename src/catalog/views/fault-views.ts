@@ -1,5 +1,5 @@
 /**
- * Views of faults in the catalog (docs/contract/hidden-fields.md, "A view of faults"). Such a view's own revision only
+ * The rules for views of faults (docs/contract/hidden-fields.md, "A view of faults"). Such a view's own revision only
  * names the view that it *follows*, and never runs.
  *
  * Invariants:
@@ -9,42 +9,55 @@
  */
 import { refuse } from '../../core/error-codes.js';
 import { commandText } from '../../core/shell-word.js';
-import { viewKey } from '../../core/view-key.js';
 import type { Definition } from '../catalog.js';
-import type { Change } from '../change.js';
-import type { Sql } from '../db/database.js';
-import { groupRow } from '../groups/groups.js';
-import type { StoredView, ViewName } from './view.js';
-import { findView, readFaultViews, readView } from './views.js';
+import type { StoredView } from './view.js';
 
 /** A view that is yet to be created doesn't know the id of its base. */
-type FaultView = Pick<StoredView, 'topic' | 'private'> & Partial<Pick<StoredView, 'base_id'>>;
+interface ViewFacts extends Pick<StoredView, 'topic'>, Partial<Pick<StoredView, 'base_id' | 'state'>> {
+  readonly private?: boolean | undefined;
+  readonly faults_of?: string | undefined;
+}
 
 const field = '/faults_of';
+
+/** Returns what is saved for a view of faults. If it ever ran, it would select nothing. */
+export function faultsFilterOf(followed: string): Record<'dialect' | 'filter_text' | 'faults_of', string> {
+  return { dialect: 'cel', filter_text: 'false', faults_of: followed };
+}
+
+/** Refuses any member beside `faults_of`, but for an empty list. */
+export function checkOnlyFaults(others: object): void {
+  for (const [member, value] of Object.entries(others)) {
+    if (value === undefined || (Array.isArray(value) && value.length === 0)) continue;
+    const detail = `A view of faults has no filter, lists or options of its own. Remove ${member}, or faults_of.`;
+    refuse('invalid_request', detail, { field: `/${member}` });
+  }
+}
 
 export function followedIn({ beside }: Pick<Definition, 'beside'>): string | undefined {
   return beside['faults_of'] as string | undefined;
 }
 
 /** Throws unless `view` may deliver the faults of `other`. */
-export function checkFollowable(view: FaultView, other: StoredView): void {
+export function checkFollowable(view: ViewFacts, other: ViewFacts & Pick<StoredView, 'name'>): void {
   if (view.private) refusePrivateFaults();
   const obstacle = obstacleTo(view, other);
   if (obstacle !== undefined)
-    refuse('conflict', `A view of ${view.topic} can't have the faults of ${other.name}, which ${obstacle}.`, { field });
+    refuse('conflict', `This view can't deliver the faults of ${other.name}, which ${obstacle}.`, { field });
 }
 
-export function refusePrivateFaults(): never {
+function refusePrivateFaults(): never {
   const detail =
     "A view of faults can't be private, because it delivers records as they are stored, with nothing hidden. " +
     'Give its readers Read on the base.';
   refuse('invalid_request', detail, { field: '/private' });
 }
 
-function obstacleTo({ topic, base_id }: FaultView, other: StoredView | undefined): string | undefined {
+/** Says of `other` why a view can't follow it. */
+export function obstacleTo({ topic, base_id }: ViewFacts, other: ViewFacts | undefined): string | undefined {
   if (other === undefined || other.state === 'deleted') return 'is deleted';
   if (other.faults_of !== undefined) return `is itself a view of the faults of ${other.faults_of}`;
-  if (other.topic !== topic) return `has the base ${other.topic}`;
+  if (other.topic !== topic) return `has the base ${other.topic}, not ${topic}`;
   return (base_id ?? other.base_id) === other.base_id ? undefined : `reads another topic of the name ${topic}`;
 }
 
@@ -57,28 +70,4 @@ export function checkSameKind({ name, faults_of: before }: StoredView, after: st
       : `The view ${name} delivers the faults of ${before}, and has no filter or options of its own. ` +
         `To change that view, use \`${commandText('winnow view change', [before])}\`.`;
   refuse('conflict', detail);
-}
-
-/** Throws `conflict` if a view of faults has nothing to follow now. A view that is only paused still has its faults. */
-export async function checkFollowing(sql: Sql, named: ViewName, followed: string): Promise<void> {
-  const view = await readView(sql, named);
-  const obstacle = obstacleTo(view, await findView(sql, { stream: view.stream, name: followed }));
-  if (obstacle === undefined) return;
-  const change = commandText('winnow view change', [view.name], '--faults-of VIEW');
-  const detail =
-    `The view ${view.name} delivers the faults of ${followed}, which ${obstacle}. Its consumers wait until ` +
-    `${followed} filters ${view.topic} again. To follow another view of ${view.topic}, run \`${change}\`.`;
-  refuse('conflict', detail);
-}
-
-/** A view's new filter is also a new policy of its views of faults: their stops, counts and continuations end. */
-export async function renewFollowers(change: Change, { stream, name }: ViewName): Promise<void> {
-  const { sql } = change;
-  for (const view of await readFaultViews(sql, stream)) {
-    if (view.faults_of !== name) continue;
-    const { identity } = await groupRow(sql, viewKey(stream, view.name));
-    const generation = change.nextGeneration(view.policy_generation);
-    await sql.run('UPDATE group_identities SET policy_generation = ? WHERE identity = ?', generation, identity);
-    await sql.run('UPDATE group_faults SET is_reset = 1 WHERE identity = ?', identity);
-  }
 }

@@ -1,6 +1,6 @@
 /** Keeps a view from losing `keep`, `hide` and `hash` by accident (docs/contract/hidden-fields.md, "Options"). */
 import { refuse } from '../../core/error-codes.js';
-import { type FieldLists, FILTER_OPTION_LIST } from '../../core/options/filter-options.js';
+import { type FieldLists, FILTER_OPTION_LIST, hidesFields } from '../../core/options/filter-options.js';
 import { commandText } from '../../core/shell-word.js';
 import type { Warning } from '../../wire/warnings.js';
 
@@ -8,9 +8,17 @@ type ListName = keyof FieldLists;
 
 const LIST_NAMES = FILTER_OPTION_LIST.flatMap(({ name, heading }) => (heading === 'hiding' ? [name as ListName] : []));
 
+/** The filter of a view that is given only lists. */
+export const EVERY_RECORD = { dialect: 'cel', filter_text: 'true' } as const;
+
 /** Returns the lists among a filter's options, empty ones too. */
 export function listsIn(options: object = {}): FieldLists {
   return Object.fromEntries(Object.entries(options).filter(([name]) => LIST_NAMES.includes(name as ListName)));
+}
+
+export function withoutLists<Options extends object>(options: Options): Omit<Options, ListName> {
+  const others = Object.entries(options).filter(([name]) => !LIST_NAMES.includes(name as ListName));
+  return Object.fromEntries(others) as Options;
 }
 
 /** Returns the lists of `before` that `after` neither repeats nor empties. */
@@ -28,14 +36,16 @@ export function checkListsNamed(view: string, before: FieldLists, after: FieldLi
   if (dropped.length === 0) return;
   const detail =
     `The view ${view} hides fields with ${dropped.join(' and ')}, and the new filter would deliver them. ` +
-    "Repeat the lists, beside a filter of the view's own. To stop hiding, give empty ones: " +
+    "Repeat the lists, which a saved filter can't have. To stop hiding, give empty ones: " +
     `${dropped.map((name) => `${name} = []`).join(', ')} (${dropped.map((name) => `--${name} ''`).join(' ')}).`;
   refuse('conflict', detail);
 }
 
-export function droppedWarning(list: ListName): Warning {
-  const hint = `The new filter lacks the view's list ${list}, so consumers may get fields that it has hidden.`;
-  return { pointer: '', reason: 'list_dropped', hint };
+/** Beside a saved filter, a list can only be empty, which says that the view stops hiding. */
+export function checkListsOfSaved(lists: FieldLists): void {
+  if (!hidesFields(lists)) return;
+  const detail = "Only a view's own filter takes keep, hide and hash. Give the saved filter's text instead.";
+  refuse('invalid_request', detail);
 }
 
 export function notPrivateWarning(view: string, topic: string): Warning {

@@ -20,7 +20,8 @@ import { beginIdentity, checkRoom, findGroupRow, groupRow } from '../groups/grou
 import { checkView } from '../naming.js';
 import { readRevision } from '../revisions.js';
 import { textOf } from '../rows.js';
-import { checkFollowable, checkSameKind, followedIn, renewFollowers } from './fault-views.js';
+import { checkFollowable, checkSameKind, followedIn } from './fault-views.js';
+import { renewFollowers } from './following.js';
 import { checkListsNamed } from './hiding.js';
 import { checkPrivateFilter, checkSamePrivacy, sealOf } from './privacy.js';
 import { dropTopicNotes } from './topic-notes.js';

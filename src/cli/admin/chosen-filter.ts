@@ -4,9 +4,10 @@
  * Invariant: a change loses no option of the present filter, unless `--reset-options` or `--saved` asks for that.
  */
 import { type Command, Option } from 'commander';
-import type { FilterDefinition, Revision } from '../../client/change.js';
+import { listsIn } from '../../catalog/views/hiding.js';
+import type { Revision } from '../../client/change.js';
 import type { SavedFilters } from '../../client/filters.js';
-import type { ViewFilter } from '../../client/view.js';
+import type { ViewDefinition, ViewFilter } from '../../client/view.js';
 import { refuse } from '../../core/error-codes.js';
 import { type CheckArguments, checkOptions } from '../check/check-first.js';
 import { countOf } from '../command-output.js';
@@ -63,10 +64,10 @@ export async function chosenFilter(
   return { filter_id, revision: number ?? (await filters.one(filter_id)).revision };
 }
 
-/** Returns `present` with the text and the options that were given. */
-export function changedFilter(present: Revision, file: string | undefined, options: ChoiceArguments): FilterDefinition {
+/** Returns `present` with the text and the options that were given. `--reset-options` keeps a view's lists. */
+export function changedFilter(present: Revision, file: string | undefined, options: ChoiceArguments): ViewDefinition {
   const given = definitionOf(file, options, present);
-  if (options.resetOptions === true) return given;
+  if (options.resetOptions === true) return { ...listsIn(present.beside), ...given };
   if ((given.dialect ?? present.dialect) !== present.dialect) {
     refuse(
       'invalid_request',

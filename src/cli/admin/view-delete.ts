@@ -1,8 +1,10 @@
 /** `winnow view delete`: deletes a view, and says what became of its topic. */
 import type { Command } from 'commander';
+import { listsIn } from '../../catalog/views/hiding.js';
 import type { View } from '../../client/view.js';
-import { commandText } from '../../core/shell-word.js';
+import { commandText, shellWord } from '../../core/shell-word.js';
 import { shown } from '../terminal-text.js';
+import { unless } from './service-command.js';
 
 export interface DeleteArguments {
   readonly deleteTopic?: boolean;
@@ -22,7 +24,15 @@ export function deleteOptions(command: Command): Command {
 }
 
 /** Returns what `--json` prints, and the lines for a person. */
-export async function deleteView({ view, name, options }: DeleteCall): Promise<[reply: object, lines: string[]]> {
+export async function deleteView(call: DeleteCall): Promise<[reply: object, lines: string[]]> {
+  const lists = listsIn((await unless(call.view.status()))?.revision?.beside);
+  const flags = Object.entries(lists).map(([list, paths]) => `--${list} ${shellWord(paths.join(','))}`);
+  const [reply, lines] = await deleteWithTopic(call);
+  if (flags.length > 0) lines.push(`A new view of this name hides no fields, unless you repeat: ${flags.join(' ')}`);
+  return [reply, lines];
+}
+
+async function deleteWithTopic({ view, name, options }: DeleteCall): Promise<[reply: object, lines: string[]]> {
   const { deleteTopic = false, giveBack = false } = options;
   const deleted = await view.delete({ deleteTopic, giveBack });
   const done = `View ${name} is deleted.`;

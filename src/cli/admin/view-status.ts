@@ -1,4 +1,6 @@
 /** Formats a view's status for `winnow view` and `winnow kafka check`. */
+import { listsIn, withoutLists } from '../../catalog/views/hiding.js';
+import { hidesFields } from '../../core/options/filter-options.js';
 import { commandText } from '../../core/shell-word.js';
 import type { Finding } from '../../wire/filter-request.js';
 import type { ViewObject, ViewStatus } from '../../wire/views.js';
@@ -15,8 +17,11 @@ const FILTER_CHARACTERS_SHOWN = 60;
 /** The findings that say that the filter can't judge records. */
 const UNJUDGED: readonly string[] = ['registry_missing', 'records_unreadable', 'some_records_unreadable'];
 
+/** Besides those of the base, the problems under which consumers get nothing. */
+const STOPPING: readonly string[] = ['topic_missing', 'hash_secret', 'nothing_to_follow'];
+
 export function viewRow(status: ViewStatus): string[] {
-  const { name, topic, groups, groups_problem, revision } = status;
+  const { name, topic, groups, groups_problem, revision, faults_of } = status;
   const lags = groups.flatMap((reader) => knownLag(reader) ?? []);
   return [
     name,
@@ -25,8 +30,10 @@ export function viewRow(status: ViewStatus): string[] {
     groups_problem === undefined && lags.length === groups.length && lags.length > 0
       ? String(lags.reduce((a, b) => Math.max(a, b)))
       : '-',
-    stateText(status) + (status.private ? ', private' : ''),
-    cut(shown(revision?.filter_text ?? '-'), FILTER_CHARACTERS_SHOWN),
+    stateText(status) +
+      (status.private ? ', private' : '') +
+      (revision && hidesFields(revision.beside) ? ', hides fields' : ''),
+    cut(shown(faults_of ? `faults of ${faults_of}` : (revision?.filter_text ?? '-')), FILTER_CHARACTERS_SHOWN),
   ];
 }
 
@@ -49,11 +56,12 @@ export function definitionLines(
   more: readonly PrintedMember[] = [],
   findings: readonly Finding[] = [],
 ): string[] {
-  const { name, topic, revision, saved_filter, validate, problems = [] } = view;
+  const { name, topic, faults_of, saved_filter, validate, problems = [] } = view;
+  const revision = faults_of === undefined ? view.revision : undefined;
   const resume = resumeHint(view);
   const isKept = view.state === 'deleted' && view.taken_over === true;
   const giveBack = commandText('winnow view delete', [name], '--give-back');
-  const options = Object.entries({ ...revision?.beside, ...(validate && { validate }) }).map(
+  const options = Object.entries({ ...withoutLists(revision?.beside ?? {}), ...(validate && { validate }) }).map(
     ([option, value]) => `${option}=${String(value)}`,
   );
   return memberLines([
@@ -61,6 +69,8 @@ export function definitionLines(
     ['topic', topic],
     ['private', view.private && `yes: consumers need Read on ${name}, and no right on ${topic}`],
     ['filter', revision?.filter_text],
+    ['faults of', faults_of && `${faults_of}: as they are stored, with nothing hidden`],
+    ...Object.entries(listsIn(revision?.beside)).map(([list, paths]): PrintedMember => [list, paths.join(',')]),
     ['saved as', saved_filter && `${saved_filter}, revision ${revision?.revision}`],
     ['options', options.join(' ')],
     ['state', stateText(view, findings) + (resume === undefined ? '' : `. ${resume}`)],
@@ -78,8 +88,9 @@ export function viewLines(status: ViewStatus): string[] {
     ['command', reader.fell_to_zero?.command],
     ...membershipLines(reader),
   ]);
+  const warnings = [...(status.warnings ?? []), ...(status.access?.warnings ?? [])];
   const lines = definitionLines(status, [
-    ...(status.access?.warnings ?? []).map(({ reason, hint }): PrintedMember => ['warning', `${reason}. ${hint}`]),
+    ...warnings.map(({ reason, hint }): PrintedMember => ['warning', `${reason}. ${hint}`]),
     ['address', status.address],
     ...statusMembers(status, subjectOf(status)),
     ...fetchingMembers(status),
@@ -113,7 +124,8 @@ function fetchingMembers({ topic, fetching, private: isPrivate }: ViewStatus): P
 }
 
 /** A misspelt field matches nothing, and is no fault. A preview finds it. */
-function noMatchHint({ name, revision, listener }: ViewStatus): string | undefined {
+function noMatchHint({ name, revision, listener, faults_of }: ViewStatus): string | undefined {
+  if (faults_of !== undefined) return undefined;
   if (!listener?.records_examined || listener.records_matched > 0 || revision === undefined) return undefined;
   return `To see why: ${commandText('winnow view preview', [name])}`;
 }
@@ -130,7 +142,7 @@ export function viewProblems(status: ViewStatus): string[] {
 }
 
 export function isServed(view: ViewObject & Partial<ViewStatus>): boolean {
-  const isLost = view.problems?.some(({ code }) => code.startsWith('base_') || code === 'topic_missing');
+  const isLost = view.problems?.some(({ code }) => code.startsWith('base_') || STOPPING.includes(code));
   return view.state === 'active' && resumeHint(view) === undefined && !isLost;
 }
 

@@ -4,8 +4,10 @@
  * Exit codes: 0 success, 2 the service refused or was unreachable. `preview` has its own (`preview-commands.ts`).
  */
 import type { Command } from 'commander';
+import { checkFollowable, checkSameKind } from '../../catalog/views/fault-views.js';
+import { withoutLists } from '../../catalog/views/hiding.js';
 import type { Warned } from '../../client/change.js';
-import type { View } from '../../client/view.js';
+import type { View, ViewFaults, ViewFilter } from '../../client/view.js';
 import { refuse } from '../../core/error-codes.js';
 import type { FilterCheck } from '../../wire/filter-request.js';
 import type { ViewObject, ViewStatus } from '../../wire/views.js';
@@ -14,7 +16,7 @@ import { aliasLines } from '../check/registry-alias.js';
 import { countOf } from '../command-output.js';
 import { filterOptions } from '../filter-options.js';
 import { aligned } from '../terminal-text.js';
-import { APPLIES_FROM_NOW, type ChoiceArguments, choiceOptions, chosenFilter, resetOption } from './chosen-filter.js';
+import { APPLIES_FROM_NOW, type ChoiceArguments, resetOption } from './chosen-filter.js';
 import { lostViewsIn, lostViewText, summaryOf } from './kafka-readers.js';
 import { type PreviewArguments, previewOptions, previewView } from './preview-commands.js';
 import {
@@ -27,6 +29,7 @@ import {
 } from './service-command.js';
 import { grantLines } from './view-access.js';
 import { type DeleteArguments, deleteOptions, deleteView } from './view-delete.js';
+import { chosenFaults, chosenViewFilter, viewChoiceOptions } from './view-filter.js';
 import { definitionLines, isServed, VIEW_HEADINGS, viewLines, viewRow } from './view-status.js';
 
 const EXAMPLES = `
@@ -34,6 +37,8 @@ Examples:
   winnow view create eu-orders --topic orders --where 'region == "eu"'
   kcat -C -b 127.0.0.1:9192 -t eu-orders
   winnow view create billing-orders --topic orders --where 'paid' --private
+  winnow view create analytics --topic orders --keep id,total --hash user.email --private
+  winnow view create analytics-faults --faults-of analytics
   winnow view preview eu-orders
   winnow view preview eu-orders --where 'region in ["eu", "uk"]'
   winnow view change eu-orders --where 'region in ["eu", "uk"]'
@@ -42,7 +47,7 @@ Examples:
 
 /** The options of all these commands. Each has only those that it declares. */
 interface ViewArguments extends ServiceArguments, ChoiceArguments, DeleteArguments {
-  readonly topic: string;
+  readonly topic?: string;
   readonly private?: true;
   readonly partition: string;
   readonly offset: string;
@@ -82,12 +87,12 @@ export function register(program: Command): void {
         });
       });
 
-  choiceOptions(
+  viewChoiceOptions(
     command('create', 'create a view, and an empty topic of its name on the broker', create)
-      .requiredOption('--topic <name>', 'the topic whose records the view filters')
+      .option('--topic <name>', 'the topic whose records the view filters; required without --faults-of')
       .option('--private', 'let consumers read it with an ACL on the view alone, and no right on that topic'),
   );
-  choiceOptions(command('change', "replace a view's filter, or only some of its options", change)).addOption(
+  viewChoiceOptions(command('change', "replace a view's filter, or only some of its options", change)).addOption(
     resetOption(),
   );
   const about = "try a view's filter on the newest records; with a new filter, show which records would come and go";
@@ -127,14 +132,21 @@ function list(options: ServiceArguments): Promise<void> {
 
 async function create(call: ViewCall): Promise<Result> {
   const { winnow, view, name, file, options } = call;
-  const { topic } = options;
-  const filter = await chosenFilter(winnow.filters, file, options);
+  const faults = chosenFaults(file, options);
+  const topic = faults ? await baseOfFaults(call, faults) : options.topic;
+  if (topic === undefined) refuse('invalid_request', "Name the view's base with --topic, or give --faults-of.");
+  const filter = faults ? undefined : await chosenViewFilter(winnow.filters, file, options);
   const privacy = { private: options.private };
   const target = { view: name, topic, ...privacy };
-  const created = await checkFirst(call, { target, filter, file }, options, async (check) => ({
-    ...(await view.create(topic, filter, privacy)),
-    check,
-  }));
+  const created = await checkFirst(
+    call,
+    { target, filter: filter && toCheck(filter), file },
+    options,
+    async (check) => ({
+      ...(await view.create(topic, faults ?? filter!, privacy)),
+      check,
+    }),
+  );
   const { registry_url } = created.check;
   const alias = registry_url === undefined ? [] : [...aliasLines(registry_url, name, topic), ''];
   return described(call, created, (status) => [
@@ -142,6 +154,17 @@ async function create(call: ViewCall): Promise<Result> {
     ...(status.access ? [...grantLines(status.access), ''] : []),
     whereToRead(status),
   ]);
+}
+
+/** Empty lists beside a saved filter mean something only to the change. */
+function toCheck(filter: ViewFilter): ViewFilter {
+  return 'filter' in filter ? filter : withoutLists(filter);
+}
+
+async function baseOfFaults({ winnow, options }: ViewCall, { faults_of }: ViewFaults): Promise<string> {
+  const other = await winnow.view(faults_of).status();
+  checkFollowable({ topic: options.topic ?? other.topic, private: options.private }, other);
+  return other.topic;
 }
 
 function whereToRead(status: ViewObject & Partial<ViewStatus>): string {
@@ -153,29 +176,43 @@ function whereToRead(status: ViewObject & Partial<ViewStatus>): string {
 
 async function change(call: ViewCall): Promise<Result> {
   const { winnow, view, file, options } = call;
-  const status = options.saved === undefined ? await view.status() : undefined;
-  if (status?.state === 'deleted')
+  const faults = chosenFaults(file, options);
+  if (faults)
+    return described(call, { ...(await view.change(faults)), check: { findings: [] } }, () => [APPLIES_FROM_NOW]);
+  const status = await view.status();
+  if (status.state === 'deleted')
     refuse('not_found', `View ${call.name} is deleted. Run "winnow view create" instead.`);
-  if (status !== undefined && status.revision === undefined && options.resetOptions !== true)
+  checkSameKind(status, undefined);
+  const isOwn = options.saved === undefined;
+  if (isOwn && status.revision === undefined && options.resetOptions !== true)
     refuse('forbidden', "Keeping the filter's options requires filter:read. Give them all, with --reset-options.");
-  const filter = await chosenFilter(winnow.filters, file, options, status?.revision);
-  const changed = await checkFirst(call, { target: { view: call.name }, filter, file }, options, async (check) => ({
-    ...(await view.change(filter, status && { ifChangedAt: status.changed_at })),
-    check,
-  }));
+  const filter = await chosenViewFilter(winnow.filters, file, options, status);
+  const changed = await checkFirst(
+    call,
+    { target: { view: call.name }, filter: toCheck(filter), file },
+    options,
+    async (check) => ({
+      ...(await view.change(filter, { ifChangedAt: status.changed_at })),
+      check,
+    }),
+  );
   const left =
-    status?.saved_filter === undefined ? '' : `The view no longer runs the saved filter ${status.saved_filter}. `;
+    status.saved_filter === undefined || !isOwn
+      ? ''
+      : `The view no longer runs the saved filter ${status.saved_filter}. `;
   const reach = changed.private ? ['A reader that goes back also gets the old records that now match.'] : [];
-  return described(call, changed, () => [left + APPLIES_FROM_NOW, ...reach]);
+  const isRekeyed = filter.hash?.length && status.problems.some(({ code }) => code === 'hash_secret');
+  const hashes = isRekeyed ? ["The view now has this service's secret, so its hashes differ from earlier ones."] : [];
+  return described(call, changed, () => [left + APPLIES_FROM_NOW, ...reach, ...hashes]);
 }
 
 /** The change has been made, so the command succeeds even if the caller may not read the status. */
 async function described(
   { view }: ViewCall,
-  { check, ...reply }: Warned<ViewObject> & { readonly check: FilterCheck },
+  { check, ...reply }: Warned<ViewObject> & { readonly check: Pick<FilterCheck, 'findings'> },
   lastLines: (status: ViewObject & Partial<ViewStatus>) => readonly string[],
 ): Promise<Result> {
-  const status: ViewObject & Partial<ViewStatus> = (await unless(view.status())) ?? reply;
+  const status: ViewObject & Partial<ViewStatus> = (await unless(view.status())) ?? (reply as ViewObject);
   return [
     { ...reply, address: status.address, access: status.access },
     [...definitionLines(status, [], check.findings), '', ...lastLines(status)],

@@ -5,15 +5,18 @@
  * Invariant: equal entries are written as equal text.
  */
 import * as naming from '../../catalog/naming.js';
+import { checkOnlyFaults, faultsFilterOf } from '../../catalog/views/fault-views.js';
+import { checkListsOfSaved, EVERY_RECORD, listsIn, withoutLists } from '../../catalog/views/hiding.js';
 import { ServiceError } from '../../client/errors.js';
 import { parseToml, tomlValue } from '../../config/toml.js';
 import { Refusal, refuse } from '../../core/error-codes.js';
+import { hidesFields } from '../../core/options/filter-options.js';
 import { compareByCodePoint } from '../../core/text-order.js';
 import { checked } from '../../wire/check.js';
-import { SAVED_MEMBERS } from '../../wire/filter-options.js';
+import { SAVED_MEMBERS, VIEW_MEMBERS } from '../../wire/filter-options.js';
 import { FILTER_MEMBERS } from '../../wire/scan-request.js';
 import { EXPRESSION_DIALECT } from '../filter-options.js';
-import { definitionOf, type ApplyEntry, headingOf, isSame } from './entry.js';
+import { type AppliedFilter, definitionOf, type ApplyEntry, headingOf, isSame } from './entry.js';
 
 const TEXT = { type: 'string' };
 
@@ -29,10 +32,13 @@ const tableWith = (more: object, required: string[] = []) => ({
 const SECTIONS = {
   filters: { names: ['NAME'], schema: tableWith({ archived: { type: 'boolean' } }, ['filter']) },
   groups: { names: ['STREAM', 'TOPIC', 'GROUP'], schema: tableWith({ generation: TEXT, saved: TEXT }) },
-  views: { names: ['NAME'], schema: tableWith({ topic: TEXT, private: { type: 'boolean' }, saved: TEXT }, ['topic']) },
+  views: {
+    names: ['NAME'],
+    schema: tableWith({ topic: TEXT, private: { type: 'boolean' }, saved: TEXT, ...VIEW_MEMBERS }),
+  },
 };
 
-type Table = Omit<ApplyEntry, 'section' | 'names' | 'definition'> & { filter?: string; dialect?: string };
+type Table = Omit<ApplyEntry, 'section' | 'names' | 'definition' | 'lists'> & Partial<AppliedFilter>;
 
 /** Returns the entries by heading. One that names a saved filter without a text has no `definition` yet. */
 export function entriesIn(text: string): Map<string, ApplyEntry> {
@@ -48,7 +54,8 @@ export function entriesIn(text: string): Map<string, ApplyEntry> {
     }
     try {
       refuseUnknownKey(section, names, value);
-      entries.set(heading, entryOf(section, names, checked(SECTIONS[section].schema, value) as Table));
+      const table = checked(SECTIONS[section].schema, value) as Table;
+      entries.set(heading, section === 'views' ? viewEntryOf(names[0]!, table) : entryOf(section, names, table));
     } catch (thrown) {
       throw placed(heading, thrown);
     }
@@ -69,10 +76,26 @@ function isTable(value: unknown): value is object {
 function refuseUnknownKey(section: ApplyEntry['section'], [name]: string[], table: object): void {
   for (const [key, value] of Object.entries(table)) {
     if (Object.hasOwn(SECTIONS[section].schema.properties, key)) continue;
+    if (Object.hasOwn(VIEW_MEMBERS, key)) refuse('invalid_request', `Only a view takes ${key}.`);
     const quoted = section === 'groups' ? '[groups.kafka."orders.eu".alerts]' : headingOf(section, `${name}.${key}`);
     const advice = isTable(value) ? `Quote a name that has a dot, as in ${quoted}` : 'Check its spelling, or remove it';
     refuse('invalid_request', `${key} is not a known member. ${advice}.`);
   }
+}
+
+function viewEntryOf(name: string, table: Table): ApplyEntry {
+  const { topic, private: _private, description: _description, faults_of, ...others } = table;
+  if (topic !== undefined) naming.checkView({ stream: '', name, topic });
+  if (faults_of !== undefined) {
+    naming.checkTopicName(name, 'name');
+    checkOnlyFaults(others);
+    return entryOf('views', [name], { ...table, filter: faultsFilterOf(faults_of).filter_text });
+  }
+  if (topic === undefined) refuse('invalid_request', 'topic is required.');
+  const lists = listsIn(table);
+  if (table.saved !== undefined) checkListsOfSaved(lists);
+  const whole = hidesFields(lists) ? { filter: EVERY_RECORD.filter_text, ...table } : withoutLists(table);
+  return { ...entryOf('views', [name], whole), lists };
 }
 
 function entryOf(section: ApplyEntry['section'], names: string[], table: Table): ApplyEntry {
@@ -80,7 +103,6 @@ function entryOf(section: ApplyEntry['section'], names: string[], table: Table):
   const [name = '', groupTopic = '', group = ''] = names;
   if (section === 'filters') naming.checkFilterName(name);
   if (section === 'groups') naming.checkGroupKey({ stream: name, topic: groupTopic, group });
-  if (section === 'views') naming.checkView({ stream: '', name, topic: topic! });
   naming.checkGeneration(generation ?? '');
   naming.checkDescription(description ?? '');
   const [option] = [...Object.keys(options), ...(description === undefined ? [] : ['description'])];
@@ -102,9 +124,10 @@ export function placed(heading: string, thrown: unknown): unknown {
   return new Refusal({ code, detail: `${place}: ${detail.replace(/^\//, '').replace(/^The body/, 'The table')}` });
 }
 
-/** Saved filters come first, then groups and views, each by name. */
+/** Saved filters come first, then groups, views and views of faults, each by name. */
 export function inOrder<One extends ApplyEntry>(entries: ReadonlyMap<string, One>): [heading: string, entry: One][] {
-  const keyOf = ({ section, names }: ApplyEntry): string => [section, ...names].join('\0');
+  const keyOf = ({ section, names, definition }: ApplyEntry): string =>
+    [section, definition?.faults_of === undefined ? 0 : 1, ...names].join('\0');
   return [...entries].sort(([, a], [, b]) => compareByCodePoint(keyOf(a), keyOf(b)));
 }
 
@@ -120,7 +143,7 @@ export function tableOf(entry: ApplyEntry): object {
   const defaults: Record<string, unknown> = {
     ...(definition && definitionOf(definition.dialect, '', {})),
     dialect: EXPRESSION_DIALECT,
-    filter: undefined,
+    filter: definition?.faults_of && definition.filter,
     generation: '',
     description: '',
     archived: false,

@@ -38,8 +38,12 @@ export async function checkPlan(
     if (stream !== undefined && failures.length > 0) downByStream.set(stream, failures);
     findings.set(heading, found);
   };
-  for (const { heading, before, after, givesFilter } of steps)
-    if (after && givesFilter) await check(heading, targetOf(after, before === undefined), after.definition);
+  for (const { heading, before, after, givesFilter } of steps) {
+    if (!after || !givesFilter) continue;
+    // A view of faults has no filter of its own, but its name is checked.
+    const definition = after.definition?.faults_of === undefined ? after.definition : undefined;
+    await check(heading, targetOf(after, before === undefined), definition);
+  }
   // A misspelt group may exist since an earlier run. It has no step then, while the real one is about to be pruned.
   const deleted = deletedByName(steps);
   for (const [heading, entry] of wanted) {
@@ -70,7 +74,13 @@ function* renamings(steps: readonly ApplyStep[]): Generator<[heading: string, Fi
 /** The same text for entries that give the same filter to one topic. Undefined for an entry that gives none. */
 function selectionOf({ section, names, topic, definition }: ApplyEntry): string | undefined {
   if (section === 'filters' || definition === undefined) return undefined;
-  return JSON.stringify([section, topic ?? names.slice(0, 2), definition.dialect, definition.filter]);
+  return JSON.stringify([
+    section,
+    topic ?? names.slice(0, 2),
+    definition.dialect,
+    definition.filter,
+    definition.faults_of,
+  ]);
 }
 
 function targetOf({ section, names, topic: base, private: isPrivate }: ApplyEntry, isNew: boolean): CheckTarget {

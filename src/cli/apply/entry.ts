@@ -2,20 +2,25 @@
 import { validationOf } from '../../catalog/selection.js';
 import type { Revision } from '../../client/change.js';
 import { tomlKey } from '../../config/toml.js';
+import type { FieldLists } from '../../core/options/filter-options.js';
 import { planFilterText, writtenOptions } from '../../scan/plan/plan-filter.js';
 import { planSavedFilter } from '../../scan/plan/plan-resolved.js';
 import type { FilterEntryInput } from '../../wire/scan-request.js';
 
 /** A filter with all its options, defaults too. Equal definitions have equal JSON. */
-export type AppliedFilter = Readonly<Pick<FilterEntryInput, 'validate'> & { dialect: string; filter: string }>;
+export type AppliedFilter = Readonly<
+  Pick<FilterEntryInput, 'validate'> & FieldLists & { dialect: string; filter: string; faults_of?: string }
+>;
 
 export interface ApplyEntry {
   readonly section: 'filters' | 'groups' | 'views';
   /** The stream, topic and name of a group, or the one name of anything else. */
   readonly names: readonly string[];
-  /** The base of a view. */
+  /** The base of a view. The file need not name it for a view of faults. */
   readonly topic?: string | undefined;
   readonly private?: boolean | undefined;
+  /** The lists that the file gives a view. `definition` lacks the empty ones, which say that the view stops hiding. */
+  readonly lists?: FieldLists;
   /** The source generation of a group. */
   readonly generation?: string | undefined;
   /** Of a saved filter, or of the filter that a group or a view owns. */

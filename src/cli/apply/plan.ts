@@ -7,6 +7,8 @@
  * - A step fails with `conflict` if its object has changed since it was read.
  * - After any step, a new plan does the rest.
  */
+import { checkFollowable, checkSameKind } from '../../catalog/views/fault-views.js';
+import * as hiding from '../../catalog/views/hiding.js';
 import { checkSamePrivacy } from '../../catalog/views/privacy.js';
 import { change, definitionBody, type FilterObject, type GroupObject, type Warned } from '../../client/change.js';
 import { pathNamed } from '../../client/group-address.js';
@@ -93,22 +95,49 @@ export class Planner {
   }
 
   /** Asks the service what only it knows. Saved filters come first, so their users find the canonical text. */
-  async #check(heading: string, entry: ApplyEntry, held: Held | undefined): Promise<void> {
+  async #check(heading: string, given: ApplyEntry, held: Held | undefined): Promise<void> {
+    const entry = given.section === 'views' ? this.#checkedView(given, held) : given;
     const { section, names, saved } = entry;
     const source = section === 'groups' ? { stream: names[0]!, topic: names[1]! } : await this.#baseOf(entry, held);
     const latest = saved === undefined ? undefined : this.#wanted.get(headingOf('filters', saved))?.definition;
     if (saved !== undefined && latest === undefined)
       refuse('not_found', `The file has no ${headingOf('filters', saved)}. Add it, or correct the name in saved.`);
     let { definition } = entry;
-    if (definition !== undefined && !isSavedAs(definition, held?.revision)) {
+    if (definition !== undefined && definition.faults_of === undefined && !isSavedAs(definition, held?.revision)) {
       const { filters } = this.#access.winnow;
-      const { canonical, warnings } = await filters.validate({ ...definition, strict: true }, source);
+      // `checkPlan` checks the lists.
+      const { canonical, warnings } = await filters.validate(
+        { ...hiding.withoutLists(definition), strict: true },
+        source,
+      );
       this.#warnings.set(heading, warnings);
       definition = { ...definition, filter: canonical };
       // A missing schema is only a warning there. A test refuses it, as saving does.
-      await filters.test(definition, { payload: null });
+      await filters.test(hiding.withoutLists(definition), { payload: null });
     }
     this.#wanted.set(heading, { ...entry, definition: definition ?? latest });
+  }
+
+  /** Returns the entry with its base, which a view of faults takes from the view that it follows. */
+  #checkedView(entry: ApplyEntry, held: Held | undefined): ApplyEntry {
+    const { names, lists = {}, definition } = entry;
+    const followed = definition?.faults_of;
+    if (held !== undefined) {
+      checkSameKind(this.#held.views.get(names[0]!)!, followed);
+      if (!hiding.namesList(lists)) hiding.checkListsNamed(names[0]!, held.definition!, lists);
+    }
+    if (followed === undefined) return entry;
+    const heading = headingOf('views', followed);
+    const [wanted, present] = [this.#wanted.get(heading), this.#held.entries.get(heading)];
+    const other = wanted ?? (this.#mayPrune ? undefined : present);
+    // An export must apply again, also if it has a view of faults that waits for a deleted view.
+    if (!wanted && !present && held?.definition?.faults_of === followed)
+      return { ...entry, topic: entry.topic ?? held.topic };
+    if (other === undefined)
+      refuse('not_found', `The file has no ${heading}. Add it, correct faults_of, or remove this view too.`);
+    const view = { ...entry, topic: entry.topic ?? other.topic! };
+    checkFollowable(view, { name: followed, topic: other.topic!, faults_of: other.definition?.faults_of });
+    return view;
   }
 
   async #baseOf(
@@ -167,13 +196,17 @@ export class Planner {
       const own = held?.filter;
       if (!isDescribed && own) await this.#send('PATCH', `/v1/filters/${own.id}`, own.changed_at, { description });
       if (isBound) return;
-      const use = isOwn ? definitionBody(definition) : this.#revisions.get(key);
-      const { binding } = await this.#send('PUT', target + query, changedAt, { ...use, ...more });
+      const use = isOwn ? bodyOf(definition) : this.#revisions.get(key);
+      const { binding } = await this.#send('PUT', target + query, changedAt, { ...entry.lists, ...use, ...more });
       if (!isDescribed && !own) await this.#access.winnow.filters.describe(binding!.filter_id, description);
     };
     const endsPause = !isBound && held?.revision?.enabled === false;
-    const note = endsPause ? 'Its filter is paused. Another filter ends that pause.' : undefined;
-    return { ...step, note, givesFilter: !isBound, run };
+    const dropped = hiding.droppedLists(held?.definition ?? {}, definition);
+    const notes = [
+      ...(endsPause ? ['Its filter is paused. Another filter ends that pause.'] : []),
+      ...dropped.map((list) => `Without ${list}, its consumers may get fields that were hidden.`),
+    ];
+    return { ...step, note: notes.join(' ') || undefined, givesFilter: !isBound, run };
   }
 
   /** Plans a saved filter: first the revisions that its users need, and last the file's text, as the latest. */
@@ -259,6 +292,11 @@ export class Planner {
   #send(method: 'PUT' | 'PATCH' | 'DELETE', path: string, changedAt: number, body = {}): Promise<Warned<GroupObject>> {
     return change(this.#access.connection, { method, path, body }, { ifChangedAt: changedAt });
   }
+}
+
+function bodyOf(definition: AppliedFilter): object {
+  const { faults_of } = definition;
+  return faults_of === undefined ? definitionBody(definition) : { faults_of };
 }
 
 /** Returns the path of a group's or a view's routes. */

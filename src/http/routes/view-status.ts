@@ -1,9 +1,11 @@
 /** Puts the status of views together, from the catalog, the broker and this replica (docs/contract/views.md, "Status"). */
 import { inView, validationOf } from '../../catalog/selection.js';
+import { notPrivateWarning } from '../../catalog/views/hiding.js';
 import type { StoredView, ViewName } from '../../catalog/views/view.js';
 import { MANAGE_VIEW, mayDo, SEE_VIEW } from '../../core/access/caller.js';
 import type { Action } from '../../core/access/permission.js';
 import { STATUS_LIST_MS } from '../../core/limits/status-limits.js';
+import { hidesFields } from '../../core/options/filter-options.js';
 import { viewKey } from '../../core/view-key.js';
 import { fallOf } from '../../views/offset-watch.js';
 import type { ViewStatus } from '../../wire/views.js';
@@ -26,7 +28,7 @@ export async function statusesOf(
   await call.groupMonitor?.saved();
   const measured = async (view: StoredView) => {
     const progress = await call.catalog().progress.of(viewKey(view.stream, view.name));
-    const runs = progress?.revision && inView(progress.revision);
+    const runs = view.faults_of === undefined && progress?.revision && inView(progress.revision);
     const figures = await lags.ofView(progress, view);
     const names = hasMembers ? figures.groups.map(({ group }) => group) : [];
     const members = await lags.kafkaMembers(view.stream, view.name, names);
@@ -70,10 +72,12 @@ export async function statusesOf(
       maySeeBase: SEE_VIEW.some((action) => may(call, action, { stream, name: topic })),
     });
     const access = accesses[at];
+    const isOpen = !status.private && hidesFields(status.revision?.beside ?? {});
     return {
       ...status,
       groups,
       problems: problems[at]!,
+      ...(isOpen && { warnings: [notPrivateWarning(status.name, topic)] }),
       ...(state !== 'deleted' && { fetching }),
       ...(access && { access }),
     };

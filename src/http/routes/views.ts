@@ -4,8 +4,10 @@
  * A permission on a view is one on all groups of the topic with its name. Winnow acts on the broker with its own login,
  * so whoever chooses a view's filter needs the same permission on the base.
  */
-import type { FilterUse, Mutation, OperationOutcome } from '../../catalog/catalog.js';
+import type { Mutation, OperationOutcome, ViewUse } from '../../catalog/catalog.js';
 import { checkTopicName, checkView } from '../../catalog/naming.js';
+import { checkFollowable } from '../../catalog/views/fault-views.js';
+import { listsIn, withoutLists } from '../../catalog/views/hiding.js';
 import { checkPrivateFilter, checkSamePrivacy } from '../../catalog/views/privacy.js';
 import type { ViewName, StoredView, ViewTopics } from '../../catalog/views/view.js';
 import { checkSameTopics } from '../../catalog/views/view-mutations.js';
@@ -26,12 +28,13 @@ import { type RouteCall, type RouteGroup, route } from '../route.js';
 import { appliedOutcome, applyChange, change, firstOutcome, ifThere, whoOf } from './catalog-change.js';
 import { PAST_VIEW, VIEW, VIEW_STATUS } from './catalog-examples.js';
 import { flagOf, listQueryOf, operationIdOf } from './catalog-request.js';
-import { definitionIn, filterUseOf, visibleEntry } from './groups.js';
+import { definitionIn, visibleEntry } from './groups.js';
 import { KAFKA_ROUTE } from './kafka.js';
 import { SATELLITES } from './openapi-examples.js';
 import { checkGuarded, permitPublishing } from './private-views.js';
+import { listsOfView, listWarnings, permitFollowing, viewToFollow, viewUseOf, withText } from './view-filter.js';
 import { statusesOf } from './view-status.js';
-import { withWarnings } from './warnings.js';
+import { withMoreWarnings, withWarnings } from './warnings.js';
 
 const ADMIN: readonly Action[] = ['filter:admin'];
 const DELETE: readonly Action[] = ['filter:delete'];
@@ -39,8 +42,6 @@ const SKIP: readonly Action[] = ['offset:store'];
 
 /** What a deletion is to do with the view's topic. */
 type TopicFate = 'delete' | 'give_back' | 'unsaid';
-
-type ViewUse = FilterUse & Pick<StoredView, 'private'>;
 
 type Save = (topics: ViewTopics) => Promise<OperationOutcome>;
 
@@ -170,7 +171,9 @@ export const VIEWS: RouteGroup = {
 };
 
 async function putView(call: RouteCall, body: wire.PutViewRequest, isReplacing: boolean): Promise<OperationOutcome> {
-  const { operation_id, topic: named, private: wantsPrivate, ...wanted } = body;
+  const { operation_id, topic: named, private: wantsPrivate, ...given } = body;
+  const wanted = withText(given, isReplacing);
+  const { faults_of } = wanted;
   const view = viewOf(call);
   const operationId = operationIdOf(call.request, operation_id);
   const first = await firstOutcome(call, operationId);
@@ -178,18 +181,21 @@ async function putView(call: RouteCall, body: wire.PutViewRequest, isReplacing: 
   // A retry must repeat the first mutation, whatever has happened to the view since.
   const stored =
     first && 'base_id' in first.result ? first.result : await (isReplacing ? livingView : storedView)(call);
-  const topic = named ?? (isReplacing ? stored?.topic : undefined);
+  const followed = faults_of === undefined || first ? undefined : await viewToFollow(call, view.stream, faults_of);
+  const topic = named ?? (isReplacing || (first && faults_of) ? stored : followed)?.topic;
   if (topic === undefined) refuse('invalid_request', 'Name the base of the view in "topic".', { field: '/topic' });
   checkView({ ...view, topic });
   // The catalog refuses the change if the view is private by then, and this says that it isn't.
   const isPrivate = wantsPrivate ?? (isReplacing && stored?.private === true);
+  if (followed !== undefined) checkFollowable({ topic, private: isPrivate }, followed);
   const permitOnBase = (): void => {
     permit(call, ADMIN, topic);
+    if (faults_of !== undefined) permitFollowing(call, view.stream, faults_of);
     if (isPrivate) permitPublishing(call, kafkaOf(call), topic);
   };
   permitOnBase();
   const use: ViewUse = {
-    ...(await filterUseOf(call, wanted)),
+    ...(await viewUseOf(call, wanted)),
     ...(isReplacing && { replace: true }),
     ...(isPrivate && { private: true }),
   };
@@ -200,9 +206,14 @@ async function putView(call: RouteCall, body: wire.PutViewRequest, isReplacing: 
   const [problems = []] = living && !first && !isReplacing ? await kafkaOf(call).reconciler.problemsOf([living]) : [];
   const loss = problems.find(({ code }) => /_(?:missing|replaced)$/.test(code));
   if (loss !== undefined) refuse('conflict', loss.detail);
+  const before = await listsOfView(call, living);
   const outcome = await (living ? save(living) : createView(call, topic, use, save));
+  const saved = (outcome as Extract<OperationOutcome, { status: 'applied' }>).result as StoredView;
+  if (saved.faults_of !== undefined) return outcome;
+  const after = { ...listsIn(wanted), ...(await listsOfView(call, saved)) };
+  const reply = withMoreWarnings(outcome, listWarnings(saved, before, after));
   const entry = await ifThere(() => visibleEntry(call, wanted));
-  return entry === undefined ? outcome : withWarnings(call, outcome, entry, viewKey(view.stream, topic));
+  return entry === undefined ? reply : withWarnings(call, reply, withoutLists(entry), viewKey(view.stream, topic));
 }
 
 async function checkNewView(call: RouteCall, topic: string, isPrivate: boolean | undefined): Promise<wire.ViewCheck> {
@@ -278,10 +289,7 @@ async function deleteView(
     await (fate === 'delete' ? checkDeletable(admin, doomed) : checkGivable(givingOf(call), doomed));
   const outcome = await changeView(call, operationId, DELETE, { kind: 'delete_view', ...viewOf(call) });
   const deleted = (outcome as Extract<OperationOutcome, { status: 'applied' }>).result as StoredView;
-  const warned = (warnings: readonly Warning[]): OperationOutcome => ({
-    ...outcome,
-    ...(warnings.length > 0 && { warnings }),
-  });
+  const warned = (warnings: readonly Warning[]): OperationOutcome => withMoreWarnings(outcome, warnings);
   const view = await storedView(call);
   if (view === undefined) {
     // This is a retry. A view is forgotten before its topic is gone only if that was given back.

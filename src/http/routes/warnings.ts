@@ -49,9 +49,12 @@ export async function withWarnings<Reply extends object>(
   source?: Source,
 ): Promise<Reply> {
   const reply = await replying;
-  const warnings = await warningsOf(call, filter, source);
+  return withMoreWarnings(reply, await warningsOf(call, filter, source));
+}
+
+export function withMoreWarnings<Reply extends object>(reply: Reply, warnings: readonly Warning[] = []): Reply {
   const own = (reply as { warnings?: Warning[] }).warnings ?? [];
-  return warnings === undefined ? reply : { ...reply, warnings: [...own, ...warnings] };
+  return warnings.length === 0 ? reply : { ...reply, warnings: [...own, ...warnings] };
 }
 
 export async function withWarningsOfBoth(
