@@ -5,6 +5,7 @@
  * The caller hands in the parts that are slow to load: the pool, the metrics and the catalog's policies. This file
  * imports only their types, so a command loads nothing that it doesn't use.
  */
+import { randomBytes } from 'node:crypto';
 import v8 from 'node:v8';
 import { type Admission, createAdmission } from './admission/admission.js';
 import { openRemoteLog } from './open-remote-log.js';
@@ -25,7 +26,8 @@ import { warmUpTask } from './run/warm-up.js';
 import { Runner, type RunnerOptions } from './run/runner.js';
 import { CACHE_RESULTS_SHARE } from './core/limits/fetch-filter-limits.js';
 import { FetchFilter } from './listener/filtering/fetch-filter.js';
-import { TURNS_AWAITED, TURNS_CELLS, type WorkerModules, type WorkerTask } from './scan/task.js';
+import { HASH_SECRET_BYTES_MIN } from './core/limits/rewrite-limits.js';
+import { type HashSecrets, TURNS_AWAITED, TURNS_CELLS, type WorkerModules, type WorkerTask } from './scan/task.js';
 
 export interface RuntimeOptions<Pool extends TaskPool = TaskPool> extends Pick<
   RunnerOptions,
@@ -33,7 +35,10 @@ export interface RuntimeOptions<Pool extends TaskPool = TaskPool> extends Pick<
 > {
   readonly config: Pick<Config, 'admission' | 'slice' | 'limits' | 'stores' | 'brokers'> & {
     readonly schemas: Pick<Config['schemas'], 'id_bytes'>;
+    readonly views?: Config['views'];
   };
+  /** True if lists that aren't saved hash with `views.hash_secret` too. Only a command may, whose user has the secret. */
+  readonly triesWithSecret?: boolean;
   /** How many tasks run at once. */
   readonly workers: number;
   readonly modules: WorkerModules;
@@ -74,7 +79,7 @@ export interface Runtime<Pool extends TaskPool = TaskPool> {
  */
 export async function startRuntime<Pool extends TaskPool>(options: RuntimeOptions<Pool>): Promise<Runtime<Pool>> {
   const { config, workers, modules, schemas, continuationKeys, columns, startPool, ...others } = options;
-  const { onThrottle, onFetchFault, cacheBytesMax = 0, ...runnerOptions } = others;
+  const { onThrottle, onFetchFault, cacheBytesMax = 0, triesWithSecret = false, ...runnerOptions } = others;
   const brokers = new Map(
     Object.entries(config.brokers).map(([name, one]) => [name, openRemoteLog(name, one, onThrottle)]),
   );
@@ -102,6 +107,7 @@ export async function startRuntime<Pool extends TaskPool>(options: RuntimeOption
     continuationKeys,
     payloadBytesMax: config.limits.max_payload_bytes,
     batchBytesMax: config.limits.batch_bytes_max,
+    hashSecrets: hashSecretsOf(config.views?.hash_secret ?? '', triesWithSecret),
     modules,
     turns: turns.buffer,
     columns,
@@ -138,4 +144,9 @@ export async function startRuntime<Pool extends TaskPool>(options: RuntimeOption
     onFault: onFetchFault,
   });
   return { runner, fetchFilter, admission, pool, registry, fetched, schemaOptions, close };
+}
+
+function hashSecretsOf(secret: string, isForTrials: boolean): HashSecrets {
+  const ofViews = secret === '' ? undefined : new TextEncoder().encode(secret);
+  return { ofViews, ofTrials: isForTrials && ofViews !== undefined ? ofViews : randomBytes(HASH_SECRET_BYTES_MIN) };
 }

@@ -80,7 +80,7 @@ const MAY_IMPORT: Record<string, readonly string[]> = {
   iggy: ['config', 'segment', 'source'],
   registry: ['wire', 'config', 'codec'],
   filter: ['codec'],
-  rewrite: ['segment', 'codec'],
+  rewrite: ['segment', 'codec', 'filter'],
   scan: ['wire', 'segment', 'codec', 'filter', 'rewrite', 'source'],
   catalog: ['wire', 'segment', 'codec', 'filter', 'source'],
   pool: ['wire', 'segment', 'codec', 'filter', 'scan'],

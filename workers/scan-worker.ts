@@ -39,6 +39,7 @@ const runner = new SliceRunner({
   continuationKeys: setup.continuationKeys,
   ...(setup.batchBytesMax === undefined ? {} : { batchBytesMax: setup.batchBytesMax }),
   payloadBytesMax: setup.payloadBytesMax,
+  hashSecrets: setup.hashSecrets,
   openSegment: (...segment) => openPlace(stores, ...segment),
   ...(turns === undefined ? {} : { isAwaited: () => Atomics.load(turns, TURNS_AWAITED) > 0 }),
   ...(setup.columns === undefined ? {} : { columns: columnDepsOf(setup.columns, setup.stores) }),

@@ -51,6 +51,8 @@ export class SchemaPrefix implements NameReader<Schema> {
   name: SchemaName = NO_ID;
   id = NO_ID;
   datumStart = 0;
+  /** Set if the schema that was found last is a JSON Schema. */
+  jsonSchema: FoundSchema<Schema>['jsonSchema'];
   private form = IN_PREFIX;
   /** Which of Apicurio's headers had the name. */
   private kind: IdKind = 'globalId';
@@ -114,6 +116,7 @@ export class SchemaPrefix implements NameReader<Schema> {
     const found = this.find(name, kind);
     if (typeof found === 'number') return found;
     this.encryption = found.encryption;
+    this.jsonSchema = found.jsonSchema;
     this.id = found.id ?? NO_ID;
     if (found.mistake !== undefined) return UNKNOWN_SCHEMA;
     // A listed schema is the request's, also if only the registry could tell its GUID.

@@ -89,6 +89,8 @@ export interface RegistrySchema {
   readonly guid?: string;
   /** Null for a JSON Schema, whose records are read without it. */
   readonly source: SchemaSource | null;
+  /** The text of a JSON Schema, without its references. A view that hides fields needs it. */
+  readonly jsonSchema?: string;
   /** The size of the schema with its references. */
   readonly bytes: number;
   readonly encryption?: EncryptionRules;
@@ -127,6 +129,8 @@ export interface FoundSchema<Schema> {
   readonly id: number | undefined;
   /** Null for a JSON Schema, whose records are read without it, and if there is a `mistake`. */
   readonly schema: Schema | null;
+  /** Set for a JSON Schema. It is the same object for as long as the worker keeps the schema. */
+  readonly jsonSchema?: { readonly text: string };
   /** Why the schema can't be used, in whole sentences. */
   readonly mistake?: string;
   /** True if the mistake is only that the filter's reader schema can't read this schema. */

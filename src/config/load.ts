@@ -9,6 +9,7 @@
  */
 import { TomlError, parse } from 'smol-toml';
 import { refuse } from '../core/error-codes.js';
+import { HASH_SECRET_BYTES_MIN } from '../core/limits/rewrite-limits.js';
 import { isLoopback } from '../core/loopback.js';
 import { FIXED, GivenSettings, NAMED, type Variables } from './given.js';
 import { type ListenerSettings, readListener } from './listener-settings.js';
@@ -63,6 +64,7 @@ export function configFrom(given: GivenSettings): Config {
   const schemas = { ...settings.schemas, registry: readSchemaRegistry(settings.schemas, given) };
   checkExposure(settings, faults);
   checkCatalog(settings.catalog, faults);
+  checkHashSecret(settings.views.hash_secret, faults);
   if (faults.length > 0) refuse('invalid_request', `configuration refused: ${faults.join('; ')}`);
   return frozen({ ...others, auth, schemas, ...(kafka && { kafka }) });
 }
@@ -147,6 +149,13 @@ function readJwt(auth: Settings['auth'], faults: string[]): TokenSettings | unde
     faults.push(`auth.jwt_key: the secret must have at least ${HS256_BYTES_MIN} bytes`);
   }
   return { algorithm, key, issuer, audience, clockToleranceMs: auth.jwt_clock_tolerance };
+}
+
+function checkHashSecret(secret: string, faults: string[]): void {
+  if (secret === '' || Buffer.byteLength(secret) >= HASH_SECRET_BYTES_MIN) return;
+  faults.push(
+    `views.hash_secret (WINNOW_VIEWS_HASH_SECRET): the secret must have at least ${HASH_SECRET_BYTES_MIN} bytes, as from "openssl rand -hex 32"`,
+  );
 }
 
 function readSchemaRegistry(schemas: Settings['schemas'], given: GivenSettings): RegistrySettings | undefined {

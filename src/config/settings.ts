@@ -19,6 +19,7 @@ import {
   PAYLOAD_BYTES_CEILING,
   PROGRESS_MS_CAP,
 } from '../core/limits/limits.js';
+import { HASH_SECRET_BYTES_MIN } from '../core/limits/rewrite-limits.js';
 import {
   POLICIES_CACHED,
   POLICIES_CACHED_MAX,
@@ -334,6 +335,14 @@ export const SETTINGS = {
     folder_max: size('1 GiB', { min: '16 KiB', max: '64 GiB', doc: 'Largest size of the columns in the folder.' }),
     forbidden_topics: list(readTopics, {
       doc: 'Topics that never get columns, each written as `STREAM/TOPIC`. A `*` matches any text.',
+    }),
+  },
+  views: {
+    hash_secret: text('', {
+      isSecret: true,
+      doc:
+        `The secret with which views [hash fields](contract/hidden-fields.md#hashes), of at least ${HASH_SECRET_BYTES_MIN} bytes. ` +
+        'All replicas need the same. Without it, `hash` is refused.',
     }),
   },
   schemas: {

@@ -99,14 +99,17 @@ async function complete(
     ...(encryption && { encryption }),
   };
   const type = checkedType(root['schemaType'] ?? 'AVRO', which);
-  if (type === 'JSON' && encryption === undefined) return { ...facts, source: null, bytes: 0 };
+  if (type === 'JSON' && encryption === undefined) {
+    // Only rules of encryption need its references.
+    const text = typeof root['schema'] === 'string' ? root['schema'] : '';
+    return { ...facts, ...contentOf(type, { text, references: [], bytes: Buffer.byteLength(text) }) };
+  }
   const linked = linkedText(connection, root, place.context, which);
   const mayCrossGroups = isApicurio(connection.url) && linked.links.length > 0 && place.id !== undefined;
   const across = mayCrossGroups ? await new ApicurioApi(connection, which).acrossGroups(place.id, linked) : undefined;
   const texts = across ?? (await collectTexts(linked, which));
-  const schema = { ...facts, source: sourceOf(type, texts), bytes: texts.bytes };
+  const schema = { ...facts, ...contentOf(type, texts) };
   if (type !== 'JSON') return schema;
-  // A JSON Schema is only needed for its tags.
   return {
     ...schema,
     encryption: { ...encryption!, jsonSchema: [{ name: '', text: texts.text }, ...texts.references] },
@@ -120,7 +123,7 @@ async function fetchFromApicurio(
 ): Promise<RegistrySchema | undefined> {
   const which = `Schema ${id} of the schema registry`;
   const found = await new ApicurioApi(connection, which).schema(kind, id);
-  return found && { id, source: sourceOf(checkedType(found.type, which), found.texts), bytes: found.texts.bytes };
+  return found && { id, ...contentOf(checkedType(found.type, which), found.texts) };
 }
 
 function checkedType(type: unknown, which: string): SchemaType {
@@ -128,11 +131,13 @@ function checkedType(type: unknown, which: string): SchemaType {
   return refuse('invalid_request', `${which} is neither Avro, Protobuf nor JSON Schema.`);
 }
 
-function sourceOf(type: SchemaType, { text, references }: SchemaTexts): SchemaSource | null {
-  if (type === 'JSON') return null;
-  return type === 'AVRO'
-    ? { kind: 'avro', schema: text, references }
-    : { kind: 'proto_text', text, messageType: '', references };
+function contentOf(type: SchemaType, { text, references, bytes }: SchemaTexts): RegistrySchema {
+  if (type === 'JSON') return { source: null, jsonSchema: text, bytes };
+  const source: SchemaSource =
+    type === 'AVRO'
+      ? { kind: 'avro', schema: text, references }
+      : { kind: 'proto_text', text, messageType: '', references };
+  return { source, bytes };
 }
 
 /** `context` is that of the schema in the reply. */

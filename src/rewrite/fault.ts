@@ -4,9 +4,9 @@ import type { FieldRule } from './field-rule.js';
 
 /** Ends the rewriting of one record. */
 export class RewriteFault extends Fault {
-  readonly detail: string;
+  readonly detail: string | undefined;
 
-  constructor(reason: Reason, detail: string) {
+  constructor(reason: Reason, detail: string | undefined) {
     super(reason);
     this.detail = detail;
   }

@@ -10,19 +10,11 @@ export const HASH_TEXT_BYTES = 36;
 const HEX_DIGITS = Buffer.from('0123456789abcdef');
 const HYPHEN = 0x2d;
 
-const MARK_LABEL = 'winnow.views.hash_secret';
-const MARK_BYTES = 8;
-
 export class Hasher {
   private readonly key: KeyObject;
 
   constructor(secret: Uint8Array) {
     this.key = createSecretKey(secret);
-  }
-
-  /** Tells secrets apart without giving one away. The catalog stores it. */
-  get mark(): string {
-    return createHmac('sha256', this.key).update(MARK_LABEL).digest().toString('hex', 0, MARK_BYTES);
   }
 
   /** Appends the hash of some bytes. The caller leaves an empty value as it is. */

@@ -27,6 +27,7 @@ import {
   type FramePlace,
   OVERHEAD_PER_RECORD,
   type SliceContext,
+  type Taken,
 } from './pages/filter-pager.js';
 import { REJECTED_COUNT, type ProgressTable } from './progress-table.js';
 import type { FilterChange, OpenPageState } from './task.js';
@@ -178,16 +179,17 @@ export class ActiveFilters {
   }
 
   /** Hands a match or a fault on the current record to the filter's pager. */
-  take(filter: number, outcome: Outcome, bytes: Uint8Array, frame: Frame, place: FramePlace): void {
+  take(filter: number, outcome: Outcome, bytes: Uint8Array, frame: Frame, place: FramePlace): Taken {
     this.settle(filter);
     const pager = this.pager(filter);
-    pager.take(outcome, bytes, frame, place);
+    const taken = pager.take(outcome, bytes, frame, place);
     if (!pager.isRunning) {
       this.leave(filter);
-      return;
+    } else if (taken === 'taken') {
+      this.settledRecords[filter] = this.pass[RECORDS]! + 1;
+      this.settledBytes[filter] = this.pass[BYTES]! + frame.frameEnd - frame.frameStart;
     }
-    this.settledRecords[filter] = this.pass[RECORDS]! + 1;
-    this.settledBytes[filter] = this.pass[BYTES]! + frame.frameEnd - frame.frameStart;
+    return taken;
   }
 
   /** Notes that a filter rejects the current record for a reason, such as another codec. `passed` still counts it. */

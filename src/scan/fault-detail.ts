@@ -11,6 +11,7 @@ import { MALFORMED } from '../core/record/verdict.js';
 import type { EvaluationLimits, LoweredFilter } from '../filter/ir.js';
 import { faultCauseOf } from '../filter/oracle/fault-cause.js';
 import { type EvaluatedRecord, type RecordValues, readRecord } from '../filter/oracle/record-values.js';
+import type { RecordPart } from '../rewrite/field-rule.js';
 import type { Frame } from '../segment/frame.js';
 import type { SliceControl } from './control.js';
 import { sharedDecoders } from './compile/payload-decoders.js';
@@ -29,7 +30,8 @@ export interface FaultFacts {
   readonly schema?: SchemaName;
 }
 
-export type FactsOfFault = (filter: LoweredFilter, bytes: Uint8Array, frame: Frame) => FaultFacts;
+/** `part` is where the fault is, if the filter's rewriter has found it. The filter itself may not read that. */
+export type FactsOfFault = (filter: LoweredFilter, bytes: Uint8Array, frame: Frame, part?: RecordPart) => FaultFacts;
 
 /** Finds the facts for one slice. Filters that stop at the same record share its decoding. */
 export function faultFacts(
@@ -39,7 +41,7 @@ export function faultFacts(
 ): FactsOfFault {
   let decodersOf: ReturnType<typeof sharedDecoders> | undefined;
   let last: { readonly offset: number; readonly record: EvaluatedRecord } | undefined;
-  return (filter, bytes, { offset, payloadStart, payloadEnd, headersStart, headersEnd, marks }) => {
+  return (filter, bytes, { offset, payloadStart, payloadEnd, headersStart, headersEnd, marks }, part) => {
     // The name of a schema is in the first bytes, so a large payload still gets it.
     const isLarge = payloadEnd - payloadStart > FAULT_DETAIL_BYTES_MAX;
     const end = isLarge ? payloadStart + NAME_BYTES_MAX : payloadEnd;
@@ -51,7 +53,7 @@ export function faultFacts(
     decodersOf ??= sharedDecoders(schemas);
     try {
       const reading = readRecord(filter, decodersOf(filter), last.record, limits);
-      const { detail: found, schema } = faultCauseOf(reading);
+      const { detail: found, schema } = faultCauseOf(reading, part);
       const details = found !== undefined && (!isLarge || holdsForWhole(found)) ? [found] : [];
       // Only the detail of a small payload under CEL has said so already.
       const isUntold = found !== undefined && schema === undefined && (isLarge || filter.findsSchemas !== true);

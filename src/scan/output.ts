@@ -11,30 +11,73 @@
  * - Pages and batches get a record's bytes and size only from here. They use the stored frame to count what was read.
  * - They copy bytes that aren't the stored ones at once, so one buffer can serve every record.
  * - Nothing is allocated or copied for a record that leaves as it is stored.
+ * - A filter that hides fields lets no stored byte of a fault out, whatever its policies are. Only its view of
+ *   faults does.
  */
-import { NO_REASON, type Outcome, type Reason, reasonOf, SELECTED, verdictOf } from '../core/record/verdict.js';
+import {
+  FAULT_HEADER,
+  isDataFault,
+  MISSING_SCHEMA,
+  NO_REASON,
+  NOT_REWRITABLE,
+  type Outcome,
+  type Reason,
+  REASON_NAMES,
+  reasonOf,
+  SCHEMA_PENDING,
+  SELECTED,
+  UNKNOWN_SCHEMA,
+  verdictOf,
+} from '../core/record/verdict.js';
 import type { FaultPolicy, LoweredFilter } from '../filter/ir.js';
+import { FrameWriter } from '../rewrite/frame-writer.js';
+import type { RecordRewriter } from '../rewrite/record-rewriter.js';
 import { Frame } from '../segment/frame.js';
+import type { FactsOfFault, FaultFacts } from './fault-detail.js';
 import { policyFor } from './fault-policy.js';
 
-/** What becomes of a record: it is delivered (`pass`), it is left out (`drop`), or the filter ends before it (`stop`). */
-export type Fate = FaultPolicy;
+/**
+ * What becomes of a record: it is delivered (`pass`), it is left out (`drop`), the filter ends before it (`stop`), or
+ * it counts as if the filter had said no (`reject`).
+ */
+export type Fate = FaultPolicy | 'reject';
+
+/** What decides about the records of one filter. */
+export interface OutputRules {
+  readonly lowered: LoweredFilter;
+  /** Set if it hides fields. */
+  readonly rewriter?: RecordRewriter | undefined;
+  /** True if its faults leave in place of its matches. */
+  readonly deliversFaults?: boolean | undefined;
+  /** True if a `pass` policy only brings faults to a search, which reports them. */
+  readonly passesToReport?: boolean | undefined;
+}
+
+/** The stand-ins of a slice that get a detail from the plain decoder. That is slow, and reports show only the first. */
+const EXPLAINED_STAND_INS_MAX = 20;
 
 const NO_BYTES = new Uint8Array(0);
 const NO_FRAME = new Frame();
+
+const faultWriter = new FrameWriter();
 
 /** Each filter of a pass has its own. Its members describe the last record taken, until the pass moves on. */
 export class Output {
   /** The record that leaves is `frame` in `bytes`. It has the layout of the stored one. */
   bytes: Uint8Array = NO_BYTES;
   frame: Frame = NO_FRAME;
-  /** Why the record is a fault. NO_REASON for a match. */
+  /** Why the record is a fault. NO_REASON for a match. With SCHEMA_PENDING, it must be judged again. */
   reason: Reason = NO_REASON;
-  private readonly filter: LoweredFilter;
+  private readonly rules: OutputRules;
+  private readonly factsOf: FactsOfFault;
   private stored: Frame = NO_FRAME;
+  /** True if the filter selected the record, so that a fault is the rewriter's. */
+  private isMatch = false;
+  private standIns = 0;
 
-  constructor(filter: LoweredFilter) {
-    this.filter = filter;
+  constructor(rules: OutputRules, factsOf: FactsOfFault) {
+    this.rules = rules;
+    this.factsOf = factsOf;
   }
 
   /** True if the record leaves as it is stored. Only then may its bytes be copied late, or be sent still compressed. */
@@ -44,10 +87,59 @@ export class Output {
 
   /** Takes a match or a fault for the stored record `frame`. Rejections never get here. */
   take(outcome: Outcome, bytes: Uint8Array, frame: Frame): Fate {
+    const { rewriter, deliversFaults } = this.rules;
     this.stored = frame;
+    this.leaveAs(bytes, frame);
+    this.isMatch = verdictOf(outcome) === SELECTED;
+    this.reason = this.isMatch ? (rewriter?.rewrite(bytes, frame) ?? NO_REASON) : reasonOf(outcome);
+    if (deliversFaults === true) return this.takeIfFault();
+    if (this.reason !== NO_REASON) return this.takeFault();
+    if (rewriter !== undefined) this.leaveAs(rewriter.bytes, rewriter.frame);
+    return 'pass';
+  }
+
+  /** Says what is wrong with a record whose fate was `stop`. */
+  facts(): FaultFacts {
+    const { lowered, rewriter } = this.rules;
+    if (!this.isMatch) return this.factsOf(lowered, this.bytes, this.stored);
+    const { part, detail } = rewriter!;
+    const own = detail === undefined ? {} : { detail: part === 'key' ? `in the key, ${detail}` : detail };
+    return this.reason === NOT_REWRITABLE ? own : { ...own, ...this.factsOf(lowered, this.bytes, this.stored, part) };
+  }
+
+  private takeFault(): Fate {
+    const { lowered, rewriter } = this.rules;
+    // A filter that reads no payload doesn't notice that it is foreign.
+    if (this.isMatch && !isDataFault(this.reason) && lowered.foreignPolicy !== 'pass') return 'drop';
+    const fate = policyFor(lowered, this.reason);
+    if (fate === 'pass' && rewriter !== undefined) this.leaveAsStandIn();
+    return fate;
+  }
+
+  /** A search passes its faults in order to report them. It gets their place, and their detail as the payload. */
+  private leaveAsStandIn(): void {
+    this.standIns += 1;
+    const isExplained = this.reason === NOT_REWRITABLE || this.standIns <= EXPLAINED_STAND_INS_MAX;
+    const { detail = '' } = isExplained ? this.facts() : {};
+    faultWriter.writeStandIn(this.bytes, this.stored, detail);
+    this.leaveAs(faultWriter.out.bytes, faultWriter.frame);
+  }
+
+  /** For a view of faults (docs/contract/hidden-fields.md "A view of faults"). */
+  private takeIfFault(): Fate {
+    const { reason } = this;
+    // Nobody knows yet whether these are faults.
+    if (reason === SCHEMA_PENDING) return 'stop';
+    if (reason === UNKNOWN_SCHEMA) return this.rules.passesToReport === true ? this.takeFault() : 'stop';
+    if (!isDataFault(reason) && reason !== MISSING_SCHEMA) return 'reject';
+    faultWriter.writeWithHeader(this.bytes, this.stored, FAULT_HEADER, REASON_NAMES[reason]);
+    this.leaveAs(faultWriter.out.bytes, faultWriter.frame);
+    this.reason = NO_REASON;
+    return 'pass';
+  }
+
+  private leaveAs(bytes: Uint8Array, frame: Frame): void {
     this.bytes = bytes;
     this.frame = frame;
-    this.reason = verdictOf(outcome) === SELECTED ? NO_REASON : reasonOf(outcome);
-    return this.reason === NO_REASON ? 'pass' : policyFor(this.filter, this.reason);
   }
 }

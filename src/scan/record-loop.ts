@@ -149,9 +149,13 @@ export class RecordLoop {
         }
         const outcome = program.evaluate(filter);
         const reason = reasonOf(outcome);
-        if (reason === SCHEMA_PENDING) this.awaitSchema(filter);
-        else if (verdictOf(outcome) !== REJECTED) activeFilters.take(filter, outcome, bytes, frame, this.place);
-        else if (reason !== NO_REASON) activeFilters.leaveOut(filter, reason);
+        if (reason === SCHEMA_PENDING) {
+          this.awaitSchema(filter);
+        } else if (verdictOf(outcome) === REJECTED) {
+          if (reason !== NO_REASON) activeFilters.leaveOut(filter, reason);
+        } else if (activeFilters.take(filter, outcome, bytes, frame, this.place) === 'pending') {
+          this.awaitSchema(filter);
+        }
         control.evaluatedOn(frame.frameEnd - frame.frameStart, program.work);
       }
       const unvalidated = only === ANY_FILTER ? program.unvalidated : 0;

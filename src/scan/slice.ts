@@ -46,6 +46,7 @@ import type { ScanSpec, SegmentSpec } from './plan/spec.js';
 import { firstMark, givenFrontier, isBelow, startOf } from './start.js';
 import type {
   FilterChange,
+  HashSecrets,
   ScanCursorState,
   ScanState,
   SliceCounters,
@@ -72,6 +73,7 @@ export interface SliceDeps {
   readonly batchBytesMax?: number;
   /** As `WorkerSetup.payloadBytesMax`. */
   readonly payloadBytesMax?: number | undefined;
+  readonly hashSecrets?: HashSecrets | undefined;
   /** Newest first. The first key signs, all of them verify. */
   readonly continuationKeys: readonly Uint8Array[];
   /**
@@ -142,6 +144,7 @@ export class SliceRunner {
       deps.schemas,
       deps.payloadBytesMax,
       deps.schemaOptions,
+      deps.hashSecrets,
     );
     this.warnings = new ScanWarnings(this.compiler);
   }

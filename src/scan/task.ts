@@ -462,6 +462,14 @@ export type WorkerReply<T> =
 export const TURNS_AWAITED = 0;
 export const TURNS_CELLS = 1;
 
+/** The secrets of `hash` (docs/contract/hidden-fields.md "Hashes"). */
+export interface HashSecrets {
+  /** For saved views. Without it, `hash` is refused. */
+  readonly ofViews?: Uint8Array | undefined;
+  /** For lists that are only tried. If it were the other, whoever may try a list could have guesses hashed. */
+  readonly ofTrials: Uint8Array;
+}
+
 /** Handed to each worker once, at its start. */
 export interface WorkerSetup {
   /** By store name. */
@@ -479,6 +487,7 @@ export interface WorkerSetup {
   readonly batchBytesMax?: number;
   /** The largest payload that filters read; PAYLOAD_BYTES_MAX by default. */
   readonly payloadBytesMax?: number;
+  readonly hashSecrets?: HashSecrets;
   /** `TURNS_CELLS` Int32 cells, kept up to date by the main thread; without them every slice ends at its bounds. */
   readonly turns?: SharedArrayBuffer;
 }

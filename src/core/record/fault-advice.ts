@@ -44,8 +44,9 @@ const REMEDIES: Readonly<Record<string, string>> = {
   too_deep: 'Have the producer nest its values less deeply.',
   unknown_schema:
     "The schema must be in the registry (schemas.registry_url) or, from the service's start, in the schema folder. A payload's schema must also be in schema_refs, if the filter has them. Reading then goes on at this record.",
-  packed: `A value couldn't be unpacked, and may match. ${UNPACK_ADVICE} "winnow grep" with the same expression names each. To deliver such records unjudged, set the foreign policy to pass, except in a private view.`,
-  not_rewritable: 'has a value that keep, hide or hash does not fit',
+  packed: `A value couldn't be unpacked, and may match. ${UNPACK_ADVICE} "winnow grep" with the same expression names each. To deliver such records unjudged, set the foreign policy to pass, except in a view that is private or hides fields.`,
+  not_rewritable:
+    "Only texts and bytes can be hashed, and a path can't go on below a value without fields. Hide that field as a whole instead. A compressed payload can't be rewritten at all.",
   schema_pending: 'Reading goes on by itself when the schema registry answers.',
 } satisfies Record<Exclude<(typeof REASON_NAMES)[number], 'none'>, string>;
 
@@ -82,7 +83,7 @@ const CAUSE_REMEDIES: Readonly<Record<Cause, string>> = {
   notLookedUp:
     'Read again from this offset in a few seconds, as a Kafka consumer does by itself. Then find the producer whose records name unknown schemas.',
   encrypted:
-    'Winnow has no keys, so test only fields that are not encrypted. Or set the fault policy to pass, except in a private view: such records are then delivered unjudged, and the consumer must test them after it decrypts them.',
+    'Winnow has no keys, so test only fields that are not encrypted. Or set the fault policy to pass, except in a view that is private or hides fields: such records are then delivered unjudged, and the consumer must test them after it decrypts them.',
   key: "If the keys are binary numbers, they only seem to name a schema: test bigEndian(record.key) instead. Otherwise the registry must have the key's schema.",
   reader: 'Use a reader schema that can read this schema, or none.',
   notListed: "Add the schema's id to the filter's schema_refs. Reading then goes on at this record.",
@@ -94,7 +95,7 @@ const CAUSE_REMEDIES: Readonly<Record<Cause, string>> = {
   jsonOnly: USE_THAT_CODEC,
   glue: 'Test only the key or the headers of such records.',
   compressed:
-    'The record may be sound. Test only the key or the headers of such records, or set the fault policy to pass, except in a private view: they are then delivered unjudged.',
+    'The record may be sound. Test only the key or the headers of such records, or set the fault policy to pass, except in a view that is private or hides fields: they are then delivered unjudged.',
   binary: FIND_THE_FORMAT,
   otherFormat: FIND_THE_FORMAT,
   otherSchema:
@@ -109,6 +110,7 @@ const NEEDS_OTHER_FILTER: ReadonlySet<string> = new Set([
   'type_mismatch',
   'malformed',
   'packed',
+  'not_rewritable',
   'encrypted',
   'key',
   'reader',
@@ -178,10 +180,11 @@ export function groupAdvice(
   if (skipHint === undefined) return advice;
   if (faults.some(({ reason }) => reason === 'too_large' || reason === 'too_deep')) {
     const pass = `To deliver such records whether they match or not, run ${change('--fault-policy pass')}.`;
-    return [...advice, kind === 'view' ? `${pass} A private view refuses that.` : pass];
+    return [...advice, kind === 'view' ? `${pass} A view that is private or hides fields refuses that.` : pass];
   }
-  if (!faults.some(maySkip)) return advice;
   const drop = `To leave out all such records, run ${change('--fault-policy drop')}.`;
+  if (!faults.some(maySkip))
+    return faults.some(({ reason }) => reason === 'not_rewritable') ? [...advice, drop, skipHint] : advice;
   return [
     ...advice,
     `${IF_BROKEN} "${commandText(`winnow ${kind} preview`, names)}" tries the newest.`,

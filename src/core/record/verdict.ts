@@ -61,6 +61,9 @@ export const REASON_NAMES = [
 /** The names that replies and metrics can show, each once. */
 export const SHOWN_REASONS = [...REASON_NAMES.slice(FOREIGN_CODEC, SCHEMA_PENDING), ...REASON_NAMES.slice(PACKED)];
 
+/** The header in which a view of faults gives the name of the reason. */
+export const FAULT_HEADER = 'winnow.fault';
+
 /** True for the reasons that `fault_policy` decides (`stop`, `pass`, `drop`); the others obey a record policy. */
 export function isDataFault(reason: Reason): boolean {
   return reason >= MALFORMED && reason !== PACKED;

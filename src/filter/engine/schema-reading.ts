@@ -20,7 +20,7 @@ import {
   UNKNOWN_SCHEMA,
 } from '../../core/record/verdict.js';
 import type { FamilySchema } from './deps.js';
-import type { PayloadValues } from './payload-values.js';
+import type { Walk } from './payload-values.js';
 import type { ProgramRecord } from './record.js';
 import type { SchemaWalks } from './schema-walks.js';
 import {
@@ -35,20 +35,21 @@ import {
 const OPEN_OBJECT = 0x7b;
 const OPEN_ARRAY = 0x5b;
 
-export interface ReadingParts<Schema extends FamilySchema> {
+/** A `Reader` takes the datums of one schema. For a filter it is a walk, and for hidden fields a rewriter. */
+export interface ReadingParts<Schema extends FamilySchema, Reader> {
   readonly record: ProgramRecord;
   readonly finder: SchemaFinder<Schema>;
   readonly names: NameReader<Schema>;
   /** The slots of the headers that name a schema. */
   readonly headers: SchemaHeaders<number>;
   readonly isKey: boolean;
-  readonly values: PayloadValues;
-  readonly walks: SchemaWalks<Schema>;
+  readonly values: { read(reader: Reader, start: number, end: number): Reason };
+  readonly walks: Pick<SchemaWalks<Schema>, 'reader'> & { of(schema: Schema): Reader | null };
   /** Null if the codec is `avro` or `protobuf`. */
   readonly readJson: ((start: number, end: number) => Reason) | null;
 }
 
-export class SchemaReading<Schema extends FamilySchema = FamilySchema> {
+export class SchemaReading<Schema extends FamilySchema = FamilySchema, Reader = Walk> {
   /** The id of the schema that was read with, or NO_ID. If none was looked up, only `findId` sets it. */
   id = NO_ID;
   /** The encrypted fields of what was read, or null if it has none. */
@@ -58,14 +59,14 @@ export class SchemaReading<Schema extends FamilySchema = FamilySchema> {
   private schema: Schema | null = null;
   private datumStart = 0;
   private readonly rules: NameRules;
-  private readonly parts: ReadingParts<Schema>;
+  private readonly parts: ReadingParts<Schema, Reader>;
   private readonly hasRegistry: boolean;
   /** True if no schema can be had, so that everything is read as JSON. */
   private readonly isJsonOnly: boolean;
   /** The id of the schema for a record that names none, or NO_ID. */
   private readonly onlyId: number;
 
-  constructor(rules: NameRules, parts: ReadingParts<Schema>) {
+  constructor(rules: NameRules, parts: ReadingParts<Schema, Reader>) {
     const { codec, schemaRefs, findsSchemas } = rules;
     this.rules = rules;
     this.parts = parts;

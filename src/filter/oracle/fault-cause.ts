@@ -20,11 +20,14 @@ export interface FaultCause {
   readonly schema: SchemaName | undefined;
 }
 
-/** `values` is undefined if the header block is malformed, about which there is no more to say. */
-export function faultCauseOf(values: RecordValues | undefined): FaultCause {
+/**
+ * `values` is undefined if the header block is malformed, about which there is no more to say. `alsoRead` is a part of
+ * the record that counts even if the filter doesn't read it.
+ */
+export function faultCauseOf(values: RecordValues | undefined, alsoRead?: 'payload' | 'key' | 'headers'): FaultCause {
   if (values === undefined) return { detail: undefined, schema: undefined };
   const { root } = values.filter;
-  const payload = readsPayload(root) ? values.datum : null;
+  const payload = readsPayload(root) || alsoRead === 'payload' ? values.datum : null;
   if (payload !== null && values.compression !== undefined) return compressedCause(values);
   if (payload?.decoded.ok === false) {
     const { reason, detail } = payload.decoded;
@@ -33,7 +36,7 @@ export function faultCauseOf(values: RecordValues | undefined): FaultCause {
     const hasBoth = detail !== undefined && advice !== undefined;
     return { detail: hasBoth ? `${detail}; ${advice}` : (detail ?? advice), schema: payload.name };
   }
-  const key = readsKey(root) && values.isKeyFault ? values.keyDatum : null;
+  const key = (readsKey(root) || alsoRead === 'key') && values.isKeyFault ? values.keyDatum : null;
   if (key?.decoded.ok === false) {
     const { detail } = key.decoded;
     return { detail: detail && `in the key, ${detail}`, schema: key.name };

@@ -19,7 +19,7 @@ import { domainDigest } from '../../core/digest.js';
 import { type ErrorCode, type Problem, Refusal, refuse } from '../../core/error-codes.js';
 import type { Kernel } from '../../core/kernel.js';
 import { PATTERNS_PER_SCAN_MAX, PATTERNS_PER_WORKER_MAX, PAYLOAD_BYTES_MAX } from '../../core/limits/limits.js';
-import { FILTER_OPTION_LIST, type OptionName } from '../../core/options/filter-options.js';
+import { FILTER_OPTION_LIST, hidesFields, type OptionName } from '../../core/options/filter-options.js';
 import { ValueTape } from '../../core/record/value-tape.js';
 import {
   OPTION_FIELD,
@@ -36,13 +36,15 @@ import type { CompiledRegex, RegexEngine } from '../../filter/text/regex.js';
 import { type ContinuationBinding, NO_DIGEST } from '../../wire/continuation.js';
 import { decodeMsgpack } from '../../wire/msgpack.js';
 import type { ResolvedPolicy, PagePolicy } from '../../wire/policy.js';
+import type { OutputRules } from '../output.js';
+import { Hiding } from './hiding.js';
 import { checkOptionSchemas } from './option-schemas.js';
 import { programInputs } from './program-inputs.js';
 import { RecentlyUsed } from '../../core/recently-used.js';
 import { SchemaCache, type SeenSchemas } from './schema-cache.js';
 import type { FilterEntrySpec, FilterSetSpec, FilterSpec, FilterTextSpec, ScanSpec } from '../plan/spec.js';
 import { StageClock } from '../stage-clock.js';
-import type { FilterPolicy, SliceCounters } from '../task.js';
+import type { FilterPolicy, HashSecrets, SliceCounters } from '../task.js';
 
 /** Scans whose decoded spec and program a worker keeps: as many as run at once in the whole service by default. */
 const SCANS_CACHED_MAX = 64;
@@ -61,8 +63,7 @@ const PREPARED_SCANS_MAX = 1024;
 const PREPARED_TEXTS_MAX = 2 * 1024 * 1024;
 
 /** One filter of a compiled scan. */
-export interface CompiledFilterEntry {
-  readonly lowered: LoweredFilter;
+export interface CompiledFilterEntry extends OutputRules {
   readonly policy: FilterPolicy;
   readonly binding: ContinuationBinding;
 }
@@ -84,10 +85,13 @@ export interface CompiledScan extends CompiledFilterSet {
 }
 
 /** The parts of a compiled filter that are needed to run it. */
-type RunnableFilter = Pick<CompiledFilter, 'lowered' | 'digest'>;
+interface RunnableFilter extends OutputRules, Pick<CompiledFilter, 'digest'> {
+  /** See `optionsOf`. Empty for no filter. */
+  readonly options: string;
+}
 
 /** A group without a filter. */
-const UNFILTERED: RunnableFilter = { lowered: EVERYTHING, digest: NO_DIGEST };
+const UNFILTERED: RunnableFilter = { lowered: EVERYTHING, digest: NO_DIGEST, options: '' };
 
 type CompiledFilters = Omit<CompiledFilterSet, 'schemas'>;
 
@@ -104,6 +108,7 @@ export class ScanCompiler {
   private readonly prepared = new RecentlyUsed<PreparedEntries>(PREPARED_SCANS_MAX, PREPARED_TEXTS_MAX);
   /** Shared by all programs of the worker. Only one of them runs at a time. */
   readonly tape: ValueTape;
+  private readonly hiding: Hiding;
   private readonly isIndexed: boolean;
   private readonly kernel: Kernel | undefined;
   /** The writer schemas of this worker. */
@@ -123,8 +128,10 @@ export class ScanCompiler {
     registered: readonly IdentifiedSchema[] = [],
     maxPayloadBytes: number = PAYLOAD_BYTES_MAX,
     schemaOptions: SchemaOptions = NO_REGISTRY,
+    hashSecrets?: HashSecrets,
   ) {
     this.limits = { maxPayloadBytes };
+    this.hiding = new Hiding(this.limits, hashSecrets);
     this.schemaCache = new SchemaCache(registered, schemaOptions);
     this.patterns = new PatternCache(regex);
     this.clock = clock;
@@ -149,7 +156,7 @@ export class ScanCompiler {
     return this.cached(key, specBytes, counters, (spec: FilterSetSpec) => {
       const schemas = this.schemaCache.seenBy(spec.schemas);
       const compiled = this.filterSet(filterSetKey(spec, schemas), spec, schemas, counters);
-      spec.filters.forEach((filter, i) => checkedOptions(filter, compiled.filters[i]!.lowered, schemas));
+      spec.filters.forEach((filter, i) => checkOptions(filter, compiled.filters[i]!));
       return compiled;
     });
   }
@@ -174,6 +181,7 @@ export class ScanCompiler {
     const { filterOptions } = filter;
     let ofSchemas: readonly FilterWarning[] = [];
     let compiled: CompiledFilter;
+    this.hiding.checkSecret(filter);
     try {
       if (filterOptions !== undefined) ofSchemas = checkOptionSchemas(filterOptions, { ...schemas, ...known });
       compiled = compileFilter(filter.dialect, filter.text, {
@@ -183,16 +191,34 @@ export class ScanCompiler {
         schemas: known,
         ...(filterOptions === undefined ? {} : { filterOptions }),
       });
+      this.hiding.check(filter, compiled.lowered);
     } catch (thrown) {
       if (thrown instanceof Refusal) throw new Refusal(inRequest(thrown.problem, filter));
       throw thrown;
     }
     checkDigest(filter, compiled);
     const { findsSchemas = false, schemaRefs } = compiled.lowered;
-    if ((findsSchemas && schemas.options.hasRegistry) || schemaRefs.some((id) => schemas.fetched.has(id))) {
+    if (
+      ((findsSchemas || hidesFields(filter)) && schemas.options.hasRegistry) ||
+      schemaRefs.some((id) => schemas.fetched.has(id))
+    ) {
       compiled = { ...compiled, lowered: { ...compiled.lowered, usesRegistry: true } };
     }
     return ofSchemas.length === 0 ? compiled : { ...compiled, warnings: [...compiled.warnings, ...ofSchemas] };
+  }
+
+  /** Compiles a filter with all that its `Output` needs. Throws like `compiled`. */
+  compileRunnable(filter: FilterTextSpec, schemas: SeenSchemas): RunnableFilter & Pick<CompiledFilter, 'canonical'> {
+    const { lowered, digest, canonical } = this.compileText(filter, schemas);
+    return {
+      lowered: withValidation(filter, lowered),
+      digest,
+      canonical,
+      options: JSON.stringify([...optionsOf(filter, lowered, schemas), ...this.hiding.secretOptions(filter)]),
+      rewriter: this.hiding.rewriterOf(filter, lowered, schemas),
+      deliversFaults: filter.deliversFaults,
+      passesToReport: filter.passesToReport,
+    };
   }
 
   /** The caching regex engine, for evaluators that compile their own patterns. */
@@ -228,7 +254,7 @@ export class ScanCompiler {
     const key = prepared?.key ?? filterSetKey(spec, schemas);
     const compiled = this.filterSet(key, spec, schemas, counters);
     const entries =
-      prepared?.entries ?? compiled.filters.map((filter, i) => compiledEntry(spec, spec.filters[i]!, filter, schemas));
+      prepared?.entries ?? compiled.filters.map((filter, i) => compiledEntry(spec, spec.filters[i]!, filter));
     if (prepared === undefined && description.length <= PREPARED_TEXTS_MAX) {
       this.prepared.set(description, { key, entries }, description.length);
     }
@@ -246,20 +272,23 @@ export class ScanCompiler {
     if (known === undefined) counters.filterCacheMisses += spec.filters.length;
     else counters.filterCacheHits += spec.filters.length;
     const compiled = known ?? this.compileFilters(key, spec.filters, schemas);
-    // Check on a cache hit too: this request may expect a different digest for the same text.
-    if (known !== undefined) spec.filters.forEach((entry, i) => checkDigest(entry, known.filters[i]!));
+    // Check on a cache hit too: this request may expect a different digest or secret for the same text.
+    known?.filters.forEach((filter, i) => {
+      checkDigest(spec.filters[i]!, filter);
+      this.hiding.checkSecret(spec.filters[i]!);
+    });
     this.filterSets.set(key, compiled, weightOf(spec));
     return { schemas, ...compiled };
   }
 
   private compileFilters(key: string, entries: readonly FilterSpec[], schemas: SeenSchemas): CompiledFilters {
     const filters = entries.map((entry) =>
-      isUnfiltered(entry.resolved) ? UNFILTERED : withValidation(entry, this.compileText(entry, schemas)),
+      isUnfiltered(entry.resolved) ? UNFILTERED : this.compileRunnable(entry, schemas),
     );
     checkPatterns(filters);
     const stages = new StageClock(this.clock);
     const inputs = programInputs(this.patterns, this.limits, this.kernel, this.tape);
-    const lowered = filters.map((filter) => filter.lowered);
+    const lowered = filters.map(asJudged);
     const program = compileProgram(
       lowered,
       {
@@ -292,20 +321,24 @@ function descriptionOf({ stream, topic, generation, partitionId, filters }: Scan
 
 function filterSetKey({ filters }: FilterSetSpec, schemas: SeenSchemas): string {
   const texts = filters.map((filter) => {
-    const { dialect, strict, filterOptions, passesToReport, text, resolved } = filter;
+    const { dialect, strict, filterOptions, passesToReport, isOfView, deliversFaults, text, resolved } = filter;
     if (isUnfiltered(resolved)) return 'unfiltered';
     const outside = OUTSIDE_OPTIONS.map(({ key }) => filter[key as keyof OutsideOptions]);
-    return [dialect, strict, filterOptions, outside, passesToReport, text];
+    return [dialect, strict, filterOptions, outside, passesToReport, isOfView, deliversFaults, text];
   });
   return domainDigest('winnow.filter-set', `${schemas.key}\n${JSON.stringify(texts)}`);
 }
 
 /** Applies the entry's `validate`. A `pass` policy delivers records whatever they hold, so it needs all validated. */
-function withValidation({ validate, passesToReport }: FilterTextSpec, filter: RunnableFilter): RunnableFilter {
-  const { lowered, digest } = filter;
+function withValidation({ validate, passesToReport }: FilterTextSpec, lowered: LoweredFilter): LoweredFilter {
   const passes = [lowered.faultPolicy, lowered.foreignPolicy, lowered.mismatchPolicy].includes('pass');
-  if (validate !== 'candidates' || (passes && passesToReport !== true)) return filter;
-  return { digest, lowered: { ...lowered, validate } };
+  if (validate !== 'candidates' || (passes && passesToReport !== true)) return lowered;
+  return { ...lowered, validate };
+}
+
+/** Returns the filter for the program. A view of faults must see each one, also where its policies would reject it. */
+function asJudged({ lowered, deliversFaults }: RunnableFilter): LoweredFilter {
+  return deliversFaults === true ? { ...lowered, faultPolicy: 'pass', foreignPolicy: 'pass' } : lowered;
 }
 
 /** True only for a group that, according to the catalog, has no filter. */
@@ -314,7 +347,7 @@ function isUnfiltered(resolved: ResolvedPolicy | undefined): boolean {
 }
 
 /** Throws `conflict` if the filter's digest isn't the one that the caller expects. */
-function checkDigest(filter: FilterTextSpec, { digest }: RunnableFilter): void {
+function checkDigest(filter: FilterTextSpec, { digest }: Pick<CompiledFilter, 'digest'>): void {
   if (filter.expectDigest === undefined || filter.expectDigest === digest) return;
   if (filter.savedOptions !== undefined) refuseSaved(filter);
   refuse(
@@ -352,12 +385,8 @@ function checkPatterns(filters: readonly RunnableFilter[]): void {
 }
 
 /** Builds the policy that reply frames and pages report for a filter, and the binding of its continuations. */
-function compiledEntry(
-  spec: ScanSpec,
-  entry: FilterEntrySpec,
-  { lowered, digest }: RunnableFilter,
-  schemas: SeenSchemas,
-): CompiledFilterEntry {
+function compiledEntry(spec: ScanSpec, entry: FilterEntrySpec, filter: RunnableFilter): CompiledFilterEntry {
+  const { digest, options } = filter;
   const { resolved } = entry;
   const source = {
     stream: spec.stream,
@@ -368,16 +397,13 @@ function compiledEntry(
   };
   const policy = { id: entry.id, policy: policyOf(entry, digest) };
   const dialect = isUnfiltered(resolved) ? 0 : dialectNamed(entry.dialect).code;
-  const options = checkedOptions(entry, lowered, schemas);
-  return { lowered, policy, binding: { ...source, dialect, digest, options } };
+  checkOptions(entry, filter);
+  return { ...filter, policy, binding: { ...source, dialect, digest, options } };
 }
 
-/** Returns {@link optionsOf}, or '' for no filter. Throws `conflict` if a saved filter had other options. */
-function checkedOptions(filter: FilterSpec, lowered: LoweredFilter, schemas: SeenSchemas): string {
-  if (isUnfiltered(filter.resolved)) return '';
-  const options = optionsOf(filter, lowered, schemas);
+/** Throws `conflict` if a saved filter had other options. */
+function checkOptions(filter: FilterSpec, { options }: RunnableFilter): void {
   if (filter.savedOptions !== undefined && filter.savedOptions !== options) refuseSaved(filter);
-  return options;
 }
 
 function policyOf({ dialect, resolved }: FilterEntrySpec, digest: string): PagePolicy {
@@ -408,15 +434,15 @@ const OPTIONS_BY_NAME = FILTER_OPTION_LIST.filter(
 );
 
 /**
- * Returns, as canonical text, everything other than the digest that decides which records are selected
- * (docs/contract/scan-protocol.md §1 "Continuation"). Continuations and saved definitions are bound to this text.
+ * Returns everything other than the digest that decides which records are selected
+ * (docs/contract/scan-protocol.md §1 "Continuation"). Continuations and saved definitions are bound to its JSON.
  * `schemas` must contain every schema that the filter refers to.
  */
-export function optionsOf(filter: FilterTextSpec, lowered: LoweredFilter, schemas: SeenSchemas): string {
+function optionsOf(filter: FilterTextSpec, lowered: LoweredFilter, schemas: SeenSchemas): unknown[] {
   const { codec, faultPolicy, foreignPolicy, mismatchPolicy, schemaRefs } = lowered;
   const hashes = schemaRefs.map((id) => [id, schemas.find(id)?.hash ?? 'json']);
   if (lowered.readerSchema !== undefined) hashes.push(['reader', schemas.find(lowered.readerSchema)!.hash]);
-  return JSON.stringify([
+  return [
     codec === 'auto' ? 'json' : codec,
     faultPolicy,
     foreignPolicy,
@@ -424,7 +450,7 @@ export function optionsOf(filter: FilterTextSpec, lowered: LoweredFilter, schema
     hashes,
     ...ownOptions(filter),
     ...savedValues(filter, OPTIONS_BY_NAME),
-  ]);
+  ];
 }
 
 /** Returns the options that only some dialects have. Empty if the dialect keeps all options inside the filter. */

@@ -48,6 +48,7 @@ function pathOf(list: ListName, text: string): RecordPath {
     return { list, text, part: 'payload', steps };
   }
   if (root === 'headers') {
+    if (steps.length === 0 && list === 'hash') refusePath('Name each header, as in headers.user.');
     // Other languages see the key under this name. As a header's path it would leave the key visible.
     if (steps[0] === RECORD_KEY_HEADER) refusePath('For the key, write record.key.');
     return { list, text, part: 'headers', steps };

@@ -22,7 +22,7 @@ import { explain, type ExplainedNode } from '../../filter/advice/explain.js';
 import type { FilterWarning } from '../../filter/dialect/compiled-filter.js';
 import { type EvaluationLimits, type LoweredFilter, readsPayload } from '../../filter/ir.js';
 import type { ExplainNode, ExplanationReply, TestReply, ValidateReply } from '../../wire/filter-request.js';
-import { optionsOf, type ScanCompiler } from './compile.js';
+import type { ScanCompiler } from './compile.js';
 import { sharedDecoders } from './payload-decoders.js';
 import type { DefinedFilter, DefineTask, TestTask, ValidateTask } from '../task.js';
 import { readTestRecord } from './test-record.js';
@@ -63,8 +63,8 @@ function stricterRules({ isLenient, codec, root }: LoweredFilter): FilterWarning
 /** Returns the form in which a filter is saved. Throws a `Refusal` if it doesn't compile or a schema is missing. */
 export function defineFilter(compiler: ScanCompiler, { filter, schemas }: DefineTask): DefinedFilter {
   const seen = compiler.schemaCache.seenBy(schemas);
-  const { lowered, canonical, digest } = compiler.compileText(filter, seen);
-  return { canonical, digest, options: optionsOf(filter, lowered, seen) };
+  const { canonical, digest, options } = compiler.compileRunnable(filter, seen);
+  return { canonical, digest, options };
 }
 
 /** Evaluates a filter on one record and explains the verdict. Throws a `Refusal` for a bad schema, filter or record. */

@@ -79,7 +79,7 @@ export interface SeenSchemas extends SchemaFinder<WriterSchema> {
 }
 
 /** A schema of a request. A registry may also tell its GUID, and that it is a JSON Schema, which has no source. */
-type BroughtSchema = Omit<SchemaSpec, 'source'> & Pick<RegistrySchema, 'source' | 'guid' | 'encryption'>;
+type BroughtSchema = Omit<SchemaSpec, 'source'> & Pick<RegistrySchema, 'source' | 'guid' | 'encryption' | 'jsonSchema'>;
 
 type Found = FoundSchema<WriterSchema>;
 
@@ -146,7 +146,7 @@ export class SchemaCache {
     const byName = new Map<SchemaName, Found>();
     specs.forEach(({ source, guid, ...spec }, index) => {
       const compiled = source && this.compileBrought({ ...spec, source }, `/schemas/${index}`);
-      const found = withRules({ id: spec.id, schema: compiled?.schema ?? null }, spec.encryption);
+      const found = withRules(compiled ? { id: spec.id, schema: compiled.schema } : ofJson(spec), spec.encryption);
       if (compiled !== null) own.set(spec.id, compiled);
       for (const name of guid === undefined ? [spec.id] : [spec.id, guid]) byName.set(name, found);
     });
@@ -195,14 +195,11 @@ export class SchemaCache {
   }
 
   private remember(name: SchemaName, schema: RegistrySchema): Learned {
-    const hash = JSON.stringify([schema.source && schemaHash(schema.source), schema.encryption]);
+    const hash = JSON.stringify([schema.source && schemaHash(schema.source), schema.encryption, schema.jsonSchema]);
     const known = this.learned.get(String(name));
     const { id, source, encryption } = schema;
     const find = (): Found =>
-      withRules(
-        source === null ? { id, schema: null } : tryToCompile(name, id, () => compileSchema(source)),
-        encryption,
-      );
+      withRules(source === null ? ofJson(schema) : tryToCompile(name, id, () => compileSchema(source)), encryption);
     const learned = known?.hash === hash && known.id === id ? known : { id, hash, found: once(find) };
     this.learned.set(String(name), learned, schema.bytes);
     return learned;
@@ -290,6 +287,10 @@ export class SchemaCache {
       });
     }
   }
+}
+
+function ofJson({ id, jsonSchema: text }: Pick<RegistrySchema, 'id' | 'jsonSchema'>): Found {
+  return { id, schema: null, ...(text !== undefined && { jsonSchema: { text } }) };
 }
 
 /** A payload that is ciphertext as a whole can't be read at all. */

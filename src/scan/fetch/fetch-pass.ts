@@ -19,6 +19,7 @@ import type { CompiledFilterSet, ScanCompiler } from '../compile/compile.js';
 import { CHECK_GO_ON, SliceControl } from '../control.js';
 import { noCounters } from '../counters.js';
 import { faultFacts } from '../fault-detail.js';
+import { Output } from '../output.js';
 import { problemFrom, type SliceRunner } from '../slice.js';
 import type { FetchTask } from '../task.js';
 import { FilterBatcher } from './filter-batcher.js';
@@ -73,7 +74,6 @@ class FetchPass {
   private readonly byFilter: FilterBatcher[] = [];
   private readonly job: FetchJob;
   private readonly compiler: ScanCompiler;
-  private readonly schemas: CompiledFilterSet['schemas'];
   private readonly program: Program;
   private readonly control: SliceControl;
   private readonly turn: Turn;
@@ -88,16 +88,17 @@ class FetchPass {
     this.place = new PassPlace(job, cursor);
     this.job = job;
     this.compiler = compiler;
-    this.schemas = compiled.schemas;
     this.program = program;
     this.program.partition = job.partition;
     this.control = turn.control;
     this.turn = turn;
     for (let filter = 0; filter < program.count; filter += 1) program.setActive(filter, false);
+    const factsOf = faultFacts(compiled.schemas, compiler.limits, turn.control);
     this.batchers = job.filters.map((filter, index) => {
       program.setActive(filter, true);
       const terms = index === 0 ? job.leader : undefined;
-      return (this.byFilter[filter] = new FilterBatcher(compiled.filters[filter]!.lowered, this.place, terms));
+      const output = new Output(compiled.filters[filter]!, factsOf);
+      return (this.byFilter[filter] = new FilterBatcher(output, this.place, terms));
     });
     this.leader = job.leader && this.batchers[0];
     this.running = this.batchers.length;
@@ -146,11 +147,9 @@ class FetchPass {
 
   /** Adds what only the leader's end needs. The cursor is still at the record that ended it. */
   private explained(end: FetchPassEnd): FetchPassEnd {
-    const { compiler, cursor } = this;
     if (end.wanted !== undefined) return { wanted: this.wantedByLeader() };
     if (end.fault === undefined) return end;
-    const factsOf = faultFacts(this.schemas, compiler.limits, this.control);
-    const { schema, ...facts } = factsOf(this.leader!.filter, cursor.bytes, cursor.frame);
+    const { schema, ...facts } = this.leader!.output.facts();
     return { fault: { ...end.fault, ...schemaMembers(schema), ...facts } };
   }
 
@@ -159,7 +158,7 @@ class FetchPass {
     const { schemaCache } = this.compiler;
     schemaCache.takeWanted();
     this.begin();
-    this.program.evaluate(this.job.filters[0]!);
+    this.leader!.output.take(this.program.evaluate(this.job.filters[0]!), this.cursor.bytes, this.cursor.frame);
     return schemaCache.takeWanted();
   }
 

@@ -12,9 +12,8 @@ import {
   SCHEMA_PENDING,
   verdictOf,
 } from '../../core/record/verdict.js';
-import type { LoweredFilter } from '../../filter/ir.js';
 import { FilteredBatches } from '../../segment/kafka/filtered-batches.js';
-import { Output } from '../output.js';
+import type { Output } from '../output.js';
 import { type FetchPassEnd, type LeaderTerms, MARK_CELLS, MARK_FETCHED_AT, MARK_STORED_BYTES } from './fetch-task.js';
 import type { PassPlace } from './pass-place.js';
 import type { FilterResults } from './pass-reply.js';
@@ -24,11 +23,10 @@ export class FilterBatcher implements FilterResults {
   end: FetchPassEnd | null = null;
   /** The time that its evaluations took. Only a shared pass measures it. */
   tookMs = 0;
-  readonly filter: LoweredFilter;
+  readonly output: Output;
   readonly batches: FilteredBatches;
   readonly steps: number[] = [];
   readonly leftOut: number[] = [];
-  private readonly output: Output;
   private readonly place: PassPlace;
   /** Undefined for a follower. */
   private readonly terms: LeaderTerms | undefined;
@@ -42,9 +40,8 @@ export class FilterBatcher implements FilterResults {
   private unevaluated = 0;
   private dropped = 0;
 
-  constructor(filter: LoweredFilter, place: PassPlace, terms: LeaderTerms | undefined) {
-    this.filter = filter;
-    this.output = new Output(filter);
+  constructor(output: Output, place: PassPlace, terms: LeaderTerms | undefined) {
+    this.output = output;
     this.place = place;
     this.terms = terms;
     this.batches = new FilteredBatches(place.fetched, place.job.compression);
@@ -64,6 +61,7 @@ export class FilterBatcher implements FilterResults {
     const { bytes, frame } = this.place.cursor;
     const fate = this.output.take(outcome, bytes, frame);
     if (fate === 'pass') return this.deliver();
+    if (fate === 'reject') return;
     const { reason } = this.output;
     // A skip doesn't apply yet, because the record may turn out to be a match.
     if (reason === SCHEMA_PENDING) return this.stop({ wanted: [] });

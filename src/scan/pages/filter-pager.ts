@@ -14,7 +14,7 @@
 import { identityMembers, identityOfStamp } from '../../core/log-identity.js';
 import { kafkaIdentityAt } from '../../core/same-log.js';
 import { schemaMembers } from '../../core/record/fault-advice.js';
-import { NO_REASON, type Outcome, REASON_NAMES } from '../../core/record/verdict.js';
+import { NO_REASON, type Outcome, REASON_NAMES, SCHEMA_PENDING } from '../../core/record/verdict.js';
 import type { EvaluationLimits } from '../../filter/ir.js';
 import type { FrameFormat } from '../../segment/formats.js';
 import type { Frame } from '../../segment/frame.js';
@@ -77,6 +77,9 @@ export interface Ending {
   readonly torn_bytes?: number;
 }
 
+/** A pager does nothing with a record that its `Output` rejects after all, or can't rewrite until a schema is fetched. */
+export type Taken = 'taken' | 'rejected' | 'pending';
+
 export class FilterPager {
   private readonly index: number;
   private readonly entry: CompiledFilterEntry;
@@ -98,7 +101,7 @@ export class FilterPager {
   ) {
     this.index = index;
     this.entry = entry;
-    this.output = new Output(entry.lowered);
+    this.output = new Output(entry, context.faultFacts);
     this.context = context;
     this.table = table;
     this.change = { filter: index };
@@ -121,12 +124,14 @@ export class FilterPager {
   }
 
   /** Handles a match or a fault for the record at `place`. Rejections never get here. */
-  take(outcome: Outcome, bytes: Uint8Array, frame: Frame, place: FramePlace): void {
+  take(outcome: Outcome, bytes: Uint8Array, frame: Frame, place: FramePlace): Taken {
     const fate = this.output.take(outcome, bytes, frame);
     const { reason } = this.output;
+    if (reason === SCHEMA_PENDING) return 'pending';
+    if (fate === 'reject') return 'rejected';
     if (fate === 'stop') {
       this.countFault(REASON_NAMES[reason]);
-      const { detail, schema } = this.context.faultFacts(this.entry.lowered, bytes, frame);
+      const { detail, schema } = this.output.facts();
       const fault = {
         offset: frame.offset,
         reason: REASON_NAMES[reason],
@@ -143,6 +148,7 @@ export class FilterPager {
     } else {
       this.deliver(frame, place);
     }
+    return 'taken';
   }
 
   /** Closes the page with this stop and takes the filter out of the scan. */

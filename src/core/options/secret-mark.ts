@@ -1,0 +1,24 @@
+/** How the `options` of a view that hashes name its secret, without giving it away (docs/contract/hidden-fields.md "Hashes"). */
+import { createHmac } from 'node:crypto';
+
+const OPTION = 'hash_secret';
+const LABEL = 'winnow.views.hash_secret';
+const MARK_BYTES = 8;
+
+type Secret = Uint8Array | string;
+
+/** Returns the last entry of those options. */
+export function secretOption(secret: Secret): [name: string, mark: string] {
+  return [OPTION, createHmac('sha256', secret).update(LABEL).digest().toString('hex', 0, MARK_BYTES)];
+}
+
+/** Returns why a filter that was saved with these options can't run with this secret, or undefined if it can. */
+export function secretProblem(options: string, secret: Secret = '', view: string = 'NAME'): string | undefined {
+  const last: unknown = (JSON.parse(options) as unknown[]).at(-1);
+  if (!Array.isArray(last) || last[0] !== OPTION || last[1] === secretOption(secret)[1]) return undefined;
+  const has = secret.length === 0 ? 'no secret' : 'another secret than the view was saved with';
+  return (
+    `The view hashes fields, and this replica has ${has}. Set views.hash_secret to the view's secret. To go on with ` +
+    `a new one, and so with other hashes, set that and run "winnow view change ${view}".`
+  );
+}

@@ -1,0 +1,85 @@
+/** Checks that a filter can have its `keep`, `hide` and `hash`, and makes its rewriter (docs/contract/hidden-fields.md). */
+import { randomBytes } from 'node:crypto';
+import type { CodecName } from '../../core/codecs.js';
+import { refuse } from '../../core/error-codes.js';
+import { HASH_SECRET_BYTES_MIN } from '../../core/limits/rewrite-limits.js';
+import { hidesFields } from '../../core/options/filter-options.js';
+import { secretOption, secretProblem } from '../../core/options/secret-mark.js';
+import type { EvaluationLimits, LoweredFilter } from '../../filter/ir.js';
+import { Hasher } from '../../rewrite/hash.js';
+import { RecordRewriter } from '../../rewrite/record-rewriter.js';
+import type { FilterTextSpec } from '../plan/spec.js';
+import type { HashSecrets } from '../task.js';
+import { pathsOf, refuseList, rulesOf } from './field-lists.js';
+import type { SeenSchemas } from './schema-cache.js';
+
+const REWRITTEN_CODECS: readonly CodecName[] = ['auto', 'json', 'avro', 'protobuf'];
+
+const SETTING = 'views.hash_secret (WINNOW_VIEWS_HASH_SECRET)';
+
+export class Hiding {
+  private readonly secrets: HashSecrets;
+  private readonly limits: EvaluationLimits;
+
+  constructor(limits: EvaluationLimits, secrets: HashSecrets = { ofTrials: randomBytes(HASH_SECRET_BYTES_MIN) }) {
+    this.limits = limits;
+    this.secrets = secrets;
+  }
+
+  /** Refuses lists that the filter can't have. */
+  check(filter: FilterTextSpec, lowered: LoweredFilter): void {
+    if (!hidesFields(filter)) return;
+    const paths = pathsOf(filter);
+    const { list } = paths[0]!;
+    const { codec, faultPolicy, foreignPolicy, mismatchPolicy, readerSchema } = lowered;
+    const policies = { fault_policy: faultPolicy, foreign_policy: foreignPolicy, mismatch_policy: mismatchPolicy };
+    const [passing] = Object.entries(policies).find(([, policy]) => policy === 'pass') ?? [];
+    if (passing !== undefined && filter.passesToReport !== true) {
+      const other = passing === 'fault_policy' ? '"stop" or "drop"' : '"reject"';
+      refuseList(list, `can't go with the ${passing} "pass", which delivers records that can't be read. Use ${other}.`);
+    }
+    if (readerSchema !== undefined)
+      refuseList(
+        list,
+        "can't go with `reader_schema`, because its paths name the writer's fields. Remove one of them.",
+      );
+    if (rulesOf(paths).payload.action !== 'keep' && !REWRITTEN_CODECS.includes(codec)) {
+      const inner = paths.find(({ part, steps }) => part === 'payload' && steps.length > 0);
+      const limit = `with the codec ${codec}. Only payloads of JSON, Avro and Protobuf can be rewritten.`;
+      if (inner !== undefined) refuseList(inner.list, `can't take the path \`${inner.text}\` ${limit}`);
+      refuseList('keep', `must list \`payload\` ${limit}`);
+    }
+    if (hashes(filter) && this.secrets.ofViews === undefined)
+      refuseList('hash', `needs a secret of at least ${HASH_SECRET_BYTES_MIN} bytes. Set ${SETTING}.`);
+  }
+
+  /** Refuses a saved view whose hashes would differ from those that its consumers have got so far. */
+  checkSecret(filter: FilterTextSpec): void {
+    const { savedOptions, pointer } = filter;
+    const problem = savedOptions && hashes(filter) ? secretProblem(savedOptions, this.secrets.ofViews) : undefined;
+    if (problem !== undefined) refuse('conflict', problem, { field: pointer });
+  }
+
+  /** Takes a filter that was checked. Returns what its `options` say about the secret. */
+  secretOptions(filter: FilterTextSpec): unknown[] {
+    return hashes(filter) ? [secretOption(this.secrets.ofViews!)] : [];
+  }
+
+  /** Takes a filter that was checked. Returns undefined if it hides nothing. */
+  rewriterOf(filter: FilterTextSpec, lowered: LoweredFilter, finder: SeenSchemas): RecordRewriter | undefined {
+    if (!hidesFields(filter)) return undefined;
+    const { ofViews, ofTrials } = this.secrets;
+    const hasher = new Hasher(filter.isOfView === true && hashes(filter) ? ofViews! : ofTrials);
+    return new RecordRewriter({
+      rules: rulesOf(pathsOf(filter)),
+      filter: lowered,
+      finder,
+      limits: this.limits,
+      hasher,
+    });
+  }
+}
+
+function hashes({ hash = [] }: FilterTextSpec): boolean {
+  return hash.length > 0;
+}
