@@ -12,10 +12,12 @@ import type { Admission } from '../admission/admission.js';
 import type { FairSemaphore, Permit } from '../admission/fair-semaphore.js';
 import { type LoopDelayGuard, SHED_RETRY_AFTER_S } from '../admission/loop-delay.js';
 import type { Definition } from '../catalog/catalog.js';
+import type { StoredView } from '../catalog/views/view.js';
 import type { Clock } from '../core/clock.js';
-import { refuse } from '../core/error-codes.js';
+import { Refusal, refuse } from '../core/error-codes.js';
 import { DEADLINE_MS_DEFAULT } from '../core/limits/limits.js';
 import type { TaskPool } from '../pool/scan-pool.js';
+import type { FetchJob, FetchPassReply, FetchTaskReply } from '../scan/fetch/fetch-task.js';
 import type { PlainPage } from '../scan/pages/plain-page.js';
 import { type DefineRequest, followsRegistry, planDefine, planTest, planValidate } from '../scan/plan/plan-filter.js';
 import type { ExplainPlan, RangeInput } from '../scan/plan/plan-preview.js';
@@ -35,8 +37,9 @@ import type {
   WorkerReply,
   WorkerTask,
 } from '../scan/task.js';
+import { CONTROL_CELLS } from '../scan/task.js';
 import { readingUpTo } from '../source/remote/log-reading.js';
-import type { RemoteLog } from '../source/remote/remote-log.js';
+import type { RemoteLog, RemoteView } from '../source/remote/remote-log.js';
 import type { TestReply, TestRequest, ValidateReply, ValidateRequest } from '../wire/filter-request.js';
 import type { SchemaInput } from '../wire/scan-request.js';
 import { notChecked } from '../wire/warnings.js';
@@ -55,6 +58,7 @@ import { ScanWaits } from './scan-waits.js';
 import type { PlainSink, ScanSink } from './sink.js';
 import { inSharedMemory, type ScanDeps, type ScanSignals } from './slice-driver.js';
 import { type Explained, runExplain } from './explain-run.js';
+import { definitionOfView } from './views/view-definition.js';
 
 export interface RunnerOptions extends Pick<ScanDeps, 'pageMemory' | 'onSlice'> {
   readonly pool: Pick<TaskPool, 'run'>;
@@ -231,6 +235,17 @@ export class Runner {
     return new RecordDescriber(form, { ...deps, run: (task) => this.onTurn(task, shard, Infinity, gone) });
   }
 
+  /** Returns a view as a log, for one request. Throws `conflict` if it is paused or deleted. */
+  async openView(view: StoredView, shard: string, mayReadBase: boolean): Promise<RemoteView> {
+    // It needs Kafka's client, which a scan of files doesn't load.
+    const { ViewLog } = await import('./views/view-log.js');
+    const { clock, fetched } = this.options;
+    // SAFETY: only a service with a catalog and that broker has views.
+    const [policies, broker] = [this.options.policies!, this.options.brokers!.get(view.stream)!];
+    const deps = { clock, fetched, policies, broker, mayReadBase, runPass: this.runPass.bind(this, shard) };
+    return new ViewLog(await definitionOfView(policies, view), deps);
+  }
+
   /**
    * Resolves groups and revisions, opens the partition in its log, plans the scan and reserves its
    * inline bytes. The result must be passed to {@link scan}, which releases those bytes.
@@ -286,7 +301,7 @@ export class Runner {
 
   /**
    * `POST /v1/filters/validate` (docs/contract/scan-protocol.md §2). Throws the filter's refusal. The schema of the
-   * request's topic is used only if the caller `mayReadTopic`.
+   * request's topic is used only if the caller `mayReadTopic`. If that is a view, pass the `base` that has its schema.
    */
   async validate(
     request: ValidateRequest,
@@ -294,6 +309,7 @@ export class Runner {
     arrivedAtMs: number,
     signal: AbortSignal,
     mayReadTopic = true,
+    base?: string,
   ): Promise<ValidateReply> {
     const { fetched } = this.options;
     const { topic } = request;
@@ -301,10 +317,12 @@ export class Runner {
     if (fetched === undefined || topic === undefined || !followsRegistry(task.filter))
       return this.task(task, shard, arrivedAtMs, signal);
     const { schema: latest, failure } = mayReadTopic
-      ? await fetched.latest(topic, [signal, this.stopped])
+      ? await fetched.latest(base ?? topic, [signal, this.stopped])
       : { failure: 'Your API key or token does not allow reading this topic from Kafka.' };
     const reply = await this.task<ValidateReply>({ ...task, latest }, shard, arrivedAtMs, signal);
-    const why = latest?.source === null ? 'It is a JSON Schema, and only Avro and Protobuf are checked.' : failure;
+    // The registry's own words can name the base.
+    const told = failure && base !== undefined ? "The schema registry didn't give it." : failure;
+    const why = latest?.source === null ? 'It is a JSON Schema, and only Avro and Protobuf are checked.' : told;
     if (why !== undefined && reply.reads_payload) reply.warnings.push(notChecked("against the topic's schema", why));
     return reply;
   }
@@ -490,6 +508,21 @@ export class Runner {
     const turn = await this.takePermit(admission.turns, { shard, units: 1, deadlineAtMs }, signal);
     try {
       return await this.answer<T>(task);
+    } finally {
+      turn.release(clock.nowMs());
+    }
+  }
+
+  /** Waits for a turn and filters fetched batches. Its caller holds a scan's slot, and the signal has its deadline. */
+  private async runPass(shard: string, job: FetchJob, compileMs: number, signal: AbortSignal): Promise<FetchPassReply> {
+    const { admission, clock, pool, bounds } = this.options;
+    const control = new SharedArrayBuffer(CONTROL_CELLS * Int32Array.BYTES_PER_ELEMENT);
+    const turn = await this.takePermit(admission.turns, { shard, units: 1, deadlineAtMs: Infinity }, signal);
+    try {
+      const reply = await pool.run<FetchTaskReply>({ kind: 'fetch', jobs: [job], control, bounds }, compileMs);
+      const pass = 'ok' in reply ? reply.ok.passes[0]! : reply;
+      if ('problem' in pass) throw new Refusal(pass.problem);
+      return pass;
     } finally {
       turn.release(clock.nowMs());
     }

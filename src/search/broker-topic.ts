@@ -1,10 +1,10 @@
 /** A broker's topic as one search reads it: the chunks for its windows, and the ends of its partitions as they grow. */
 import { asRefusal, type Problem, Refusal, refuse } from '../core/error-codes.js';
-import { BROKER_CHUNK_BYTES } from '../core/limits/broker-limits.js';
+import { BROKER_CHUNK_BYTES, VIEW_FAULTS_MAX } from '../core/limits/broker-limits.js';
 import { RecentlyUsed } from '../core/recently-used.js';
 import { changeOf, kafkaIdentityAt, type LogState, type ReaderPlace } from '../core/same-log.js';
 import type { FetchedLog } from '../source/remote/log-reading.js';
-import type { LogChunk } from '../source/remote/log-chunk.js';
+import type { LogChunk, RecordFault } from '../source/remote/log-chunk.js';
 import type { OffsetLookup, RemoteLog, RemotePartition, RemoteTopic } from '../source/remote/remote-log.js';
 import type { Cursor, Window } from './cursor.js';
 import { PARTITIONS_MAX, RECORD_BYTES_GUESS, ROOM_BYTES_MAX } from './limits.js';
@@ -17,6 +17,11 @@ export const BROKER_FIELD = '/broker';
 
 /** It has the offsets from `first` on. */
 type Chunk = LogChunk & { readonly first: number };
+
+export interface WindowLog extends FetchedLog {
+  /** Those of a view, in the chunks that were read so far. */
+  readonly faults: readonly RecordFault[];
+}
 
 export class BrokerTopic {
   readonly #remote: RemoteLog;
@@ -36,7 +41,7 @@ export class BrokerTopic {
   }
 
   /** Returns the log as the scan of a window sees it. Forwards it ends with the first chunk, so no chunk is cut up. */
-  async logOf({ cursor, kind, from, to, offsets, roomBytes }: Window, signal: AbortSignal): Promise<FetchedLog> {
+  async logOf({ cursor, kind, from, to, offsets, roomBytes }: Window, signal: AbortSignal): Promise<WindowLog> {
     const { partition } = cursor;
     const key = String(partition);
     const known = this.#partitions.get(partition) ?? {
@@ -66,14 +71,17 @@ export class BrokerTopic {
       known.bytesPerOffset = bytes.length / Math.max(nextOffset - first, 1);
       return { ...chunk, first: Math.min(first, offset) };
     };
+    const faults: RecordFault[] = [];
     const next: FetchedLog['reading']['next'] = async ({ offset }, ending) => {
       const fits = kept && (kept.mayOverlap === true || offset === from ? kept.first <= offset : kept.first === offset);
       const chunk = fits && offset < kept.nextOffset ? kept : await fetch(offset, ending);
-      if (offset === from) this.#kept.set(key, chunk, chunk.bytes.buffer.byteLength);
+      if (offset === from) this.#kept.set(key, chunk, memoryOf(chunk));
       this.#kept.trim(roomBytes);
-      return { ...chunk, end: kind === 'newest' ? to : Math.min(to, chunk.nextOffset) };
+      for (const fault of chunk.faults ?? []) if (fault.offset >= offset) faults.push(fault);
+      const goesOn = kind === 'newest' && faults.length < VIEW_FAULTS_MAX;
+      return { ...chunk, end: goesOn ? to : Math.min(to, chunk.nextOffset) };
     };
-    return { reading: { next }, state: await known.log.stateFor([], [cursor.identity], signal).catch(marked) };
+    return { reading: { next }, faults, state: await known.log.stateFor([], [cursor.identity], signal).catch(marked) };
   }
 
   /** Returns a problem if the log no longer has what the cursor has read. */
@@ -123,6 +131,10 @@ export function changeProblem(log: LogState, place: ReaderPlace): Problem | unde
   return change === undefined
     ? undefined
     : { code: 'source_changed', detail: `The log has changed: ${change}. Start a new search.` };
+}
+
+function memoryOf({ bytes, faults = [] }: Chunk): number {
+  return bytes.buffer.byteLength + faults.length * RECORD_BYTES_GUESS;
 }
 
 function marked(thrown: unknown): never {

@@ -37,14 +37,18 @@ type Row =
       ahead?: SavedLookAhead,
     ];
 
-type Saved = Omit<SearchPlace, 'cursors'> & { readonly binding: string; readonly rows: Row[] };
+type Saved = Omit<SearchPlace, 'cursors'> & {
+  readonly binding: string;
+  readonly view: string | undefined;
+  readonly rows: Row[];
+};
 
 export function writePlace(
   keys: readonly Uint8Array[],
   query: SearchQuery,
   { cursors, ...place }: SearchPlace,
 ): string {
-  const saved: Saved = { ...place, binding: bindingOf(query), rows: cursors.map(rowOf) };
+  const saved: Saved = { ...place, binding: bindingOf(query), view: query.log.view?.version, rows: cursors.map(rowOf) };
   return writeSearchToken(keys[0]!, deflateRawSync(JSON.stringify(saved), { level: 1 }));
 }
 
@@ -60,7 +64,7 @@ function rowOf(cursor: Cursor): Row {
 /** Throws `invalid_request` for a token that we didn't sign, and `conflict` for that of another search. */
 export function readPlace(keys: readonly Uint8Array[], query: SearchQuery, token: string): SearchPlace {
   const bytes = readSearchToken(keys, token, CONTINUATION_FIELD);
-  const { binding, rows, ...place } = JSON.parse(inflateRawSync(bytes).toString()) as Saved;
+  const { binding, view, rows, ...place } = JSON.parse(inflateRawSync(bytes).toString()) as Saved;
   const { sinceUs = place.sinceUs, untilUs = place.untilUs } = query;
   if (binding !== bindingOf(query) || sinceUs !== place.sinceUs || untilUs !== place.untilUs) {
     refuse(
@@ -68,6 +72,10 @@ export function readPlace(keys: readonly Uint8Array[], query: SearchQuery, token
       'The continuation belongs to a search with another log, order, range or kind of result. Repeat the original request, or start a new search.',
       { field: CONTINUATION_FIELD },
     );
+  }
+  if (view !== query.log.view?.version) {
+    const detail = 'The continuation is from before a change of the view, or from another topic. Start a new search.';
+    refuse('conflict', detail, { field: CONTINUATION_FIELD });
   }
   const cursors = rows.map((row) => {
     const cursor = new Cursor(row[0], { ...query, untilUs });

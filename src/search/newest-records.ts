@@ -11,6 +11,8 @@ import type { Runner } from '../run/runner.js';
 import { planFields } from '../scan/plan/plan-fields.js';
 import { offsetOf } from '../scan/plan/plan-offset.js';
 import { type ExplainPlan, planDiff, planPreview, type RangeInput } from '../scan/plan/plan-preview.js';
+import type { RemoteView } from '../source/remote/remote-log.js';
+import type { FieldsReply } from '../wire/browse/fields.js';
 import type { Origin, RangeRead, RangeRequest } from '../wire/preview.js';
 import { type LogRanges, rangesOf, type SearchedLog } from './ranges.js';
 import { type SamplePart, type PartRead, Sample, type SampleAsker } from './sample.js';
@@ -25,16 +27,20 @@ export type SampleRequest = {
   [Kind in keyof typeof PLANS]: [kind: Kind, request: Parameters<(typeof PLANS)[Kind]>[0]];
 }[keyof typeof PLANS];
 
-/** Answers a request for its `segments`, or for a topic in its `store` or on its `broker`. Throws its refusal. */
+/**
+ * Answers a request for its `segments`, or for a topic in its `store` or on its `broker`, which may be this `view`.
+ * Throws its refusal.
+ */
 export function explainRange<Answer extends RangeRead>(
   runner: Runner,
   [kind, request]: SampleRequest,
   asker: SampleAsker,
   gone: AbortSignal,
+  view?: RemoteView,
 ): Promise<Answer> {
   const plan = (PLANS[kind] as (request: RangeRequest, input: RangeInput) => ExplainPlan).bind(null, request);
   checkLogName(request);
-  if (request.segments === undefined) return explainTopic(runner, request, plan, asker, gone);
+  if (request.segments === undefined) return explainTopic(runner, { ...request, view }, plan, asker, gone);
   // Nothing that waits may refer to the request, whose body can be large.
   return runner
     .prepareExplain(plan, asker, gone)
@@ -44,12 +50,12 @@ export function explainRange<Answer extends RangeRead>(
 
 async function explainTopic<Answer extends RangeRead>(
   runner: Runner,
-  request: RangeRequest,
+  request: RangeRequest & Pick<SearchedLog, 'view'>,
   plan: (input: RangeInput) => ExplainPlan,
   asker: SampleAsker,
   gone: AbortSignal,
 ): Promise<Answer> {
-  const { source, store, broker, isolation, partition_id, from_offset } = request;
+  const { source, store, broker, view, isolation, partition_id, from_offset } = request;
   if (source === undefined)
     refuse('invalid_request', 'Name the topic in `source`, as in a scan.', { field: '/source' });
   if (from_offset !== undefined && partition_id === undefined) {
@@ -57,7 +63,7 @@ async function explainTopic<Answer extends RangeRead>(
       field: '/from_offset',
     });
   }
-  const log = { source, ...(store && { store }), ...(broker && { broker }), ...(isolation && { isolation }) };
+  const log = { source, view, ...(store && { store }), ...(broker && { broker }), ...(isolation && { isolation }) };
   const sample = await Sample.begin<Answer>(runner, plan, asker, gone);
   const partitions = partition_id === undefined ? undefined : [partition_id];
   const ranges = await rangesOf(runner, { ...log, partitions }, { wantsVisibleEnd: true }, asker, gone);
@@ -69,7 +75,11 @@ async function explainTopic<Answer extends RangeRead>(
       { place: { ...log, partition_id: partition_id! }, origin, from, recordsMax: sample.recordsLeft },
     ]);
   }
-  return sample.answer();
+  await view?.confirm();
+  const answer: Answer & Pick<FieldsReply, 'declared_fields'> = sample.answer();
+  // A schema also declares the fields that a view has removed.
+  if (view?.hidesFields === true) delete answer.declared_fields;
+  return answer;
 }
 
 /** Adds the partitions to those that the sample covers, and returns the ones that can be read. */

@@ -20,6 +20,8 @@ import type { ExplainPlan, RangeInput } from '../scan/plan/plan-preview.js';
 import { EVERY_RECORD, type PartitionPlace, type ScanQuery } from '../scan/plan/query.js';
 import type { ScanSpec } from '../scan/plan/spec.js';
 import type { ExplainJob } from '../scan/task.js';
+import type { RecordFault } from '../source/remote/log-chunk.js';
+import type { FetchedLog } from '../source/remote/log-reading.js';
 import type { Origin, RangeRead } from '../wire/preview.js';
 import type { PartitionProblem, PartitionRange } from './ranges.js';
 
@@ -55,6 +57,9 @@ export class Sample<Answer extends RangeRead> {
   private readonly examinedIn = new Set<Origin | undefined>();
   private readonly heldBack: Origin[] = [];
   private readonly problems = new Map<Origin, Problem>();
+  /** Of a view: the first fault that was fetched for each part, and one for each partition that lies in the sample. */
+  private readonly fetchedFaults = new WeakMap<SamplePart, RecordFault>();
+  private readonly faults = new Map<Origin, Problem>();
   /** These three are set by `begin`. The spec has the filter, its schemas and the budgets. */
   private spec!: ScanSpec;
   private job!: ExplainJob;
@@ -141,7 +146,9 @@ export class Sample<Answer extends RangeRead> {
     try {
       for (const [index, part] of parts.entries()) {
         if (this.isOver || this.recordsLeft === 0) break;
-        const partsAtOnce = runner.logs.of(part.place).remote === undefined ? 1 : PARTS_AHEAD;
+        // A view's chunk needs a worker, and a sample has only one slot.
+        const fetchesAhead = runner.logs.of(part.place).remote !== undefined && part.place.view === undefined;
+        const partsAtOnce = fetchesAhead ? PARTS_AHEAD : 1;
         for (const next of parts.slice(index + ahead.length, index + partsAtOnce)) {
           ahead.push(this.open(next, slot, deadlineAtMs, done.signal));
           // Its failure is met when its turn comes.
@@ -175,10 +182,10 @@ export class Sample<Answer extends RangeRead> {
     const sample = {
       partitions: origins.size,
       partitions_examined: this.examinedIn.size,
-      is_whole: answer.stop === 'end_of_visible' && problems.size === 0,
+      is_whole: answer.stop === 'end_of_visible' && problems.size + this.faults.size === 0,
       ...(this.heldBack.length > 0 && { held_back: this.heldBack }),
       ...(last.fault && { stopped_in: lastPart!.origin! }),
-      problems: Array.from(problems, ([origin, { code, detail }]) => ({ ...origin, code, detail })),
+      problems: [...problems, ...this.faults].map(([origin, { code, detail }]) => ({ ...origin, code, detail })),
     };
     return { ...answer, sample };
   }
@@ -193,8 +200,20 @@ export class Sample<Answer extends RangeRead> {
       this.gone,
     );
     const leftMs = deadlineAtMs - PROCESS_CLOCK.nowMs();
-    const chunk = planned.log && (await nextChunk(planned.log, { offset, bytesMax: Infinity }, leftMs, stop));
-    return { planned: { ...planned, chunk, deadlineAtMs, mayRead }, inlinePermit };
+    const log = planned.log && this.notingFaults(part, planned.log);
+    const chunk = log && (await nextChunk(log, { offset, bytesMax: Infinity }, leftMs, stop));
+    return { planned: { ...planned, log, chunk, deadlineAtMs, mayRead }, inlinePermit };
+  }
+
+  private notingFaults(part: SamplePart, reading: FetchedLog['reading']): FetchedLog['reading'] {
+    return {
+      next: async (wanted, signal) => {
+        const chunk = await reading.next(wanted, signal);
+        const fault = this.fetchedFaults.get(part) ?? chunk.faults?.[0];
+        if (fault !== undefined) this.fetchedFaults.set(part, fault);
+        return chunk;
+      },
+    };
   }
 
   /** The part gets an even share of the bytes, so that one with large records leaves some for the others. */
@@ -214,6 +233,8 @@ export class Sample<Answer extends RangeRead> {
 
   private take(part: SamplePart, explained: Explained<Answer> | Refusal): PartRead {
     if (explained instanceof Refusal) {
+      // It concerns all partitions of the view, also the empty ones.
+      if (part.place.view !== undefined && explained.code === 'conflict') throw explained;
       this.fail(part.origin, explained.problem);
       return 'failed';
     }
@@ -227,6 +248,11 @@ export class Sample<Answer extends RangeRead> {
     this.tornBytes += answer.torn_bytes ?? 0;
     this.cutBy ??= answer.budget;
     if (answer.examined > 0) this.examinedIn.add(part.origin);
+    const fault = this.fetchedFaults.get(part);
+    if (fault !== undefined && fault.offset < (answer.next_scan_offset ?? 0)) {
+      const detail = `The view can't deliver the record at offset ${fault.offset} (${fault.reason}). A search lists all such records.`;
+      this.faults.set(part.origin!, { code: 'conflict', detail });
+    }
     return answer;
   }
 }

@@ -144,6 +144,7 @@ class Search {
     for (;;) {
       while (this.#finished.length > 0 && !stop.signal.aborted) await this.#apply(...this.#finished.shift()!);
       if (stop.signal.aborted) return 'cancelled';
+      if (query.log.view !== undefined) await query.log.view.confirm();
       if (query.mayRead?.() === false) throw new Refusal(REVOKED);
       for (const event of this.#deliver()) yield* room.offer(event, this.#giveUp);
 

@@ -5,36 +5,46 @@
  */
 import { asRefusal, Refusal } from '../core/error-codes.js';
 import { problemFor } from '../run/groups/kafka-lag.js';
+import type { MeasuredTopic } from '../run/logs/log.js';
 import type { Asker } from '../run/run-request.js';
 import type { Runner } from '../run/runner.js';
 import type { LogName } from '../scan/plan/query.js';
 import type { FoundTopic } from '../source/files/listed-partition.js';
-import type { Range } from '../source/remote/remote-log.js';
+import type { Range, RemoteView } from '../source/remote/remote-log.js';
 import type { TopicEntry, TopicPartition } from '../wire/browse/topics.js';
 
 /** The topics that are asked of a broker at once. It hides the round trips without queueing much in front of scans. */
 const TOPICS_AT_ONCE = 16;
 
+export interface ListedTopic extends FoundTopic {
+  /** Set if the name is to be read as a view. */
+  readonly openView?: () => Promise<RemoteView>;
+}
+
 /** Returns a topic's entry without figures. */
-export function entryOf({ stream, topic, ids }: FoundTopic): TopicEntry {
-  return { stream, topic, partition_count: ids.length };
+export function entryOf({ stream, topic, ids, openView }: ListedTopic): TopicEntry {
+  return { stream, topic, partition_count: ids.length, ...(openView && { is_view: true }) };
 }
 
 /** Yields an entry with figures for each topic, in their order. A broker that is down delays it only once. */
 export async function* measureTopics(
   runner: Runner,
   name: LogName,
-  topics: readonly FoundTopic[],
+  topics: readonly ListedTopic[],
   asker: Asker,
   signal: AbortSignal,
 ): AsyncGenerator<TopicEntry> {
   const log = runner.logs.of(name);
   const measure = runner.logs.measure(log, { ...asker, signal });
-  const measured = async (found: FoundTopic): Promise<TopicEntry> => {
-    const { ids, ...source } = found;
+  const rangesOf = async ({ ids: _ids, openView, ...source }: ListedTopic): Promise<MeasuredTopic> => {
+    const place = { ...name, source, view: await openView?.() };
+    const own = place.view && runner.logs.measure(runner.logs.of(place), { ...asker, signal });
+    return (own ?? measure)(place, { wantsNewest: true });
+  };
+  const measured = async (found: ListedTopic): Promise<TopicEntry> => {
     // A broker also lists no partitions for a topic that it refuses to describe. Measuring then gives the cause.
-    if (ids.length === 0 && log.remote === undefined) return summed(found, []);
-    const topic = await measure({ ...name, source }, { wantsNewest: true }).catch(asRefusal);
+    if (found.ids.length === 0 && log.remote === undefined) return summed(found, []);
+    const topic = await rangesOf(found).catch(asRefusal);
     if (topic instanceof Refusal) return { ...entryOf(found), ...problemFor(topic) };
     const partitions: TopicPartition[] = [];
     for (const id of topic.ids) partitions.push(figuresOf(id, await topic.rangeOf(id).catch(asRefusal)));
@@ -53,7 +63,7 @@ function figuresOf(partition: number, range: Range | Refusal): TopicPartition {
   return { partition, start_offset: start, end_offset: end, records: end - start, ...newest };
 }
 
-function summed(found: FoundTopic, partitions: TopicPartition[]): TopicEntry {
+function summed(found: ListedTopic, partitions: TopicPartition[]): TopicEntry {
   const entry = { ...entryOf(found), partition_count: partitions.length };
   const problem = partitions.find((one) => one.problem !== undefined)?.problem;
   if (problem !== undefined) return { ...entry, problem, partitions };

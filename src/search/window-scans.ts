@@ -20,6 +20,7 @@ import { withSchemas } from '../scan/plan/plan-schemas.js';
 import type { ScanQuery } from '../scan/plan/query.js';
 import type { SearchSpec } from '../scan/plan/spec.js';
 import type { ExaminedTimes } from '../scan/task.js';
+import type { RecordFault } from '../source/remote/log-chunk.js';
 import type { StartInput } from '../wire/scan-request.js';
 import { BROKER_FIELD, BrokerTopic, changeProblem } from './broker-topic.js';
 import { AT_ONCE, type Cursor, type SearchFinding, type Window } from './cursor.js';
@@ -158,7 +159,8 @@ export class WindowScans {
     if (stop === 'deadline' && reached === from) throw new LateScan();
     const { next_scan_offset: offset, continuation: token } = pages.at(-1) ?? {};
     const resume = searched.segments === undefined || offset === undefined ? undefined : { offset, token: token! };
-    return { reached, stop, pages, times, resume, findings: kind === 'ahead' ? [] : findingsOf(window, pages) };
+    const faults = fetching?.faults.filter((fault) => fault.offset < reached) ?? [];
+    return { reached, stop, pages, times, resume, findings: kind === 'ahead' ? [] : findingsOf(window, pages, faults) };
   }
 
   /** Adds what all scans of the search have in common. */
@@ -253,7 +255,11 @@ function startOf({ cursor, from, to }: Window): StartInput {
   return from === 0 && Math.max(cursor.end, to) === Infinity ? 'first' : { offset: from };
 }
 
-function findingsOf({ cursor, from, to }: Window, pages: readonly PlainPage[]): SearchFinding[] {
+function findingsOf(
+  { cursor, from, to }: Window,
+  pages: readonly PlainPage[],
+  faultsOfView: readonly RecordFault[],
+): SearchFinding[] {
   const { partition, isNewest } = cursor;
   const findings: SearchFinding[] = [];
   const skipped = sumOf(pages, 'skipped_offsets');
@@ -287,5 +293,7 @@ function findingsOf({ cursor, from, to }: Window, pages: readonly PlainPage[]): 
       for (const offset of offsets.length > 0 ? offsets : reasons.keys()) add(offset, reasons.get(offset));
     if (stop === 'oversized_record') add(fault!.offset!, 'too_large');
   }
+  for (const { offset, reason } of faultsOfView) add(offset, reason);
+  if (faultsOfView.length > 0) findings.sort((a, b) => a.from - b.from);
   return isNewest ? findings.toReversed() : findings;
 }

@@ -120,13 +120,15 @@ describe('over HTTP', () => {
     expect(broker.asked.filter((name) => name !== 'ApiVersions')).toEqual(['Metadata', 'Metadata']);
   });
 
-  it("a view's empty topic is listed with a problem instead of 0 records", async () => {
+  it("a view is listed with its base's offsets instead of 0 records", async () => {
     await as('operator')
       .view('large')
       .create('orders', cel`qty > 5`);
     onTestFinished(() => void broker.topics.delete('large'));
     const [entry] = await listed('all', 'kafka', { topic: 'large' });
-    expect([entry!.records, entry!.problem?.detail]).toEqual([undefined, expect.stringContaining('is a view')]);
+    const [base] = await listed('all', 'kafka', { topic: 'orders' });
+    expect(base!.records).toBeGreaterThan(0);
+    expect(entry).toMatchObject({ is_view: true, records: base!.records });
   });
 
   it('a long list comes in pages, with each topic once', async () => {

@@ -19,6 +19,15 @@ export const BROKER_FIRST_CHUNK_BYTES = 64 * 1024;
 export const BROKER_CHUNK_GROWTH = 4;
 
 /**
+ * Bytes fetched from a view's base at a time, as a consumer does by default. It is fixed, so that a reader can't use its
+ * budgets to measure the stored records.
+ */
+export const VIEW_FETCH_BYTES = MIB;
+
+/** A chunk of a view, and a window of its search, end once they have this many faults. Those take about 1 MiB. */
+export const VIEW_FAULTS_MAX = 4096;
+
+/**
  * Largest reply that a broker may announce. It sends the first batch whole, however few bytes were asked for, and a
  * batch that is larger than BATCH_BYTES_MAX couldn't be unpacked anyway. Metadata of a topic with 100,000 partitions
  * has 6 MB.

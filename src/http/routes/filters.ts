@@ -14,6 +14,7 @@ import { DiffReplySchema, DiffRequestSchema, PreviewReplySchema, PreviewRequestS
 import { SchemaListSchema } from '../../wire/schema-list.js';
 import { granted, topicAccess } from '../../core/access/scan-access.js';
 import { type RouteCall, route, type RouteGroup } from '../route.js';
+import { type NamedView, namedView, type ViewCall } from './named-view.js';
 import * as example from './openapi-examples.js';
 import { validated, withWarnings, withWarningsOfBoth } from './warnings.js';
 
@@ -146,10 +147,10 @@ export const FILTERS: RouteGroup = {
       body: PreviewRequestSchema,
       examples: [SATELLITES, ...OTHER_LANGUAGES].map((entry) => ({ ...entry, segments: SEGMENTS, explain: true })),
       reply: PREVIEW_REPLY,
-      handle: ({ body, trace, runner }) => {
+      handle: ({ body, trace, runner, kafka }) => {
         const { segments: _segments, source, ...filter } = body;
-        const replying = explained<PreviewReply>({ trace, runner }, ['preview', body]);
-        return withWarnings({ trace, runner }, replying, filter, source);
+        const replying = explainedByName<PreviewReply>({ trace, runner, kafka }, ['preview', body]);
+        return withWarnings({ trace, runner, kafka }, replying, filter, source);
       },
     }),
     route({
@@ -175,10 +176,10 @@ export const FILTERS: RouteGroup = {
           neither: { count: 0, bytes: 0, examples: [] },
         },
       },
-      handle: ({ body, trace, runner }) => {
+      handle: ({ body, trace, runner, kafka }) => {
         const { segments: _segments, ...filters } = body;
-        const replying = explained<DiffReply>({ trace, runner }, ['diff', body]);
-        return withWarningsOfBoth({ trace, runner }, replying, filters);
+        const replying = explainedByName<DiffReply>({ trace, runner, kafka }, ['diff', body]);
+        return withWarningsOfBoth({ trace, runner, kafka }, replying, filters);
       },
     }),
   ],
@@ -192,11 +193,22 @@ export function explained<Answer extends RangeRead>(
   { trace, runner }: Pick<RouteCall, 'trace' | 'runner'>,
   question: SampleRequest,
   request: RangeRequest = question[1],
+  view?: NamedView,
 ): Promise<Answer> {
   const { source, segments, partition_id } = granted(trace.caller, request);
   const partitions = partition_id === undefined ? undefined : [partition_id];
-  const mayRead = source && segments === undefined && topicAccess(trace, { ...request, source, partitions });
+  const mayScan = source && segments === undefined && topicAccess(trace, { ...request, source, partitions });
+  const mayRead = mayScan && ((): boolean => mayScan() && view?.mayRead() !== false);
   const { shard, arrivedAtMs, requestId, mayList, baseOfView, rights, gone } = trace;
   const asker = { shard, arrivedAtMs, requestId, mayList, baseOfView, rights, ...(mayRead && { mayRead }) };
-  return explainRange(runner(), question, asker, gone);
+  return explainRange(runner(), question, asker, gone, view?.log);
+}
+
+/** Like {@link explained}, but the topic may be a view. */
+export function explainedByName<Answer extends RangeRead>(call: ViewCall, question: SampleRequest): Promise<Answer> {
+  const [, request] = question;
+  const { source, broker, schemas } = request;
+  if (source === undefined || broker === undefined) return explained(call, question);
+  topicAccess(call.trace, { source, broker });
+  return namedView(call, { source, broker, schemas }).then((view) => explained(call, question, request, view));
 }

@@ -27,6 +27,7 @@ import { topicAccess } from '../../core/access/scan-access.js';
 import { cutWhenNotTaken, ReplyStream } from '../reply-stream.js';
 import { faultPlace } from '../log.js';
 import { type RouteCall, route } from '../route.js';
+import { namedView } from './named-view.js';
 import { SATELLITES } from './openapi-examples.js';
 import { codecProblem, heldBackMember, inRequest, lastFrame, partitionsOf, progressFrame } from './search-reply.js';
 import { timeWarnings, unreadProblems } from './search-reply.js';
@@ -117,7 +118,7 @@ class SearchReply {
 
   async *lines(): AsyncGenerator<string, void, void> {
     const { runner, trace } = this.call;
-    for await (const event of search(runner(), this.query(), trace, trace.gone)) {
+    for await (const event of search(runner(), await this.query(), trace, trace.gone)) {
       for await (const part of this.framesOf(event)) {
         if (typeof part === 'string') yield part;
         else if ('frame' in part) yield `${JSON.stringify(part)}\n`;
@@ -135,15 +136,17 @@ class SearchReply {
   }
 
   /** Throws `forbidden` unless the caller may ask it. */
-  private query(): SearchQuery {
+  private async query(): Promise<SearchQuery> {
     const { request, budgets, log } = this;
     const { trace } = this.call;
     const { schemas, order, offsets, follow, limit } = request;
     const mayScan = topicAccess(trace, log, request.group);
     // A histogram counts rejected records, so a group's grants are not enough.
     const mayPreview = request.histogram === true && request.group !== undefined ? topicAccess(trace, log) : () => true;
+    const view = await namedView(this.call, request);
+    if (view !== undefined) this.detailsLeft = 0;
     return {
-      log,
+      log: { ...log, view: view?.log },
       filter: {
         // A saved filter runs as it was saved.
         ...((request.group ?? request.revision) === undefined && { validate: 'candidates' }),
@@ -160,7 +163,7 @@ class SearchReply {
       budgets: { examined: budgets.max_examined, bytes: budgets.max_examined_bytes, deadlineMs: budgets.deadline_ms },
       continuation: request.continuation,
       wantsHistogram: request.histogram,
-      mayRead: () => mayScan() && mayPreview(),
+      mayRead: () => mayScan() && mayPreview() && view?.mayRead() !== false,
       checkOwner: (owner) => trace.permit(['filter:read'], owner),
     };
   }

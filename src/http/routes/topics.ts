@@ -7,15 +7,16 @@ import { isGranted } from '../../core/access/grant-pattern.js';
 import { type Config, readableBrokers } from '../../config/load.js';
 import { isAllowed, refuse } from '../../core/error-codes.js';
 import { STATUS_LIST_MS } from '../../core/limits/status-limits.js';
-import { pathOf } from '../../run/logs/logs.js';
-import { entryOf, measureTopics } from '../../search/topics.js';
+import { type FoundTopic, pathOf } from '../../run/logs/logs.js';
+import { entryOf, type ListedTopic, measureTopics } from '../../search/topics.js';
 import { FieldsReplySchema, FieldsRequestSchema } from '../../wire/browse/fields.js';
 import type { Source, SourceList, TopicEntry, TopicList } from '../../wire/browse/topics.js';
 import { SourceListSchema, TOPIC_QUERY, TopicListSchema, TopicQuerySchema } from '../../wire/browse/topics.js';
 import { checked } from '../../wire/check.js';
 import { topicAccess } from '../../core/access/scan-access.js';
 import { type RouteCall, type Query, type RouteGroup, route } from '../route.js';
-import { explained } from './filters.js';
+import { explainedByName } from './filters.js';
+import { findView, mayReadView, openView, viewsOn } from './named-view.js';
 import { RANGE_READ, SEGMENTS } from './openapi-examples.js';
 
 /** A page ends at either number. Topics take under 600 bytes each and partitions about 120, so it has about 1 MB. */
@@ -98,7 +99,7 @@ export const TOPICS: RouteGroup = {
           records_with_more: 0,
         },
       },
-      handle: ({ body, ...call }) => explained(call, ['fields', body]),
+      handle: ({ body, ...call }) => explainedByName(call, ['fields', body]),
     }),
   ],
 };
@@ -112,7 +113,8 @@ function sourcesOf(config: Config, caller: Caller | undefined): Source[] {
   return [...ofKind('broker', readableBrokers(config)), ...ofKind('store', config.stores)];
 }
 
-async function topicPage({ config, trace, clock, runner }: RouteCall, query: Query<string>): Promise<TopicList> {
+async function topicPage(call: RouteCall, query: Query<string>): Promise<TopicList> {
+  const { config, trace, clock, runner } = call;
   const { source, kind, stream, topic, after = '', offsets, internal } = checked(TopicQuerySchema, query);
   const found =
     sourcesOf(config, trace.caller).find((one) => one.name === source && one.kind === (kind ?? one.kind)) ??
@@ -120,9 +122,10 @@ async function topicPage({ config, trace, clock, runner }: RouteCall, query: Que
   const log = found.kind === 'broker' ? { broker: source } : { store: source };
   const asked = { stream, topic, withInternal: internal === 'true' };
   const all = await runner().logs.topics(log, asked, { ...trace, signal: trace.gone });
-  const left = all.filter(
+  const granted = all.filter(
     (one) => pathOf(one) > after && isAllowed(() => topicAccess(trace, { ...log, source: one, partitions: one.ids })),
   );
+  const left = found.kind === 'broker' ? await withViews(call, source, granted) : granted;
   const wanted = left.slice(0, TOPICS_PER_PAGE);
   const entries = offsets === 'false' ? wanted.map(entryOf) : measureTopics(runner(), log, wanted, trace, trace.gone);
   const topics: TopicEntry[] = [];
@@ -135,4 +138,15 @@ async function topicPage({ config, trace, clock, runner }: RouteCall, query: Que
   }
   const last = topics.at(-1);
   return { topics, ...(last && topics.length < left.length && { next_after: pathOf(last) }) };
+}
+
+/** Marks the views among a broker's topics, and leaves out those that the caller may not read. */
+async function withViews(call: RouteCall, broker: string, topics: readonly FoundTopic[]): Promise<ListedTopic[]> {
+  const views = await viewsOn(call, broker);
+  const listed = topics.map(async (source): Promise<ListedTopic[]> => {
+    const view = views && (await findView(call, { broker, source }, views));
+    if (view === undefined) return [source];
+    return mayReadView(call, view) ? [{ ...source, openView: () => openView(call, view) }] : [];
+  });
+  return (await Promise.all(listed)).flat();
 }

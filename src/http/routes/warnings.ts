@@ -9,7 +9,7 @@ import type { ValidateReply, ValidateRequest } from '../../wire/filter-request.j
 import type { DiffReply, DiffRequest } from '../../wire/preview.js';
 import { notChecked, type Warning } from '../../wire/warnings.js';
 import { mayReadTopic } from '../../core/access/scan-access.js';
-import type { RouteCall } from '../route.js';
+import { baseForWarnings, type ViewCall } from './named-view.js';
 
 /** Where the filter will read, as far as the request tells. */
 interface Source {
@@ -18,20 +18,24 @@ interface Source {
   readonly group?: string;
 }
 
-type Asking = Pick<RouteCall, 'runner' | 'trace'>;
-
 /**
  * Validates a filter. Hints name the fields of the topic's schema, so it is used only if the caller may read the topic.
  */
-export function validated({ runner, trace }: Asking, filter: ValidateRequest, source: Source): Promise<ValidateReply> {
+export async function validated(call: ViewCall, filter: ValidateRequest, source: Source): Promise<ValidateReply> {
+  const { runner, trace } = call;
   const { stream = '', topic, group } = source;
   if (topic === undefined) return runner().validate(filter, trace.shard, trace.arrivedAtMs, trace.gone);
   const mayRead = mayReadTopic(trace.caller, { stream, topic, group }, (name) => runner().logs.hasStreams(name));
-  return runner().validate({ ...filter, topic }, trace.shard, trace.arrivedAtMs, trace.gone, mayRead);
+  const base = await baseForWarnings(call, { stream, topic });
+  return runner().validate({ ...filter, topic }, trace.shard, trace.arrivedAtMs, trace.gone, mayRead, base);
 }
 
 /** Returns undefined if there are no warnings. */
-async function warningsOf(call: Asking, filter: ValidateRequest, source: Source = {}): Promise<Warning[] | undefined> {
+async function warningsOf(
+  call: ViewCall,
+  filter: ValidateRequest,
+  source: Source = {},
+): Promise<Warning[] | undefined> {
   try {
     const { warnings } = await validated(call, filter, source);
     return warnings.length === 0 ? undefined : warnings;
@@ -43,7 +47,7 @@ async function warningsOf(call: Asking, filter: ValidateRequest, source: Source 
 
 /** Adds the warnings once the reply is there. `filter` is kept until then, so it must not hold a request's segments. */
 export async function withWarnings<Reply extends object>(
-  call: Asking,
+  call: ViewCall,
   replying: Reply | Promise<Reply>,
   filter: ValidateRequest,
   source?: Source,
@@ -58,7 +62,7 @@ export function withMoreWarnings<Reply extends object>(reply: Reply, warnings: r
 }
 
 export async function withWarningsOfBoth(
-  call: Asking,
+  call: ViewCall,
   replying: Promise<DiffReply>,
   request: Omit<DiffRequest, 'segments'>,
 ): Promise<DiffReply> {

@@ -1,5 +1,5 @@
 /**
- * Refuses to read a view's name at the broker. There it is an empty topic, which must not pass for "no match"
+ * Refuses to read a view's name at the broker itself. There it is an empty topic, which must not pass for "no match"
  * (docs/contract/topics.md).
  *
  * Invariant: nothing is asked unless a read or a measurement has found no record at all.
@@ -40,7 +40,7 @@ export class EmptyTopics {
 
   /** Returns the reading of a partition, which refuses if its topic turns out to be a view's. */
   readingOf({ reading, state: { topicId } }: FetchedLog, asked: Omit<EmptyTopic, 'signal'>): FetchedLog['reading'] {
-    if (topicId === undefined) return reading;
+    if (topicId === undefined || asked.remote.isViewTopic === undefined) return reading;
     const next: FetchedLog['reading']['next'] = async (wanted, signal) => {
       const chunk = await reading.next(wanted, signal).catch(async (thrown: unknown) => {
         // An offset of the base lies beyond the end of the empty topic.
@@ -74,5 +74,7 @@ function refuseView(topic: string, base: string | null): never {
     base === null
       ? "Read the view at the address of Winnow's Kafka listener, or read its base with its filter."
       : `Read its base ${base} with the filter that GET /v1/views/${topic} shows.`;
-  refuse('invalid_request', `Topic ${topic} is a view's empty topic. ${advice}`, { field: '/source/topic' });
+  const byName =
+    "Its service's console and POST /v1/search read it by its name, on the broker that kafka.stream names.";
+  refuse('invalid_request', `Topic ${topic} is a view's empty topic. ${advice} ${byName}`, { field: '/source/topic' });
 }

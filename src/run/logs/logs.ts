@@ -10,7 +10,7 @@ import type { RemoteLog } from '../../source/remote/remote-log.js';
 import type { PlainPage } from '../../scan/pages/plain-page.js';
 import { refuseShutdown } from '../acquire.js';
 import type { Asker } from '../run-request.js';
-import { BrokerLog } from './broker-log.js';
+import { BrokerLog, type BrokerLogDeps } from './broker-log.js';
 import { EmptyTopics } from './empty-topics.js';
 import { givenSegments } from './given-segments.js';
 import { type Log, type LogCall, type MeasureTopic, MissingTopic, type WantedTopics } from './log.js';
@@ -39,6 +39,7 @@ export interface LogsOptions extends Omit<StoreLogDeps, 'partitionList'> {
 export class Logs {
   readonly #options: LogsOptions;
   readonly #brokers = new Map<string, Log>();
+  readonly #ofBrokers: BrokerLogDeps;
   readonly #storeOf: (name: string) => Log;
   readonly #partitionIds: PartitionIds;
 
@@ -46,8 +47,8 @@ export class Logs {
     const { clock, brokers = [], inPlaceOfStores } = options;
     this.#options = options;
     this.#partitionIds = new PartitionIds(clock);
-    const ofBrokers = { ...options, emptyTopics: new EmptyTopics(clock) };
-    for (const [name, remote] of brokers) this.#brokers.set(name, new BrokerLog(name, remote, ofBrokers));
+    this.#ofBrokers = { ...options, emptyTopics: new EmptyTopics(clock) };
+    for (const [name, remote] of brokers) this.#brokers.set(name, new BrokerLog(name, remote, this.#ofBrokers));
     const ofStores = { ...options, partitionList: new PartitionList(clock) };
     const storeOf = (name: string): Log => new StoreLog(name, ofStores);
     const own = inPlaceOfStores?.(storeOf);
@@ -57,7 +58,8 @@ export class Logs {
   /** Throws unless the name is that of exactly one log, which may be read under the stream of `source`. */
   of(name: LogName & { readonly source?: TopicName; readonly partitions?: readonly number[] | undefined }): Log {
     checkLogName(name);
-    const { store, broker, segments, source, partitions } = name;
+    const { store, broker, segments, view, source, partitions } = name;
+    if (view !== undefined) return new BrokerLog(broker!, view, this.#ofBrokers);
     if (segments !== undefined) return givenSegments(segments, partitions?.[0] ?? 0);
     return store === undefined ? this.#broker(broker!, source?.stream) : this.#storeOf(store);
   }

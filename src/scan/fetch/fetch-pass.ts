@@ -119,7 +119,7 @@ class FetchPass {
     }
     const { bytes, cells, leftOut, starts } = packResults(place.marks, batchers);
     for (const { batches } of batchers) batches.release();
-    return { bytes, cells, leftOut, starts, end: end && this.explained(end), slow };
+    return { bytes, cells, leftOut, starts, end: end && this.explained(end), faults: this.leader?.faults, slow };
   }
 
   /** Returns null if there is more to do in another turn. It always gets past one record or batch, or ends. */

@@ -6,6 +6,7 @@ import type { Problem } from '../../core/error-codes.js';
 import type { NamedFault } from '../../core/record/fault-advice.js';
 import type { AbortedTransaction } from '../../segment/frame.js';
 import type { Compression } from '../../segment/kafka/filtered-batches.js';
+import type { RecordFault } from '../../source/remote/log-chunk.js';
 
 export type { Compression, SchemaName };
 
@@ -43,6 +44,8 @@ export interface LeaderTerms {
   readonly room: number;
   /** True if the leader's first record is kept even if it doesn't fit. */
   readonly isFirst: boolean;
+  /** True if the leader goes on after a fault that would stop it. The reply then has it in `faults`. */
+  readonly listsFaults?: true;
 }
 
 /**
@@ -96,6 +99,8 @@ export interface FetchPassReply {
   readonly starts: readonly number[];
   /** Why the pass goes no further, or null if only its turn or the followers' room was used up. */
   readonly end: FetchPassEnd | null;
+  /** See `LeaderTerms.listsFaults`. */
+  readonly faults?: readonly RecordFault[] | undefined;
   /** The filters that were slow (see SLOW_PASS_MS), by their places in the job. */
   readonly slow: readonly { readonly index: number; readonly tookMs: number }[];
 }

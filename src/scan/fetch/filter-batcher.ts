@@ -13,6 +13,7 @@ import {
   verdictOf,
 } from '../../core/record/verdict.js';
 import { FilteredBatches } from '../../segment/kafka/filtered-batches.js';
+import type { RecordFault } from '../../source/remote/log-chunk.js';
 import type { Output } from '../output.js';
 import { type FetchPassEnd, type LeaderTerms, MARK_CELLS, MARK_FETCHED_AT, MARK_STORED_BYTES } from './fetch-task.js';
 import type { PassPlace } from './pass-place.js';
@@ -23,6 +24,8 @@ export class FilterBatcher implements FilterResults {
   end: FetchPassEnd | null = null;
   /** The time that its evaluations took. Only a shared pass measures it. */
   tookMs = 0;
+  /** See `LeaderTerms.listsFaults`. */
+  faults: RecordFault[] | undefined;
   readonly output: Output;
   readonly batches: FilteredBatches;
   readonly steps: number[] = [];
@@ -66,7 +69,9 @@ export class FilterBatcher implements FilterResults {
     // A skip doesn't apply yet, because the record may turn out to be a match.
     if (reason === SCHEMA_PENDING) return this.stop({ wanted: [] });
     if (fate === 'stop' && !this.terms?.skips.includes(frame.offset)) {
-      return this.stop({ fault: { offset: frame.offset, reason: REASON_NAMES[reason] } });
+      const fault = { offset: frame.offset, reason: REASON_NAMES[reason] };
+      if (this.terms?.listsFaults !== true) return this.stop({ fault });
+      (this.faults ??= []).push(fault);
     }
     this.dropped += 1;
     this.leaveOut(reason);

@@ -6,6 +6,7 @@
  */
 import type { GivenOptions, ViewOptionName } from '../../core/options/filter-options.js';
 import type { TopicName } from '../../source/files/listed-partition.js';
+import type { RemoteView } from '../../source/remote/remote-log.js';
 import type { FilterEntryInput, SchemaInput, SegmentInput, StartInput } from '../../wire/scan-request.js';
 import type { ResolvedEntry } from './plan-resolved.js';
 import type { Budgets, ReplyForm } from './spec.js';
@@ -15,6 +16,8 @@ export interface LogName {
   readonly store?: string;
   readonly broker?: string;
   readonly segments?: readonly SegmentInput[];
+  /** With `broker`: the view that the topic's name stands for. It is read in place of its empty topic. */
+  readonly view?: RemoteView | undefined;
 }
 
 export interface TopicPlace extends LogName {

@@ -38,4 +38,12 @@ export interface LogChunk {
   readonly aborted: readonly AbortedTransaction[];
   /** The leader epochs of this chunk, and of what was read before it. */
   readonly epochs?: readonly EpochRun[];
+  /** Only of a view: the records at which its consumers stop, ascending. They aren't in `bytes`. */
+  readonly faults?: readonly RecordFault[];
+}
+
+export interface RecordFault {
+  readonly offset: number;
+  /** One of `REASON_NAMES`. */
+  readonly reason: string;
 }

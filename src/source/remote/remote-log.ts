@@ -43,6 +43,15 @@ export interface RemoteLog {
   close(): Promise<void>;
 }
 
+/** A log whose only topic is one view, as its consumers get it (`run/views/view-log.ts`). */
+export interface RemoteView extends RemoteLog {
+  /** Changes with the view, and tells nothing about it. */
+  readonly version: string;
+  readonly hidesFields: boolean;
+  /** Refuses `conflict` if the view has been changed, paused or deleted. Call it before records are handed out. */
+  confirm(): Promise<void>;
+}
+
 export interface RemoteTopic extends TopicName {
   /** True if open and aborted transactions are hidden. */
   readonly isCommitted: boolean;

@@ -43,6 +43,9 @@ const TopicSchema = Type.Object({
   stream: Type.String(),
   topic: Type.String(),
   partition_count: Uint53,
+  is_view: Type.Optional(
+    Type.Boolean({ description: 'True for a view. Its `records` include those that it rejects.' }),
+  ),
   ...FIGURES,
   partitions: Type.Optional(Type.Array(TopicPartitionSchema)),
 });

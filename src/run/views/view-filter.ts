@@ -1,0 +1,132 @@
+/**
+ * Makes a chunk of a view from a chunk of its base, with the pass that filters the fetches of the Kafka listener.
+ *
+ * Invariant: the new chunk has nothing of a record that the view doesn't deliver, but the offset and reason of a fault.
+ */
+import { randomUUID } from 'node:crypto';
+import type { Clock } from '../../core/clock.js';
+import { refuse } from '../../core/error-codes.js';
+import { BROKER_CHUNK_BYTES, VIEW_FAULTS_MAX } from '../../core/limits/broker-limits.js';
+import { DEADLINE_MS_DEFAULT } from '../../core/limits/limits.js';
+import { FetchedBatches, progressBatch } from '../../kafka/client/fetched-batches.js';
+import { Unjudged } from '../../kafka/client/unjudged.js';
+import { type FetchJob, type FetchPassReply, MARK_FETCHED_AT, MARK_LAST_OFFSET } from '../../scan/fetch/fetch-task.js';
+import { STEP_CELLS, STEP_LAST_KEPT } from '../../scan/fetch/fetch-task.js';
+import { planResolvedFilter, type ResolvedEntry } from '../../scan/plan/plan-resolved.js';
+import type { FilterSetSpec } from '../../scan/plan/spec.js';
+import type { LogChunk, RecordFault } from '../../source/remote/log-chunk.js';
+import { packed } from '../../wire/msgpack.js';
+import { compileMsOf } from '../compile-time.js';
+import type { FetchedSchemas, MetSchemas, WaitLimits } from '../fetched-schemas.js';
+import { sharedCopyOf } from '../slice-driver.js';
+
+export interface ViewFilterDeps {
+  readonly clock: Clock;
+  readonly fetched: FetchedSchemas | undefined;
+  /** Waits for a turn on a worker. Throws the job's refusal. */
+  runPass(job: FetchJob, compileMs: number, signal: AbortSignal): Promise<FetchPassReply>;
+}
+
+type PlannedFilter = Pick<FetchJob, 'scanKey' | 'spec'> & { readonly compileMs: number };
+
+/** Kafka's value for a leader epoch or a time that isn't known. */
+const NONE = -1;
+
+export class ViewFilter {
+  readonly #entry: ResolvedEntry;
+  readonly #base: string;
+  readonly #deps: ViewFilterDeps;
+  #planned: PlannedFilter | undefined;
+
+  constructor(entry: ResolvedEntry, base: string, deps: ViewFilterDeps) {
+    this.#entry = entry;
+    this.#base = base;
+    this.#deps = deps;
+  }
+
+  /** The result begins at `from`, and may end before `stored` does. Damage is refused once nothing lies before it. */
+  async apply(stored: LogChunk, partition: number, from: number, signal: AbortSignal): Promise<LogChunk> {
+    if (stored.bytes.length === 0) return stored;
+    const firstOffset = Math.max(from, stored.logStart);
+    const made = new ViewBatches(stored, firstOffset);
+    const met = this.#deps.fetched?.metIn(this.#base);
+    while (made.wantsMore) await this.#pass(made, partition, met, signal);
+    const { next: nextOffset } = made.unjudged;
+    if (made.damage !== undefined && nextOffset === firstOffset)
+      refuse('source_corrupt', `The batch at offset ${firstOffset} of ${this.#base} can't be read (${made.damage}).`);
+    return { ...stored, bytes: made.finish(), firstOffset, nextOffset, aborted: [], faults: made.faults };
+  }
+
+  async #pass(made: ViewBatches, partition: number, met: MetSchemas | undefined, signal: AbortSignal): Promise<void> {
+    const { compileMs, ...program } = (this.#planned ??= await this.#plan(signal));
+    const { batches, at, next } = made.unjudged;
+    const job: FetchJob = {
+      ...program,
+      filters: [0],
+      leader: { skips: [], room: BROKER_CHUNK_BYTES - made.length, isFirst: made.length === 0, listsFaults: true },
+      followersRoom: Infinity,
+      answers: met?.answers,
+      partition,
+      records: batches.bytes.subarray(at),
+      from: next,
+      acquired: undefined,
+      aborted: batches.aborted,
+      compression: 'none',
+    };
+    const reply = await this.#deps.runPass(job, compileMs + (met?.compileMs ?? 0), signal);
+    made.add(reply);
+    await met?.fetch(reply.end?.wanted, this.#patience(signal));
+  }
+
+  async #plan(signal: AbortSignal): Promise<PlannedFilter> {
+    const filters = [planResolvedFilter({}, this.#entry, '')];
+    const schemas = (await this.#deps.fetched?.complete([], filters, this.#patience(signal))) ?? [];
+    const spec: FilterSetSpec = { filters, schemas };
+    return { scanKey: `view ${randomUUID()}`, spec: sharedCopyOf(packed(spec)), compileMs: compileMsOf(spec) };
+  }
+
+  #patience(signal: AbortSignal): WaitLimits {
+    return { deadlineAtMs: this.#deps.clock.nowMs() + DEADLINE_MS_DEFAULT, signals: [signal] };
+  }
+}
+
+/** What the passes over one stored chunk have made so far. */
+class ViewBatches {
+  readonly unjudged: Unjudged;
+  readonly faults: RecordFault[] = [];
+  length = 0;
+  readonly #parts: Uint8Array[] = [];
+  #lastKept = -1;
+  #end: FetchPassReply['end'] = null;
+
+  constructor({ bytes, aborted }: LogChunk, from: number) {
+    this.unjudged = new Unjudged(new FetchedBatches(bytes, aborted), from);
+  }
+
+  get damage(): string | undefined {
+    return this.#end?.damage ?? this.unjudged.damage;
+  }
+
+  get wantsMore(): boolean {
+    const goesOn = this.#end === null || this.#end.wanted !== undefined;
+    return goesOn && this.damage === undefined && this.unjudged.bytesLeft > 0 && this.faults.length < VIEW_FAULTS_MAX;
+  }
+
+  add({ bytes, cells, starts, end, faults = [] }: FetchPassReply): void {
+    this.#end = end;
+    if (starts[0] === starts[1]) return;
+    const step = cells.subarray(starts[1]! - STEP_CELLS);
+    this.unjudged.pass(step[MARK_LAST_OFFSET]!, this.unjudged.at + step[MARK_FETCHED_AT]!);
+    this.#lastKept = Math.max(this.#lastKept, step[STEP_LAST_KEPT]!);
+    this.#parts.push(bytes);
+    this.length += bytes.length;
+    for (const fault of faults) this.faults.push(fault);
+  }
+
+  /** A marker takes a scan past the offsets after the last match, as it does a consumer. */
+  finish(): LogChunk['bytes'] {
+    const lastOffset = this.unjudged.next - 1;
+    const markers = this.#lastKept < lastOffset ? [progressBatch('commit', lastOffset, NONE, NONE)] : [];
+    return new Uint8Array(sharedCopyOf(Buffer.concat([...this.#parts, ...markers])));
+  }
+}
