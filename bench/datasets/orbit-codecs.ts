@@ -21,14 +21,18 @@ export const ORBIT_CODECS: readonly OrbitCodec[] = ['json', ...BINARY_CODECS];
 export function orbitInCodec(codec: OrbitCodec, seed = 1): Dataset {
   const orbit = orbitDataset({ seed, typeHeaders: typeHeaders(codec) });
   if (codec === 'json') return orbit;
-  const encode = ENCODERS[codec];
   return {
     name: `orbit in ${codec}`,
     record(index) {
       const { payload, headers, timestamp } = orbit.record(index);
-      return { payload: encode(contentOf(payload)), headers, timestamp };
+      return { payload: payloadInCodec(codec, payload), headers, timestamp };
     },
   };
+}
+
+/** Encodes the content of a JSON record. */
+export function payloadInCodec(codec: OrbitCodec, json: Uint8Array): Uint8Array {
+  return codec === 'json' ? json : ENCODERS[codec](contentOf(json));
 }
 
 /** The same filter on records in `codec`. One on headers alone stays as it is. */

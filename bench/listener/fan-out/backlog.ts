@@ -62,7 +62,7 @@ async function run(scene: Scene, side: OpenSide, wishes: readonly Wish[], fromRo
   const { producer, broker } = scene;
   const { address, isDirect, user, listener } = side;
   const firstRow = producer.offsets.findIndex((offset, row) => row >= fromRow && offset !== ABORTED);
-  const receipts = new Receipts(scene.receiptsPath, producer, wishes, firstRow);
+  const receipts = new Receipts(scene.receiptsPath, producer, wishes, firstRow, side.hides);
   const [fromOffset, expectedBytes] = [producer.offsets[firstRow]!, receipts.expectedBytes()];
   const { partitions } = producer;
 

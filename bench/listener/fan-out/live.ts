@@ -98,7 +98,7 @@ async function run(scene: Scene, side: Side, wishes: readonly Wish[]): Promise<R
   const isDiscarded = isDirect && options.readers === 'kcat';
   const stalledWishes = Array.from({ length: isDirect ? 0 : options.stalled }, (_, at) => wishes[at % wishes.length]!);
   const expected = isDiscarded ? [] : [...wishes, ...stalledWishes];
-  const receipts = new Receipts(scene.receiptsPath, producer, expected, producer.rows);
+  const receipts = new Receipts(scene.receiptsPath, producer, expected, producer.rows, side.hides);
   // The last offset is that of a transaction's marker, which the broker may not have written yet.
   const fromOffset = (producer.offsets.at(-1) ?? -1) + 1;
   const plan = {

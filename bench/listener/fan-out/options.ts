@@ -10,6 +10,7 @@ export interface Side {
   /** Undefined if the readers go to the broker, and filter for themselves. */
   readonly listener: ListenerOptions | undefined;
   readonly isPrivate?: boolean;
+  readonly hides?: boolean;
 }
 
 export type Options = ReturnType<typeof readOptions>;
@@ -34,7 +35,8 @@ export function readOptions() {
       partitions: text,
       compression: text,
       transactions: flag,
-      avro: flag,
+      codec: text,
+      hide: flag,
       rounds: text,
       profile: text,
       rate: text,
@@ -46,13 +48,14 @@ export function readOptions() {
     },
   });
   const where = oneOf('the benchmark', positionals.join(' '), ['live', 'backlog']);
-  const { fleet: isFleet, avro: isAvro, transactions: hasTransactions, direct: hasDirect } = values;
-  const usualReaders = where === 'live' || isAvro ? 'kcat' : 'java';
+  const { fleet: isFleet, transactions: hasTransactions, direct: hasDirect } = values;
+  const codec = oneOf('--codec', values.codec ?? 'json', ['json', 'avro', 'protobuf']);
+  const usualReaders = where === 'live' || codec !== 'json' ? 'kcat' : 'java';
   const readers = oneOf('--readers', values.readers ?? usualReaders, ['kcat', 'java', 'node']);
   const compression = oneOf('--compression', values.compression ?? 'none', COMPRESSIONS);
   if (readers === 'node' && (hasTransactions || hasDirect || compression !== 'none'))
     throw new Error('With --transactions, --direct or --compression, give --readers kcat or java.');
-  if (readers === 'java' && isAvro) throw new Error('With --avro, give --readers kcat or node.');
+  if (readers === 'java' && codec !== 'json') throw new Error('With that --codec, give --readers kcat or node.');
   if (readers !== 'java' && hasDirect && where === 'backlog')
     throw new Error('For a backlog with --direct, give --readers java.');
   if (isFleet && values.views !== undefined) throw new Error('--fleet has its own four views, so leave out --views.');
@@ -62,6 +65,7 @@ export function readOptions() {
   });
   const sides: Side[] = [{ name: 'this build', listener: own([]) }];
   if (values.private) sides.push({ name: 'private', listener: own([`kafka.private_bases=${TOPIC}`]), isPrivate: true });
+  if (values.hide) sides.push({ name: 'hiding', listener: own([]), hides: true });
   for (const name of values.variant ?? []) sides.push({ name, listener: own(name.split(',')) });
   if (values.against !== undefined)
     sides.push({ name: 'other build', listener: { dist: resolve(values.against, 'dist') } });
@@ -73,7 +77,8 @@ export function readOptions() {
     sides,
     viewCounts: isFleet ? [FLEET_WISHES.length] : viewCounts,
     isFleet,
-    isAvro,
+    codec,
+    percent: values.hide ? 5 : undefined,
     hasTransactions,
     hasLogins: values.private,
     readers,

@@ -27,13 +27,16 @@ export class Receipts {
   private readonly producer: Producer;
   /** By reader, and by place in the cycle. */
   private readonly wanted: readonly (readonly boolean[])[];
+  /** By place in the cycle. */
+  private readonly valueBytes: readonly number[];
   private readonly firstRow: number;
   private readonly sizes = [0];
   private readonly timesMs = [performance.now()];
   private readonly timer: NodeJS.Timeout;
 
   /** Reader `n` wants `wishes[n]`, from `firstRow` on. */
-  constructor(path: string, producer: Producer, wishes: readonly Wish[], firstRow: number) {
+  constructor(path: string, producer: Producer, wishes: readonly Wish[], firstRow: number, isRewritten: boolean) {
+    this.valueBytes = producer.cycle.map(({ value, rewrittenBytes }) => (isRewritten ? rewrittenBytes : value.length));
     this.path = path;
     this.producer = producer;
     this.firstRow = firstRow;
@@ -121,6 +124,6 @@ export class Receipts {
   }
 
   private valueBytesOf(partition: number, row: number): number {
-    return this.producer.cycle[this.producer.placeOf(row, partition)]!.value.length;
+    return this.valueBytes[this.producer.placeOf(row, partition)]!;
   }
 }

@@ -6,7 +6,7 @@ import { KafkaClient } from '../../../test/support/kafka/kafka-broker-client.js'
 import { freePorts, startKafkaBroker } from '../../../test/support/kafka/kafka-broker.js';
 import { MockRegistry } from '../../../test/support/mock-registry.js';
 import { profileFileMarkdown } from '../../cpu-profile.js';
-import { ORBIT_AVRO, ORBIT_SCHEMA_IDS } from '../../datasets/orbit-schemas.js';
+import { ORBIT_AVRO, ORBIT_PROTO, ORBIT_SCHEMA_IDS } from '../../datasets/orbit-schemas.js';
 import { JavaConsumer } from '../../java-consumer.js';
 import { type Listener, startListener } from '../stage.js';
 import { grantRights, guardedBroker, loginUrl, USERS } from './logins.js';
@@ -14,7 +14,7 @@ import { type Metered, socketsAt } from './meter.js';
 import type { Options, Side } from './options.js';
 import { Producer, TOPIC } from './producer.js';
 import { type ReadPlan, type Readers, startJavaReaders, startKcats, startNodeReaders } from './readers.js';
-import { cycleOf, FLEET_WISHES, slotWish, type Wish } from './workload.js';
+import { cycleOf, FLEET_WISHES, HIDDEN_FIELDS, slotWish, type Wish } from './workload.js';
 
 export interface Scene {
   readonly options: Options;
@@ -32,6 +32,7 @@ export interface Scene {
 export interface OpenSide extends Metered {
   readonly address: string;
   readonly isDirect: boolean;
+  readonly hides: boolean;
   readonly user: ReadPlan['user'];
   /** A profile leaves out what came before the first call. */
   endWarmUp(): void;
@@ -54,9 +55,11 @@ export async function onScene(options: Options, work: (scene: Scene) => Promise<
     if (java !== undefined) started.add(java);
     const admin = KafkaClient.start(server.address);
     await admin.createTopic(TOPIC, {}, options.partitions).finally(() => admin.stop());
-    const registry = options.isAvro ? await new MockRegistry().start() : undefined;
+    const registry = options.codec === 'json' ? undefined : await new MockRegistry().start();
     if (registry !== undefined) started.add(registry);
-    registry?.add(ORBIT_SCHEMA_IDS.avro, ORBIT_AVRO, [], undefined, { subject: `${TOPIC}-value` });
+    const subject = `${TOPIC}-value`;
+    if (options.codec === 'avro') registry?.add(ORBIT_SCHEMA_IDS.avro, ORBIT_AVRO, [], undefined, { subject });
+    else registry?.add(ORBIT_SCHEMA_IDS.protobuf, ORBIT_PROTO, [], 'PROTOBUF', { subject });
     const producer = await Producer.open(server.address, cycleOf(options), options);
     started.add({ stop: () => producer.close() });
     const port = Number(address.split(':')[1]);
@@ -80,7 +83,13 @@ export async function onScene(options: Options, work: (scene: Scene) => Promise<
       if (listener !== undefined) started.add(listener.service);
       // The views' empty topics stay on the broker, and the catalogs of the other sides adopt them.
       for (const { name, cel } of wishes)
-        await listener?.winnow.view(name).create(TOPIC, { dialect: 'cel', filter: cel }, { private: side.isPrivate });
+        await listener?.winnow
+          .view(name)
+          .create(
+            TOPIC,
+            { dialect: 'cel', filter: cel, ...(side.hides && { hide: HIDDEN_FIELDS }) },
+            { private: side.isPrivate },
+          );
       let warmAtUs: number | undefined;
       return {
         broker,
@@ -88,6 +97,7 @@ export async function onScene(options: Options, work: (scene: Scene) => Promise<
         listener,
         address: listener?.address ?? address,
         isDirect: listener === undefined,
+        hides: side.hides === true,
         user: hasLogins ? USERS[side.isPrivate ? 'ofViews' : 'ofBase'] : undefined,
         endWarmUp: () => void (warmAtUs ??= Number(process.hrtime.bigint() / 1000n)),
         async close() {
@@ -122,8 +132,8 @@ export async function onScene(options: Options, work: (scene: Scene) => Promise<
   }
 }
 
-function wishesOf({ isFleet }: Options, count: number): readonly Wish[] {
-  return isFleet ? FLEET_WISHES : Array.from({ length: count }, (_, view) => slotWish(view));
+function wishesOf({ isFleet, percent }: Options, count: number): readonly Wish[] {
+  return isFleet ? FLEET_WISHES : Array.from({ length: count }, (_, view) => slotWish(view, percent));
 }
 
 /** Ordinary views that fall back deliver the same records at a higher cost, which would flatter the private ones. */
@@ -146,10 +156,10 @@ export async function inTurns<One, Result>(
 
 /** Says what the topic is like. */
 export function topicText({ options, producer }: Scene): string {
-  const { isAvro, compression, hasTransactions, hasLogins, partitions } = options;
+  const { codec, compression, hasTransactions, hasLogins, partitions } = options;
   const valueBytes = producer.cycle.reduce((sum, { value }) => sum + value.length, 0) / producer.cycle.length;
   return [
-    `${Math.round(valueBytes)} bytes of ${isAvro ? 'Avro' : 'JSON'} each`,
+    `${Math.round(valueBytes)} bytes of ${codec} each`,
     `${partitions} partitions`,
     ...(compression === 'none' ? [] : [compression]),
     ...(hasTransactions ? ['transactions'] : []),

@@ -3,7 +3,7 @@
  * the producer only copies bytes. Plain JavaScript decides which records a reader must get.
  */
 import { decodeHeaderBlock, textHeaders } from '../../../src/segment/header-block.js';
-import { orbitInCodec } from '../../datasets/orbit-codecs.js';
+import { payloadInCodec } from '../../datasets/orbit-codecs.js';
 import { ORBIT_SCHEMA_IDS } from '../../datasets/orbit-schemas.js';
 import { ORBIT_CARGO, ORBIT_SLOTS, orbitDataset } from '../../datasets/orbit.js';
 
@@ -11,6 +11,8 @@ export const CYCLE_RECORDS = ORBIT_SLOTS;
 
 export interface CycleRecord {
   readonly value: Uint8Array;
+  /** The length of the value without HIDDEN_FIELDS, as the codec's library encodes it. */
+  readonly rewrittenBytes: number;
   readonly headers: Readonly<Record<string, string>>;
   readonly change: Change;
 }
@@ -41,14 +43,30 @@ const SLOT_PERCENTS = [3, 1, 5, 2, 4];
 const SLOT_STRIDE = 997;
 const SLOT_STARTS = 9500;
 
-/** The records of `fleet` have headers, and no others do. Avro names its schema as Confluent's serializers do. */
-export function cycleOf({ isFleet, isAvro }: { isFleet: boolean; isAvro: boolean }): CycleRecord[] {
-  const [json, avro] = [orbitDataset({ extraBytes: isFleet ? FLEET_EXTRA_BYTES : 0 }), orbitInCodec('avro')];
-  const schemaId = Uint8Array.of(0, 0, 0, 0, ORBIT_SCHEMA_IDS.avro);
+/** Avro and Protobuf name their schema as Confluent's serializers do. */
+const PREFIXES = {
+  json: Uint8Array.of(),
+  avro: Uint8Array.of(0, 0, 0, 0, ORBIT_SCHEMA_IDS.avro),
+  protobuf: Uint8Array.of(0, 0, 0, 0, ORBIT_SCHEMA_IDS.protobuf, 0),
+};
+
+/** They are short and lie in three objects, so hiding them spares the listener little. */
+export const HIDDEN_FIELDS = ['before.mode', 'after.mode', 'source.region'];
+/** Finds those in the JSON of a record. None is the last of its object. */
+const HIDDEN_MEMBERS = /"(mode|region)":"[^"]*",/g;
+
+/** The records of `fleet` have headers, and no others do. */
+export function cycleOf({ isFleet, codec }: { isFleet: boolean; codec: keyof typeof PREFIXES }): CycleRecord[] {
+  const json = orbitDataset({ extraBytes: isFleet ? FLEET_EXTRA_BYTES : 0 });
+  const valueOf = (payload: Uint8Array): Uint8Array => Buffer.concat([PREFIXES[codec], payloadInCodec(codec, payload)]);
   return Array.from({ length: CYCLE_RECORDS }, (_, index) => {
     const { payload, headers } = json.record(index);
+    const hidden = Buffer.from(payload)
+      .toString()
+      .replaceAll(HIDDEN_MEMBERS, codec === 'avro' ? '"$1":"",' : '');
     return {
-      value: isAvro ? Buffer.concat([schemaId, avro.record(index).payload]) : payload,
+      value: valueOf(payload),
+      rewrittenBytes: valueOf(Buffer.from(hidden)).length,
       headers: isFleet ? headersAsText(headers) : {},
       change: JSON.parse(Buffer.from(payload).toString()) as Change,
     };
@@ -63,9 +81,9 @@ function headersAsText(block: Uint8Array): Record<string, string> {
 }
 
 /** Keeps 1 to 5 % by a range of numbers. No search for text can rule a record out, so every payload is parsed. */
-export function slotWish(view: number): Wish {
+export function slotWish(view: number, percent: number = SLOT_PERCENTS[view % SLOT_PERCENTS.length]!): Wish {
   const from = (view * SLOT_STRIDE) % SLOT_STARTS;
-  const to = from + (SLOT_PERCENTS[view % SLOT_PERCENTS.length]! * ORBIT_SLOTS) / 100;
+  const to = from + (percent * ORBIT_SLOTS) / 100;
   return {
     name: `slots-${from}-${to}`,
     cel: `source.slot >= ${from} && source.slot < ${to}`,
