@@ -47,6 +47,7 @@ import { GroupMonitor, logFaultEvent } from './run/groups/group-monitor.js';
 import { Policies } from './run/groups/policies.js';
 import { type Runtime, type RuntimeOptions, startRuntime } from './runtime.js';
 import { optionMembers } from './scan/plan/plan-options.js';
+import { FilterProblems } from './views/filter-problems.js';
 import { PrivateProblems } from './views/private-problems.js';
 import { TopicAdmin } from './views/topic-admin.js';
 import { ViewReconciler } from './views/view-reconciler.js';
@@ -142,7 +143,7 @@ async function startWithCatalog(config: Config, options: ServiceOptions): Promis
   const cache = new ColumnCache({ config, metrics, warn: (fields, message) => log.warn(fields, message) });
   const stopping = new AbortController();
   const kafkaSide = config.kafka && {
-    ...brokerSideOf(config.kafka, options.catalog!, policies!, log, stopping.signal),
+    ...brokerSideOf(config.kafka, config.views.hash_secret, options.catalog!, policies!, log, stopping.signal),
     address: () => kafka!.address,
   };
   const isRunning = () => runtime !== undefined && runtime.pool.workers > 0 && !runtime.runner.stopped.aborted;
@@ -266,6 +267,7 @@ async function startWithCatalog(config: Config, options: ServiceOptions): Promis
 
 function brokerSideOf(
   settings: ListenerSettings,
+  hashSecret: string,
   catalog: Catalog,
   policies: Policies,
   log: Logger,
@@ -278,6 +280,7 @@ function brokerSideOf(
   const reconciler = new ViewReconciler({
     admin,
     privateProblems,
+    filterProblems: new FilterProblems(catalog, hashSecret),
     catalog,
     views: async () => (await topics()).views,
     info: (fields, message) => log.info(fields, message),

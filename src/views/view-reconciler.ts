@@ -14,6 +14,7 @@ import { PROCESS_CLOCK } from '../core/clock.js';
 import { Refusal } from '../core/error-codes.js';
 import type { TopicReaders } from '../kafka/client/offset-lookup.js';
 import type { ViewProblem } from '../wire/views.js';
+import type { FilterProblems } from './filter-problems.js';
 import { watchOffsets } from './offset-watch.js';
 import type { PrivateProblems } from './private-problems.js';
 import type { TopicAdmin, TopicSize } from './topic-admin.js';
@@ -35,6 +36,7 @@ const STATUS_MS_MAX = 15_000;
 export interface ReconcilerOptions {
   readonly admin: TopicAdmin;
   readonly privateProblems: PrivateProblems;
+  readonly filterProblems: Pick<FilterProblems, 'of'>;
   readonly catalog: Pick<Catalog, 'apply' | 'topicNotes'>;
   /** Must be cheap while the catalog doesn't change. */
   views(): Promise<readonly StoredView[]>;
@@ -119,7 +121,7 @@ export class ViewReconciler {
   }
 
   async #problemsOf(views: readonly StoredView[], isForStatus: boolean): Promise<ViewProblem[][]> {
-    const { admin, privateProblems } = this.#options;
+    const { admin, privateProblems, filterProblems } = this.#options;
     if (views.length === 0) return [];
     try {
       const topics = await admin.topics(views.flatMap(({ name, topic }) => [name, topic]));
@@ -133,10 +135,13 @@ export class ViewReconciler {
         Array.from(guarded, ({ topic }) => topic),
         !isForStatus,
       );
-      return all.map((one) => {
+      const ofFilters: (readonly ViewProblem[])[] = [];
+      for (const view of views) ofFilters.push(await filterProblems.of(view));
+      return all.map((one, at) => {
         const { name, topic, state } = one.view;
         const ofBase = guarded.has(one.view) ? ofBases.get(topic)! : [];
-        const problems = state === 'deleted' ? [] : [...mismatchesOf(admin, one, refusals.get(name)), ...ofBase];
+        const problems =
+          state === 'deleted' ? [] : [...mismatchesOf(admin, one, refusals.get(name)), ...ofBase, ...ofFilters[at]!];
         const isDoubtful = sought.includes(name) && written.get(name) !== false;
         return isDoubtful ? [...problems, recordsProblem(admin, one.view, written.get(name))] : problems;
       });

@@ -160,6 +160,42 @@ describe('a view', () => {
 });
 
 describe.each(testDatabases())('views in %s', (_, { createPlace }) => {
+  const withOption = (name: string, value: unknown) => {
+    const options = JSON.stringify(['json', 'stop', 'reject', 'reject', [], [name, value]]);
+    return { definition: { ...PAID, options, beside: { [name]: value } } };
+  };
+  const HIDING = { ...PUT, use: withOption('hide', ['card']), names_list: true } as const;
+  const FAULTS = { ...PUT, name: 'broken', topic_id: NEW_ID, use: withOption('faults_of', VIEW.name) };
+
+  it('keep their lists and what they follow, also in a restored catalog', async () => {
+    const [place, copy, backup] = [createPlace(), createPlace(), newFile()];
+    const scene = new CatalogScene((await openCatalog({ ...place, ...DEFAULT_SETTINGS }))!);
+    onTestFinished(() => scene.catalog.close());
+    for (const mutation of [HIDING, FAULTS]) await scene.done(mutation);
+    await backupCatalog(place, backup);
+    await restoreCatalog(copy, backup);
+    const restored = (await openCatalog({ ...copy, ...DEFAULT_SETTINGS }))!;
+    onTestFinished(() => restored.close());
+    expect(await restored.policy(viewKey('shop', 'broken'), '')).toMatchObject({ followed: HIDING.use.definition });
+    const policies = policiesOf(scene.catalog);
+    const entryOf = async (name: string) => (await policies.ofView(await scene.catalog.view('shop', name))).entry;
+
+    expect(await scene.rejected(CHANGE)).toMatchObject({ code: 'conflict' });
+    expect(await scene.rejected({ ...FAULTS, name: 'b', private: true })).toMatchObject({ code: 'invalid_request' });
+    expect(await scene.rejected({ ...FAULTS, name: 'b', base_id: NEW_ID })).toMatchObject({ code: 'conflict' });
+    expect(await entryOf('paid')).toMatchObject({ view: 'matches', ...HIDING.use });
+    const before = await entryOf('broken');
+    expect(before).toMatchObject({ view: 'faults', ...HIDING.use });
+    await scene.done({ ...CHANGE, names_list: true });
+    const after = await entryOf('broken');
+    expect(after).toMatchObject(CHANGE.use);
+    expect(after.policy.group!.policy_generation).toBeGreaterThan(before.policy.group!.policy_generation);
+    for (const mutation of [PAUSE, DELETE]) {
+      await scene.done(mutation);
+      expect(await refusalOf(entryOf('paid'))).toMatchObject({ code: 'conflict' });
+    }
+  });
+
   it('are backed up and restored, and a lost row is damage', async () => {
     const [place, copy, backup] = [createPlace(), createPlace(), newFile()];
     const scene = new CatalogScene((await openCatalog({ ...place, ...DEFAULT_SETTINGS }))!);

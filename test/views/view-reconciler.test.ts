@@ -31,6 +31,7 @@ beforeEach(async () => {
   reconciler = new ViewReconciler({
     admin,
     privateProblems: new PrivateProblems(admin, []),
+    filterProblems: { of: async () => [] },
     catalog: {
       topicNotes: new FakeCatalog().topicNotes,
       apply: async ({ mutation, if_changed_at }) => {

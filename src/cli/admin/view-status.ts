@@ -1,7 +1,7 @@
 /** Formats a view's status for `winnow view` and `winnow kafka check`. */
 import { listsIn, withoutLists } from '../../catalog/views/hiding.js';
 import { hidesFields } from '../../core/options/filter-options.js';
-import { commandText } from '../../core/shell-word.js';
+import { commandText, shellWord } from '../../core/shell-word.js';
 import type { Finding } from '../../wire/filter-request.js';
 import type { ViewObject, ViewStatus } from '../../wire/views.js';
 import { cut, shown } from '../terminal-text.js';
@@ -93,6 +93,7 @@ export function viewLines(status: ViewStatus): string[] {
     ...warnings.map(({ reason, hint }): PrintedMember => ['warning', `${reason}. ${hint}`]),
     ['address', status.address],
     ...statusMembers(status, subjectOf(status)),
+    ['advice', hideHint(status)],
     ...fetchingMembers(status),
     ['no match', noMatchHint(status)],
     ...groups,
@@ -121,6 +122,14 @@ function fetchingMembers({ topic, fetching, private: isPrivate }: ViewStatus): P
     ['fetched', how[mode]],
     ['broker', fetched ? bytes : undefined],
   ];
+}
+
+/** `--hide` replaces the list, so the command repeats what is hidden already. */
+function hideHint({ name, revision, partitions }: ViewStatus): string | undefined {
+  const isStuck = partitions.some(({ stuck, last_fault }) => stuck && last_fault?.reason === 'not_rewritable');
+  if (!isStuck || revision === undefined) return undefined;
+  const paths = [...(listsIn(revision.beside).hide ?? []), 'PATH'].join(',');
+  return `To hide the field PATH too: ${commandText('winnow view change', [name], `--hide ${shellWord(paths)}`)}`;
 }
 
 /** A misspelt field matches nothing, and is no fault. A preview finds it. */

@@ -11,11 +11,13 @@ import type { View, ViewFaults, ViewFilter } from '../../client/view.js';
 import { refuse } from '../../core/error-codes.js';
 import type { FilterCheck } from '../../wire/filter-request.js';
 import type { ViewObject, ViewStatus } from '../../wire/views.js';
-import { checkFirst } from '../check/check-first.js';
+import { checkFirst, decide } from '../check/check-first.js';
+import { keyboardFor } from '../check/question.js';
 import { aliasLines } from '../check/registry-alias.js';
 import { countOf } from '../command-output.js';
 import { filterOptions } from '../filter-options.js';
 import { aligned } from '../terminal-text.js';
+import { printWarnings } from '../warnings.js';
 import { APPLIES_FROM_NOW, type ChoiceArguments, resetOption } from './chosen-filter.js';
 import { lostViewsIn, lostViewText, summaryOf } from './kafka-readers.js';
 import { type PreviewArguments, previewOptions, previewView } from './preview-commands.js';
@@ -29,7 +31,7 @@ import {
 } from './service-command.js';
 import { grantLines } from './view-access.js';
 import { type DeleteArguments, deleteOptions, deleteView } from './view-delete.js';
-import { chosenFaults, chosenViewFilter, viewChoiceOptions } from './view-filter.js';
+import { chosenFaults, chosenViewFilter, unhiddenFindings, viewChoiceOptions } from './view-filter.js';
 import { definitionLines, isServed, VIEW_HEADINGS, viewLines, viewRow } from './view-status.js';
 
 const EXAMPLES = `
@@ -187,6 +189,9 @@ async function change(call: ViewCall): Promise<Result> {
   if (isOwn && status.revision === undefined && options.resetOptions !== true)
     refuse('forbidden', "Keeping the filter's options requires filter:read. Give them all, with --reset-options.");
   const filter = await chosenViewFilter(winnow.filters, file, options, status);
+  const unhidden = unhiddenFindings(status.revision?.beside ?? {}, filter);
+  printWarnings(call.output, unhidden, undefined);
+  await decide(unhidden, options, keyboardFor(file));
   const changed = await checkFirst(
     call,
     { target: { view: call.name }, filter: toCheck(filter), file },

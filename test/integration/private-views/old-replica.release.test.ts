@@ -1,4 +1,4 @@
-/** A replica of 0.3.0, built from git's history, shares a catalog with today's. It knows nothing of private views. */
+/** A replica of 0.3.0, built from git's history, shares a catalog with today's. It knows nothing of private views or lists. */
 import { execFile } from 'node:child_process';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -10,7 +10,7 @@ import { cel, Winnow } from '../../../src/client/client.js';
 import { freePorts } from '../../support/kafka/kafka-broker.js';
 import { TEST_SETTINGS } from '../../support/test-settings.js';
 import type { Connection } from './connection.js';
-import { BASE, expectRefused, fetchOf, type NamedTopic, ordersIn, readAll, Stage } from './stage.js';
+import { BASE, expectRefused, fetchOf, type NamedTopic, ordersIn, readAll, rightsToCreate, Stage } from './stage.js';
 
 const RELEASE = '33f4fbed';
 
@@ -119,5 +119,35 @@ it('it is ordinary after the old replica has deleted and created it', async () =
   await stage.grant('winnow', ['AlterConfigs', 'topic', view.name]);
   await oldView().delete();
   await oldView().create(BASE, cel`true`);
+  await expectOrdinaryOnBoth('eu', 'us');
+});
+
+it.each([
+  ['hiding', { hide: ['region'] }, (order: string) => order.replace(/,"region":"\w+"/, '')],
+  ['keeping', { keep: ['id'] }, (order: string) => order.replace(/,"region":"\w+"/, '')],
+  ['faults', { faults_of: 'unfit' }, (order: string) => order],
+])('the old replica delivers nothing of the view "%s", and moves no consumer on', async (name, filter, asDelivered) => {
+  await stage.grant('winnow', ...rightsToCreate(name), ...rightsToCreate('unfit'));
+  await stage.grant('owner', ['Read', 'topic', name]);
+  // A region has no fields, so every order is a fault.
+  await stage.scene.winnow.view('unfit').create(BASE, { hide: ['region.code'] });
+  await stage.scene.winnow.view(name).create(BASE, filter);
+  const topic = await stage.topic(name);
+  expect(await readAll(await stage.connectAs('owner'), topic)).toEqual(stage.values('eu', 'us').map(asDelivered));
+
+  const owner = await stage.connectAs('owner', oldAddress);
+  await owner.ask('Metadata', { Topics: [{ Name: name }] });
+  for (let round = 0; round < 3; round++) {
+    const { errors, message } = await owner.ask('Fetch', fetchOf([topic], 0, 100), 12);
+    expect([errors, message['Responses'][0].Partitions[0].Records.length]).toEqual([[], 0]);
+  }
+  const { waiting } = await new Winnow({ address: old.address }).view(name).status();
+  expect(waiting).toContainEqual(expect.objectContaining({ offset: 0, reason: 'unsupported' }));
+});
+
+it('the old replica takes a private view from its readers if it drops the lists', async () => {
+  await stage.scene.winnow.view(view.name).delete();
+  await stage.scene.winnow.view(view.name).create(BASE, { keep: ['id'] }, { private: true });
+  await oldView().change(cel`true`);
   await expectOrdinaryOnBoth('eu', 'us');
 });

@@ -233,6 +233,32 @@ describe('a view', () => {
   });
 });
 
+describe('a view that hides fields', () => {
+  async function openHiding(): Promise<ViewStage> {
+    const views = await ViewStage.open(['.x']);
+    const filter = { dialect: 'cel', filter_text: 'n == 1', hide: ['n'], validate: 'candidates' as const };
+    await views.putView('ones', views.stage.filtering.group(filter).definition!);
+    await views.learn();
+    expect(await views.consumer(JAVA, { ones: 0 }).polls(1)).toEqual({ ones: [1] });
+    return views;
+  }
+
+  it("doesn't lend its filter to a client in kafka.clients, although that filter is planned already", async () => {
+    const views = await openHiding();
+    const [own] = await views.stage.scene.catalog.listFilters({ page_size: 1, owner: viewKey(GROUP.stream, 'ones') });
+    views.stage.reader = { is: 'named', filter: own!.name };
+    expect(await views.consumer(JAVA, { [BASE]: 0 }).polls(1)).toEqual({ [BASE]: [] });
+    expect(views.stage.warnings).toMatchObject([{ filter: own!.name, code: 'conflict' }]);
+  });
+
+  it('gives a share group nothing', async () => {
+    const views = await openHiding();
+    const request = { group: 'workers', topics: [{ id: views.topics.get('ones')!.id, partitions: [{}] }] };
+    const reply = await views.stage.send({ kind: 'ShareFetch', version: 2 }, request, () => []);
+    expect(partitionsOf(reply)).toMatchObject([{ error: 17, records: Buffer.of() }]);
+  });
+});
+
 describe('a base and its views in one Fetch', () => {
   const waits = ({ stage }: ViewStage): number[] => stage.forwarded.map(({ waitMs }) => waitMs);
 
