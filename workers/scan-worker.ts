@@ -18,6 +18,7 @@ import { defineFilter, testFilter, validateFilter } from '../src/scan/compile/fi
 import { openPlace } from '../src/scan/segment-place.js';
 import { fieldsSlice } from '../src/scan/preview/fields.js';
 import { previewSlice } from '../src/scan/preview/preview.js';
+import { trialSlice } from '../src/scan/trial/trial.js';
 import { problemFrom, SliceRunner } from '../src/scan/slice.js';
 import { TURNS_AWAITED, type WorkerReply, type WorkerSetup, type WorkerTask } from '../src/scan/task.js';
 import { runFetchTask } from '../src/scan/fetch/fetch-pass.js';
@@ -81,6 +82,8 @@ function replyTo(task: WorkerTask): WorkerReply<unknown> {
       return { ok: describeRecords(runner.compiler, task, PROCESS_CLOCK) };
     case 'fields':
       return fieldsSlice(runner, task);
+    case 'trial':
+      return trialSlice(runner, task);
     case 'list':
       return { ok: listPartition(stores, task, setup.continuationKeys, PROCESS_CLOCK, runner.cursor) };
     case 'topic':

@@ -2,6 +2,7 @@
  * Manages saved filters (docs/contract/catalog.md §2), and tries filters out before they are saved.
  */
 import type {
+  CheckSample,
   FilterCheck,
   Finding,
   TestReply,
@@ -154,13 +155,14 @@ export class SavedFilters {
   /**
    * Looks for the usual mistakes before `target` gets a filter, and changes nothing (docs/contract/filter-check.md).
    * Throws if the change would be refused for its filter or its names. A check that can't be made is a finding.
+   * For a view, `sample` asks for some recent matches before and after they are rewritten.
    */
-  async check(target: CheckTarget, filter?: ViewFilter): Promise<FilterCheck> {
+  async check(target: CheckTarget, filter?: ViewFilter, sample?: CheckSample): Promise<FilterCheck> {
     const ofName =
       'view' in target && target.topic !== undefined
         ? await this.checkName(target.view, target.topic, target.private)
         : [];
-    const body = { ...target, ...(filter && 'filter' in filter ? definitionBody(filter) : filter) };
+    const body = { ...target, sample, ...(filter && 'filter' in filter ? definitionBody(filter) : filter) };
     const reply = await this.post<FilterCheck>('/v1/filters/check', body).catch((thrown: unknown) => ({
       findings: [uncheckedOf(thrown, 'filter_not_checked', 'the filter')],
     }));

@@ -327,6 +327,11 @@ export class Runner {
     return reply;
   }
 
+  /** Returns the latest schema of a topic's payloads, if a registry has one, or else why that isn't known. */
+  async latestSchema(topic: string, gone: AbortSignal): ReturnType<FetchedSchemas['latest']> {
+    return this.options.fetched?.latest(topic, [gone, this.stopped]) ?? {};
+  }
+
   /** Compiles a filter that is to be saved (docs/contract/catalog.md §2). Throws the filter's refusal. */
   async define(request: DefineRequest, { shard, arrivedAtMs }: Asker, signal: AbortSignal): Promise<Definition> {
     const task = planDefine(request);

@@ -35,6 +35,7 @@ import type { ReaderPlace } from '../core/same-log.js';
 import type { DeliveredRecord, PlainPage } from './pages/plain-page.js';
 import type { SchemaSpec, FilterTextSpec } from './plan/spec.js';
 import type { FetchJob } from './fetch/fetch-task.js';
+import type { TrialFound, TrialTerms } from './trial/trial-task.js';
 
 export type { RegistrySchema, SchemaAnswers, SchemaName };
 
@@ -290,7 +291,7 @@ export interface TestTask {
  * A slice of a `preview` or `diff` (docs/contract/scan-protocol.md §2): a one-filter scan in which the oracle evaluates
  * the records. The filter is in the slice's spec; for a diff that is entry `a`.
  */
-export type ExplainTask = PreviewTask | DiffTask | FieldsTask;
+export type ExplainTask = PreviewTask | DiffTask | FieldsTask | TrialTask;
 
 /** What all slices of an {@link ExplainTask} have in common, with what was found before the first of them. */
 export type ExplainJob<Task = ExplainTask> = Task extends unknown ? Omit<Task, 'slice'> : never;
@@ -318,6 +319,8 @@ export interface DiffTask extends Explaining<DiffFound> {
 export interface FieldsTask extends Explaining<Uint8Array> {
   readonly kind: 'fields';
 }
+
+export interface TrialTask extends Explaining<TrialFound>, TrialTerms {}
 
 /** Carried from slice to slice of a preview. */
 export interface PreviewFound {

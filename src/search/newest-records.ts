@@ -11,6 +11,7 @@ import type { Runner } from '../run/runner.js';
 import { planFields } from '../scan/plan/plan-fields.js';
 import { offsetOf } from '../scan/plan/plan-offset.js';
 import { type ExplainPlan, planDiff, planPreview, type RangeInput } from '../scan/plan/plan-preview.js';
+import { planTrial } from '../scan/plan/plan-trial.js';
 import type { RemoteView } from '../source/remote/remote-log.js';
 import type { FieldsReply } from '../wire/browse/fields.js';
 import type { Origin, RangeRead, RangeRequest } from '../wire/preview.js';
@@ -20,7 +21,7 @@ import { type SamplePart, type PartRead, Sample, type SampleAsker } from './samp
 /** A window without a record is followed by one this many times as wide. A million offsets take ten steps. */
 const WINDOW_GROWTH = 4;
 
-const PLANS = { preview: planPreview, diff: planDiff, fields: planFields };
+const PLANS = { preview: planPreview, diff: planDiff, fields: planFields, trial: planTrial };
 
 /** A request with the name of its route. */
 export type SampleRequest = {

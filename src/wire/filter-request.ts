@@ -7,9 +7,11 @@
  */
 import * as Type from 'typebox';
 import { DEPTH_CEILING } from '../core/limits/limits.js';
+import { PREVIEW_EXAMINED_MAX, PREVIEW_RECORDS_MAX } from '../core/limits/service-limits.js';
+import { SEARCH_FRAMES } from './browse/search.js';
 import { JSON_SCHEMA_MEMBERS, VIEW_MEMBERS } from './filter-options.js';
 import { FAULT_SCHEMA_MEMBERS, FaultDetailSchema } from './page.js';
-import { CLOSED, JsonValue, words } from './primitives.js';
+import { CLOSED, JsonValue, Uint53, words } from './primitives.js';
 import { FILTER_MEMBERS, SchemasSchema, SourceSchema } from './scan-request.js';
 import { WARNINGS_MEMBER, WarningsSchema } from './warnings.js';
 
@@ -99,6 +101,17 @@ export type ValidateReply = Type.Static<typeof ValidateReplySchema>;
 const nameOf = (description: string): Type.TOptional<Type.TString> =>
   Type.Optional(Type.String({ minLength: 1, maxLength: 255, pattern: '^[^\\u0000]*$', description }));
 
+const CheckSampleSchema = Type.Object(
+  {
+    max_records: Type.Integer({ minimum: 0, maximum: PREVIEW_RECORDS_MAX, description: 'The most matches to show.' }),
+    partition_id: Type.Optional(Type.Integer({ minimum: 0, maximum: 0xffffffff })),
+    from_offset: Type.Optional(Uint53),
+    max_examined: Type.Optional(Type.Integer({ minimum: 1, maximum: PREVIEW_EXAMINED_MAX })),
+  },
+  { ...CLOSED, description: 'For a view: asks for `records`, and chooses what is checked, as in a preview.' },
+);
+export type CheckSample = Type.Static<typeof CheckSampleSchema>;
+
 export const CheckRequestSchema = Type.Object(
   {
     ...FILTER_MEMBERS,
@@ -112,6 +125,7 @@ export const CheckRequestSchema = Type.Object(
     stream: nameOf("The group's stream."),
     topic: nameOf("The group's topic, the base of a new view, or a topic of the listener to try a saved filter on."),
     private: Type.Optional(Type.Boolean({ description: 'True if the new view is to be private.' })),
+    sample: Type.Optional(CheckSampleSchema),
   },
   { ...CLOSED, $id: 'CheckRequest', description: 'Without a filter, only the topic is checked.' },
 );
@@ -123,9 +137,20 @@ const FindingSchema = Type.Object({
 });
 export type Finding = Type.Static<typeof FindingSchema>;
 
+const [, RecordFrameSchema] = SEARCH_FRAMES;
+const ShownRecordSchema = Type.Object(RecordFrameSchema.properties);
+
 export const FilterCheckSchema = Type.Object(
   {
     findings: Type.Array(FindingSchema),
+    records: Type.Optional(
+      Type.Array(Type.Object({ before: ShownRecordSchema, after: ShownRecordSchema }), {
+        description: 'With `sample`: matches as stored and as delivered, in the form of a search with `json_as_text`.',
+      }),
+    ),
+    has_random_secret: Type.Optional(
+      Type.Boolean({ description: 'True if `records` are hashed with a random secret. Consumers get other hashes.' }),
+    ),
     registry_url: Type.Optional(
       Type.String({ description: "For a view: the service's schema registry, without its credentials." }),
     ),

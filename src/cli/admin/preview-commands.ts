@@ -7,13 +7,18 @@
  */
 import { statSync } from 'node:fs';
 import type { Command } from 'commander';
+import { listsIn, namesList, withoutLists } from '../../catalog/views/hiding.js';
 import type { FilterDefinition, Revision } from '../../client/change.js';
 import { WinnowError } from '../../client/errors.js';
 import type { GroupFilter, GroupPreview } from '../../client/group-filter.js';
+import type { ViewDefinition } from '../../client/view.js';
 import { refuse } from '../../core/error-codes.js';
 import { JSON_BODY_BYTES_MAX } from '../../core/limits/service-limits.js';
+import { hidesFields } from '../../core/options/filter-options.js';
 import { groupAdvice } from '../../core/record/fault-advice.js';
 import { checkSegmentFormat, recogniseFormat } from '../../segment/formats.js';
+import type { CheckSample } from '../../wire/filter-request.js';
+import { deliveryOf, previewFaults, printDelivery } from '../check/delivered-records.js';
 import { type CommandOutput, countOf, readWhole } from '../command-output.js';
 import { CHANGE_TITLES, printDiff, runDiff } from '../explain/diff.js';
 import { printPreview, runPreview, shownOf, type ShownArguments, shownOptions } from '../explain/preview.js';
@@ -25,6 +30,7 @@ import { refuseEach } from '../input/each-path.js';
 import { chunksOf } from '../input/open.js';
 import { segmentOf } from '../input/segment-argument.js';
 import { headOfFile, wrappingOf } from '../input/segment-format.js';
+import { optionFlags } from '../option-flags.js';
 import { registryOptionsOf } from '../schemas-option.js';
 import { shown } from '../terminal-text.js';
 import { changedFilter, type ChoiceArguments } from './chosen-filter.js';
@@ -33,6 +39,9 @@ import type { ServiceAccess, ServiceArguments } from './service-command.js';
 
 /** Largest file that fits in a request. Base64 adds a third, and 4 KiB are kept for the other members. */
 const SENT_BYTES_MAX = Math.floor((JSON_BODY_BYTES_MAX * 3) / 4) - 4096;
+
+/** The default of `--records` for a view that hides fields or has faults. */
+const RECORDS_SHOWN = '5';
 
 export interface PreviewArguments extends ServiceArguments, RangeArguments, ShownArguments, ChoiceArguments {
   readonly partition?: string;
@@ -49,6 +58,10 @@ export function previewOptions(command: Command): Command {
     '--partition <id>',
     'only this partition of its own topic',
   );
+}
+
+export function viewPreviewOptions(command: Command): Command {
+  return previewOptions(optionFlags(command, ({ heading }) => heading === 'hiding'));
 }
 
 export async function previewGroup(
@@ -73,29 +86,68 @@ export async function previewView(
   options: PreviewArguments,
 ): Promise<number> {
   checkStandardInput(names.length === 0 ? [name] : names, options.filter);
-  const { stream, topic, state, revision } = await winnow.view(name).status();
+  const view = await winnow.view(name).status();
+  const { stream, topic, state, revision, faults_of } = view;
   if (state === 'deleted') refuse('not_found', `View ${name} is deleted.`);
-  if (revision === undefined) refuse('forbidden', "Previewing a view's filter requires filter:read.");
   // The options about schemas say how to read the records, and don't change the filter.
   const { schemas: _folder, schemaRegistry: _registry, schemaIdBytes: _bytes, ...change } = options;
-  const isChanged = hasFilter(options.filter, change) || hasOptions(change) || change.resetOptions === true;
-  const [a, b] = [presentOf(revision), isChanged && changedFilter(revision, options.filter, change)];
-  if (b && shownOf(options).max_records > 0)
+  const changes = (flags: ChoiceArguments): boolean =>
+    hasFilter(options.filter, flags) || hasOptions(flags) || flags.resetOptions === true;
+  const range = rangeOf(names, options);
+  const sample = { ...range, max_records: shownOf({ records: RECORDS_SHOWN, ...options }).max_records };
+  if (faults_of !== undefined) {
+    if (changes(change) || names.length > 0 || options.explain)
+      refuse('invalid_request', `A view of faults has no filter of its own to try. Preview ${faults_of} instead.`);
+    return previewFaults({ winnow, output }, view, sample, options.json === true);
+  }
+  if (revision === undefined) refuse('forbidden', "Previewing a view's filter requires filter:read.");
+  const present: ViewDefinition = presentOf(revision);
+  const next = changes(change) ? changedFilter(revision, options.filter, change) : present;
+  const isHiding = hidesFields(present) || hidesFields(next);
+  const [a, b] = [withoutLists(present), changes(withoutLists(change)) && withoutLists(next)];
+  if (isHiding) checkShowsNoStored(names, options);
+  else if (b && shownOf(options).max_records > 0)
     refuse('invalid_request', 'A comparison shows offsets, not records. Leave out --records, or the new filter.');
-  const range = { source: { stream, topic }, broker: stream, ...rangeOf(names, options) };
+  const print = isHiding ? printWithoutHints : printPreview;
   if (names.length > 0) {
     if (b) return runDiff(names, { a: givenOf(a), b: givenOf(b) }, options, output, CHANGE_TITLES);
-    return runPreview(names, givenOf(a), options, output);
+    return runPreview(names, givenOf(a), options, output, print);
   }
+
   const advise: Adviser = (fault) => groupAdvice([fault], undefined, { kind: 'view', names: [name] }).join(' ');
-  const asked = { ...range, schemas: sentSchemasOf(options) };
-  if (b)
-    return printDiff({ reply: await winnow.filters.diff(a, b, asked) }, options, output, () => advise, CHANGE_TITLES);
-  const reply = await winnow.filters.preview(a, { ...asked, ...shownOf(options) });
-  return printPreview({ reply }, options, output, advise);
+  const asked = { source: { stream, topic }, broker: stream, ...range, schemas: sentSchemasOf(options) };
+  const delivery = isHiding ? await deliveryOf(winnow, view, next, sample, next === present) : undefined;
+  const reply = await (b
+    ? winnow.filters.diff(a, b, asked)
+    : winnow.filters.preview(a, { ...asked, ...shownOf(isHiding ? {} : options) }));
+  const code =
+    'funnel' in reply
+      ? print({ reply: { ...reply, ...delivery } }, options, output, advise)
+      : printDiff({ reply: { ...reply, ...delivery } }, options, output, () => advise, CHANGE_TITLES);
+  if (delivery === undefined) return code;
+  const told = 'funnel' in reply ? reply.warnings : reply.warnings?.b;
+  printDelivery(output, delivery, told, options.json === true);
+  return code;
 }
 
-function rangeOf(names: readonly string[], options: PreviewArguments): GroupPreview {
+function checkShowsNoStored(names: readonly string[], options: PreviewArguments): void {
+  if (options.explain) {
+    const advice = 'Give the filter to "winnow preview" instead.';
+    refuse('invalid_request', `--explain shows stored records, but this view hides fields. ${advice}`);
+  }
+  if (names.length > 0 && (shownOf(options).max_records > 0 || namesList(listsIn(options)))) {
+    const advice = 'To see them rewritten, run "winnow grep EXPRESSION INPUT" with --keep, --hide or --hash.';
+    refuse('invalid_request', `With inputs, a preview of a view that hides fields only counts records. ${advice}`);
+  }
+}
+
+/** A preview's hints can quote a value. The findings of the view's check have them without it. */
+const printWithoutHints: typeof printPreview = (sampled, ...rest) => {
+  const { hints: _hints, fixes: _fixes, optional_hints: _optional, ...reply } = sampled.reply;
+  return printPreview({ ...sampled, reply }, ...rest);
+};
+
+function rangeOf(names: readonly string[], options: PreviewArguments): Omit<CheckSample, 'max_records'> {
   const { partition, from } = options;
   if (names.length === 0) refuseEach(options);
   if (partition !== undefined && names.length > 0)

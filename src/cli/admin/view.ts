@@ -20,7 +20,7 @@ import { aligned } from '../terminal-text.js';
 import { printWarnings } from '../warnings.js';
 import { APPLIES_FROM_NOW, type ChoiceArguments, resetOption } from './chosen-filter.js';
 import { lostViewsIn, lostViewText, summaryOf } from './kafka-readers.js';
-import { type PreviewArguments, previewOptions, previewView } from './preview-commands.js';
+import { type PreviewArguments, previewView, viewPreviewOptions } from './preview-commands.js';
 import {
   EXIT_DONE,
   type ServiceAccess,
@@ -98,7 +98,7 @@ export function register(program: Command): void {
     resetOption(),
   );
   const about = "try a view's filter on the newest records; with a new filter, show which records would come and go";
-  previewOptions(filterOptions(serviceCommand(parent, 'preview', about).argument('<name>', 'name of the view')))
+  viewPreviewOptions(filterOptions(serviceCommand(parent, 'preview', about).argument('<name>', 'name of the view')))
     .option('--filter <file>', 'file with the new filter, - for standard input')
     .addOption(resetOption())
     .action((name: string, names: string[], options: PreviewArguments) =>

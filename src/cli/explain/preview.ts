@@ -29,8 +29,8 @@ import { schemaDepsOf, type SchemasArgument } from '../schemas-option.js';
 import { printWarnings } from '../warnings.js';
 import { cut, figure, shown, withDetail } from '../terminal-text.js';
 
-const EXIT_DELIVERS = 0;
-const EXIT_NONE = 1;
+export const EXIT_DELIVERS = 0;
+export const EXIT_NONE = 1;
 
 const PAYLOAD_WIDTH = 96;
 
@@ -40,7 +40,7 @@ const NONE_EXAMINED = "No record was examined, so this sample doesn't show wheth
 
 /** The options that choose which records a preview shows. */
 export interface ShownArguments {
-  readonly records: string;
+  readonly records?: string;
   readonly explain?: boolean;
 }
 
@@ -65,12 +65,12 @@ export function register(program: Command): void {
 /** Adds `--records` and `--explain` to a command. */
 export function shownOptions(command: Command): Command {
   return command
-    .option('--records <count>', `also show this many records, at most ${PREVIEW_RECORDS_MAX}`, '0')
+    .option('--records <count>', `also show this many records, at most ${PREVIEW_RECORDS_MAX}`)
     .option('--explain', 'explain every record that is shown');
 }
 
 /** Converts `--records` and `--explain` to request members. */
-export function shownOf({ records, explain }: ShownArguments): { max_records: number; explain: boolean } {
+export function shownOf({ records = '0', explain }: ShownArguments): { max_records: number; explain: boolean } {
   return { max_records: Math.min(countOf(records, '--records'), PREVIEW_RECORDS_MAX), explain: explain === true };
 }
 
@@ -80,6 +80,7 @@ export async function runPreview(
   filter: GivenFilter,
   options: RangeArguments & ShownArguments & SchemasArgument,
   output: CommandOutput,
+  print: typeof printPreview = printPreview,
 ): Promise<number> {
   const request = { ...filter, ...boundsOf(options), ...shownOf(options) };
   const deps = schemaDepsOf(options);
@@ -88,7 +89,7 @@ export async function runPreview(
   const sampled = await sampleInputs<PreviewReply>(names, options, deps, (input) => planPreview(request, input), [
     [filter, output],
   ]);
-  return printPreview(sampled, options, output, localAdviser(filter, deps));
+  return print(sampled, options, output, localAdviser(filter, deps));
 }
 
 /** Prints a preview and returns the exit code that says whether anything would be delivered. */

@@ -94,8 +94,15 @@ export class Hints {
   readonly state: HintState;
   private readonly suspects: readonly Suspect[];
   private readonly regex: RegexEngine;
+  private readonly mayQuote: boolean;
 
-  constructor(suspects: readonly Suspect[], regex: RegexEngine, state?: HintState) {
+  constructor(
+    suspects: readonly Suspect[],
+    regex: RegexEngine,
+    state?: HintState,
+    { mayQuote = true }: { mayQuote?: boolean } = {},
+  ) {
+    this.mayQuote = mayQuote;
     this.suspects = suspects;
     this.regex = regex;
     this.state = state ?? { records: 0, cases: suspects.map(() => caseOf({ stage: -1 })) };
@@ -108,7 +115,7 @@ export class Hints {
 
   /** `reading` must have all the record's headers. */
   add(reading: RecordValues): void {
-    const record = new Specimen(reading, this.regex);
+    const record = new Specimen(reading, this.regex, this.mayQuote);
     this.state.records += 1;
     for (const [at, suspect] of this.suspects.entries()) {
       try {
@@ -217,10 +224,13 @@ function caseOf(symptom: Symptom): Case {
 /** One record, as suspects see it. */
 export class Specimen {
   keysLeft = KEYS_MAX;
+  /** False for a view that hides fields. A hint then has no value of the record, and lists no map's keys. */
+  readonly mayQuote: boolean;
   private readonly reading: RecordValues;
   private readonly regex: RegexEngine;
 
-  constructor(reading: RecordValues, regex: RegexEngine) {
+  constructor(reading: RecordValues, regex: RegexEngine, mayQuote: boolean) {
+    this.mayQuote = mayQuote;
     this.reading = reading;
     this.regex = regex;
   }

@@ -1,13 +1,21 @@
 /**
  * Tries a filter on the newest records of a topic. A misspelt field matches nothing and is no fault, so only records
- * show it. The findings quote the records' fields, so the caller needs the grants of a preview.
+ * show it. The findings quote the records' fields, so the caller needs the grants of a preview. For a view that
+ * hides fields, they quote no value.
  */
+import { withoutLists } from '../../catalog/views/hiding.js';
 import { brokerGrantFor } from '../../core/access/scan-access.js';
 import { asRefusal } from '../../core/error-codes.js';
-import { readingOptionsOf } from '../../core/options/filter-options.js';
+import {
+  type FieldLists,
+  type GivenOptions,
+  hidesFields,
+  readingOptionsOf,
+} from '../../core/options/filter-options.js';
 import { causeOf, faultAdvice, faultText, maySkip, type NamedFault } from '../../core/record/fault-advice.js';
-import type { Finding, ValidateReply, ValidateRequest } from '../../wire/filter-request.js';
-import type { PreviewReply } from '../../wire/preview.js';
+import type { CheckSample, FilterCheck, Finding, ValidateReply, ValidateRequest } from '../../wire/filter-request.js';
+import type { PreviewReply, RangeRead } from '../../wire/preview.js';
+import type { Trial } from '../../wire/trial.js';
 import type { RouteCall } from '../route.js';
 import { explained } from '../routes/filters.js';
 import { mistake, note, unchecked } from './finding.js';
@@ -19,16 +27,22 @@ const PATHS_MAX = 32;
 /** The names with which a path begins, up to its end or its first index. */
 const LEADING_NAMES = /^[A-Za-z_][\w-]*(\.[A-Za-z_][\w-]*)*(?=$|\[|\.\d)/;
 
-type Filter = Omit<ValidateRequest, 'stream' | 'topic'>;
+type Filter = Omit<ValidateRequest, 'stream' | 'topic'> & GivenOptions<keyof FieldLists>;
 
 /** The fields that a filter reads, as its language spells them. */
 type Paths = Pick<ValidateReply, 'paths' | 'optional_paths'>;
 
-export async function recordFindings(call: RouteCall, filter: Filter, paths: Paths, log: FoundLog): Promise<Finding[]> {
+export async function checkRecords(
+  call: RouteCall,
+  filter: Filter,
+  paths: Paths,
+  log: FoundLog,
+  sample: CheckSample | undefined,
+): Promise<FilterCheck> {
   const what = `the filter against recent records of ${log.source.topic}`;
   const notChecked = (why: string): Finding => unchecked('records_not_checked', what, why);
   const preview = (tried: Filter): Promise<PreviewReply> =>
-    explained(call, ['preview', { ...tried, ...log, max_records: 0 }]);
+    explained(call, ['preview', { ...withoutLists(tried), ...log, ...sample, max_records: 0 }]);
   try {
     // Only a record that stops the filter comes with the cause, and only a filter that goes on counts them all.
     const hasPolicy = call.dialects.some(
@@ -36,22 +50,34 @@ export async function recordFindings(call: RouteCall, filter: Filter, paths: Pat
     );
     const first = await preview(hasPolicy ? { ...filter, fault_policy: 'stop' } : filter);
     const whole = first.fault && hasPolicy ? await preview({ ...filter, fault_policy: 'drop' }) : first;
+    const trial = hidesFields(filter) || sample ? await trialOf(call, filter, log, sample) : undefined;
     const presence = filter.dialect === 'cel' ? undefined : presenceTest(filter, paths);
-    const { hints = [], optional_hints: optional = [] } = presence === undefined ? whole : await preview(presence);
-    const gap = gapOf(whole);
+    const { hints = [], optional_hints: optional = [] } =
+      presence === undefined ? (trial ?? whole) : await preview(presence);
+    const gap = gapOf(whole) ?? (trial && gapOf(trial));
     const findings = [
       ...hints.map((hint, at) =>
         optional.includes(at) ? note('optional_field_absent', hint) : mistake('no_record_fits', hint),
       ),
       ...faultFindings(first, whole),
+      ...(trial?.findings ?? []),
       ...(gap === undefined ? [] : [notChecked(gap)]),
     ];
-    if (findings.length > 0 || whole.examined > 0) return findings;
-    return [note('no_records', `The topic ${log.source.topic} has no records yet, so the filter wasn't tried on any.`)];
+    if (whole.examined === 0 && whole.fault === undefined && gap === undefined) {
+      const hint = `The topic ${log.source.topic} has no records yet, so the filter wasn't tried on any.`;
+      findings.push(note('no_records', hint));
+    }
+    if (sample === undefined) return { findings };
+    return { findings, records: trial!.records, ...(filter.hash?.length && { has_random_secret: true }) };
   } catch (thrown) {
     const { code, detail } = asRefusal(thrown).problem;
-    return [notChecked(code === 'forbidden' ? `That needs these grants: ${grantsFor(log)}` : detail)];
+    return { findings: [notChecked(code === 'forbidden' ? `That needs these grants: ${grantsFor(log)}` : detail)] };
   }
+}
+
+async function trialOf(call: RouteCall, filter: Filter, log: FoundLog, sample?: CheckSample): Promise<Trial> {
+  const latest = hidesFields(filter) ? await call.runner().latestSchema(log.source.topic, call.trace.gone) : {};
+  return explained(call, ['trial', { ...filter, ...log, ...sample, latest }]);
 }
 
 /** Only CEL has hints. So for another language, they come from an expression that asks for the same fields. */
@@ -94,7 +120,7 @@ function faultFindings(first: PreviewReply, whole: PreviewReply): Finding[] {
 }
 
 /** Says why the sample has less than it should. */
-function gapOf({ sample, stop, fault, examined }: PreviewReply): string | undefined {
+function gapOf({ sample, stop, fault, examined }: RangeRead): string | undefined {
   const [problem] = sample?.problems ?? [];
   if (problem !== undefined) return `Partition ${problem.partition}: ${problem.detail}`;
   if (fault?.reason === 'schema_pending')

@@ -5,23 +5,29 @@
  * Invariants: it changes nothing, and a check that couldn't be made is a finding too.
  */
 import type { LogPlace } from '../../catalog/catalog.js';
+import { checkFollowable } from '../../catalog/views/fault-views.js';
+import { notPrivateWarning, withoutLists } from '../../catalog/views/hiding.js';
 import { checkPrivateFilter } from '../../catalog/views/privacy.js';
 import type { Action } from '../../core/access/permission.js';
 import { refuse } from '../../core/error-codes.js';
+import { hidesFields } from '../../core/options/filter-options.js';
 import { viewKey } from '../../core/view-key.js';
+import { VIEW_MEMBERS } from '../../wire/filter-options.js';
 import { type FilterCheck, FilterCheckSchema, type Finding } from '../../wire/filter-request.js';
 import {
   type CheckRequest,
   CheckRequestSchema,
+  type CheckSample,
   type ValidateReply,
   type ValidateRequest,
 } from '../../wire/filter-request.js';
 import { note, unchecked } from '../check/finding.js';
-import { recordFindings } from '../check/record-findings.js';
+import { checkRecords } from '../check/record-findings.js';
 import { compactionFindings, findLog, type CheckedTopic, viewFinding } from '../check/topic-findings.js';
 import { type RouteCall, type RouteGroup, route } from '../route.js';
-import { definitionIn, filterUseOf, visibleEntry } from './groups.js';
+import { definitionIn, visibleEntry } from './groups.js';
 import { SATELLITES } from './openapi-examples.js';
+import { viewToFollow, viewUseOf, withText } from './view-filter.js';
 import { validated } from './warnings.js';
 
 const PLANS_BINDING: readonly Action[] = ['filter:read', 'filter:admin'];
@@ -44,6 +50,7 @@ interface Reading {
   readonly group?: string;
   /** Where the topic is, if that is known. */
   readonly place?: LogPlace | undefined;
+  readonly sample?: CheckSample | undefined;
 }
 
 /** What they read, and what there is to say if that isn't known. */
@@ -53,7 +60,9 @@ interface Consumers {
   readonly isPrivate?: boolean | undefined;
 }
 
-type Filter = Omit<CheckRequest, 'view' | 'group' | 'saved' | 'stream' | 'topic' | 'private'>;
+type Filter = Omit<CheckRequest, 'view' | 'group' | 'saved' | 'stream' | 'topic' | 'private' | 'sample'>;
+
+const ONLY_FOR_VIEWS: readonly string[] = [...Object.keys(VIEW_MEMBERS), 'sample'];
 
 const CHECK_ROUTE = route({
   id: 'checkFilter',
@@ -79,14 +88,9 @@ const CHECK_ROUTE = route({
     },
   },
   handle: async ({ body, ...call }): Promise<FilterCheck> => {
-    const { view, group: _group, saved: _saved, stream: _stream, topic: _topic, private: _private, ...filter } = body;
-    const consumers = await consumersOf(call, body);
-    const found = [...(consumers.findings ?? []), ...(await findingsOf(call, filter, consumers))];
-    const registry_url = view === undefined ? undefined : call.config.schemas.registry?.url;
-    return {
-      findings: [...new Map(found.map((one) => [JSON.stringify(one), one])).values()],
-      ...(registry_url !== undefined && { registry_url }),
-    };
+    const check = await checkFilter(call, filterIn(body), await consumersOf(call, body));
+    const registry_url = body.view === undefined ? undefined : call.config.schemas.registry?.url;
+    return { ...check, ...(registry_url !== undefined && { registry_url }) };
   },
 });
 
@@ -97,31 +101,51 @@ export const FILTER_CHECK: RouteGroup = {
   routes: [CHECK_ROUTE],
 };
 
-function consumersOf(
-  call: RouteCall,
-  { view, group, saved, stream, topic, private: isPrivate }: CheckRequest,
-): Promise<Consumers> | Consumers {
+/** A view of faults has no filter to check. */
+function filterIn(request: CheckRequest): Filter {
+  const { view, topic, group: _group, saved: _saved, stream: _stream, private: _private, sample, ...given } = request;
+  const [misplaced] = view === undefined ? ONLY_FOR_VIEWS.filter((name) => name in request) : [];
+  if (misplaced !== undefined)
+    refuse('invalid_request', `Only a view takes "${misplaced}", not a group or a saved filter.`, {
+      field: `/${misplaced}`,
+    });
+  const wanted = withText(given, topic === undefined);
+  const filter = wanted.faults_of === undefined ? wanted : {};
+  if (sample !== undefined && Object.keys(filter).length === 0)
+    refuse(
+      'invalid_request',
+      '"sample" needs a filter to try. To see what a view delivers now, search it by its name.',
+      { field: '/sample' },
+    );
+  return filter;
+}
+
+function consumersOf(call: RouteCall, request: CheckRequest): Promise<Consumers> | Consumers {
+  const { view, group, saved, stream, topic, private: isPrivate } = request;
   if ([view, group, saved].filter((name) => name !== undefined).length !== 1)
     refuse('invalid_request', 'Say who gets the filter with one of "view", "group" and "saved".', { field: '' });
   if ((stream !== undefined) !== (group !== undefined) || (group !== undefined && topic === undefined))
     refuse('invalid_request', 'A group needs "stream" and "topic". Nothing else takes "stream".', { field: '/stream' });
-  if (view !== undefined) return ofView(call, view, topic, isPrivate);
+  if (view !== undefined) return ofView(call, view, request);
   if (isPrivate) refuse('invalid_request', 'Only a view can be private.', { field: '/private' });
   return saved === undefined ? ofGroup(call, { stream: stream!, topic: topic! }, group!) : ofSaved(call, saved, topic);
 }
 
-async function ofView(
-  call: RouteCall,
-  name: string,
-  base: string | undefined,
-  isPrivate?: boolean,
-): Promise<Consumers> {
+async function ofView(call: RouteCall, name: string, request: CheckRequest): Promise<Consumers> {
+  const { faults_of, sample } = request;
   const stream = listenersStream(call);
   call.trace.permit(PLANS_BINDING, viewKey(stream, name));
-  const view = base === undefined ? await call.catalog().view(stream, name) : { topic: base, private: isPrivate };
-  const { topic } = view;
+  const followed = faults_of === undefined ? undefined : await viewToFollow(call, stream, faults_of);
+  const base = request.topic ?? followed?.topic;
+  const view = base === undefined ? await call.catalog().view(stream, name) : { topic: base, private: request.private };
+  const [topic, isPrivate] = [view.topic, view.private === true];
   call.trace.permit(PLANS_BINDING, viewKey(stream, topic));
-  return { readings: [{ source: { stream, topic }, place: { broker: stream } }], isPrivate: view.private };
+  if (followed !== undefined) checkFollowable({ topic, private: isPrivate }, followed);
+  return {
+    readings: [{ source: { stream, topic }, place: { broker: stream }, sample }],
+    findings: hidesFields(request) && !isPrivate ? [{ level: 'note', ...notPrivateWarning(name, topic) }] : [],
+    isPrivate,
+  };
 }
 
 async function ofGroup(call: RouteCall, source: CheckedTopic, group: string): Promise<Consumers> {
@@ -162,31 +186,35 @@ function listenersStream({ config }: RouteCall): string {
   return config.kafka?.stream ?? refuse('unsupported', `That needs the Kafka listener. ${advice}`);
 }
 
-async function findingsOf(call: RouteCall, wanted: Filter, { readings, isPrivate }: Consumers): Promise<Finding[]> {
+async function checkFilter(call: RouteCall, wanted: Filter, consumers: Consumers): Promise<FilterCheck> {
+  const { readings, isPrivate } = consumers;
   const hasFilter = Object.keys(wanted).length > 0;
   // It refuses an invalid filter in the same words as the change.
-  const use = hasFilter ? (await filterUseOf(call, wanted)).use : undefined;
+  const use = hasFilter ? (await viewUseOf(call, wanted)).use : undefined;
   const filter = hasFilter ? await visibleEntry(call, wanted) : undefined;
   if (isPrivate && filter !== undefined) checkPrivateFilter(await definitionIn(call, use!));
   const isHidden = hasFilter && filter === undefined;
-  const lists = [isHidden ? [unchecked('saved_not_checked', 'the saved filter', 'That needs filter:read on it.')] : []];
-  if (filter !== undefined && readings.length === 0) lists.push(mistakesIn(await validated(call, filter, {})));
-  for (const reading of readings) lists.push(await findingsOn(call, filter, reading));
-  return lists.flat();
+  const findings = isHidden
+    ? [unchecked('saved_not_checked', 'the saved filter', 'That needs filter:read on it.')]
+    : [];
+  if (filter !== undefined && readings.length === 0) findings.push(...mistakesIn(await validated(call, filter, {})));
+  const checks: FilterCheck[] = [];
+  for (const reading of readings) checks.push(await checkOn(call, filter, reading));
+  findings.push(...checks.flatMap((one) => one.findings), ...(consumers.findings ?? []));
+  // Only a view has `records`, and it reads one topic.
+  return { ...checks[0], findings: [...new Map(findings.map((one) => [JSON.stringify(one), one])).values()] };
 }
 
-async function findingsOn(call: RouteCall, filter: ValidateRequest | undefined, reading: Reading): Promise<Finding[]> {
-  const { source, group, place } = reading;
+async function checkOn(call: RouteCall, filter: ValidateRequest | undefined, reading: Reading): Promise<FilterCheck> {
+  const { source, group, place, sample } = reading;
   const found = await findLog(call, source, place);
   const log = 'level' in found ? found : ((await viewFinding(call, found)) ?? found);
-  if (filter === undefined) return 'level' in log ? [log] : [];
-  const summary = await validated(call, filter, { ...source, ...(group !== undefined && { group }) });
-  if ('level' in log) return [...mistakesIn(summary), log];
-  return [
-    ...mistakesIn(summary),
-    ...(summary.reads_payload || summary.reads_headers ? await compactionFindings(call, log) : []),
-    ...(await recordFindings(call, filter, summary, log)),
-  ];
+  if (filter === undefined) return { findings: 'level' in log ? [log] : [] };
+  const summary = await validated(call, withoutLists(filter), { ...source, ...(group !== undefined && { group }) });
+  if ('level' in log) return { findings: [...mistakesIn(summary), log] };
+  const ofTopic = summary.reads_payload || summary.reads_headers ? await compactionFindings(call, log) : [];
+  const ofRecords = await checkRecords(call, filter, summary, log, sample);
+  return { ...ofRecords, findings: [...mistakesIn(summary), ...ofTopic, ...ofRecords.findings] };
 }
 
 function mistakesIn({ warnings }: ValidateReply): Finding[] {

@@ -44,17 +44,17 @@ export function describeRecords(compiler: ScanCompiler, task: DescribeTask, cloc
   return { text: frames.taken.join(''), count: frames.taken.length, wanted: frames.wanted ?? wanted };
 }
 
-type Found = ReturnType<typeof foundOf>;
+export type Found = ReturnType<typeof foundOf>;
 
-function foundOf(record: FoundRecord) {
+export function foundOf(record: FoundRecord) {
   return { ...undecodedOf(record), partition: record.partition, fault: record.fault };
 }
 
-function frameOf(
+export function frameOf(
   found: Found,
   readableKey: ReadableKey | undefined,
   decoder: RecordDecoder,
-  task: DescribeTask,
+  task: Pick<DescribeTask, 'valueBytesMax' | 'hasRaw' | 'isText' | 'isRegistryDown'>,
 ): string {
   const { partition, fault } = found;
   const { offset, key } = found.record;

@@ -30,6 +30,8 @@ export interface Appending extends Pick<KafkaBatchInput, 'codec'> {
   readonly producer?: number;
   /** So many offsets before it have no batch, as after compaction. */
   readonly gap?: number;
+  /** The key and the headers of each of its records. */
+  readonly each?: Pick<KafkaRecordInput, 'key' | 'headers'>;
   /** Changes its bytes. */
   readonly damage?: (bytes: Buffer) => unknown;
 }
@@ -146,9 +148,12 @@ export class ModelLog {
   }
 
   /** Appends one batch. A null takes an offset but leaves no record, as after compaction. */
-  append(values: readonly (string | Uint8Array | null)[], { producer, codec, gap = 0, damage }: Appending = {}): void {
+  append(
+    values: readonly (string | Uint8Array | null)[],
+    { producer, codec, gap = 0, each, damage }: Appending = {},
+  ): void {
     const first = this.end + gap;
-    const records = values.flatMap((value, at) => (value === null ? [] : [{ offset: first + at, value }]));
+    const records = values.flatMap((value, at) => (value === null ? [] : [{ ...each, offset: first + at, value }]));
     const more = { ...(codec && { codec }), attributes: producer === undefined ? 0 : TRANSACTIONAL };
     this.#add({ first, next: first + values.length, records, producer }, records, more);
     damage?.(this.now.batches.at(-1)!.bytes);

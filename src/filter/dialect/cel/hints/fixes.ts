@@ -188,13 +188,19 @@ export function* kindFixes(site: Site, typed: TermValue, wanted: string, literal
 }
 
 /** Fixes a text that differs from the literal only in letter case. With `isPart`, it has to contain the literal. */
-export function* caseFixes(site: Site, values: string[], literal: CelNode, isPart: boolean): Generator<Fix> {
+export function* caseFixes(
+  record: Specimen,
+  site: Site,
+  values: string[],
+  literal: CelNode,
+  isPart: boolean,
+): Generator<Fix> {
   const lower = textOf(literal)!.toLowerCase();
   const lowered: Edit = [site.node, `${canonicalText(site.node, site.variables)}.lowerAscii()`];
   for (const value of values) {
-    if (!isPart && value.toLowerCase() === lower) yield* whole(edited(site, [literal, JSON.stringify(value)]));
-    if (isPart && value.toLowerCase().includes(lower))
-      yield* whole(edited(site, lowered, [literal, JSON.stringify(lower)]));
+    if (isPart ? !value.toLowerCase().includes(lower) : value.toLowerCase() !== lower) continue;
+    if (!isPart && record.mayQuote) yield* whole(edited(site, [literal, JSON.stringify(value)]));
+    else yield* whole(edited(site, lowered, [literal, JSON.stringify(lower)]));
   }
 }
 

@@ -175,7 +175,8 @@ function ofConversion(record: Specimen, site: Site): Sighting {
     const end = `, as for bytes that are compressed with ${compression}`;
     return { symptom: { stage: STAGE_VALUE, start, records: 'all', end }, fixes: searchFixes(site) };
   }
-  const end = isNanos(result) ? `, such as ${nanosText(result)} for ${value}` : `, as for ${value}`;
+  const example = isNanos(result) ? `, such as ${nanosText(result)} for ${value}` : `, as for ${value}`;
+  const end = record.mayQuote ? example : '';
   const symptom = { stage: STAGE_VALUE, start, records: 'all', end, needsFix: result !== undefined } as const;
   return { symptom, fixes: conversionFixes(site, operand) };
 }
@@ -199,7 +200,7 @@ function ofField(record: Specimen, site: Site, wanted: Truth): Sighting {
   if (isRoot(owner, 'record') && path[0] !== 'key')
     return { symptom: { stage: 0, start: `${name} doesn't read the payload`, needsFix: true }, fixes };
   const values = valuesOf(record, node).filter((one) => one !== null || !isRecordKey(node));
-  if (values.length > 0) return ofValues(values, site, name, wanted);
+  if (values.length > 0) return ofValues(record, values, site, name, wanted);
   if (isRoot(owner, 'headers') || isRoot(owner, 'record')) {
     const what = isRoot(owner, 'headers') ? `the header \`${shown(String(path[0]))}\`` : name;
     return { symptom: { stage: 0, records: 'none', end: ` has ${what}`, isExpected: isGuarded(owner, path) }, fixes };
@@ -221,17 +222,18 @@ function ofField(record: Specimen, site: Site, wanted: Truth): Sighting {
   const more = keys.length > KEYS_SHOWN ? ` and ${keys.length - KEYS_SHOWN} more` : '';
   const lacking = `${stage === 0 && top === 'payload' ? 'the payload' : 'its object'} has no \`${shown(String(path[stage]))}\``;
   const detail = [lacking, `it has ${others}${more}`] as const;
+  const hasDetail = keys.length > 0 && (record.mayQuote || (stage === 0 && top === 'payload'));
   // Where `a` is null, it is `a` that `a.b` lacks.
   const lacked = path.slice(0, plain === null ? stage : stage + 1);
   const isExpected = isGuarded(owner, lacked) && nearName(String(path[stage]), keys) === undefined;
   return {
-    symptom: { stage, records: 'none', end: ` has the field ${name}`, isExpected, ...(keys.length > 0 && { detail }) },
+    symptom: { stage, records: 'none', end: ` has the field ${name}`, isExpected, ...(hasDetail && { detail }) },
     fixes,
   };
 }
 
 /** Looks at a field that is there: its kind, and then its letter case. */
-function ofValues(values: TermValue[], site: Site, name: string, wanted: Truth): Sighting {
+function ofValues(record: Specimen, values: TermValue[], site: Site, name: string, wanted: Truth): Sighting {
   const { kinds, literals } = useOf(site);
   const value = values.find((one) => one !== null) ?? null;
   const operator = site.parent?.kind === 'call' ? site.parent.name : '';
@@ -260,7 +262,7 @@ function ofValues(values: TermValue[], site: Site, name: string, wanted: Truth):
   if (texts.some((one) => (isPart ? one.includes(text) : one === text))) return undefined;
   if (values.some((one) => isNamed(one, text))) return undefined;
   const end = ` has ${shown(JSON.stringify(text))} in ${name}`;
-  const fixes = caseFixes(site, texts, literal, isPart);
+  const fixes = caseFixes(record, site, texts, literal, isPart);
   return { symptom: { stage: STAGE_VALUE, records: 'none', end, needsFix: true }, fixes };
 }
 

@@ -1,0 +1,145 @@
+/**
+ * The records that `winnow view preview` shows as a view's consumers get them.
+ *
+ * Invariant: for a view that hides fields, no stored record is printed, not even with `--json`.
+ */
+import { ServiceError } from '../../client/errors.js';
+import type { SearchOptions, SearchProblem, SearchRecord, SearchSummary } from '../../client/search.js';
+import type { ViewDefinition } from '../../client/view.js';
+import type { Winnow } from '../../client/winnow.js';
+import { refuse } from '../../core/error-codes.js';
+import type { CheckSample, FilterCheck } from '../../wire/filter-request.js';
+import type { ViewStatus } from '../../wire/views.js';
+import type { Warning } from '../../wire/warnings.js';
+import type { ServiceAccess } from '../admin/service-command.js';
+import { type CommandOutput, EXIT_TROUBLE } from '../command-output.js';
+import { EXIT_DELIVERS, EXIT_NONE } from '../explain/preview.js';
+import { placeText } from '../explain/range.js';
+import { shown } from '../terminal-text.js';
+import { printWarnings } from '../warnings.js';
+
+/** As in the check's own records. */
+const VALUE_BYTES_MAX = 16 * 1024;
+
+/** A view with few records may have to read all of a long base to find them. */
+const SEARCH_MS = 10_000;
+
+const RANDOM_SECRET = 'These hashes are made with a random secret. Consumers get other ones.';
+
+/** The members that `--json` gains. */
+interface Delivery extends Pick<FilterCheck, 'findings' | 'has_random_secret'> {
+  readonly delivered: readonly SearchRecord[];
+}
+
+interface Searched {
+  readonly records: readonly SearchRecord[];
+  readonly problems: readonly SearchProblem[];
+  readonly summary: SearchSummary;
+}
+
+export async function deliveryOf(
+  winnow: Winnow,
+  view: ViewStatus,
+  filter: ViewDefinition,
+  sample: CheckSample,
+  isSaved: boolean,
+): Promise<Delivery> {
+  const { findings, records = [], has_random_secret } = await winnow.filters.check({ view: view.name }, filter, sample);
+  const delivered = records.map(({ after }) => after);
+  if (!has_random_secret || delivered.length === 0) return { findings, delivered };
+  // Only a read by its name has the real hashes. That fails if the view is paused, or the caller lacks its grants.
+  const real = isSaved && (await search(winnow, view, sample, delivered.length).catch(unlessRefused));
+  return real && real.records.length > 0
+    ? { findings, delivered: real.records }
+    : { findings, delivered, has_random_secret };
+}
+
+/** `told` are the warnings that have been printed. */
+export function printDelivery(
+  output: CommandOutput,
+  { findings, delivered, has_random_secret }: Delivery,
+  told: readonly Warning[] | undefined,
+  isJson: boolean,
+): void {
+  if (!isJson && delivered.length > 0) {
+    const lines = ['', 'Some matches, as consumers get them:', ...delivered.flatMap(recordLines)];
+    for (const line of has_random_secret ? [...lines, RANDOM_SECRET] : lines) output.out(line);
+  }
+  printWarnings(
+    output,
+    findings.filter(({ hint }) => !told?.some((warning) => warning.hint === hint)),
+  );
+}
+
+/** Prints the newest records of a view of faults, and returns the exit code of a preview. */
+export async function previewFaults(
+  { winnow, output }: Pick<ServiceAccess, 'winnow' | 'output'>,
+  view: ViewStatus,
+  sample: CheckSample,
+  isJson: boolean,
+): Promise<number> {
+  if (sample.max_records === 0)
+    refuse('invalid_request', 'The preview of a view of faults has only records. Give --records 1 or more.');
+  const { records, problems, summary } = await search(winnow, view, sample, sample.max_records);
+  const { is_complete } = summary;
+  const none = `No fault of ${view.faults_of} was found${is_complete ? '' : ', but not all records were read'}.`;
+  const title = `Some faults of ${view.faults_of}, as they are stored, with nothing hidden:`;
+  const lines = records.length === 0 ? [none] : [title, ...records.flatMap(recordLines)];
+  for (const line of isJson ? [JSON.stringify({ delivered: records, is_complete })] : lines) output.out(line);
+  for (const { partition, offset, reason, problem } of problems) {
+    const where = partition === undefined ? '' : `partition ${partition}: `;
+    output.error(shown(where + (problem?.detail ?? `offset ${offset} can't be read (${reason}).`)));
+  }
+  return problems.length > 0 ? EXIT_TROUBLE : records.length > 0 ? EXIT_DELIVERS : EXIT_NONE;
+}
+
+async function search(
+  winnow: Winnow,
+  { stream, name }: ViewStatus,
+  sample: CheckSample,
+  limit: number,
+): Promise<Searched> {
+  const { partition_id, from_offset, max_examined } = sample;
+  const range: Partial<SearchOptions> = {
+    ...(partition_id !== undefined && { partitions: [partition_id] }),
+    ...(from_offset === undefined ? { order: 'newest' } : { offsets: { start: from_offset } }),
+    ...(max_examined !== undefined && { max_examined }),
+  };
+  const records: SearchRecord[] = [];
+  const problems: SearchProblem[] = [];
+  const found = winnow.search({
+    source: { stream, topic: name },
+    broker: stream,
+    filter: { dialect: 'cel', filter: 'true' },
+    ...range,
+    limit,
+    deadline_ms: SEARCH_MS,
+    max_value_bytes: VALUE_BYTES_MAX,
+    onProblem: (problem) => void (problem.deleted === undefined && problems.push(problem)),
+  });
+  for await (const record of found) records.push(record);
+  return { records, problems, summary: found.summary! };
+}
+
+function unlessRefused(thrown: unknown): undefined {
+  if (!(thrown instanceof ServiceError)) throw thrown;
+}
+
+function recordLines(record: SearchRecord): string[] {
+  const { key_json, key_text, key, headers_text, payload_json, payload_base64, cut = {} } = record;
+  const startOf = (...members: string[]): string | undefined =>
+    members.flatMap((member) => (member in cut ? `${cut[member]}…` : []))[0];
+  const parts = {
+    key: key_json ?? JSON.stringify(key_text) ?? bytesText(key) ?? startOf('key_value', 'key_text', 'key'),
+    headers: JSON.stringify(headers_text) ?? startOf('headers_text'),
+    payload: payload_json ?? bytesText(payload_base64) ?? startOf('payload', 'payload_base64'),
+  };
+  const lines = Object.entries(parts).flatMap(([name, text]) =>
+    text === undefined ? [] : `  ${name.padEnd(8)} ${shown(text)}`,
+  );
+  return [`offset ${placeText(record)}`, ...lines];
+}
+
+function bytesText(base64: SearchRecord['key']): string | undefined {
+  return typeof base64 === 'string' ? Buffer.from(base64, 'base64').toString() : undefined;
+}

@@ -1,0 +1,149 @@
+/**
+ * Compares the fields of a record before and after it is rewritten. A schema stands for both.
+ *
+ * Invariant: what is noted has no value. It names nothing inside a hidden field, because a map's keys are data too.
+ */
+import { LISTED_PATH_LENGTH_MAX } from '../../core/limits/rewrite-limits.js';
+import type { NamedFault } from '../../core/record/fault-advice.js';
+import { inLowerCase } from '../../rewrite/field-rule.js';
+import type { RecordPath } from '../compile/field-lists.js';
+import { type Field, type FieldPlace, pathText } from './field-tree.js';
+
+/** A delivered field that gives a hidden or hashed one away. */
+export interface Twin {
+  readonly hidden: string;
+  readonly by: 'name' | 'text';
+  /** False if it may well be meant, as when `keep` lists it. */
+  readonly isLikelyLeak: boolean;
+}
+
+/** What the lists do to some records, or to a schema. */
+export interface Effects {
+  records: number;
+  hasKeys: boolean;
+  /** By the path of the delivered field. */
+  readonly twins: Map<string, Twin>;
+  /** The hidden fields that aren't null. */
+  readonly filled: Set<string>;
+  /** The records that can't be rewritten, by reason, with the first of them. */
+  readonly faults: Map<string, { readonly first: NamedFault; readonly stops: boolean; records: number }>;
+}
+
+/** The paths of each kind that are noted. They travel with every slice, and nobody reads more. */
+export const NOTED_MAX = 64;
+
+/** Shorter texts are equal, or part of another, by chance. */
+const EQUAL_LENGTH_MIN = 3;
+const CONTAINED_LENGTH_MIN = 6;
+
+/** So many texts of a record are sought inside others, each with a pass over all that is delivered. */
+const SOUGHT_TEXTS_MAX = 128;
+
+export function noEffects(): Effects {
+  return { records: 0, hasKeys: false, twins: new Map(), filled: new Set(), faults: new Map() };
+}
+
+export function noteEffects(
+  effects: Effects,
+  paths: readonly RecordPath[],
+  before: readonly Field[],
+  after: readonly Field[],
+): void {
+  const hidden = before.filter(isHidden);
+  const texts = new HiddenTexts(hidden, after);
+  const written = ({ part, steps }: FieldPlace): string => {
+    const end = steps.findIndex((step) => texts.inName(step) !== undefined);
+    return pathText({ part, steps: end < 0 ? steps : steps.slice(0, end) }).slice(0, LISTED_PATH_LENGTH_MAX);
+  };
+  const note = (field: Field, source: FieldPlace, by: Twin['by'], isLikelyLeak: boolean): void =>
+    noteTwin(effects.twins, written(field), { hidden: written(source), by, isLikelyLeak });
+  const listedNames = byLastName(paths.filter(({ list }) => list !== 'keep'));
+  const otherNames = byLastName(hidden.filter(({ within }) => within === undefined));
+  const hasKeep = paths.some(({ list }) => list === 'keep');
+
+  for (const field of after) {
+    const { rule, within, part, steps } = field;
+    const isEmptied = rule.action === 'hide' && within === undefined && field.isFilled && part !== 'headers';
+    if (isEmptied && effects.filled.size < NOTED_MAX) effects.filled.add(written(field));
+    if (isHidden(field)) continue;
+
+    const name = steps.at(-1) ?? '';
+    const isChosen = hasKeep && rule.action === 'keep' && paths.some((path) => isAt(path, field));
+    const [listed, other] = [listedNames.get(inLowerCase(name)), otherNames.get(inLowerCase(name))];
+    if (listed !== undefined) note(field, listed, 'name', !isChosen);
+    else if (other !== undefined && rule.action === 'keep' && !isChosen) note(field, other, 'name', false);
+
+    const inName = texts.inName(name);
+    if (inName !== undefined) note(field, inName, 'text', isListed(inName));
+    for (const text of textsOf(field)) {
+      const equal = texts.equalTo(text);
+      const source = equal ?? texts.inside(text);
+      // `keep` often leaves out a copy of what it lists, such as `before.id` beside `after.id`.
+      if (source !== undefined) note(field, source, 'text', isListed(source) || !equal || part !== 'payload');
+    }
+  }
+}
+
+/** A likely leak takes the place of another twin, and has room of its own. */
+export function noteTwin(twins: Effects['twins'], path: string, twin: Twin): void {
+  const known = twins.get(path);
+  const hasRoom = twins.size < (twin.isLikelyLeak ? 2 * NOTED_MAX : NOTED_MAX);
+  if (known === undefined ? hasRoom : twin.isLikelyLeak && !known.isLikelyLeak) twins.set(path, twin);
+}
+
+/** The hidden texts of one record. Each method returns the hidden field that has such a text. */
+class HiddenTexts {
+  private readonly sources = new Map<string, Field>();
+  /** Those that are somewhere in what is delivered. Mostly there are none. */
+  private readonly contained: readonly string[];
+
+  constructor(hidden: readonly Field[], after: readonly Field[]) {
+    // A key or header that `keep` leaves out mostly repeats a field.
+    for (const field of [...hidden.filter(isListed), ...hidden.filter(({ part }) => part === 'payload')]) {
+      for (const text of textsOf(field))
+        if (text.length >= EQUAL_LENGTH_MIN && !this.sources.has(text)) this.sources.set(text, field.within ?? field);
+    }
+    const delivered = after.flatMap((field) => [field.steps.at(-1), ...textsOf(field)]).join('\0');
+    this.contained = [...this.sources.keys()]
+      .filter(({ length }) => length >= CONTAINED_LENGTH_MIN)
+      .slice(0, SOUGHT_TEXTS_MAX)
+      .filter((text) => delivered.includes(text));
+  }
+
+  equalTo(text: string): Field | undefined {
+    return this.sources.get(text);
+  }
+
+  inside(text: string): Field | undefined {
+    return this.sources.get(this.contained.find((one) => text.includes(one)) ?? '');
+  }
+
+  /** A name such as `customer_id` is no data, even if a hidden text is "customer". */
+  inName(name: string): Field | undefined {
+    return /^[a-z][A-Za-z_]*$/.test(name) ? undefined : this.inside(name);
+  }
+}
+
+function isHidden({ rule: { action } }: Field): boolean {
+  return action === 'hide' || action === 'hash';
+}
+
+/** For a hidden field: false if it is hidden only because `keep` lacks it. */
+function isListed({ rule }: Field): boolean {
+  return rule.path !== '';
+}
+
+function isAt({ part, steps }: FieldPlace, other: FieldPlace): boolean {
+  return (
+    part === other.part && steps.length === other.steps.length && steps.every((one, at) => one === other.steps[at])
+  );
+}
+
+function textsOf({ contents }: Field): string[] {
+  return contents.flatMap(({ text }) => text ?? []);
+}
+
+function byLastName(places: readonly FieldPlace[]): Map<string, FieldPlace> {
+  const named = places.filter(({ steps }) => steps.at(-1));
+  return new Map(named.map((place) => [inLowerCase(place.steps.at(-1)!), place]));
+}

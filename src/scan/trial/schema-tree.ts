@@ -1,0 +1,114 @@
+/** The fields of a registry's schema (`field-tree.ts`). */
+import type { AvroType } from '../../codec/avro/schema.js';
+import { compileSchema } from '../../codec/codecs.js';
+import type { ProtobufField, ProtobufMessage, ProtobufSchema } from '../../codec/protobuf/message.js';
+import type { RegistrySchema } from '../../codec/schema-source.js';
+import { jsonSchemaTree, type SchemaTree } from '../../codec/schema-trees.js';
+import type { RecordPath } from '../compile/field-lists.js';
+import type { Content, FieldTree, Member } from './field-tree.js';
+
+const TEXT: Content = { mayBeText: true, isOpen: true };
+const BYTES: Content = { mayBeText: true };
+const MAP: Content = { isOpen: true };
+const OTHER: Content = {};
+
+/** Throws a `Refusal` if the schema doesn't compile. */
+export function schemaTree({ source, jsonSchema }: RegistrySchema, paths: readonly RecordPath[]): FieldTree {
+  if (source === null) {
+    const tree = jsonSchemaTree([{ name: '', text: jsonSchema ?? '' }], false);
+    return { payload: jsonContents(tree, tree.root) };
+  }
+  const schema = compileSchema(source);
+  return { payload: schema.family === 'avro' ? avroContents(schema.root) : [ofMessage(likelyMessage(schema, paths))] };
+}
+
+function avroContents(type: AvroType): Content[] {
+  switch (type.kind) {
+    case 'null':
+      return [];
+    case 'union':
+      return type.branches.flatMap(avroContents);
+    case 'array':
+      return avroContents(type.items);
+    case 'map':
+      return [MAP];
+    case 'string':
+      return [TEXT];
+    case 'bytes':
+    case 'fixed':
+      return [BYTES];
+    case 'record': {
+      const members = (): Member[] =>
+        type.fields.map(({ name, aliases, type: own }) => ({
+          name,
+          ...(aliases && { aliases: [...aliases] }),
+          contents: avroContents(own),
+          isFilled: (own.kind === 'union' ? own.branches : [own]).every(({ kind }) => kind !== 'null'),
+        }));
+      return [{ identity: type, members }];
+    }
+    default:
+      return [OTHER];
+  }
+}
+
+/** Only a record says which message of the file it is. This takes the largest of those that have the most paths. */
+function likelyMessage({ root, messages }: ProtobufSchema, paths: readonly RecordPath[]): ProtobufMessage {
+  const names = new Set(paths.filter(({ part }) => part === 'payload').map(({ steps }) => steps[0]));
+  const fit = ({ fields }: ProtobufMessage): number => fields.filter(({ name }) => names.has(name)).length;
+  const all = [root, ...messages.flatMap(({ schema }) => schema?.root ?? [])];
+  return all.toSorted((a, b) => fit(b) - fit(a) || b.fields.length - a.fields.length)[0]!;
+}
+
+function ofMessage(message: ProtobufMessage): Content {
+  if (/^google\.protobuf\.(String|Bytes)Value$/.test(message.name)) return BYTES;
+  if (/^(google\.protobuf|confluent\.type)\./.test(message.name)) return OTHER;
+  if (message.isMapEntry || message.isWrittenEntry) return MAP;
+  return { identity: message, members: () => message.fields.map(protobufMember) };
+}
+
+/** A reader takes a missing field without presence for zero or empty. */
+function protobufMember({ name, type, message, presence }: ProtobufField): Member {
+  const scalar = type === 'string' ? TEXT : type === 'bytes' ? BYTES : OTHER;
+  return { name, contents: [message === null ? scalar : ofMessage(message)], isFilled: presence !== 'explicit' };
+}
+
+type JsonTree = SchemaTree<unknown>;
+type JsonPart = Exclude<ReturnType<JsonTree['partsOf']>, string>[number];
+
+function jsonContents(tree: JsonTree, schema: unknown): Content[] {
+  const all = reachedFrom(tree, schema, ({ step }) => typeof step !== 'string');
+  const types = listedIn(all, 'type').filter((type) => type !== 'array' && type !== 'null');
+  const named = all.flatMap((one) => partsOf(tree, one)).filter(({ step }) => typeof step === 'string');
+  const required = new Set(listedIn(all, 'required'));
+  const members = (): Member[] =>
+    named.map(({ step, type }) => ({
+      name: String(step),
+      contents: jsonContents(tree, type),
+      isFilled: required.has(step) && !takesNull(tree, type),
+    }));
+  const mayBeText = types.length === 0 || types.includes('string');
+  const isOpen = named.length === 0 && (mayBeText || types.includes('object'));
+  return [{ identity: schema, members, mayBeText, isOpen }];
+}
+
+function takesNull(tree: JsonTree, schema: unknown): boolean {
+  const all = reachedFrom(tree, schema, ({ step }) => step === undefined);
+  const [types, values] = [listedIn(all, 'type'), [...listedIn(all, 'enum'), ...listedIn(all, 'const')]];
+  return values.length > 0 ? values.includes(null) : types.length === 0 || types.includes('null');
+}
+
+function reachedFrom(tree: JsonTree, schema: unknown, isFollowed: (part: JsonPart) => boolean): unknown[] {
+  const all = new Set([schema]);
+  for (const one of all) for (const { type } of partsOf(tree, one).filter(isFollowed)) all.add(type);
+  return [...all];
+}
+
+function partsOf(tree: JsonTree, schema: unknown): readonly JsonPart[] {
+  const parts = tree.partsOf(schema, '');
+  return typeof parts === 'string' ? [] : parts;
+}
+
+function listedIn(schemas: readonly unknown[], keyword: string): unknown[] {
+  return schemas.flatMap((one): unknown => Object(one)[keyword]).filter((value) => value !== undefined);
+}

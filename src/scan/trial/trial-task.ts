@@ -1,0 +1,32 @@
+/** The task that tries a view's lists on recent records (`trial.ts`), and what it carries from slice to slice. */
+import type { RegistrySchema } from '../../codec/schema-source.js';
+import type { HintState } from '../../filter/advice/hints.js';
+import type { Effects } from './effects.js';
+import type { MissingPath } from './missing-paths.js';
+
+export interface TrialTerms {
+  readonly kind: 'trial';
+  /** How many matches to show before and after. */
+  readonly maxRecords: number;
+  /** The latest schema of the topic's payloads, if it has one, or else why that isn't known. */
+  readonly latest: { readonly schema?: RegistrySchema | undefined; readonly failure?: string };
+}
+
+export interface TrialFound {
+  /** By their indexes in `pathsOf`. */
+  readonly missing: Map<number, MissingPath>;
+  readonly ofSchema: Effects;
+  readonly ofMatches: Effects;
+  /** The rejected records stand in for the matches if there are none. */
+  readonly ofRejected: Effects;
+  /** The paths of `hash` at which the schema has no text. */
+  readonly unhashable: Set<string>;
+  schemaFailure: string | undefined;
+  /** True if a record or the schema had too many fields to look at. */
+  isCut: boolean;
+  /** How often the pass has waited for the schema of a key. */
+  keyLookups: number;
+  hints?: HintState;
+  /** Each is the JSON text of `{before, after}`. */
+  readonly records: string[];
+}

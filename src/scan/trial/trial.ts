@@ -1,0 +1,210 @@
+/**
+ * Runs one slice of a trial: a pass that rewrites recent records of a view's base with the view's own rewriter, and
+ * compares each with what it becomes (docs/contract/filter-check.md "Hidden fields").
+ *
+ * Invariants:
+ * - No record stops the pass. One that waits for a schema is judged again, and counts only then.
+ * - Values leave only in the records that were asked for.
+ */
+import { asRefusal } from '../../core/error-codes.js';
+import { schemaMembers } from '../../core/record/fault-advice.js';
+import { FAULT, NO_REASON, type Outcome, outcome, REASON_NAMES } from '../../core/record/verdict.js';
+import { reasonOf, REJECTED, SCHEMA_PENDING, SELECTED, verdictOf } from '../../core/record/verdict.js';
+import { Hints } from '../../filter/advice/hints.js';
+import { dialectNamed } from '../../filter/dialect/dialects.js';
+import type { Datum } from '../../filter/oracle/decode-by-schema.js';
+import { Evaluator } from '../../filter/oracle/evaluate.js';
+import type { EvaluatedRecord } from '../../filter/oracle/record-values.js';
+import type { RecordRules } from '../../rewrite/field-rule.js';
+import type { FrameCursor } from '../../source/frame-cursor.js';
+import type { Trial } from '../../wire/trial.js';
+import type { CompiledScan, ScanCompiler } from '../compile/compile.js';
+import { pathsOf, type RecordPath, rulesOf } from '../compile/field-lists.js';
+import { sharedDecoders } from '../compile/payload-decoders.js';
+import { type Found, foundOf, frameOf } from '../describe/describe-records.js';
+import { RecordDecoder } from '../describe/record-decoder.js';
+import { faultFacts } from '../fault-detail.js';
+import { type Fate, Output } from '../output.js';
+import { planReading } from '../plan/plan-filter.js';
+import { copyOf } from '../preview/explained-record.js';
+import { ExplainingProgram } from '../preview/explaining-program.js';
+import { explainSlice, progressMembers } from '../preview/preview.js';
+import type { SliceRunner } from '../slice.js';
+import type { ExplainReply, ScanState, TrialTask, WorkerReply } from '../task.js';
+import { type Effects, noEffects, noteEffects } from './effects.js';
+import { type Field, FIELDS_MAX, fieldsOf, type FieldTree } from './field-tree.js';
+import { seekPaths } from './missing-paths.js';
+import { recordTree } from './record-tree.js';
+import { schemaTree } from './schema-tree.js';
+import { trialFindings } from './trial-findings.js';
+import type { TrialFound } from './trial-task.js';
+
+/** Binary keys can look like prefixes. After this many lookups they stay undecoded, to spare the registry. */
+const KEY_LOOKUPS_MAX = 16;
+
+/** The shown records travel with every slice, so their values are cut at what fills a few screens. */
+const FORM = { valueBytesMax: 16 * 1024, isText: true, hasRaw: false, isRegistryDown: false };
+
+const PENDING = outcome(FAULT, SCHEMA_PENDING);
+
+/** Runs one slice. Never throws. */
+export function trialSlice(runner: SliceRunner, task: TrialTask): WorkerReply<ExplainReply<TrialFound, Trial>> {
+  let program: TrialProgram;
+  return explainSlice(runner, task.slice, {
+    get found() {
+      return program.found;
+    },
+    entry: (entry) => entry,
+    program: (scan, cursor) => (program = new TrialProgram(runner.compiler, scan, cursor, task)),
+    answer: (state) => program.answer(state),
+  });
+}
+
+class TrialProgram extends ExplainingProgram {
+  readonly found: TrialFound;
+  private readonly scan: CompiledScan;
+  private readonly cursor: FrameCursor;
+  private readonly task: TrialTask;
+  private readonly output: Output;
+  private readonly paths: readonly RecordPath[];
+  private readonly rules: RecordRules;
+  private readonly evaluator: Evaluator;
+  private readonly decoder: RecordDecoder;
+  private readonly hints: Hints;
+
+  constructor(compiler: ScanCompiler, scan: CompiledScan, cursor: FrameCursor, task: TrialTask) {
+    super(compiler.limits);
+    this.scan = scan;
+    this.cursor = cursor;
+    this.task = task;
+    const entry = scan.entries[0]!;
+    const filter = scan.spec.filters[0]!;
+    const { lowered } = entry;
+    const { codec, schemaRefs } = lowered;
+    const { regex } = compiler;
+    this.output = new Output(entry, faultFacts(scan.schemas, compiler.limits));
+    this.paths = pathsOf(filter);
+    this.rules = rulesOf(this.paths);
+    this.evaluator = new Evaluator(lowered, sharedDecoders(scan.schemas)(lowered), regex);
+    const reading =
+      codec === 'headers_only' ? {} : { codec, ...(schemaRefs.length > 0 && { schema_refs: [...schemaRefs] }) };
+    this.decoder = new RecordDecoder(compiler, planReading(reading), scan.spec.schemas);
+    const suspects = dialectNamed(filter.dialect).suspectsOf?.(lowered, regex) ?? [];
+    this.hints = new Hints(suspects, regex, task.found?.hints, { mayQuote: this.paths.length === 0 });
+    this.found = { ...(task.found ?? nothingFound(this.paths, task)), hints: this.hints.state };
+    if (task.found === null) this.trySchema();
+  }
+
+  evaluate(): Outcome {
+    const { found, evaluator, record, limits, cursor, output } = this;
+    const judged = evaluator.evaluate(record, limits);
+    const stored = this.recordIn(cursor);
+    const tree = this.treeOf(stored);
+    if (tree === undefined || reasonOf(judged) === SCHEMA_PENDING) return PENDING;
+    const isMatch = verdictOf(judged) === SELECTED;
+    const isTried = isMatch || (judged === outcome(REJECTED, NO_REASON) && found.ofMatches.records === 0);
+    const fate = isTried && output.take(outcome(SELECTED, NO_REASON), cursor.bytes, cursor.frame);
+    if (fate && output.reason === SCHEMA_PENDING) return PENDING;
+
+    const before = this.seekIn(tree);
+    const reading = this.hints.isCleared ? undefined : evaluator.read(withAllHeaders(record), limits);
+    if (reading !== undefined) this.hints.add(reading);
+    if (fate) {
+      const effects = isMatch ? found.ofMatches : found.ofRejected;
+      effects.records += 1;
+      effects.hasKeys ||= Boolean(record.key);
+      if (output.reason === NO_REASON) this.compare(effects, stored, before);
+      else this.noteFault(effects, fate);
+    }
+    return outcome(REJECTED, NO_REASON);
+  }
+
+  answer(state: ScanState): Trial {
+    return {
+      ...progressMembers(this.scan.spec, state),
+      findings: trialFindings(this.found, this.paths, this.task),
+      hints: this.hints.sentences(),
+      optional_hints: this.hints.optionalFields(),
+      records: this.found.records.map((text) => JSON.parse(text)),
+    };
+  }
+
+  private trySchema(): void {
+    const { found, paths } = this;
+    const { schema } = this.task.latest;
+    if (schema === undefined) return;
+    try {
+      const fields = this.seekIn(schemaTree(schema, paths));
+      noteEffects(found.ofSchema, paths, fields, fields);
+      for (const { rule, within, contents } of fields) {
+        const hasNoText = contents.length > 0 && !contents.some(({ mayBeText }) => mayBeText);
+        if (rule.action === 'hash' && within === undefined && hasNoText) found.unhashable.add(rule.path);
+      }
+    } catch (thrown) {
+      found.schemaFailure = asRefusal(thrown).problem.detail.split('\n')[0];
+    }
+  }
+
+  /** Looks for the paths that are still missing, and returns the tree's fields. */
+  private seekIn(tree: FieldTree): Field[] {
+    const fields = fieldsOf(tree, this.rules);
+    this.found.isCut ||= fields.length === FIELDS_MAX;
+    seekPaths(this.found.missing, this.paths, tree, fields);
+    return fields;
+  }
+
+  private compare(effects: Effects, stored: Found, before: readonly Field[]): void {
+    const { found, decoder } = this;
+    const rewritten = this.recordIn(this.output);
+    noteEffects(effects, this.paths, before, fieldsOf(this.treeOf(rewritten) ?? {}, this.rules));
+    if (effects !== found.ofMatches || found.records.length >= this.task.maxRecords) return;
+    const textOf = (one: Found): string => frameOf(one, decoder.readableKey(one), decoder, FORM);
+    found.records.push(`{"before":${textOf(stored)},"after":${textOf(rewritten)}}`);
+  }
+
+  private noteFault({ faults }: Effects, fate: Fate): void {
+    const reason = REASON_NAMES[this.output.reason];
+    if (!faults.has(reason)) {
+      const { detail, schema } = this.output.facts();
+      faults.set(reason, { first: { reason, detail, ...schemaMembers(schema) }, stops: fate === 'stop', records: 0 });
+    }
+    faults.get(reason)!.records += 1;
+  }
+
+  /** The base of a view is always a Kafka topic. */
+  private recordIn({ bytes, frame }: Pick<FrameCursor, 'bytes' | 'frame'>): Found {
+    const own = copyOf(bytes.subarray(frame.frameStart, frame.frameEnd));
+    return foundOf({ partition: this.partition, offset: frame.offset, format: 'kafka', hasPayload: true, frame: own });
+  }
+
+  /** Returns undefined if a schema must be fetched first. */
+  private treeOf(one: Found): FieldTree | undefined {
+    const reading = this.decoder.readingOf(one).shown;
+    const key = this.found.keyLookups < KEY_LOOKUPS_MAX ? reading.keyDatum : null;
+    if (isPending(key)) this.found.keyLookups += 1;
+    return isPending(reading.datum) || isPending(key) ? undefined : recordTree(one.record, reading.datum, key);
+  }
+}
+
+function nothingFound(paths: readonly RecordPath[], { latest }: TrialTask): TrialFound {
+  return {
+    missing: new Map(paths.flatMap(({ steps }, index) => (steps.length === 0 ? [] : [[index, { tries: 0 }]]))),
+    ofSchema: noEffects(),
+    ofMatches: noEffects(),
+    ofRejected: noEffects(),
+    unhashable: new Set(),
+    schemaFailure: latest.failure,
+    isCut: false,
+    keyLookups: 0,
+    records: [],
+  };
+}
+
+/** A hint may name a header that the filter doesn't read. */
+function withAllHeaders(record: EvaluatedRecord): EvaluatedRecord {
+  return { ...record, headers: (need) => record.headers('all') ?? record.headers(need) };
+}
+
+function isPending(datum: Datum | null): boolean {
+  return datum?.decoded.ok === false && datum.decoded.reason === SCHEMA_PENDING;
+}

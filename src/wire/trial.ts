@@ -1,0 +1,7 @@
+/** What a worker finds when it tries a view on recent records. `POST /v1/filters/check` makes its reply of it. */
+import type { FilterCheck } from './filter-request.js';
+import type { PreviewReply, RangeRead } from './preview.js';
+
+/** If the view hides fields, the hints quote no value. */
+export type Trial = RangeRead &
+  Required<Pick<FilterCheck, 'findings' | 'records'> & Pick<PreviewReply, 'hints' | 'optional_hints'>>;
