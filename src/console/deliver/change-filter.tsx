@@ -2,13 +2,15 @@
 import type { ComponentChildren, VNode } from 'preact';
 import { useState } from 'preact/hooks';
 import { type FilterDefinition, ServiceError, type ViewFilter } from '../../client/client.js';
+import { hidesFields } from '../../core/options/filter-options.js';
 import { FilterEditor } from '../editor/filter-editor.js';
 import { Dialog } from '../parts/dialog.js';
 import type { ShownPlace } from '../parts/place.js';
 import { useSession } from '../parts/session.js';
 import { Loaded, Notes, Problem } from '../parts/states.js';
 import { useLoad } from '../parts/use-load.js';
-import { definitionOf, optionsText, readRevision, textOf, withOptionsOf } from './definition.js';
+import { BeforeAndAfter } from './before-after.js';
+import { definitionOf, listsOf, optionsText, readRevision, textOf, withOptionsOf, withoutLists } from './definition.js';
 import { readDiff, ShownDiff } from './filter-diff.js';
 import { afterChecks, type FindingsTarget, ShownFindings, toldBy, TYPING_MS, useFindings } from './findings.js';
 import { TextChange } from './revisions.js';
@@ -42,6 +44,8 @@ export function ChangeFilterDialog({
   const load = useLoad(async () => {
     const present = await readPresent(winnow, target);
     if (present === undefined || present.state === 'deleted') throw new Error(`There is no ${name}.`);
+    if (present.revision?.beside['faults_of'] !== undefined)
+      throw new Error(`The ${name} delivers the faults of another view, and takes no filter.`);
     if (present.isPrivate !== isPrivate) {
       const now = isPrivate ? 'is no longer private' : 'has become private';
       throw new Error(`Nothing was done, because the ${name} ${now}. Close this, and look again.`);
@@ -137,7 +141,7 @@ export function ReviewDialog(props: ReviewProps): VNode {
   const inputs = [after, JSON.stringify(before)];
   const check = useLoad(async (signal) => {
     await new Promise((resolve) => setTimeout(resolve, TYPING_MS));
-    return isReady && !signal.aborted && session.winnow.filters.validate(after);
+    return isReady && !signal.aborted && session.winnow.filters.validate(withoutLists(after));
   }, inputs);
   const onceValid = <T,>(read: () => Promise<T>): Promise<T> => (check.value ? read() : new Promise(() => {}));
   const diff = useLoad(() => onceValid(() => readDiff(session, { place, before, after })), [check.value]);
@@ -150,13 +154,14 @@ export function ReviewDialog(props: ReviewProps): VNode {
   const editor = { text, place, sample: sample.value, ...(after.dialect !== 'cel' && { isPlainText: true }) };
   // The editor checks a CEL expression without its options, and shows the errors in place.
   const isInText = check.error instanceof ServiceError && 'position' in check.error.problem;
-  const isInEditor = isInText && !isFixed && optionsText(after) === '';
+  const isInEditor = isInText && !isFixed && optionsText(withoutLists(after)) === '';
   return (
     <Dialog {...dialog} isWide action={afterChecks(action, findings)}>
       {!isFixed && (
         <FilterEditor {...editor} label="New filter" onChange={(filter) => setAfter({ ...after, filter })} />
       )}
       {text !== '' && <TextChange before={before} after={after} />}
+      {check.value && hidesFields(listsOf(after)) && <BeforeAndAfter check={findings} />}
       <ShownFindings findings={findings} />
       <Outlook
         told={toldBy(findings)}

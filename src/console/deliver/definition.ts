@@ -1,5 +1,6 @@
 /** A filter's text and options: taken from a revision, written out, and compared. */
 import type { FilterDefinition, Revision, Winnow } from '../../client/client.js';
+import type { FieldLists } from '../../core/options/filter-options.js';
 import type { Params } from '../parts/address.js';
 import type { Session } from '../parts/session.js';
 import { typedAs } from '../search/question.js';
@@ -12,6 +13,18 @@ const USUAL_OPTION = /^(\w+: undefined|dialect: cel|codec: auto|\w+_policy: (sto
 
 export function definitionOf({ dialect, filter_text: filter, beside }: Revision): FilterDefinition {
   return { ...beside, dialect, filter };
+}
+
+/** Returns those of a view's `keep`, `hide` and `hash` that aren't empty. */
+export function listsOf(filter: object = {}): FieldLists {
+  const { keep, hide, hash }: FieldLists = filter;
+  return Object.fromEntries(Object.entries({ keep, hide, hash }).filter(([, paths]) => paths?.length));
+}
+
+/** Returns the part of a view's filter that judges records. Previews and searches of its base take no more. */
+export function withoutLists(definition: FilterDefinition & FieldLists): FilterDefinition {
+  const { keep: _keep, hide: _hide, hash: _hash, ...filter } = definition;
+  return filter;
 }
 
 export async function readRevision(winnow: Winnow, filterId: number, revision: number): Promise<Revision> {
@@ -38,7 +51,7 @@ export function searchParamsOf(filter: FilterDefinition): Params | undefined {
     foreign_policy: _foreign,
     mismatch_policy: _mismatch,
     ...rest
-  } = filter;
+  } = withoutLists(filter);
   const { filter: _text, schemas: _schemas, validate: _validate, ...others } = rest;
   const hasOtherOptions = Object.values(others).some((value) => value !== undefined);
   if (dialect !== 'cel' || hasOtherOptions || hasPassPolicy(filter)) return undefined;
@@ -54,9 +67,9 @@ export function optionsText({ filter: _text, schemas: _schemas, ...options }: Fi
     .join(', ');
 }
 
-/** Gives `next` the options of `before` that it doesn't set. They don't carry over to another language. */
+/** Gives `next` the options of `before` that it doesn't set. Only a view's lists carry over to another language. */
 export function withOptionsOf(before: FilterDefinition | undefined, next: FilterDefinition): FilterDefinition {
-  return before?.dialect === next.dialect ? { ...before, ...next } : next;
+  return before?.dialect === next.dialect ? { ...before, ...next } : { ...listsOf(before), ...next };
 }
 
 /** Returns undefined for a language that has the policy inside the filter. */
@@ -70,7 +83,7 @@ export function policyOf(
 
 /** A sample would end at the first record that stops the filter. This one counts such records, and reads on. */
 export function forSample(session: Session, filter: FilterDefinition = EVERY_RECORD): FilterDefinition {
-  return policyOf(session, filter) === 'stop' ? { ...filter, fault_policy: 'drop' } : filter;
+  return withoutLists(policyOf(session, filter) === 'stop' ? { ...filter, fault_policy: 'drop' } : filter);
 }
 
 /** Splits `text` into the words that it starts with like `other`, the rest, and the words that both end with. */

@@ -1,6 +1,6 @@
 /** The buttons that take a search's filter further: to a view, to a group, or into the saved filters. */
 import type { VNode } from 'preact';
-import { useId, useState } from 'preact/hooks';
+import { useId, useMemo, useState } from 'preact/hooks';
 import type { FilterDefinition, Warned } from '../../client/client.js';
 import { hrefOf } from '../parts/address.js';
 import { Offers } from '../parts/controls.js';
@@ -10,9 +10,12 @@ import { type Session, useSession } from '../parts/session.js';
 import { Notes } from '../parts/states.js';
 import { listOf, useLoad } from '../parts/use-load.js';
 import { findSaved, ReviseDialog } from '../saved/saved-filter.js';
+import { BeforeAndAfter } from './before-after.js';
 import { ChangeFilterDialog } from './change-filter.js';
 import { ConsumerLines } from './consumer-lines.js';
 import { EVERY_RECORD, suggestedName } from './definition.js';
+import { type FieldChoice, listsOfChoice, NOTHING_TICKED } from './field-choice.js';
+import { FieldPicker } from './field-picker.js';
 import { afterChecks, ShownFindings, toldBy, useFindings } from './findings.js';
 import { MakeAgainDialog, PrivacyChoice } from './privacy.js';
 import { TextChange } from './revisions.js';
@@ -43,7 +46,9 @@ interface Props {
 export function DeliverActions({ place, filter }: Props): VNode {
   const session = useSession();
   const [open, setOpen] = useState<Props & { kind: Kind }>();
-  const isEmpty = filter.filter === EVERY_RECORD.filter;
+  // A view of every record can still hide fields.
+  const lacksFilter = (kind: Kind): boolean =>
+    filter.filter === EVERY_RECORD.filter && (kind !== 'view' || whyNoView(session, place) !== undefined);
   const kinds = (['saved', 'group', 'view'] as const).filter((kind) => isOffered(session, kind, place));
   return (
     <>
@@ -51,8 +56,8 @@ export function DeliverActions({ place, filter }: Props): VNode {
         <button
           type="button"
           class={kind === 'view' && !whyNoView(session, place) ? 'primary' : undefined}
-          disabled={isEmpty}
-          title={isEmpty ? 'Search with a filter first.' : undefined}
+          disabled={lacksFilter(kind)}
+          title={lacksFilter(kind) ? 'Search with a filter first.' : undefined}
           onClick={() => setOpen({ kind, place, filter })}
         >
           {KINDS[kind].title}
@@ -101,11 +106,15 @@ function DeliverDialog({ kind, place, filter: searched, onClose }: Props & { kin
   const { stream, topic } = place;
   const { title, label, about } = KINDS[kind];
   const [name, setName] = useState(suggestedName(searched, topic));
-  const [filter, setFilterOptions] = useState(searched);
+  const [judging, setJudging] = useState(searched);
+  const mustHide = searched.filter === EVERY_RECORD.filter;
+  const [choice, setChoice] = useState(mustHide ? NOTHING_TICKED : undefined);
+  const lists = choice && listsOfChoice(choice);
+  const filter = useMemo(() => ({ ...judging, ...lists }), [judging, choice]);
   const [isPrivate, setPrivate] = useState(false);
   const [next, setNext] = useState<VNode>();
   const listId = useId();
-  const preview = useLoad(() => readPreview(session, place, filter), [filter]);
+  const preview = useLoad(() => readPreview(session, place, judging), [judging]);
   const groups = useLoad(async () => (kind === 'group' ? listOf(winnow.groups({ stream, topic })) : []), []);
   const obstacle = kind === 'view' ? whyNoView(session, place) : undefined;
   const target: DeliveryTarget = kind === 'view' ? { kind, name } : { kind: 'group', stream, topic, group: name };
@@ -122,9 +131,16 @@ function DeliverDialog({ kind, place, filter: searched, onClose }: Props & { kin
 
   // Such a key can only save under a new name.
   const isUnseen = kind === 'saved' && !me.may('filter:read');
+  const endPassing = (): void => {
+    if (judging.fault_policy === 'pass') setJudging({ ...judging, fault_policy: 'stop' });
+  };
   const choosePrivacy = (isChosen: boolean): void => {
     setPrivate(isChosen);
-    if (isChosen && filter.fault_policy === 'pass') setFilterOptions({ ...filter, fault_policy: 'stop' });
+    if (isChosen) endPassing();
+  };
+  const chooseFields = (chosen: FieldChoice | undefined): void => {
+    setChoice(chosen);
+    if (chosen) endPassing();
   };
   const finish = (href: string, what: string, { warnings = [] }: Warned<object>): void => {
     const hints = warnings.map(({ hint }) => hint);
@@ -172,7 +188,7 @@ function DeliverDialog({ kind, place, filter: searched, onClose }: Props & { kin
   const action = {
     label: isPrivate ? 'Make the private view' : label,
     run: kind === 'saved' ? save : give,
-    isDisabled: !isAllowed || name === '',
+    isDisabled: !isAllowed || name === '' || (choice !== undefined && lists === undefined),
   };
   return (
     <Dialog title={title} isWide onClose={onClose} action={afterChecks(action, findings)}>
@@ -188,6 +204,19 @@ function DeliverDialog({ kind, place, filter: searched, onClose }: Props & { kin
       </p>
       <Notes texts={[!isAllowed && name !== '' && `You may not give ${name} a filter. That needs filter:admin.`]} />
       {kind === 'view' && <PrivacyChoice place={place} isPrivate={isPrivate} onChoose={choosePrivacy} />}
+      {kind === 'view' && (
+        <label>
+          <input
+            type="checkbox"
+            checked={choice !== undefined}
+            disabled={mustHide}
+            onChange={() => chooseFields(choice ? undefined : NOTHING_TICKED)}
+          />{' '}
+          Hide fields {mustHide && <span class="muted">(without a filter, that is all a view does)</span>}
+        </label>
+      )}
+      {choice && <FieldPicker place={place} codec={searched.codec} choice={choice} onChoose={chooseFields} />}
+      {lists && isAllowed && name !== '' && <BeforeAndAfter check={findings} />}
       <ShownFindings findings={findings} />
       <Outlook
         told={toldBy(findings)}
@@ -195,7 +224,7 @@ function DeliverDialog({ kind, place, filter: searched, onClose }: Props & { kin
         isPrivate={isPrivate}
         filter={filter}
         preview={preview}
-        onPolicy={(fault_policy) => setFilterOptions({ ...filter, fault_policy })}
+        onPolicy={(fault_policy) => setJudging({ ...judging, fault_policy })}
       />
       <p class="muted">A search's time range is not part of the filter.</p>
     </Dialog>

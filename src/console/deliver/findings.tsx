@@ -1,31 +1,48 @@
 /** The service's checks of a filter, which a dialog shows before its button gives the filter to consumers. */
 import type { VNode } from 'preact';
-import type { SavedFilters, ViewFilter } from '../../client/client.js';
+import type { FilterCheck, SavedFilters, ViewFilter } from '../../client/client.js';
+import { hidesFields } from '../../core/options/filter-options.js';
 import type { DialogAction } from '../parts/dialog.js';
 import { useSession } from '../parts/session.js';
 import { Message, Notes } from '../parts/states.js';
 import { type Load, useLoad } from '../parts/use-load.js';
 
 export type FindingsTarget = Parameters<SavedFilters['check']>[0];
-type Findings = Awaited<ReturnType<SavedFilters['check']>>['findings'];
+
+/** The notes that no other part of a dialog has. */
+const SHOWN_NOTES: ReadonlySet<string> = new Set([
+  'wide_acl',
+  'path_not_found',
+  'still_visible',
+  'not_rewritable',
+  'not_null',
+  'key_hidden',
+  'not_private',
+  'many_fields',
+]);
+
+/** The matches that a dialog can show before and after. */
+const SAMPLE = { max_records: 5 };
 
 /** Longer than the time between two keys, so that typing takes no samples. */
 export const TYPING_MS = 300;
 
-interface Checking extends Load<Findings> {
+interface Checking extends Load<FilterCheck> {
   /** Asks without the pause for typing. Without a target or a filter, it never ends. */
-  readonly askNow: () => Promise<Findings>;
+  readonly askNow: () => Promise<FilterCheck>;
 }
 
 /** Checks again whenever the target or the filter changes. */
 export function useFindings(target: FindingsTarget | undefined, filter: ViewFilter | undefined): Checking {
   const { winnow } = useSession();
-  const askNow = async (): Promise<Findings> =>
-    target && filter ? (await winnow.filters.check(target, filter)).findings : new Promise<never>(() => {});
+  const askNow = async (): Promise<FilterCheck> =>
+    target && filter
+      ? winnow.filters.check(target, filter, hidesFields(filter) ? SAMPLE : undefined)
+      : new Promise<never>(() => {});
   const load = useLoad(
     async (signal) => {
       await new Promise((resolve) => setTimeout(resolve, TYPING_MS));
-      return signal.aborted ? [] : askNow();
+      return signal.aborted ? { findings: [] } : askNow();
     },
     [JSON.stringify(target), filter],
   );
@@ -45,23 +62,24 @@ export function afterChecks(action: DialogAction, { value, error, askNow }: Chec
   return { ...action, label: isRisky ? `${action.label} anyway` : action.label, isRisky, run };
 }
 
-function hasMistake(findings: Findings): boolean {
+function hasMistake({ findings }: FilterCheck): boolean {
   return findings.some(({ level }) => level === 'mistake');
 }
 
-function mustBeSeen(findings: Findings): boolean {
-  return hasMistake(findings) || findings.some(({ reason }) => reason === 'wide_acl');
+function mustBeSeen(check: FilterCheck): boolean {
+  return hasMistake(check) || check.findings.some(({ reason }) => reason === 'wide_acl');
 }
 
 /** The texts that {@link ShownFindings} has, so that no other part of the dialog repeats them. */
-export function toldBy({ value = [] }: Load<Findings>): string[] {
-  return value.filter(({ level }) => level === 'mistake').map(({ hint }) => hint);
+export function toldBy({ value }: Load<FilterCheck>): string[] {
+  return (value?.findings ?? []).filter(({ level }) => level === 'mistake').map(({ hint }) => hint);
 }
 
 /** The dialog's sample says itself what it lacks, and which records it can't judge. */
-export function ShownFindings({ findings }: { findings: Load<Findings> }): VNode {
-  const notes = findings.value?.filter(
-    ({ level, reason }) => reason === 'wide_acl' || (level === 'unchecked' && reason !== 'records_not_checked'),
+export function ShownFindings({ findings }: { findings: Load<FilterCheck> }): VNode {
+  const notes = findings.value?.findings.filter(
+    ({ level, reason }) =>
+      (level === 'note' && SHOWN_NOTES.has(reason)) || (level === 'unchecked' && reason !== 'records_not_checked'),
   );
   return (
     <>

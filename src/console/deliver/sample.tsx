@@ -2,13 +2,14 @@
 import './deliver.css';
 import type { VNode } from 'preact';
 import type { FilterDefinition, SavedFilters } from '../../client/client.js';
+import { hidesFields } from '../../core/options/filter-options.js';
 import { Select } from '../parts/controls.js';
 import { countText, counted, heldBackText, reasonsText, shareText, sumOf, tornText } from '../parts/format.js';
 import { membersOf, type ShownPlace } from '../parts/place.js';
 import { type Session, useSession } from '../parts/session.js';
 import { Notes } from '../parts/states.js';
 import type { Load } from '../parts/use-load.js';
-import { forSample, type FaultPolicyName, hasPassPolicy, policyOf } from './definition.js';
+import { forSample, type FaultPolicyName, hasPassPolicy, listsOf, policyOf } from './definition.js';
 
 export type Preview = Awaited<ReturnType<SavedFilters['preview']>>;
 type Read = Pick<Preview, 'examined' | 'stop' | 'fault' | 'sample' | 'torn_bytes'>;
@@ -70,7 +71,7 @@ interface OutlookProps {
 export function Outlook({ filter, isView, isPrivate, preview, told, onPolicy }: OutlookProps): VNode {
   const { value, error } = preview ?? {};
   const policy = policyOf(useSession(), filter);
-  const choices = POLICY_CHOICES.filter(([name]) => !isPrivate || name !== 'pass');
+  const choices = POLICY_CHOICES.filter(([name]) => name !== 'pass' || !(isPrivate || hidesFields(listsOf(filter))));
   const parsesAll = hasPassPolicy(filter) || (filter.validate ?? (isView ? 'candidates' : 'all')) === 'all';
   return (
     <>

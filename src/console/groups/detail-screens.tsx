@@ -1,9 +1,10 @@
 /** Shows one view or group: what stops it, its figures, filter and partitions, and what the caller can do about it. */
 import type { ComponentChildren, VNode } from 'preact';
 import { useState } from 'preact/hooks';
+import { hidesFields } from '../../core/options/filter-options.js';
 import { ChangeFilterDialog } from '../deliver/change-filter.js';
 import { ConsumerLines } from '../deliver/consumer-lines.js';
-import { definitionOf, optionsText, searchParamsOf } from '../deliver/definition.js';
+import { definitionOf, listsOf, optionsText, searchParamsOf, withoutLists } from '../deliver/definition.js';
 import { Revisions } from '../deliver/revisions.js';
 import { type DeliveryTarget, targetHref } from '../deliver/target.js';
 import { Access, ACCESS_TITLE } from '../deliver/view-access.js';
@@ -18,8 +19,9 @@ import { Visible } from '../records/value-text.js';
 import { DeleteDialog, PauseDialog, ReleaseDialog, type Watched } from './confirmations.js';
 import { Badges, Members, Partitions, Tiles } from './figures.js';
 import { ResetDialog } from './reset-dialog.js';
-import { isPrivateView, isView, lagOfGroup, lagText, type GroupOrViewStatus } from './standing.js';
+import { faultsOf, isPrivateView, isView, lagOfGroup, lagText, type GroupOrViewStatus } from './standing.js';
 import { Troubles } from './troubles.js';
+import { FaultsOf, HiddenFields, RecordsLink } from './view-content.js';
 import { placeOfStatus, NO_FILTER_READ, rightsOn, statusOf, targetOf } from './watched.js';
 
 const REFRESH_MS = 2_000;
@@ -81,7 +83,7 @@ function Actions({ ask, ...asked }: Watched): VNode {
   const changed = (): void => onEnd('The filter has changed.');
   const offers: [isOffered: unknown, label: string, dialog: VNode | undefined][] = [
     [
-      may.change && (may.readFilter || !status.binding) && view?.state !== 'deleted',
+      may.change && (may.readFilter || !status.binding) && view?.state !== 'deleted' && !faultsOf(status),
       'Change filter',
       <ChangeFilterDialog
         target={targetOf(status)}
@@ -102,6 +104,7 @@ function Actions({ ask, ...asked }: Watched): VNode {
   ];
   return (
     <div class="row end actions">
+      {view?.state === 'active' && <RecordsLink view={view} />}
       {offers.map(([isOffered, label, dialog]) =>
         isOffered ? <button onClick={() => ask(dialog!)}>{label}</button> : null,
       )}
@@ -112,18 +115,25 @@ function Actions({ ask, ...asked }: Watched): VNode {
 function Body(watched: Watched): VNode {
   const { me } = useSession();
   const { status, ask, onEnd } = watched;
-  const { binding, revision, saved_filter } = status;
+  const { binding, saved_filter } = status;
+  const followed = binding && faultsOf(status);
+  const revision = followed === undefined ? status.revision : undefined;
+  const lists = listsOf(revision?.beside);
   // The permission on one group shows only that revision of a saved filter which the group runs.
   const maySeeAll = saved_filter === undefined || me.may('filter:read');
   const place = placeOfStatus(status);
-  const options = revision && optionsText(definitionOf(revision));
+  const options = revision && optionsText(withoutLists(definitionOf(revision)));
   const search = revision && searchParamsOf(definitionOf(revision));
   return (
     <>
       <Troubles {...watched} />
       <Tiles status={status} />
       <Section title="Filter">
-        {revision ? <Snippet text={revision.filter_text} /> : <p>{noFilterText(status)}</p>}
+        {revision ? (
+          <Snippet text={revision.filter_text} />
+        ) : (
+          <p>{followed ? <FaultsOf name={followed} /> : noFilterText(status)}</p>
+        )}
         {revision && (
           <p class="row muted">
             <span class="grow">
@@ -140,6 +150,11 @@ function Body(watched: Watched): VNode {
           </p>
         )}
       </Section>
+      {isView(status) && hidesFields(lists) && (
+        <Section title="Hidden fields">
+          <HiddenFields view={status} lists={lists} />
+        </Section>
+      )}
       {isPrivateView(status) && status.state !== 'deleted' && (
         <Section title={ACCESS_TITLE}>
           <Access view={status} />

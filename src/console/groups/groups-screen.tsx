@@ -11,6 +11,7 @@ import { type Load, useLoad } from '../parts/use-load.js';
 import { Visible } from '../records/value-text.js';
 import { Badges, NOT_SERVED } from './figures.js';
 import {
+  faultsOf,
   inHeldOrder,
   isPrivateView,
   isView,
@@ -93,7 +94,7 @@ function useList(isOffered: boolean, list: () => AsyncIterable<GroupOrViewStatus
 function wordsOf(status: GroupOrViewStatus): string {
   const states = statesOf(status).map(({ label }) => label);
   if (isPrivateView(status)) states.push('private');
-  return [nameOf(status), status.topic, status.revision?.filter_text, ...states].join('\n').toLowerCase();
+  return [nameOf(status), status.topic, filterTextOf(status), ...states].join('\n').toLowerCase();
 }
 
 function Missing({ what, load: { value, error, reload } }: { what: string; load: Load<unknown> }): VNode | null {
@@ -164,12 +165,17 @@ function Row({ status, hasListener }: { status: GroupOrViewStatus; hasListener: 
       <td>
         <Badges status={status} />
       </td>
-      <td class={revision ? 'cut mono' : 'muted'} title={revision?.filter_text ?? (binding && NO_FILTER_READ)}>
-        {revision?.filter_text ?? (binding ? UNAVAILABLE : isView(status) ? 'deleted' : 'no filter')}
+      <td class={revision ? 'cut mono' : 'muted'} title={filterTextOf(status) ?? (binding && NO_FILTER_READ)}>
+        {filterTextOf(status) ?? (binding ? UNAVAILABLE : isView(status) ? 'deleted' : 'no filter')}
       </td>
       {figure(lagText(lag), lag.missing)}
       {hasListener && figure(bytesText(listener?.bytes_avoided), listener ? undefined : NOT_SERVED)}
       {figure(countText(leftOutOf(status)))}
     </tr>
   );
+}
+
+function filterTextOf(status: GroupOrViewStatus): string | undefined {
+  const followed = status.binding && faultsOf(status);
+  return followed === undefined ? status.revision?.filter_text : `faults of ${followed}`;
 }

@@ -109,3 +109,8 @@ export function inHeldOrder(all: readonly GroupOrViewStatus[], held: readonly st
 export function leftOutOf({ left_out = {} }: GroupOrViewStatus): number {
   return sumOf(Object.values(left_out));
 }
+
+/** For a view of faults, returns the name of the view whose faults they are. */
+export function faultsOf(status: GroupOrViewStatus): string | undefined {
+  return isView(status) ? status.faults_of : undefined;
+}

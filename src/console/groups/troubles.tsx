@@ -2,7 +2,7 @@
 import type { VNode } from 'preact';
 import { useState } from 'preact/hooks';
 import { faultAdvice, faultText, type GroupFault, type ViewStatus } from '../../client/client.js';
-import { definitionOf } from '../deliver/definition.js';
+import { definitionOf, withoutLists } from '../deliver/definition.js';
 import { go, type Params } from '../parts/address.js';
 import { agoText } from '../parts/format.js';
 import { membersOf, paramsOf } from '../parts/place.js';
@@ -10,7 +10,7 @@ import { useSession } from '../parts/session.js';
 import { Notes } from '../parts/states.js';
 import { RecordPanel } from '../records/record-panel.js';
 import { SkipDialog, type Watched } from './confirmations.js';
-import { isView, loginFailureOf, type GroupOrViewStatus } from './standing.js';
+import { faultsOf, isView, loginFailureOf, type GroupOrViewStatus } from './standing.js';
 import { placeOfStatus, rightsOn } from './watched.js';
 
 export function Troubles(watched: Watched): VNode {
@@ -88,7 +88,7 @@ function Stuck({ ask, fault, isFirst, ...asked }: Watched & { fault: GroupFault;
           place={place}
           partition={partition}
           offset={offset}
-          filter={status.revision && definitionOf(status.revision)}
+          filter={status.revision && !faultsOf(status) ? withoutLists(definitionOf(status.revision)) : undefined}
           onMove={setOffset}
           onCondition={(q) => search({ q, as: 'filter' })}
           onColumn={(path) => search({ columns: path })}

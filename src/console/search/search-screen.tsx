@@ -22,6 +22,7 @@ import { Empty, Problem } from '../parts/states.js';
 import { errorOf, useLoad } from '../parts/use-load.js';
 import { RecordPanel } from '../records/record-panel.js';
 import { SavedPicker } from '../saved/saved-list.js';
+import { ViewBadge } from '../topics/view-badge.js';
 import { Histogram } from './histogram.js';
 import {
   expressionOf,
@@ -76,7 +77,8 @@ function change(changes: Params): void {
 }
 
 function TopicSearch({ place, params }: { place: ShownPlace; params: Params }): VNode {
-  const { winnow, capabilities } = useSession();
+  const session = useSession();
+  const { winnow, capabilities } = session;
   const { q = '', as, codec, partitions } = params;
   const [draft, setDraft] = useState<FilterBoxText>({ q, as });
   const { run, error, submit } = useRun(place, params);
@@ -88,8 +90,7 @@ function TopicSearch({ place, params }: { place: ShownPlace; params: Params }): 
     () => winnow.fields({ ...membersOf(place), ...(filter.codec && { codec: filter.codec }) }),
     [codec],
   );
-  const isView = useLoad(async () => sample.error !== undefined && isViewAt(winnow, place), [sample.error]).value;
-  useEffect(() => void (isView && go('view', { name: place.topic }, 'replace')), [isView]);
+  const isView = useLoad(() => isViewAt(session, place), []).value;
   const columns = useMemo(
     () => [...new Set(params['columns']?.split('\n'))].filter(Boolean).slice(0, COLUMNS_MAX),
     [params['columns']],
@@ -133,12 +134,14 @@ function TopicSearch({ place, params }: { place: ShownPlace; params: Params }): 
           <h1 class="cut" title={place.topic}>
             {place.topic}
           </h1>
+          {isView && <ViewBadge name={place.topic} />}
           <span class="muted cut grow">
             {place.stream === place.name ? place.name : `in ${place.stream} on ${place.name}`}
+            {isView && ', as its consumers get it'}
           </span>
           <SavedPicker onPick={(picked) => submit(draft, picked)} />
           {run && <TakeAway question={run.question} columns={columns} />}
-          {!isMistake((run?.live ?? run?.past)?.error) && <DeliverActions place={place} filter={filter} />}
+          {!isView && !isMistake((run?.live ?? run?.past)?.error) && <DeliverActions place={place} filter={filter} />}
         </div>
         <div class="search-box">
           <div class="grow">

@@ -3,14 +3,14 @@ import './topics.css';
 import type { VNode } from 'preact';
 import { useEffect, useRef, useState } from 'preact/hooks';
 import type { Source, TopicEntry } from '../../client/client.js';
-import { isViewAt } from '../deliver/target.js';
-import { currentAddress, go, hrefOf, type Params } from '../parts/address.js';
+import { currentAddress, go, type Params } from '../parts/address.js';
 import { Snippet } from '../parts/copy.js';
 import { agoText, counted, countText, UNAVAILABLE } from '../parts/format.js';
 import { searchHref } from '../parts/place.js';
 import { UI_KEY_NAME, useSession } from '../parts/session.js';
 import { Empty, Loaded, Message } from '../parts/states.js';
 import { listOf, useLoad } from '../parts/use-load.js';
+import { ViewBadge } from './view-badge.js';
 
 /** A cluster may have 100,000 topics. A table of this many rows is still drawn between two keystrokes. */
 const ROWS_AT_ONCE = 200;
@@ -143,18 +143,18 @@ function TopicRow({ source, entry, name }: { source: Source; entry: TopicEntry; 
     if (!wasSeen) return undefined;
     const [found] = await listOf(winnow.topics(source, { stream, topic }));
     if (found === undefined) throw new Error('The topic is gone.');
-    return { ...found, isView: found.problem !== undefined && (await isViewAt(winnow, place)) };
+    return found;
   }, [wasSeen]);
   const { codec } = currentAddress().params;
-  const isView = value?.isView === true;
-  const problem = isView ? undefined : (error?.message ?? value?.problem?.detail);
+  const isView = entry.is_view === true;
+  const problem = error?.message ?? value?.problem?.detail;
   const newest = value?.newest_timestamp;
   return (
     <tr ref={row}>
       <th scope="row">
-        <a href={isView ? hrefOf('view', { name: topic }) : searchHref(place, { codec })}>{name}</a>
+        <a href={searchHref(place, { codec })}>{name}</a>
         {isView && ' '}
-        {isView && <span class="badge">view</span>}
+        {isView && <ViewBadge name={topic} />}
         {problem && (
           <p class="muted">
             <Message text={problem} />

@@ -52,10 +52,13 @@ it('shows a group that fell to 0 with the command that restores it', async () =>
   await shoot(page, 'view-fell-to-zero');
 });
 
-it("doesn't show a search of a view's name as one without matches", async () => {
+it("doesn't show a search of a paused view as one without matches", async () => {
   await takeOver('uk', []);
+  await stage.winnow.view('uk').pause();
   const page = await stage.open('search', { broker: 'kafka', stream: 'kafka', topic: 'uk' });
-  expect(await page.getByText("Topic uk is a view's empty topic.").first().innerText()).toContain('its base orders');
+  expect(await page.getByRole('alert').first().innerText()).toContain('paused');
+  await page.getByRole('link', { name: 'view', exact: true }).click();
+  await page.getByRole('button', { name: 'Resume' }).waitFor();
 });
 
 it('says what a private view needs where the service has none', async () => {

@@ -1,0 +1,55 @@
+/** The fields that a user ticks for a view, and the lists that they become. */
+import type { FieldsReply } from '../../client/client.js';
+import type { FieldLists } from '../../core/options/filter-options.js';
+import { shellWord } from '../../core/shell-word.js';
+import { fieldsOf, typesOf } from '../cel/fields.js';
+
+export interface FieldChoice {
+  /** The list that the ticked paths go into. */
+  readonly list: 'keep' | 'hide';
+  readonly ticked: readonly string[];
+  readonly hashed: readonly string[];
+}
+
+export const NOTHING_TICKED: FieldChoice = { list: 'keep', ticked: [], hashed: [] };
+
+const HASHED_TYPES: ReadonlySet<string> = new Set(['string', 'bytes', 'uuid']);
+
+/**
+ * Returns undefined if nothing is ticked, because an empty `keep` hides nothing. For the same reason, `keep` repeats the
+ * hashed paths.
+ */
+export function listsOfChoice({ list, ticked, hashed }: FieldChoice): FieldLists | undefined {
+  if (ticked.length + hashed.length === 0) return undefined;
+  const listed = list === 'keep' ? [...new Set([...ticked, ...hashed])] : ticked;
+  return { ...(listed.length > 0 && { [list]: listed }), ...(hashed.length > 0 && { hash: hashed }) };
+}
+
+/** Returns the sample's paths as the lists take them, each with whether it can be hashed. */
+export function offeredPaths(sample: FieldsReply | undefined): Map<string, boolean> {
+  const offers = new Map<string, boolean>();
+  for (const field of fieldsOf(sample)) {
+    const path = withoutIndexes(field.path).replace(/^\w+\(record\.key\)/, 'record.key');
+    if (path === 'payload' || path === 'record.schema') continue;
+    for (const root of ['record.key', 'headers'])
+      if (isInside(path, root) && !offers.has(root)) offers.set(root, false);
+    offers.set(path, offers.get(path) === true || typesOf(field).some((type) => HASHED_TYPES.has(type)));
+  }
+  return offers;
+}
+
+export function isInside(path: string, outer: string): boolean {
+  return path.startsWith(`${outer}.`) || path.startsWith(`${outer}[`);
+}
+
+/** Writes lists as the flags of `winnow view create` and `winnow grep`. */
+export function flagsOf(lists: FieldLists): string {
+  return Object.entries(lists)
+    .map(([name, paths]) => `--${name} ${shellWord(paths.join(','))}`)
+    .join(' ');
+}
+
+/** A name in quotes stays as it is. */
+function withoutIndexes(path: string): string {
+  return path.replaceAll(/("(?:[^"\\]|\\.)*")|\[\d+\]/g, '$1');
+}

@@ -1,0 +1,58 @@
+/** What a view's screen says about the records that its consumers get. */
+import type { VNode } from 'preact';
+import type { ViewStatus } from '../../client/client.js';
+import type { FieldLists } from '../../core/options/filter-options.js';
+import { flagsOf } from '../deliver/field-choice.js';
+import { hrefOf } from '../parts/address.js';
+import { CopyButton } from '../parts/copy.js';
+import { membersOf, searchHref, type ShownPlace } from '../parts/place.js';
+import { useSession } from '../parts/session.js';
+import { Notes } from '../parts/states.js';
+import { Visible } from '../records/value-text.js';
+
+const VERBS: Readonly<Record<string, string>> = { keep: 'Keeps only', hide: 'Hides', hash: 'Hashes' };
+
+export function HiddenFields({ view, lists }: { view: ViewStatus; lists: FieldLists }): VNode {
+  return (
+    <>
+      <div class="row">
+        <div class="grow">
+          {Object.entries(lists).map(([list, paths]) => (
+            <p>
+              {VERBS[list]}{' '}
+              <code>
+                <Visible text={paths.join(', ')} />
+              </code>
+            </p>
+          ))}
+        </div>
+        <CopyButton label="Copy as flags" text={flagsOf(lists)} />
+      </div>
+      <Notes
+        texts={[!view.private && `The view isn't private, so its consumers can read these fields in ${view.topic}.`]}
+      />
+    </>
+  );
+}
+
+export function FaultsOf({ name }: { name: string }): VNode {
+  return (
+    <>
+      It delivers the records that the view <a href={hrefOf('view', { name })}>{name}</a> can't read or rewrite. They
+      come as they are stored, with nothing hidden, and with the reason in the header <code>winnow.fault</code>.
+    </>
+  );
+}
+
+/** Only a private view can be searched without the grants of its base. */
+export function RecordsLink({ view }: { view: ViewStatus }): VNode | null {
+  const { me } = useSession();
+  const placeAt = (topic: string): ShownPlace => ({ kind: 'broker', name: view.stream, stream: view.stream, topic });
+  const needed = view.private ? [view.name] : [view.name, view.topic];
+  if (!needed.every((topic) => me.maySearch(membersOf(placeAt(topic))))) return null;
+  return (
+    <a class="button" href={searchHref(placeAt(view.name))}>
+      Show its records
+    </a>
+  );
+}

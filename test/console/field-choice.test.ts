@@ -1,0 +1,36 @@
+/** The paths that "Make a view" offers, and the lists that a change keeps. */
+import { expect, it } from 'vitest';
+import type { FieldsReply } from '../../src/client/client.js';
+import { withOptionsOf } from '../../src/console/deliver/definition.js';
+import { offeredPaths } from '../../src/console/deliver/field-choice.js';
+import { pathsOf } from '../../src/scan/compile/field-lists.js';
+
+it('offers only paths that the lists take, and a hash only for texts', () => {
+  const types = {
+    payload: 'list',
+    'payload[0].id': 'int',
+    tags: 'list',
+    'tags[2]': 'string',
+    'payload["a[0]"]': 'bytes',
+    'record.schema': 'string',
+    'bigEndian(record.key)': 'int',
+    'headers["x-id"]': 'string',
+  };
+  const fields = Object.entries(types).map(([path, type]) => ({ path, types: { [type]: 1 } }));
+  const offers = offeredPaths({ fields } as FieldsReply);
+  expect(Object.fromEntries(offers)).toEqual({
+    'payload.id': false,
+    tags: true,
+    'payload["a[0]"]': true,
+    'record.key': false,
+    headers: false,
+    'headers["x-id"]': true,
+  });
+  expect(pathsOf({ hide: [...offers.keys()] })).toHaveLength(offers.size);
+});
+
+it("keeps a view's lists when its filter changes to another language", () => {
+  const next = { dialect: 'cel', filter: 'true' };
+  const before = { dialect: 'net', filter: '{}', net_compat: true, hide: ['email'] };
+  expect(withOptionsOf(before, next)).toEqual({ ...next, hide: ['email'] });
+});
