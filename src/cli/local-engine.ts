@@ -55,12 +55,16 @@ export interface LocalDeps {
   readonly idBytes?: 4 | 8;
   /** Worker threads; default 1. */
   readonly workers?: number;
+  /** True if a filter has `hash`. Only then is the secret read. */
+  readonly hashes?: boolean;
 }
 
 /** Describes a request that a command makes now. */
 export function cliAsker(clock: Clock): Asker {
   return { shard: 'cli', arrivedAtMs: clock.nowMs(), requestId: 'cli', mayList: () => true };
 }
+
+const SECRET_VARIABLES = ['WINNOW_VIEWS_HASH_SECRET', 'WINNOW_VIEWS_HASH_SECRET_FILE'];
 
 /** No other user waits for a command's workers, so a slice ends only in time to show progress. */
 const LONG_SLICES = { records_max: 2 ** 20, bytes_max: 2 ** 26, time_max: 100 };
@@ -69,15 +73,12 @@ const LONG_SLICES = { records_max: 2 ** 20, bytes_max: 2 ** 26, time_max: 100 };
  * Starts the engine, calls `use`, and always stops the engine again. Throws a `Refusal` if a schema doesn't compile.
  */
 export async function withLocalEngine<T>(
-  { stores = {}, brokers = {}, schemas = [], registry, idBytes = 4, workers = 1 }: LocalDeps,
+  { stores = {}, brokers = {}, schemas = [], registry, idBytes = 4, workers = 1, hashes = false }: LocalDeps,
   use: (engine: CompilingEngine) => Promise<T>,
 ): Promise<T> {
-  // This setting changes verdicts, so a command must be able to use the same value as a service.
-  const { WINNOW_LIMITS_MAX_PAYLOAD_BYTES } = process.env;
-  const config = loadConfig(
-    '',
-    WINNOW_LIMITS_MAX_PAYLOAD_BYTES === undefined ? {} : { WINNOW_LIMITS_MAX_PAYLOAD_BYTES },
-  );
+  // These settings change the result, so a command must be able to use the same values as a service.
+  const names = ['WINNOW_LIMITS_MAX_PAYLOAD_BYTES', ...(hashes ? SECRET_VARIABLES : [])];
+  const config = loadConfig('', Object.fromEntries(Object.entries(process.env).filter(([name]) => names.includes(name))));
   const modules = await loadModules(config.pool.engine);
   if (modules.kernel === null) process.stderr.write(`winnow: ${slowEngineWarning(config.pool.engine)}\n`);
   const faults: string[] = [];
@@ -98,6 +99,7 @@ export async function withLocalEngine<T>(
       schemas,
       registry,
       continuationKeys: [randomBytes(32)],
+      triesWithSecret: true,
       metrics: NO_METRICS,
       onThrottle: noteQuota,
       startPool: (options, warmUp) => ScanPool.start({ ...options, onRestart, onFault }, warmUp),

@@ -19,9 +19,9 @@ export interface Download {
   readonly commands: readonly (readonly string[])[];
 }
 
-/** `dependencies` lists all that the library needs, each as NAME==VERSION. */
+/** `dependencies` lists all that the library needs, each as NAME==VERSION, or names a file of them. */
 export function pipDownload(library: string, version: string, dependencies: readonly string[] = []): Download {
-  const folder = pythonFolder(library, version);
+  const folder = pythonFolder(library.replace(/\[.*/, '-extras'), version);
   const pip = ['python3', '-m', 'pip', 'install', '--quiet', '--upgrade', '--no-deps', '--only-binary=:all:'];
   const commands = [[...pip, '--target', folder, `${library}==${version}`, ...dependencies]];
   return { what: `${library} ${version}`, tool: 'pip', folder, commands };

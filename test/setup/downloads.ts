@@ -1,5 +1,6 @@
 /** The brokers, client libraries and tools that tests need beside `node_modules`. Every version is pinned. */
 import { CLIENTS, MIRRORS } from '../integration/clients/clients.js';
+import { INSTALLS } from '../integration/clients/installs.js';
 import { PLATFORMATIC_FOLDER } from '../support/consumers/libraries.js';
 import { testSuite } from '../support/fuzz-mode.js';
 import { IGGY_CLIENTS, IGGY_LIBRARY } from '../support/iggy/makers-client.js';
@@ -18,6 +19,7 @@ export function downloads(): Download[] {
       commands: [fetchKafkaCommand(version)],
     })),
     ...new Set([...CLIENTS, ...MIRRORS].flatMap(({ download }) => download ?? [])),
+    INSTALLS.deserializing.download,
     ...Object.values(IGGY_CLIENTS)
       .flat()
       .map((version) => pipDownload(IGGY_LIBRARY, version)),

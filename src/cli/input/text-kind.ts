@@ -15,7 +15,7 @@ const LAYOUTS: readonly (readonly [RegExp, string])[] = [
 ];
 
 /** Returns a message about the text that begins with `head`, or undefined if it is of no known kind. */
-export function otherTextKind(head: Uint8Array): string | undefined {
+export function otherTextKind(head: Uint8Array, adviceForText: string = AS_TEXT): string | undefined {
   const text = startOf(head);
   const lines = text.split(/\r?\n/);
   const hasObjects = lines.some((line) => line.startsWith('{'));
@@ -26,9 +26,9 @@ export function otherTextKind(head: Uint8Array): string | undefined {
   const isTable = [',', ';', '\t'].some(
     (mark) => names.includes(mark) && names.split(mark).length === values.split(mark).length,
   );
-  if (isTable && !/[[:]/.test(names)) return `This looks like CSV, ${NOT_LINES}. ${AS_TEXT}`;
+  if (isTable && !/[[:]/.test(names)) return `This looks like CSV, ${NOT_LINES}. ${adviceForText}`;
   // A first line that is cut off here may still be JSON.
-  return lines.length < 2 || isJson(lines[0]!) ? undefined : `This is plain text, ${NOT_LINES}. ${AS_TEXT}`;
+  return lines.length < 2 || isJson(lines[0]!) ? undefined : `This is plain text, ${NOT_LINES}. ${adviceForText}`;
 }
 
 /** The same for `winnow scan`, whose offsets count lines. It leaves the other forms to `winnow grep`. */

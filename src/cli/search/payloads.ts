@@ -19,6 +19,7 @@ import { type Readable, type ReadableKey, RecordDecoder, type Undecoded } from '
 import { describe, objectText } from '../../scan/describe/record-text.js';
 import { planFilterText } from '../../scan/plan/plan-filter.js';
 import type { FilterTextSpec, SchemaSpec } from '../../scan/plan/spec.js';
+import { base64Of } from '../../segment/header-reply.js';
 import type { GivenFilter } from '../filter-options.js';
 import type { CompilingEngine, LocalDeps } from '../local-engine.js';
 
@@ -84,10 +85,13 @@ export class Payloads {
     return (await this.decodedKey(found, padsTimes))?.json;
   }
 
-  /** Returns the line of `winnow grep --json`. It begins with the members of `first`. */
-  async objectText(found: Undecoded, first: object): Promise<string> {
+  /** Returns the line of `winnow grep --json`. It begins with the members of `first`. `addsBytes` is `--raw`. */
+  async objectText(found: Undecoded, first: object, addsBytes: boolean = false): Promise<string> {
     const { members, written } = describe(found, await this.readable(found), await this.decodedKey(found));
-    return objectText({ ...first, ...members }, written);
+    if (!addsBytes) return objectText({ ...first, ...members }, written);
+    const key = 'record' in found && found.record.key ? base64Of(found.record.key) : null;
+    const payload = JSON.stringify(found.payload && base64Of(found.payload));
+    return objectText({ ...first, ...members, key }, { ...written, payload_base64: payload });
   }
 
   /** Returns the schema that a key names, if the expression decodes keys and has no registry to get it from. */

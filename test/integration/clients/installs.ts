@@ -39,6 +39,14 @@ function python(library: string, version: string, ...dependencies: string[]): In
   };
 }
 
+const REQUIREMENTS = `${PROGRAMS}/registry-requirements.txt`;
+
+/** confluent-kafka with its serializers. Its folder is not that of the bare library. */
+const SERIALIZERS: Download = {
+  ...pipDownload('confluent-kafka[avro,json,protobuf]', CONFLUENT_VERSION, ['--requirement', REQUIREMENTS]),
+  sources: [REQUIREMENTS],
+};
+
 /** One program has all of Go's libraries. `go.mod` has their versions. */
 const GO_FOLDER = cacheFolder('reader-go');
 const GO: Download = {
@@ -67,6 +75,10 @@ export const INSTALLS = {
   mirror: java('Mirror', '4.1.1'),
   flink: java('Flink', '2.0.1'),
   confluent: python('confluent-kafka', CONFLUENT_VERSION),
+  deserializing: {
+    download: SERIALIZERS,
+    command: () => ['env', `PYTHONPATH=${SERIALIZERS.folder}`, 'python3', `${PROGRAMS}/reader.py`, 'confluent-registry'],
+  },
   kafkaPython: python('kafka-python', '3.0.13'),
   // The last version that shows control records to its program. Earlier ones don't run on Python 3.12.
   oldKafkaPython: python('kafka-python', '2.0.3'),

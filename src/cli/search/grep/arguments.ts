@@ -22,6 +22,8 @@ export interface GrepArguments extends InputArguments, FilterArguments, UntilArg
   readonly withFilename?: boolean;
   readonly lineNumber?: boolean;
   readonly json?: boolean;
+  readonly raw?: boolean;
+  readonly faults?: boolean;
   readonly follow?: boolean;
   readonly strict?: boolean;
   readonly color: 'auto' | 'always' | 'never';

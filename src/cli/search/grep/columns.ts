@@ -16,6 +16,7 @@ import type { LogRecord } from '../../../scan/describe/record-decoder.js';
 import { headersByName, textOf, timeOf } from '../../../scan/describe/record-text.js';
 import { base64Of } from '../../../segment/header-reply.js';
 import type { JsonRoot } from '../../input/json-form.js';
+import { pathsIn } from '../../option-flags.js';
 import { figure } from '../../terminal-text.js';
 import type { GrepArguments } from './arguments.js';
 import type { GrepMatch } from './search.js';
@@ -37,8 +38,6 @@ export type Row = readonly (string | undefined)[];
 const { fieldOf, fieldText, meantField } = EXPRESSIONS.writing!;
 
 const RECORD_FIELDS = ['key', 'time', 'partition', 'offset', 'schema', 'schema_id'];
-/** A path ends at a comma that is outside of quotes. */
-const ONE_PATH = /(?:"(?:[^"\\]|\\.)*"|'(?:[^'\\]|\\.)*'|[^,])+/g;
 
 /** Returns undefined if whole records are printed. */
 export function columnsOf({ select, countBy, csv = false }: GrepArguments): Columns | undefined {
@@ -60,7 +59,9 @@ export class Columns {
 
   constructor(list: string, option: string, padsTimes: boolean = false) {
     this.padsTimes = padsTimes;
-    this.names = [...new Set(Array.from(list.match(ONE_PATH) ?? [''], (name) => name.trim()))];
+    const names = pathsIn(list);
+    // An empty list is refused as an empty path is.
+    this.names = names.length > 0 ? names : [''];
     this.columns = this.names.map((name) => columnOf(name, option));
     this.root = this.columns.some(({ path }) => typeof path[0] === 'number') ? 'lists' : 'objects';
     this.readsPayload = this.columns.some(

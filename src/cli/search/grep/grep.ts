@@ -3,7 +3,7 @@ import { type Command, Option } from 'commander';
 import { guarded, STANDARD_OUTPUT } from '../../command-output.js';
 import { codecOptions, validateOptions } from '../../filter-options.js';
 import { addOptions } from '../../help.js';
-import { joinLists } from '../../option-flags.js';
+import { joinLists, optionFlags } from '../../option-flags.js';
 import type { GrepArguments } from './arguments.js';
 import { inputOptions, segmentOptions } from '../../input/segment-argument.js';
 import { untilOption } from '../time-options.js';
@@ -22,6 +22,7 @@ Examples with files and pipes:
   winnow grep 'labels["app-name"] == "web"' app.ndjson   # a name with odd characters
   winnow grep 'level == "error"' logs/ --select ts,user.id,msg --csv
   winnow grep 'eventName == "ConsoleLogin"' trail.json.gz --each Records   # records inside a document
+  winnow grep 'region == "eu"' orders.ndjson --hide email,card.number   # as a view would deliver them
   curl -sN "$URL" | winnow grep 'level in ["warn", "error"] || msg.contains("timeout")'
 
 Examples with topics:
@@ -35,7 +36,7 @@ Examples with topics:
   winnow grep true iggy://USER:PASSWORD@localhost:8090/shop/orders -m 5
 
 Expressions and paths may also name record.key, record.time, record.partition, record.offset
-and headers.NAME.
+and headers.NAME. --hash takes its secret from WINNOW_VIEWS_HASH_SECRET.
 
 Exit code: 0 if a record was selected, 1 if none was, 2 if a record, file or partition couldn't be read,
 or if times out of order may hide a match.`;
@@ -71,6 +72,7 @@ export function register(program: Command): void {
       .conflicts([...OUTPUTS, ...PREFIXES, 'select', 'follow']),
     new Option('--csv', 'with --select or --count-by: print a table with a header row').conflicts(PREFIXES),
     new Option('--json', 'print objects with the place, time, key and headers of each record, and its payload'),
+    new Option('--raw', 'with --json: add the bytes of each key and payload, in base64'),
     new Option('-l, --files-with-matches', 'print only the names of inputs with a match').conflicts(['json', 'count']),
     new Option('-H, --with-filename', 'print the name of the input before each record'),
     new Option(
@@ -82,6 +84,7 @@ export function register(program: Command): void {
       .choices(['auto', 'always', 'never'])
       .default('auto'),
   ]);
+  optionFlags(command, ({ heading }) => heading === 'hiding');
   addOptions(command, 'topics', [
     new Option('--newest', 'read backwards, so the newest match is first').conflicts('follow'),
     new Option(
@@ -94,6 +97,7 @@ export function register(program: Command): void {
     new Option('--read-to-end', 'with --until: look for older records up to the end, however late they were written'),
   ]);
   addOptions(command, 'faults', [
+    new Option('--faults', "print the records that can't be read or rewritten, with nothing hidden, instead of the matches").conflicts('invertMatch'),
     new Option('--strict', "stop at the first record or file that can't be read, instead of skipping it"),
     new Option('-s, --no-messages', "say nothing about records and inputs that can't be read"),
   ]);

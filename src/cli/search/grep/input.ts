@@ -1,5 +1,6 @@
 /** Searches one input of `winnow grep`: prints its matches, and reports what can't be read. */
 import { type Problem, problemOf, Refusal, refuse } from '../../../core/error-codes.js';
+import { hidesFields } from '../../../core/options/filter-options.js';
 import { brokenOf, type NamedFault, schemaMembers } from '../../../core/record/fault-advice.js';
 import { wasNotLookedUp } from '../../../core/record/not-looked-up.js';
 import { REASON_NAMES } from '../../../core/record/verdict.js';
@@ -18,7 +19,7 @@ import { troubleText } from '../../input/trouble.js';
 import { figure, partitionsText } from '../../terminal-text.js';
 import type { Columns } from './columns.js';
 import type { GrepPrinter } from './print.js';
-import { timeAdvice } from './question.js';
+import { forEveryRecord, timeAdvice } from './question.js';
 import { type GrepResult, type GrepMatch, foundOf, type GrepLog, refuseEarly } from './search.js';
 import { mayReadSpans, grepSpans, type SpanRun } from './spans.js';
 import type { GrepStatus } from './status.js';
@@ -35,6 +36,8 @@ export interface GrepRun extends SpanRun {
   readonly printer: GrepPrinter;
   readonly status: GrepStatus;
   readonly sample: WhySample;
+  /** The same records as they would be printed. Only set if they are rewritten. */
+  readonly rewrittenSample: WhySample | undefined;
   readonly advise: Adviser;
   readonly outcome: Record<'hasTrouble' | 'isCutShort' | 'isHeldBack' | 'hasMetLimit' | 'hasToldOfRegistry', boolean>;
   stopAll(): void;
@@ -49,6 +52,8 @@ const NO_WAY_BACK =
 
 const IF_VIEW = " If this is a view, give the address of Winnow's Kafka listener.";
 
+const ONLY_IN_RECORDS = 'Fields can be hidden only in JSON, Avro and Protobuf.';
+
 const ONLY_SAMPLED = 'Not all records were validated. To see what is wrong with each, give --validate all.';
 
 /** What a search couldn't read, apart from single records. */
@@ -59,6 +64,8 @@ export class InputGrep implements InputReader {
   readonly question: InputReader['question'];
   private readonly run: GrepRun;
   private readonly input: Input | TopicInput;
+  /** True if no message may come from a stored record. */
+  private readonly hidesFields: boolean;
   private selected = 0;
   private bad = 0;
   private listed = 0;
@@ -82,7 +89,9 @@ export class InputGrep implements InputReader {
   constructor(run: GrepRun, input: Input | TopicInput) {
     this.run = run;
     this.input = input;
-    this.question = { filter: run.payloads.filter, limits: run.payloads.limits, printed: run.columns?.root };
+    this.hidesFields = hidesFields(run.question.filter);
+    const printed = run.columns?.root ?? (this.hidesFields ? 'objects' : undefined);
+    this.question = { filter: run.payloads.filter, limits: run.payloads.limits, printed };
   }
 
   async read(): Promise<void> {
@@ -129,7 +138,7 @@ export class InputGrep implements InputReader {
       for await (const chunk of file && hasSpans ? this.withSpans(chunks, file, printing) : chunks) {
         if (isFirst) await this.beginLines(chunk);
         isFirst = false;
-        for (let at = 0; at < chunk.lines.length && !sample.isFull; at++) sample.add(chunk.record(at));
+        if (!sample.isFull) await this.sampleLines(chunk);
         const judged = search.lines(chunk);
         const inTurn = Promise.allSettled([printing.at(-1), judged]).then(async () => this.takeChunk(await judged));
         printing.push(inTurn.catch((thrown: unknown) => this.fail(thrown)));
@@ -177,12 +186,25 @@ export class InputGrep implements InputReader {
     }
   }
 
+  private async sampleLines(chunk: LineChunk): Promise<void> {
+    const { question, search, sample, rewrittenSample } = this.run;
+    for (let at = 0; at < chunk.lines.length && !sample.isFull; at++) sample.add(chunk.record(at));
+    await rewrittenSample?.fill((await search.lines(chunk, forEveryRecord(question))).found);
+  }
+
+  private async sampleLog(log: GrepLog): Promise<void> {
+    const { question, search, sample, rewrittenSample } = this.run;
+    await sample.fill(search.sample(log, this.stop.signal));
+    await rewrittenSample?.fill(search.sample(log, this.stop.signal, forEveryRecord(question).filter));
+  }
+
   private async beginLines(chunk: LineChunk): Promise<void> {
     const { options, question, payloads, printer, status } = this.run;
     status.reached = undefined;
-    if (chunk.next !== undefined && options.codec !== 'text') this.otherKind = otherTextKind(chunk.bytes);
+    if (chunk.next !== undefined && options.codec !== 'text') this.otherKind = otherTextKind(chunk.bytes, this.hidesFields ? ONLY_IN_RECORDS : undefined);
     if ((question.sinceUs ?? question.untilUs) === undefined) return;
-    const advice = timeAdvice(question, (await payloads.readable(chunk.record(0))).json);
+    const example = this.hidesFields ? undefined : await payloads.readable(chunk.record(0));
+    const advice = timeAdvice(question, example?.json);
     if (question.sinceUs !== undefined) {
       this.isOpen = false;
       refuse('invalid_request', `--since needs the times of a Kafka or Iggy log, and this input has none. ${advice}`);
@@ -251,11 +273,7 @@ export class InputGrep implements InputReader {
       counted.examined === 0 && (options.since ?? options.until) === undefined && this.heldBack.size === 0;
     if (isEmpty && log.broker !== undefined && options.quiet !== true)
       await this.say(`there are no records.${search.engine.runner.logs.hasStreams(log.broker) ? '' : IF_VIEW}`);
-    if (sample.isFull || counted.examined === 0) return;
-    for await (const found of search.sample(log, this.stop.signal)) {
-      sample.add(found);
-      if (sample.isFull) break;
-    }
+    if (!sample.isFull && counted.examined > 0) await this.sampleLog(log);
   }
 
   private async take(records: Iterable<GrepMatch>): Promise<void> {
@@ -264,7 +282,7 @@ export class InputGrep implements InputReader {
     for (const found of records) {
       if (this.stop.signal.aborted) break;
       if (found.fault !== undefined) {
-        await this.skip(found, found.fault, () => payloads.faultOf(found, found.fault!));
+        await this.skip(found, found.fault, () => this.faultOf(found, found.fault!));
         continue;
       }
       const row = columns && (await columns.rowOf(found, payloads, question.isText));
@@ -288,6 +306,11 @@ export class InputGrep implements InputReader {
       await this.report(payloads.trouble);
     }
     await printer.flush();
+  }
+
+  private async faultOf(found: GrepMatch, reason: string): Promise<NamedFault> {
+    if (!this.hidesFields) return this.run.payloads.faultOf(found, reason);
+    return { reason, detail: found.payload?.length ? found.payload.toString() : undefined };
   }
 
   /** An expression such as `true` also selects records that don't decode. */

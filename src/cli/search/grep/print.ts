@@ -66,10 +66,10 @@ export class GrepPrinter {
 
   /** Prints the record or, with `--select`, its `row`. */
   async record({ name, kind }: Input | TopicInput, found: GrepMatch, row: Row | undefined): Promise<void> {
-    const { json, csv, withFilename, lineNumber } = this.options;
+    const { json, raw, csv, withFilename, lineNumber } = this.options;
     const partition = kind === 'topic' && 'record' in found ? found.partition : undefined;
     if (json === true)
-      return this.line(this.styled(shown(await this.payloads.objectText(found, { file: name, partition }))));
+      return this.line(this.styled(shown(await this.payloads.objectText(found, { file: name, partition }, raw))));
     if (csv === true) return this.csv(row!);
     // Inputs that are followed take turns, so nothing may be awaited once the line has begun.
     const decoded = row

@@ -2,6 +2,7 @@
 import { Refusal, refuse } from '../../../core/error-codes.js';
 import { masked } from '../../../core/safe-text.js';
 import { CEL_MARK } from '../../../core/filter-mark.js';
+import { hidesFields } from '../../../core/options/filter-options.js';
 import { shellWord } from '../../../core/shell-word.js';
 import { EXPRESSIONS } from '../../../filter/dialect/dialects.js';
 import { parseTime } from '../../../filter/term-times.js';
@@ -30,6 +31,8 @@ export function questionOf(argument: string, options: GrepArguments): GrepQuesti
     refuse('invalid_request', '-i is for text. Add -F, or in an expression write name.matches("(?i)text").');
   if (options.csv === true && options.select === undefined && options.countBy === undefined)
     refuse('invalid_request', '--csv needs columns. Add --select a,b.c or --count-by PATH.');
+  if (options.raw === true && options.json !== true)
+    refuse('invalid_request', '--raw adds the bytes of each record to what --json prints. Add --json.');
   const isText = fixedStrings || ignoreCase;
   const where = isText ? `search(${literalText(argument)}${ignoreCase ? ', "i"' : ''})` : argument;
   const sinceUs = since === undefined ? undefined : Number(microsOf(since, '--since'));
@@ -40,7 +43,7 @@ export function questionOf(argument: string, options: GrepArguments): GrepQuesti
   const validate = isInverted ? 'all' : (options.validate ?? (isText ? 'candidates' : 'all'));
   const given = filterOf(undefined, { ...options, where, validate, faultPolicy: 'pass', foreignPolicy: 'pass' });
   return {
-    filter: { ...given, passesToReport: true },
+    filter: { ...given, passesToReport: true, ...(options.faults === true && { deliversFaults: true }) },
     isText,
     isInverted,
     sinceUs,
@@ -49,8 +52,19 @@ export function questionOf(argument: string, options: GrepArguments): GrepQuesti
   };
 }
 
+/** True if the selected records come rewritten. With `--faults` they come as they are stored. */
+export function isRewritten({ filter }: GrepQuestion): boolean {
+  return hidesFields(filter) && filter.deliversFaults !== true;
+}
+
+/** Asks for every record, with the same fields hidden. */
+export function forEveryRecord(question: GrepQuestion): GrepQuestion {
+  return { ...question, filter: { ...question.filter, filter_text: 'true' }, isText: false, isInverted: false };
+}
+
 /** Guesses from the text whether records take no longer than to validate. Threads start before it can be compiled. */
 export function isQuick({ filter, isText }: GrepQuestion): boolean {
+  if (hidesFields(filter)) return false;
   return isText ? filter.validate === 'candidates' : !COSTLY_CALL.test(filter.filter_text);
 }
 

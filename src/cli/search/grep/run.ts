@@ -10,13 +10,13 @@ import { InputList } from '../../input/list.js';
 import { topicOf } from '../../input/topic.js';
 import { withLocalEngine } from '../../local-engine.js';
 import { schemaDepsOf } from '../../schemas-option.js';
-import { figure } from '../../terminal-text.js';
 import { warnOf } from '../../warnings.js';
 import type { GrepArguments } from './arguments.js';
 import { columnsOf } from './columns.js';
 import { InputGrep, type GrepRun } from './input.js';
+import { notesOf } from './notes.js';
 import { GrepPrinter } from './print.js';
-import { isQuick, questionOf, refuseExpression, textOffer } from './question.js';
+import { isQuick, isRewritten, questionOf, refuseExpression } from './question.js';
 import { GrepSearch } from './search.js';
 import { GrepStatus } from './status.js';
 import { Tally } from './tally.js';
@@ -44,7 +44,8 @@ export async function runGrep(argument: string, files: readonly string[], option
   const wanted = hasTopic ? Infinity : 1 + Math.floor(largest / bytesEach);
   const workers = Math.min(usableProcessors(), SCAN_THREADS_MAX, wanted);
   const deps = schemaDepsOf(options);
-  return withLocalEngine({ stores, brokers, ...deps, workers }, async (engine) => {
+  const hashes = (filter.hash ?? []).length > 0;
+  return withLocalEngine({ stores, brokers, ...deps, workers, hashes }, async (engine) => {
     const payloads = await Payloads.of(engine, filter, deps.schemas).catch((thrown: unknown) =>
       refuseExpression(thrown, question),
     );
@@ -61,6 +62,7 @@ export async function runGrep(argument: string, files: readonly string[], option
       search: new GrepSearch(engine, question),
       printer: new GrepPrinter(options, payloads, status, list.namesInputs, columns?.names ?? []),
       sample: new WhySample(),
+      rewrittenSample: isRewritten(question) ? new WhySample() : undefined,
       advise: localAdviser(filter, deps),
       limit: filesWithMatches || quiet ? Math.min(most, 1) : most,
       outcome: {
@@ -82,43 +84,6 @@ export async function runGrep(argument: string, files: readonly string[], option
     if (run.outcome.hasTrouble && !(quiet && status.selected > 0)) return EXIT_TROUBLE;
     return status.selected > 0 ? 0 : 1;
   });
-}
-
-/** Says what to know about the result: that it is approximate, that a path is in no record, or why it is empty. */
-async function notesOf({
-  options,
-  question,
-  columns,
-  tally,
-  sample,
-  payloads,
-  status,
-  outcome,
-  limit,
-}: GrepRun): Promise<string[]> {
-  const { examined, selected } = status;
-  const notes = columns?.unseenLines() ?? [];
-  if (tally !== undefined && tally.error > 0) {
-    notes.push(
-      'there are too many different values, so the counts are approximate: ' +
-        `each may be up to ${figure(tally.error)} too low, and values that are no more frequent may be missing`,
-    );
-  }
-  if (outcome.isCutShort || limit === 0) return notes;
-  if (examined === 0 && (question.sinceUs ?? question.untilUs) !== undefined)
-    return [`that time range has no ${outcome.isHeldBack ? 'visible ' : ''}records`];
-  const hasSelected = selected > 0 || question.isInverted;
-  const offer = question.isText ? sample.storedTextHint(payloads, examined) : textOffer(question);
-  notes.push(...(await sample.hints(payloads, examined, hasSelected)));
-  const undecoded = question.isText && !hasSelected ? await sample.undecodedHint(payloads) : undefined;
-  if (undecoded !== undefined) notes.push(undecoded);
-  if (options.each === undefined) {
-    const each =
-      sample.eachHint(notes, question.filter.filter_text) ??
-      (hasSelected ? undefined : await sample.innerMatchHint(payloads));
-    if (each !== undefined) notes.push(each);
-  }
-  return hasSelected || offer === undefined ? notes : [...notes, offer];
 }
 
 function stopText({ options, question, outcome, limit }: GrepRun): string {

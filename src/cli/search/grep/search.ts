@@ -3,21 +3,25 @@
  * rejected or bad. `-v` takes the rejected ones. Negating the expression would lose those whose truth is unknown.
  */
 import { Refusal, refuse } from '../../../core/error-codes.js';
+import { bufferOf } from '../../../core/record/buffer-of.js';
 import { type LogRecord, undecodedOf } from '../../../scan/describe/record-decoder.js';
-import type { PlainPage } from '../../../scan/pages/plain-page.js';
+import { type PlainPage, recordsOf } from '../../../scan/pages/plain-page.js';
 import type { ScanQuery } from '../../../scan/plan/query.js';
 import type { FoundRecord, SearchEvent, SearchQuery } from '../../../search/query.js';
 import { search } from '../../../search/search.js';
 import type { LeftOut } from '../../../wire/page.js';
 import { addLeftOut } from '../../faults.js';
-import { filterOf } from '../../filter-options.js';
+import { filterOf, type GivenFilter } from '../../filter-options.js';
 import { SAMPLE_RECORDS_MAX } from '../../input/limits.js';
 import type { LineChunk } from '../../input/lines.js';
 import { cliAsker, type LocalEngine } from '../../local-engine.js';
-import type { GrepQuestion } from './question.js';
+import { type GrepQuestion, isRewritten } from './question.js';
 import { BUDGETS, NORMAL_STOPS, queryOf, readAll } from '../reader/read.js';
 
-/** A record to print or, if it has a `fault`, to report. */
+/**
+ * A record to print or, if it has a `fault`, to report. If fields are hidden, the engine sends a stand-in for such a
+ * record, whose payload says what is wrong.
+ */
 export type GrepMatch = { readonly payload: Buffer | null; readonly fault?: string | undefined } & (
   | { readonly line: number; readonly offset?: number }
   | { readonly record: LogRecord; readonly partition?: number | undefined }
@@ -49,18 +53,20 @@ export class GrepSearch {
     this.question = question;
   }
 
-  /** Only offsets come back, because the lines are here already. */
-  async lines(chunk: LineChunk): Promise<GrepResult> {
-    const { filter, isInverted } = this.question;
+  /** Unless they are rewritten, only offsets come back, because the lines are here already. */
+  async lines(chunk: LineChunk, question: GrepQuestion = this.question): Promise<GrepResult> {
+    const { filter, isInverted } = question;
+    const wantsRecords = isRewritten(question);
     const pages: PlainPage[] = [];
     const query: ScanQuery = {
       ...queryOf(chunk, { id: 'asked', ...filter }),
-      reply: 'offsets',
+      reply: wantsRecords ? 'records' : 'offsets',
       budgets: { ...BUDGETS, pages: 0 },
     };
+    const reading = { query, ...(wantsRecords && isInverted && { search: { isInverted } }) };
     let failure: Refusal | undefined;
     try {
-      const ending = await readAll(this.engine, { query }, { page: (page) => void pages.push(page) });
+      const ending = await readAll(this.engine, reading, { page: (page) => void pages.push(page) });
       if (ending.failure !== undefined) throw ending.failure;
       const stop = ending.end?.stop ?? 'cancelled';
       if (!NORMAL_STOPS.includes(stop)) refuseEarly(stop);
@@ -68,26 +74,14 @@ export class GrepSearch {
       if (!(thrown instanceof Refusal)) throw thrown;
       failure = thrown;
     }
-    // These ascend, and include the offsets of the faults.
-    const delivered = pages.flatMap(({ offsets }) => offsets);
-    const faults = new Map(pages.flatMap((page) => page.unevaluated.map(({ offset, reason }) => [offset, reason])));
     const examined = pages.reduce((sum, page) => sum + page.examined, 0);
     const unvalidated = pages.reduce((sum, page) => sum + (page.unvalidated ?? 0), 0);
     const leftOut = {};
     for (const page of pages) addLeftOut(leftOut, page.left_out);
     if (failure === undefined && examined !== chunk.lines.length)
       throw new Error('the engine and the command count lines differently');
-    function* found(): Generator<GrepMatch> {
-      for (let index = 0, next = 0; index < examined; index++) {
-        const offset = chunk.firstOffset + index;
-        const isDelivered = delivered[next] === offset;
-        if (isDelivered) next += 1;
-        const fault = isDelivered ? faults.get(offset) : undefined;
-        if (isDelivered !== isInverted || fault !== undefined)
-          yield Object.assign(chunk.record(index), { offset, fault });
-      }
-    }
-    return { found: found(), examined, unvalidated, leftOut, failure };
+    const found = wantsRecords ? deliveredLines(chunk, pages) : storedLines(chunk, pages, examined, isInverted);
+    return { found, examined, unvalidated, leftOut, failure };
   }
 
   /** `more` adds to the question, or replaces a part of it. */
@@ -97,10 +91,33 @@ export class GrepSearch {
   }
 
   /** Yields the first records of the range. A budget could run out before the merge has seen every partition. */
-  async *sample(log: GrepLog, signal: AbortSignal): AsyncGenerator<GrepMatch, void, void> {
-    const question = { filter: EVERY_RECORD, isInverted: false, limit: SAMPLE_RECORDS_MAX };
+  async *sample(log: GrepLog, signal: AbortSignal, filter: GivenFilter = EVERY_RECORD): AsyncGenerator<GrepMatch, void, void> {
+    const question = { filter, isInverted: false, limit: SAMPLE_RECORDS_MAX };
     for await (const event of this.log(log, question, signal))
       if (event.kind === 'records') yield* event.records.map(foundOf);
+  }
+}
+
+function* storedLines(chunk: LineChunk, pages: readonly PlainPage[], examined: number, isInverted: boolean): Generator<GrepMatch> {
+    // These ascend, and include the offsets of the faults.
+    const delivered = pages.flatMap(({ offsets }) => offsets);
+    const faults = new Map(pages.flatMap((page) => page.unevaluated.map(({ offset, reason }) => [offset, reason])));
+      for (let index = 0, next = 0; index < examined; index++) {
+        const offset = chunk.firstOffset + index;
+        const isDelivered = delivered[next] === offset;
+        if (isDelivered) next += 1;
+        const fault = isDelivered ? faults.get(offset) : undefined;
+        if (isDelivered !== isInverted || fault !== undefined)
+          yield Object.assign(chunk.record(index), { offset, fault });
+      }
+    }
+
+function* deliveredLines(chunk: LineChunk, pages: readonly PlainPage[]): Generator<GrepMatch> {
+  for (const delivered of pages.flatMap(recordsOf)) {
+    const { offset, frame, fault } = delivered;
+    // The frame of a line is the line, with its carriage return. A record of an Avro file has a frame around it.
+    const payload = chunk.schemas === undefined ? bufferOf(frame) : undecodedOf(delivered).payload;
+    yield { ...chunk.record(offset - chunk.firstOffset), payload, offset, fault };
   }
 }
 

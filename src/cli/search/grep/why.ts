@@ -31,13 +31,21 @@ export class WhySample {
     this.bytes += found.payload?.length ?? 0;
   }
 
+  /** Adds records until it is full. What stands for a bad record is left out. */
+  async fill(records: Iterable<GrepMatch> | AsyncIterable<GrepMatch>): Promise<void> {
+    for await (const found of records) {
+      if (found.fault === undefined) this.add(found);
+      if (this.isFull) break;
+    }
+  }
+
   /** For a `-F` that found nothing. A text with quotes is likely stored so, even if the sample doesn't show it. */
-  storedTextHint({ sources: [source], filter }: Payloads, examined: number): string | undefined {
+  storedTextHint({ sources: [source], filter }: Payloads, examined: number, hidesFields: boolean): string | undefined {
     if (source?.from !== 'search' || filter.codec === 'text') return undefined;
     const sought = new SoughtText(source);
     const mayBeLater = this.records.length < examined && /["\\]/.test(source.text);
     if (mayBeLater || this.records.some(({ payload }) => payload !== null && sought.isIn(payload)))
-      return '-F skips names, quotes, escapes and bytes. To search the stored text, add --codec text.';
+      return `-F skips names, quotes, escapes and bytes. To search the stored text, add --codec text${hidesFields ? ' and hide no fields' : ''}.`;
     // Kibana's `level:ERROR`, or logfmt's `level=ERROR`.
     const [, name, value] = /^([\w@-]+)\s*[:=]\s*([\w.-]+)$/.exec(source.text) ?? [];
     if (name === undefined || !this.records.some(({ payload }) => payload?.includes(`"${name}"`))) return undefined;

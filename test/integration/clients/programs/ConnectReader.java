@@ -18,14 +18,12 @@ public final class ConnectReader extends FileStreamSinkConnector {
     List<String> worker =
         new ArrayList<>(
             List.of(
-                "bootstrap.servers=" + program.address(),
                 "listeners=http://127.0.0.1:0",
                 "key.converter=" + text,
                 "value.converter=" + text,
                 "offset.storage.file.filename=" + folder.resolve("offsets")));
-    for (String prefix : List.of("", "consumer.")) {
-      Program.security().forEach((name, value) -> worker.add(prefix + name + "=" + value));
-    }
+    program.settings().forEach((name, value) -> worker.add(name + "=" + value));
+    Program.security().forEach((name, value) -> worker.add("consumer." + name + "=" + value));
     String topics = String.join(",", program.topics());
     List<String> sink = List.of("name=" + program.group(), "connector.class=ConnectReader", "topics=" + topics);
     ConnectStandalone.main(

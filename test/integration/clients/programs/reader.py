@@ -1,6 +1,8 @@
 """The reader for Python's libraries: reader.py LIBRARY ADDRESS TOPICS GROUP [NAME=VALUE ...]. See ../reader.ts."""
 
 import asyncio
+import base64
+import json
 import logging
 import os
 import signal
@@ -30,7 +32,7 @@ def confluent_security():
     return security
 
 
-def read_confluent():
+def read_confluent(value_of=lambda message: message.value()):
     from confluent_kafka import Consumer
 
     own = {"bootstrap.servers": address, "group.id": group, "auto.offset.reset": "earliest", **confluent_security()}
@@ -43,8 +45,41 @@ def read_confluent():
         if message.error():
             logging.error(message.error())
         else:
-            show(message.topic(), message.partition(), message.offset(), message.value())
+            show(message.topic(), message.partition(), message.offset(), value_of(message))
     consumer.close()
+
+
+def read_with_registry():
+    """Shows a record's key, value and headers as JSON. The end of a topic's name chooses its deserializer.
+
+    READER_REGISTRY is the registry's URL. READER_PROTO is the descriptor of a .proto file, in base64.
+    """
+    from confluent_kafka.schema_registry import SchemaRegistryClient
+    from confluent_kafka.schema_registry.avro import AvroDeserializer
+    from confluent_kafka.schema_registry.json_schema import JSONDeserializer
+    from confluent_kafka.schema_registry.protobuf import ProtobufDeserializer
+    from confluent_kafka.serialization import MessageField, SerializationContext, StringDeserializer
+    from google.protobuf import descriptor_pb2, json_format, message_factory
+
+    registry = SchemaRegistryClient({"url": os.environ["READER_REGISTRY"]})
+    file = descriptor_pb2.FileDescriptorProto.FromString(base64.b64decode(os.environ["READER_PROTO"]))
+    [message_class] = message_factory.GetMessages([file]).values()
+    protobuf = ProtobufDeserializer(message_class)
+    text = StringDeserializer()
+    deserializers = {
+        "avro": AvroDeserializer(registry),
+        "protobuf": lambda data, context: json_format.MessageToDict(protobuf(data, context)),
+        "jsonschema": JSONDeserializer(None, schema_registry_client=registry),
+    }
+
+    def value_of(message):
+        deserialize = deserializers.get(message.topic().split("-")[-1], text)
+        context = SerializationContext(message.topic(), MessageField.VALUE, message.headers())
+        headers = [[name, text(value)] for name, value in message.headers() or []]
+        record = {"key": text(message.key()), "value": deserialize(message.value(), context), "headers": headers}
+        return json.dumps(record, separators=(",", ":")).encode()
+
+    read_confluent(value_of)
 
 
 def show_batches(batches):
@@ -109,6 +144,7 @@ logging.basicConfig(level=logging.ERROR)
 signal.signal(signal.SIGTERM, lambda *_: ending.set())
 readers = {
     "confluent-kafka": read_confluent,
+    "confluent-registry": read_with_registry,
     "kafka-python": read_kafka_python,
     "aiokafka": lambda: asyncio.run(read_aiokafka()),
 }

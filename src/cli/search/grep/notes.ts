@@ -1,0 +1,57 @@
+/**
+ * What `winnow grep` says after its result: that it is approximate, that a path is in no record, or why it is empty.
+ *
+ * Invariant: if fields are hidden, every hint that is printed comes from rewritten records.
+ */
+import { hidesFields } from '../../../core/options/filter-options.js';
+import { readsPayload } from '../../../filter/ir.js';
+import { figure } from '../../terminal-text.js';
+import type { GrepRun } from './input.js';
+import { textOffer } from './question.js';
+import type { WhySample } from './why.js';
+
+const HINT_WITHHELD = 'a hint is left out, because it may show hidden fields. To see it, leave out --keep, --hide and --hash.';
+
+const NOTHING_READ = "this expression reads no payload, so it finds no broken one. To check each, search for 'payload != null'.";
+
+export async function notesOf(run: GrepRun): Promise<string[]> {
+  const { options, question, columns, tally, sample, rewrittenSample, payloads, status, outcome, limit } = run;
+  const notes = columns?.unseenLines() ?? [];
+  if (tally !== undefined && tally.error > 0) {
+    notes.push(
+      'there are too many different values, so the counts are approximate: ' +
+        `each may be up to ${figure(tally.error)} too low, and values that are no more frequent may be missing`,
+    );
+  }
+  if (outcome.isCutShort || limit === 0) return notes;
+  if (status.examined === 0 && (question.sinceUs ?? question.untilUs) !== undefined)
+    return [`that time range has no ${outcome.isHeldBack ? 'visible ' : ''}records`];
+  if (options.faults === true) {
+    const hasChecked = status.selected > 0 || readsPayload(payloads.filter.root) || hidesFields(question.filter);
+    return hasChecked ? notes : [...notes, NOTHING_READ];
+  }
+  const hints = await hintsOf(run, sample, notes);
+  if (rewrittenSample === undefined || hints.length === 0) return [...notes, ...hints];
+  // The expression sees the stored records. Alone, the rewritten ones would say that a hidden field is missing.
+  const shown = (await hintsOf(run, rewrittenSample, notes)).filter((hint) => hints.includes(hint));
+  return [...notes, ...shown, ...(shown.length < hints.length ? [HINT_WITHHELD] : [])];
+}
+
+async function hintsOf(
+  { options, question, payloads, status: { examined, selected } }: GrepRun,
+  sample: WhySample,
+  notes: readonly string[],
+): Promise<string[]> {
+  const hasSelected = selected > 0 || question.isInverted;
+  const offer = question.isText ? sample.storedTextHint(payloads, examined, hidesFields(question.filter)) : textOffer(question);
+  const hints = await sample.hints(payloads, examined, hasSelected);
+  const undecoded = question.isText && !hasSelected ? await sample.undecodedHint(payloads) : undefined;
+  if (undecoded !== undefined) hints.push(undecoded);
+  if (options.each === undefined) {
+    const each =
+      sample.eachHint([...notes, ...hints], question.filter.filter_text) ??
+      (hasSelected ? undefined : await sample.innerMatchHint(payloads));
+    if (each !== undefined) hints.push(each);
+  }
+  return hasSelected || offer === undefined ? hints : [...hints, offer];
+}
