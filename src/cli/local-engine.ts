@@ -78,7 +78,10 @@ export async function withLocalEngine<T>(
 ): Promise<T> {
   // These settings change the result, so a command must be able to use the same values as a service.
   const names = ['WINNOW_LIMITS_MAX_PAYLOAD_BYTES', ...(hashes ? SECRET_VARIABLES : [])];
-  const config = loadConfig('', Object.fromEntries(Object.entries(process.env).filter(([name]) => names.includes(name))));
+  const config = loadConfig(
+    '',
+    Object.fromEntries(Object.entries(process.env).filter(([name]) => names.includes(name))),
+  );
   const modules = await loadModules(config.pool.engine);
   if (modules.kernel === null) process.stderr.write(`winnow: ${slowEngineWarning(config.pool.engine)}\n`);
   const faults: string[] = [];

@@ -8,14 +8,16 @@ import { workerModules } from './kernel.js';
 import { KEYS } from './scan/scan-harness.js';
 import { TEST_SETTINGS } from './test-settings.js';
 
-/** It has two workers, and `folder` as the store `file`. */
-export async function startLocalEngine(folder: string, replyBytesMax: number) {
-  const config = loadConfig('', TEST_SETTINGS);
+/** It has two workers, and `folder` as the store `file`. `settings` are variables, such as that of a registry. */
+export async function startLocalEngine(folder: string, replyBytesMax: number, settings: Record<string, string> = {}) {
+  const config = loadConfig('', { ...TEST_SETTINGS, ...settings });
   const runtime = await startRuntime({
     config: { ...config, stores: { file: { folder } } },
     workers: 2,
     modules: workerModules,
     schemas: [],
+    registry: config.schemas.registry,
+    triesWithSecret: true,
     continuationKeys: KEYS,
     metrics: NO_METRICS,
     startPool: (options, warmUp) =>

@@ -77,7 +77,13 @@ export const INSTALLS = {
   confluent: python('confluent-kafka', CONFLUENT_VERSION),
   deserializing: {
     download: SERIALIZERS,
-    command: () => ['env', `PYTHONPATH=${SERIALIZERS.folder}`, 'python3', `${PROGRAMS}/reader.py`, 'confluent-registry'],
+    command: () => [
+      'env',
+      `PYTHONPATH=${SERIALIZERS.folder}`,
+      'python3',
+      `${PROGRAMS}/reader.py`,
+      'confluent-registry',
+    ],
   },
   kafkaPython: python('kafka-python', '3.0.13'),
   // The last version that shows control records to its program. Earlier ones don't run on Python 3.12.

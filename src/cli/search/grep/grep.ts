@@ -97,7 +97,10 @@ export function register(program: Command): void {
     new Option('--read-to-end', 'with --until: look for older records up to the end, however late they were written'),
   ]);
   addOptions(command, 'faults', [
-    new Option('--faults', "print the records that can't be read or rewritten, with nothing hidden, instead of the matches").conflicts('invertMatch'),
+    new Option(
+      '--faults',
+      "print the records that can't be read or rewritten, with nothing hidden, instead of the matches",
+    ).conflicts('invertMatch'),
     new Option('--strict', "stop at the first record or file that can't be read, instead of skipping it"),
     new Option('-s, --no-messages', "say nothing about records and inputs that can't be read"),
   ]);

@@ -201,7 +201,8 @@ export class InputGrep implements InputReader {
   private async beginLines(chunk: LineChunk): Promise<void> {
     const { options, question, payloads, printer, status } = this.run;
     status.reached = undefined;
-    if (chunk.next !== undefined && options.codec !== 'text') this.otherKind = otherTextKind(chunk.bytes, this.hidesFields ? ONLY_IN_RECORDS : undefined);
+    if (chunk.next !== undefined && options.codec !== 'text')
+      this.otherKind = otherTextKind(chunk.bytes, this.hidesFields ? ONLY_IN_RECORDS : undefined);
     if ((question.sinceUs ?? question.untilUs) === undefined) return;
     const example = this.hidesFields ? undefined : await payloads.readable(chunk.record(0));
     const advice = timeAdvice(question, example?.json);

@@ -10,9 +10,11 @@ import type { GrepRun } from './input.js';
 import { textOffer } from './question.js';
 import type { WhySample } from './why.js';
 
-const HINT_WITHHELD = 'a hint is left out, because it may show hidden fields. To see it, leave out --keep, --hide and --hash.';
+const HINT_WITHHELD =
+  'a hint is left out, because it may show hidden fields. To see it, leave out --keep, --hide and --hash.';
 
-const NOTHING_READ = "this expression reads no payload, so it finds no broken one. To check each, search for 'payload != null'.";
+const NOTHING_READ =
+  "this expression reads no payload, so it finds no broken one. To check each, search for 'payload != null'.";
 
 export async function notesOf(run: GrepRun): Promise<string[]> {
   const { options, question, columns, tally, sample, rewrittenSample, payloads, status, outcome, limit } = run;
@@ -43,7 +45,9 @@ async function hintsOf(
   notes: readonly string[],
 ): Promise<string[]> {
   const hasSelected = selected > 0 || question.isInverted;
-  const offer = question.isText ? sample.storedTextHint(payloads, examined, hidesFields(question.filter)) : textOffer(question);
+  const offer = question.isText
+    ? sample.storedTextHint(payloads, examined, hidesFields(question.filter))
+    : textOffer(question);
   const hints = await sample.hints(payloads, examined, hasSelected);
   const undecoded = question.isText && !hasSelected ? await sample.undecodedHint(payloads) : undefined;
   if (undecoded !== undefined) hints.push(undecoded);

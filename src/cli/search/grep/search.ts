@@ -91,26 +91,34 @@ export class GrepSearch {
   }
 
   /** Yields the first records of the range. A budget could run out before the merge has seen every partition. */
-  async *sample(log: GrepLog, signal: AbortSignal, filter: GivenFilter = EVERY_RECORD): AsyncGenerator<GrepMatch, void, void> {
+  async *sample(
+    log: GrepLog,
+    signal: AbortSignal,
+    filter: GivenFilter = EVERY_RECORD,
+  ): AsyncGenerator<GrepMatch, void, void> {
     const question = { filter, isInverted: false, limit: SAMPLE_RECORDS_MAX };
     for await (const event of this.log(log, question, signal))
       if (event.kind === 'records') yield* event.records.map(foundOf);
   }
 }
 
-function* storedLines(chunk: LineChunk, pages: readonly PlainPage[], examined: number, isInverted: boolean): Generator<GrepMatch> {
-    // These ascend, and include the offsets of the faults.
-    const delivered = pages.flatMap(({ offsets }) => offsets);
-    const faults = new Map(pages.flatMap((page) => page.unevaluated.map(({ offset, reason }) => [offset, reason])));
-      for (let index = 0, next = 0; index < examined; index++) {
-        const offset = chunk.firstOffset + index;
-        const isDelivered = delivered[next] === offset;
-        if (isDelivered) next += 1;
-        const fault = isDelivered ? faults.get(offset) : undefined;
-        if (isDelivered !== isInverted || fault !== undefined)
-          yield Object.assign(chunk.record(index), { offset, fault });
-      }
-    }
+function* storedLines(
+  chunk: LineChunk,
+  pages: readonly PlainPage[],
+  examined: number,
+  isInverted: boolean,
+): Generator<GrepMatch> {
+  // These ascend, and include the offsets of the faults.
+  const delivered = pages.flatMap(({ offsets }) => offsets);
+  const faults = new Map(pages.flatMap((page) => page.unevaluated.map(({ offset, reason }) => [offset, reason])));
+  for (let index = 0, next = 0; index < examined; index++) {
+    const offset = chunk.firstOffset + index;
+    const isDelivered = delivered[next] === offset;
+    if (isDelivered) next += 1;
+    const fault = isDelivered ? faults.get(offset) : undefined;
+    if (isDelivered !== isInverted || fault !== undefined) yield Object.assign(chunk.record(index), { offset, fault });
+  }
+}
 
 function* deliveredLines(chunk: LineChunk, pages: readonly PlainPage[]): Generator<GrepMatch> {
   for (const delivered of pages.flatMap(recordsOf)) {
