@@ -36,10 +36,12 @@ export function localAdviser(filter: GivenFilter, deps: LocalDeps): Adviser {
       return SERVICE_ADVISER(fault);
     if (filter.dialect !== EXPRESSION_DIALECT) return SERVICE_ADVISER(fault);
     const changes = schemaChanges(fault, filter, deps);
+    // If fields are hidden, a fault has only its detail.
+    const namesSchema = schemaText(fault) !== '' || cause === 'noRegistry';
     switch (fault.reason) {
       case 'malformed':
         // The detail names the codec that would fit.
-        return schemaText(fault) === '' || changes === '' ? '' : `For Avro or Protobuf, ${changes}.`;
+        return namesSchema && changes !== '' ? `For Avro or Protobuf, ${changes}.` : '';
       case 'type_mismatch':
         return deps.registry === undefined && DECODES_KEY.test(filter.filter_text)
           ? `If the keys name a schema, give --schema-registry URL. ${SERVICE_ADVISER(fault)}`

@@ -39,6 +39,7 @@ export interface LocalEngine {
 /** What a command needs to compile a filter as the workers do. */
 export interface CompilingEngine extends LocalEngine, Pick<Runtime, 'fetched' | 'registry' | 'schemaOptions'> {
   readonly payloadBytesMax: number;
+  readonly hashSecret: Uint8Array | undefined;
   readonly regex: WebAssembly.Module;
 }
 
@@ -113,6 +114,7 @@ export async function withLocalEngine<T>(
         clock: PROCESS_CLOCK,
         replyBytesMax: config.limits.max_reply_bytes,
         payloadBytesMax: config.limits.max_payload_bytes,
+        hashSecret: config.views.hash_secret === '' ? undefined : Buffer.from(config.views.hash_secret),
         regex: modules.regex,
         fetched: runtime.fetched,
         registry: runtime.registry,

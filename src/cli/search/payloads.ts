@@ -44,13 +44,23 @@ export class Payloads {
   }
 
   private constructor(
-    { regex, clock, payloadBytesMax, schemaOptions, registry }: CompilingEngine,
+    { regex, clock, payloadBytesMax, schemaOptions, registry, hashSecret }: CompilingEngine,
     filter: FilterTextSpec,
     inFolder: LocalDeps['schemas'],
     listed: readonly SchemaSpec[],
   ) {
     const engine = rustRegexEngine(regex);
-    const compiler = new ScanCompiler(engine, clock, false, undefined, inFolder, payloadBytesMax, schemaOptions);
+    const secrets = hashSecret && { ofViews: hashSecret, ofTrials: hashSecret };
+    const compiler = new ScanCompiler(
+      engine,
+      clock,
+      false,
+      undefined,
+      inFolder,
+      payloadBytesMax,
+      schemaOptions,
+      secrets,
+    );
     this.decoder = new RecordDecoder(compiler, filter, listed);
     this.filter = this.decoder.filter;
     forEachLeaf(this.filter.root, (leaf) => this.sources.push(...sourcesOf(leaf)));
