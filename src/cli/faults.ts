@@ -2,6 +2,7 @@
  * How commands tell of records that a filter couldn't judge: the one that stopped it, the counts of those that it left
  * out, and what to do about them.
  */
+import { hidesFields } from '../core/options/filter-options.js';
 import {
   causeOf,
   faultAdvice,
@@ -23,6 +24,8 @@ export const SERVICE_ADVISER: Adviser = (fault) => faultAdvice(fault);
 
 export const GROUP_ADVISER: Adviser = (fault) => groupAdvice([fault]).join(' ');
 
+export const HIDING_CODECS = 'Fields can be hidden only in JSON, Avro and Protobuf.';
+
 /** Finds a field of the key, or the decoded key, in an expression. A method such as `record.key.size()` is neither. */
 const DECODES_KEY = /\brecord\.key(\[|\.\w+\b(?!\())|\bdecoded\(record\.key/;
 
@@ -41,6 +44,7 @@ export function localAdviser(filter: GivenFilter, deps: LocalDeps): Adviser {
     switch (fault.reason) {
       case 'malformed':
         // The detail names the codec that would fit.
+        if (hidesFields(filter) && /use the codec (text|cbor|msgpack)/.test(fault.detail ?? '')) return HIDING_CODECS;
         return namesSchema && changes !== '' ? `For Avro or Protobuf, ${changes}.` : '';
       case 'type_mismatch':
         return deps.registry === undefined && DECODES_KEY.test(filter.filter_text)

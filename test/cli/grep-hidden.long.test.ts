@@ -127,6 +127,15 @@ it.each([['-q'], ['-l'], ['--strict', '--color=always']])('takes no fault for a 
   expect(ended).toEqual({ code: 2, out: '', error: expect.stringContaining('not_rewritable') });
 });
 
+it.each(['a,b\n1,SECRET\n', `${US}\nplain SECRET\n`])(
+  'says that it hides no fields in the text of %j',
+  async (input) => {
+    const { code, out, error } = await winnow(['grep', 'true', ...HIDE], input);
+    expect([code, error]).toEqual([2, expect.stringContaining('only in JSON, Avro and Protobuf')]);
+    expect(out + error).not.toContain('SECRET');
+  },
+);
+
 describe.each(['good', 'good-0'])('hints about %s', (input) => {
   it('name a misspelt field that is visible', async () => {
     expect((await grep('regoin == "eu"', input, ...HIDE)).error).toContain('`region`');
@@ -145,7 +154,7 @@ describe.each(['good', 'good-0'])('hints about %s', (input) => {
 
 it.each([
   ['WINNOW_VIEWS_HASH_SECRET', HASH_SECRET],
-  ['WINNOW_VIEWS_HASH_SECRET_FILE', 'secret'],
+  ['WINNOW_VIEWS_HASH_SECRET_FILE', join(folder, 'secret')],
 ])('hashes with the secret of %s', async (name, value) => {
   vi.stubEnv(name, value);
   const { out } = await winnow(['grep', 'true', '--hash', 'user'], '{"user":"USER-42"}', folder);

@@ -102,7 +102,7 @@ function decoded(bytes: Buffer, schema: CaseSchema | undefined): unknown {
     return toJson(type, message, { useProtoFieldName: true });
   }
   const text = bytes.toString();
-  if (!/^[[{"]/.test(text)) return text;
+  if (!/^\s*[[{"]/.test(text)) return text;
   return mapValues(parseExactly(text), (one) =>
     typeof one === 'string' && one.startsWith('{') ? { $json: parseExactly(one) } : one,
   );

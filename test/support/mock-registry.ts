@@ -48,7 +48,8 @@ export class MockRegistry {
   private readonly server = createServer(({ url: path = '', headers }, reply) => {
     this.requests.push({ path, authorization: headers.authorization });
     this.lastHeaders = headers;
-    const { status, body } = this.replyTo(path);
+    // Confluent's deserializers send a subject with the id, and its registry falls back to the id alone.
+    const { status, body } = this.replyTo(path.replace(/\?subject=.*/, ''));
     if (this.mishaps.length > 0) this.mishaps.shift()!(reply);
     else if (this.isDown) reply.writeHead(503).end();
     else reply.writeHead(status).end(JSON.stringify(body));

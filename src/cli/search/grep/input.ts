@@ -6,7 +6,7 @@ import { wasNotLookedUp } from '../../../core/record/not-looked-up.js';
 import { REASON_NAMES } from '../../../core/record/verdict.js';
 import type { SearchEnd, SearchProblem } from '../../../search/query.js';
 import type { LeftOut } from '../../../wire/page.js';
-import { addLeftOut, type Adviser, leftOutLines, schemaText, tornText } from '../../faults.js';
+import { addLeftOut, type Adviser, HIDING_CODECS, leftOutLines, schemaText, tornText } from '../../faults.js';
 import { transactionNotes, unsealedHints } from '../../input/file-hints.js';
 import { bytesFrom } from '../../input/bytes.js';
 import { withDockerLines } from '../../input/docker.js';
@@ -51,8 +51,6 @@ const NO_WAY_BACK =
   'For its last matches, leave out --newest and -m, and add | tail -n 20.';
 
 const IF_VIEW = " If this is a view, give the address of Winnow's Kafka listener.";
-
-const ONLY_IN_RECORDS = 'Fields can be hidden only in JSON, Avro and Protobuf.';
 
 const ONLY_SAMPLED = 'Not all records were validated. To see what is wrong with each, give --validate all.';
 
@@ -202,7 +200,7 @@ export class InputGrep implements InputReader {
     const { options, question, payloads, printer, status } = this.run;
     status.reached = undefined;
     if (chunk.next !== undefined && options.codec !== 'text')
-      this.otherKind = otherTextKind(chunk.bytes, this.hidesFields ? ONLY_IN_RECORDS : undefined);
+      this.otherKind = otherTextKind(chunk.bytes, this.hidesFields ? HIDING_CODECS : undefined);
     if ((question.sinceUs ?? question.untilUs) === undefined) return;
     const example = this.hidesFields ? undefined : await payloads.readable(chunk.record(0));
     const advice = timeAdvice(question, example?.json);
