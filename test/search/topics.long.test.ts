@@ -120,15 +120,15 @@ describe('over HTTP', () => {
     expect(broker.asked.filter((name) => name !== 'ApiVersions')).toEqual(['Metadata', 'Metadata']);
   });
 
-  it("a view is listed with its base's offsets instead of 0 records", async () => {
+  it("a view is listed with its base's offsets", async () => {
     await as('operator')
       .view('large')
       .create('orders', cel`qty > 5`);
     onTestFinished(() => void broker.topics.delete('large'));
     const [entry] = await listed('all', 'kafka', { topic: 'large' });
     const [base] = await listed('all', 'kafka', { topic: 'orders' });
-    expect(base!.records).toBeGreaterThan(0);
-    expect(entry).toMatchObject({ is_view: true, records: base!.records });
+    expect(entry).toMatchObject({ is_view: true, partitions: base!.partitions });
+    expect(entry!.partitions!.at(-1)!.end_offset).toBe(5);
   });
 
   it('a long list comes in pages, with each topic once', async () => {

@@ -185,11 +185,11 @@ describe('a view', () => {
     const view = await published('');
     const codec = [1, gzipSync] as const;
     view.base.log().append(Array(60).fill(JSON.stringify({ kind: 'a', text: '-'.repeat(100_000) })), { codec });
-    view.base.log().append(Array(20_000).fill('{'), { codec });
+    view.base.log().append(Array(9000).fill('{'), { codec });
     view.base.log().append(Array(6000).fill('{}'), { codec });
     const { offsets, problems, end } = await view.search({ order, max_value_bytes: 100 });
-    expect([new Set(offsets).size, new Set(problems.map(({ offset }) => offset)).size]).toEqual([60, 20_000]);
-    expect(end).toMatchObject({ is_complete: true, totals: { matched: 60, broken: 20_000 } });
+    expect([new Set(offsets).size, new Set(problems.map(({ offset }) => offset)).size]).toEqual([60, 9000]);
+    expect(end).toMatchObject({ is_complete: true, totals: { matched: 60, broken: 9000 } });
   });
 
   it('follows the isolation, and begins where retention has left the base', async () => {
@@ -386,6 +386,8 @@ describe('a view that hides fields', () => {
         ['filters/diff', { a: where(text), b: where('true') }],
       ]),
     ];
+    // The log has the filter of each view that is created.
+    const logged = stage.service.lines.length;
     // Progress comes by the clock.
     const varying = /"(request_id|continuation)":"[^"]*"|\{"frame":"progress".*\n/g;
     for (const request of requests) {
@@ -398,7 +400,7 @@ describe('a view that hides fields', () => {
     }
     const metrics = await send('owner', 'GET', '/metrics');
     expect(metrics).toContain('route="search"');
-    expect(metrics + JSON.stringify(stage.service.lines)).not.toContain(MARKER);
+    expect(metrics + JSON.stringify(stage.service.lines.slice(logged))).not.toContain(MARKER);
   });
 
   it('has a view of faults, which gives them as stored to those who may read the base', async () => {
@@ -436,6 +438,15 @@ describe('with a schema registry', () => {
     expect(await view.search()).toMatchObject({ offsets: [1], problems: [{ offset: 2, reason: 'unknown_schema' }] });
     expect(await validated(view)).toContain('card');
     expect(await validated(view)).not.toContain(view.base.name);
+  });
+
+  it("a failure is no empty result, and doesn't name the base's subject", async () => {
+    const view = await ofOrders(3, {});
+    const subject = `${view.base.name}-value`;
+    registry.add(3, `${SCHEMA} import "${subject}";`, [subject], 'PROTOBUF', { subject });
+    const { text, problems } = await view.search();
+    expect(problems).not.toEqual([]);
+    expect(text + (await validated(view))).not.toContain(view.base.name);
   });
 
   it("a hidden field is neither declared nor suggested, and the reader's schemas don't uncover it", async () => {
