@@ -12,6 +12,7 @@ import { type Config, readableBrokers } from './config/load.js';
 import { COMMON_CODECS } from './core/codecs.js';
 import { LoopDelayGuard } from './admission/loop-delay.js';
 import type { Catalog } from './catalog/catalog.js';
+import type { StoredView } from './catalog/views/view.js';
 import { listedSchema } from './registry/listed-schema.js';
 import { openCatalog } from './catalog/open-catalog.js';
 import { readSchemaFolder } from './registry/schema-folder.js';
@@ -27,7 +28,7 @@ import { VERSION } from './core/version.js';
 import type { Dialect } from './filter/dialect/compiled-filter.js';
 import { DIALECTS } from './filter/dialect/dialects.js';
 import { isGuarded } from './http/auth/access.js';
-import type { KafkaSide } from './http/app-options.js';
+import type { KafkaSide, ViewReader } from './http/app-options.js';
 import { buildApp } from './http/app.js';
 import { KeyRing } from './http/auth/key-ring.js';
 import { HttpListener } from './http/listen.js';
@@ -145,6 +146,7 @@ async function startWithCatalog(config: Config, options: ServiceOptions): Promis
   const kafkaSide = config.kafka && {
     ...brokerSideOf(config.kafka, config.views.hash_secret, options.catalog!, policies!, log, stopping.signal),
     address: () => kafka!.address,
+    openView: (view: StoredView, reader: ViewReader) => openView(runtime!, policies!, view, reader),
   };
   const isRunning = () => runtime !== undefined && runtime.pool.workers > 0 && !runtime.runner.stopped.aborted;
   const app = await buildApp({
@@ -272,7 +274,7 @@ function brokerSideOf(
   policies: Policies,
   log: Logger,
   stopped: AbortSignal,
-): Omit<KafkaSide, 'address'> {
+): Omit<KafkaSide, 'address' | 'openView'> {
   const cluster = new Cluster('kafka.broker', settings.broker, ADMIN_ANSWER_MS_MAX);
   const admin = new TopicAdmin(cluster, settings.broker, stopped);
   const topics = () => policies.kafkaTopics(settings.stream);
@@ -319,6 +321,18 @@ async function openKafka(
     topics: filtering.policies,
     handleFetch: createFetchHandler({ ...filtering, ...shared, settings, log }),
   });
+}
+
+async function openView(
+  { runner, fetched }: Runtime,
+  policies: Policies,
+  view: StoredView,
+  { shard, mayReadBase }: ViewReader,
+): ReturnType<KafkaSide['openView']> {
+  const { ViewLog } = await import('./listener/by-name/view-log.js');
+  const broker = runner.logs.of({ broker: view.stream }).remote!;
+  const runPass = runner.runPass.bind(runner, shard);
+  return ViewLog.of(view, { clock: PROCESS_CLOCK, fetched, policies, broker, mayReadBase, runPass });
 }
 
 function liveFiguresOf({ admission, pool }: Runtime<ScanPool>): LiveFigures {

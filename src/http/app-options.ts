@@ -2,6 +2,7 @@
  * The dependencies of the HTTP server, and the properties that we add to Fastify's requests and routes.
  */
 import type { Catalog } from '../catalog/catalog.js';
+import type { StoredView } from '../catalog/views/view.js';
 import type { KafkaTopics } from '../catalog/views/views.js';
 import type { ListenerSettings } from '../config/listener-settings.js';
 import type { Config } from '../config/load.js';
@@ -11,6 +12,7 @@ import type { ColumnIndex } from '../column-cache/column-index.js';
 import type { Cluster } from '../kafka/client/cluster.js';
 import type { Metrics } from '../metrics/metrics.js';
 import type { GroupMonitor } from '../run/groups/group-monitor.js';
+import type { RemoteView } from '../run/logs/logs.js';
 import type { Runner } from '../run/runner.js';
 import type { PrivateProblems } from '../views/private-problems.js';
 import type { TopicAdmin } from '../views/topic-admin.js';
@@ -55,6 +57,13 @@ export interface KafkaSide {
   /** Returns the `HOST:PORT` that clients are told. */
   address(): string;
   topics(): Promise<KafkaTopics>;
+  /** Returns a view as a log, for one request. Throws `conflict` if it is paused or deleted. */
+  openView(view: StoredView, reader: ViewReader): Promise<RemoteView>;
+}
+
+export interface ViewReader {
+  readonly shard: string;
+  readonly mayReadBase: boolean;
 }
 
 export interface AppOptions {

@@ -12,7 +12,6 @@ import type { Admission } from '../admission/admission.js';
 import type { FairSemaphore, Permit } from '../admission/fair-semaphore.js';
 import { type LoopDelayGuard, SHED_RETRY_AFTER_S } from '../admission/loop-delay.js';
 import type { Definition } from '../catalog/catalog.js';
-import type { StoredView } from '../catalog/views/view.js';
 import type { Clock } from '../core/clock.js';
 import { Refusal, refuse } from '../core/error-codes.js';
 import { DEADLINE_MS_DEFAULT } from '../core/limits/limits.js';
@@ -39,7 +38,7 @@ import type {
 } from '../scan/task.js';
 import { CONTROL_CELLS } from '../scan/task.js';
 import { readingUpTo } from '../source/remote/log-reading.js';
-import type { RemoteLog, RemoteView } from '../source/remote/remote-log.js';
+import type { RemoteLog } from '../source/remote/remote-log.js';
 import type { TestReply, TestRequest, ValidateReply, ValidateRequest } from '../wire/filter-request.js';
 import type { SchemaInput } from '../wire/scan-request.js';
 import { notChecked } from '../wire/warnings.js';
@@ -58,7 +57,6 @@ import { ScanWaits } from './scan-waits.js';
 import type { PlainSink, ScanSink } from './sink.js';
 import { inSharedMemory, type ScanDeps, type ScanSignals } from './slice-driver.js';
 import { type Explained, runExplain } from './explain-run.js';
-import { definitionOfView } from './views/view-definition.js';
 
 export interface RunnerOptions extends Pick<ScanDeps, 'pageMemory' | 'onSlice'> {
   readonly pool: Pick<TaskPool, 'run'>;
@@ -235,15 +233,19 @@ export class Runner {
     return new RecordDescriber(form, { ...deps, run: (task) => this.onTurn(task, shard, Infinity, gone) });
   }
 
-  /** Returns a view as a log, for one request. Throws `conflict` if it is paused or deleted. */
-  async openView(view: StoredView, shard: string, mayReadBase: boolean): Promise<RemoteView> {
-    // It needs Kafka's client, which a scan of files doesn't load.
-    const { ViewLog } = await import('./views/view-log.js');
-    const { clock, fetched } = this.options;
-    // SAFETY: only a service with a catalog and that broker has views.
-    const [policies, broker] = [this.options.policies!, this.options.brokers!.get(view.stream)!];
-    const deps = { clock, fetched, policies, broker, mayReadBase, runPass: this.runPass.bind(this, shard) };
-    return new ViewLog(await definitionOfView(policies, view), deps);
+  /** Waits for a turn and filters fetched batches. Its caller holds a scan's slot, and the signal has its deadline. */
+  async runPass(shard: string, job: FetchJob, compileMs: number, signal: AbortSignal): Promise<FetchPassReply> {
+    const { admission, clock, pool, bounds } = this.options;
+    const control = new SharedArrayBuffer(CONTROL_CELLS * Int32Array.BYTES_PER_ELEMENT);
+    const turn = await this.takePermit(admission.turns, { shard, units: 1, deadlineAtMs: Infinity }, signal);
+    try {
+      const reply = await pool.run<FetchTaskReply>({ kind: 'fetch', jobs: [job], control, bounds }, compileMs);
+      const pass = 'ok' in reply ? reply.ok.passes[0]! : reply;
+      if ('problem' in pass) throw new Refusal(pass.problem);
+      return pass;
+    } finally {
+      turn.release(clock.nowMs());
+    }
   }
 
   /**
@@ -513,21 +515,6 @@ export class Runner {
     const turn = await this.takePermit(admission.turns, { shard, units: 1, deadlineAtMs }, signal);
     try {
       return await this.answer<T>(task);
-    } finally {
-      turn.release(clock.nowMs());
-    }
-  }
-
-  /** Waits for a turn and filters fetched batches. Its caller holds a scan's slot, and the signal has its deadline. */
-  private async runPass(shard: string, job: FetchJob, compileMs: number, signal: AbortSignal): Promise<FetchPassReply> {
-    const { admission, clock, pool, bounds } = this.options;
-    const control = new SharedArrayBuffer(CONTROL_CELLS * Int32Array.BYTES_PER_ELEMENT);
-    const turn = await this.takePermit(admission.turns, { shard, units: 1, deadlineAtMs: Infinity }, signal);
-    try {
-      const reply = await pool.run<FetchTaskReply>({ kind: 'fetch', jobs: [job], control, bounds }, compileMs);
-      const pass = 'ok' in reply ? reply.ok.passes[0]! : reply;
-      if ('problem' in pass) throw new Refusal(pass.problem);
-      return pass;
     } finally {
       turn.release(clock.nowMs());
     }

@@ -353,7 +353,7 @@ describe('a view that hides fields', () => {
   });
 
   it("has the hashes that a command gets at the listener's address", async () => {
-    const view = await published('ba', { hash: ['card'] });
+    const view = await published('bab', { hash: ['card'] });
     const { card } = (await view.search()).records[0]!.payload as { card: string };
     expect(card).toMatch(/^[\da-f-]{36}$/);
     expect((await view.search(where(`card == "${card}"`))).offsets).toEqual([1]);

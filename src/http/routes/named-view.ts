@@ -6,7 +6,7 @@ import type { StoredView } from '../../catalog/views/view.js';
 import type { KafkaTopics } from '../../catalog/views/views.js';
 import { topicAccess, type WantedLog } from '../../core/access/scan-access.js';
 import { asRefusal, isAllowed, Refusal, refuse } from '../../core/error-codes.js';
-import type { RemoteView } from '../../source/remote/remote-log.js';
+import type { RemoteView } from '../../run/logs/logs.js';
 import type { RouteCall } from '../route.js';
 
 /** Without `kafka`, no name is a view's. */
@@ -69,7 +69,7 @@ export function mayReadView(call: ViewCall, view: StoredView): boolean {
 }
 
 export function openView(call: ViewCall, view: StoredView): Promise<RemoteView> {
-  return call.runner().openView(view, call.trace.shard, mayReadBase(call, view));
+  return call.kafka!.openView(view, { shard: call.trace.shard, mayReadBase: mayReadBase(call, view) });
 }
 
 /**

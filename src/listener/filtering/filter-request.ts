@@ -6,7 +6,7 @@ import type { Compression, OffsetRange, FetchPassEnd } from '../../scan/fetch/fe
 import type { Followers } from '../sharing/pass.js';
 import type { FilterCounts } from './pass-results.js';
 import type { SchemaQuestion } from './schema-question.js';
-import type { Unjudged } from '../../kafka/client/unjudged.js';
+import type { Unjudged } from './unjudged.js';
 
 /** Batches whose memory isn't used again until they are released. */
 export interface HeldBatches {

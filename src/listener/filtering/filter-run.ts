@@ -9,7 +9,7 @@ import type { PlannedFilter } from './planned-filters.js';
 import type { FilterResult, FetchFilterRequest, HeldBatches } from './filter-request.js';
 import type { FilterCounts, Judged, PassResults } from './pass-results.js';
 import type { SchemaQuestion } from './schema-question.js';
-import { Unjudged } from '../../kafka/client/unjudged.js';
+import { Unjudged } from './unjudged.js';
 
 const NO_BATCHES = new Unjudged(new FetchedBatches(new Uint8Array(0), []), 0);
 

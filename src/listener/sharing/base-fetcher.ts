@@ -14,7 +14,7 @@ import { FETCH_TOPIC_IDS_FROM } from '../../kafka/protocol/messages.js';
 import type { FetchedPartition } from '../fetch/messages.js';
 import type { Arrival } from '../filtering/filter-request.js';
 import type { FilteringOptions } from '../filtering/options.js';
-import { Unjudged } from '../../kafka/client/unjudged.js';
+import { Unjudged } from '../filtering/unjudged.js';
 import type { Base } from './base.js';
 import type { BatchMemory, Block } from './batch-memory.js';
 import { type KeptLog, type Piece, wake } from './kept-log.js';

@@ -30,7 +30,7 @@ import type { Arrival, FetchFilterRequest } from '../filtering/filter-request.js
 import type { FilterRun } from '../filtering/filter-run.js';
 import { PassResults } from '../filtering/pass-results.js';
 import type { PlannedFilter, PlannedFilters } from '../filtering/planned-filters.js';
-import type { Unjudged } from '../../kafka/client/unjudged.js';
+import type { Unjudged } from '../filtering/unjudged.js';
 import { Follower, type Followers, type Pass } from './pass.js';
 import { SharedProgram } from './shared-program.js';
 

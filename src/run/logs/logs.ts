@@ -6,7 +6,7 @@ import type { Clock } from '../../core/clock.js';
 import { refuse } from '../../core/error-codes.js';
 import type { LogName, ScanQuery, TopicPlace } from '../../scan/plan/query.js';
 import type { FoundTopic, TopicName } from '../../source/files/listed-partition.js';
-import type { RemoteLog } from '../../source/remote/remote-log.js';
+import type { RemoteLog, RemoteView } from '../../source/remote/remote-log.js';
 import type { PlainPage } from '../../scan/pages/plain-page.js';
 import { refuseShutdown } from '../acquire.js';
 import type { Asker } from '../run-request.js';
@@ -19,7 +19,7 @@ import { PartitionList } from './partition-list.js';
 import { scannedRange } from './scanned-ranges.js';
 import { StoreLog, type StoreLogDeps } from './store-log.js';
 
-export type { FoundTopic };
+export type { FoundTopic, RemoteView };
 
 /** Lets a command show its own log in place of the stores. It can still read those, with `storeOf`. */
 export type InPlaceOfStores = (storeOf: (name: string) => Log) => Log;

@@ -47,8 +47,8 @@ it.each(['oldest', 'newest'] as const)('gives the rewritten matches of a time ra
   const times = { since: new Date(START_MS + 400), until: new Date(START_MS + 2200) };
   const found = [];
   for await (const record of winnow.search({ ...PLACE, ...times, order, filter: cel`n % 2 == 0` })) found.push(record);
-  const wanted = NUMBERS.filter((n) => n >= 400 && n < 2200 && n % 14 === 0).map((n) => ({ n }));
-  expect(found.map(({ payload }) => payload)).toEqual(order === 'newest' ? wanted.toReversed() : wanted);
+  const wanted = NUMBERS.filter((n) => n >= 400 && n < 2200 && n % 14 === 0).map((n) => `{"n":${n}}`);
+  expect(found.map((one) => one.payload_json)).toEqual(order === 'newest' ? wanted.toReversed() : wanted);
 });
 
 it('has no field of the key or the headers that it hides', async () => {

@@ -1,5 +1,5 @@
 /** The fetched batches of one partition, and how far they are judged. */
-import type { FetchedBatches } from './fetched-batches.js';
+import type { FetchedBatches } from '../../kafka/client/fetched-batches.js';
 
 export class Unjudged {
   readonly batches: FetchedBatches;

@@ -1,24 +1,21 @@
 /**
- * Makes a chunk of a view from a chunk of its base, with the pass that filters the fetches of the Kafka listener.
+ * Makes a chunk of a view from a chunk of its base, with the pass that filters the fetches of its consumers.
  *
  * Invariant: the new chunk has nothing of a record that the view doesn't deliver, but the offset and reason of a fault.
  */
-import { randomUUID } from 'node:crypto';
 import type { Clock } from '../../core/clock.js';
 import { refuse } from '../../core/error-codes.js';
 import { BROKER_CHUNK_BYTES, VIEW_FAULTS_MAX } from '../../core/limits/broker-limits.js';
 import { DEADLINE_MS_DEFAULT } from '../../core/limits/limits.js';
 import { FetchedBatches, progressBatch } from '../../kafka/client/fetched-batches.js';
-import { Unjudged } from '../../kafka/client/unjudged.js';
 import { type FetchJob, type FetchPassReply, MARK_FETCHED_AT, MARK_LAST_OFFSET } from '../../scan/fetch/fetch-task.js';
 import { STEP_CELLS, STEP_LAST_KEPT } from '../../scan/fetch/fetch-task.js';
-import { planResolvedFilter, type ResolvedEntry } from '../../scan/plan/plan-resolved.js';
-import type { FilterSetSpec } from '../../scan/plan/spec.js';
+import type { ResolvedEntry } from '../../scan/plan/plan-resolved.js';
 import type { LogChunk, RecordFault } from '../../source/remote/log-chunk.js';
-import { packed } from '../../wire/msgpack.js';
-import { compileMsOf } from '../compile-time.js';
-import type { FetchedSchemas, MetSchemas, WaitLimits } from '../fetched-schemas.js';
-import { sharedCopyOf } from '../slice-driver.js';
+import type { FetchedSchemas, MetSchemas } from '../../run/fetched-schemas.js';
+import { sharedCopyOf } from '../../run/slice-driver.js';
+import { type PlannedFilter, PlannedFilters } from '../filtering/planned-filters.js';
+import { Unjudged } from '../filtering/unjudged.js';
 
 export interface ViewFilterDeps {
   readonly clock: Clock;
@@ -26,8 +23,6 @@ export interface ViewFilterDeps {
   /** Waits for a turn on a worker. Throws the job's refusal. */
   runPass(job: FetchJob, compileMs: number, signal: AbortSignal): Promise<FetchPassReply>;
 }
-
-type PlannedFilter = Pick<FetchJob, 'scanKey' | 'spec'> & { readonly compileMs: number };
 
 /** Kafka's value for a leader epoch or a time that isn't known. */
 const NONE = -1;
@@ -58,7 +53,9 @@ export class ViewFilter {
   }
 
   async #pass(made: ViewBatches, partition: number, met: MetSchemas | undefined, signal: AbortSignal): Promise<void> {
-    const { compileMs, ...program } = (this.#planned ??= await this.#plan(signal));
+    const { clock, fetched } = this.#deps;
+    this.#planned ??= await new PlannedFilters(fetched).plan(this.#entry, clock.nowMs() + DEADLINE_MS_DEFAULT, signal);
+    const { compileMs, ...program } = this.#planned.alone;
     const { batches, at, next } = made.unjudged;
     const job: FetchJob = {
       ...program,
@@ -75,18 +72,7 @@ export class ViewFilter {
     };
     const reply = await this.#deps.runPass(job, compileMs + (met?.compileMs ?? 0), signal);
     made.add(reply);
-    await met?.fetch(reply.end?.wanted, this.#patience(signal));
-  }
-
-  async #plan(signal: AbortSignal): Promise<PlannedFilter> {
-    const filters = [planResolvedFilter({}, this.#entry, '')];
-    const schemas = (await this.#deps.fetched?.complete([], filters, this.#patience(signal))) ?? [];
-    const spec: FilterSetSpec = { filters, schemas };
-    return { scanKey: `view ${randomUUID()}`, spec: sharedCopyOf(packed(spec)), compileMs: compileMsOf(spec) };
-  }
-
-  #patience(signal: AbortSignal): WaitLimits {
-    return { deadlineAtMs: this.#deps.clock.nowMs() + DEADLINE_MS_DEFAULT, signals: [signal] };
+    await met?.fetch(reply.end?.wanted, { deadlineAtMs: clock.nowMs() + DEADLINE_MS_DEFAULT, signals: [signal] });
   }
 }
 

@@ -3,7 +3,7 @@ import type { StoredView } from '../../catalog/views/view.js';
 import { domainDigest } from '../../core/digest.js';
 import { asRefusal, refuse } from '../../core/error-codes.js';
 import type { ResolvedEntry } from '../../scan/plan/plan-resolved.js';
-import type { Policies } from '../groups/policies.js';
+import type { Policies } from '../../run/groups/policies.js';
 
 export interface ViewDefinition {
   readonly view: StoredView;

@@ -7,18 +7,20 @@
  * - The base's stored bytes and its id never get past this class.
  * - Nor does its name or a message about it, unless the caller may read the base.
  */
+import type { StoredView } from '../../catalog/views/view.js';
 import { type ErrorCode, Refusal, refuse } from '../../core/error-codes.js';
 import { VIEW_FETCH_BYTES } from '../../core/limits/broker-limits.js';
 import { identityOfTopic } from '../../core/log-identity.js';
 import { hidesFields } from '../../core/options/filter-options.js';
 import type { LogState } from '../../core/same-log.js';
 import { printedId } from '../../kafka/client/questions.js';
-import type { FoundTopic, TopicName } from '../../source/files/listed-partition.js';
 import type { OffsetLookup, RemoteLog, RemotePartition } from '../../source/remote/remote-log.js';
 import type { RemoteTopic, RemoteView } from '../../source/remote/remote-log.js';
-import type { Policies } from '../groups/policies.js';
-import { confirmView, type ViewDefinition } from './view-definition.js';
+import type { Policies } from '../../run/groups/policies.js';
+import { confirmView, definitionOfView, type ViewDefinition } from './view-definition.js';
 import { ViewFilter, type ViewFilterDeps } from './view-filter.js';
+
+type TopicName = Pick<RemoteTopic, 'stream' | 'topic'>;
 
 export interface ViewLogDeps extends ViewFilterDeps {
   readonly broker: RemoteLog;
@@ -47,7 +49,7 @@ export class ViewLog implements RemoteView {
   readonly #ownId: string;
   readonly #baseId: string;
 
-  constructor(definition: ViewDefinition, deps: ViewLogDeps) {
+  private constructor(definition: ViewDefinition, deps: ViewLogDeps) {
     const { view, entry, version } = definition;
     this.version = version;
     this.hidesFields = entry.view !== 'faults' && hidesFields(entry.definition!.beside);
@@ -58,6 +60,11 @@ export class ViewLog implements RemoteView {
     this.#baseId = printedId(view.base_id);
   }
 
+  /** Throws `conflict` if the view is paused or deleted. */
+  static async of(view: StoredView, deps: ViewLogDeps): Promise<ViewLog> {
+    return new ViewLog(await definitionOfView(deps.policies, view), deps);
+  }
+
   get throttledUntilMs(): number {
     return this.#deps.broker.throttledUntilMs;
   }
@@ -66,7 +73,7 @@ export class ViewLog implements RemoteView {
     return confirmView(this.#deps.policies, this.#definition);
   }
 
-  topics(_only: string | undefined, signal: AbortSignal): Promise<FoundTopic[]> {
+  topics(_only: string | undefined, signal: AbortSignal): ReturnType<RemoteLog['topics']> {
     return this.#deps.broker.topics(this.#definition.view.name, signal);
   }
 
