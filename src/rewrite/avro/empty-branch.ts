@@ -24,7 +24,7 @@ interface Answers {
 }
 
 /** Types are shared, so without this the work could double with each level. */
-const answersOf = onceForEach((_: AvroType): Answers => ({ endsWithin: [] }));
+const answersOf = onceForEach<AvroType, Answers>(() => ({ endsWithin: [] }));
 
 function containsItself(type: AvroType): boolean {
   return (answersOf(type).containsItself ??= leadsTo(type, type));

@@ -32,7 +32,7 @@ export class Plan {
   }
 }
 
-const plansOf = onceForEach((_: FieldRule) => new WeakMap<AvroType, Plan>());
+const plansOf = onceForEach<FieldRule, WeakMap<AvroType, Plan>>(() => new WeakMap());
 
 export function planOf(type: AvroType, rule: FieldRule): Plan {
   const plans = plansOf(rule);
@@ -56,7 +56,7 @@ function partsOf({ type, rule }: Plan): Plan[] {
   }
 }
 
-const memberRulesOf = onceForEach((_: FieldRule) => new Map<string, FieldRule>());
+const memberRulesOf = onceForEach<FieldRule, Map<string, FieldRule>>(() => new Map());
 
 /** Fields that the paths can't tell apart share a rule. Otherwise each level of unions would multiply the plans. */
 function ruleOf({ name, aliases = new Set() }: AvroField, around: FieldRule): FieldRule {

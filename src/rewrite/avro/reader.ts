@@ -5,6 +5,7 @@
  * Invariants: the depth limit bounds recursion. The budget of values bounds the work, also for values of no bytes.
  */
 import { AVRO_FREE_VALUES_MAX } from '../../core/limits/limits.js';
+import { onceForEach } from '../../core/once-for-each.js';
 import { TOO_LARGE } from '../../core/record/verdict.js';
 import { isUtf8 } from '../../core/utf8.js';
 import { BinaryCursor } from '../binary-cursor.js';
@@ -17,9 +18,13 @@ export const UNSIZED = -1;
 
 const INT_ZIGZAG_MAX = 2 ** 32 - 1;
 
+const NO_VIEW: DataView = new DataView(new ArrayBuffer(0));
+const viewOf = onceForEach((bytes: Uint8Array) => new DataView(bytes.buffer, bytes.byteOffset, bytes.length));
+
 export class AvroReader extends BinaryCursor {
   /** Where the block that was opened last says that it ends. */
   blockEnd = UNSIZED;
+  private view = NO_VIEW;
   private valuesLeft = 0;
   private readonly maxDepth: number;
 
@@ -30,8 +35,14 @@ export class AvroReader extends BinaryCursor {
 
   override begin(bytes: Uint8Array, start: number, end: number): void {
     super.begin(bytes, start, end);
+    this.view = viewOf(bytes);
     this.valuesLeft = end - start + AVRO_FREE_VALUES_MAX;
     this.count(1);
+  }
+
+  override release(): void {
+    super.release();
+    this.view = NO_VIEW;
   }
 
   skipValue(plan: Plan, depth: number): void {
@@ -86,7 +97,11 @@ export class AvroReader extends BinaryCursor {
 
   skipText(): number {
     const start = this.skipBytes();
-    if (!isUtf8(this.bytes, start, this.at)) this.fail("has a text that isn't UTF-8");
+    const { view, at: end } = this;
+    let at = start;
+    // PERF: most of a datum is ASCII, so this takes four bytes at a time.
+    while (at + 4 <= end && (view.getInt32(at, true) & 0x8080_8080) === 0) at += 4;
+    if (!isUtf8(this.bytes, at, end)) this.fail("has a text that isn't UTF-8");
     return start;
   }
 
@@ -111,6 +126,11 @@ export class AvroReader extends BinaryCursor {
   /** A reader that jumps by a wrong size would find other values than the ones that were rewritten. */
   closeBlock(blockEnd: number): void {
     if (blockEnd !== UNSIZED && blockEnd !== this.at) this.fail('has a block whose byte size is wrong');
+  }
+
+  /** Some deserializers ignore bytes after the datum, so nobody would notice what they hold. */
+  expectEnd(): void {
+    if (this.at < this.end) this.fail('is followed by more bytes');
   }
 
   private skipBlocks({ kind, parts }: Plan, depth: number): void {

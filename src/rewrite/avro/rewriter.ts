@@ -6,8 +6,9 @@
  */
 import type { AvroType } from '../../codec/avro/schema.js';
 import type { RootedAvro } from '../../codec/schema-roots.js';
+import { NOT_REWRITABLE } from '../../core/record/verdict.js';
 import { fillVarint, writeVarint } from '../binary-cursor.js';
-import { cannotEnter, cannotHash, malformed, tooDeep } from '../fault.js';
+import { cannotEnter, cannotHash, RewriteFault, tooDeep } from '../fault.js';
 import type { FieldRule } from '../field-rule.js';
 import { HASH_BYTES } from '../hash.js';
 import type { RewriteTools, ValueRewriter } from '../value-rewriter.js';
@@ -45,8 +46,16 @@ class AvroRewriter implements ValueRewriter {
     this.emptyValues.begin();
     try {
       this.value(this.root, 0);
-      if (reader.at < end) malformed('bytes follow the Avro datum');
+      reader.expectEnd();
       reader.flush();
+    } catch (thrown) {
+      // A broken datum is `malformed`, also if the rule fails before the broken place.
+      if (thrown instanceof RewriteFault && thrown.reason === NOT_REWRITABLE) {
+        reader.begin(bytes, start, end);
+        reader.skipValue(this.root, 0);
+        reader.expectEnd();
+      }
+      throw thrown;
     } finally {
       reader.release();
     }
