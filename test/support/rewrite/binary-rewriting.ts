@@ -1,0 +1,70 @@
+/** Runs the Avro or Protobuf rewriter on bare datums, between bytes that it must neither read nor change. */
+import { equal } from 'node:assert/strict';
+import type { WriterSchema } from '../../../src/codec/codecs.js';
+import { REASON_NAMES } from '../../../src/core/record/verdict.js';
+import { avroRewriter } from '../../../src/rewrite/avro/rewriter.js';
+import { RewriteFault } from '../../../src/rewrite/fault.js';
+import { FieldRule, type ListedPath } from '../../../src/rewrite/field-rule.js';
+import { Hasher } from '../../../src/rewrite/hash.js';
+import { JsonEdit } from '../../../src/rewrite/json/edit.js';
+import { protobufRewriter } from '../../../src/rewrite/protobuf/rewriter.js';
+import { Splice } from '../../../src/rewrite/splice.js';
+import type { RewriteTools } from '../../../src/rewrite/value-rewriter.js';
+import { beginWatched, endWatched } from '../watchdog.js';
+import { HASH_SECRET, type Lists, type Steps } from './obvious-rewriter.js';
+import { MARKER } from './planting.js';
+
+export const LIMITS = { maxPayloadBytes: 1 << 20, maxDepth: 64 };
+
+const AROUND = Buffer.from(MARKER);
+
+const out = new Splice();
+const tools: RewriteTools = {
+  out,
+  hasher: new Hasher(Buffer.from(HASH_SECRET)),
+  maxDepth: LIMITS.maxDepth,
+  enterText: (rule, bytes, start, end) => new JsonEdit(tools, bytes, start, end).wholeText(rule, 0),
+};
+
+/** Such as `{ hide: 'a.b,c' }`. The empty path names the whole datum. */
+export type DottedLists = Partial<Record<keyof Lists, string>>;
+
+export function dotted(lists: DottedLists): Lists {
+  const stepsOf = (path: string): Steps => (path === '' ? [] : path.split('.'));
+  return Object.fromEntries(Object.entries(lists).map(([name, paths]) => [name, paths.split(',').map(stepsOf)]));
+}
+
+export function hex(digits: string): Buffer {
+  return Buffer.from(digits.replaceAll(' ', ''), 'hex');
+}
+
+/** The function returns the rewritten bytes, or what `tell` says of the fault: by default, its reason. */
+export function binaryRewriting(
+  schema: WriterSchema,
+  { keep, hide = [], hash = [] }: Lists,
+  tell = (fault: RewriteFault): string => REASON_NAMES[fault.reason]!,
+): (stored: Uint8Array) => Buffer | string {
+  const listed = (steps: Steps): ListedPath => ({ text: steps.join('.'), steps });
+  const rule = new FieldRule({ keep: keep?.map(listed) ?? null, hide: hide.map(listed), hash: hash.map(listed) }, true);
+  const rewriter = schema.family === 'avro' ? avroRewriter(schema, rule, tools) : protobufRewriter(schema, rule, tools);
+  return (stored) => {
+    out.begin(LIMITS.maxPayloadBytes);
+    out.copy(AROUND);
+    beginWatched(`the ${schema.family} rewriter`, stored);
+    try {
+      rewriter.rewrite(Buffer.concat([AROUND, stored, AROUND]), AROUND.length, AROUND.length + stored.length);
+    } catch (thrown) {
+      if (thrown instanceof RewriteFault) return tell(thrown);
+      throw thrown;
+    } finally {
+      endWatched();
+    }
+    const written = Buffer.from(out.bytes.subarray(0, out.length));
+    equal(written.indexOf(AROUND), 0);
+    return written.subarray(AROUND.length);
+  };
+}
+
+export function detailOf(schema: WriterSchema, lists: Lists, stored: Uint8Array): Buffer | string {
+  return binaryRewriting(schema, lists, ({ detail }) => String(detail))(stored);
+}

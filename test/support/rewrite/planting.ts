@@ -1,0 +1,96 @@
+/** Makes random lists, and values that have a marker wherever those lists hide or hash. */
+import { spellString } from '../random/random-json.js';
+import type { Seeded } from '../random/seeded.js';
+import type { Lists, Place, Steps } from './obvious-rewriter.js';
+
+export const MARKER = 'SECRET';
+
+/** The names in JSON, and the keys of maps. They are few, so that paths hit. */
+export const MEMBER_NAMES = ['a', 'A', 'b', 'mode', 'é', 'É', 'k"y', 'a.b', '🛰'];
+
+/** At least one list has a path. Some are cut short or get other letter case, before `rooted` adds their first steps. */
+export function randomLists(random: Seeded, randomPath: () => Steps, rooted = (path: Steps) => path): Lists {
+  const changed = (path: Steps): Steps =>
+    path
+      .slice(0, random.chance(0.7) ? path.length : 1 + random.below(path.length))
+      .map((step) => (random.chance(0.1) ? step.toUpperCase() : step));
+  const paths = (count: number): Steps[] =>
+    Array.from({ length: count }, () => changed(randomPath())).map((path) => rooted(path.length > 0 ? path : ['a']));
+  const hash = paths(random.below(2));
+  if (random.chance(0.5)) return { hide: paths(1 + random.below(4)), hash };
+  return { keep: paths(1 + random.below(6)), hide: paths(random.below(3)), hash };
+}
+
+export function randomJsonPath(random: Seeded): Steps {
+  return Array.from({ length: 1 + random.below(3) }, () => random.pick(MEMBER_NAMES));
+}
+
+/** Makes the values of one record. */
+export class Planter {
+  /** True if a value doesn't fit its rule. That is a fault even if a later value overwrites it for a decoder. */
+  hasMisfit = false;
+  readonly random: Seeded;
+
+  constructor(random: Seeded) {
+    this.random = random;
+  }
+
+  /** Now and then, tells the caller to write a value that can't be hashed or entered. */
+  wantsMisfit(): boolean {
+    const isWanted = this.random.chance(0.03);
+    this.hasMisfit ||= isWanted;
+    return isWanted;
+  }
+
+  text(place: Place): string {
+    const { random } = this;
+    if (random.chance(0.1)) return '';
+    if (place.fate === 'enter')
+      return this.wantsMisfit() ? random.pick([MARKER, '7', '"{}"', '{"a":null', '{} {}']) : this.document(place);
+    const tail = random.pick(['', '1', ' é🛰', '"\\\n}', 'x'.repeat(random.below(200))]);
+    return (place.fate === 'keep' ? 'plain' : MARKER) + tail;
+  }
+
+  /** A JSON object or list, with odd white space, escapes and repeated names. */
+  document(place: Place): string {
+    return this.spaced(this.random.chance(0.85) ? this.object(place, 2) : this.list(place, 2));
+  }
+
+  spaced(text: string): string {
+    const space = (): string => (this.random.chance(0.8) ? '' : this.random.pick([' ', '\n', '\t', '\r\n  ']));
+    return space() + text + space();
+  }
+
+  private json(place: Place, levels: number): string {
+    const { random } = this;
+    const { fate } = place;
+    if (random.chance(0.1)) return 'null';
+    if (levels > 0 && random.chance(0.2)) return this.list(place, levels - 1);
+    if (fate === 'hash' || fate === 'enter' ? this.wantsMisfit() : random.chance(0.3))
+      return random.pick(['true', 'false', '0', '-1.50', '1E+3', '9007199254740993']);
+    if (fate === 'hash' && this.wantsMisfit()) return '{}';
+    const isObject = fate === 'enter' ? random.chance(0.7) : fate !== 'hash' && levels > 0 && random.chance(0.3);
+    return isObject ? this.object(place, levels - 1) : spellString(random, this.text(place));
+  }
+
+  private object(place: Place, levels: number): string {
+    const members = Array.from({ length: this.random.below(6) }, () => {
+      const name = this.random.pick(MEMBER_NAMES);
+      return `${this.spaced(spellString(this.random, name))}:${this.spaced(this.json(place.member(name), levels))}`;
+    });
+    return `{${this.spaced(members.join(','))}}`;
+  }
+
+  private list(place: Place, levels: number): string {
+    const items = Array.from({ length: this.random.below(4) }, () => this.spaced(this.json(place, levels)));
+    return `[${this.spaced(items.join(','))}]`;
+  }
+}
+
+/** Returns the bytes with one place changed, cut, or added. */
+export function mutated(random: Seeded, bytes: Uint8Array): Buffer {
+  const at = random.below(bytes.length + 1);
+  const added = random.pick([[], [0], [1], [0x80], [random.below(256)], [0xfe, 0xff, 0xff, 0xff, 0x0f]]);
+  const removed = random.pick([0, 1, 1, 1, 2, bytes.length]);
+  return Buffer.concat([bytes.subarray(0, at), Buffer.from(added), bytes.subarray(at + removed)]);
+}

@@ -1,0 +1,92 @@
+/** Runs the record rewriter on Kafka's records, with a registry that has at most one JSON Schema. */
+import { decodeJson } from '../../../src/codec/json/decode.js';
+import { MARK_KEY_LAST, MARK_ODD_HEADERS, RECORD_KEY_HEADER } from '../../../src/core/record/record-marks.js';
+import { NO_REASON, REASON_NAMES, UNKNOWN_SCHEMA } from '../../../src/core/record/verdict.js';
+import { Hasher } from '../../../src/rewrite/hash.js';
+import { RecordRewriter } from '../../../src/rewrite/record-rewriter.js';
+import { pathsOf, rulesOf } from '../../../src/scan/compile/field-lists.js';
+import { Frame } from '../../../src/segment/frame.js';
+import { encodeHeaders } from '../../../src/segment/header-encode.js';
+import { PLAIN_HEADER_BYTES, PLAIN_MARKS_AT, PlainFrameReader } from '../../../src/segment/plain-frame.js';
+import { loweredIn } from '../filter/languages.js';
+import { beginWatched, endWatched } from '../watchdog.js';
+import { LIMITS } from './binary-rewriting.js';
+import { HASH_SECRET, type Lists, type Steps } from './obvious-rewriter.js';
+
+const SCHEMA_ID = 7;
+
+/** Names the JSON Schema. */
+export const PREFIX = Buffer.of(0, 0, 0, 0, SCHEMA_ID);
+
+export interface KafkaRecord {
+  readonly payload: Buffer;
+  readonly headers: readonly [string, Buffer][];
+  readonly key: Buffer | null;
+}
+
+/** Each path's first step is `payload`, `headers` or `record.key`. The function returns a record or a fault's reason. */
+export function recordRewriting(
+  { keep = [], hide = [], hash = [] }: Lists,
+  jsonSchema = '{}',
+): (stored: KafkaRecord) => KafkaRecord | string {
+  const textOf = ([part, ...steps]: Steps): string => part + steps.map((step) => `[${JSON.stringify(step)}]`).join('');
+  const found = { id: SCHEMA_ID, schema: null, jsonSchema: { text: jsonSchema } };
+  const rewriter = new RecordRewriter({
+    rules: rulesOf(pathsOf({ keep: keep.map(textOf), hide: hide.map(textOf), hash: hash.map(textOf) })),
+    filter: loweredIn('cel', 'true', { codec: 'auto' }),
+    finder: {
+      options: { hasRegistry: true, idBytes: 4, origin: '' },
+      named: (name) => (name === SCHEMA_ID ? found : UNKNOWN_SCHEMA),
+      localIds: () => [],
+    },
+    limits: LIMITS,
+    hasher: new Hasher(Buffer.from(HASH_SECRET)),
+  });
+  return (stored) => {
+    const bytes = encoded(stored);
+    beginWatched('the record rewriter', bytes);
+    try {
+      const reason = rewriter.rewrite(bytes, frameOf(bytes));
+      if (reason !== NO_REASON) return REASON_NAMES[reason]!;
+      return decoded(Buffer.from(rewriter.bytes.subarray(0, rewriter.frame.frameEnd)));
+    } finally {
+      endWatched();
+    }
+  };
+}
+
+/** As the decoder says, but a number may be too large for a double. It is sound JSON, and the rewriter only copies it. */
+export function isJson(bytes: Uint8Array): boolean {
+  const text = Buffer.from(bytes).toString('latin1');
+  const smaller = text.replaceAll(/(?<=\de\+?)\d{3,}/gi, (digits) => '0'.repeat(digits.length));
+  return decodeJson(Buffer.from(smaller, 'latin1'), { ...LIMITS, allowsNonFinite: true }).ok;
+}
+
+export function encoded({ payload, headers, key }: KafkaRecord): Buffer {
+  const entries = key === null ? headers : [...headers, [RECORD_KEY_HEADER, key] as const];
+  const block = encodeHeaders(
+    entries.map(([name, value]) => ({ key: name, value: { kind: 'raw', value } })),
+    true,
+  );
+  const head = Buffer.alloc(PLAIN_HEADER_BYTES);
+  head.writeUInt32LE(block.length, 48);
+  head.writeUInt32LE(payload.length, 52);
+  head.writeUInt32LE(MARK_ODD_HEADERS | (key === null ? 0 : MARK_KEY_LAST), PLAIN_MARKS_AT);
+  return Buffer.concat([head, payload, block]);
+}
+
+function decoded(bytes: Buffer): KafkaRecord {
+  const { payloadStart, payloadEnd, headersEnd, marks } = frameOf(bytes);
+  let at = payloadEnd;
+  const field = (): Buffer => bytes.subarray(at + 5, (at += 5 + bytes.readUInt32LE(at + 1)));
+  const headers: [string, Buffer][] = [];
+  for (let left = headersEnd - at; left > 0; left = headersEnd - at) headers.push([String(field()), field()]);
+  const key = (marks & MARK_KEY_LAST) === 0 ? null : headers.pop()![1];
+  return { payload: bytes.subarray(payloadStart, payloadEnd), headers, key };
+}
+
+function frameOf(bytes: Buffer): Frame {
+  const frame = new Frame();
+  new PlainFrameReader().read(bytes, 0, bytes.length, bytes.length, frame);
+  return frame;
+}
