@@ -95,7 +95,7 @@ it('two builds of the listener deliver the same records', { timeout: BENCHMARKS_
 
 it.each([
   ['kcat, with transactions', ['--transactions', '--compression', 'lz4', '--stalled', '1']],
-  ['one Node process, with Avro', ['--readers', 'node', '--avro']],
+  ['one Node process, with Avro and hidden fields', ['--readers', 'node', '--codec', 'avro', '--hide']],
 ])('readers at the end of a topic get their records: %s', { timeout: BENCHMARKS_MS_MAX }, async (_, options) => {
   const small = ['live', '--views', '2', '--rate', '1000', '--warm-up', '1', '--seconds', '1', '--rounds', '1'];
   const { out } = await runBuilt([FAN_OUT, ...small, ...options], BENCHMARKS_MS_MAX);

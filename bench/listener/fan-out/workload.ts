@@ -52,8 +52,8 @@ const PREFIXES = {
 
 /** They are short and lie in three objects, so hiding them spares the listener little. */
 export const HIDDEN_FIELDS = ['before.mode', 'after.mode', 'source.region'];
-/** Finds those in the JSON of a record. None is the last of its object. */
-const HIDDEN_MEMBERS = /"(mode|region)":"[^"]*",/g;
+/** Finds those in the JSON of a record, each with a comma. */
+const HIDDEN_MEMBERS = /"(?:mode|region)":"[^"]*",|,"(?:mode|region)":"[^"]*"/g;
 
 /** The records of `fleet` have headers, and no others do. */
 export function cycleOf({ isFleet, codec }: { isFleet: boolean; codec: keyof typeof PREFIXES }): CycleRecord[] {
@@ -63,7 +63,7 @@ export function cycleOf({ isFleet, codec }: { isFleet: boolean; codec: keyof typ
     const { payload, headers } = json.record(index);
     const hidden = Buffer.from(payload)
       .toString()
-      .replaceAll(HIDDEN_MEMBERS, codec === 'avro' ? '"$1":"",' : '');
+      .replaceAll(HIDDEN_MEMBERS, (member) => (codec === 'avro' ? member.replace(/:".*"/, ':""') : ''));
     return {
       value: valueOf(payload),
       rewrittenBytes: valueOf(Buffer.from(hidden)).length,
