@@ -95,7 +95,7 @@ it('two builds of the listener deliver the same records', { timeout: BENCHMARKS_
 
 it.each([
   ['kcat, with transactions', ['--transactions', '--compression', 'lz4', '--stalled', '1']],
-  ['one Node process, with Avro and hidden fields', ['--readers', 'node', '--codec', 'avro', '--hide']],
+  ['one Node process, with Avro', ['--readers', 'node', '--codec', 'avro']],
 ])('readers at the end of a topic get their records: %s', { timeout: BENCHMARKS_MS_MAX }, async (_, options) => {
   const small = ['live', '--views', '2', '--rate', '1000', '--warm-up', '1', '--seconds', '1', '--rounds', '1'];
   const { out } = await runBuilt([FAN_OUT, ...small, ...options], BENCHMARKS_MS_MAX);
@@ -112,6 +112,12 @@ it('readers of private and ordinary views get the same records', { timeout: BENC
   const small = ['live', '--views', '2', '--rate', '1000', '--warm-up', '1', '--seconds', '1', '--rounds', '1'];
   const { out } = await runBuilt([FAN_OUT, ...small, '--private'], BENCHMARKS_MS_MAX);
   expect(tablesIn(out)[0]).toEqual([expect.stringMatching(/ exact \|$/), expect.stringMatching(/private.* exact \|$/)]);
+});
+
+it('readers of views that hide fields get the shorter records', { timeout: BENCHMARKS_MS_MAX }, async () => {
+  const small = ['backlog', '--views', '1', '--records', '10000', '--rounds', '1'];
+  const { out } = await runBuilt([FAN_OUT, ...small, '--hide', '--codec', 'protobuf'], BENCHMARKS_MS_MAX);
+  expect(tablesIn(out)[0]).toEqual([expect.stringContaining('this build'), expect.stringContaining('hiding')]);
 });
 
 it('grep finds in a topic what kcat and jq find', { timeout: BENCHMARKS_MS_MAX }, async () => {
