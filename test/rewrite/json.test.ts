@@ -11,10 +11,17 @@ type Lists = Partial<Record<'keep' | 'hide' | 'hash', string>>;
 function rewritten(lists: Lists, record: Partial<KafkaRecord>, schema?: string) {
   const stepsOf = (path: string) => {
     const [first, ...rest] = path.split('.');
-    return first === 'key' ? ['record.key', ...rest] : first === 'headers' ? [first, ...rest] : ['payload', first, ...rest];
+    return first === 'key'
+      ? ['record.key', ...rest]
+      : first === 'headers'
+        ? [first, ...rest]
+        : ['payload', first, ...rest];
   };
   const paths = Object.entries(lists).map(([name, list]) => [name, list.split(',').map(stepsOf)]);
-  return recordRewriting(Object.fromEntries(paths), schema)({ payload: Buffer.from('{}'), headers: [], key: null, ...record });
+  return recordRewriting(
+    Object.fromEntries(paths),
+    schema,
+  )({ payload: Buffer.from('{}'), headers: [], key: null, ...record });
 }
 
 /** Returns the new payload, or the reason of the fault. */
@@ -59,9 +66,12 @@ describe('JSON', () => {
     expect(payloadOf({ keep: 'key' }, '4111')).toBe('not_rewritable');
   });
 
-  test.each(['1', 'true', '"text"', '"1"', '" "', '"{\\"b\\":1"', '"{} {}"', '[{},1]'])('has no path below %s', (value) => {
-    expect(payloadOf({ hide: 'a.b' }, `{"a":${value}}`)).toBe('not_rewritable');
-  });
+  test.each(['1', 'true', '"text"', '"1"', '" "', '"{\\"b\\":1"', '"{} {}"', '[{},1]'])(
+    'has no path below %s',
+    (value) => {
+      expect(payloadOf({ hide: 'a.b' }, `{"a":${value}}`)).toBe('not_rewritable');
+    },
+  );
 
   test.each(['', '{"a":1,', '{"a":1}x', '{"z":01}', '{"z":"\\ud800"}', '\uFEFF{}'])('is malformed as %j', (text) => {
     expect(payloadOf({ hash: 'a' }, text)).toBe('malformed');
@@ -123,7 +133,9 @@ describe("Connect's envelope", () => {
 
   test('loses the default of a hashed field', () => {
     const stored = envelope([{ field: 'a', type: 'string', default: 'x' }], { a: 'x' });
-    expect(payloadOf({ hash: 'payload.a' }, stored)).toBe(envelope([{ field: 'a', type: 'string' }], { a: hashOf('x') }));
+    expect(payloadOf({ hash: 'payload.a' }, stored)).toBe(
+      envelope([{ field: 'a', type: 'string' }], { a: hashOf('x') }),
+    );
   });
 
   test('stays one if keep lists none of its fields', () => {
@@ -131,7 +143,10 @@ describe("Connect's envelope", () => {
   });
 
   test('takes no path into a map, and no hash of bytes', () => {
-    const fields = [{ field: 'm', type: 'map' }, { field: 'b', type: 'bytes' }];
+    const fields = [
+      { field: 'm', type: 'map' },
+      { field: 'b', type: 'bytes' },
+    ];
     const stored = envelope(fields, { m: { k: 'v' }, b: 'AAAA' });
     expect(payloadOf({ hide: 'payload.m.k' }, stored)).toBe('not_rewritable');
     expect(payloadOf({ hash: 'payload.b' }, stored)).toBe('not_rewritable');

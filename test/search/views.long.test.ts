@@ -222,9 +222,10 @@ describe('a view', () => {
     expect(await view.post('fields', first)).toMatchObject({ examined: 1, sample: { problems: [] } });
   });
 
-  it('tells nothing of the faults that it drops', async () => {
+  it('tells of the faults that it drops too, because one may be what is sought', async () => {
     const { problems, end } = await (await published('a!b', { fault_policy: 'drop' })).search();
-    expect([problems, end.totals.left_out, end.totals.examined]).toEqual([[], {}, 1]);
+    expect(problems).toEqual([{ frame: 'problem', partition: 0, offset: 1, reason: 'malformed' }]);
+    expect(end.totals).toMatchObject({ examined: 1, broken: 1 });
   });
 
   it('refuses schemas, a group and a scan', async () => {

@@ -68,10 +68,10 @@ export class FilterBatcher implements FilterResults {
     const { reason } = this.output;
     // A skip doesn't apply yet, because the record may turn out to be a match.
     if (reason === SCHEMA_PENDING) return this.stop({ wanted: [] });
-    if (fate === 'stop' && !this.terms?.skips.includes(frame.offset)) {
-      const fault = { offset: frame.offset, reason: REASON_NAMES[reason] };
-      if (this.terms?.listsFaults !== true) return this.stop({ fault });
-      (this.faults ??= []).push(fault);
+    if (this.terms?.listsFaults === true) {
+      (this.faults ??= []).push({ offset: frame.offset, reason: REASON_NAMES[reason] });
+    } else if (fate === 'stop' && !this.terms?.skips.includes(frame.offset)) {
+      return this.stop({ fault: { offset: frame.offset, reason: REASON_NAMES[reason] } });
     }
     this.dropped += 1;
     this.leaveOut(reason);
