@@ -15,6 +15,8 @@ export const FIELD_HEAD_BYTES = 5;
 /** A longer field makes its header block odd. */
 const FIELD_BYTES_MAX = 255;
 
+const CARRIAGE_RETURN = Uint8Array.of(0x0d);
+
 const CHECKSUM_BYTES = 8;
 const HEADERS_LENGTH_AT = 48;
 const PAYLOAD_LENGTH_AT = 52;
@@ -36,6 +38,8 @@ export class FrameWriter {
   readonly out = new Splice();
   /** It lies in `out.bytes`, until the next one begins. */
   readonly frame = new Frame();
+  /** True if the frame of a line has a carriage return after its payload. */
+  private hasReturn = false;
 
   /** The new frame has the stored one's offset, time and marks. */
   begin(bytes: Uint8Array, stored: Frame): void {
@@ -47,6 +51,7 @@ export class FrameWriter {
     frame.timestampLow = stored.timestampLow;
     frame.marks = stored.marks;
     frame.payloadStart = out.length;
+    this.hasReturn = this.isLine && stored.frameEnd > stored.payloadEnd;
   }
 
   endPayload(): void {
@@ -68,7 +73,9 @@ export class FrameWriter {
 
   end(): void {
     const { out, frame } = this;
-    frame.headersEnd = frame.frameEnd = frame.next = out.length;
+    frame.headersEnd = out.length;
+    if (this.hasReturn) out.copy(CARRIAGE_RETURN);
+    frame.frameEnd = frame.next = out.length;
     if (this.isLine) return;
     // The stored checksum would be wrong, and would confirm guesses of what is hidden.
     for (let at = 0; at < CHECKSUM_BYTES; at++) out.bytes[at] = 0;
@@ -98,6 +105,7 @@ export class FrameWriter {
   writeStandIn(bytes: Uint8Array, stored: Frame, text: string): void {
     this.begin(bytes, stored);
     this.frame.marks &= MARK_NO_TIMESTAMP;
+    this.hasReturn = false;
     this.out.copy(Buffer.from(text));
     this.endPayload();
     this.end();

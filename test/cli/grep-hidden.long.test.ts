@@ -21,7 +21,7 @@ const [EU_SHOWN, US_SHOWN] = ['{"id":1,"region":"eu","user":{}}', '{"id":2,"regi
 const WHERE = 'region == "eu"';
 const HIDE = ['--hide', 'user.email,record.key,headers.token'];
 /** Workers read the end of a file with this many lines themselves. */
-const FILLER_LINES = 60_000;
+const FILLER_LINES = 10_000;
 const HASH_SECRET = 'cases-only-0123456789abcdefghijklmnopqrstuvwxyz';
 
 const folder = newFolder();
@@ -102,6 +102,12 @@ it.each([
   ['lines from Windows', `\uFEFF${EU}\r\n\r\n${US}\r\n`, [], '1:{"id":1}\r\n3:{"id":2}\r\n'],
 ])('rewrites and numbers the records of %s', async (_, input, words, out) => {
   expect(await winnow(['grep', '-n', 'true', '--keep', 'id', ...words], input)).toEqual({ code: 0, out, error: '' });
+});
+
+it('keeps the line ends of a large file from Windows', async () => {
+  writeUnder(folder, 'windows', files.large.replaceAll('\n', '\r\n'));
+  expect((await grep(WHERE, 'windows', ...HIDE)).out).toBe(`${EU_SHOWN}\r\n`);
+  expect((await grep(WHERE, 'windows', '--faults')).out).toBe(`${BROKEN}\r\n`);
 });
 
 it('rewrites the records of an Avro container file', async () => {

@@ -3,7 +3,6 @@
  * rejected or bad. `-v` takes the rejected ones. Negating the expression would lose those whose truth is unknown.
  */
 import { Refusal, refuse } from '../../../core/error-codes.js';
-import { bufferOf } from '../../../core/record/buffer-of.js';
 import { type LogRecord, undecodedOf } from '../../../scan/describe/record-decoder.js';
 import { type PlainPage, recordsOf } from '../../../scan/pages/plain-page.js';
 import type { ScanQuery } from '../../../scan/plan/query.js';
@@ -41,6 +40,8 @@ export interface GrepResult {
 }
 
 export type GrepLog = SearchQuery['log'];
+
+const CARRIAGE_RETURN = 0x0d;
 
 const EVERY_RECORD = filterOf(undefined, { where: 'true', faultPolicy: 'pass' });
 
@@ -122,11 +123,18 @@ function* storedLines(
 
 function* deliveredLines(chunk: LineChunk, pages: readonly PlainPage[]): Generator<GrepMatch> {
   for (const delivered of pages.flatMap(recordsOf)) {
-    const { offset, frame, fault } = delivered;
-    // The frame of a line is the line, with its carriage return. A record of an Avro file has a frame around it.
-    const payload = chunk.schemas === undefined ? bufferOf(frame) : undecodedOf(delivered).payload;
-    yield { ...chunk.record(offset - chunk.firstOffset), payload, offset, fault };
+    const { offset, fault } = delivered;
+    const stored = chunk.record(offset - chunk.firstOffset);
+    const payload = undecodedOf(delivered).payload!;
+    const isText = fault === undefined && stored.schemas === undefined;
+    yield { ...stored, payload: isText ? withLineEndOf(stored.payload, payload) : payload, offset, fault };
   }
+}
+
+/** A carriage return before the line feed is no part of the payload, but it is printed. */
+function withLineEndOf(line: Buffer, payload: Buffer): Buffer {
+  const isLost = line.at(-1) === CARRIAGE_RETURN && payload.at(-1) !== CARRIAGE_RETURN;
+  return isLost ? Buffer.concat([payload, line.subarray(-1)]) : payload;
 }
 
 export function refuseEarly(stop: string): never {
