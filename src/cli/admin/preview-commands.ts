@@ -19,7 +19,7 @@ import { groupAdvice } from '../../core/record/fault-advice.js';
 import { checkSegmentFormat, recogniseFormat } from '../../segment/formats.js';
 import type { CheckSample } from '../../wire/filter-request.js';
 import { deliveryOf, previewFaults, printDelivery } from '../check/delivered-records.js';
-import { type CommandOutput, countOf, readWhole } from '../command-output.js';
+import { type CommandOutput, countOf, EXIT_TROUBLE, readWhole } from '../command-output.js';
 import { CHANGE_TITLES, printDiff, runDiff } from '../explain/diff.js';
 import { printPreview, runPreview, shownOf, type ShownArguments, shownOptions } from '../explain/preview.js';
 import { boundsOf, checkStandardInput, type RangeArguments, rangeOptions } from '../explain/range.js';
@@ -127,7 +127,8 @@ export async function previewView(
   if (delivery === undefined) return code;
   const told = 'funnel' in reply ? reply.warnings : reply.warnings?.b;
   printDelivery(output, delivery, told, options.json === true);
-  return code;
+  const fails = delivery.findings.some(({ level, reason }) => level === 'mistake' && reason === 'not_rewritable');
+  return fails ? EXIT_TROUBLE : code;
 }
 
 function checkShowsNoStored(names: readonly string[], options: PreviewArguments): void {

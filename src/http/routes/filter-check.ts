@@ -6,11 +6,10 @@
  */
 import type { LogPlace } from '../../catalog/catalog.js';
 import { checkFollowable } from '../../catalog/views/fault-views.js';
-import { notPrivateWarning, withoutLists } from '../../catalog/views/hiding.js';
+import { withoutLists } from '../../catalog/views/hiding.js';
 import { checkPrivateFilter } from '../../catalog/views/privacy.js';
 import type { Action } from '../../core/access/permission.js';
 import { refuse } from '../../core/error-codes.js';
-import { hidesFields } from '../../core/options/filter-options.js';
 import { viewKey } from '../../core/view-key.js';
 import { VIEW_MEMBERS } from '../../wire/filter-options.js';
 import { type FilterCheck, FilterCheckSchema, type Finding } from '../../wire/filter-request.js';
@@ -27,7 +26,7 @@ import { compactionFindings, findLog, type CheckedTopic, viewFinding } from '../
 import { type RouteCall, type RouteGroup, route } from '../route.js';
 import { definitionIn, visibleEntry } from './groups.js';
 import { SATELLITES } from './openapi-examples.js';
-import { viewToFollow, viewUseOf, withText } from './view-filter.js';
+import { listsOfView, listWarnings, viewToFollow, viewUseOf, withText } from './view-filter.js';
 import { validated } from './warnings.js';
 
 const PLANS_BINDING: readonly Action[] = ['filter:read', 'filter:admin'];
@@ -137,13 +136,17 @@ async function ofView(call: RouteCall, name: string, request: CheckRequest): Pro
   call.trace.permit(PLANS_BINDING, viewKey(stream, name));
   const followed = faults_of === undefined ? undefined : await viewToFollow(call, stream, faults_of);
   const base = request.topic ?? followed?.topic;
-  const view = base === undefined ? await call.catalog().view(stream, name) : { topic: base, private: request.private };
+  const stored = base === undefined ? await call.catalog().view(stream, name) : undefined;
+  const view = stored ?? { topic: base!, private: request.private };
   const [topic, isPrivate] = [view.topic, view.private === true];
   call.trace.permit(PLANS_BINDING, viewKey(stream, topic));
   if (followed !== undefined) checkFollowable({ topic, private: isPrivate }, followed);
+  const hasFilter = (request.filter ?? request.filter_text ?? request.filter_id) !== undefined;
+  const present = hasFilter ? await listsOfView(call, stored) : {};
+  const warnings = listWarnings({ name, topic, ...(isPrivate && { private: true }) }, present, request);
   return {
     readings: [{ source: { stream, topic }, place: { broker: stream }, sample }],
-    findings: hidesFields(request) && !isPrivate ? [{ level: 'note', ...notPrivateWarning(name, topic) }] : [],
+    findings: warnings.map((warning) => ({ level: warning.reason === 'not_private' ? 'note' : 'mistake', ...warning })),
     isPrivate,
   };
 }

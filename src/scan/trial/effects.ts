@@ -52,7 +52,7 @@ export function noteEffects(
   const hidden = before.filter(isHidden);
   const texts = new HiddenTexts(hidden, after);
   const written = ({ part, steps }: FieldPlace): string => {
-    const end = steps.findIndex((step) => texts.inName(step) !== undefined);
+    const end = steps.findIndex((step) => step.length > LISTED_PATH_LENGTH_MAX || texts.inName(step) !== undefined);
     return pathText({ part, steps: end < 0 ? steps : steps.slice(0, end) }).slice(0, LISTED_PATH_LENGTH_MAX);
   };
   const note = (field: Field, source: FieldPlace, by: Twin['by'], isLikelyLeak: boolean): void =>

@@ -1,7 +1,7 @@
 /** Looks for the listed paths in records and schemas, and for what a missing one was meant to be. */
 import { LISTED_PATH_LENGTH_MAX } from '../../core/limits/rewrite-limits.js';
 import { nearestWord } from '../../filter/dialect/nearest-word.js';
-import { inLowerCase } from '../../rewrite/field-rule.js';
+import { inLowerCase, type RecordPart } from '../../rewrite/field-rule.js';
 import type { RecordPath } from '../compile/field-lists.js';
 import { type Content, type Field, type FieldTree, type Member, pathText } from './field-tree.js';
 
@@ -25,48 +25,78 @@ export function seekPaths(
   tree: FieldTree,
   fields: readonly Field[],
 ): void {
+  const roots: Partial<Record<RecordPart, Level>> = {};
   let suggestions = 0;
   for (const [index, known] of missing) {
     const path = paths[index]!;
-    const root = tree[path.part];
-    if (root === undefined) continue;
+    const contents = tree[path.part];
+    if (contents === undefined) continue;
+    const root = (roots[path.part] ??= new Level(contents));
     const end = deadEndOf(path, root);
     if (end === undefined) {
       missing.delete(index);
       continue;
     }
     known.tries += 1;
-    known.isAllowed ||= end.some(({ isOpen }) => isOpen);
+    known.isAllowed ||= end.isOpen;
     suggestions += 1;
     if (suggestions <= SUGGESTIONS_MAX && known.tries <= SUGGESTING_TRIES_MAX)
       known.meant ??= respelt(path, root) ?? moved(path, fields);
   }
 }
 
+/** All that some steps lead to. Paths share it, so a wide record is gone through once, and not once for each. */
+class Level {
+  readonly isOpen: boolean;
+  readonly names: readonly string[];
+  /** By their names and aliases, in lower case. */
+  private readonly members = new Map<string, Member[]>();
+  private readonly known = new Map<string, Level | undefined>();
+
+  constructor(contents: readonly Content[]) {
+    // Each type counts once, or the branches of recursive unions would multiply with each step.
+    const distinct = new Map(contents.map((content) => [content.identity ?? content, content]));
+    const all = [...distinct.values()].flatMap(({ members }) => members?.() ?? []);
+    this.isOpen = contents.some(({ isOpen }) => isOpen);
+    this.names = [...new Set(all.map(({ name }) => name))];
+    for (const member of all) {
+      for (const name of [member.name, ...(member.aliases ?? [])].map(inLowerCase)) {
+        if (!this.members.has(name)) this.members.set(name, []);
+        this.members.get(name)!.push(member);
+      }
+    }
+  }
+
+  below(step: string, isExact: boolean): Level | undefined {
+    const key = isExact ? `=${step}` : `~${inLowerCase(step)}`;
+    if (!this.known.has(key)) {
+      const members = this.members.get(inLowerCase(step))?.filter(({ name }) => !isExact || name === step) ?? [];
+      this.known.set(key, members.length > 0 ? new Level(members.flatMap(({ contents }) => contents)) : undefined);
+    }
+    return this.known.get(key);
+  }
+}
+
 /** Returns what lacks the path's next step, or undefined if the path is there. */
-function deadEndOf({ list, steps }: RecordPath, root: readonly Content[]): readonly Content[] | undefined {
-  let contents = root;
+function deadEndOf({ list, steps }: RecordPath, root: Level): Level | undefined {
+  let level = root;
   for (const step of steps) {
-    const members = membersOf(contents).filter(({ name, aliases = [] }) =>
-      list === 'keep' ? name === step : isAlike(name, step) || aliases.some((alias) => isAlike(alias, step)),
-    );
-    if (members.length === 0) return contents;
-    contents = members.flatMap((member) => member.contents);
+    const next = level.below(step, list === 'keep');
+    if (next === undefined) return level;
+    level = next;
   }
   return undefined;
 }
 
 /** Finds `user.email` for `usr.emial`. */
-function respelt({ part, steps: given }: RecordPath, root: readonly Content[]): string | undefined {
+function respelt({ part, steps: given }: RecordPath, root: Level): string | undefined {
   const steps: string[] = [];
-  let contents = root;
+  let level = root;
   for (const step of given) {
-    const members = membersOf(contents);
-    const names = new Set(members.map(({ name }) => name));
-    const nearest = names.has(step) ? step : nearestWord(step, [...names]);
+    const nearest = level.below(step, true) ? step : nearestWord(step, level.names);
     if (nearest === undefined) return undefined;
     steps.push(nearest);
-    contents = members.flatMap((member) => (member.name === nearest ? member.contents : []));
+    level = level.below(nearest, true)!;
   }
   return pathText({ part, steps });
 }
@@ -82,12 +112,6 @@ function moved({ steps }: RecordPath, fields: readonly Field[]): string | undefi
   );
   const text = found && pathText(found);
   return text !== undefined && text.length <= LISTED_PATH_LENGTH_MAX ? text : undefined;
-}
-
-/** Each type counts once, or the branches of recursive unions would multiply with each step. */
-function membersOf(contents: readonly Content[]): Member[] {
-  const distinct = new Map(contents.map((content) => [content.identity ?? content, content]));
-  return [...distinct.values()].flatMap(({ members }) => members?.() ?? []);
 }
 
 function isAlike(name: string, other: string): boolean {

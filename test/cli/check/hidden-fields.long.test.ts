@@ -1,7 +1,7 @@
 /** The checks and previews of views that hide fields, against a mock cluster and a mock registry. */
 import { createHash } from 'node:crypto';
 import avro from 'avsc';
-import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it } from 'vitest';
+import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
 import type { ViewDefinition } from '../../../src/client/view.js';
 import { Winnow } from '../../../src/client/winnow.js';
 import { ACTIONS } from '../../../src/core/access/permission.js';
@@ -55,7 +55,6 @@ beforeEach(() => {
   [view, topic] = [`view${tests}`, `base${tests}`];
   broker.add(topic, { partitions: 2 });
 });
-afterEach(() => void (registry.isDown = false));
 
 function write(values: readonly (object | string)[], each: Appending['each'] = {}, partition = 0): void {
   const stored = values.map((one) => (typeof one === 'string' || one instanceof Buffer ? one : JSON.stringify(one)));
@@ -119,8 +118,8 @@ describe('path_not_found', () => {
     await expectFindings({ hide: ['email'] }, /^note path_not_found There is no readable record or schema/);
   });
 
-  it('has few findings for the longest list', async () => {
-    write([ORDER]);
+  it('has few findings for the longest list and a wide record', async () => {
+    write([Object.fromEntries(Array.from({ length: 20_000 }, (_, at) => [`other${at}`, 1]))]);
     const { findings } = await check({ hide: Array.from({ length: 1024 }, (_, at) => `field${at}`) });
     expect(findings.filter(({ reason }) => reason === 'path_not_found')).toHaveLength(17);
   });
@@ -317,6 +316,19 @@ it('refuses a leak with --strict in create, change and apply, and lets notes pas
   expect(await run(`view change ${view} --keep id,record.key --strict`)).toMatchObject(refused);
 });
 
+it('takes an empty keep and a forgotten list for mistakes', async () => {
+  write([ORDER]);
+  await expectFindings({ keep: [] }, /^mistake nothing_hidden/);
+  await clientOf()
+    .view(view)
+    .create(topic, { hide: ['user'] });
+  const filter = { dialect: 'cel', filter: 'true' };
+  expect(await clientOf().filters.check({ view }, filter)).toMatchObject({
+    findings: [{ level: 'mistake', reason: 'list_dropped' }],
+  });
+  expect(await clientOf().filters.check({ view }, { ...filter, hide: [] })).toMatchObject({ findings: [] });
+});
+
 describe('view preview', () => {
   beforeEach(async () => {
     write([ORDER, { ...ORDER, id: 2, region: 'us' }], { key: EMAIL, headers: [['from', EMAIL]] });
@@ -342,6 +354,10 @@ describe('view preview', () => {
     expect(HASH.exec(changed.out)![0]).not.toBe(HASH.exec(saved.out)![0]);
     await clientOf().view(view).pause();
     expect((await preview()).out).toMatch(/\{"id":1,[^]*random secret/);
+  });
+
+  it('exits with 2 if the view would stop at a match', async () => {
+    expect(await preview('--hash user')).toMatchObject({ code: 2, error: expect.stringContaining('not_rewritable') });
   });
 
   it('compares a new filter, and shows its matches', async () => {

@@ -112,7 +112,7 @@ it("shows and copies a view's lists, and keeps them when its filter changes", as
     /Keeps only id, region\s+Hashes user.email/,
   );
   await button(page, 'Copy as flags').click();
-  await expectSoon(() => page.evaluate('navigator.clipboard.readText()')).toBe('--keep id,region --hash user.email');
+  await expectSoon(() => page.evaluate('navigator.clipboard.readText()')).toBe("--keep 'id,region' --hash user.email");
   await expectAccessible(page);
   await shoot(page, 'hiding-view');
 
