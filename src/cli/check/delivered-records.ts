@@ -3,6 +3,7 @@
  *
  * Invariant: for a view that hides fields, no stored record is printed, not even with `--json`.
  */
+import { EVERY_RECORD } from '../../catalog/views/hiding.js';
 import { ServiceError } from '../../client/errors.js';
 import type { SearchOptions, SearchProblem, SearchRecord, SearchSummary } from '../../client/search.js';
 import type { ViewDefinition } from '../../client/view.js';
@@ -110,7 +111,7 @@ async function search(
   const found = winnow.search({
     source: { stream, topic: name },
     broker: stream,
-    filter: { dialect: 'cel', filter: 'true' },
+    filter: { dialect: EVERY_RECORD.dialect, filter: EVERY_RECORD.filter_text },
     ...range,
     limit,
     deadline_ms: SEARCH_MS,

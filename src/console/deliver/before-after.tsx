@@ -13,7 +13,8 @@ const LENGTH_SHOWN = 2000;
 
 export function BeforeAndAfter({ check: { value, error } }: { check: Load<FilterCheck> }): VNode | null {
   const [turn, setTurn] = useState(0);
-  if (value === undefined) return error ? null : <p class="muted">Rewriting the newest matches…</p>;
+  if (value === undefined)
+    return error ? null : <p class="muted before-after-pending">Rewriting the newest matches…</p>;
   const { records = [], findings, has_random_secret } = value;
   const shown = records[turn % records.length];
   if (shown === undefined) {

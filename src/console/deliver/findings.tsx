@@ -19,6 +19,7 @@ const SHOWN_NOTES: ReadonlySet<string> = new Set([
   'key_hidden',
   'not_private',
   'many_fields',
+  'few_records',
 ]);
 
 /** The matches that a dialog can show before and after. */

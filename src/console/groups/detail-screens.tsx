@@ -145,7 +145,9 @@ function Body(watched: Watched): VNode {
               {options && ` · ${options}`}
             </span>
             {place && search && me.maySearch(membersOf(place)) && (
-              <a href={searchHref(place, search)}>Search with this filter</a>
+              <a href={searchHref(place, search)}>
+                Search {hidesFields(lists) && 'the stored records '}with this filter
+              </a>
             )}
           </p>
         )}

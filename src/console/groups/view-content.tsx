@@ -29,7 +29,7 @@ export function HiddenFields({ view, lists }: { view: ViewStatus; lists: FieldLi
         <CopyButton label="Copy as flags" text={flagsOf(lists)} />
       </div>
       <Notes
-        texts={[!view.private && `The view isn't private, so its consumers can read these fields in ${view.topic}.`]}
+        texts={[!view.private && `The view isn't private, so its consumers can read all fields in ${view.topic}.`]}
       />
     </>
   );

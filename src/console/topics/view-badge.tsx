@@ -3,9 +3,12 @@ import type { VNode } from 'preact';
 import { hrefOf } from '../parts/address.js';
 import { useSession } from '../parts/session.js';
 
+/** No topic has this name, so only a grant on all topics covers it. */
+const ANY_BASE = '?';
+
 export function ViewBadge({ name }: { name: string }): VNode {
-  // The base isn't known here, and a private view takes no right on it.
-  if (!useSession().me.onView(name, name).see) return <span class="badge">view</span>;
+  // Neither its base nor its privacy is known here, and the reader of a private view may not see its screen.
+  if (!useSession().me.onView(name, ANY_BASE, { private: true }).see) return <span class="badge">view</span>;
   return (
     <a class="badge" href={hrefOf('view', { name })} title="Its filter and consumers">
       view

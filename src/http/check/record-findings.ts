@@ -67,6 +67,8 @@ export async function checkRecords(
       const hint = `The topic ${log.source.topic} has no records yet, so the filter wasn't tried on any.`;
       findings.push(note('no_records', hint));
     }
+    if (trial?.stop === 'deadline' && gap === undefined)
+      findings.push(note('few_records', `The time ran out, so the view was tried on only ${trial.examined} records.`));
     if (sample === undefined) return { findings };
     return { findings, records: trial!.records, ...(filter.hash?.length && { has_random_secret: true }) };
   } catch (thrown) {

@@ -196,16 +196,15 @@ async function checkFilter(call: RouteCall, wanted: Filter, consumers: Consumers
   const use = hasFilter ? (await viewUseOf(call, wanted)).use : undefined;
   const filter = hasFilter ? await visibleEntry(call, wanted) : undefined;
   if (isPrivate && filter !== undefined) checkPrivateFilter(await definitionIn(call, use!));
-  const isHidden = hasFilter && filter === undefined;
-  const findings = isHidden
-    ? [unchecked('saved_not_checked', 'the saved filter', 'That needs filter:read on it.')]
-    : [];
-  if (filter !== undefined && readings.length === 0) findings.push(...mistakesIn(await validated(call, filter, {})));
   const checks: FilterCheck[] = [];
+  if (hasFilter && filter === undefined)
+    checks.push({ findings: [unchecked('saved_not_checked', 'the saved filter', 'That needs filter:read on it.')] });
+  if (filter !== undefined && readings.length === 0)
+    checks.push({ findings: mistakesIn(await validated(call, filter, {})) });
   for (const reading of readings) checks.push(await checkOn(call, filter, reading));
-  findings.push(...checks.flatMap((one) => one.findings), ...(consumers.findings ?? []));
+  const findings = [...checks, consumers].flatMap((one) => one.findings ?? []);
   // Only a view has `records`, and it reads one topic.
-  return { ...checks[0], findings: [...new Map(findings.map((one) => [JSON.stringify(one), one])).values()] };
+  return { ...checks.at(-1), findings: [...new Map(findings.map((one) => [JSON.stringify(one), one])).values()] };
 }
 
 async function checkOn(call: RouteCall, filter: ValidateRequest | undefined, reading: Reading): Promise<FilterCheck> {

@@ -171,6 +171,13 @@ describe('still_visible', () => {
   });
 });
 
+it('adds up what many slices and partitions find', async () => {
+  const orders = Array.from({ length: 99 }, (_, id) => ({ ...ORDER, id }));
+  write([{ user: { email: 1 } }, ...orders]);
+  write([...orders, { ...ORDER, note: EMAIL, card: 1 }], {}, 1);
+  await expectFindings({ hash: ['user.email'], hide: ['card'] }, /^mistake still_visible .*`note`/, /1 of 200 recent/);
+});
+
 it('notes that keep hides the keys, if there are any', async () => {
   write([ORDER]);
   await expectFindings({ keep: ['id'] });

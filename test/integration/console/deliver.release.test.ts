@@ -90,14 +90,14 @@ it("leads from a view's topic to its screen, which shows what kcat has committed
   const page = await tabs.open(`${scene.httpAddress}/console/#/topics?q=${name}`);
   await page
     .getByRole('rowheader', { name: `${name} view` })
-    .getByRole('link')
+    .getByRole('link', { name: 'view', exact: true })
     .click();
   const partitions = page.getByRole('table', { name: 'Partitions' });
   await expectSoon(() => partitions.innerText()).toMatch(/Committed\s+End\s+Lag\s+Notes\s+0\s+2\s+5\s+3/);
   await page.getByText('commit only up to their last match').waitFor();
   await shoot(page, 'view-of-kcat');
   await page.goto(`${scene.httpAddress}/console/#/search?broker=kafka&stream=kafka&topic=${name}`);
-  await page.waitForURL(`**/#/view?name=${name}`);
+  await page.getByText('as its consumers get it').waitFor();
 });
 
 it('says that only `winnow ui` serves the address of a view', async () => {

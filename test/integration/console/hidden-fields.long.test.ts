@@ -149,6 +149,7 @@ it('opens a private view by its name for a key that has only its grants', async 
   expect(text).toMatch(/Partition 0, offset 0[^]*[\da-f-]{36}/);
   expect(text).not.toMatch(/ann@|Ann|orders|"us"/);
   expect(await page.getByRole('alert').count()).toBe(0);
+  expect(await page.getByRole('link', { name: 'view', exact: true }).count()).toBe(0);
   await shoot(page, 'hiding-by-name');
 });
 
