@@ -20,10 +20,8 @@ interface ViewFacts extends Pick<StoredView, 'topic'>, Partial<Pick<StoredView, 
 
 const field = '/faults_of';
 
-/** Returns what is saved for a view of faults. If it ever ran, it would select nothing. */
-export function faultsFilterOf(followed: string): Record<'dialect' | 'filter_text' | 'faults_of', string> {
-  return { dialect: 'cel', filter_text: 'false', faults_of: followed };
-}
+/** The expression that is saved for a view of faults, so that it would select nothing if it ever ran. */
+export const NO_RECORD = 'false';
 
 /** Refuses any member beside `faults_of`, but for an empty list. */
 export function checkOnlyFaults(others: object): void {

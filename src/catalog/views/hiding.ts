@@ -8,8 +8,8 @@ type ListName = keyof FieldLists;
 
 const LIST_NAMES = FILTER_OPTION_LIST.flatMap(({ name, heading }) => (heading === 'hiding' ? [name as ListName] : []));
 
-/** The filter of a view that is given only lists. */
-export const EVERY_RECORD = { dialect: 'cel', filter_text: 'true' } as const;
+/** The expression of a view that is given only lists. */
+export const EVERY_RECORD = 'true';
 
 /** Returns the lists among a filter's options, empty ones too. */
 export function listsIn(options: object = {}): FieldLists {

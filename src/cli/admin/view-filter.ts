@@ -46,7 +46,7 @@ export async function chosenViewFilter(
   }
   if (!hasFilter(file, options) && options.revision === undefined) {
     if (status === undefined && hidesFields(lists))
-      return chosenFilter(filters, file, { ...options, where: hiding.EVERY_RECORD.filter_text });
+      return chosenFilter(filters, file, { ...options, where: hiding.EVERY_RECORD });
     // The same filter again is a change too: it takes the service's present secret.
     if (present?.beside['hash'] !== undefined) return changedFilter(present, file, options);
   }

@@ -5,7 +5,7 @@
  * Invariant: equal entries are written as equal text.
  */
 import * as naming from '../../catalog/naming.js';
-import { checkOnlyFaults, faultsFilterOf } from '../../catalog/views/fault-views.js';
+import { checkOnlyFaults, NO_RECORD } from '../../catalog/views/fault-views.js';
 import { checkListsOfSaved, EVERY_RECORD, listsIn, withoutLists } from '../../catalog/views/hiding.js';
 import { ServiceError } from '../../client/errors.js';
 import { parseToml, tomlValue } from '../../config/toml.js';
@@ -89,12 +89,12 @@ function viewEntryOf(name: string, table: Table): ApplyEntry {
   if (faults_of !== undefined) {
     naming.checkTopicName(name, 'name');
     checkOnlyFaults(others);
-    return entryOf('views', [name], { ...table, filter: faultsFilterOf(faults_of).filter_text });
+    return entryOf('views', [name], { ...table, filter: NO_RECORD });
   }
   if (topic === undefined) refuse('invalid_request', 'topic is required.');
   const lists = listsIn(table);
   if (table.saved !== undefined) checkListsOfSaved(lists);
-  const whole = hidesFields(lists) ? { filter: EVERY_RECORD.filter_text, ...table } : withoutLists(table);
+  const whole = hidesFields(lists) ? { filter: EVERY_RECORD, ...table } : withoutLists(table);
   return { ...entryOf('views', [name], whole), lists };
 }
 

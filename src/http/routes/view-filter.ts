@@ -1,13 +1,14 @@
 /** Reads the filter in a request that creates or changes a view (docs/contract/hidden-fields.md). */
 import type { ViewUse } from '../../catalog/catalog.js';
 import { checkTopicName } from '../../catalog/naming.js';
-import { checkOnlyFaults, faultsFilterOf } from '../../catalog/views/fault-views.js';
+import { checkOnlyFaults, NO_RECORD } from '../../catalog/views/fault-views.js';
 import * as hiding from '../../catalog/views/hiding.js';
 import type { StoredView } from '../../catalog/views/view.js';
 import { livingOf } from '../../catalog/views/views.js';
 import { MANAGE_VIEW } from '../../core/access/caller.js';
 import { type FieldLists, hidesFields } from '../../core/options/filter-options.js';
 import { viewKey } from '../../core/view-key.js';
+import { expressionEntry } from '../../scan/expression-entry.js';
 import type { PutViewRequest } from '../../wire/views.js';
 import type { Warning } from '../../wire/warnings.js';
 import type { RouteCall } from '../route.js';
@@ -24,11 +25,11 @@ export function withText(wanted: WantedFilter, isReplacing: boolean): WantedFilt
   const { faults_of, ...others } = wanted;
   if (faults_of !== undefined) {
     checkOnlyFaults(others);
-    return faultsFilterOf(faults_of);
+    return { ...expressionEntry(NO_RECORD), faults_of };
   }
   const { filter, filter_text, filter_id, revision } = wanted;
   const hasOnlyLists = (filter ?? filter_text ?? filter_id ?? revision) === undefined && hidesFields(wanted);
-  return hasOnlyLists && !isReplacing ? { ...hiding.EVERY_RECORD, ...wanted } : wanted;
+  return hasOnlyLists && !isReplacing ? { ...expressionEntry(hiding.EVERY_RECORD), ...wanted } : wanted;
 }
 
 export async function viewUseOf(call: RouteCall, wanted: WantedFilter): Promise<ViewUse> {
