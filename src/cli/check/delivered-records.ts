@@ -16,6 +16,7 @@ import type { ServiceAccess } from '../admin/service-command.js';
 import { type CommandOutput, EXIT_TROUBLE } from '../command-output.js';
 import { EXIT_DELIVERS, EXIT_NONE } from '../explain/preview.js';
 import { placeText } from '../explain/range.js';
+import { EXPRESSION_DIALECT } from '../filter-options.js';
 import { shown } from '../terminal-text.js';
 import { printWarnings } from '../warnings.js';
 
@@ -111,7 +112,7 @@ async function search(
   const found = winnow.search({
     source: { stream, topic: name },
     broker: stream,
-    filter: { dialect: EVERY_RECORD.dialect, filter: EVERY_RECORD.filter_text },
+    filter: { dialect: EXPRESSION_DIALECT, filter: EVERY_RECORD },
     ...range,
     limit,
     deadline_ms: SEARCH_MS,

@@ -8,7 +8,7 @@ import { livingOf } from '../../catalog/views/views.js';
 import { MANAGE_VIEW } from '../../core/access/caller.js';
 import { type FieldLists, hidesFields } from '../../core/options/filter-options.js';
 import { viewKey } from '../../core/view-key.js';
-import { expressionEntry } from '../../scan/expression-entry.js';
+import { expressionEntry } from '../../run/definition.js';
 import type { PutViewRequest } from '../../wire/views.js';
 import type { Warning } from '../../wire/warnings.js';
 import type { RouteCall } from '../route.js';
