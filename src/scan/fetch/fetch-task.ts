@@ -44,7 +44,7 @@ export interface LeaderTerms {
   readonly room: number;
   /** True if the leader's first record is kept even if it doesn't fit. */
   readonly isFirst: boolean;
-  /** True if the leader goes on after a fault that would stop it. The reply then has it in `faults`. */
+  /** True if the leader goes on after any fault, whatever its policy. The reply then has each in `faults`. */
   readonly listsFaults?: true;
 }
 

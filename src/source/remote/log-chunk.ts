@@ -38,7 +38,7 @@ export interface LogChunk {
   readonly aborted: readonly AbortedTransaction[];
   /** The leader epochs of this chunk, and of what was read before it. */
   readonly epochs?: readonly EpochRun[];
-  /** Only of a view: the records at which its consumers stop, ascending. They aren't in `bytes`. */
+  /** Only of a view: its faults, ascending. They aren't in `bytes`. */
   readonly faults?: readonly RecordFault[];
 }
 
