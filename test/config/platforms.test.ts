@@ -106,6 +106,7 @@ describe('a secret in a file', () => {
       'auth.keys',
       'auth.jwt_key',
       'kafka.broker',
+      'views.hash_secret',
       'schemas.registry_url',
       'schemas.registry_token',
       'catalog.url',

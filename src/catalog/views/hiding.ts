@@ -1,4 +1,4 @@
-/** Keeps a view from losing `keep`, `hide` and `hash` by accident (docs/contract/hidden-fields.md, "Options"). */
+/** Keeps a view from losing `keep`, `hide` and `hash` by accident (docs/contract/hidden-fields.md, "The lists"). */
 import { refuse } from '../../core/error-codes.js';
 import { type FieldLists, FILTER_OPTION_LIST, hidesFields } from '../../core/options/filter-options.js';
 import { commandText } from '../../core/shell-word.js';
