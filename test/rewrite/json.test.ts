@@ -110,6 +110,18 @@ describe('a member that a JSON Schema requires', () => {
     expect(payloadOf({ hide: 'a,b' }, '{"a":"secret","b":1}', schema)).toBe(`{"a":${empty}}`);
   });
 
+  test.each([
+    ['#user', { $anchor: 'user' }],
+    ['#user', { $id: '#user' }],
+    ['urn:shop:user', { $id: 'urn:shop:user' }],
+    ['user.json', { $id: 'https://example.org/user.json' }],
+    ['order.json#/$defs/user', {}],
+  ])('is found through the reference %s to %j', ($ref, name) => {
+    const user = { ...name, required: ['a'], properties: { a: { type: 'string' } } };
+    const schema = { $id: 'https://example.org/order.json', properties: { u: { $ref } }, $defs: { user } };
+    expect(payloadOf({ hide: 'u.a' }, '{"u":{"a":"secret"}}', schema)).toBe('{"u":{"a":""}}');
+  });
+
   test('gets a constant with all its digits', () => {
     const schema = '{"required":["a"],"properties":{"a":{"enum":[9007199254740993,1]}}}';
     expect(payloadOf({ hide: 'a' }, '{"a":1}', schema)).toBe('{"a":9007199254740993}');

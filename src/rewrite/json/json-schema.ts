@@ -2,13 +2,13 @@
  * What a JSON Schema means for hiding: which members a record must keep, and the empty value that each then gets
  * (docs/contract/hidden-fields.md "What a hidden field becomes"). It validates nothing.
  */
-import { unescape } from 'node:querystring';
 import type { JsonDocument } from '../../core/json/exact-json.js';
 import type { JsonNode } from '../../core/json/json-node.js';
 import { SCHEMA_DEPTH_MAX } from '../../core/limits/limits.js';
 import { NOT_REWRITABLE } from '../../core/record/verdict.js';
 import { RewriteFault } from '../fault.js';
-import { listIn, memberOf, readSchema, textIn, textsIn } from './nodes.js';
+import { listIn, memberOf, readSchema, textsIn } from './nodes.js';
+import { targetsIn } from './references.js';
 
 /**
  * The work for one empty value, in subschemas visited and characters written. References can double both at each
@@ -72,10 +72,11 @@ export class Shape {
 
 class SchemaFile {
   readonly document: JsonDocument;
-  private readonly targets = new Map<string, JsonNode | undefined>();
+  private readonly targets: ReadonlyMap<JsonNode, JsonNode | undefined>;
 
   constructor(document: JsonDocument) {
     this.document = document;
+    this.targets = targetsIn(document.root);
   }
 
   /** Adds all subschemas that describe the same value, with so many branches of each choice. */
@@ -91,23 +92,8 @@ class SchemaFile {
 
   /** Returns the subschemas of `$ref` and `allOf`. */
   alsoRequiredBy(schema: JsonNode): JsonNode[] {
-    const ref = textIn(schema, '$ref');
-    if (ref !== undefined && !this.targets.has(ref)) this.targets.set(ref, this.targetOf(ref));
-    const target = ref === undefined ? undefined : this.targets.get(ref);
+    const target = this.targets.get(schema);
     return [...(target ? [target] : []), ...listIn(schema, 'allOf')];
-  }
-
-  private targetOf(ref: string): JsonNode | undefined {
-    const { root } = this.document;
-    const [file, pointer = ''] = ref.split('#');
-    const [anchor, ...steps] = unescape(pointer).split('/');
-    if (anchor !== '' || (file !== '' && file !== textIn(root, '$id'))) return undefined;
-    let node: JsonNode | undefined = root;
-    for (const step of steps) {
-      const name = step.replaceAll('~1', '/').replaceAll('~0', '~');
-      node = node?.kind === 'array' ? node.items[Number(name)] : memberOf(node, name);
-    }
-    return node;
   }
 }
 
