@@ -55,6 +55,11 @@ export class FieldRule {
     else this.action = staysThere ? 'enter' : 'hide';
   }
 
+  /** True if a member that no path names is delivered. */
+  get keepsUnlisted(): boolean {
+    return this.paths.keep === null;
+  }
+
   /** Returns the rule for a member of a value that is entered. It allocates, so ask once for each field of a schema. */
   member(name: string, aliases: readonly string[] = []): FieldRule {
     return this.below(name, [name, ...aliases].map(inLowerCase));
@@ -67,7 +72,7 @@ export class FieldRule {
     if (members !== undefined) {
       for (const member of members) if (isAt(member, bytes, start)) return member.rule;
     }
-    return this.paths.keep === null ? KEPT : HIDDEN;
+    return this.keepsUnlisted ? KEPT : HIDDEN;
   }
 
   private below(exactName: string | undefined, lowerNames: readonly string[]): FieldRule {

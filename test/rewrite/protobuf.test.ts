@@ -163,6 +163,16 @@ describe.each([
   });
 });
 
+it.each([{ hide: 'tags.value' }, { hash: 'tags.key' }, { keep: 'tags', hide: 'tags.value.email' }])(
+  'a list of map entries is not delivered with %j, which may mean a field of each',
+  (lists) => {
+    const schema = message('repeated TagsEntry tags = 1; message TagsEntry { string key = 1; string value = 2; }');
+    const stored = sized(1, sized(1, 'ann'), sized(2, 'secret'));
+    expect(rewritten(schema, lists, stored)).toBe('not_rewritable');
+    expect(rewritten(message('map<string, string> tags = 1;'), lists, stored)).toEqual(stored);
+  },
+);
+
 it.each([
   ['int32', '-7', int(1, -7)],
   ['int32', '5', int(1, 2 ** 32 + 5)],

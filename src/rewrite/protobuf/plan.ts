@@ -80,16 +80,23 @@ export class EntryPlan {
   readonly keyType: ProtobufField['type'];
   readonly keyTag: number;
   readonly valueTag: number;
+  /**
+   * Set if a path such as `tags.value` may mean that field of every entry, as it can in a filter. Taken as a map's key,
+   * it would hide nothing.
+   */
+  readonly ambiguous: FieldRule | undefined;
   private readonly value: ProtobufField;
   private readonly valuePlans = new Map<FieldRule, FieldPlan>();
 
-  constructor({ byNumber }: ProtobufMessage, rule: FieldRule) {
+  constructor({ byNumber, fields, isWrittenEntry }: ProtobufMessage, rule: FieldRule) {
     const key = byNumber.get(1)!;
     this.rule = rule;
     this.value = byNumber.get(2)!;
     this.keyType = key.type;
     this.keyTag = ownTagOf(key);
     this.valueTag = ownTagOf(this.value);
+    const ofFields = isWrittenEntry === true && rule.keepsUnlisted ? fields.map(({ name }) => rule.member(name)) : [];
+    this.ambiguous = ofFields.find(({ action }) => action !== 'keep');
   }
 
   valueUnder(rule: FieldRule): FieldPlan {

@@ -121,6 +121,8 @@ class ProtobufRewriter implements ValueRewriter {
   private entry(plan: EntryPlan, entryStart: number, depth: number): void {
     const { reader } = this;
     if (depth > this.tools.maxDepth) tooDeep();
+    if (plan.ambiguous !== undefined)
+      cannotEnter(plan.ambiguous, 'a list of map entries, where it may mean one key or a field of every entry');
     const head = reader.at;
     const outerEnd = reader.narrow();
     const first = reader.at;
