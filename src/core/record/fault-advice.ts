@@ -84,7 +84,7 @@ const CAUSE_REMEDIES: Readonly<Record<Cause, string>> = {
     'Read again from this offset in a few seconds, as a Kafka consumer does by itself. Then find the producer whose records name unknown schemas.',
   encrypted:
     'Winnow has no keys, so test only fields that are not encrypted. Or set the fault policy to pass, except in a view that is private or hides fields: such records are then delivered unjudged, and the consumer must test them after it decrypts them.',
-  key: "If the keys are binary numbers, they only seem to name a schema: test bigEndian(record.key) instead. Otherwise the registry must have the key's schema.",
+  key: "If the keys are binary numbers, they only seem to name a schema: test bigEndian(record.key) instead. A view can keep or hide such keys, but can't hash them. Otherwise the registry must have the key's schema.",
   reader: 'Use a reader schema that can read this schema, or none.',
   notListed: "Add the schema's id to the filter's schema_refs. Reading then goes on at this record.",
   notInRegistry:
@@ -178,11 +178,12 @@ export function groupAdvice(
   if (faults.some((fault) => NEEDS_OTHER_FILTER.has(causeOf(fault) ?? fault.reason)))
     advice.push(`To change the filter or its options, run ${change()} with the new ones. The offsets stay.`);
   if (skipHint === undefined) return advice;
+  const drop = `To leave out all such records, run ${change('--fault-policy drop')}.`;
   if (faults.some(({ reason }) => reason === 'too_large' || reason === 'too_deep')) {
     const pass = `To deliver such records whether they match or not, run ${change('--fault-policy pass')}.`;
-    return [...advice, kind === 'view' ? `${pass} A view that is private or hides fields refuses that.` : pass];
+    if (kind !== 'view') return [...advice, pass];
+    return [...advice, `${pass} A view that is private or hides fields refuses that.`, drop, skipHint];
   }
-  const drop = `To leave out all such records, run ${change('--fault-policy drop')}.`;
   if (!faults.some(maySkip))
     return faults.some(({ reason }) => reason === 'not_rewritable') ? [...advice, drop, skipHint] : advice;
   return [

@@ -215,6 +215,8 @@ class FetchPass {
       const nowMs = clock.nowMs();
       batcher.tookMs += nowMs - beforeMs;
       beforeMs = nowMs;
+      // Neither its size nor `work` tells how long a record takes to rewrite.
+      if (nowMs > overdueAtMs) control.endSlice();
     }
   }
 

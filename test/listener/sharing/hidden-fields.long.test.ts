@@ -98,6 +98,34 @@ describe.each(['true', 'false'])('with kafka.fetch_once %s', (fetch_once) => {
       expect(got[6]).toMatchObject([faultOf(end + 1, UNHASHABLE, 'not_rewritable')]);
     });
 
+    it('take several turns for a small record with many hashes, so that no worker is killed', async () => {
+      const base = stage.base();
+      const readers: Consumer[] = [];
+      for (let at = 0; at < 8; at++) readers.push(await readerOf(base, `v${at}`, { hash: ['email', `f${at}`] }));
+      const passes = vi.spyOn(SharedProgram.prototype, 'notePass');
+      onTestFinished(() => passes.mockRestore());
+      const readAll = () => Promise.all(readers.map((reader) => readTo(reader, base.log().end)));
+      while (!passes.mock.calls.some(([{ length }]) => length === readers.length)) {
+        base.log().append([SOUND]);
+        await readAll();
+      }
+      passes.mockClear();
+      base.log().append([JSON.stringify({ kind: 'a', email: Array(15_000).fill('x') })]);
+      expect((await readAll()).flat()).toHaveLength(readers.length);
+      expect(passes.mock.calls.map(([, slow]) => slow.length)).not.toContain(readers.length);
+    });
+
+    it('name a way past a record that is too large once it is rewritten', async () => {
+      const base = stage.base();
+      base.log().append([JSON.stringify({ kind: 'a', email: Array(30_000).fill('x') }), SOUND]);
+      const reader = await readerOf(base, 'a', HIDING);
+      await reader.poll();
+      const advised = `view change ${reader.place.topic} --fault-policy drop`;
+      expect((await run(`view show ${reader.place.topic}`)).out).toContain(advised);
+      expect(await run(advised)).toMatchObject({ code: 0 });
+      expect(await readTo(reader, 2)).toMatchObject([{ offset: 1 }]);
+    });
+
     it('take no result that was kept for them before their lists changed', async () => {
       const base = stage.base();
       const [leader, follower] = [await readerOf(base, 'a', {}), await readerOf(base, 'b', {})];
