@@ -1,11 +1,12 @@
 /** How routes, client and commands save `keep`, `hide`, `hash` and `faults_of` (docs/contract/hidden-fields.md). */
 import { createHash } from 'node:crypto';
-import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
+import { afterEach, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { listsIn } from '../../src/catalog/views/hiding.js';
 import { cel, Winnow } from '../../src/client/client.js';
 import { ACTIONS } from '../../src/core/access/permission.js';
 import { Stage } from '../listener/sharing/stage.js';
 import { winnow } from '../support/command.js';
+import { serviceWith } from '../support/http-service.js';
 
 const [EU, UK] = [cel`region == "eu"`, cel`region == "uk"`];
 const LISTS = { hide: ['card'], hash: ['email'] };
@@ -116,12 +117,49 @@ describe('the lists of a view', () => {
     expect((await run('view change team --hide iban --hash email,card')).error).not.toContain('path_dropped');
   });
 
+  it('are named in a finding only to a key that may read them', async () => {
+    const { findings } = await clientOf('no-read').filters.check({ view: 'team' }, { ...EU, ...LISTS, hide: ['iban'] });
+    expect(findings).toContainEqual(expect.objectContaining({ reason: 'path_dropped' }));
+    expect(JSON.stringify(findings)).not.toContain('card');
+  });
+
+  it.each([
+    ['--hide iban', true],
+    ['--hide card.number', true],
+    ['--hide iban --keep Card.number', true],
+    ['--hide iban --keep payload', true],
+    ['--hide iban --keep id', false],
+    ['--hide payload.CARD', false],
+  ])('lose a path in view preview %s: %s', async (flags, isLost) => {
+    const { error } = await run(`view preview team ${flags}`);
+    expect(error).toContain('not_private');
+    expect(/path_dropped.*--hide '?card,/.test(error)).toBe(isLost);
+  });
+
+  it('get only a note if keep loses a path', async () => {
+    await run('view change team --keep id,total');
+    const error = expect.stringMatching(/path_dropped.*lacks total.*no longer/);
+    expect(await run('view change team --keep id --strict')).toMatchObject({ code: 0, error });
+  });
+
+  it('are a likely mistake if they both hide and hash a path', async () => {
+    expect(await run('view change team --hide card,email --strict')).toMatchObject(refusedWith('hash_hidden'));
+  });
+
+  it('are replaced by their flags, as the help says', async () => {
+    expect((await run('view change --help')).out).toContain('replaces its whole list');
+  });
+
+  it('come with advice on view change --private', async () => {
+    expect(await run('view change team --private')).toMatchObject(refusedWith('winnow view delete team'));
+  });
+
   it('are emptied one by one, also for a saved filter', async () => {
     await clientOf().filters.register({ ...EU, name: base });
     expect(await run(`view change team --saved ${base} --hide=`)).toMatchObject(refusedWith("--hash ''"));
     await run('view change team --hide=');
     expect(await savedLists()).toEqual({ hash: LISTS.hash });
-    expect(await run(`view change team --saved ${base} --hash=`)).toMatchObject({ code: 0 });
+    expect(await run(`view change team --saved ${base} --hash= --strict`)).toMatchObject({ code: 0 });
     expect(await savedLists()).toEqual({});
   });
 
@@ -222,6 +260,27 @@ describe('apply', () => {
     expect((await run('apply -', file)).out).toMatch(/- hide = [^]*! Without hide.* Without hash/);
     expect(await savedLists()).toEqual({});
     expect((await run('apply -', file)).out).toContain('No changes.');
+  });
+
+  it('with --strict refuses a list that has lost a path, and takes empty lists', async () => {
+    const apply = (lines: string) => run('apply - --strict', fileWith(`filter = "true"\n${lines}`));
+    expect(await apply('hide = ["iban"]\nhash = ["email"]')).toMatchObject(refusedWith('hide = ["card","iban"]'));
+    expect(await apply('hide = []\nhash = ["email"]')).toMatchObject({ code: 0 });
+    expect(await apply('hash = []')).toMatchObject({ code: 0 });
+  });
+
+  it('tells of a new secret, which under --strict only view change alone takes', async () => {
+    const replica = await serviceWith({ ...stage.env, WINNOW_VIEWS_HASH_SECRET: 't'.repeat(32) });
+    onTestFinished(() => replica.close());
+    const there = (words: string, input = '') => winnow([...words.split(' '), '--address', replica.address], input);
+    const file = fileWith('hide = ["card"]\nhash = ["email"]');
+    const error = expect.stringMatching(/hash_secret.*consumers wait/);
+    expect(await there('apply -', file)).toMatchObject({ code: 0, out: expect.stringContaining('No changes.'), error });
+    expect(await there('view preview team')).toMatchObject({ error });
+    expect(await there('apply - --strict', `${file}fault_policy = "drop"`)).toMatchObject({ code: 2, error });
+    expect(await there('view change team --fault-policy drop --strict')).toMatchObject({ code: 2, error });
+    expect(await there('view change team --strict')).toMatchObject({ code: 0 });
+    expect(await there('view change team --fault-policy drop --strict')).toMatchObject({ code: 0 });
   });
 
   it.each([

@@ -107,7 +107,11 @@ export function membershipLines({
 }
 
 /** The lines that a status adds to `winnow group show` and `winnow view show`. */
-export function statusMembers(status: Figures, subject: GroupOrView): PrintedMember[] {
+export function statusMembers(
+  status: Figures,
+  subject: GroupOrView,
+  ownAdvice?: (fault: NamedFault, skip: string) => string[] | undefined,
+): PrintedMember[] {
   const { listener, partitions, waiting = [], left_out: leftOut, examined, unvalidated } = status;
   const members: PrintedMember[] = [];
   if (listener !== undefined) {
@@ -140,7 +144,7 @@ export function statusMembers(status: Figures, subject: GroupOrView): PrintedMem
     const skip = `To go on without the record: ${skipCommand(subject, fault)}`;
     members.push(
       ['stuck', `partition ${id} at ${offset}: ${faultText(fault)}`],
-      ...groupAdvice([fault], skip, subject).map(adviceMember),
+      ...(ownAdvice?.(fault, skip) ?? groupAdvice([fault], skip, subject)).map(adviceMember),
     );
     if (fault.reason !== 'source_changed' || subject.kind !== 'group') continue;
     const reset = commandText('winnow group reset', subject.names, `--partition ${id} --to earliest`);

@@ -126,7 +126,7 @@ export async function previewView(
       : printDiff({ reply: { ...reply, ...delivery } }, options, output, () => advise, CHANGE_TITLES);
   if (delivery === undefined) return code;
   const told = 'funnel' in reply ? reply.warnings : reply.warnings?.b;
-  printDelivery(output, delivery, told, options.json === true);
+  printDelivery(output, view, delivery, told, options.json === true);
   const fails = delivery.findings.some(({ level, reason }) => level === 'mistake' && reason === 'not_rewritable');
   return fails ? EXIT_TROUBLE : code;
 }

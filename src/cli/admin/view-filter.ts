@@ -8,8 +8,7 @@ import * as hiding from '../../catalog/views/hiding.js';
 import type { SavedFilters } from '../../client/filters.js';
 import type { ViewFaults, ViewFilter } from '../../client/view.js';
 import { refuse } from '../../core/error-codes.js';
-import { type FieldLists, hidesFields } from '../../core/options/filter-options.js';
-import type { Finding } from '../../wire/filter-request.js';
+import { hidesFields } from '../../core/options/filter-options.js';
 import type { ViewStatus } from '../../wire/views.js';
 import { hasFilter, hasOptions } from '../filter-options.js';
 import { optionFlags, optionsFrom } from '../option-flags.js';
@@ -51,17 +50,4 @@ export async function chosenViewFilter(
     if (present?.beside['hash'] !== undefined) return changedFilter(present, file, options);
   }
   return chosenFilter(filters, file, options, present);
-}
-
-/** Whoever gives `--hide email` to a view that hides `card` may mean both. An empty list leaves no such doubt. */
-export function unhiddenFindings(before: FieldLists, after: FieldLists): Finding[] {
-  const covered = [...(after.hide ?? []), ...(after.hash ?? [])];
-  return (['hide', 'hash'] as const).flatMap((list): Finding[] => {
-    const lost = (before[list] ?? []).filter((path) => !covered.some((one) => `${path}.`.startsWith(`${one}.`)));
-    if (lost.length === 0 || !after[list]?.length) return [];
-    const hint =
-      `--${list} replaces the view's whole list, which then lacks ${lost.join(', ')}. ` +
-      'If consumers must not get those values, repeat the paths.';
-    return [{ level: 'mistake', pointer: '', reason: 'path_dropped', hint }];
-  });
 }

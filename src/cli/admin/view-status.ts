@@ -92,8 +92,9 @@ export function viewLines(status: ViewStatus): string[] {
   const lines = definitionLines(status, [
     ...warnings.map(({ reason, hint }): PrintedMember => ['warning', `${reason}. ${hint}`]),
     ['address', status.address],
-    ...statusMembers(status, subjectOf(status)),
-    ['advice', hideHint(status)],
+    ...statusMembers(status, subjectOf(status), ({ reason }, skip) =>
+      reason === 'not_rewritable' ? rewriteAdvice(status, skip) : undefined,
+    ),
     ...fetchingMembers(status),
     ['no match', noMatchHint(status)],
     ...groups,
@@ -124,12 +125,18 @@ function fetchingMembers({ topic, fetching, private: isPrivate }: ViewStatus): P
   ];
 }
 
-/** `--hide` replaces the list, so the command repeats what is hidden already. */
-function hideHint({ name, revision, partitions }: ViewStatus): string | undefined {
-  const isStuck = partitions.some(({ stuck, last_fault }) => stuck && last_fault?.reason === 'not_rewritable');
-  if (!isStuck || revision === undefined) return undefined;
-  const paths = [...(listsIn(revision.beside).hide ?? []), 'PATH'].join(',');
-  return `To hide the field PATH too: ${commandText('winnow view change', [name], `--hide ${shellWord(paths)}`)}`;
+/** The mildest cure comes first. `--hide` replaces the list, so its command repeats what is hidden already. */
+function rewriteAdvice({ name, revision }: ViewStatus, skip: string): string[] {
+  const change = (flag: string): string => commandText('winnow view change', [name], flag);
+  const faults = commandText('winnow view create', [`${name}-faults`], `--faults-of ${shellWord(name)}`);
+  const paths = [...(listsIn(revision?.beside).hide ?? []), 'PATH'].join(',');
+  const hide = revision ? ` If no consumer needs it: ${change(`--hide ${shellWord(paths)}`)}` : '';
+  return [
+    `If the record is wrong, mend its producer. ${skip}`,
+    `To leave out all such records: ${change('--fault-policy drop')}`,
+    `To still see them: ${faults}`,
+    `Hiding the field PATH takes it from all records, so nobody can join on it.${hide}`,
+  ];
 }
 
 /** A misspelt field matches nothing, and is no fault. A preview finds it. */

@@ -3,21 +3,19 @@
  *
  * Exit codes: 0 success, 2 the service refused or was unreachable. `preview` has its own (`preview-commands.ts`).
  */
-import type { Command } from 'commander';
+import { type Command, Option } from 'commander';
 import { checkFollowable, checkSameKind } from '../../catalog/views/fault-views.js';
-import { withoutLists } from '../../catalog/views/hiding.js';
+import { checkSamePrivacy } from '../../catalog/views/privacy.js';
 import type { Warned } from '../../client/change.js';
-import type { View, ViewFaults, ViewFilter } from '../../client/view.js';
+import type { View, ViewFaults } from '../../client/view.js';
 import { refuse } from '../../core/error-codes.js';
 import type { FilterCheck } from '../../wire/filter-request.js';
 import type { ViewObject, ViewStatus } from '../../wire/views.js';
-import { checkFirst, decide } from '../check/check-first.js';
-import { keyboardFor } from '../check/question.js';
+import { checkFirst } from '../check/check-first.js';
 import { aliasLines } from '../check/registry-alias.js';
 import { countOf } from '../command-output.js';
-import { filterOptions } from '../filter-options.js';
+import { filterOptions, hasFilter, hasOptions } from '../filter-options.js';
 import { aligned } from '../terminal-text.js';
-import { printWarnings } from '../warnings.js';
 import { APPLIES_FROM_NOW, type ChoiceArguments, resetOption } from './chosen-filter.js';
 import { lostViewsIn, lostViewText, summaryOf } from './kafka-readers.js';
 import { type PreviewArguments, previewView, viewPreviewOptions } from './preview-commands.js';
@@ -31,7 +29,7 @@ import {
 } from './service-command.js';
 import { grantLines } from './view-access.js';
 import { type DeleteArguments, deleteOptions, deleteView } from './view-delete.js';
-import { chosenFaults, chosenViewFilter, unhiddenFindings, viewChoiceOptions } from './view-filter.js';
+import { chosenFaults, chosenViewFilter, viewChoiceOptions } from './view-filter.js';
 import { definitionLines, isServed, VIEW_HEADINGS, viewLines, viewRow } from './view-status.js';
 
 const EXAMPLES = `
@@ -46,6 +44,10 @@ Examples:
   winnow view change eu-orders --where 'region in ["eu", "uk"]'
   winnow view change eu-orders --fault-policy drop
   winnow view skip eu-orders --partition 0 --offset 41`;
+
+const LISTS_HELP = `
+Each of --keep, --hide and --hash replaces its whole list, so repeat the paths
+that stay. A list that you leave out is kept, and --hide '' removes one.`;
 
 /** The options of all these commands. Each has only those that it declares. */
 interface ViewArguments extends ServiceArguments, ChoiceArguments, DeleteArguments {
@@ -94,13 +96,16 @@ export function register(program: Command): void {
       .option('--topic <name>', 'the topic whose records the view filters; required without --faults-of')
       .option('--private', 'let consumers read it with an ACL on the view alone, and no right on that topic'),
   );
-  viewChoiceOptions(command('change', "replace a view's filter, or only some of its options", change)).addOption(
-    resetOption(),
-  );
+  viewChoiceOptions(command('change', "replace a view's filter, or only some of its options", change))
+    .addOption(resetOption())
+    // It is taken only to say how a view becomes private.
+    .addOption(new Option('--private').hideHelp())
+    .addHelpText('after', LISTS_HELP);
   const about = "try a view's filter on the newest records; with a new filter, show which records would come and go";
   viewPreviewOptions(filterOptions(serviceCommand(parent, 'preview', about).argument('<name>', 'name of the view')))
     .option('--filter <file>', 'file with the new filter, - for standard input')
     .addOption(resetOption())
+    .addHelpText('after', LISTS_HELP)
     .action((name: string, names: string[], options: PreviewArguments) =>
       withService('view preview', options, (access) => previewView(access, name, names, options)),
     );
@@ -140,15 +145,10 @@ async function create(call: ViewCall): Promise<Result> {
   const filter = faults ? undefined : await chosenViewFilter(winnow.filters, file, options);
   const privacy = { private: options.private };
   const target = { view: name, topic, ...privacy };
-  const created = await checkFirst(
-    call,
-    { target, filter: filter && toCheck(filter), file },
-    options,
-    async (check) => ({
-      ...(await view.create(topic, faults ?? filter!, privacy)),
-      check,
-    }),
-  );
+  const created = await checkFirst(call, { target, filter, file }, options, async (check) => ({
+    ...(await view.create(topic, faults ?? filter!, privacy)),
+    check,
+  }));
   const { registry_url } = created.check;
   const alias = registry_url === undefined ? [] : [...aliasLines(registry_url, name, topic), ''];
   return described(call, created, (status) => [
@@ -156,11 +156,6 @@ async function create(call: ViewCall): Promise<Result> {
     ...(status.access ? [...grantLines(status.access), ''] : []),
     whereToRead(status),
   ]);
-}
-
-/** Empty lists beside a saved filter mean something only to the change. */
-function toCheck(filter: ViewFilter): ViewFilter {
-  return 'filter' in filter ? filter : withoutLists(filter);
 }
 
 async function baseOfFaults({ winnow, options }: ViewCall, { faults_of }: ViewFaults): Promise<string> {
@@ -178,6 +173,7 @@ function whereToRead(status: ViewObject & Partial<ViewStatus>): string {
 
 async function change(call: ViewCall): Promise<Result> {
   const { winnow, view, file, options } = call;
+  if (options.private) checkSamePrivacy(await view.status(), true);
   const faults = chosenFaults(file, options);
   if (faults)
     return described(call, { ...(await view.change(faults)), check: { findings: [] } }, () => [APPLIES_FROM_NOW]);
@@ -189,12 +185,10 @@ async function change(call: ViewCall): Promise<Result> {
   if (isOwn && status.revision === undefined && options.resetOptions !== true)
     refuse('forbidden', "Keeping the filter's options requires filter:read. Give them all, with --reset-options.");
   const filter = await chosenViewFilter(winnow.filters, file, options, status);
-  const unhidden = unhiddenFindings(status.revision?.beside ?? {}, filter);
-  printWarnings(call.output, unhidden, undefined);
-  await decide(unhidden, options, keyboardFor(file));
+  const isSameFilter = isOwn && !hasFilter(file, options) && !hasOptions(options) && !options.resetOptions;
   const changed = await checkFirst(
     call,
-    { target: { view: call.name }, filter: toCheck(filter), file },
+    { target: { view: call.name }, filter, file, meant: isSameFilter ? 'hash_secret' : undefined },
     options,
     async (check) => ({
       ...(await view.change(filter, { ifChangedAt: status.changed_at })),

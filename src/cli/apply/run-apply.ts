@@ -8,6 +8,7 @@ import { figure } from '../terminal-text.js';
 import { warningLines } from '../warnings.js';
 import { entriesIn, exported, inOrder, linesOf, placed, tableOf } from './catalog-file.js';
 import { checkPlan, refuseMisspeltMove } from './check-plan.js';
+import { headingOf } from './entry.js';
 import { Planner, type ApplyStep } from './plan.js';
 import { readCatalog } from './read-catalog.js';
 
@@ -36,7 +37,8 @@ export async function applyFile(access: ServiceAccess, file: string, options: Ap
   const { output } = access;
   const { dryRun, json, prune = false } = options;
   const wanted = entriesIn(readText(file));
-  const { steps, left } = await new Planner(access, await readCatalog(access), wanted, prune).plan();
+  const held = await readCatalog(access);
+  const { steps, left } = await new Planner(access, held, wanted, prune).plan();
   const findings = await checkPlan(access, steps, wanted);
   const keyboard = keyboardFor(file);
   const warn = (heading: string, warnings: readonly Warning[] = []): void => {
@@ -47,6 +49,13 @@ export async function applyFile(access: ServiceAccess, file: string, options: Ap
     await decide([...findings.values()].flat(), options, dryRun ? undefined : keyboard);
   };
   for (const [heading, found] of findings) warn(heading, worthTelling(found, options, keyboard));
+  // A new secret is no difference, so no check has told of it for a view that stays as it is.
+  for (const { name, problems } of held.views.values()) {
+    const heading = headingOf('views', name);
+    const problem = problems.find(({ code }) => code === 'hash_secret');
+    if (problem !== undefined && !findings.has(heading))
+      warn(heading, [{ pointer: '', reason: problem.code, hint: `Its consumers wait. ${problem.detail}` }]);
+  }
   if (!dryRun) await mayGoOn();
   for (const [done, step] of steps.entries()) {
     const { heading, before, after } = step;

@@ -34,6 +34,8 @@ export interface Proposal {
   readonly target: CheckTarget;
   readonly filter: ViewFilter | undefined;
   readonly file: string | undefined;
+  /** The reason of a finding that only tells what the command was run for. */
+  readonly meant?: string | undefined;
 }
 
 /**
@@ -42,15 +44,16 @@ export interface Proposal {
  */
 export async function checkFirst<Reply extends { readonly warnings?: readonly Warning[] }>(
   { winnow, output }: ServiceAccess,
-  { target, filter, file }: Proposal,
+  { target, filter, file, meant }: Proposal,
   options: CheckArguments,
   change: (check: FilterCheck) => Promise<Reply>,
 ): Promise<Reply> {
   const text = filter && 'filter' in filter && typeof filter.filter === 'string' ? filter.filter : undefined;
   const keyboard = keyboardFor(file);
   const check = await winnow.filters.check(target, filter);
-  printWarnings(output, worthTelling(check.findings, options, keyboard), text);
-  await decide(check.findings, options, keyboard);
+  const findings = check.findings.filter(({ reason }) => reason !== meant);
+  printWarnings(output, worthTelling(findings, options, keyboard), text);
+  await decide(findings, options, keyboard);
   const reply = await change(check);
   printWarnings(output, besides(check.findings, reply.warnings), text);
   return reply;

@@ -26,8 +26,6 @@ const VALUE_BYTES_MAX = 16 * 1024;
 /** A view with few records may have to read all of a long base to find them. */
 const SEARCH_MS = 10_000;
 
-const RANDOM_SECRET = 'These hashes are made with a random secret. Consumers get other ones.';
-
 /** The members that `--json` gains. */
 interface Delivery extends Pick<FilterCheck, 'findings' | 'has_random_secret'> {
   readonly delivered: readonly SearchRecord[];
@@ -59,13 +57,17 @@ export async function deliveryOf(
 /** `told` are the warnings that have been printed. */
 export function printDelivery(
   output: CommandOutput,
+  { stream, name }: ViewStatus,
   { findings, delivered, has_random_secret }: Delivery,
   told: readonly Warning[] | undefined,
   isJson: boolean,
 ): void {
   if (!isJson && delivered.length > 0) {
     const lines = ['', 'Some matches, as consumers get them:', ...delivered.flatMap(recordLines)];
-    for (const line of has_random_secret ? [...lines, RANDOM_SECRET] : lines) output.out(line);
+    const random =
+      'These hashes are made with a random secret. Consumers get other ones. To see those, preview the running view ' +
+      `as it is saved, with the grants scan stream:${stream}/${name} broker:${stream}/${name}.`;
+    for (const line of has_random_secret ? [...lines, random] : lines) output.out(line);
   }
   printWarnings(
     output,

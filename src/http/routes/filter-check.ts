@@ -6,10 +6,12 @@
  */
 import type { LogPlace } from '../../catalog/catalog.js';
 import { checkFollowable } from '../../catalog/views/fault-views.js';
-import { withoutLists } from '../../catalog/views/hiding.js';
+import { listsIn, withoutLists } from '../../catalog/views/hiding.js';
 import { checkPrivateFilter } from '../../catalog/views/privacy.js';
+import { mayDo } from '../../core/access/caller.js';
 import type { Action } from '../../core/access/permission.js';
 import { refuse } from '../../core/error-codes.js';
+import type { FieldLists } from '../../core/options/filter-options.js';
 import { viewKey } from '../../core/view-key.js';
 import { VIEW_MEMBERS } from '../../wire/filter-options.js';
 import { type FilterCheck, FilterCheckSchema, type Finding } from '../../wire/filter-request.js';
@@ -21,12 +23,13 @@ import {
   type ValidateRequest,
 } from '../../wire/filter-request.js';
 import { note, unchecked } from '../check/finding.js';
+import { droppedPathFindings, hiddenHashFindings, secretFindings } from '../check/list-findings.js';
 import { checkRecords } from '../check/record-findings.js';
 import { compactionFindings, findLog, type CheckedTopic, viewFinding } from '../check/topic-findings.js';
 import { type RouteCall, type RouteGroup, route } from '../route.js';
 import { definitionIn, visibleEntry } from './groups.js';
 import { SATELLITES } from './openapi-examples.js';
-import { listsOfView, listWarnings, viewToFollow, viewUseOf, withText } from './view-filter.js';
+import { listWarnings, revisionOfView, viewToFollow, viewUseOf, withText } from './view-filter.js';
 import { validated } from './warnings.js';
 
 const PLANS_BINDING: readonly Action[] = ['filter:read', 'filter:admin'];
@@ -57,6 +60,8 @@ interface Consumers {
   readonly readings: readonly Reading[];
   readonly findings?: readonly Finding[];
   readonly isPrivate?: boolean | undefined;
+  /** Takes lists that have proved valid. */
+  readonly checkLists?: (lists: FieldLists) => Finding[];
 }
 
 type Filter = Omit<CheckRequest, 'view' | 'group' | 'saved' | 'stream' | 'topic' | 'private' | 'sample'>;
@@ -142,12 +147,20 @@ async function ofView(call: RouteCall, name: string, request: CheckRequest): Pro
   call.trace.permit(PLANS_BINDING, viewKey(stream, topic));
   if (followed !== undefined) checkFollowable({ topic, private: isPrivate }, followed);
   const hasFilter = (request.filter ?? request.filter_text ?? request.filter_id) !== undefined;
-  const present = hasFilter ? await listsOfView(call, stored) : {};
+  const revision = hasFilter ? await revisionOfView(call, stored) : undefined;
+  const present = listsIn(revision?.beside);
+  const { caller } = call.trace;
+  const mayRead = caller === undefined || mayDo(caller, 'filter:read', viewKey(stream, name));
   const warnings = listWarnings({ name, topic, ...(isPrivate && { private: true }) }, present, request);
   return {
     readings: [{ source: { stream, topic }, place: { broker: stream }, sample }],
     findings: warnings.map((warning) => ({ level: warning.reason === 'not_private' ? 'note' : 'mistake', ...warning })),
     isPrivate,
+    checkLists: (lists) => [
+      ...droppedPathFindings(present, lists, mayRead),
+      ...hiddenHashFindings(lists),
+      ...(revision ? secretFindings(name, revision.options, request, call.config.views.hash_secret) : []),
+    ],
   };
 }
 
@@ -196,7 +209,7 @@ async function checkFilter(call: RouteCall, wanted: Filter, consumers: Consumers
   const use = hasFilter ? (await viewUseOf(call, wanted)).use : undefined;
   const filter = hasFilter ? await visibleEntry(call, wanted) : undefined;
   if (isPrivate && filter !== undefined) checkPrivateFilter(await definitionIn(call, use!));
-  const checks: FilterCheck[] = [];
+  const checks: FilterCheck[] = [{ findings: consumers.checkLists?.(listsIn(filter)) ?? [] }];
   if (hasFilter && filter === undefined)
     checks.push({ findings: [unchecked('saved_not_checked', 'the saved filter', 'That needs filter:read on it.')] });
   if (filter !== undefined && readings.length === 0)

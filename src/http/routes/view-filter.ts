@@ -1,5 +1,5 @@
 /** Reads the filter in a request that creates or changes a view (docs/contract/hidden-fields.md). */
-import type { ViewUse } from '../../catalog/catalog.js';
+import type { Revision, ViewUse } from '../../catalog/catalog.js';
 import { checkTopicName } from '../../catalog/naming.js';
 import { checkOnlyFaults, NO_RECORD } from '../../catalog/views/fault-views.js';
 import * as hiding from '../../catalog/views/hiding.js';
@@ -50,10 +50,16 @@ export async function viewToFollow(call: RouteCall, stream: string, name: string
   return livingOf(await call.catalog().view(stream, name));
 }
 
-export async function listsOfView({ catalog }: RouteCall, view: StoredView | undefined): Promise<FieldLists> {
+export async function revisionOfView(
+  { catalog }: RouteCall,
+  view: StoredView | undefined,
+): Promise<Revision | undefined> {
   const binding = view?.binding;
-  const revision = binding && (await ifThere(() => catalog().revision(binding.filter_id, binding.revision)));
-  return hiding.listsIn(revision?.beside);
+  return binding ? ifThere(() => catalog().revision(binding.filter_id, binding.revision)) : undefined;
+}
+
+export async function listsOfView(call: RouteCall, view: StoredView | undefined): Promise<FieldLists> {
+  return hiding.listsIn((await revisionOfView(call, view))?.beside);
 }
 
 /** `before` has the view's lists until now, and `after` those of the request. */

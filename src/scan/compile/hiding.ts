@@ -10,7 +10,7 @@ import { Hasher } from '../../rewrite/hash.js';
 import { RecordRewriter } from '../../rewrite/record-rewriter.js';
 import type { FilterTextSpec } from '../plan/spec.js';
 import type { HashSecrets } from '../task.js';
-import { pathsOf, refuseList, rulesOf } from './field-lists.js';
+import { pathsOf, refuseList, rulesOf } from '../plan/field-lists.js';
 import type { SeenSchemas } from './schema-cache.js';
 
 const REWRITTEN_CODECS: readonly CodecName[] = ['auto', 'json', 'avro', 'protobuf'];

@@ -6,7 +6,7 @@
 import { LISTED_PATH_LENGTH_MAX } from '../../core/limits/rewrite-limits.js';
 import type { NamedFault } from '../../core/record/fault-advice.js';
 import { inLowerCase } from '../../rewrite/field-rule.js';
-import type { RecordPath } from '../compile/field-lists.js';
+import type { RecordPath } from '../plan/field-lists.js';
 import { type Field, type FieldPlace, pathText } from './field-tree.js';
 
 /** A delivered field that gives a hidden or hashed one away. */

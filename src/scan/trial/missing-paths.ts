@@ -2,7 +2,7 @@
 import { LISTED_PATH_LENGTH_MAX } from '../../core/limits/rewrite-limits.js';
 import { nearestWord } from '../../filter/dialect/nearest-word.js';
 import { inLowerCase, type RecordPart } from '../../rewrite/field-rule.js';
-import type { RecordPath } from '../compile/field-lists.js';
+import type { RecordPath } from '../plan/field-lists.js';
 import { type Content, type Field, type FieldTree, type Member, pathText } from './field-tree.js';
 
 /** What is known of a path that nothing has had so far. */

@@ -4,7 +4,7 @@ import { compileSchema } from '../../codec/codecs.js';
 import type { ProtobufField, ProtobufMessage, ProtobufSchema } from '../../codec/protobuf/message.js';
 import type { RegistrySchema } from '../../codec/schema-source.js';
 import { jsonSchemaTree, type SchemaTree } from '../../codec/schema-trees.js';
-import type { RecordPath } from '../compile/field-lists.js';
+import type { RecordPath } from '../plan/field-lists.js';
 import type { Content, FieldTree, Member } from './field-tree.js';
 
 const TEXT: Content = { mayBeText: true, isOpen: true };

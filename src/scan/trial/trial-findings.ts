@@ -4,7 +4,7 @@
  */
 import { faultAdvice, faultText } from '../../core/record/fault-advice.js';
 import type { Finding } from '../../wire/filter-request.js';
-import type { RecordPath } from '../compile/field-lists.js';
+import type { RecordPath } from '../plan/field-lists.js';
 import { type Effects, NOTED_MAX, noteTwin, type Twin } from './effects.js';
 import { FIELDS_MAX } from './field-tree.js';
 import { type MissingPath, SUGGESTIONS_MAX } from './missing-paths.js';
@@ -98,7 +98,7 @@ function unhashableFinding(path: string): Finding {
 }
 
 function filledFinding(paths: readonly string[], isJsonSchema: boolean): Finding {
-  const fact = `These hidden fields can't be null, so consumers get a value such as 0 or "" that looks like data: ${listText(paths)}.`;
+  const fact = `These hidden fields can't be null, so consumers get a value such as 0 or "" that looks like data: ${listText(paths)}. An enum gets its default or first symbol.`;
   const risk = " The schema's minLength, pattern or minimum can make a deserializer refuse such a value, or a hash.";
   return finding('note', 'not_null', isJsonSchema ? fact + risk : fact);
 }

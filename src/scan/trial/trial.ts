@@ -19,7 +19,7 @@ import type { RecordRules } from '../../rewrite/field-rule.js';
 import type { FrameCursor } from '../../source/frame-cursor.js';
 import type { Trial } from '../../wire/trial.js';
 import type { CompiledScan, ScanCompiler } from '../compile/compile.js';
-import { pathsOf, type RecordPath, rulesOf } from '../compile/field-lists.js';
+import { pathsOf, type RecordPath, rulesOf } from '../plan/field-lists.js';
 import { sharedDecoders } from '../compile/payload-decoders.js';
 import { type Found, foundOf, frameOf } from '../describe/describe-records.js';
 import { RecordDecoder } from '../describe/record-decoder.js';

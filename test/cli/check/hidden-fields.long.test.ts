@@ -238,7 +238,7 @@ describe('the latest schema', () => {
     await expectFindings({ hide: ['emial'] }, /^mistake path_not_found .*latest schema.*mean `email`/);
     await expectFindings({ hide: ['tags.phone'] }, /^note path_not_found/);
     await expectFindings({ hide: ['email'] }, /^mistake still_visible .* get `boss.email`/);
-    await expectFindings({ keep: ['tags'] }, /^note not_null .*: `age`\./);
+    await expectFindings({ keep: ['tags'] }, /^note not_null .*: `age`\. An enum gets its default or first/);
     await expectFindings({ hash: ['age'], hide: ['boss'] }, /^mistake not_rewritable `age` is no text/);
     await expectFindings({ hash: ['email'], hide: ['boss'] });
   });
@@ -358,6 +358,7 @@ describe('view preview', () => {
     const changed = await preview('--keep region,regoin');
     expect(changed).toMatchObject({ code: 0, error: expect.stringContaining('path_not_found') });
     expect(changed.out).toMatch(/\{"region":"eu","user"[^]*random secret/);
+    expect(changed.out).toContain(`scan stream:kafka/${view} broker:kafka/${view}`);
     expect(HASH.exec(changed.out)![0]).not.toBe(HASH.exec(saved.out)![0]);
     await clientOf().view(view).pause();
     expect((await preview()).out).toMatch(/\{"id":1,[^]*random secret/);

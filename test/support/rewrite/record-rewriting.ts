@@ -4,7 +4,7 @@ import { MARK_KEY_LAST, MARK_ODD_HEADERS, RECORD_KEY_HEADER } from '../../../src
 import { NO_REASON, REASON_NAMES, UNKNOWN_SCHEMA } from '../../../src/core/record/verdict.js';
 import { Hasher } from '../../../src/rewrite/hash.js';
 import { RecordRewriter } from '../../../src/rewrite/record-rewriter.js';
-import { pathsOf, rulesOf } from '../../../src/scan/compile/field-lists.js';
+import { pathsOf, rulesOf } from '../../../src/scan/plan/field-lists.js';
 import { Frame } from '../../../src/segment/frame.js';
 import { encodeHeaders } from '../../../src/segment/header-encode.js';
 import { PLAIN_HEADER_BYTES, PLAIN_MARKS_AT, PlainFrameReader } from '../../../src/segment/plain-frame.js';
