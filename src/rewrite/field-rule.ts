@@ -39,6 +39,7 @@ export class FieldRule {
   /** A listed path that leads to this value or through it, for the detail of a fault. Empty if there is none. */
   readonly path: string;
   private readonly paths: ListedPaths;
+  private bits: number | undefined;
   /** By the length of the name. Exact names come first. */
   private named: (NamedMember[] | undefined)[] | undefined;
 
@@ -58,6 +59,16 @@ export class FieldRule {
   /** True if a member that no path names is delivered. */
   get keepsUnlisted(): boolean {
     return this.paths.keep === null;
+  }
+
+  /**
+   * Has a bit for each name that a path may match next: the sum of its first byte and its length, modulo 32. Letters of
+   * both cases give the same.
+   */
+  get nameBits(): number {
+    return (this.bits ??= nextSteps([...(this.paths.keep ?? []), ...this.paths.hide, ...this.paths.hash])
+      .map((step) => Buffer.from(step))
+      .reduce((bits, name) => bits | (1 << ((name[0] ?? 0) + name.length)), 0));
   }
 
   /** Returns the rule for a member of a value that is entered. It allocates, so ask once for each field of a schema. */

@@ -5,6 +5,7 @@
  */
 import type { WriterSchema } from '../codec/codecs.js';
 import type { SchemaFinder } from '../codec/schema-source.js';
+import type { Kernel } from '../core/kernel.js';
 import { compressionOf } from '../core/record/compression.js';
 import { CONTENT_TYPE_KEY, SCHEMA_ID_KEY } from '../core/record/header-value.js';
 import { MARK_KEY_LAST, MARK_NULL_PAYLOAD } from '../core/record/record-marks.js';
@@ -13,7 +14,14 @@ import { MALFORMED, NO_REASON, type Reason, TOO_LARGE } from '../core/record/ver
 import { isUtf8 } from '../core/utf8.js';
 import { slotsOfHeaders } from '../filter/engine/payloads.js';
 import { ProgramRecord } from '../filter/engine/record.js';
-import { type EvaluationLimits, isKeyFault, KEY_RULES, limitsFor, type LoweredFilter } from '../filter/ir.js';
+import {
+  type EvaluationLimits,
+  isKeyFault,
+  KEY_RULES,
+  limitsFor,
+  type LoweredFilter,
+  mayBeBinaryId,
+} from '../filter/ir.js';
 import type { Frame } from '../segment/frame.js';
 import { HEADER_KIND_CODES } from '../segment/header-encode.js';
 import { HeaderWalker } from '../segment/header-walker.js';
@@ -52,6 +60,8 @@ export interface RewriterSetting {
   readonly finder: SchemaFinder<WriterSchema>;
   readonly limits: EvaluationLimits;
   readonly hasher: Hasher;
+  /** It speeds up JSON that lies in its read buffer. */
+  readonly kernel?: Kernel | undefined;
 }
 
 export class RecordRewriter {
@@ -182,15 +192,19 @@ export class RecordRewriter {
   }
 
   private keyValue(rule: FieldRule, bytes: Uint8Array, start: number, end: number): void {
-    const { keys, record, setting } = this;
+    const { keys, record } = this;
+    const { finder } = this.setting;
     if (!record.hasHeaders()) malformed('its headers are broken');
     const first = bytes[start]!;
     const isJson = first === OPEN_OBJECT || first === OPEN_LIST || first === QUOTE;
     if (isJson || keys.reading.namesSchema(start, end)) {
       const reason = keys.rewrite(start, end);
       if (reason === NO_REASON) return;
-      const isFault = reason === MALFORMED || isKeyFault(reason, keys.names.name, setting.finder.options.hasRegistry);
-      if (isFault) throw new RewriteFault(reason, keys.detail);
+      const { name } = keys.names;
+      const isFault = reason === MALFORMED || isKeyFault(reason, name, finder.options.hasRegistry);
+      // A long or a UUID only seems to name a schema. Waiting for that would stall the partition for good.
+      const isBinaryId = mayBeBinaryId(reason, bytes, start, end) && finder.isUnasked?.(name) !== true;
+      if (isFault && !isBinaryId) throw new RewriteFault(reason, keys.detail);
     } else if (first > 1) {
       return this.text(rule, bytes, start, end);
     }
@@ -208,11 +222,12 @@ export class RecordRewriter {
   }
 }
 
-function toolsFor(filter: LoweredFilter, { limits, hasher }: RewriterSetting): PartSetting['tools'] {
+function toolsFor(filter: LoweredFilter, { limits, hasher, kernel }: RewriterSetting): PartSetting['tools'] {
   const { maxDepth, allowsNonFinite = false } = limitsFor(filter, limits);
   const tools: PartSetting['tools'] = {
     out,
     hasher,
+    kernel,
     maxDepth,
     allowsNonFinite,
     enterText: (rule, bytes, start, end) => new JsonEdit(tools, bytes, start, end).wholeText(rule, 0),

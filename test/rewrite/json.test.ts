@@ -88,6 +88,15 @@ describe('JSON', () => {
     expect(payloadOf({ hash: 'a' }, `{"a":${list}}`)).toBe('too_large');
   });
 
+  test.each([63, 64, 65, 128, 70_000])('is rewritten alike with %d bytes', (length) => {
+    const kept = `"b":["${'x'.repeat(length - 16)}"]`;
+    expect(payloadOf({ hide: 'a' }, `{${kept},"a":1}`)).toBe(`{${kept}}`);
+  });
+
+  test('may end in more white space than one block of the kernel has', () => {
+    expect(payloadOf({ hide: 'a' }, `{"a":"x","b":[]}${' '.repeat(500)}`).trim()).toBe('{"b":[]}');
+  });
+
   test('is not rewritable if it is compressed', () => {
     expect(payloadOf({ hide: 'a' }, gzipSync('{"a":1}'))).toBe('not_rewritable');
   });
@@ -184,6 +193,7 @@ describe('a key', () => {
     ['{"a":"b"}', 'not_rewritable'],
     ['{id}', 'malformed'],
     [[0, 0, 0, 0, 0, 0, 0, 42], 'not_rewritable'],
+    [[0, 0, 1, 31, 113, 251, 4, 203], 'not_rewritable'],
     [[0, 0, 0, 42], 'not_rewritable'],
     [[0x80, 0x61], 'not_rewritable'],
     [[0, 0, 0, 0, 9, 2, 0x61], 'unknown_schema'],

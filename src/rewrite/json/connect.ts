@@ -8,9 +8,9 @@ import { RecentlyUsed } from '../../core/recently-used.js';
 import { bufferOf } from '../../core/record/buffer-of.js';
 import { cannotEnter, cannotHash } from '../fault.js';
 import { type FieldRule, HIDDEN } from '../field-rule.js';
-import { JsonEdit, type JsonTools } from './edit.js';
+import type { JsonEdit, JsonTools } from './edit.js';
 import { memberOf, readSchema, textIn } from './nodes.js';
-import { CLOSE_OBJECT, JsonTokens, OPEN_OBJECT } from './tokens.js';
+import { CLOSE_OBJECT, type JsonTokens, OPEN_OBJECT } from './tokens.js';
 
 /** Every record repeats its schema, and a topic has few. That of a table with 500 columns takes about 100 kB. */
 const SCHEMAS_KEPT_MAX = 16;
@@ -38,12 +38,13 @@ export class ConnectEnvelopes {
     this.tools = tools;
   }
 
-  /** Returns false, and writes nothing, if the JSON is no envelope. */
-  rewrite(bytes: Uint8Array, start: number, end: number): boolean {
-    const members = membersOfEnvelope(new JsonTokens(bytes, start, end, this.tools));
+  /** Takes the outermost value. Returns false, and takes nothing, if that is no envelope. */
+  rewrite(edit: JsonEdit): boolean {
+    const { bytes, start } = edit.tokens;
+    const members = membersOfEnvelope(edit.tokens);
+    edit.tokens.at = start;
     const schema = members && this.schemaFor(bytes, members.get('schema')!);
     if (!schema) return false;
-    const edit = new JsonEdit(this.tools, bytes, start, end);
     for (const [name, range] of members) {
       if (name === 'schema') {
         edit.cut(range.start, range.end);
@@ -55,7 +56,6 @@ export class ConnectEnvelopes {
       }
     }
     edit.tokens.hasMore(CLOSE_OBJECT);
-    edit.finish();
     return true;
   }
 

@@ -2,6 +2,7 @@
  * One walk over a JSON value, which cuts out or replaces what a rule hides. The bytes between two cuts are copied as
  * they are, so numbers, escapes and white space stay.
  */
+import type { Kernel } from '../../core/kernel.js';
 import { bufferOf } from '../../core/record/buffer-of.js';
 import { MALFORMED } from '../../core/record/verdict.js';
 import { cannotEnter, cannotHash, RewriteFault } from '../fault.js';
@@ -25,6 +26,7 @@ import {
 export interface JsonTools extends JsonLimits {
   readonly out: Splice;
   readonly hasher: Hasher;
+  readonly kernel: Kernel | undefined;
 }
 
 export class JsonEdit {
@@ -42,8 +44,9 @@ export class JsonEdit {
   /** Takes the next value, which is inside `depth` objects and lists. With the rule `HIDDEN`, an object is emptied. */
   value(rule: FieldRule, shape: Shape | undefined, depth: number): void {
     const { tokens } = this;
+    if (rule.action === 'keep') return tokens.skipValue(depth);
     const first = tokens.peek();
-    if (rule.action === 'keep' || first === NULL_START) return tokens.skipValue(depth);
+    if (first === NULL_START) return tokens.skipValue(depth);
     if (first === QUOTE) return this.text(rule, depth);
     if (first === OPEN_LIST) return this.list(rule, shape?.items, depth);
     if (rule.action === 'hash') cannotHash(rule, kindOf(first));
@@ -68,8 +71,8 @@ export class JsonEdit {
     const { tokens } = this;
     if (tokens.at === tokens.end) return;
     const found = 'a text that is no JSON object or list';
-    if (tokens.peek() !== OPEN_OBJECT && tokens.peek() !== OPEN_LIST) cannotEnter(rule, found);
     try {
+      if (tokens.peek() !== OPEN_OBJECT && tokens.peek() !== OPEN_LIST) cannotEnter(rule, found);
       this.value(rule, undefined, depth);
       this.finish();
     } catch (thrown) {
@@ -88,11 +91,14 @@ export class JsonEdit {
   /** A member that is removed takes the comma before it along, or else the one after it. */
   private object(rule: FieldRule, shape: Shape | undefined, depth: number): void {
     const { tokens } = this;
+    // Members that no path names share one fate, unless a schema may require some that are hidden.
+    const maySkip = rule.keepsUnlisted || shape === undefined;
     let hasMore = tokens.open(CLOSE_OBJECT, depth);
     let start = tokens.at;
     let isFirstToStay = true;
     while (hasMore) {
-      const stays = this.member(rule, shape, depth + 1);
+      const isSkipped = maySkip && tokens.skipMembers(rule.nameBits);
+      const stays = isSkipped ? rule.keepsUnlisted : this.member(rule, shape, depth + 1);
       let end = tokens.at;
       hasMore = tokens.hasMore(CLOSE_OBJECT);
       if (stays) {

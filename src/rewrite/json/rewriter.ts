@@ -15,9 +15,9 @@ export function jsonRewriter(jsonSchema: string | undefined, rule: FieldRule, to
   return {
     rewrite(bytes, start, end) {
       try {
-        if (envelopes?.rewrite(bytes, start, end) === true) return;
         const edit = new JsonEdit(tools, bytes, start, end);
-        edit.value(rule, shape, 0);
+        edit.tokens.mapWith(tools.kernel);
+        if (envelopes?.rewrite(edit) !== true) edit.value(rule, shape, 0);
         edit.finish();
       } catch (thrown) {
         // Broken JSON is `malformed`, also if the rule fails before the broken place.

@@ -1,10 +1,13 @@
 /**
- * Steps through JSON in place, and validates all that it passes (docs/contract/codecs.md). The kernel can't do this job:
- * it tells neither where a member's name is, nor that a name is repeated.
+ * Steps through JSON in place, and validates all that it passes.
+ *
+ * If the kernel has validated the whole value, it does the long steps. That changes no result. Its slots wouldn't do
+ * here: they tell neither where a name is, nor that it is repeated.
  */
+import type { Kernel, KernelExports } from '../../core/kernel.js';
 import { bufferOf } from '../../core/record/buffer-of.js';
-import { utf8Length } from '../../core/utf8.js';
 import { malformed, tooDeep } from '../fault.js';
+import { broken, memberValueStart, plainEnd, spaceEnd, textEnd, tokenStart, valueEnd } from './grammar.js';
 
 export const OPEN_OBJECT = 0x7b;
 export const CLOSE_OBJECT = 0x7d;
@@ -14,21 +17,8 @@ export const QUOTE = 0x22;
 export const NULL_START = 0x6e;
 export const TRUE_START = 0x74;
 export const FALSE_START = 0x66;
-const END = -1;
 const BACKSLASH = 0x5c;
 const COMMA = 0x2c;
-const COLON = 0x3a;
-const MINUS = 0x2d;
-const PLUS = 0x2b;
-const POINT = 0x2e;
-const ZERO = 0x30;
-
-const SHORT_ESCAPES = Buffer.from('"\\/bfnrt');
-
-/** 1 for the bytes that stand for themselves in a text. */
-const IS_PLAIN = Uint8Array.from({ length: 256 }, (_, byte) =>
-  Number(byte >= 0x20 && byte < 0x80 && byte !== QUOTE && byte !== BACKSLASH),
-);
 
 export interface JsonLimits {
   readonly maxDepth: number;
@@ -38,19 +28,29 @@ export interface JsonLimits {
 
 export class JsonTokens {
   readonly bytes: Uint8Array;
+  readonly start: number;
   readonly end: number;
   at: number;
   /** What lies between the quotes of the last text or name. */
   textStart = 0;
   textEnd = 0;
   hasEscapes = false;
+  private kernel: KernelExports | null = null;
   private readonly limits: JsonLimits;
 
   constructor(bytes: Uint8Array, start: number, end: number, limits: JsonLimits) {
     this.bytes = bytes;
+    this.start = start;
     this.at = start;
     this.end = end;
     this.limits = limits;
+  }
+
+  /** Lets the kernel help, if the value is valid and lies in its buffer. It must read no other until this one is done. */
+  mapWith(kernel: Kernel | undefined): void {
+    if (this.bytes !== kernel?.readBuffer) return;
+    const { maxDepth, allowsNonFinite = false } = this.limits;
+    if (kernel.exports.mapJson(this.start, this.end, maxDepth, allowsNonFinite) === 1) this.kernel = kernel.exports;
   }
 
   /** The last text or name, without its escapes. */
@@ -59,13 +59,10 @@ export class JsonTokens {
     return this.hasEscapes ? (JSON.parse(`"${written}"`) as string) : written;
   }
 
-  /** Steps over white space, and returns the next byte, or −1 at the end. */
+  /** Steps over white space, and returns the next byte. There must be one. */
   peek(): number {
-    for (; this.at < this.end; this.at++) {
-      const byte = this.bytes[this.at]!;
-      if (byte > 0x20 || (byte !== 0x20 && byte !== 0x0a && byte !== 0x0d && byte !== 0x09)) return byte;
-    }
-    return END;
+    this.at = tokenStart(this.bytes, this.at, this.end);
+    return this.bytes[this.at]!;
   }
 
   /** Enters the object or list at `at`, which is inside `depth` others. Returns false, and leaves it, if it is empty. */
@@ -87,113 +84,40 @@ export class JsonTokens {
 
   /** Takes a member's name and its colon. */
   name(): void {
-    if (this.peek() !== QUOTE) broken();
+    this.peek();
     this.skipText();
-    if (this.peek() !== COLON) broken();
-    this.at += 1;
+    this.at = memberValueStart(this.bytes, this.at, this.end);
   }
 
   /** Takes a value that is inside `depth` objects and lists. */
   skipValue(depth: number): void {
-    switch (this.peek()) {
-      case QUOTE:
-        return this.skipText();
-      case OPEN_OBJECT:
-        for (let has = this.open(CLOSE_OBJECT, depth); has; has = this.hasMore(CLOSE_OBJECT)) {
-          this.name();
-          this.skipValue(depth + 1);
-        }
-        return;
-      case OPEN_LIST:
-        for (let has = this.open(CLOSE_LIST, depth); has; has = this.hasMore(CLOSE_LIST)) this.skipValue(depth + 1);
-        return;
-      case NULL_START:
-        return this.skipWord('null');
-      case TRUE_START:
-        return this.skipWord('true');
-      case FALSE_START:
-        return this.skipWord('false');
-      default:
-        return this.skipNumber();
-    }
+    this.peek();
+    const { bytes, at, end, limits, kernel } = this;
+    if (kernel !== null && depth > 0) this.at = kernel.skipJsonValue(at);
+    else this.at = valueEnd(bytes, at, end, limits.maxDepth - depth, limits.allowsNonFinite === true);
+  }
+
+  /** May take members whose names have none of these bits, with the commas between them. Returns true if it did. */
+  skipMembers(nameBits: number): boolean {
+    if (this.kernel === null) return false;
+    const start = tokenStart(this.bytes, this.at, this.end);
+    this.at = this.kernel.skipJsonMembers(start, nameBits);
+    return this.at > start;
   }
 
   /** Takes the text whose quote is at `at`. */
   skipText(): void {
-    const { bytes, end } = this;
-    let at = (this.textStart = this.at + 1);
-    this.hasEscapes = false;
-    for (;;) {
-      while (at < end && IS_PLAIN[bytes[at]!] === 1) at++;
-      const byte = at < end ? bytes[at]! : END;
-      if (byte === QUOTE) break;
-      const length = byte === BACKSLASH ? this.escapeLength(at) : byte >= 0x80 ? utf8Length(bytes, at, end) : -1;
-      if (length < 0) broken();
-      at += length;
-    }
-    this.textEnd = at;
-    this.at = at + 1;
+    const { bytes, at, end } = this;
+    const afterPlain = plainEnd(bytes, at + 1, end);
+    const isPlain = bytes[at] === QUOTE && bytes[afterPlain] === QUOTE;
+    this.at = isPlain ? afterPlain + 1 : textEnd(bytes, at, end);
+    this.textStart = at + 1;
+    this.textEnd = this.at - 1;
+    this.hasEscapes = !isPlain && bytes.subarray(afterPlain, this.at).includes(BACKSLASH);
   }
 
   /** Some deserializers ignore bytes after the value, so nobody would notice what they hold. */
   expectEnd(): void {
-    if (this.peek() !== END) malformed('bytes follow the JSON value');
+    if (spaceEnd(this.bytes, this.at, this.end) < this.end) malformed('bytes follow the JSON value');
   }
-
-  private escapeLength(at: number): number {
-    this.hasEscapes = true;
-    if (at + 1 < this.end && SHORT_ESCAPES.includes(this.bytes[at + 1]!)) return 2;
-    const unit = this.unitAt(at);
-    if (unit < 0xd800 || unit > 0xdfff) return 6;
-    const next = this.unitAt(at + 6);
-    return unit < 0xdc00 && next >= 0xdc00 && next <= 0xdfff ? 12 : broken();
-  }
-
-  /** Reads `\uXXXX`. */
-  private unitAt(at: number): number {
-    const { bytes } = this;
-    if (at + 6 > this.end || bytes[at] !== BACKSLASH || bytes[at + 1] !== 0x75) broken();
-    let unit = 0;
-    for (let digit = at + 2; digit < at + 6; digit++) {
-      const letter = (bytes[digit]! | 0x20) - 0x61;
-      if (isDigit(bytes[digit]!)) unit = 16 * unit + bytes[digit]! - ZERO;
-      else unit = letter >= 0 && letter < 6 ? 16 * unit + 10 + letter : broken();
-    }
-    return unit;
-  }
-
-  private skipNumber(): void {
-    const isNegative = this.take(MINUS);
-    if (this.limits.allowsNonFinite === true && !isDigit(this.bytes[this.at]!))
-      return this.skipWord(isNegative || this.bytes[this.at] === 0x49 ? 'Infinity' : 'NaN');
-    if (!this.take(ZERO)) this.skipDigits();
-    if (this.take(POINT)) this.skipDigits();
-    if (!this.take(0x65) && !this.take(0x45)) return;
-    if (!this.take(PLUS)) this.take(MINUS);
-    this.skipDigits();
-  }
-
-  private skipDigits(): void {
-    const start = this.at;
-    while (this.at < this.end && isDigit(this.bytes[this.at]!)) this.at++;
-    if (this.at === start) broken();
-  }
-
-  private skipWord(word: string): void {
-    for (let letter = 0; letter < word.length; letter++) if (!this.take(word.charCodeAt(letter))) broken();
-  }
-
-  private take(byte: number): boolean {
-    if (this.at >= this.end || this.bytes[this.at] !== byte) return false;
-    this.at += 1;
-    return true;
-  }
-}
-
-function isDigit(byte: number): boolean {
-  return byte >= ZERO && byte <= ZERO + 9;
-}
-
-function broken(): never {
-  malformed('it is not valid JSON');
 }

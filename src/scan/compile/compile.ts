@@ -131,7 +131,7 @@ export class ScanCompiler {
     hashSecrets?: HashSecrets,
   ) {
     this.limits = { maxPayloadBytes };
-    this.hiding = new Hiding(this.limits, hashSecrets);
+    this.hiding = new Hiding(this.limits, kernel, hashSecrets);
     this.schemaCache = new SchemaCache(registered, schemaOptions);
     this.patterns = new PatternCache(regex);
     this.clock = clock;

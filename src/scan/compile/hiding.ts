@@ -2,6 +2,7 @@
 import { randomBytes } from 'node:crypto';
 import type { CodecName } from '../../core/codecs.js';
 import { refuse } from '../../core/error-codes.js';
+import type { Kernel } from '../../core/kernel.js';
 import { HASH_SECRET_BYTES_MIN } from '../../core/limits/rewrite-limits.js';
 import { hidesFields } from '../../core/options/filter-options.js';
 import { secretOption, secretProblem } from '../../core/options/secret-mark.js';
@@ -19,10 +20,16 @@ const SETTING = 'views.hash_secret (WINNOW_VIEWS_HASH_SECRET)';
 
 export class Hiding {
   private readonly secrets: HashSecrets;
+  private readonly kernel: Kernel | undefined;
   private readonly limits: EvaluationLimits;
 
-  constructor(limits: EvaluationLimits, secrets: HashSecrets = { ofTrials: randomBytes(HASH_SECRET_BYTES_MIN) }) {
+  constructor(
+    limits: EvaluationLimits,
+    kernel: Kernel | undefined,
+    secrets: HashSecrets = { ofTrials: randomBytes(HASH_SECRET_BYTES_MIN) },
+  ) {
     this.limits = limits;
+    this.kernel = kernel;
     this.secrets = secrets;
   }
 
@@ -50,7 +57,10 @@ export class Hiding {
       refuseList('keep', `must list \`payload\` ${limit}`);
     }
     if (hashes(filter) && this.secrets.ofViews === undefined)
-      refuseList('hash', `needs a secret of at least ${HASH_SECRET_BYTES_MIN} bytes. Set ${SETTING}.`);
+      refuseList(
+        'hash',
+        `needs a secret of at least ${HASH_SECRET_BYTES_MIN} bytes. Set ${SETTING} where the filter runs, and restart a service.`,
+      );
   }
 
   /** Refuses a saved view whose hashes would differ from those that its consumers have got so far. */
@@ -75,6 +85,7 @@ export class Hiding {
       filter: lowered,
       finder,
       limits: this.limits,
+      kernel: this.kernel,
       hasher,
     });
   }

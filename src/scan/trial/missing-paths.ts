@@ -18,6 +18,11 @@ export interface MissingPath {
 export const SUGGESTIONS_MAX = 16;
 const SUGGESTING_TRIES_MAX = 100;
 
+/** Returns what `seekPaths` begins with. A whole part, such as `record.key`, is never missing. */
+export function allMissing(paths: readonly RecordPath[]): Map<number, MissingPath> {
+  return new Map(paths.flatMap(({ steps }, index) => (steps.length === 0 ? [] : [[index, { tries: 0 }]])));
+}
+
 /** Deletes from `missing` the indexes of those `paths` that the tree has. `fields` are the tree's. */
 export function seekPaths(
   missing: Map<number, MissingPath>,

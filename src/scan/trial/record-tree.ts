@@ -6,8 +6,7 @@ import { PAYLOAD_BYTES_MAX } from '../../core/limits/limits.js';
 import { bufferOf } from '../../core/record/buffer-of.js';
 import type { Datum } from '../../filter/oracle/decode-by-schema.js';
 import { meantOf } from '../../filter/typed-values.js';
-import { headersOf } from '../../segment/record-parts.js';
-import type { LogRecord } from '../describe/record-decoder.js';
+import { headersOf, type RecordParts } from '../../segment/record-parts.js';
 import type { Content, FieldTree, Member } from './field-tree.js';
 
 const IN_TEXT = { maxPayloadBytes: PAYLOAD_BYTES_MAX, maxDepth: EMBEDDED_JSON_DEPTH_MAX };
@@ -15,7 +14,7 @@ const IN_TEXT = { maxPayloadBytes: PAYLOAD_BYTES_MAX, maxDepth: EMBEDDED_JSON_DE
 /** Smaller numbers are amounts and counts, which are often equal by chance. Larger ones can name a person. */
 const TELLING_INTEGER_MIN = 100_000n;
 
-export function recordTree(record: LogRecord, payload: Datum | null, key: Datum | null): FieldTree {
+export function recordTree(record: RecordParts, payload: Datum | null, key: Datum | null): FieldTree {
   const headers = headersOf(record).map(({ key: name, value: header }) =>
     memberOf(typeof name === 'string' ? name : bufferOf(name).toString(), header.kind === 'null' ? null : header.value),
   );

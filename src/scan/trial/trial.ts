@@ -33,7 +33,7 @@ import type { SliceRunner } from '../slice.js';
 import type { ExplainReply, ScanState, TrialTask, WorkerReply } from '../task.js';
 import { type Effects, noEffects, noteEffects } from './effects.js';
 import { type Field, FIELDS_MAX, fieldsOf, type FieldTree } from './field-tree.js';
-import { seekPaths } from './missing-paths.js';
+import { allMissing, seekPaths } from './missing-paths.js';
 import { recordTree } from './record-tree.js';
 import { schemaTree } from './schema-tree.js';
 import { trialFindings } from './trial-findings.js';
@@ -188,7 +188,7 @@ class TrialProgram extends ExplainingProgram {
 
 function nothingFound(paths: readonly RecordPath[], { latest }: TrialTask): TrialFound {
   return {
-    missing: new Map(paths.flatMap(({ steps }, index) => (steps.length === 0 ? [] : [[index, { tries: 0 }]]))),
+    missing: allMissing(paths),
     ofSchema: noEffects(),
     ofMatches: noEffects(),
     ofRejected: noEffects(),

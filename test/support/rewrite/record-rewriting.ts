@@ -1,5 +1,6 @@
-/** Runs the record rewriter on Kafka's records, with a registry that has at most one JSON Schema. */
+/** Runs the record rewriter on Kafka's records, with the kernel and without. The registry has at most one JSON Schema. */
 import { decodeJson } from '../../../src/codec/json/decode.js';
+import { deepStrictEqual } from 'node:assert';
 import { MARK_KEY_LAST, MARK_ODD_HEADERS, RECORD_KEY_HEADER } from '../../../src/core/record/record-marks.js';
 import { NO_REASON, REASON_NAMES, UNKNOWN_SCHEMA } from '../../../src/core/record/verdict.js';
 import { Hasher } from '../../../src/rewrite/hash.js';
@@ -9,11 +10,14 @@ import { Frame } from '../../../src/segment/frame.js';
 import { encodeHeaders } from '../../../src/segment/header-encode.js';
 import { PLAIN_HEADER_BYTES, PLAIN_MARKS_AT, PlainFrameReader } from '../../../src/segment/plain-frame.js';
 import { loweredIn } from '../filter/languages.js';
+import { newKernel } from '../kernel.js';
 import { beginWatched, endWatched } from '../watchdog.js';
 import { LIMITS } from './binary-rewriting.js';
 import { HASH_SECRET, type Lists, type Steps } from './obvious-rewriter.js';
 
 const SCHEMA_ID = 7;
+
+const kernel = newKernel();
 
 /** Names the JSON Schema. */
 export const PREFIX = Buffer.of(0, 0, 0, 0, SCHEMA_ID);
@@ -41,14 +45,22 @@ export function recordRewriting(
     },
     limits: LIMITS,
     hasher: new Hasher(Buffer.from(HASH_SECRET)),
+    kernel,
   });
+  const resultOf = (bytes: Uint8Array, frame: Frame): Buffer | string => {
+    const reason = rewriter.rewrite(bytes, frame);
+    return reason === NO_REASON
+      ? Buffer.from(rewriter.bytes.subarray(0, rewriter.frame.frameEnd))
+      : REASON_NAMES[reason]!;
+  };
   return (stored) => {
     const bytes = encoded(stored);
     beginWatched('the record rewriter', bytes);
     try {
-      const reason = rewriter.rewrite(bytes, frameOf(bytes));
-      if (reason !== NO_REASON) return REASON_NAMES[reason]!;
-      return decoded(Buffer.from(rewriter.bytes.subarray(0, rewriter.frame.frameEnd)));
+      const result = resultOf(bytes, frameOf(bytes));
+      kernel.readBuffer.set(bytes);
+      deepStrictEqual(resultOf(kernel.readBuffer, frameOf(bytes)), result, `the kernel changes ${stored.payload}`);
+      return typeof result === 'string' ? result : decoded(result);
     } finally {
       endWatched();
     }

@@ -26,6 +26,10 @@ export async function notesOf(run: GrepRun): Promise<string[]> {
     );
   }
   if (outcome.isCutShort || limit === 0) return notes;
+  if (hidesFields(question.filter)) {
+    const { unknownPathNotes } = await import('./unknown-paths.js');
+    for (const note of await unknownPathNotes(run)) notes.push(note);
+  }
   if (status.examined === 0 && (question.sinceUs ?? question.untilUs) !== undefined)
     return [`that time range has no ${outcome.isHeldBack ? 'visible ' : ''}records`];
   if (options.faults === true) {

@@ -18,7 +18,7 @@ import type { Payloads } from '../payloads.js';
 const HINTS_MAX = 3;
 
 export class WhySample {
-  private readonly records: GrepMatch[] = [];
+  readonly records: GrepMatch[] = [];
   private bytes = 0;
 
   get isFull(): boolean {

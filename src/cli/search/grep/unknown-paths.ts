@@ -1,0 +1,32 @@
+/** Tells of the paths in `--keep`, `--hide` and `--hash` that the first records lack. A misspelt one hides nothing. */
+import { pathsOf, rulesOf } from '../../../scan/compile/field-lists.js';
+import { fieldsOf } from '../../../scan/trial/field-tree.js';
+import { allMissing, seekPaths, SUGGESTIONS_MAX } from '../../../scan/trial/missing-paths.js';
+import { recordTree } from '../../../scan/trial/record-tree.js';
+import { figure } from '../../terminal-text.js';
+import type { GrepRun } from './input.js';
+
+export async function unknownPathNotes({ question, sample, payloads, status }: GrepRun): Promise<string[]> {
+  const paths = pathsOf(question.filter);
+  const rules = rulesOf(paths);
+  const missing = allMissing(paths);
+  const entersKey = rules.key.action === 'enter';
+  for (const found of sample.records) {
+    if (missing.size === 0) break;
+    // This fetches the key's schema.
+    if (entersKey) await payloads.decodedKey(found);
+    const reading = await payloads.readingOf(found);
+    const parts = 'record' in found ? found.record : { timestamp: 0n };
+    const whole = recordTree(parts, reading.datum, entersKey ? reading.keyDatum : null);
+    // A line has neither key nor headers, so it can't tell whether their paths are right.
+    const tree = 'record' in found ? whole : { payload: whole.payload };
+    seekPaths(missing, paths, tree, fieldsOf(tree, rules));
+  }
+  const { length } = sample.records;
+  const none = length < status.examined ? `none of the first ${figure(length)} records` : 'no record';
+  const sought = [...missing].filter(([, { tries }]) => tries > 0);
+  return sought.slice(0, SUGGESTIONS_MAX).map(([index, { meant }]) => {
+    const { list, text } = paths[index]!;
+    return `--${list} lists \`${text}\`, but ${none} has it${meant === undefined ? '' : `; did you mean \`${meant}\`?`}`;
+  });
+}
