@@ -56,6 +56,11 @@ export class FieldRule {
     else this.action = staysThere ? 'enter' : 'hide';
   }
 
+  /** Returns the rule that keeps exactly the members with these names. */
+  static keeping(names: readonly string[]): FieldRule {
+    return new FieldRule({ keep: names.map((text) => ({ text, steps: [text] })), hide: [], hash: [] });
+  }
+
   /** True if a member that no path names is delivered. */
   get keepsUnlisted(): boolean {
     return this.paths.keep === null;
@@ -100,7 +105,7 @@ export class FieldRule {
     const { keep, hide, hash } = this.paths;
     const byLength: (NamedMember[] | undefined)[] = [];
     const add = (text: string, ignoresCase: boolean, rule: FieldRule): void => {
-      const name = Buffer.from(text);
+      const name = new TextEncoder().encode(text);
       (byLength[name.length] ??= []).push({ name, ignoresCase, rule });
     };
     for (const name of new Set(nextSteps(keep ?? []))) add(name, false, this.member(name));

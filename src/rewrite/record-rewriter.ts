@@ -43,11 +43,7 @@ const NAMING_HEADERS: readonly string[] = [
   'apicurio.key.encoding',
 ];
 const HEADER_SLOTS = new Map(NAMING_HEADERS.map((name, slot) => [name, slot]));
-const ALWAYS_KEPT = new FieldRule({
-  keep: NAMING_HEADERS.map((text) => ({ text, steps: [text] })),
-  hide: [],
-  hash: [],
-});
+const ALWAYS_KEPT = FieldRule.keeping(NAMING_HEADERS);
 
 /** All rewriters of a thread share it, because each record is copied before the next is written. */
 const writer = new FrameWriter();

@@ -1,5 +1,6 @@
 /** The buffer that a rewritten record is put together in, of stored bytes and new ones. It is used again and again. */
 import { TOO_LARGE } from '../core/record/verdict.js';
+import { copyChunk } from '../segment/copy-chunk.js';
 import { RewriteFault } from './fault.js';
 
 /** Most records fit. */
@@ -7,9 +8,6 @@ const FIRST_BYTES = 4096;
 
 /** A buffer that one large record has grown beyond this isn't kept for the next. */
 const KEPT_BYTES_MAX = 256 * 1024;
-
-/** Up to here, a loop is faster than making a view for `set`. */
-const LOOPED_BYTES_MAX = 48;
 
 export class Splice {
   /** Any write may replace it. */
@@ -28,10 +26,7 @@ export class Splice {
   /** PERF: copy neighbours that are kept in one call. */
   copy(from: Uint8Array, start: number = 0, end: number = from.length): void {
     const to = this.reserve(end - start);
-    const { bytes } = this;
-    if (end - start > LOOPED_BYTES_MAX)
-      bytes.set(new Uint8Array(from.buffer, from.byteOffset + start, end - start), to);
-    else for (let at = start; at < end; at++) bytes[to + at - start] = from[at]!;
+    copyChunk(from, start, end - start, this.bytes, to);
   }
 
   byte(value: number): void {

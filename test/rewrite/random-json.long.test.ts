@@ -17,7 +17,9 @@ import { encoded, isJson, type KafkaRecord, recordRewriting } from '../support/r
 const VIEWS = fuzzScale(1000, 20_000);
 const RECORDS = 6;
 
-const parsed = (bytes: Buffer): unknown => JSON.parse(String(bytes));
+/** Damage can put in a `NaN` or `Infinity`, which the codec `auto` reads and `JSON.parse` doesn't. */
+const parsed = (bytes: Buffer): unknown =>
+  JSON.parse(String(bytes).replaceAll(/("(?:[^"\\]|\\.)*")|NaN|Infinity/g, (_, text) => text ?? '0.5'));
 const isJsonKey = (key: Buffer): boolean => /^[{["]/.test(String(key));
 
 function read({ payload, headers, key }: KafkaRecord) {

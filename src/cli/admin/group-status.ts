@@ -17,7 +17,8 @@ import { shown } from '../terminal-text.js';
 import { type PrintedMember, type ServiceAccess, timeText, unless } from './service-command.js';
 
 /** A group or a view, as messages and commands name it. */
-export interface GroupOrView extends Required<Advised> {
+export interface GroupOrView extends Advised {
+  readonly names: readonly string[];
   readonly title: string;
   readonly topic: string;
 }

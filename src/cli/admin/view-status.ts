@@ -169,6 +169,6 @@ function resumeHint({ name, state, revision }: ViewObject & Partial<ViewStatus>)
   return `To resume its filter: winnow filter enable ${revision.filter_id} ${revision.revision}`;
 }
 
-function subjectOf({ name, topic }: ViewStatus): GroupOrView {
-  return { kind: 'view', title: `View ${name}`, topic, names: [name] };
+function subjectOf({ name, topic, faults_of }: ViewStatus): GroupOrView {
+  return { kind: 'view', title: `View ${name}`, topic, names: [name], faultsOf: faults_of };
 }

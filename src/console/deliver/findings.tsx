@@ -12,6 +12,7 @@ export type FindingsTarget = Parameters<SavedFilters['check']>[0];
 /** The notes that no other part of a dialog has. */
 const SHOWN_NOTES: ReadonlySet<string> = new Set([
   'wide_acl',
+  'path_dropped',
   'path_not_found',
   'still_visible',
   'not_rewritable',

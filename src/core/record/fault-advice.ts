@@ -24,6 +24,8 @@ export const PREVIEW_HINT = '"winnow preview" shows which one differs.';
 export interface Advised {
   readonly kind: 'group' | 'view';
   readonly names?: readonly string[];
+  /** For a view of faults: the view whose filter it runs. */
+  readonly faultsOf?: string | undefined;
 }
 
 /** What makes a packed value readable. */
@@ -46,7 +48,7 @@ const REMEDIES: Readonly<Record<string, string>> = {
     "The schema must be in the registry (schemas.registry_url) or, from the service's start, in the schema folder. A payload's schema must also be in schema_refs, if the filter has them. Reading then goes on at this record.",
   packed: `A value couldn't be unpacked, and may match. ${UNPACK_ADVICE} "winnow grep" with the same expression names each. To deliver such records unjudged, set the foreign policy to pass, except in a view that is private or hides fields.`,
   not_rewritable:
-    "Only texts and bytes can be hashed, and a path can't go on below a value without fields. Hide that field as a whole instead. A compressed payload can't be rewritten at all.",
+    "Only texts and bytes can be hashed, and a path can't go on below a value without fields. Mend the producer, or hide that field, which takes it from all records. A compressed payload can't be rewritten at all.",
   schema_pending: 'Reading goes on by itself when the schema registry answers.',
 } satisfies Record<Exclude<(typeof REASON_NAMES)[number], 'none'>, string>;
 
@@ -170,10 +172,11 @@ export function causeOf({ reason, detail = '', schema_id, schema_guid }: NamedFa
 export function groupAdvice(
   faults: readonly NamedFault[],
   skipHint?: string,
-  { kind, names = kind === 'view' ? ['NAME'] : ['STREAM', 'TOPIC', 'GROUP'] }: Advised = { kind: 'group' },
+  { kind, faultsOf, names = kind === 'view' ? ['NAME'] : ['STREAM', 'TOPIC', 'GROUP'] }: Advised = { kind: 'group' },
 ): string[] {
   const [verb, ...flags] = kind === 'view' ? ['view change'] : ['group configure', '--replace'];
-  const change = (...options: string[]): string => `"${commandText(`winnow ${verb}`, names, ...flags, ...options)}"`;
+  const change = (...options: string[]): string =>
+    `"${commandText(`winnow ${verb}`, faultsOf === undefined ? names : [faultsOf], ...flags, ...options)}"`;
   const advice = faults.map((fault) => faultAdvice(fault)).filter((text) => text !== '');
   if (faults.some((fault) => NEEDS_OTHER_FILTER.has(causeOf(fault) ?? fault.reason)))
     advice.push(`To change the filter or its options, run ${change()} with the new ones. The offsets stay.`);

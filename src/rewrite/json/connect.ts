@@ -7,7 +7,7 @@ import type { JsonNode } from '../../core/json/json-node.js';
 import { RecentlyUsed } from '../../core/recently-used.js';
 import { bufferOf } from '../../core/record/buffer-of.js';
 import { cannotEnter, cannotHash } from '../fault.js';
-import { type FieldRule, HIDDEN } from '../field-rule.js';
+import { FieldRule, HIDDEN } from '../field-rule.js';
 import type { JsonEdit, JsonTools } from './edit.js';
 import { memberOf, readSchema, textIn } from './nodes.js';
 import { CLOSE_OBJECT, type JsonTokens, OPEN_OBJECT } from './tokens.js';
@@ -16,8 +16,8 @@ import { CLOSE_OBJECT, type JsonTokens, OPEN_OBJECT } from './tokens.js';
 const SCHEMAS_KEPT_MAX = 16;
 const SCHEMAS_KEPT_LENGTH_MAX = 256 * 1024;
 
-/** The lengths of `schema` and `payload`. */
-const NAME_LENGTHS = [6, 7];
+/** Tells those two names from others without making a text. */
+const PARTS = FieldRule.keeping(['schema', 'payload']);
 
 interface Range {
   readonly start: number;
@@ -78,8 +78,8 @@ function membersOfEnvelope(tokens: JsonTokens): Map<string, Range> | undefined {
   let members: Map<string, Range> | undefined;
   for (let has = tokens.open(CLOSE_OBJECT, 0); has; has = tokens.hasMore(CLOSE_OBJECT)) {
     tokens.name();
-    // PERF: most records end here, before a text is made.
-    if (!tokens.hasEscapes && !NAME_LENGTHS.includes(tokens.textEnd - tokens.textStart)) return undefined;
+    if (!tokens.hasEscapes && PARTS.memberAt(tokens.bytes, tokens.textStart, tokens.textEnd) === HIDDEN)
+      return undefined;
     const name = tokens.text;
     const first = tokens.peek();
     const isPart = name === 'payload' || (name === 'schema' && first === OPEN_OBJECT);

@@ -1,5 +1,5 @@
 /** Tells of the paths in `--keep`, `--hide` and `--hash` that the first records lack. A misspelt one hides nothing. */
-import { pathsOf, rulesOf } from '../../../scan/compile/field-lists.js';
+import { pathsOf, rulesOf } from '../../../scan/plan/field-lists.js';
 import { fieldsOf } from '../../../scan/trial/field-tree.js';
 import { allMissing, seekPaths, SUGGESTIONS_MAX } from '../../../scan/trial/missing-paths.js';
 import { recordTree } from '../../../scan/trial/record-tree.js';
