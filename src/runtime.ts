@@ -6,7 +6,6 @@
  * imports only their types, so a command loads nothing that it doesn't use.
  */
 import { randomBytes } from 'node:crypto';
-import v8 from 'node:v8';
 import { type Admission, createAdmission } from './admission/admission.js';
 import { openRemoteLog } from './open-remote-log.js';
 import type { RegisteredSchema } from './registry/schema-folder.js';
@@ -75,7 +74,7 @@ export interface Runtime<Pool extends TaskPool = TaskPool> {
 
 /**
  * Starts everything that a scan needs. Rejects, with nothing left running, if the pool can't start or a schema doesn't
- * compile. Threads started from here on can't generate code from strings.
+ * compile.
  */
 export async function startRuntime<Pool extends TaskPool>(options: RuntimeOptions<Pool>): Promise<Runtime<Pool>> {
   const { config, workers, modules, schemas, continuationKeys, columns, startPool, ...others } = options;
@@ -112,8 +111,6 @@ export async function startRuntime<Pool extends TaskPool>(options: RuntimeOption
     turns: turns.buffer,
     columns,
   };
-  // Workers compile user input, so they refuse to start without this flag.
-  v8.setFlagsFromString('--disallow-code-generation-from-strings');
   const pool = await startPool({ workers, setup, killAfterMs: config.slice.kill_after }, warmUpTask(PROCESS_CLOCK));
   const close = async (): Promise<void> => {
     registry?.close();

@@ -13,7 +13,14 @@ import { loadRegexModule } from './regex-module.js';
  * is missing or damaged, even with `auto`, so that a broken installation doesn't go unnoticed.
  */
 export function loadModules(choice: EngineChoice): WorkerModules {
-  return { regex: loadRegexModule(), kernel: takesKernel(choice) ? loadKernelModule() : null };
+  let regex: WebAssembly.Module | undefined;
+  return {
+    // Few commands have a pattern. Starting a worker reads this too, so the service compiles it at its start.
+    get regex() {
+      return (regex ??= loadRegexModule());
+    },
+    kernel: takesKernel(choice) ? loadKernelModule() : null,
+  };
 }
 
 function takesKernel(choice: EngineChoice): boolean {

@@ -9,7 +9,7 @@ import { createRequire } from 'node:module';
 import { dirname, join } from 'node:path';
 
 /**
- * Compiles about 1 MiB synchronously, which can take tens of milliseconds, so call it only at start-up. Throws if the
+ * Compiles about 1 MiB synchronously, which can take tens of milliseconds, so call it only once. Throws if the
  * package is missing or its file is damaged.
  */
 export function loadRegexModule(): WebAssembly.Module {

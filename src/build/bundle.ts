@@ -31,7 +31,14 @@ const PARTS: readonly Part[] = [
   {
     name: 'program',
     format: 'cjs',
-    entries: ['src/cli/program.js', 'workers/modules.js', 'src/pool/thread.js', 'workers/scan-worker.js', GUARD],
+    entries: [
+      'src/cli/program.js',
+      'workers/modules.js',
+      'src/pool/thread.js',
+      'workers/scan-worker.js',
+      'workers/task-runner.js',
+      GUARD,
+    ],
   },
   {
     name: 'library',

@@ -8,9 +8,11 @@ import { loadConfig } from '../config/load.js';
 import type { RemoteSettings } from '../config/remote-url.js';
 import { type Clock, PROCESS_CLOCK } from '../core/clock.js';
 import { slowEngineWarning } from '../core/engine.js';
+import { PAYLOAD_BYTES_MAX } from '../core/limits/limits.js';
 import type { StoreRoot } from '../core/store-root.js';
 import { loadModules } from '../pool/modules.js';
-import { ScanPool } from '../pool/scan-pool.js';
+import { startOnOwnThread } from '../pool/start-pool.js';
+import { type Outlook, PATIENCE_MS } from '../pool/worker-demand.js';
 import { NO_METRICS } from '../run/run-metrics.js';
 import type { Asker } from '../run/run-request.js';
 import type { Runner } from '../run/runner.js';
@@ -40,7 +42,7 @@ export interface LocalEngine {
 export interface CompilingEngine extends LocalEngine, Pick<Runtime, 'fetched' | 'registry' | 'schemaOptions'> {
   readonly payloadBytesMax: number;
   readonly hashSecret: Uint8Array | undefined;
-  readonly regex: WebAssembly.Module;
+  readonly regex: () => WebAssembly.Module;
 }
 
 /** The stores, brokers and schemas that a command's requests may refer to. */
@@ -54,8 +56,12 @@ export interface LocalDeps {
   readonly registry?: RuntimeOptions['registry'];
   /** The length of the schema id in a payload's prefix; default 4. */
   readonly idBytes?: 4 | 8;
-  /** Worker threads; default 1. */
+  /** The most threads that scan at once; default 1. */
   readonly workers?: number;
+  /** By default, several `workers` mean that the input is large. */
+  readonly outlook?: Outlook | undefined;
+  /** True to run every task in a worker, under the service's limits on time and memory. */
+  readonly isIsolated?: boolean;
   /** True if a filter has `hash`. Only then is the secret read. */
   readonly hashes?: boolean;
 }
@@ -73,10 +79,9 @@ const LONG_SLICES = { records_max: 2 ** 20, bytes_max: 2 ** 26, time_max: 100 };
 /**
  * Starts the engine, calls `use`, and always stops the engine again. Throws a `Refusal` if a schema doesn't compile.
  */
-export async function withLocalEngine<T>(
-  { stores = {}, brokers = {}, schemas = [], registry, idBytes = 4, workers = 1, hashes = false }: LocalDeps,
-  use: (engine: CompilingEngine) => Promise<T>,
-): Promise<T> {
+export async function withLocalEngine<T>(deps: LocalDeps, use: (engine: CompilingEngine) => Promise<T>): Promise<T> {
+  const { stores = {}, brokers = {}, schemas = [], registry, idBytes = 4, workers = 1, hashes = false } = deps;
+  const { outlook = { patienceMs: workers > 1 ? PATIENCE_MS.large : PATIENCE_MS.unknown } } = deps;
   // These settings change the result, so a command must be able to use the same values as a service.
   const names = ['WINNOW_LIMITS_MAX_PAYLOAD_BYTES', ...(hashes ? SECRET_VARIABLES : [])];
   const config = loadConfig(
@@ -85,6 +90,8 @@ export async function withLocalEngine<T>(
   );
   const modules = await loadModules(config.pool.engine);
   if (modules.kernel === null) process.stderr.write(`winnow: ${slowEngineWarning(config.pool.engine)}\n`);
+  // The bounds on a record's work and memory grow with the payload limit, and only a worker can be stopped.
+  const isIsolated = deps.isIsolated === true || config.limits.max_payload_bytes > PAYLOAD_BYTES_MAX;
   const faults: string[] = [];
   const onRestart = (reason: string): void => void faults.push(`The worker thread was restarted (${reason}).`);
   const onFault = (fault: Error): void => void faults.push(fault.message);
@@ -106,7 +113,12 @@ export async function withLocalEngine<T>(
       triesWithSecret: true,
       metrics: NO_METRICS,
       onThrottle: noteQuota,
-      startPool: (options, warmUp) => ScanPool.start({ ...options, onRestart, onFault }, warmUp),
+      startPool: async (given, warmUp) => {
+        const options = { ...given, onRestart, onFault };
+        if (!isIsolated) return startOnOwnThread(options, outlook);
+        const { ScanPool } = await import('../pool/scan-pool.js');
+        return ScanPool.start(options, warmUp);
+      },
     });
     try {
       return await use({
@@ -115,7 +127,7 @@ export async function withLocalEngine<T>(
         replyBytesMax: config.limits.max_reply_bytes,
         payloadBytesMax: config.limits.max_payload_bytes,
         hashSecret: config.views.hash_secret === '' ? undefined : Buffer.from(config.views.hash_secret),
-        regex: modules.regex,
+        regex: () => modules.regex,
         fetched: runtime.fetched,
         registry: runtime.registry,
         schemaOptions: runtime.schemaOptions,

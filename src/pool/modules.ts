@@ -1,13 +1,13 @@
 /**
- * Gets the compiled WebAssembly that workers start with.
+ * Gets the compiled WebAssembly that workers start with, and the code that runs tasks.
  *
- * The loader is in `workers/`, which `src/` may not import (docs/internals/architecture.md), so it is loaded by its
+ * Both are in `workers/`, which `src/` may not import (docs/internals/architecture.md), so they are loaded by their
  * URL.
  */
 import { createRequire } from 'node:module';
 import { fileURLToPath } from 'node:url';
 import type { EngineChoice, EngineName } from '../core/engine.js';
-import type { WorkerModules } from '../scan/task.js';
+import type { WorkerModules, WorkerReply, WorkerSetup, WorkerTask } from '../scan/task.js';
 
 /** Where the compiled loader is. */
 export const MODULES_URL = new URL('../../workers/modules.js', import.meta.url);
@@ -21,6 +21,12 @@ export async function loadModules(choice: EngineChoice, url: URL = MODULES_URL):
     readonly loadModules: (choice: EngineChoice) => WorkerModules;
   };
   return loader.loadModules(choice);
+}
+
+/** Returns a function that runs tasks on the calling thread. */
+export function loadTaskRunner(setup: WorkerSetup): (task: WorkerTask) => WorkerReply<unknown> {
+  const url = new URL('../../workers/task-runner.js', import.meta.url);
+  return createRequire(import.meta.url)(fileURLToPath(url)).newTaskRunner(setup);
 }
 
 /** Returns the engine that workers use with these modules. */

@@ -8,6 +8,7 @@
  * - Only ready workers get tasks, so a task's time never includes starting a thread.
  * - A replaced worker is counted once.
  */
+import v8 from 'node:v8';
 import { Piscina } from 'piscina';
 import type { Problem } from '../core/error-codes.js';
 import { PAYLOAD_BYTES_MAX } from '../core/limits/limits.js';
@@ -15,6 +16,7 @@ import { WORKER_HEAP_MIB_MAX, WORKER_YOUNG_MIB_MAX } from '../core/limits/servic
 import type { WorkerReply, WorkerSetup, WorkerTask } from '../scan/task.js';
 import { KillTimer } from './kill-timer.js';
 import { Lane } from './lane.js';
+import { LOST_WORKER } from './lost-worker.js';
 import type { ThreadSetup } from './thread.js';
 
 /** The workers' entry point, beside the compiled tree of this file. */
@@ -65,9 +67,9 @@ export class ScanPool {
   private isClosing = false;
 
   /** Spawns the threads. Callers use `start`, which also waits until they work. */
-  private constructor(options: PoolOptions) {
+  private constructor(options: PoolOptions, lacksFlag = false) {
     this.options = options;
-    const threadSetup: ThreadSetup = { ...options.setup, entryUrl: (options.workerUrl ?? WORKER_URL).href };
+    const threadSetup: ThreadSetup = { ...options.setup, entryUrl: (options.workerUrl ?? WORKER_URL).href, lacksFlag };
     this.threads = new Piscina({
       filename: (options.threadUrl ?? THREAD_URL).href,
       minThreads: options.workers,
@@ -95,6 +97,8 @@ export class ScanPool {
    * the workers' own fault; the pool is then closed.
    */
   static async start(options: PoolOptions, warmUp: WorkerTask): Promise<ScanPool> {
+    // Workers compile user input, so they refuse to start if strings can become code.
+    v8.setFlagsFromString('--disallow-code-generation-from-strings');
     const pool = new ScanPool(options);
     try {
       await Promise.all([...pool.lanes].map((lane) => pool.tryOut(lane, warmUp)));
@@ -103,6 +107,19 @@ export class ScanPool {
       await pool.close();
       throw new Error('the workers could not start', { cause: thrown });
     }
+  }
+
+  /** Starts one worker for a command that is already scanning. Rejects if it can't start, or if `signal` aborts first. */
+  static async startOne(options: PoolOptions, signal: AbortSignal): Promise<ScanPool> {
+    signal.throwIfAborted();
+    const pool = new ScanPool({ ...options, workers: 1 }, true);
+    const giveUp = (): void => void pool.close();
+    signal.addEventListener('abort', giveUp);
+    const fault = await Promise.race([...pool.lanes].flatMap(({ ready, ended }) => [ready, ended]));
+    signal.removeEventListener('abort', giveUp);
+    if (fault === undefined) return pool;
+    await pool.close();
+    throw new Error("A worker thread couldn't start, so the command went on without it.", { cause: fault });
   }
 
   /** The number of started threads, idle or busy. */
@@ -124,7 +141,7 @@ export class ScanPool {
     const taken = this.takeLane();
     // Don't await a free lane. The worker would sit idle while the main thread does other things.
     const lane = taken instanceof Promise ? await taken : taken;
-    if (lane === null) return { problem: this.lost() };
+    if (lane === null) return { problem: LOST_WORKER };
     this.running += 1;
     const { killAfterMs, setup } = this.options;
     const { payloadBytesMax = PAYLOAD_BYTES_MAX } = setup;
@@ -133,11 +150,11 @@ export class ScanPool {
     timer.stop();
     this.running -= 1;
     if (answer === null) onLost?.(lane.silent);
-    if (answer === null) return { problem: lane.isKilled ? this.stuck(timer.allowedMs) : this.lost() };
+    if (answer === null) return { problem: lane.isKilled ? this.stuck(timer.allowedMs) : LOST_WORKER };
     this.release(lane);
     if ('reply' in answer) return answer.reply as WorkerReply<T>;
     this.options.onFault(answer.thrown);
-    return { problem: this.lost() };
+    return { problem: LOST_WORKER };
   }
 
   /** Stops the threads. Running tasks are answered with a problem. Idempotent. */
@@ -217,10 +234,6 @@ export class ScanPool {
       detail: `The worker took longer than ${limit} ms and was stopped. Try again; if it happens again, simplify the filter.`,
       limit,
     };
-  }
-
-  private lost(): Problem {
-    return { code: 'backend', retryable: true, detail: 'The worker stopped before it could answer. Try again.' };
   }
 }
 

@@ -14,10 +14,13 @@ import { isMemoryExhausted } from '../core/limits/memory-exhausted.js';
 import type { WorkerReply, WorkerSetup, WorkerTask } from '../scan/task.js';
 import { replyBuffers } from './carried.js';
 import { ownCpuFile } from './cpu-time.js';
+import { forbidCodeFromStrings } from './forbid-code.js';
 
 /** The worker's setup, plus the URL of its entry point. */
 export interface ThreadSetup extends WorkerSetup {
   readonly entryUrl: string;
+  /** True if V8's flag against code from strings isn't set, so the thread has to forbid that itself. */
+  readonly lacksFlag: boolean;
 }
 
 /** A thread sends `ready` once, then one message for each task. */
@@ -82,8 +85,10 @@ function endThread(): void {
 }
 
 async function loadEntry(): Promise<RunTask> {
+  const { entryUrl, lacksFlag } = workerData as ThreadSetup;
+  if (lacksFlag) forbidCodeFromStrings();
   // An `import()` would start Node's ES module loader in this thread, which the bundled worker doesn't need.
-  const module = createRequire(import.meta.url)(fileURLToPath((workerData as ThreadSetup).entryUrl)) as {
+  const module = createRequire(import.meta.url)(fileURLToPath(entryUrl)) as {
     readonly default: RunTask;
   };
   return module.default;

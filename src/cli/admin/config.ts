@@ -73,7 +73,7 @@ async function checkFiles({ auth, brokers, catalog, kafka, schemas, stores }: Co
   const { withLocalEngine } = await import('../local-engine.js');
   const clusters = { ...brokers, ...(kafka && { 'kafka.broker': kafka.broker }) };
   const folder = schemasOf(schemas.folder === '' ? {} : { schemas: schemas.folder });
-  await withLocalEngine({ brokers: clusters, schemas: folder }, () => Promise.resolve());
+  await withLocalEngine({ brokers: clusters, schemas: folder, isIsolated: true }, () => Promise.resolve());
 }
 
 function lineOf(given: GivenSettings, section: string, key: string): string {

@@ -75,7 +75,7 @@ async function runAdd(file: string, options: AddArguments, output: CommandOutput
   return refusing(output, async () => {
     const added = await addSchema(options.folder, id, source, name, (schema) =>
       withLocalEngine(
-        { schemas: [{ ...schema, file: basename(file), bytes: schemaBytes(source).byteLength }] },
+        { schemas: [{ ...schema, file: basename(file), bytes: schemaBytes(source).byteLength }], isIsolated: true },
         async () => undefined,
       ),
     );
@@ -100,7 +100,7 @@ async function runCheck({ folder }: FolderArguments, output: CommandOutput): Pro
   return refusing(output, async () => {
     const schemas = readSchemaFolder(folder);
     const { withLocalEngine } = await import('../local-engine.js');
-    await withLocalEngine({ schemas }, async () => undefined);
+    await withLocalEngine({ schemas, isIsolated: true }, async () => undefined);
     output.out(`${figure(schemas.length)} ${schemas.length === 1 ? 'schema compiles' : 'schemas compile'}`);
     return EXIT_DONE;
   });

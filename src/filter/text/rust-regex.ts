@@ -40,19 +40,20 @@ const FOLD_CASE = '(?i)';
  * `search` needs valid UTF-8, which the engine does not check. If the engine traps, it throws a `backend` refusal, and
  * the next search gets a fresh instance.
  */
-export function rustRegexEngine(module: WebAssembly.Module): RegexEngine {
+export function rustRegexEngine(given: WebAssembly.Module | (() => WebAssembly.Module)): RegexEngine {
+  const module = (): WebAssembly.Module => (typeof given === 'function' ? given() : given);
   let brief: RustRegex | undefined;
   return {
     compileBriefly(pattern) {
-      return (brief ??= new RustRegex(module, '')).changeTo(pattern);
+      return (brief ??= new RustRegex(module(), '')).changeTo(pattern);
     },
     compile(pattern, caseInsensitive) {
-      if (!caseInsensitive) return new RustRegex(module, pattern);
+      if (!caseInsensitive) return new RustRegex(module(), pattern);
       try {
-        return new RustRegex(module, FOLD_CASE + pattern);
+        return new RustRegex(module(), FOLD_CASE + pattern);
       } catch (thrown) {
         // The message quotes the pattern with our flag in it. Compile again to get one that shows the user's own text.
-        if (thrown instanceof Refusal) compileIn(instantiate(module), pattern);
+        if (thrown instanceof Refusal) compileIn(instantiate(module()), pattern);
         throw thrown;
       }
     },

@@ -4,6 +4,7 @@
  * Invariant: exit code 1 means that every record of every input was judged. Anything skipped or cut off makes it 2.
  */
 import { usableProcessors } from '../../../pool/processors.js';
+import { PATIENCE_MS } from '../../../pool/worker-demand.js';
 import { countOf, EXIT_TROUBLE, STANDARD_OUTPUT } from '../../command-output.js';
 import { localAdviser } from '../../faults.js';
 import { InputList } from '../../input/list.js';
@@ -45,12 +46,14 @@ export async function runGrep(argument: string, files: readonly string[], option
   const workers = Math.min(usableProcessors(), SCAN_THREADS_MAX, wanted);
   const deps = schemaDepsOf(options);
   const hashes = (filter.hash ?? []).length > 0;
-  return withLocalEngine({ stores, brokers, ...deps, workers, hashes }, async (engine) => {
+  let status: GrepStatus | undefined;
+  const outlook = hasTopic ? { patienceMs: PATIENCE_MS.measured, shareRead: () => status?.reached?.share } : undefined;
+  return withLocalEngine({ stores, brokers, ...deps, workers, outlook, hashes }, async (engine) => {
     const payloads = await Payloads.of(engine, filter, deps.schemas).catch((thrown: unknown) =>
       refuseExpression(thrown, question),
     );
     await warnOf(engine, filter, topicOf(list.inputs.map(({ name }) => name)), WARNINGS_OUTPUT);
-    const status = new GrepStatus(process.stderr, !quiet);
+    status = new GrepStatus(process.stderr, !quiet);
     const run: GrepRun = {
       options,
       question,

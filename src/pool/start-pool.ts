@@ -1,0 +1,22 @@
+/** Starts the pool of a command. The code for worker threads is loaded only with the first of them. */
+import { CommandPool } from './command-pool.js';
+import { forbidCodeFromStrings } from './forbid-code.js';
+import { loadTaskRunner } from './modules.js';
+import { usableProcessors } from './processors.js';
+import type { PoolOptions, TaskPool } from './scan-pool.js';
+import { type Outlook, WorkerDemand } from './worker-demand.js';
+
+/** From here on, the calling thread can't make code out of strings. */
+export function startOnOwnThread(options: PoolOptions, outlook: Outlook): TaskPool {
+  forbidCodeFromStrings();
+  // Without `turns`, no slice goes on past its bounds.
+  const { turns: _turns, ...setup } = options.setup;
+  return new CommandPool({
+    threads: options.workers,
+    processors: usableProcessors(),
+    demand: new WorkerDemand(outlook),
+    runHere: loadTaskRunner(setup),
+    startWorker: async (signal) => (await import('./scan-pool.js')).ScanPool.startOne(options, signal),
+    onFault: options.onFault,
+  });
+}
