@@ -94,10 +94,10 @@ try {
   writeFileSync(join(folder, 'filter.json'), JSON.stringify(FILTER));
   const sides = sidesOf(file).map((side) => ({ ...side, runs: [] as TimedCommand[] }));
   // This run also brings the file into the page cache.
-  const count = timeCommand(sides[0]!.command, folder).out.trim();
+  const count = (await timeCommand(sides[0]!.command, folder)).out.trim();
   for (let round = 0; round < rounds; round += 1) {
     for (const { name, command, runs } of sides.filter(({ runsOnce }) => round === 0 || runsOnce !== true)) {
-      const run = timeCommand(command, folder);
+      const run = await timeCommand(command, folder);
       if (run.out.trim() !== count) throw new Error(`${name} counts ${run.out.trim()} lines, not ${count}.`);
       runs.push(run);
     }

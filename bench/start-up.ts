@@ -28,8 +28,8 @@ const cases = [
   { name: '`winnow --version`', command: [main, '--version'], prints: /^\d+\./ },
 ];
 
-function processorMs(command: readonly string[], prints: RegExp): number {
-  const run = timeCommand([process.execPath, ...command], folder);
+async function processorMs(command: readonly string[], prints: RegExp): Promise<number> {
+  const run = await timeCommand([process.execPath, ...command], folder);
   if (!prints.test(run.out)) throw new Error(`${command.join(' ')} printed something else:\n${run.out}`);
   return run.processorMs;
 }
@@ -38,13 +38,14 @@ try {
   writeFileSync(join(folder, 'empty.cjs'), '');
   writeFileSync(join(folder, 'records.ndjson'), '{"a":1}\n{"b":1}\n{"a":2}\n{"b":2}\n');
   writeFileSync(join(folder, 'filter.json'), '{"v":1,"evaluator_version":1,"codec":"json","expr":{"present":"a"}}');
-  const times = Array.from({ length: rounds }, () => {
+  const times = cases.map((): number[] => []);
+  for (let round = 0; round < rounds; round += 1) {
     rmSync(cache, { recursive: true, force: true });
-    return cases.map(({ command, prints }) => processorMs(command, prints));
-  });
+    for (const [index, { command, prints }] of cases.entries()) times[index]!.push(await processorMs(command, prints));
+  }
   console.log(`| Node ${process.version}, ${rounds} rounds | processor ms, median (min–max) |\n|---|---|`);
   for (const [index, { name }] of cases.entries()) {
-    const { median, min, max } = spreadOf(times.map((round) => round[index]!));
+    const { median, min, max } = spreadOf(times[index]!);
     console.log(`| ${name} | ${median} (${min}–${max}) |`);
   }
 } finally {

@@ -1,25 +1,37 @@
 /** Times a command with the `time` of bash, which counts all threads from start to exit. */
-import { spawnSync } from 'node:child_process';
+import { execFile } from 'node:child_process';
+import { existsSync } from 'node:fs';
 import { join } from 'node:path';
+import { promisify } from 'node:util';
 import { spreadOf } from './harness.js';
 
 export interface TimedCommand {
   readonly out: string;
   readonly processorMs: number;
   readonly wallMs: number;
+  /** The most resident memory of any one of its processes. Undefined without GNU time. */
+  readonly peakMiB: number | undefined;
 }
 
-/** Runs the command in `folder`, with its caches in the subfolder `cache`. Throws unless it exits with 0. */
-export function timeCommand(command: readonly string[], folder: string): TimedCommand {
-  const { status, stdout, stderr } = spawnSync('bash', ['--norc', '-c', 'time "$@"', 'bash', ...command], {
+const GNU_TIME = '/usr/bin/time';
+const MEMORY_METER = process.platform === 'linux' && existsSync(GNU_TIME) ? [GNU_TIME, '--format', '%M KiB'] : [];
+
+/** Runs the command in `folder`, with its caches in the subfolder `cache`. Rejects unless it exits with 0. */
+export async function timeCommand(command: readonly string[], folder: string): Promise<TimedCommand> {
+  const timed = ['--norc', '-c', 'time "$@" < /dev/null', 'bash', ...MEMORY_METER, ...command];
+  const { stdout, stderr } = await promisify(execFile)('bash', timed, {
     cwd: folder,
-    encoding: 'utf8',
+    maxBuffer: Infinity,
     // The caller's environment is left out: NODE_EXTRA_CA_CERTS alone can triple the time of an empty script.
     env: { PATH: process.env['PATH'], HOME: folder, XDG_CACHE_HOME: join(folder, 'cache'), TIMEFORMAT: '%3R %3U %3S' },
   });
-  if (status !== 0) throw new Error(`${command.join(' ')} failed:\n${stdout}${stderr}`);
-  const [, wall, user, system] = /([\d.]+) ([\d.]+) ([\d.]+)\n$/.exec(stderr)!;
-  return { out: stdout, processorMs: Math.round((Number(user) + Number(system)) * 1000), wallMs: Number(wall) * 1000 };
+  const [, peakKiB, wall, user, system] = /(?:(\d+) KiB\n)?([\d.]+) ([\d.]+) ([\d.]+)\n$/.exec(stderr)!;
+  return {
+    out: stdout,
+    processorMs: Math.round((Number(user) + Number(system)) * 1000),
+    wallMs: Number(wall) * 1000,
+    peakMiB: peakKiB === undefined ? undefined : Number(peakKiB) / 1024,
+  };
 }
 
 /** Prints a table of commands that took turns. The first is Winnow's. */

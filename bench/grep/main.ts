@@ -129,17 +129,17 @@ function sidesOf({ expression, peers }: Case): Side[] {
 }
 
 /** Each tool also reads a file of one matching line, to show how much of its time is start-up. */
-function compare(one: Case, file: string, folder: string): void {
+async function compare(one: Case, file: string, folder: string): Promise<void> {
   const sides = sidesOf(one).map((side) => ({ ...side, seconds: [] as number[], starts: [] as number[] }));
   // This run also brings the file into the page cache.
-  const count = timeCommand(sides[0]!.commandFor(file), folder).out.trim();
+  const count = (await timeCommand(sides[0]!.commandFor(file), folder)).out.trim();
   for (let round = 0; round < rounds; round += 1) {
     for (const { name, commandFor, isRough, seconds, starts } of sides) {
-      const { out, processorMs } = timeCommand(commandFor(file), folder);
+      const { out, processorMs } = await timeCommand(commandFor(file), folder);
       if (isRough !== true && out.trim() !== count)
         throw new Error(`${name} counts ${out.trim()} lines, not ${count}.`);
       seconds.push(processorMs / 1000);
-      if (round < START_ROUNDS) starts.push(timeCommand(commandFor('one.ndjson'), folder).processorMs / 1000);
+      if (round < START_ROUNDS) starts.push((await timeCommand(commandFor('one.ndjson'), folder)).processorMs / 1000);
     }
   }
   console.log(
@@ -162,7 +162,7 @@ try {
   for (const [at, one] of CASES.entries()) {
     if (one.dataset !== CASES[at - 1]?.dataset)
       writeSegmentFile(one.dataset, 'ndjson', mb * one.recordsPerMb, join(folder, 'all.ndjson'));
-    compare(one, 'all.ndjson', folder);
+    await compare(one, 'all.ndjson', folder);
   }
 } finally {
   rmSync(folder, { recursive: true });

@@ -1,8 +1,11 @@
 /** Runs the built benchmarks at a small size, so that they keep working. */
-import { mkdtempSync, rmSync } from 'node:fs';
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { existsSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, expect, it } from 'vitest';
+import { orderAt } from '../../bench/datasets/orders.js';
 import { runBuilt } from '../support/built-program.js';
 
 const ROOT = join(import.meta.dirname, '../..');
@@ -120,9 +123,24 @@ it('readers of views that hide fields get the shorter records', { timeout: BENCH
   expect(tablesIn(out)[0]).toEqual([expect.stringContaining('this build'), expect.stringContaining('hiding')]);
 });
 
-it('grep finds in a topic what kcat and jq find', { timeout: BENCHMARKS_MS_MAX }, async () => {
-  const small = ['--records', '5000', '--rounds', '1'];
-  const { out } = await runBuilt([join(DIST, 'bench/topic/main.js'), ...small], BENCHMARKS_MS_MAX);
-  expect(out).toMatch(/ [1-9]\d* matches, checksum /);
-  expect(tablesIn(out)[0]).toHaveLength(3);
+it('two builds find in a kept stage what kcat and jq find', { timeout: BENCHMARKS_MS_MAX }, async () => {
+  const [main, file] = [join(DIST, 'bench/topic/main.js'), join(folder, 'stage.json')];
+  const keeper = spawn(process.execPath, [main, '--records', '2000', '--keep', file]);
+  const ended = once(keeper, 'exit');
+  try {
+    await Promise.race([once(keeper.stdout, 'data'), ended]);
+    const small = ['--stage', file, '--rounds', '1', '--delay', '1', '--against', ROOT];
+    const [cases, roundTrips] = tablesIn((await runBuilt([main, ...small], BENCHMARKS_MS_MAX)).out);
+    const linesOf = (name: RegExp): number[] =>
+      cases!.filter((row) => name.test(row)).map((row) => Number(row.split(' | ')[1]));
+    const orders = Array.from({ length: 2000 }, (_, index) => orderAt(index));
+    expect(cases).toHaveLength(18);
+    expect(linesOf(/one id/i)).toEqual(Array(7).fill(1));
+    expect(linesOf(/1 %/)).toEqual(Array(5).fill(orders.filter(({ channel }) => channel === 'partner').length));
+    expect(roundTrips).toEqual(Array(2).fill(expect.stringMatching(/( \| [1-9]\d*){2} \|$/)));
+  } finally {
+    keeper.kill();
+  }
+  expect(await ended).toEqual([0, null]);
+  expect(existsSync(file)).toBe(false);
 });

@@ -1,0 +1,64 @@
+/** The searches that the benchmark times, and the other programs that it sets beside them. */
+import { join } from 'node:path';
+import type { Stage } from './stage.js';
+
+/** The arguments of `winnow grep`, or a request to a warm service. */
+export type Search = { readonly name: string } & (
+  | { readonly grep: readonly string[]; readonly countsRoundTrips?: boolean }
+  | { readonly request: object }
+);
+
+export interface Peer {
+  readonly name: string;
+  readonly command: readonly string[];
+  /** The arguments with which `winnow grep` prints the same JSON values. Without them, it must print nothing. */
+  readonly sameAs?: readonly string[];
+}
+
+const ONE_PERCENT = 'channel == "partner"';
+
+export function searchesOf({ broker, registry, needle, smallFile, largeFile }: Stage): Search[] {
+  const url = (topic: string): string => `kafka://${broker}/${topic}`;
+  const oneId = (topic: string): string[] => ['-F', needle, url(topic)];
+  const withSchemas = (topic: string): string[] => [ONE_PERCENT, url(topic), '--schema-registry', registry];
+  return [
+    { name: 'One id, uncompressed', grep: oneId('orders'), countsRoundTrips: true },
+    { name: 'One id, lz4', grep: oneId('orders-lz4') },
+    { name: 'One id, zstd', grep: oneId('orders-zstd') },
+    { name: 'One id, two records in a batch', grep: oneId('orders-pairs') },
+    { name: 'One id, one large partition', grep: oneId('orders-single'), countsRoundTrips: true },
+    { name: 'One id, `--newest`', grep: [...oneId('orders'), '--newest'] },
+    { name: '1 % of JSON, all validated', grep: [ONE_PERCENT, url('orders')] },
+    { name: '1 % of Avro', grep: withSchemas('orders-avro') },
+    { name: '1 % of Protobuf', grep: withSchemas('orders-protobuf') },
+    { name: '`--count-by` of one field', grep: ['true', url('orders'), '--count-by', 'status'] },
+    { name: 'Warm service, one id', request: requestFor('orders', `id == "${needle}"`) },
+    { name: 'Warm service, 1 % of Avro', request: requestFor('orders-avro', ONE_PERCENT) },
+    { name: '20 lines', grep: ['channel == "web"', smallFile] },
+    { name: 'Large file, `-c`', grep: ['-c', ONE_PERCENT, largeFile] },
+    { name: 'Large file, `-c --fast`', grep: ['-c', '--fast', ONE_PERCENT, largeFile] },
+  ];
+}
+
+function requestFor(topic: string, condition: string): object {
+  const filter = { dialect: 'cel', filter_text: condition, validate: 'candidates' };
+  return { broker: 'kafka', source: { stream: 'kafka', topic }, ...filter };
+}
+
+export function peersOf({ broker, partitions }: Stage): Peer[] {
+  const url = `kafka://${broker}/orders`;
+  const kcat = `kcat -C -b ${broker} -t orders -eq`;
+  return [
+    {
+      name: 'Limit: the raw socket',
+      command: [process.execPath, join(import.meta.dirname, 'raw-socket.js'), broker, 'orders', String(partitions)],
+      sameAs: ['-c', 'true', url],
+    },
+    { name: 'Limit: `kcat -C -e`', command: ['sh', '-c', `${kcat} > /dev/null`] },
+    {
+      name: '1 % with `kcat \\| jq`',
+      command: ['sh', '-c', `${kcat} | jq -c 'select(.${ONE_PERCENT})'`],
+      sameAs: [ONE_PERCENT, url],
+    },
+  ];
+}
