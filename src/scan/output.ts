@@ -2,6 +2,7 @@
  * The stage after the verdict. Every record that a scan or a fetch delivers leaves through `Output.take`:
  *
  *   verdict ► Output ┬► pages (`pages/filter-pager.ts`) ► decoded records (`describe/`)
+ *                    ├► counts (`count/counter.ts`)
  *                    └► Kafka batches (`fetch/filter-batcher.ts`)
  *
  * It takes a filter's matches and faults, and decides whether a record leaves and as which bytes. So whatever is to
@@ -9,7 +10,8 @@
  *
  * Invariants:
  * - Pages and batches get a record's bytes and size only from here. They use the stored frame to count what was read.
- * - They copy bytes that aren't the stored ones at once, so one buffer can serve every record.
+ * - Counts are made of the bytes that would leave, so they show no hidden field.
+ * - Pages and batches copy bytes that aren't the stored ones at once, so one buffer can serve every record.
  * - Nothing is allocated or copied for a record that leaves as it is stored.
  * - A filter that hides fields lets no stored byte of a fault out, whatever its policies are. Only its view of
  *   faults does.
@@ -33,6 +35,7 @@ import type { FaultPolicy, LoweredFilter } from '../filter/ir.js';
 import { FrameWriter } from '../rewrite/frame-writer.js';
 import type { RecordRewriter } from '../rewrite/record-rewriter.js';
 import { Frame } from '../segment/frame.js';
+import type { Counter } from './count/counter.js';
 import type { FactsOfFault, FaultFacts } from './fault-detail.js';
 import { policyFor } from './fault-policy.js';
 
@@ -68,6 +71,9 @@ export class Output {
   frame: Frame = NO_FRAME;
   /** Why the record is a fault. NO_REASON for a match. With SCHEMA_PENDING, it must be judged again. */
   reason: Reason = NO_REASON;
+  /** True if the record has passed into the counter, so that its bytes don't leave. */
+  isCounted = false;
+  private readonly counter: Counter | undefined;
   private readonly rules: OutputRules;
   private readonly factsOf: FactsOfFault;
   private stored: Frame = NO_FRAME;
@@ -75,7 +81,8 @@ export class Output {
   private isMatch = false;
   private standIns = 0;
 
-  constructor(rules: OutputRules, factsOf: FactsOfFault) {
+  constructor(rules: OutputRules, factsOf: FactsOfFault, counter?: Counter) {
+    this.counter = counter;
     this.rules = rules;
     this.factsOf = factsOf;
   }
@@ -87,15 +94,14 @@ export class Output {
 
   /** Takes a match or a fault for the stored record `frame`. Rejections never get here. */
   take(outcome: Outcome, bytes: Uint8Array, frame: Frame): Fate {
-    const { rewriter, deliversFaults } = this.rules;
-    this.stored = frame;
-    this.leaveAs(bytes, frame);
-    this.isMatch = verdictOf(outcome) === SELECTED;
-    this.reason = this.isMatch ? (rewriter?.rewrite(bytes, frame) ?? NO_REASON) : reasonOf(outcome);
-    if (deliversFaults === true) return this.takeIfFault();
-    if (this.reason !== NO_REASON) return this.takeFault();
-    if (rewriter !== undefined) this.leaveAs(rewriter.bytes, rewriter.frame);
-    return 'pass';
+    const fate = this.decide(outcome, bytes, frame);
+    this.isCounted = false;
+    if (this.counter === undefined || fate !== 'pass' || this.reason !== NO_REASON) return fate;
+    const counted = this.counter.take(this.bytes, this.frame, this.isAsStored);
+    this.isCounted = counted === 'counted';
+    if (counted !== 'pending') return fate;
+    this.reason = SCHEMA_PENDING;
+    return 'stop';
   }
 
   /** Says what is wrong with a record whose fate was `stop`. */
@@ -105,6 +111,18 @@ export class Output {
     const { part, detail } = rewriter!;
     const own = detail === undefined ? {} : { detail: part === 'key' ? `in the key, ${detail}` : detail };
     return this.reason === NOT_REWRITABLE ? own : { ...own, ...this.factsOf(lowered, this.bytes, this.stored, part) };
+  }
+
+  private decide(outcome: Outcome, bytes: Uint8Array, frame: Frame): Fate {
+    const { rewriter, deliversFaults } = this.rules;
+    this.stored = frame;
+    this.leaveAs(bytes, frame);
+    this.isMatch = verdictOf(outcome) === SELECTED;
+    this.reason = this.isMatch ? (rewriter?.rewrite(bytes, frame) ?? NO_REASON) : reasonOf(outcome);
+    if (deliversFaults === true) return this.takeIfFault();
+    if (this.reason !== NO_REASON) return this.takeFault();
+    if (rewriter !== undefined) this.leaveAs(rewriter.bytes, rewriter.frame);
+    return 'pass';
   }
 
   private takeFault(): Fate {

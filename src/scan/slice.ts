@@ -20,6 +20,7 @@ import { isMemoryExhausted } from '../core/limits/memory-exhausted.js';
 import type { PageMemory } from '../core/page-memory.js';
 import type { Program } from '../filter/engine/program.js';
 import type { RegexEngine } from '../filter/text/regex.js';
+import type { FrameFormat } from '../segment/formats.js';
 import { FrameCursor } from '../source/frame-cursor.js';
 import type { OpenedBefore, SegmentSource } from '../source/segment-source.js';
 import { ReadBuffer } from '../source/read-buffer.js';
@@ -27,6 +28,8 @@ import { buildBlock } from './columns/build-block.js';
 import { type CompiledFilterEntry, type CompiledScan, ScanCompiler } from './compile/compile.js';
 import { ScanWarnings } from './compile/scan-warnings.js';
 import { SliceControl } from './control.js';
+import { Counter } from './count/counter.js';
+import { RecordDecoder } from './describe/record-decoder.js';
 import { noCounters, addTo } from './counters.js';
 import { faultFacts } from './fault-detail.js';
 import { continuationOf, type SliceContext } from './pages/filter-pager.js';
@@ -128,6 +131,8 @@ export class SliceRunner {
   private readonly columns: WorkerColumns | undefined;
   private readonly buffers: PageBuffers;
   private readonly warnings: ScanWarnings;
+  /** That of the current slice. */
+  private counter: Counter | undefined;
 
   constructor(deps: SliceDeps) {
     this.deps = deps;
@@ -165,6 +170,8 @@ export class SliceRunner {
       return { problem: problemFrom(thrown, this.deps) };
     } finally {
       this.buffers.end();
+      this.counter?.endRun();
+      this.counter = undefined;
       sources?.close();
       this.compiler.tape.release();
     }
@@ -203,6 +210,7 @@ export class SliceRunner {
     let bufferedBytes = 0;
     const frameFormat = frameFormatOf(state.cursor.opened, scan.spec.segments);
     const spec = specOfChunk(scan.spec, task);
+    this.counter = this.counterOf(scan, frameFormat, control);
     const context: SliceContext = {
       spec,
       limits: this.compiler.limits,
@@ -213,6 +221,7 @@ export class SliceRunner {
       counters,
       pages: [],
       buffers: this.buffers,
+      counter: this.counter,
       frontier: Math.max(state.cursor.frontier, (task.chunk?.end ?? 0) - 1),
       heldBack: task.chunk?.heldBack ?? spec.log?.heldBack,
       kept: (bytes) => {
@@ -231,8 +240,8 @@ export class SliceRunner {
     const treatment = searching ?? explainer;
     const entries = treatment === undefined ? scan.entries : scan.entries.map((entry) => treatment.entry(entry));
     const activeFilters = new ActiveFilters(entries, context, program, table, state.pages);
-    // Pages left open by earlier slices count toward the memory limit too.
-    bufferedBytes = activeFilters.bufferedBytes;
+    // Pages left open by earlier slices count toward the memory limit too. Matches that are counted take none.
+    if (this.counter === undefined) bufferedBytes = activeFilters.bufferedBytes;
     // An explainer has to see the rejected records too, and a search and `until` their times, which columns don't have.
     const mayJump = treatment === undefined && spec.until === undefined;
     const columns = mayJump && this.columns !== undefined ? new SliceColumns(this.columns, scan.columns) : undefined;
@@ -281,6 +290,20 @@ export class SliceRunner {
       ...(columns === undefined ? {} : { columns: columns.report }),
       counters,
     };
+  }
+
+  private counterOf({ spec, slotRows }: CompiledScan, format: FrameFormat, control: SliceControl): Counter | undefined {
+    if (spec.countBy === undefined) return undefined;
+    const { compiler } = this;
+    return new Counter({
+      spec: spec.countBy,
+      slots: slotRows,
+      makeDecoder: () => new RecordDecoder(compiler, spec.filters[0]!, spec.schemas),
+      schemaCache: compiler.schemaCache,
+      format,
+      partition: spec.partitionId,
+      control,
+    });
   }
 
   /** Adds a continuation at its start for each filter that closed no page in the first slice. */

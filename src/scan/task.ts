@@ -14,6 +14,7 @@ import type {
 } from '../codec/schema-source.js';
 import type { ChunkWanted, LogChunk } from '../source/remote/log-chunk.js';
 import type { ColumnReport, MadeBlock, WantedBlock } from './columns/exchange.js';
+import type { CountedRun } from './count/counted-run.js';
 import type { Problem } from '../core/error-codes.js';
 import type { TimeCounts } from '../core/histogram.js';
 import type { TimeOrder } from '../core/time-order.js';
@@ -163,6 +164,7 @@ export interface OpenPageState {
   readonly places: Float64Array<ArrayBuffer>;
   readonly batchFirst: number;
   readonly unevaluated: { readonly cells: Float64Array<ArrayBuffer>; readonly count: number } | null;
+  readonly runs?: CountedRun[];
 }
 
 export interface PageOut {

@@ -13,7 +13,7 @@ import { AT_ONCE, type Cursor, heldBackOf, type SearchFinding, type Window } fro
 import { ROOM_BYTES_PER_RECORD, WINDOW_GROWTH, WINDOWS_AT_ONCE } from './limits.js';
 import type { SearchQuery, SearchStatus, SearchTotals } from './query.js';
 import type { Room } from './room.js';
-import { replyOf, sumOf, type WindowRead } from './window-scans.js';
+import { isCounted, replyOf, sumOf, type WindowRead } from './window-scans.js';
 
 /** A window looks for at least so many findings, whatever the limit, and for more once broken records were many. */
 const FINDINGS_MIN = 16;
@@ -72,7 +72,10 @@ export class Merge {
     const { problem, rank, bytes } = finding;
     this.#heldBytes -= bytes;
     if (Number.isFinite(rank)) this.#lastRank = rank;
-    if (problem === undefined) this.totals.matched += 1;
+    if (isCounted(finding)) {
+      this.totals.matched += finding.run.matched;
+      this.#query.countBy!.take(finding.run);
+    } else if (problem === undefined) this.totals.matched += 1;
     else if ('deleted' in problem) {
       cursor.deleted += problem.deleted;
       this.totals.deleted += problem.deleted;

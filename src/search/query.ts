@@ -2,8 +2,9 @@
 import type { Problem } from '../core/error-codes.js';
 import type { TimeCounts } from '../core/histogram.js';
 import type { RunRequest } from '../run/run-request.js';
+import type { CountedRun } from '../scan/count/counted-run.js';
 import type { QueryFilter, ScanQuery } from '../scan/plan/query.js';
-import type { ScanSpec } from '../scan/plan/spec.js';
+import type { RowSpec, ScanSpec } from '../scan/plan/spec.js';
 import type { FilterPolicy, FoundRecord } from '../scan/task.js';
 import type { LeftOut } from '../wire/page.js';
 import type { SearchedLog, TimeRange } from './ranges.js';
@@ -37,6 +38,11 @@ interface SearchOptions {
   isInverted: boolean;
   /** Matches are only counted, and broken records come without `record`. */
   countsOnly: boolean;
+  /**
+   * Workers count the matches by their rows, and `take` gets each run once, in its turn. Any match may still come as a
+   * record instead. All do with a `limit`, which could end inside a run, and in a view, whose faults come apart.
+   */
+  countBy: { readonly rows: RowSpec; take(run: CountedRun): void };
   wantsHistogram: boolean;
 }
 

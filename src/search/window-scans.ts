@@ -15,10 +15,11 @@ import type { Asker, UnadmittedRequest } from '../run/run-request.js';
 import type { Runner } from '../run/runner.js';
 import type { FilterProgress, PlainSink, ScanBegin } from '../run/sink.js';
 import type { PlannedScan } from '../run/slice-driver.js';
+import { type CountedRun, runBytes } from '../scan/count/counted-run.js';
 import { type PlainPage, recordsOf, timestampOf } from '../scan/pages/plain-page.js';
 import { withSchemas } from '../scan/plan/plan-schemas.js';
 import type { ScanQuery } from '../scan/plan/query.js';
-import type { SearchSpec } from '../scan/plan/spec.js';
+import type { RowSpec, SearchSpec } from '../scan/plan/spec.js';
 import type { ExaminedTimes } from '../scan/task.js';
 import type { RecordFault } from '../source/remote/log-chunk.js';
 import type { StartInput } from '../wire/scan-request.js';
@@ -39,6 +40,15 @@ export interface WindowRead {
   readonly times: readonly ExaminedTimes[];
   /** Only for a file. */
   readonly resume: Cursor['resume'];
+}
+
+/** Matches that a worker has counted. They wait as long as the last of them would. */
+interface CountedFinding extends SearchFinding {
+  readonly run: CountedRun;
+}
+
+export function isCounted(finding: SearchFinding): finding is CountedFinding {
+  return 'run' in finding;
 }
 
 interface Frames {
@@ -63,10 +73,13 @@ export class WindowScans {
   readonly #asker: Asker;
   /** The filter's policy at the start, as JSON. */
   #policy = '';
+  /** Set while workers count the matches. */
+  #countBy: RowSpec | undefined;
 
   constructor(runner: Runner, query: SearchQuery, asker: Asker) {
     [this.#runner, this.#query, this.#asker] = [runner, query, asker];
     this.#log = logOf(runner, query.log);
+    if (query.limit === undefined && query.log.view === undefined) this.#countBy = query.countBy?.rows;
     const { remote } = this.#log;
     this.broker = remote && new BrokerTopic(remote, remoteTopicOf(query.log));
   }
@@ -94,9 +107,15 @@ export class WindowScans {
   async read(window: Window, busyUntilMs: number, signal: AbortSignal): Promise<WindowRead> {
     for (let retries = 0; ;) {
       const startedAtMs = PROCESS_CLOCK.nowMs();
+      const counts = this.#countBy !== undefined;
       try {
         return await whenFree(busyUntilMs, signal, () => this.#read(window, signal));
       } catch (thrown) {
+        if (counts && thrown instanceof Refusal && !isOfPartition(thrown.problem) && !signal.aborted) {
+          // The registry may be down, and only the rows may need it. That must not hold back the matches.
+          this.#countBy = undefined;
+          continue;
+        }
         if (retries === FILE_RETRIES || !(thrown instanceof Refusal)) throw thrown;
         const isLate = thrown instanceof LateScan;
         if (isLate && this.broker?.wasThrottledSince(startedAtMs)) continue;
@@ -121,6 +140,7 @@ export class WindowScans {
       // A broker's chunks end with the window anyway.
       end: this.broker === undefined ? to : undefined,
       reply: replyOf(this.#query),
+      countBy: this.#countBy,
       budgets: {
         count,
         pages: findings === Infinity ? 0 : Math.floor(findings / count),
@@ -261,7 +281,7 @@ function findingsOf(
   faultsOfView: readonly RecordFault[],
 ): SearchFinding[] {
   const { partition, isNewest } = cursor;
-  const findings: SearchFinding[] = [];
+  const findings: (SearchFinding | CountedFinding)[] = [];
   const skipped = sumOf(pages, 'skipped_offsets');
   if (skipped > 0) {
     // Retention takes the oldest records, so a search that goes backwards has lost all that is left.
@@ -294,6 +314,11 @@ function findingsOf(
     if (stop === 'oversized_record') add(fault!.offset!, 'too_large');
   }
   for (const { offset, reason } of faultsOfView) add(offset, reason);
-  if (faultsOfView.length > 0) findings.sort((a, b) => a.from - b.from);
+  const runs = pages.flatMap((page) => page.runs ?? []);
+  for (const run of runs) {
+    const rank = isNewest ? -run.lowestUs : run.highestUs;
+    findings.push({ from: run.from, to: run.to, rank, bytes: RECORD_BYTES_GUESS + runBytes(run), run });
+  }
+  if (faultsOfView.length + runs.length > 0) findings.sort((a, b) => a.from - b.from);
   return isNewest ? findings.toReversed() : findings;
 }

@@ -151,6 +151,8 @@ export interface ProgramOptions<Schema extends FamilySchema = FamilySchema> {
   readonly isCounting?: boolean;
   /** True for the program that judges what compressed payloads hold. It unpacks no further. */
   readonly isUnpacked?: boolean;
+  /** These are never evaluated. The payload paths that they read get slots, for a `ValueReader`. */
+  readonly readers?: readonly LoweredFilter[];
 }
 
 /** Compiles validated filters into one program. Throws an `invalid_request` refusal if a regex doesn't compile. */
@@ -164,6 +166,7 @@ export function compileProgram<Schema extends FamilySchema>(
     kernel,
     isCounting = false,
     isUnpacked = false,
+    readers = [],
   }: ProgramOptions<Schema> = {},
 ): InspectableProgram {
   const keyPaths = keyPathsOf(filters);
@@ -178,7 +181,7 @@ export function compileProgram<Schema extends FamilySchema>(
   );
   const headerSource = new SlotSource(headers.slots, record.headerTexts, null, null);
   const setting = { record, deps, finder, keySlots, isUnpacked };
-  const payloads = payloadSources(filters, setting);
+  const payloads = payloadSources([...filters, ...readers], setting);
   let key: KeyValues | undefined;
   const keyOf = (filter: LoweredFilter): KeyValues => (key ??= keyValues(filter, keyPaths, setting));
   const payloadOf = (filter: LoweredFilter): Payload => {

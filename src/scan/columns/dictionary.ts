@@ -13,8 +13,10 @@ export class Dictionary {
   private readonly lengths = new IntegerList();
   /** Codes by hash, with linear probing. At most half of the cells are in use. */
   private cells = new Int32Array(256);
+  private readonly bytesMax: number;
 
-  constructor() {
+  constructor(bytesMax: number = DICTIONARY_BYTES_MAX) {
+    this.bytesMax = bytesMax;
     for (let code = 0; code <= CODE_NOT_KEPT; code++) {
       this.starts.push(0);
       this.lengths.push(0);
@@ -57,7 +59,7 @@ export class Dictionary {
 
   private add(cell: number, value: Uint8Array, length: number): number {
     const { used, size: code } = this;
-    if (used + length > DICTIONARY_BYTES_MAX) return CODE_NOT_KEPT;
+    if (used + length > this.bytesMax) return CODE_NOT_KEPT;
     if (used + length > this.bytes.length) {
       const grown = new Uint8Array(this.bytes.length * 2);
       grown.set(this.bytes);

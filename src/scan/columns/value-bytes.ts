@@ -51,6 +51,11 @@ export class ValueWriter {
   /** `reader.read` must have returned NO_REASON. */
   write(reader: ValueReader, detail: Detail): void {
     this.length = 0;
+    this.append(reader, detail);
+  }
+
+  /** Like `write`, behind the values so far. Those must have fitted. */
+  append(reader: ValueReader, detail: Detail): void {
     const kind = reader.kind & SLOT_PLAIN;
     if (detail === 'presence') return this.byte(kind === SLOT_MISSING ? SLOT_MISSING : SLOT_NULL);
     if (kind < SLOT_ARRAY) return this.scalar(reader.kind, reader.slots, reader.index, reader.texts);

@@ -36,6 +36,7 @@ import type { CompiledRegex, RegexEngine } from '../../filter/text/regex.js';
 import { type ContinuationBinding, NO_DIGEST } from '../../wire/continuation.js';
 import { decodeMsgpack } from '../../wire/msgpack.js';
 import type { ResolvedPolicy, PagePolicy } from '../../wire/policy.js';
+import { readerOf, SlotRows } from '../count/slot-rows.js';
 import type { OutputRules } from '../output.js';
 import { Hiding } from './hiding.js';
 import { checkOptionSchemas } from './option-schemas.js';
@@ -77,6 +78,8 @@ export interface CompiledFilterSet {
   /** Times the decoding inside `program`. */
   readonly stages: StageClock;
   readonly columns: FilterColumns;
+  /** Set if the spec has `countBy`, and the program's slots can give its rows. */
+  readonly slotRows: SlotRows | undefined;
 }
 
 export interface CompiledScan extends CompiledFilterSet {
@@ -271,7 +274,7 @@ export class ScanCompiler {
     const known = this.filterSets.get(key);
     if (known === undefined) counters.filterCacheMisses += spec.filters.length;
     else counters.filterCacheHits += spec.filters.length;
-    const compiled = known ?? this.compileFilters(key, spec.filters, schemas);
+    const compiled = known ?? this.compileFilters(key, spec, schemas);
     // Check on a cache hit too: this request may expect a different digest or secret for the same text.
     known?.filters.forEach((filter, i) => {
       checkDigest(spec.filters[i]!, filter);
@@ -281,7 +284,11 @@ export class ScanCompiler {
     return { schemas, ...compiled };
   }
 
-  private compileFilters(key: string, entries: readonly FilterSpec[], schemas: SeenSchemas): CompiledFilters {
+  private compileFilters(
+    key: string,
+    { filters: entries, countBy }: FilterSetSpec,
+    schemas: SeenSchemas,
+  ): CompiledFilters {
     const filters = entries.map((entry) =>
       isUnfiltered(entry.resolved) ? UNFILTERED : this.compileRunnable(entry, schemas),
     );
@@ -289,6 +296,7 @@ export class ScanCompiler {
     const stages = new StageClock(this.clock);
     const inputs = programInputs(this.patterns, this.limits, this.kernel, this.tape);
     const lowered = filters.map(asJudged);
+    const reader = countBy && readerOf(lowered[0]!, countBy);
     const program = compileProgram(
       lowered,
       {
@@ -296,7 +304,13 @@ export class ScanCompiler {
         makeWalker: (...wanted) => stages.timed(inputs.makeWalker(...wanted)),
         makeSchemaWalker: (...wanted) => stages.timedBySchema(inputs.makeSchemaWalker(...wanted)),
       },
-      { isIndexed: this.isIndexed, isCounting: true, finder: schemas, kernel: this.kernel },
+      {
+        isIndexed: this.isIndexed,
+        isCounting: true,
+        finder: schemas,
+        kernel: this.kernel,
+        readers: reader ? [reader] : [],
+      },
     );
     const columns = filterColumns({
       key,
@@ -306,7 +320,7 @@ export class ScanCompiler {
       schemaHash: (id) =>
         `${schemas.find(id)?.hash ?? ''}${schemas.find(id)?.isEncrypted === true ? ' encrypted' : ''}`,
     });
-    return { filters, program, stages, columns };
+    return { filters, program, stages, columns, slotRows: reader && new SlotRows(program.places, reader, countBy) };
   }
 }
 
@@ -314,19 +328,22 @@ export class ScanCompiler {
  * Returns the source and all about the filters but their starts. It includes the catalog's answer to this very request,
  * so a scan never goes on under an earlier policy.
  */
-function descriptionOf({ stream, topic, generation, partitionId, filters }: ScanSpec, schemas: SeenSchemas): string {
+function descriptionOf(
+  { stream, topic, generation, partitionId, filters, countBy }: ScanSpec,
+  schemas: SeenSchemas,
+): string {
   const entries = filters.map((entry) => ({ ...entry, start: undefined }));
-  return JSON.stringify([stream, topic, generation, partitionId, schemas.key, entries]);
+  return JSON.stringify([stream, topic, generation, partitionId, schemas.key, entries, countBy]);
 }
 
-function filterSetKey({ filters }: FilterSetSpec, schemas: SeenSchemas): string {
+function filterSetKey({ filters, countBy }: FilterSetSpec, schemas: SeenSchemas): string {
   const texts = filters.map((filter) => {
     const { dialect, strict, filterOptions, passesToReport, isOfView, deliversFaults, text, resolved } = filter;
     if (isUnfiltered(resolved)) return 'unfiltered';
     const outside = OUTSIDE_OPTIONS.map(({ key }) => filter[key as keyof OutsideOptions]);
     return [dialect, strict, filterOptions, outside, passesToReport, isOfView, deliversFaults, text];
   });
-  return domainDigest('winnow.filter-set', `${schemas.key}\n${JSON.stringify(texts)}`);
+  return domainDigest('winnow.filter-set', `${schemas.key}\n${JSON.stringify(countBy ? [texts, countBy] : texts)}`);
 }
 
 /** Applies the entry's `validate`. A `pass` policy delivers records whatever they hold, so it needs all validated. */

@@ -130,6 +130,16 @@ export class SchemaCache {
     }
   }
 
+  /** True if the task was told not to ask for every unknown name. */
+  get isFlooded(): boolean {
+    return this.flood !== undefined;
+  }
+
+  /** True if `takeWanted` has a name. */
+  get hasWanted(): boolean {
+    return this.wanted.size > 0;
+  }
+
   /** Returns the names that gave SCHEMA_PENDING since the last call, in the order in which they were met. */
   takeWanted(): SchemaName[] {
     const names = [...this.wanted];

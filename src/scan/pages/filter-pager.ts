@@ -23,6 +23,8 @@ import type { StopName } from '../../core/stop-names.js';
 import type { PageFault } from '../../wire/page.js';
 import type { ScanBudgets } from '../budgets.js';
 import type { CompiledFilterEntry } from '../compile/compile.js';
+import { runBytes } from '../count/counted-run.js';
+import type { Counter } from '../count/counter.js';
 import { addTo } from '../counters.js';
 import type { FactsOfFault } from '../fault-detail.js';
 import { Output } from '../output.js';
@@ -45,6 +47,8 @@ export interface SliceContext {
   /** Finished pages of this slice, in the order they closed. */
   readonly pages: PageOut[];
   readonly buffers: PageBuffers;
+  /** Set if the scan has `countBy`, and so only one filter. */
+  readonly counter: Counter | undefined;
   readonly faultFacts: FactsOfFault;
   /** Highest offset known so far, −1 if none. */
   frontier: number;
@@ -101,7 +105,7 @@ export class FilterPager {
   ) {
     this.index = index;
     this.entry = entry;
-    this.output = new Output(entry, context.faultFacts);
+    this.output = new Output(entry, context.faultFacts, context.counter);
     this.context = context;
     this.table = table;
     this.change = { filter: index };
@@ -120,6 +124,7 @@ export class FilterPager {
 
   /** Returns the open page for the next slice, or null if it is empty. Don't use the pager afterwards. */
   save(): OpenPageState | null {
+    this.endRun();
     return this.page === null || this.page.isEmpty ? null : this.page.save(this.index);
   }
 
@@ -145,7 +150,10 @@ export class FilterPager {
       this.table.leaveOut(this.index, reason);
       this.context.counters.dropped += 1;
       addTo(this.context.counters.leftOut, REASON_NAMES[reason], 1);
+    } else if (this.output.isCounted) {
+      this.noteCounted(frame, place);
     } else {
+      this.endRun();
       this.deliver(frame, place);
     }
     return 'taken';
@@ -181,6 +189,31 @@ export class FilterPager {
     return new OpenPage(spec.reply, state, buffers, batches);
   }
 
+  /** A run counts toward the budgets of its page like one record. The last one may exceed them. */
+  private noteCounted(stored: Frame, place: FramePlace): void {
+    const { counter, counters, budgets } = this.context;
+    this.classify(MATCHED, stored, place);
+    counters.matched += 1;
+    if (counter!.isFull) this.endRun();
+    if (this.delivered >= budgets.count) this.fill('count');
+    else if (this.table.pageReplyBytes(this.index) >= budgets.replyBytes) this.fill('reply_bytes');
+  }
+
+  /** Moves the counter's open run to the page. */
+  private endRun(): void {
+    const run = this.context.counter?.endRun();
+    if (run === undefined) return;
+    this.page!.runs.push(run);
+    this.table.addReplyBytes(this.index, runBytes(run));
+    this.context.kept(runBytes(run) + OVERHEAD_PER_RECORD);
+  }
+
+  /** What the open page has of the budget `count`. */
+  private get delivered(): number {
+    if (this.context.counter === undefined) return this.table.pageDelivered(this.index);
+    return this.page!.recordCount + this.page!.runs.length;
+  }
+
   /** Puts the output's record on the page. `stored` is the frame that was read for it. */
   private deliver(stored: Frame, place: FramePlace): void {
     const { context, table, index, output } = this;
@@ -212,7 +245,7 @@ export class FilterPager {
       this.countFault(REASON_NAMES[reason]);
     }
     if (spec.reply === 'records' || spec.reply === 'headers') counters.bytesReturned += replyBytes;
-    if (table.pageDelivered(index) >= budgets.count) this.fill('count');
+    if (this.delivered >= budgets.count) this.fill('count');
     else if (isLarge) this.fill('reply_bytes');
   }
 
@@ -264,6 +297,7 @@ export class FilterPager {
     const { context, change, table, index, entry } = this;
     const { spec, frontier, heldBack, counters } = context;
     const startedAtMs = context.nowMs();
+    this.endRun();
     const { budget, torn_bytes: unfinishedBytes = 0, ...rest } = ending;
     const tornBytes = unfinishedBytes + table.pageTorn(index, stoppedAt >= 0 || ending.stop === 'end_of_visible');
     const last = table.pageLast(index);

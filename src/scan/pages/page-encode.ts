@@ -99,9 +99,10 @@ function plainPage(facts: PageFacts, format: FrameFormat, page: OpenPage): { byt
   // The open page's buffer may be much larger than its records, and the next page can use it again.
   const bytes = new Uint8Array(page.bytes.subarray(0, page.bytesUsed));
   page.close();
-  if (page.form === 'count' || page.form === 'offsets') return { bytes, plain: { ...facts, offsets } };
+  const plain = { ...facts, offsets, ...(page.runs.length > 0 && { runs: page.runs }) };
+  if (page.form === 'count' || page.form === 'offsets') return { bytes, plain };
   const frames = { format, hasPayloads: page.form === 'records', bytes, ends };
-  return { bytes, plain: { ...facts, offsets, frames } };
+  return { bytes, plain: { ...plain, frames } };
 }
 
 function encodedPage(

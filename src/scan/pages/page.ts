@@ -17,6 +17,7 @@ import { copyToPage } from '../../segment/copy-chunk.js';
 import { type FrameFormat, REPLY_FORMATS } from '../../segment/formats.js';
 import type { Frame } from '../../segment/frame.js';
 import type { ReplyBatches } from '../../segment/reply-format.js';
+import type { CountedRun } from '../count/counted-run.js';
 import type { PageBuffers } from './page-buffers.js';
 import type { ReplyForm, ScanSpec } from '../plan/spec.js';
 import type { OpenPageState } from '../task.js';
@@ -66,6 +67,8 @@ export class OpenPage {
   bytesUsed: number;
   /** Delivered records; 0 for `count`, which keeps none. */
   recordCount: number;
+  /** The matches that were counted in place of being kept. */
+  readonly runs: CountedRun[];
   /** Two cells per record: its offset, and where it starts in `bytes`. */
   private places: Float64Array<ArrayBuffer>;
   /** The index of the first record of the last batch. */
@@ -88,6 +91,7 @@ export class OpenPage {
     this.buffer = state?.bytes ?? new Uint8Array(0);
     this.bytesUsed = state?.bytesUsed ?? 0;
     this.recordCount = state?.recordCount ?? 0;
+    this.runs = state?.runs ?? [];
     this.places = state?.places ?? new Float64Array(0);
     this.batchFirst = state?.batchFirst ?? 0;
     this.faults = state?.unevaluated?.cells ?? null;
@@ -117,7 +121,7 @@ export class OpenPage {
 
   /** True if the page has nothing to carry to the next slice. */
   get isEmpty(): boolean {
-    return this.recordCount === 0 && this.faultCount === 0;
+    return this.recordCount === 0 && this.faultCount === 0 && this.runs.length === 0;
   }
 
   /** Offset of delivered record `at`. */
@@ -132,9 +136,9 @@ export class OpenPage {
 
   /** Returns the state for the next slice. The buffers go with it, so don't use the page afterwards. */
   save(filter: number): OpenPageState {
-    const { bytes, bytesUsed, recordCount, places, batchFirst, faults } = this;
+    const { bytes, bytesUsed, recordCount, places, batchFirst, faults, runs } = this;
     const unevaluated = faults === null ? null : { cells: faults, count: this.faultCount };
-    return { filter, bytes, bytesUsed, recordCount, places, batchFirst, unevaluated };
+    return { filter, bytes, bytesUsed, recordCount, places, batchFirst, unevaluated, ...(runs.length > 0 && { runs }) };
   }
 
   /** Gives the buffer back. The page has been encoded and must not be used any more. */

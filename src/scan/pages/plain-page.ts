@@ -8,6 +8,7 @@
 import { type FrameFormat, REPLY_FORMATS } from '../../segment/formats.js';
 import type { RecordParts } from '../../segment/record-parts.js';
 import type { PageFrame } from '../../wire/page.js';
+import type { CountedRun } from '../count/counted-run.js';
 
 /** The counts, the stop and the continuation of a page (docs/contract/scan-protocol.md §1 "A page"). */
 export type PageFacts = Omit<PageFrame, 'frame' | 'v' | 'records' | 'offsets'>;
@@ -17,6 +18,8 @@ export interface PlainPage extends PageFacts {
   readonly offsets: readonly number[];
   /** Set for `reply: records` and `reply: headers`. Read it with {@link recordsOf}. */
   readonly frames?: PageFrames;
+  /** The matches that a scan with `countBy` has counted, if any. They are in `matched`, and not in `offsets`. */
+  readonly runs?: readonly CountedRun[];
 }
 
 interface PageFrames {

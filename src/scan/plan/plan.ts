@@ -86,6 +86,7 @@ export function planScan(input: PlanInput): ScanPlan {
       schemas,
       ...(untilUs !== undefined && { until: planTime(untilUs, segments[0]?.format, UNTIL_FIELD) }),
       reply: query.reply ?? 'records',
+      ...(query.countBy && { countBy: query.countBy }),
       encoding: input.encoding,
       framed: input.framed,
       flushes: input.framed && input.wantsWholePages !== true,

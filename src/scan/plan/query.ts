@@ -9,7 +9,7 @@ import type { TopicName } from '../../source/files/listed-partition.js';
 import type { RemoteView } from '../../source/remote/remote-log.js';
 import type { FilterEntryInput, SchemaInput, SegmentInput, StartInput } from '../../wire/scan-request.js';
 import type { ResolvedEntry } from './plan-resolved.js';
-import type { Budgets, ReplyForm } from './spec.js';
+import type { Budgets, ReplyForm, RowSpec } from './spec.js';
 
 /** Says where records are: in a `store`, on a `broker`, or in the `segments` of one partition. Give exactly one. */
 export interface LogName {
@@ -51,6 +51,11 @@ export interface ScanQuery {
   readonly end?: number | undefined;
   /** What is kept of a match. Default `records`. */
   readonly reply?: ReplyForm | undefined;
+  /**
+   * For one filter and plain pages: matches are counted by their rows, and come as the `runs` of a page. Faults, and
+   * matches that have no row, are still kept as `reply` says.
+   */
+  readonly countBy?: RowSpec | undefined;
   /** One that is missing has its default, and one above its cap is lowered. */
   readonly budgets?: { readonly [Name in keyof Budgets]?: number | undefined };
   /** True if one record may exceed `max_reply_bytes`. */

@@ -1,5 +1,6 @@
 /** A planned scan: what to read, with which filters and budgets. It is plain data, and the same for every slice. */
 import type { SchemaSource } from '../../codec/schema-source.js';
+import type { Path } from '../../core/record/path.js';
 import type { SegmentFormatName } from '../../segment/formats.js';
 import type { AbortedTransaction } from '../../segment/frame.js';
 import type { StoreGrants } from '../../source/files/links.js';
@@ -119,10 +120,25 @@ export interface SegmentSpec {
   readonly aborted?: readonly AbortedTransaction[];
 }
 
+/** A path below `payload`, `headers` or `record`. */
+export interface RowField {
+  readonly root: string;
+  readonly path: Path;
+}
+
+/** Says which values of a record make its row (`scan/count/row.ts`). */
+export interface RowSpec {
+  readonly fields: readonly RowField[];
+  /** True if all times of a type have one width. */
+  readonly padsTimes: boolean;
+}
+
 /** All that a worker needs to compile the filters of one pass. A fetch of the Kafka listener sends only this. */
 export interface FilterSetSpec {
   readonly filters: readonly FilterSpec[];
   readonly schemas: readonly SchemaSpec[];
+  /** See `ScanQuery`. */
+  readonly countBy?: RowSpec;
 }
 
 export interface SearchSpec {

@@ -4,7 +4,9 @@ import { hidesFields } from '../../../core/options/filter-options.js';
 import { brokenOf, type NamedFault, schemaMembers } from '../../../core/record/fault-advice.js';
 import { wasNotLookedUp } from '../../../core/record/not-looked-up.js';
 import { REASON_NAMES } from '../../../core/record/verdict.js';
-import type { SearchEnd, SearchProblem } from '../../../search/query.js';
+import type { CountedRun } from '../../../scan/count/counted-run.js';
+import type { RowSpec } from '../../../scan/plan/spec.js';
+import type { SearchEnd, SearchProblem, SearchQuery } from '../../../search/query.js';
 import type { LeftOut } from '../../../wire/page.js';
 import { addLeftOut, type Adviser, HIDING_CODECS, leftOutLines, schemaText, tornText } from '../../faults.js';
 import { transactionNotes, unsealedHints } from '../../input/file-hints.js';
@@ -137,7 +139,7 @@ export class InputGrep implements InputReader {
         if (isFirst) await this.beginLines(chunk);
         isFirst = false;
         if (!sample.isFull) await this.sampleLines(chunk);
-        const judged = search.lines(chunk);
+        const judged = search.lines(chunk, question, this.rowsOfLines(chunk));
         const inTurn = Promise.allSettled([printing.at(-1), judged]).then(async () => this.takeChunk(await judged));
         printing.push(inTurn.catch((thrown: unknown) => this.fail(thrown)));
         if (printing.length > workers) await printing.shift();
@@ -176,12 +178,57 @@ export class InputGrep implements InputReader {
       yield chunk;
       if (!run.sample.isFull || chunk.next === undefined || chunk.next.position >= file.source.length) continue;
       await printing.at(-1);
-      const rest = await grepSpans(run, file, chunk.next, (findings) => this.takeChunk(findings), stop.signal);
+      const spanRun = { ...run, countBy: () => this.rowsOfLines(chunk) };
+      const rest = await grepSpans(spanRun, file, chunk.next, (findings) => this.takeChunk(findings), stop.signal);
       if (stop.signal.aborted) return;
       const isSealed = run.options.unsealed !== true;
       const left = lineChunks(bytesFrom(file.source, rest.position), 0, isSealed, rest);
       return yield* chunk.next.isDocker === true ? withDockerLines(left, isSealed, true) : left;
     }
+  }
+
+  /** The rows by which workers count. `-m` and `--strict` end at a certain record, so they take each one in its turn. */
+  private get countedRows(): RowSpec | undefined {
+    const { options, columns, tally, limit } = this.run;
+    return tally !== undefined && limit === Infinity && options.strict !== true ? columns!.spec : undefined;
+  }
+
+  /** Lines come as they are until one has given the example for advice. */
+  private rowsOfLines({ schemas }: LineChunk): RowSpec | undefined {
+    const rows = this.countedRows;
+    if (rows === undefined || this.run.columns!.example === undefined) return undefined;
+    // A worker sees the records of an Avro file as those of a log, with a partition and a schema id that are made up.
+    return schemas === undefined || rows.fields.every(({ root }) => root === 'payload') ? rows : undefined;
+  }
+
+  private takeRun(counted: CountedRun): void {
+    const { columns, tally, status } = this.run;
+    if (this.stop.signal.aborted) return;
+    columns!.noteRun(counted);
+    tally!.addRun(counted);
+    status.selected += counted.matched;
+    this.selected += counted.matched;
+  }
+
+  /** Workers send no record that they count. So advice about a path takes a second search, up to the first row. */
+  private async exampleIn(log: GrepLog): Promise<string> {
+    const { search, columns, payloads, question } = this.run;
+    try {
+      for await (const event of search.log(log, { order: this.order }, this.stop.signal)) {
+        for (const record of event.kind === 'records' ? event.records : []) {
+          const decoded = await columns!.payloadOf(foundOf(record), payloads, question.isText);
+          if (decoded !== undefined) return decoded.payload;
+        }
+      }
+    } catch (thrown) {
+      if (!(thrown instanceof Refusal)) throw thrown;
+    }
+    // The log is gone by now. The counts stand, and the message about the path has no guess.
+    return 'null';
+  }
+
+  private get order(): SearchQuery['order'] {
+    return this.run.options.newest === true ? 'newest' : 'oldest';
   }
 
   private async sampleLines(chunk: LineChunk): Promise<void> {
@@ -211,23 +258,36 @@ export class InputGrep implements InputReader {
     await printer.message(`${this.input.name}: --until has no effect, because this input has no times. ${advice}`);
   }
 
-  private async takeChunk({ found, counted = 0, examined, unvalidated, leftOut, failure }: GrepResult): Promise<void> {
+  private async takeChunk(result: GrepResult): Promise<void> {
+    const { found, counted = 0, runs = [], examined, unvalidated, leftOut, failure } = result;
     const { status } = this.run;
     this.selected += counted;
     status.selected += counted;
     status.examined += examined;
     status.unvalidated += unvalidated;
     if (!this.stop.signal.aborted) this.leaveOut(leftOut);
+    for (const run of runs) this.takeRun(run);
     await this.take(found);
     if (failure !== undefined) throw failure;
   }
 
+  private async search(log: GrepLog, follow: boolean): Promise<void> {
+    const { options, columns } = this.run;
+    const lacksExample = this.countedRows !== undefined && columns!.example === undefined;
+    try {
+      await this.searchOnce(log, follow, options.count === true);
+    } finally {
+      if (lacksExample && this.selected > 0 && columns!.hasUnseen) columns!.example = await this.exampleIn(log);
+    }
+  }
+
   /** `-c` asks for no records. If it meets a bad one, it starts again and asks for them, to say what is wrong. */
-  private async search(log: GrepLog, follow: boolean, countsOnly = this.run.options.count === true): Promise<void> {
+  private async searchOnce(log: GrepLog, follow: boolean, countsOnly: boolean): Promise<void> {
     const { search, options, status, sample, limit } = this.run;
     if (options.skipPrefix === true) await this.say('--skip-prefix has no effect on a Kafka or Iggy log');
-    const order = options.newest === true ? 'newest' : 'oldest';
-    const query = { order, follow, countsOnly, limit: limit === Infinity ? undefined : limit } as const;
+    const { order, countedRows: rows } = this;
+    const countBy = rows && { rows, take: (run: CountedRun) => this.takeRun(run) };
+    const query = { order, follow, countsOnly, countBy, limit: limit === Infinity ? undefined : limit };
     const gaps: Gap[] = [];
     const counted = { examined: 0, matched: 0, unvalidated: 0 };
     for await (const event of search.log(log, query, this.stop.signal)) {
@@ -259,7 +319,7 @@ export class InputGrep implements InputReader {
         status.examined -= counted.examined;
         status.selected -= counted.matched;
         status.unvalidated -= counted.unvalidated;
-        return this.search(log, follow, false);
+        return this.searchOnce(log, follow, false);
       } else {
         const { partition, offset, record, reason } = event;
         // A record that is too large to send has only its place.

@@ -3,9 +3,11 @@
  * rejected or bad. `-v` takes the rejected ones. Negating the expression would lose those whose truth is unknown.
  */
 import { Refusal, refuse } from '../../../core/error-codes.js';
+import type { CountedRun } from '../../../scan/count/counted-run.js';
 import { type LogRecord, undecodedOf } from '../../../scan/describe/record-decoder.js';
 import { type PlainPage, recordsOf } from '../../../scan/pages/plain-page.js';
 import type { ScanQuery } from '../../../scan/plan/query.js';
+import type { RowSpec } from '../../../scan/plan/spec.js';
 import type { FoundRecord, SearchEvent, SearchQuery } from '../../../search/query.js';
 import { search } from '../../../search/search.js';
 import type { LeftOut } from '../../../wire/page.js';
@@ -31,6 +33,8 @@ export interface GrepResult {
   readonly found: Iterable<GrepMatch>;
   /** The matches that were only counted, and are not in `found`. */
   readonly counted?: number;
+  /** The same for those that were counted by their rows. */
+  readonly runs?: readonly CountedRun[];
   readonly examined: number;
   readonly unvalidated: number;
   /** The records that were left out and are not in `found`: those with a field of another type, or broken non-matches. */
@@ -55,16 +59,18 @@ export class GrepSearch {
   }
 
   /** Unless they are rewritten, only offsets come back, because the lines are here already. */
-  async lines(chunk: LineChunk, question: GrepQuestion = this.question): Promise<GrepResult> {
+  async lines(chunk: LineChunk, question: GrepQuestion = this.question, countBy?: RowSpec): Promise<GrepResult> {
     const { filter, isInverted } = question;
     const wantsRecords = isRewritten(question);
     const pages: PlainPage[] = [];
     const query: ScanQuery = {
       ...queryOf(chunk, { id: 'asked', ...filter }),
       reply: wantsRecords ? 'records' : 'offsets',
+      countBy,
       budgets: { ...BUDGETS, pages: 0 },
     };
-    const reading = { query, ...(wantsRecords && isInverted && { search: { isInverted } }) };
+    const engineInverts = isInverted && (wantsRecords || countBy !== undefined);
+    const reading = { query, ...(engineInverts && { search: { isInverted } }) };
     let failure: Refusal | undefined;
     try {
       const ending = await readAll(this.engine, reading, { page: (page) => void pages.push(page) });
@@ -81,8 +87,10 @@ export class GrepSearch {
     for (const page of pages) addLeftOut(leftOut, page.left_out);
     if (failure === undefined && examined !== chunk.lines.length)
       throw new Error('the engine and the command count lines differently');
-    const found = wantsRecords ? deliveredLines(chunk, pages) : storedLines(chunk, pages, examined, isInverted);
-    return { found, examined, unvalidated, leftOut, failure };
+    const found = wantsRecords
+      ? deliveredLines(chunk, pages)
+      : storedLines(chunk, pages, examined, isInverted && !engineInverts);
+    return { found, runs: pages.flatMap(({ runs = [] }) => runs), examined, unvalidated, leftOut, failure };
   }
 
   /** `more` adds to the question, or replaces a part of it. */

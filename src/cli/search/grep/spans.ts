@@ -8,6 +8,7 @@
 import { bufferOf } from '../../../core/record/buffer-of.js';
 import { type PlainPage, recordsOf } from '../../../scan/pages/plain-page.js';
 import { placeOfSegments, type ScanQuery } from '../../../scan/plan/query.js';
+import type { RowSpec } from '../../../scan/plan/spec.js';
 import { mayHaveParts } from '../../input/docker.js';
 import type { LinePlace } from '../../input/lines.js';
 import type { PlainFile } from '../../input/open.js';
@@ -26,6 +27,8 @@ export interface SpanRun {
   readonly workers: number;
   /** The most records to select from each input. */
   readonly limit: number;
+  /** Returns the rows by which workers may count the next span, if any. */
+  readonly countBy?: () => RowSpec | undefined;
 }
 
 /** False if `record.offset` may be wanted, which doesn't count blank lines. */
@@ -72,7 +75,7 @@ export async function grepSpans(
 
 /** Returns undefined if a line may be too long for a page. A last line without a line feed is left, because it may grow. */
 function readingOf(
-  { search: { engine }, question: { filter, isInverted } }: SpanRun,
+  { search: { engine }, question: { filter, isInverted }, countBy }: SpanRun,
   { store, path }: PlainFile,
   span: LineSpan,
   onlyCounts: boolean,
@@ -82,13 +85,14 @@ function readingOf(
   const query: ScanQuery = {
     ...queryOf({ place }, { id: 'asked', ...filter }),
     reply: onlyCounts ? 'count' : 'records',
+    countBy: countBy?.(),
     budgets: { ...BUDGETS, ...SPAN_BUDGETS },
   };
   return { query, span: { ...span, numbersLines: true }, ...(isInverted && { search: { isInverted } }) };
 }
 
 function findingsOf(page: PlainPage, linesBefore: number): GrepResult {
-  const { frames, matched, examined, unvalidated = 0, left_out: leftOut = {} } = page;
+  const { frames, runs = [], matched, examined, unvalidated = 0, left_out: leftOut = {} } = page;
   const counts = { examined, unvalidated, leftOut };
   if (frames === undefined) return { found: [], counted: matched, ...counts };
   // The frame of a line is the line.
@@ -97,5 +101,5 @@ function findingsOf(page: PlainPage, linesBefore: number): GrepResult {
     payload: bufferOf(frame),
     fault,
   }));
-  return { found, ...counts };
+  return { found, runs, ...counts };
 }

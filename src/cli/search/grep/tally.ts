@@ -5,16 +5,15 @@
  * a new value is ranked as if it had occurred `error` times before, so a frequent value that comes late stays too.
  */
 import { stringOf } from '../../../core/json/text-at.js';
+import { type CountedRun, forEachRow } from '../../../scan/count/counted-run.js';
+import { keptText, type Row, rowOfText, rowText } from '../../../scan/count/row.js';
 import { shown } from '../../terminal-text.js';
-import type { Row } from './columns.js';
 
 /** Together about 50 MB of memory. */
 const BOUNDS = { values: 100_000, characters: 16 * 1024 * 1024 };
 
 const ESCAPES: Readonly<Record<string, string>> = { '\t': '\\t', '\n': '\\n', '\r': '\\r', '\\': '\\\\' };
 const MISSING = '(missing)';
-/** Parts a row's values in its key. No JSON text has it, and none is empty, as a missing value is there. */
-const BETWEEN = '\0';
 
 export class Tally {
   /** 0 while the counts are exact. */
@@ -30,29 +29,33 @@ export class Tally {
   }
 
   add(row: Row): void {
-    // One text can be written with different escapes.
-    const value = row
-      .map((json = '') => (json[0] === '"' && json.includes('\\') ? JSON.stringify(stringOf(json)) : json))
-      .join(BETWEEN);
-    if (value.length < row.length)
-      return void Object.assign(this.missing, { count: this.missing.count + 1, key: value });
-    const entry = this.entries.get(value);
-    if (entry !== undefined) return void (entry.count += 1);
-    while (this.entries.size >= this.bounds.values || this.characters > this.bounds.characters) this.forget();
-    // The copy lets go of the record that the value was cut from.
-    this.entries.set(Buffer.from(value).toString(), { count: 1, before: this.error });
-    this.characters += value.length;
+    this.addText(rowText(row), row.length, 1);
+  }
+
+  addRun(run: CountedRun): void {
+    forEachRow(run, (text, count) => this.addText(text, run.misses.length, count));
   }
 
   /** Most frequent first. A label has a tab between its values, and no other control characters. */
   rows(): { count: number; row: Row; label: string }[] {
     const counted = Array.from(this.entries, ([key, { count }]) => ({ count, key }));
     if (this.missing.count > 0) counted.push(this.missing);
-    const rows = counted.map(({ count, key }) => ({ count, row: key.split(BETWEEN).map((json) => json || undefined) }));
+    const rows = counted.map(({ count, key }) => ({ count, row: rowOfText(key) }));
     const columns = rows[0]?.row.map((_, at) => new Set(rows.map(({ row }) => row[at]))) ?? [];
     return rows
       .map(({ count, row }) => ({ count, row, label: row.map((json, at) => labelOf(json, columns[at]!)).join('\t') }))
       .toSorted((a, b) => b.count - a.count || (a.label < b.label ? -1 : 1));
+  }
+
+  private addText(text: string, columns: number, count: number): void {
+    // Such a text has only the marks between its values.
+    if (text.length < columns)
+      return void Object.assign(this.missing, { count: this.missing.count + count, key: text });
+    const entry = this.entries.get(text);
+    if (entry !== undefined) return void (entry.count += count);
+    while (this.entries.size >= this.bounds.values || this.characters > this.bounds.characters) this.forget();
+    this.entries.set(keptText(text), { count, before: this.error });
+    this.characters += text.length;
   }
 
   private forget(): void {
