@@ -135,12 +135,21 @@ export async function startRuntime<Pool extends TaskPool>(options: RuntimeOption
     scansPerShard: config.admission.scans_per_shard,
     continuationKeys,
   });
-  const fetchFilter = new FetchFilter({
-    ...deps,
-    keptBytesMax: cacheBytesMax * CACHE_RESULTS_SHARE,
-    onFault: onFetchFault,
-  });
-  return { runner, fetchFilter, admission, pool, registry, fetched, schemaOptions, close };
+  let fetchFilter: FetchFilter | undefined;
+  return {
+    runner,
+    // Only the listener asks for it, so a command never loads its code.
+    get fetchFilter() {
+      const keptBytesMax = cacheBytesMax * CACHE_RESULTS_SHARE;
+      return (fetchFilter ??= new FetchFilter({ ...deps, keptBytesMax, onFault: onFetchFault }));
+    },
+    admission,
+    pool,
+    registry,
+    fetched,
+    schemaOptions,
+    close,
+  };
 }
 
 function hashSecretsOf(secret: string, isForTrials: boolean): HashSecrets {

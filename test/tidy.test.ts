@@ -206,6 +206,7 @@ const ENTRY_POINTS = [
   'src/build/generate.ts',
   'src/build/main.ts',
   'src/cli/main.ts',
+  'src/cli/start.ts',
   'src/console/main.tsx',
   'src/core/webassembly.d.ts',
   'src/guard/guard.ts',

@@ -111,7 +111,7 @@ const projects = [
   ...projectsOf('per-client', perClient, { ...SHARING_BROKER, env: { TEST_FETCH_ONCE: 'false' } }),
 ];
 
-// On Node 22 the command keeps a compile cache. The commands that tests start keep theirs inside the checkout.
+// The command keeps a code cache. The commands that tests start keep theirs inside the checkout.
 process.env['XDG_CACHE_HOME'] = join(ROOT, 'node_modules/.cache');
 
 // Node takes a tenth of a second to load extra certificates, in each of the thousands of commands that tests start.

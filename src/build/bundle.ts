@@ -11,6 +11,7 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { build, type Plugin } from 'rolldown';
+import { ON_DEMAND, ON_DEMAND_FILES } from './on-demand.js';
 import { BUNDLE, COMPILED, ROOT } from './paths.js';
 
 /** Entry points that share code with each other. */
@@ -24,14 +25,14 @@ const GUARD = 'src/guard/guard.js';
 
 /**
  * The command and its workers are CommonJS, which saves each thread the start of Node's ES module loader. They share
- * the filter languages and the codecs. They run under different V8 flags, so they may overwrite
- * each other's entry for a shared file in Node's compile cache. The guard uses the same files.
+ * the filter languages and the codecs. The guard uses the same files.
  */
 const PARTS: readonly Part[] = [
   {
     name: 'program',
     format: 'cjs',
     entries: [
+      'src/cli/start.js',
       'src/cli/program.js',
       'workers/modules.js',
       'src/pool/thread.js',
@@ -63,15 +64,19 @@ export async function writeBundle(): Promise<string[]> {
   const installed = installedLibraries();
   const sources: string[] = [];
   for (const { name, format, entries } of PARTS) {
+    const named = [
+      ...entries.map((entry) => [basename(entry, '.js'), entry] as const),
+      ...(format === 'cjs' ? Object.entries(ON_DEMAND_FILES) : []),
+    ];
     const { output } = await build({
       cwd: ROOT,
-      input: entries.map((entry) => join(COMPILED, entry)),
+      input: Object.fromEntries(named.map(([entry, file]) => [entry, join(COMPILED, file)])),
       // For Node, the bundler would add an import of `node:module`, and the client must load in a browser.
       platform: format === 'esm' ? 'neutral' : 'node',
       tsconfig: false,
       external: (id) =>
         id.startsWith('node:') || installed.some((library) => id === library || id.startsWith(`${library}/`)),
-      plugins: [ENTRY_URLS, PLAIN_MSGPACKR],
+      plugins: [ENTRY_URLS, PLAIN_MSGPACKR, format === 'cjs' && [ON_DEMAND, REQUIRED_LIBRARIES]],
       // No module is imported just for its side effects, so one whose exports are unused can be left out.
       treeshake: { moduleSideEffects: false },
       checks: { pluginTimings: false, ineffectiveDynamicImport: false },
@@ -125,6 +130,13 @@ const ENTRY_URLS: Plugin = {
           return basename(path, '.js') + EXTENSIONS[part.format];
         }),
   },
+};
+
+/** A script from the code cache can't call `import()`. The bundler replaces it only for our own files. */
+const REQUIRED_LIBRARIES: Plugin = {
+  name: 'required-libraries',
+  renderChunk: (code) =>
+    code.replaceAll(/\bimport(\("[^"]+"\))/g, 'Promise.resolve().then(() => ({ ...require$1, default: require$1 }))'),
 };
 
 /**

@@ -6,8 +6,10 @@
 import { newProgram } from '../cli/program.js';
 import { code, codeList, table } from './markdown.js';
 
+const program = await newProgram();
+
 // Only `src/cli` imports the library that defines these.
-type Command = ReturnType<typeof newProgram>;
+type Command = typeof program;
 type Argument = Command['registeredArguments'][number];
 type Option = Command['options'][number];
 
@@ -20,8 +22,7 @@ interface Flag {
 }
 
 export function commandTables(): string {
-  const program = newProgram();
-  const flags = flagsOf(program);
+  const flags = allFlags();
   const shared = flags.filter(({ commands }) => commands.length >= SHARED_FROM);
   const own = flags.filter((flag) => !shared.includes(flag));
 
@@ -44,7 +45,7 @@ export function commandTables(): string {
 }
 
 /** Returns each distinct flag once, with the commands that have it. */
-function flagsOf(program: Command): Flag[] {
+function allFlags(): Flag[] {
   const flags = new Map<string, Flag>();
   for (const command of leavesOf(program)) {
     const visible = command.createHelp().visibleOptions(command);

@@ -1,34 +1,12 @@
 /**
  * The commands of `winnow`. Each has a file of its own and is registered here.
  *
- * A command loads its engine when it runs, not when it is registered, so `--help` and `--version` are fast.
+ * Only the command that is asked for is loaded. It loads its engine when it runs, so `--help` is fast too.
  */
 import { Command, CommanderError } from 'commander';
 import { VERSION } from '../core/version.js';
 import { EXIT_TROUBLE, STANDARD_OUTPUT } from './command-output.js';
 import { HELP_LAYOUT } from './help.js';
-import { register as registerApply } from './apply/apply.js';
-import { register as registerCatalog } from './admin/catalog.js';
-import { register as registerIndex } from './admin/column-index.js';
-import { register as registerCompletion } from './completion.js';
-import { register as registerConfig } from './admin/config.js';
-import { register as registerConvert } from './explain/convert.js';
-import { register as registerDiff } from './explain/diff.js';
-import { register as registerFields } from './browse/fields.js';
-import { register as registerFilter } from './admin/filter.js';
-import { register as registerGrep } from './search/grep/grep.js';
-import { register as registerGroup } from './admin/group.js';
-import { register as registerInspect } from './inspect/inspect.js';
-import { register as registerKafka } from './admin/kafka.js';
-import { register as registerPreview } from './explain/preview.js';
-import { register as registerScan } from './search/scan/scan.js';
-import { register as registerSchema } from './admin/schema.js';
-import { register as registerServe } from './admin/serve.js';
-import { register as registerTest } from './explain/test.js';
-import { register as registerTopics } from './browse/topics.js';
-import { register as registerUi } from './ui/ui.js';
-import { register as registerValidate } from './explain/validate.js';
-import { register as registerView } from './admin/view.js';
 
 const ABOUT = `Winnow finds and filters records in event logs: Kafka and Iggy topics, JSON
 lines and other files. It searches them from here, and gives Kafka consumers
@@ -50,16 +28,53 @@ Which command?
 
 winnow COMMAND --help shows a command's options. Views need winnow serve.`;
 
+type LoadCommand = () => Promise<{ register(program: Command): void }>;
+
 /** The commands under each heading of the help, with the most used first. */
-const COMMANDS_BY_TASK: Readonly<Record<string, readonly ((program: Command) => void)[]>> = {
-  'Find records:': [registerGrep, registerUi, registerTopics, registerFields, registerScan, registerInspect],
-  'Write a filter:': [registerPreview, registerTest, registerValidate, registerDiff, registerConvert],
-  'Filter for consumers:': [registerView, registerGroup, registerFilter, registerApply],
-  'Run the service:': [registerServe, registerConfig, registerKafka, registerCatalog, registerSchema, registerIndex],
-  'Get help:': [registerCompletion],
+const COMMANDS_BY_TASK: Readonly<Record<string, Readonly<Record<string, LoadCommand>>>> = {
+  'Find records:': {
+    grep: () => import('./search/grep/grep.js'),
+    ui: () => import('./ui/ui.js'),
+    topics: () => import('./browse/topics.js'),
+    fields: () => import('./browse/fields.js'),
+    scan: () => import('./search/scan/scan.js'),
+    inspect: () => import('./inspect/inspect.js'),
+  },
+  'Write a filter:': {
+    preview: () => import('./explain/preview.js'),
+    test: () => import('./explain/test.js'),
+    validate: () => import('./explain/validate.js'),
+    diff: () => import('./explain/diff.js'),
+    convert: () => import('./explain/convert.js'),
+  },
+  'Filter for consumers:': {
+    view: () => import('./admin/view.js'),
+    group: () => import('./admin/group.js'),
+    filter: () => import('./admin/filter.js'),
+    apply: () => import('./apply/apply.js'),
+  },
+  'Run the service:': {
+    serve: () => import('./admin/serve.js'),
+    config: () => import('./admin/config.js'),
+    kafka: () => import('./admin/kafka.js'),
+    catalog: () => import('./admin/catalog.js'),
+    schema: () => import('./admin/schema.js'),
+    index: () => import('./admin/column-index.js'),
+  },
+  'Get help:': {
+    completion: () => import('./completion.js'),
+  },
 };
 
-export function newProgram(): Command {
+/** True if a command line that begins with `first` needs the command `name`. Help, advice and completion need all. */
+function needs(first: string, name: string): boolean {
+  if (first === '--version' || first === '-V') return false;
+  const isCommand = Object.values(COMMANDS_BY_TASK).some((commands) => Object.hasOwn(commands, first));
+  return first === name || first === 'completion' || !isCommand;
+}
+
+/** Returns the program for a command line that begins with `first`. By default it has all commands. */
+export async function newProgram(first = ''): Promise<Command> {
   const program = new Command('winnow').description(ABOUT).version(VERSION).addHelpText('after', WHICH_COMMAND);
 
   // This must come first, because commands inherit it when they are created.
@@ -67,9 +82,9 @@ export function newProgram(): Command {
     .exitOverride()
     .configureHelp(HELP_LAYOUT)
     .configureOutput({ writeErr: (text) => STANDARD_OUTPUT.error(text.replace(/\n$/, '')) });
-  for (const [heading, registers] of Object.entries(COMMANDS_BY_TASK)) {
+  for (const [heading, commands] of Object.entries(COMMANDS_BY_TASK)) {
     program.commandsGroup(heading);
-    for (const register of registers) register(program);
+    for (const [name, load] of Object.entries(commands)) if (needs(first, name)) (await load()).register(program);
   }
   // It goes under the last heading.
   return program.helpCommand('help [command]', "show a command's options and examples");
@@ -91,7 +106,8 @@ export async function runProgram(): Promise<void> {
     process.on('uncaughtExceptionMonitor', () => process.once('exit', () => (process.exitCode = EXIT_TROUBLE)));
 
   try {
-    await newProgram().parseAsync();
+    const program = await newProgram(process.argv[2]);
+    await program.parseAsync();
   } catch (thrown) {
     // An error must never exit with 1, which means "no match". Help and version also arrive here, and exit with 0.
     const isCommandLine = thrown instanceof CommanderError;

@@ -15,11 +15,12 @@ import type { WorkerReply, WorkerSetup, WorkerTask } from '../scan/task.js';
 import { replyBuffers } from './carried.js';
 import { ownCpuFile } from './cpu-time.js';
 import { forbidCodeFromStrings } from './forbid-code.js';
+import { loadCached } from './load-cached.js';
 
 /** The worker's setup, plus the URL of its entry point. */
 export interface ThreadSetup extends WorkerSetup {
   readonly entryUrl: string;
-  /** True if V8's flag against code from strings isn't set, so the thread has to forbid that itself. */
+  /** True if V8's flag against code from strings isn't set. The thread then forbids that itself, and cached code fits it. */
   readonly lacksFlag: boolean;
 }
 
@@ -88,8 +89,7 @@ async function loadEntry(): Promise<RunTask> {
   const { entryUrl, lacksFlag } = workerData as ThreadSetup;
   if (lacksFlag) forbidCodeFromStrings();
   // An `import()` would start Node's ES module loader in this thread, which the bundled worker doesn't need.
-  const module = createRequire(import.meta.url)(fileURLToPath(entryUrl)) as {
-    readonly default: RunTask;
-  };
+  const path = fileURLToPath(entryUrl);
+  const module: { readonly default: RunTask } = lacksFlag ? loadCached(path, false) : createRequire(path)(path);
   return module.default;
 }

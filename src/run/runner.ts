@@ -41,7 +41,7 @@ import { readingUpTo } from '../source/remote/log-reading.js';
 import type { RemoteLog } from '../source/remote/remote-log.js';
 import type { TestReply, TestRequest, ValidateReply, ValidateRequest } from '../wire/filter-request.js';
 import type { SchemaInput } from '../wire/scan-request.js';
-import { notChecked } from '../wire/warnings.js';
+import { notChecked } from '../wire/not-checked.js';
 import { taskCompileMs } from './compile-time.js';
 import { definitionOf } from './definition.js';
 import type { FetchedSchemas } from './fetched-schemas.js';

@@ -13,11 +13,6 @@ export const WarningsSchema = Type.Array(
 );
 export type Warning = Type.Static<typeof WarningsSchema>[number];
 
-/** The warning that says why others may be missing. */
-export function notChecked(how: string, why: string): Warning {
-  return { pointer: '', reason: 'not_checked', hint: `The filter was not checked ${how}. ${why}` };
-}
-
 /** The member of every other reply to a request with a filter. */
 export const WARNINGS_MEMBER = {
   warnings: Type.Optional(

@@ -7,10 +7,12 @@ import { ValidateRequestSchema } from '../../src/wire/filter-request.js';
 import { winnow } from '../support/command.js';
 import { newFolder, removeFolders, writeUnder } from '../support/scan/column-store.js';
 
+const PROGRAM = await newProgram();
+
 afterAll(removeFolders);
 
 function flagsOf(...path: string[]): (string | undefined)[] {
-  let command = newProgram();
+  let command = PROGRAM;
   for (const name of path) command = command.commands.find((inner) => inner.name() === name)!;
   return command.options.map((option) => option.long);
 }

@@ -5,7 +5,7 @@ import { problemLines } from '../../src/cli/command-output.js';
 import { HEADINGS, SHORT_LIST_MAX } from '../../src/cli/help.js';
 import { newProgram } from '../../src/cli/program.js';
 
-const program = newProgram();
+const program = await newProgram();
 
 function commandsUnder(parent: Command, path: string): [string, Command][] {
   return parent.commands.flatMap((command): [string, Command][] => {

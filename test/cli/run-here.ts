@@ -12,7 +12,7 @@ export async function runHere(parts: readonly string[]): Promise<Ended> {
     }),
   );
   try {
-    await newProgram().parseAsync(parts, { from: 'user' });
+    await (await newProgram()).parseAsync(parts, { from: 'user' });
     return { code: Number(process.exitCode), ...written };
   } finally {
     process.exitCode = undefined;

@@ -8,6 +8,8 @@ import { METRICS } from '../../src/metrics/table.js';
 import { filesIn } from '../suites.js';
 import { read } from './pages.js';
 
+const PROGRAM = await newProgram();
+
 it.each(Object.entries(GENERATED_FILES))('%s is up to date (if not, run "npm run generate")', (path, update) => {
   expect(read(path)).toBe(update(read(path)));
 });
@@ -51,7 +53,7 @@ it('gives each command exactly the flags of its help', () => {
     const flags = [...command.helpInformation().matchAll(/^ {2}(?:-\w, )?(--[\w-]+)/gm)].map(([, flag]) => flag!);
     helped.set(name, flags.filter((flag) => flag !== '--help').sort());
   };
-  visit(newProgram(), '');
+  visit(PROGRAM, '');
   expect(new Map(Array.from(told, ([name, flags]) => [name, flags.sort()]))).toEqual(helped);
 });
 

@@ -15,7 +15,6 @@ import { clientEntry } from '../../config/name-patterns.js';
 import type { ListenerSettings } from '../../config/listener-settings.js';
 import type { KafkaSummary } from '../../wire/capabilities.js';
 import type { GroupStatus } from '../../wire/group-status.js';
-import { everyGroup } from '../apply/read-catalog.js';
 import { groupSubject, readerProblems } from './group-status.js';
 import { fallbackWarning, repeatedFetches } from './kafka-fetching.js';
 import type { Delivery, KafkaFindings, ReaderDelivery } from './kafka-report.js';
@@ -136,6 +135,7 @@ async function groupReaders(
   const { winnow } = access;
   const readers: ReaderDelivery[] = [];
   const otherStreams = new Map<string, string>();
+  const { everyGroup } = await import('../apply/read-catalog.js');
   // An older service lacks this list, and a narrow key may not read it. Then each revision takes a request.
   const listed = (await unless(everyGroup(access), 'not_found', 'forbidden')) ?? [];
   const revisions = new Map(listed.flatMap(({ revision }) => (revision ? [[keyOf(revision), revision]] : [])));

@@ -27,7 +27,6 @@ import { type Adviser, GROUP_ADVISER } from '../faults.js';
 import { type GivenFilter, hasFilter, hasOptions } from '../filter-options.js';
 import { bytesOf } from '../input/bytes.js';
 import { refuseEach } from '../input/each-path.js';
-import { chunksOf } from '../input/open.js';
 import { segmentOf } from '../input/segment-argument.js';
 import { headOfFile, wrappingOf } from '../input/segment-format.js';
 import { optionFlags } from '../option-flags.js';
@@ -195,6 +194,7 @@ async function segmentSent(
 
 /** False if the command makes other records of the file than the service would, as of an array or of Docker's log. */
 async function hasLinesAsRecords(file: string, options: PreviewArguments): Promise<boolean> {
+  const { chunksOf } = await import('../input/open.js');
   for await (const { next } of chunksOf(bytesOf(file, new AbortController().signal), options, {}))
     if (next === undefined) return false;
   return true;

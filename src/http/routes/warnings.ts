@@ -7,7 +7,8 @@
 import { Refusal } from '../../core/error-codes.js';
 import type { ValidateReply, ValidateRequest } from '../../wire/filter-request.js';
 import type { DiffReply, DiffRequest } from '../../wire/preview.js';
-import { notChecked, type Warning } from '../../wire/warnings.js';
+import { notChecked } from '../../wire/not-checked.js';
+import type { Warning } from '../../wire/warnings.js';
 import { mayReadTopic } from '../../core/access/scan-access.js';
 import { baseForWarnings, type ViewCall } from './named-view.js';
 

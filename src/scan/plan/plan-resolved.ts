@@ -10,9 +10,9 @@ import { refuse } from '../../core/error-codes.js';
 import { OFFSET_MAX } from '../../core/limits/limits.js';
 import { hidesFields } from '../../core/options/filter-options.js';
 import { DIALECTS } from '../../filter/dialect/dialects.js';
-import { checked } from '../../wire/check.js';
 import type { ResolvedPolicy } from '../../wire/policy.js';
-import { type FilterEntryInput, SavedMembersSchema, type StartInput } from '../../wire/scan-request.js';
+import { checkedSavedMembers } from '../../wire/saved-members.js';
+import type { FilterEntryInput, StartInput } from '../../wire/scan-request.js';
 import { planFilterText } from './plan-filter.js';
 import type { ReaderPlace } from '../../core/same-log.js';
 import type { FilterEntrySpec } from './spec.js';
@@ -128,7 +128,7 @@ export function planSavedFilter({ dialect, filter_text: text, beside }: SavedDef
     );
   }
   try {
-    return planFilterText({ ...checked(SavedMembersSchema, beside), dialect, filter_text: text }, pointer);
+    return planFilterText({ ...checkedSavedMembers(beside), dialect, filter_text: text }, pointer);
   } catch {
     // Another version of the service saved it. Ignoring an unknown option could widen the filter.
     return refuse(

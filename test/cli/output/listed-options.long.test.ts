@@ -13,6 +13,8 @@ import { AdminBroker } from '../../support/kafka/admin-broker.js';
 import { newFolder, removeFolders, writeUnder } from '../../support/scan/column-store.js';
 import { runHere } from '../run-here.js';
 
+const PROGRAM = await newProgram();
+
 const home = process.cwd();
 let broker: AdminBroker;
 let service: TestService;
@@ -56,7 +58,7 @@ function leavesOf(command: Command, path: readonly string[]): [string, Command][
   return command.commands.flatMap((one) => leavesOf(one, [...path, one.name()]));
 }
 
-const ALL = leavesOf(newProgram(), [])
+const ALL = leavesOf(PROGRAM, [])
   .filter(([path]) => !ENDLESS.includes(path))
   .flatMap(([path, command]) => {
     const listed = command.createHelp().visibleOptions(command);
@@ -86,7 +88,7 @@ it('a command that sends its filter says where the registry goes instead', async
 
 it('serve takes --schema-registry, over the variable', async () => {
   vi.stubEnv('WINNOW_SCHEMAS_REGISTRY_URL', `${service.address}/other`);
-  const serve = newProgram().commands.find((command) => command.name() === 'serve')!;
+  const serve = PROGRAM.commands.find((command) => command.name() === 'serve')!;
   expect(serve.parseOptions(['--schema-registry', service.address]).unknown).toEqual([]);
   expect((await readConfig(serve.opts())).schemas.registry?.url).toBe(service.address);
 });

@@ -101,7 +101,7 @@ function linesOf(command: Command, path: readonly string[]): string[][] {
   ]);
 }
 
-const LINES = linesOf(newProgram(), []);
+const LINES = linesOf(await newProgram(), []);
 
 it.each(fuzzSample(LINES).map((line, at) => [line.join(' '), line, at] as const))('winnow %s', async (_, line, at) => {
   const scheme = ['kafka', 'postgres', 'http'][at % 3];

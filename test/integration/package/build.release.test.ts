@@ -29,7 +29,7 @@ it('runs the bundle, or the compiled files if there is none', async () => {
   project.write('dist/src/cli/program.js', "export const runProgram = () => console.log('compiled');");
   expect(await printed()).toBe('compiled\n');
   mkdirSync(project.path('dist/bundle'));
-  project.write('dist/bundle/program.cjs', "exports.runProgram = () => console.log('bundled');");
+  project.write('dist/bundle/start.cjs', "exports.runProgram = () => console.log('bundled');");
   expect(await printed()).toBe('bundled\n');
 });
 

@@ -1,0 +1,34 @@
+/**
+ * Lets the bundle load some modules only when one of their exports is first used. The source imports them as usual, by
+ * names, so this also serves synchronous code and libraries. Each use passes a proxy, so list nothing that a loop over
+ * records calls.
+ */
+import { join } from 'node:path';
+import type { Plugin } from 'rolldown';
+import { COMPILED } from './paths.js';
+
+/** Our own files, by their names in the bundle. */
+export const ON_DEMAND_FILES: Readonly<Record<string, string>> = {
+  brokers: 'src/open-remote-log.js',
+  'fetch-filter': 'src/listener/filtering/fetch-filter.js',
+  rewriter: 'src/rewrite/record-rewriter.js',
+  'saved-members': 'src/wire/saved-members.js',
+};
+
+const BUILT_INS = ['node:child_process', 'node:fs/promises', 'node:net', 'node:tls', 'node:zlib'];
+
+const BUNDLED = new Map(Object.entries(ON_DEMAND_FILES).map(([name, file]) => [join(COMPILED, file), `./${name}.cjs`]));
+
+export const ON_DEMAND: Plugin = {
+  name: 'on-demand',
+  resolveId(specifier, importer, { kind }) {
+    const id = kind === 'import-statement' && importer && BUNDLED.get(join(importer, '..', specifier));
+    return id ? { id, external: true } : null;
+  },
+  renderChunk: (code) =>
+    code.replaceAll(/\brequire\("([^"]+)"\)/g, (call, name: string) =>
+      [...BUILT_INS, ...BUNDLED.values()].includes(name)
+        ? `new Proxy({}, { get: (held, key) => (held.module ??= ${call})[key] })`
+        : call,
+    ),
+};

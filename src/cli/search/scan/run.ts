@@ -1,0 +1,156 @@
+/** Runs `winnow scan`. */
+import { existsSync, statSync } from 'node:fs';
+import { refuse } from '../../../core/error-codes.js';
+import { OFFSET_MAX } from '../../../core/limits/limits.js';
+import { BYTES_PER_THREAD, SCAN_THREADS_MAX } from '../reader/limits.js';
+import { usableProcessors } from '../../../pool/processors.js';
+import { openFile } from '../../../source/files/stored-file.js';
+import { placeOfSegments, type ScanQuery } from '../../../scan/plan/query.js';
+import { type BrokerArgument, brokerOf } from '../../input/broker-argument.js';
+import { type CommandOutput, countOf, EXIT_TROUBLE } from '../../command-output.js';
+import { rethrowWithHints } from '../../input/file-hints.js';
+import { type FilterArguments, filterOf, type GivenFilter } from '../../filter-options.js';
+import type { InputPlace, Records } from '../../input/list.js';
+import { lineSpans } from '../reader/line-spans.js';
+import { localAdviser } from '../../faults.js';
+import { topicOf } from '../../input/topic.js';
+import { type CompilingEngine, type LocalDeps, withLocalEngine } from '../../local-engine.js';
+import { warnOf } from '../../warnings.js';
+import type { Payloads } from '../payloads.js';
+import { hintsFor } from './hints.js';
+import { PageSink, readToTheEnd } from './pages.js';
+import { NdjsonPrinter, type RecordPrinter, TablePrinter } from './print.js';
+import { ProgressLine } from '../progress-line.js';
+import { EVERYTHING, queryOf } from '../reader/read.js';
+import { scanSpans } from './spans.js';
+import { schemaDepsOf } from '../../schemas-option.js';
+import { type SegmentArguments, segmentOf, storeOf } from '../../input/segment-argument.js';
+import { headOfFile, wrappingOf } from '../../input/segment-format.js';
+import { timeNotes, type UntilArgument, untilOf } from '../time-options.js';
+
+const EXIT_MATCHED = 0;
+const EXIT_NONE = 1;
+
+/** The command's options as the command line gives them. */
+export interface ScanArguments extends SegmentArguments, FilterArguments, UntilArgument {
+  readonly filter?: string;
+  readonly json?: boolean;
+  readonly count?: boolean;
+  readonly from?: string;
+  readonly limit?: string;
+  readonly threads?: string;
+}
+
+/** Runs the command and returns its exit code. */
+export async function runScanCommand(
+  files: readonly string[],
+  options: ScanArguments,
+  output: CommandOutput,
+): Promise<number> {
+  const [file = '-'] = files;
+  if (options.filter === '-' && (file === '-' || files.includes('-'))) {
+    refuse(
+      'invalid_request',
+      "Standard input can't hold both the filter and the records. Name a file for one of them.",
+    );
+  }
+  const filter = filterOf(options.filter, options);
+  const limit = options.limit === undefined ? EVERYTHING : countOf(options.limit, '--limit');
+  const threads = threadsOf(options.threads);
+  for (const note of timeNotes(options)) output.error(note);
+  if (files.length > 1 || !isOneLog(file)) {
+    const { scanInputs } = await import('./inputs.js');
+    const queryAt = (records: Records): ScanQuery => queryFor(records, options, filter);
+    return scanInputs(files, { options, filter, limit, queryAt }, output);
+  }
+  const broker = brokerOf(file);
+  const query = queryFor({ place: broker ? partitionPlace(broker) : filePlace(file, options) }, options, filter);
+  const printer: RecordPrinter = options.json === true ? new NdjsonPrinter(output) : new TablePrinter(output);
+  const progress = new ProgressLine(process.stderr);
+  const sources = broker === undefined ? { stores: storeOf(file) } : { brokers: broker.brokers };
+  const deps = { ...sources, ...schemaDepsOf(options) };
+  let payloads: Payloads | undefined;
+  const begin = async (engine: CompilingEngine): Promise<PageSink> => {
+    await warnOf(engine, filter, topicOf([file]), output);
+    if (options.count === true) return new PageSink(limit, undefined, progress);
+    payloads = await (await import('../payloads.js')).Payloads.of(engine, filter, deps.schemas);
+    return new PageSink(limit, printer, progress, payloads);
+  };
+  const { report } = await read(file, query, deps, threads, begin).catch((thrown: unknown) =>
+    broker === undefined ? rethrowWithHints(thrown, file, options) : Promise.reject(thrown),
+  );
+  progress.clear();
+  report.trouble ??= payloads?.trouble;
+  if (options.count === true) output.out(String(report.matched + report.unevaluated));
+  for (const line of report.summaryLines(localAdviser(filter, deps))) output.error(line);
+  for (const line of await hintsFor(file, options, query, report)) output.error(line);
+  if (report.trouble !== undefined) return EXIT_TROUBLE;
+  return report.matched + report.unevaluated > 0 ? EXIT_MATCHED : EXIT_NONE;
+}
+
+/** True for a plain file and for a partition on a broker, which the workers read themselves. */
+function isOneLog(file: string): boolean {
+  const broker = brokerOf(file);
+  if (file === '-' || broker !== undefined) return broker?.partition !== undefined;
+  return !existsSync(file) || (statSync(file).isFile() && wrappingOf(headOfFile(file)) === undefined);
+}
+
+function partitionPlace({ broker, stream, topic, partition }: BrokerArgument): InputPlace {
+  return { broker, source: { stream: stream!, topic: topic! }, partition_id: partition! };
+}
+
+function filePlace(file: string, options: ScanArguments): InputPlace {
+  const { segment, partitionId } = segmentOf(file, options);
+  return placeOfSegments([segment], partitionId);
+}
+
+function queryFor(records: Records, options: ScanArguments, filter: GivenFilter): ScanQuery {
+  return {
+    ...queryOf(records, { id: 'filter', ...filter }),
+    start: options.from === undefined ? 'first' : { offset: countOf(options.from, '--from') },
+    untilUs: untilOf(options),
+  };
+}
+
+function threadsOf(option: string | undefined): number {
+  if (option === undefined) return Math.min(usableProcessors(), SCAN_THREADS_MAX);
+  const threads = Number(option);
+  if (/^\d+$/.test(option) && threads >= 1 && threads <= SCAN_THREADS_MAX) return threads;
+  return refuse(
+    'invalid_request',
+    `--threads takes an integer from 1 to ${SCAN_THREADS_MAX}, not ${JSON.stringify(option)}.`,
+  );
+}
+
+/** Runs the scan on a local engine, into the sink that `begin` makes. A file of lines is read in spans, on up to `threadsMax` threads. */
+async function read(
+  file: string,
+  query: ScanQuery,
+  deps: LocalDeps,
+  threadsMax: number,
+  begin: (engine: CompilingEngine) => Promise<PageSink>,
+): Promise<PageSink> {
+  const readOn = (
+    workers: number,
+    fill: (engine: CompilingEngine, sink: PageSink) => Promise<void>,
+  ): Promise<PageSink> =>
+    withLocalEngine({ ...deps, workers }, async (engine) => {
+      const sink = await begin(engine);
+      await fill(engine, sink);
+      return sink;
+    });
+  const readWhole = (): Promise<PageSink> => readOn(1, (engine, sink) => readToTheEnd(engine, { query }, sink));
+  const [segment] = query.place.segments ?? [];
+  if (segment?.format !== 'ndjson') return readWhole();
+  const source = openFile(file);
+  try {
+    // A span that counts from 0 wouldn't notice that the offsets run out.
+    if (source.length > OFFSET_MAX - Number(segment.base_offset ?? 0)) return await readWhole();
+    const threads = Math.min(threadsMax, 1 + Math.floor(source.length / BYTES_PER_THREAD));
+    return await readOn(threads, (engine, sink) =>
+      scanSpans(engine, { query, spans: lineSpans(source), threads }, sink),
+    );
+  } finally {
+    source.close();
+  }
+}

@@ -1,0 +1,12 @@
+/** The bundle's entry point. It loads the program through the code cache. */
+import { createRequire } from 'node:module';
+import { fileURLToPath } from 'node:url';
+import { loadCached } from '../pool/load-cached.js';
+import type * as Program from './program.js';
+
+export function runProgram(): Promise<void> {
+  const path = fileURLToPath(new URL('program.js', import.meta.url));
+  // The service starts seldom, so it runs only installed code.
+  const program: typeof Program = process.argv[2] === 'serve' ? createRequire(path)(path) : loadCached(path, true);
+  return program.runProgram();
+}

@@ -1,0 +1,109 @@
+/**
+ * Reads and writes the files of the code cache (docs/operating/install.md "The code cache").
+ *
+ * Invariants:
+ * - V8 runs what such a file holds. So it is read only if it and its folder are no links, and are the user's alone.
+ * - A file appears whole or not at all.
+ * - Nothing here throws. Without its cache, a command is only slower.
+ */
+import {
+  closeSync,
+  constants,
+  existsSync,
+  fstatSync,
+  lstatSync,
+  mkdirSync,
+  openSync,
+  readdirSync,
+  readFileSync,
+  renameSync,
+  rmSync,
+  type Stats,
+  statSync,
+  writeFileSync,
+} from 'node:fs';
+import { dirname, isAbsolute, join } from 'node:path';
+
+/** The code of all commands takes less than half of this. */
+export const CODE_FILE_BYTES_MAX = 8 * 1024 * 1024;
+
+/** Each pair of a Node and an installation has a file, and few users switch between more pairs than this. */
+export const CODE_FILES_MAX = 4;
+
+/** Also matches what a writer has left that was killed. */
+const OWN_NAME = /^[\da-f]+\.code(\.\d+)?$/;
+
+/** Returns undefined if the cache is switched off, has no place, or files have no owners to check, as on Windows. */
+export function codeFolderOf(variables: NodeJS.ProcessEnv): string | undefined {
+  const { NODE_DISABLE_COMPILE_CACHE, NODE_COMPILE_CACHE, XDG_CACHE_HOME, HOME } = variables;
+  if (NODE_DISABLE_COMPILE_CACHE || process.geteuid === undefined) return undefined;
+  const caches = NODE_COMPILE_CACHE || XDG_CACHE_HOME || (HOME && join(HOME, '.cache'));
+  // A relative path would lead into whatever folder the user is searching.
+  return caches && isAbsolute(caches) ? join(caches, 'winnow/code') : undefined;
+}
+
+export function readCodeFile(path: string): Buffer | undefined {
+  try {
+    if (!isPrivateFolder(dirname(path))) return undefined;
+    // Opening a named pipe would block.
+    const file = openSync(path, constants.O_RDONLY | constants.O_NOFOLLOW | constants.O_NONBLOCK);
+    try {
+      const stats = fstatSync(file);
+      const isTrusted = stats.isFile() && stats.nlink === 1 && isPrivate(stats);
+      return isTrusted && stats.size <= CODE_FILE_BYTES_MAX ? readFileSync(file) : undefined;
+    } finally {
+      closeSync(file);
+    }
+  } catch {
+    return undefined;
+  }
+}
+
+/** Replaces the file, and returns false if it can't. `content` is costly, so it is called only in a writable folder. */
+export function writeCodeFile(path: string, content: () => Buffer): boolean {
+  const folder = dirname(path);
+  const draft = `${path}.${process.pid}`;
+  try {
+    // Under sudo, HOME may still be the user's, who couldn't write to folders that root makes there.
+    if (process.geteuid!() === 0 && ownerOfNearest(folder) !== 0) return false;
+    mkdirSync(folder, { recursive: true, mode: 0o700 });
+    if (!isPrivateFolder(folder)) return false;
+    const file = openSync(draft, 'wx', 0o600);
+    try {
+      const bytes = content();
+      if (bytes.length > CODE_FILE_BYTES_MAX) return false;
+      writeFileSync(file, bytes);
+      renameSync(draft, path);
+    } finally {
+      closeSync(file);
+      rmSync(draft, { force: true });
+    }
+    removeOldest(folder, path);
+    return true;
+  } catch {
+    return false;
+  }
+}
+
+function removeOldest(folder: string, kept: string): void {
+  const others = readdirSync(folder)
+    .filter((name) => OWN_NAME.test(name))
+    .map((name) => join(folder, name))
+    .filter((path) => path !== kept)
+    .map((path) => ({ path, writtenMs: lstatSync(path).mtimeMs }))
+    .sort((a, b) => b.writtenMs - a.writtenMs);
+  for (const { path } of others.slice(CODE_FILES_MAX - 1)) rmSync(path, { force: true });
+}
+
+function ownerOfNearest(path: string): number {
+  return existsSync(path) ? statSync(path).uid : ownerOfNearest(dirname(path));
+}
+
+function isPrivateFolder(folder: string): boolean {
+  const stats = lstatSync(folder);
+  return stats.isDirectory() && isPrivate(stats);
+}
+
+function isPrivate({ uid, mode }: Stats): boolean {
+  return uid === process.geteuid!() && (mode & 0o077) === 0;
+}
