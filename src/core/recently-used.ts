@@ -56,6 +56,11 @@ export class RecentlyUsed<T> {
     return entry?.value;
   }
 
+  /** It doesn't count as a use. */
+  has(key: string): boolean {
+    return this.entries.has(key);
+  }
+
   set(key: string, value: T, weight: number): void {
     this.forget(key);
     const entry = new Entry(key, value, weight);

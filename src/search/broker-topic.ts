@@ -1,16 +1,23 @@
 /** A broker's topic as one search reads it: the chunks for its windows, and the ends of its partitions as they grow. */
+import { PROCESS_CLOCK } from '../core/clock.js';
 import { asRefusal, type Problem, Refusal, refuse } from '../core/error-codes.js';
-import { BROKER_CHUNK_BYTES, VIEW_FAULTS_MAX } from '../core/limits/broker-limits.js';
+import { VIEW_FAULTS_MAX } from '../core/limits/broker-limits.js';
 import { RecentlyUsed } from '../core/recently-used.js';
 import { changeOf, kafkaIdentityAt, type LogState, type ReaderPlace } from '../core/same-log.js';
 import type { FetchedLog } from '../source/remote/log-reading.js';
 import type { LogChunk, RecordFault } from '../source/remote/log-chunk.js';
 import type { OffsetLookup, RemoteLog, RemotePartition, RemoteTopic } from '../source/remote/remote-log.js';
+import { reuseReplyMemory } from '../source/remote/reply-memory.js';
 import type { Cursor, Window } from './cursor.js';
-import { PARTITIONS_MAX, RECORD_BYTES_GUESS, ROOM_BYTES_MAX } from './limits.js';
+import { FetchSizes } from './fetch-sizes.js';
+import { PARTITIONS_MAX, QUICK_FETCH_MS, RECORD_BYTES_GUESS, ROOM_BYTES_MAX, WINDOWS_AT_ONCE } from './limits.js';
+import { type PrefetchedRange, Prefetches } from './prefetches.js';
 
-/** A fetch asks for a little more than the estimate, because a batch that is cut off has to be fetched again. */
-const FETCH_MARGIN = 1.1;
+/** Prefetches are the chunks of the running windows too, and each of those takes half a room. */
+const PREFETCH_ROOMS = WINDOWS_AT_ONCE / 2;
+
+/** The chunk that was kept for a window, and the one that it fetches. */
+const REUSED_CHUNKS_MAX = 2;
 
 /** Marks the problems that come from the broker. */
 export const BROKER_FIELD = '/broker';
@@ -23,12 +30,20 @@ export interface WindowLog extends FetchedLog {
   readonly faults: readonly RecordFault[];
 }
 
+/** A partition whose next window will be read, and the offsets that it will have. */
+export type UpcomingWindow = Pick<Window, 'cursor' | 'offsets'>;
+
 export class BrokerTopic {
   readonly #remote: RemoteLog;
   readonly #name: RemoteTopic;
-  readonly #partitions = new Map<number, { readonly log: RemotePartition; bytesPerOffset: number }>();
+  readonly #logs = new Map<number, Promise<RemotePartition>>();
+  readonly #sizes = new FetchSizes();
+  readonly #prefetches = new Prefetches();
   /** By partition. */
   readonly #kept = new RecentlyUsed<Chunk>(PARTITIONS_MAX, ROOM_BYTES_MAX);
+  /** By partition: the chunks that its running window was given. */
+  readonly #inUse = new Map<number, Set<Chunk>>();
+  #canPrefetch = false;
   #lookup: OffsetLookup | undefined;
 
   constructor(remote: RemoteLog, name: RemoteTopic) {
@@ -37,51 +52,132 @@ export class BrokerTopic {
   }
 
   get keptBytes(): number {
-    return this.#kept.totalWeight;
+    return this.#kept.totalWeight + this.#prefetches.bytes;
   }
 
   /** Returns the log as the scan of a window sees it. Forwards it ends with the first chunk, so no chunk is cut up. */
-  async logOf({ cursor, kind, from, to, offsets, roomBytes }: Window, signal: AbortSignal): Promise<WindowLog> {
-    const { partition } = cursor;
-    const key = String(partition);
-    const known = this.#partitions.get(partition) ?? {
-      log: await this.#remote.open(this.#name, partition, signal).catch(marked),
-      bytesPerOffset: RECORD_BYTES_GUESS,
-    };
-    this.#partitions.set(partition, known);
+  async logOf(window: Window, signal: AbortSignal): Promise<WindowLog> {
+    const { cursor, kind, from, to, roomBytes } = window;
+    const key = String(cursor.partition);
     const kept = this.#kept.get(key);
     this.#kept.delete(key);
-
-    const fetch = async (offset: number, ending: AbortSignal) => {
-      const upTo = Math.min(to, from + offsets, kept !== undefined && kept.first > offset ? kept.first : to);
-      const wanted = Math.ceil((upTo - offset) * known.bytesPerOffset * FETCH_MARGIN);
-      const bytesMax = Math.min(wanted, roomBytes, BROKER_CHUNK_BYTES);
-      const chunk = await known.log.read(offset, bytesMax, ending).catch(marked);
-      const { bytes, firstOffset: first, nextOffset, logStart } = chunk;
-      // A scan would count those offsets, but not say where they are. The next try finds them at the window's start.
-      if (offset > from && logStart > offset) {
-        this.#kept.delete(key);
-        refuse('source_changed', 'The broker deletes records while they are read.');
-      }
-      if (bytes.length === 0 && nextOffset < to) {
-        const detail = `The partition now ends at offset ${chunk.end}, before the end of the search. Try again.`;
-        refuse('unavailable', detail, { field: BROKER_FIELD });
-      }
-      if (bytes.length === 0) return { ...chunk, first: nextOffset };
-      known.bytesPerOffset = bytes.length / Math.max(nextOffset - first, 1);
-      return { ...chunk, first: Math.min(first, offset) };
-    };
+    const inUse = new Set(kept && [kept]);
+    this.#inUse.set(cursor.partition, inUse);
+    const log = await this.#open(cursor.partition, signal);
     const faults: RecordFault[] = [];
     const next: FetchedLog['reading']['next'] = async ({ offset }, ending) => {
       const fits = kept && (kept.mayOverlap === true || offset === from ? kept.first <= offset : kept.first === offset);
-      const chunk = fits && offset < kept.nextOffset ? kept : await fetch(offset, ending);
+      const chunk = fits && offset < kept.nextOffset ? kept : await this.#fetch(log, window, offset, kept, ending);
+      // A window that goes backwards may cross any number of chunks, so only the first few are held for reuse.
+      if (inUse.size < REUSED_CHUNKS_MAX) inUse.add(chunk);
       if (offset === from) this.#kept.set(key, chunk, memoryOf(chunk));
       this.#kept.trim(roomBytes);
       for (const fault of chunk.faults ?? []) if (fault.offset >= offset) faults.push(fault);
       const goesOn = kind === 'newest' && faults.length < VIEW_FAULTS_MAX;
       return { ...chunk, end: goesOn ? to : Math.min(to, chunk.nextOffset) };
     };
-    return { reading: { next }, faults, state: await known.log.stateFor([], [cursor.identity], signal).catch(marked) };
+    return { reading: { next }, faults, state: await log.stateFor([], [cursor.identity], signal).catch(marked) };
+  }
+
+  /**
+   * Begins the fetches of windows that will be read forwards, the soonest first. If their partitions are too few to fill
+   * the link, it also fetches further ranges of each. Call it before those windows start.
+   */
+  prefetch(upcoming: readonly UpcomingWindow[], roomBytes: number, signal: AbortSignal): void {
+    if (!this.#canPrefetch) return;
+    const bytesMax = Math.min(WINDOWS_AT_ONCE * this.#sizes.bytesMax, PREFETCH_ROOMS * roomBytes);
+    const lacksChunk = ({ cursor: { partition } }: UpcomingWindow): boolean =>
+      this.#prefetches.of(partition).length === 0 && !this.#inUse.has(partition) && !this.#kept.has(String(partition));
+    const begin = ({ cursor: { partition, end }, offsets }: UpcomingWindow, from: number): boolean => {
+      const bytes = this.#sizes.bytesFor(partition, Math.min(offsets, end - from), roomBytes);
+      if (from >= end || this.#prefetches.bytes + bytes > bytesMax) return false;
+      const prefetch = this.#open(partition, signal).then(
+        (log) => log.prefetch?.(from, bytes),
+        () => undefined,
+      );
+      this.#prefetches.add(partition, { from, to: from + this.#sizes.offsetsIn(partition, bytes), bytes, prefetch });
+      return true;
+    };
+    // Waiting until half of them lack a chunk lets many share a request.
+    if (upcoming.slice(0, Math.max(WINDOWS_AT_ONCE, upcoming.length / 2)).some(lacksChunk)) {
+      for (const window of upcoming.filter(lacksChunk)) if (!begin(window, window.cursor.read)) return;
+    }
+    for (const window of upcoming) {
+      const ranges = (): readonly PrefetchedRange[] => this.#prefetches.of(window.cursor.partition);
+      while (ranges().length > 0 && ranges().length * upcoming.length < WINDOWS_AT_ONCE)
+        if (!begin(window, ranges().at(-1)!.to)) break;
+    }
+  }
+
+  /** Call it when a window is done. It lets go of the partition's chunks, but for those that the cursor will need. */
+  settle({ partition, wantedOffset, needsWindow, problem }: Cursor): void {
+    const key = String(partition);
+    const kept = this.#kept.get(key);
+    if (kept && (wantedOffset < kept.first || wantedOffset >= kept.nextOffset)) this.#kept.delete(key);
+    for (const chunk of this.#inUse.get(partition) ?? [])
+      if (chunk !== this.#kept.get(key)) reuseReplyMemory(chunk.bytes);
+    this.#inUse.delete(partition);
+    this.#prefetches.settle(partition, !needsWindow || problem !== undefined);
+  }
+
+  dropChunks(): void {
+    for (const key of this.#kept.keys()) this.#kept.delete(key);
+    this.#inUse.clear();
+    this.#prefetches.clear();
+  }
+
+  /** A failure isn't remembered, so the next window tries again. */
+  #open(partition: number, signal: AbortSignal): Promise<RemotePartition> {
+    const opening =
+      this.#logs.get(partition) ??
+      this.#remote.open(this.#name, partition, signal, true).catch((thrown: unknown) => {
+        this.#logs.delete(partition);
+        return marked(thrown);
+      });
+    this.#logs.set(partition, opening);
+    return opening;
+  }
+
+  /** Fetches from `offset` to the end of the window, or to a chunk that is `kept` or prefetched. */
+  async #fetch(
+    log: RemotePartition,
+    window: Window,
+    offset: number,
+    kept: Chunk | undefined,
+    signal: AbortSignal,
+  ): Promise<Chunk> {
+    const {
+      cursor: { partition },
+      from,
+      to,
+      offsets,
+      roomBytes,
+    } = window;
+    const known = [kept?.first ?? to, ...this.#prefetches.of(partition).map((range) => range.from)];
+    const upTo = known.reduce(
+      (least, first) => (first > offset ? Math.min(least, first) : least),
+      Math.min(to, from + offsets),
+    );
+    const bytesMax = this.#sizes.bytesFor(partition, upTo - offset, roomBytes);
+    const startedAtMs = PROCESS_CLOCK.nowMs();
+    const chunk =
+      (await this.#prefetches.take(partition, offset, signal).catch(marked)) ??
+      (await log.read(offset, bytesMax, signal).catch(marked));
+    const { bytes, firstOffset, nextOffset, logStart } = chunk;
+    // A scan would count those offsets, but not say where they are. The next try finds them at the window's start.
+    if (offset > from && logStart > offset) {
+      this.#kept.delete(String(partition));
+      refuse('source_changed', 'The broker deletes records while they are read.');
+    }
+    if (bytes.length === 0 && nextOffset < to) {
+      const detail = `The partition now ends at offset ${chunk.end}, before the end of the search. Try again.`;
+      refuse('unavailable', detail, { field: BROKER_FIELD });
+    }
+    if (bytes.length === 0) return { ...chunk, first: nextOffset };
+    this.#sizes.learn(partition, chunk, PROCESS_CLOCK.nowMs() - startedAtMs);
+    // A broker sends nothing unless the whole reply fits the quota, so fetching early would only use that up.
+    this.#canPrefetch = log.prefetch !== undefined && !this.wasThrottledSince(startedAtMs - QUICK_FETCH_MS);
+    return { ...chunk, first: Math.min(firstOffset, offset) };
   }
 
   /** Returns a problem if the log no longer has what the cursor has read. */
@@ -107,16 +203,6 @@ export class BrokerTopic {
   /** True if the broker's quota has held Winnow back since that time. */
   wasThrottledSince(atMs: number): boolean {
     return this.#remote.throttledUntilMs > atMs;
-  }
-
-  /** Lets go of a partition's chunk unless it has `offset`. */
-  keepOnly(partition: number, offset: number): void {
-    const kept = this.#kept.get(String(partition));
-    if (kept && (offset < kept.first || offset >= kept.nextOffset)) this.#kept.delete(String(partition));
-  }
-
-  dropChunks(): void {
-    for (const key of this.#kept.keys()) this.#kept.delete(key);
   }
 
   /** See {@link OffsetLookup.ends}. A search passes the same signal each time. */

@@ -12,6 +12,26 @@ export const WINDOWS_AT_ONCE = 4;
 export const FIRST_WINDOW_OFFSETS = 256;
 export const WINDOW_GROWTH = 4;
 
+/** A search without a limit reads its whole range, so small windows would spare it nothing. */
+export const WINDOW_GROWTH_WITHOUT_LIMIT = 64;
+
+/**
+ * The bounds of a search's largest fetch, and what it begins with. With WINDOWS_AT_ONCE of the largest under way, a round
+ * trip of 20 ms allows 1.6 GB/s.
+ */
+export const FETCH_BYTES_MIN = MIB / 4;
+export const FETCH_BYTES_FIRST = 2 * MIB;
+export const FETCH_BYTES_MAX = 8 * MIB;
+
+/**
+ * Fetches grow while a window waits less than this for one, and shrink once it waits twice as long. So a slow link still
+ * shows progress, and stays far from BROKER_ANSWER_MS_MAX.
+ */
+export const QUICK_FETCH_MS = 2500;
+
+/** A search rules out 1 MiB in about a millisecond, so its slices may have this many times the records and bytes of others. */
+export const SLICE_FACTOR = 16;
+
 /**
  * A search's room (`room.ts`) when it is alone, and when memory is short. It bounds what one window examines, the
  * matches that wait for their turn, and the fetched chunks that are kept for the next window.

@@ -142,7 +142,11 @@ class Search {
     const { query, scans, partitions, room, stop, deadlineAtMs, continuation } = this.#parts;
     const merge = this.#merge;
     for (;;) {
-      while (this.#finished.length > 0 && !stop.signal.aborted) await this.#apply(...this.#finished.shift()!);
+      while (this.#finished.length > 0 && !stop.signal.aborted) {
+        const [window, outcome] = this.#finished.shift()!;
+        await this.#apply(window, outcome);
+        scans.broker?.settle(window.cursor);
+      }
       if (stop.signal.aborted) return 'cancelled';
       if (query.log.view !== undefined) await query.log.view.confirm();
       if (query.mayRead?.() === false) throw new Refusal(REVOKED);
@@ -210,9 +214,15 @@ class Search {
     const { scans, room, stop, windowsMax, deadlineAtMs } = this.#parts;
     if (this.#merge.next === undefined) return room.keep(this.#usedBytes);
     room.claim(this.#usedBytes);
-    while (this.#running.size < Math.min(windowsMax, room.bytes / WINDOW_BYTES_LEAST)) {
-      const window = this.#merge.plan([...this.#running.keys()], this.#hasMoved);
-      if (window === undefined) return;
+    const windows = [...this.#running.keys()];
+    while (windows.length < Math.min(windowsMax, room.bytes / WINDOW_BYTES_LEAST)) {
+      const window = this.#merge.plan(windows, this.#hasMoved);
+      if (window === undefined) break;
+      windows.push(window);
+    }
+    if (windows.length > this.#running.size)
+      scans.broker?.prefetch(this.#merge.upcoming(windows), room.bytes, stop.signal);
+    for (const window of windows.slice(this.#running.size)) {
       const finish = (outcome: Outcome): void => {
         this.#finished.push([window, outcome]);
         this.#wake();
@@ -232,7 +242,7 @@ class Search {
     if (cursor.problem !== undefined) return;
     if (!('thrown' in outcome)) {
       if (this.#merge.apply(window, outcome)) this.#hasMoved = true;
-      return scans.broker?.keepOnly(cursor.partition, cursor.wantedOffset);
+      return;
     }
     if (!(outcome.thrown instanceof Refusal) || !isOfPartition(outcome.thrown.problem)) throw outcome.thrown;
     const problem: Problem = outcome.thrown.problem;

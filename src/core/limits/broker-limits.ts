@@ -11,6 +11,9 @@ const MIB = 1024 * 1024;
  */
 export const BROKER_CHUNK_BYTES = 4 * MIB;
 
+/** Fetches of up to this size share a request. Beyond it, copying a partition out of the reply costs more than one. */
+export const JOINT_FETCH_BYTES_MAX = MIB;
+
 /**
  * The size of a scan's first chunk. Each further chunk is four times larger, up to BROKER_CHUNK_BYTES. Most scans
  * follow the end of a log and want only a few records; a long scan reaches full size after 1.3 MiB.
@@ -71,12 +74,13 @@ export const BROKER_PAUSE_MS_MAX = 1_000;
 /**
  * Metadata lists all partitions of a topic, with about 40 bytes for each. Up to this many that is 2.5 KB, and every scan
  * asks. The scans of a wider topic share one answer for a moment, or reading all its partitions would cost their square.
+ * So do those of one search.
  */
 export const NARROW_TOPIC_PARTITIONS_MAX = 64;
-export const WIDE_TOPIC_AGE_MS_MAX = 1_000;
+export const RECENT_TOPIC_MS_MAX = 1_000;
 
-/** The wide topics that a cluster remembers. A dropped one is asked for again. */
-export const WIDE_TOPICS_KEPT = 256;
+/** The topics that a cluster remembers. A dropped one is asked for again. */
+export const RECENT_TOPICS_KEPT = 256;
 
 /** Kafka accepts 4,096 to 16,384 iterations. Fewer would make the password easy to crack; 100,000 take 50 ms. */
 export const SCRAM_ITERATIONS_MIN = 4_096;

@@ -7,23 +7,29 @@
 import type { BrokerAddress, BrokerSettings } from '../../config/broker-url.js';
 import { PROCESS_CLOCK } from '../../core/clock.js';
 import { BROKER_ANSWER_MS_MAX, NARROW_TOPIC_PARTITIONS_MAX } from '../../core/limits/broker-limits.js';
-import { WIDE_TOPIC_AGE_MS_MAX, WIDE_TOPICS_KEPT } from '../../core/limits/broker-limits.js';
+import { RECENT_TOPIC_MS_MAX, RECENT_TOPICS_KEPT } from '../../core/limits/broker-limits.js';
 import { RecentlyUsed } from '../../core/recently-used.js';
 import { ConnectionPool } from '../../source/remote/reply-socket.js';
 import { BrokerFault, Retries } from '../../source/remote/retries.js';
 import { BrokerConnection, type BrokerConnectionOptions, connectionOptions } from './connection.js';
+import { JointFetches } from './joint-fetches.js';
 import { type BrokerQuestion, type TopicOutline, topicsNamed } from './questions.js';
 
 export class Cluster extends Retries {
   /** Called with each stretch of such waiting. Waits that overlap count once. */
   onThrottle: ((ms: number) => void) | undefined;
+  readonly jointFetches = new JointFetches((leader, question) => this.askForBatches(leader, question));
   private readonly addresses: readonly BrokerAddress[];
   private readonly options: BrokerConnectionOptions;
   /** By `HOST:PORT` or line. */
   private readonly connections = new ConnectionPool<BrokerConnection>();
   /** The address for requests that any broker can answer. It moves to the next one after each failure. */
   private preferred = 0;
-  private readonly wideTopics = new RecentlyUsed<{ topic: TopicOutline; untilMs: number }>(WIDE_TOPICS_KEPT, Infinity);
+  private readonly askedTopics = new Map<string, Promise<TopicOutline>>();
+  private readonly recentTopics = new RecentlyUsed<{ topic: TopicOutline; untilMs: number }>(
+    RECENT_TOPICS_KEPT,
+    Infinity,
+  );
 
   /** Doesn't connect yet. Refuses if a TLS file can't be read. */
   constructor(name: string, settings: BrokerSettings, answerMsMax = BROKER_ANSWER_MS_MAX) {
@@ -55,21 +61,34 @@ export class Cluster extends Retries {
     }
   }
 
+  /** A quota mutes the connection of a fetch, and other requests must not wait for that. */
+  askForBatches<Answer>(leader: BrokerAddress, question: BrokerQuestion<Answer>): Promise<Answer> {
+    return this.ask(leader, question, `fetch ${leader.host}:${leader.port}`);
+  }
+
   /** Asks for a topic's id and leaders. Throws a {@link BrokerFault}. */
   async topic(name: string): Promise<TopicOutline> {
-    const untilMs = PROCESS_CLOCK.nowMs() + WIDE_TOPIC_AGE_MS_MAX;
+    const untilMs = PROCESS_CLOCK.nowMs() + RECENT_TOPIC_MS_MAX;
     const topic = (await this.ask(undefined, topicsNamed([name])))[0]!;
-    if (topic.leaders.length > NARROW_TOPIC_PARTITIONS_MAX) this.wideTopics.set(name, { topic, untilMs }, 0);
-    else this.wideTopics.delete(name);
+    this.recentTopics.set(name, { topic, untilMs }, 0);
     return topic;
   }
 
+  /** Like {@link topic}, but those who ask while a request is under way share its answer. */
+  sharedTopic(name: string): Promise<TopicOutline> {
+    const asked = this.askedTopics.get(name) ?? this.topic(name).finally(() => this.askedTopics.delete(name));
+    this.askedTopics.set(name, asked);
+    return asked;
+  }
+
   /**
-   * Returns what {@link topic} found a moment ago, but only for a wide topic. Ask again if it turns out to be wrong.
+   * Returns what {@link topic} found a moment ago, but only for a wide topic or with `isOneOfMany`. Ask again if it turns
+   * out to be wrong.
    */
-  recentTopic(name: string): TopicOutline | undefined {
-    const known = this.wideTopics.get(name);
-    return known !== undefined && PROCESS_CLOCK.nowMs() < known.untilMs ? known.topic : undefined;
+  recentTopic(name: string, isOneOfMany: boolean = false): TopicOutline | undefined {
+    const known = this.recentTopics.get(name);
+    if (known === undefined || PROCESS_CLOCK.nowMs() >= known.untilMs) return undefined;
+    return isOneOfMany || known.topic.leaders.length > NARROW_TOPIC_PARTITIONS_MAX ? known.topic : undefined;
   }
 
   /** Ends all connections. */

@@ -40,8 +40,13 @@ export class KafkaLog extends Cluster implements RemoteLog {
     return new KafkaOffsetLookup(this, signal);
   }
 
-  open({ topic, isCommitted }: RemoteTopic, partition: number, signal: AbortSignal): Promise<PartitionLog> {
-    return PartitionLog.open(this, { topic, partition, isCommitted }, signal);
+  open(
+    { topic, isCommitted }: RemoteTopic,
+    partition: number,
+    signal: AbortSignal,
+    isOneOfMany?: boolean,
+  ): Promise<PartitionLog> {
+    return PartitionLog.open(this, { topic, partition, isCommitted }, signal, isOneOfMany);
   }
 
   async isViewTopic(topic: string, isListed: boolean, signal: AbortSignal): Promise<boolean | undefined> {

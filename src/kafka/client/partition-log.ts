@@ -15,8 +15,8 @@ import { BROKER_FIRST_CHUNK_BYTES, BROKER_THROTTLE_MS_MAX } from '../../core/lim
 import { areOfTwoLogs, type EpochRun, identityOfTopic, markOfIdentity } from '../../core/log-identity.js';
 import { cutOf, type EpochEnd, type LogState, type ReaderPlace } from '../../core/same-log.js';
 import type { LogChunk } from '../../source/remote/log-chunk.js';
-import type { RemotePartition } from '../../source/remote/remote-log.js';
-import { BrokerFault } from '../../source/remote/retries.js';
+import type { Prefetch, RemotePartition } from '../../source/remote/remote-log.js';
+import { BrokerFault, unlessAborted } from '../../source/remote/retries.js';
 import { KAFKA_ERRORS } from '../protocol/error-codes.js';
 import { faultOf, HELD_BACK } from './broker-fault.js';
 import type { Cluster } from './cluster.js';
@@ -24,6 +24,7 @@ import { chunkOf, placeOfLast } from './log-chunk.js';
 import {
   batchesFrom,
   epochEnd,
+  type FetchAnswer,
   isNoTopic,
   LOCAL_START,
   LOG_END,
@@ -65,11 +66,16 @@ export class PartitionLog implements RemotePartition {
   }
 
   /** Looks a partition up. Refuses `not_found` where there is none. */
-  static async open(cluster: Cluster, name: KafkaPartition, signal: AbortSignal): Promise<PartitionLog> {
-    const recent = cluster.recentTopic(name.topic);
+  static async open(
+    cluster: Cluster,
+    name: KafkaPartition,
+    signal: AbortSignal,
+    isOneOfMany: boolean = false,
+  ): Promise<PartitionLog> {
+    const recent = cluster.recentTopic(name.topic, isOneOfMany);
     const known = recent && leaderIn(recent, name.partition);
     if (known !== undefined) return new PartitionLog(cluster, name, printedId(recent!.id), known);
-    const { topicId, leader } = await cluster.settled(signal, () => placeOf(cluster, name));
+    const { topicId, leader } = await cluster.settled(signal, () => placeOf(cluster, name, isOneOfMany));
     return new PartitionLog(cluster, name, topicId, leader);
   }
 
@@ -154,6 +160,26 @@ export class PartitionLog implements RemotePartition {
     );
   }
 
+  /** It is tried once, and counts only while its leader does. Whatever goes wrong is left for `read` to meet. */
+  prefetch(fromOffset: number, bytesMax: number): Prefetch {
+    const { cluster, name, topicId, leader } = this;
+    if (leader === undefined) return { take: async () => undefined };
+    const fetch = { partition: name.partition, fromOffset, bytesMax, leaderEpoch: leader.epoch };
+    const outcome = cluster.jointFetches
+      .fetch(leader.address, { ...name, topicId }, fetch)
+      .then((answer) => this.outcomeOf(answer, leader, fromOffset))
+      .catch(() => undefined);
+    return {
+      take: async (signal) => {
+        signal.throwIfAborted();
+        const chunk = await unlessAborted(signal, outcome);
+        if (chunk === undefined || 'throttleMs' in chunk || chunk.bytes.length === 0) return undefined;
+        await this.asked(signal, (now) => this.checkUncut(now));
+        return this.leader === leader ? { ...chunk, epochs: this.remember(chunk.epochs ?? []) } : undefined;
+      },
+    };
+  }
+
   /** Like {@link fetchOnce}, but an empty chunk means the end of the log. */
   private async fetch(leader: Leader, fromOffset: number, bytesMax: number): Promise<FetchOutcome> {
     const chunk = await this.fetchOnce(leader, fromOffset, bytesMax);
@@ -175,15 +201,17 @@ export class PartitionLog implements RemotePartition {
   private async fetchOnce(leader: Leader, fromOffset: number, bytesMax: number): Promise<FetchOutcome> {
     const { cluster, name, topicId } = this;
     const question = batchesFrom({ ...name, topicId }, fromOffset, bytesMax, leader.epoch);
-    // A quota mutes the connection of the fetch, and other requests must not wait for that.
-    const fetched = await cluster.ask(leader.address, question, `fetch ${leader.address.host}:${leader.address.port}`);
+    return this.outcomeOf(await cluster.askForBatches(leader.address, question), leader, fromOffset);
+  }
+
+  private outcomeOf(fetched: FetchAnswer, leader: Leader, fromOffset: number): FetchOutcome {
     if (fetched.error === KAFKA_ERRORS.offsetOutOfRange) return undefined;
     const isEmpty = !('records' in fetched) || (fetched.error === KAFKA_ERRORS.none && fetched.records.length === 0);
     if (fetched.throttleMs > 0 && isEmpty) return { throttleMs: fetched.throttleMs };
     if (fetched.error !== KAFKA_ERRORS.none || !('records' in fetched)) throw faultOf(fetched.error);
     // A broker always tells the log's end. Taken for an empty log, this answer would mean "no match".
     if (fetched.highWatermark < 0) throw new BrokerFault(HELD_BACK);
-    const chunk = chunkOf(fetched, fromOffset, name.isCommitted);
+    const chunk = chunkOf(fetched, fromOffset, this.name.isCommitted);
     // Files that were copied from another cluster may have epochs that this leader has never reached.
     return { ...chunk, epochs: (chunk.epochs ?? []).filter(({ epoch }) => epoch <= leader.epoch) };
   }
@@ -240,12 +268,13 @@ export class PartitionLog implements RemotePartition {
   /** Sends a request to the leader, and looks the leader up again after a failure. */
   private asked<Result>(signal: AbortSignal, ask: (leader: Leader) => Promise<Result>): Promise<Result> {
     return this.cluster.settled(signal, async () => {
-      const leader = this.leader ?? (await this.findLeader());
-      // Forget the leader until it answers, in case it has moved.
-      this.leader = undefined;
-      const result = await ask(leader);
-      this.leader = leader;
-      return result;
+      this.leader ??= await this.findLeader();
+      try {
+        return await ask(this.leader);
+      } catch (thrown) {
+        this.leader = undefined;
+        throw thrown;
+      }
     });
   }
 
@@ -267,8 +296,9 @@ function leaderIn({ leaders, leaderEpochs }: TopicOutline, partition: number): L
 async function placeOf(
   cluster: Cluster,
   { topic, partition }: KafkaPartition,
+  isOneOfMany: boolean = false,
 ): Promise<{ readonly topicId: string; readonly leader: Leader }> {
-  const outline = await cluster.topic(topic);
+  const outline = await (isOneOfMany ? cluster.sharedTopic(topic) : cluster.topic(topic));
   const { error, id, leaders } = outline;
   const [partitions, leader] = [leaders.length, leaderIn(outline, partition)];
   if (isNoTopic(error)) {

@@ -208,35 +208,60 @@ export interface Fetched {
   readonly records: Uint8Array;
 }
 
-/**
- * Doesn't wait, because a scan wants only the records that exist now. `throttleMs` is above 0 if a quota is used up.
- * The reply is then usually empty, even if the log has records. A broker refuses unless it leads in `leaderEpoch`, or
- * that is −1.
- */
+/** `throttleMs` is above 0 if a quota is used up. The reply is then usually empty, even if the log has records. */
+export type FetchAnswer = (Fetched | { readonly error: number }) & { readonly throttleMs: number };
+
+export type FetchedTopic = Omit<KafkaPartition, 'partition'> & { readonly topicId: string };
+
+export interface PartitionFetch {
+  readonly partition: number;
+  readonly fromOffset: number;
+  readonly bytesMax: number;
+  /** A broker refuses unless it leads in this epoch, or it is −1. */
+  readonly leaderEpoch: number;
+}
+
+/** Answers in the order of `fetches`. It doesn't wait, because a scan wants only the records that exist now. */
+export function batchesOfEach(
+  { topic, topicId, isCommitted }: FetchedTopic,
+  fetches: readonly PartitionFetch[],
+): BrokerQuestion<FetchAnswer[]> {
+  const id = Buffer.from(topicId, 'base64url').toString('hex');
+  const partitions = fetches.map(({ partition, fromOffset, ...rest }) => ({
+    index: partition,
+    offset: BigInt(fromOffset),
+    ...rest,
+  }));
+  const bytesMax = fetches.reduce((sum, fetch) => sum + fetch.bytesMax, 0);
+  const api = topicId === '' ? FETCH_BY_NAME : FETCH;
+  return api.question(
+    { bytesMax, isCommitted, topics: [{ name: topic, id, partitions }] },
+    ({ throttleMs, error, topics }) => {
+      const byIndex = new Map(topics.flatMap((one) => one.partitions).map((one) => [one.index, one]));
+      return fetches.map(({ partition }) => {
+        const fetched = byIndex.get(partition);
+        if (fetched === undefined) return { throttleMs, error: error || KAFKA_ERRORS.unknownTopic };
+        return {
+          ...fetched,
+          throttleMs,
+          highWatermark: offsetOf(fetched.highWatermark),
+          lastStableOffset: offsetOf(fetched.lastStableOffset),
+          logStart: offsetOf(fetched.logStart),
+        };
+      });
+    },
+  );
+}
+
+/** The same for one partition. */
 export function batchesFrom(
-  { topic, topicId, partition, isCommitted }: KafkaPartition & { readonly topicId: string },
+  { partition, ...topic }: KafkaPartition & FetchedTopic,
   fromOffset: number,
   bytesMax: number,
   leaderEpoch = -1,
-): BrokerQuestion<(Fetched | { readonly error: number }) & { readonly throttleMs: number }> {
-  const id = Buffer.from(topicId, 'base64url').toString('hex');
-  const asked = {
-    name: topic,
-    id,
-    partitions: [{ index: partition, leaderEpoch, offset: BigInt(fromOffset), bytesMax }],
-  };
-  const api = topicId === '' ? FETCH_BY_NAME : FETCH;
-  return api.question({ bytesMax, isCommitted, topics: [asked] }, ({ throttleMs, error, topics }) => {
-    const fetched = topics[0]?.partitions[0];
-    if (fetched === undefined) return { throttleMs, error: error || KAFKA_ERRORS.unknownTopic };
-    return {
-      ...fetched,
-      throttleMs,
-      highWatermark: offsetOf(fetched.highWatermark),
-      lastStableOffset: offsetOf(fetched.lastStableOffset),
-      logStart: offsetOf(fetched.logStart),
-    };
-  });
+): BrokerQuestion<FetchAnswer> {
+  const { api, write, read } = batchesOfEach(topic, [{ partition, fromOffset, bytesMax, leaderEpoch }]);
+  return { api, write, read: (body, version, onThrottle) => read(body, version, onThrottle)[0]! };
 }
 
 /** Connect's workers form groups too, but those read no topic. A group that only commits has no type. */

@@ -17,6 +17,7 @@ import { printedId } from '../../kafka/client/questions.js';
 import type { OffsetLookup, RemoteLog, RemotePartition } from '../../source/remote/remote-log.js';
 import type { RemoteTopic, RemoteView } from '../../source/remote/remote-log.js';
 import type { Policies } from '../../run/groups/policies.js';
+import { reuseReplyMemory } from '../../source/remote/reply-memory.js';
 import { confirmView, definitionOfView, type ViewDefinition } from './view-definition.js';
 import { ViewFilter, type ViewFilterDeps } from './view-filter.js';
 
@@ -96,8 +97,13 @@ export class ViewLog implements RemoteView {
     };
   }
 
-  async open(topic: RemoteTopic, partition: number, opening: AbortSignal): Promise<RemotePartition> {
-    const base = await this.#guarded(this.#deps.broker.open(this.#baseOf(topic), partition, opening));
+  async open(
+    topic: RemoteTopic,
+    partition: number,
+    opening: AbortSignal,
+    isOneOfMany?: boolean,
+  ): Promise<RemotePartition> {
+    const base = await this.#guarded(this.#deps.broker.open(this.#baseOf(topic), partition, opening, isOneOfMany));
     const ofBase = (identity: string | null | undefined): string | undefined =>
       identity?.replace(identityOfTopic(this.#ownId), identityOfTopic(this.#baseId));
     const view: RemotePartition = {
@@ -111,10 +117,12 @@ export class ViewLog implements RemoteView {
       offsetAt: (timeUs, signal) => this.#guarded(base.offsetAt(timeUs, signal)),
       read: async (from, _bytesMax, signal) => {
         const stored = await this.#guarded(base.read(from, VIEW_FETCH_BYTES, signal));
-        return this.#filter.apply(stored, partition, from, signal).catch((thrown: unknown) => {
+        const chunk = await this.#filter.apply(stored, partition, from, signal).catch((thrown: unknown) => {
           signal.throwIfAborted();
           throw thrown instanceof Refusal ? this.#masked(thrown) : thrown;
         });
+        if (chunk !== stored) reuseReplyMemory(stored.bytes);
+        return chunk;
       },
     };
     // This checks the base's id before any record is read.

@@ -20,7 +20,7 @@ export interface ChunkWanted {
 }
 
 export interface LogChunk {
-  /** One segment in the log's format, in shared memory. It may be empty. */
+  /** One segment in the log's format, in shared memory that no other chunk uses. It may be empty. */
   readonly bytes: Uint8Array<SharedArrayBuffer>;
   /** Where the bytes begin, which may be below the offset that was asked for; `nextOffset` if there is nothing. */
   readonly firstOffset: number;

@@ -28,8 +28,8 @@ export interface RemoteLog {
   /** A topic that isn't there yet has none. */
   partitionCount(topic: TopicName, signal: AbortSignal): Promise<number>;
   offsetLookup(signal: AbortSignal): OffsetLookup;
-  /** Refuses `not_found` where there is no such partition. */
-  open(topic: RemoteTopic, partition: number, signal: AbortSignal): Promise<RemotePartition>;
+  /** Refuses `not_found` where there is no such partition. With `isOneOfMany`, what was learnt a moment ago will do. */
+  open(topic: RemoteTopic, partition: number, signal: AbortSignal, isOneOfMany?: boolean): Promise<RemotePartition>;
   /**
    * Resolves once a partition has a record at its offset in `ends`, or `signal` aborts. It may end without a record,
    * and does so after a failure: the scan that follows finds out.
@@ -126,4 +126,11 @@ export interface RemotePartition {
    * record unless it is at the end. Refuses `source_changed` if the log ends before `fromOffset`.
    */
   read(fromOffset: number, bytesMax: number, signal: AbortSignal): Promise<LogChunk>;
+  /** Begins a fetch that a `read` would make later. Only a log whose chunks may overlap has it. */
+  prefetch?(fromOffset: number, bytesMax: number): Prefetch;
+}
+
+export interface Prefetch {
+  /** Call it in place of that `read`. Returns undefined unless it has records that a `read` could give now. */
+  take(signal: AbortSignal): Promise<LogChunk | undefined>;
 }

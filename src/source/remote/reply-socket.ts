@@ -2,8 +2,8 @@
  * A TCP or TLS connection to a broker whose replies arrive in the order of the requests. Each is a header of a fixed
  * size and a body. A subclass knows the protocol.
  *
- * Bodies are received into shared memory, so that a worker gets fetched records without another copy. Without TLS, the
- * system puts them straight there.
+ * Bodies are received into shared memory, so that a worker gets fetched records without another copy. The system, or
+ * the TLS layer, puts them straight there.
  *
  * Invariant: the first failure closes the connection and fails every request.
  */
@@ -72,12 +72,11 @@ export abstract class ReplySocket {
         return true;
       },
     };
-    this.socket =
-      tls === undefined ? connectTcp({ host, port, onread }) : connectTls({ ...tls, host, port, ...servername });
+    const place = { host, port, onread };
+    this.socket = tls === undefined ? connectTcp(place) : connectTls({ ...tls, ...place, ...servername });
     this.socket.setNoDelay(true);
     this.socket.on('connect', () => (this.isInHandshake = tls !== undefined));
     this.socket.on('secureConnect', () => (this.isInHandshake = false));
-    this.socket.on('data', (chunk: Buffer) => this.receive(chunk));
     this.socket.on('error', (error: NodeJS.ErrnoException) => this.end(this.faultOf(error)));
     this.socket.on('close', () => this.end(this.faultOf()));
   }

@@ -16,6 +16,7 @@ import { type Runtime, startRuntime } from '../../../src/runtime.js';
 import type { FoundRecord, SearchEnd, SearchEvent, SearchProblem, SearchQuery } from '../../../src/search/query.js';
 import { Rooms } from '../../../src/search/room.js';
 import { search } from '../../../src/search/search.js';
+import { replyMemory } from '../../../src/source/remote/reply-memory.js';
 import { BrokerFault } from '../../../src/source/remote/retries.js';
 import { TEST_SETTINGS } from '../test-settings.js';
 import type { ModelPartition } from './model-partition.js';
@@ -77,7 +78,7 @@ export class SearchStage {
       stage.asked.push(`${api.name} ${node}`);
       if (stage.down.includes(node)) throw new BrokerFault("can't be reached", true);
       const reply = stage.answer(api.name, Buffer.from(write(api.newest)), api.newest);
-      const shared = Buffer.from(new SharedArrayBuffer(reply.length));
+      const shared = replyMemory(reply.length);
       shared.set(reply);
       return read(shared, api.newest);
     };
@@ -161,23 +162,22 @@ export class SearchStage {
     }
     this.onFetch();
     const { topics, isCommitted } = FETCH.request.read(body, version);
-    const { index, offset, bytesMax, leaderEpoch } = topics[0]!.partitions[0]!;
-    const log = this.partitions[index]!;
-    const partitions = [
-      {
-        index,
-        ...(leaderEpoch < log.epoch ? { error: 74 } : this.fetch(log, Number(offset), bytesMax, isCommitted)),
-      },
-    ];
+    const before = this.fetchedBytes;
+    const partitions = topics[0]!.partitions.map(({ index, offset, bytesMax, leaderEpoch }) => {
+      const log = this.partitions[index]!;
+      if (leaderEpoch < log.epoch) return { index, error: 74 };
+      return { index, ...this.fetch(log, Number(offset), bytesMax, isCommitted, this.fetchedBytes === before) };
+    });
     return FETCH.reply.write({ topics: [{ id: this.topicId, partitions }] }, version);
   }
 
-  /** Like Kafka, it sends the first batch whole, and cuts the last one. */
+  /** Like Kafka, it sends the first batch of a reply whole, and cuts the last one. */
   private fetch(
     { batches, aborted, start, end, stableEnd }: ModelPartition,
     from: number,
     bytesMax: number,
     isCommitted: boolean,
+    isFirst: boolean,
   ) {
     if (from < start || from > end) return { error: 1 };
     const parts: Uint8Array[] = [];
@@ -185,7 +185,7 @@ export class SearchStage {
     for (const { last, bytes } of batches) {
       if (isCommitted && last >= stableEnd) break;
       if (last < from || (length > 0 && length >= bytesMax)) continue;
-      parts.push(length === 0 ? bytes : bytes.subarray(0, bytesMax - length));
+      parts.push(length === 0 && isFirst ? bytes : bytes.subarray(0, bytesMax - length));
       length += parts.at(-1)!.length;
     }
     this.fetchedBytes += length;

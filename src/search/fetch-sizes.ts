@@ -1,0 +1,47 @@
+/** Learns from a search's chunks how many bytes to ask for: by the size of the records, and by the speed of the link. */
+import type { LogChunk } from '../source/remote/log-chunk.js';
+import {
+  FETCH_BYTES_FIRST,
+  FETCH_BYTES_MAX,
+  FETCH_BYTES_MIN,
+  QUICK_FETCH_MS,
+  RECORD_BYTES_GUESS,
+  WINDOW_GROWTH,
+} from './limits.js';
+
+/** A fetch asks for a little more than the estimate, because a batch that is cut off has to be fetched again. */
+const FETCH_MARGIN = 1.1;
+
+/** The share of its estimate that a fetch is trusted to reach. An overlap costs its bytes, but a gap a round trip. */
+const SURE_SHARE = 0.95;
+
+export class FetchSizes {
+  /** For one fetch. */
+  bytesMax = FETCH_BYTES_FIRST;
+  /** By partition, as in its last chunk. One that had none takes the last of any. */
+  readonly #bytesPerOffset = new Map<number, number>();
+  #lastBytesPerOffset = RECORD_BYTES_GUESS;
+
+  bytesFor(partition: number, offsets: number, roomBytes: number): number {
+    return Math.min(Math.ceil(offsets * this.#sizeIn(partition) * FETCH_MARGIN), roomBytes, this.bytesMax);
+  }
+
+  /** Returns how many offsets a fetch of this size will very likely have. */
+  offsetsIn(partition: number, bytes: number): number {
+    return Math.ceil((bytes * SURE_SHARE) / this.#sizeIn(partition));
+  }
+
+  /** Takes a chunk that isn't empty. */
+  learn(partition: number, { bytes, firstOffset, nextOffset }: LogChunk, waitedMs: number): void {
+    this.#lastBytesPerOffset = bytes.length / Math.max(nextOffset - firstOffset, 1);
+    this.#bytesPerOffset.set(partition, this.#lastBytesPerOffset);
+    if (waitedMs < QUICK_FETCH_MS)
+      this.bytesMax = Math.min(Math.max(this.bytesMax, bytes.length * WINDOW_GROWTH), FETCH_BYTES_MAX);
+    else if (waitedMs > 2 * QUICK_FETCH_MS)
+      this.bytesMax = Math.max(Math.min(this.bytesMax, bytes.length >> 1), FETCH_BYTES_MIN);
+  }
+
+  #sizeIn(partition: number): number {
+    return this.#bytesPerOffset.get(partition) ?? this.#lastBytesPerOffset;
+  }
+}

@@ -1,0 +1,63 @@
+/**
+ * The fetches that a search has begun before its windows ask for them.
+ *
+ * Only a reply tells where the next chunk begins. So further ranges of one partition begin at guessed offsets, a little
+ * early. A window skips what two chunks both have, and fetches a gap between them itself.
+ *
+ * Invariant: a prefetch that fails or doesn't fit is only dropped. The window then fetches as it would without it.
+ */
+import type { LogChunk } from '../source/remote/log-chunk.js';
+import type { Prefetch } from '../source/remote/remote-log.js';
+
+export interface PrefetchedRange {
+  readonly from: number;
+  /** The offset that it is expected to reach. */
+  readonly to: number;
+  readonly bytes: number;
+  /** Undefined if it couldn't begin. It never rejects. */
+  readonly prefetch: Promise<Prefetch | undefined>;
+}
+
+export class Prefetches {
+  /** Of all ranges, until their windows are done. */
+  bytes = 0;
+  /** By partition, ascending. */
+  readonly #ranges = new Map<number, PrefetchedRange[]>();
+  readonly #taken = new WeakSet<PrefetchedRange>();
+
+  of(partition: number): readonly PrefetchedRange[] {
+    return this.#ranges.get(partition) ?? [];
+  }
+
+  add(partition: number, range: PrefetchedRange): void {
+    this.#ranges.set(partition, [...this.of(partition), range]);
+    this.bytes += range.bytes;
+  }
+
+  /** Returns the chunk that has `offset`, if one was prefetched. */
+  async take(partition: number, offset: number, signal: AbortSignal): Promise<LogChunk | undefined> {
+    for (const range of this.of(partition)) {
+      if (range.from > offset || this.#taken.has(range)) continue;
+      this.#taken.add(range);
+      const chunk = await (await range.prefetch)?.take(signal);
+      if (chunk !== undefined && offset < chunk.nextOffset) return chunk;
+    }
+    return undefined;
+  }
+
+  /** Call it when a window is done. It forgets the ranges that were taken, and with `areAllDone` the others too. */
+  settle(partition: number, areAllDone: boolean): void {
+    const left: PrefetchedRange[] = [];
+    for (const range of this.of(partition)) {
+      if (areAllDone || this.#taken.has(range)) this.bytes -= range.bytes;
+      else left.push(range);
+    }
+    if (left.length > 0) this.#ranges.set(partition, left);
+    else this.#ranges.delete(partition);
+  }
+
+  clear(): void {
+    this.#ranges.clear();
+    this.bytes = 0;
+  }
+}
