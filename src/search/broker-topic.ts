@@ -8,7 +8,7 @@ import type { FetchedLog } from '../source/remote/log-reading.js';
 import type { LogChunk, RecordFault } from '../source/remote/log-chunk.js';
 import type { OffsetLookup, RemoteLog, RemotePartition, RemoteTopic } from '../source/remote/remote-log.js';
 import { reuseReplyMemory } from '../source/remote/reply-memory.js';
-import type { Cursor, Window } from './cursor.js';
+import type { Cursor, UpcomingWindow, Window } from './cursor.js';
 import { FetchSizes } from './fetch-sizes.js';
 import { PARTITIONS_MAX, QUICK_FETCH_MS, RECORD_BYTES_GUESS, ROOM_BYTES_MAX, WINDOWS_AT_ONCE } from './limits.js';
 import { type PrefetchedRange, Prefetches } from './prefetches.js';
@@ -29,9 +29,6 @@ export interface WindowLog extends FetchedLog {
   /** Those of a view, in the chunks that were read so far. */
   readonly faults: readonly RecordFault[];
 }
-
-/** A partition whose next window will be read, and the offsets that it will have. */
-export type UpcomingWindow = Pick<Window, 'cursor' | 'offsets'>;
 
 export class BrokerTopic {
   readonly #remote: RemoteLog;

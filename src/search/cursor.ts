@@ -41,6 +41,9 @@ export interface Window {
   readonly bucketUs: number | undefined;
 }
 
+/** A partition whose next window will be read, and the offsets that it will have. */
+export type UpcomingWindow = Pick<Window, 'cursor' | 'offsets'>;
+
 export const AT_ONCE = -Infinity;
 
 /** The rank of a partition that no match waits for. */
@@ -75,6 +78,8 @@ export class Cursor {
   width = FIRST_WINDOW_OFFSETS;
   bytesPerOffset = RECORD_BYTES_GUESS;
   bytesPerFinding = RECORD_BYTES_GUESS;
+  /** False while those sizes are guesses. */
+  hasHadWindow = false;
   /** A scan's token that goes on at `offset` without looking for its place in the file. */
   resume: { readonly offset: number; readonly token: string } | undefined;
   /** The next finding is the last. */

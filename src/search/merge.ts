@@ -9,8 +9,15 @@
  */
 import { Histogram } from '../core/histogram.js';
 import { identityOfPage, markOfIdentity, stampOfIdentity } from '../core/log-identity.js';
-import { AT_ONCE, type Cursor, heldBackOf, type SearchFinding, type Window } from './cursor.js';
-import { ROOM_BYTES_PER_RECORD, WINDOW_GROWTH, WINDOWS_AT_ONCE } from './limits.js';
+import { AT_ONCE, type Cursor, heldBackOf, type SearchFinding, type UpcomingWindow, type Window } from './cursor.js';
+import {
+  FIRST_WINDOW_OFFSETS,
+  ROOM_BYTES_PER_RECORD,
+  STRETCH_RECORDS,
+  WINDOW_GROWTH,
+  WINDOW_GROWTH_WITHOUT_LIMIT,
+  WINDOWS_AT_ONCE,
+} from './limits.js';
 import type { SearchQuery, SearchStatus, SearchTotals } from './query.js';
 import type { Room } from './room.js';
 import { isCounted, replyOf, sumOf, type WindowRead } from './window-scans.js';
@@ -33,6 +40,8 @@ export class Merge {
   #queue: Cursor[] = [];
   #partitions = 0;
   #heldBytes = 0;
+  /** For a partition's first window, as the others suggest. After a stretch, their matches no longer wait for it. */
+  #firstSize: Pick<Cursor, 'width' | 'bytesPerOffset'> | undefined;
   /** Of the last match that was delivered. */
   #lastRank = AT_ONCE;
   /** What is left of the budgets. Windows that are thrown away or read again use them up too. */
@@ -93,7 +102,7 @@ export class Merge {
     const left = (name: 'examined' | 'bytes', windows: readonly Window[]): number =>
       Math.max(this.#left[name] - sumOf(windows, name), least);
     const judging = running.filter(({ kind }) => kind !== 'ahead');
-    const examined = Math.min(left('examined', judging), Math.floor(this.#room.bytes / ROOM_BYTES_PER_RECORD));
+    const examined = Math.min(left('examined', judging), this.#examinedMax);
     const bytes = Math.min(left('bytes', running), this.#room.bytes);
     const mayReadAhead = hasMoved && this.#heldBytes < this.#room.bytes;
     const cursor = this.#queue
@@ -103,10 +112,9 @@ export class Merge {
     if (cursor.looksAhead) return this.#planAhead(cursor, bytes);
     if (examined === 0) return undefined;
 
-    const { read, counted, start, end, bytesPerOffset } = cursor;
-    // Where the last window had no record, the budgets say nothing about offsets.
-    const affordable = bytesPerOffset === 0 ? Infinity : Math.min(examined, Math.ceil(bytes / 2 / bytesPerOffset));
-    const offsets = Math.min(cursor.width, affordable);
+    const { read, counted, start, end } = cursor;
+    const offsets = this.#offsetsOf(cursor, examined, bytes);
+    cursor.hasHadWindow = true;
     const window = {
       cursor,
       offsets,
@@ -128,6 +136,48 @@ export class Merge {
       examined: Math.min(examined, offsets * WINDOW_GROWTH),
       ...(replyOf(this.#query) !== 'count' && { findings: this.#findingsWanted(cursor) }),
     };
+  }
+
+  /** Returns the `running` windows and those that will follow, the soonest first, if the search is sure to read them. */
+  upcoming(running: readonly Window[]): UpcomingWindow[] {
+    if (!this.#readsAll || this.#query.order === 'newest') return [];
+    const waiting = this.#queue
+      .slice(-READ_AHEAD_CURSORS)
+      .filter((one) => this.#wantsMore(one) && !one.looksAhead && !running.some(({ cursor }) => cursor === one))
+      .map((cursor) => ({ cursor, offsets: this.#offsetsOf(cursor, this.#examinedMax, this.#room.bytes) }));
+    const windows = [...running.filter(({ kind }) => kind === 'oldest'), ...waiting.toReversed()];
+    const isAffordable = sumOf(windows, 'offsets') < this.#left.examined && this.#room.bytes < this.#left.bytes;
+    return isAffordable ? windows : [];
+  }
+
+  get #readsAll(): boolean {
+    return this.#query.limit === undefined && this.#query.follow !== true;
+  }
+
+  get #examinedMax(): number {
+    return Math.floor(this.#room.bytes / ROOM_BYTES_PER_RECORD);
+  }
+
+  #offsetsOf(cursor: Cursor, examined: number, bytes: number): number {
+    const { width, bytesPerOffset } = cursor.hasHadWindow ? cursor : (this.#firstSize ?? cursor);
+    // Where the last window had no record, the budgets say nothing about offsets.
+    const affordable = bytesPerOffset === 0 ? Infinity : Math.min(examined, Math.ceil(bytes / 2 / bytesPerOffset));
+    return Math.min(width, affordable);
+  }
+
+  /** Sizes the cursor's next window by its last one, which was planned with `offsets` and has covered `span`. */
+  #resize(cursor: Cursor, offsets: number, span: number, findings: readonly SearchFinding[]): void {
+    const { bytesPerOffset } = cursor;
+    const last = Math.max(offsets, Math.min(cursor.width, span));
+    // No match is delivered until all partitions have had their turn, so each leaves the others a share of the budgets.
+    const share = Math.floor(Math.min(this.#left.examined, this.#left.bytes / bytesPerOffset) / 2 / this.#partitions);
+    const leap = this.#readsAll && bytesPerOffset > 0 ? Math.min(last * WINDOW_GROWTH_WITHOUT_LIMIT, share) : 0;
+    const filling = Math.ceil((span * this.#findingsWanted(cursor)) / findings.length);
+    cursor.width = Math.min(Math.max(last * WINDOW_GROWTH, leap), filling, WIDTH_MAX);
+    if (leap <= 0) return;
+    const fitting = Math.floor((span * this.#room.bytes) / this.#partitions / 2 / sumOf(findings, 'bytes'));
+    const width = Math.max(Math.min(leap, fitting, STRETCH_RECORDS), FIRST_WINDOW_OFFSETS);
+    this.#firstSize = { width, bytesPerOffset };
   }
 
   /** No filter judges its records, so of the budgets only the bytes bound it. */
@@ -194,8 +244,7 @@ export class Merge {
     const span = Math.max(reached - from, 1);
     cursor.bytesPerOffset = bytes / span;
     if (findings.length > 0) cursor.bytesPerFinding = sumOf(findings, 'bytes') / findings.length;
-    const filling = Math.ceil((span * this.#findingsWanted(cursor)) / findings.length);
-    cursor.width = Math.min(Math.max(offsets, Math.min(cursor.width, span)) * WINDOW_GROWTH, filling, WIDTH_MAX);
+    this.#resize(cursor, offsets, span, findings);
     // Backwards, the first page is the one that a cut would reach first.
     const isFixed = isNewest && (stampOfIdentity(cursor.identity) ?? markOfIdentity(cursor.identity)) !== undefined;
     if (!isFixed) cursor.identity = identityOfPage(pages.at(-1) ?? {}) ?? cursor.identity;
