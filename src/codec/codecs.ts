@@ -158,11 +158,14 @@ export function decodersOfSchema(
     for (const index of indexes) message = message?.nested[index];
     return message?.schema;
   };
+  const ofMessages = new Map<WriterSchema, SchemaDecoder>();
   return {
     ...common,
     message(named) {
       const schema = named instanceof Uint8Array ? messageNamed(writer, named, 0, named.length) : messageAt(named);
-      return schema ? decodersOfSchema(schema, undefined, encryption) : undefined;
+      if (!schema) return undefined;
+      if (!ofMessages.has(schema)) ofMessages.set(schema, decodersOfSchema(schema, undefined, encryption));
+      return ofMessages.get(schema);
     },
   };
 }

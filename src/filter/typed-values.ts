@@ -149,14 +149,24 @@ export function shownText(whole: Value, shown: Exclude<Atom, Uint8Array>): strin
  * as what they hold, and NaN and the infinities as text. A value that can't be shown that way stays plain.
  */
 export function readableJson(whole: Value): string {
-  const plain = shownAs(whole);
-  if (isScaled(plain)) return shownText(whole, plain);
-  if (isNanos(plain)) return `"${shownText(whole, plain)}"`;
-  if (Array.isArray(plain)) return `[${plain.map(readableJson).join(',')}]`;
-  if (plain instanceof Uint8Array) return `[${plain.join(',')}]`;
-  if (plain instanceof Map) {
-    return `{${Array.from(plain, ([key, member]) => `${JSON.stringify(String(key))}:${readableJson(member)}`).join(',')}}`;
+  const shown = whole instanceof Typed ? shownAs(whole) : whole;
+  if (typeof shown === 'string') return `"${escaped(shown)}"`;
+  if (typeof shown === 'number' && !Number.isFinite(shown)) return `"${shown}"`;
+  if (typeof shown !== 'object' || shown === null) return String(shown);
+  if (shown instanceof Map) {
+    const members: string[] = [];
+    shown.forEach((member, key) => members.push(`"${escaped(String(key))}":${readableJson(member)}`));
+    return `{${members.join(',')}}`;
   }
-  if (typeof plain === 'bigint') return String(plain);
-  return typeof plain === 'number' && !Number.isFinite(plain) ? `"${plain}"` : JSON.stringify(plain);
+  if (Array.isArray(shown)) return `[${shown.map(readableJson).join(',')}]`;
+  if (shown instanceof Uint8Array) return `[${shown.join(',')}]`;
+  return isScaled(shown) ? shownText(whole, shown) : `"${shownText(whole, shown)}"`;
+}
+
+/** Finds a control character, a quote, a backslash or a surrogate. */
+const MAY_NEED_ESCAPE = /[^ !#-[\]-\ud7ff\ue000-\uffff]/;
+
+/** PERF: few texts need an escape, and the test costs much less than `JSON.stringify`. */
+function escaped(text: string): string {
+  return MAY_NEED_ESCAPE.test(text) ? JSON.stringify(text).slice(1, -1) : text;
 }

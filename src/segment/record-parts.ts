@@ -5,16 +5,16 @@
 import { decodeHeaderBlock, type StoredHeader } from './header-block.js';
 import { base64Of, type ReplyHeader, replyHeaders } from './header-reply.js';
 
-/** A part that the format doesn't have is absent. All bytes are views of the record's frame. */
+/** A part that the format doesn't have is undefined. All bytes are views of the record's frame. */
 export interface RecordParts {
-  readonly id?: bigint;
+  readonly id?: bigint | undefined;
   /** Microseconds, 0 for none. */
   readonly timestamp: bigint;
-  readonly originTimestamp?: bigint;
-  readonly key?: Uint8Array | null;
+  readonly originTimestamp?: bigint | undefined;
+  readonly key?: Uint8Array | null | undefined;
   /** The headers as they are stored (`header-block.ts`). */
-  readonly headerBlock?: Uint8Array;
-  readonly hasOddHeaders?: boolean;
+  readonly headerBlock?: Uint8Array | undefined;
+  readonly hasOddHeaders?: boolean | undefined;
   /** Null for a tombstone. Absent if it was cut out of the frame. */
   readonly payload?: Uint8Array | null | undefined;
 }

@@ -86,6 +86,12 @@ export class Payloads {
     return this.read('payloads', () => this.decoder.readable(found, padsTimes));
   }
 
+  /** Like `readable`, but returns undefined if the record names a schema that must be fetched first. */
+  readableNow(found: Undecoded): Readable | undefined {
+    const readable = this.decoder.readable(found);
+    return this.schemaCache.takeWanted().length === 0 ? readable : undefined;
+  }
+
   /** Binary keys can look like prefixes. Their misses must not use up the requests that payloads need. */
   decodedKey(found: Undecoded, padsTimes?: boolean): Promise<ReadableKey | undefined> {
     return this.read('keys', () => this.decoder.readableKey(found, padsTimes));
@@ -98,7 +104,7 @@ export class Payloads {
   /** Returns the line of `winnow grep --json`. It begins with the members of `first`. `addsBytes` is `--raw`. */
   async objectText(found: Undecoded, first: object, addsBytes: boolean = false): Promise<string> {
     const { members, written } = describe(found, await this.readable(found), await this.decodedKey(found));
-    if (!addsBytes) return objectText({ ...first, ...members }, written);
+    if (!addsBytes) return objectText(Object.assign({}, first, members), written);
     const key = 'record' in found && found.record.key ? base64Of(found.record.key) : null;
     const payload = JSON.stringify(found.payload && base64Of(found.payload));
     return objectText({ ...first, ...members, key }, { ...written, payload_base64: payload });

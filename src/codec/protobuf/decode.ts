@@ -11,6 +11,7 @@
 import type { Meaning } from '../../core/record/meaning.js';
 import { Fault, MALFORMED, TOO_DEEP, TOO_LARGE } from '../../core/record/verdict.js';
 import { HeapBudget } from '../heap-budget.js';
+import { PayloadTexts } from '../payload-texts.js';
 import { type Decoded, type PayloadDecoder, type PlainValue, Typed, type Value } from '../value.js';
 import type { DecoderLimits } from '../walker.js';
 import { meaningOfField, meaningOfMessage } from './meanings.js';
@@ -47,7 +48,7 @@ class Message {
   /** The values set so far, by field number. */
   readonly parts = new Map<number, Part>();
   /** The member that is set, by oneof index. */
-  private readonly chosen = new Map<number, ProtobufField>();
+  private chosen: Map<number, ProtobufField> | undefined;
 
   constructor(type: ProtobufMessage, heap: HeapBudget) {
     heap.addContainers(2);
@@ -56,6 +57,7 @@ class Message {
 
   /** Setting a member of a oneof clears the member that was set before. */
   choose(member: ProtobufField): void {
+    this.chosen ??= new Map();
     const before = this.chosen.get(member.oneof);
     if (before !== undefined && before !== member) this.parts.delete(before.number);
     this.chosen.set(member.oneof, member);
@@ -91,6 +93,7 @@ const WIRE_TYPES: Readonly<Record<ProtobufField['type'], number>> = {
 class Reader {
   private readonly bytes: Uint8Array;
   private readonly view: DataView;
+  private readonly texts: PayloadTexts;
   private readonly maxDepth: number;
   private readonly heap: HeapBudget;
   private at = 0;
@@ -99,6 +102,7 @@ class Reader {
     this.heap = heap;
     this.bytes = bytes;
     this.view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);
+    this.texts = new PayloadTexts(bytes);
     this.maxDepth = maxDepth;
   }
 
@@ -198,13 +202,14 @@ class Reader {
 
   /** At most ten bytes, 64 bits. */
   private varint(end: number): bigint {
+    if (this.at < end && this.bytes[this.at]! < 0x80) return BigInt(this.bytes[this.at++]!);
     let value = 0n;
     for (let shift = 0n; shift < 70n; shift += 7n) {
       if (this.at >= end) throw new Fault(MALFORMED);
       const byte = this.bytes[this.at++]!;
       value |= BigInt(byte & 0x7f) << shift;
       if (byte < 0x80) {
-        if (value >= 2n ** 64n) throw new Fault(MALFORMED);
+        if (value > 0xffff_ffff_ffff_ffffn) throw new Fault(MALFORMED);
         return value;
       }
     }
@@ -276,34 +281,22 @@ class Reader {
       case 'sfixed64':
         return view.getBigInt64(this.take(8, end), true);
       case 'string':
-        return text(this.rest(end));
+        return this.texts.between(this.takeSized(end), this.at);
       case 'bytes':
-        return this.heap.integers(this.rest(end));
+        return this.heap.integers(this.bytes.subarray(this.takeSized(end), this.at));
       case 'message':
         throw new Error('a message is no scalar');
     }
   }
 
-  private rest(end: number): Uint8Array {
-    const past = this.lengthEnd(end);
-    const start = this.at;
-    this.at = past;
-    return this.bytes.subarray(start, past);
+  /** Skips a length prefix and its value, and returns where the value starts. */
+  private takeSized(end: number): number {
+    return this.take(this.count(end), end);
   }
 }
 
 function unzigzag(value: bigint): bigint {
   return (value >> 1n) ^ -(value & 1n);
-}
-
-const UTF8 = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true });
-
-function text(bytes: Uint8Array): string {
-  try {
-    return UTF8.decode(bytes);
-  } catch {
-    throw new Fault(MALFORMED);
-  }
 }
 
 /** Returns the value of an unset field that has implicit presence. */
@@ -349,6 +342,7 @@ class Finisher {
   /** `isList` is true for all elements of a repeated field. A single `bytes` is an array too. */
   private part(part: Part, field: ProtobufField, isList: boolean = field.shape === 'repeated'): Value {
     this.heap.addValues();
+    if (typeof part === 'string') return part;
     if (part instanceof Message || part instanceof Map) this.heap.addContainers();
     if (part instanceof Message) return this.message(part);
     if (isList) return (part as Part[]).map((item) => this.part(item, field, false));

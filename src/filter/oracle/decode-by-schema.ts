@@ -210,7 +210,7 @@ export class DatumReader {
       return failure(UNKNOWN_SCHEMA, detail);
     }
     const found = this.#find(name, naming.place, naming.kind);
-    return { ...('decoded' in found ? found : this.#behind(naming, name, found)), name };
+    return { name, ...('decoded' in found ? found : this.#behind(naming, name, found)) };
   }
 
   #fingerprinted(wanted: Uint8Array): number | undefined {
@@ -300,6 +300,8 @@ export class DatumReader {
 
 /** Reads a count and that many indexes. Each is a zigzag varint of up to five bytes, and not negative. */
 function readIndexes(bytes: Uint8Array): { indexes: number[]; rest: Uint8Array } | undefined {
+  // Confluent's serializers write the first message as a count of 0.
+  if (bytes[0] === 0) return { indexes: [0], rest: bytes.subarray(1) };
   const numbers: number[] = [];
   let rest = bytes;
   do {

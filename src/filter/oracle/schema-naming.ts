@@ -28,7 +28,7 @@ export function namingInPrefix(bytes: Uint8Array, rules: NameRules, idBytes: num
     };
   }
   const named = rules.findsSchemas === true ? nameIn(bytes, idBytes) : bytes[0] === 0 ? nameIn(bytes, 4) : undefined;
-  return named && { form: 'prefix', place, ...named };
+  return named && { form: 'prefix', place, name: named.name, rest: named.rest };
 }
 
 /** Returns a text if a header is there but holds no name. It says what is wrong. */
@@ -62,8 +62,8 @@ function nameIn(bytes: Uint8Array, idBytes: number): Pick<Naming, 'name' | 'rest
 }
 
 function idOf(bytes: Uint8Array): number | undefined {
-  const id = bytes.reduce((sum, byte) => sum * 256n + BigInt(byte), 0n);
-  return id > SCHEMA_ID_MAX ? undefined : Number(id);
+  const id = bytes.reduce((sum, byte) => sum * 256 + byte, 0);
+  return id > SCHEMA_ID_MAX ? undefined : id;
 }
 
 function guidOf(bytes: Uint8Array): string {

@@ -12,8 +12,8 @@ import type { DescribeReply, DescribeTask, FoundRecord } from '../task.js';
 import { type ReadableKey, RecordDecoder, undecodedOf } from './record-decoder.js';
 import { describe, objectText, type WrittenMembers } from './record-text.js';
 
-/** The members whose length a record's producer chooses. */
-const LONG_MEMBERS = ['key', 'key_text', 'headers', 'headers_text', 'header_block'];
+/** The most bytes of UTF-8 for one unit of a string's length. */
+const UNIT_BYTES_MAX = 3;
 
 /**
  * Writes frames until the time is up, or until a record names a schema that must be fetched first. Keys are decoded
@@ -46,8 +46,9 @@ export function describeRecords(compiler: ScanCompiler, task: DescribeTask, cloc
 
 export type Found = ReturnType<typeof foundOf>;
 
-export function foundOf(record: FoundRecord) {
-  return { ...undecodedOf(record), partition: record.partition, fault: record.fault };
+export function foundOf(delivered: FoundRecord) {
+  const { record, payload } = undecodedOf(delivered);
+  return { record, payload, partition: delivered.partition, fault: delivered.fault };
 }
 
 export function frameOf(
@@ -66,22 +67,42 @@ export function frameOf(
       ...decoder.faultOf(found, fault, task.isRegistryDown),
     });
   const { members, written } = describe(found, decoder.readable(found), readableKey, partition);
-  const short: Record<string, unknown> = { frame: 'record', ...members, payload_bytes: found.payload?.length };
-  const long: WrittenMembers = {};
-  for (const name of LONG_MEMBERS) [long[name], short[name]] = [JSON.stringify(short[name]), undefined];
+  const short: Record<string, unknown> = Object.assign({ frame: 'record' }, members);
+  short['payload_bytes'] = found.payload?.length;
+  // The members whose length a record's producer chooses.
+  const long: WrittenMembers = {
+    key: takeJson(short, 'key'),
+    key_text: takeJson(short, 'key_text'),
+    headers: takeJson(short, 'headers'),
+    headers_text: takeJson(short, 'headers_text'),
+    header_block: takeJson(short, 'header_block'),
+  };
   Object.assign(long, written);
   if (task.hasRaw && found.payload !== null) long['payload_base64'] = `"${found.payload.toString('base64')}"`;
   if (task.hasRaw && key) long['key'] = `"${base64Of(key)}"`;
   const cut: Record<string, string> = {};
-  for (const [name, json] of Object.entries(long)) {
-    if (json === undefined || Buffer.byteLength(json) <= task.valueBytesMax) continue;
+  for (const name in long) {
+    const json = long[name];
+    if (json === undefined || fits(json, task.valueBytesMax)) continue;
     cut[name] = startOf(json, task.valueBytesMax);
     long[name] = undefined;
   }
   if (Object.keys(cut).length > 0) short['cut'] = cut;
   if (!task.isText) return objectText(short, long);
   const { payload: payload_json, key_value: key_json, ...others } = long;
-  return objectText({ ...short, key_json, payload_json }, others);
+  return objectText(Object.assign(short, { key_json, payload_json }), others);
+}
+
+/** Takes a member out, and returns it as JSON. */
+function takeJson(members: Record<string, unknown>, name: string): string | undefined {
+  const value = members[name];
+  if (value === undefined) return undefined;
+  members[name] = undefined;
+  return JSON.stringify(value);
+}
+
+function fits(text: string, bytes: number): boolean {
+  return text.length * UNIT_BYTES_MAX <= bytes || Buffer.byteLength(text) <= bytes;
 }
 
 /** Returns the whole characters that fit in `bytes` of UTF-8. */

@@ -8,6 +8,7 @@
 import { isUtf8 } from 'node:buffer';
 import type { PayloadDecoders } from '../../codec/schema-decoders.js';
 import type { Value } from '../../codec/value.js';
+import type { DecoderLimits } from '../../codec/walker.js';
 import { bufferOf } from '../../core/record/buffer-of.js';
 import { compressionOf, isPlainText } from '../../core/record/compression.js';
 import { isJson } from '../../core/json/is-json.js';
@@ -46,8 +47,9 @@ export interface LogRecord extends Omit<RecordParts, 'payload'> {
 
 /** Takes a delivered record apart. Nothing is copied. */
 export function undecodedOf(delivered: DeliveredRecord): { payload: Buffer | null; record: LogRecord } {
-  const { payload = null, ...parts } = partsOf(delivered);
-  return { payload: payload && bufferOf(payload), record: { offset: delivered.offset, ...parts } };
+  const { id, timestamp, originTimestamp, key, headerBlock, hasOddHeaders, payload = null } = partsOf(delivered);
+  const record = { offset: delivered.offset, id, timestamp, originTimestamp, key, headerBlock, hasOddHeaders };
+  return { payload: payload && bufferOf(payload), record };
 }
 
 /** A payload for people. */
@@ -66,6 +68,7 @@ export interface ReadableKey {
   readonly window: KeyWindow | undefined;
 }
 
+const TAB = 0x09;
 const OPENING_BRACE = 0x7b;
 const SCHEMA_NAMES: readonly string[] = [SCHEMA_ID_KEY, ...Object.values(PAYLOAD_SCHEMA_HEADERS)];
 const KEY_SCHEMA_NAMES: readonly string[] = Object.values(KEY_SCHEMA_HEADERS);
@@ -73,6 +76,7 @@ const KEY_SCHEMA_NAMES: readonly string[] = Object.values(KEY_SCHEMA_HEADERS);
 export class RecordDecoder {
   readonly filter: LoweredFilter;
   readonly limits: EvaluationLimits;
+  private readonly decoderLimits: DecoderLimits;
   private readonly decoders: PayloadDecoders;
   private readonly decodersWith: (more: readonly SchemaSpec[]) => PayloadDecoders;
   private readonly ofFiles = new WeakMap<readonly SchemaInput[], PayloadDecoders>();
@@ -84,6 +88,7 @@ export class RecordDecoder {
     this.decoders = sharedDecoders(seen)(this.filter);
     this.decodersWith = (more) => sharedDecoders(compiler.schemaCache.seenBy([...schemas, ...more]))(this.filter);
     this.limits = compiler.limits;
+    this.decoderLimits = limitsFor(this.filter, this.limits);
   }
 
   /** True if the payload needs no decoding to be read. It is a quick test, so false proves nothing. */
@@ -109,9 +114,9 @@ export class RecordDecoder {
     const reading = this.readingOf(found).shown;
     const unpacked = reading.isUnpacked ? reading.payload! : undefined;
     const { decoded, name, writer, bytes = payload } = reading.datum!;
-    const ids = { ...schemaMembers(name), ...(writer?.id !== undefined && { schema_id: writer.id }) };
+    const names = { schema: writer?.typeName };
     // The id of a container file's schema is made up.
-    const names = { schema: writer?.typeName, ...(found.schemas === undefined && ids) };
+    if (found.schemas === undefined) Object.assign(names, schemaMembers(name), schemaMembers(writer?.id));
     if (!decoded.ok && unpacked !== undefined && isPlainText(unpacked, 0, unpacked.length))
       return { json: JSON.stringify(bufferOf(unpacked).toString()), isPlain: false, names };
     if (!decoded.ok) return { json: own, isPlain: own !== undefined, names };
@@ -162,7 +167,7 @@ export class RecordDecoder {
     const hasReturn = 'line' in found && schemas === undefined && found.payload?.at(-1) === 0x0d;
     const payload = hasReturn ? found.payload!.subarray(0, -1) : found.payload;
     const record = { payload, key: stored?.key, headers: () => headers };
-    return new RecordValues(this.filter, decoders, limitsFor(this.filter, this.limits), headers, record);
+    return new RecordValues(this.filter, decoders, this.decoderLimits, headers, record);
   }
 }
 
@@ -186,7 +191,8 @@ function hasHeader(found: Undecoded, names: readonly string[]): boolean {
 
 /** JSON keeps its own text, and so every digit. Returns undefined for anything else. */
 function jsonText(bytes: Uint8Array): string | undefined {
-  if (!isUtf8(bytes)) return undefined;
+  // A schema's prefix begins with a lower byte than any JSON, and a parser that fails is slow.
+  if ((bytes[0] ?? 0) < TAB || !isUtf8(bytes)) return undefined;
   const text = bufferOf(bytes).toString();
   return isJson(text) ? text.replaceAll(/[\t\r\n]/g, '') : undefined;
 }

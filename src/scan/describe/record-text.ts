@@ -2,6 +2,8 @@
  * Writes a record as one JSON object, for `--json` and for the frames of a search (docs/reference/grep.md "Output").
  *
  * Invariant: decoded payloads and keys are put in as the JSON text that they are, so no number loses a digit.
+ *
+ * PERF: Node 20 takes microseconds to add a member to a copy, as in `{ ...members, more }`. So one object grows here.
  */
 import { isUtf8 } from 'node:buffer';
 import { bufferOf } from '../../core/record/buffer-of.js';
@@ -22,10 +24,10 @@ export function describe(
   { json, names }: Readable,
   key: ReadableKey | undefined,
   partition?: number,
-): { members: object; written: WrittenMembers } {
+): { members: Record<string, unknown>; written: WrittenMembers } {
   const stored = 'line' in found ? { line: found.line } : storedMembers(found.record, partition);
   return {
-    members: { ...stored, ...names, ...windowMember(key) },
+    members: Object.assign(stored, names, windowMember(key)),
     written: {
       key_value: key?.json,
       payload: json,
@@ -45,27 +47,27 @@ export function windowMember(key: ReadableKey | undefined): object {
 /** Writes an object that has some `members`, at least one, followed by the `written` ones. */
 export function objectText(members: object, written: WrittenMembers): string {
   let text = JSON.stringify(members).slice(0, -1);
-  for (const [name, json] of Object.entries(written)) if (json !== undefined) text += `,"${name}":${json}`;
+  for (const name in written) if (written[name] !== undefined) text += `,"${name}":${written[name]}`;
   return `${text}}`;
 }
 
 /** Returns the members that a page has for a record, with its key as text, and with `time` and `headers_text`. */
-export function storedMembers({ key, ...record }: LogRecord, partition?: number): object {
-  const members = recordMembers(record.offset, record, JSON_NOTATION);
-  return {
-    ...members,
-    ...(partition !== undefined && { partition }),
-    ...(key !== undefined && bytesAs('key', key)),
+export function storedMembers(record: LogRecord, partition?: number): Record<string, unknown> {
+  const members = recordMembers(record.offset, { ...record, key: undefined }, JSON_NOTATION);
+  if (partition !== undefined) Object.assign(members, { partition });
+  if (record.key !== undefined) Object.assign(members, bytesAs('key', record.key));
+  return Object.assign(members as object, {
     time: timeOf(record.timestamp),
     headers_text: members.headers?.length ? headersByName(record) : undefined,
-  };
+  });
 }
 
 /** Returns the member `NAME_text` for UTF-8. Other bytes become the member `NAME`, in base64. */
 export function bytesAs(name: 'key' | 'payload', bytes: Uint8Array | null): Record<string, string | null> {
   if (bytes === null) return { [name]: null };
   const text = textOf(bytes);
-  return text === undefined ? { [name]: base64Of(bytes) } : { [`${name}_text`]: text };
+  if (text === undefined) return { [name]: base64Of(bytes) };
+  return name === 'key' ? { key_text: text } : { payload_text: text };
 }
 
 /** Returns undefined if the bytes aren't UTF-8. */

@@ -4,6 +4,7 @@
  */
 import { fstatSync } from 'node:fs';
 import { masked } from '../../../core/safe-text.js';
+import type { Readable } from '../../../scan/describe/record-decoder.js';
 import { COLOURED_CHARACTERS_MAX } from '../../input/limits.js';
 import type { Input, TopicInput } from '../../input/list.js';
 import type { GrepArguments } from './arguments.js';
@@ -64,29 +65,20 @@ export class GrepPrinter {
       this.csv(options.countBy === undefined ? this.columnNames : ['"count"', ...this.columnNames]);
   }
 
-  /** Prints the record or, with `--select`, its `row`. */
-  async record({ name, kind }: Input | TopicInput, found: GrepMatch, row: Row | undefined): Promise<void> {
-    const { json, raw, csv, withFilename, lineNumber } = this.options;
-    const partition = kind === 'topic' && 'record' in found ? found.partition : undefined;
-    if (json === true)
-      return this.line(this.styled(shown(await this.payloads.objectText(found, { file: name, partition }, raw))));
-    if (csv === true) return this.csv(row!);
-    // Inputs that are followed take turns, so nothing may be awaited once the line has begun.
-    const decoded = row
-      ? `{${row.map((value = 'null', at) => `${this.columnNames[at]}:${value}`).join(',')}}`
-      : await this.decodedText(found);
-    // Names would break `| jq`, so a pipe gets them only on request.
-    if (withFilename === true || (this.namesInputs && this.isTerminal))
-      this.pending.push(Buffer.from(`${this.nameText(name)}:`));
-    if (lineNumber === true) {
-      const place = 'line' in found ? found.line : found.record.offset;
-      this.pending.push(
-        Buffer.from(`${this.coloured(NUMBER, `${partition === undefined ? '' : `${partition}:`}${place}`)}:`),
-      );
+  /** Prints the record or, with `--select`, its `row`. PERF: it returns a promise only if it has to wait. */
+  record(input: Input | TopicInput, found: GrepMatch, row: Row | undefined): Promise<void> | void {
+    const { options, payloads } = this;
+    if (options.json === true) return this.object(input, found);
+    if (options.csv === true) return this.csv(row!);
+    if (row !== undefined) {
+      const members = row.map((value = 'null', at) => `${this.columnNames[at]}:${value}`);
+      return this.payload(input, found, `{${members.join(',')}}`);
     }
-    const payload = decoded === undefined ? (found.payload ?? Buffer.from('null')) : Buffer.from(decoded);
-    if (this.isTerminal || this.isColoured) this.line(this.styled(payload.toString().replace(/\r$/, '')));
-    else this.pending.push(payload, NEWLINE);
+    if (payloads.isPlain(found) || (!this.isTerminal && PIPED_AS_STORED.includes(options.codec)))
+      return this.payload(input, found, undefined);
+    const print = ({ json, isPlain }: Readable): void => this.payload(input, found, isPlain ? undefined : json);
+    const readable = payloads.readableNow(found);
+    return readable === undefined ? payloads.readable(found).then(print) : print(readable);
   }
 
   count(name: string, count: number): void {
@@ -120,6 +112,29 @@ export class GrepPrinter {
     return (this.written = new Promise((resolve) => process.stdout.write(bytes, () => resolve())));
   }
 
+  private async object(input: Input | TopicInput, found: GrepMatch): Promise<void> {
+    const first = { file: input.name, partition: partitionOf(input, found) };
+    this.line(this.styled(shown(await this.payloads.objectText(found, first, this.options.raw))));
+  }
+
+  /** Without a `decoded` text, the payload is printed as it is stored. */
+  private payload(input: Input | TopicInput, found: GrepMatch, decoded: string | undefined): void {
+    const { withFilename, lineNumber } = this.options;
+    // Names would break `| jq`, so a pipe gets them only on request.
+    if (withFilename === true || (this.namesInputs && this.isTerminal))
+      this.pending.push(Buffer.from(`${this.nameText(input.name)}:`));
+    if (lineNumber === true) {
+      const partition = partitionOf(input, found);
+      const place = 'line' in found ? found.line : found.record.offset;
+      this.pending.push(
+        Buffer.from(`${this.coloured(NUMBER, `${partition === undefined ? '' : `${partition}:`}${place}`)}:`),
+      );
+    }
+    const payload = decoded === undefined ? (found.payload ?? Buffer.from('null')) : Buffer.from(decoded);
+    if (this.isTerminal || this.isColoured) this.line(this.styled(payload.toString().replace(/\r$/, '')));
+    else this.pending.push(payload, NEWLINE);
+  }
+
   private line(text: string): void {
     this.pending.push(Buffer.from(text), NEWLINE);
   }
@@ -144,12 +159,8 @@ export class GrepPrinter {
     // RFC 4180 ends a line with CR LF.
     this.line(this.isTerminal ? shown(csvLine(row)) : `${csvLine(row)}\r`);
   }
+}
 
-  /** Returns the payload as JSON, or undefined if it is printed as it is stored. */
-  private async decodedText(found: GrepMatch): Promise<string | undefined> {
-    if (this.payloads.isPlain(found) || (!this.isTerminal && PIPED_AS_STORED.includes(this.options.codec)))
-      return undefined;
-    const { json, isPlain } = await this.payloads.readable(found);
-    return isPlain ? undefined : json;
-  }
+function partitionOf({ kind }: Input | TopicInput, found: GrepMatch): number | undefined {
+  return kind === 'topic' && 'record' in found ? found.partition : undefined;
 }
