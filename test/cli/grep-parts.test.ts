@@ -206,7 +206,10 @@ describe('the line on a terminal', () => {
     vi.useFakeTimers();
     onTestFinished(() => void vi.useRealTimers());
     const written: string[] = [];
-    const status = new GrepStatus({ isTTY, columns: 31, write: (text) => written.push(String(text)) > 0 }, true);
+    const terminal = { isTTY, columns: 31, write: (text: unknown) => written.push(String(text)) > 0 };
+    const input = { kind: 'file', name: 'a.log', path: 'a.log', store: 'files', bytes: 100 } as const;
+    const status = new GrepStatus(terminal, true, [input], { nowMs: () => Date.now() });
+    status.begin(input);
     Object.assign(status, { examined: 5000, selected: 1, reached: { timeUs: 1e6, share: 0.5 } }, progress);
     vi.advanceTimersByTime(runsMs);
     status.end('done', false);

@@ -40,6 +40,22 @@ export async function* bytesFrom(file: SegmentSource, start: number): ByteChunks
   }
 }
 
+/** Cuts large parts up. A decompressor works on one for long, and no progress would show meanwhile. */
+export async function* inSteps(source: ByteChunks): ByteChunks {
+  for await (const bytes of source)
+    for (let at = 0; at < bytes.length; at += STEP_BYTES) yield bytes.subarray(at, at + STEP_BYTES);
+}
+
+/** Tells `reach` the position after each part, once its reader asks for more. `source` begins at `start`. */
+export async function* tracked(source: ByteChunks, reach: (position: number) => void, start: number = 0): ByteChunks {
+  let position = start;
+  for await (const bytes of source) {
+    position += bytes.length;
+    yield bytes;
+    reach(position);
+  }
+}
+
 /** Reads until the first bytes are enough or the stream ends. Returns them, and the stream from its start. */
 export async function peek(
   source: ByteChunks,

@@ -7,7 +7,7 @@ import { HEAD_BYTES, type SegmentHead } from '../../segment/head.js';
 import { openFile } from '../../source/files/stored-file.js';
 import type { SegmentSource } from '../../source/segment-source.js';
 import { countOf } from '../command-output.js';
-import { type ByteChunks, bytesFrom, bytesOf, gathered, peek } from './bytes.js';
+import { type ByteChunks, bytesFrom, bytesOf, gathered, inSteps, peek, tracked } from './bytes.js';
 import { withDockerLines } from './docker.js';
 import { refuseEach } from './each-path.js';
 import { eachChunks } from './each-records.js';
@@ -41,6 +41,8 @@ export interface InputReader {
   passOver?(thrown: unknown): Promise<void>;
   /** Is called whenever all that a followed file has was handed on. Nothing is then read ahead. */
   caughtUp?(tail: Buffer): void;
+  /** Is told how many of the input's stored bytes were read. */
+  reach?(position: number): void;
   /** Is called before a log is copied, which `log` gets only once it is whole. */
   copying?(): void;
   /** `file` is the segment, if the log is a single one. */
@@ -62,6 +64,7 @@ export async function readInput(
     return reader.log(input.place, { mayGrow: true });
   }
   const readChunks = (bytes: ByteChunks): Promise<void> => reader.lines(chunksOf(gathered(bytes), options, reader));
+  const reach = (position: number): void => reader.reach?.(position);
   const { path } = input;
   const stored = input.kind === 'file' ? headOfFile(path) : undefined;
   if (input.kind === 'file' && stored !== undefined && !['gzip', 'zstd'].includes(wrappingOf(stored) ?? '')) {
@@ -73,7 +76,8 @@ export async function readInput(
     if (options.follow !== true) {
       const source = openFile(path);
       const file = wrappingOf(stored) === undefined ? { source, store: input.store, path: basename(path) } : undefined;
-      return reader.lines(chunksOf(bytesFrom(source, 0), options, reader), file).finally(() => source.close());
+      const chunks = chunksOf(tracked(bytesFrom(source, 0), reach), options, reader);
+      return reader.lines(chunks, file).finally(() => source.close());
     }
     while (!signal.aborted) {
       let isRotated = false;
@@ -86,7 +90,7 @@ export async function readInput(
     return;
   }
   const [bytes, all] = await peek(
-    unpacked(bytesOf(path, signal)),
+    unpacked(tracked(inSteps(bytesOf(path, signal)), reach)),
     (head) =>
       head.length >= HEAD_BYTES || looksLikeText(head) || (head.length >= MAGIC_BYTES && !!wrappingOf(headOf(head))),
   );

@@ -19,6 +19,11 @@ export class ProgressLine {
     this.stream = stream;
   }
 
+  /** The most characters that fit without wrapping. */
+  get width(): number {
+    return (this.stream.columns || Infinity) - 1;
+  }
+
   /** Shows the figures, unless they were just shown. */
   show(examined: number, matched: number, bytes: number): void {
     const now = PROCESS_CLOCK.nowMs();
@@ -37,7 +42,7 @@ export class ProgressLine {
     // Each write wipes what else is on the line, such as a pager's prompt.
     if (text === this.shown) return;
     this.shown = text;
-    this.stream.write(`\r\u001b[K${text.slice(0, (this.stream.columns || Infinity) - 1)}`);
+    this.stream.write(`\r\u001b[K${text.slice(0, this.width)}`);
   }
 
   /** Takes the line away, so that other output starts on a clean one. */

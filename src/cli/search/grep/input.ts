@@ -10,7 +10,7 @@ import type { SearchEnd, SearchProblem, SearchQuery } from '../../../search/quer
 import type { LeftOut } from '../../../wire/page.js';
 import { addLeftOut, type Adviser, HIDING_CODECS, leftOutLines, schemaText, tornText } from '../../faults.js';
 import { transactionNotes, unsealedHints } from '../../input/file-hints.js';
-import { bytesFrom } from '../../input/bytes.js';
+import { bytesFrom, tracked } from '../../input/bytes.js';
 import { withDockerLines } from '../../input/docker.js';
 import { refuseEach } from '../../input/each-path.js';
 import { documentAdvice } from '../../input/inner-list.js';
@@ -98,6 +98,7 @@ export class InputGrep implements InputReader {
     const { input, stop } = this;
     const { options, printer, limit } = this.run;
     if (stop.signal.aborted || limit === 0) return;
+    this.run.status.begin(input);
     try {
       if (input.kind === 'topic') refuseEach(options);
       if (input.kind === 'topic') await this.search(input.log, options.follow === true);
@@ -150,6 +151,8 @@ export class InputGrep implements InputReader {
     }
   }
 
+  readonly reach = (position: number): void => this.run.status.reachInFile(position);
+
   async passOver(thrown: unknown): Promise<void> {
     await this.printing.at(-1);
     if (!this.stop.signal.aborted) await this.report(troubleText(thrown));
@@ -182,7 +185,8 @@ export class InputGrep implements InputReader {
       const rest = await grepSpans(spanRun, file, chunk.next, (findings) => this.takeChunk(findings), stop.signal);
       if (stop.signal.aborted) return;
       const isSealed = run.options.unsealed !== true;
-      const left = lineChunks(bytesFrom(file.source, rest.position), 0, isSealed, rest);
+      const bytes = tracked(bytesFrom(file.source, rest.position), this.reach, rest.position);
+      const left = lineChunks(bytes, 0, isSealed, rest);
       return yield* chunk.next.isDocker === true ? withDockerLines(left, isSealed, true) : left;
     }
   }
@@ -244,8 +248,7 @@ export class InputGrep implements InputReader {
   }
 
   private async beginLines(chunk: LineChunk): Promise<void> {
-    const { options, question, payloads, printer, status } = this.run;
-    status.reached = undefined;
+    const { options, question, payloads, printer } = this.run;
     if (chunk.next !== undefined && options.codec !== 'text')
       this.otherKind = otherTextKind(chunk.bytes, this.hidesFields ? HIDING_CODECS : undefined);
     if ((question.sinceUs ?? question.untilUs) === undefined) return;
@@ -300,7 +303,7 @@ export class InputGrep implements InputReader {
         status.examined += examined - counted.examined;
         if (countsOnly) status.selected += matched - counted.matched;
         Object.assign(counted, { examined, matched, unvalidated });
-        status.reached = { timeUs: event.reachedUs, share: follow ? undefined : event.shareRead };
+        status.reachInLog(event.reachedUs, follow ? undefined : event.shareRead);
         // Otherwise they wait for the end, so that one message names them all.
         if (follow || options.strict === true) await this.reportGaps(gaps.splice(0));
         if (event.kind === 'progress') continue;
@@ -352,7 +355,8 @@ export class InputGrep implements InputReader {
       }
       if (prints && this.selected === 0 && row === undefined) await this.noteMissingSchema(found);
       if (tally !== undefined) tally.add(row!);
-      else if (prints) await printer.record(this.input, found, row);
+      const printing = prints && tally === undefined ? printer.record(this.input, found, row) : undefined;
+      if (printing !== undefined) await printing;
       status.selected += 1;
       this.selected += 1;
       if (this.selected < limit) continue;

@@ -109,7 +109,9 @@ export class GrepPrinter {
     // A pipe may end on the same terminal, as with `| jq`.
     if (!this.isToFile) this.status.makeRoom();
     const bytes = Buffer.concat(this.pending.splice(0));
-    return (this.written = new Promise((resolve) => process.stdout.write(bytes, () => resolve())));
+    this.written = new Promise((resolve) => process.stdout.write(bytes, () => resolve()));
+    if (this.isTerminal && process.stdout.writableLength === 0) this.status.resume();
+    return this.written;
   }
 
   private async object(input: Input | TopicInput, found: GrepMatch): Promise<void> {

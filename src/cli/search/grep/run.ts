@@ -53,7 +53,7 @@ export async function runGrep(argument: string, files: readonly string[], option
       refuseExpression(thrown, question),
     );
     await warnOf(engine, filter, topicOf(list.inputs.map(({ name }) => name)), WARNINGS_OUTPUT);
-    status = new GrepStatus(process.stderr, !quiet);
+    status = new GrepStatus(process.stderr, !quiet, options.follow === true ? [] : inputs);
     const run: GrepRun = {
       options,
       question,

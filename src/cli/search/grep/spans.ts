@@ -15,6 +15,7 @@ import type { PlainFile } from '../../input/open.js';
 import type { GrepArguments } from './arguments.js';
 import type { GrepQuestion } from './question.js';
 import type { GrepResult, GrepMatch, GrepSearch } from './search.js';
+import type { GrepStatus } from './status.js';
 import { type LineSpan, textSpans } from '../reader/line-spans.js';
 import { BUDGETS, queryOf, type SourceRead } from '../reader/read.js';
 import { holdPages, mayReadOffsets, readSpans } from '../reader/read-spans.js';
@@ -24,6 +25,7 @@ export interface SpanRun {
   readonly options: GrepArguments;
   readonly question: GrepQuestion;
   readonly search: GrepSearch;
+  readonly status?: GrepStatus;
   readonly workers: number;
   /** The most records to select from each input. */
   readonly limit: number;
@@ -68,6 +70,7 @@ export async function grepSpans(
     for (const page of pages) if (!stop.aborted) await take(findingsOf(page, place.line - 1));
     const { frontier: lines = 0, torn_bytes: unfinishedBytes = 0 } = pages.at(-1)!;
     place = { position: turn.span.end - unfinishedBytes, line: place.line + lines };
+    run.status?.reachInFile(place.position);
     if (unfinishedBytes > 0 || stop.aborted) break;
   }
   return place;

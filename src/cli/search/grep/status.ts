@@ -1,11 +1,20 @@
-/** Shows on a terminal how far `winnow grep` has read, and ends with one line that says why it stopped. */
+/**
+ * Shows on a terminal how far `winnow grep` has read, and ends with one line that says why it stopped.
+ *
+ * A scan on this thread holds timers up. So the clock says when the line is due, and each step of a search asks it.
+ */
+import { type Clock, PROCESS_CLOCK } from '../../../core/clock.js';
 import { timeOf } from '../../../scan/describe/record-text.js';
 import { figure, percent } from '../../terminal-text.js';
 import { ProgressLine, type Terminal } from '../progress-line.js';
+import { type GrepInput, RunShare } from './run-share.js';
 
-/** The line appears once nothing was printed for this long, so a short search has none and records don't flicker. */
+/** The line appears after this long, so a short search has none. It stays away as long after output to a pipe. */
 const QUIET_MS = 500;
 const UPDATE_MS = 200;
+
+/** A file is read ahead of its search, and may grow. So its last byte doesn't show as 100%. */
+const FILE_SHARE_MAX = 0.999;
 
 export class GrepStatus {
   examined = 0;
@@ -16,31 +25,69 @@ export class GrepStatus {
   reached: { readonly timeUs: number | undefined; readonly share: number | undefined } | undefined;
   private readonly terminal: Terminal;
   private readonly line: ProgressLine;
-  private readonly timer: NodeJS.Timeout | undefined;
-  private ticks = 0;
-  private quietTicks = 0;
+  private readonly clock: Clock;
+  private readonly runShare: RunShare;
+  private readonly startMs: number;
+  private timer: NodeJS.Timeout | undefined;
+  private quietSinceMs: number;
+  private updatedMs = -Infinity;
+  private input: GrepInput | undefined;
+  private fileShare: number | undefined;
+  /** The share of all inputs and the time left, as far as they are known. */
+  private outlook: string[] = [];
 
-  constructor(terminal: Terminal, isWanted: boolean) {
+  /** `inputs` are those that are read to their end, in their order. */
+  constructor(terminal: Terminal, isWanted: boolean, inputs: readonly GrepInput[], clock: Clock = PROCESS_CLOCK) {
     this.terminal = terminal;
     this.line = new ProgressLine(terminal);
+    this.clock = clock;
+    this.runShare = new RunShare(inputs);
+    this.startMs = this.quietSinceMs = clock.nowMs();
     if (!isWanted || !terminal.isTTY) return;
-    this.timer = setInterval(() => this.tick(), UPDATE_MS).unref();
+    this.timer = setInterval(() => this.update(), UPDATE_MS / 2).unref();
     process.once('SIGINT', this.interrupt);
+  }
+
+  begin(input: GrepInput): void {
+    this.input = input;
+    this.reached = undefined;
+    this.fileShare = undefined;
+  }
+
+  reachInLog(timeUs: number | undefined, share: number | undefined): void {
+    this.reached = { timeUs, share };
+    this.update();
+  }
+
+  /** `position` counts the bytes as they are stored, also if they are compressed. */
+  reachInFile(position: number): void {
+    if (this.input?.kind === 'file') this.fileShare = Math.min(position / this.input.bytes, FILE_SHARE_MAX);
+    this.update();
   }
 
   /** Call this before anything else is printed. */
   makeRoom(): void {
-    this.quietTicks = 0;
+    this.quietSinceMs = this.clock.nowMs();
     this.line.clear();
+  }
+
+  /** Call this once the terminal has that output. The line comes back below it, if it has a share to show. */
+  resume(): void {
+    if (this.outlook.length === 0) return;
+    this.quietSinceMs = this.startMs;
+    this.show();
   }
 
   /** Prints the last line if the search was long, or `isDue` anyway. */
   end(why: string, isDue: boolean): void {
     if (this.timer === undefined) return;
     clearInterval(this.timer);
+    this.timer = undefined;
     process.off('SIGINT', this.interrupt);
     this.line.clear();
-    if (isDue || this.ticks * UPDATE_MS >= QUIET_MS) this.terminal.write(`${this.text()}; ${why}\n`);
+    if (!isDue && this.clock.nowMs() - this.startMs < QUIET_MS) return;
+    const share = this.reached?.share;
+    this.terminal.write(`${this.parts(share === undefined ? [] : [percent(share, 1)]).join(', ')}; ${why}\n`);
   }
 
   /** The command still dies of the signal, so that a script that runs it stops too. */
@@ -50,21 +97,55 @@ export class GrepStatus {
     process.kill(process.pid, 'SIGINT');
   };
 
-  private tick(): void {
-    this.ticks += 1;
-    this.quietTicks += 1;
-    // Until a pipe's first record, its writer may be asking for a password on this line.
-    if (this.quietTicks * UPDATE_MS >= QUIET_MS && (this.examined > 0 || this.reached)) this.line.showText(this.text());
+  private update(): void {
+    const nowMs = this.clock.nowMs();
+    if (this.timer === undefined || nowMs - this.updatedMs < UPDATE_MS) return;
+    this.updatedMs = nowMs;
+    this.outlook = this.outlookAt(nowMs);
+    this.show();
   }
 
-  private text(): string {
-    const { examined, selected, bad, unvalidated, reached } = this;
-    const time = timeOf(BigInt(reached?.timeUs ?? 0))?.replace(/\.\d+/, '');
-    return (
-      `${figure(selected)} ${selected === 1 ? 'match' : 'matches'} in ${figure(examined)} ` +
-      `${examined === 1 ? 'record' : 'records'}${reached?.share === undefined ? '' : ` (${percent(reached.share, 1)})`}` +
-      `${bad > 0 ? `, ${figure(bad)} bad` : ''}${unvalidated > 0 ? `, ${figure(unvalidated)} not validated` : ''}` +
-      `${time === undefined ? '' : `, reached ${time}`}`
-    );
+  private outlookAt(nowMs: number): string[] {
+    const ofInput = this.reached === undefined ? this.fileShare : this.reached.share;
+    const share = ofInput === undefined ? undefined : this.runShare.at(this.input!, ofInput);
+    if (share === undefined) return [];
+    const leftMs = this.runShare.leftMs(share, nowMs);
+    return leftMs === undefined ? [percent(share, 1)] : [percent(share, 1), `${roughTime(leftMs)} left`];
   }
+
+  /** A narrow terminal gets fewer parts, and keeps the outlook longest. */
+  private show(): void {
+    if (this.timer === undefined || this.clock.nowMs() - this.quietSinceMs < QUIET_MS) return;
+    // Until a pipe's first record, its writer may be asking for a password on this line.
+    if (this.examined === 0 && this.reached === undefined && this.fileShare === undefined) return;
+    const forms = [this.parts(this.outlook), [...this.outlook, this.matches]].flatMap(shorterAndShorter);
+    this.line.showText(forms.find((form) => form.length <= this.line.width) ?? '');
+  }
+
+  private get matches(): string {
+    return `${figure(this.selected)} ${this.selected === 1 ? 'match' : 'matches'}`;
+  }
+
+  private parts(outlook: readonly string[]): string[] {
+    const { examined, bad, unvalidated, reached } = this;
+    const counts = `${this.matches} in ${figure(examined)} ${examined === 1 ? 'record' : 'records'}`;
+    const parts = [outlook.length === 0 ? counts : `${counts} (${outlook.join(', ')})`];
+    const time = timeOf(BigInt(reached?.timeUs ?? 0))?.replace(/\.\d+/, '');
+    if (bad > 0) parts.push(`${figure(bad)} bad`);
+    if (unvalidated > 0) parts.push(`${figure(unvalidated)} not validated`);
+    if (time !== undefined) parts.push(`reached ${time}`);
+    return parts;
+  }
+}
+
+/** For example `a, b, c`, then `a, b`, then `a`. */
+function shorterAndShorter(parts: readonly string[]): string[] {
+  return parts.map((_, dropped) => parts.slice(0, parts.length - dropped).join(', '));
+}
+
+function roughTime(ms: number): string {
+  const seconds = Math.max(Math.round(ms / 1000), 1);
+  if (seconds < 100) return `${seconds} s`;
+  const minutes = Math.round(seconds / 60);
+  return minutes < 100 ? `${minutes} min` : `${figure(Math.round(minutes / 60))} h`;
 }
