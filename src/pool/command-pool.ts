@@ -6,6 +6,7 @@
  * - A free worker gets a task before the own thread does, which also has to read and print.
  * - `run` never rejects. If a task throws on the own thread, that thread gets no other.
  */
+import type { EventLoopUtilization } from 'node:perf_hooks';
 import type { WorkerReply, WorkerTask } from '../scan/task.js';
 import { LOST_WORKER } from './lost-worker.js';
 import type { TaskPool } from './scan-pool.js';
@@ -44,8 +45,8 @@ export class CommandPool implements TaskPool {
   private failedStarts = 0;
   private isTurnDue = false;
   private isBroken = false;
-  /** The event loop's busy time at the end of the latest task. */
-  private busyMs: number | undefined;
+  /** The event loop's times at the end of the latest task. */
+  private loop: EventLoopUtilization | undefined;
 
   constructor(options: CommandPoolOptions) {
     this.options = options;
@@ -99,16 +100,16 @@ export class CommandPool implements TaskPool {
 
   private runTimed(task: WorkerTask): WorkerReply<unknown> {
     const { threads, processors, demand } = this.options;
-    const beganMs = loopBusyMs();
-    const otherMs = beganMs - (this.busyMs ?? beganMs);
+    const began = performance.eventLoopUtilization();
+    const { active: otherMs, idle: idleMs } = performance.eventLoopUtilization(began, this.loop ?? began);
     const usage = process.cpuUsage();
     const reply = this.runHere(task);
     const { user, system } = process.cpuUsage(usage);
-    this.busyMs = loopBusyMs();
+    this.loop = performance.eventLoopUtilization();
     // Waiting for a processor is no reason for more threads.
-    const taskMs = Math.min(this.busyMs - beganMs, (user + system) / 1000);
+    const taskMs = Math.min(this.loop.active - began.active, (user + system) / 1000);
     const room = workersMax(threads, processors) - this.starts.length;
-    const wanted = Math.min(room, demand.after(taskMs, otherMs, this.jobs.length));
+    const wanted = Math.min(room, demand.after({ taskMs, otherMs, idleMs, waiting: this.jobs.length }));
     for (let added = 0; added < wanted; added++) this.starts.push(this.addWorker());
     return reply;
   }
@@ -138,8 +139,4 @@ export class CommandPool implements TaskPool {
 /** The own thread takes a processor, unless it only feeds the workers. */
 function workersMax(threads: number, processors: number): number {
   return Math.min(threads, processors >= FEEDS_FROM_WORKERS ? processors : processors - 1);
-}
-
-function loopBusyMs(): number {
-  return performance.eventLoopUtilization().active;
 }

@@ -23,40 +23,60 @@ export const PATIENCE_MS = {
 /** Each thread should get this much work. Starting one and optimising its code again costs nearly as much. */
 const WORK_PER_THREAD_MS = 500;
 
-/** A pace that is taken over less time is mostly that of cold code. */
-const PACE_MS_MIN = 150;
+/** The share moves in steps, so a pace is taken over at least this much work. */
+const PACE_MS_MIN = 120;
+
+/** Cold code makes the work look longer than it is: about twice as long when tasks have run for this time. */
+const WARM_UP_MS = 600;
+
+/** One task on a command's own thread, and how that thread spent the time since the task before. */
+export interface OwnTurn {
+  readonly taskMs: number;
+  readonly otherMs: number;
+  readonly idleMs: number;
+  /** The tasks that waited for it. */
+  readonly waiting: number;
+}
 
 export class WorkerDemand {
   private readonly outlook: Outlook;
-  /** The time of the tasks for which others waited, of all tasks, and of the thread's other work. */
-  private spent = { awaitedMs: 0, tasksMs: 0, otherMs: 0 };
-  /** The share when `spent` began, and after the latest task. */
-  private shareBefore = 0;
+  private stretch = stretchFrom(0);
   private share = 0;
+  private allTasksMs = 0;
 
   constructor(outlook: Outlook) {
     this.outlook = outlook;
   }
 
-  /**
-   * Notes a task of the command's own thread, the `otherMs` for which that thread was busy before it, and how many tasks
-   * were `waiting`. Returns how many workers to add.
-   */
-  after(taskMs: number, otherMs: number, waiting: number): number {
-    const { spent, shareBefore } = this;
-    spent.tasksMs += taskMs;
-    spent.otherMs += otherMs;
-    if (waiting > 0) spent.awaitedMs += taskMs;
+  /** Returns how many workers to add. */
+  after({ taskMs, otherMs, idleMs, waiting }: OwnTurn): number {
+    const { stretch, share: shareBefore } = this;
+    const share = (this.share = this.outlook.shareRead?.() ?? 0);
+    this.allTasksMs += taskMs;
+    // What precedes the first share says nothing about the pace.
+    if (shareBefore === 0 && share > 0) {
+      this.stretch = stretchFrom(share);
+      return 0;
+    }
+    stretch.tasksMs += taskMs;
+    stretch.otherMs += otherMs;
+    stretch.idleMs += idleMs;
+    if (waiting > 0) stretch.awaitedMs += taskMs;
     // A worker runs a task beside another task, or beside reading and printing.
-    const savedMs = Math.max(spent.awaitedMs, Math.min(spent.tasksMs, spent.otherMs));
-    const share = this.outlook.shareRead?.() ?? 0;
-    const hasPace = share > Math.max(this.share, shareBefore) && savedMs >= PACE_MS_MIN;
-    this.share = share;
+    const savedMs = Math.max(stretch.awaitedMs, Math.min(stretch.tasksMs, stretch.otherMs));
+    const hasPace = share > Math.max(shareBefore, stretch.share) && stretch.tasksMs >= PACE_MS_MIN;
     if (!hasPace && savedMs < this.outlook.patienceMs) return 0;
-    this.spent = { awaitedMs: 0, tasksMs: 0, otherMs: 0 };
-    this.shareBefore = share;
-    const leftMs = hasPace ? (savedMs * (1 - share)) / (share - shareBefore) : Infinity;
+    this.stretch = stretchFrom(share);
+    // The command mostly waits for its input or output.
+    if (stretch.idleMs > stretch.tasksMs + stretch.otherMs) return 0;
+    const warmth = this.allTasksMs / (this.allTasksMs + WARM_UP_MS);
+    const leftMs = hasPace ? (warmth * savedMs * (1 - share)) / (share - stretch.share) : Infinity;
     const repaid = Math.max(0, Math.floor(leftMs / WORK_PER_THREAD_MS) - 1);
     return Math.min(repaid, Math.max(1, waiting));
   }
+}
+
+/** The sums since the latest decision, and the share at that time. `awaitedMs` counts the tasks that others waited for. */
+function stretchFrom(share: number): Record<'share' | 'tasksMs' | 'awaitedMs' | 'otherMs' | 'idleMs', number> {
+  return { share, tasksMs: 0, awaitedMs: 0, otherMs: 0, idleMs: 0 };
 }

@@ -108,18 +108,17 @@ it("has a client that knows the guard's refusals, although each has its own clas
   expect(out).toMatch(/^true conflict The local guard cannot judge this group/);
 });
 
-it('loads no installed library but the thread pool to scan JSON lines', async () => {
-  const { error } = await succeeds(project.winnow(SCAN, { NODE_DEBUG: 'module' }));
+it('loads no installed library to scan JSON lines', async () => {
+  const { error } = await succeeds(project.winnow(SCAN, { NODE_DEBUG: 'module', NODE_DISABLE_COMPILE_CACHE: '1' }));
   const loaded = [...error.matchAll(/load "[^"]*node_modules\/([^/]+)/g)].map(([, name]) => name);
-  expect(new Set(loaded)).toEqual(new Set(['winnow', 'piscina']));
-  expect(error).toMatch(/load "[^"]*scan-worker\.cjs/);
+  expect(new Set(loaded)).toEqual(new Set(['winnow']));
+  expect(error).toMatch(/load "[^"]*task-runner\.cjs/);
   expect(error).not.toContain('program-service.cjs');
 });
 
-it("keeps compiled code in the user's cache folder if Node can, and runs without one", async () => {
+it("keeps compiled code in the user's cache folder, and runs without one", async () => {
   await succeeds(project.winnow(SCAN));
-  const hasCache = 'enableCompileCache' in process.getBuiltinModule('node:module');
-  expect(existsSync(project.path('cache/winnow/compiled'))).toBe(hasCache);
+  expect(existsSync(project.path('cache/winnow/code'))).toBe(true);
   await succeeds(project.winnow(SCAN, { XDG_CACHE_HOME: project.path('filter.json') }));
   await succeeds(project.winnow(SCAN, { XDG_CACHE_HOME: undefined, HOME: undefined }));
 });

@@ -1,0 +1,79 @@
+/** How the built command starts: what it loads, its threads and its code cache. */
+import { execFile } from 'node:child_process';
+import { readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { promisify } from 'node:util';
+import { afterAll, expect, it } from 'vitest';
+import { usableProcessors } from '../../src/pool/processors.js';
+import { MAIN } from '../support/command.js';
+import { newFolder, removeFolders } from '../support/scan/column-store.js';
+
+afterAll(removeFolders);
+
+const cwd = newFolder();
+writeFileSync(join(cwd, 'few.ndjson'), '{"a":1}\n{"a":2}\n');
+writeFileSync(
+  join(cwd, 'watch.cjs'),
+  `let workers = 0;
+  process.on('worker', () => workers++);
+  if (require('node:worker_threads').isMainThread) process.on('exit', () => {
+    const kinds = [() => {}, async () => {}, function* () {}, async function* () {}];
+    const compilers = [eval, Function, ...kinds.map((kind) => kind.constructor)].filter((compile) => {
+      try { return compile('1'); } catch { return false; }
+    }).length;
+    console.error(JSON.stringify({ workers, compilers, loaded: [Object.keys(require.cache), process.moduleLoadList].join() }));
+  });`,
+);
+
+const GREP = ['grep', 'a == 2', 'few.ndjson'];
+const FOUND = { out: '{"a":2}\n' };
+const UNCACHED = { NODE_DISABLE_COMPILE_CACHE: '1' };
+
+async function watch(words: readonly string[], env: NodeJS.ProcessEnv) {
+  const { stdout, stderr } = await promisify(execFile)(process.execPath, ['-r', './watch.cjs', MAIN, ...words], {
+    cwd,
+    env,
+    maxBuffer: Infinity,
+  });
+  return { out: stdout, ...JSON.parse(stderr) };
+}
+
+it('searches a few lines on its own thread, which makes no code out of strings', async () => {
+  const run = await watch(GREP, UNCACHED);
+  expect(run).toMatchObject({ ...FOUND, workers: 0, compilers: 0 });
+  expect(run.loaded).toMatch(/dialects\.cjs.*task-runner/);
+  expect(run.loaded).not.toMatch(/piscina|NativeModule tls|(brokers|fetch-filter|rewriter|saved-members)\.cjs/);
+});
+
+it.each(['--version', '--help'])('loads no engine for %s', async (flag) => {
+  expect((await watch([flag], UNCACHED)).loaded).not.toMatch(/dialects\.cjs|task-runner|piscina/);
+});
+
+it('leaves the scan to a worker if payloads may be large', async () => {
+  expect(await watch(GREP, { WINNOW_LIMITS_MAX_PAYLOAD_BYTES: '8 MiB' })).toMatchObject({ ...FOUND, workers: 1 });
+});
+
+it('prints each match once and in order while a worker joins', async () => {
+  const lines = Array.from({ length: 700_000 }, (_, a) => `{"a":${a},"b":"${'x'.repeat(180)}"}\n`);
+  writeFileSync(join(cwd, 'many.ndjson'), lines.join(''));
+  const run = await watch(['grep', 'string(a).endsWith("00")', 'many.ndjson'], { XDG_CACHE_HOME: newFolder() });
+  expect(run.out).toBe(lines.filter((_, a) => a > 0 && a % 100 === 0).join(''));
+  expect(run.workers > 0).toBe(usableProcessors() > 1);
+});
+
+it('has one whole cache after parallel starts, and mends it after damage', async () => {
+  const env = { XDG_CACHE_HOME: newFolder() };
+  const folder = join(env.XDG_CACHE_HOME, 'winnow/code');
+  expect(await Promise.all([1, 2, 3].map(() => watch(GREP, env)))).toMatchObject([FOUND, FOUND, FOUND]);
+  expect(readdirSync(folder)).toHaveLength(1);
+  const file = join(folder, readdirSync(folder)[0]!);
+  const { ino } = statSync(file);
+  expect(await watch(GREP, env)).toMatchObject(FOUND);
+  expect(statSync(file).ino).toBe(ino);
+  writeFileSync(
+    file,
+    readFileSync(file).map((byte, at) => (at > 100_000 && at % 997 === 0 ? ~byte : byte)),
+  );
+  expect(await watch(GREP, env)).toMatchObject(FOUND);
+  expect(statSync(file).ino).not.toBe(ino);
+});
