@@ -153,9 +153,9 @@ describe('the schemas that records name', () => {
     });
   });
 
-  it('need neither the text nor the references of a JSON Schema', async () => {
+  it('have the text of a JSON Schema, and need none of its references', async () => {
     mock.add(8, '{}', ['lost'], 'JSON');
-    expect(await schemaOf(8)).toEqual({ name: 8, schema: { id: 8, source: null, bytes: 0 } });
+    expect(await schemaOf(8)).toEqual({ name: 8, schema: { id: 8, source: null, jsonSchema: '{}', bytes: 2 } });
   });
 
   it.each([
