@@ -25,7 +25,7 @@ import type { RecordFault } from '../source/remote/log-chunk.js';
 import type { StartInput } from '../wire/scan-request.js';
 import { BROKER_FIELD, BrokerTopic, changeProblem } from './broker-topic.js';
 import { AT_ONCE, type Cursor, type SearchFinding, type Window } from './cursor.js';
-import { FILE_RETRIES, RECORD_BYTES_GUESS, RETRY_MS } from './limits.js';
+import { FILE_RETRIES, RECORD_BYTES_GUESS, RETRY_MS, SLICE_FACTOR } from './limits.js';
 import type { FoundRecord, SearchBegin, SearchQuery } from './query.js';
 import { logOf } from './ranges.js';
 
@@ -158,7 +158,9 @@ export class WindowScans {
       const change = spec.log && changeProblem(spec.log, { offset, log_identity });
       if (change !== undefined) throw new Refusal(change);
       const search = searchSpecOf(this.#query, window);
-      return { ...planned, spec: { ...spec, search }, onTimes: (more) => void times.push(more) };
+      const { recordsMax, bytesMax, timeMaxMs } = planned.bounds;
+      const bounds = { recordsMax: recordsMax * SLICE_FACTOR, bytesMax: bytesMax * SLICE_FACTOR, timeMaxMs };
+      return { ...planned, bounds, spec: { ...spec, search }, onTimes: (more) => void times.push(more) };
     });
     if (pages.some(({ policy }) => JSON.stringify(policy) !== this.#policy))
       refuse('conflict', "The group's filter changed during the search. Start a new one.");

@@ -8,7 +8,7 @@
  * Invariant: the first failure closes the connection and fails every request.
  */
 import { connect as connectTcp, isIP, type OnReadOpts, type Socket } from 'node:net';
-import type { SecureContextOptions } from 'node:tls';
+import { connect as connectTls, type SecureContextOptions } from 'node:tls';
 import { PROCESS_CLOCK } from '../../core/clock.js';
 import { copyBytes } from '../../core/copy-bytes.js';
 import { BROKER_ANSWER_MS_MAX, BROKER_CONNECT_MS_MAX } from '../../core/limits/broker-limits.js';
@@ -73,11 +73,7 @@ export abstract class ReplySocket {
       },
     };
     const place = { host, port, onread };
-    // TLS takes milliseconds to load, which a command without it shouldn't pay.
-    this.socket =
-      tls === undefined
-        ? connectTcp(place)
-        : process.getBuiltinModule('node:tls').connect({ ...tls, ...place, ...servername });
+    this.socket = tls === undefined ? connectTcp(place) : connectTls({ ...tls, ...place, ...servername });
     this.socket.setNoDelay(true);
     this.socket.on('connect', () => (this.isInHandshake = tls !== undefined));
     this.socket.on('secureConnect', () => (this.isInHandshake = false));
