@@ -1,3 +1,4 @@
+/** The share and the time left that `winnow grep` shows on a terminal. */
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';

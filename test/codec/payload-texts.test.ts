@@ -1,3 +1,4 @@
+/** The shortcuts with which texts are read from a binary payload and printed change no character. */
 import fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { PayloadTexts } from '../../src/codec/payload-texts.js';
