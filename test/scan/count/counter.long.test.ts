@@ -1,0 +1,137 @@
+/** Scans that count by values, against a plain read of the records that the same scan delivers without counting. */
+import { afterEach, describe, expect, it, vi } from 'vitest';
+import { Columns } from '../../../src/cli/search/grep/columns.js';
+import { schemaHash } from '../../../src/codec/schema-source.js';
+import { firstSliceTask, inSharedMemory } from '../../../src/run/slice-driver.js';
+import { forEachRow, runBytes } from '../../../src/scan/count/counted-run.js';
+import { KNOWN_BYTES_MAX, RUN_BYTES_MAX } from '../../../src/scan/count/limits.js';
+import { needsPayload, noMisses, readRow, rowText, UNREAD } from '../../../src/scan/count/row.js';
+import { RecordDecoder, undecodedOf } from '../../../src/scan/describe/record-decoder.js';
+import { type PlainPage, recordsOf } from '../../../src/scan/pages/plain-page.js';
+import { planSegments } from '../../../src/scan/plan/plan-segments.js';
+import { planScan } from '../../../src/scan/plan/plan.js';
+import { placeOfSegments } from '../../../src/scan/plan/query.js';
+import type { RowSpec, ScanSpec } from '../../../src/scan/plan/spec.js';
+import type { ScanState } from '../../../src/scan/task.js';
+import { kafkaBatch } from '../../support/kafka/kafka-writer.js';
+import { breakJson, randomJson, randomScalar } from '../../support/random/random-json.js';
+import { join, randomTypedAvro, randomTypedProtobuf, TYPED_AVRO, TYPED_FIELDS, TYPED_PROTOBUF } from '../../support/random/random-typed.js';
+import { Seeded } from '../../support/random/seeded.js';
+import { CAPS, newRunner, WIDE_BOUNDS } from '../../support/scan/scan-harness.js';
+
+type Payload = Uint8Array | string | null;
+
+const schemas = [TYPED_AVRO, TYPED_PROTOBUF].map((source, at) => ({ id: at + 1, source, hash: schemaHash(source) }));
+const runner = newRunner({ schemas });
+const rowsBy = (paths: string, padsTimes = false): RowSpec => new Columns(paths, '--count-by', padsTimes).spec;
+let scans = 0;
+
+afterEach(() => void vi.restoreAllMocks());
+
+function scan(payloads: readonly Payload[], where: string, countBy?: RowSpec, recordsMax = 4096): { spec: ScanSpec; pages: PlainPage[] } {
+  const bytes = kafkaBatch({ records: payloads.map((value, at) => ({ key: `k${at % 3}`, value })) });
+  const place = placeOfSegments([{ format: 'kafka', bytes }]);
+  const filters = [{ dialect: 'cel', filter_text: where, fault_policy: 'pass', foreign_policy: 'pass' } as const];
+  const plan = planScan({
+    query: { place, filters, countBy, budgets: { count: 7, pages: 0 } },
+    partition: planSegments(place.segments!, undefined),
+    requestId: 'test',
+    arrivedAtMs: 0,
+    caps: CAPS,
+    encoding: 'plain',
+    framed: true,
+    wantsWholePages: true,
+  });
+  const inline = inSharedMemory(plan.inline, 0);
+  const task = firstSliceTask({ ...plan, inline, scanKey: `${scans++}`, bounds: { ...WIDE_BOUNDS, recordsMax } });
+  const pages: PlainPage[] = [];
+  for (let state: ScanState | null = null; ; ) {
+    const reply = runner.run({ ...task, state });
+    if ('problem' in reply) throw new Error(reply.problem.detail);
+    pages.push(...reply.ok.pages.map(({ plain }) => plain!));
+    if (reply.ok.done) return { spec: plan.spec, pages };
+    state = structuredClone(reply.ok.state);
+  }
+}
+
+/** Returns the matches of each row, the misses of each field, and the offsets of the records without a row. */
+function readPlainly(payloads: readonly Payload[], where: string, rows: RowSpec) {
+  const { spec, pages } = scan(payloads, where);
+  const decoder = new RecordDecoder(runner.compiler, spec.filters[0]!, []);
+  const [counts, misses, sent] = [{} as Record<string, number>, noMisses(rows), [] as number[]];
+  for (const record of pages.flatMap(recordsOf)) {
+    const found = undecodedOf(record);
+    const { json, names } = rows.fields.some(needsPayload) ? decoder.readable(found, rows.padsTimes) : UNREAD;
+    if (record.fault !== undefined || json === undefined) {
+      sent.push(record.offset);
+      continue;
+    }
+    const text = rowText(readRow(rows, found, { payload: json, names, key: undefined }, misses));
+    counts[text] = (counts[text] ?? 0) + 1;
+  }
+  return { counts, packed: misses.map(({ packed }) => packed), sent };
+}
+
+function count(payloads: readonly Payload[], where: string, rows: RowSpec, recordsMax?: number) {
+  const { pages } = scan(payloads, where, rows, recordsMax);
+  const [runs, sent] = [pages.flatMap((page) => page.runs ?? []), pages.flatMap(({ offsets }) => offsets)];
+  const counts: Record<string, number> = {};
+  for (const run of runs) forEachRow(run, (text, more) => (counts[text] = (counts[text] ?? 0) + more));
+  expect(sent.filter((offset) => runs.some(({ from, to }) => offset >= from && offset < to))).toEqual([]);
+  const packed = rows.fields.map((_, at) => runs.reduce((sum, { misses }) => sum + misses[at]!.packed, 0));
+  return { counts, packed, sent };
+}
+
+const LOOK_ALIKES = String.raw`1 1.0 1.00 1e0 "1" 0 -0 -0.0 "a" "\u0061" "\ud800" "\udc00" "\ufffd" NaN "NaN" null ""
+  9007199254740993 18446744073709551616`.split(/\s+/);
+
+function someJson(random: Seeded): Payload {
+  const scalar = (): string => (random.chance(0.5) ? random.pick(LOOK_ALIKES) : randomScalar(random));
+  const value = (): string => randomJson(random, { keys: ['a', 'b', 'type_url'], depth: 2, scalar });
+  const member = (): string => `"${random.pick(['a', 'b', String.raw`\u0061`])}":${random.pick([scalar, value])()}`;
+  const json = Buffer.from(random.chance(0.8) ? `{${member()}, ${member()}}` : value());
+  if (random.chance(0.1)) return random.chance(0.5) ? null : breakJson(random, json);
+  return json;
+}
+
+const someAvro = (random: Seeded): Payload => join(0, 0, 0, 0, 1, randomTypedAvro(random));
+const someProtobuf = (random: Seeded): Payload => join(0, 0, 0, 0, 2, 0, randomTypedProtobuf(random));
+const JSON_PATHS = ['a', 'b', 'a.a', 'a.b', 'a[0]', 'a.b[1]', 'a.type_url', 'payload', 'payload[0]', 'record.key'];
+
+describe('counts equal those of a plain read', () => {
+  it.each([
+    { name: 'JSON', makers: [someJson], paths: JSON_PATHS },
+    { name: 'Avro', makers: [someAvro], paths: TYPED_FIELDS.avro.filter((path) => path[0] !== '(') },
+    { name: 'Protobuf', makers: [someProtobuf], paths: [...TYPED_FIELDS.protobuf, 'note', 'none'] },
+    { name: 'a mix', makers: [someJson, someAvro, someProtobuf], paths: ['a', 'amount', 'at', 'ratio', 'items[0].amount', 'record.schema'] },
+  ])('for random records of $name', ({ makers, paths }) => {
+    const random = new Seeded(48);
+    for (const list of paths.flatMap((path) => [path, `${path},${random.pick(paths)}`])) {
+      const payloads = Array.from({ length: 2000 / paths.length }, () => random.pick(makers)(random));
+      const where = random.pick(['true', 'true', 'payload != null', 'has(payload.b) || ratio > 1']);
+      const rows = rowsBy(list, random.chance(0.5));
+      const expected = readPlainly(payloads, where, rows);
+      expect(Object.keys(expected.counts)).not.toEqual([]);
+      expect({ list, ...count(payloads, where, rows, random.pick([13, 4096])) }).toEqual({ list, ...expected });
+    }
+  });
+});
+
+describe('a counter', () => {
+  it('decodes no record for plain values, and one for each typed value', () => {
+    const decoded = vi.spyOn(RecordDecoder.prototype, 'readable');
+    const json = ['{"status":"x"}', '{"status":7}', '{"status":null}', '{"status":true}', '{}'];
+    const paid = join(0, 0, 0, 0, 2, 0, 4 << 3, 2);
+    const { counts } = count([...json, paid, ...json, paid, paid], 'record.offset >= 0', rowsBy('status'));
+    expect(counts).toEqual({ '"x"': 2, 7: 2, null: 2, true: 2, '': 2, '"PAID"': 3 });
+    expect(decoded).toHaveBeenCalledOnce();
+  });
+
+  it('stays exact, in runs of bounded size, with more values than it can know', () => {
+    const values = Array.from({ length: KNOWN_BYTES_MAX / 200 }, (_, at) => `"${String(at).padEnd(240, 'x')}"`);
+    const payloads = [...values, ...values].map((value) => `{"a":${value}}`);
+    const runs = scan(payloads, 'true', rowsBy('a')).pages.flatMap((page) => page.runs ?? []);
+    expect(Math.max(...runs.map(runBytes))).toBeLessThan(RUN_BYTES_MAX + 256);
+    expect(count(payloads, 'true', rowsBy('a')).counts).toEqual(Object.fromEntries(values.map((value) => [value, 2])));
+  });
+});
