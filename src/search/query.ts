@@ -41,6 +41,7 @@ interface SearchOptions {
   /**
    * Workers count the matches by their rows, and `take` gets each run once, in its turn. Any match may still come as a
    * record instead. All do with a `limit`, which could end inside a run, and in a view, whose faults come apart.
+   * Don't give it with `countsOnly`, which would lose the rows of those records.
    */
   countBy: { readonly rows: RowSpec; take(run: CountedRun): void };
   wantsHistogram: boolean;

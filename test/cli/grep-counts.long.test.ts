@@ -20,12 +20,19 @@ writeUnder(folder, 'lines', lines);
 writeUnder(
   folder,
   `json-0/${fileNameOf(0)}`,
-  kafkaBatch({ records: JSON_RECORDS.slice(0, 500).map((value, n) => ({ key: `k${n % 2}`, value, headers: [['a.b', 'c']] })) }),
+  kafkaBatch({
+    records: JSON_RECORDS.slice(0, 500).map((value, n) => ({ key: `k${n % 2}`, value, headers: [['a.b', 'c']] })),
+  }),
 );
 writeUnder(
   folder,
   `avro-0/${fileNameOf(0)}`,
-  kafkaBatch({ records: ['{"state":"a"}', avroOf(1, 'a'), avroOf(9, 'b'), avroOf(1, 'c')].map((value) => ({ key: avroOf(2, 'k'), value })) }),
+  kafkaBatch({
+    records: ['{"state":"a"}', avroOf(1, 'a'), avroOf(9, 'b'), avroOf(1, 'c')].map((value) => ({
+      key: avroOf(2, 'k'),
+      value,
+    })),
+  }),
 );
 beforeAll(async () => {
   await registry.start();
@@ -39,7 +46,11 @@ afterAll(async () => {
 /** Returns all that the command has printed. */
 async function countBothWays(words: string): Promise<string> {
   const grep = (...more: string[]): Promise<Ended> =>
-    winnow(['grep', ...words.split(' '), '--schema-registry', registry.url, ...more], words.includes(' - ') ? lines : '', folder);
+    winnow(
+      ['grep', ...words.split(' '), '--schema-registry', registry.url, ...more],
+      words.includes(' - ') ? lines : '',
+      folder,
+    );
   const [counted, read] = await Promise.all([grep(), grep('-m', '1000000')]);
   expect(counted).toEqual(read);
   return counted.out + counted.error;

@@ -32,28 +32,37 @@ it.each([
   ['broker', 'newest'],
   ['kafka', 'newest'],
   ['iggy', 'oldest'],
-] as const)('counts each match once in %s, %s first, although what is held is dropped at each bad record', async (place, order) => {
-  const { query, counted } = counting(place);
-  const totals = { records: 0, problems: 0, matched: 0 };
-  for (let continuation: string | undefined, isComplete = false; !isComplete; ) {
-    const { records, problems, end } = await stage.search({ ...query, order, continuation }, ({ kind }) => kind === 'problem');
-    totals.records += records.length;
-    totals.problems += problems.length;
-    totals.matched += end.totals.matched;
-    expect(end.problem).toBeUndefined();
-    ({ continuation, isComplete } = end);
-  }
-  expect(counted.toSorted((a, b) => a - b)).toEqual(IDS.filter((id) => !isBad(id)));
-  expect(totals).toEqual({ records: 0, problems: IDS.filter(isBad).length, matched: counted.length });
-});
+] as const)(
+  'counts each match once in %s, %s first, although what is held is dropped at each bad record',
+  async (place, order) => {
+    const { query, counted } = counting(place);
+    const totals = { records: 0, problems: 0, matched: 0 };
+    for (let continuation: string | undefined, isComplete = false; !isComplete;) {
+      const { records, problems, end } = await stage.search(
+        { ...query, order, continuation },
+        ({ kind }) => kind === 'problem',
+      );
+      totals.records += records.length;
+      totals.problems += problems.length;
+      totals.matched += end.totals.matched;
+      expect(end.problem).toBeUndefined();
+      ({ continuation, isComplete } = end);
+    }
+    expect(counted.toSorted((a, b) => a - b)).toEqual(IDS.filter((id) => !isBad(id)));
+    expect(totals).toEqual({ records: 0, problems: IDS.filter(isBad).length, matched: counted.length });
+  },
+);
 
-it.each(['oldest', 'newest'] as const)('counts a range of times, %s first, and tells of bad records in the usual order', async (order) => {
-  const { query, counted } = counting('broker');
-  const ranged = { ...query, order, sinceUs: 2_025_000, untilUs: 8_025_000 };
-  const { problems } = await stage.search(ranged);
-  expect(counted.toSorted((a, b) => a - b)).toEqual(IDS.slice(1025, 7025).filter((id) => !isBad(id)));
-  expect(problems).toEqual((await stage.search({ ...ranged, countBy: undefined })).problems);
-});
+it.each(['oldest', 'newest'] as const)(
+  'counts a range of times, %s first, and tells of bad records in the usual order',
+  async (order) => {
+    const { query, counted } = counting('broker');
+    const ranged = { ...query, order, sinceUs: 2_025_000, untilUs: 8_025_000 };
+    const { problems } = await stage.search(ranged);
+    expect(counted.toSorted((a, b) => a - b)).toEqual(IDS.slice(1025, 7025).filter((id) => !isBad(id)));
+    expect(problems).toEqual((await stage.search({ ...ranged, countBy: undefined })).problems);
+  },
+);
 
 it('gives records if it has a limit', async () => {
   const { query, counted } = counting('broker');

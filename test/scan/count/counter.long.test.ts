@@ -15,7 +15,14 @@ import type { RowSpec, ScanSpec } from '../../../src/scan/plan/spec.js';
 import type { ScanState } from '../../../src/scan/task.js';
 import { kafkaBatch } from '../../support/kafka/kafka-writer.js';
 import { breakJson, randomJson, randomScalar } from '../../support/random/random-json.js';
-import { join, randomTypedAvro, randomTypedProtobuf, TYPED_AVRO, TYPED_FIELDS, TYPED_PROTOBUF } from '../../support/random/random-typed.js';
+import {
+  join,
+  randomTypedAvro,
+  randomTypedProtobuf,
+  TYPED_AVRO,
+  TYPED_FIELDS,
+  TYPED_PROTOBUF,
+} from '../../support/random/random-typed.js';
 import { Seeded } from '../../support/random/seeded.js';
 import { CAPS, newRunner, WIDE_BOUNDS } from '../../support/scan/scan-harness.js';
 
@@ -28,7 +35,12 @@ let scans = 0;
 
 afterEach(() => void vi.restoreAllMocks());
 
-function scan(payloads: readonly Payload[], where: string, countBy?: RowSpec, recordsMax = 4096): { spec: ScanSpec; pages: PlainPage[] } {
+function scan(
+  payloads: readonly Payload[],
+  where: string,
+  countBy?: RowSpec,
+  recordsMax = 4096,
+): { spec: ScanSpec; pages: PlainPage[] } {
   const bytes = kafkaBatch({ records: payloads.map((value, at) => ({ key: `k${at % 3}`, value })) });
   const place = placeOfSegments([{ format: 'kafka', bytes }]);
   const filters = [{ dialect: 'cel', filter_text: where, fault_policy: 'pass', foreign_policy: 'pass' } as const];
@@ -45,7 +57,7 @@ function scan(payloads: readonly Payload[], where: string, countBy?: RowSpec, re
   const inline = inSharedMemory(plan.inline, 0);
   const task = firstSliceTask({ ...plan, inline, scanKey: `${scans++}`, bounds: { ...WIDE_BOUNDS, recordsMax } });
   const pages: PlainPage[] = [];
-  for (let state: ScanState | null = null; ; ) {
+  for (let state: ScanState | null = null; ;) {
     const reply = runner.run({ ...task, state });
     if ('problem' in reply) throw new Error(reply.problem.detail);
     pages.push(...reply.ok.pages.map(({ plain }) => plain!));
@@ -103,7 +115,11 @@ describe('counts equal those of a plain read', () => {
     { name: 'JSON', makers: [someJson], paths: JSON_PATHS },
     { name: 'Avro', makers: [someAvro], paths: TYPED_FIELDS.avro.filter((path) => path[0] !== '(') },
     { name: 'Protobuf', makers: [someProtobuf], paths: [...TYPED_FIELDS.protobuf, 'note', 'none'] },
-    { name: 'a mix', makers: [someJson, someAvro, someProtobuf], paths: ['a', 'amount', 'at', 'ratio', 'items[0].amount', 'record.schema'] },
+    {
+      name: 'a mix',
+      makers: [someJson, someAvro, someProtobuf],
+      paths: ['a', 'amount', 'at', 'ratio', 'items[0].amount', 'record.schema'],
+    },
   ])('for random records of $name', ({ makers, paths }) => {
     const random = new Seeded(48);
     for (const list of paths.flatMap((path) => [path, `${path},${random.pick(paths)}`])) {
