@@ -35,7 +35,6 @@ import type { FaultPolicy, LoweredFilter } from '../filter/ir.js';
 import { FrameWriter } from '../rewrite/frame-writer.js';
 import type { RecordRewriter } from '../rewrite/record-rewriter.js';
 import { Frame } from '../segment/frame.js';
-import type { Counter } from './count/counter.js';
 import type { FactsOfFault, FaultFacts } from './fault-detail.js';
 import { policyFor } from './fault-policy.js';
 
@@ -56,6 +55,14 @@ export interface OutputRules {
   readonly passesToReport?: boolean | undefined;
 }
 
+/** A match is counted, or has to leave as a record, or waits for its schema to be fetched. */
+export type Counted = 'counted' | 'declined' | 'pending';
+
+export interface MatchCounter {
+  /** `isAsStored` says that the bytes are those of the program's current record. */
+  take(bytes: Uint8Array, frame: Frame, isAsStored: boolean): Counted;
+}
+
 /** The stand-ins of a slice that get a detail from the plain decoder. That is slow, and reports show only the first. */
 const EXPLAINED_STAND_INS_MAX = 20;
 
@@ -73,7 +80,7 @@ export class Output {
   reason: Reason = NO_REASON;
   /** True if the record has passed into the counter, so that its bytes don't leave. */
   isCounted = false;
-  private readonly counter: Counter | undefined;
+  private readonly counter: MatchCounter | undefined;
   private readonly rules: OutputRules;
   private readonly factsOf: FactsOfFault;
   private stored: Frame = NO_FRAME;
@@ -81,7 +88,7 @@ export class Output {
   private isMatch = false;
   private standIns = 0;
 
-  constructor(rules: OutputRules, factsOf: FactsOfFault, counter?: Counter) {
+  constructor(rules: OutputRules, factsOf: FactsOfFault, counter?: MatchCounter) {
     this.counter = counter;
     this.rules = rules;
     this.factsOf = factsOf;

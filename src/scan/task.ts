@@ -14,7 +14,6 @@ import type {
 } from '../codec/schema-source.js';
 import type { ChunkWanted, LogChunk } from '../source/remote/log-chunk.js';
 import type { ColumnReport, MadeBlock, WantedBlock } from './columns/exchange.js';
-import type { CountedRun } from './count/counted-run.js';
 import type { Problem } from '../core/error-codes.js';
 import type { TimeCounts } from '../core/histogram.js';
 import type { TimeOrder } from '../core/time-order.js';
@@ -33,7 +32,7 @@ import type { StartInput } from '../wire/scan-request.js';
 import type { DiffPart, DiffReply, Origin, PreviewRecord, PreviewReply } from '../wire/preview.js';
 import type { Warning } from '../wire/warnings.js';
 import type { ReaderPlace } from '../core/same-log.js';
-import type { DeliveredRecord, PlainPage } from './pages/plain-page.js';
+import type { CountedRun, DeliveredRecord, PlainPage } from './pages/plain-page.js';
 import type { SchemaSpec, FilterTextSpec } from './plan/spec.js';
 import type { FetchJob } from './fetch/fetch-task.js';
 import type { TrialFound, TrialTerms } from './trial/trial-task.js';

@@ -2,7 +2,7 @@
 import type { Problem } from '../core/error-codes.js';
 import type { TimeCounts } from '../core/histogram.js';
 import type { RunRequest } from '../run/run-request.js';
-import type { CountedRun } from '../scan/count/counted-run.js';
+import type { CountedRun } from '../scan/pages/plain-page.js';
 import type { QueryFilter, ScanQuery } from '../scan/plan/query.js';
 import type { RowSpec, ScanSpec } from '../scan/plan/spec.js';
 import type { FilterPolicy, FoundRecord } from '../scan/task.js';

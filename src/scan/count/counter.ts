@@ -12,10 +12,12 @@ import type { Frame } from '../../segment/frame.js';
 import type { SchemaCache } from '../compile/schema-cache.js';
 import type { SliceControl } from '../control.js';
 import { type RecordDecoder, type Undecoded, undecodedOf } from '../describe/record-decoder.js';
+import type { Counted, MatchCounter } from '../output.js';
 import type { RowSpec } from '../plan/spec.js';
-import type { CountedRun, FieldMisses } from './counted-run.js';
+import type { CountedRun, FieldMisses } from '../pages/plain-page.js';
 import { ROW_BYTES, RUN_BYTES_MAX } from './limits.js';
-import { keptText, needsKey, needsPayload, noMisses, readRow, type RowRecord, rowText, UNREAD } from './row.js';
+import { keptText, rowText } from './row-text.js';
+import { needsKey, needsPayload, noMisses, readRow, type RowRecord, UNREAD } from './row.js';
 import type { CountedRow, SlotRows } from './slot-rows.js';
 
 export interface CounterParts {
@@ -29,12 +31,9 @@ export interface CounterParts {
   readonly control: Pick<SliceControl, 'checkSoon'>;
 }
 
-/** A match is counted, or has to leave as a record, or waits for its schema to be fetched. */
-export type Counted = 'counted' | 'declined' | 'pending';
-
 const CARRIAGE_RETURN = 0x0d;
 
-export class Counter {
+export class Counter implements MatchCounter {
   private readonly parts: CounterParts;
   private decoder: RecordDecoder | undefined;
   /** The rows of the open run. Those that slots didn't give are also in `byText`. */
@@ -53,7 +52,6 @@ export class Counter {
     return this.bytes >= RUN_BYTES_MAX;
   }
 
-  /** `isAsStored` says that the bytes are those of the program's current record. */
   take(bytes: Uint8Array, frame: Frame, isAsStored: boolean): Counted {
     // It may be too large to read, and the page knows how to say so.
     if (frame.frameEnd - frame.frameStart > PAYLOAD_BYTES_MAX) return 'declined';

@@ -5,7 +5,7 @@
  * Invariant: a value is JSON text, cut out of what `--json` prints. So it is the same in every codec, and is exact. Only
  * the times of `--csv` differ: they have the width of their type.
  */
-import { stringOf, textAt } from '../../core/json/text-at.js';
+import { textAt } from '../../core/json/text-at.js';
 import { TYPE_MEMBER } from '../../core/record/any.js';
 import type { Path } from '../../core/record/path.js';
 import { base64Of } from '../../segment/header-reply.js';
@@ -13,10 +13,8 @@ import { withFraction } from '../describe/padded-times.js';
 import type { LogRecord, Readable } from '../describe/record-decoder.js';
 import { headersByName, textOf, timeOf } from '../describe/record-text.js';
 import type { RowField, RowSpec } from '../plan/spec.js';
-import type { FieldMisses } from './counted-run.js';
-
-/** A value as JSON text for each field. Undefined if the record doesn't have it. */
-export type Row = readonly (string | undefined)[];
+import type { FieldMisses } from '../pages/plain-page.js';
+import type { Row } from './row-text.js';
 
 /** A record of a log, or a line, which has nothing but its payload and its offset. */
 export type RowRecord =
@@ -32,9 +30,6 @@ export interface DecodedParts {
 
 /** Stands for a payload that no field needs. */
 export const UNREAD: Pick<Readable, 'json' | 'names'> = { json: 'null', names: {} };
-
-/** Parts a row's values in its text. No JSON text has it, and none is empty, as a missing value is there. */
-const BETWEEN = '\0';
 
 export function needsPayload({ root, path }: RowField): boolean {
   return root === 'payload' || (root === 'record' && String(path[0]).startsWith('schema'));
@@ -59,22 +54,6 @@ export function readRow(spec: RowSpec, found: RowRecord, parts: DecodedParts, mi
     if (path[0] === 'time') return JSON.stringify(recordTime(record, spec.padsTimes));
     return textAt(JSON.stringify({ ...parts.names, partition, offset: record.offset }), path);
   });
-}
-
-/** Returns a text that equal rows share, even if their strings were written with different escapes. */
-export function rowText(row: Row): string {
-  return row
-    .map((json = '') => (json[0] === '"' && json.includes('\\') ? JSON.stringify(stringOf(json)) : json))
-    .join(BETWEEN);
-}
-
-export function rowOfText(text: string): Row {
-  return text.split(BETWEEN).map((json) => json || undefined);
-}
-
-/** Returns a copy that lets go of the longer text that a row's text was cut from. */
-export function keptText(text: string): string {
-  return Buffer.from(text).toString();
 }
 
 function payloadValue(payload: string, path: Path, misses: FieldMisses): string | undefined {

@@ -37,7 +37,7 @@ import { COLUMN_VALUE_BYTES_MAX } from '../columns/limits.js';
 import { ValueWriter } from '../columns/value-bytes.js';
 import type { RowSpec } from '../plan/spec.js';
 import { KNOWN_BYTES_MAX, KNOWN_ROWS_MAX } from './limits.js';
-import { rowText } from './row.js';
+import { rowText } from './row-text.js';
 
 export interface CountedRow {
   /** Its `rowText`. For a typed value it is undefined, until the caller has decoded one record with that value. */

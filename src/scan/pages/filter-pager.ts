@@ -23,7 +23,7 @@ import type { StopName } from '../../core/stop-names.js';
 import type { PageFault } from '../../wire/page.js';
 import type { ScanBudgets } from '../budgets.js';
 import type { CompiledFilterEntry } from '../compile/compile.js';
-import { runBytes } from '../count/counted-run.js';
+import { runBytes } from './plain-page.js';
 import type { Counter } from '../count/counter.js';
 import { addTo } from '../counters.js';
 import type { FactsOfFault } from '../fault-detail.js';

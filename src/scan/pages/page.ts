@@ -17,7 +17,7 @@ import { copyToPage } from '../../segment/copy-chunk.js';
 import { type FrameFormat, REPLY_FORMATS } from '../../segment/formats.js';
 import type { Frame } from '../../segment/frame.js';
 import type { ReplyBatches } from '../../segment/reply-format.js';
-import type { CountedRun } from '../count/counted-run.js';
+import type { CountedRun } from './plain-page.js';
 import type { PageBuffers } from './page-buffers.js';
 import type { ReplyForm, ScanSpec } from '../plan/spec.js';
 import type { OpenPageState } from '../task.js';

@@ -8,7 +8,6 @@
 import { type FrameFormat, REPLY_FORMATS } from '../../segment/formats.js';
 import type { RecordParts } from '../../segment/record-parts.js';
 import type { PageFrame } from '../../wire/page.js';
-import type { CountedRun } from '../count/counted-run.js';
 
 /** The counts, the stop and the continuation of a page (docs/contract/scan-protocol.md §1 "A page"). */
 export type PageFacts = Omit<PageFrame, 'frame' | 'v' | 'records' | 'offsets'>;
@@ -68,4 +67,42 @@ export function partsOf({ format, hasPayload, frame }: DeliveredRecord): RecordP
 /** Returns a record's time in microseconds, or 0 if it has none. Beyond 2^53 it is rounded. */
 export function timestampOf({ format, frame }: DeliveredRecord): number {
   return REPLY_FORMATS[format].timestampOf(frame);
+}
+
+/** The rows that lack a field's value for a reason that the user should hear of. */
+export interface FieldMisses {
+  /** The path leads into an `Any` that stayed packed. */
+  packed: number;
+  /** The path is like `headers.error.class`, and a header has those dots in its name. */
+  dotted: number;
+}
+
+/**
+ * What a scan that counts gives in place of its matches.
+ *
+ * Invariant: a run has all the matches from `from` to `to`, and no record in between is delivered. So a search treats
+ * it like one match: it can hold it, drop it and read its offsets again, and still counts each record once.
+ */
+export interface CountedRun {
+  /** A half-open range of offsets. */
+  readonly from: number;
+  readonly to: number;
+  /** The times of its matches. */
+  readonly lowestUs: number;
+  readonly highestUs: number;
+  readonly matched: number;
+  /** A line with the `rowText` of each row. One text crosses threads faster than many. A row may come twice. */
+  readonly rows: string;
+  /** The matches of each of those lines. */
+  readonly counts: Float64Array;
+  /** For each field. */
+  readonly misses: readonly FieldMisses[];
+}
+
+export function runBytes({ rows, counts }: CountedRun): number {
+  return rows.length + counts.byteLength;
+}
+
+export function forEachRow({ rows, counts }: CountedRun, take: (text: string, count: number) => void): void {
+  rows.split('\n').forEach((text, at) => take(text, counts[at]!));
 }

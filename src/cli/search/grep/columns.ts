@@ -4,17 +4,9 @@ import { stringOf, textAt } from '../../../core/json/text-at.js';
 import { csvCell } from '../../../core/safe-text.js';
 import { EXPRESSIONS } from '../../../filter/dialect/dialects.js';
 import { nearestWord } from '../../../filter/dialect/nearest-word.js';
-import { type CountedRun, type FieldMisses, forEachRow } from '../../../scan/count/counted-run.js';
-import {
-  type DecodedParts,
-  needsKey,
-  needsPayload,
-  noMisses,
-  readRow,
-  type Row,
-  rowOfText,
-  UNREAD,
-} from '../../../scan/count/row.js';
+import { type CountedRun, type FieldMisses, forEachRow } from '../../../scan/pages/plain-page.js';
+import { type DecodedParts, needsKey, needsPayload, noMisses, readRow, UNREAD } from '../../../scan/count/row.js';
+import { type Row, rowOfText } from '../../../scan/count/row-text.js';
 import type { RowField, RowSpec } from '../../../scan/plan/spec.js';
 import type { JsonRoot } from '../../input/json-form.js';
 import { pathsIn } from '../../option-flags.js';

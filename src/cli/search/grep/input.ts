@@ -4,7 +4,7 @@ import { hidesFields } from '../../../core/options/filter-options.js';
 import { brokenOf, type NamedFault, schemaMembers } from '../../../core/record/fault-advice.js';
 import { wasNotLookedUp } from '../../../core/record/not-looked-up.js';
 import { REASON_NAMES } from '../../../core/record/verdict.js';
-import type { CountedRun } from '../../../scan/count/counted-run.js';
+import type { CountedRun } from '../../../scan/pages/plain-page.js';
 import type { RowSpec } from '../../../scan/plan/spec.js';
 import type { SearchEnd, SearchProblem, SearchQuery } from '../../../search/query.js';
 import type { LeftOut } from '../../../wire/page.js';

@@ -3,9 +3,8 @@
  * rejected or bad. `-v` takes the rejected ones. Negating the expression would lose those whose truth is unknown.
  */
 import { Refusal, refuse } from '../../../core/error-codes.js';
-import type { CountedRun } from '../../../scan/count/counted-run.js';
 import { type LogRecord, undecodedOf } from '../../../scan/describe/record-decoder.js';
-import { type PlainPage, recordsOf } from '../../../scan/pages/plain-page.js';
+import { type CountedRun, type PlainPage, recordsOf } from '../../../scan/pages/plain-page.js';
 import type { ScanQuery } from '../../../scan/plan/query.js';
 import type { RowSpec } from '../../../scan/plan/spec.js';
 import type { FoundRecord, SearchEvent, SearchQuery } from '../../../search/query.js';

@@ -5,8 +5,8 @@
  * a new value is ranked as if it had occurred `error` times before, so a frequent value that comes late stays too.
  */
 import { stringOf } from '../../../core/json/text-at.js';
-import { type CountedRun, forEachRow } from '../../../scan/count/counted-run.js';
-import { keptText, type Row, rowOfText, rowText } from '../../../scan/count/row.js';
+import { type CountedRun, forEachRow } from '../../../scan/pages/plain-page.js';
+import { keptText, type Row, rowOfText, rowText } from '../../../scan/count/row-text.js';
 import { shown } from '../../terminal-text.js';
 
 /** Together about 50 MB of memory. */
