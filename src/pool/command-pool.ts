@@ -32,6 +32,12 @@ interface Job {
 /** A slice holds up the event loop. Nobody notices the first time, but a worker waits that long for its next task. */
 const OWN_SLICE_MS = { alone: 50, withWorkers: 8 } as const;
 
+/**
+ * A slice overruns by a step that it can't cut short, such as unpacking a large batch, and the next slice may have to
+ * repeat that step. So slices last this many `times` as long as a recent overrun, which `fades` with each task.
+ */
+const OVERRUN = { times: 8, fades: 0.8 } as const;
+
 /** This many workers would lose more by waiting for the own thread than its slices gain. It then only feeds them. */
 const FEEDS_FROM_WORKERS = 4;
 
@@ -43,6 +49,7 @@ export class CommandPool implements TaskPool {
   private readonly idle: TaskPool[] = [];
   private readonly closing = new AbortController();
   private failedStarts = 0;
+  private overrunMs = 0;
   private isTurnDue = false;
   private isBroken = false;
   /** The event loop's times at the end of the latest task. */
@@ -103,11 +110,16 @@ export class CommandPool implements TaskPool {
     const began = performance.eventLoopUtilization();
     const { active: otherMs, idle: idleMs } = performance.eventLoopUtilization(began, this.loop ?? began);
     const usage = process.cpuUsage();
-    const reply = this.runHere(task);
+    const sliceMs = Math.max(
+      OWN_SLICE_MS[this.workers.length > 0 ? 'withWorkers' : 'alone'],
+      OVERRUN.times * this.overrunMs,
+    );
+    const reply = this.runHere(task, sliceMs);
     const { user, system } = process.cpuUsage(usage);
     this.loop = performance.eventLoopUtilization();
     // Waiting for a processor is no reason for more threads.
     const taskMs = Math.min(this.loop.active - began.active, (user + system) / 1000);
+    this.overrunMs = Math.max(taskMs - sliceMs, OVERRUN.fades * this.overrunMs);
     const room = workersMax(threads, processors) - this.starts.length;
     const wanted = Math.min(room, demand.after({ taskMs, otherMs, idleMs, waiting: this.jobs.length }));
     for (let added = 0; added < wanted; added++) this.starts.push(this.addWorker());
@@ -115,10 +127,10 @@ export class CommandPool implements TaskPool {
   }
 
   /** A slice's state and pages change hands anyway. Other tasks are rare, and rely on being copied as for a worker. */
-  private runHere(task: WorkerTask): WorkerReply<unknown> {
+  private runHere(task: WorkerTask, sliceMs: number): WorkerReply<unknown> {
     const { runHere } = this.options;
     if (task.kind !== 'slice') return structuredClone(runHere(structuredClone(task)));
-    const timeMaxMs = Math.min(task.bounds.timeMaxMs, OWN_SLICE_MS[this.workers.length > 0 ? 'withWorkers' : 'alone']);
+    const timeMaxMs = Math.min(task.bounds.timeMaxMs, sliceMs);
     return runHere({ ...task, bounds: { ...task.bounds, timeMaxMs } });
   }
 

@@ -6,19 +6,29 @@
 /** One function of each kind. Their constructors and `eval` are all that the language has to compile a string. */
 const KINDS = [function () {}, async function () {}, function* () {}, async function* () {}];
 
-/** From now on they throw an `EvalError` on this thread, as they do under the flag. */
-export function forbidCodeFromStrings(): void {
-  for (const kind of KINDS) disarm(Object.getPrototypeOf(kind), 'constructor');
-  disarm(globalThis, 'eval');
-  Object.defineProperty(globalThis, 'Function', { value: Function.prototype.constructor });
+const COMPILERS = [
+  ...KINDS.map((kind) => compilerAt(Object.getPrototypeOf(kind), 'constructor')),
+  compilerAt(globalThis, 'Function'),
+  compilerAt(globalThis, 'eval'),
+];
+
+/** They throw an `EvalError` on this thread, as they do under the flag, until the returned function is called. */
+export function forbidCodeFromStrings(): () => void {
+  const standIns = new Map(COMPILERS.map(({ real }) => [real, standInFor(real)]));
+  for (const { holder, key, real } of COMPILERS) Object.defineProperty(holder, key, { value: standIns.get(real) });
+  return () => {
+    for (const { holder, key, real } of COMPILERS) Object.defineProperty(holder, key, { value: real });
+  };
 }
 
-function disarm(holder: object, key: string): void {
-  const { name, prototype } = Reflect.get(holder, key);
+function compilerAt(holder: object, key: string): { holder: object; key: string; real: FunctionConstructor } {
+  return { holder, key, real: Reflect.get(holder, key) };
+}
+
+function standInFor({ name, prototype }: FunctionConstructor): () => never {
   const standIn = function (): never {
     throw new EvalError('Code generation from strings disallowed for this context');
   };
   // With these, `instanceof Function` and `constructor.name` work as before.
-  Object.defineProperties(standIn, { name: { value: name }, prototype: { value: prototype } });
-  Object.defineProperty(holder, key, { value: standIn });
+  return Object.defineProperties(standIn, { name: { value: name }, prototype: { value: prototype } });
 }

@@ -6,12 +6,11 @@ import { usableProcessors } from './processors.js';
 import type { PoolOptions, TaskPool } from './scan-pool.js';
 import { type Outlook, WorkerDemand } from './worker-demand.js';
 
-/** From here on, the calling thread can't make code out of strings. */
+/** Until the pool is closed, the calling thread can't make code out of strings. */
 export function startOnOwnThread(options: PoolOptions, outlook: Outlook): TaskPool {
-  forbidCodeFromStrings();
   // Without `turns`, no slice goes on past its bounds.
   const { turns: _turns, ...setup } = options.setup;
-  return new CommandPool({
+  const pool = new CommandPool({
     threads: options.workers,
     processors: usableProcessors(),
     demand: new WorkerDemand(outlook),
@@ -19,4 +18,6 @@ export function startOnOwnThread(options: PoolOptions, outlook: Outlook): TaskPo
     startWorker: async (signal) => (await import('./scan-pool.js')).ScanPool.startOne(options, signal),
     onFault: options.onFault,
   });
+  const allowCode = forbidCodeFromStrings();
+  return { run: (...request) => pool.run(...request), close: () => pool.close().finally(allowCode) };
 }

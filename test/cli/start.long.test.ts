@@ -14,13 +14,17 @@ const cwd = newFolder();
 writeFileSync(join(cwd, 'few.ndjson'), '{"a":1}\n{"a":2}\n');
 writeFileSync(
   join(cwd, 'watch.cjs'),
-  `let workers = 0;
+  `let workers = 0, compilers;
   process.on('worker', () => workers++);
-  if (require('node:worker_threads').isMainThread) process.on('exit', () => {
+  const write = process.stdout.write.bind(process.stdout);
+  process.stdout.write = (...given) => {
     const kinds = [() => {}, async () => {}, function* () {}, async function* () {}];
-    const compilers = [eval, Function, ...kinds.map((kind) => kind.constructor)].filter((compile) => {
+    compilers ??= [eval, Function, ...kinds.map((kind) => kind.constructor)].filter((compile) => {
       try { return compile('1'); } catch { return false; }
     }).length;
+    return write(...given);
+  };
+  if (require('node:worker_threads').isMainThread) process.on('exit', () => {
     console.error(JSON.stringify({ workers, compilers, loaded: [Object.keys(require.cache), process.moduleLoadList].join() }));
   });`,
 );
