@@ -9,6 +9,7 @@ import { KafkaClient } from '../../test/support/kafka/kafka-broker-client.js';
 import { startKafkaBroker } from '../../test/support/kafka/kafka-broker.js';
 import { MockRegistry } from '../../test/support/mock-registry.js';
 import { type Order, ORDER_SCHEMAS, orderAt } from '../datasets/orders.js';
+import { producePairs } from './produce-pairs.js';
 
 /** It is plain data, so that another process can use the stage. */
 export interface Stage {
@@ -37,8 +38,8 @@ const TOPICS: Readonly<Record<string, Topic>> = {
   'orders-lz4': { codec: 'json', setting: 'compression.codec=lz4' },
   'orders-single': { codec: 'json', partitions: 1 },
   'orders-zstd': { codec: 'json', setting: 'compression.codec=zstd' },
-  'orders-pairs': { codec: 'json', setting: 'batch.num.messages=2' },
 };
+const PAIRS_TOPIC = 'orders-pairs';
 /** Full batches, of the size that Kafka's Java producer makes. */
 const PRODUCER = ['batch.size=16384', 'linger.ms=1000'];
 /** It ends each record in kcat's input. A binary payload may contain any single byte. */
@@ -71,6 +72,7 @@ export async function withStage(
       registry.add(id, text, [], type, { subject: `orders-${codec}-value` });
     await Promise.all([createTopics(stage), writeFiles(stage, folder)]);
     await fillTopics(stage, folder);
+    await fillPairs(stage);
     await use(stage);
   } finally {
     await Promise.all([broker.stop(), registry.stop()]);
@@ -83,6 +85,7 @@ async function createTopics(stage: Stage): Promise<void> {
   try {
     for (const [name, { partitions = stage.partitions }] of Object.entries(TOPICS))
       await client.createTopic(name, {}, partitions);
+    await client.createTopic(PAIRS_TOPIC, {}, stage.partitions);
   } finally {
     await client.stop();
   }
@@ -107,6 +110,14 @@ async function writeFiles({ records, largeFile, smallFile }: Stage, folder: stri
     // The broker stands still unless this process reads its log.
     await setImmediate();
   }
+}
+
+function fillPairs(stage: Stage): Promise<void> {
+  console.error(`Filling kafka://${stage.broker}/${PAIRS_TOPIC}`);
+  return producePairs(stage, PAIRS_TOPIC, (index) => {
+    const order = orderAt(index);
+    return { key: order.customer.id, value: JSON.stringify(order) };
+  });
 }
 
 function keyOf(order: Order): string {

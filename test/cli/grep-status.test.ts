@@ -96,7 +96,7 @@ it('the line stays away after output, until the terminal is known to have it', (
   at(1.3).reachInFile(20);
   expect(line()).toBe('');
   at(1.3).resume();
-  expect(line()).toContain('(20%)');
+  expect(line()).toContain('(20%, 2 s left)');
 });
 
 it.each([
