@@ -3,8 +3,8 @@
  * one with the same CRC. Folding needs only XOR.
  *
  * A CRC is a remainder, so subtracting multiples of its polynomial doesn't change it. One such multiple is
- * x^209 + x^144 + x^54 + x^39 + x^14 + 1, and it remains one if x represents a 32-bit word. So the first word can be
- * dropped if it is added to the words 65, 155, 170, 195 and 209 places later. This repeats until 209 words are left.
+ * x^209 + x^144 + x^54 + x^39 + x^14 + 1, and it remains one if x represents a byte. So the first byte can be dropped if
+ * it is added to the bytes 65, 155, 170, 195 and 209 places later. This repeats until about 209 bytes are left.
  *
  * Up to 15 bytes past the span may be loaded, but they never affect the result.
  */
@@ -14,11 +14,10 @@ const POLYNOMIAL: u32 = 0x82f63b78;
 /** A CRC starts by inverting the first four bytes, and ends by inverting the result. */
 const INVERT: u32 = 0xffffffff;
 
-const WORD: usize = 4;
-const SPAN: usize = 209 * WORD;
+const SPAN: usize = 209;
 /** Folding a shorter span saves no time. */
-const FOLD_BYTES_MIN: usize = SPAN + 400;
-/** The region holds the last 209 dropped words, then the block that is being dropped. The block is aligned. */
+const FOLD_BYTES_MIN: usize = SPAN + 100;
+/** The region holds the last 209 dropped bytes, then the block that is being dropped. The block is aligned. */
 const BLOCK_AT: usize = (FOLD_AT + SPAN + 63) & ~63;
 const DROPPED_AT: usize = BLOCK_AT - SPAN;
 const BLOCK_BYTES: usize = (FOLD_AT + FOLD_BYTES - BLOCK_AT) & ~15;
@@ -37,7 +36,7 @@ export function crc32c(from: usize, end: usize): u32 {
   if (end - from < FOLD_BYTES_MIN) return divide(from, end, INVERT) ^ INVERT;
   const kept = from + ((end - from - SPAN) & ~15);
   memory.fill(DROPPED_AT, 0, SPAN);
-  // This word is added to the first one and to no other.
+  // These four bytes are added to the first four and to no others.
   store<u32>(DROPPED_AT, INVERT);
   while (from < kept) {
     const bytes = min(kept - from, BLOCK_BYTES);
@@ -51,13 +50,18 @@ export function crc32c(from: usize, end: usize): u32 {
   return divide(folded, folded + end - kept, 0) ^ INVERT;
 }
 
-/** Copies words to `to`, and adds to each the five dropped words that reach it. */
+/** Copies bytes to `to`, and adds to each the five dropped bytes that reach it. */
 function addDropped(to: usize, from: usize, bytes: usize): void {
+  let earlier = v128.load(BLOCK_AT - 80);
   for (let at: usize = 0; at < bytes; at += 16) {
-    const first = v128.xor(v128.load(from + at), v128.load(at, DROPPED_AT));
-    const second = v128.xor(v128.load(at, DROPPED_AT + 14 * WORD), v128.load(at, DROPPED_AT + 39 * WORD));
-    const third = v128.xor(v128.load(at, DROPPED_AT + 54 * WORD), v128.load(at, DROPPED_AT + 144 * WORD));
+    // PERF: a load from 65 places back would span two stores that are still under way, and wait for both.
+    const later = v128.load(at, BLOCK_AT - 64);
+    const nearest = i8x16.shuffle(earlier, later, 15, 16, 17, 18, 19, 20, 21, 22, 23, 24, 25, 26, 27, 28, 29, 30);
+    const first = v128.xor(v128.load(from + at), v128.load(at, BLOCK_AT - 209));
+    const second = v128.xor(v128.load(at, BLOCK_AT - 195), v128.load(at, BLOCK_AT - 170));
+    const third = v128.xor(v128.load(at, BLOCK_AT - 155), nearest);
     v128.store(to + at, v128.xor(v128.xor(first, second), third));
+    earlier = later;
   }
 }
 
