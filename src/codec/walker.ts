@@ -3,6 +3,7 @@
  * filters need. Each codec has one that uses the WebAssembly kernel. The adapter serves all codecs without it.
  */
 import type { CodecName } from '../core/codecs.js';
+import type { SchemaValidator } from '../core/kernel.js';
 import type { MeaningTable } from '../core/record/meaning.js';
 import type { SchemaHeaders } from '../core/record/schema-headers.js';
 import type { Slots } from '../core/record/slots.js';
@@ -58,6 +59,8 @@ export interface PayloadWalker {
   readonly packed?: PackedParts | undefined;
   /** Only a walker that reads payloads in batches has one. */
   readonly rowJudge?: RowJudge | undefined;
+  /** Only a walker with schemas has one, and only if the kernel reads all its payloads without help. */
+  readonly validator?: SchemaValidator | undefined;
   /** Says that the caller is about to overwrite the slots, so that no walker trusts what it has read ahead. */
   lendSlots?(): void;
   /** Returns NO_REASON, or else MALFORMED, TOO_LARGE or TOO_DEEP, with the precedence that the contract defines. */

@@ -254,6 +254,14 @@ class BatchMemory {
 export interface Prefilter {
   /** For PREFILTER_AT, or null while the prefilter is off. An image never changes; it is replaced. */
   readonly image: Uint8Array | null;
+  /** The walker whose schemas the image refers to, if it does. */
+  readonly validator?: SchemaValidator | undefined;
+}
+
+/** Lets the prefilter validate payloads with the schemas of a walker. */
+export interface SchemaValidator {
+  /** Puts the walker's image into the kernel, unless it is there. */
+  loadImage(): void;
 }
 
 /** The image of no prefilter. */
@@ -298,6 +306,7 @@ export class Kernel {
 
   /** Call it before the kernel makes frames or sifts rows. */
   usePrefilter(prefilter: Prefilter | null): void {
+    prefilter?.validator?.loadImage();
     const image = prefilter?.image ?? NO_FORMATS;
     if (image === this.#prefilterImage) return;
     new Uint8Array(this.buffer, this.exports.PREFILTER_AT.value, this.exports.PREFILTER_BYTES.value).set(image);

@@ -70,6 +70,7 @@ export class StageClock {
 class TimedWalker implements PayloadWalker {
   readonly slots: Slots;
   readonly rowJudge: RowJudge | undefined;
+  readonly validator: PayloadWalker['validator'];
   readonly meanings: NonNullable<PayloadWalker['meanings']>;
   private readonly walker: PayloadWalker;
   private readonly stages: StageClock;
@@ -80,6 +81,7 @@ class TimedWalker implements PayloadWalker {
     this.slots = walker.slots;
     this.meanings = walker.meanings ?? [];
     this.rowJudge = walker.rowJudge;
+    this.validator = walker.validator;
   }
 
   get memberOrder(): PayloadWalker['memberOrder'] {

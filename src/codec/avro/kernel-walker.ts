@@ -6,7 +6,7 @@
  *
  * Invariant: if another walker has used the kernel, this one reloads its image before it walks or writes a tape.
  */
-import type { Kernel } from '../../core/kernel.js';
+import type { Kernel, SchemaValidator } from '../../core/kernel.js';
 import { DEPTH_CEILING } from '../../core/limits/limits.js';
 import type { MeaningTable } from '../../core/record/meaning.js';
 import type { Path } from '../../core/record/path.js';
@@ -26,6 +26,7 @@ import type { AvroSchema } from './schema.js';
 
 export class AvroKernelWalker extends KernelWalker {
   readonly meanings: MeaningTable['meanings'];
+  readonly validator: SchemaValidator | undefined;
   private readonly image: Uint8Array;
   private readonly imageRegion: Uint8Array;
   private readonly names: NameTable;
@@ -46,20 +47,23 @@ export class AvroKernelWalker extends KernelWalker {
     const slots = new Slots(count, fits ? { buffer: kernel.buffer, at: AVRO_SLOTS_AT.value, rows: 1 } : undefined);
     super(kernel, new Adapter(paths, limits, schemas.map(avroDecoder), slots, plan.types.meanings));
     this.meanings = plan.types.meanings.meanings;
+    this.validator = fits ? this : undefined;
     this.image = image;
     this.imageRegion = new Uint8Array(kernel.buffer, AVRO_IMAGE_AT.value, AVRO_IMAGE_BYTES.value);
     this.names = plan.types.names;
   }
 
+  loadImage(): void {
+    if (this.kernel.avroOwner === this) return;
+    this.imageRegion.set(this.image);
+    this.kernel.avroOwner = this;
+  }
+
   protected walkInKernel(start: number, end: number): Reason {
-    const { kernel } = this;
-    if (kernel.avroOwner !== this) {
-      this.imageRegion.set(this.image);
-      kernel.avroOwner = this;
-    }
+    this.loadImage();
     this.start = start;
     this.end = end;
-    return kernel.exports.walkAvro(start, end, this.schema) as Reason;
+    return this.kernel.exports.walkAvro(start, end, this.schema) as Reason;
   }
 
   protected unescapeInKernel(start: number, end: number): number {

@@ -5,7 +5,7 @@
  *
  * Invariant: if another walker has used the kernel, this one reloads its image before it walks or writes a tape.
  */
-import type { Kernel } from '../../core/kernel.js';
+import type { Kernel, SchemaValidator } from '../../core/kernel.js';
 import { MeaningTable } from '../../core/record/meaning.js';
 import type { Path } from '../../core/record/path.js';
 import { Slots } from '../../core/record/slots.js';
@@ -23,6 +23,7 @@ import type { ProtobufSchema } from './schema.js';
 
 export class ProtobufKernelWalker extends KernelWalker {
   readonly meanings: MeaningTable['meanings'];
+  readonly validator: SchemaValidator | undefined;
   readonly memberOrder = 'by_name_start';
   packed: PackedParts | undefined;
   private readonly limits: DecoderLimits;
@@ -59,6 +60,7 @@ export class ProtobufKernelWalker extends KernelWalker {
     this.unpacking = schemas.map((schema) =>
       limits.isTyped === true && mayMeetAny(schema.root, reads, limits.entryLists) ? schema : null,
     );
+    this.validator = image !== null && this.unpacking.every((schema) => schema === null) ? this : undefined;
     this.image = image;
     this.imageRegion = new Uint8Array(buffer, exports.PROTOBUF_IMAGE_AT.value, exports.PROTOBUF_IMAGE_BYTES.value);
     this.keyText = new Uint8Array(buffer, exports.PROTOBUF_KEY_AT.value, exports.PROTOBUF_KEY_BYTES.value);
@@ -75,15 +77,17 @@ export class ProtobufKernelWalker extends KernelWalker {
     return decoded === undefined ? NO_REASON : this.adapt(decoded);
   }
 
+  loadImage(): void {
+    if (this.kernel.protobufOwner === this) return;
+    this.imageRegion.set(this.image!.bytes);
+    this.kernel.protobufOwner = this;
+  }
+
   protected walkInKernel(start: number, end: number): Reason {
-    const { kernel } = this;
-    if (kernel.protobufOwner !== this) {
-      this.imageRegion.set(this.image!.bytes);
-      kernel.protobufOwner = this;
-    }
+    this.loadImage();
     this.start = start;
     this.end = end;
-    const reason = kernel.exports.walkProtobuf(start, end, this.schema) as Reason;
+    const reason = this.kernel.exports.walkProtobuf(start, end, this.schema) as Reason;
     const twins = this.image!.twins[this.schema]!;
     for (let at = 0; at < twins.length; at++) this.slots.take(twins[at]!.slot, this.slots, twins[at]!.filled);
     return reason;

@@ -42,6 +42,8 @@ export interface Payload {
   readonly named: Pick<SchemaReading, 'id' | 'findId' | 'typeName' | 'lacksSchemas'> | null;
   /** Returns null if the current record has no payload, is foreign, or has headers or a schema that can't be read. */
   format(): PayloadFormat | null;
+  /** Returns the walk for the schema of a payload format. */
+  walkOf(schema: FamilySchema): Walk | null;
   /** True if the payload is loaded, and has ciphertext there. */
   isEncrypted(read: ValueRead): boolean;
   /** True if the payload was read, and is compressed. */
@@ -133,7 +135,8 @@ export function payloadSources<Schema extends FamilySchema>(
         const isCompressed = (): boolean => compressedSerial === record.serial;
         const packed = (): PackedParts | undefined =>
           isCompressed() ? COMPRESSED : source.isReady && !record.isPayloadNull ? values.packed : undefined;
-        payloads.set(key, { source, slots, values, named, format, isEncrypted, isCompressed, packed });
+        const walkOf = (schema: Schema): Walk | null => walks.of(schema);
+        payloads.set(key, { source, slots, values, named, format, walkOf, isEncrypted, isCompressed, packed });
       }
     }
   }

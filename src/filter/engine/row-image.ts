@@ -87,7 +87,8 @@ function toldApart(equalities: readonly (readonly Equality[])[]): boolean[] {
   return gathered.map((own) => own.some(({ size }) => size > ROW_LITERALS_MAX));
 }
 
-function mayFault(predicate: Predicate): boolean {
+/** False if no valid payload can make the predicate fault, however large its values are. */
+export function mayFault(predicate: Predicate): boolean {
   let found = false;
   forEachLeaf(predicate, (leaf) => {
     if (leaf.node === 'expression') found ||= expressionMayFault(leaf);

@@ -74,6 +74,9 @@ const CALL_BYTES: usize = 8;
 const STACK_LEVELS: i32 = 130;
 const STACK_AT: usize = memory.data(STACK_LEVELS * 24, 16);
 
+/** Enough for a boolean in three nested records. */
+const USUAL_VALUES_PER_BYTE_MAX: i32 = 4;
+
 /** The most values that the current datum may have. */
 let budget: i32 = 0;
 
@@ -86,6 +89,17 @@ export function walkAvro(start: i32, end: i32, schema: i32): i32 {
   if (end - start > budget) return TOO_LARGE;
   openRow(AVRO_SLOTS_AT, 1, slotCount(), 0);
   return run(entryOf(schema), READ_BUFFER_AT + <usize>start, READ_BUFFER_AT + <usize>end);
+}
+
+/**
+ * Validates the datum at the addresses `start`…`end` for the prefilter, and spoils the slots. Values can take no bytes,
+ * and the host can't check its clock meanwhile, so a datum with very many for its size gives false too.
+ */
+export function isClearlyAvro(start: usize, end: usize, schema: i32): bool {
+  const bytes = <i32>(end - start);
+  budget = min(budgetFor(bytes), USUAL_VALUES_PER_BYTE_MAX * bytes);
+  openRow(AVRO_SLOTS_AT, 1, slotCount(), 0);
+  return bytes <= budget && run(entryOf(schema), start, end) == NO_REASON;
 }
 
 function run(entry: usize, start: usize, end: usize): i32 {

@@ -9,13 +9,16 @@
  *     head      payload formats u32 (0 turns the prefilter off) | depth to validate to u32, or 0 | most payload bytes u32 |
  *               most header bytes u32 | clause for the header block u32 | length of its shortest number u32 | unused × 8
  *     payload format  allowed bytes after the prefix, a bit each × 32 | first clause u32 | second clause u32 | length of the prefix
- *               u32 | length of the naming headers u32 | prefix × 80 | naming headers × 256
+ *               u32 | length of the naming headers u32 | encoding u32 | index of the schema in that codec's image u32 |
+ *               prefix × 80 | naming headers × 256
  */
+import { isClearlyAvro } from '../avro/avro';
 import { copySpan } from '../byte-spans';
 import { FRAME_END_AT, MARKS_AT, PAYLOAD_END_AT, PAYLOAD_START_AT } from '../frames';
 import { isEntry } from '../headers';
 import { hasBackslash, mapPayload } from '../json/json-bitmaps';
 import { NAMES_AT, PREFILTER_AT, READ_BUFFER_AT } from '../layout';
+import { isClearlyProtobuf } from '../protobuf/protobuf';
 import { mayHide, mayShow } from './clauses';
 import { mayBeCompressed } from './compressed';
 
@@ -23,10 +26,14 @@ import { mayBeCompressed } from './compressed';
 export const MARK_RULED_OUT: u8 = 16;
 
 const FORMATS: usize = PREFILTER_AT + 32;
-const FORMAT_BYTES: usize = 384;
-const PREFIX: usize = 48;
-const NAMES: usize = 128;
+const FORMAT_BYTES: usize = 392;
+const PREFIX: usize = 56;
+const NAMES: usize = 136;
 const NAMES_BYTES_MAX: usize = 256;
+
+// Encodings with a schema: `src/filter/engine/prefilter/image.ts`.
+const AVRO: u32 = 1;
+const PROTOBUF: u32 = 2;
 
 /** One in so many records that aren't validated is let through, so that a wrong codec shows. */
 const SAMPLE_EVERY: u32 = 1024;
@@ -74,6 +81,9 @@ export function rulesOut(payload: usize, end: usize, headers: usize, headersEnd:
   if (depth == 0)
     return !mayHide(clause, payload, end) && !mayBeCompressed(payload, end) && ++unvalidated % SAMPLE_EVERY != 0;
   const datum = payload + <usize>load<u32>(format, 40);
+  const encoding = load<u32>(format, 48);
+  if (encoding == AVRO) return isClearlyAvro(datum, end, load<i32>(format, 52));
+  if (encoding == PROTOBUF) return isClearlyProtobuf(datum, end, load<i32>(format, 52));
   // Only some filters allow NaN, so a record that has one is left to them.
   if ((load<u8>(datum) & 0xdf) != 0x5b || !mapPayload(datum, end, depth, false)) return false;
   return !hasBackslash || !mayHide(clause, payload, end);

@@ -64,20 +64,31 @@ let hasDoubt: bool = false;
  * after filling the slots.
  */
 export function walkProtobuf(start: i32, end: i32, schema: i32): i32 {
-  if (end - start > header().payloadBytesMax) return TOO_LARGE;
-  const root = load<ImagePlace>(header().roots + ((<usize>schema) << 2));
-  const from = READ_BUFFER_AT + <usize>start;
-  const limit = READ_BUFFER_AT + <usize>end;
-  beginChains(from, limit);
-  begin(root, ROOT);
-  hasDoubt = false;
-  const reason = run(root.message, from, limit);
+  const root = rootOf(schema);
+  const reason = walkFields(root, READ_BUFFER_AT + <usize>start, READ_BUFFER_AT + <usize>end);
   if (reason != NO_REASON) return reason;
   if (hasDoubt && !isSoundPayload(root)) return MALFORMED;
   openRow(PROTOBUF_SLOTS_AT, 1, header().slotCount, 0);
   if (root.slot >= 0) capture(root, ROOT, root.slot);
   fillBelow(root);
   return NO_REASON;
+}
+
+/** Validates the message at the addresses `start`…`end` for the prefilter. It gives false in doubt. */
+export function isClearlyProtobuf(start: usize, end: usize, schema: i32): bool {
+  return walkFields(rootOf(schema), start, end) == NO_REASON && !hasDoubt;
+}
+
+function rootOf(schema: i32): ImagePlace {
+  return load<ImagePlace>(header().roots + ((<usize>schema) << 2));
+}
+
+function walkFields(root: ImagePlace, start: usize, end: usize): i32 {
+  if (<i32>(end - start) > header().payloadBytesMax) return TOO_LARGE;
+  beginChains(start, end);
+  begin(root, ROOT);
+  hasDoubt = false;
+  return run(root.message, start, end);
 }
 
 function run(root: ImageMessage, start: usize, end: usize): i32 {

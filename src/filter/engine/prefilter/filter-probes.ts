@@ -6,9 +6,11 @@ import { MALFORMED, type Reason, TOO_DEEP, UNKNOWN_SCHEMA } from '../../../core/
 import { forEachLeaf, limitsFor, type LoweredFilter, sourcesOf } from '../../ir.js';
 import type { SearchInput } from '../../term.js';
 import { readsBelow } from '../../term-reads.js';
-import type { ProgramDeps } from '../deps.js';
+import type { FamilySchema, ProgramDeps } from '../deps.js';
+import type { Walk } from '../payload-values.js';
 import type { Payload } from '../payloads.js';
 import type { ProgramRecord } from '../record.js';
+import { mayFault } from '../row-image.js';
 import type { PayloadFormat } from './payload-format.js';
 import { type Clause, clausesOf } from './clauses.js';
 import { CLAUSES_MAX, OBVIOUS_SEARCH_BYTES_MAX, PROBES_MAX } from './limits.js';
@@ -27,6 +29,7 @@ export class FilterProbes {
   readonly searches: SearchInput[] = [];
   readonly inHeaders: readonly Probe[];
   private readonly payload: Payload;
+  private readonly mayFault: boolean;
   private readonly reads: readonly ValueRead[];
   private readonly record: ProgramRecord;
   private readonly deps: ProgramDeps;
@@ -41,6 +44,7 @@ export class FilterProbes {
       .sort((one, other) => rankOf(one) - rankOf(other))
       .slice(0, CLAUSES_MAX);
     this.payload = payload;
+    this.mayFault = mayFault(filter.root);
     this.reads = readsBelow(filter.root).filter(({ part }) => part === 'payload');
     this.record = record;
     this.deps = deps;
@@ -62,6 +66,14 @@ export class FilterProbes {
     const format = this.payload.format();
     const encrypted = format?.encrypted;
     return encrypted && this.reads.some((read) => encrypted(read) !== undefined) ? null : format;
+  }
+
+  /**
+   * Returns the walk that finds every fault that counts in payloads of this schema, or null if there is none. A datum's
+   * size doesn't bound the work of an expression, because one byte may stand for a long symbol or many defaults.
+   */
+  validatingWalk(schema: FamilySchema): Walk | null {
+    return this.validates && this.mayFault ? null : this.payload.walkOf(schema);
   }
 
   /**

@@ -1,11 +1,14 @@
 /** Writes what the kernel's prefilter reads. `workers/kernel/prefilter/` has the layouts. */
+import type { SchemaFamily } from '../../../codec/value.js';
 import { type Encoding, hidersOf, type Probe } from './probes.js';
 
 const HEAD_BYTES = 32;
-const FORMAT_BYTES = 384;
-const PREFIX = 48;
-const NAMES = 128;
+const FORMAT_BYTES = 392;
+const PREFIX = 56;
+const NAMES = 136;
 export const PREFIX_BYTES_MAX = NAMES - PREFIX;
+
+const FAMILY_CODES: Readonly<Record<SchemaFamily, number>> = { avro: 1, protobuf: 2 };
 
 const TABLES = 16;
 const ESCAPES = 112;
@@ -34,6 +37,8 @@ export interface ApprovedFormat {
   readonly allows: readonly boolean[];
   /** One or two, from `clauseImage`. */
   readonly clauses: readonly Uint8Array[];
+  /** The schema to validate with, by its index in the walker's list. Without one, payloads are validated as JSON. */
+  readonly schema?: { readonly family: SchemaFamily; readonly index: number } | undefined;
 }
 
 export function prefilterImage(head: PrefilterHead, approved: readonly ApprovedFormat[]): Uint8Array {
@@ -54,10 +59,11 @@ export function prefilterImage(head: PrefilterHead, approved: readonly ApprovedF
   words.set([approved.length, depthMax, payloadBytesMax, headerBytesMax, placeOf(headerClause), numberLengthMin]);
   // The kernel takes the first that fits, and a payload format without a prefix may fit all.
   const ordered = approved.toSorted((one, other) => other.prefix.length - one.prefix.length);
-  for (const [index, { names, prefix, allows, clauses }] of ordered.entries()) {
+  for (const [index, { names, prefix, allows, clauses, schema }] of ordered.entries()) {
     const at = HEAD_BYTES + index * FORMAT_BYTES;
     for (let byte = 0; byte < 256; byte++) if (allows[byte]) image[at + (byte >> 3)]! |= 1 << (byte & 7);
     words.set([placeOf(clauses[0]), placeOf(clauses[1]), prefix.length, names.length], at / 4 + 8);
+    if (schema !== undefined) words.set([FAMILY_CODES[schema.family], schema.index], at / 4 + 12);
     image.set(prefix, at + PREFIX);
     image.set(names, at + NAMES);
   }

@@ -5,8 +5,10 @@
  * of their payloads shows which clauses and bytes are rare. It rests while it rules out too few records, or while the
  * filters decide without reading payloads. All that may outlive a scan, since it changes no verdict.
  */
-import type { Kernel, Prefilter } from '../../../core/kernel.js';
+import type { Kernel, Prefilter, SchemaValidator } from '../../../core/kernel.js';
 import { SoughtText } from '../../text/sought-text.js';
+import type { FamilySchema } from '../deps.js';
+import type { Walk } from '../payload-values.js';
 import { COUNT_MASK, type ProgramRecord } from '../record.js';
 import type { PayloadFormat } from './payload-format.js';
 import type { FilterProbes } from './filter-probes.js';
@@ -41,6 +43,7 @@ interface Plan {
 
 export class PassPrefilter implements Prefilter {
   image: Uint8Array | null = null;
+  validator: SchemaValidator | undefined;
   /** True if the records that it rules out were validated. */
   readonly validates: boolean;
   private readonly filters: readonly FilterProbes[];
@@ -86,6 +89,7 @@ export class PassPrefilter implements Prefilter {
     this.readsBefore = this.record.payloadReads;
     if (this.isAwake) return;
     this.image = null;
+    this.validator = undefined;
     this.approved.clear();
     this.plans = new WeakMap();
   }
@@ -102,7 +106,9 @@ export class PassPrefilter implements Prefilter {
     const key = `${names.join()} ${prefix.join()}`;
     if (approved.has(key) || prefix.length > PREFIX_BYTES_MAX) return false;
     const choices = this.filters.map((filter, at) => filter.clausesIn(formats[at]!));
-    if (choices.some((clauses) => clauses.length === 0) || (this.validates && encoding !== 'json')) return false;
+    if (choices.some((clauses) => clauses.length === 0)) return false;
+    const walk = this.validates && schema !== undefined ? this.validatingWalk(schema) : undefined;
+    if (this.validates && encoding !== 'json' && walk === undefined) return false;
     const plan = this.plans.get(schema ?? this) ?? { sample: [] };
     this.plans.set(schema ?? this, plan);
     if (plan.clauses === undefined) {
@@ -114,9 +120,21 @@ export class PassPrefilter implements Prefilter {
     }
     if (plan.clauses.length === 0) return false;
     const allows = formats[0]!.allows.map((_, byte) => formats.every((format) => format.allows[byte]));
-    approved.set(key, { names, prefix, allows, clauses: plan.clauses });
+    const inKernel = schema && walk && { family: schema.family, index: walk.schema };
+    approved.set(key, { names, prefix, allows, clauses: plan.clauses, schema: inKernel });
+    this.validator ??= walk?.walker.validator;
     this.image = prefilterImage((this.head ??= headOf(this.filters, this.validates)), [...approved.values()]);
     return true;
+  }
+
+  /**
+   * Returns the walk with which the kernel can validate a schema's payloads for all filters. The kernel holds the image
+   * of one walker, so the first whose sample is full is used until the prefilter rests.
+   */
+  private validatingWalk(schema: FamilySchema): Walk | undefined {
+    const [walk, ...others] = this.filters.map((filter) => filter.validatingWalk(schema));
+    if (walk?.walker.validator === undefined || others.some((other) => other !== walk)) return undefined;
+    return this.validator === undefined || this.validator === walk.walker.validator ? walk : undefined;
   }
 
   /** Returns the record's payload format for each filter, or null unless all read it in the same way. */
