@@ -130,6 +130,8 @@ let tasks = 0;
 
 /** A worker, and a main thread that answers its questions about schemas. */
 export class TrialWorker {
+  /** The pairs of a record and a filter that the prefilter has spared its scans. */
+  ruledOut = 0;
   private readonly runner: SliceRunner;
   private readonly registry: World['registry'];
   private readonly asked = new Set<SchemaName>();
@@ -146,7 +148,11 @@ export class TrialWorker {
       schemaOptions: { hasRegistry: registry !== undefined, idBytes: 4, origin: '' },
     });
     const run = this.runner.run.bind(this.runner);
-    this.runner.run = (task) => this.asTask(() => run(task));
+    this.runner.run = (task) => {
+      const reply = this.asTask(() => run(task));
+      if ('ok' in reply) this.ruledOut += reply.ok.counters.skippedByPrefilter;
+      return reply;
+    };
   }
 
   /** Throws a `Refusal` if a filter is not valid. */
