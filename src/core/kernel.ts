@@ -167,6 +167,7 @@ export interface KernelExports {
   writeKafkaBatches(
     at: number,
     end: number,
+    enough: number,
     room: number,
     offset: number,
     offsetEnd: number,

@@ -10,6 +10,7 @@ import type { Clock } from '../core/clock.js';
 import { QUICK_WORK_MAX } from '../core/limits/expression-limits.js';
 import type { FrameTable } from '../core/kernel.js';
 import { EVALUATIONS_BETWEEN_CHECKS, PAYLOAD_BYTES_MAX, REGEX_SUBJECT_BYTES_FLOOR } from '../core/limits/limits.js';
+import { MARK_RULED_OUT } from '../core/record/record-marks.js';
 import { CONTROL_CANCEL, CONTROL_LARGE_RECORD, type SliceBounds } from './task.js';
 
 /**
@@ -99,9 +100,15 @@ export class SliceControl {
     Atomics.store(cells, CONTROL_LARGE_RECORD, Math.max(frameBytes, Atomics.load(cells, CONTROL_LARGE_RECORD)));
   }
 
-  /** Returns a row in `from`…`end` that can be reached without a check being due. */
+  /**
+   * Returns a row in `from`…`end` that can be reached without a check being due. The kernel is done with the rows that
+   * it has ruled out, so a check can wait until the end of a run of them.
+   */
   rowsUntilCheck(frames: FrameTable, from: number, end: number): number {
-    const records = Math.min(this.checkAtRecords, this.recordsMax) - this.records;
+    const { marks } = frames;
+    let ruledOut = 0;
+    while (from + ruledOut < end && (marks[from + ruledOut]! & MARK_RULED_OUT) !== 0) ruledOut += 1;
+    const records = Math.min(Math.max(this.checkAtRecords - this.records, ruledOut), this.recordsMax - this.records);
     const bytes = Math.min(this.checkAtBytes, this.bytesMax) - this.bytes;
     let last = records < end - from ? from + Math.max(0, records) : end;
     const start = frames.frameStarts[from]!;

@@ -96,7 +96,8 @@ export class RecordLoop {
       if (blocks?.follow() === true) this.changePace();
       const check = control.check();
       if (check !== CHECK_GO_ON) return check;
-      if (blocks?.jumps ? this.jump(blocks, blocks.jumps) : this.isQuiet && this.skipRejected()) {
+      const maySkip = this.isQuiet || cursor.rows.isNextRuledOut;
+      if (blocks?.jumps ? this.jump(blocks, blocks.jumps) : maySkip && this.skipRejected()) {
         if (activeFilters.isRunning) continue;
         return CHECK_GO_ON;
       }
@@ -161,7 +162,7 @@ export class RecordLoop {
       const unvalidated = only === ANY_FILTER ? program.unvalidated : 0;
       activeFilters.passed(frame, this.place, 1, frame.frameEnd - frame.frameStart, unvalidated);
     }
-    if (control.isCheckDue) this.setReadAhead();
+    if (this.isFile && control.isCheckDue) this.setReadAhead();
   }
 
   /** The next slice offers the current record to this filter, and not to those that have judged it. */
@@ -224,7 +225,7 @@ export class RecordLoop {
   /**
    * Skips records of the current batch that every filter rejects on headers alone, with the same effect as calling
    * `examine` on each. Returns false if it skipped none. It is tried after a record without candidates, because similar
-   * records tend to come together.
+   * records tend to come together, and at a record that is ruled out.
    */
   private skipRejected(): boolean {
     const { activeFilters, program, cursor, control, context } = this.deps;
@@ -234,8 +235,8 @@ export class RecordLoop {
     const most = activeFilters.rowsUntilChange(table, from, control.rowsUntilCheck(table, from, from + ahead));
     const end = this.until === null ? most : this.until.firstRow(table, from, most);
     const count = end > from ? program.skipRejected(table, cursor.bytes, from, end) : 0;
-    // If skipping stopped early, the next record needs a full evaluation.
-    this.isQuiet = count > 0 && from + count === end;
+    // If skipping stopped early, the next record needs a full evaluation. So do most that the prefilter lets through.
+    this.isQuiet = count > 0 && from + count === end && program.ruledOut === 0;
     if (count === 0) return false;
     const bytes = cursor.rows.bytesOf(from, from + count);
     cursor.takeRows(count);
@@ -247,7 +248,7 @@ export class RecordLoop {
     this.noteFrame();
     activeFilters.passed(cursor.frame, this.place, count, bytes, program.unvalidated);
     if (evaluated > 0) control.evaluated(evaluated);
-    if (control.isCheckDue) this.setReadAhead();
+    if ((this.isFile || program.ruledOut > 0) && control.isCheckDue) this.setReadAhead();
     return true;
   }
 
@@ -267,10 +268,10 @@ export class RecordLoop {
 
   /**
    * Limits read-ahead to what the slice's bounds and the filters' budgets can use (docs/contract/scan-protocol.md §4).
+   * Only reads from a file and the prefilter heed it.
    */
   private setReadAhead(): void {
     const { cursor, control, activeFilters } = this.deps;
-    if (!this.isFile) return;
     const worth = activeFilters.worthReading(cursor.averageFrameBytes);
     cursor.readAheadBytes = Math.max(0, Math.min(control.bytesLeft, worth));
   }

@@ -13,6 +13,8 @@ import type { CompiledFilterEntry } from './compile/compile.js';
 import type { SearchSpec } from './plan/spec.js';
 import { type ExaminedTimes, RUN_RECORDS } from './task.js';
 
+type TimeRun = ExaminedTimes['runs'][number];
+
 export class SearchProgram implements Program {
   readonly count = 1;
   /** The one filter. */
@@ -23,11 +25,13 @@ export class SearchProgram implements Program {
   readonly #sinceUs: number;
   readonly #untilUs: number;
   readonly #histogram: Histogram | undefined;
+  /** True if a record from `sinceUs` on changes nothing but its run. */
+  readonly #needsOnlyRuns: boolean;
   readonly #order: TimeOrder = { lowestUs: Infinity, highestUs: 0, lateUs: 0, lastOlder: -1 };
   #outside = 0;
   /** How many records of the last `select` (0 or 1) or `skipRejected` the filter was to judge. */
   #judged = 0;
-  readonly #runs: ExaminedTimes['runs'][number][] = [];
+  readonly #runs: TimeRun[] = [];
   /** The current record. It is noted only once the scan is past it, because a record that stops a page isn't counted. */
   readonly #record = { offset: Infinity, timeUs: 0, matched: 0, isCandidate: false };
 
@@ -38,6 +42,7 @@ export class SearchProgram implements Program {
     this.#sinceUs = sinceUs;
     this.#untilUs = untilUs;
     this.#histogram = bucketUs === undefined ? undefined : new Histogram(bucketUs);
+    this.#needsOnlyRuns = bucketUs === undefined && untilUs === Infinity && !this.#readsOnlyTimes;
   }
 
   /** Returns the filter with policies that stop at no record. */
@@ -104,15 +109,13 @@ export class SearchProgram implements Program {
 
   skipRejected(frames: FrameTable, bytes: Uint8Array, from: number, end: number): number {
     const count = this.#rejectedRows(frames, bytes, from, end);
-    const { offsets, timestampHigh, timestampLow } = frames;
-    let judged = 0;
-    for (let row = from; row < from + count; row++) {
-      if (this.#record.offset < offsets[row]!) this.#note();
-      this.#record.offset = offsets[row]!;
-      this.#record.timeUs = timestampHigh[row]! * 2 ** 32 + timestampLow[row]!;
-      if (this.#isInside()) judged += 1;
-    }
-    this.#judged = judged;
+    this.#judged = 0;
+    if (count === 0) return 0;
+    if (this.#record.offset < frames.offsets[from]!) this.#note();
+    const outsideBefore = this.#outside;
+    for (let row = from; row < from + count;) row = this.#noteRows(frames, row, from + count);
+    this.#record.offset = Infinity;
+    this.#judged = count - (this.#outside - outsideBefore);
     return count;
   }
 
@@ -133,14 +136,44 @@ export class SearchProgram implements Program {
     return !this.#readsOnlyTimes && ((timeUs >= this.#sinceUs && timeUs < this.#untilUs) || timeUs === 0);
   }
 
+  /** Notes as many of the rejected rows `from`…`end` as one run has room for. Returns the row after them. */
+  #noteRows({ offsets, timestampHigh, timestampLow }: FrameTable, from: number, end: number): number {
+    const run = this.#runWithRoom();
+    const past = Math.min(end, from + RUN_RECORDS - run.records);
+    let lowestUs = Infinity;
+    let highestUs = 0;
+    for (let row = from; row < past; row++) {
+      const timeUs = timestampHigh[row]! * 2 ** 32 + timestampLow[row]!;
+      if (timeUs < lowestUs) lowestUs = timeUs;
+      if (timeUs > highestUs) highestUs = timeUs;
+    }
+    if (this.#needsOnlyRuns && lowestUs >= this.#sinceUs) {
+      run.records += past - from;
+      run.lowestUs = Math.min(run.lowestUs, lowestUs);
+      run.highestUs = Math.max(run.highestUs, highestUs);
+      return past;
+    }
+    for (let row = from; row < past; row++) {
+      this.#record.offset = offsets[row]!;
+      this.#record.timeUs = timestampHigh[row]! * 2 ** 32 + timestampLow[row]!;
+      this.#note();
+    }
+    return past;
+  }
+
+  /** The caller must add a record to it. */
+  #runWithRoom(): TimeRun {
+    const runs = this.#runs;
+    if (runs.length === 0 || runs[runs.length - 1]!.records === RUN_RECORDS)
+      runs.push({ records: 0, lowestUs: Infinity, highestUs: -Infinity });
+    return runs[runs.length - 1]!;
+  }
+
   /** PERF: as an argument, the time would be allocated on the heap in every call. */
   #note(): void {
     const { timeUs, matched } = this.#record;
     this.#record.matched = 0;
-    const runs = this.#runs;
-    if (runs.length === 0 || runs[runs.length - 1]!.records === RUN_RECORDS)
-      runs.push({ records: 0, lowestUs: timeUs, highestUs: timeUs });
-    const run = runs[runs.length - 1]!;
+    const run = this.#runWithRoom();
     run.records += 1;
     if (timeUs < run.lowestUs) run.lowestUs = timeUs;
     if (timeUs > run.highestUs) run.highestUs = timeUs;

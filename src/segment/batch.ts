@@ -71,9 +71,18 @@ export interface BatchReader {
   /**
    * Lets the kernel read a run of whole batches from `bytes[at, end)`, and write their records to the first `room`
    * bytes of its read buffer. Returns the size of the frames, which may be 0. A run has only batches that `read`,
-   * `unpack` and `write` would accept, with a record for each offset from `offset` on, all below `offsetEnd`.
+   * `unpack` and `write` would accept, with a record for each offset from `offset` on, all below `offsetEnd`. It ends
+   * once it has `enough` bytes of frames.
    */
-  writeRun?(bytes: Uint8Array, at: number, end: number, room: number, offset: number, offsetEnd: number): number;
+  writeRun?(
+    bytes: Uint8Array,
+    at: number,
+    end: number,
+    enough: number,
+    room: number,
+    offset: number,
+    offsetEnd: number,
+  ): number;
   /** Sets `next` and `lastOffset` for the batch of the last run that starts at `bytes[at]`. */
   readInRun?(bytes: Uint8Array, at: number, batch: Batch): void;
 

@@ -52,6 +52,12 @@ import type { ReadBuffer } from './read-buffer.js';
 const INLINE_CHUNK_BYTES = 64 * 1024;
 
 /**
+ * The most bytes that the prefilter gets at a time. The payloads that it rules out aren't copied again, so these fit the
+ * cache too. The clock isn't checked meanwhile, and validating them takes under a millisecond.
+ */
+const SIFTED_BYTES_MAX = 256 * 1024;
+
+/**
  * The first read of a stored segment is this many times the size of the smallest frame
  * (docs/contract/scan-protocol.md §4).
  */
@@ -74,7 +80,7 @@ export class FrameCursor {
   /**
    * How many more bytes the caller expects to examine. A refill from a file reads no more, unless the next frame needs
    * it (docs/contract/scan-protocol.md §4). The caller lowers it to its remaining byte budget, or to its remaining
-   * record budget times `averageFrameBytes`.
+   * record budget times `averageFrameBytes`. It also bounds how far the prefilter works ahead.
    */
   readAheadBytes = Number.POSITIVE_INFINITY;
 
@@ -334,14 +340,23 @@ export class FrameCursor {
     const marks = this.#feed === null ? 0 : MARKS;
     const { isChecked } = this.#gapless;
     if (!this.#siftsRows || !prefilter?.image) return rows.read(this.#reader, this.bytes, at, end, marks, isChecked);
-    // The prefilter may validate all that it is given, which is wasted if the scan stops. So it gets little at a time.
-    for (let bytes = INLINE_CHUNK_BYTES; ; bytes *= 2) {
+    for (let bytes = this.#bytesAtOnce; ; bytes *= 2) {
       if (rows.read(this.#reader, this.bytes, at, Math.min(end, at + bytes), marks, isChecked)) break;
       if (at + bytes >= end) return false;
     }
     kernel!.usePrefilter(prefilter);
     kernel!.exports.siftRows(rows.count);
     return true;
+  }
+
+  /**
+   * How many bytes of frames the kernel makes or sifts in one call. That work is wasted if the scan stops, so it grows
+   * with what was read since `open`.
+   */
+  get #bytesAtOnce(): number {
+    if (!this.prefilter?.image) return INLINE_CHUNK_BYTES;
+    const likely = Math.min(this.nextPosition - this.#startPosition, this.readAheadBytes, SIFTED_BYTES_MAX);
+    return Math.max(likely, INLINE_CHUNK_BYTES) | 0;
   }
 
   #openBatches(reader: BatchReader, mark: CursorMark): void {
@@ -362,7 +377,7 @@ export class FrameCursor {
     this.#loaded.readBuffer.reserve(0, 0, 0);
     this.kernel?.usePrefilter(this.prefilter);
     const { bytes, capacity } = this.#loaded.readBuffer;
-    let status = feed.next(bytes, Math.min(capacity, INLINE_CHUNK_BYTES), capacity);
+    let status = feed.next(bytes, Math.min(capacity, this.#bytesAtOnce), capacity);
     if (feed.needed > 0) {
       this.#loaded.readBuffer.reserve(feed.needed, 0, 0);
       status = feed.next(this.#loaded.readBuffer.bytes, feed.needed);
@@ -423,6 +438,7 @@ export class FrameCursor {
   #refill(neededBytes: number): boolean {
     this.rows.forget(this.#reader);
     let wanted = this.#loaded.source.resident === null ? this.readAheadBytes : INLINE_CHUNK_BYTES;
+    if (this.prefilter?.image) wanted = Math.min(wanted, SIFTED_BYTES_MAX);
     if (this.#isNextReadShort) wanted = Math.min(wanted, FIRST_READ_RECORDS_MAX * this.#reader.frameBytesMin);
     this.#isNextReadShort = false;
     const isLoaded = this.#loaded.load(neededBytes, wanted);

@@ -1,6 +1,7 @@
 /** The frames that the kernel has parsed ahead of the cursor, as rows of its frame table. */
 import type { FrameTable, Kernel } from '../core/kernel.js';
 import { READ_BUFFER_BYTES } from '../core/limits/limits.js';
+import { MARK_RULED_OUT } from '../core/record/record-marks.js';
 import type { Frame, FrameReader } from '../segment/frame.js';
 import { pastLineEnd } from '../segment/ndjson/lines.js';
 import type { CursorOptions } from './cursor-place.js';
@@ -67,6 +68,10 @@ export class FrameRows {
     let end = this.count;
     while (end > this.next && offsets[end - 1]! > lastOffset) end -= 1;
     return end - this.next;
+  }
+
+  get isNextRuledOut(): boolean {
+    return this.next < this.count && (this.table!.marks[this.next]! & MARK_RULED_OUT) !== 0;
   }
 
   /** Returns the size of the frames in rows `from`…`end`, without the bytes between them. */

@@ -37,17 +37,16 @@ const LZ4: u32 = 3;
  * for the next slice. Producers fill 16 KiB by default.
  */
 const BATCH_BYTES_MAX: usize = 32 * 1024;
-/** A run ends with the batch that brings its frames to this size. They should stay in the L2 cache. */
-const FRAMES_BYTES_ENOUGH: usize = 64 * 1024;
 
 /**
  * Reads batches from the addresses `at`…`end`, and returns how many bytes of frames it wrote, at most `room`. They
  * begin at `offset` and stay below `offsetEnd`. It stops at a batch with one of `oddAttributes`, and at one that
- * unpacks to more than `unpackedMax` bytes.
+ * unpacks to more than `unpackedMax` bytes. The batch that brings the frames to `enough` bytes is the last.
  */
 export function writeKafkaBatches(
   at: usize,
   end: usize,
+  enough: usize,
   room: usize,
   offset: f64,
   offsetEnd: f64,
@@ -57,7 +56,7 @@ export function writeKafkaBatches(
 ): usize {
   let first = <i64>offset;
   let frame = READ_BUFFER_AT;
-  while (at + RECORDS_AT <= end && frame - READ_BUFFER_AT < FRAMES_BYTES_ENOUGH) {
+  while (at + RECORDS_AT <= end && frame - READ_BUFFER_AT < enough) {
     const length = <usize>readInt(at + LENGTH_AT);
     if (length < RECORDS_AT - LENGTH_COUNTS_FROM || length > min(end - at - LENGTH_COUNTS_FROM, BATCH_BYTES_MAX)) break;
     const next = at + LENGTH_COUNTS_FROM + length;

@@ -129,7 +129,8 @@ class FetchPass {
     let end: FetchPassEnd | null = null;
     do {
       if (cursor.leftInBatch === 0) place.mark();
-      if (this.isQuiet && this.skipRejected()) continue;
+      const maySkip = this.job.acquired === undefined && (this.isQuiet || cursor.rows.isNextRuledOut);
+      if (maySkip && this.skipRejected()) continue;
       const status = cursor.next();
       if (status === CURSOR_FRAME) {
         this.examine();
@@ -179,6 +180,8 @@ class FetchPass {
     const mark = { position: 0, ordinal: 1, previousOffset: from - 1 };
     this.cursor.open(inlineSource(records), reader, { lastOffset: Infinity, mayBeTorn: false, wantedFrom: from }, mark);
     this.cursor.prefilter = this.program.prefilterFor(this.job.filters);
+    // A pass may end at any batch.
+    this.cursor.readAheadBytes = 0;
   }
 
   private examine(): void {
@@ -189,7 +192,7 @@ class FetchPass {
     if (!this.isWanted(frame.offset)) return;
     this.begin();
     const count = program.select();
-    this.isQuiet = count === 0 && this.job.acquired === undefined;
+    this.isQuiet = count === 0;
     if (count > 0) this.evaluate(count, frameBytes);
     this.place.examined += 1;
     this.place.unvalidated += program.unvalidated;
@@ -248,7 +251,7 @@ class FetchPass {
     if (table === null || ahead === 0) return false;
     const end = control.rowsUntilCheck(table, from, from + ahead);
     const count = end > from ? program.skipRejected(table, cursor.bytes, from, end) : 0;
-    this.isQuiet = count > 0 && from + count === end;
+    this.isQuiet = count > 0 && from + count === end && program.ruledOut === 0;
     if (count === 0) return false;
     control.passed(cursor.rows.bytesOf(from, from + count), count);
     control.evaluated(program.evaluatedInSkipping);

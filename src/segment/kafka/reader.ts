@@ -150,7 +150,15 @@ class KafkaReader implements BatchReader {
     return isZero(bytes, at + behind, at + seen) ? unfinished(bytes, at + seen, batch) : corrupt(batch, fault);
   }
 
-  writeRun(bytes: Uint8Array, at: number, end: number, room: number, offset: number, offsetEnd: number): number {
+  writeRun(
+    bytes: Uint8Array,
+    at: number,
+    end: number,
+    enough: number,
+    room: number,
+    offset: number,
+    offsetEnd: number,
+  ): number {
     const { kernel } = this.#unpacked;
     if (bytes !== kernel?.packed || offset < this.#logStart) return 0;
     const { byteOffset } = bytes;
@@ -158,6 +166,7 @@ class KafkaReader implements BatchReader {
     return kernel.exports.writeKafkaBatches(
       byteOffset + at,
       byteOffset + end,
+      enough,
       room,
       offset,
       offsetEnd,
