@@ -330,7 +330,9 @@ export class InputGrep implements InputReader {
         await this.take([record === undefined ? place : foundOf(record)]);
       }
     }
-    if (status.selected > 0 || this.run.outcome.isCutShort) return;
+    // The sample also shows a misspelt path in the lists, which matters most if something was printed.
+    const checksPaths = this.hidesFields && !this.stop.signal.aborted;
+    if ((status.selected > 0 && !checksPaths) || this.run.outcome.isCutShort) return;
     const isEmpty =
       counted.examined === 0 && (options.since ?? options.until) === undefined && this.heldBack.size === 0;
     if (isEmpty && log.broker !== undefined && options.quiet !== true)
