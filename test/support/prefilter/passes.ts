@@ -202,8 +202,9 @@ export class TrialWorker {
   /** Filters that stand at the same offset share a pass. */
   fetch(filters: readonly FilterEntry[], { bytes }: Segment, bounds: SliceBounds = WIDE_BOUNDS): PassResult[] {
     const batches = storedBatches(bytes);
-    const scan = { scanKey: `trial-${tasks++}`, spec: specOf(filters), partition: 0, aborted: [], skips: [] };
-    const terms = { acquired: undefined, room: 2 ** 30, isFirst: true, compression: 'none' as const };
+    const scan = { scanKey: `trial-${tasks++}`, spec: specOf(filters), partition: 0, aborted: [] };
+    const leader = { skips: [], room: 2 ** 30, isFirst: true };
+    const terms = { acquired: undefined, leader, followersRoom: 2 ** 30, compression: 'none' as const };
     const control = new SharedArrayBuffer(4 * CONTROL_CELLS);
     const results = filters.map(noResult);
     const next = filters.map(() => 0);
@@ -214,7 +215,7 @@ export class TrialWorker {
       const [pass] = runFetchTask(this.runner, { kind: 'fetch', control, bounds, jobs: [job] }).passes;
       if ('problem' in pass! || pass!.end?.damage !== undefined) throw new Error(JSON.stringify(pass));
       for (const [index, filter] of running.entries())
-        next[filter] = addFetched(results[filter]!, pass!.results[index]!) ?? from;
+        next[filter] = addFetched(results[filter]!, pass!, index) ?? from;
       const { fault, wanted = [] } = pass!.end ?? {};
       for (const name of wanted) this.asked.add(name);
       if (fault === undefined) continue;
@@ -253,16 +254,21 @@ function specOf(filters: readonly FilterEntry[]): SharedArrayBuffer {
 }
 
 /** Returns the offset at which the filter goes on, or undefined if it made no progress. */
-function addFetched(result: PassResult, { bytes, steps, leftOut }: fetched.FetchJobResult): number | undefined {
+function addFetched(result: PassResult, pass: fetched.FetchPassReply, index: number): number | undefined {
+  const { cells, starts } = pass;
+  if (starts[index] === starts[index + 1]) return undefined;
+  // Counts run from the start of the pass. A filter's bytes and pairs begin where those of the step before end.
+  const last = (cell: number): number => cells[starts[index + 1]! - fetched.STEP_CELLS + cell]!;
+  const before = (cell: number): number =>
+    starts[index] === starts[0] ? 0 : cells[starts[index]! - fetched.STEP_CELLS + cell]!;
+  const bytes = pass.bytes.subarray(before(fetched.STEP_BYTES_END), last(fetched.STEP_BYTES_END));
   const reader = kafkaReader({ partitionId: 0, baseOffset: 0, sealed: true, verifyChecksums: true });
   for (const { offset, value } of drainBatches(reader, bytes).records) result.delivered.push([offset, base64Of(value)]);
-  for (let at = 0; at < leftOut.length; at += 2)
-    countLeftOut(result, REASON_NAMES[leftOut[at] as Reason], leftOut[at + 1]);
-  for (let at = 0; at < steps.length; at += fetched.STEP_CELLS) {
-    result.examined += steps[at + fetched.STEP_EXAMINED]!;
-    result.unevaluated += steps[at + fetched.STEP_UNEVALUATED]!;
-    result.dropped += steps[at + fetched.STEP_DROPPED]!;
-    result.unvalidated += steps[at + fetched.STEP_UNVALIDATED]!;
-  }
-  return steps.length === 0 ? undefined : steps.at(fetched.STEP_LAST_OFFSET - fetched.STEP_CELLS)! + 1;
+  for (let at = before(fetched.STEP_LEFT_OUT_END); at < last(fetched.STEP_LEFT_OUT_END); at += 2)
+    countLeftOut(result, REASON_NAMES[pass.leftOut[at] as Reason], pass.leftOut[at + 1]);
+  result.examined += last(fetched.MARK_EXAMINED);
+  result.unevaluated += last(fetched.STEP_UNEVALUATED);
+  result.dropped += last(fetched.STEP_DROPPED);
+  result.unvalidated += last(fetched.MARK_UNVALIDATED);
+  return last(fetched.MARK_LAST_OFFSET) + 1;
 }
