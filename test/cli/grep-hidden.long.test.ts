@@ -205,8 +205,8 @@ it.each([
   expect(await grep('true', 'good', ...words)).toEqual({ code: 2, out: '', error: expect.stringContaining(said) });
 });
 
-it.each(['good', 'good-0'])('tells of a misspelt path, which hides nothing: %s', async (input) => {
-  const { error, code } = await grep('true', input, '--hide', 'user.emial,id');
+it.each(['good', 'good-0', 'good-0 -m 1'])('tells of a misspelt path, which hides nothing: %s', async (input) => {
+  const { error, code } = await grep('true', ...input.split(' '), '--hide', 'user.emial,id');
   expect(error).toBe('winnow grep: --hide lists `user.emial`, but no record has it; did you mean `user.email`?\n');
   expect(code).toBe(0);
 });

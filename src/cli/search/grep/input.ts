@@ -243,8 +243,10 @@ export class InputGrep implements InputReader {
 
   private async sampleLog(log: GrepLog): Promise<void> {
     const { question, search, sample, rewrittenSample } = this.run;
-    await sample.fill(search.sample(log, this.stop.signal));
-    await rewrittenSample?.fill(search.sample(log, this.stop.signal, forEveryRecord(question).filter));
+    // `-m` may have stopped the input already, and a sample ends by itself.
+    const { signal } = new AbortController();
+    await sample.fill(search.sample(log, signal));
+    await rewrittenSample?.fill(search.sample(log, signal, forEveryRecord(question).filter));
   }
 
   private async beginLines(chunk: LineChunk): Promise<void> {
@@ -331,7 +333,7 @@ export class InputGrep implements InputReader {
       }
     }
     // The sample also shows a misspelt path in the lists, which matters most if something was printed.
-    const checksPaths = this.hidesFields && !this.stop.signal.aborted;
+    const checksPaths = this.hidesFields && options.quiet !== true;
     if ((status.selected > 0 && !checksPaths) || this.run.outcome.isCutShort) return;
     const isEmpty =
       counted.examined === 0 && (options.since ?? options.until) === undefined && this.heldBack.size === 0;
