@@ -4,6 +4,7 @@ import { definitionOf } from '../../src/cli/apply/entry.js';
 import { newProgram } from '../../src/cli/program.js';
 import { FILTER_OPTION_LIST } from '../../src/core/options/filter-options.js';
 import { ValidateRequestSchema } from '../../src/wire/filter-request.js';
+import { PutViewRequestSchema } from '../../src/wire/views.js';
 import { winnow } from '../support/command.js';
 import { newFolder, removeFolders, writeUnder } from '../support/scan/column-store.js';
 
@@ -17,7 +18,17 @@ function flagsOf(...path: string[]): (string | undefined)[] {
   return command.options.map((option) => option.long);
 }
 
-describe.each(FILTER_OPTION_LIST)('the option $name', ({ name, flag, saved }) => {
+describe.each(FILTER_OPTION_LIST)('the option $name', ({ name, flag, saved, scope }) => {
+  if (scope === 'view') {
+    test('is only for views', () => {
+      expect(PutViewRequestSchema.properties).toHaveProperty(name);
+      expect(flagsOf('view', 'create')).toContain(flag);
+      expect(ValidateRequestSchema.properties).not.toHaveProperty(name);
+      for (const path of [['scan'], ['group', 'configure']]) expect(flagsOf(...path)).not.toContain(flag);
+    });
+    return;
+  }
+
   test('is a member and a flag of validate', () => {
     expect(ValidateRequestSchema.properties).toHaveProperty(name);
     expect(flagsOf('validate')).toContain(flag);

@@ -148,7 +148,7 @@ describe.each(['good', 'good-0'])('hints about %s', (input) => {
   });
 
   it("don't take a hidden field for a missing one", async () => {
-    expect(await grep('user.email == "x"', input, ...HIDE)).toEqual({ code: 1, out: '', error: '' });
+    expect(await grep('user.email == "x"', input, '--hide', 'user.email')).toEqual({ code: 1, out: '', error: '' });
   });
 
   it('are left out if they rest on a hidden value', async () => {
