@@ -157,9 +157,8 @@ export class BrokerTopic {
     );
     const bytesMax = this.#sizes.bytesFor(partition, upTo - offset, roomBytes);
     const startedAtMs = PROCESS_CLOCK.nowMs();
-    const chunk =
-      (await this.#prefetches.take(partition, offset, signal).catch(marked)) ??
-      (await log.read(offset, bytesMax, signal).catch(marked));
+    const prefetched = await this.#prefetches.take(partition, offset, signal).catch(marked);
+    const chunk = prefetched?.chunk ?? (await log.read(offset, bytesMax, signal).catch(marked));
     const { bytes, firstOffset, nextOffset, logStart } = chunk;
     // A scan would count those offsets, but not say where they are. The next try finds them at the window's start.
     if (offset > from && logStart > offset) {
@@ -171,7 +170,7 @@ export class BrokerTopic {
       refuse('unavailable', detail, { field: BROKER_FIELD });
     }
     if (bytes.length === 0) return { ...chunk, first: nextOffset };
-    this.#sizes.learn(partition, chunk, PROCESS_CLOCK.nowMs() - startedAtMs);
+    this.#sizes.learn(partition, chunk, prefetched?.tookMs ?? PROCESS_CLOCK.nowMs() - startedAtMs);
     // A broker sends nothing unless the whole reply fits the quota, so fetching early would only use that up.
     this.#canPrefetch = log.prefetch !== undefined && !this.wasThrottledSince(startedAtMs - QUICK_FETCH_MS);
     return { ...chunk, first: Math.min(firstOffset, offset) };

@@ -15,6 +15,9 @@ const FETCH_MARGIN = 1.1;
 /** The share of its estimate that a fetch is trusted to reach. An overlap costs its bytes, but a gap a round trip. */
 const SURE_SHARE = 0.95;
 
+/** A shorter time may be all latency, and says nothing about how many bytes the link carries. */
+const ROUND_TRIP_MS_MAX = 250;
+
 export class FetchSizes {
   /** For one fetch. */
   bytesMax = FETCH_BYTES_FIRST;
@@ -32,13 +35,12 @@ export class FetchSizes {
   }
 
   /** Takes a chunk that isn't empty. */
-  learn(partition: number, { bytes, firstOffset, nextOffset }: LogChunk, waitedMs: number): void {
+  learn(partition: number, { bytes, firstOffset, nextOffset }: LogChunk, tookMs: number): void {
     this.#lastBytesPerOffset = bytes.length / Math.max(nextOffset - firstOffset, 1);
     this.#bytesPerOffset.set(partition, this.#lastBytesPerOffset);
-    if (waitedMs < QUICK_FETCH_MS)
-      this.bytesMax = Math.min(Math.max(this.bytesMax, bytes.length * WINDOW_GROWTH), FETCH_BYTES_MAX);
-    else if (waitedMs > 2 * QUICK_FETCH_MS)
-      this.bytesMax = Math.max(Math.min(this.bytesMax, bytes.length >> 1), FETCH_BYTES_MIN);
+    const grown = Math.max(this.bytesMax, bytes.length * WINDOW_GROWTH);
+    const quick = tookMs > ROUND_TRIP_MS_MAX ? Math.floor((bytes.length * QUICK_FETCH_MS) / tookMs) : Infinity;
+    this.bytesMax = Math.max(Math.min(grown, quick, FETCH_BYTES_MAX), FETCH_BYTES_MIN);
   }
 
   #sizeIn(partition: number): number {

@@ -24,8 +24,8 @@ export const FETCH_BYTES_FIRST = 2 * MIB;
 export const FETCH_BYTES_MAX = 8 * MIB;
 
 /**
- * Fetches grow while a window waits less than this for one, and shrink once it waits twice as long. So a slow link still
- * shows progress, and stays far from BROKER_ANSWER_MS_MAX.
+ * A fetch is sized to take at most this long at the pace of the last one, with its wait behind others. So a slow link
+ * still shows progress, and stays far from BROKER_ANSWER_MS_MAX.
  */
 export const QUICK_FETCH_MS = 2500;
 

@@ -18,6 +18,11 @@ export interface PrefetchedRange {
   readonly prefetch: Promise<Prefetch | undefined>;
 }
 
+interface TimedChunk {
+  readonly chunk: LogChunk;
+  readonly tookMs: number;
+}
+
 export class Prefetches {
   /** Of all ranges, until their windows are done. */
   bytes = 0;
@@ -35,12 +40,13 @@ export class Prefetches {
   }
 
   /** Returns the chunk that has `offset`, if one was prefetched. */
-  async take(partition: number, offset: number, signal: AbortSignal): Promise<LogChunk | undefined> {
+  async take(partition: number, offset: number, signal: AbortSignal): Promise<TimedChunk | undefined> {
     for (const range of this.of(partition)) {
       if (range.from > offset || this.#taken.has(range)) continue;
       this.#taken.add(range);
-      const chunk = await (await range.prefetch)?.take(signal);
-      if (chunk !== undefined && offset < chunk.nextOffset) return chunk;
+      const prefetch = await range.prefetch;
+      const chunk = await prefetch?.take(signal);
+      if (chunk !== undefined && offset < chunk.nextOffset) return { chunk, tookMs: await prefetch!.tookMs };
     }
     return undefined;
   }

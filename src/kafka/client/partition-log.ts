@@ -10,6 +10,7 @@
 import { setTimeout as pause } from 'node:timers/promises';
 import { brokerTitle } from '../../core/broker-title.js';
 import type { BrokerAddress } from '../../config/broker-url.js';
+import { PROCESS_CLOCK } from '../../core/clock.js';
 import { refuse } from '../../core/error-codes.js';
 import { BROKER_FIRST_CHUNK_BYTES, BROKER_THROTTLE_MS_MAX } from '../../core/limits/broker-limits.js';
 import { areOfTwoLogs, type EpochRun, identityOfTopic, markOfIdentity } from '../../core/log-identity.js';
@@ -163,13 +164,15 @@ export class PartitionLog implements RemotePartition {
   /** It is tried once, and counts only while its leader does. Whatever goes wrong is left for `read` to meet. */
   prefetch(fromOffset: number, bytesMax: number): Prefetch {
     const { cluster, name, topicId, leader } = this;
-    if (leader === undefined) return { take: async () => undefined };
+    if (leader === undefined) return { tookMs: Promise.resolve(0), take: async () => undefined };
+    const startedAtMs = PROCESS_CLOCK.nowMs();
     const fetch = { partition: name.partition, fromOffset, bytesMax, leaderEpoch: leader.epoch };
     const outcome = cluster.jointFetches
       .fetch(leader.address, { ...name, topicId }, fetch)
       .then((answer) => this.outcomeOf(answer, leader, fromOffset))
       .catch(() => undefined);
     return {
+      tookMs: outcome.then(() => PROCESS_CLOCK.nowMs() - startedAtMs),
       take: async (signal) => {
         signal.throwIfAborted();
         const chunk = await unlessAborted(signal, outcome);

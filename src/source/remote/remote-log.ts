@@ -131,6 +131,8 @@ export interface RemotePartition {
 }
 
 export interface Prefetch {
+  /** The time from its request to its reply, however late it is taken. */
+  readonly tookMs: Promise<number>;
   /** Call it in place of that `read`. Returns undefined unless it has records that a `read` could give now. */
   take(signal: AbortSignal): Promise<LogChunk | undefined>;
 }
