@@ -94,7 +94,7 @@ releaseTests('what a search fetches', () => {
 describe('a partition that cannot be read', () => {
   it('is named with all others of its dead broker, after one wait, and the continuation reads them', async () => {
     const query = { log: stage.topic(numbered(40, 30)), filter: ALL };
-    stage.onFetch = () => void (count('Fetch') === 4 && (stage.down = [2]));
+    stage.onFetch = () => void (count('Fetch') === 1 && (stage.down = [2]));
     const first = await stage.search(query);
     const failed = first.end.partitions.filter(({ problem }) => problem?.code === 'unavailable');
     expect(first.end).toMatchObject({ stop: 'end_of_range', isComplete: false });

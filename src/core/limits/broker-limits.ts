@@ -74,7 +74,6 @@ export const BROKER_PAUSE_MS_MAX = 1_000;
 /**
  * Metadata lists all partitions of a topic, with about 40 bytes for each. Up to this many that is 2.5 KB, and every scan
  * asks. The scans of a wider topic share one answer for a moment, or reading all its partitions would cost their square.
- * So do those of one search.
  */
 export const NARROW_TOPIC_PARTITIONS_MAX = 64;
 export const RECENT_TOPIC_MS_MAX = 1_000;

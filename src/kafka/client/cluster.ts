@@ -82,13 +82,12 @@ export class Cluster extends Retries {
   }
 
   /**
-   * Returns what {@link topic} found a moment ago, but only for a wide topic or with `isOneOfMany`. Ask again if it turns
-   * out to be wrong.
+   * Returns what {@link topic} found a moment ago, but only for a wide topic. Ask again if it turns out to be wrong.
    */
-  recentTopic(name: string, isOneOfMany: boolean = false): TopicOutline | undefined {
+  recentTopic(name: string): TopicOutline | undefined {
     const known = this.recentTopics.get(name);
     if (known === undefined || PROCESS_CLOCK.nowMs() >= known.untilMs) return undefined;
-    return isOneOfMany || known.topic.leaders.length > NARROW_TOPIC_PARTITIONS_MAX ? known.topic : undefined;
+    return known.topic.leaders.length > NARROW_TOPIC_PARTITIONS_MAX ? known.topic : undefined;
   }
 
   /** Ends all connections. */

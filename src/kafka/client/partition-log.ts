@@ -73,7 +73,7 @@ export class PartitionLog implements RemotePartition {
     signal: AbortSignal,
     isOneOfMany: boolean = false,
   ): Promise<PartitionLog> {
-    const recent = cluster.recentTopic(name.topic, isOneOfMany);
+    const recent = cluster.recentTopic(name.topic);
     const known = recent && leaderIn(recent, name.partition);
     if (known !== undefined) return new PartitionLog(cluster, name, printedId(recent!.id), known);
     const { topicId, leader } = await cluster.settled(signal, () => placeOf(cluster, name, isOneOfMany));
