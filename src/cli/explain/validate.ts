@@ -48,16 +48,9 @@ export async function runValidate(
     ...(topic === undefined ? {} : { topic }),
   };
   const { withLocalEngine } = await import('../local-engine.js');
-  return withLocalEngine(schemaDepsOf(options), async ({ runner, clock }) => {
+  const reply = await withLocalEngine(schemaDepsOf(options), async ({ runner, clock }) => {
     try {
-      const reply = await runner.validate(request, 'cli', clock.nowMs(), new AbortController().signal);
-      if (request.dialect === EXPRESSION_DIALECT) {
-        const { re2Warnings } = await import('./re2-warnings.js');
-        reply.warnings.push(...(await re2Warnings(request.filter_text)));
-      }
-      for (const line of options.json === true ? [JSON.stringify(reply)] : replyLines(reply, request.filter_text))
-        output.out(line);
-      return EXIT_ACCEPTED;
+      return await runner.validate(request, 'cli', clock.nowMs(), new AbortController().signal);
     } catch (thrown) {
       const problem = problemOf(thrown);
       if (problem.code === 'backend') throw thrown;
@@ -67,6 +60,15 @@ export async function runValidate(
       return problem.code === 'unavailable' ? EXIT_TROUBLE : EXIT_REFUSED;
     }
   });
+  if (typeof reply === 'number') return reply;
+  // RE2 makes code out of strings as it loads, which is forbidden while the engine runs.
+  if (request.dialect === EXPRESSION_DIALECT) {
+    const { re2Warnings } = await import('./re2-warnings.js');
+    reply.warnings.push(...(await re2Warnings(request.filter_text)));
+  }
+  for (const line of options.json === true ? [JSON.stringify(reply)] : replyLines(reply, request.filter_text))
+    output.out(line);
+  return EXIT_ACCEPTED;
 }
 
 function replyLines(reply: ValidateReply, text: string): string[] {
