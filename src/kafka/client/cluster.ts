@@ -70,7 +70,8 @@ export class Cluster extends Retries {
   async topic(name: string): Promise<TopicOutline> {
     const untilMs = PROCESS_CLOCK.nowMs() + RECENT_TOPIC_MS_MAX;
     const topic = (await this.ask(undefined, topicsNamed([name])))[0]!;
-    this.recentTopics.set(name, { topic, untilMs }, 0);
+    if (topic.leaders.length > NARROW_TOPIC_PARTITIONS_MAX) this.recentTopics.set(name, { topic, untilMs }, 0);
+    else this.recentTopics.delete(name);
     return topic;
   }
 
@@ -86,8 +87,7 @@ export class Cluster extends Retries {
    */
   recentTopic(name: string): TopicOutline | undefined {
     const known = this.recentTopics.get(name);
-    if (known === undefined || PROCESS_CLOCK.nowMs() >= known.untilMs) return undefined;
-    return known.topic.leaders.length > NARROW_TOPIC_PARTITIONS_MAX ? known.topic : undefined;
+    return known !== undefined && PROCESS_CLOCK.nowMs() < known.untilMs ? known.topic : undefined;
   }
 
   /** Ends all connections. */
