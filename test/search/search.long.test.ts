@@ -29,6 +29,10 @@ function numbered(partitions: number, records: number): ModelPartition[] {
   );
 }
 
+function bytesOf(partitions: ModelPartition[]): number {
+  return partitions.flatMap(({ batches }) => batches).reduce((sum, batch) => sum + batch.bytes.length, 0);
+}
+
 function count(request: string): number {
   return stage.asked.filter((asked) => asked.startsWith(request)).length;
 }
@@ -38,7 +42,7 @@ releaseTests('what a search fetches', () => {
   let bytes = 0;
   beforeAll(() => {
     partitions = numbered(2, 15_000);
-    bytes = partitions.flatMap(({ batches }) => batches).reduce((sum, batch) => sum + batch.bytes.length, 0);
+    bytes = bytesOf(partitions);
   });
 
   it('is little for the newest matches', async () => {
@@ -83,10 +87,12 @@ releaseTests('what a search fetches', () => {
   });
 
   it('is nothing while its reader does not read, and it holds no slot then', async () => {
-    const events = stage.events({ log: stage.topic(partitions), filter: ALL });
+    // Without a limit, a partition's second window has 16,384 offsets. The topic must be larger than that.
+    const large = numbered(2, 60_000);
+    const events = stage.events({ log: stage.topic(large), filter: ALL });
     while ((await events.next()).value!.kind !== 'records');
     await expect.poll(() => stage.runtime.admission.slots.used).toBe(0);
-    expect(stage.fetchedBytes).toBeLessThan(bytes * 0.75);
+    expect(stage.fetchedBytes).toBeLessThan(bytesOf(large) * 0.75);
     await events.return();
   });
 });

@@ -252,7 +252,7 @@ it('offers no pass policy while a private view is stuck', async () => {
   const partitions = [{ partition_id: 0, stuck: true, last_fault: fault }];
   const page = await openViewWith('stuck', { stuck: true, partitions, left_out: { packed: 1 } });
   await page.getByText('Test only the key or the headers of such records').waitFor();
-  expect(await page.locator('body').innerText()).not.toMatch(/\bpass\b(?!, except in a private view)/);
+  expect(await page.locator('body').innerText()).not.toMatch(/\bpass\b(?!, except in a view that is private)/);
   await press(page, 'Change filter');
   await expectSoon(() => policiesIn(page.getByRole('dialog'))).toHaveLength(2);
 });
