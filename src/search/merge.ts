@@ -67,6 +67,13 @@ export class Merge {
     return this.#queue.findLast(({ held }) => held.length > 0)?.rank;
   }
 
+  /** How many matches wait for their turn, as far as the limit allows them. */
+  get waiting(): number {
+    let matches = 0;
+    for (const { held } of this.#queue) for (const finding of held) matches += matchesIn(finding);
+    return Math.min(matches, (this.#query.limit ?? Infinity) - this.totals.matched);
+  }
+
   /** Call it whenever cursors were changed from outside. `told` are those whose problem was delivered. */
   gather(cursors: readonly Cursor[], told: ReadonlySet<Cursor>): void {
     this.#partitions = cursors.length;
@@ -320,6 +327,11 @@ export class Merge {
     }
     queue.splice(low, 0, cursor);
   }
+}
+
+function matchesIn(finding: SearchFinding): number {
+  if (isCounted(finding)) return finding.run.matched;
+  return finding.problem === undefined ? 1 : 0;
 }
 
 function hasMore({ held, needsWindow, problem }: Cursor): boolean {

@@ -123,6 +123,9 @@ export type SearchEvent =
   | SearchBegin
   | { readonly kind: 'records'; readonly records: readonly FoundRecord[] }
   | SearchProblem
-  /** Also comes while nothing happens. Call `continuation` before you ask for the next event. */
-  | ({ readonly kind: 'progress'; continuation(): string } & SearchStatus)
+  /**
+   * Also comes while nothing happens. Call `continuation` before you ask for the next event. `waiting` counts the
+   * matches that are held until their turn, as far as the limit allows them.
+   */
+  | ({ readonly kind: 'progress'; readonly waiting: number; continuation(): string } & SearchStatus)
   | SearchEnd;

@@ -158,7 +158,8 @@ class Search {
       if (merge.totals.matched >= (query.limit ?? Infinity)) return 'limit';
       if (nowMs >= deadlineAtMs && this.#hasMoved) return 'deadline';
       if (nowMs >= this.#progressAtMs) {
-        yield* room.offer({ kind: 'progress', ...merge.status(partitions.all), continuation }, this.#giveUp);
+        const status = merge.status(partitions.all);
+        yield* room.offer({ kind: 'progress', ...status, waiting: merge.waiting, continuation }, this.#giveUp);
         this.#progressAtMs = PROCESS_CLOCK.nowMs() + PROGRESS_MS;
       }
       if (next?.hasFoundNothingYet === true && (await this.#lookUp())) continue;

@@ -3,11 +3,12 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { gzipSync } from 'node:zlib';
-import { expect, it, onTestFinished } from 'vitest';
+import { expect, it, onTestFinished, vi } from 'vitest';
 import type { Input } from '../../src/cli/input/list.js';
 import { type InputReader, readInput } from '../../src/cli/input/open.js';
 import type { GrepInput } from '../../src/cli/search/grep/run-share.js';
 import { GrepStatus } from '../../src/cli/search/grep/status.js';
+import { Tally } from '../../src/cli/search/grep/tally.js';
 
 const fileOf = (bytes: number, path = 'a'): Input => ({ kind: 'file', name: path, path, store: 'files', bytes });
 const topicOf = (name: string): GrepInput => ({ kind: 'topic', name }) as GrepInput;
@@ -25,7 +26,7 @@ function watch(inputs: readonly GrepInput[], columns = 200) {
     nowMs = seconds * 1000;
     return status;
   };
-  return { at, line: () => written.split('\r\u001b[K').at(-1) };
+  return { at, all: () => written, line: () => written.split('\r\u001b[K').at(-1) };
 }
 
 it.each([
@@ -117,4 +118,31 @@ it.each([
   };
   await readInput(fileOf(stored.length, join(folder, 'a')), {}, reader, new AbortController().signal);
   expect(seen).toEqual({ lines: 50_000, position: stored.length });
+});
+
+function pressCtrlC(): void {
+  const kill = vi.spyOn(process, 'kill').mockReturnValue(true);
+  onTestFinished(() => kill.mockRestore());
+  process.listeners('SIGINT').at(-1)!('SIGINT');
+  expect(kill).toHaveBeenCalledWith(process.pid, 'SIGINT');
+}
+
+it('a match that waits for its turn is counted, and Ctrl-C says that it was not printed', () => {
+  const { at, line } = watch([topicOf('a')]);
+  Object.assign(at(0), { selected: 0, unprinted: { waiting: () => 1 } });
+  at(1).reachInLog(undefined, 0.5);
+  expect(line()).toBe('1 match in 5,000 records (50%)');
+  pressCtrlC();
+  expect(line()).toBe('1 match in 5,000 records (50%); stopped by Ctrl-C; 1 found but not yet printed\n');
+});
+
+it('Ctrl-C shows the counts so far, marked as partial', () => {
+  const { at, all } = watch([topicOf('a')]);
+  const tally = new Tally();
+  for (const value of ['"a"', '"b"', '"b"']) tally.add([value]);
+  at(1).unprinted = { tally, waiting: () => 2 };
+  pressCtrlC();
+  expect(all()).toContain(
+    '2\tb\n1\ta\n5 matches in 5,000 records; stopped by Ctrl-C; the counts above are partial; 2 found but not yet counted\n',
+  );
 });

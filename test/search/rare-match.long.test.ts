@@ -1,5 +1,7 @@
 /** A search for the newest of very few matches stops early, and still finds the newest. */
 import { afterAll, beforeAll, expect, it, onTestFinished, vi } from 'vitest';
+import { PROCESS_CLOCK } from '../../src/core/clock.js';
+import { PROGRESS_MS } from '../../src/search/limits.js';
 import { WindowScans } from '../../src/search/window-scans.js';
 import { ModelPartition } from '../support/search/model-partition.js';
 import { cel, SearchStage } from '../support/search/search-stage.js';
@@ -36,4 +38,23 @@ it('a limit of one match does not make many broken records cost a scan for every
   const { end } = await stage.search({ log, filter: cel('is'), limit: 1 });
   expect(end.totals).toMatchObject({ broken: 3000, matched: 0 });
   expect(scans.mock.calls.length).toBeLessThan(30);
+});
+
+it('the progress counts a match that waits for other partitions', async () => {
+  const partitions = Array.from({ length: 12 }, (_, partition) =>
+    new ModelPartition().fill(500, (n) => ({ timeMs: 2000 + n, value: `{"is":${partition === 0 && n === 5}}` })),
+  );
+  // Each window seems to take so long that progress is due.
+  const scans = vi.spyOn(WindowScans.prototype, 'read');
+  const startMs = PROCESS_CLOCK.nowMs();
+  const clock = vi
+    .spyOn(PROCESS_CLOCK, 'nowMs')
+    .mockImplementation(() => startMs + scans.mock.calls.length * PROGRESS_MS);
+  onTestFinished(() => [scans, clock].forEach((spy) => spy.mockRestore()));
+  const seen: { matched: number; waiting: number }[] = [];
+  await stage.search({ log: stage.topic(partitions, 'broker'), filter: cel('is') }, (event) => {
+    if (event.kind === 'progress') seen.push({ matched: event.totals.matched, waiting: event.waiting });
+  });
+  expect(seen).toContainEqual({ matched: 0, waiting: 1 });
+  expect(seen).not.toContainEqual({ matched: 1, waiting: 1 });
 });

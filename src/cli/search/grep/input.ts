@@ -67,6 +67,8 @@ export class InputGrep implements InputReader {
   /** True if no message may come from a stored record. */
   private readonly hidesFields: boolean;
   private selected = 0;
+  /** As of a search's latest progress: the matches that were selected, and those that waited for their turn. */
+  private found = 0;
   private bad = 0;
   private listed = 0;
   /** True if validation found a broken record that can't match. Under `--fast` that is no bad record. */
@@ -92,6 +94,11 @@ export class InputGrep implements InputReader {
     this.hidesFields = hidesFields(run.question.filter);
     const printed = run.columns?.root ?? (this.hidesFields ? 'objects' : undefined);
     this.question = { filter: run.payloads.filter, limits: run.payloads.limits, printed };
+  }
+
+  /** The matches that the merge of partitions still holds. */
+  get waiting(): number {
+    return Math.max(this.found - this.selected, 0);
   }
 
   async read(): Promise<void> {
@@ -282,6 +289,7 @@ export class InputGrep implements InputReader {
     try {
       await this.searchOnce(log, follow, options.count === true);
     } finally {
+      this.found = 0;
       if (lacksExample && this.selected > 0 && columns!.hasUnseen) columns!.example = await this.exampleIn(log);
     }
   }
@@ -305,6 +313,7 @@ export class InputGrep implements InputReader {
         status.examined += examined - counted.examined;
         if (countsOnly) status.selected += matched - counted.matched;
         Object.assign(counted, { examined, matched, unvalidated });
+        this.found = event.kind === 'progress' ? this.selected + event.waiting : 0;
         status.reachInLog(event.reachedUs, follow ? undefined : event.shareRead);
         // Otherwise they wait for the end, so that one message names them all.
         if (follow || options.strict === true) await this.reportGaps(gaps.splice(0));

@@ -78,8 +78,10 @@ export async function runGrep(argument: string, files: readonly string[], option
       stopAll: () => greps.forEach((one) => one.stop.abort()),
     };
     const greps = inputs.map((input) => new InputGrep(run, input));
+    status.unprinted = { tally: run.tally, waiting: () => greps.reduce((sum, one) => sum + one.waiting, 0) };
     if (options.follow === true) await Promise.all(greps.map((one) => one.read()));
     else for (const one of greps) await one.read();
+    status.unprinted = undefined;
     if (run.tally !== undefined) run.printer.tally(run.tally);
     await run.printer.flush();
     if (!quiet) for (const note of await notesOf(run)) await run.printer.message(note);

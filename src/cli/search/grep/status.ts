@@ -8,6 +8,7 @@ import { timeOf } from '../../../scan/describe/record-text.js';
 import { figure, percent } from '../../terminal-text.js';
 import { ProgressLine, type Terminal } from '../progress-line.js';
 import { type GrepInput, RunShare } from './run-share.js';
+import type { Tally } from './tally.js';
 
 /** The line appears after this long, so a short search has none. It stays away as long after output to a pipe. */
 const QUIET_MS = 500;
@@ -16,11 +17,19 @@ const UPDATE_MS = 200;
 /** A file is read ahead of its search, and may grow. So its last byte doesn't show as 100%. */
 const FILE_SHARE_MAX = 0.999;
 
+/** What a running search has found, and would lose by Ctrl-C. */
+interface Unprinted {
+  readonly tally: Tally | undefined;
+  /** The matches that wait for their turn. They are neither in `selected` nor in the tally. */
+  waiting(): number;
+}
+
 export class GrepStatus {
   examined = 0;
   selected = 0;
   bad = 0;
   unvalidated = 0;
+  unprinted: Unprinted | undefined;
   /** Of the log that is being read: the time that the search has reached, and the share of its range, from 0 to 1. */
   reached: { readonly timeUs: number | undefined; readonly share: number | undefined } | undefined;
   private readonly terminal: Terminal;
@@ -90,10 +99,20 @@ export class GrepStatus {
     this.terminal.write(`${this.parts(share === undefined ? [] : [percent(share, 1)]).join(', ')}; ${why}\n`);
   }
 
-  /** The command still dies of the signal, so that a script that runs it stops too. */
+  /**
+   * The command still dies of the signal, so that a script that runs it stops too. Partial counts go to the terminal,
+   * because in a file they would pass for the result.
+   */
   private readonly interrupt = (): void => {
     this.terminal.write('\r\u001b[K');
-    this.end('stopped by Ctrl-C', true);
+    const { waiting } = this;
+    const tally = this.unprinted?.tally;
+    const rows = tally?.rows().map(({ count, label }) => `${count}\t${label}\n`) ?? [];
+    this.terminal.write(rows.join(''));
+    const notes = ['stopped by Ctrl-C'];
+    if (rows.length > 0) notes.push('the counts above are partial');
+    if (waiting > 0) notes.push(`${figure(waiting)} found but not yet ${tally === undefined ? 'printed' : 'counted'}`);
+    this.end(notes.join('; '), true);
     process.kill(process.pid, 'SIGINT');
   };
 
@@ -122,8 +141,13 @@ export class GrepStatus {
     this.line.showText(forms.find((form) => form.length <= this.line.width) ?? '');
   }
 
+  private get waiting(): number {
+    return this.unprinted?.waiting() ?? 0;
+  }
+
   private get matches(): string {
-    return `${figure(this.selected)} ${this.selected === 1 ? 'match' : 'matches'}`;
+    const found = this.selected + this.waiting;
+    return `${figure(found)} ${found === 1 ? 'match' : 'matches'}`;
   }
 
   private parts(outlook: readonly string[]): string[] {
