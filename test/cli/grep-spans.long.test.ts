@@ -1,12 +1,13 @@
 /** Workers that read the spans of a file find what `winnow grep` finds when it cuts the lines itself. */
 import { appendFileSync, renameSync, truncateSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { afterAll, describe, expect, it } from 'vitest';
+import { afterAll, describe, expect, it, onTestFinished } from 'vitest';
 import { bytesFrom } from '../../src/cli/input/bytes.js';
 import { type LinePlace, lineChunks } from '../../src/cli/input/lines.js';
 import { questionOf } from '../../src/cli/search/grep/question.js';
 import { type GrepResult, GrepSearch } from '../../src/cli/search/grep/search.js';
 import { grepSpans } from '../../src/cli/search/grep/spans.js';
+import { GrepStatus } from '../../src/cli/search/grep/status.js';
 import { openFile } from '../../src/source/files/stored-file.js';
 import { FUZZ_SUITE, fuzzScale, fuzzSeed } from '../support/fuzz-mode.js';
 import { startLocalEngine } from '../support/local-engine.js';
@@ -126,4 +127,35 @@ describe('the spans of a file', FUZZ_SUITE, () => {
     const meanwhile = () => truncateSync(file, Buffer.byteLength(LINES) / 2);
     await expect(grep('a == 1', {}, { strideBytes: 10, meanwhile })).rejects.toMatchObject({ code: 'source_changed' });
   });
+});
+
+it.each([
+  ['stay short while they are slow', 2000, 32],
+  ['grow once they are quick', 0, 3],
+])('after slow first lines, spans %s', async (_, stepMs, count) => {
+  const line = `${'{"a":1}'.padEnd(999)}\n`;
+  // The shortest span has 66 such lines.
+  writeFileSync(file, line.repeat(1 + 32 * 66));
+  const options = { color: 'never', messages: true } as const;
+  const question = questionOf('a == 1', options);
+  let nowMs = engine.clock.nowMs();
+  const search = new GrepSearch(
+    { ...engine, replyBytesMax: Infinity, clock: { nowMs: () => (nowMs += stepMs) } },
+    question,
+  );
+  const positions: number[] = [];
+  const status = new GrepStatus(process.stderr, false, []);
+  status.reachInFile = (position) => void positions.push(position);
+  const source = openFile(file);
+  onTestFinished(() => source.close());
+  let matches = 0;
+  await grepSpans(
+    { options, question, search, status, workers: 1, limit: Infinity, headMs: 1000 },
+    { source, store: 'file', path: 'lines' },
+    { position: line.length, line: 2 },
+    async ({ found }) => void (matches += [...found].length),
+    new AbortController().signal,
+  );
+  expect(positions).toHaveLength(count);
+  expect(matches).toBe(32 * 66);
 });

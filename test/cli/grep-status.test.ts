@@ -146,3 +146,21 @@ it('Ctrl-C shows the counts so far, marked as partial', () => {
     '2\tb\n1\ta\n5 matches in 5,000 records; stopped by Ctrl-C; the counts above are partial; 2 found but not yet counted\n',
   );
 });
+
+it('the line comes back after output with the latest share', () => {
+  const { at, line } = watch([fileOf(100)]);
+  at(1).reachInFile(10);
+  at(1.1).noteFilePosition(60);
+  at(1.1).makeRoom();
+  at(1.1).resume();
+  expect(line()).toContain('(60%');
+});
+
+it.each([
+  [false, [5e6, 7e6, 6e6, undefined], '07Z'],
+  [true, [5e6, 3e6, 4e6, undefined], '03Z'],
+])('the time reached never falls back (backwards: %s)', (isBackwards, times, expected) => {
+  const { at, line } = watch([topicOf('a')]);
+  times.forEach((timeUs, step) => at(1 + step).reachInLog(timeUs, undefined, isBackwards));
+  expect(line()).toContain(`reached 1970-01-01T00:00:${expected}`);
+});

@@ -184,11 +184,13 @@ export class InputGrep implements InputReader {
   /** Once the sample is full, workers read the rest of the file. Yields the chunks before that, and what they leave. */
   private async *withSpans(chunks: AsyncIterable<LineChunk>, file: PlainFile, printing: Promise<void>[]): LineChunks {
     const { run, stop } = this;
+    const { clock } = run.search.engine;
+    const startMs = clock.nowMs();
     for await (const chunk of chunks) {
       yield chunk;
       if (!run.sample.isFull || chunk.next === undefined || chunk.next.position >= file.source.length) continue;
       await printing.at(-1);
-      const spanRun = { ...run, countBy: () => this.rowsOfLines(chunk) };
+      const spanRun = { ...run, headMs: clock.nowMs() - startMs, countBy: () => this.rowsOfLines(chunk) };
       const rest = await grepSpans(spanRun, file, chunk.next, (findings) => this.takeChunk(findings), stop.signal);
       if (stop.signal.aborted) return;
       const isSealed = run.options.unsealed !== true;
@@ -314,7 +316,7 @@ export class InputGrep implements InputReader {
         if (countsOnly) status.selected += matched - counted.matched;
         Object.assign(counted, { examined, matched, unvalidated });
         this.found = event.kind === 'progress' ? this.selected + event.waiting : 0;
-        status.reachInLog(event.reachedUs, follow ? undefined : event.shareRead);
+        status.reachInLog(event.reachedUs, follow ? undefined : event.shareRead, order === 'newest');
         // Otherwise they wait for the end, so that one message names them all.
         if (follow || options.strict === true) await this.reportGaps(gaps.splice(0));
         if (event.kind === 'progress') continue;
@@ -333,6 +335,7 @@ export class InputGrep implements InputReader {
         status.examined -= counted.examined;
         status.selected -= counted.matched;
         status.unvalidated -= counted.unvalidated;
+        status.begin(this.input);
         return this.searchOnce(log, follow, false);
       } else {
         const { partition, offset, record, reason } = event;

@@ -19,7 +19,7 @@ import type { GrepStatus } from './status.js';
 import { type LineSpan, textSpans } from '../reader/line-spans.js';
 import { BUDGETS, queryOf, type SourceRead } from '../reader/read.js';
 import { holdPages, mayReadOffsets, readSpans } from '../reader/read-spans.js';
-import { CUT_STRIDE_BYTES, SPAN_BUDGETS, STRIDE_LINES } from '../reader/limits.js';
+import { CUT_STRIDE_BYTES, SPAN_BUDGETS, SPAN_BYTES_MIN, SPAN_MS, STRIDE_LINES } from '../reader/limits.js';
 
 export interface SpanRun {
   readonly options: GrepArguments;
@@ -29,6 +29,8 @@ export interface SpanRun {
   readonly workers: number;
   /** The most records to select from each input. */
   readonly limit: number;
+  /** How long the lines before the first span took. Without it, the first spans have the full size. */
+  readonly headMs?: number;
   /** Returns the rows by which workers may count the next span, if any. */
   readonly countBy?: () => RowSpec | undefined;
 }
@@ -51,8 +53,15 @@ export async function grepSpans(
   let onlyCounts = run.options.count === true && run.limit === Infinity;
   let place = from;
   if (stop.aborted) return place;
+  // At least two spans share the first thread.
+  let wantedBytes = run.headMs === undefined ? Infinity : spanBytesAfter(from.position, 2 * run.headMs);
+  const cutAtMs: number[] = [];
+  const nextBytes = (): number => {
+    cutAtMs.push(engine.clock.nowMs());
+    return wantedBytes;
+  };
   const turns = readSpans(engine, {
-    spans: textSpans(file.source, from.position, strideBytes),
+    spans: textSpans(file.source, from.position, strideBytes, nextBytes),
     spansAhead: () => run.workers,
     readingOf: (span) =>
       from.isDocker === true && mayHaveParts(file.source, span.start, span.end)
@@ -60,6 +69,7 @@ export async function grepSpans(
         : readingOf(run, file, span, onlyCounts),
   });
   for await (const turn of turns) {
+    wantedBytes = spanBytesAfter(turn.span.end - turn.span.start, engine.clock.nowMs() - cutAtMs.shift()!);
     let { pages, isWhole } = turn;
     // To say what is wrong with a line, its bytes are needed.
     if (isWhole && pages.some(({ frames, unevaluated }) => frames === undefined && unevaluated.length > 0)) {
@@ -67,6 +77,7 @@ export async function grepSpans(
       ({ pages, isWhole } = await holdPages(engine, readingOf(run, file, turn.span, onlyCounts)));
     }
     if (!isWhole) break;
+    run.status?.noteFilePosition(turn.span.end);
     for (const page of pages) if (!stop.aborted) await take(findingsOf(page, place.line - 1));
     const { frontier: lines = 0, torn_bytes: unfinishedBytes = 0 } = pages.at(-1)!;
     place = { position: turn.span.end - unfinishedBytes, line: place.line + lines };
@@ -74,6 +85,11 @@ export async function grepSpans(
     if (unfinishedBytes > 0 || stop.aborted) break;
   }
   return place;
+}
+
+/** Returns the size of a span that takes SPAN_MS, if `bytes` have taken `tookMs`. */
+function spanBytesAfter(bytes: number, tookMs: number): number {
+  return Math.max(Math.ceil((bytes * SPAN_MS) / Math.max(tookMs, 1)), SPAN_BYTES_MIN);
 }
 
 /** Returns undefined if a line may be too long for a page. A last line without a line feed is left, because it may grow. */

@@ -63,15 +63,23 @@ export class GrepStatus {
     this.fileShare = undefined;
   }
 
-  reachInLog(timeUs: number | undefined, share: number | undefined): void {
-    this.reached = { timeUs, share };
+  /** A search's time is an estimate that can fall back. The furthest one stays. */
+  reachInLog(timeUs: number | undefined, share: number | undefined, isBackwards: boolean = false): void {
+    const before = this.reached?.timeUs;
+    const further = isBackwards ? Math.min : Math.max;
+    this.reached = { timeUs: before === undefined ? timeUs : further(before, timeUs ?? before), share };
     this.update();
   }
 
   /** `position` counts the bytes as they are stored, also if they are compressed. */
   reachInFile(position: number): void {
-    if (this.input?.kind === 'file') this.fileShare = Math.min(position / this.input.bytes, FILE_SHARE_MAX);
+    this.noteFilePosition(position);
     this.update();
+  }
+
+  /** The same without drawing, for a position whose records are about to be counted and printed. */
+  noteFilePosition(position: number): void {
+    if (this.input?.kind === 'file') this.fileShare = Math.min(position / this.input.bytes, FILE_SHARE_MAX);
   }
 
   /** Call this before anything else is printed. */
@@ -83,6 +91,7 @@ export class GrepStatus {
   /** Call this once the terminal has that output. The line comes back below it, if it has a share to show. */
   resume(): void {
     if (this.outlook.length === 0) return;
+    this.outlook = this.outlookAt(this.clock.nowMs());
     this.quietSinceMs = this.startMs;
     this.show();
   }

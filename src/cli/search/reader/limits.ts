@@ -8,6 +8,12 @@ export const CUT_STRIDE_BYTES = 4 * MIB;
 /** Strides in a span. A span of 32 MiB takes about 50 ms, so the 2 ms that start its scan don't matter. */
 export const SPAN_STRIDES = 8;
 
+/** `winnow grep` shows nothing of a span before its end. So it cuts spans that take about this long, beside the others. */
+export const SPAN_MS = 400;
+
+/** A pause, as for a pager, says nothing about the filter, and must not leave spans of one line. */
+export const SPAN_BYTES_MIN = 64 * 1024;
+
 /** `winnow grep` holds a span's matches as objects. So short lines get a stride of about this many lines. */
 export const STRIDE_LINES = 8192;
 

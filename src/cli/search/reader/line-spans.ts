@@ -24,9 +24,14 @@ export function lineSpans(source: SegmentSource, strideBytes: number = CUT_STRID
   return spansOf(source, 0, strideBytes, BEFORE_PLAIN_LINE);
 }
 
-/** The same from the line at `from` on, for a scan that numbers lines. */
-export function textSpans(source: SegmentSource, from: number, strideBytes: number): Generator<LineSpan, void> {
-  return spansOf(source, from, strideBytes, /\n/);
+/** The same from the line at `from` on, for a scan that numbers lines. `wantedBytes` may shorten the next span. */
+export function textSpans(
+  source: SegmentSource,
+  from: number,
+  strideBytes: number,
+  wantedBytes?: () => number,
+): Generator<LineSpan, void> {
+  return spansOf(source, from, strideBytes, /\n/, wantedBytes);
 }
 
 function* spansOf(
@@ -34,14 +39,16 @@ function* spansOf(
   from: number,
   strideBytes: number,
   lineFeed: RegExp,
+  wantedBytes: () => number = () => Infinity,
 ): Generator<LineSpan, void> {
   const { length, identity } = source;
   let end = from;
   do {
     const start = end;
     let lineBytesMax = 0;
-    while (end < length && end - start < strideBytes * SPAN_STRIDES) {
-      const cut = nextCut(source, end, strideBytes, lineFeed);
+    const wantedEnd = start + wantedBytes();
+    while (end < Math.min(length, wantedEnd, start + strideBytes * SPAN_STRIDES)) {
+      const cut = nextCut(source, Math.min(end + strideBytes, wantedEnd), strideBytes, lineFeed);
       lineBytesMax = Math.max(lineBytesMax, cut - end);
       end = cut;
     }
@@ -49,9 +56,9 @@ function* spansOf(
   } while (end < length);
 }
 
-/** Returns a place to cut at least one stride after `from`, or the end of the file. */
+/** Returns a place to cut after `from`, or the end of the file. */
 function nextCut(source: SegmentSource, from: number, strideBytes: number, lineFeed: RegExp): number {
-  for (let at = from + strideBytes; at < source.length; at += strideBytes) {
+  for (let at = from; at < source.length; at += strideBytes) {
     for (const searchBytes of CUT_SEARCH_BYTES) {
       const bytes = Buffer.allocUnsafe(Math.min(searchBytes, source.length - at));
       const found = bytes.toString('latin1', 0, source.read(at, bytes, 0, bytes.length)).search(lineFeed);
