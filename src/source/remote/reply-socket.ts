@@ -32,7 +32,6 @@ export type ReplyMemory = (bytes: number) => Reply['body'];
 
 interface Waiting {
   readonly memory: ReplyMemory;
-  timer: NodeJS.Timeout;
   resolve(reply: Reply): void;
   reject(fault: BrokerFault): void;
 }
@@ -52,6 +51,8 @@ export abstract class ReplySocket {
   private readonly socket: Socket;
   private readonly answerMsMax: number;
   private readonly waiting: Waiting[] = [];
+  /** Runs for the first request that waits. The others can't be answered before it. */
+  private answerTimer: NodeJS.Timeout | undefined;
   private isReplaced = false;
   private isInHandshake = false;
   private fault: BrokerFault | undefined;
@@ -120,14 +121,8 @@ export abstract class ReplySocket {
   protected exchange(header: Uint8Array, body: Uint8Array, memory: ReplyMemory = replyMemory): Promise<Reply> {
     if (this.fault !== undefined) return Promise.reject(this.fault);
     return new Promise((resolve, reject) => {
-      const { answerMsMax } = this;
-      const onLate = (): void => {
-        const leftMs = this.mutedUntilMs + answerMsMax - PROCESS_CLOCK.nowMs();
-        if (leftMs > 0) asked.timer = setTimeout(onLate, leftMs);
-        else this.endLate(answerMsMax);
-      };
-      const asked: Waiting = { memory, timer: setTimeout(onLate, answerMsMax), resolve, reject };
-      this.waiting.push(asked);
+      this.waiting.push({ memory, resolve, reject });
+      if (this.waiting.length === 1) this.awaitAnswer();
       this.socket.cork();
       this.socket.write(header);
       this.socket.write(body);
@@ -140,11 +135,17 @@ export abstract class ReplySocket {
     if (this.fault !== undefined) return this.fault;
     this.fault = fault;
     this.socket.destroy();
-    for (const { timer, reject } of this.waiting.splice(0)) {
-      clearTimeout(timer);
-      reject(fault);
-    }
+    clearTimeout(this.answerTimer);
+    for (const { reject } of this.waiting.splice(0)) reject(fault);
     return fault;
+  }
+
+  private awaitAnswer(waitMs: number = this.answerMsMax): void {
+    this.answerTimer = setTimeout(() => {
+      const leftMs = this.mutedUntilMs + this.answerMsMax - PROCESS_CLOCK.nowMs();
+      if (leftMs > 0) this.awaitAnswer(leftMs);
+      else this.endLate(this.answerMsMax);
+    }, waitMs);
   }
 
   /** A port without TLS may take the start of a handshake for a long request, and wait for the rest. */
@@ -184,7 +185,8 @@ export abstract class ReplySocket {
     this.header = this.body = undefined;
     this.replies += 1;
     const asked = this.waiting.shift()!;
-    clearTimeout(asked.timer);
+    clearTimeout(this.answerTimer);
+    if (this.waiting.length > 0) this.awaitAnswer();
     asked.resolve(reply);
     if (this.isReplaced) this.closeWhenIdle();
   }
