@@ -58,7 +58,7 @@ async function countBothWays(words: string): Promise<string> {
 
 it.each([
   ['true lines - --count-by state', '\t1.0\n'],
-  ['-v n<3000 lines - --count-by state,state.x --csv', 'counts as missing in'],
+  ['-v n<3000 lines - --count-by state,state.x --csv', 'no selected record has `state.x`'],
   ['-F o lines --count-by state', '4\t(missing)\n'],
   ['true lines json-0 --hide state --count-by state', 'no selected record has `state`'],
   ['true json-0 --newest --count-by stat', 'did you mean `state`?'],

@@ -11,6 +11,10 @@ import { refuse } from '../../core/error-codes.js';
 const PATTERN = /^(\w+:\/\/[^/?]+)((?:\/[^/?@]+)*)\/?(\?.*)?$/;
 const NAME_ADVICE = '. In a password or a name, write / as %2F, ? as %3F, @ as %40 and % as %25';
 
+/** Options that seem to hold a topic: `?sasl=plain/orders`, `?topic=orders` or `?orders`. */
+const TOPIC_IN_OPTIONS = /[?&](sasl=[\w-]+\/|topic=|[\w./-]+$)/;
+export const TOPIC_FIRST = ' The topic goes before the ?, and the options after it.';
+
 export interface BrokerArgument {
   /** The broker's settings, under the name `broker`. */
   readonly brokers: Readonly<Record<string, RemoteSettings>>;
@@ -41,7 +45,10 @@ export function brokerOf(argument: string, number = 0): BrokerArgument | undefin
   }
   const url = anchorBrokerUrl(server + options, process.cwd());
   const settings = scheme.read(url);
-  if ('fault' in settings) return refuse('invalid_request', `Invalid broker address: ${settings.fault}.`);
+  if ('fault' in settings) {
+    const advice = topic === undefined && TOPIC_IN_OPTIONS.test(options) ? TOPIC_FIRST : '';
+    return refuse('invalid_request', `Invalid broker address: ${settings.fault}.${advice}`);
+  }
   return {
     brokers: { [broker]: settings },
     broker,

@@ -9,7 +9,7 @@ import type { PartitionPlace, ScanQuery } from '../../scan/plan/query.js';
 import type { SearchedLog } from '../../search/ranges.js';
 import { recognisedLayout } from '../../source/files/store-layout.js';
 import { cliAsker, type LocalEngine } from '../local-engine.js';
-import { type BrokerArgument, brokerOf } from './broker-argument.js';
+import { type BrokerArgument, brokerOf, TOPIC_FIRST } from './broker-argument.js';
 import { troubleText } from './trouble.js';
 
 export type InputPlace = PartitionPlace;
@@ -94,7 +94,8 @@ export class InputList {
       const missing = stream === undefined ? 'STREAM/TOPIC' : 'TOPIC';
       // The name lacks the login and the options.
       const listed = !/[@?]/.test(url) ? `"winnow topics ${name}"` : 'winnow topics with the same address';
-      refuse('invalid_request', `Name a topic, as in ${name}/${missing}. To list them, run ${listed}.`);
+      const order = url.includes('?') ? TOPIC_FIRST : '';
+      refuse('invalid_request', `Name a topic, as in ${name}/${missing}. To list them, run ${listed}.${order}`);
     }
     Object.assign(this.brokers, brokers);
     const log = { broker, source: { stream, topic } };

@@ -191,8 +191,9 @@ export class Hints {
       .filter(({ suspect, fixes: [fix] }) => (hasSelected ? fix?.isOfHiddenField === true : !suspect.isOptional))
       .map(({ fact, fixes: [fix], fails }) => {
         if (fix === undefined) return fact;
-        if (!fails || hasSelected) return `${fact}; ${fix.advice}`;
-        return `${fact}; ${first ? `${fix.advice} (${FAILS_TOO})` : `with \`${fix.text}\` the test fails too`}`;
+        // The first records seldom have a rare value, such as one id, so they say nothing against a fix.
+        if (!fails || hasSelected || first !== undefined) return `${fact}; ${fix.advice}`;
+        return `${fact}; with \`${fix.text}\` the test fails too`;
       });
   }
 

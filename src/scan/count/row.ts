@@ -46,7 +46,7 @@ export function noMisses({ fields }: RowSpec): FieldMisses[] {
 /** Adds to `misses` what it learns about the values that are missing. */
 export function readRow(spec: RowSpec, found: RowRecord, parts: DecodedParts, misses: readonly FieldMisses[]): Row {
   return spec.fields.map(({ root, path }, at) => {
-    if (root === 'payload') return payloadValue(parts.payload, path, misses[at]!);
+    if (root === 'payload') return payloadValue(parts, path, misses[at]!);
     if (!('record' in found)) return root === 'record' && path[0] === 'offset' ? `${found.offset}` : undefined;
     const { record, partition } = found;
     if (root === 'headers') return headerValue(record, path, misses[at]!);
@@ -56,9 +56,10 @@ export function readRow(spec: RowSpec, found: RowRecord, parts: DecodedParts, mi
   });
 }
 
-function payloadValue(payload: string, path: Path, misses: FieldMisses): string | undefined {
+function payloadValue({ payload, names }: DecodedParts, path: Path, misses: FieldMisses): string | undefined {
   const value = valueAt(payload, path);
-  if (value === undefined && isInPackedAny(payload, path)) misses.packed += 1;
+  // Without a schema, `type_url` is a field like any other.
+  if (value === undefined && names.schema !== undefined && isInPackedAny(payload, path)) misses.packed += 1;
   return value;
 }
 

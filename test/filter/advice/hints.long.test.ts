@@ -181,11 +181,11 @@ describe('a hint', () => {
     expect(said('id == 2', '{"a":{"id":1}}', '{"b":{"id":2}}')[0]).toContain('did you mean `b.id`?');
   });
 
-  it('advises a fix that selects nothing only if there are more records, and says so', () => {
+  it('advises a fix that selects nothing only if there are more records', () => {
     const hints = hintsOf('moed == "off"', ['{"mode":"on"}', '{}']);
     expect([...hints.lines('all', false), ...hints.lines(2, false)]).toEqual([
       'no record has the field `moed`; with `mode` the test fails too',
-      'none of the first 2 records has the field `moed`; did you mean `mode`? (even then, none of these records passes the test)',
+      'none of the first 2 records has the field `moed`; did you mean `mode`?',
     ]);
     expect(hints.sentences()[0]).toMatch(/`mode`\? Even then, none of these records passes the test\.$/);
   });

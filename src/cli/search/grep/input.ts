@@ -23,6 +23,7 @@ import type { Columns } from './columns.js';
 import type { GrepPrinter } from './print.js';
 import { forEveryRecord, timeAdvice } from './question.js';
 import { type GrepResult, type GrepMatch, foundOf, type GrepLog, refuseEarly } from './search.js';
+import { missingComma } from './slips.js';
 import { mayReadSpans, grepSpans, type SpanRun } from './spans.js';
 import type { GrepStatus } from './status.js';
 import type { Tally } from './tally.js';
@@ -114,6 +115,8 @@ export class InputGrep implements InputReader {
       await this.fail(thrown);
     }
     stop.abort();
+    const slip = input.kind === 'unreadable' ? missingComma(input.name, options) : undefined;
+    if (slip !== undefined) await this.say(`  ${slip}`);
     if (this.bad > this.listed && this.otherKind === undefined)
       await this.say(`and ${figure(this.bad - this.listed)} more that can't be read`);
     const advise: Adviser = (fault) => this.run.advise(this.examples.get(fault.reason) ?? fault);

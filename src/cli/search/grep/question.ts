@@ -8,6 +8,7 @@ import { EXPRESSIONS } from '../../../filter/dialect/dialects.js';
 import { parseTime } from '../../../filter/term-times.js';
 import { filterOf, type GivenFilter } from '../../filter-options.js';
 import type { GrepArguments } from './arguments.js';
+import { missingExpression } from './slips.js';
 import { microsOf } from '../time-options.js';
 
 export interface GrepQuestion {
@@ -69,14 +70,18 @@ export function isQuick({ filter, isText }: GrepQuestion): boolean {
 }
 
 /** For a search that found nothing. Offers `-F` if the expression is only a field, such as `example.com`. */
-export function textOffer({ filter: { filter_text: text } }: GrepQuestion): string | undefined {
+export function textOffer(question: GrepQuestion, options: GrepArguments): string | undefined {
+  const text = question.filter.filter_text;
   if (CEL_MARK.test(text) || text.includes('["') || text === 'true' || text === 'false') return undefined;
-  return offerOf(text);
+  return missingExpression(question, options) ?? offerOf(text);
 }
 
 /** Throws the refusal of an expression again, with the offer of `-F` if it is about the text. */
-export function refuseExpression(thrown: unknown, { filter, isText }: GrepQuestion): never {
+export function refuseExpression(thrown: unknown, question: GrepQuestion, options: GrepArguments): never {
+  const { filter, isText } = question;
   if (!(thrown instanceof Refusal) || thrown.problem.position === undefined || isText) throw thrown;
+  const slip = missingExpression(question, options);
+  if (slip !== undefined) refuse('invalid_request', slip);
   const lines = thrown.problem.detail.split('\n');
   const text = filter.filter_text;
   // What has no mark of a condition is most likely text, unless it is a condition of another tool.

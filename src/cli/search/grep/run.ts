@@ -19,6 +19,7 @@ import { notesOf } from './notes.js';
 import { GrepPrinter } from './print.js';
 import { isQuick, isRewritten, questionOf, refuseExpression } from './question.js';
 import { GrepSearch } from './search.js';
+import { missingExpression } from './slips.js';
 import { GrepStatus } from './status.js';
 import { Tally } from './tally.js';
 import { WhySample } from './why.js';
@@ -50,9 +51,12 @@ export async function runGrep(argument: string, files: readonly string[], option
   const outlook = hasTopic ? { patienceMs: PATIENCE_MS.measured, shareRead: () => status?.reached?.share } : undefined;
   return withLocalEngine({ stores, brokers, ...deps, workers, outlook, hashes }, async (engine) => {
     const payloads = await Payloads.of(engine, filter, deps.schemas).catch((thrown: unknown) =>
-      refuseExpression(thrown, question),
+      refuseExpression(thrown, question, options),
     );
     await warnOf(engine, filter, topicOf(list.inputs.map(({ name }) => name)), WARNINGS_OUTPUT);
+    // A name such as `a.json` is a valid expression, so the command would wait for the keyboard without a word.
+    const slip = files.length === 0 ? missingExpression(question, options) : undefined;
+    if (slip !== undefined && process.stdin.isTTY) WARNINGS_OUTPUT.error(slip);
     status = new GrepStatus(process.stderr, !quiet, options.follow === true ? [] : inputs);
     const run: GrepRun = {
       options,

@@ -43,7 +43,11 @@ export class Patterns {
     const { start } = node;
     const written = textOf(node)!;
     this.count += 1;
-    refuseOver(refuseAt, start, this.count, COMPILED_PATTERNS_MAX, 'patterns');
+    if (this.count > COMPILED_PATTERNS_MAX) {
+      // Those after it haven't been counted.
+      const detail = `An expression may have at most ${COMPILED_PATTERNS_MAX} patterns; this is pattern ${this.count}.`;
+      refuseAt(start, detail, { limit: COMPILED_PATTERNS_MAX, given: this.count });
+    }
     refuseOver(refuseAt, start, Buffer.byteLength(written), PATTERN_BYTES_MAX, 'bytes in a pattern');
     const pattern = fromRe2(written, (index, detail) =>
       refuseAt(readText(this.text, start, refuseAt).places[index]!, detail),

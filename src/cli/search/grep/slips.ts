@@ -1,0 +1,29 @@
+/** Advice for arguments that have slipped into the wrong place beside `--count-by` or `--select`. */
+import { existsSync } from 'node:fs';
+import { schemeOf } from '../../../config/remote-url.js';
+import { pathsIn } from '../../option-flags.js';
+import type { GrepArguments } from './arguments.js';
+import type { GrepQuestion } from './question.js';
+
+const FIELD_PATH = /^[a-z_]\w*(\.\w+|\[\d+\])*$/i;
+const FILE_ENDING = /\.(\w*json\w*|log|txt|csv|avro|gz|zst|\d+)$/i;
+
+/** Returns advice if an input stands in the expression's place. It quotes no address, which may have a password. */
+export function missingExpression({ filter, isText }: GrepQuestion, options: GrepArguments): string | undefined {
+  const [flag, text] = [flagOf(options), filter.filter_text];
+  if (flag === undefined || isText || (schemeOf(text) === undefined && !existsSync(text))) return undefined;
+  return `An input stands where the expression belongs. For all records, write: winnow grep true INPUT ${flag} PATHS`;
+}
+
+/** Returns advice if the input `name` doesn't exist, and looks like a field. */
+export function missingComma(name: string, options: GrepArguments): string | undefined {
+  const flag = flagOf(options);
+  if (flag === undefined || !FIELD_PATH.test(name) || FILE_ENDING.test(name) || existsSync(name)) return undefined;
+  const paths = [...pathsIn(options.countBy ?? options.select!), name];
+  return `If this is a field, join the paths with a comma and no space: ${flag} ${paths.join(',')}`;
+}
+
+function flagOf({ countBy, select }: GrepArguments): string | undefined {
+  if (countBy !== undefined) return '--count-by';
+  return select === undefined ? undefined : '--select';
+}
