@@ -37,7 +37,9 @@ const OWN_NAME = /^[\da-f]+\.code(\.\d+)?$/;
 export function codeFolderOf(variables: NodeJS.ProcessEnv): string | undefined {
   const { NODE_DISABLE_COMPILE_CACHE, NODE_COMPILE_CACHE, XDG_CACHE_HOME, HOME } = variables;
   if (NODE_DISABLE_COMPILE_CACHE || process.geteuid === undefined) return undefined;
-  const caches = NODE_COMPILE_CACHE || XDG_CACHE_HOME || (HOME && join(HOME, '.cache'));
+  // The XDG specification says to ignore a relative path.
+  const xdgCaches = isAbsolute(XDG_CACHE_HOME ?? '') ? XDG_CACHE_HOME : undefined;
+  const caches = NODE_COMPILE_CACHE || xdgCaches || (HOME && join(HOME, '.cache'));
   // A relative path would lead into whatever folder the user is searching.
   return caches && isAbsolute(caches) ? join(caches, 'winnow/code') : undefined;
 }

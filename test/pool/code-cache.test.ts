@@ -135,6 +135,7 @@ it.each([
   [{ XDG_CACHE_HOME: '/x', NODE_COMPILE_CACHE: '/n' }, '/n/winnow/code'],
   [{ HOME: '/h', NODE_DISABLE_COMPILE_CACHE: '1' }, undefined],
   [{ XDG_CACHE_HOME: 'here' }, undefined],
+  [{ HOME: '/h', XDG_CACHE_HOME: 'here' }, '/h/.cache/winnow/code'],
   [{}, undefined],
 ])('with %j, its folder is %s', (variables, folder) => {
   expect(codeFolderOf(variables)).toBe(folder);
