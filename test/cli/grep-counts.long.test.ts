@@ -74,3 +74,11 @@ it('counts what needs no schema while the registry is down', async () => {
   onTestFinished(() => void (registry.isDown = false));
   expect(await countBothWays('true avro-0 --count-by state')).toMatch(/^1\ta\n.*Records that need it/s);
 });
+
+it.each([
+  [[], '1\t\n1\t(missing)\n1\t200\n1\t200.0\n1\tnull\n'],
+  [['--csv'], 'count,a\r\n1,\r\n1,\r\n1,200\r\n1,200.0\r\n1,\r\n'],
+])('keeps empty, null, missing and each spelling of a number apart with %j', async (more, out) => {
+  const input = '{"a":200}\n{"a":200.0}\n{"a":""}\n{"a":null}\n{}\n';
+  expect(await winnow(['grep', 'true', '--count-by', 'a', ...more], input)).toMatchObject({ code: 0, out });
+});

@@ -50,7 +50,7 @@ export function register(program: Command): void {
     .argument('<expression>', `a condition in CEL, such as 'mode == "safe" && severity >= 2'; true selects all`)
     .argument(
       '[files...]',
-      'JSON in any layout, text, Avro, Kafka or Iggy files (also gzip, zstd), folders, kafka://HOST:PORT/TOPIC[/PARTITION], iggy://USER:PASSWORD@HOST:PORT/STREAM/TOPIC[/PARTITION]; default: standard input',
+      'JSON in any layout, text, Avro, Kafka or Iggy files (also gzip, zstd), folders, kafka://HOST:PORT/TOPIC[/PARTITION] (kafkas:// for TLS), iggy://USER:PASSWORD@HOST:PORT/STREAM/TOPIC[/PARTITION]; default: standard input',
     )
     .option('-F, --fixed-strings', 'the first argument is text, to find in any value, key or header')
     .option('-i, --ignore-case', 'with -F: ignore letter case')
