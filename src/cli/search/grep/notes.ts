@@ -8,6 +8,7 @@ import { readsPayload } from '../../../filter/ir.js';
 import { figure } from '../../terminal-text.js';
 import type { GrepRun } from './input.js';
 import { textOffer } from './question.js';
+import { missingExpression } from './slips.js';
 import type { WhySample } from './why.js';
 
 const HINT_WITHHELD =
@@ -51,7 +52,7 @@ async function hintsOf(
   const hasSelected = selected > 0 || question.isInverted;
   const offer = question.isText
     ? sample.storedTextHint(payloads, examined, hidesFields(question.filter))
-    : textOffer(question, options);
+    : (missingExpression(question, options) ?? textOffer(question));
   const hints = await sample.hints(payloads, examined, hasSelected);
   const undecoded = question.isText && !hasSelected ? await sample.undecodedHint(payloads) : undefined;
   if (undecoded !== undefined) hints.push(undecoded);

@@ -70,10 +70,9 @@ export function isQuick({ filter, isText }: GrepQuestion): boolean {
 }
 
 /** For a search that found nothing. Offers `-F` if the expression is only a field, such as `example.com`. */
-export function textOffer(question: GrepQuestion, options: GrepArguments): string | undefined {
-  const text = question.filter.filter_text;
+export function textOffer({ filter: { filter_text: text } }: GrepQuestion): string | undefined {
   if (CEL_MARK.test(text) || text.includes('["') || text === 'true' || text === 'false') return undefined;
-  return missingExpression(question, options) ?? offerOf(text);
+  return offerOf(text);
 }
 
 /** Throws the refusal of an expression again, with the offer of `-F` if it is about the text. */
