@@ -23,6 +23,7 @@ import type { Columns } from './columns.js';
 import type { GrepPrinter } from './print.js';
 import { forEveryRecord, timeAdvice } from './question.js';
 import { type GrepResult, type GrepMatch, foundOf, type GrepLog, refuseEarly } from './search.js';
+import { missingComma } from './slips.js';
 import { mayReadSpans, grepSpans, type SpanRun } from './spans.js';
 import type { GrepStatus } from './status.js';
 import type { Tally } from './tally.js';
@@ -67,6 +68,8 @@ export class InputGrep implements InputReader {
   /** True if no message may come from a stored record. */
   private readonly hidesFields: boolean;
   private selected = 0;
+  /** As of a search's latest progress: the matches that were selected, and those that waited for their turn. */
+  private found = 0;
   private bad = 0;
   private listed = 0;
   /** True if validation found a broken record that can't match. Under `--fast` that is no bad record. */
@@ -94,6 +97,11 @@ export class InputGrep implements InputReader {
     this.question = { filter: run.payloads.filter, limits: run.payloads.limits, printed };
   }
 
+  /** The matches that the merge of partitions still holds. */
+  get waiting(): number {
+    return Math.max(this.found - this.selected, 0);
+  }
+
   async read(): Promise<void> {
     const { input, stop } = this;
     const { options, printer, limit } = this.run;
@@ -107,6 +115,8 @@ export class InputGrep implements InputReader {
       await this.fail(thrown);
     }
     stop.abort();
+    const slip = input.kind === 'unreadable' ? missingComma(input.name, options) : undefined;
+    if (slip !== undefined) await this.say(`  ${slip}`);
     if (this.bad > this.listed && this.otherKind === undefined)
       await this.say(`and ${figure(this.bad - this.listed)} more that can't be read`);
     const advise: Adviser = (fault) => this.run.advise(this.examples.get(fault.reason) ?? fault);
@@ -177,11 +187,13 @@ export class InputGrep implements InputReader {
   /** Once the sample is full, workers read the rest of the file. Yields the chunks before that, and what they leave. */
   private async *withSpans(chunks: AsyncIterable<LineChunk>, file: PlainFile, printing: Promise<void>[]): LineChunks {
     const { run, stop } = this;
+    const { clock } = run.search.engine;
+    const startMs = clock.nowMs();
     for await (const chunk of chunks) {
       yield chunk;
       if (!run.sample.isFull || chunk.next === undefined || chunk.next.position >= file.source.length) continue;
       await printing.at(-1);
-      const spanRun = { ...run, countBy: () => this.rowsOfLines(chunk) };
+      const spanRun = { ...run, headMs: clock.nowMs() - startMs, countBy: () => this.rowsOfLines(chunk) };
       const rest = await grepSpans(spanRun, file, chunk.next, (findings) => this.takeChunk(findings), stop.signal);
       if (stop.signal.aborted) return;
       const isSealed = run.options.unsealed !== true;
@@ -282,6 +294,7 @@ export class InputGrep implements InputReader {
     try {
       await this.searchOnce(log, follow, options.count === true);
     } finally {
+      this.found = 0;
       if (lacksExample && this.selected > 0 && columns!.hasUnseen) columns!.example = await this.exampleIn(log);
     }
   }
@@ -305,7 +318,8 @@ export class InputGrep implements InputReader {
         status.examined += examined - counted.examined;
         if (countsOnly) status.selected += matched - counted.matched;
         Object.assign(counted, { examined, matched, unvalidated });
-        status.reachInLog(event.reachedUs, follow ? undefined : event.shareRead);
+        this.found = event.kind === 'progress' ? this.selected + event.waiting : 0;
+        status.reachInLog(event.reachedUs, follow ? undefined : event.shareRead, order === 'newest');
         // Otherwise they wait for the end, so that one message names them all.
         if (follow || options.strict === true) await this.reportGaps(gaps.splice(0));
         if (event.kind === 'progress') continue;
@@ -324,6 +338,7 @@ export class InputGrep implements InputReader {
         status.examined -= counted.examined;
         status.selected -= counted.matched;
         status.unvalidated -= counted.unvalidated;
+        status.begin(this.input);
         return this.searchOnce(log, follow, false);
       } else {
         const { partition, offset, record, reason } = event;
