@@ -21,7 +21,7 @@ export const PATIENCE_MS = {
 } as const;
 
 /** Each thread should get this much work. Starting one and optimising its code again costs nearly as much. */
-const WORK_PER_THREAD_MS = 1000;
+const WORK_PER_THREAD_MS = 500;
 
 /** The share moves in steps, so a pace is taken over at least this much work. */
 const PACE_MS_MIN = 120;

@@ -281,15 +281,18 @@ export class Merge {
   status(cursors: readonly Cursor[]): SearchStatus {
     const slowest = this.#queue.reduce((lowest, { reachedRank }) => Math.min(lowest, reachedRank), Infinity);
     const rank = Math.max(this.#lastRank, this.#queue.length > 0 ? slowest : AT_ONCE);
-    let [read, all] = [0, 0];
-    for (const { start, end, next, isNewest } of cursors) {
+    let [read, examined, all] = [0, 0, 0];
+    for (const { start, end, next, counted, isNewest } of cursors) {
       read += isNewest ? end - next : next - start;
+      examined += isNewest ? end - counted : counted - start;
       all += end - start;
     }
     const isKnown = all < Infinity && cursors.every(({ isMeasured }) => isMeasured);
+    const shareOf = (offsets: number): number | undefined => (!isKnown ? undefined : all === 0 ? 1 : offsets / all);
     return {
       totals: structuredClone(this.totals),
-      shareRead: !isKnown ? undefined : all === 0 ? 1 : read / all,
+      shareRead: shareOf(read),
+      shareExamined: shareOf(examined),
       reachedUs: rank === AT_ONCE ? undefined : Math.abs(rank),
       histogram: this.#histogram?.counts(),
       heldBack: heldBackOf(cursors),

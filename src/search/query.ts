@@ -84,6 +84,8 @@ export interface SearchStatus {
   readonly totals: SearchTotals;
   /** From 0 to 1, by offsets. Undefined while an end is unknown. */
   readonly shareRead: number | undefined;
+  /** The same with what was read beyond matches that wait. It grows evenly, so it tells the pace. */
+  readonly shareExamined: number | undefined;
   /** About the time that all partitions have been searched up to. Undefined while one hasn't been read. */
   readonly reachedUs: number | undefined;
   /** Of the records in `totals.examined`. */

@@ -319,7 +319,8 @@ export class InputGrep implements InputReader {
         if (countsOnly) status.selected += matched - counted.matched;
         Object.assign(counted, { examined, matched, unvalidated });
         this.found = event.kind === 'progress' ? this.selected + event.waiting : 0;
-        status.reachInLog(event.reachedUs, follow ? undefined : event.shareRead, order === 'newest');
+        const share = event.kind === 'end' ? event.shareRead : event.shareExamined;
+        status.reachInLog(event.reachedUs, follow ? undefined : share, order === 'newest');
         // Otherwise they wait for the end, so that one message names them all.
         if (follow || options.strict === true) await this.reportGaps(gaps.splice(0));
         if (event.kind === 'progress') continue;
