@@ -9,7 +9,7 @@ import { SliceRunner } from '../src/scan/slice.js';
 import { CONTROL_CELLS, type ScanState, type SliceReply } from '../src/scan/task.js';
 import { inlineSource } from '../src/source/inline.js';
 import { openFile } from '../src/source/files/stored-file.js';
-import { decodeMsgpackFrames, encodeMsgpack } from '../src/wire/msgpack.js';
+import { decodeMsgpackFrames, packedForThread } from '../src/wire/msgpack.js';
 import type { AnyFilter } from './datasets/other-languages.js';
 import { Checksum, type Engine, type Side } from './harness.js';
 import { kernelOf, regex } from './programs.js';
@@ -122,7 +122,7 @@ function slicesOf(
     framed: true,
     wantsWholePages: true,
   });
-  const encoded = encodeMsgpack({ ...spec, schemas: listedSchemas(filters, registry) });
+  const encoded = packedForThread({ ...spec, schemas: listedSchemas(filters, registry) });
   const specBytes = new SharedArrayBuffer(encoded.length);
   new Uint8Array(specBytes).set(encoded);
   return function* slices() {

@@ -33,7 +33,7 @@ import {
 } from '../scan/task.js';
 import type { ChunkWanted, LogChunk } from '../source/remote/log-chunk.js';
 import type { LogReading } from '../source/remote/log-reading.js';
-import { packed } from '../wire/msgpack.js';
+import { packedForThread } from '../wire/msgpack.js';
 import { abortedBy } from './abort.js';
 import { compileMsOf } from './compile-time.js';
 import { acquire } from './acquire.js';
@@ -205,7 +205,7 @@ export function firstSliceTask({ spec, scanKey, inline, bounds, deadlineAtMs }: 
   return {
     kind: 'slice',
     scanKey,
-    spec: sharedCopyOf(packed(spec)),
+    spec: sharedCopyOf(packedForThread(spec)),
     control: new SharedArrayBuffer(CONTROL_CELLS * Int32Array.BYTES_PER_ELEMENT),
     inline,
     state: null,

@@ -102,7 +102,7 @@ export class Frame {
 
 /** A transaction that was aborted: its records, of one producer, are left out of `committed` reads. */
 export interface AbortedTransaction {
-  /** An i64. After crossing threads it is a number, if a number can hold it exactly. */
+  /** An i64. */
   readonly producerId: bigint | number;
   readonly firstOffset: number;
   readonly lastOffset: number;

@@ -29,6 +29,19 @@ export function decodeMsgpack(bytes: Uint8Array): unknown {
   return withNumbers(unpackr.unpack(bytes));
 }
 
+/**
+ * Like {@link packed}, for another thread of this process. Nobody else sees the form of its integers, so they are left to
+ * the library. PERF: V8 takes 100 ms to optimise the walks below, which is much for a command.
+ */
+export function packedForThread(value: unknown): Uint8Array {
+  return packr.pack(value, RESET_BUFFER_MODE);
+}
+
+/** Decodes the output of {@link packedForThread}. */
+export function decodeFromThread(bytes: Uint8Array): unknown {
+  return unpackr.unpack(bytes);
+}
+
 /** Decodes a sequence of values (`application/vnd.winnow.frames+msgpack`). */
 export function decodeMsgpackFrames(bytes: Uint8Array): unknown[] {
   return (unpackr.unpackMultiple(bytes) ?? []).map(withNumbers);

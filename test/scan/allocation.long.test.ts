@@ -6,7 +6,7 @@ import { expect, test } from 'vitest';
 import type { SliceTask } from '../../src/scan/task.js';
 import { encodeHeaders } from '../../src/segment/header-encode.js';
 import { encodeIggySegment } from '../support/segment/iggy-frames.js';
-import { encodeMsgpack } from '../../src/wire/msgpack.js';
+import { packedForThread } from '../../src/wire/msgpack.js';
 import { engineKernel } from '../support/kernel.js';
 import { newRunner, planOf } from '../support/scan/scan-harness.js';
 
@@ -97,7 +97,7 @@ function expectQuiet(filters: readonly string[], format: keyof typeof SEGMENTS =
   const task: SliceTask = {
     kind: 'slice',
     scanKey: 'quiet',
-    spec: shared(encodeMsgpack(spec)),
+    spec: shared(packedForThread(spec)),
     control: new SharedArrayBuffer(16),
     inline: inline.map(shared),
     state: null,

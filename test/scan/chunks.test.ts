@@ -9,7 +9,7 @@ import { CONTROL_CELLS, type ScanState } from '../../src/scan/task.js';
 import { inlineSource } from '../../src/source/inline.js';
 import type { LogChunk } from '../../src/source/remote/log-chunk.js';
 import { LogReading } from '../../src/source/remote/log-reading.js';
-import { encodeMsgpack } from '../../src/wire/msgpack.js';
+import { packedForThread } from '../../src/wire/msgpack.js';
 import { FakeLog } from '../support/scan/fake-log.js';
 import { newRunner, planOf, WIDE_BOUNDS } from '../support/scan/scan-harness.js';
 import { Seeded } from '../support/random/seeded.js';
@@ -36,7 +36,7 @@ async function read(log: FakeLog, request: object, recordsMax = WIDE_BOUNDS.reco
     },
     { encoding: 'json', framed: true },
   );
-  const spec = encodeMsgpack(plan.spec);
+  const spec = packedForThread(plan.spec);
   const shared = new SharedArrayBuffer(spec.length);
   new Uint8Array(shared).set(spec);
   const reading = new LogReading(log);

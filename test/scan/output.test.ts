@@ -8,7 +8,7 @@ import { Output } from '../../src/scan/output.js';
 import { partsOf, type PlainPage, recordsOf } from '../../src/scan/pages/plain-page.js';
 import { CONTROL_CELLS } from '../../src/scan/task.js';
 import { Frame } from '../../src/segment/frame.js';
-import { encodeMsgpack } from '../../src/wire/msgpack.js';
+import { packedForThread } from '../../src/wire/msgpack.js';
 import type { PageRecord } from '../../src/wire/page.js';
 import { FilterStage } from '../support/kafka/fetch-filter-stage.js';
 import { kafkaBatch } from '../support/kafka/kafka-writer.js';
@@ -47,7 +47,7 @@ function plainPagesOf(request: object): PlainPage[] {
   const reply = newRunner().run({
     kind: 'slice',
     scanKey: 'scan',
-    spec: sharedCopyOf(encodeMsgpack({ ...spec, encoding: 'plain' })),
+    spec: sharedCopyOf(packedForThread({ ...spec, encoding: 'plain' })),
     control: new SharedArrayBuffer(4 * CONTROL_CELLS),
     inline: inline.map(sharedCopyOf),
     bounds: WIDE_BOUNDS,

@@ -12,7 +12,7 @@ import { planTest, planValidate } from '../../src/scan/plan/plan-filter.js';
 import type { SliceReply, SliceTask } from '../../src/scan/task.js';
 import { encodeIggySegment } from '../support/segment/iggy-frames.js';
 import type { TestReply, ValidateReply } from '../../src/wire/filter-request.js';
-import { encodeMsgpack } from '../../src/wire/msgpack.js';
+import { packedForThread } from '../../src/wire/msgpack.js';
 import { workerModules } from '../support/kernel.js';
 import { planOf, WIDE_BOUNDS } from '../support/scan/scan-harness.js';
 
@@ -52,7 +52,7 @@ afterAll(async () => {
 
 function sliceTask(request: object): SliceTask {
   const { spec } = planOf(request, { encoding: 'json' });
-  const bytes = encodeMsgpack(spec);
+  const bytes = packedForThread(spec);
   const shared = new SharedArrayBuffer(bytes.length);
   new Uint8Array(shared).set(bytes);
   return {

@@ -4,7 +4,7 @@ import { FETCH_FILTERS_BYTES_MAX, FETCH_FILTERS_MAX } from '../../core/limits/fe
 import { hidesFields } from '../../core/options/filter-options.js';
 import { planResolvedFilter, type ResolvedEntry } from '../../scan/plan/plan-resolved.js';
 import type { FilterSetSpec, FilterSpec, SchemaSpec } from '../../scan/plan/spec.js';
-import { packed } from '../../wire/msgpack.js';
+import { packedForThread } from '../../wire/msgpack.js';
 import { compileMsOf } from '../../run/compile-time.js';
 import type { FetchedSchemas } from '../../run/fetched-schemas.js';
 import { sharedCopyOf } from '../../run/slice-driver.js';
@@ -61,7 +61,7 @@ export class PlannedFilters {
     const filters = members.map(({ entry }) => entry);
     const spec: FilterSetSpec = { filters, schemas: [...byId.values()] };
     programs += 1;
-    return { scanKey: `fetch ${programs}`, spec: sharedCopyOf(packed(spec)), compileMs: compileMsOf(spec) };
+    return { scanKey: `fetch ${programs}`, spec: sharedCopyOf(packedForThread(spec)), compileMs: compileMsOf(spec) };
   }
 
   private keyOf(resolved: ResolvedEntry): string {

@@ -34,7 +34,7 @@ import { compileProgram, type Program } from '../../filter/engine/program.js';
 import { regexesOf } from '../../filter/text/pattern-bound.js';
 import type { CompiledRegex, RegexEngine } from '../../filter/text/regex.js';
 import { type ContinuationBinding, NO_DIGEST } from '../../wire/continuation.js';
-import { decodeMsgpack } from '../../wire/msgpack.js';
+import { decodeFromThread } from '../../wire/msgpack.js';
 import type { ResolvedPolicy, PagePolicy } from '../../wire/policy.js';
 import { readerOf, SlotRows } from '../count/slot-rows.js';
 import type { OutputRules } from '../output.js';
@@ -239,7 +239,7 @@ export class ScanCompiler {
     const known = this.scans.get(key) as Compiled | undefined;
     if (known !== undefined) return known;
     // Copy first: text can't be decoded from shared memory.
-    const spec = decodeMsgpack(new Uint8Array(specBytes).slice()) as Spec;
+    const spec = decodeFromThread(new Uint8Array(specBytes).slice()) as Spec;
     const startedAtMs = this.clock.nowMs();
     try {
       const compiled = compile(spec);

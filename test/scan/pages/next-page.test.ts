@@ -4,7 +4,7 @@ import { sharedCopyOf } from '../../../src/run/slice-driver.js';
 import { noCounters } from '../../../src/scan/counters.js';
 import type { FilterEntrySpec, ScanSpec } from '../../../src/scan/plan/spec.js';
 import { inlineSource } from '../../../src/source/inline.js';
-import { encodeMsgpack } from '../../../src/wire/msgpack.js';
+import { packedForThread } from '../../../src/wire/msgpack.js';
 import { newRunner, planOf, scanned } from '../../support/scan/scan-harness.js';
 
 const bytes = Buffer.from('{"a":1}\n'.repeat(5));
@@ -23,7 +23,7 @@ const { compiler } = newRunner();
 let scans = 0;
 
 function entryOf(filter: Partial<FilterEntrySpec>, more: Partial<ScanSpec> = {}): unknown {
-  const encoded = encodeMsgpack({ ...spec, filters: [{ ...spec.filters[0], ...filter }], ...more });
+  const encoded = packedForThread({ ...spec, filters: [{ ...spec.filters[0], ...filter }], ...more });
   return compiler.compiled(String(scans++), sharedCopyOf(encoded), noCounters()).entries[0];
 }
 

@@ -22,7 +22,7 @@ import type { SliceRunner } from '../../../src/scan/slice.js';
 import { CONTROL_CELLS, type SliceBounds } from '../../../src/scan/task.js';
 import { encodeHeaders, type HeaderInput } from '../../../src/segment/header-encode.js';
 import { kafkaReader } from '../../../src/segment/kafka/reader.js';
-import { encodeMsgpack } from '../../../src/wire/msgpack.js';
+import { packedForThread } from '../../../src/wire/msgpack.js';
 import type { PageRecord } from '../../../src/wire/page.js';
 import { cachedRegexEngine } from '../filter/regex-engine.js';
 import { storedBatches } from '../kafka/kafka-drain.js';
@@ -247,7 +247,7 @@ function withIds(filters: readonly FilterEntry[]): object[] {
 }
 
 function specOf(filters: readonly FilterEntry[]): SharedArrayBuffer {
-  const bytes = encodeMsgpack(planOf(requestOf([], { filters: withIds(filters) })).spec);
+  const bytes = packedForThread(planOf(requestOf([], { filters: withIds(filters) })).spec);
   const shared = new SharedArrayBuffer(bytes.length);
   new Uint8Array(shared).set(bytes);
   return shared;

@@ -16,7 +16,7 @@ import {
   type WorkerReply,
 } from '../../../src/scan/task.js';
 import { checked } from '../../../src/wire/check.js';
-import { encodeMsgpack } from '../../../src/wire/msgpack.js';
+import { packedForThread } from '../../../src/wire/msgpack.js';
 import {
   type DiffReply,
   DiffReplySchema,
@@ -51,7 +51,7 @@ function watched<Found, Answer>(
   const common = {
     kind: 'slice',
     scanKey: `watched-${keys}`,
-    spec: shared(encodeMsgpack(plan.spec)),
+    spec: shared(packedForThread(plan.spec)),
     control: new SharedArrayBuffer(4 * CONTROL_CELLS),
     inline: plan.inline.map(shared),
     bounds,

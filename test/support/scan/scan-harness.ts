@@ -21,7 +21,7 @@ import {
 import type { Problem } from '../../../src/core/error-codes.js';
 import { inlineSource } from '../../../src/source/inline.js';
 import { checked } from '../../../src/wire/check.js';
-import { decodeMsgpack, decodeMsgpackFrames, encodeMsgpack } from '../../../src/wire/msgpack.js';
+import { decodeMsgpack, decodeMsgpackFrames, packedForThread } from '../../../src/wire/msgpack.js';
 import { type Page, PageFrameSchema, PageSchema } from '../../../src/wire/page.js';
 import { type ScanRequest, ScanRequestSchema } from '../../../src/wire/scan-request.js';
 import { loadRegexModule } from '../../../workers/regex-module.js';
@@ -148,7 +148,7 @@ export function* slicesOf(
   const shared = {
     kind: 'slice',
     scanKey: `scan-${scans}`,
-    spec: sharedBytes(encodeMsgpack(plan.spec)),
+    spec: sharedBytes(packedForThread(plan.spec)),
     control: new SharedArrayBuffer(4 * CONTROL_CELLS),
     inline: plan.inline.map(sharedBytes),
     bounds: options.bounds ?? WIDE_BOUNDS,
