@@ -79,7 +79,7 @@ export function textOffer({ filter: { filter_text: text } }: GrepQuestion): stri
 export function refuseExpression(thrown: unknown, question: GrepQuestion, options: GrepArguments): never {
   const { filter, isText } = question;
   if (!(thrown instanceof Refusal) || thrown.problem.position === undefined || isText) throw thrown;
-  const slip = missingExpression(question, options);
+  const slip = missingExpression(filter.filter_text, options);
   if (slip !== undefined) refuse('invalid_request', slip);
   const lines = thrown.problem.detail.split('\n');
   const text = filter.filter_text;

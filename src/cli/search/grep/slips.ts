@@ -3,15 +3,14 @@ import { existsSync } from 'node:fs';
 import { schemeOf } from '../../../config/remote-url.js';
 import { pathsIn } from '../../option-flags.js';
 import type { GrepArguments } from './arguments.js';
-import type { GrepQuestion } from './question.js';
 
 const FIELD_PATH = /^[a-z_]\w*(\.\w+|\[\d+\])*$/i;
 const FILE_ENDING = /\.(\w*json\w*|log|txt|csv|avro|gz|zst|\d+)$/i;
 
 /** Returns advice if an input stands in the expression's place. It quotes no address, which may have a password. */
-export function missingExpression({ filter, isText }: GrepQuestion, options: GrepArguments): string | undefined {
-  const [flag, text] = [flagOf(options), filter.filter_text];
-  if (flag === undefined || isText || (schemeOf(text) === undefined && !existsSync(text))) return undefined;
+export function missingExpression(text: string, options: GrepArguments): string | undefined {
+  const flag = flagOf(options);
+  if (flag === undefined || (schemeOf(text) === undefined && !existsSync(text))) return undefined;
   return `An input stands where the expression belongs. For all records, write: winnow grep true INPUT ${flag} PATHS`;
 }
 
