@@ -39,6 +39,18 @@ const TopicPartitionSchema = Type.Object({
 });
 export type TopicPartition = Type.Static<typeof TopicPartitionSchema>;
 
+const TopicStorageSchema = Type.Object({
+  is_compacted: Type.Optional(Type.Boolean({ description: "True if the broker drops a key's older records." })),
+  retention_ms: Type.Optional(
+    Type.Integer({ minimum: -1, description: 'The age at which records are deleted, or -1 for no limit.' }),
+  ),
+  retention_bytes: Type.Optional(
+    Type.Integer({ minimum: -1, description: 'The size of all partitions at which they are, or -1 for no limit.' }),
+  ),
+  size_bytes: Type.Optional(Type.Integer({ minimum: 0, description: 'On disk, for one replica of each partition.' })),
+});
+export type TopicStorage = Type.Static<typeof TopicStorageSchema>;
+
 const TopicSchema = Type.Object({
   stream: Type.String(),
   topic: Type.String(),
@@ -47,6 +59,7 @@ const TopicSchema = Type.Object({
     Type.Boolean({ description: 'True for a view. Its `records` include those that it rejects.' }),
   ),
   ...FIGURES,
+  ...TopicStorageSchema.properties,
   partitions: Type.Optional(Type.Array(TopicPartitionSchema)),
 });
 export type TopicEntry = Type.Static<typeof TopicSchema>;
