@@ -54,6 +54,19 @@ export function timeText(micros: number | bigint | string): string {
   return Number.isNaN(shifted.getTime()) ? `${micros} µs` : shifted.toISOString().replace('T', ' ').slice(0, -1);
 }
 
+/** Names the zone that `timeText` writes a time in, such as `UTC` or `UTC+5:30`. It changes with summer time. */
+export function zoneText(micros: number | bigint | string): string {
+  const ahead = -new Date(Number(micros) / 1000).getTimezoneOffset();
+  if (!ahead) return 'UTC';
+  const [hours, minutes] = [Math.floor(Math.abs(ahead) / 60), Math.round(Math.abs(ahead) % 60)];
+  return `UTC${ahead > 0 ? '+' : '-'}${hours}${minutes === 0 ? '' : `:${String(minutes).padStart(2, '0')}`}`;
+}
+
+/** For a time that has no heading to name its zone. */
+export function zonedTimeText(micros: number | bigint | string): string {
+  return `${timeText(micros)} ${zoneText(micros)}`;
+}
+
 /** Such as "5 min ago". A time that is far away is written as a date. */
 export function agoText(micros: number | bigint | string): string {
   const seconds = (Date.now() - Number(micros) / 1000) / 1000;
