@@ -51,10 +51,10 @@ export {
   SearchIncompleteError,
   type SearchOptions,
   type SearchProblem,
-  type SearchProgress,
   type SearchRecord,
   type SearchSummary,
 } from './search.js';
+export type { SearchCount, SearchFieldCounts, SearchProgress } from './search-progress.js';
 export {
   ClosedError,
   ConnectionError,

@@ -1,10 +1,12 @@
 /**
- * Searches a whole topic, and goes from one continuation to the next (docs/contract/search.md).
+ * Searches whole topics, and goes from one continuation to the next (docs/contract/search.md).
  *
  * Invariants:
  * - The loop ends without an error only at the end of the range or at `limit`, and only if `onProblem` has heard of
  *   all that was skipped.
  * - Payloads stay JSON text, so no number in them is rounded.
+ * - The sums in `progress` cover exactly what lies before its continuation. A request is repeated only before its
+ *   first frame.
  */
 import type { ErrorCode } from '../core/error-codes.js';
 import type { SearchFrame, SearchRequest } from '../wire/browse/search.js';
@@ -13,30 +15,30 @@ import { definitionBody } from './change.js';
 import type { Connection } from './connection.js';
 import { ConnectionError, WinnowError } from './errors.js';
 import { framesOf } from './scan.js';
+import { type SearchProgress, sumOfProgress } from './search-progress.js';
 import type { ViewFilter } from './view.js';
 
-/** A match. `payload_json` and `key_json` are JSON text. */
-export type SearchRecord = Omit<SearchFrame<'record'>, 'frame' | 'payload' | 'key_value'>;
-/** A record that can't be judged, deleted or unread offsets, or a partition or registry that can't be read. */
+/** A match. `payload_json`, `key_json` and the members of `values_json` are JSON text. */
+export type SearchRecord = Omit<SearchFrame<'record'>, 'frame' | 'payload' | 'key_value' | 'values'>;
+/** A record that can't be judged, deleted or unread offsets, or a topic, partition or registry that can't be read. */
 export type SearchProblem = Omit<SearchFrame<'problem'>, 'frame'>;
-/** Its `totals` count all requests of the search, and its `histogram` only the current one. */
-export type SearchProgress = Omit<SearchFrame<'progress'>, 'frame'>;
 export type SearchSummary = Omit<SearchFrame<'end'>, 'frame' | 'stop'> & {
   readonly stop: SearchFrame<'end'>['stop'] | 'error';
 };
 
-type Passed = 'source' | 'store' | 'broker' | 'isolation' | 'partitions' | 'order' | 'offsets' | 'follow' | 'limit';
+type Log = 'source' | 'topics' | 'store' | 'broker' | 'isolation' | 'partitions';
+type Range = 'order' | 'offsets' | 'read_to_end' | 'follow' | 'latest' | 'limit' | 'continuation';
+type Result = 'select' | 'count_by' | 'every_ms' | 'count_each' | 'histogram' | 'max_value_bytes' | 'raw';
 type Budgets = 'max_examined' | 'max_examined_bytes' | 'deadline_ms';
 
 /** With a budget, the search is a single request. Values are cut only if you set `max_value_bytes`. */
-export interface SearchOptions extends Pick<
-  SearchRequest,
-  Passed | Budgets | 'read_to_end' | 'continuation' | 'histogram' | 'max_value_bytes' | 'raw'
-> {
+export interface SearchOptions extends Pick<SearchRequest, Log | Range | Result | Budgets> {
   /** A filter, a revision of a saved one, or that of a group. */
   readonly filter: ViewFilter | { readonly group: string };
   readonly since?: Date;
   readonly until?: Date;
+  /** The `progress` of an earlier search with these options. This one goes on there, and adds to its sums. */
+  readonly after?: SearchProgress | undefined;
   readonly signal?: AbortSignal;
   readonly onProgress?: (progress: SearchProgress) => void;
   /** Without it, a problem makes the loop throw: after the last record or, with `follow`, at once. */
@@ -56,6 +58,8 @@ export class SearchIncompleteError extends WinnowError {
 export class Search implements AsyncIterable<SearchRecord> {
   /** About the filter. They are there before the first record. */
   warnings: readonly Warning[] = [];
+  /** Those that `topics` stood for when the latest request began. They are there before the first record. */
+  topics: NonNullable<SearchFrame<'begin'>['topics']> = [];
   /** Each with its range. They are there before the first record. */
   partitions: SearchSummary['partitions'] = [];
   /** The latest. Its continuation loses nothing, but repeats the records that came after it. */
@@ -73,6 +77,9 @@ export class Search implements AsyncIterable<SearchRecord> {
       throw new WinnowError('invalid_request', 'The filter must be an object, such as cel`total > 900`.');
     if ([since, until].some((time) => time !== undefined && !(time instanceof Date && time.getTime() >= 0)))
       throw new WinnowError('invalid_request', '`since` and `until` must be a Date, from 1970 on.');
+    if (options.after !== undefined && options.continuation !== undefined)
+      throw new WinnowError('invalid_request', '`after` has a continuation of its own. Remove `continuation`.');
+    this.progress = options.after;
     this.connection = connection;
     this.options = options;
   }
@@ -84,8 +91,15 @@ export class Search implements AsyncIterable<SearchRecord> {
     return this.replies();
   }
 
+  /** Reads to the end, for a search that counts. It throws as the loop does, and keeps no records. */
+  async finish(): Promise<SearchSummary> {
+    const records = this[Symbol.asyncIterator]();
+    while ((await records.next()).done !== true);
+    return this.summary!;
+  }
+
   private async *replies(): AsyncGenerator<SearchRecord, void, void> {
-    const { filter, since, until, signal: _, onProgress: _a, onProblem: _b, ...given } = this.options;
+    const { filter, since, until, after, signal: _, onProgress: _a, onProblem: _b, ...given } = this.options;
     const body = {
       max_value_bytes: Number.MAX_SAFE_INTEGER,
       ...given,
@@ -95,16 +109,18 @@ export class Search implements AsyncIterable<SearchRecord> {
       json_as_text: true,
     };
     const hasBudget = (given.max_examined ?? given.max_examined_bytes ?? given.deadline_ms) !== undefined;
+    const matchedMax = given.limit && given.limit + (after?.totals.matched ?? 0);
     for (;;) {
       const { continuation = given.continuation, totals } = this.progress ?? {};
-      const limit = given.limit && given.limit - (totals?.matched ?? 0);
+      const limit = matchedMax && matchedMax - (totals?.matched ?? 0);
       const last = yield* this.reply({ ...body, continuation, limit });
       const stop = last.frame === 'end' ? last.stop : 'error';
-      const isDone = stop === 'end_of_range' || this.progress!.totals.matched === given.limit;
+      const isDone = stop === 'end_of_range' || this.progress!.totals.matched === matchedMax;
       if (stop !== 'error' && !isDone && !hasBudget) continue;
       const { partitions, is_complete } = last;
       this.summary = { ...this.progress!, stop, is_complete, partitions };
-      const { problem } = last.frame === 'error' ? last : (partitions.find((one) => one.problem) ?? {});
+      const { problem } =
+        last.frame === 'error' ? last : ([...(last.topics ?? []), ...partitions].find((one) => one.problem) ?? {});
       if (problem !== undefined) throw new SearchIncompleteError(problem.code, problem.detail, problem.retryable);
       if (!isDone)
         throw new SearchIncompleteError('unavailable', `It stopped early (${stop}). Pass on its continuation.`);
@@ -115,20 +131,21 @@ export class Search implements AsyncIterable<SearchRecord> {
 
   private async *reply(body: object): AsyncGenerator<SearchRecord, SearchFrame<'end' | 'error'>, void> {
     const { signal, follow, onProgress, onProblem } = this.options;
-    const before = this.progress?.totals;
+    const before = this.progress;
     const ask = { method: 'POST', path: '/v1/search', body, signal } as const;
     const exchange = await this.connection.retried(() => this.connection.open(ask, 'application/x-ndjson'), signal);
     for await (const frame of framesOf<SearchFrame>(exchange)) {
       if (frame.frame === 'record') yield frame;
       else if (frame.frame === 'begin') {
         this.warnings = frame.warnings ?? this.warnings;
+        this.topics = frame.topics ?? [];
         this.partitions = frame.partitions;
       } else if (frame.frame === 'problem') {
         if (onProblem !== undefined) onProblem(frame);
         else if (follow === true) throw errorOf(frame);
         else this.unheard ??= frame;
       } else if ('totals' in frame) {
-        this.progress = { ...frame, totals: sumOf(frame.totals, before) };
+        this.progress = sumOfProgress(frame, before);
         onProgress?.(this.progress);
         if (frame.frame !== 'progress') return frame;
       }
@@ -137,17 +154,10 @@ export class Search implements AsyncIterable<SearchRecord> {
   }
 }
 
-function errorOf({ partition, offset, reason, detail = reason, deleted, problem }: SearchProblem): WinnowError {
+function errorOf({ topic, partition, offset, reason, detail = reason, deleted, problem }: SearchProblem): WinnowError {
   const what = problem?.detail ?? (deleted === undefined ? `${detail}.` : `${deleted} offsets were deleted unread.`);
   const place = offset === undefined ? '' : `Partition ${partition}, offset ${offset}: `;
+  const where = topic === undefined ? '' : `Topic ${topic}. `;
   const code = problem?.code ?? (deleted === undefined ? 'conflict' : 'source_changed');
-  return new SearchIncompleteError(code, `${place}${what} Set onProblem to hear of each problem instead.`);
-}
-
-/** Adds up counts, also those in nested objects. */
-function sumOf<Counts extends object>(counts: Counts, before: Counts | undefined): Counts {
-  const sum: Record<string, unknown> = { ...before };
-  for (const [name, count] of Object.entries(counts))
-    sum[name] = typeof count === 'number' ? count + Number(sum[name] ?? 0) : sumOf(count, sum[name]);
-  return sum as Counts;
+  return new SearchIncompleteError(code, `${where}${place}${what} Set onProblem to hear of each problem instead.`);
 }

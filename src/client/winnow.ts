@@ -70,7 +70,7 @@ export class Winnow {
     } while (after !== undefined);
   }
 
-  /** Searches all partitions of a topic (docs/contract/search.md). Nothing is sent until you iterate the result. */
+  /** Searches one topic or several (docs/contract/search.md). Nothing is sent until you iterate the result. */
   search(options: SearchOptions): Search {
     return new Search(this.connection, options);
   }

@@ -131,7 +131,10 @@ class SearchReply {
   }
 
   private get log(): SearchQuery['log'] {
-    const { source, store, broker, isolation, partitions } = this.request;
+    const { store, broker, isolation, partitions } = this.request;
+    const { topic = refuse('invalid_request', 'Name a topic in `source.topic`.', { field: '/source/topic' }) } =
+      this.request.source;
+    const source = { ...this.request.source, topic };
     return { source, partitions, ...(store && { store }), ...(broker && { broker }), ...(isolation && { isolation }) };
   }
 
@@ -143,7 +146,7 @@ class SearchReply {
     const mayScan = topicAccess(trace, log, request.group);
     // A histogram counts rejected records, so a group's grants are not enough.
     const mayPreview = request.histogram === true && request.group !== undefined ? topicAccess(trace, log) : () => true;
-    const view = await namedView(this.call, request);
+    const view = await namedView(this.call, { ...request, ...log });
     if (view !== undefined) this.detailsLeft = 0;
     return {
       log: { ...log, view: view?.log },
@@ -208,7 +211,7 @@ class SearchReply {
     const { requestId } = call.trace;
     const { max_value_bytes: valueBytesMax = VALUE_BYTES_DEFAULT, raw = false, json_as_text: isText = false } = request;
     const form = { filter: spec.filters[0]!, schemas: spec.schemas, valueBytesMax, hasRaw: raw, isText };
-    this.records = call.runner().recordDescriber(form, request.source.topic, call.trace.shard, call.trace.gone);
+    this.records = call.runner().recordDescriber(form, this.log.source.topic, call.trace.shard, call.trace.gone);
     this.watchesCodec = form.filter.validate === 'candidates';
     const partitions = partitionsOf(ranges, requestId);
     const frame = {

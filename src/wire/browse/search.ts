@@ -17,10 +17,30 @@ export const VALUE_BYTES_DEFAULT = 64 * 1024;
 /** The most that a request may list. In a store, the grant for each is checked again before every slice. */
 const PARTITIONS_MAX = 4096;
 
+/** Each name is compared with every topic of the cluster. A search may have as many topics. */
+const TOPIC_NAMES_MAX = 1000;
+
+/** Each path is looked up in every match. A table has room for fewer. */
+const PATHS_MAX = 32;
+
+/** A path is repeated in every record and count of the reply. */
+const PATH_LENGTH_MAX = 512;
+
+/** So that an interval is a safe integer in microseconds too. */
+const EVERY_MS_MAX = Math.floor(Number.MAX_SAFE_INTEGER / 1000);
+
 const { source, store, broker, isolation, schemas, partition_id: PartitionId } = ScanRequestSchema.properties;
 const flag = (description: string) => Type.Optional(Type.Boolean({ description }));
 const text = (description: string) => Type.Optional(Type.String({ description }));
 const time = (description: string) => Type.Optional(Type.Object({ timestamp: Uint53 }, { ...CLOSED, description }));
+const paths = (description: string) =>
+  Type.Optional(
+    Type.Array(Type.String({ minLength: 1, maxLength: PATH_LENGTH_MAX }), {
+      minItems: 1,
+      maxItems: PATHS_MAX,
+      description,
+    }),
+  );
 
 const TIME_ADVICE = 'A time is {"timestamp": MICROSECONDS}, counted from 1970.';
 const START_ADVICE = 'A search goes on with "continuation", and starts at "since" or "offsets".';
@@ -28,7 +48,14 @@ const START_ADVICE = 'A search goes on with "continuation", and starts at "since
 export const SearchRequestSchema = Type.Object(
   {
     v: Type.Optional(Type.Literal(1, { description: 'As in a scan, but it may be left out.' })),
-    source,
+    source: Type.Object({ ...source.properties, topic: Type.Optional(source.properties.topic) }, CLOSED),
+    topics: Type.Optional(
+      Type.Array(source.properties.topic, {
+        minItems: 1,
+        maxItems: TOPIC_NAMES_MAX,
+        description: 'In place of `source.topic`: names, and patterns in which `*` stands for any text.',
+      }),
+    ),
     store,
     broker,
     isolation,
@@ -49,6 +76,17 @@ export const SearchRequestSchema = Type.Object(
       ),
     ),
     follow: flag('Keep the stream open, and send new records as they arrive.'),
+    latest: flag('Judge only the last record of each key in its partition, within the range.'),
+    select: paths('Send only the values at these paths, instead of the payload, key and headers.'),
+    count_by: paths('Send no records. Count the matches for each combination of the values at these paths.'),
+    every_ms: Type.Optional(
+      Type.Integer({
+        minimum: 1,
+        maximum: EVERY_MS_MAX,
+        description: 'Send no records. Count the matches in each interval of this length.',
+      }),
+    ),
+    count_each: paths('Send no records. Count the most frequent values at each of these paths on its own.'),
     limit: Type.Optional(Type.Integer({ ...Uint53, minimum: 1, description: 'The most matches in this reply.' })),
     max_examined: Type.Optional(Budget(1)),
     max_examined_bytes: Type.Optional(Budget(1)),
@@ -59,7 +97,7 @@ export const SearchRequestSchema = Type.Object(
       Type.Integer({ ...Uint53, description: `Longer members of a record are cut. Default ${VALUE_BYTES_DEFAULT}.` }),
     ),
     raw: flag('Also send the stored bytes, in `payload_base64` and `key`.'),
-    json_as_text: flag('Send `payload` and `key_value` as text, for parsers that round large numbers.'),
+    json_as_text: flag('Send `payload`, `key_value` and `values` as text, for parsers that round large numbers.'),
   },
   { ...CLOSED, $id: 'SearchRequest', 'x-advice': { since: TIME_ADVICE, until: TIME_ADVICE, start: START_ADVICE } },
 );
@@ -83,8 +121,53 @@ const HELD_BACK_MEMBER = {
   ),
 };
 
+const TOPIC_MEMBER = { topic: text('Only if the request has `topics`.') };
+
+const VALUES_MEMBERS = {
+  values: Type.Optional(
+    Type.Record(Type.String(), Type.Unknown(), { description: 'By path. A missing value is absent.' }),
+  ),
+  values_json: Type.Optional(
+    Type.Record(Type.String(), Type.String(), { description: 'With `json_as_text`: `values`, each as JSON text.' }),
+  ),
+};
+
+const COUNTS_MEMBERS = {
+  counts: Type.Optional(
+    Type.Array(
+      Type.Object({
+        count: Uint53,
+        timestamp: Type.Optional(Type.Number({ description: "The interval's start, in microseconds." })),
+        ...VALUES_MEMBERS,
+      }),
+      {
+        description: 'For `count_by` and `every_ms`: all of this reply so far. Oldest first, then most frequent first.',
+      },
+    ),
+  ),
+  counts_approximate: flag('There were too many values: rare ones are missing, and a count may be too low.'),
+  field_counts: Type.Optional(
+    Type.Array(
+      Type.Object({
+        path: Type.String(),
+        present: Type.Integer({ ...Uint53, description: 'How many values there were, listed or not.' }),
+        values: Type.Array(
+          Type.Object({
+            count: Uint53,
+            value: Type.Optional(Type.Unknown()),
+            value_json: text('With `json_as_text`: the JSON text of `value`.'),
+          }),
+        ),
+        is_approximate: flag('As `counts_approximate`.'),
+      }),
+      { description: 'For each path of `count_each`: its values in this reply so far, most frequent first.' },
+    ),
+  ),
+};
+
 const PartitionsSchema = Type.Array(
   Type.Object({
+    ...TOPIC_MEMBER,
     partition: PartitionId,
     range: Type.Optional(Type.Object({ start: Uint53, end: Type.Optional(Uint53) }, { description: 'Half-open.' })),
     read: Type.Optional(
@@ -96,17 +179,23 @@ const PartitionsSchema = Type.Array(
   }),
 );
 
+const TotalsSchema = Type.Object({
+  examined: Uint53,
+  examined_bytes: Uint53,
+  matched: Uint53,
+  broken: Uint53,
+  deleted: Uint53,
+  left_out: LeftOutSchema,
+  ...UNVALIDATED_MEMBER,
+  torn_bytes: Type.Optional(Uint53),
+});
+
+const TOPIC_STATE_MEMBERS = { topic: Type.String(), ...HELD_BACK_MEMBER, problem: Type.Optional(ProblemSchema) };
+
 const STATUS_MEMBERS = {
-  totals: Type.Object({
-    examined: Uint53,
-    examined_bytes: Uint53,
-    matched: Uint53,
-    broken: Uint53,
-    deleted: Uint53,
-    left_out: LeftOutSchema,
-    ...UNVALIDATED_MEMBER,
-    torn_bytes: Type.Optional(Uint53),
-  }),
+  totals: TotalsSchema,
+  topics: Type.Optional(Type.Array(Type.Object({ ...TOPIC_STATE_MEMBERS, totals: TotalsSchema }))),
+  ...COUNTS_MEMBERS,
   share_read: Type.Optional(Type.Number({ minimum: 0, maximum: 1, description: 'By offsets, over all replies.' })),
   reached_timestamp: Type.Optional(Type.Number({ description: 'The time that the search has come to.' })),
   histogram: Type.Optional(
@@ -138,9 +227,11 @@ export const SEARCH_FRAMES = [
     policy: PagePolicySchema,
     ...WARNINGS_MEMBER,
     ...HELD_BACK_MEMBER,
+    topics: Type.Optional(Type.Array(Type.Object(TOPIC_STATE_MEMBERS))),
     partitions: PartitionsSchema,
   }),
   frame('record', {
+    ...TOPIC_MEMBER,
     partition: PartitionId,
     ...STORED_MEMBERS,
     time: text('The timestamp in RFC 3339.'),
@@ -162,6 +253,7 @@ export const SEARCH_FRAMES = [
     payload_json: text('With `json_as_text`: the JSON text of `payload`.'),
     payload_base64: text("The stored payload, with `raw` or if it doesn't decode."),
     payload_bytes: Type.Optional(Uint53),
+    ...VALUES_MEMBERS,
     cut: Type.Optional(
       Type.Record(Type.String(), Type.String(), {
         description: 'The members that are missing because of `max_value_bytes`, each with the start of its JSON text.',
@@ -169,6 +261,7 @@ export const SEARCH_FRAMES = [
     ),
   }),
   frame('problem', {
+    ...TOPIC_MEMBER,
     partition: Type.Optional(PartitionId),
     offset: Type.Optional(Uint53),
     reason: text("Why the filter can't judge the record at `offset`."),

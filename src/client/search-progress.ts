@@ -1,0 +1,86 @@
+/** Adds up what the replies of one search have counted (docs/contract/search.md §3). It changes none of its inputs. */
+import type { SearchFrame } from '../wire/browse/search.js';
+
+/** Its totals and counts cover all requests of the search, and its `histogram` only the current one. */
+export type SearchProgress = Omit<SearchFrame<'progress'>, 'frame'>;
+/** The matches of one interval, one combination of values, or both. */
+export type SearchCount = NonNullable<SearchProgress['counts']>[number];
+/** The most frequent values at one path of `count_each`. */
+export type SearchFieldCounts = NonNullable<SearchProgress['field_counts']>[number];
+
+type Topics = NonNullable<SearchProgress['topics']>;
+
+/** Every reply can bring new values, and a live search has no last reply. This is what `winnow grep` keeps. */
+const COUNTS_MAX = 100_000;
+
+/** Far more than a list of frequent values shows, so that the ones it does show lose little. */
+const FIELD_VALUES_MAX = 2000;
+
+/** `before` is where the reply of `frame` began. A frame has all of its reply so far, so it replaces the earlier ones. */
+export function sumOfProgress(frame: SearchProgress, before: SearchProgress | undefined): SearchProgress {
+  if (before === undefined) return frame;
+  const { totals, topics, counts, field_counts: fields } = frame;
+  return {
+    ...frame,
+    totals: sumOf(totals, before.totals),
+    ...(topics && { topics: sumOfTopics(topics, before.topics) }),
+    ...(counts && sumOfCounts(counts, before)),
+    ...(fields && { field_counts: fields.map((field) => sumOfField(field, before)) }),
+  };
+}
+
+/** Adds up numbers, also those in nested objects. */
+function sumOf<Totals extends object>(totals: Totals, before: Totals | undefined): Totals {
+  const sum: Record<string, unknown> = { ...before };
+  for (const [name, count] of Object.entries(totals))
+    sum[name] = typeof count === 'number' ? count + Number(sum[name] ?? 0) : sumOf(count, sum[name]);
+  return sum as Totals;
+}
+
+function sumOfTopics(topics: Topics, before: Topics = []): Topics {
+  const sums = new Map(before.map((entry) => [entry.topic, entry]));
+  for (const entry of topics)
+    sums.set(entry.topic, { ...entry, totals: sumOf(entry.totals, sums.get(entry.topic)?.totals) });
+  return [...sums.values()];
+}
+
+function sumOfCounts(
+  counts: SearchCount[],
+  before: SearchProgress,
+): Pick<SearchProgress, 'counts' | 'counts_approximate'> {
+  const all = merged([...(before.counts ?? []), ...counts], (one) => JSON.stringify([one.timestamp, one.values_json]));
+  const isApproximate = before.counts_approximate === true || all.length > COUNTS_MAX;
+  return {
+    counts: all.slice(0, COUNTS_MAX).toSorted((a, b) => startOf(a) - startOf(b)),
+    ...(isApproximate && { counts_approximate: true }),
+  };
+}
+
+/** Matches without a time come last. */
+function startOf({ timestamp }: SearchCount): number {
+  return timestamp ?? Number.MAX_VALUE;
+}
+
+function sumOfField(field: SearchFieldCounts, before: SearchProgress): SearchFieldCounts {
+  const earlier = before.field_counts?.find(({ path }) => path === field.path);
+  if (earlier === undefined) return field;
+  const all = merged([...earlier.values, ...field.values], (one) => one.value_json!);
+  const isApproximate = earlier.is_approximate === true || all.length > FIELD_VALUES_MAX;
+  return {
+    ...field,
+    present: earlier.present + field.present,
+    values: all.slice(0, FIELD_VALUES_MAX),
+    ...(isApproximate && { is_approximate: true }),
+  };
+}
+
+/** Adds up the entries that have the same key, and puts the most frequent first. */
+function merged<Entry extends { count: number }>(entries: readonly Entry[], keyOf: (entry: Entry) => string): Entry[] {
+  const sums = new Map<string, Entry>();
+  for (const entry of entries) {
+    const key = keyOf(entry);
+    const known = sums.get(key);
+    sums.set(key, known === undefined ? entry : { ...known, count: known.count + entry.count });
+  }
+  return [...sums.values()].toSorted((a, b) => b.count - a.count);
+}
