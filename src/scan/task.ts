@@ -409,6 +409,8 @@ export interface FetchTask extends Pick<SliceTask, 'control' | 'bounds'> {
 
 /** A record that a search has found. Its frame has a buffer to itself, because a task is cloned with whole buffers. */
 export interface FoundRecord extends DeliveredRecord {
+  /** Only in a search of several topics. */
+  readonly topic?: string;
   readonly partition: number;
 }
 

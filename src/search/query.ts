@@ -6,6 +6,7 @@ import type { CountedRun } from '../scan/pages/plain-page.js';
 import type { QueryFilter, ScanQuery } from '../scan/plan/query.js';
 import type { RowSpec, ScanSpec } from '../scan/plan/spec.js';
 import type { FilterPolicy, FoundRecord } from '../scan/task.js';
+import type { RemoteView } from '../source/remote/remote-log.js';
 import type { LeftOut } from '../wire/page.js';
 import type { SearchedLog, TimeRange } from './ranges.js';
 
@@ -19,7 +20,26 @@ export type SearchQuery = TimeRange &
     readonly filter: Omit<QueryFilter, 'id' | 'start'>;
   } & Optional<SearchOptions>;
 
+/** Several topics of one stream. Without its hooks, all may be read, and only the broker knows of views. */
+export interface TopicChoice {
+  /** Names, and patterns with `*` for any text. A text that is exactly a topic's name is no pattern. */
+  readonly names: readonly string[];
+  /** Throws `forbidden` unless the caller may read the topic. Returns what tells whether it still may. */
+  access?(topic: string): () => boolean;
+  /** Asked of each topic that fits a pattern. */
+  isView?(topic: string): Promise<boolean>;
+  /** Asked of each topic that is named, after `access`. Returns undefined unless it is a view. */
+  openView?(topic: string): Promise<{ readonly log: RemoteView; mayRead(): boolean } | undefined>;
+}
+
+/** Only a search with `topics` says which topic something is of. */
+export interface OfTopic {
+  readonly topic?: string;
+}
+
 interface SearchOptions {
+  /** In place of the topic in `log`, which is then ignored. `log.partitions` counts as far as a topic has them. */
+  topics: TopicChoice;
   /** Default `oldest`. */
   order: 'oldest' | 'newest';
   /** Narrows the range of every partition. */
@@ -49,7 +69,7 @@ interface SearchOptions {
 
 export type { FoundRecord };
 
-export interface PartitionReport {
+export interface PartitionReport extends OfTopic {
   readonly partition: number;
   /** Absent if it couldn't be measured. A range without `end` is read to wherever the log ends. */
   readonly range?: { readonly start: number; readonly end?: number };
@@ -80,7 +100,18 @@ export interface SearchTotals {
   torn_bytes?: number;
 }
 
+export interface TopicReport {
+  readonly topic: string;
+  readonly totals: SearchTotals;
+  /** Its partitions in which an open transaction hides the newest records. */
+  readonly heldBack: readonly number[];
+  /** Why the topic, or else the first of its partitions that has failed, can't be read. */
+  readonly problem?: Problem;
+}
+
 export interface SearchStatus {
+  /** Only with `topics`, in the order of their names. */
+  readonly topics?: readonly TopicReport[];
   readonly totals: SearchTotals;
   /** From 0 to 1, by offsets. Undefined while an end is unknown. */
   readonly shareRead: number | undefined;
@@ -90,25 +121,32 @@ export interface SearchStatus {
   readonly reachedUs: number | undefined;
   /** Of the records in `totals.examined`. */
   readonly histogram: TimeCounts | undefined;
-  /** The partitions in which an open transaction hides the newest records. */
+  /** The partitions in which an open transaction hides the newest records. With `topics`, those have them instead. */
   readonly heldBack: readonly number[];
 }
 
-export interface SearchBegin extends Omit<FilterPolicy, 'id'>, Pick<SearchStatus, 'heldBack'> {
+export interface SearchBegin extends Omit<FilterPolicy, 'id'>, Pick<SearchStatus, 'heldBack' | 'topics'> {
   readonly kind: 'begin';
   readonly ranges: readonly PartitionReport[];
   /** The filter and its schemas as workers get them. */
   readonly spec: Pick<ScanSpec, 'filters' | 'schemas'>;
+  /** The same for one of `topics`, whose records may bring their own schemas. */
+  specOf(this: void, topic: string): SearchBegin['spec'];
 }
 
-export type SearchProblem = { readonly kind: 'problem'; readonly partition: number } & (
-  | /** A record that the filter can't judge. One that is too large to send has no `record`. */
-    { readonly offset: number; readonly reason: string; readonly record?: FoundRecord | undefined }
-  /** So many offsets from `offset` on were deleted before they were read. */
-  | { readonly offset: number; readonly deleted: number }
-  /** The rest of the partition can't be read. */
-  | { readonly problem: Problem }
-);
+export type SearchProblem = OfTopic & { readonly kind: 'problem' } & (
+    | /** A record that the filter can't judge. One that is too large to send has no `record`. */
+      {
+        readonly partition: number;
+        readonly offset: number;
+        readonly reason: string;
+        readonly record?: FoundRecord | undefined;
+      }
+    /** So many offsets from `offset` on were deleted before they were read. */
+    | { readonly partition: number; readonly offset: number; readonly deleted: number }
+    /** The rest of the partition can't be read. Without `partition`, that is one of several topics as a whole. */
+    | { readonly partition?: number; readonly problem: Problem }
+  );
 
 export interface SearchEnd extends SearchStatus {
   readonly kind: 'end';

@@ -58,7 +58,13 @@ export async function* search(
       throw thrown;
     });
     const { all } = partitions;
-    yield { kind: 'begin', ...begin, ranges: all.map((cursor) => cursor.report()), heldBack: heldBackOf(all) };
+    yield {
+      kind: 'begin',
+      ...begin,
+      specOf: () => begin.spec,
+      ranges: all.map((cursor) => cursor.report()),
+      heldBack: heldBackOf(all),
+    };
     yield* new Search({
       query,
       scans,
