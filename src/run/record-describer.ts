@@ -1,5 +1,6 @@
 /**
- * Has workers write the reply frames of the records that one search finds (docs/contract/search.md §3).
+ * Has workers write the reply frames of the records that one search finds, or count them
+ * (docs/contract/search.md §3).
  *
  * Invariants:
  * - Every record gets a frame. If the registry is down, the record comes undecoded. If a worker fails on it, a
@@ -9,6 +10,8 @@
 import type { Clock } from '../core/clock.js';
 import { asRefusal, type Problem, Refusal } from '../core/error-codes.js';
 import { DEADLINE_MS_DEFAULT } from '../core/limits/limits.js';
+import type { Counts } from '../scan/count/counts.js';
+import type { RowSpec } from '../scan/plan/spec.js';
 import type { FoundRecord, DescribeReply, DescribeTask, WorkerTask } from '../scan/task.js';
 import type { MetSchemas } from './fetched-schemas.js';
 
@@ -19,14 +22,23 @@ const TASK_BYTES_MAX = 1024 * 1024;
 /** How long a registry that has failed isn't asked. Otherwise every task would wait for all its retries. */
 const REGISTRY_PAUSE_MS = 30_000;
 
-export type RecordForm = Omit<DescribeTask, 'kind' | 'records' | 'told' | 'isRegistryDown' | 'timeMaxMs'>;
+export type RecordForm = Omit<
+  DescribeTask,
+  'kind' | 'records' | 'topic' | 'countBy' | 'told' | 'isRegistryDown' | 'timeMaxMs'
+>;
 
 /** Finished reply frames, or a problem with one record or with the registry. */
-export type Described = string | { readonly problem: Problem; readonly partition?: number; readonly offset?: number };
+export type Described =
+  | string
+  | { readonly problem: Problem; readonly topic?: string; readonly partition?: number; readonly offset?: number };
+
+type Met = Record<keyof DescribeTask['told'], MetSchemas> | undefined;
 
 interface Deps {
+  /** Of the records that don't name their own. */
+  readonly topic: string;
   readonly run: (task: DescribeTask & WorkerTask) => Promise<{ readonly ok: DescribeReply }>;
-  readonly met: Record<keyof DescribeTask['told'], MetSchemas> | undefined;
+  readonly metIn: (topic: string) => Met;
   readonly clock: Clock;
   readonly timeMaxMs: number;
   readonly gone: AbortSignal;
@@ -36,6 +48,8 @@ interface Deps {
 export class RecordDescriber {
   private readonly form: RecordForm;
   private readonly deps: Deps;
+  /** By topic, because each has its own share of requests to the registry. */
+  private readonly met = new Map<string, Met>();
   private registryPausedUntilMs = -Infinity;
 
   constructor(form: RecordForm, deps: Deps) {
@@ -43,31 +57,57 @@ export class RecordDescriber {
     this.deps = deps;
   }
 
-  async *of(records: readonly FoundRecord[]): AsyncGenerator<Described, void, void> {
-    const { run, met, clock, timeMaxMs, gone } = this.deps;
+  of(records: readonly FoundRecord[]): AsyncGenerator<Described, void, void> {
+    return this.inTasks(records);
+  }
+
+  /** Adds matches to `counts`. It yields only problems. */
+  count(records: readonly FoundRecord[], rows: RowSpec, counts: Counts): AsyncGenerator<Described, void, void> {
+    return this.inTasks(records, rows, counts);
+  }
+
+  private async *inTasks(
+    records: readonly FoundRecord[],
+    countBy?: RowSpec,
+    counts?: Counts,
+  ): AsyncGenerator<Described, void, void> {
+    const { topic, run, clock, timeMaxMs, gone } = this.deps;
     let countMax = TASK_RECORDS_MAX;
     for (let at = 0; at < records.length && !gone.aborted;) {
-      const some = withinSize(records.slice(at, at + countMax));
       const isRegistryDown = clock.nowMs() < this.registryPausedUntilMs;
+      const met = this.metFor(records[at]!);
       const told = { keys: met?.keys.answers, payloads: met?.payloads.answers };
+      // A flood of unknown schemas in one topic must not leave the records of another undecoded.
+      const isFlooded = told.keys?.isFlooded === true || told.payloads?.isFlooded === true;
+      const next = withinSize(records.slice(at, at + countMax));
+      const some = isFlooded ? ofFirstTopic(next) : next;
       const task = { kind: 'describe', ...this.form, records: some, told, isRegistryDown, timeMaxMs } as const;
-      const reply = await run({ ...task, answers: told.payloads }).catch(asRefusal);
+      const reply = await run({ ...task, topic, countBy, answers: told.payloads }).catch(asRefusal);
       if (!(reply instanceof Refusal)) {
         at += reply.ok.count;
-        yield reply.ok.text;
-        yield* this.fetch(reply.ok.wanted);
+        if (counts === undefined) yield reply.ok.text;
+        else if (reply.ok.counted !== undefined) counts.add(reply.ok.counted);
+        const { wanted } = reply.ok;
+        yield* this.fetch(wanted, wanted === undefined ? met : this.metFor(records[at]!));
       } else if (some.length > 1) {
         // Find the record that the worker fails on, so that it costs only itself.
         countMax = 1;
       } else {
         at += 1;
-        yield { partition: some[0]!.partition, offset: some[0]!.offset, problem: reply.problem };
+        counts?.noteUncounted();
+        const { topic: own = topic, partition, offset } = some[0]!;
+        yield { ...(this.form.namesTopics === true && { topic: own }), partition, offset, problem: reply.problem };
       }
     }
   }
 
-  private async *fetch(wanted: DescribeReply['wanted']): AsyncGenerator<Described, void, void> {
-    const { met, clock, gone, stopped } = this.deps;
+  private metFor({ topic = this.deps.topic }: FoundRecord): Met {
+    if (!this.met.has(topic)) this.met.set(topic, this.deps.metIn(topic));
+    return this.met.get(topic);
+  }
+
+  private async *fetch(wanted: DescribeReply['wanted'], met: Met): AsyncGenerator<Described, void, void> {
+    const { clock, gone, stopped } = this.deps;
     const patience = { deadlineAtMs: clock.nowMs() + DEADLINE_MS_DEFAULT, signals: [gone, stopped] };
     const failure = await met?.[wanted?.part ?? 'payloads'].fetch(wanted?.names, patience).catch(asRefusal);
     if (failure === undefined) return;
@@ -80,4 +120,9 @@ export class RecordDescriber {
 function withinSize(records: readonly FoundRecord[]): FoundRecord[] {
   let bytes = 0;
   return records.filter(({ frame }, at) => (bytes += frame.length) <= TASK_BYTES_MAX || at === 0);
+}
+
+function ofFirstTopic(records: FoundRecord[]): FoundRecord[] {
+  const end = records.findIndex(({ topic }) => topic !== records[0]!.topic);
+  return end < 0 ? records : records.slice(0, end);
 }

@@ -228,8 +228,9 @@ export class Runner {
   /** Returns what writes the frames of one search's records. */
   recordDescriber(form: RecordForm, topic: string, shard: string, gone: AbortSignal): RecordDescriber {
     const { fetched, clock, bounds } = this.options;
-    const met = fetched && { payloads: fetched.metIn(topic), keys: fetched.metIn(`keys of ${topic}`) };
-    const deps = { met, clock, timeMaxMs: bounds.timeMaxMs, gone, stopped: this.stopped };
+    const metIn = (name: string) =>
+      fetched && { payloads: fetched.metIn(name), keys: fetched.metIn(`keys of ${name}`) };
+    const deps = { topic, metIn, clock, timeMaxMs: bounds.timeMaxMs, gone, stopped: this.stopped };
     return new RecordDescriber(form, { ...deps, run: (task) => this.onTurn(task, shard, Infinity, gone) });
   }
 

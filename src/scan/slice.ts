@@ -29,7 +29,7 @@ import { type CompiledFilterEntry, type CompiledScan, ScanCompiler } from './com
 import { ScanWarnings } from './compile/scan-warnings.js';
 import { SliceControl } from './control.js';
 import { Counter } from './count/counter.js';
-import { RecordDecoder } from './describe/record-decoder.js';
+import { decoderOfMatches } from './describe/record-decoder.js';
 import { noCounters, addTo } from './counters.js';
 import { faultFacts } from './fault-detail.js';
 import { continuationOf, type SliceContext } from './pages/filter-pager.js';
@@ -298,9 +298,10 @@ export class SliceRunner {
     return new Counter({
       spec: spec.countBy,
       slots: slotRows,
-      makeDecoder: () => new RecordDecoder(compiler, spec.filters[0]!, spec.schemas),
+      makeDecoder: () => decoderOfMatches(compiler, spec.filters[0]!, spec.schemas),
       schemaCache: compiler.schemaCache,
       format,
+      topic: spec.topic || undefined,
       partition: spec.partitionId,
       control,
     });

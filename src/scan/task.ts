@@ -32,8 +32,8 @@ import type { StartInput } from '../wire/scan-request.js';
 import type { DiffPart, DiffReply, Origin, PreviewRecord, PreviewReply } from '../wire/preview.js';
 import type { Warning } from '../wire/warnings.js';
 import type { ReaderPlace } from '../core/same-log.js';
-import type { CountedRun, DeliveredRecord, PlainPage } from './pages/plain-page.js';
-import type { SchemaSpec, FilterTextSpec } from './plan/spec.js';
+import type { CountedRows, CountedRun, DeliveredRecord, PlainPage } from './pages/plain-page.js';
+import type { SchemaSpec, RowField, RowSpec, FilterTextSpec } from './plan/spec.js';
 import type { FetchJob } from './fetch/fetch-task.js';
 import type { TrialFound, TrialTerms } from './trial/trial-task.js';
 
@@ -424,6 +424,14 @@ export interface DescribeTask extends Pick<ValidateTask, 'filter' | 'schemas'> {
   readonly valueBytesMax: number;
   readonly hasRaw: boolean;
   readonly isText: boolean;
+  /** The topic of the records that don't name their own. */
+  readonly topic: string;
+  /** True if frames have `topic`. */
+  readonly namesTopics?: boolean | undefined;
+  /** The request's `select`, as it was written and as it was read. */
+  readonly select?: { readonly names: readonly string[]; readonly fields: readonly RowField[] } | undefined;
+  /** With it, the records are counted and get no frames. */
+  readonly countBy?: RowSpec | undefined;
   /** The registry's answers. */
   readonly told: Readonly<Record<'keys' | 'payloads', SchemaAnswers | undefined>>;
   /** If true, a record whose schema the worker lacks stays undecoded. */
@@ -435,6 +443,8 @@ export interface DescribeTask extends Pick<ValidateTask, 'filter' | 'schemas'> {
 export interface DescribeReply {
   readonly text: string;
   readonly count: number;
+  /** For `countBy`. `undecoded` is the number of records whose payload was needed and didn't decode. */
+  readonly counted?: CountedRows & { readonly undecoded: number };
   readonly wanted?: { readonly part: keyof DescribeTask['told']; readonly names: readonly SchemaName[] } | undefined;
 }
 

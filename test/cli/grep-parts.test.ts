@@ -103,7 +103,7 @@ describe('counts by value', () => {
     { values: 50, characters: Infinity },
     { values: Infinity, characters: 200 },
   ])('stay within %j and within their stated error, also for a value that comes late', (bounds) => {
-    const tally = new Tally(bounds);
+    const tally = new Tally(false, bounds);
     const truth = new Map<string, number>();
     for (let n = 0; n < 9000; n++) {
       const value = String(n < 2000 ? n % 40 : n % 20 === 0 ? -1 : n);

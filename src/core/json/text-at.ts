@@ -7,26 +7,33 @@ export function textAt(json: string | undefined, path: Path): string | undefined
 }
 
 function childText(json: string, step: string | number): string | undefined {
-  if (json[0] !== (typeof step === 'number' ? '[' : '{')) return undefined;
   let found: string | undefined;
+  forEachChild(json, (own, text) => {
+    if (own === step) found = text;
+  });
+  return found;
+}
+
+/** Gives `take` each member of an object, or each element of a list. The text must have no space around it. */
+export function forEachChild(json: string, take: (step: string | number, text: string) => void): void {
+  if (json[0] !== '[' && json[0] !== '{') return;
   let [depth, index, start] = [0, 0, 1];
-  let isWanted = step === 0;
+  let key: string | undefined;
   for (let at = 1; at < json.length; at++) {
     const mark = json[at];
     if (mark === '"') at = closingQuote(json, at);
     else if (mark === '{' || mark === '[') depth += 1;
     else if (depth > 0) depth -= mark === '}' || mark === ']' ? 1 : 0;
     else if (mark === ':') {
-      isWanted = stringOf(json.slice(start, at).trim()) === step;
+      key = stringOf(json.slice(start, at).trim());
       start = at + 1;
     } else if (mark === ',' || at === json.length - 1) {
-      if (isWanted) found = json.slice(start, at).trim();
+      const text = json.slice(start, at).trim();
+      if (text !== '') take(key ?? index, text);
       index += 1;
-      isWanted = index === step;
       start = at + 1;
     }
   }
-  return found === '' ? undefined : found;
 }
 
 function closingQuote(json: string, opening: number): number {

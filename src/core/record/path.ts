@@ -27,3 +27,17 @@ export function comparePaths(left: Path, right: Path): number {
   }
   return left.length - right.length;
 }
+
+/** Goes on inside a value: in each element of a list, or in the JSON that a text holds. */
+export interface InnerPath {
+  readonly of: 'elements' | 'json';
+  readonly path: Path;
+}
+
+/** A path below `payload`, `headers` or `record`. For `items[].sku`, `path` leads to `items`, and `inner` on from there. */
+export interface NestedField {
+  readonly root: string;
+  readonly path: Path;
+  /** Never empty. */
+  readonly inner?: readonly InnerPath[];
+}

@@ -5,7 +5,7 @@
 import type { CodecName } from '../../core/codecs.js';
 import type { CamelCase } from '../../core/options/declaration.js';
 import type { OptionName, OptionsLike, OptionType } from '../../core/options/filter-options.js';
-import type { Path } from '../../core/record/path.js';
+import type { NestedField, Path } from '../../core/record/path.js';
 import type { Suspect } from '../advice/hints.js';
 import type { FilterSummary } from '../advice/summary.js';
 import type { WarningReason } from '../advice/warning-reasons.js';
@@ -68,6 +68,8 @@ export interface Dialect {
     fieldText(this: void, path: Path, owner?: string): string;
     /** The inverse of `fieldText`. Returns undefined for any other text. */
     fieldOf(this: void, text: string): { readonly root: string; readonly path: Path } | undefined;
+    /** Like `fieldOf`, and also reads `items[].sku` and `json(log).level`. */
+    nestedFieldOf(this: void, text: string): NestedField | undefined;
     /** Returns the field that a path in the spelling of another tool stands for, such as `record.value.id`. */
     meantField(this: void, text: string): { readonly root: string; readonly path: Path } | undefined;
     literalText(this: void, value: string | bigint | number | Uint8Array): string;

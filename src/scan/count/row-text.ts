@@ -18,6 +18,19 @@ export function rowOfText(text: string): Row {
   return text.split(BETWEEN).map((json) => json || undefined);
 }
 
+export function hasNoValue(text: string): boolean {
+  for (let at = 0; at < text.length; at++) if (text[at] !== BETWEEN) return false;
+  return true;
+}
+
+/** Returns a row as the member `values` of a frame, written as JSON. With `isText` it is `values_json`. */
+export function valuesMember(names: readonly string[], row: Row, isText: boolean): Record<string, string> {
+  const members = row.flatMap((json, at) =>
+    json === undefined ? [] : `${JSON.stringify(names[at])}:${isText ? JSON.stringify(json) : json}`,
+  );
+  return { [isText ? 'values_json' : 'values']: `{${members.join(',')}}` };
+}
+
 /** Returns a copy that lets go of the longer text that a row's text was cut from. */
 export function keptText(text: string): string {
   return Buffer.from(text).toString();

@@ -60,7 +60,8 @@ const SCALAR_MEANINGS: readonly Meaning['kind'][] = ['decimal', 'Decimal', 'Time
 const REPLACEMENT = '\uFFFD';
 
 /** Returns a filter that reads all the slots that the rows need, or undefined if slots can't give them. */
-export function readerOf(filter: LoweredFilter, { fields }: RowSpec): LoweredFilter | undefined {
+export function readerOf(filter: LoweredFilter, { fields, each = [] }: RowSpec): LoweredFilter | undefined {
+  if (fields.length === 0 || each.length > 0 || fields.some(({ inner }) => inner !== undefined)) return undefined;
   // An `Any` is printed with other members than a filter sees.
   const haveSlots = fields.every(
     ({ root, path }) => root === 'payload' && !path.includes('type_url') && !path.includes(TYPE_MEMBER),

@@ -1,16 +1,18 @@
 /**
  * The worker's side of `POST /v1/search`: writes its `record` frames, and the `problem` frames of bad records
- * (docs/contract/search.md §3).
+ * (docs/contract/search.md §3). It also counts the matches that a scan has delivered instead of counting them.
  *
  * Invariant: a member is whole or is in `cut`, so the start of a value is never taken for the value.
  */
 import type { Clock } from '../../core/clock.js';
 import { base64Of } from '../../segment/header-reply.js';
 import type { ScanCompiler } from '../compile/compile.js';
-import { planReading } from '../plan/plan-filter.js';
+import { OpenRun } from '../count/open-run.js';
+import { valuesMember } from '../count/row-text.js';
+import { allFields, needsKey, needsPayload, RecordRows, UNREAD } from '../count/row.js';
 import type { DescribeReply, DescribeTask, FoundRecord } from '../task.js';
-import { type ReadableKey, RecordDecoder, undecodedOf } from './record-decoder.js';
-import { describe, objectText, type WrittenMembers } from './record-text.js';
+import { decoderOfMatches, type ReadableKey, type RecordDecoder, undecodedOf } from './record-decoder.js';
+import { describe, objectText, storedMembers, type WrittenMembers } from './record-text.js';
 
 /** The most bytes of UTF-8 for one unit of a string's length. */
 const UNIT_BYTES_MAX = 3;
@@ -20,54 +22,82 @@ const UNIT_BYTES_MAX = 3;
  * apart from payloads: binary keys can look like prefixes, and a flood of those must not leave payloads undecoded.
  */
 export function describeRecords(compiler: ScanCompiler, task: DescribeTask, clock: Clock): DescribeReply {
-  // A group without a filter has no codec, and neither has a filter on headers alone.
-  const own = task.filter.dialect === '' ? undefined : new RecordDecoder(compiler, task.filter, task.schemas);
-  const decoder =
-    own === undefined || own.filter.codec === 'headers_only'
-      ? new RecordDecoder(compiler, planReading({}), task.schemas)
-      : own;
-  const pass = <T>(part: keyof DescribeTask['told'], count: number, take: (found: Found, at: number) => T) => {
+  const { select, countBy } = task;
+  const decoder = decoderOfMatches(compiler, task.filter, task.schemas);
+  const fields = countBy === undefined ? select?.fields : allFields(countBy);
+  const run = countBy && new OpenRun(countBy);
+  /** Reads up to `most` records, and keeps what was read without a schema being wanted. */
+  const pass = <T>(
+    part: keyof DescribeTask['told'],
+    most: number,
+    read: (found: Found, at: number) => T,
+    keep: (one: T) => void,
+  ): Pick<DescribeReply, 'count' | 'wanted'> => {
     const endsAtMs = clock.nowMs() + task.timeMaxMs / 2;
-    const taken: T[] = [];
+    let count = 0;
     compiler.schemaCache.learn(task.told[part]);
     do {
-      const one = take(foundOf(task.records[taken.length]!), taken.length);
+      const one = read(foundOf(task.records[count]!, task.topic), count);
       const names = compiler.schemaCache.takeWanted();
-      if (names.length > 0 && !task.isRegistryDown) return { taken, wanted: { part, names } };
-      taken.push(one);
-    } while (taken.length < count && clock.nowMs() < endsAtMs);
-    return { taken };
+      if (names.length > 0 && !task.isRegistryDown) return { count, wanted: { part, names } };
+      keep(one);
+      count += 1;
+    } while (count < most && clock.nowMs() < endsAtMs && run?.isFull !== true);
+    return { count };
   };
-  const { taken: keys, wanted } = pass('keys', task.records.length, (found) => decoder.readableKey(found));
+
+  const keys: (ReadableKey | undefined)[] = [];
+  const keyOf = (found: Found) => (fields?.some(needsKey) === false ? undefined : decoder.readableKey(found));
+  const { wanted } = pass('keys', task.records.length, keyOf, (key) => keys.push(key));
   if (keys.length === 0) return { text: '', count: 0, wanted };
-  const frames = pass('payloads', keys.length, (found, at) => `${frameOf(found, keys[at], decoder, task)}\n`);
-  return { text: frames.taken.join(''), count: frames.taken.length, wanted: frames.wanted ?? wanted };
+  const rowsOf = (found: Found, at: number): RecordRows => {
+    const { json, names } = fields!.some(needsPayload) ? decoder.readable(found) : UNREAD;
+    return new RecordRows(found, { payload: json, names, key: keys[at]?.json }, false);
+  };
+
+  if (run !== undefined) {
+    let undecoded = 0;
+    const done = pass('payloads', keys.length, rowsOf, (rows) => {
+      run.add(rows);
+      if (rows.isUndecoded) undecoded += 1;
+    });
+    return { text: '', wanted, ...done, counted: { ...run.end(), undecoded } };
+  }
+  const write = (found: Found, at: number): string =>
+    select === undefined || found.fault !== undefined
+      ? frameOf(found, keys[at], decoder, task)
+      : selectedFrame(found, rowsOf(found, at), task);
+  const lines: string[] = [];
+  const done = pass('payloads', keys.length, write, (frame) => lines.push(`${frame}\n`));
+  return { text: lines.join(''), wanted, ...done };
 }
 
 export type Found = ReturnType<typeof foundOf>;
 
-export function foundOf(delivered: FoundRecord) {
+export function foundOf(delivered: FoundRecord, topic?: string) {
   const { record, payload } = undecodedOf(delivered);
-  return { record, payload, partition: delivered.partition, fault: delivered.fault };
+  return { record, payload, topic: delivered.topic ?? topic, partition: delivered.partition, fault: delivered.fault };
 }
 
 export function frameOf(
   found: Found,
   readableKey: ReadableKey | undefined,
   decoder: RecordDecoder,
-  task: Pick<DescribeTask, 'valueBytesMax' | 'hasRaw' | 'isText' | 'isRegistryDown'>,
+  task: Pick<DescribeTask, 'valueBytesMax' | 'hasRaw' | 'isText' | 'isRegistryDown' | 'namesTopics'>,
 ): string {
   const { partition, fault } = found;
   const { offset, key } = found.record;
+  const topic = task.namesTopics === true ? found.topic : undefined;
   if (fault !== undefined)
     return JSON.stringify({
       frame: 'problem',
+      topic,
       partition,
       offset,
       ...decoder.faultOf(found, fault, task.isRegistryDown),
     });
   const { members, written } = describe(found, decoder.readable(found), readableKey, partition);
-  const short: Record<string, unknown> = Object.assign({ frame: 'record' }, members);
+  const short: Record<string, unknown> = Object.assign({ frame: 'record', topic }, members);
   short['payload_bytes'] = found.payload?.length;
   // The members whose length a record's producer chooses.
   const long: WrittenMembers = {
@@ -91,6 +121,29 @@ export function frameOf(
   if (!task.isText) return objectText(short, long);
   const { payload: payload_json, key_value: key_json, ...others } = long;
   return objectText(Object.assign(short, { key_json, payload_json }), others);
+}
+
+function selectedFrame(found: Found, rows: RecordRows, task: DescribeTask): string {
+  const { names, fields } = task.select!;
+  const cut: [name: string, start: string][] = [];
+  const row = rows.selected(fields).map((json, at) => {
+    if (json === undefined || fits(json, task.valueBytesMax)) return json;
+    cut.push([names[at]!, startOf(json, task.valueBytesMax)]);
+    return undefined;
+  });
+  const { offset, timestamp, time } = storedMembers({ ...found.record, key: undefined, headerBlock: undefined });
+  const members = {
+    frame: 'record',
+    topic: task.namesTopics === true ? found.topic : undefined,
+    partition: found.partition,
+    offset,
+    timestamp,
+    time,
+    payload_bytes: found.payload?.length,
+    is_undecoded: rows.isUndecoded || undefined,
+    cut: cut.length > 0 ? Object.fromEntries(cut) : undefined,
+  };
+  return objectText(members, valuesMember(names, row, task.isText));
 }
 
 /** Takes a member out, and returns it as JSON. */

@@ -27,6 +27,7 @@ import type { SchemaInput } from '../../wire/scan-request.js';
 import type { ScanCompiler } from '../compile/compile.js';
 import { sharedDecoders } from '../compile/payload-decoders.js';
 import { type DeliveredRecord, partsOf } from '../pages/plain-page.js';
+import { planReading } from '../plan/plan-filter.js';
 import { planSchemas } from '../plan/plan-schemas.js';
 import type { FilterTextSpec, SchemaSpec } from '../plan/spec.js';
 import { withPaddedTimes } from './padded-times.js';
@@ -169,6 +170,18 @@ export class RecordDecoder {
     const record = { payload, key: stored?.key, headers: () => headers };
     return new RecordValues(this.filter, decoders, this.decoderLimits, headers, record);
   }
+}
+
+/** Decodes with the filter's codec. A group without a filter has none, and neither has a filter on headers alone. */
+export function decoderOfMatches(
+  compiler: ScanCompiler,
+  filter: FilterTextSpec,
+  schemas: readonly SchemaSpec[],
+): RecordDecoder {
+  const own = filter.dialect === '' ? undefined : new RecordDecoder(compiler, filter, schemas);
+  return own === undefined || own.filter.codec === 'headers_only'
+    ? new RecordDecoder(compiler, planReading({}), schemas)
+    : own;
 }
 
 function printed(value: Value, padsTimes: boolean): string {

@@ -16,7 +16,7 @@ import type { LogRecord, Readable, ReadableKey, Undecoded } from './record-decod
 export type WrittenMembers = Record<string, string | undefined>;
 
 /** The start of the year 10000, which RFC 3339 can't write. */
-const TIME_END_US = 253_402_300_800_000_000n;
+export const TIME_END_US = 253_402_300_800_000_000;
 
 /** Returns what describes a record: its `members` as values, and its payload and decoded key as `written`. */
 export function describe(

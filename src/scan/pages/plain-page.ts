@@ -75,6 +75,23 @@ export interface FieldMisses {
   packed: number;
   /** The path is like `headers.error.class`, and a header has those dots in its name. */
   dotted: number;
+  /** The path has `[]`, and the record has more rows than are counted. */
+  cut: number;
+}
+
+export interface RowCounts {
+  /** A line with the `rowText` of each row. One text crosses threads faster than many. A row may come twice. */
+  readonly rows: string;
+  /** The count of each of those lines. */
+  readonly counts: Float64Array;
+}
+
+/** Some matches, counted as a `RowSpec` says. */
+export interface CountedRows extends RowCounts {
+  /** For each of its `fields`. */
+  readonly misses: readonly FieldMisses[];
+  /** For each field of its `each`: the values, the matches that have one, and whether some values are left out. */
+  readonly each: readonly (RowCounts & { readonly present: number; readonly isPartial: boolean })[];
 }
 
 /**
@@ -83,7 +100,7 @@ export interface FieldMisses {
  * Invariant: a run has all the matches from `from` to `to`, and no record in between is delivered. So a search treats
  * it like one match: it can hold it, drop it and read its offsets again, and still counts each record once.
  */
-export interface CountedRun {
+export interface CountedRun extends CountedRows {
   /** A half-open range of offsets. */
   readonly from: number;
   readonly to: number;
@@ -91,18 +108,13 @@ export interface CountedRun {
   readonly lowestUs: number;
   readonly highestUs: number;
   readonly matched: number;
-  /** A line with the `rowText` of each row. One text crosses threads faster than many. A row may come twice. */
-  readonly rows: string;
-  /** The matches of each of those lines. */
-  readonly counts: Float64Array;
-  /** For each field. */
-  readonly misses: readonly FieldMisses[];
 }
 
-export function runBytes({ rows, counts }: CountedRun): number {
-  return rows.length + counts.byteLength;
+export function runBytes(run: CountedRows): number {
+  return [run, ...run.each].reduce((sum, { rows, counts }) => sum + rows.length + counts.byteLength, 0);
 }
 
-export function forEachRow({ rows, counts }: CountedRun, take: (text: string, count: number) => void): void {
-  rows.split('\n').forEach((text, at) => take(text, counts[at]!));
+export function forEachRow({ rows, counts }: RowCounts, take: (text: string, count: number) => void): void {
+  const texts = rows.split('\n');
+  counts.forEach((count, at) => take(texts[at]!, count));
 }

@@ -1,6 +1,6 @@
 /** A planned scan: what to read, with which filters and budgets. It is plain data, and the same for every slice. */
 import type { SchemaSource } from '../../codec/schema-source.js';
-import type { Path } from '../../core/record/path.js';
+import type { NestedField } from '../../core/record/path.js';
 import type { SegmentFormatName } from '../../segment/formats.js';
 import type { AbortedTransaction } from '../../segment/frame.js';
 import type { StoreGrants } from '../../source/files/links.js';
@@ -120,17 +120,17 @@ export interface SegmentSpec {
   readonly aborted?: readonly AbortedTransaction[];
 }
 
-/** A path below `payload`, `headers` or `record`. */
-export interface RowField {
-  readonly root: string;
-  readonly path: Path;
-}
+export type RowField = NestedField;
 
 /** Says which values of a record make its row (`scan/count/row.ts`). */
 export interface RowSpec {
   readonly fields: readonly RowField[];
   /** True if all times of a type have one width. */
   readonly padsTimes: boolean;
+  /** With it, a counted row begins with the interval of this length in which the record's time lies. */
+  readonly everyMs?: number | undefined;
+  /** More fields, each of which is counted by itself in the same pass. */
+  readonly each?: readonly RowField[] | undefined;
 }
 
 /** All that a worker needs to compile the filters of one pass. A fetch of the Kafka listener sends only this. */

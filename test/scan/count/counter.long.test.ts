@@ -4,7 +4,7 @@ import { Columns } from '../../../src/cli/search/grep/columns.js';
 import { schemaHash } from '../../../src/codec/schema-source.js';
 import { firstSliceTask, inSharedMemory } from '../../../src/run/slice-driver.js';
 import { KNOWN_BYTES_MAX, RUN_BYTES_MAX } from '../../../src/scan/count/limits.js';
-import { needsPayload, noMisses, readRow, UNREAD } from '../../../src/scan/count/row.js';
+import { needsPayload, noMisses, RecordRows, UNREAD } from '../../../src/scan/count/row.js';
 import { rowText } from '../../../src/scan/count/row-text.js';
 import { RecordDecoder, undecodedOf } from '../../../src/scan/describe/record-decoder.js';
 import { forEachRow, type PlainPage, recordsOf, runBytes } from '../../../src/scan/pages/plain-page.js';
@@ -78,7 +78,8 @@ function readPlainly(payloads: readonly Payload[], where: string, rows: RowSpec)
       sent.push(record.offset);
       continue;
     }
-    const text = rowText(readRow(rows, found, { payload: json, names, key: undefined }, misses));
+    const values = new RecordRows(found, { payload: json, names, key: undefined }, rows.padsTimes);
+    const text = rowText(values.selected(rows.fields, misses));
     counts[text] = (counts[text] ?? 0) + 1;
   }
   return { counts, packed: misses.map(({ packed }) => packed), sent };

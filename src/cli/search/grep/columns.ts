@@ -1,11 +1,22 @@
 /** The paths of `--select` and `--count-by`, and the advice about those that no record has. */
-import { refuse } from '../../../core/error-codes.js';
 import { stringOf, textAt } from '../../../core/json/text-at.js';
+import type { Path } from '../../../core/record/path.js';
 import { csvCell } from '../../../core/safe-text.js';
 import { EXPRESSIONS } from '../../../filter/dialect/dialects.js';
 import { nearestWord } from '../../../filter/dialect/nearest-word.js';
 import { type CountedRun, type FieldMisses, forEachRow } from '../../../scan/pages/plain-page.js';
-import { type DecodedParts, needsKey, needsPayload, noMisses, readRow, UNREAD } from '../../../scan/count/row.js';
+import { RECORD_FIELDS, rowFieldOf } from '../../../scan/count/fields.js';
+import { RECORD_ROWS } from '../../../scan/count/limits.js';
+import { PrintedValue } from '../../../scan/count/printed-value.js';
+import {
+  type DecodedParts,
+  needsKey,
+  needsPayload,
+  noMisses,
+  RecordRows,
+  UNREAD,
+  withInterval,
+} from '../../../scan/count/row.js';
 import { type Row, rowOfText } from '../../../scan/count/row-text.js';
 import type { RowField, RowSpec } from '../../../scan/plan/spec.js';
 import type { JsonRoot } from '../../input/json-form.js';
@@ -23,17 +34,21 @@ interface Column extends RowField {
   isSeen: boolean;
 }
 
-const { fieldOf, fieldText, meantField } = EXPRESSIONS.writing!;
-
-const RECORD_FIELDS = ['key', 'time', 'partition', 'offset', 'schema', 'schema_id'];
+const { fieldText, meantField } = EXPRESSIONS.writing!;
 
 /** Returns undefined if whole records are printed. */
-export function columnsOf({ select, countBy, csv = false }: GrepArguments): Columns | undefined {
-  if (countBy !== undefined) return new Columns(countBy, '--count-by', csv);
+export function columnsOf({
+  select,
+  countBy,
+  every,
+  csv = false,
+}: GrepArguments & { readonly every?: number }): Columns | undefined {
+  if (countBy !== undefined || every !== undefined) return new Columns(countBy, '--count-by', csv, every);
   return select === undefined ? undefined : new Columns(select, '--select', csv);
 }
 
 export class Columns {
+  /** The headings of a row. */
   readonly names: readonly string[];
   readonly root: JsonRoot;
   readonly spec: RowSpec;
@@ -41,14 +56,17 @@ export class Columns {
   example: string | undefined;
   private readonly columns: readonly Column[];
   private readonly misses: readonly FieldMisses[];
+  private hasTimeless = false;
 
-  constructor(list: string, option: string, padsTimes: boolean = false) {
-    const names = pathsIn(list);
+  constructor(list: string | undefined, option: string, padsTimes: boolean = false, everyMs?: number) {
+    const paths = pathsIn(list ?? '');
     // An empty list is refused as an empty path is.
-    this.names = names.length > 0 ? names : [''];
-    this.columns = this.names.map((name) => columnOf(name, option));
-    this.root = this.columns.some(({ path }) => typeof path[0] === 'number') ? 'lists' : 'objects';
-    this.spec = { fields: this.columns.map(({ root, path }) => ({ root, path })), padsTimes };
+    if (list !== undefined && paths.length === 0) paths.push('');
+    const fields = paths.map((path) => rowFieldOf(path, option));
+    this.names = everyMs === undefined ? paths : ['time', ...paths];
+    this.columns = fields.map((field, at) => ({ ...field, name: paths[at]!, isSeen: false }));
+    this.root = fields.some(startsInList) ? 'lists' : 'objects';
+    this.spec = { fields, padsTimes, everyMs };
     this.misses = noMisses(this.spec);
   }
 
@@ -62,7 +80,7 @@ export class Columns {
     found: GrepMatch,
     payloads: Payloads,
     takesText: boolean,
-  ): Promise<Omit<DecodedParts, 'key'> | undefined> {
+  ): Promise<{ payload: string; names: DecodedParts['names'] } | undefined> {
     const { fields, padsTimes } = this.spec;
     const { json, names } = fields.some(needsPayload) ? await payloads.readable(found, padsTimes) : UNREAD;
     const isText = takesText && names.schema_id === undefined && names.schema_guid === undefined;
@@ -70,8 +88,23 @@ export class Columns {
     return payload === undefined ? undefined : { payload, names };
   }
 
-  /** Returns undefined if `payloadOf` does. */
+  /** Returns the row of `--select`, or undefined if `payloadOf` does. */
   async rowOf(found: GrepMatch, payloads: Payloads, takesText: boolean): Promise<Row | undefined> {
+    const row = (await this.read(found, payloads, takesText))?.selected(this.spec.fields, this.misses);
+    if (row !== undefined) this.noteRow(row);
+    return row;
+  }
+
+  /** Returns the rows to count, or undefined if `payloadOf` does. */
+  async rowsOf(found: GrepMatch, payloads: Payloads, takesText: boolean): Promise<Row[] | undefined> {
+    const { spec } = this;
+    const record = await this.read(found, payloads, takesText);
+    const rows = record?.counted(spec.fields, this.misses).rows.map((row) => withInterval(spec, record.timeUs, row));
+    rows?.forEach((row) => this.noteRow(row));
+    return rows;
+  }
+
+  private async read(found: GrepMatch, payloads: Payloads, takesText: boolean): Promise<RecordRows | undefined> {
     const { spec } = this;
     const decoded = await this.payloadOf(found, payloads, takesText);
     if (decoded === undefined) return undefined;
@@ -79,25 +112,34 @@ export class Columns {
     // A line has no headers, so `headers.host` may mean a field.
     this.example ??= ('line' in found ? (await payloads.readable(found)).json : undefined) ?? payload;
     const key = spec.fields.some(needsKey) ? await payloads.readableKey(found, spec.padsTimes) : undefined;
-    const row = readRow(spec, found, { payload, names, key }, this.misses);
-    this.noteRow(row);
-    return row;
+    return new RecordRows(found, { payload, names, key }, spec.padsTimes);
   }
 
   /** Notes which paths the rows had that a worker has counted. */
   noteRun(run: CountedRun): void {
-    if (this.hasUnseen) forEachRow(run, (text) => this.noteRow(rowOfText(text)));
+    const mayLackTimes = this.spec.everyMs !== undefined && run.lowestUs <= 0;
+    if (this.hasUnseen || mayLackTimes) forEachRow(run, (text) => this.noteRow(rowOfText(text)));
     this.misses.forEach((misses, at) => {
       misses.packed += run.misses[at]!.packed;
       misses.dotted += run.misses[at]!.dotted;
+      misses.cut += run.misses[at]!.cut;
     });
   }
 
-  /** Returns a message for each path that none of the rows had, or that some may have had unseen. */
+  /** Returns messages about all that the rows lack. */
   unseenLines(): string[] {
+    const timeless =
+      '--every counts by the times of a Kafka or Iggy log. Records without one come last, with their time missing';
+    return [...this.pathLines(), ...(this.hasTimeless ? [timeless] : [])];
+  }
+
+  /** Returns a message for each path that none of the rows had, or that some may have had unseen. */
+  private pathLines(): string[] {
     const { example } = this;
     return this.columns.flatMap((column, at) => {
-      const { packed, dotted } = this.misses[at]!;
+      const { packed, dotted, cut } = this.misses[at]!;
+      if (cut > 0)
+        return `the counts are approximate: \`${column.name}\` was counted only in part in ${figure(cut)} of the records. One record gives at most ${figure(RECORD_ROWS.values)} rows, and fewer if they are long`;
       if (packed > 0)
         return `\`${column.name}\` counts as missing in ${figure(packed)} of the records, where it lies in a google.protobuf.Any that can't be unpacked`;
       if (column.isSeen || example === undefined) return [];
@@ -107,30 +149,19 @@ export class Columns {
   }
 
   private noteRow(row: Row): void {
-    this.columns.forEach((column, at) => (column.isSeen ||= row[at] !== undefined));
+    const first = this.spec.everyMs === undefined ? 0 : 1;
+    this.hasTimeless ||= first > 0 && row[0] === undefined;
+    this.columns.forEach((column, at) => (column.isSeen ||= row[first + at] !== undefined));
   }
 }
 
-function columnOf(name: string, option: string): Column {
-  const field = fieldOf(name);
-  if (field !== undefined && (field.root !== 'record' || RECORD_FIELDS.includes(String(field.path[0]))))
-    return { name, ...field, isSeen: false };
-  const advice = adviceFor(name);
-  return refuse('invalid_request', `${option} takes paths such as user.id or items[0], not "${name}". ${advice}`);
-}
-
-function adviceFor(name: string): string {
-  const meant = meantField(name);
-  const literal = fieldText([name]);
-  const offer = meant === undefined ? literal : fieldText(meant.path, meant.root);
-  if (offer !== literal) return `Did you mean ${offer}?`;
-  if (/^record\b/.test(name)) return `A record has ${RECORD_FIELDS.map((one) => `record.${one}`).join(', ')}.`;
-  const steps = /^[^.[\]]+(?:\.[^.[\]]+)+$/.test(name) ? `Did you mean ${fieldText(name.split('.'))}? ` : '';
-  return `${steps}For a field of that name, write ${literal}.`;
+function startsInList({ path, inner }: RowField): boolean {
+  return path.length === 0 ? inner?.[0]!.of === 'elements' : typeof path[0] === 'number';
 }
 
 /** Looks in one payload for the path under its root's name, as one key with dots, without `value.`, and misspelt. */
-function meantBy({ name, root, path }: Column, payload: string): string | undefined {
+function meantBy({ name, root, path, inner }: Column, payload: string): string | undefined {
+  if (inner !== undefined) return undefined;
   const parent = textAt(payload, path.slice(0, -1));
   const keys = root === 'payload' && parent?.startsWith('{') ? Object.keys(JSON.parse(parent) as object) : [];
   const near = nearestWord(String(path.at(-1)), keys);
@@ -142,7 +173,20 @@ function meantBy({ name, root, path }: Column, payload: string): string | undefi
     ...(near === undefined ? [] : [[...path.slice(0, -1), near]]),
   ];
   const meant = guesses.find((guess) => textAt(payload, guess) !== undefined);
-  return meant ? fieldText(meant) : RECORD_FIELDS.includes(name) ? `record.${name}` : undefined;
+  if (meant !== undefined) return fieldText(meant);
+  if (RECORD_FIELDS.includes(name)) return `record.${name}`;
+  return root === 'payload' ? meantInside(path, new PrintedValue(payload)) : undefined;
+}
+
+/** Finds `items[].sku` for `items.sku`, and `json(log).level` for `log.level`. */
+function meantInside(path: Path, payload: PrintedValue): string | undefined {
+  for (let depth = 1; depth < path.length; depth++) {
+    const [outer, rest] = [path.slice(0, depth), path.slice(depth)];
+    const value = payload.at(outer);
+    if (value?.at([0, ...rest]) !== undefined) return fieldText(rest, `${fieldText(outer)}[]`);
+    if (value?.embedded()?.at(rest) !== undefined) return fieldText(rest, `json(${fieldText(outer)})`);
+  }
+  return undefined;
 }
 
 /** Returns a row of RFC 4180, without its line end. Null and missing values are empty. */

@@ -1,5 +1,4 @@
 /** Describes the `cel` language for the table of dialects (docs/contract/expressions.md). */
-import { Refusal } from '../../../core/error-codes.js';
 import { CEL_LIMITS } from '../../../core/limits/expression-limits.js';
 import {
   COMPILED_PATTERNS_MAX,
@@ -8,16 +7,14 @@ import {
   REGEX_PROGRAM_BYTES_MAX,
 } from '../../../core/limits/limits.js';
 import type { Path } from '../../../core/record/path.js';
-import { refuseIn } from '../../../core/text-place.js';
 import type { Dialect } from '../compiled-filter.js';
 import { fieldText, literalText } from './canonical.js';
 import { CEL_OPTIONS, compileCel } from './compile.js';
 import { FROM_CEL } from './conversions.js';
+import { fieldOf, nestedFieldOf } from './field-paths.js';
 import { withoutHabits } from './hints/habits.js';
 import { PAYLOAD_NAMES } from './hints/other-names.js';
 import { suspectsOf } from './hints/suspects.js';
-import { parseCel } from './parse.js';
-import { isRoot, pathOf, ROOTS } from './tree.js';
 
 export const cel: Dialect = {
   name: 'cel',
@@ -35,24 +32,11 @@ export const cel: Dialect = {
   compile: compileCel,
   conversions: FROM_CEL,
   suspectsOf,
-  writing: { fieldText, fieldOf, meantField, literalText },
+  writing: { fieldText, fieldOf, nestedFieldOf, meantField, literalText },
 };
 
 function meantField(text: string): { root: string; path: Path } | undefined {
   const [first, ...rest] = text.split('.');
   const meant = withoutHabits(PAYLOAD_NAMES.has(first) ? ['record.value', ...rest].join('.') : text);
   return meant === undefined ? undefined : fieldOf(meant);
-}
-
-function fieldOf(text: string): { root: string; path: Path } | undefined {
-  try {
-    const node = parseCel(text, refuseIn(text));
-    for (const root of ROOTS) {
-      const path = pathOf(node, (top) => isRoot(top, root));
-      if (path !== undefined) return { root, path };
-    }
-  } catch (thrown) {
-    if (!(thrown instanceof Refusal)) throw thrown;
-  }
-  return undefined;
 }

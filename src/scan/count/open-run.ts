@@ -1,0 +1,86 @@
+/**
+ * Adds up rows in a worker, until they go to the main thread.
+ *
+ * Invariant: it forgets no row. Whoever fills it ends it once it is full.
+ */
+import type { CountedRows, FieldMisses, RowCounts } from '../pages/plain-page.js';
+import type { RowSpec } from '../plan/spec.js';
+import { LISTED_VALUE_LENGTH_MAX, ROW_BYTES, RUN_BYTES_MAX } from './limits.js';
+import { keptText, type Row, rowText } from './row-text.js';
+import { noMisses, type RecordRows, withInterval } from './row.js';
+import type { CountedRow } from './slot-rows.js';
+
+/** The rows of one way to group the matches. */
+class Grouping {
+  bytes = 0;
+  /** Those that slots didn't give are also in `byText`. */
+  private readonly rows: CountedRow[] = [];
+  private readonly byText = new Map<string, CountedRow>();
+
+  rowOf(values: Row): CountedRow {
+    const text = rowText(values);
+    const known = this.byText.get(text);
+    if (known !== undefined) return known;
+    const row = { text: keptText(text), count: 0 };
+    this.byText.set(row.text, row);
+    return row;
+  }
+
+  add(row: CountedRow): void {
+    if (row.count === 0) {
+      this.rows.push(row);
+      this.bytes += row.text!.length + ROW_BYTES;
+    }
+    row.count += 1;
+  }
+
+  end(): RowCounts {
+    const { rows } = this;
+    const counts = new Float64Array(rows.map(({ count }) => count));
+    // Slots keep their rows for later runs.
+    for (const row of rows) row.count = 0;
+    return { rows: rows.map(({ text }) => text).join('\n'), counts };
+  }
+}
+
+export class OpenRun {
+  /** By the interval and the fields together. */
+  readonly combined: Grouping = new Grouping();
+  private readonly spec: RowSpec;
+  private readonly misses: FieldMisses[];
+  private readonly each: readonly { readonly values: Grouping; present: number; isPartial: boolean }[];
+  private bytesOfEach = 0;
+
+  constructor(spec: RowSpec) {
+    this.spec = spec;
+    this.misses = noMisses(spec);
+    this.each = spec.each?.map(() => ({ values: new Grouping(), present: 0, isPartial: false })) ?? [];
+  }
+
+  get isFull(): boolean {
+    return this.combined.bytes + this.bytesOfEach >= RUN_BYTES_MAX;
+  }
+
+  add(record: RecordRows): void {
+    const { spec, combined, each } = this;
+    for (const row of record.counted(spec.fields, this.misses).rows)
+      combined.add(combined.rowOf(withInterval(spec, record.timeUs, row)));
+    each.forEach((field, at) => {
+      const { rows, isWhole } = record.counted([spec.each![at]!]);
+      if (rows.some(([json]) => json !== undefined)) field.present += 1;
+      if (!isWhole) field.isPartial = true;
+      for (const row of rows) {
+        if (row[0] === undefined) continue;
+        if (row[0].length > LISTED_VALUE_LENGTH_MAX) field.isPartial = true;
+        else field.values.add(field.values.rowOf(row));
+      }
+    });
+    this.bytesOfEach = each.reduce((sum, { values }) => sum + values.bytes, 0);
+  }
+
+  /** Call it once, and last. */
+  end(): CountedRows {
+    const each = this.each.map(({ values, present, isPartial }) => ({ ...values.end(), present, isPartial }));
+    return { ...this.combined.end(), misses: this.misses, each };
+  }
+}
