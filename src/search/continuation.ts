@@ -3,6 +3,8 @@
  *
  * It is JSON, deflated and signed. It holds the token of a scan, which binds it to the filter and the source just as a
  * scan is bound. Offsets are stored as distances, which are short and repeat.
+ *
+ * Version 2 is that of a search with `topics`. Any other has no version, and the members of its topic at the top.
  */
 import { deflateRawSync, inflateRawSync } from 'node:zlib';
 import { domainDigest } from '../core/digest.js';
@@ -12,13 +14,28 @@ import { AT_ONCE, Cursor } from './cursor.js';
 import type { SavedLookAhead } from './look-ahead.js';
 import type { SearchQuery } from './query.js';
 import type { TimeRange } from './ranges.js';
+import type { SearchedTopic } from './searched-topic.js';
 import { replyOf } from './window-scans.js';
 
 export const CONTINUATION_FIELD = '/continuation';
 
-export interface SearchPlace extends TimeRange {
+export interface SearchPlace<Topic> extends TimeRange {
   readonly scanToken: string;
+  readonly topics: readonly Topic[];
+}
+
+interface TopicCursors {
+  readonly topic: SearchedTopic;
   readonly cursors: readonly Cursor[];
+}
+
+export interface SavedTopic {
+  readonly name: string;
+  readonly isNew?: true;
+  /** The version of the view that the name stood for. */
+  readonly view: string | undefined;
+  /** None if its partitions aren't known. */
+  readonly rows: readonly Row[];
 }
 
 /** JSON has null for an infinite number. A partition that wasn't measured has only its id. 0.3.0 ends with `identity`. */
@@ -37,19 +54,25 @@ type Row =
       ahead?: SavedLookAhead,
     ];
 
-type Saved = Omit<SearchPlace, 'cursors'> & {
-  readonly binding: string;
-  readonly view: string | undefined;
-  readonly rows: Row[];
-};
+type Saved = Omit<SearchPlace<never>, 'topics'> & { readonly binding: string } & (
+    | Pick<SavedTopic, 'view' | 'rows'>
+    | { readonly version: 2; readonly topics: readonly SavedTopic[] }
+  );
 
 export function writePlace(
   keys: readonly Uint8Array[],
   query: SearchQuery,
-  { cursors, ...place }: SearchPlace,
+  { topics: read, ...place }: SearchPlace<TopicCursors>,
 ): string {
-  const saved: Saved = { ...place, binding: bindingOf(query), view: query.log.view?.version, rows: cursors.map(rowOf) };
+  const topics = read.map(savedTopicOf);
+  const own =
+    query.topics === undefined ? { view: topics[0]!.view, rows: topics[0]!.rows } : ({ version: 2, topics } as const);
+  const saved: Saved = { ...place, binding: bindingOf(query), ...own };
   return writeSearchToken(keys[0]!, deflateRawSync(JSON.stringify(saved), { level: 1 }));
+}
+
+function savedTopicOf({ topic: { name, isNew, log }, cursors }: TopicCursors): SavedTopic {
+  return { name, ...(isNew && { isNew }), view: log.view?.version, rows: cursors.map(rowOf) };
 }
 
 function rowOf(cursor: Cursor): Row {
@@ -62,23 +85,30 @@ function rowOf(cursor: Cursor): Row {
 }
 
 /** Throws `invalid_request` for a token that we didn't sign, and `conflict` for that of another search. */
-export function readPlace(keys: readonly Uint8Array[], query: SearchQuery, token: string): SearchPlace {
+export function readPlace(keys: readonly Uint8Array[], query: SearchQuery, token: string): SearchPlace<SavedTopic> {
   const bytes = readSearchToken(keys, token, CONTINUATION_FIELD);
-  const { binding, view, rows, ...place } = JSON.parse(inflateRawSync(bytes).toString()) as Saved;
+  const place = JSON.parse(inflateRawSync(bytes).toString()) as Saved;
   const { sinceUs = place.sinceUs, untilUs = place.untilUs } = query;
-  if (binding !== bindingOf(query) || sinceUs !== place.sinceUs || untilUs !== place.untilUs) {
+  if (place.binding !== bindingOf(query) || sinceUs !== place.sinceUs || untilUs !== place.untilUs) {
     refuse(
       'conflict',
       'The continuation belongs to a search with another log, order, range or kind of result. Repeat the original request, or start a new search.',
       { field: CONTINUATION_FIELD },
     );
   }
-  if (view !== query.log.view?.version) {
+  const topics =
+    'version' in place ? place.topics : [{ name: query.log.source.topic, view: place.view, rows: place.rows }];
+  return { sinceUs, untilUs, scanToken: place.scanToken, topics };
+}
+
+/** Throws `conflict` if the topic's name no longer stands for the same view, or for none. */
+export function cursorsOf({ view, rows }: SavedTopic, topic: SearchedTopic, query: SearchQuery): Cursor[] {
+  if (view !== topic.log.view?.version) {
     const detail = 'The continuation is from before a change of the view, or from another topic. Start a new search.';
     refuse('conflict', detail, { field: CONTINUATION_FIELD });
   }
-  const cursors = rows.map((row) => {
-    const cursor = new Cursor(row[0], { ...query, untilUs });
+  return rows.map((row) => {
+    const cursor = new Cursor(topic, row[0], query);
     if (row.length === 1) return cursor;
     const [, start, length, next, counted, rank, deleted, identity, isHeldBack = null, ahead] = row;
     cursor.measure(start, start + (length ?? Infinity));
@@ -93,7 +123,6 @@ export function readPlace(keys: readonly Uint8Array[], query: SearchQuery, token
       isHeldBack: isHeldBack === null ? undefined : isHeldBack === 1,
     });
   });
-  return { ...place, cursors };
 }
 
 function bindingOf(query: SearchQuery): string {
@@ -101,5 +130,6 @@ function bindingOf(query: SearchQuery): string {
   const partitions = log.partitions?.toSorted((a, b) => a - b);
   const place = [log.store, log.broker, log.isolation ?? 'committed', partitions, offsets?.start, offsets?.end];
   const kind = [order, isInverted, replyOf(query) === 'count', ...(query.readsToEnd === true ? ['to_end'] : [])];
-  return domainDigest('winnow.search', JSON.stringify([place, ...kind]));
+  const names = query.topics === undefined ? [] : [query.topics.names.toSorted()];
+  return domainDigest('winnow.search', JSON.stringify([place, ...names, ...kind]));
 }

@@ -13,6 +13,7 @@ import { type ExaminedTimes, RUN_RECORDS } from '../scan/task.js';
 import { FIRST_WINDOW_OFFSETS, RECORD_BYTES_GUESS, STRETCH_RECORDS } from './limits.js';
 import { LookAhead } from './look-ahead.js';
 import type { FoundRecord, PartitionReport, SearchProblem, SearchQuery } from './query.js';
+import type { SearchedTopic } from './searched-topic.js';
 
 /** A match or a problem, and the offsets that it stands for. */
 export interface SearchFinding {
@@ -50,7 +51,10 @@ export const AT_ONCE = -Infinity;
 const LAST = Infinity;
 
 export class Cursor {
+  readonly topic: SearchedTopic;
   readonly partition: number;
+  /** No other cursor of the search has the same. */
+  readonly key: string;
   readonly isNewest: boolean;
   /** False while the range is unknown. */
   isMeasured = false;
@@ -90,10 +94,13 @@ export class Cursor {
   #stretch: { records: number; rank: number }[] = [];
 
   constructor(
+    topic: SearchedTopic,
     partition: number,
     { order, untilUs, readsToEnd }: Pick<SearchQuery, 'order' | 'untilUs' | 'readsToEnd'>,
   ) {
+    this.topic = topic;
     this.partition = partition;
+    this.key = `${partition} ${topic.name}`;
     this.isNewest = order === 'newest';
     this.ahead = untilUs === undefined ? undefined : new LookAhead(untilUs, readsToEnd === true);
   }
@@ -214,6 +221,7 @@ export class Cursor {
     const { partition, start, end, next, deleted, ahead, problem } = this;
     const read = this.isNewest ? { start: next, end } : { start, end: next };
     return {
+      ...this.topic.label,
       partition,
       ...(this.isMeasured && { range: rangeOf(start, end), read }),
       ...(deleted > 0 && { deleted }),

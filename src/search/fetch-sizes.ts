@@ -21,21 +21,21 @@ const ROUND_TRIP_MS_MAX = 250;
 export class FetchSizes {
   /** For one fetch. */
   bytesMax = FETCH_BYTES_FIRST;
-  /** By partition, as in its last chunk. One that had none takes the last of any. */
-  readonly #bytesPerOffset = new Map<number, number>();
+  /** By the key of a cursor, as in its last chunk. One that had none takes the last of any. */
+  readonly #bytesPerOffset = new Map<string, number>();
   #lastBytesPerOffset = RECORD_BYTES_GUESS;
 
-  bytesFor(partition: number, offsets: number, roomBytes: number): number {
+  bytesFor(partition: string, offsets: number, roomBytes: number): number {
     return Math.min(Math.ceil(offsets * this.#sizeIn(partition) * FETCH_MARGIN), roomBytes, this.bytesMax);
   }
 
   /** Returns how many offsets a fetch of this size will very likely have. */
-  offsetsIn(partition: number, bytes: number): number {
+  offsetsIn(partition: string, bytes: number): number {
     return Math.ceil((bytes * SURE_SHARE) / this.#sizeIn(partition));
   }
 
   /** Takes a chunk that isn't empty. */
-  learn(partition: number, { bytes, firstOffset, nextOffset }: LogChunk, tookMs: number): void {
+  learn(partition: string, { bytes, firstOffset, nextOffset }: LogChunk, tookMs: number): void {
     this.#lastBytesPerOffset = bytes.length / Math.max(nextOffset - firstOffset, 1);
     this.#bytesPerOffset.set(partition, this.#lastBytesPerOffset);
     const grown = Math.max(this.bytesMax, bytes.length * WINDOW_GROWTH);
@@ -43,7 +43,7 @@ export class FetchSizes {
     this.bytesMax = Math.max(Math.min(grown, quick, FETCH_BYTES_MAX), FETCH_BYTES_MIN);
   }
 
-  #sizeIn(partition: number): number {
+  #sizeIn(partition: string): number {
     return this.#bytesPerOffset.get(partition) ?? this.#lastBytesPerOffset;
   }
 }

@@ -2,8 +2,15 @@
 
 const MIB = 1024 * 1024;
 
-/** The partitions of one search. A continuation takes under 100 characters for each, or 170 with `until`. */
-export const PARTITIONS_MAX = 16_384;
+/**
+ * The partitions and topics of one search. A continuation takes under 100 characters for each partition, or 170 with
+ * `until`, and under 400 for each topic. So it fits the default of `http.json_body_max`.
+ */
+export const PARTITIONS_MAX = 32_768;
+export const TOPICS_MAX = 2000;
+
+/** The topics that a broker is asked about at once. It must find a time in all their partitions within one answer's time. */
+export const TOPICS_AT_ONCE = 32;
 
 /** The windows that are read at once: enough to fetch some while workers judge others. */
 export const WINDOWS_AT_ONCE = 4;
@@ -89,6 +96,9 @@ export const DISORDER_BYTES = 64 * MIB;
 /** How often a live search asks whether a transaction is open. Most end within a second, and then hide nothing. */
 export const HELD_BACK_POLL_MS = 5000;
 
+/** How often a live search looks for new topics. A listing has every partition of the cluster. */
+export const NEW_TOPICS_POLL_MS = 2000;
+
 /** How often one search asks a broker's time index. It pays for the first rare matches, and costs the broker CPU. */
 export const TIME_LOOKUPS_MAX = 8;
 
@@ -104,6 +114,9 @@ export const POLL_MS = 200;
 
 /** Each partition of a store is polled with a scan, which takes about 1 ms. This keeps an idle one at a tenth of a core. */
 export const POLL_MS_PER_STORED_PARTITION = 10;
+
+/** The same for each topic of a broker, whose ends take about 0.2 ms. */
+export const POLL_MS_PER_TOPIC = 2;
 
 /** The pause before a window is tried again, because the service was busy or a store's files were being replaced. */
 export const RETRY_MS = 50;

@@ -9,7 +9,7 @@
  */
 import { Histogram } from '../core/histogram.js';
 import { identityOfPage, markOfIdentity, stampOfIdentity } from '../core/log-identity.js';
-import { AT_ONCE, type Cursor, heldBackOf, type SearchFinding, type UpcomingWindow, type Window } from './cursor.js';
+import { AT_ONCE, type Cursor, type SearchFinding, type UpcomingWindow, type Window } from './cursor.js';
 import {
   FIRST_WINDOW_OFFSETS,
   ROOM_BYTES_PER_RECORD,
@@ -18,8 +18,10 @@ import {
   WINDOW_GROWTH_WITHOUT_LIMIT,
   WINDOWS_AT_ONCE,
 } from './limits.js';
-import type { SearchQuery, SearchStatus, SearchTotals } from './query.js';
+import type { SearchQuery, SearchStatus } from './query.js';
 import type { Room } from './room.js';
+import { compareTopics } from './searched-topic.js';
+import { addTotals } from './totals.js';
 import { isCounted, replyOf, sumOf, type WindowRead } from './window-scans.js';
 
 /** A window looks for at least so many findings, whatever the limit, and for more once broken records were many. */
@@ -32,7 +34,9 @@ const READ_AHEAD_CURSORS = 64;
 const WIDTH_MAX = 2 ** 30;
 
 export class Merge {
-  readonly totals: SearchTotals = { examined: 0, examinedBytes: 0, matched: 0, broken: 0, deleted: 0, leftOut: {} };
+  /** The matches and the broken records that were delivered, in all topics. */
+  matched = 0;
+  #broken = 0;
   readonly #query: SearchQuery;
   readonly #room: Room;
   readonly #histogram: Histogram | undefined;
@@ -64,6 +68,7 @@ export class Merge {
 
   /** The rank of the first match that waits for its turn. */
   get waitingRank(): number | undefined {
+    if (this.#heldBytes === 0) return undefined;
     return this.#queue.findLast(({ held }) => held.length > 0)?.rank;
   }
 
@@ -71,7 +76,7 @@ export class Merge {
   get waiting(): number {
     let matches = 0;
     for (const { held } of this.#queue) for (const finding of held) matches += matchesIn(finding);
-    return Math.min(matches, (this.#query.limit ?? Infinity) - this.totals.matched);
+    return Math.min(matches, (this.#query.limit ?? Infinity) - this.matched);
   }
 
   /** Call it whenever cursors were changed from outside. `told` are those whose problem was delivered. */
@@ -88,14 +93,19 @@ export class Merge {
     const { problem, rank, bytes } = finding;
     this.#heldBytes -= bytes;
     if (Number.isFinite(rank)) this.#lastRank = rank;
-    if (isCounted(finding)) {
-      this.totals.matched += finding.run.matched;
-      this.#query.countBy!.take(finding.run);
-    } else if (problem === undefined) this.totals.matched += 1;
-    else if ('deleted' in problem) {
+    const { totals } = cursor.topic;
+    if (problem === undefined) {
+      const matches = matchesIn(finding);
+      this.matched += matches;
+      totals.matched += matches;
+      if (isCounted(finding)) this.#query.countBy!.take(finding.run);
+    } else if ('deleted' in problem) {
       cursor.deleted += problem.deleted;
-      this.totals.deleted += problem.deleted;
-    } else this.totals.broken += 1;
+      totals.deleted += problem.deleted;
+    } else {
+      this.#broken += 1;
+      totals.broken += 1;
+    }
     this.#insert(cursor);
     return finding;
   }
@@ -233,17 +243,13 @@ export class Merge {
       return false;
     }
     if (cursor.read === cursor.counted) {
-      const { leftOut } = this.totals;
-      this.totals.examined += examined - sumOf(times, 'outside');
-      this.totals.examinedBytes += bytes;
-      for (const { unvalidated } of pages)
-        if (unvalidated !== undefined) this.totals.unvalidated = (this.totals.unvalidated ?? 0) + unvalidated;
+      const { totals } = cursor.topic;
+      addTotals(totals, { examined: examined - sumOf(times, 'outside'), examinedBytes: bytes });
+      for (const { unvalidated, left_out: leftOut } of pages) addTotals(totals, { unvalidated, leftOut });
       // A live search sees the same unfinished end with every poll.
       const torn = examined > 0 || this.#query.follow !== true ? sumOf(pages, 'torn_bytes') : 0;
-      if (torn > 0) this.totals.torn_bytes = (this.totals.torn_bytes ?? 0) + torn;
-      if (replyOf(this.#query) === 'count') this.totals.matched += sumOf(pages, 'matched');
-      for (const [reason, count] of pages.flatMap((page) => Object.entries(page.left_out ?? {})))
-        leftOut[reason] = (leftOut[reason] ?? 0) + count;
+      if (torn > 0) addTotals(totals, { torn_bytes: torn });
+      if (replyOf(this.#query) === 'count') totals.matched += sumOf(pages, 'matched');
       for (const { histogram } of times) if (histogram) this.#histogram!.merge(histogram);
       const orders = times.map(({ order }) => order);
       cursor.ahead?.noteRange(orders, isNewest);
@@ -278,7 +284,7 @@ export class Merge {
     }
   }
 
-  status(cursors: readonly Cursor[]): SearchStatus {
+  status(cursors: readonly Cursor[]): Omit<SearchStatus, 'totals' | 'heldBack'> {
     const slowest = this.#queue.reduce((lowest, { reachedRank }) => Math.min(lowest, reachedRank), Infinity);
     const rank = Math.max(this.#lastRank, this.#queue.length > 0 ? slowest : AT_ONCE);
     let [read, examined, all] = [0, 0, 0];
@@ -290,12 +296,10 @@ export class Merge {
     const isKnown = all < Infinity && cursors.every(({ isMeasured }) => isMeasured);
     const shareOf = (offsets: number): number | undefined => (!isKnown ? undefined : all === 0 ? 1 : offsets / all);
     return {
-      totals: structuredClone(this.totals),
       shareRead: shareOf(read),
       shareExamined: shareOf(examined),
       reachedUs: rank === AT_ONCE ? undefined : Math.abs(rank),
       histogram: this.#histogram?.counts(),
-      heldBack: heldBackOf(cursors),
     };
   }
 
@@ -314,8 +318,7 @@ export class Merge {
 
   /** It leaves some room free, because windows differ. */
   #findingsWanted(cursor: Cursor): number {
-    const { matched, broken } = this.totals;
-    const missing = Math.max((this.#query.limit ?? Infinity) - matched, FINDINGS_MIN, broken);
+    const missing = Math.max((this.#query.limit ?? Infinity) - this.matched, FINDINGS_MIN, this.#broken);
     return Math.min(missing, Math.ceil(this.#roomOf(cursor) / 2 / cursor.bytesPerFinding));
   }
 
@@ -345,7 +348,7 @@ function compare(a: Cursor, b: Cursor): number {
   if (a.rank !== b.rank) return a.rank - b.rank;
   // While nothing is known of their times, partitions take turns, so that a recent match in any of them is found early.
   const lead = a.rank === AT_ONCE && a.isNewest ? readFromEnd(a) - readFromEnd(b) : 0;
-  return lead || a.partition - b.partition;
+  return lead || compareTopics(a.topic, b.topic) || a.partition - b.partition;
 }
 
 function readFromEnd({ held, problem, end, read }: Cursor): number {

@@ -1,57 +1,61 @@
 /**
- * The partitions of a search and their ranges: measured at the start, and again whenever a live search has caught up.
+ * The partitions of a topic and their ranges: measured at the start, and again whenever a live search has caught up.
  *
  * Invariant: a partition that can't be measured gets a problem, and never an empty range.
  */
-import { PROCESS_CLOCK, WALL_CLOCK } from '../core/clock.js';
-import { asRefusal, type Problem, Refusal, refuse } from '../core/error-codes.js';
+import { WALL_CLOCK } from '../core/clock.js';
+import { asRefusal, type Problem, Refusal } from '../core/error-codes.js';
 import { areOfTwoLogs, markOfIdentity, stampOfIdentity } from '../core/log-identity.js';
-import type { Asker } from '../run/run-request.js';
-import type { Runner } from '../run/runner.js';
-import type { WantedRanges } from '../source/remote/remote-log.js';
-import type { BrokerTopic } from './broker-topic.js';
+import type { LogCall } from '../run/logs/log.js';
+import type { Logs } from '../run/logs/logs.js';
+import type { BrokerTopics } from './broker-topics.js';
 import { Cursor } from './cursor.js';
-import { HELD_BACK_POLL_MS, MARKS_AT_ONCE, PARTITIONS_MAX, TIME_LOOKUPS_MAX } from './limits.js';
 import type { SearchQuery } from './query.js';
-import { type PartitionRange, rangesOf } from './ranges.js';
+import type { FindRanges, PartitionRange, SearchedLog } from './ranges.js';
+import type { SearchedTopic } from './searched-topic.js';
 import { isOfPartition } from './window-scans.js';
 
+interface PartitionsDeps {
+  readonly logs: Logs;
+  readonly query: SearchQuery;
+  readonly broker: BrokerTopics | undefined;
+  readonly call: LogCall;
+  /** Gets each cursor that has come to its place without reading. */
+  onPlaced(cursor: Cursor): void;
+}
+
 export class Partitions {
-  readonly #runner: Runner;
+  readonly topic: SearchedTopic;
+  readonly #deps: PartitionsDeps;
   readonly #query: SearchQuery;
-  readonly #asker: Asker;
-  readonly #signal: AbortSignal;
   readonly #cursors: Map<number, Cursor>;
-  /** The ranks that the time index was asked about. */
-  readonly #lookedUp = new Set<number>();
-  /** The cursors that {@link mark} has yet to look at. */
-  readonly #unmarked: Cursor[];
-  /** When a live search asks again about open transactions. */
-  #heldBackDueAtMs = 0;
 
   /** `cursors` are those of a continuation. */
-  constructor(runner: Runner, query: SearchQuery, asker: Asker, signal: AbortSignal, cursors: readonly Cursor[]) {
-    [this.#runner, this.#query, this.#asker, this.#signal] = [runner, query, asker, signal];
+  constructor(topic: SearchedTopic, cursors: readonly Cursor[], deps: PartitionsDeps) {
+    this.topic = topic;
+    this.#deps = deps;
+    this.#query = topic.isNew ? { ...deps.query, sinceUs: undefined, offsets: undefined } : deps.query;
     this.#cursors = new Map(cursors.map((cursor) => [cursor.partition, cursor]));
-    this.#unmarked = [...cursors];
+    for (const cursor of cursors) deps.onPlaced(cursor);
   }
 
   /** Ascending. */
-  get all(): Cursor[] {
+  get cursors(): Cursor[] {
     return [...this.#cursors.values()].toSorted((a, b) => a.partition - b.partition);
   }
 
-  /** Finds the ranges that aren't known yet. Throws what concerns the whole search. */
-  async measure(): Promise<void> {
-    const { log, order, sinceUs, untilUs, offsets } = this.#query;
+  /** Finds the ranges that aren't known yet. Throws what concerns more than a partition. */
+  async measure(find: FindRanges): Promise<void> {
+    const { log } = this.topic;
+    const { order, sinceUs, untilUs, offsets } = this.#query;
     // Then a file can be read without being measured, which would take a pass, and would fail at damage.
     const isFromStart = order !== 'newest' && sinceUs === undefined && offsets === undefined;
     // A continuation of 0.3.0 has ranges, but doesn't say what lies after them.
-    const unknown = this.all.filter(({ isHeldBack }) => isHeldBack === undefined).map(({ partition }) => partition);
+    const unknown = this.cursors.filter(({ isHeldBack }) => isHeldBack === undefined);
     if (this.#cursors.size > 0 && unknown.length === 0) return;
     if (log.segments !== undefined && isFromStart) return this.#add(log.partitions?.[0] ?? 0, Infinity);
     const wanted = { sinceUs, untilUs, wantsIdentity: true, wantsVisibleEnd: true } as const;
-    const { identity, partitions } = await this.#ranges(unknown.length > 0 ? unknown : log.partitions, wanted);
+    const { identity, partitions } = await find(unknown.length > 0 ? this.#logOf(unknown) : log, wanted);
     const problems = partitions.flatMap((range) => ('problem' in range ? [range.problem] : []));
     const general = problems.find((problem) => problem.code !== 'unavailable' && !isOfPartition(problem));
     if (general !== undefined) throw new Refusal(general);
@@ -61,9 +65,9 @@ export class Partitions {
       if (!('problem' in range)) this.#takeRange(cursor, range);
       else if (range.problem.code !== 'source_corrupt' || !isFromStart) cursor.problem = range.problem;
       else if (!cursor.isMeasured) this.#add(range.partition, Infinity);
-      this.#unmarked.push(cursor);
+      this.#deps.onPlaced(cursor);
     }
-    this.#heldBackDueAtMs = PROCESS_CLOCK.nowMs() + HELD_BACK_POLL_MS;
+    for (const cursor of unknown) if (!cursor.isMeasured) cursor.problem ??= RECREATED;
   }
 
   #takeRange(cursor: Cursor, range: PartitionRange): void {
@@ -84,37 +88,20 @@ export class Partitions {
     cursor.isHeldBack = false;
   }
 
-  /**
-   * Finds the leader epochs of some partitions in which a live search only waits. It has read nothing there, so it
-   * wouldn't notice a cut otherwise.
-   */
-  async mark(broker: BrokerTopic | undefined): Promise<void> {
-    const some: Cursor[] = [];
-    while (this.#unmarked.length > 0 && some.length < MARKS_AT_ONCE) {
-      const cursor = this.#unmarked.pop()!;
-      const isKnown = (markOfIdentity(cursor.identity) ?? stampOfIdentity(cursor.identity)) !== undefined;
-      if (!isKnown && isOpen(cursor) && cursor.read > 0 && !cursor.hasUnread) some.push(cursor);
-    }
-    if (broker === undefined || this.#query.follow !== true) return;
-    await Promise.all(some.map(async (cursor) => (cursor.identity = await broker.markOf(cursor, this.#signal))));
-  }
-
   /** Moves the ends to where the logs end now, adds new partitions, and takes up those that can be reached again. */
-  async grow(broker: BrokerTopic | undefined): Promise<void> {
-    const wereOpen = this.all.filter(isOpen);
-    await this.#moveEnds(broker);
-    const areDue = PROCESS_CLOCK.nowMs() >= this.#heldBackDueAtMs;
-    if (areDue) this.#heldBackDueAtMs = PROCESS_CLOCK.nowMs() + HELD_BACK_POLL_MS;
-    await this.#askHeldBack(wereOpen.filter(({ problem, isClosed }) => problem === undefined && (areDue || isClosed)));
+  async grow(find: FindRanges, isHeldBackDue: boolean): Promise<void> {
+    const wereOpen = this.cursors.filter(isOpen);
+    await this.#moveEnds(find);
+    const due = wereOpen.filter(({ problem, isClosed }) => problem === undefined && (isHeldBackDue || isClosed));
+    await this.#askHeldBack(find, due);
   }
 
   /** What the log doesn't tell stays as it was. */
-  async #askHeldBack(cursors: readonly Cursor[]): Promise<void> {
-    const { log } = this.#query;
-    const hasNone = log.isolation === 'uncommitted' || this.#runner.logs.of(log).remote?.hasTransactions === false;
+  async #askHeldBack(find: FindRanges, cursors: readonly Cursor[]): Promise<void> {
+    const { log } = this.topic;
+    const hasNone = log.isolation === 'uncommitted' || this.#deps.logs.of(log).remote?.hasTransactions === false;
     if (cursors.length === 0 || hasNone || log.segments !== undefined) return;
-    const ids = cursors.map(({ partition }) => partition);
-    const found = await this.#ranges(ids, { wantsVisibleEnd: true }).catch(asRefusal);
+    const found = await find(this.#logOf(cursors), { wantsVisibleEnd: true }).catch(asRefusal);
     for (const range of found instanceof Refusal ? [] : found.partitions)
       if ('start' in range) this.#cursor(range.partition).isHeldBack = range.isHeldBack === true;
   }
@@ -130,23 +117,25 @@ export class Partitions {
     cursor.isClosed = part !== cursor && nowUs >= this.#query.untilUs!;
   }
 
-  async #moveEnds(broker: BrokerTopic | undefined): Promise<void> {
+  async #moveEnds(find: FindRanges): Promise<void> {
     const nowUs = WALL_CLOCK.unixMs() * 1000;
-    const { log } = this.#query;
+    const { logs, broker, call } = this.#deps;
+    const { log } = this.topic;
     const { partitions } = log;
     if (broker === undefined) {
-      const ids = partitions === undefined ? await this.#runner.logs.partitions(log, this.#asker) : [];
+      const ids = partitions === undefined ? await logs.partitions(log, call) : [];
       for (const id of ids) if (!this.#cursors.has(id)) this.#add(id, 0);
       for (const cursor of this.#cursors.values()) this.#moveEnd(cursor, Infinity, nowUs);
       return;
     }
-    const known = this.all;
-    const ends = await broker.ends(known[0]?.identity, this.#signal);
-    if (known.some((cursor) => isOpen(cursor) && ends[cursor.partition] === undefined)) await this.lookUpRanges(isOpen);
+    const known = this.cursors;
+    const ends = await broker.ends(this.topic, known[0]?.identity, call.signal);
+    if (known.some((cursor) => isOpen(cursor) && ends[cursor.partition] === undefined))
+      await this.lookUpRanges(find, isOpen);
     // A log that was cut is read again only once it has outgrown its old end, which may take long.
     for (const cursor of known)
       if (isOpen(cursor) && (ends[cursor.partition] ?? Infinity) < cursor.read)
-        cursor.problem ??= await broker.changeFor(cursor, this.#signal);
+        cursor.problem ??= await broker.changeFor(cursor, call.signal);
     ends.forEach((end, id) => {
       if (end === undefined || partitions?.includes(id) === false) return;
       if (!this.#cursors.has(id)) this.#add(id, 0);
@@ -154,58 +143,45 @@ export class Partitions {
       if (cursor.isMeasured && cursor.problem?.code === 'unavailable') cursor.problem = undefined;
       this.#moveEnd(cursor, end, nowUs);
     });
-    if (known.some(({ isMeasured, partition }) => !isMeasured && ends[partition] !== undefined)) await this.measure();
+    if (known.some(({ isMeasured, partition }) => !isMeasured && ends[partition] !== undefined))
+      await this.measure(find);
   }
 
   /**
    * Asks the broker about all partitions at once, and gives a problem to those that `areNeeded` and can't be reached. So
    * a dead broker costs one wait, and not one for each partition.
    */
-  async lookUpRanges(areNeeded: (cursor: Cursor) => boolean): Promise<void> {
-    const needed = this.all.filter((cursor) => cursor.problem === undefined && areNeeded(cursor));
+  async lookUpRanges(find: FindRanges, areNeeded: (cursor: Cursor) => boolean): Promise<void> {
+    const needed = this.cursors.filter((cursor) => cursor.problem === undefined && areNeeded(cursor));
     if (needed.length === 0) return;
-    const found = await this.#ranges(
-      needed.map(({ partition }) => partition),
-      {},
-    ).catch(asRefusal);
-    if (this.#signal.aborted) return;
+    const found = await find(this.#logOf(needed), {}).catch(asRefusal);
+    if (this.#deps.call.signal.aborted) return;
     needed.forEach((cursor, at) => {
-      const range = found instanceof Refusal ? found : found.partitions[at]!;
-      if ('problem' in range) cursor.problem = range.problem;
-      else if (
-        'identity' in found &&
-        found.identity &&
-        areOfTwoLogs((cursor.identity ??= found.identity), found.identity)
-      )
-        cursor.problem = RECREATED;
+      const range = found instanceof Refusal ? found : found.partitions[at];
+      const identity = found instanceof Refusal ? undefined : found.identity;
+      if (range === undefined) cursor.problem = RECREATED;
+      else if ('problem' in range) cursor.problem = range.problem;
+      else if (identity && areOfTwoLogs((cursor.identity ??= identity), identity)) cursor.problem = RECREATED;
     });
   }
 
-  /**
-   * Asks the broker where its records become older than a match that waits with this rank. That saves reading a long
-   * stretch of each partition. Returns true if the cursors' ranks may have changed.
-   */
-  async lookUp(rank: number): Promise<boolean> {
-    if (this.#runner.logs.of(this.#query.log).remote === undefined || this.#lookedUp.size === TIME_LOOKUPS_MAX)
-      return false;
-    if (rank >= 0 || this.#lookedUp.has(rank) || this.all.some(({ problem }) => problem !== undefined)) return false;
-    this.#lookedUp.add(rank);
-    const found = await this.#ranges([...this.#cursors.keys()], { sinceUs: -rank }).catch(asRefusal);
-    if (found instanceof Refusal) return false;
-    for (const range of found.partitions)
+  /** Asks the broker's time index below which offsets all records come after a match of this rank. */
+  async lookUp(find: FindRanges, rank: number): Promise<void> {
+    const { cursors } = this;
+    if (cursors.some(({ problem }) => problem !== undefined) || !cursors.some(({ needsWindow }) => needsWindow)) return;
+    const found = await find(this.#logOf(cursors), { sinceUs: -rank }).catch(asRefusal);
+    for (const range of found instanceof Refusal ? [] : found.partitions)
       if ('start' in range) this.#cursor(range.partition).older = { offset: range.start, rank: rank + 1 };
-    return true;
   }
 
-  #ranges(partitions: readonly number[] | undefined, times: WantedRanges) {
-    return rangesOf(this.#runner, { ...this.#query.log, partitions }, times, this.#asker, this.#signal);
+  #logOf(cursors: readonly Cursor[]): SearchedLog {
+    return { ...this.topic.log, partitions: cursors.map(({ partition }) => partition) };
   }
 
   #cursor(partition: number): Cursor {
-    const cursor = this.#cursors.get(partition) ?? new Cursor(partition, this.#query);
-    if (this.#cursors.set(partition, cursor).size <= PARTITIONS_MAX) return cursor;
-    const detail = `A search reads at most ${PARTITIONS_MAX} partitions. Name some of them.`;
-    return refuse('too_large', detail, { limit: PARTITIONS_MAX });
+    const cursor = this.#cursors.get(partition) ?? new Cursor(this.topic, partition, this.#query);
+    this.#cursors.set(partition, cursor);
+    return cursor;
   }
 }
 
@@ -213,6 +189,12 @@ const RECREATED: Problem = {
   code: 'source_changed',
   detail: 'The topic was deleted and recreated during the search. Start a new one.',
 };
+
+/** True if a live search only waits there, and knows of no record by which it would notice a cut. */
+export function lacksMark(cursor: Cursor): boolean {
+  const isKnown = (markOfIdentity(cursor.identity) ?? stampOfIdentity(cursor.identity)) !== undefined;
+  return !isKnown && isOpen(cursor) && cursor.read > 0 && !cursor.hasUnread;
+}
 
 /** True if a live search still waits for its records. */
 export function isOpen({ problem, isClosed }: Cursor): boolean {

@@ -26,21 +26,21 @@ interface TimedChunk {
 export class Prefetches {
   /** Of all ranges, until their windows are done. */
   bytes = 0;
-  /** By partition, ascending. */
-  readonly #ranges = new Map<number, PrefetchedRange[]>();
+  /** By the key of a cursor, ascending. */
+  readonly #ranges = new Map<string, PrefetchedRange[]>();
   readonly #taken = new WeakSet<PrefetchedRange>();
 
-  of(partition: number): readonly PrefetchedRange[] {
+  of(partition: string): readonly PrefetchedRange[] {
     return this.#ranges.get(partition) ?? [];
   }
 
-  add(partition: number, range: PrefetchedRange): void {
+  add(partition: string, range: PrefetchedRange): void {
     this.#ranges.set(partition, [...this.of(partition), range]);
     this.bytes += range.bytes;
   }
 
   /** Returns the chunk that has `offset`, if one was prefetched. */
-  async take(partition: number, offset: number, signal: AbortSignal): Promise<TimedChunk | undefined> {
+  async take(partition: string, offset: number, signal: AbortSignal): Promise<TimedChunk | undefined> {
     for (const range of this.of(partition)) {
       if (range.from > offset || this.#taken.has(range)) continue;
       this.#taken.add(range);
@@ -52,7 +52,7 @@ export class Prefetches {
   }
 
   /** Call it when a window is done. It forgets the ranges that were taken, and with `areAllDone` the others too. */
-  settle(partition: number, areAllDone: boolean): void {
+  settle(partition: string, areAllDone: boolean): void {
     const left: PrefetchedRange[] = [];
     for (const range of this.of(partition)) {
       if (areAllDone || this.#taken.has(range)) this.bytes -= range.bytes;

@@ -65,6 +65,8 @@ interface SearchOptions {
    */
   countBy: { readonly rows: RowSpec; take(run: CountedRun): void };
   wantsHistogram: boolean;
+  /** Judges only each key's last record in its partition, within the range. */
+  latest: boolean;
 }
 
 export type { FoundRecord };

@@ -1,13 +1,13 @@
 /**
  * Finds the offsets that a time range covers in each partition of a topic.
  *
- * Invariant: every wanted partition is in the result. One that can't be measured has a problem, never an empty range.
+ * Invariant: every wanted partition that exists is in the result. One that can't be measured has a problem, never an empty range.
  */
 import { asRefusal, type Problem, Refusal, refuse } from '../core/error-codes.js';
 import { identityAt } from '../core/same-log.js';
 import { nearestWord } from '../filter/dialect/nearest-word.js';
 import { refuseClientGone } from '../run/acquire.js';
-import { type Log, MissingTopic } from '../run/logs/log.js';
+import { type Log, type LogCall, type MeasuredTopic, MissingTopic } from '../run/logs/log.js';
 import type { Asker } from '../run/run-request.js';
 import type { Runner } from '../run/runner.js';
 import type { TopicPlace } from '../scan/plan/query.js';
@@ -54,8 +54,29 @@ export async function rangesOf(
   if (signal.aborted) refuseClientGone();
   if (topic instanceof MissingTopic) return refuseMissing(runner, log, asker, signal);
   if (topic instanceof Refusal) throw topic;
+  return rangesIn(topic, wantedOf(log, topic.ids), signal);
+}
+
+export type FindRanges = (log: SearchedLog, times: Omit<WantedRanges, 'indexes'>) => Promise<LogRanges>;
+
+/**
+ * Returns what measures several topics of one log. Topics differ in size, so it leaves out the wanted partitions that
+ * one doesn't have.
+ */
+export function sharedRanges(runner: Runner, place: SearchedLog, call: LogCall): FindRanges {
+  const shared = runner.logs.measure(logOf(runner, place), call);
+  return async (log, times) => {
+    const measure = log.view === undefined ? shared : runner.logs.measure(logOf(runner, log), call);
+    const topic = await measure(log, { ...times, indexes: log.partitions });
+    const wanted = new Set(log.partitions ?? topic.ids);
+    const ids = topic.ids.filter((id) => wanted.has(id));
+    return rangesIn(topic, ids, call.signal);
+  };
+}
+
+async function rangesIn(topic: MeasuredTopic, ids: readonly number[], signal: AbortSignal): Promise<LogRanges> {
   const partitions: (PartitionRange | PartitionProblem)[] = [];
-  for (const partition of wantedOf(log, topic.ids)) {
+  for (const partition of ids) {
     const range = await topic.rangeOf(partition).catch(asRefusal);
     if (signal.aborted) refuseClientGone();
     partitions.push(range instanceof Refusal ? { partition, problem: range.problem } : { partition, ...range });

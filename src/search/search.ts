@@ -1,5 +1,5 @@
 /**
- * Searches all partitions of a topic with ordinary scans (docs/contract/search.md).
+ * Searches all partitions of one or several topics with ordinary scans (docs/contract/search.md).
  *
  * Invariants:
  * - While its reader doesn't read, a search starts no scan and holds no slot. It may lose its room (`room.ts`).
@@ -15,15 +15,16 @@ import { refuseShutdown } from '../run/acquire.js';
 import type { Asker } from '../run/run-request.js';
 import type { Runner } from '../run/runner.js';
 import { REVOKED } from '../run/slice-driver.js';
-import { BROKER_FIELD } from './broker-topic.js';
+import { BROKER_FIELD } from './broker-topics.js';
 import { CONTINUATION_FIELD, readPlace, writePlace } from './continuation.js';
-import { type Cursor, heldBackOf, type Window } from './cursor.js';
+import type { Cursor, Window } from './cursor.js';
 import { BUSY_START_MS_MAX, EVENT_BYTES, PROGRESS_MS, WINDOW_BYTES_LEAST, WINDOWS_AT_ONCE } from './limits.js';
-import { POLL_MS, POLL_MS_PER_STORED_PARTITION } from './limits.js';
+import { POLL_MS, POLL_MS_PER_STORED_PARTITION, POLL_MS_PER_TOPIC } from './limits.js';
 import { Merge } from './merge.js';
-import { isOpen, Partitions } from './partitions.js';
-import type { FoundRecord, SearchEnd, SearchEvent, SearchQuery } from './query.js';
+import type { FoundRecord, SearchEnd, SearchEvent, SearchQuery, SearchStatus } from './query.js';
 import { type GiveUp, PROCESS_ROOMS, Room, type Rooms } from './room.js';
+import type { SearchedTopic } from './searched-topic.js';
+import { TopicSet } from './topic-set.js';
 import { isOfPartition, sumOf, whenFree, type WindowRead, WindowScans } from './window-scans.js';
 
 /**
@@ -47,34 +48,29 @@ export async function* search(
   const room = new Room(rooms);
   try {
     const scans = new WindowScans(runner, query, asker);
-    const partitions = new Partitions(runner, query, asker, stop.signal, earlier?.cursors ?? []);
+    const topics = new TopicSet(runner, query, scans, { ...asker, signal: stop.signal });
     const { begin, token } = await whenFree(PROCESS_CLOCK.nowMs() + BUSY_START_MS_MAX, stop.signal, async () => {
       const checked = await scans.check(earlier?.scanToken, stop.signal).catch(pointAtContinuation);
-      await partitions.measure();
-      await partitions.mark(scans.broker);
+      await topics.open(earlier?.topics);
+      await topics.mark();
       return checked;
     }).catch((thrown: unknown) => {
       if (runner.stopped.aborted) refuseShutdown();
       throw thrown;
     });
-    const { all } = partitions;
-    yield {
-      kind: 'begin',
-      ...begin,
-      specOf: () => begin.spec,
-      ranges: all.map((cursor) => cursor.report()),
-      heldBack: heldBackOf(all),
-    };
+    const { totals: _totals, ...status } = topics.status();
+    const ranges = topics.cursors.map((cursor) => cursor.report());
+    yield { kind: 'begin', ...begin, ...status, ranges, specOf: (topic) => scans.checkedFor(topic).begin.spec };
     yield* new Search({
       query,
       scans,
-      partitions,
+      topics,
       room,
       stop,
       // Half of the shard's slots stay free for its other work.
       windowsMax: Math.min(WINDOWS_AT_ONCE, Math.ceil(scansPerShard / 2)),
       deadlineAtMs: asker.arrivedAtMs + (query.budgets?.deadlineMs ?? Infinity),
-      continuation: () => writePlace(keys, query, { sinceUs, untilUs, scanToken: token, cursors: partitions.all }),
+      continuation: () => writePlace(keys, query, { sinceUs, untilUs, scanToken: token, topics: topics.all }),
     }).events();
   } finally {
     stop.abort();
@@ -90,7 +86,7 @@ function pointAtContinuation(thrown: unknown): never {
 interface SearchParts {
   readonly query: SearchQuery;
   readonly scans: WindowScans;
-  readonly partitions: Partitions;
+  readonly topics: TopicSet;
   readonly room: Room;
   readonly stop: AbortController;
   readonly windowsMax: number;
@@ -115,12 +111,12 @@ class Search {
   constructor(parts: SearchParts) {
     this.#parts = parts;
     this.#merge = new Merge(parts.query, parts.room);
-    this.#merge.gather(parts.partitions.all, this.#told);
+    this.#merge.gather(parts.topics.cursors, this.#told);
     parts.stop.signal.addEventListener('abort', () => this.#wake());
   }
 
   async *events(): AsyncGenerator<SearchEvent, void, void> {
-    const { stop, partitions, room, continuation } = this.#parts;
+    const { stop, topics, room, continuation } = this.#parts;
     let ending: Pick<SearchEnd, 'stop' | 'problem'>;
     try {
       ending = { stop: yield* this.#untilStop() };
@@ -132,20 +128,19 @@ class Search {
       stop.abort();
       await Promise.all(this.#running.values());
     }
-    const { all } = partitions;
     const end: SearchEvent = {
       kind: 'end',
       ...ending,
-      ...this.#merge.status(all),
-      isComplete: ending.stop !== 'failed' && all.every(({ isWhole }) => isWhole),
-      partitions: all.map((cursor) => cursor.report()),
+      ...this.#status,
+      isComplete: ending.stop !== 'failed' && topics.isWhole,
+      partitions: topics.cursors.map((cursor) => cursor.report()),
       continuation: continuation(),
     };
     yield* room.offer(end, this.#giveUp);
   }
 
   async *#untilStop(): AsyncGenerator<SearchEvent, SearchEnd['stop'], void> {
-    const { query, scans, partitions, room, stop, deadlineAtMs, continuation } = this.#parts;
+    const { query, scans, topics, room, stop, deadlineAtMs, continuation } = this.#parts;
     const merge = this.#merge;
     for (;;) {
       while (this.#finished.length > 0 && !stop.signal.aborted) {
@@ -154,23 +149,24 @@ class Search {
         scans.broker?.settle(window.cursor);
       }
       if (stop.signal.aborted) return 'cancelled';
-      if (query.log.view !== undefined) await query.log.view.confirm();
+      for (const problem of topics.untold.splice(0)) yield* room.offer(problem, this.#giveUp);
+      for (const view of topics.views) await view.confirm();
       if (query.mayRead?.() === false) throw new Refusal(REVOKED);
       for (const event of this.#deliver()) yield* room.offer(event, this.#giveUp);
 
       const { next } = merge;
       const nowMs = PROCESS_CLOCK.nowMs();
-      if (next === undefined && (query.follow !== true || !partitions.all.some(isOpen))) return 'end_of_range';
-      if (merge.totals.matched >= (query.limit ?? Infinity)) return 'limit';
+      if (next === undefined && (query.follow !== true || !topics.isOpen)) return 'end_of_range';
+      if (merge.matched >= (query.limit ?? Infinity)) return 'limit';
       if (nowMs >= deadlineAtMs && this.#hasMoved) return 'deadline';
       if (nowMs >= this.#progressAtMs) {
-        const status = merge.status(partitions.all);
-        yield* room.offer({ kind: 'progress', ...status, waiting: merge.waiting, continuation }, this.#giveUp);
+        if (!topics.all.every(({ topic }) => topic.mayRead())) throw new Refusal(REVOKED);
+        yield* room.offer({ kind: 'progress', ...this.#status, waiting: merge.waiting, continuation }, this.#giveUp);
         this.#progressAtMs = PROCESS_CLOCK.nowMs() + PROGRESS_MS;
       }
       if (next?.hasFoundNothingYet === true && (await this.#lookUp())) continue;
       this.#launch();
-      await partitions.mark(scans.broker);
+      await topics.mark();
       if (next === undefined) await this.#poll();
       else if (next.held.length > 0 || next.problem !== undefined) continue;
       else if (this.#running.size === 0) return 'budget';
@@ -183,15 +179,23 @@ class Search {
     const merge = this.#merge;
     const { limit = Infinity } = this.#parts.query;
     const records: FoundRecord[] = [];
-    for (let bytes = 0; bytes < EVENT_BYTES && merge.totals.matched < limit;) {
+    const allowed = new Set<SearchedTopic>();
+    for (let bytes = 0; bytes < EVENT_BYTES && merge.matched < limit;) {
       const cursor = merge.next;
       if (cursor === undefined || (cursor.held.length === 0 && cursor.problem === undefined)) break;
-      const { partition, problem } = cursor;
+      const { topic, partition, problem } = cursor;
+      if (!allowed.has(topic)) {
+        if (topic.mayRead()) allowed.add(topic);
+        else if (records.length > 0) break;
+        else throw new Refusal(REVOKED);
+      }
       const finding = merge.take();
       if (finding === undefined) this.#told.add(cursor);
       else this.#hasMoved = true;
       const event =
-        finding === undefined ? ({ kind: 'problem', partition, problem: problem! } as const) : finding.problem;
+        finding === undefined
+          ? ({ kind: 'problem', ...topic.label, partition, problem: problem! } as const)
+          : finding.problem;
       if (finding?.record !== undefined) records.push(finding.record);
       bytes += finding?.bytes ?? 0;
       if (event === undefined) continue;
@@ -201,19 +205,24 @@ class Search {
     if (records.length > 0) yield { kind: 'records', records };
   }
 
+  get #status(): SearchStatus {
+    const { topics } = this.#parts;
+    return { ...topics.status(), ...this.#merge.status(topics.cursors) };
+  }
+
   get #usedBytes(): number {
     const keptBytes = this.#parts.scans.broker?.keptBytes ?? 0;
     return this.#merge.heldBytes + keptBytes + sumOf([...this.#running.keys()], 'bytes');
   }
 
   readonly #giveUp: GiveUp = () => {
-    const { scans, partitions } = this.#parts;
+    const { scans, topics } = this.#parts;
     if (this.#running.size > this.#finished.length) return undefined;
     this.#running.clear();
     this.#finished.length = 0;
     scans.broker?.dropChunks();
     this.#merge.dropHeld();
-    this.#merge.gather(partitions.all, this.#told);
+    this.#merge.gather(topics.cursors, this.#told);
     return this.#usedBytes;
   };
 
@@ -244,7 +253,7 @@ class Search {
 
   async #apply(window: Window, outcome: Outcome): Promise<void> {
     const { cursor, kind, from, to } = window;
-    const { scans, partitions } = this.#parts;
+    const { scans, topics } = this.#parts;
     this.#running.delete(window);
     if (cursor.problem !== undefined) return;
     if (!('thrown' in outcome)) {
@@ -261,27 +270,29 @@ class Search {
     // Damage after the range must not keep the search from reading the range.
     if (problem.code === 'source_corrupt' && kind === 'ahead' && cursor.hasUnread) cursor.isAheadPostponed = true;
     else cursor.problem = problem;
-    if (scans.broker !== undefined && problem.field === BROKER_FIELD)
-      await partitions.lookUpRanges(({ needsWindow }) => needsWindow);
-    this.#merge.gather(partitions.all, this.#told);
+    if (scans.broker !== undefined && problem.field === BROKER_FIELD) await topics.lookUpRanges(cursor, problem);
+    this.#merge.gather(topics.cursors, this.#told);
   }
 
   async #lookUp(): Promise<boolean> {
-    const { partitions } = this.#parts;
+    const { topics } = this.#parts;
     const rank = this.#merge.waitingRank;
-    if (rank === undefined || !Number.isFinite(rank) || !(await partitions.lookUp(rank))) return false;
-    this.#merge.gather(partitions.all, this.#told);
+    if (rank === undefined || !Number.isFinite(rank) || !(await topics.lookUp(rank))) return false;
+    this.#merge.gather(topics.cursors, this.#told);
     return true;
   }
 
   async #poll(): Promise<void> {
-    const { scans, partitions, deadlineAtMs } = this.#parts;
+    const { scans, topics, deadlineAtMs } = this.#parts;
     if (PROCESS_CLOCK.nowMs() < this.#pollAtMs) return this.#sleep(Math.min(this.#pollAtMs, deadlineAtMs));
-    const scansMs = scans.broker === undefined ? partitions.all.length * POLL_MS_PER_STORED_PARTITION : 0;
-    this.#pollAtMs = PROCESS_CLOCK.nowMs() + Math.max(POLL_MS, scansMs);
-    await partitions.grow(scans.broker);
+    const pauseMs =
+      scans.broker === undefined
+        ? topics.cursors.length * POLL_MS_PER_STORED_PARTITION
+        : topics.all.length * POLL_MS_PER_TOPIC;
+    this.#pollAtMs = PROCESS_CLOCK.nowMs() + Math.max(POLL_MS, pauseMs);
+    await topics.grow();
     for (const cursor of this.#told) if (cursor.problem === undefined) this.#told.delete(cursor);
-    this.#merge.gather(partitions.all, this.#told);
+    this.#merge.gather(topics.cursors, this.#told);
     this.#hasMoved ||= this.#merge.next === undefined;
   }
 

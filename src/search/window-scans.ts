@@ -9,7 +9,6 @@ import { type Problem, Refusal, refuse } from '../core/error-codes.js';
 import { COUNT_MAX, DEADLINE_MS_MAX, OFFSET_MAX } from '../core/limits/limits.js';
 import { stampOfIdentity } from '../core/log-identity.js';
 import { refuseClientGone } from '../run/acquire.js';
-import { remoteTopicOf } from '../run/logs/broker-log.js';
 import type { Log } from '../run/logs/log.js';
 import type { Asker, UnadmittedRequest } from '../run/run-request.js';
 import type { Runner } from '../run/runner.js';
@@ -17,16 +16,17 @@ import type { FilterProgress, PlainSink, ScanBegin } from '../run/sink.js';
 import type { PlannedScan } from '../run/slice-driver.js';
 import { type CountedRun, type PlainPage, recordsOf, runBytes, timestampOf } from '../scan/pages/plain-page.js';
 import { withSchemas } from '../scan/plan/plan-schemas.js';
-import type { ScanQuery } from '../scan/plan/query.js';
+import type { ScanQuery, TopicPlace } from '../scan/plan/query.js';
 import type { RowSpec, SearchSpec } from '../scan/plan/spec.js';
-import type { ExaminedTimes } from '../scan/task.js';
+import type { ExaminedTimes, FilterPolicy } from '../scan/task.js';
 import type { RecordFault } from '../source/remote/log-chunk.js';
-import type { StartInput } from '../wire/scan-request.js';
-import { BROKER_FIELD, BrokerTopic, changeProblem } from './broker-topic.js';
+import type { SchemaInput, StartInput } from '../wire/scan-request.js';
+import { BROKER_FIELD, BrokerTopics, changeProblem } from './broker-topics.js';
 import { AT_ONCE, type Cursor, type SearchFinding, type Window } from './cursor.js';
 import { FILE_RETRIES, RECORD_BYTES_GUESS, RETRY_MS, SLICE_FACTOR } from './limits.js';
 import type { FoundRecord, SearchBegin, SearchQuery } from './query.js';
 import { logOf } from './ranges.js';
+import type { SearchedTopic } from './searched-topic.js';
 
 export interface WindowRead {
   /** Everything below this offset was read. */
@@ -56,6 +56,15 @@ interface Frames {
   last?: { readonly filters: readonly FilterProgress[]; readonly problem?: Problem };
 }
 
+/** What a scan of nothing tells. */
+interface Checked {
+  readonly begin: Omit<FilterPolicy, 'id'> & Pick<SearchBegin, 'spec'>;
+  /** The filter's policy at the start, as JSON. */
+  readonly policy: string;
+  /** It is bound to the filter and the source. */
+  readonly token: string;
+}
+
 /** A scan met its deadline before it had read anything. */
 class LateScan extends Refusal {
   constructor() {
@@ -65,41 +74,59 @@ class LateScan extends Refusal {
 }
 
 export class WindowScans {
-  readonly broker: BrokerTopic | undefined;
+  readonly broker: BrokerTopics | undefined;
   readonly #runner: Runner;
   readonly #log: Log;
   readonly #query: SearchQuery;
   readonly #asker: Asker;
-  /** The filter's policy at the start, as JSON. */
-  #policy = '';
+  #checked!: Checked;
+  /** By name, for those of several topics that bring their own schemas. */
+  readonly #checkedTopics = new Map<string, Checked>();
   /** Set while workers count the matches. */
   #countBy: RowSpec | undefined;
 
   constructor(runner: Runner, query: SearchQuery, asker: Asker) {
     [this.#runner, this.#query, this.#asker] = [runner, query, asker];
     this.#log = logOf(runner, query.log);
-    if (query.limit === undefined && query.log.view === undefined) this.#countBy = query.countBy?.rows;
+    if (query.limit === undefined) this.#countBy = query.countBy?.rows;
     const { remote } = this.#log;
-    this.broker = remote && new BrokerTopic(remote, remoteTopicOf(query.log));
+    this.broker = remote && new BrokerTopics(remote);
   }
 
-  /**
-   * Scans nothing, so that a bad filter is refused before any partition is blamed. Returns that scan's token, which is
-   * bound to the filter and the source. If an `earlier` one is given, it has to fit.
-   */
-  async check(earlier: string | undefined, signal: AbortSignal) {
-    const start = earlier === undefined ? 'first' : { continue: earlier };
-    const { source } = this.#query.log;
-    const ofNothing = this.#queryOf({ place: { source, partition_id: 0, segments: [] }, start });
-    const query = withSchemas(ofNothing, await this.#log.schemasOf?.(source));
+  /** Scans nothing, so that a bad filter is refused before any partition is blamed. An `earlier` token has to fit. */
+  async check(earlier: string | undefined, signal: AbortSignal): Promise<Checked> {
+    const { log, topics } = this.#query;
+    const source = topics === undefined ? log.source : { ...log.source, topic: '*' };
+    const schemas = topics === undefined ? await this.#log.schemasOf?.(source) : undefined;
+    this.#checked = await this.#check(source, schemas, earlier === undefined ? 'first' : { continue: earlier }, signal);
+    return this.#checked;
+  }
+
+  /** Call it for each of several topics, before that is read. */
+  async checkTopic({ name, log: { source } }: SearchedTopic, signal: AbortSignal): Promise<void> {
+    const schemas = (await this.#log.schemasOf?.(source)) ?? [];
+    if (schemas.length > 0) this.#checkedTopics.set(name, await this.#check(source, schemas, 'first', signal));
+  }
+
+  checkedFor(topic: string): Checked {
+    return this.#checkedTopics.get(topic) ?? this.#checked;
+  }
+
+  async #check(
+    source: TopicPlace['source'],
+    schemas: readonly SchemaInput[] | undefined,
+    start: StartInput,
+    signal: AbortSignal,
+  ): Promise<Checked> {
+    const query = withSchemas(this.#queryOf({ place: { source, partition_id: 0, segments: [] }, start }), schemas);
     let spec!: SearchBegin['spec'];
     const frames = await this.#scan({ query, wantsWarnings: true, isCounted: false }, signal, (planned) => {
       spec = { filters: planned.spec.filters, schemas: planned.spec.schemas };
       return planned;
     });
     const { id: _id, ...policy } = frames.begin!.filters[0]!;
-    this.#policy = JSON.stringify(policy.policy);
-    return { begin: { ...policy, spec }, token: frames.last!.filters[0]!.continuation };
+    const token = frames.last!.filters[0]!.continuation;
+    return { begin: { ...policy, spec }, policy: JSON.stringify(policy.policy), token };
   }
 
   /** Throws a `Refusal` if nothing was read. It waits for a busy service until `busyUntilMs`. */
@@ -129,7 +156,8 @@ export class WindowScans {
 
   async #read(window: Window, signal: AbortSignal): Promise<WindowRead> {
     const { cursor, kind, from, to, findings } = window;
-    const { log: searched, untilUs } = this.#query;
+    const { untilUs } = this.#query;
+    const { name, log: searched } = cursor.topic;
     const count = Math.min(findings, COUNT_MAX);
     const query = this.#queryOf({
       place: { ...searched, partition_id: cursor.partition },
@@ -139,7 +167,7 @@ export class WindowScans {
       // A broker's chunks end with the window anyway.
       end: this.broker === undefined ? to : undefined,
       reply: replyOf(this.#query),
-      countBy: this.#countBy,
+      countBy: searched.view === undefined ? this.#countBy : undefined,
       budgets: {
         count,
         pages: findings === Infinity ? 0 : Math.floor(findings / count),
@@ -159,9 +187,10 @@ export class WindowScans {
       const search = searchSpecOf(this.#query, window);
       const { recordsMax, bytesMax, timeMaxMs } = planned.bounds;
       const bounds = { recordsMax: recordsMax * SLICE_FACTOR, bytesMax: bytesMax * SLICE_FACTOR, timeMaxMs };
-      return { ...planned, bounds, spec: { ...spec, search }, onTimes: (more) => void times.push(more) };
+      const mayRead = (): boolean => planned.mayRead?.() !== false && cursor.topic.mayRead();
+      return { ...planned, bounds, mayRead, spec: { ...spec, search }, onTimes: (more) => void times.push(more) };
     });
-    if (pages.some(({ policy }) => JSON.stringify(policy) !== this.#policy))
+    if (pages.some(({ policy }) => JSON.stringify(policy) !== this.checkedFor(name).policy))
       refuse('conflict', "The group's filter changed during the search. Start a new one.");
 
     const { problem, filters } = last!;
@@ -282,12 +311,13 @@ function findingsOf(
   faultsOfView: readonly RecordFault[],
 ): SearchFinding[] {
   const { partition, isNewest } = cursor;
+  const { label } = cursor.topic;
   const findings: (SearchFinding | CountedFinding)[] = [];
   const skipped = sumOf(pages, 'skipped_offsets');
   if (skipped > 0) {
     // Retention takes the oldest records, so a search that goes backwards has lost all that is left.
     const gone = { from: isNewest ? cursor.start : from, to: Math.min(from + skipped, to) };
-    const problem = { kind: 'problem', partition, offset: gone.from, deleted: gone.to - gone.from } as const;
+    const problem = { kind: 'problem', ...label, partition, offset: gone.from, deleted: gone.to - gone.from } as const;
     findings.push({ ...gone, rank: AT_ONCE, bytes: RECORD_BYTES_GUESS, problem });
   }
   const add = (offset: number, reason: string | undefined, record?: FoundRecord): void => {
@@ -301,14 +331,14 @@ function findingsOf(
         to: offset + 1,
         rank: AT_ONCE,
         bytes,
-        problem: { kind: 'problem', partition, offset, reason, record },
+        problem: { kind: 'problem', ...label, partition, offset, reason, record },
       });
   };
   for (const page of pages) {
     const { frames, offsets, unevaluated, stop, fault } = page;
     // A match may wait for long. As a view it would keep its whole page in memory, which no room accounts for.
     for (const one of recordsOf(page))
-      add(one.offset, one.fault, { ...one, frame: new Uint8Array(one.frame), partition });
+      add(one.offset, one.fault, { ...one, frame: new Uint8Array(one.frame), partition, ...label });
     const reasons = new Map(unevaluated.map(({ offset, reason }) => [offset, reason]));
     if (frames === undefined)
       for (const offset of offsets.length > 0 ? offsets : reasons.keys()) add(offset, reasons.get(offset));

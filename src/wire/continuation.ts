@@ -320,7 +320,7 @@ function checkResolved(bytes: Buffer, resolved: ResolvedPolicy | undefined, fiel
 }
 
 /** The longest continuation of a search. It has a place for each partition (`search/continuation.ts`). */
-export const SEARCH_CONTINUATION_CHARACTERS_MAX = 3 * 1024 * 1024;
+export const SEARCH_CONTINUATION_CHARACTERS_MAX = 7 * 1024 * 1024;
 
 /** Signs the continuation of a search. Its key is derived from `key`, so that no scan takes it for one of its own. */
 export function writeSearchToken(key: Uint8Array, bytes: Uint8Array): string {

@@ -91,7 +91,7 @@ it('lets fetches grow on a quick link, and shrink on a slow one', () => {
   const sizes = new FetchSizes();
   const after = (waitedMs: number): number => {
     for (let round = 0; round < 8; round++)
-      sizes.learn(0, { bytes: { length: sizes.bytesMax }, firstOffset: 0, nextOffset: 9 }, waitedMs);
+      sizes.learn('0 t', { bytes: { length: sizes.bytesMax }, firstOffset: 0, nextOffset: 9 }, waitedMs);
     return sizes.bytesMax;
   };
   expect([after(1), after(3 * QUICK_FETCH_MS)]).toEqual([FETCH_BYTES_MAX, FETCH_BYTES_MIN]);
@@ -100,7 +100,7 @@ it('lets fetches grow on a quick link, and shrink on a slow one', () => {
 it.each([100, 170, 900])('asks for no more at once than a link of %d kB/s brings in time', (bytesPerMs) => {
   const sizes = new FetchSizes();
   for (let round = 0, length = 140_000; round < 4; round++, length = sizes.bytesMax) {
-    sizes.learn(0, { bytes: { length }, firstOffset: 0, nextOffset: 9 }, length / bytesPerMs);
+    sizes.learn('0 t', { bytes: { length }, firstOffset: 0, nextOffset: 9 }, length / bytesPerMs);
     expect((WINDOWS_AT_ONCE * sizes.bytesMax) / bytesPerMs).toBeLessThan(BROKER_ANSWER_MS_MAX / 2);
   }
 });

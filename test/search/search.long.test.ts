@@ -7,8 +7,9 @@ import { DEADLINE_MS_MAX } from '../../src/core/limits/limits.js';
 import { fileNameOf } from '../../src/source/files/segment-name.js';
 import { writePlace } from '../../src/search/continuation.js';
 import { Cursor } from '../../src/search/cursor.js';
-import { DISORDER_BYTES, DISORDER_RECORDS, PARTITIONS_MAX } from '../../src/search/limits.js';
+import { DISORDER_BYTES, DISORDER_RECORDS, PARTITIONS_MAX, TOPICS_MAX } from '../../src/search/limits.js';
 import type { SearchQuery } from '../../src/search/query.js';
+import { SearchedTopic } from '../../src/search/searched-topic.js';
 import { readSearchToken, SEARCH_CONTINUATION_CHARACTERS_MAX, writeSearchToken } from '../../src/wire/continuation.js';
 import { releaseTest, releaseTests } from '../support/release-test.js';
 import { Seeded } from '../support/random/seeded.js';
@@ -244,27 +245,25 @@ describe('a continuation', () => {
   });
 
   releaseTest(
-    'is within its limit for the most partitions, with the longest offsets, identities and look-aheads',
+    'is within its limit for the most topics and partitions, with the longest names, offsets, identities and look-aheads',
     () => {
       const random = new Seeded(1);
       const large = () => Math.floor(random.next() * 2 ** 25) * 2 ** 26 + random.below(2 ** 26);
-      const cursors = Array.from({ length: PARTITIONS_MAX }, (_, partition) => {
+      const topics = Array.from({ length: TOPICS_MAX }, () => {
+        const name = String.fromCodePoint(...Array.from({ length: 255 }, () => 32 + random.below(95)));
+        return { topic: new SearchedTopic({ source: { stream: 'main', topic: name } }), cursors: [] as Cursor[] };
+      });
+      for (let partition = 0; partition < PARTITIONS_MAX; partition++) {
+        const { topic, cursors } = topics[partition % TOPICS_MAX]!;
         const [start, read, counted, end] = [large(), large(), large(), large()].toSorted((a, b) => a - b);
         const identity = `iggy@${large()}=${random.below(2 ** 32).toString(16)}-${large()}/${random.below(2 ** 32)}`;
-        const cursor = new Cursor(partition, { untilUs: large() });
+        const cursor = new Cursor(topic, partition, { untilUs: large() });
         const [records, bytes] = [random.below(DISORDER_RECORDS), random.below(DISORDER_BYTES)];
         cursor.ahead!.restore([end! + records, large(), records, bytes, large(), large(), -large(), 0]);
-        return Object.assign(cursor, {
-          isMeasured: true,
-          start,
-          read,
-          counted,
-          end,
-          bound: large(),
-          identity,
-        });
-      });
-      const token = writePlace([new Uint8Array(32)], { log: stage.topic([]), filter: ALL }, { scanToken: '', cursors });
+        cursors.push(Object.assign(cursor, { isMeasured: true, start, read, counted, end, bound: large(), identity }));
+      }
+      const query = { log: stage.topic([]), topics: { names: ['*'] }, filter: ALL };
+      const token = writePlace([new Uint8Array(32)], query, { scanToken: '', topics });
       expect(token.length).toBeLessThan(SEARCH_CONTINUATION_CHARACTERS_MAX);
     },
   );

@@ -37,10 +37,11 @@ export function escapedName(name: string): string {
 
 /** True if one of the patterns matches `head` and `tail`. Each pattern takes time linear in the text. */
 export function isGranted(patterns: readonly GrantPattern[], head: string, tail: string): boolean {
-  return patterns.some((pattern) => matches(pattern.head, head) && matches(pattern.tail, tail));
+  return patterns.some((pattern) => matchesParts(pattern.head, head) && matchesParts(pattern.tail, tail));
 }
 
-function matches(parts: Parts, text: string): boolean {
+/** True if `text` has these parts in their order, with any text between them. It never backtracks. */
+export function matchesParts(parts: Parts, text: string): boolean {
   const first = parts[0]!;
   if (parts.length === 1) return text === first;
   const last = parts.at(-1)!;

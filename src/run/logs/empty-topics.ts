@@ -5,7 +5,7 @@
  * Invariant: nothing is asked unless a read or a measurement has found no record at all.
  */
 import type { Clock } from '../../core/clock.js';
-import { asRefusal, Refusal, refuse } from '../../core/error-codes.js';
+import { asRefusal, Refusal } from '../../core/error-codes.js';
 import { TOPICS_LISTED } from '../../core/limits/catalog-limits.js';
 import { RecentlyUsed } from '../../core/recently-used.js';
 import type { FetchedLog } from '../../source/remote/log-reading.js';
@@ -22,6 +22,8 @@ interface EmptyTopic extends Pick<Asker, 'baseOfView'> {
   readonly topic: string;
   readonly signal: AbortSignal;
 }
+
+export class EmptyViewTopic extends Refusal {}
 
 export class EmptyTopics {
   readonly #clock: Clock;
@@ -76,5 +78,6 @@ function refuseView(topic: string, base: string | null): never {
       : `Read its base ${base} with the filter that GET /v1/views/${topic} shows.`;
   const byName =
     "Its service's console and POST /v1/search read it by its name, on the broker that kafka.stream names.";
-  refuse('invalid_request', `Topic ${topic} is a view's empty topic. ${advice} ${byName}`, { field: '/source/topic' });
+  const detail = `Topic ${topic} is a view's empty topic. ${advice} ${byName}`;
+  throw new EmptyViewTopic({ code: 'invalid_request', detail, field: '/source/topic' });
 }

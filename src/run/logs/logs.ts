@@ -72,11 +72,10 @@ export class Logs {
   /** Returns the topics in the order of {@link pathOf}. Kafka's own are left out, unless they are asked for. */
   async topics(name: LogName, wanted: WantedTopics & { withInternal?: boolean }, call: LogCall): Promise<FoundTopic[]> {
     const log = this.of(name);
-    const showsInternal = wanted.withInternal === true || log.remote?.hasStreams === true;
     const isWanted = ({ stream, topic }: FoundTopic): boolean => {
       if (wanted.stream !== undefined && stream !== wanted.stream) return false;
       if (wanted.topic !== undefined) return topic === wanted.topic;
-      return showsInternal || !topic.startsWith('__');
+      return wanted.withInternal === true || !isInternal(log, topic);
     };
     const found = await log.topics(wanted, { ...call, arrivedAtMs: this.#options.clock.nowMs() });
     return found.filter(isWanted).toSorted((a, b) => (pathOf(a) < pathOf(b) ? -1 : 1));
@@ -136,6 +135,11 @@ export class Logs {
       throw thrown;
     }
   }
+}
+
+/** True for Kafka's own topics, such as `__consumer_offsets`. */
+export function isInternal({ remote }: Log, topic: string): boolean {
+  return remote?.hasStreams !== true && topic.startsWith('__');
 }
 
 export function checkLogName({ store, broker, segments }: LogName): void {

@@ -1,7 +1,8 @@
 /** When a search reads a chunk again that it has kept. */
 import { expect, it } from 'vitest';
-import { BrokerTopic } from '../../src/search/broker-topic.js';
+import { BrokerTopics } from '../../src/search/broker-topics.js';
 import { Cursor, type Window } from '../../src/search/cursor.js';
+import { SearchedTopic } from '../../src/search/searched-topic.js';
 import type { RemoteLog } from '../../src/source/remote/remote-log.js';
 
 const { signal } = new AbortController();
@@ -25,8 +26,8 @@ it.each([
     });
   };
   const remote = { open: () => Promise.resolve({ read, stateFor: () => Promise.resolve({}) }) };
-  const topic = new BrokerTopic(remote as unknown as RemoteLog, { stream: 's', topic: 't', isCommitted: true });
-  const cursor = new Cursor(0, true);
+  const topic = new BrokerTopics(remote as unknown as RemoteLog);
+  const cursor = new Cursor(new SearchedTopic({ source: { stream: 's', topic: 't' } }), 0, {});
   const scan = async (from: number, to: number): Promise<void> => {
     const { reading } = await topic.logOf(
       { cursor, from, to, offsets: to - from, roomBytes: Infinity } as Window,

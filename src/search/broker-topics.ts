@@ -1,17 +1,22 @@
-/** A broker's topic as one search reads it: the chunks for its windows, and the ends of its partitions as they grow. */
+/**
+ * A broker's topics as one search reads them: the chunks for its windows, and the ends of partitions as they grow. All
+ * topics share the same buffers.
+ */
 import { PROCESS_CLOCK } from '../core/clock.js';
 import { asRefusal, type Problem, Refusal, refuse } from '../core/error-codes.js';
 import { VIEW_FAULTS_MAX } from '../core/limits/broker-limits.js';
 import { RecentlyUsed } from '../core/recently-used.js';
 import { changeOf, kafkaIdentityAt, type LogState, type ReaderPlace } from '../core/same-log.js';
+import { remoteTopicOf } from '../run/logs/broker-log.js';
 import type { FetchedLog } from '../source/remote/log-reading.js';
 import type { LogChunk, RecordFault } from '../source/remote/log-chunk.js';
-import type { OffsetLookup, RemoteLog, RemotePartition, RemoteTopic } from '../source/remote/remote-log.js';
+import type { OffsetLookup, RemoteLog, RemotePartition } from '../source/remote/remote-log.js';
 import { reuseReplyMemory } from '../source/remote/reply-memory.js';
 import type { Cursor, UpcomingWindow, Window } from './cursor.js';
 import { FetchSizes } from './fetch-sizes.js';
 import { PARTITIONS_MAX, QUICK_FETCH_MS, RECORD_BYTES_GUESS, ROOM_BYTES_MAX, WINDOWS_AT_ONCE } from './limits.js';
 import { type PrefetchedRange, Prefetches } from './prefetches.js';
+import type { SearchedTopic } from './searched-topic.js';
 
 /** Prefetches are the chunks of the running windows too, and each of those takes half a room. */
 const PREFETCH_ROOMS = WINDOWS_AT_ONCE / 2;
@@ -30,22 +35,22 @@ export interface WindowLog extends FetchedLog {
   readonly faults: readonly RecordFault[];
 }
 
-export class BrokerTopic {
+export class BrokerTopics {
   readonly #remote: RemoteLog;
-  readonly #name: RemoteTopic;
-  readonly #logs = new Map<number, Promise<RemotePartition>>();
+  /** Partitions are known by the keys of their cursors. */
+  readonly #logs = new Map<string, Promise<RemotePartition>>();
   readonly #sizes = new FetchSizes();
   readonly #prefetches = new Prefetches();
   /** By partition. */
   readonly #kept = new RecentlyUsed<Chunk>(PARTITIONS_MAX, ROOM_BYTES_MAX);
   /** By partition: the chunks that its running window was given. */
-  readonly #inUse = new Map<number, Set<Chunk>>();
+  readonly #inUse = new Map<string, Set<Chunk>>();
+  /** The broker's own, and one for each view. */
+  readonly #lookups = new Map<RemoteLog, OffsetLookup>();
   #canPrefetch = false;
-  #lookup: OffsetLookup | undefined;
 
-  constructor(remote: RemoteLog, name: RemoteTopic) {
+  constructor(remote: RemoteLog) {
     this.#remote = remote;
-    this.#name = name;
   }
 
   get keptBytes(): number {
@@ -55,12 +60,12 @@ export class BrokerTopic {
   /** Returns the log as the scan of a window sees it. Forwards it ends with the first chunk, so no chunk is cut up. */
   async logOf(window: Window, signal: AbortSignal): Promise<WindowLog> {
     const { cursor, kind, from, to, roomBytes } = window;
-    const key = String(cursor.partition);
+    const { key } = cursor;
     const kept = this.#kept.get(key);
     this.#kept.delete(key);
     const inUse = new Set(kept && [kept]);
-    this.#inUse.set(cursor.partition, inUse);
-    const log = await this.#open(cursor.partition, signal);
+    this.#inUse.set(key, inUse);
+    const log = await this.#open(cursor, signal);
     const faults: RecordFault[] = [];
     const next: FetchedLog['reading']['next'] = async ({ offset }, ending) => {
       const fits = kept && (kept.mayOverlap === true || offset === from ? kept.first <= offset : kept.first === offset);
@@ -83,16 +88,17 @@ export class BrokerTopic {
   prefetch(upcoming: readonly UpcomingWindow[], roomBytes: number, signal: AbortSignal): void {
     if (!this.#canPrefetch) return;
     const bytesMax = Math.min(WINDOWS_AT_ONCE * this.#sizes.bytesMax, PREFETCH_ROOMS * roomBytes);
-    const lacksChunk = ({ cursor: { partition } }: UpcomingWindow): boolean =>
-      this.#prefetches.of(partition).length === 0 && !this.#inUse.has(partition) && !this.#kept.has(String(partition));
-    const begin = ({ cursor: { partition, end }, offsets }: UpcomingWindow, from: number): boolean => {
-      const bytes = this.#sizes.bytesFor(partition, Math.min(offsets, end - from), roomBytes);
+    const lacksChunk = ({ cursor: { key } }: UpcomingWindow): boolean =>
+      this.#prefetches.of(key).length === 0 && !this.#inUse.has(key) && !this.#kept.has(key);
+    const begin = ({ cursor, offsets }: UpcomingWindow, from: number): boolean => {
+      const { key, end } = cursor;
+      const bytes = this.#sizes.bytesFor(key, Math.min(offsets, end - from), roomBytes);
       if (from >= end || this.#prefetches.bytes + bytes > bytesMax) return false;
-      const prefetch = this.#open(partition, signal).then(
+      const prefetch = this.#open(cursor, signal).then(
         (log) => log.prefetch?.(from, bytes),
         () => undefined,
       );
-      this.#prefetches.add(partition, { from, to: from + this.#sizes.offsetsIn(partition, bytes), bytes, prefetch });
+      this.#prefetches.add(key, { from, to: from + this.#sizes.offsetsIn(key, bytes), bytes, prefetch });
       return true;
     };
     // Waiting until half of them lack a chunk lets many share a request.
@@ -100,21 +106,19 @@ export class BrokerTopic {
       for (const window of upcoming.filter(lacksChunk)) if (!begin(window, window.cursor.read)) return;
     }
     for (const window of upcoming) {
-      const ranges = (): readonly PrefetchedRange[] => this.#prefetches.of(window.cursor.partition);
+      const ranges = (): readonly PrefetchedRange[] => this.#prefetches.of(window.cursor.key);
       while (ranges().length > 0 && ranges().length * upcoming.length < WINDOWS_AT_ONCE)
         if (!begin(window, ranges().at(-1)!.to)) break;
     }
   }
 
   /** Call it when a window is done. It lets go of the partition's chunks, but for those that the cursor will need. */
-  settle({ partition, wantedOffset, needsWindow, problem }: Cursor): void {
-    const key = String(partition);
+  settle({ key, wantedOffset, needsWindow, problem }: Cursor): void {
     const kept = this.#kept.get(key);
     if (kept && (wantedOffset < kept.first || wantedOffset >= kept.nextOffset)) this.#kept.delete(key);
-    for (const chunk of this.#inUse.get(partition) ?? [])
-      if (chunk !== this.#kept.get(key)) reuseReplyMemory(chunk.bytes);
-    this.#inUse.delete(partition);
-    this.#prefetches.settle(partition, !needsWindow || problem !== undefined);
+    for (const chunk of this.#inUse.get(key) ?? []) if (chunk !== this.#kept.get(key)) reuseReplyMemory(chunk.bytes);
+    this.#inUse.delete(key);
+    this.#prefetches.settle(key, !needsWindow || problem !== undefined);
   }
 
   dropChunks(): void {
@@ -124,14 +128,16 @@ export class BrokerTopic {
   }
 
   /** A failure isn't remembered, so the next window tries again. */
-  #open(partition: number, signal: AbortSignal): Promise<RemotePartition> {
+  #open({ topic, partition, key }: Cursor, signal: AbortSignal): Promise<RemotePartition> {
     const opening =
-      this.#logs.get(partition) ??
-      this.#remote.open(this.#name, partition, signal, true).catch((thrown: unknown) => {
-        this.#logs.delete(partition);
-        return marked(thrown);
-      });
-    this.#logs.set(partition, opening);
+      this.#logs.get(key) ??
+      this.#remoteOf(topic)
+        .open(remoteTopicOf(topic.log), partition, signal, true)
+        .catch((thrown: unknown) => {
+          this.#logs.delete(key);
+          return marked(thrown);
+        });
+    this.#logs.set(key, opening);
     return opening;
   }
 
@@ -144,25 +150,25 @@ export class BrokerTopic {
     signal: AbortSignal,
   ): Promise<Chunk> {
     const {
-      cursor: { partition },
+      cursor: { key },
       from,
       to,
       offsets,
       roomBytes,
     } = window;
-    const known = [kept?.first ?? to, ...this.#prefetches.of(partition).map((range) => range.from)];
+    const known = [kept?.first ?? to, ...this.#prefetches.of(key).map((range) => range.from)];
     const upTo = known.reduce(
       (least, first) => (first > offset ? Math.min(least, first) : least),
       Math.min(to, from + offsets),
     );
-    const bytesMax = this.#sizes.bytesFor(partition, upTo - offset, roomBytes);
+    const bytesMax = this.#sizes.bytesFor(key, upTo - offset, roomBytes);
     const startedAtMs = PROCESS_CLOCK.nowMs();
-    const prefetched = await this.#prefetches.take(partition, offset, signal).catch(marked);
+    const prefetched = await this.#prefetches.take(key, offset, signal).catch(marked);
     const chunk = prefetched?.chunk ?? (await log.read(offset, bytesMax, signal).catch(marked));
     const { bytes, firstOffset, nextOffset, logStart } = chunk;
     // A scan would count those offsets, but not say where they are. The next try finds them at the window's start.
     if (offset > from && logStart > offset) {
-      this.#kept.delete(String(partition));
+      this.#kept.delete(key);
       refuse('source_changed', 'The broker deletes records while they are read.');
     }
     if (bytes.length === 0 && nextOffset < to) {
@@ -170,16 +176,16 @@ export class BrokerTopic {
       refuse('unavailable', detail, { field: BROKER_FIELD });
     }
     if (bytes.length === 0) return { ...chunk, first: nextOffset };
-    this.#sizes.learn(partition, chunk, prefetched?.tookMs ?? PROCESS_CLOCK.nowMs() - startedAtMs);
+    this.#sizes.learn(key, chunk, prefetched?.tookMs ?? PROCESS_CLOCK.nowMs() - startedAtMs);
     // A broker sends nothing unless the whole reply fits the quota, so fetching early would only use that up.
     this.#canPrefetch = log.prefetch !== undefined && !this.wasThrottledSince(startedAtMs - QUICK_FETCH_MS);
     return { ...chunk, first: Math.min(firstOffset, offset) };
   }
 
   /** Returns a problem if the log no longer has what the cursor has read. */
-  async changeFor({ partition, read, identity }: Cursor, signal: AbortSignal): Promise<Problem | undefined> {
-    const state = await this.#remote
-      .open(this.#name, partition, signal)
+  async changeFor({ topic, partition, read, identity }: Cursor, signal: AbortSignal): Promise<Problem | undefined> {
+    const state = await this.#remoteOf(topic)
+      .open(remoteTopicOf(topic.log), partition, signal)
       .then((log) => log.stateFor([], [identity], signal))
       .catch(asRefusal);
     if (state instanceof Refusal) return undefined;
@@ -187,9 +193,9 @@ export class BrokerTopic {
   }
 
   /** Returns the cursor's identity with the leader epoch of its place, or as it is if that can't be found. */
-  async markOf({ partition, read, identity }: Cursor, signal: AbortSignal): Promise<string | undefined> {
-    const state = await this.#remote
-      .open(this.#name, partition, signal)
+  async markOf({ topic, partition, read, identity }: Cursor, signal: AbortSignal): Promise<string | undefined> {
+    const state = await this.#remoteOf(topic)
+      .open(remoteTopicOf(topic.log), partition, signal)
       .then((log) => log.stateFor([{ offset: read - 1, log_identity: null }], [], signal))
       .catch(asRefusal);
     if (state instanceof Refusal || changeOf(state, { offset: -1, log_identity: identity ?? null })) return identity;
@@ -202,8 +208,15 @@ export class BrokerTopic {
   }
 
   /** See {@link OffsetLookup.ends}. A search passes the same signal each time. */
-  ends(identity: string | undefined, signal: AbortSignal): Promise<(number | undefined)[]> {
-    return (this.#lookup ??= this.#remote.offsetLookup(signal)).ends(this.#name, identity);
+  ends(topic: SearchedTopic, identity: string | undefined, signal: AbortSignal): Promise<(number | undefined)[]> {
+    const remote = this.#remoteOf(topic);
+    const lookup = this.#lookups.get(remote) ?? remote.offsetLookup(signal);
+    this.#lookups.set(remote, lookup);
+    return lookup.ends(remoteTopicOf(topic.log), identity);
+  }
+
+  #remoteOf({ log }: SearchedTopic): RemoteLog {
+    return log.view ?? this.#remote;
   }
 }
 

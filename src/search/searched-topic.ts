@@ -1,0 +1,31 @@
+/** One topic of a search: what all its partitions have in common. */
+import type { Problem } from '../core/error-codes.js';
+import type { OfTopic, SearchTotals } from './query.js';
+import type { SearchedLog } from './ranges.js';
+import { noTotals } from './totals.js';
+
+export class SearchedTopic {
+  readonly name: string;
+  readonly log: SearchedLog;
+  /** Goes into its records, problems and reports. */
+  readonly label: OfTopic;
+  /** False once the caller has lost a grant that only this topic needs. */
+  readonly mayRead: () => boolean;
+  readonly totals: SearchTotals = noTotals();
+  /** True if a live search has added it. It is then read from its start. */
+  isNew = false;
+  /** Why not even its partitions are known. */
+  problem: Problem | undefined;
+
+  constructor(log: SearchedLog, amongSeveral?: Pick<SearchedTopic, 'mayRead'>) {
+    this.name = log.source.topic;
+    this.log = log;
+    this.label = amongSeveral === undefined ? {} : { topic: this.name };
+    this.mayRead = amongSeveral?.mayRead ?? (() => true);
+  }
+}
+
+export function compareTopics(a: SearchedTopic, b: SearchedTopic): number {
+  if (a === b) return 0;
+  return a.name < b.name ? -1 : 1;
+}

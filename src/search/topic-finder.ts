@@ -1,0 +1,135 @@
+/**
+ * Finds the topics that the names and patterns of a search stand for.
+ *
+ * Invariant: no result and no message depends on whether a topic exists that the caller may not read.
+ */
+import { matchesParts } from '../core/access/grant-pattern.js';
+import { asRefusal, isAllowed, Refusal, refuse } from '../core/error-codes.js';
+import { nearestWord } from '../filter/dialect/nearest-word.js';
+import type { Log, LogCall } from '../run/logs/log.js';
+import { isInternal, type Logs } from '../run/logs/logs.js';
+import { CONTINUATION_FIELD } from './continuation.js';
+import type { TopicChoice } from './query.js';
+import type { SearchedLog } from './ranges.js';
+import { SearchedTopic } from './searched-topic.js';
+
+const ANY_TEXT = '*';
+
+export class TopicFinder {
+  readonly #logs: Logs;
+  readonly #log: Log;
+  readonly #place: SearchedLog;
+  readonly #choice: TopicChoice;
+  readonly #call: LogCall;
+  /** By their texts, split at the wildcards. */
+  #patterns = new Map<string, readonly string[]>();
+
+  constructor(logs: Logs, place: SearchedLog, choice: TopicChoice, call: LogCall) {
+    this.#logs = logs;
+    this.#log = logs.of(place);
+    this.#place = place;
+    this.#choice = choice;
+    this.#call = call;
+  }
+
+  get hasPatterns(): boolean {
+    return this.#patterns.size > 0;
+  }
+
+  isNamed(topic: string): boolean {
+    return this.#choice.names.includes(topic);
+  }
+
+  /** Returns the topics of a new search. Throws if one that is named is forbidden or missing. */
+  async first(): Promise<SearchedTopic[]> {
+    const { names } = this.#choice;
+    for (const name of names) if (!name.includes(ANY_TEXT)) this.#choice.access?.(name);
+    const listed = await this.list();
+    this.#readPatterns(listed);
+    const named: SearchedTopic[] = [];
+    for (const name of new Set(names)) {
+      if (this.#patterns.has(name)) continue;
+      if (!listed.includes(name)) await this.#refuseMissing(name, listed);
+      named.push(await this.#open(name));
+    }
+    return [...named, ...(await this.fitting(listed))];
+  }
+
+  /** Returns the topics of a continuation. Another caller may have begun it, so a refusal names none. */
+  async again(names: readonly string[]): Promise<SearchedTopic[]> {
+    this.#readPatterns(names);
+    const topics: SearchedTopic[] = [];
+    for (const name of names) {
+      const topic = await this.#open(name).catch(asRefusal);
+      if (!(topic instanceof Refusal)) topics.push(topic);
+      else if (topic.code !== 'forbidden') throw topic;
+      else {
+        const detail =
+          'Your API key or token does not allow reading all topics of this continuation. Start a new search.';
+        refuse('forbidden', detail, { field: CONTINUATION_FIELD });
+      }
+    }
+    return topics;
+  }
+
+  /** Returns the names of the stream's topics that the caller may read. */
+  async list(): Promise<string[]> {
+    const wanted = { stream: this.#place.source.stream, withInternal: true };
+    const found = await this.#logs.topics(this.#place, wanted, this.#call);
+    // A folder without partitions is no topic yet. A broker lists none if it has a fault, which measuring will tell.
+    const topics = found.filter(({ ids }) => ids.length > 0 || this.#log.remote !== undefined);
+    return topics.map(({ topic }) => topic).filter((name) => isAllowed(() => this.#choice.access?.(name)));
+  }
+
+  /** Returns those of the `listed` topics that only a pattern chooses. */
+  async fitting(listed: readonly string[]): Promise<SearchedTopic[]> {
+    const patterns = [...this.#patterns.values()];
+    const topics: SearchedTopic[] = [];
+    for (const name of listed) {
+      if (!patterns.some((parts) => this.#fits(parts, name)) || this.isNamed(name)) continue;
+      if ((await this.#choice.isView?.(name)) !== true) topics.push(await this.#open(name));
+    }
+    return topics;
+  }
+
+  /** Throws `not_found` for a pattern that fits none of the topics. */
+  checkPatterns(topics: readonly SearchedTopic[]): void {
+    for (const [text, parts] of this.#patterns) {
+      if (topics.some(({ name }) => this.#fits(parts, name))) continue;
+      const isKafka = this.#log.remote?.hasStreams === false;
+      const hint = isKafka ? " A pattern leaves out views and Kafka's own topics." : '';
+      this.#refuse(text, `that fits ${text}`, hint);
+    }
+  }
+
+  #fits(parts: readonly string[], name: string): boolean {
+    return matchesParts(parts, name) && !isInternal(this.#log, name);
+  }
+
+  #readPatterns(topics: readonly string[]): void {
+    const texts = this.#choice.names.filter((text) => text.includes(ANY_TEXT) && !topics.includes(text));
+    this.#patterns = new Map(texts.map((text) => [text, text.split(ANY_TEXT)]));
+  }
+
+  async #open(topic: string): Promise<SearchedTopic> {
+    const mayScan = this.#choice.access?.(topic);
+    const view = this.isNamed(topic) ? await this.#choice.openView?.(topic) : undefined;
+    const log = { ...this.#place, source: { ...this.#place.source, topic }, view: view?.log };
+    return new SearchedTopic(log, { mayRead: () => mayScan?.() !== false && view?.mayRead() !== false });
+  }
+
+  /** It suggests no view, because that may need more grants than those of its name. */
+  async #refuseMissing(name: string, listed: readonly string[]): Promise<never> {
+    const others: string[] = [];
+    for (const other of listed) if ((await this.#choice.isView?.(other)) !== true) others.push(other);
+    const near = nearestWord(name, others);
+    return this.#refuse(name, name, near === undefined ? '' : ` Did you mean ${near}?`);
+  }
+
+  #refuse(text: string, which: string, hint: string): never {
+    const { title, remote } = this.#log;
+    const where = remote?.hasStreams === false ? '' : ` in stream ${this.#place.source.stream}`;
+    const field = `/topics/${this.#choice.names.indexOf(text)}`;
+    return refuse('not_found', `${title} has no topic ${which}${where}.${hint}`, { field });
+  }
+}

@@ -1,0 +1,231 @@
+/**
+ * The topics of a search, each with its partitions. It asks the log about some topics at a time, which then share their
+ * requests, and a broker that is down delays all of them only once.
+ *
+ * Invariant: one of several topics that can't be measured gets a problem, and the others are read.
+ */
+import { PROCESS_CLOCK, WALL_CLOCK } from '../core/clock.js';
+import { asRefusal, type Problem, Refusal, refuse } from '../core/error-codes.js';
+import { EmptyViewTopic } from '../run/logs/empty-topics.js';
+import type { LogCall } from '../run/logs/log.js';
+import type { Runner } from '../run/runner.js';
+import type { RemoteView } from '../source/remote/remote-log.js';
+import { cursorsOf, type SavedTopic } from './continuation.js';
+import { type Cursor, heldBackOf } from './cursor.js';
+import { HELD_BACK_POLL_MS, MARKS_AT_ONCE, NEW_TOPICS_POLL_MS, PARTITIONS_MAX } from './limits.js';
+import { TIME_LOOKUPS_MAX, TOPICS_AT_ONCE, TOPICS_MAX } from './limits.js';
+import { isOpen, lacksMark, Partitions } from './partitions.js';
+import type { SearchProblem, SearchQuery, SearchStatus, TopicReport } from './query.js';
+import { type FindRanges, rangesOf, sharedRanges } from './ranges.js';
+import { compareTopics, SearchedTopic } from './searched-topic.js';
+import { TopicFinder } from './topic-finder.js';
+import { addTotals, noTotals } from './totals.js';
+import { whenFree, type WindowScans } from './window-scans.js';
+
+export class TopicSet {
+  /** In the order of their names. */
+  all: readonly Partitions[] = [];
+  /** By topic, then by partition. */
+  cursors: readonly Cursor[] = [];
+  views: readonly RemoteView[] = [];
+  /** The problems of whole topics that have yet to be delivered. */
+  readonly untold: SearchProblem[] = [];
+  readonly #runner: Runner;
+  readonly #query: SearchQuery;
+  readonly #scans: WindowScans;
+  readonly #call: LogCall;
+  /** Undefined if the search has one topic. */
+  readonly #finder: TopicFinder | undefined;
+  /** The topics that fit a pattern, and that the broker has shown to be views. */
+  readonly #leftOut = new Set<string>();
+  /** The ranks that the time index was asked about. */
+  readonly #lookedUp = new Set<number>();
+  /** The cursors that {@link mark} has yet to look at. */
+  readonly #unmarked: Cursor[] = [];
+  /** When a live search asks again about open transactions, and about new topics. */
+  #heldBackDueAtMs = 0;
+  #topicsDueAtMs = 0;
+  #awaitsTopics = false;
+
+  constructor(runner: Runner, query: SearchQuery, scans: WindowScans, call: LogCall) {
+    this.#runner = runner;
+    this.#query = query;
+    this.#scans = scans;
+    this.#call = call;
+    this.#finder = query.topics && new TopicFinder(runner.logs, query.log, query.topics, call);
+  }
+
+  /** True if a live search still waits for records, or for topics. */
+  get isOpen(): boolean {
+    return this.#awaitsTopics || this.cursors.some(isOpen);
+  }
+
+  /** True if all that may match was read and delivered. */
+  get isWhole(): boolean {
+    return this.all.every(({ topic }) => topic.problem === undefined) && this.cursors.every(({ isWhole }) => isWhole);
+  }
+
+  /** Finds the topics and their ranges, as far as a continuation hasn't `saved` them. It can be tried again. */
+  async open(saved: readonly SavedTopic[] | undefined): Promise<void> {
+    const [finder, query] = [this.#finder, this.#query];
+    const found = await (saved === undefined ? finder?.first() : finder?.again(saved.map(({ name }) => name)));
+    const topics = (found ?? [new SearchedTopic(query.log)]).map((topic, at) => {
+      topic.isNew = saved?.[at]!.isNew === true;
+      return this.#partitionsOf(topic, saved === undefined ? [] : cursorsOf(saved[at]!, topic, query));
+    });
+    this.untold.length = 0;
+    await this.#add(topics);
+    this.#awaitsTopics = finder?.hasPatterns === true;
+    if (saved !== undefined) return;
+    this.#heldBackDueAtMs = PROCESS_CLOCK.nowMs() + HELD_BACK_POLL_MS;
+    if (finder === undefined) return;
+    finder.checkPatterns(this.all.map(({ topic }) => topic));
+    const known = new Set(this.cursors.map(({ partition }) => partition));
+    const given = query.log.partitions?.find((id) => !known.has(id));
+    if (given !== undefined && this.untold.length === 0)
+      refuse('not_found', `None of these topics has a partition ${given}.`, { given });
+  }
+
+  status(): Pick<SearchStatus, 'totals' | 'heldBack' | 'topics'> {
+    const totals = this.all.reduce((sum, { topic }) => addTotals(sum, topic.totals), noTotals());
+    if (this.#finder === undefined) return { totals, heldBack: heldBackOf(this.cursors) };
+    return { totals, heldBack: [], topics: this.all.map(reportOf) };
+  }
+
+  /**
+   * Finds the leader epochs of some partitions in which a live search only waits. It has read nothing there, so it
+   * wouldn't notice a cut otherwise.
+   */
+  async mark(): Promise<void> {
+    const { broker } = this.#scans;
+    if (broker === undefined || this.#query.follow !== true) return;
+    const some: Cursor[] = [];
+    while (this.#unmarked.length > 0 && some.length < MARKS_AT_ONCE) {
+      const cursor = this.#unmarked.pop()!;
+      if (lacksMark(cursor)) some.push(cursor);
+    }
+    await Promise.all(some.map(async (cursor) => (cursor.identity = await broker.markOf(cursor, this.#call.signal))));
+  }
+
+  /** Moves the ends to where the logs end now, and takes up what is new or can be reached again. */
+  async grow(): Promise<void> {
+    const nowMs = PROCESS_CLOCK.nowMs();
+    const isHeldBackDue = nowMs >= this.#heldBackDueAtMs;
+    if (isHeldBackDue) this.#heldBackDueAtMs = nowMs + HELD_BACK_POLL_MS;
+    const known = this.all.filter(({ topic }) => topic.problem === undefined);
+    await this.#each(known, (one, find) => one.grow(find, isHeldBackDue).catch((thrown) => this.#fail(one, thrown)));
+    this.#keep(this.all);
+    if (this.#finder === undefined || nowMs < this.#topicsDueAtMs) return;
+    this.#topicsDueAtMs = nowMs + NEW_TOPICS_POLL_MS;
+    await whenFree(Infinity, this.#call.signal, async () => {
+      const failed = this.all.filter(({ topic }) => topic.problem !== undefined);
+      await this.#add([...failed, ...(await this.#findNew(this.#finder!))]);
+    });
+  }
+
+  /** Finds the other partitions that a broker's `problem` with this one concerns too. */
+  lookUpRanges({ topic }: Cursor, problem: Problem): Promise<void> {
+    // What isn't retried costs the other topics no wait, and is mostly a topic's own, as a missing right is.
+    const isOfBroker = problem.code === 'unavailable' && problem.retryable !== false;
+    const concerned = this.all.filter((one) => isOfBroker || one.topic === topic);
+    return this.#each(concerned, (one, find) => one.lookUpRanges(find, ({ needsWindow }) => needsWindow));
+  }
+
+  /**
+   * Asks the broker where its records become older than a match that waits with this rank. That saves reading a long
+   * stretch of each partition. Returns true if the cursors' ranks may have changed.
+   */
+  async lookUp(rank: number): Promise<boolean> {
+    if (this.#scans.broker === undefined || this.#lookedUp.size === TIME_LOOKUPS_MAX) return false;
+    if (rank >= 0 || this.#lookedUp.has(rank)) return false;
+    this.#lookedUp.add(rank);
+    await this.#each(this.all, (one, find) => one.lookUp(find, rank));
+    return true;
+  }
+
+  async #findNew(finder: TopicFinder): Promise<Partitions[]> {
+    if (!finder.hasPatterns) return [];
+    const isBeforeUntil = WALL_CLOCK.unixMs() * 1000 < (this.#query.untilUs ?? Infinity);
+    const listed = await finder.list().catch(asRefusal);
+    if (listed instanceof Refusal) {
+      // While some partition can still be read, the next look may succeed.
+      if (listed.code === 'capacity_exhausted' || !this.cursors.some(isOpen)) throw listed;
+      return [];
+    }
+    for (const name of this.#leftOut) if (!listed.includes(name)) this.#leftOut.delete(name);
+    const known = new Set([...this.#leftOut, ...this.all.map(({ topic }) => topic.name)]);
+    const topics = await finder.fitting(listed.filter((name) => !known.has(name)));
+    for (const topic of topics) topic.isNew = true;
+    this.#awaitsTopics = isBeforeUntil;
+    return topics.map((topic) => this.#partitionsOf(topic, []));
+  }
+
+  /** Measures topics, and adds those that it doesn't have yet. */
+  async #add(topics: readonly Partitions[]): Promise<void> {
+    const all = [...new Set([...this.all, ...topics])];
+    if (all.length > TOPICS_MAX) refuseMoreThan(TOPICS_MAX, 'topics');
+    await this.#each(topics, async (one, find) => {
+      try {
+        if (this.#finder !== undefined) await this.#scans.checkTopic(one.topic, this.#call.signal);
+        await one.measure(find);
+        one.topic.problem = undefined;
+      } catch (thrown) {
+        this.#fail(one, thrown);
+      }
+    });
+    const kept = all.filter(({ topic }) => !this.#leftOut.has(topic.name));
+    this.#keep(kept.toSorted((a, b) => compareTopics(a.topic, b.topic)));
+  }
+
+  #keep(all: readonly Partitions[]): void {
+    const cursors = all.flatMap((one) => one.cursors);
+    if (cursors.length > PARTITIONS_MAX) refuseMoreThan(PARTITIONS_MAX, 'partitions');
+    this.all = all;
+    this.cursors = cursors;
+    this.views = all.flatMap(({ topic }) => topic.log.view ?? []);
+  }
+
+  /** Makes a failure the problem of its topic. Throws it if it concerns the whole search. */
+  #fail({ topic, cursors }: Partitions, thrown: unknown): void {
+    const { problem } = asRefusal(thrown);
+    if (this.#finder === undefined || this.#call.signal.aborted || problem.code === 'capacity_exhausted') throw thrown;
+    if (cursors.length > 0) for (const cursor of cursors) cursor.problem ??= problem;
+    else if (thrown instanceof EmptyViewTopic && !this.#finder.isNamed(topic.name)) this.#leftOut.add(topic.name);
+    else {
+      if (topic.problem === undefined) this.untold.push({ kind: 'problem', ...topic.label, problem });
+      topic.problem = problem;
+    }
+  }
+
+  async #each(topics: readonly Partitions[], ask: (one: Partitions, find: FindRanges) => Promise<void>): Promise<void> {
+    const [runner, call] = [this.#runner, this.#call];
+    const find: FindRanges =
+      this.#finder === undefined
+        ? (log, wanted) => rangesOf(runner, log, wanted, call, call.signal)
+        : sharedRanges(runner, this.#query.log, call);
+    // A store is measured with scans, which take slots.
+    const atOnce = this.#scans.broker === undefined ? 1 : TOPICS_AT_ONCE;
+    for (let at = 0; at < topics.length; at += atOnce)
+      await Promise.all(topics.slice(at, at + atOnce).map((one) => ask(one, find)));
+  }
+
+  #partitionsOf(topic: SearchedTopic, cursors: readonly Cursor[]): Partitions {
+    return new Partitions(topic, cursors, {
+      logs: this.#runner.logs,
+      query: this.#query,
+      broker: this.#scans.broker,
+      call: this.#call,
+      onPlaced: (cursor) => void this.#unmarked.push(cursor),
+    });
+  }
+}
+
+function reportOf({ topic, cursors }: Partitions): TopicReport {
+  const problem = topic.problem ?? cursors.find((cursor) => cursor.problem !== undefined)?.problem;
+  const totals = addTotals(noTotals(), topic.totals);
+  return { topic: topic.name, totals, heldBack: heldBackOf(cursors), ...(problem && { problem }) };
+}
+
+function refuseMoreThan(limit: number, things: string): never {
+  return refuse('too_large', `A search reads at most ${limit} ${things}. Name some of them.`, { limit });
+}
