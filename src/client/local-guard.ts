@@ -22,7 +22,7 @@ export interface LocalGuard {
 
 export interface PageJudge {
   /** Returns what is wrong with a page's records, or undefined if the local filter agrees on all of them. */
-  faultOf(page: ScanPage): string | undefined;
+  faultOf(page: ScanPage, topic?: string): string | undefined;
 }
 
 /** The judge that all partitions of a reader share until it rejoins. */
@@ -42,7 +42,7 @@ export async function guardPage(
   try {
     judging.judge ??= guard.judgeOf(page.policy, () => boundRevision(page.policy, connection, group));
     const judge = await judging.judge;
-    fault = judge.faultOf(page);
+    fault = judge.faultOf(page, group.topic);
   } catch (error) {
     // Try again with the next page: the service may have been down.
     judging.judge = undefined;

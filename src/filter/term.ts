@@ -28,7 +28,7 @@ import type { Arithmetic, Constant, Relation } from './term-values.js';
  * All but the key are missing if the record doesn't have them. If the key is a text and a window, `key` is that text,
  * and `stored_key` has both.
  */
-export type RecordField = 'key' | 'stored_key' | 'offset' | 'time' | 'partition' | 'schema' | 'schema_id';
+export type RecordField = 'key' | 'stored_key' | 'offset' | 'time' | 'topic' | 'partition' | 'schema' | 'schema_id';
 
 /** What an expression reads from the record. The empty path is the whole payload. */
 export type TermInput =

@@ -105,7 +105,7 @@ export class RecordJudge {
   }
 
   /** Describes the first disagreement between the filter and the page. Returns undefined if there is none. */
-  faultOf({ records, evaluationLimits }: GuardedPage): string | undefined {
+  faultOf({ records, evaluationLimits }: GuardedPage, topic: string = ''): string | undefined {
     if (records.length === 0) return undefined;
     const {
       max_payload_bytes: maxPayloadBytes = PAYLOAD_BYTES_CEILING,
@@ -120,7 +120,11 @@ export class RecordJudge {
     }
     const limits = limitsFor(this.filter, { maxPayloadBytes, maxDepth });
     for (const record of records) {
-      const faultIn = (variant: Variant) => this.faultInEveryWidth(this.programFor(limits, variant), record);
+      const faultIn = (variant: Variant) => {
+        const program = this.programFor(limits, variant);
+        program.topic = topic;
+        return this.faultInEveryWidth(program, record);
+      };
       const fault = faultIn(this.own);
       if (fault === undefined) continue;
       if (isFloor && record.unevaluated === 'too_large' && faultIn(this.withFloor) === undefined) continue;

@@ -234,6 +234,7 @@ export class SliceRunner {
       nowMs: () => clock.nowMs(),
     };
     const inner = explainer?.program(scan, this.cursor) ?? scan.program;
+    inner.topic = spec.topic;
     inner.partition = spec.partitionId;
     const searching = spec.search && new SearchProgram(inner, spec.search);
     const program = searching ?? inner;

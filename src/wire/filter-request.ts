@@ -43,7 +43,7 @@ export const TestRequestSchema = Type.Object(
     record: JsonValue(
       'The record to test. Give its payload as `payload` (bytes, or null for a tombstone) or ' +
         '`payload_text`. Give its headers as `headers`, a list of `{key, value: {kind, value} | null}`, or as ' +
-        '`header_block` (bytes). It may also have a `key` (bytes) or `key_text`, a `partition`, an `offset`, and a ' +
+        '`header_block` (bytes). It may also have a `key` (bytes) or `key_text`, a `topic`, a `partition`, an `offset`, and a ' +
         '`timestamp` in microseconds since 1970.',
     ),
     limits: Type.Optional(

@@ -86,6 +86,7 @@ describe('a compressed payload', () => {
 
   it('keeps its key, headers and partition', () => {
     const record = { payload: packed(ORDER), key: '`{"id":1}`', headers: [['unit', '`a`']] as const };
+    expect(verdict('qty == 7 && record.topic == "aufträge"', record)).toBe(YES);
     expect(verdict('qty == 7 && record.key.id == 1 && headers.unit == "a" && record.partition == 3', record)).toBe(YES);
   });
 

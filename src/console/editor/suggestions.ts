@@ -34,6 +34,7 @@ const ORDERED_TYPES: ReadonlySet<string> = new Set(['int', 'double', 'decimal', 
 const RECORD_FIELDS: readonly KnownField[] = Object.entries({
   key: 'string',
   time: 'timestamp',
+  topic: 'string',
   partition: 'int',
   offset: 'int',
   schema: 'string',

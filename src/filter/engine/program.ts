@@ -75,6 +75,8 @@ export interface Program {
   readonly count: number;
   /** The partition of the records that follow, or −1 for none. Partitions share programs, so set it for each task. */
   partition?: number;
+  /** Their topic, or '' for none. Topics share programs too. */
+  topic?: string;
   /**
    * Moves to a record. Its payload and its header block (empty if it has none) are half-open ranges of `bytes`. `marks`
    * flags what the bytes can't show, such as a null payload (`core/record/record-marks.ts`), and defaults to none.
@@ -432,6 +434,16 @@ class FilterProgram implements InspectableProgram {
     this.index = index;
     this.rows = rows;
     this.count = filters.length;
+  }
+
+  get topic(): string {
+    return this.record.topic;
+  }
+
+  set topic(topic: string) {
+    if (topic === this.record.topic) return;
+    this.record.topic = topic;
+    this.record.topicBytes = new TextEncoder().encode(topic);
   }
 
   get partition(): number {

@@ -60,6 +60,9 @@ export class ProgramRecord {
   isPayloadNull = false;
   marks = 0;
   entry: LogEntry | undefined;
+  /** The topic of the records, and its UTF-8. Empty if they have none. */
+  topic = '';
+  topicBytes: Uint8Array = new Uint8Array(0);
   /** The partition of the records, or −1 if they have none. */
   partition = -1;
   /** True once the payload or the key has turned out to have ciphertext or a packed value (see `leaf-guards.ts`). */

@@ -11,6 +11,7 @@ import type { ProgramRecord } from './record.js';
 
 /** The part of a `Program` that judges one record. */
 export interface RecordJudge {
+  topic?: string;
   partition?: number;
   begin: ProgramRecord['begin'];
   evaluate(filter: number): Outcome;
@@ -51,6 +52,7 @@ export class UnpackedRecords {
     if (typeof payload === 'string') return;
     const whole = Buffer.concat([payload, bytes.subarray(headersStart, headersEnd)]);
     this.program ??= this.compile();
+    this.program.topic = this.record.topic;
     this.program.partition = partition;
     this.program.begin(whole, 0, payload.length, payload.length, whole.length, marks, entry);
   }

@@ -68,6 +68,8 @@ export interface EvaluatedRecord {
   /** The record's own data, which only expressions read. Each is left out if the record doesn't have it. */
   readonly key?: Uint8Array | null | undefined;
   readonly offset?: bigint | undefined;
+  /** Absent or empty if it has none. */
+  readonly topic?: string | undefined;
   readonly partition?: number | undefined;
   readonly timeNanos?: bigint | undefined;
 }
@@ -159,7 +161,7 @@ export class RecordValues {
     }
     if (input.from === 'headers') return this.#headerMap();
     if (input.from !== 'record') return this.find(input);
-    const { key = null, offset, timeNanos, partition } = this.#record;
+    const { key = null, offset, timeNanos, topic, partition } = this.#record;
     switch (input.field) {
       case 'key':
         return { subject: key && headerSubject({ kind: 'raw', value: withoutWindow(key) }) };
@@ -169,6 +171,8 @@ export class RecordValues {
         return { subject: offset };
       case 'time':
         return { subject: timeNanos === undefined ? undefined : { kind: 'time', nanos: timeNanos } };
+      case 'topic':
+        return { subject: topic || undefined };
       case 'partition':
         return { subject: partition === undefined ? undefined : BigInt(partition) };
       case 'schema':

@@ -63,6 +63,7 @@ export class ViewFilter {
       leader: { skips: [], room: BROKER_CHUNK_BYTES - made.length, isFirst: made.length === 0, listsFaults: true },
       followersRoom: Infinity,
       answers: met?.answers,
+      topic: this.#base,
       partition,
       records: batches.bytes.subarray(at),
       from: next,

@@ -230,6 +230,7 @@ export class SharedPasses {
       leader: undefined,
       followersRoom: Math.min(SHARED_PASS_BYTES_MAX, this.bytesMax * SHARED_PASS_SHARE),
       answers: undefined,
+      topic,
       partition,
       records: bytes.subarray(at),
       from,

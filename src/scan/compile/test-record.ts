@@ -4,8 +4,8 @@
  *
  * The record has `payload` or `payload_text`, and `headers` or `header_block`; all are optional. A null payload is a
  * tombstone. `headers` is a list of `{key, value: {kind, value} | null}` and is used as given. A `header_block` is
- * decoded like a stored one, as far as the filter needs it. It may also have `key` or `key_text`, `partition`, `offset` and
- * `timestamp`. Every refusal points below `/record`.
+ * decoded like a stored one, as far as the filter needs it. It may also have `key` or `key_text`, `topic`, `partition`,
+ * `offset` and `timestamp`. Every refusal points below `/record`.
  */
 import { readJson } from '../../core/json/exact-json.js';
 import { refuse } from '../../core/error-codes.js';
@@ -34,6 +34,7 @@ export function readTestRecord(text: string): EvaluatedRecord {
     'header_block',
     'key',
     'key_text',
+    'topic',
     'partition',
     'offset',
     'timestamp',
@@ -43,6 +44,9 @@ export function readTestRecord(text: string): EvaluatedRecord {
   const key = contentOf(record, 'key');
   const micros = countOf(record, 'timestamp', 2n ** 64n - 1n) ?? 0n;
   const partition = countOf(record, 'partition', 2n ** 32n - 1n);
+  const { topic } = record;
+  if (topic !== undefined && typeof topic !== 'string')
+    refuse('invalid_request', '`topic` must be a string.', { field: `${ROOT}/topic` });
   return {
     payload: payload === undefined ? new Uint8Array(0) : payload,
     headers(need) {
@@ -52,6 +56,7 @@ export function readTestRecord(text: string): EvaluatedRecord {
     },
     headerValues,
     key,
+    topic,
     ...(partition === undefined ? {} : { partition: Number(partition) }),
     offset: countOf(record, 'offset', BigInt(OFFSET_MAX)),
     timeNanos: micros === 0n ? undefined : micros * 1000n,

@@ -89,6 +89,7 @@ class FetchPass {
     this.job = job;
     this.compiler = compiler;
     this.program = program;
+    this.program.topic = job.topic;
     this.program.partition = job.partition;
     this.control = turn.control;
     this.turn = turn;

@@ -29,6 +29,8 @@ export interface FetchJob {
   readonly followersRoom: number;
   /** The job's own, because the jobs of a task can be of several topics, and a flood concerns only one. */
   readonly answers: SchemaAnswers | undefined;
+  /** The topic that has the records. For a view, that is its base. */
+  readonly topic: string;
   readonly partition: number;
   /** Whole batches. The first one ends at `from` or later. */
   readonly records: Uint8Array;

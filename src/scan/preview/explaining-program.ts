@@ -17,6 +17,7 @@ export abstract class ExplainingProgram implements Program {
   readonly unvalidated = 0;
   /** Not counted, because the clock is read before every explained record. */
   readonly work = 0;
+  topic = '';
   partition = -1;
   /** The current record. */
   protected record!: EvaluatedRecord;
@@ -30,7 +31,11 @@ export abstract class ExplainingProgram implements Program {
   abstract evaluate(): Outcome;
 
   begin(...range: Parameters<Program['begin']>): void {
-    this.record = { ...explainedRecord(this.limits.maxPayloadBytes, ...range), partition: this.partition };
+    this.record = {
+      ...explainedRecord(this.limits.maxPayloadBytes, ...range),
+      topic: this.topic,
+      partition: this.partition,
+    };
   }
 
   setActive(_filter: number, isActive: boolean): void {

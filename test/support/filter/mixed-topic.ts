@@ -43,6 +43,7 @@ export interface TopicRecord {
   readonly headers?: readonly (readonly [key: string, value: string | number])[];
 }
 
+const TOPIC = 'aufträge';
 export const PARTITION = 3;
 const LIMITS = { maxPayloadBytes: 4096 };
 
@@ -103,6 +104,7 @@ function evaluated(record: TopicRecord): EvaluatedRecord {
     ...storedRecord(headerBlock, payload, marks),
     ...storedHeaders(headerBlock, 0, headerBlock.length, marks),
     key,
+    topic: TOPIC,
     partition: PARTITION,
   };
 }
@@ -165,6 +167,7 @@ export function agreedIn(world: World, filters: readonly LoweredFilter[], record
   const asked = WALKER_ENGINES.map((engine) => {
     const worker = new Worker(world, filters);
     const program = compileProgram(filters, engine.programInputs(LIMITS), { finder: worker.schemas });
+    program.topic = TOPIC;
     program.partition = PARTITION;
     for (const filter of filters.keys()) program.setActive(filter, true);
     for (let first = 0; first < records.length; first += BATCH_RECORDS_MAX) {

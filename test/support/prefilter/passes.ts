@@ -202,7 +202,7 @@ export class TrialWorker {
   /** Filters that stand at the same offset share a pass. */
   fetch(filters: readonly FilterEntry[], { bytes }: Segment, bounds: SliceBounds = WIDE_BOUNDS): PassResult[] {
     const batches = storedBatches(bytes);
-    const scan = { scanKey: `trial-${tasks++}`, spec: specOf(filters), partition: 0, aborted: [] };
+    const scan = { scanKey: `trial-${tasks++}`, spec: specOf(filters), topic: 'orders', partition: 0, aborted: [] };
     const leader = { skips: [], room: 2 ** 30, isFirst: true };
     const terms = { acquired: undefined, leader, followersRoom: 2 ** 30, compression: 'none' as const };
     const control = new SharedArrayBuffer(4 * CONTROL_CELLS);

@@ -61,6 +61,7 @@ const RECORD_FIELDS = new Map<string, Types>([
   ['key', TEXT],
   ['offset', ['an integer']],
   ['time', ['a time']],
+  ['topic', TEXT],
   ['partition', ['an integer']],
   ['schema', TEXT],
   ['schema_id', ['an integer']],

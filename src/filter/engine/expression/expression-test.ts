@@ -212,6 +212,9 @@ const RECORD_FIELDS: Record<RecordField, (parts: ProgramParts, out: Operand, nam
     out.number = entry.offset;
     return out;
   },
+  topic({ record: { topicBytes } }, out) {
+    return topicBytes.length === 0 ? IS_ABSENT : out.setBytes(TEXT, topicBytes, 0, topicBytes.length);
+  },
   partition({ record: { partition } }, out) {
     out.kind = INTEGER;
     out.number = partition;

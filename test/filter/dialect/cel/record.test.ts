@@ -151,6 +151,11 @@ describe('`timestamp` with a second argument', () => {
   });
 });
 
+it('a record without a topic fits no test of its name', () => {
+  for (const text of ['record.topic == ""', 'record.topic != "a"', '!(record.topic == "a")', 'has(record.topic)'])
+    expect(verdict(text, '{"topic":"b"}'), text).toBe('rejected');
+});
+
 describe('a mistake', () => {
   it.each([
     ['timestamp(a, "Europe/Oslo") > timestamp(0)', '"UTC" for a text'],
@@ -158,7 +163,7 @@ describe('a mistake', () => {
     ['timestamp("soon", "UTC") > timestamp(0)', 'a date and a time'],
     ['a.startsWith(b"x")', '`string(…)`'],
     [String.raw`a == b"\u00e9"`, 'each byte'],
-    ['record.topic == "a"', '`record.partition`'],
+    ['record.stream == "a"', '`record.topic`, `record.partition`'],
   ])('in %s is refused with advice', (text, advice) => {
     expect(problemFrom(() => compiled(text)).detail).toContain(advice);
   });
