@@ -20,11 +20,13 @@ const FIELD_VALUES_MAX = 2000;
 export function sumOfProgress(frame: SearchProgress, before: SearchProgress | undefined): SearchProgress {
   if (before === undefined) return frame;
   const { totals, topics, counts, field_counts: fields } = frame;
+  const undecoded = (frame.counts_undecoded ?? 0) + (before.counts_undecoded ?? 0);
   return {
     ...frame,
     totals: sumOf(totals, before.totals),
     ...(topics && { topics: sumOfTopics(topics, before.topics) }),
     ...(counts && sumOfCounts(counts, before)),
+    ...(undecoded > 0 && { counts_undecoded: undecoded }),
     ...(fields && { field_counts: fields.map((field) => sumOfField(field, before)) }),
   };
 }
@@ -82,5 +84,7 @@ function merged<Entry extends { count: number }>(entries: readonly Entry[], keyO
     const known = sums.get(key);
     sums.set(key, known === undefined ? entry : { ...known, count: known.count + entry.count });
   }
-  return [...sums.values()].toSorted((a, b) => b.count - a.count);
+  return [...sums]
+    .toSorted(([keyA, a], [keyB, b]) => b.count - a.count || (keyA < keyB ? -1 : 1))
+    .map(([, sum]) => sum);
 }

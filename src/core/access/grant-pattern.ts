@@ -54,3 +54,8 @@ export function matchesParts(parts: Parts, text: string): boolean {
   }
   return at <= text.length - last.length;
 }
+
+/** True if one of the patterns matches `head`, with whatever tail. */
+export function isHeadGranted(patterns: readonly GrantPattern[], head: string): boolean {
+  return patterns.some((pattern) => matches(pattern.head, head));
+}

@@ -14,7 +14,7 @@
  */
 import { isAllowed, refuse } from '../error-codes.js';
 import { type Caller, mayDo, type PermissionCheck } from './caller.js';
-import { escapedName, isGranted } from './grant-pattern.js';
+import { escapedName, isGranted, isHeadGranted } from './grant-pattern.js';
 import { isPermitted } from './permission.js';
 
 /** The group name used to check filters that have no group. No real group has an empty name. */
@@ -54,8 +54,7 @@ export function scanAccess({ caller, permit, listenersBroker }: Asking, request:
   const groups = new Set(filters.flatMap(({ group }) => group ?? []));
   // Denying all groups of a topic must deny the topic itself, so a scan without a group is checked as NO_GROUP.
   if (filters.some(({ group }) => group === undefined)) {
-    if (!caller.grant.scopes.includes('scan'))
-      refuse('forbidden', 'Sending a filter requires the scope `scan`. Without it you can only read through a group.');
+    checkScope(caller);
     checkSource(caller, source);
     groups.add(NO_GROUP);
   }
@@ -118,6 +117,27 @@ export function topicAccess(
 }
 
 /**
+ * Throws `forbidden` if the caller's grants can cover no topic of the stream in this log. Call it before the topics are
+ * listed, because a failure of that tells whether the log exists, and where.
+ */
+export function checkSomeTopic(caller: Caller | undefined, { source: { stream }, store, broker }: WantedLog): void {
+  if (caller === undefined) return;
+  checkScope(caller);
+  for (const [kind, name] of [
+    ['stream', stream],
+    ['store', store],
+    ['broker', broker],
+  ] as const) {
+    if (name === undefined || isHeadGranted(caller.grant[`${kind}s`], name)) continue;
+    refuse(
+      'forbidden',
+      `Your API key or token allows no topic of this ${kind}. It needs a grant such as ${kind}:${escapedName(name)}/*.`,
+      { field: kind === 'stream' ? '/source' : `/${kind}` },
+    );
+  }
+}
+
+/**
  * True if the caller may read a topic's records from Kafka, by itself or through `group`. A grant on a stream isn't
  * enough: a registry's subjects don't tell streams apart, so anybody could name another's topic under their own stream.
  * For the same reason, a grant on a broker that `hasStreams` doesn't count.
@@ -140,6 +160,11 @@ export function granted<W extends Wanted>(caller: Caller | undefined, wanted: W)
   if (wanted.source !== undefined) checkSource(caller, wanted.source);
   checkSegments(caller, wanted.segments ?? []);
   return wanted;
+}
+
+function checkScope({ grant }: Caller): void {
+  if (grant.scopes.includes('scan')) return;
+  refuse('forbidden', 'Sending a filter requires the scope `scan`. Without it you can only read through a group.');
 }
 
 /** Refuses (403) a source outside the caller's streams. */

@@ -2,17 +2,30 @@
  * Turns the events of a search into the frames of `POST /v1/search` (docs/contract/search.md §3). Workers write those
  * of records.
  *
- * Invariant: an `end` frame never stops with `end_of_range` if a partition couldn't be read. That is an `error`.
+ * Invariant: an `end` frame never stops with `end_of_range` if a topic or partition couldn't be read. That is an
+ * `error`.
  */
 import type { Problem } from '../../core/error-codes.js';
+import { PROGRESS_MS_DEFAULT } from '../../core/limits/limits.js';
 import { LEFT_OUT_SHARE_HIGH } from '../../core/limits/status-limits.js';
 import { brokenOf, faultAdvice } from '../../core/record/fault-advice.js';
 import { problemDocument } from '../../wire/problem.js';
 import type { SearchFrame, SearchRequest } from '../../wire/browse/search.js';
-import type { PartitionReport, SearchEnd, SearchStatus } from '../../search/query.js';
+import type { PartitionReport, SearchEnd, SearchStatus, SearchTotals, TopicReport } from '../../search/query.js';
 
-/** The most partitions that a message names. The frame lists them all. */
-const NAMED_PARTITIONS_MAX = 20;
+/** The most topics or partitions that a message names. The frame lists them all. */
+const NAMED_PARTS_MAX = 20;
+
+/** What `progress` frames may take of a link and of the main thread: 250 kB a second. */
+const PROGRESS_CHARACTERS_PER_MS = 250;
+
+/** Well below the 30 s after which the client gives up on a silent service. */
+const PROGRESS_PAUSE_MS_MAX = 10_000;
+
+/** A frame has a whole continuation and all counts, so that a caller can go on from any. Large ones come less often. */
+export function progressPauseMs(characters: number): number {
+  return Math.min(Math.max(PROGRESS_MS_DEFAULT, characters / PROGRESS_CHARACTERS_PER_MS), PROGRESS_PAUSE_MS_MAX);
+}
 
 /** A time of today in seconds or milliseconds, read as microseconds, lies in the first months of 1970. */
 export function timeWarnings(request: SearchRequest): Pick<SearchFrame<'begin'>, 'warnings'> {
@@ -28,7 +41,7 @@ export function timeWarnings(request: SearchRequest): Pick<SearchFrame<'begin'>,
 /**
  * Under `validate: candidates`, a broken record that can't match gets no `problem` frame, so a wrong codec needs one.
  */
-export function codecProblem({ totals }: SearchStatus): Problem | undefined {
+export function codecProblem(totals: SearchTotals): Problem | undefined {
   const broken = brokenOf(totals.leftOut);
   const validated = totals.examined - (totals.unvalidated ?? 0);
   if (broken === 0 || broken < LEFT_OUT_SHARE_HIGH * validated) return undefined;
@@ -41,12 +54,13 @@ export function codecProblem({ totals }: SearchStatus): Problem | undefined {
 
 /** Returns a problem for each partition that may have more records of the time range, unless the caller must go on. */
 export function unreadProblems({ stop, partitions }: SearchEnd, requestId: string): SearchFrame<'problem'>[] {
-  return (stop === 'end_of_range' || stop === 'limit' ? partitions : []).flatMap(({ partition, unread }) => {
+  return (stop === 'end_of_range' || stop === 'limit' ? partitions : []).flatMap(({ topic, partition, unread }) => {
     if (unread === undefined) return [];
     const detail =
       `The times in partition ${partition} are out of order, so it may have more records of the time range from offset ` +
       `${unread.start} on. To be sure, search again with "read_to_end": true.`;
-    return { frame: 'problem', partition, unread, problem: problemDocument({ code: 'conflict', detail }, requestId) };
+    const problem = problemDocument({ code: 'conflict', detail }, requestId);
+    return { frame: 'problem', ...(topic !== undefined && { topic }), partition, unread, problem };
   });
 }
 
@@ -54,12 +68,28 @@ export function heldBackMember({ heldBack }: Pick<SearchStatus, 'heldBack'>): Pi
   return heldBack.length === 0 ? {} : { held_back: [...heldBack] };
 }
 
-export function progressFrame(status: SearchStatus, continuation: string): SearchFrame<'progress'> {
-  const { totals, shareRead, reachedUs, histogram } = status;
-  const { examined, examinedBytes, leftOut, ...others } = totals;
+export function topicEntry(
+  report: TopicReport,
+  requestId: string,
+): NonNullable<SearchFrame<'begin'>['topics']>[number] {
+  const { topic, problem } = report;
+  return {
+    topic,
+    ...heldBackMember(report),
+    ...(problem && { problem: problemDocument(inRequest(problem), requestId) }),
+  };
+}
+
+function totalsOf({ examined, examinedBytes, leftOut, ...others }: SearchTotals): SearchFrame<'end'>['totals'] {
+  return { examined, examined_bytes: examinedBytes, ...others, left_out: leftOut };
+}
+
+export function progressFrame(status: SearchStatus, continuation: string, requestId: string): SearchFrame<'progress'> {
+  const { totals, topics, shareRead, reachedUs, histogram } = status;
   return {
     frame: 'progress',
-    totals: { examined, examined_bytes: examinedBytes, ...others, left_out: leftOut },
+    totals: totalsOf(totals),
+    ...(topics && { topics: topics.map((one) => ({ ...topicEntry(one, requestId), totals: totalsOf(one.totals) })) }),
     ...(shareRead !== undefined && { share_read: shareRead }),
     ...(reachedUs !== undefined && { reached_timestamp: reachedUs }),
     ...(histogram && {
@@ -74,9 +104,9 @@ export function progressFrame(status: SearchStatus, continuation: string): Searc
 }
 
 export function lastFrame(end: SearchEnd, requestId: string): SearchFrame<'end' | 'error'> {
-  const { frame: _frame, ...status } = progressFrame(end, end.continuation);
+  const { frame: _frame, ...status } = progressFrame(end, end.continuation, requestId);
   const members = { is_complete: end.isComplete, ...status, partitions: partitionsOf(end.partitions, requestId) };
-  const problem = end.problem ?? (end.stop === 'end_of_range' ? problemOfPartitions(end.partitions) : undefined);
+  const problem = end.problem ?? (end.stop === 'end_of_range' ? problemOfParts(end) : undefined);
   return problem === undefined
     ? { frame: 'end', stop: end.stop as Exclude<SearchEnd['stop'], 'failed'>, ...members }
     : { frame: 'error', problem: problemDocument(inRequest(problem), requestId), ...members };
@@ -98,12 +128,16 @@ export function inRequest(problem: Problem): Problem {
   };
 }
 
-function problemOfPartitions(reports: readonly PartitionReport[]): Problem | undefined {
-  const failed = reports.filter(({ problem }) => problem !== undefined);
+/** Names the topics that have failed or, in a search of one, its partitions, and gives the cause of the first. */
+function problemOfParts({ topics, partitions }: SearchEnd): Problem | undefined {
+  const parts =
+    topics?.map(({ topic, problem }) => ({ name: topic, problem })) ??
+    partitions.map(({ partition, problem }) => ({ name: String(partition), problem }));
+  const failed = parts.filter(({ problem }) => problem !== undefined);
   if (failed.length === 0) return undefined;
-  const ids = failed.slice(0, NAMED_PARTITIONS_MAX).map(({ partition }) => partition);
-  const more = failed.length > ids.length ? ` and ${failed.length - ids.length} more` : '';
+  const names = failed.slice(0, NAMED_PARTS_MAX).map(({ name }) => name);
+  const more = failed.length > names.length ? ` and ${failed.length - names.length} more` : '';
   const first = failed[0]!.problem!;
-  const which = `${failed.length === 1 ? 'Partition' : 'Partitions'} ${ids.join(', ')}${more}`;
-  return { ...first, detail: `${which} could not be read to the end. ${first.detail}` };
+  const kind = `${topics === undefined ? 'Partition' : 'Topic'}${failed.length === 1 ? '' : 's'}`;
+  return { ...first, detail: `${kind} ${names.join(', ')}${more} could not be read to the end. ${first.detail}` };
 }

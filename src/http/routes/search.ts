@@ -8,10 +8,12 @@
  */
 import { budgetCaps } from '../../config/load.js';
 import { Refusal, refuse } from '../../core/error-codes.js';
-import { DEADLINE_MS_DEFAULT, PROGRESS_MS_DEFAULT } from '../../core/limits/limits.js';
+import { DEADLINE_MS_DEFAULT } from '../../core/limits/limits.js';
 import { refuseClientGone } from '../../run/acquire.js';
-import type { RecordDescriber, Described } from '../../run/record-describer.js';
-import type { SearchBegin, SearchEvent, SearchQuery } from '../../search/query.js';
+import type { Described, RecordDescriber, RecordForm } from '../../run/record-describer.js';
+import { Counts } from '../../scan/count/counts.js';
+import type { RowSpec } from '../../scan/plan/spec.js';
+import type { FoundRecord, SearchBegin, SearchEvent, SearchQuery, SearchStatus } from '../../search/query.js';
 import { search } from '../../search/search.js';
 import { problemDocument } from '../../wire/problem.js';
 import {
@@ -21,19 +23,21 @@ import {
   SearchRequestSchema,
   VALUE_BYTES_DEFAULT,
 } from '../../wire/browse/search.js';
-import { CATALOG_MEMBERS, FILTER_MEMBERS } from '../../wire/scan-request.js';
 import { Accept, NDJSON_TYPE } from '../accept.js';
-import { topicAccess } from '../../core/access/scan-access.js';
 import { cutWhenNotTaken, ReplyStream } from '../reply-stream.js';
 import { faultPlace } from '../log.js';
 import { type RouteCall, route } from '../route.js';
-import { namedView } from './named-view.js';
 import { SATELLITES } from './openapi-examples.js';
+import { queryOf } from './search-query.js';
 import { codecProblem, heldBackMember, inRequest, lastFrame, partitionsOf, progressFrame } from './search-reply.js';
-import { timeWarnings, unreadProblems } from './search-reply.js';
+import { progressPauseMs, timeWarnings, topicEntry, unreadProblems } from './search-reply.js';
+import { countedRowsOf, selectionOf, textWithCounts } from './search-values.js';
 import { withWarnings } from './warnings.js';
 
-/** The bad records of one reply that get a `detail`. Each costs a task, and a wrong codec makes every record bad. */
+/**
+ * The bad records of one reply that get a `detail`, and after them the first of each topic. Each costs a task, and a
+ * wrong codec makes every record bad.
+ */
 const DETAILS_MAX = 20;
 
 /**
@@ -41,8 +45,6 @@ const DETAILS_MAX = 20;
  * reader seems to take nothing until it has emptied the sockets' buffers, which hold megabytes.
  */
 const STALLED_TIMEOUTS = 20;
-
-const FILTER_NAMES = new Set(Object.keys({ ...FILTER_MEMBERS, ...CATALOG_MEMBERS }));
 
 const RECORD_FRAME = { frame: 'record', partition: 0, offset: 0, timestamp: 0, payload: { table: 'satellites' } };
 
@@ -52,8 +54,9 @@ export const SEARCH = route({
   url: '/v1/search',
   label: 'search',
   access: ['scan', 'source:read'],
-  summary: 'Search all partitions of a topic',
-  description: 'Returns the matching records decoded, oldest or newest first, and says how far it read.',
+  summary: 'Search one topic or several',
+  description:
+    'Returns the matching records decoded, oldest or newest first, or counts them, and says how far it read.',
   body: SearchRequestSchema,
   examples: [
     { source: { stream: 'fleet', topic: 'changes' }, store: 'data', ...SATELLITES, order: 'newest', limit: 20 },
@@ -95,9 +98,16 @@ class SearchReply {
   private readonly call: RouteCall;
   private readonly request: SearchRequest;
   private readonly budgets: SearchFrame<'begin'>['budgets'];
-  private records!: RecordDescriber;
-  private detailsLeft: number;
-  private watchesCodec = false;
+  private readonly counting: { readonly rows: RowSpec; readonly counts: Counts } | undefined;
+  private readonly form: Omit<RecordForm, 'filter' | 'schemas'>;
+  private readonly describers = new Map<SearchBegin['spec'], RecordDescriber>();
+  private readonly views = new Set<string>();
+  /** The topics of which a bad record has got its `detail`. */
+  private readonly detailed = new Set<string>();
+  /** The topics whose codec has got its `problem`. */
+  private readonly doubted = new Set<string | undefined>();
+  private begun!: SearchBegin;
+  private detailsLeft = DETAILS_MAX;
   private progressDueAtMs = -Infinity;
 
   constructor(call: RouteCall, request: SearchRequest) {
@@ -105,6 +115,7 @@ class SearchReply {
     const lowered = (name: keyof typeof this.budgets, byDefault = Infinity): number =>
       Math.min(Number(request[name] ?? byDefault), caps[name]);
     const hasDeadline = request.follow !== true || request.deadline_ms !== undefined;
+    const rows = countedRowsOf(request);
     this.call = call;
     this.request = request;
     this.budgets = {
@@ -112,8 +123,14 @@ class SearchReply {
       max_examined_bytes: lowered('max_examined_bytes'),
       ...(hasDeadline && { deadline_ms: lowered('deadline_ms', DEADLINE_MS_DEFAULT) }),
     };
-    // A detail can quote a record that the group's filter would never deliver.
-    this.detailsLeft = request.group === undefined ? DETAILS_MAX : 0;
+    this.counting = rows && { rows, counts: new Counts(rows) };
+    this.form = {
+      valueBytesMax: request.max_value_bytes ?? VALUE_BYTES_DEFAULT,
+      hasRaw: request.raw === true,
+      isText: request.json_as_text === true,
+      namesTopics: request.topics !== undefined,
+      ...selectionOf(request),
+    };
   }
 
   async *lines(): AsyncGenerator<string, void, void> {
@@ -130,101 +147,118 @@ class SearchReply {
     }
   }
 
-  private get log(): SearchQuery['log'] {
-    const { store, broker, isolation, partitions } = this.request;
-    const { topic = refuse('invalid_request', 'Name a topic in `source.topic`.', { field: '/source/topic' }) } =
-      this.request.source;
-    const source = { ...this.request.source, topic };
-    return { source, partitions, ...(store && { store }), ...(broker && { broker }), ...(isolation && { isolation }) };
-  }
-
-  /** Throws `forbidden` unless the caller may ask it. */
   private async query(): Promise<SearchQuery> {
-    const { request, budgets, log } = this;
-    const { trace } = this.call;
-    const { schemas, order, offsets, follow, limit } = request;
-    const mayScan = topicAccess(trace, log, request.group);
-    // A histogram counts rejected records, so a group's grants are not enough.
-    const mayPreview = request.histogram === true && request.group !== undefined ? topicAccess(trace, log) : () => true;
-    const view = await namedView(this.call, { ...request, ...log });
-    if (view !== undefined) this.detailsLeft = 0;
+    const { budgets, counting } = this;
     return {
-      log: { ...log, view: view?.log },
-      filter: {
-        // A saved filter runs as it was saved.
-        ...((request.group ?? request.revision) === undefined && { validate: 'candidates' }),
-        ...Object.fromEntries(Object.entries(request).filter(([name]) => FILTER_NAMES.has(name))),
-      },
-      ...(schemas && { schemas }),
-      order,
-      offsets,
-      follow,
-      limit,
-      sinceUs: request.since?.timestamp,
-      untilUs: request.until?.timestamp,
-      readsToEnd: request.read_to_end,
+      ...(await queryOf(this.call, this.request, this.views)),
       budgets: { examined: budgets.max_examined, bytes: budgets.max_examined_bytes, deadlineMs: budgets.deadline_ms },
-      continuation: request.continuation,
-      wantsHistogram: request.histogram,
-      mayRead: () => mayScan() && mayPreview() && view?.mayRead() !== false,
-      checkOwner: (owner) => trace.permit(['filter:read'], owner),
+      countBy: counting && { rows: counting.rows, take: (run) => counting.counts.add(run) },
     };
   }
 
   private async *framesOf(event: SearchEvent): AsyncGenerator<SearchFrame | Described, void, void> {
     const { trace, clock } = this.call;
-    const ofCodec = this.watchesCodec && 'totals' in event ? codecProblem(event) : undefined;
-    if (ofCodec !== undefined) {
-      this.watchesCodec = false;
-      yield { problem: ofCodec };
-    }
+    if ('totals' in event) yield* this.codecProblems(event);
     switch (event.kind) {
       case 'begin':
+        this.begun = event;
         return yield await this.begin(event);
       case 'records':
-        return yield* this.records.of(event.records);
-      case 'progress':
-        // Fewer than a terminal shows, because a frame's continuation and histogram can have many kilobytes.
+        return yield* this.matches(event.records);
+      case 'progress': {
         if (clock.nowMs() < this.progressDueAtMs) return;
-        this.progressDueAtMs = clock.nowMs() + PROGRESS_MS_DEFAULT;
-        return yield progressFrame(event, event.continuation());
+        const line = this.statusLine(progressFrame(event, event.continuation(), trace.requestId));
+        this.progressDueAtMs = clock.nowMs() + progressPauseMs(line.length);
+        return yield line;
+      }
       case 'problem': {
         const { kind: _kind, ...problem } = event;
         if ('problem' in problem) return yield { ...problem, problem: inRequest(problem.problem) };
         if ('deleted' in problem) return yield { frame: 'problem', ...problem };
         const { record, ...place } = problem;
-        if (record === undefined || this.detailsLeft === 0) return yield { frame: 'problem', ...place };
-        this.detailsLeft -= 1;
-        return yield* this.records.of([record]);
+        if (record === undefined || !this.takeDetail(record)) return yield { frame: 'problem', ...place };
+        return yield* this.describerOf(record).of([record]);
       }
       case 'end': {
         const last = lastFrame(event, trace.requestId);
         if (last.frame === 'error') trace.outcome = last.problem.code;
         yield* unreadProblems(event, trace.requestId);
-        return yield last;
+        return yield this.statusLine(last);
       }
     }
   }
 
-  private async begin({ spec, policy, ranges, heldBack }: SearchBegin): Promise<SearchFrame<'begin'>> {
+  private async begin({ policy, topics, ranges, heldBack }: SearchBegin): Promise<SearchFrame<'begin'>> {
     const { request, budgets, call } = this;
     const { requestId } = call.trace;
-    const { max_value_bytes: valueBytesMax = VALUE_BYTES_DEFAULT, raw = false, json_as_text: isText = false } = request;
-    const form = { filter: spec.filters[0]!, schemas: spec.schemas, valueBytesMax, hasRaw: raw, isText };
-    this.records = call.runner().recordDescriber(form, this.log.source.topic, call.trace.shard, call.trace.gone);
-    this.watchesCodec = form.filter.validate === 'candidates';
-    const partitions = partitionsOf(ranges, requestId);
     const frame = {
       frame: 'begin',
       request_id: requestId,
       budgets,
       policy,
-      partitions,
+      ...(topics && { topics: topics.map((report) => topicEntry(report, requestId)) }),
+      partitions: partitionsOf(ranges, requestId),
       ...heldBackMember({ heldBack }),
       ...timeWarnings(request),
     } as const;
     // As in a scan, a group's readers learn nothing about its filter, and going on costs nothing.
-    const isWarned = (request.group ?? request.revision ?? request.continuation) === undefined;
-    return isWarned ? withWarnings(call, frame, request, request.source) : frame;
+    if ((request.group ?? request.revision ?? request.continuation) !== undefined) return frame;
+    // Among several topics, a field that one schema lacks is no mistake.
+    const source = { ...request.source, ...(topics?.length === 1 && { topic: topics[0]!.topic }) };
+    return withWarnings(call, frame, request, source);
+  }
+
+  /** Has workers write or count the records, in their order. */
+  private async *matches(records: readonly FoundRecord[]): AsyncGenerator<Described, void, void> {
+    const { counting } = this;
+    for (let start = 0, end = 0; start < records.length; start = end) {
+      const describer = this.describerOf(records[start]!);
+      while (end < records.length && this.describerOf(records[end]!) === describer) end += 1;
+      const some = records.slice(start, end);
+      yield* counting === undefined ? describer.of(some) : describer.count(some, counting.rows, counting.counts);
+    }
+  }
+
+  /** Topics with the same schemas share one, so that a task stays large where their records alternate. */
+  private describerOf(record: FoundRecord): RecordDescriber {
+    const spec = record.topic === undefined ? this.begun.spec : this.begun.specOf(record.topic);
+    const known = this.describers.get(spec);
+    if (known !== undefined) return known;
+    const { runner, trace } = this.call;
+    const form = { ...this.form, filter: spec.filters[0]!, schemas: spec.schemas };
+    const describer = runner().recordDescriber(form, this.topicOf(record), trace.shard, trace.gone);
+    this.describers.set(spec, describer);
+    return describer;
+  }
+
+  /** Returns true if this bad record gets a `detail`. */
+  private takeDetail(record: FoundRecord): boolean {
+    const topic = this.topicOf(record);
+    // A detail can quote a record that the filter of the group or the view would never deliver.
+    if (this.request.group !== undefined || this.views.has(topic)) return false;
+    if (this.detailsLeft <= 0 && this.detailed.has(topic)) return false;
+    this.detailsLeft -= 1;
+    this.detailed.add(topic);
+    return true;
+  }
+
+  private topicOf(record: FoundRecord): string {
+    return record.topic ?? this.request.source.topic!;
+  }
+
+  /** Topics differ in format, so each is judged by its own totals. */
+  private *codecProblems(status: SearchStatus): Generator<Described, void, void> {
+    if (this.begun.spec.filters[0]!.validate !== 'candidates') return;
+    for (const { topic, totals } of status.topics ?? [{ topic: undefined, totals: status.totals }]) {
+      const problem = this.doubted.has(topic) ? undefined : codecProblem(totals);
+      if (problem === undefined) continue;
+      this.doubted.add(topic);
+      yield { ...(topic !== undefined && { topic }), problem };
+    }
+  }
+
+  private statusLine(frame: SearchFrame<'progress' | 'end' | 'error'>): string {
+    const { counting, request } = this;
+    return `${counting === undefined ? JSON.stringify(frame) : textWithCounts(frame, counting.counts, request)}\n`;
   }
 }

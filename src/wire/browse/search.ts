@@ -26,9 +26,6 @@ const PATHS_MAX = 32;
 /** A path is repeated in every record and count of the reply. */
 const PATH_LENGTH_MAX = 512;
 
-/** So that an interval is a safe integer in microseconds too. */
-const EVERY_MS_MAX = Math.floor(Number.MAX_SAFE_INTEGER / 1000);
-
 const { source, store, broker, isolation, schemas, partition_id: PartitionId } = ScanRequestSchema.properties;
 const flag = (description: string) => Type.Optional(Type.Boolean({ description }));
 const text = (description: string) => Type.Optional(Type.String({ description }));
@@ -82,8 +79,7 @@ export const SearchRequestSchema = Type.Object(
     every_ms: Type.Optional(
       Type.Integer({
         minimum: 1,
-        maximum: EVERY_MS_MAX,
-        description: 'Send no records. Count the matches in each interval of this length.',
+        description: 'Send no records. Count the matches in each interval of this length, up to ten years.',
       }),
     ),
     count_each: paths('Send no records. Count the most frequent values at each of these paths on its own.'),
@@ -146,11 +142,14 @@ const COUNTS_MEMBERS = {
     ),
   ),
   counts_approximate: flag('There were too many values: rare ones are missing, and a count may be too low.'),
+  counts_undecoded: Type.Optional(
+    Type.Integer({ ...Uint53, description: "The matches whose payload doesn't decode. Its values count as missing." }),
+  ),
   field_counts: Type.Optional(
     Type.Array(
       Type.Object({
         path: Type.String(),
-        present: Type.Integer({ ...Uint53, description: 'How many values there were, listed or not.' }),
+        present: Type.Integer({ ...Uint53, description: 'The matches that have a value there.' }),
         values: Type.Array(
           Type.Object({
             count: Uint53,
@@ -254,6 +253,7 @@ export const SEARCH_FRAMES = [
     payload_base64: text("The stored payload, with `raw` or if it doesn't decode."),
     payload_bytes: Type.Optional(Uint53),
     ...VALUES_MEMBERS,
+    is_undecoded: flag("With `select`: the payload doesn't decode, so its values are missing."),
     cut: Type.Optional(
       Type.Record(Type.String(), Type.String(), {
         description: 'The members that are missing because of `max_value_bytes`, each with the start of its JSON text.',

@@ -30,8 +30,8 @@ export interface Appending extends Pick<KafkaBatchInput, 'codec'> {
   readonly producer?: number;
   /** So many offsets before it have no batch, as after compaction. */
   readonly gap?: number;
-  /** The key and the headers of each of its records. */
-  readonly each?: Pick<KafkaRecordInput, 'key' | 'headers'>;
+  /** The key, the headers and the time of each of its records. */
+  readonly each?: Pick<KafkaRecordInput, 'key' | 'headers' | 'timestamp'>;
   /** Changes its bytes. */
   readonly damage?: (bytes: Buffer) => unknown;
 }
