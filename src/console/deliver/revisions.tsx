@@ -3,7 +3,7 @@ import type { ComponentChildren, VNode } from 'preact';
 import { useState } from 'preact/hooks';
 import type { FilterDefinition, Revision } from '../../client/client.js';
 import { Dialog } from '../parts/dialog.js';
-import { agoText, timeText } from '../parts/format.js';
+import { agoText, zonedTimeText } from '../parts/format.js';
 import { membersOf, type ShownPlace } from '../parts/place.js';
 import { useSession } from '../parts/session.js';
 import { Loaded } from '../parts/states.js';
@@ -37,7 +37,7 @@ export function Revisions({ filterId, running, place, actions }: RevisionsProps)
           <b>Revision {revision.revision}</b>
           {revision.revision === running && <span class="badge good">in use</span>}
           {!revision.enabled && <span class="badge warn">paused</span>}
-          <span class="muted grow" title={timeText(revision.created_at_micros)}>
+          <span class="muted grow" title={zonedTimeText(revision.created_at_micros)}>
             {agoText(revision.created_at_micros)}
           </span>
           {place && before && me.maySearch(membersOf(place)) && (

@@ -131,11 +131,12 @@ interface PartitionsProps {
 export function Partitions({ of, isInKafka }: PartitionsProps): VNode {
   if (of.partitions.length === 0)
     return <p class="muted">{`Partitions: ${UNAVAILABLE}. ${of.problem?.detail ?? ''}`}</p>;
+  const stored = isInKafka ? 'Committed' : 'Done up to';
   return (
-    <table class="partitions" aria-label="Partitions">
+    <table class="partitions cards" aria-label="Partitions">
       <thead>
         <tr>
-          {['Partition', isInKafka ? 'Committed' : 'Done up to', 'End', 'Lag'].map((heading) => (
+          {['Partition', stored, 'End', 'Lag'].map((heading) => (
             <th class="figure">{heading}</th>
           ))}
           <th>Notes</th>
@@ -144,18 +145,22 @@ export function Partitions({ of, isInKafka }: PartitionsProps): VNode {
       <tbody>
         {of.partitions.map(({ partition_id, stored_offset, end_offset, lag, problem, stuck, last_fault: fault }) => (
           <tr key={partition_id}>
-            <th scope="row" class="figure">
+            <th scope="row" class="figure" data-label="Partition">
               {partition_id}
             </th>
-            <td class="figure">
+            <td class="figure" data-label={stored}>
               {stored_offset !== undefined
                 ? stored_offset + Number(isInKafka)
                 : end_offset === undefined
                   ? UNAVAILABLE
                   : 'nothing'}
             </td>
-            <td class="figure">{end_offset ?? UNAVAILABLE}</td>
-            <td class="figure">{countText(lag)}</td>
+            <td class="figure" data-label="End">
+              {end_offset ?? UNAVAILABLE}
+            </td>
+            <td class="figure" data-label="Lag">
+              {countText(lag)}
+            </td>
             <td class="muted">
               {fault && `${stuck ? 'Stuck' : 'Last fault'} at ${fault.offset}: ${fault.reason}. `}
               {(problem ?? (lag === undefined ? of.problem : undefined))?.detail}

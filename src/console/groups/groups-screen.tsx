@@ -30,6 +30,8 @@ const REFRESH_MS = 5_000;
 
 /** More rows than anyone reads, and few enough to draw at each refresh. */
 const ROWS_STEP = 100;
+/** The view's own screen has them all. */
+const READERS_NAMED = 2;
 
 export function GroupsScreen({ params: { narrow = '' } }: { params: Params }): VNode {
   const { winnow, me } = useSession();
@@ -37,7 +39,7 @@ export function GroupsScreen({ params: { narrow = '' } }: { params: Params }): V
   const views = useList(hasCatalog && kafka !== undefined, () => winnow.views());
   const groups = useList(hasCatalog, () => winnow.groups({ estimate: false, page_size: 200 }));
   const all = useMemo(() => worstFirst([...(views.value ?? []), ...(groups.value ?? [])]), [views.value, groups.value]);
-  const wanted = narrow.toLowerCase();
+  const wanted = narrow.trim().toLowerCase();
   const found = useMemo(() => all.filter((status) => wordsOf(status).includes(wanted)), [all, wanted]);
   if (!hasCatalog)
     return (
@@ -46,6 +48,7 @@ export function GroupsScreen({ params: { narrow = '' } }: { params: Params }): V
         <Snippet text="winnow serve --kafka HOST:PORT --catalog catalog.db" />
       </Empty>
     );
+  const groupsProblem = all.filter(isView).find((view) => view.groups_problem)?.groups_problem;
   const isComplete = views.value !== undefined && groups.value !== undefined;
   return (
     <div class="page stack">
@@ -54,16 +57,23 @@ export function GroupsScreen({ params: { narrow = '' } }: { params: Params }): V
         <input
           type="search"
           aria-label="Narrow the list"
-          placeholder="Name, topic, state or filter"
-          size={28}
+          placeholder="View, group, topic, state or filter"
+          size={32}
           value={narrow}
           onInput={(event) => go('groups', { narrow: event.currentTarget.value || undefined }, 'replace')}
         />
       </div>
       <Missing what="views" load={views} />
       <Missing what="groups" load={groups} />
-      {found.length > 0 && <Rows key={narrow} all={found} hasListener={kafka !== undefined} />}
-      {found.length === 0 && all.length > 0 && <Empty title={`None of ${countText(all.length)} fits "${narrow}"`} />}
+      {wanted !== '' && groupsProblem && (
+        <p class="note warn">A group's name may not find its view. {groupsProblem.detail}</p>
+      )}
+      {found.length > 0 && <Rows key={narrow} all={found} wanted={wanted} hasListener={kafka !== undefined} />}
+      {found.length === 0 && all.length > 0 && (
+        <Empty title={`None of ${countText(all.length)} fits "${narrow}"`}>
+          {kafka && <p>A consumer group's name finds a view once the group has committed an offset on it.</p>}
+        </Empty>
+      )}
       {all.length === 0 && isComplete && (
         <Empty title={me.info.grants ? 'No views or groups that you may see' : 'No views or groups yet'}>
           <p>
@@ -94,7 +104,24 @@ function useList(isOffered: boolean, list: () => AsyncIterable<GroupOrViewStatus
 function wordsOf(status: GroupOrViewStatus): string {
   const states = statesOf(status).map(({ label }) => label);
   if (isPrivateView(status)) states.push('private');
-  return [nameOf(status), status.topic, filterTextOf(status), ...states].join('\n').toLowerCase();
+  return [nameOf(status), status.topic, filterTextOf(status), ...states, ...readersOf(status)].join('\n').toLowerCase();
+}
+
+function readersOf(status: GroupOrViewStatus): string[] {
+  return isView(status) ? status.groups.map(({ group }) => group) : [];
+}
+
+/** Names a view's consumer groups, or those of them that were looked for. */
+function ReadBy({ groups, wanted }: { groups: readonly string[]; wanted: string }): VNode | null {
+  if (groups.length === 0) return null;
+  const fitting = groups.filter((group) => group.toLowerCase().includes(wanted));
+  const named = (fitting.length > 0 ? fitting : groups).slice(0, READERS_NAMED);
+  return (
+    <div class="muted">
+      read by <Visible text={named.join(', ')} />
+      {named.length < groups.length && ` and ${countText(groups.length - named.length)} more`}
+    </div>
+  );
 }
 
 function Missing({ what, load: { value, error, reload } }: { what: string; load: Load<unknown> }): VNode | null {
@@ -102,7 +129,13 @@ function Missing({ what, load: { value, error, reload } }: { what: string; load:
   return value === undefined ? <p class="loading">Measuring the {what}…</p> : null;
 }
 
-function Rows({ all, hasListener }: { all: readonly GroupOrViewStatus[]; hasListener: boolean }): VNode {
+interface ListProps {
+  /** What the list is narrowed by, in lower case. */
+  readonly wanted: string;
+  readonly hasListener: boolean;
+}
+
+function Rows({ all, wanted, hasListener }: ListProps & { all: readonly GroupOrViewStatus[] }): VNode {
   const [rowsMax, setRowsMax] = useState(ROWS_STEP);
   const [held, setHeld] = useState<readonly string[]>();
   const shown = (held === undefined ? all : inHeldOrder(all, held)).slice(0, rowsMax);
@@ -111,7 +144,7 @@ function Rows({ all, hasListener }: { all: readonly GroupOrViewStatus[]; hasList
   return (
     <>
       <table
-        class="readers"
+        class="readers cards"
         aria-label="Views and groups"
         onPointerEnter={hold}
         onFocusIn={hold}
@@ -130,7 +163,7 @@ function Rows({ all, hasListener }: { all: readonly GroupOrViewStatus[]; hasList
         </thead>
         <tbody>
           {shown.map((status) => (
-            <Row key={keyOf(status)} status={status} hasListener={hasListener} />
+            <Row key={keyOf(status)} status={status} wanted={wanted} hasListener={hasListener} />
           ))}
         </tbody>
       </table>
@@ -146,11 +179,11 @@ function Rows({ all, hasListener }: { all: readonly GroupOrViewStatus[]; hasList
   );
 }
 
-function Row({ status, hasListener }: { status: GroupOrViewStatus; hasListener: boolean }): VNode {
+function Row({ status, wanted, hasListener }: ListProps & { status: GroupOrViewStatus }): VNode {
   const { stream, topic, binding, revision, listener } = status;
   const lag = lagOf(status);
-  const figure = (text: string, why?: string): VNode => (
-    <td class={why ? 'figure muted' : 'figure'} title={why}>
+  const figure = (label: string, text: string, why?: string): VNode => (
+    <td class={why ? 'figure muted' : 'figure'} data-label={label} title={why}>
       {text}
     </td>
   );
@@ -161,6 +194,7 @@ function Row({ status, hasListener }: { status: GroupOrViewStatus; hasListener: 
           <Visible text={nameOf(status)} />
         </a>
         <div class="muted cut">{isView(status) ? `view of ${topic}` : `group on ${stream}/${topic}`}</div>
+        <ReadBy groups={readersOf(status)} wanted={wanted} />
       </th>
       <td>
         <Badges status={status} />
@@ -168,9 +202,9 @@ function Row({ status, hasListener }: { status: GroupOrViewStatus; hasListener: 
       <td class={revision ? 'cut mono' : 'muted'} title={filterTextOf(status) ?? (binding && NO_FILTER_READ)}>
         {filterTextOf(status) ?? (binding ? UNAVAILABLE : isView(status) ? 'deleted' : 'no filter')}
       </td>
-      {figure(lagText(lag), lag.missing)}
-      {hasListener && figure(bytesText(listener?.bytes_avoided), listener ? undefined : NOT_SERVED)}
-      {figure(countText(leftOutOf(status)))}
+      {figure('Lag', lagText(lag), lag.missing)}
+      {hasListener && figure('Bytes saved', bytesText(listener?.bytes_avoided), listener ? undefined : NOT_SERVED)}
+      {figure('Left out', countText(leftOutOf(status)))}
     </tr>
   );
 }

@@ -3,7 +3,8 @@
 export const UNAVAILABLE = 'unavailable';
 
 const WHOLE = new Intl.NumberFormat('en');
-const BYTE_UNITS = ['B', 'kB', 'MB', 'GB', 'TB', 'PB'];
+const BYTE_UNITS = ['B', 'kB', 'MB', 'GB', 'TB', 'PB', 'EB'];
+const TIME_UNITS = { day: 86_400_000, h: 3_600_000, min: 60_000, s: 1000 };
 
 export function sumOf(counts: readonly number[]): number {
   return counts.reduce((sum, count) => sum + count, 0);
@@ -38,6 +39,13 @@ export function bytesText(bytes: number | undefined): string {
   if (bytes === undefined) return UNAVAILABLE;
   const step = Math.floor(Math.log10(Math.max(bytes, 1)) / 3);
   return `${Number((bytes / 1000 ** step).toPrecision(3))} ${BYTE_UNITS[step]}`;
+}
+
+/** Such as "7 days" or "1.5 h". */
+export function durationText(ms: number): string {
+  const [unit, unitMs] = Object.entries(TIME_UNITS).find(([, length]) => ms >= length) ?? ['ms', 1];
+  const count = Number((ms / unitMs).toFixed(1));
+  return unit === 'day' ? counted(count, unit) : `${count} ${unit}`;
 }
 
 /** Only none is "0%", and only all is "100%". */

@@ -15,7 +15,7 @@ export interface Json {
   readonly isCut: boolean;
 }
 
-type JsonType = 'object' | 'list' | 'string' | 'number' | 'keyword';
+export type JsonType = 'object' | 'list' | 'string' | 'number' | 'keyword';
 
 export function jsonOf(text: string, isCut: boolean = false): Json {
   return { kind: 'json', text: text.trim(), isCut };

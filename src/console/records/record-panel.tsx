@@ -1,13 +1,13 @@
 /** The panel that shows one record, and why it matched. It reads the record itself, so a link to it is enough. */
 import './records.css';
 import type { VNode } from 'preact';
-import { useEffect, useRef, useState } from 'preact/hooks';
+import { useEffect, useMemo, useRef, useState } from 'preact/hooks';
 import type { FilterDefinition, SearchRecord } from '../../client/client.js';
 import { Expression } from '../explain/expression.js';
 import { currentAddress } from '../parts/address.js';
 import { SignButton, Tabs } from '../parts/controls.js';
 import { CopyButton } from '../parts/copy.js';
-import { bytesText, timeText } from '../parts/format.js';
+import { bytesText, zonedTimeText } from '../parts/format.js';
 import { membersOf, type ShownPlace, recordText, searchHref } from '../parts/place.js';
 import { saveFile } from '../parts/save-file.js';
 import { useSession } from '../parts/session.js';
@@ -15,6 +15,7 @@ import { Empty, Loaded, Problem } from '../parts/states.js';
 import { errorOf, useLoad } from '../parts/use-load.js';
 import { PayloadText, StoredBytes } from './record-text.js';
 import { RecordTree } from './record-tree.js';
+import { soughtBy } from './sought.js';
 import { type Position, TopicReader } from './topic-reader.js';
 import { type Picked, ValueMenu } from './value-menu.js';
 import { Visible } from './value-text.js';
@@ -22,7 +23,7 @@ import { storedBytes } from './values.js';
 
 interface RecordPanelProps extends Position {
   readonly place: ShownPlace;
-  /** Its verdict on the record is explained. */
+  /** Its verdict on the record is explained, and what it looks for is highlighted. */
   readonly filter: FilterDefinition | undefined;
   /** Asks to show a neighbour. */
   readonly onMove: (offset: number) => void;
@@ -42,7 +43,8 @@ const VERDICTS = {
 };
 
 export function RecordPanel(props: RecordPanelProps): VNode {
-  const { place, partition, offset, filter, onMove, onCondition, onColumn, onClose } = props;
+  const { place, topic, partition, offset, filter, onMove, onCondition, onColumn, onClose } = props;
+  const sought = useMemo(() => soughtBy(filter), [filter?.filter]);
   const reader = new TopicReader(useSession().winnow, place, filter);
   const which = JSON.stringify([place, partition, offset, filter?.codec]);
   const load = useLoad(
@@ -75,8 +77,8 @@ export function RecordPanel(props: RecordPanelProps): VNode {
       <Facts record={record} place={place} />
       {filter && <Why {...props} filter={filter} />}
       <Tabs label="Form of the record" names={['Tree', 'JSON', 'Bytes']} value={form} onChoose={setForm} />
-      {form === 'Tree' && <RecordTree record={record} onPick={setPicked} />}
-      {form === 'JSON' && <PayloadText record={record} />}
+      {form === 'Tree' && <RecordTree record={record} sought={sought} onPick={setPicked} />}
+      {form === 'JSON' && <PayloadText record={record} sought={sought} />}
       {form === 'Bytes' && (['key', 'payload'] as const).map((name) => <StoredBytes record={record} name={name} />)}
     </>
   );
@@ -84,6 +86,11 @@ export function RecordPanel(props: RecordPanelProps): VNode {
     <aside class="record-panel" aria-label="Record">
       <div class="row">
         <h2 class="grow">
+          {topic !== undefined && (
+            <div>
+              <Visible text={topic} />
+            </div>
+          )}
           Partition {partition}, offset {offset}
         </h2>
         <SignButton sign="←" label="Previous record" onClick={() => move('previous')} />
@@ -126,7 +133,7 @@ function Facts({ record, place }: { record: SearchRecord; place: ShownPlace }): 
   return (
     <div>
       <p class="muted">
-        {record.time === undefined ? 'No time' : timeText(record.timestamp)} ·{' '}
+        {record.time === undefined ? 'No time' : zonedTimeText(record.timestamp)} ·{' '}
         {size === undefined ? 'Tombstone' : bytesText(size)}
         {record.schema !== undefined && [' · ', <Visible text={record.schema} />]}
         {id !== undefined && ` · schema ${id}`}

@@ -4,22 +4,24 @@ import { elementScroll, observeElementOffset, observeElementRect, Virtualizer } 
 import type { RefObject, VNode } from 'preact';
 import { useEffect, useId, useLayoutEffect, useMemo, useRef, useState } from 'preact/hooks';
 import type { FilterDefinition, SearchRecord } from '../../client/client.js';
-import { SignButton } from '../parts/controls.js';
-import { timeText } from '../parts/format.js';
+import { sumOf, zoneText } from '../parts/format.js';
 import { type ShownPlace, recordText } from '../parts/place.js';
+import { useWidthOf } from '../parts/resizer.js';
 import { useSession } from '../parts/session.js';
+import { soughtBy } from './sought.js';
+import { Cells, Head } from './table-cells.js';
+import { useTableLayout } from './table-layout.js';
 import { type Position, TopicReader } from './topic-reader.js';
 import { type Picked, ValueMenu } from './value-menu.js';
-import { ValueText, Visible } from './value-text.js';
-import { keyPath, type ValuePath, pathOf, valueAt } from './values.js';
+import { valueAt } from './values.js';
 
 export interface RecordTableProps {
   readonly place: ShownPlace;
-  /** The filter that found the records. Conditions are tried with its codec and schemas. */
+  /** What it looks for is highlighted. Conditions are tried with its codec and schemas. */
   readonly filter: FilterDefinition | undefined;
   /** Another array for each change. A record stays the same object, so what is derived from it can be kept. */
   readonly records: readonly SearchRecord[];
-  /** Paths in CEL. Without any, the table shows the payload, and the key if a record has one. */
+  /** Paths in CEL. Without any, the table chooses its columns by the records. */
   readonly columns: readonly string[];
   readonly onColumns: (columns: readonly string[]) => void;
   readonly selected: Position | undefined;
@@ -32,37 +34,27 @@ export interface RecordTableProps {
   readonly onTop?: (isAtTop: boolean) => void;
 }
 
-/** As in records.css. */
-const ROW_PX = 26;
-/** About what fits the widest cell of a wide screen. */
-const CELL_LENGTH = 240;
-const PLACE_COLUMNS = ['Time', 'Partition', 'Offset'];
+const [ROW_PX, STACKED_ROW_PX] = [26, 46];
 
 export function RecordTable(props: RecordTableProps): VNode {
   const { place, filter, records, columns, onColumns, selected, onSelect, onCondition, onEnd, onTop } = props;
   const { winnow } = useSession();
   const id = useId();
   const grid = useRef<HTMLDivElement>(null);
-  const rows = useRows(grid, records.length);
+  const sought = useMemo(() => soughtBy(filter), [filter]);
+  const layout = useTableLayout(records, columns, sought, useWidthOf(grid));
+  const rowPx = layout.isStacked ? STACKED_ROW_PX : ROW_PX;
+  const rows = useRows(grid, records.length, rowPx);
   const [active, setActive] = useState({ row: 0, column: 0 });
   const [picked, setPicked] = useState<Picked>();
-  // The lines of a file have only an offset.
-  const isPlaced = useMemo(() => records.some(({ time, partition }) => time || partition > 0), [records]);
-  const hasKey = useMemo(
-    () => records.some((one) => (one.key ?? one.key_text ?? one.key_json ?? one.cut?.['key']) !== undefined),
-    [records],
-  );
-  const placeNames = isPlaced ? PLACE_COLUMNS : PLACE_COLUMNS.slice(-1);
-  const paths = useMemo(
-    () => (columns.length > 0 ? columns.map(fixedPath) : [...(hasKey ? [keyPath] : []), fixedPath('payload')]),
-    [columns.join(), hasKey],
-  );
-  const columnCount = placeNames.length + paths.length;
+  const columnCount = layout.columns.length;
+  const firstLine = layout.isStacked ? layout.widths.slice(0, -1) : layout.widths;
+  const topicOf = (one: Position): string => one.topic ?? place.topic;
   const isSelected = (one: Position): boolean =>
-    one.offset === selected?.offset && one.partition === selected.partition;
+    one.offset === selected?.offset && one.partition === selected.partition && topicOf(one) === topicOf(selected);
   const items = rows.getVirtualItems();
-  const digits = items.reduce((most, { index }) => Math.max(most, String(records[index]!.offset).length), 6);
-  const isAtTop = (rows.scrollOffset ?? 0) < ROW_PX;
+  const zones = new Set(items.map(({ index }) => zoneText(records[index]!.timestamp)));
+  const isAtTop = (rows.scrollOffset ?? 0) < rowPx;
   const isAtEnd = items.at(-1)?.index === records.length - 1;
   useEffect(() => onTop?.(isAtTop), [isAtTop]);
   useEffect(() => void (isAtEnd && onEnd?.()), [isAtEnd, records.length]);
@@ -80,10 +72,11 @@ export function RecordTable(props: RecordTableProps): VNode {
     if (row >= 0) moveTo(row);
     // If the panel closes while it has the focus, the table takes it.
     return () => void (selected && document.activeElement === document.body && grid.current?.focus());
-  }, [selected?.partition, selected?.offset]);
+  }, [selected?.topic, selected?.partition, selected?.offset]);
 
   const pick = (row: number, column: number): void => {
-    const [record, path] = [records[row]!, paths[column - placeNames.length]?.(records[row]!)];
+    const record = { ...records[row]!, topic: topicOf(records[row]!) };
+    const path = layout.columns[column]?.pathIn?.(record);
     const value = valueAt(record, path);
     const box = document.getElementById(`${id}-${row}`)?.children[column]?.getBoundingClientRect();
     if (path && box && (value.kind === 'json' || value.kind === 'bytes')) setPicked({ record, path, value, box });
@@ -91,7 +84,7 @@ export function RecordTable(props: RecordTableProps): VNode {
   const onKeyDown = (event: KeyboardEvent): void => {
     // A live search drops old rows, so the active one may be gone.
     const [row, column] = [within(active.row, records.length), within(active.column, columnCount)];
-    const page = Math.floor(grid.current!.clientHeight / ROW_PX) - 1;
+    const page = Math.floor(grid.current!.clientHeight / rowPx) - 1;
     const action = {
       ArrowUp: () => moveTo(row - 1),
       ArrowDown: () => moveTo(row + 1),
@@ -118,8 +111,12 @@ export function RecordTable(props: RecordTableProps): VNode {
     <>
       <div
         ref={grid}
-        class={`record-table ${columns.length > 0 || !hasKey ? 'even' : ''} ${isPlaced ? 'placed' : ''}`}
-        style={{ '--columns': String(paths.length), '--digits': String(digits) }}
+        class={layout.isStacked ? 'record-table stacked' : 'record-table'}
+        style={{
+          '--columns': firstLine.map((width) => `${width}px`).join(' '),
+          '--width': `${sumOf(firstLine)}px`,
+          '--row': `${rowPx}px`,
+        }}
         role="grid"
         aria-label="Records"
         aria-description="Enter opens a record. Space filters by a cell's value."
@@ -128,17 +125,13 @@ export function RecordTable(props: RecordTableProps): VNode {
         tabIndex={0}
         onKeyDown={onKeyDown}
       >
-        <Head
-          names={[...placeNames, ...(columns.length > 0 ? [] : ['Key', 'Payload'].slice(-paths.length))]}
-          columns={columns}
-          onColumns={onColumns}
-        />
-        <div role="rowgroup" style={{ height: `${records.length * ROW_PX}px` }}>
+        <Head layout={layout} zone={[...zones].join(', ')} chosen={columns} onColumns={onColumns} />
+        <div role="rowgroup" style={{ height: `${records.length * rowPx}px` }}>
           {items.map(({ index }) => (
             <div
-              key={recordText(records[index]!)}
+              key={`${topicOf(records[index]!)} ${recordText(records[index]!)}`}
               id={`${id}-${index}`}
-              style={{ top: `${index * ROW_PX}px` }}
+              style={{ top: `${index * rowPx}px` }}
               role="row"
               aria-rowindex={index + 2}
               aria-selected={isSelected(records[index]!)}
@@ -146,8 +139,8 @@ export function RecordTable(props: RecordTableProps): VNode {
             >
               <Cells
                 record={records[index]!}
-                paths={paths}
-                isPlaced={isPlaced}
+                topic={topicOf(records[index]!)}
+                layout={layout}
                 id={id}
                 active={index === active.row ? active.column : -1}
               />
@@ -158,7 +151,7 @@ export function RecordTable(props: RecordTableProps): VNode {
       {picked && (
         <ValueMenu
           picked={picked}
-          reader={new TopicReader(winnow, place, filter)}
+          reader={new TopicReader(winnow, { ...place, topic: topicOf(picked.record) }, filter)}
           onCondition={onCondition}
           onClose={() => setPicked(undefined)}
         />
@@ -167,29 +160,23 @@ export function RecordTable(props: RecordTableProps): VNode {
   );
 }
 
-/** The key's path depends on the record. */
-type ColumnPath = (record: SearchRecord) => ValuePath | undefined;
-
-function fixedPath(text: string): ColumnPath {
-  const path = pathOf(text);
-  return () => path;
-}
-
 function within(index: number, count: number): number {
   return Math.max(0, Math.min(index, count - 1));
 }
 
-function useRows(grid: RefObject<HTMLDivElement | null>, count: number): Virtualizer<HTMLDivElement, Element> {
+function useRows(
+  grid: RefObject<HTMLDivElement | null>,
+  count: number,
+  rowPx: number,
+): Virtualizer<HTMLDivElement, Element> {
   const [, redraw] = useState({});
+  // The row of headings lies over the first row's place.
+  const sizes = { count, estimateSize: () => rowPx, paddingStart: rowPx, scrollPaddingStart: rowPx };
   const [rows] = useState(
     () =>
       new Virtualizer<HTMLDivElement, Element>({
-        count,
+        ...sizes,
         getScrollElement: () => grid.current,
-        estimateSize: () => ROW_PX,
-        // The row of headings lies over the first row's place.
-        paddingStart: ROW_PX,
-        scrollPaddingStart: ROW_PX,
         overscan: 4,
         observeElementRect,
         observeElementOffset,
@@ -197,72 +184,10 @@ function useRows(grid: RefObject<HTMLDivElement | null>, count: number): Virtual
         onChange: () => redraw({}),
       }),
   );
-  rows.setOptions({ ...rows.options, count });
+  rows.setOptions({ ...rows.options, ...sizes });
   // The library's adapters for frameworks call these too.
   const { _didMount: didMount, _willUpdate: willUpdate } = rows;
   useLayoutEffect(didMount, []);
   useLayoutEffect(willUpdate);
   return rows;
-}
-
-function Head({
-  names,
-  columns,
-  onColumns,
-}: Pick<RecordTableProps, 'columns' | 'onColumns'> & { names: string[] }): VNode {
-  const button = (sign: string, label: string, at: number, to?: number): VNode => {
-    const others = columns.toSpliced(at, 1);
-    const changed = to === undefined ? others : others.toSpliced(to, 0, columns[at]!);
-    return <SignButton sign={sign} label={label} onClick={() => onColumns(changed)} />;
-  };
-  return (
-    <div role="row" aria-rowindex={1}>
-      {names.map((name) => (
-        <div role="columnheader">{name}</div>
-      ))}
-      {columns.map((path, at) => (
-        <div key={path} role="columnheader" aria-label={path} title={path}>
-          <Visible text={path} />
-          <span class="cell-tools">
-            {at > 0 && button('←', `Move ${path} left`, at, at - 1)}
-            {at < columns.length - 1 && button('→', `Move ${path} right`, at, at + 1)}
-            {button('✕', `Remove the column ${path}`, at)}
-          </span>
-        </div>
-      ))}
-    </div>
-  );
-}
-
-interface CellsProps {
-  readonly record: SearchRecord;
-  readonly paths: readonly ColumnPath[];
-  readonly isPlaced: boolean;
-  readonly id: string;
-  /** The column that the keys act on, or -1. */
-  readonly active: number;
-}
-
-function Cells({ record, paths, isPlaced, id, active }: CellsProps): VNode {
-  // Preact skips the nodes that it has drawn before, so scrolling costs only the new rows.
-  return useMemo(() => {
-    const values = paths.map((pathIn) => {
-      const value = valueAt(record, pathIn(record));
-      const mayFilter = 'isCut' in value && !value.isCut;
-      const tool = <button class="cell-tools filter" tabIndex={-1} aria-hidden title="Filter by this value" />;
-      return [<ValueText value={value} length={CELL_LENGTH} />, mayFilter && tool];
-    });
-    const [day, clock] = timeText(record.timestamp).split(' ');
-    const time = record.time ? [<span class="day">{day} </span>, clock] : <i class="no-value">no time</i>;
-    const cells = [...(isPlaced ? [time, record.partition] : []), record.offset, ...values].map((content, column) => (
-      <div
-        role="gridcell"
-        id={column === active ? `${id}-active` : undefined}
-        class={column === active ? 'active' : ''}
-      >
-        {content}
-      </div>
-    ));
-    return <>{cells}</>;
-  }, [record, paths, isPlaced, active]);
 }

@@ -3,22 +3,26 @@ import type { ComponentChildren, VNode } from 'preact';
 import { useMemo, useState } from 'preact/hooks';
 import type { SearchRecord } from '../../client/client.js';
 import { countText } from '../parts/format.js';
+import { highlightsIn } from './highlights.js';
 import { indented } from './json.js';
-import { Coloured, ValueText, Visible } from './value-text.js';
+import type { Sought } from './sought.js';
+import { Stretch, ValueText } from './value-text.js';
 import { hexOf, storedBytes, valueAt } from './values.js';
 
 /** A browser lays out this much within a few frames. */
 const [PART_LENGTH, PART_BYTES] = [16_384, 2048];
 const BYTES_PER_LINE = 8;
+const PAYLOAD = { owner: 'payload', steps: [] };
 
-export function PayloadText({ record }: { record: SearchRecord }): VNode {
-  const value = useMemo(() => valueAt(record, { owner: 'payload', steps: [] }), [record]);
-  const text = 'text' in value ? value.text : undefined;
-  if (text === undefined) return <ValueText value={value} length={3 * BYTES_PER_LINE} />;
-  const isShortJson = value.kind === 'json' && text.length <= PART_LENGTH;
-  const draw = (start: number, end: number): VNode =>
-    isShortJson ? <Coloured text={indented(text)} /> : <Visible text={text.slice(start, end)} />;
-  return <Parts name="payload" length={text.length} size={PART_LENGTH} draw={draw} />;
+export function PayloadText({ record, sought = [] }: { record: SearchRecord; sought?: readonly Sought[] }): VNode {
+  const stored = useMemo(() => valueAt(record, PAYLOAD), [record]);
+  if (!('text' in stored) || stored.text === undefined) return <ValueText value={stored} length={3 * BYTES_PER_LINE} />;
+  const isJson = stored.kind === 'json';
+  const isShortJson = isJson && stored.text.length <= PART_LENGTH;
+  const text = isShortJson ? indented(stored.text) : stored.text;
+  const highlights = highlightsIn({ ...stored, text }, PAYLOAD, sought);
+  const draw = (from: number, to: number): VNode => <Stretch {...{ text, isJson, from, to, highlights }} hasLines />;
+  return <Parts name="payload" length={text.length} size={isShortJson ? text.length : PART_LENGTH} draw={draw} />;
 }
 
 export function StoredBytes({ record, name }: { record: SearchRecord; name: 'key' | 'payload' }): VNode {

@@ -3,7 +3,9 @@ import type { VNode } from 'preact';
 import { useMemo, useState } from 'preact/hooks';
 import type { SearchRecord } from '../../client/client.js';
 import { moveFocus } from '../parts/controls.js';
+import { highlightsIn } from './highlights.js';
 import { childrenOf, type JsonStep, typeOf } from './json.js';
+import type { Sought } from './sought.js';
 import type { Picked } from './value-menu.js';
 import { ValueText, Visible } from './value-text.js';
 import { headerValue, keyPath, type ValuePath, type ShownValue, valueAt } from './values.js';
@@ -15,24 +17,27 @@ const OPEN_LEVELS = 6;
 /** Filters read no deeper. */
 const DEPTH_MAX = 64;
 const [NAME_LENGTH, LEAF_LENGTH, FOLDED_LENGTH] = [100, 400, 80];
+/** A long stack trace. A text with lines starts with this much, and any text grows by it. */
+const LINES_LENGTH = 16_384;
 
 interface Shared {
   readonly record: SearchRecord;
+  readonly sought: readonly Sought[];
   readonly onPick: (picked: Picked) => void;
   /** The branches with fewer steps than this start open. */
   readonly openLevels: number;
 }
 
-export function RecordTree({ record, onPick }: Omit<Shared, 'openLevels'>): VNode {
+export function RecordTree({ record, sought, onPick }: Omit<Shared, 'openLevels'>): VNode {
   const roots = useMemo(() => {
     const root = (name: string, path: ValuePath): VNode => {
       const value = valueAt(record, path);
       const openLevels = value.kind === 'json' && value.text.length <= SMALL_LENGTH ? OPEN_LEVELS : 1;
-      return <Node name={name} path={path} value={value} shared={{ record, onPick, openLevels }} />;
+      return <Node name={name} path={path} value={value} shared={{ record, sought, onPick, openLevels }} />;
     };
     const owners = ['headers', 'payload'].map((owner) => root(owner, { owner, steps: [] }));
     return [root('key', keyPath(record)), ...owners];
-  }, [record]);
+  }, [record, sought]);
   return (
     <ul class="record-tree bare mono" aria-label="Fields of the record" onKeyDown={moveFocus}>
       {roots}
@@ -51,7 +56,7 @@ function Node({
   value: ShownValue;
   shared: Shared;
 }): VNode {
-  const { record, onPick, openLevels } = shared;
+  const { record, sought, onPick, openLevels } = shared;
   const depth = path.steps.length;
   const type = value.kind === 'json' && value.text.length > 2 ? typeOf(value) : undefined;
   const isBranch = (type === 'object' || type === 'list') && depth < DEPTH_MAX;
@@ -66,17 +71,24 @@ function Node({
     return found.map(([step, child]) => (
       <Node name={step} path={{ ...path, steps: [...path.steps, step] }} value={child} shared={shared} />
     ));
-  }, [count]);
+  }, [count, sought]);
   const label = (
     <Visible text={String(name).length > NAME_LENGTH ? `${`${name}`.slice(0, NAME_LENGTH)}…` : `${name}`} />
   );
-  const text = <ValueText value={value} length={isBranch ? FOLDED_LENGTH : LEAF_LENGTH} />;
+  const isLines = !isBranch && hasLineBreak(value);
+  const [length, setLength] = useState(isLines ? LINES_LENGTH : LEAF_LENGTH);
+  const hasMoreText = !isBranch && 'text' in value && (value.text?.length ?? 0) > length;
+  const highlights = count === 0 ? highlightsIn(value, path, sought) : [];
+  const text = (
+    <ValueText value={value} length={isBranch ? FOLDED_LENGTH : length} highlights={highlights} hasLines={isLines} />
+  );
+  const showMore = (): void => (isBranch ? setCount(count + CHILDREN_PER_PART) : setLength(length + LINES_LENGTH));
   const pick = ({ currentTarget }: MouseEvent): void => {
     if ('isCut' in value) onPick({ record, path, value, box: (currentTarget as Element).getBoundingClientRect() });
   };
   return (
     <li>
-      <div>
+      <div class={isLines ? 'lines' : undefined}>
         {isBranch ? (
           <button class="name" aria-expanded={count > 0} onClick={() => setCount(count > 0 ? 0 : CHILDREN_PER_PART)}>
             {label}
@@ -94,11 +106,16 @@ function Node({
           ))}
       </div>
       {count > 0 && <ul>{children.slice(0, count)}</ul>}
-      {children.length > count && (
-        <button class="quiet" onClick={() => setCount(count + CHILDREN_PER_PART)}>
+      {(children.length > count || hasMoreText) && (
+        <button class="quiet" onClick={showMore}>
           Show more
         </button>
       )}
     </li>
   );
+}
+
+function hasLineBreak(value: ShownValue): boolean {
+  const start = ('text' in value && value.text?.slice(0, LINES_LENGTH)) || '';
+  return value.kind === 'json' ? start.replaceAll('\\\\', '').includes('\\n') : start.includes('\n');
 }

@@ -4,6 +4,8 @@ import { membersOf, type ShownPlace } from '../parts/place.js';
 import { listOf } from '../parts/use-load.js';
 
 export interface Position {
+  /** Only if several topics are searched. */
+  readonly topic?: string | undefined;
   readonly partition: number;
   readonly offset: number;
 }

@@ -1,8 +1,10 @@
 /** Shows values as text. Whatever isn't a record's own text, such as "absent" or an escape, has a look of its own. */
 import type { ComponentChildren, VNode } from 'preact';
 import { escaped, HIDDEN } from './hidden.js';
+import { excerptStart, type Highlight } from './highlights.js';
 import { jsonOf, jsonTokensOf, typeOf } from './json.js';
-import { hexOf, type ShownValue } from './values.js';
+import type { Span } from './sought.js';
+import { type BytesValue, hexOf, type ShownValue } from './values.js';
 
 /** Shows a stranger's text, with its hidden characters as escapes. */
 export function Visible({ text }: { text: string }): VNode {
@@ -13,28 +15,91 @@ function marked(text: string): ComponentChildren {
   return text.split(HIDDEN).map((piece, at) => (at % 2 === 0 ? piece : <mark>{escaped(piece)}</mark>));
 }
 
-/** Colours a short JSON text, or the start of one. */
-export function Coloured({ text }: { text: string }): VNode {
-  const tokens = jsonTokensOf(text);
-  const pieces = tokens.map((token, at) => {
-    if (!/^["\w-]/.test(token)) return token;
-    return <span class={tokens[at + 1] === ':' ? 'json-name' : `json-${typeOf(jsonOf(token))}`}>{marked(token)}</span>;
+const SPACING: Readonly<Record<string, string>> = { '\\r\\n': '\n', '\\n': '\n', '\\t': '\t' };
+
+/** Turns the escapes of line breaks and tabs into what they stand for. A backslash stays doubled. */
+function spaced(json: string): string {
+  return json.replaceAll(/\\r\\n|\\./g, (escape) => SPACING[escape] ?? escape);
+}
+
+function lined(text: string): ComponentChildren {
+  return text.split(/(\r?\n|\t)/).map((piece, at) => (at % 2 === 0 ? marked(piece) : piece));
+}
+
+interface Look {
+  readonly highlights?: readonly Highlight[];
+  /** Shows line breaks and tabs as such, and not as escapes. */
+  readonly hasLines?: boolean;
+}
+
+interface StretchProps extends Look, Span {
+  readonly text: string;
+  readonly isJson: boolean;
+}
+
+/** Colouring reads a JSON text from its start, which takes too long for a stretch that ends later than this. */
+const COLOURED_END_MAX = 100_000;
+
+/** Shows a short stretch of a text. */
+export function Stretch({ text, isJson, highlights = [], hasLines = false, ...span }: StretchProps): VNode {
+  const [from, to] = [cutNear(text, span.from), cutNear(text, span.to)];
+  const plain = (start: number, end: number): ComponentChildren => {
+    const piece = text.slice(start, end);
+    return hasLines ? lined(isJson ? spaced(piece) : piece) : marked(piece);
+  };
+  const highlighted = (start: number, end: number): ComponentChildren => {
+    const pieces: ComponentChildren[] = [];
+    let done = start;
+    for (const one of highlights) {
+      if (one.to <= start || one.from >= end) continue;
+      const [first, last] = [Math.max(one.from, start), Math.min(one.to, end)];
+      pieces.push(plain(done, first), <mark class="found">{plain(first, last)}</mark>);
+      done = last;
+    }
+    return [...pieces, plain(done, end)];
+  };
+  if (!isJson || to > COLOURED_END_MAX) return <bdi dir="ltr">{highlighted(from, to)}</bdi>;
+  const tokens = jsonTokensOf(text.slice(0, to));
+  let end = 0;
+  const pieces = tokens.flatMap((token, at): ComponentChildren[] => {
+    const start = Math.max(end, from);
+    end += token.length;
+    if (end <= from) return [];
+    if (!/^["\w-]/.test(token)) return [text.slice(start, end)];
+    const kind = tokens[at + 1] === ':' ? 'name' : typeOf(jsonOf(token));
+    return [<span class={`json-${kind}`}>{highlighted(start, end)}</span>];
   });
   return <span class="json">{pieces}</span>;
 }
 
-/** Shows at most `length` characters of a value. */
-export function ValueText({ value, length }: { value: ShownValue; length: number }): VNode {
+/** Moves a cut back by one if it would part a surrogate pair, or a backslash from its letter. */
+function cutNear(text: string, at: number): number {
+  if (at >= text.length) return text.length;
+  let backslashes = 0;
+  while (text[at - backslashes - 1] === '\\') backslashes += 1;
+  return backslashes % 2 === 1 || (text.codePointAt(at - 1) ?? 0) > 0xffff ? at - 1 : at;
+}
+
+interface ValueTextProps extends Look {
+  readonly value: ShownValue;
+  readonly length: number;
+  /** How many characters are seen, if fewer than `length`. */
+  readonly room?: number;
+}
+
+/** Shows at most `length` characters of a value: its start, or else the part that has its first highlight. */
+export function ValueText({ value, length, room = length, ...look }: ValueTextProps): VNode {
   if (value.kind !== 'json' && value.kind !== 'bytes')
     return <i class={value.kind === 'tombstone' ? 'no-value tag' : 'no-value'}>{value.kind}</i>;
-  const whole = value.text ?? hexOf((value as Extract<ShownValue, { kind: 'bytes' }>).bytes.subarray(0, length));
-  const text = whole.length > length ? whole.slice(0, length).replace(/\p{Cs}$/u, '') : whole;
+  const text = value.text ?? hexOf((value as BytesValue).bytes.subarray(0, length));
+  const from = excerptStart(look.highlights ?? [], Math.min(room, length));
   return (
     <>
       {value.isCut && <i class="no-value tag">cut</i>}
       {value.kind === 'bytes' && <i class="no-value tag">{value.text === undefined ? 'binary' : 'text'}</i>}
-      {value.kind === 'json' ? <Coloured text={text} /> : <Visible text={text} />}
-      {(value.isCut || text !== whole) && <i class="no-value">…</i>}
+      {from > 0 && <i class="no-value">…</i>}
+      <Stretch text={text} isJson={value.kind === 'json'} from={from} to={from + length} {...look} />
+      {(value.isCut || from + length < text.length) && <i class="no-value">…</i>}
     </>
   );
 }

@@ -77,7 +77,9 @@ function rootOf(record: SearchRecord, { owner, steps }: ValuePath): ShownValue {
     }
     default: {
       const name = owner.slice('record.'.length);
-      const known = (['time', 'partition', 'offset', 'schema', 'schema_id'] as const).find((one) => one === name);
+      const known = (['time', 'topic', 'partition', 'offset', 'schema', 'schema_id'] as const).find(
+        (one) => one === name,
+      );
       return known === undefined ? { kind: 'not a path' } : plain(record[known]);
     }
   }

@@ -132,7 +132,7 @@ function SavedFilter({ filter, latest, place, reload }: SavedFilterProps): VNode
       {!searchParamsOf(definitionOf(latest)) && <p class="muted">{NO_SEARCH}</p>}
       <h2>Groups and views</h2>
       {users.length > 0 && (
-        <table>
+        <table class="cards">
           <tbody>
             {users.map((target) => (
               <User {...{ target, latest }} onMove={isActive ? move : undefined} />

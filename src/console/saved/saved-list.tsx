@@ -82,7 +82,7 @@ function SavedList({ params: { q = '', before }, onParams, name }: ListProps): V
       <FindBox label="Find by name" text={q} onText={narrow} />
       <Loaded load={load}>
         {(page) => (
-          <table aria-label="Saved filters, each with its latest revision">
+          <table class="cards" aria-label="Saved filters, each with its latest revision">
             <tbody>
               {page.rows.map(({ filter, latest }) => (
                 <tr key={filter.id}>

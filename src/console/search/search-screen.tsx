@@ -21,6 +21,7 @@ import { useSession } from '../parts/session.js';
 import { Empty, Problem } from '../parts/states.js';
 import { errorOf, useLoad } from '../parts/use-load.js';
 import { RecordPanel } from '../records/record-panel.js';
+import { SidePanel } from '../records/side-panel.js';
 import { SavedPicker } from '../saved/saved-list.js';
 import { ViewBadge } from '../topics/view-badge.js';
 import { Histogram } from './histogram.js';
@@ -49,7 +50,7 @@ const COLUMNS_MAX = 100;
 
 const ORDERS = Object.entries({ newest: 'Newest first', oldest: 'Oldest first' });
 
-/** As in search.css. */
+/** As in records.css. */
 const NARROW = matchMedia('(width < 1000px)');
 
 export function SearchScreen({ params }: { params: Params }): VNode {
@@ -257,7 +258,7 @@ function TopicSearch({ place, params }: { place: ShownPlace; params: Params }): 
           )}
         </div>
         {selected && (
-          <div class="search-panel">
+          <SidePanel>
             <RecordPanel
               place={place}
               {...selected}
@@ -267,7 +268,7 @@ function TopicSearch({ place, params }: { place: ShownPlace; params: Params }): 
               onColumn={(path) => onColumns([...new Set([...columns, path])])}
               onClose={() => change({ record: undefined })}
             />
-          </div>
+          </SidePanel>
         )}
       </div>
     </div>

@@ -5,7 +5,7 @@ import { useEffect, useRef, useState } from 'preact/hooks';
 import type { Source, TopicEntry } from '../../client/client.js';
 import { currentAddress, go, type Params } from '../parts/address.js';
 import { Snippet } from '../parts/copy.js';
-import { agoText, counted, countText, UNAVAILABLE } from '../parts/format.js';
+import { agoText, bytesText, counted, countText, durationText, UNAVAILABLE } from '../parts/format.js';
 import { searchHref } from '../parts/place.js';
 import { UI_KEY_NAME, useSession } from '../parts/session.js';
 import { Empty, Loaded, Message } from '../parts/states.js';
@@ -96,12 +96,14 @@ function SourceTopics({ source, sought }: { source: Source; sought: string }): V
               {all.length === 0 ? 'It has no topic that you may read.' : `No topic has "${sought}" in its name.`}
             </p>
           ) : (
-            <table class="topics">
+            <table class="topics cards">
               <thead>
                 <tr>
                   <th>Topic</th>
                   <th class="figure">Partitions</th>
                   <th class="figure">Records</th>
+                  <th class="figure">Size</th>
+                  <th class="figure retention">Retention</th>
                   <th class="figure">Newest record</th>
                 </tr>
               </thead>
@@ -148,6 +150,8 @@ function TopicRow({ source, entry, name }: { source: Source; entry: TopicEntry; 
   const { codec } = currentAddress().params;
   const isView = entry.is_view === true;
   const problem = error?.message ?? value?.problem?.detail;
+  // A view's own topic is empty, and its settings say nothing of the records.
+  const stored = isView ? undefined : value;
   const newest = value?.newest_timestamp;
   return (
     <tr ref={row}>
@@ -155,15 +159,44 @@ function TopicRow({ source, entry, name }: { source: Source; entry: TopicEntry; 
         <a href={searchHref(place, { codec })}>{name}</a>
         {isView && ' '}
         {isView && <ViewBadge name={topic} />}
+        {stored?.is_compacted && (
+          <>
+            {' '}
+            <span class="badge" title="The broker drops a key's older records.">
+              compacted
+            </span>
+          </>
+        )}
         {problem && (
           <p class="muted">
             <Message text={problem} />
           </p>
         )}
       </th>
-      <td class="figure">{countText(entry.partition_count)}</td>
-      <td class="figure">{(value ?? error) && !isView && countText(value?.records)}</td>
-      <td class="figure muted">{newest === undefined ? problem && UNAVAILABLE : agoText(newest)}</td>
+      <td class="figure" data-label="Partitions">
+        {countText(entry.partition_count)}
+      </td>
+      <td class="figure" data-label="Records">
+        {(value ?? error) && !isView && countText(value?.records)}
+      </td>
+      <td class="figure" data-label="Size">
+        {stored?.size_bytes !== undefined && bytesText(stored.size_bytes)}
+      </td>
+      <td class="figure" data-label="Retention">
+        {stored && retentionText(stored)}
+      </td>
+      <td class="figure muted" data-label="Newest">
+        {newest === undefined ? problem && UNAVAILABLE : agoText(newest)}
+      </td>
     </tr>
   );
+}
+
+/** Such as "7 days or 50 GB". A limit of -1 is none. */
+function retentionText({ retention_ms: ms, retention_bytes: bytes }: TopicEntry): string | undefined {
+  const limits: string[] = [];
+  if (ms !== undefined && ms >= 0) limits.push(durationText(ms));
+  if (bytes !== undefined && bytes >= 0) limits.push(bytesText(bytes));
+  if (limits.length > 0) return limits.join(' or ');
+  return ms === undefined ? undefined : 'no limit';
 }

@@ -7,13 +7,17 @@ import { appendFileSync, mkdirSync, mkdtempSync, readFileSync, rmSync } from 'no
 import { createRequire } from 'node:module';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import type { Browser, BrowserContextOptions, Locator, Page } from 'playwright-core';
+import type { Browser, BrowserContextOptions, Locator, Page, ViewportSize } from 'playwright-core';
 import { afterAll, afterEach, beforeAll, expect } from 'vitest';
 import { launchBrowser } from '../../support/console/browser.js';
 import { type ServiceProcess, startService } from '../../../bench/service-process.js';
 import { Winnow } from '../../../src/client/client.js';
 import { kafkaBatch, type KafkaRecordInput } from '../../support/kafka/kafka-writer.js';
 import { TEST_SETTINGS } from '../../support/test-settings.js';
+import { layoutFaults } from './layout-faults.js';
+
+export const DESKTOP = { width: 1440, height: 900 };
+export const PHONE = { width: 390, height: 844 };
 
 /** A busy machine can stall a process for seconds. */
 const PATIENCE_MS = 30_000;
@@ -133,15 +137,40 @@ export async function expectAccessible(page: Page): Promise<void> {
   }
 }
 
+/** Runs `look` with the page as large as a desktop's screen, and then as a phone's. */
+async function atEachSize(page: Page, look: (width: number) => Promise<void>): Promise<void> {
+  const before = page.viewportSize()!;
+  for (const size of [DESKTOP, PHONE]) {
+    await resize(page, size);
+    await look(size.width);
+  }
+  await resize(page, before);
+}
+
+async function resize(page: Page, size: ViewportSize): Promise<void> {
+  await page.setViewportSize(size);
+  // The page learns of its size in one frame, and its parts of theirs in the next.
+  await page.evaluate(async () => {
+    for (let frame = 0; frame < 3; frame += 1) await new Promise(requestAnimationFrame);
+  });
+}
+
+/** Fails if text overlaps or is clipped, or the page scrolls sideways. The test goes on, and so reports every screen. */
+export async function expectTidy(page: Page, name: string): Promise<void> {
+  await shoot(page, name);
+  await atEachSize(page, async (width) => {
+    expect.soft(await page.evaluate(layoutFaults), `${name} at ${width} px`).toEqual([]);
+  });
+}
+
 /** If `CONSOLE_SHOTS` names a folder, saves what the page shows there: light and dark, wide and narrow. */
 export async function shoot(page: Page, name: string): Promise<void> {
   const folder = process.env['CONSOLE_SHOTS'];
   if (folder === undefined) return;
-  for (const width of [800, 1280]) {
-    await page.setViewportSize({ width, height: 800 });
+  await atEachSize(page, async (width) => {
     for (const colorScheme of ['dark', 'light'] as const) {
       await page.emulateMedia({ colorScheme });
       await page.screenshot({ path: join(folder, `${name}-${width}-${colorScheme}.png`) });
     }
-  }
+  });
 }

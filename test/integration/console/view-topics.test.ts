@@ -92,3 +92,16 @@ it('says how the base is fetched, what the broker was spared, and why a view has
   await expectAccessible(page);
   await shoot(page, 'view-fallback');
 });
+
+it("finds a view by the name of a consumer group, and says if it can't list the groups", async () => {
+  await stage.winnow.view('asia').create('orders', cel`region == "asia"`);
+  for (const group of ['audit', 'mail', 'Shipping-Labels']) broker.commits.set(group, 'asia');
+  const page = await stage.open('groups', { narrow: 'shipping-labels ' });
+  await expectSoon(() => page.getByRole('rowheader').allInnerTexts()).toEqual([
+    'asia\nview of orders\nread by Shipping-Labels and 2 more',
+  ]);
+  const view = { ...(await stage.winnow.view('asia').status()), groups: [], groups_problem: { detail: 'No reply.' } };
+  await page.route('**/v1/views*', (route) => route.fulfill({ json: { views: [view] } }));
+  await page.reload();
+  await page.getByText("A group's name may not find its view. No reply.").waitFor();
+});

@@ -1,0 +1,155 @@
+/** Chooses the columns of the table from its first records, and shares its width among them. */
+import type { SearchRecord } from '../../client/client.js';
+import { sumOf } from '../parts/format.js';
+import { highlightsIn } from './highlights.js';
+import { typeOf } from './json.js';
+import type { Sought } from './sought.js';
+import { keyPath, pathOf, type ValuePath, valueAt } from './values.js';
+
+export interface Column {
+  /** A path in CEL, or a word such as `Key`. */
+  readonly name: string;
+  /** The user has asked for a `chosen` value. Without any such, the `main` one says most about a record. */
+  readonly kind: 'time' | 'topic' | 'partition' | 'offset' | 'value' | 'main' | 'chosen';
+  /** For a column of values. The key's path depends on the record. */
+  readonly pathIn?: (record: SearchRecord) => ValuePath | undefined;
+  /** The characters that it needs to be of use. */
+  readonly least: number;
+  /** The characters that it takes if there is room. */
+  readonly wanted: number;
+}
+
+/** A `narrow` table leaves the day to the record's panel. A `tiny` one also leaves partition and offset to it. */
+export type TableSize = 'wide' | 'narrow' | 'tiny';
+
+/** More than a screen shows, and few enough to read in a frame. */
+export const SAMPLE_RECORDS = 50;
+
+/** As in records.css: the widest of its fonts, and a cell's padding. */
+const [CHARACTER_PX, PADDING_PX] = [7.3, 16];
+/** A UUID in quotes. A key up to this length is never cut. */
+const ID_LENGTH = 38;
+const [TEXT_LEAST, TEXT_WANTED] = [22, 90];
+const TIME_LENGTHS = { wide: 23, narrow: 13, tiny: 14 };
+
+/** What common loggers and log shippers call these fields. */
+const MESSAGES = ['message', 'msg', 'log', 'body', 'Body', 'Message', 'MESSAGE', 'payload["@m"]', 'short_message'];
+const LEVELS = ['level', 'severity', 'log.level', 'payload["log.level"]', 'levelname', 'severityText', 'Level'];
+const SERVICES = ['service', 'service.name', 'payload["service.name"]', 'service_name', 'app'];
+
+export function sizeOf(widthPx: number): TableSize {
+  if (widthPx < 480) return 'tiny';
+  return widthPx < 900 ? 'narrow' : 'wide';
+}
+
+/** The columns that say where a record is. The lines of a file have only an offset. */
+export function placeColumns(records: readonly SearchRecord[], size: TableSize): Column[] {
+  const isPlaced = records.some(({ time, partition }) => time || partition > 0);
+  const topicLength = records.reduce((most, { topic = '' }) => Math.max(most, topic.length), 0);
+  const digits = String(records.reduce((most, { offset }) => Math.max(most, offset), 0)).length;
+  const columns: Column[] = [];
+  const add = (name: string, kind: Column['kind'], wanted: number, least = wanted): void =>
+    void columns.push({ name, kind, wanted, least: Math.min(least, wanted) });
+  if (isPlaced) add('Time', 'time', TIME_LENGTHS[size]);
+  if (topicLength > 0) add('Topic', 'topic', clamped(topicLength, 5, ID_LENGTH), TEXT_LEAST);
+  if (isPlaced && size !== 'tiny') add('Partition', 'partition', size === 'wide' ? 7 : 4);
+  if (!isPlaced || size !== 'tiny') add('Offset', 'offset', Math.max(digits, 6));
+  return columns;
+}
+
+export function chosenColumns(paths: readonly string[], sample: readonly SearchRecord[]): Column[] {
+  // The buttons in a heading need some room.
+  return paths.map((path) => measured({ name: path, kind: 'chosen', pathIn: fixedPath(path) }, sample, 14));
+}
+
+/** The key, a log's level, service and message, the headers if the match is in them, and the payload. */
+export function usualColumns(sample: readonly SearchRecord[], hasKey: boolean, sought: readonly Sought[]): Column[] {
+  const columns: Column[] = [];
+  const add = (name: string, kind: Column['kind'], path = name): void =>
+    void columns.push(measured({ name, kind, pathIn: fixedPath(path) }, sample));
+  if (hasKey) {
+    const length = Math.min(measured({ name: 'Key', kind: 'value', pathIn: keyPath }, sample).wanted, ID_LENGTH);
+    columns.push({ name: 'Key', kind: 'value', pathIn: keyPath, least: length, wanted: length });
+  }
+  const message = commonField(MESSAGES, sample);
+  if (message !== undefined) {
+    for (const path of [commonField(LEVELS, sample), commonField(SERVICES, sample)]) if (path) add(path, 'value');
+    add(message, 'main');
+  }
+  const headers = pathOf('headers');
+  if (sample.some((record) => highlightsIn(valueAt(record, headers), headers, sought).length > 0))
+    add('Headers', 'value', 'headers');
+  add('Payload', message === undefined ? 'main' : 'value', 'payload');
+  return columns;
+}
+
+/** The first of the paths at which most records have a text or a number. */
+function commonField(paths: readonly string[], sample: readonly SearchRecord[]): string | undefined {
+  return paths.find((text) => {
+    const path = pathOf(text);
+    const values = sample.map((record) => valueAt(record, path));
+    const plain = values.filter((value) => value.kind === 'json' && ['string', 'number'].includes(typeOf(value)));
+    return plain.length > sample.length / 2;
+  });
+}
+
+function fixedPath(text: string): () => ValuePath | undefined {
+  const path = pathOf(text);
+  return () => path;
+}
+
+function measured(
+  column: Required<Pick<Column, 'name' | 'kind' | 'pathIn'>>,
+  sample: readonly SearchRecord[],
+  shortest: number = 6,
+): Column {
+  const lengths = sample.map((record) => {
+    const value = valueAt(record, column.pathIn(record));
+    if (value.kind === 'json') return value.text.length;
+    return value.kind === 'bytes' ? ID_LENGTH : value.kind.length;
+  });
+  // Later records may have one digit more.
+  const wanted = clamped(Math.max(column.name.length, ...lengths) + 1, shortest, TEXT_WANTED);
+  return { ...column, wanted, least: Math.min(wanted, column.kind === 'main' ? ID_LENGTH : TEXT_LEAST) };
+}
+
+/**
+ * Returns each column's pixels. One that the user has set keeps that width, and the others get their least. What is
+ * left goes to them from left to right, up to what they want, and then to the last.
+ */
+export function widthsOf(columns: readonly Column[], totalPx: number, set: ReadonlyMap<string, number>): number[] {
+  const widths = columns.map(({ name, least }) => set.get(name) ?? pixelsOf(least));
+  let spare = Math.max(0, totalPx - sumOf(widths));
+  return columns.map(({ name, wanted }, at) => {
+    const width = widths[at]!;
+    if (set.has(name)) return width;
+    const more = at === columns.length - 1 ? spare : Math.min(spare, pixelsOf(wanted) - width);
+    spare -= more;
+    return width + more;
+  });
+}
+
+/** The same if the last column has a line of its own. The others share one, and the longest of them are cut. */
+export function stackedWidthsOf(columns: readonly Column[], totalPx: number): number[] {
+  const [first = 0, ...others] = columns.slice(0, -1).map(({ wanted }) => pixelsOf(wanted));
+  let spare = totalPx - first;
+  let widest = spare;
+  for (const [at, width] of others.toSorted((a, b) => a - b).entries()) {
+    widest = Math.min(width, Math.floor(spare / (others.length - at)));
+    spare -= widest;
+  }
+  return [first, ...others.map((width) => Math.min(width, widest)), totalPx];
+}
+
+function pixelsOf(characters: number): number {
+  return Math.ceil(characters * CHARACTER_PX) + PADDING_PX;
+}
+
+/** The characters that a cell shows between two signs of omission. */
+export function roomIn(widthPx: number): number {
+  return Math.floor((widthPx - PADDING_PX) / CHARACTER_PX) - 2;
+}
+
+function clamped(length: number, least: number, most: number): number {
+  return Math.max(least, Math.min(length, most));
+}

@@ -1,0 +1,102 @@
+/** Finds where the text of a value has what a filter looks for. */
+import { jsonOf, type JsonStep, jsonTokensOf, type JsonType, typeOf } from './json.js';
+import type { Sought, Span } from './sought.js';
+import type { ShownValue, ValuePath } from './values.js';
+
+export interface Highlight extends Span {
+  /** Where the member that it lies in begins. An excerpt reads best from there. */
+  readonly memberAt: number;
+}
+
+/** A value can have megabytes. This much of it is read within a frame. */
+const READ_LENGTH_MAX = 65_536;
+/** Each is an element of the page, and a search for one letter finds thousands. */
+const HIGHLIGHTS_MAX = 500;
+
+/** They come in the order of the text, and don't overlap. `path` is where the record has the value. */
+export function highlightsIn(value: ShownValue, path: ValuePath | undefined, sought: readonly Sought[]): Highlight[] {
+  if (sought.length === 0 || path === undefined || !('text' in value) || value.text === undefined) return [];
+  const text = value.text.slice(0, READ_LENGTH_MAX);
+  const scalars: Iterable<Scalar> =
+    value.kind === 'json'
+      ? scalarsOf(text, path.steps)
+      : [{ value: text, type: 'string', steps: path.steps, memberAt: 0, placeOf: (index) => index }];
+  const found: Highlight[] = [];
+  for (const { value: plain, type, steps, memberAt, placeOf } of scalars) {
+    const spans = sought.flatMap((one) => (looksAt(one, path.owner, steps) ? one.findIn(plain, type) : []));
+    for (const span of spans.toSorted((a, b) => a.from - b.from)) {
+      const from = Math.max(placeOf(span.from), found.at(-1)?.to ?? 0);
+      const to = placeOf(span.to);
+      if (from < to) found.push({ from, to, memberAt });
+      if (found.length === HIGHLIGHTS_MAX) return found;
+    }
+  }
+  return found;
+}
+
+function looksAt({ path, isElement = false }: Sought, owner: string, steps: readonly JsonStep[]): boolean {
+  // `search` reads neither a record's place nor the number that its key stands for.
+  if (path === undefined) return ['payload', 'headers', 'record.key', 'decoded(record.key)'].includes(owner);
+  if (path.owner !== owner || steps.length !== path.steps.length + Number(isElement)) return false;
+  return path.steps.every((step, at) => step === steps[at]) && (!isElement || typeof steps.at(-1) === 'number');
+}
+
+interface Scalar {
+  readonly value: string;
+  readonly type: JsonType;
+  /** Valid until the next scalar is asked for. */
+  readonly steps: readonly JsonStep[];
+  readonly memberAt: number;
+  /** Turns an index of `value` into one of the whole text. */
+  readonly placeOf: (index: number) => number;
+}
+
+function* scalarsOf(json: string, outer: readonly JsonStep[]): Generator<Scalar> {
+  const steps = [...outer];
+  let isName = false;
+  let memberAt = 0;
+  let end = 0;
+  for (const token of jsonTokensOf(json)) {
+    const start = end;
+    end += token.length;
+    if (token === '{' || token === '[') {
+      isName = token === '{';
+      steps.push(isName ? '' : 0);
+    } else if (token === '}' || token === ']') {
+      steps.pop();
+    } else if (token === ',') {
+      const step = steps.pop()!;
+      isName = typeof step === 'string';
+      steps.push(typeof step === 'string' ? step : step + 1);
+    } else if (isName && token.startsWith('"')) {
+      steps[steps.length - 1] = unquoted(token, start).value;
+      memberAt = start;
+      isName = false;
+    } else if (token.startsWith('"')) {
+      yield { ...unquoted(token, start), type: 'string', steps, memberAt };
+    } else if (/^[\w-]/.test(token)) {
+      yield { value: token, type: typeOf(jsonOf(token)), steps, memberAt, placeOf: (index) => start + index };
+    }
+  }
+}
+
+/** One UTF-16 unit of a JSON string, as it is written. */
+const UNIT = /[^"\\]|\\u[\dA-Fa-f]{4}|\\["\\/bfnrt]/gy;
+
+/** Also reads a string that is cut off, even within an escape. */
+function unquoted(token: string, start: number): Pick<Scalar, 'value' | 'placeOf'> {
+  if (!token.includes('\\')) return { value: token.replaceAll('"', ''), placeOf: (index) => start + 1 + index };
+  const units: readonly string[] = token.slice(1).match(UNIT) ?? [];
+  const places = [start + 1];
+  for (const unit of units) places.push(places.at(-1)! + unit.length);
+  return { value: JSON.parse(`"${units.join('')}"`) as string, placeOf: (index) => places[index]! };
+}
+
+/** Returns where to begin a text of which `room` characters are seen, so that its first highlight is among them. */
+export function excerptStart([first]: readonly Highlight[], room: number): number {
+  if (first === undefined || first.to <= room) return 0;
+  if (first.to - first.memberAt <= room) return first.memberAt;
+  const spare = Math.max(0, room - (first.to - first.from));
+  // The sign that stands for the start would save nothing in place of a quote.
+  return first.from <= 1 ? 0 : first.from - Math.floor(spare / 3);
+}
