@@ -57,5 +57,5 @@ export function matchesParts(parts: Parts, text: string): boolean {
 
 /** True if one of the patterns matches `head`, with whatever tail. */
 export function isHeadGranted(patterns: readonly GrantPattern[], head: string): boolean {
-  return patterns.some((pattern) => matches(pattern.head, head));
+  return patterns.some((pattern) => matchesParts(pattern.head, head));
 }
