@@ -1,7 +1,7 @@
 /**
- * Wraps the program of a scan that belongs to a search (`search/`). It rejects the records outside the search's times,
- * inverts the verdicts on the others if asked to, and notes the times of all. Other scans don't run through it, so they
- * pay nothing for that.
+ * Wraps the program of a scan that belongs to a search (`search/`). It rejects the records outside the search's times
+ * or offsets, inverts the verdicts on the others if asked to, and notes the times of all. Other scans don't run through
+ * it, so they pay nothing for that.
  */
 import { Histogram } from '../core/histogram.js';
 import type { FrameTable, Prefilter } from '../core/kernel.js';
@@ -9,7 +9,9 @@ import { FAULT, type Outcome, REJECTED, SELECTED, verdictOf } from '../core/reco
 import { latenessOf, type TimeOrder } from '../core/time-order.js';
 import type { Program } from '../filter/engine/program.js';
 import type { LogEntry } from '../filter/engine/record.js';
+import type { FrameFormat } from '../segment/formats.js';
 import type { CompiledFilterEntry } from './compile/compile.js';
+import { KeyCollector, OffsetMask } from './latest.js';
 import type { SearchSpec } from './plan/spec.js';
 import { type ExaminedTimes, RUN_RECORDS } from './task.js';
 
@@ -25,6 +27,8 @@ export class SearchProgram implements Program {
   readonly #sinceUs: number;
   readonly #untilUs: number;
   readonly #histogram: Histogram | undefined;
+  readonly #keys: KeyCollector | undefined;
+  readonly #mask: OffsetMask | undefined;
   /** True if a record from `sinceUs` on changes nothing but its run. */
   readonly #needsOnlyRuns: boolean;
   readonly #order: TimeOrder = { lowestUs: Infinity, highestUs: 0, lateUs: 0, lastOlder: -1 };
@@ -35,14 +39,18 @@ export class SearchProgram implements Program {
   /** The current record. It is noted only once the scan is past it, because a record that stops a page isn't counted. */
   readonly #record = { offset: Infinity, timeUs: 0, matched: 0, isCandidate: false };
 
-  constructor(program: Program, { isInverted, bucketUs, sinceUs = 0, untilUs = Infinity, readsOnlyTimes }: SearchSpec) {
+  constructor(program: Program, spec: SearchSpec, format: FrameFormat) {
+    const { isInverted, bucketUs, sinceUs = 0, untilUs = Infinity, readsOnlyTimes, readsOnlyKeys, onlyOffsets } = spec;
     this.#program = program;
     this.#isInverted = isInverted;
     this.#readsOnlyTimes = readsOnlyTimes === true;
     this.#sinceUs = sinceUs;
     this.#untilUs = untilUs;
     this.#histogram = bucketUs === undefined ? undefined : new Histogram(bucketUs);
-    this.#needsOnlyRuns = bucketUs === undefined && untilUs === Infinity && !this.#readsOnlyTimes;
+    this.#keys = readsOnlyKeys === true ? new KeyCollector(format) : undefined;
+    this.#mask = onlyOffsets && new OffsetMask(onlyOffsets);
+    this.#needsOnlyRuns =
+      bucketUs === undefined && untilUs === Infinity && !this.#readsOnlyTimes && onlyOffsets === undefined;
   }
 
   /** Returns the filter with policies that stop at no record. */
@@ -67,9 +75,8 @@ export class SearchProgram implements Program {
     return Math.min(this.#program.unvalidated, this.#judged);
   }
 
-  /** An inverted search delivers the records that a prefilter would rule out, so it needs their bytes. */
   prefilterFor(): Prefilter | null {
-    return this.#program.prefilterFor(this.#isInverted || this.#readsOnlyTimes ? [] : undefined);
+    return this.#program.prefilterFor(this.#needsEveryRecord || this.#readsOnlyTimes ? [] : undefined);
   }
 
   setActive(filter: number, isActive: boolean): void {
@@ -90,7 +97,10 @@ export class SearchProgram implements Program {
     record.offset = entry!.offset;
     record.timeUs = entry!.timestampHigh * 2 ** 32 + entry!.timestampLow;
     this.#judged = this.#isInside() ? 1 : 0;
-    if (this.#judged > 0) this.#program.begin(bytes, payloadStart, payloadEnd, headersStart, headersEnd, marks, entry);
+    if (this.#judged === 0) return;
+    this.#keys?.add(bytes, headersStart, headersEnd, marks ?? 0, record.offset);
+    if (this.#keys !== undefined || this.#mask?.has(record.offset) === false) this.#judged = 0;
+    else this.#program.begin(bytes, payloadStart, payloadEnd, headersStart, headersEnd, marks, entry);
   }
 
   select(): number {
@@ -122,12 +132,24 @@ export class SearchProgram implements Program {
   /** Call it once, at the end of the slice. The scan goes on at `nextOffset`. */
   timesBelow(nextOffset: number): ExaminedTimes {
     if (this.#record.offset < nextOffset) this.#note();
-    return { runs: this.#runs, histogram: this.#histogram?.counts(), outside: this.#outside, order: this.#order };
+    return {
+      runs: this.#runs,
+      histogram: this.#histogram?.counts(),
+      outside: this.#outside,
+      order: this.#order,
+      ...(this.#keys && { keys: this.#keys.finish() }),
+      ...(this.#mask && { offsetsMet: this.#mask.met }),
+    };
+  }
+
+  /** True if it needs the bytes of records that the filter would rule out. */
+  get #needsEveryRecord(): boolean {
+    return this.#isInverted || this.#keys !== undefined;
   }
 
   #rejectedRows(frames: FrameTable, bytes: Uint8Array, from: number, end: number): number {
     if (this.#readsOnlyTimes) return end - from;
-    return this.#isInverted ? 0 : this.#program.skipRejected(frames, bytes, from, end);
+    return this.#needsEveryRecord ? 0 : this.#program.skipRejected(frames, bytes, from, end);
   }
 
   /** True if the filter is to judge the current record. One without a time has only its offset to place it. */
@@ -173,6 +195,7 @@ export class SearchProgram implements Program {
   #note(): void {
     const { timeUs, matched } = this.#record;
     this.#record.matched = 0;
+    this.#mask?.pass(this.#record.offset);
     const run = this.#runWithRoom();
     run.records += 1;
     if (timeUs < run.lowestUs) run.lowestUs = timeUs;

@@ -236,7 +236,7 @@ export class SliceRunner {
     const inner = explainer?.program(scan, this.cursor) ?? scan.program;
     inner.topic = spec.topic;
     inner.partition = spec.partitionId;
-    const searching = spec.search && new SearchProgram(inner, spec.search);
+    const searching = spec.search && new SearchProgram(inner, spec.search, frameFormat);
     const program = searching ?? inner;
     const treatment = searching ?? explainer;
     const entries = treatment === undefined ? scan.entries : scan.entries.map((entry) => treatment.entry(entry));

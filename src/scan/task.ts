@@ -34,6 +34,7 @@ import type { Warning } from '../wire/warnings.js';
 import type { ReaderPlace } from '../core/same-log.js';
 import type { CountedRows, CountedRun, DeliveredRecord, PlainPage } from './pages/plain-page.js';
 import type { SchemaSpec, RowField, RowSpec, FilterTextSpec } from './plan/spec.js';
+import type { SliceKeys } from './latest.js';
 import type { FetchJob } from './fetch/fetch-task.js';
 import type { TrialFound, TrialTerms } from './trial/trial-task.js';
 
@@ -228,6 +229,10 @@ export interface ExaminedTimes {
   readonly outside: number;
   /** It is kept only if the search has `until`. */
   readonly order: TimeOrder;
+  /** With `readsOnlyKeys`: the keys of those within the search's times. */
+  readonly keys?: SliceKeys;
+  /** How many of `onlyOffsets` were among them. */
+  readonly offsetsMet?: number;
 }
 
 export interface SliceReply {

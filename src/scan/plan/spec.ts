@@ -150,6 +150,10 @@ export interface SearchSpec {
   readonly untilUs?: number | undefined;
   /** True if all records are rejected that way, because only their times are wanted. */
   readonly readsOnlyTimes?: boolean;
+  /** The same if only their keys are wanted. */
+  readonly readsOnlyKeys?: boolean;
+  /** Records at other offsets are rejected that way too. These are the bytes of ascending doubles. */
+  readonly onlyOffsets?: Uint8Array | undefined;
 }
 
 export interface ScanSpec extends FilterSetSpec {

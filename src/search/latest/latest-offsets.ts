@@ -1,0 +1,53 @@
+/** The offsets of a partition's latest records, as the windows of a search use them. */
+import { bytesDigest } from '../../core/digest.js';
+import { type Problem, Refusal } from '../../core/error-codes.js';
+
+/** In hex digits. 80 bits keep a continuation short, and still tell any two lists apart. */
+const DIGEST_LENGTH = 20;
+
+export const RECORDS_REMOVED: Problem = {
+  code: 'source_changed',
+  detail: 'Compaction or retention removed records while the latest of each key were read. Start a new search.',
+};
+
+export class LatestOffsets {
+  /** Stands for the offsets in a continuation. */
+  readonly digest: string;
+  readonly #offsets: Float64Array;
+
+  /** They must ascend. */
+  constructor(offsets: Float64Array) {
+    this.#offsets = offsets;
+    this.digest = bytesDigest('winnow.latest', [bytesOf(offsets)]).slice(0, DIGEST_LENGTH);
+  }
+
+  get bytes(): number {
+    return this.#offsets.byteLength;
+  }
+
+  /** Returns `SearchSpec.onlyOffsets` for a scan that examines at most so many `records`. */
+  maskFrom(offset: number, records: number): Uint8Array {
+    const first = this.#countBelow(offset);
+    return bytesOf(this.#offsets.subarray(first, first + records));
+  }
+
+  /** Throws unless a scan of `from`…`to` has `met` all that lie there. A key would otherwise be lost without a word. */
+  confirm(from: number, to: number, met: number): void {
+    if (met !== this.#countBelow(to) - this.#countBelow(from)) throw new Refusal(RECORDS_REMOVED);
+  }
+
+  #countBelow(offset: number): number {
+    let low = 0;
+    let high = this.#offsets.length;
+    while (low < high) {
+      const middle = (low + high) >>> 1;
+      if (this.#offsets[middle]! < offset) low = middle + 1;
+      else high = middle;
+    }
+    return low;
+  }
+}
+
+function bytesOf({ buffer, byteOffset, byteLength }: Float64Array): Uint8Array {
+  return new Uint8Array(buffer, byteOffset, byteLength);
+}

@@ -1,0 +1,42 @@
+/** The memory that all searches for latest records share. */
+import { refuse } from '../../core/error-codes.js';
+
+const MIB = 1024 * 1024;
+
+/** Enough for a partition with 3 million UUIDs as keys, or for 25 million keys in many partitions. */
+const KEYS_BYTES_MAX = 256 * MIB;
+
+export interface KeyMemory {
+  bytesMax: number;
+  usedBytes: number;
+}
+
+export const PROCESS_KEY_MEMORY: KeyMemory = { bytesMax: KEYS_BYTES_MAX, usedBytes: 0 };
+
+/** What one search has taken of it. */
+export class KeyAccount {
+  readonly #memory: KeyMemory;
+  #bytes = 0;
+
+  constructor(memory: KeyMemory) {
+    this.#memory = memory;
+  }
+
+  /** Call it before allocating. It refuses what doesn't fit. */
+  take(bytes: number): void {
+    const { bytesMax, usedBytes } = this.#memory;
+    if (this.#bytes + bytes > bytesMax) {
+      const detail = `The keys need more than ${bytesMax / MIB} MiB, so their latest records can't be found. Search fewer partitions, or a shorter time range.`;
+      refuse('too_large', detail, { field: '/latest', limit: bytesMax });
+    }
+    if (usedBytes + bytes > bytesMax)
+      refuse('capacity_exhausted', 'Other searches for latest records hold the memory for keys. Try again later.');
+    this.#bytes += bytes;
+    this.#memory.usedBytes += bytes;
+  }
+
+  giveBack(bytes: number = this.#bytes): void {
+    this.#bytes -= bytes;
+    this.#memory.usedBytes -= bytes;
+  }
+}
