@@ -11,7 +11,7 @@ export interface UserTime {
 
 const UNIT_MS: Readonly<Record<string, number>> = { s: 1000, m: 60_000, h: 3_600_000, d: 86_400_000, w: 604_800_000 };
 
-const AGO = /^(now|(\d{1,9}[smhdw])+)$/;
+const DURATION = /^(\d{1,9}[smhdw])+$/;
 
 /** From 1973 to 2286. With fewer digits it may be seconds, a year or a date without dashes. */
 const EPOCH_MS = /^\d{12,13}$/;
@@ -22,14 +22,20 @@ const DATE = /^(\d{4}-\d\d-\d\d)(?:$|[T ](?=\d))/i;
 const TIME_OF_DAY =
   /^([01]?\d|2[0-3]):([0-5]\d)(?::([0-5]\d)(?:\.(\d{1,6})0{0,3})?)?(Z|([+-])([01]\d|2[0-3])(?::?([0-5]\d))?)?$/i;
 
+/** Reads a length of time, such as `1h30m`. */
+export function readDurationMs(text: string): number | undefined {
+  if (!DURATION.test(text)) return undefined;
+  const parts = [...text.matchAll(/(\d+)(.)/g)];
+  return parts.reduce((sum, [, count, unit]) => sum + Number(count) * UNIT_MS[unit!]!, 0);
+}
+
 /**
  * Reads `now`, how long ago (`1h30m`), milliseconds since 1970, a date, a time of day, or a date with a time. A date
  * alone is the start of that day. Returns undefined for anything else, and for a time before 1970.
  */
 export function readUserTime(text: string, nowMs: number): UserTime | undefined {
-  if (AGO.test(text)) {
-    const parts = [...text.matchAll(/(\d+)(.)/g)];
-    const agoMs = parts.reduce((sum, [, count, unit]) => sum + Number(count) * UNIT_MS[unit!]!, 0);
+  const agoMs = text === 'now' ? 0 : readDurationMs(text);
+  if (agoMs !== undefined) {
     return { us: BigInt(Math.max(Math.floor(nowMs) - agoMs, 0)) * 1000n, hasZone: true, hasDay: true };
   }
   if (EPOCH_MS.test(text)) return { us: BigInt(text) * 1000n, hasZone: true, hasDay: true };

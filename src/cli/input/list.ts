@@ -6,6 +6,7 @@ import { hasStreams, type RemoteSettings } from '../../config/remote-url.js';
 import { refuse } from '../../core/error-codes.js';
 import type { StoreLayout, StoreRoot } from '../../core/store-root.js';
 import type { PartitionPlace, ScanQuery } from '../../scan/plan/query.js';
+import type { TopicChoice } from '../../search/query.js';
 import type { SearchedLog } from '../../search/ranges.js';
 import { recognisedLayout } from '../../source/files/store-layout.js';
 import { cliAsker, type LocalEngine } from '../local-engine.js';
@@ -30,7 +31,12 @@ export interface TopicInput {
   readonly kind: 'topic';
   readonly name: string;
   readonly log: SearchedLog;
+  /** Set once the address has turned out to name several topics. */
+  readonly topics?: TopicChoice;
 }
+
+/** The topic of an address that names none. */
+export const NO_TOPIC = '';
 
 /** The store of the temporary folder. */
 export const SPOOL_STORE = 'spool';
@@ -57,13 +63,13 @@ export class InputList {
   private readonly output = fstatSync(1);
   private readonly storeNames = new Map<string, string>();
 
-  /** Without arguments, the input is standard input. */
-  constructor(names: readonly string[]) {
+  /** Without arguments, the input is standard input. With `takesBrokers`, an address needs no topic. */
+  constructor(names: readonly string[], { takesBrokers = false }: { takesBrokers?: boolean } = {}) {
     this.namesInputs = names.length > 1;
     if (statSync(tmpdir(), { throwIfNoEntry: false })) this.stores[SPOOL_STORE] = { folder: tmpdir() };
     for (const name of names.length === 0 ? ['-'] : names) {
       const broker = brokerOf(name, this.inputs.length);
-      if (broker !== undefined) this.addBroker(broker);
+      if (broker !== undefined) this.addBroker(takesBrokers ? { ...broker, topic: broker.topic ?? NO_TOPIC } : broker);
       else if (name === '-') this.inputs.push({ kind: 'pipe', name: '(standard input)', path: name });
       else this.attempt(name, () => this.addNamed(name));
     }

@@ -1,7 +1,8 @@
 /** Times on the command line, and the `--until` option of `scan` and `grep`. */
-import { type Command, Option } from 'commander';
+import { type Command, InvalidArgumentError, Option } from 'commander';
 import { refuse } from '../../core/error-codes.js';
-import { readUserTime } from '../../core/time-text.js';
+import { readDurationMs, readUserTime } from '../../core/time-text.js';
+import { EVERY_MS_MAX } from '../../scan/count/limits.js';
 import { addOptions } from '../help.js';
 
 export interface UntilArgument {
@@ -13,6 +14,15 @@ const OTHER_UNITS: Readonly<Record<number, string>> = { 10: 'seconds', 16: 'micr
 
 export function untilOption(command: Command, help = 'stop before the first record of this time or later'): Command {
   return addOptions(command, 'topics', [new Option('--until <time>', help)]);
+}
+
+/** Reads the argument of `--every`. */
+export function intervalMsOf(text: string): number {
+  const ms = readDurationMs(text) ?? 0;
+  if (ms > 0 && ms <= EVERY_MS_MAX) return ms;
+  throw new InvalidArgumentError(
+    `Give a length such as 30s, 5m, 1h30m, 1d or 1w, of at most ${EVERY_MS_MAX / readDurationMs('1d')!}d.`,
+  );
 }
 
 /** Returns microseconds as decimal text. */

@@ -61,6 +61,9 @@ export const REASON_NAMES = [
 /** The names that replies and metrics can show, each once. */
 export const SHOWN_REASONS = [...REASON_NAMES.slice(FOREIGN_CODEC, SCHEMA_PENDING), ...REASON_NAMES.slice(PACKED)];
 
+/** Why a search for each key's latest record leaves one out. No filter gives this reason. */
+export const NO_KEY = 'no_key';
+
 /** The header in which a view of faults gives the name of the reason. */
 export const FAULT_HEADER = 'winnow.fault';
 

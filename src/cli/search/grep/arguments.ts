@@ -11,6 +11,9 @@ export interface GrepArguments extends InputArguments, FilterArguments, UntilArg
   readonly newest?: boolean;
   readonly select?: string;
   readonly countBy?: string;
+  /** In milliseconds. */
+  readonly every?: number;
+  readonly latest?: boolean;
   readonly csv?: boolean;
   readonly quiet?: boolean;
   /** False with `--no-messages`. */

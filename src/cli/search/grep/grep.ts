@@ -6,7 +6,7 @@ import { addOptions } from '../../help.js';
 import { joinLists, optionFlags } from '../../option-flags.js';
 import type { GrepArguments } from './arguments.js';
 import { inputOptions, segmentOptions } from '../../input/segment-argument.js';
-import { untilOption } from '../time-options.js';
+import { intervalMsOf, untilOption } from '../time-options.js';
 
 /** The options that print something else than the record, and those that print something before it. */
 const OUTPUTS = ['json', 'count', 'filesWithMatches'];
@@ -32,14 +32,18 @@ Examples with topics:
   winnow grep 'customer.id == 42' kafka://localhost:9092/orders --newest -m 1
   winnow grep -F cust-42 kafka://localhost:9092/orders --since 2d
   winnow grep true kafka://localhost:9092/orders --count-by status
+  winnow grep -F ORD-1042 kafka://localhost:9092   # all topics, merged by time
+  winnow grep -cF ORD-1042 'kafka://localhost:9092/orders,pay*'   # a count for each topic
+  winnow grep 'level == "ERROR"' kafka://localhost:9092/logs --count-by service --every 1h
+  winnow grep true kafka://localhost:9092/customers --latest --count-by tier   # each key once
   winnow grep true kafka://localhost:9092/orders --since now --follow
   winnow grep true iggy://USER:PASSWORD@localhost:8090/shop/orders -m 5
 
-Expressions and paths may also name record.key, record.time, record.partition, record.offset
-and headers.NAME. --hash takes its secret from WINNOW_VIEWS_HASH_SECRET.
+Expressions and paths may also name record.key, record.time, record.topic, record.partition,
+record.offset and headers.NAME. --hash takes its secret from WINNOW_VIEWS_HASH_SECRET.
 
-Exit code: 0 if a record was selected, 1 if none was, 2 if a record, file or partition couldn't be read,
-or if times out of order may hide a match.`;
+Exit code: 0 if a record was selected, 1 if none was, 2 if a record, file, topic or partition couldn't
+be read, or if times out of order may hide a match.`;
 
 /** Adds the command to the program. */
 export function register(program: Command): void {
@@ -50,12 +54,12 @@ export function register(program: Command): void {
     .argument('<expression>', `a condition in CEL, such as 'mode == "safe" && severity >= 2'; true selects all`)
     .argument(
       '[files...]',
-      'JSON in any layout, text, Avro, Kafka or Iggy files (also gzip, zstd), folders, kafka://HOST:PORT/TOPIC[/PARTITION] (kafkas:// for TLS), iggy://USER:PASSWORD@HOST:PORT/STREAM/TOPIC[/PARTITION]; default: standard input',
+      'JSON in any layout, text, Avro, Kafka or Iggy files (also gzip, zstd), folders, kafka://HOST:PORT/TOPIC[/PARTITION] (kafkas:// for TLS), iggy://USER:PASSWORD@HOST:PORT/STREAM/TOPIC[/PARTITION]; TOPIC may be a list such as a,b*, or be left out for all; default: standard input',
     )
     .option('-F, --fixed-strings', 'the first argument is text, to find in any value, key or header')
     .option('-i, --ignore-case', 'with -F: ignore letter case')
     .option('-v, --invert-match', "select the records that don't match, also those that lack the field")
-    .option('-m, --max-count <count>', 'stop reading a file or topic after this many matches')
+    .option('-m, --max-count <count>', 'stop reading a file or address after this many matches')
     .addOption(
       new Option('-c, --count', 'print only the number of matches in each file or topic').conflicts(['json', 'follow']),
     )
@@ -70,22 +74,36 @@ export function register(program: Command): void {
     )
       .argParser(joinLists)
       .conflicts([...OUTPUTS, ...PREFIXES, 'select', 'follow']),
-    new Option('--csv', 'with --select or --count-by: print a table with a header row').conflicts(PREFIXES),
+    new Option(
+      '--every <interval>',
+      'count the matches in each interval of their time, such as 30s, 5m, 1h or 1d (UTC)',
+    )
+      .argParser(intervalMsOf)
+      .conflicts([...OUTPUTS, ...PREFIXES, 'select', 'follow']),
+    new Option('--csv', 'with --select, --count-by or --every: print a table with a header row').conflicts(PREFIXES),
     new Option('--json', 'print objects with the place, time, key and headers of each record, and its payload'),
     new Option('--raw', 'with --json: add the bytes of each key and payload, in base64'),
     new Option('-l, --files-with-matches', 'print only the names of inputs with a match').conflicts(['json', 'count']),
-    new Option('-H, --with-filename', 'print the name of the input before each record'),
+    new Option('-H, --with-filename', 'print the name of the input or topic before each record'),
     new Option(
       '-n, --line-number',
       "print the line number, the offset, or a topic's PARTITION:OFFSET before each record",
     ),
-    new Option('-q, --quiet', 'print nothing, and exit with 0 at the first match').conflicts(['select', 'countBy']),
+    new Option('-q, --quiet', 'print nothing, and exit with 0 at the first match').conflicts([
+      'select',
+      'countBy',
+      'every',
+    ]),
     new Option('--color <when>', 'auto: on a terminal, unless NO_COLOR is set')
       .choices(['auto', 'always', 'never'])
       .default('auto'),
   ]);
   optionFlags(command, ({ heading }) => heading === 'hiding');
   addOptions(command, 'topics', [
+    new Option(
+      '--latest',
+      "search only the last record of each key, so that old states and deleted keys don't match",
+    ).conflicts('follow'),
     new Option('--newest', 'read backwards, so the newest match is first').conflicts('follow'),
     new Option(
       '--since <time>',

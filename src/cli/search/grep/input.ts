@@ -1,27 +1,26 @@
 /** Searches one input of `winnow grep`: prints its matches, and reports what can't be read. */
-import { type Problem, problemOf, Refusal, refuse } from '../../../core/error-codes.js';
+import { problemOf, Refusal, refuse } from '../../../core/error-codes.js';
 import { hidesFields } from '../../../core/options/filter-options.js';
-import { brokenOf, type NamedFault, schemaMembers } from '../../../core/record/fault-advice.js';
-import { wasNotLookedUp } from '../../../core/record/not-looked-up.js';
+import { type NamedFault, schemaMembers } from '../../../core/record/fault-advice.js';
 import { REASON_NAMES } from '../../../core/record/verdict.js';
 import type { CountedRun } from '../../../scan/pages/plain-page.js';
 import type { RowSpec } from '../../../scan/plan/spec.js';
-import type { SearchEnd, SearchProblem, SearchQuery } from '../../../search/query.js';
-import type { LeftOut } from '../../../wire/page.js';
-import { addLeftOut, type Adviser, HIDING_CODECS, leftOutLines, schemaText, tornText } from '../../faults.js';
+import type { SearchEnd, SearchQuery, SearchStatus } from '../../../search/query.js';
+import { type Adviser, HIDING_CODECS, schemaText, tornText } from '../../faults.js';
 import { transactionNotes, unsealedHints } from '../../input/file-hints.js';
 import { bytesFrom, tracked } from '../../input/bytes.js';
 import { withDockerLines } from '../../input/docker.js';
 import { refuseEach } from '../../input/each-path.js';
-import { documentAdvice } from '../../input/inner-list.js';
+import { SAMPLE_RECORDS_MAX } from '../../input/limits.js';
 import { type LineChunk, type LineChunks, lineChunks } from '../../input/lines.js';
 import { type Input, logOf, type InputPlace, type TopicInput } from '../../input/list.js';
 import { type InputReader, type PlainFile, readInput } from '../../input/open.js';
 import { troubleText } from '../../input/trouble.js';
-import { figure, partitionsText } from '../../terminal-text.js';
+import { compactionHint, originOfTopic } from './addresses.js';
 import type { Columns } from './columns.js';
 import type { GrepPrinter } from './print.js';
 import { forEveryRecord, timeAdvice } from './question.js';
+import { InputReport } from './report.js';
 import { type GrepResult, type GrepMatch, foundOf, type GrepLog, refuseEarly } from './search.js';
 import { missingComma } from './slips.js';
 import { mayReadSpans, grepSpans, type SpanRun } from './spans.js';
@@ -43,55 +42,53 @@ export interface GrepRun extends SpanRun {
   readonly rewrittenSample: WhySample | undefined;
   readonly advise: Adviser;
   readonly outcome: Record<'hasTrouble' | 'isCutShort' | 'isHeldBack' | 'hasMetLimit' | 'hasToldOfRegistry', boolean>;
+  /** What to say once the result is printed. */
+  readonly lastNotes: Set<string>;
+  readonly hasOneInput: boolean;
   stopAll(): void;
 }
-
-/** The bad records of one input that get a message each. More would bury the matches. */
-const BAD_LISTED_MAX = 20;
 
 const NO_WAY_BACK =
   '--newest needs a Kafka or Iggy log, and this input can only be read from its start. ' +
   'For its last matches, leave out --newest and -m, and add | tail -n 20.';
 
+const NO_KEYS = '--latest needs the keys of a Kafka log, and this input has none.';
+
+const NO_TIMES = '--every needs the times of a Kafka or Iggy log, and this input has none.';
+
+/** The topics of an address that give records for hints. Each takes a search of its own. */
+const SAMPLED_TOPICS_MAX = 100;
+
 const IF_VIEW = " If this is a view, give the address of Winnow's Kafka listener.";
-
-const ONLY_SAMPLED = 'Not all records were validated. To see what is wrong with each, give --validate all.';
-
-/** What a search couldn't read, apart from single records. */
-type Gap = Exclude<SearchProblem, { reason: string }>;
 
 export class InputGrep implements InputReader {
   readonly stop = new AbortController();
   readonly question: InputReader['question'];
   private readonly run: GrepRun;
   private readonly input: Input | TopicInput;
+  /** Set if the input is an address of several topics. */
+  private readonly topics: SearchQuery['topics'];
+  private readonly report: InputReport;
+  private readonly topicReports = new Map<string, InputReport>();
+  /** The matches after which the input ends. */
+  private readonly limit: number;
   /** True if no message may come from a stored record. */
   private readonly hidesFields: boolean;
   private selected = 0;
   /** As of a search's latest progress: the matches that were selected, and those that waited for their turn. */
   private found = 0;
-  private bad = 0;
-  private listed = 0;
-  /** True if validation found a broken record that can't match. Under `--fast` that is no bad record. */
-  private hasSampledBroken = false;
-  private readonly leftOut: LeftOut = {};
-  /** For each reason, the fault that the advice is about. */
-  private readonly examples = new Map<string, NamedFault>();
-  /** The records whose schemas were not looked up. */
-  private unasked: { readonly first: Extract<GrepMatch, { record: unknown }>; count: number } | undefined;
   private isOpen = false;
-  /** The partitions of which it has said that an open transaction hides records. */
-  private readonly heldBack = new Set<number>();
-  /** Set while the text seems to be of another kind, such as CSV. One message then stands for all its bad lines. */
-  private otherKind: string | undefined;
-  /** The advice for a record that is too large because it holds the records. */
-  private eachAdvice: string | undefined;
   /** The chunks that are being judged or printed, in order. */
   private readonly printing: Promise<void>[] = [];
 
   constructor(run: GrepRun, input: Input | TopicInput) {
     this.run = run;
     this.input = input;
+    this.topics = input.kind === 'topic' ? input.topics : undefined;
+    this.report = new InputReport(run, { name: input.name, file: input.name, hasPartitions: input.kind === 'topic' });
+    const { filesWithMatches = false, quiet = false } = run.options;
+    // The first match names only one of the topics.
+    this.limit = this.topics !== undefined && filesWithMatches && !quiet ? Infinity : run.limit;
     this.hidesFields = hidesFields(run.question.filter);
     const printed = run.columns?.root ?? (this.hidesFields ? 'objects' : undefined);
     this.question = { filter: run.payloads.filter, limits: run.payloads.limits, printed };
@@ -104,7 +101,7 @@ export class InputGrep implements InputReader {
 
   async read(): Promise<void> {
     const { input, stop } = this;
-    const { options, printer, limit } = this.run;
+    const { options, limit } = this.run;
     if (stop.signal.aborted || limit === 0) return;
     this.run.status.begin(input);
     try {
@@ -116,30 +113,17 @@ export class InputGrep implements InputReader {
     }
     stop.abort();
     const slip = input.kind === 'unreadable' ? missingComma(input.name, options) : undefined;
-    if (slip !== undefined) await this.say(`  ${slip}`);
-    if (this.bad > this.listed && this.otherKind === undefined)
-      await this.say(`and ${figure(this.bad - this.listed)} more that can't be read`);
-    const advise: Adviser = (fault) => this.run.advise(this.examples.get(fault.reason) ?? fault);
-    for (const line of leftOutLines(this.leftOut, advise)) await this.say(line);
-    if (this.eachAdvice !== undefined) await this.say(`  ${this.eachAdvice}`);
-    if (this.hasSampledBroken) await this.say(`  ${(this.bad === 0 && this.otherKind) || ONLY_SAMPLED}`);
-    if (this.unasked !== undefined) {
-      const { count, first } = this.unasked;
-      const where = input.kind === 'topic' ? ` on partition ${first.partition}` : '';
-      await this.say(
-        `  For ${figure(count)} of them the schema was not looked up. To start again at the first, run "winnow scan"${where} with --from ${first.record.offset}.`,
-      );
-    }
-    if (options.quiet === true) return;
-    if (options.count === true && this.isOpen) printer.count(input.name, this.selected);
-    if (options.filesWithMatches === true && this.selected > 0) printer.name(input.name);
-    await printer.flush();
+    if (slip !== undefined) await this.report.say(`  ${slip}`);
+    await this.sumUp();
+    if (options.quiet !== true) await this.printTotals();
   }
 
   /** Chunks are judged side by side and printed in order. Printing never waits for the next chunk to arrive. */
   async lines(chunks: AsyncIterable<LineChunk>, file?: PlainFile): Promise<void> {
     const { options, question, columns, search, sample, workers, printer } = this.run;
     if (options.newest === true) refuse('invalid_request', NO_WAY_BACK);
+    if (options.latest === true) refuse('invalid_request', NO_KEYS);
+    if (options.every !== undefined) refuse('invalid_request', NO_TIMES);
     if (this.isOpen) await printer.message(`${this.input.name}: the file was rotated; reading from its start`);
     this.isOpen = true;
     const { printing } = this;
@@ -165,7 +149,7 @@ export class InputGrep implements InputReader {
 
   async passOver(thrown: unknown): Promise<void> {
     await this.printing.at(-1);
-    if (!this.stop.signal.aborted) await this.report(troubleText(thrown));
+    if (!this.stop.signal.aborted) await this.report.trouble(troubleText(thrown));
   }
 
   async log(place: InputPlace, { mayGrow, file }: Parameters<InputReader['log']>[1]): Promise<void> {
@@ -177,11 +161,46 @@ export class InputGrep implements InputReader {
       if (this.stop.signal.aborted) return;
       await this.fail(thrown);
       if (file !== undefined)
-        for (const hint of await unsealedHints(file, options, problemOf(thrown).position)) await this.say(hint);
+        for (const hint of await unsealedHints(file, options, problemOf(thrown).position)) await this.report.say(hint);
       return;
     }
     if (file !== undefined && place.segments?.[0]?.format === 'kafka')
-      for (const note of await transactionNotes(file, 0, Infinity)) await this.say(note);
+      for (const note of await transactionNotes(file, 0, Infinity)) await this.report.say(note);
+  }
+
+  private get reports(): InputReport[] {
+    return this.topics === undefined ? [this.report] : [...this.topicReports.values()];
+  }
+
+  private reportOf(topic: string | undefined): InputReport {
+    if (this.topics === undefined || topic === undefined) return this.report;
+    if (!this.topicReports.has(topic))
+      this.topicReports.set(
+        topic,
+        new InputReport(this.run, originOfTopic(this.input.name, topic, this.run.hasOneInput)),
+      );
+    return this.topicReports.get(topic)!;
+  }
+
+  private async sumUp(): Promise<void> {
+    const advice = new Set<string>();
+    for (const report of this.reports) for (const line of await report.sumUp()) advice.add(line);
+    for (const line of advice) await this.report.say(line);
+  }
+
+  private async printTotals(): Promise<void> {
+    const { options, printer } = this.run;
+    for (const { origin, selected } of this.reports) {
+      if (options.count === true && this.isOpen) printer.count(origin, selected);
+      if (options.filesWithMatches === true && selected > 0 && !this.namesAtOnce) printer.name(origin.name);
+    }
+    await printer.flush();
+  }
+
+  /** True if `-l` can't wait for the input's end, because that never comes. */
+  private get namesAtOnce(): boolean {
+    const { filesWithMatches = false, follow = false } = this.run.options;
+    return filesWithMatches && follow && this.limit === Infinity;
   }
 
   /** Once the sample is full, workers read the rest of the file. Yields the chunks before that, and what they leave. */
@@ -230,9 +249,9 @@ export class InputGrep implements InputReader {
   private async exampleIn(log: GrepLog): Promise<string> {
     const { search, columns, payloads, question } = this.run;
     try {
-      for await (const event of search.log(log, { order: this.order }, this.stop.signal)) {
+      for await (const event of search.log(log, { order: this.order, topics: this.topics }, this.stop.signal)) {
         for (const record of event.kind === 'records' ? event.records : []) {
-          const decoded = await columns!.payloadOf(foundOf(record), payloads, question.isText);
+          const decoded = await columns!.payloadOf(foundOf(record, log), payloads, question.isText);
           if (decoded !== undefined) return decoded.payload;
         }
       }
@@ -253,18 +272,27 @@ export class InputGrep implements InputReader {
     await rewrittenSample?.fill((await search.lines(chunk, forEveryRecord(question))).found);
   }
 
-  private async sampleLog(log: GrepLog): Promise<void> {
+  /** Each topic with records gives an equal share, or the hints would be about the oldest topic alone. */
+  private async sampleLog(log: GrepLog, { topics }: SearchEnd): Promise<void> {
     const { question, search, sample, rewrittenSample } = this.run;
     // `-m` may have stopped the input already, and a sample ends by itself.
     const { signal } = new AbortController();
-    await sample.fill(search.sample(log, signal));
-    await rewrittenSample?.fill(search.sample(log, signal, forEveryRecord(question).filter));
+    const names = topics
+      ?.filter(({ totals }) => totals.examined > 0)
+      .map(({ topic }) => topic)
+      .slice(0, SAMPLED_TOPICS_MAX) ?? [log.source.topic];
+    const records = Math.floor(SAMPLE_RECORDS_MAX / names.length);
+    for (const topic of names) {
+      const one = { ...log, source: { ...log.source, topic } };
+      await sample.fill(search.sample(one, records, signal));
+      await rewrittenSample?.fill(search.sample(one, records, signal, forEveryRecord(question).filter));
+    }
   }
 
   private async beginLines(chunk: LineChunk): Promise<void> {
     const { options, question, payloads, printer } = this.run;
     if (chunk.next !== undefined && options.codec !== 'text')
-      this.otherKind = otherTextKind(chunk.bytes, this.hidesFields ? HIDING_CODECS : undefined);
+      this.report.otherKind = otherTextKind(chunk.bytes, this.hidesFields ? HIDING_CODECS : undefined);
     if ((question.sinceUs ?? question.untilUs) === undefined) return;
     const example = this.hidesFields ? undefined : await payloads.readable(chunk.record(0));
     const advice = timeAdvice(question, example?.json);
@@ -279,10 +307,11 @@ export class InputGrep implements InputReader {
     const { found, counted = 0, runs = [], examined, unvalidated, leftOut, failure } = result;
     const { status } = this.run;
     this.selected += counted;
+    this.report.selected += counted;
     status.selected += counted;
     status.examined += examined;
     status.unvalidated += unvalidated;
-    if (!this.stop.signal.aborted) this.leaveOut(leftOut);
+    if (!this.stop.signal.aborted) this.report.leaveOut(leftOut);
     for (const run of runs) this.takeRun(run);
     await this.take(found);
     if (failure !== undefined) throw failure;
@@ -292,7 +321,9 @@ export class InputGrep implements InputReader {
     const { options, columns } = this.run;
     const lacksExample = this.countedRows !== undefined && columns!.example === undefined;
     try {
-      await this.searchOnce(log, follow, options.count === true);
+      const listsTopics = options.filesWithMatches === true && this.limit === Infinity && !follow;
+      const end = await this.searchOnce(log, follow, options.count === true || listsTopics);
+      await this.prepareHints(log, end);
     } finally {
       this.found = 0;
       if (lacksExample && this.selected > 0 && columns!.hasUnseen) columns!.example = await this.exampleIn(log);
@@ -300,93 +331,126 @@ export class InputGrep implements InputReader {
   }
 
   /** `-c` asks for no records. If it meets a bad one, it starts again and asks for them, to say what is wrong. */
-  private async searchOnce(log: GrepLog, follow: boolean, countsOnly: boolean): Promise<void> {
-    const { search, options, status, sample, limit } = this.run;
-    if (options.skipPrefix === true) await this.say('--skip-prefix has no effect on a Kafka or Iggy log');
-    const { order, countedRows: rows } = this;
+  private async searchOnce(log: GrepLog, follow: boolean, countsOnly: boolean): Promise<SearchEnd> {
+    const { search, options, status } = this.run;
+    if (options.skipPrefix === true) await this.report.say('--skip-prefix has no effect on a Kafka or Iggy log');
+    const { order, topics, countedRows: rows } = this;
     const countBy = rows && { rows, take: (run: CountedRun) => this.takeRun(run) };
-    const query = { order, follow, countsOnly, countBy, limit: limit === Infinity ? undefined : limit };
-    const gaps: Gap[] = [];
+    const limit = this.limit === Infinity ? undefined : this.limit;
+    const query = { topics, order, follow, latest: options.latest, countsOnly, countBy, limit };
     const counted = { examined: 0, matched: 0, unvalidated: 0 };
     for await (const event of search.log(log, query, this.stop.signal)) {
-      if ('heldBack' in event && (follow || event.kind === 'end')) await this.noteHeldBack(event.heldBack);
+      if ('heldBack' in event) await this.noteTopics(event, follow || event.kind === 'end');
       if (event.kind === 'begin') this.isOpen = true;
-      else if (event.kind === 'records') await this.take(event.records.map(foundOf));
+      else if (event.kind === 'records') await this.take(event.records.map((record) => foundOf(record, log)));
       else if (event.kind !== 'problem') {
-        const { examined, matched, unvalidated = 0, leftOut } = event.totals;
+        const { examined, matched, unvalidated = 0 } = event.totals;
         status.unvalidated += unvalidated - counted.unvalidated;
         status.examined += examined - counted.examined;
         if (countsOnly) status.selected += matched - counted.matched;
         Object.assign(counted, { examined, matched, unvalidated });
         this.found = event.kind === 'progress' ? this.selected + event.waiting : 0;
+        status.keysRead = event.kind === 'progress' ? event.keysRead : undefined;
         const share = event.kind === 'end' ? event.shareRead : event.shareExamined;
         status.reachInLog(event.reachedUs, follow ? undefined : share, order === 'newest');
-        // Otherwise they wait for the end, so that one message names them all.
-        if (follow || options.strict === true) await this.reportGaps(gaps.splice(0));
+        if (follow || options.strict === true) for (const report of this.reports) await report.reportGaps();
         if (event.kind === 'progress') continue;
-        if (countsOnly) this.selected = matched;
-        this.run.outcome.hasMetLimit ||= event.stop === 'limit';
-        this.leaveOut(leftOut);
-        if (event.totals.torn_bytes !== undefined) await this.say(tornText(event.totals.torn_bytes));
-        await this.reportGaps(gaps);
-        await this.reportUnread(event);
-        if (event.problem !== undefined) throw new Refusal(event.problem);
-        if (event.stop !== 'end_of_range' && event.stop !== 'limit') refuseEarly(event.stop);
+        await this.takeEnd(event, countsOnly);
+        return event;
       } else if (!('reason' in event)) {
         if ('problem' in event && this.input.kind !== 'topic') throw new Refusal(event.problem);
-        gaps.push(event);
-      } else if (countsOnly) {
-        status.examined -= counted.examined;
-        status.selected -= counted.matched;
-        status.unvalidated -= counted.unvalidated;
-        status.begin(this.input);
-        return this.searchOnce(log, follow, false);
-      } else {
-        const { partition, offset, record, reason } = event;
+        this.reportOf(event.topic).gaps.push(event);
+      } else if (countsOnly) break;
+      else {
+        const { topic, partition, offset, record, reason } = event;
         // A record that is too large to send has only its place.
-        const place = { partition, record: { offset, timestamp: 0n }, payload: null, fault: reason };
-        await this.take([record === undefined ? place : foundOf(record)]);
+        const place = { topic, partition, record: { offset, timestamp: 0n }, payload: null, fault: reason };
+        await this.take([record === undefined ? place : foundOf(record, log)]);
       }
     }
+    status.examined -= counted.examined;
+    status.selected -= counted.matched;
+    status.unvalidated -= counted.unvalidated;
+    status.begin(this.input);
+    for (const { gaps } of this.reports) gaps.length = 0;
+    return this.searchOnce(log, follow, false);
+  }
+
+  /** Gives each topic its report, in the order of their names. */
+  private async noteTopics(status: Pick<SearchStatus, 'topics' | 'heldBack'>, tellsHeldBack: boolean): Promise<void> {
+    for (const { topic, heldBack } of status.topics ?? [{ ...status, topic: undefined }]) {
+      const report = this.reportOf(topic);
+      if (tellsHeldBack) await report.noteHeldBack(heldBack);
+    }
+  }
+
+  private async takeEnd(end: SearchEnd, countsOnly: boolean): Promise<void> {
+    if (countsOnly) this.selected = end.totals.matched;
+    this.run.outcome.hasMetLimit ||= end.stop === 'limit';
+    const unsure = end.partitions.filter(({ unread }) => unread !== undefined);
+    for (const { topic, totals } of end.topics ?? [{ ...end, topic: undefined }]) {
+      const report = this.reportOf(topic);
+      if (countsOnly) report.selected = totals.matched;
+      report.leaveOut(totals.leftOut);
+      if (totals.torn_bytes !== undefined) await report.say(tornText(totals.torn_bytes));
+      await report.reportGaps();
+      await report.reportUnread(unsure.filter((one) => one.topic === topic).map(({ partition }) => partition));
+    }
+    // Without the keys no record was judged, so a count of 0 would mislead.
+    if (end.problem?.field === '/latest') this.isOpen = false;
+    if (end.problem !== undefined) throw new Refusal(end.problem);
+    if (end.stop !== 'end_of_range' && end.stop !== 'limit') refuseEarly(end.stop);
+  }
+
+  private async prepareHints(log: GrepLog, end: SearchEnd): Promise<void> {
+    const { search, options, status, sample, outcome, lastNotes } = this.run;
+    const { examined } = end.totals;
+    const hint = await compactionHint(search.engine, log, end, options);
+    if (hint !== undefined) lastNotes.add(hint);
     // The sample also shows a misspelt path in the lists, which matters most if something was printed.
     const checksPaths = this.hidesFields && options.quiet !== true;
-    if ((status.selected > 0 && !checksPaths) || this.run.outcome.isCutShort) return;
+    if ((status.selected > 0 && !checksPaths) || outcome.isCutShort) return;
     const isEmpty =
-      counted.examined === 0 && (options.since ?? options.until) === undefined && this.heldBack.size === 0;
+      examined === 0 &&
+      (options.since ?? options.until) === undefined &&
+      this.reports.every(({ heldBack }) => heldBack.size === 0);
     if (isEmpty && log.broker !== undefined && options.quiet !== true)
-      await this.say(`there are no records.${search.engine.runner.logs.hasStreams(log.broker) ? '' : IF_VIEW}`);
-    if (!sample.isFull && counted.examined > 0) await this.sampleLog(log);
+      await this.report.say(`there are no records.${search.engine.runner.logs.hasStreams(log.broker) ? '' : IF_VIEW}`);
+    if (!sample.isFull && examined > 0) await this.sampleLog(log, end);
   }
 
   private async take(records: Iterable<GrepMatch>): Promise<void> {
-    const { options, question, payloads, columns, tally, printer, status, outcome, limit } = this.run;
+    const { options, question, payloads, columns, tally, printer, status, outcome } = this.run;
     const prints = options.count !== true && options.filesWithMatches !== true && options.quiet !== true;
     for (const found of records) {
       if (this.stop.signal.aborted) break;
+      const report = this.reportOf('record' in found ? found.topic : undefined);
       if (found.fault !== undefined) {
-        await this.skip(found, found.fault, () => this.faultOf(found, found.fault!));
+        await report.skip(found, found.fault, () => this.faultOf(found, found.fault!));
         continue;
       }
       const row = columns && (await columns.rowOf(found, payloads, question.isText));
       if (columns !== undefined && row === undefined) {
         const fault = (await this.decodingFault(found))!;
-        await this.skip(found, fault.reason, async () => fault);
+        await report.skip(found, fault.reason, async () => fault);
         continue;
       }
-      if (prints && this.selected === 0 && row === undefined) await this.noteMissingSchema(found);
+      if (prints && report.selected === 0 && row === undefined) await this.noteMissingSchema(found, report);
       if (tally !== undefined) tally.add(row!);
-      const printing = prints && tally === undefined ? printer.record(this.input, found, row) : undefined;
+      const printing = prints && tally === undefined ? printer.record(report.origin, found, row) : undefined;
       if (printing !== undefined) await printing;
+      if (report.selected === 0 && this.namesAtOnce) printer.name(report.origin.name);
       status.selected += 1;
+      report.selected += 1;
       this.selected += 1;
-      if (this.selected < limit) continue;
+      if (this.selected < this.limit) continue;
       outcome.hasMetLimit = true;
       if (options.quiet === true) this.run.stopAll();
       else this.stop.abort();
     }
     if (payloads.trouble !== undefined && !outcome.hasToldOfRegistry) {
       outcome.hasToldOfRegistry = true;
-      await this.report(payloads.trouble);
+      await this.report.trouble(payloads.trouble);
     }
     await printer.flush();
   }
@@ -403,89 +467,11 @@ export class InputGrep implements InputReader {
     return { reason: REASON_NAMES[decoded.reason]!, detail: decoded.detail, ...schemaMembers(name) };
   }
 
-  private async noteMissingSchema(found: GrepMatch): Promise<void> {
+  private async noteMissingSchema(found: GrepMatch, report: InputReport): Promise<void> {
     const { options, payloads, advise } = this.run;
     const fault = options.codec === undefined && !payloads.isPlain(found) && (await this.decodingFault(found));
     if (fault && schemaText(fault) !== '' && payloads.trouble === undefined)
-      await this.say(`${this.placeOf(found)} is printed undecoded${schemaText(fault)}. ${advise(fault)}`);
-  }
-
-  /** With `-v`, records with a field of another type are printed. */
-  private leaveOut(leftOut: LeftOut): void {
-    this.hasSampledBroken ||= brokenOf(leftOut) > 0;
-    // Unlike the broken records that `--fast` passes over, these may match.
-    this.run.outcome.hasTrouble ||= 'packed' in leftOut;
-    if (!this.run.question.isInverted) addLeftOut(this.leftOut, leftOut);
-  }
-
-  private async skip(found: GrepMatch, reason: string, explain: () => Promise<NamedFault>): Promise<void> {
-    this.bad += 1;
-    this.run.status.bad += 1;
-    addLeftOut(this.leftOut, { [reason]: 1 });
-    if (
-      reason === 'too_large' &&
-      'line' in found &&
-      found.payload !== null &&
-      this.bad <= BAD_LISTED_MAX &&
-      this.run.options.each === undefined
-    )
-      this.eachAdvice ??= documentAdvice(found.payload);
-    // The guess is only believed if the very first line is bad.
-    if (this.bad === 1 && 'line' in found && found.line > 1) this.otherKind = undefined;
-    if (this.otherKind !== undefined) return this.bad === 1 ? this.report(this.otherKind) : undefined;
-    const isListed = this.bad <= BAD_LISTED_MAX;
-    if (this.bad === BAD_LISTED_MAX + 1 && this.run.options.follow === true)
-      await this.say('more bad records follow; from here on they are only counted');
-    if (!isListed && reason === 'malformed' && this.examples.has(reason)) return;
-    const fault = await explain();
-    // A fault that an option mends, such as a missing registry, is the same for each record.
-    const isRepeat =
-      reason === 'malformed' && fault.detail === this.examples.get(reason)?.detail && this.run.advise(fault) !== '';
-    if (wasNotLookedUp(fault) && 'record' in found) (this.unasked ??= { first: found, count: 0 }).count += 1;
-    else if (schemaText(this.examples.get(reason) ?? {}) === '') this.examples.set(reason, fault);
-    if (!isListed || isRepeat) return;
-    this.listed += 1;
-    await this.report(badRecordText(this.placeOf(found), fault));
-  }
-
-  private placeOf(found: GrepMatch): string {
-    if ('line' in found) return `line ${found.line}`;
-    return `${this.input.kind === 'topic' ? `partition ${found.partition}, ` : ''}offset ${found.record.offset}`;
-  }
-
-  /** Gives one message for each kind of gap. They matter even after enough matches, which may not be the first ones. */
-  private async reportGaps(gaps: readonly Gap[]): Promise<void> {
-    for (const kind of new Set(gaps.map(kindOf))) {
-      const alike = gaps.filter((gap) => kindOf(gap) === kind);
-      const [first] = alike as [Gap];
-      const place = partitionsText(alike.map(({ partition }) => partition));
-      const deleted = alike.reduce((sum, gap) => sum + ('deleted' in gap ? gap.deleted : 0), 0);
-      const lost = `The broker deleted ${deleted} offsets${this.input.kind === 'topic' ? ` of ${place}` : ''}`;
-      this.run.outcome.isCutShort = true;
-      await this.report(
-        'problem' in first
-          ? `${place} couldn't be read to the end: ${first.problem.detail}`
-          : `${lost} before they were read.`,
-      );
-    }
-  }
-
-  private async reportUnread({ partitions }: SearchEnd): Promise<void> {
-    const unsure = partitions.filter(({ unread }) => unread !== undefined).map(({ partition }) => partition);
-    if (unsure.length === 0) return;
-    const place = this.input.kind === 'topic' ? ` in ${partitionsText(unsure)}` : '';
-    this.run.outcome.isCutShort = true;
-    await this.report(
-      `Times are out of order${place}, so more records from before --until may follow where the search stopped. To be sure, add --read-to-end.`,
-    );
-  }
-
-  private async noteHeldBack(partitions: readonly number[]): Promise<void> {
-    const news = partitions.filter((partition) => !this.heldBack.has(partition));
-    if (news.length === 0 || this.run.options.quiet === true) return;
-    for (const partition of news) this.heldBack.add(partition);
-    this.run.outcome.isHeldBack = true;
-    await this.say(`an open transaction hides the newest records of ${partitionsText(news)}`);
+      await report.say(`${report.placeOf(found)} is printed undecoded${schemaText(fault)}. ${advise(fault)}`);
   }
 
   /** Ends the input. What goes wrong after it has given enough doesn't matter. */
@@ -493,29 +479,6 @@ export class InputGrep implements InputReader {
     if (this.stop.signal.aborted) return;
     this.stop.abort();
     this.run.outcome.isCutShort = true;
-    await this.report(troubleText(thrown));
+    await this.report.trouble(troubleText(thrown));
   }
-
-  private async report(trouble: string): Promise<void> {
-    const { options, outcome } = this.run;
-    outcome.hasTrouble = true;
-    outcome.isCutShort ||= options.strict === true;
-    if (options.strict === true) this.run.stopAll();
-    await this.say(trouble);
-  }
-
-  private async say(text: string): Promise<void> {
-    if (this.run.options.messages) await this.run.printer.message(`${this.input.name}: ${text}`);
-  }
-}
-
-function kindOf(gap: Gap): Problem['code'] | 'deleted' {
-  return 'problem' in gap ? gap.problem.code : 'deleted';
-}
-
-/** Says where a bad record is and what is wrong with it: `line 3, byte 21: expected , or }`. */
-function badRecordText(place: string, fault: NamedFault): string {
-  const { reason, detail = reason } = fault;
-  const text = `${place}${detail.startsWith('byte ') ? ',' : ':'} ${detail}`;
-  return detail.includes(`schema ${fault.schema_id ?? fault.schema_guid}`) ? text : text + schemaText(fault);
 }

@@ -6,7 +6,6 @@ import { fstatSync } from 'node:fs';
 import { masked } from '../../../core/safe-text.js';
 import type { Readable } from '../../../scan/describe/record-decoder.js';
 import { COLOURED_CHARACTERS_MAX } from '../../input/limits.js';
-import type { Input, TopicInput } from '../../input/list.js';
 import type { GrepArguments } from './arguments.js';
 import { csvLine, type Row } from './columns.js';
 import type { Payloads } from '../payloads.js';
@@ -27,6 +26,18 @@ const NEWLINE = Buffer.from('\n');
 
 /** With these values of `--codec`, scripts rely on getting the stored bytes. */
 const PIPED_AS_STORED: readonly unknown[] = ['cbor', 'avro', 'protobuf'];
+
+/** Where records are from: an input, or one of the topics of an address. */
+export interface Origin {
+  /** What stands before its records, counts and messages. */
+  readonly name: string;
+  /** Its path or address. */
+  readonly file: string;
+  /** Set only for one of several topics. */
+  readonly topic?: string;
+  /** True if an offset needs its partition to name a record. */
+  readonly hasPartitions: boolean;
+}
 
 export class GrepPrinter {
   private readonly options: GrepArguments;
@@ -62,27 +73,27 @@ export class GrepPrinter {
       if ('path' in source)
         this.keys.add(JSON.stringify(source.path.findLast((step) => typeof step === 'string') ?? ''));
     if (options.csv === true && paths.length > 0)
-      this.csv(options.countBy === undefined ? this.columnNames : ['"count"', ...this.columnNames]);
+      this.csv(options.select !== undefined ? this.columnNames : ['"count"', ...this.columnNames]);
   }
 
   /** Prints the record or, with `--select`, its `row`. PERF: it returns a promise only if it has to wait. */
-  record(input: Input | TopicInput, found: GrepMatch, row: Row | undefined): Promise<void> | void {
+  record(origin: Origin, found: GrepMatch, row: Row | undefined): Promise<void> | void {
     const { options, payloads } = this;
-    if (options.json === true) return this.object(input, found);
+    if (options.json === true) return this.object(origin, found);
     if (options.csv === true) return this.csv(row!);
     if (row !== undefined) {
       const members = row.map((value = 'null', at) => `${this.columnNames[at]}:${value}`);
-      return this.payload(input, found, `{${members.join(',')}}`);
+      return this.payload(origin, found, `{${members.join(',')}}`);
     }
     if (payloads.isPlain(found) || (!this.isTerminal && PIPED_AS_STORED.includes(options.codec)))
-      return this.payload(input, found, undefined);
-    const print = ({ json, isPlain }: Readable): void => this.payload(input, found, isPlain ? undefined : json);
+      return this.payload(origin, found, undefined);
+    const print = ({ json, isPlain }: Readable): void => this.payload(origin, found, isPlain ? undefined : json);
     const readable = payloads.readableNow(found);
     return readable === undefined ? payloads.readable(found).then(print) : print(readable);
   }
 
-  count(name: string, count: number): void {
-    this.line(this.namesInputs ? `${this.nameText(name)}:${count}` : String(count));
+  count(origin: Origin, count: number): void {
+    this.line(this.isNamed(origin) ? `${this.nameText(origin.name)}:${count}` : String(count));
   }
 
   tally(tally: Tally): void {
@@ -114,19 +125,19 @@ export class GrepPrinter {
     return this.written;
   }
 
-  private async object(input: Input | TopicInput, found: GrepMatch): Promise<void> {
-    const first = { file: input.name, partition: partitionOf(input, found) };
+  private async object(origin: Origin, found: GrepMatch): Promise<void> {
+    const first = { file: origin.file, topic: origin.topic, partition: partitionOf(origin, found) };
     this.line(this.styled(shown(await this.payloads.objectText(found, first, this.options.raw))));
   }
 
   /** Without a `decoded` text, the payload is printed as it is stored. */
-  private payload(input: Input | TopicInput, found: GrepMatch, decoded: string | undefined): void {
+  private payload(origin: Origin, found: GrepMatch, decoded: string | undefined): void {
     const { withFilename, lineNumber } = this.options;
     // Names would break `| jq`, so a pipe gets them only on request.
-    if (withFilename === true || (this.namesInputs && this.isTerminal))
-      this.pending.push(Buffer.from(`${this.nameText(input.name)}:`));
+    if (withFilename === true || (this.isNamed(origin) && this.isTerminal))
+      this.pending.push(Buffer.from(`${this.nameText(origin.name)}:`));
     if (lineNumber === true) {
-      const partition = partitionOf(input, found);
+      const partition = partitionOf(origin, found);
       const place = 'line' in found ? found.line : found.record.offset;
       this.pending.push(
         Buffer.from(`${this.coloured(NUMBER, `${partition === undefined ? '' : `${partition}:`}${place}`)}:`),
@@ -135,6 +146,10 @@ export class GrepPrinter {
     const payload = decoded === undefined ? (found.payload ?? Buffer.from('null')) : Buffer.from(decoded);
     if (this.isTerminal || this.isColoured) this.line(this.styled(payload.toString().replace(/\r$/, '')));
     else this.pending.push(payload, NEWLINE);
+  }
+
+  private isNamed({ topic }: Origin): boolean {
+    return this.namesInputs || topic !== undefined;
   }
 
   private line(text: string): void {
@@ -163,6 +178,6 @@ export class GrepPrinter {
   }
 }
 
-function partitionOf({ kind }: Input | TopicInput, found: GrepMatch): number | undefined {
-  return kind === 'topic' && 'record' in found ? found.partition : undefined;
+function partitionOf({ hasPartitions }: Origin, found: GrepMatch): number | undefined {
+  return hasPartitions && 'record' in found ? found.partition : undefined;
 }

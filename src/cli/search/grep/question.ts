@@ -30,7 +30,7 @@ export function questionOf(argument: string, options: GrepArguments): GrepQuesti
   const { fixedStrings = false, ignoreCase = false, since, until } = options;
   if (ignoreCase && !fixedStrings && CEL_MARK.test(argument))
     refuse('invalid_request', '-i is for text. Add -F, or in an expression write name.matches("(?i)text").');
-  if (options.csv === true && options.select === undefined && options.countBy === undefined)
+  if (options.csv === true && (options.select ?? options.countBy ?? options.every) === undefined)
     refuse('invalid_request', '--csv needs columns. Add --select a,b.c or --count-by PATH.');
   if (options.raw === true && options.json !== true)
     refuse('invalid_request', '--raw adds the bytes of each record to what --json prints. Add --json.');

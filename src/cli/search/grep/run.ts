@@ -12,6 +12,7 @@ import { topicOf } from '../../input/topic.js';
 import { withLocalEngine } from '../../local-engine.js';
 import { schemaDepsOf } from '../../schemas-option.js';
 import { warnOf } from '../../warnings.js';
+import { withTopics } from './addresses.js';
 import type { GrepArguments } from './arguments.js';
 import { columnsOf } from './columns.js';
 import { InputGrep, type GrepRun } from './input.js';
@@ -37,11 +38,11 @@ export async function runGrep(argument: string, files: readonly string[], option
   for (const note of timeNotes(options)) WARNINGS_OUTPUT.error(note);
   const columns = columnsOf(options);
   const most = options.maxCount === undefined ? Infinity : countOf(options.maxCount, '--max-count');
-  const list = new InputList(files);
+  const list = new InputList(files, { takesBrokers: true });
   const { stores, brokers } = list;
-  const inputs = options.newest === true ? list.byTopic() : list.inputs;
-  const hasTopic = inputs.some(({ kind }) => kind === 'topic');
-  const largest = inputs.reduce((bytes, input) => Math.max(bytes, input.kind === 'file' ? input.bytes : 0), 0);
+  const given = options.newest === true ? list.byTopic() : list.inputs;
+  const hasTopic = given.some(({ kind }) => kind === 'topic');
+  const largest = given.reduce((bytes, input) => Math.max(bytes, input.kind === 'file' ? input.bytes : 0), 0);
   const bytesEach = isQuick(question) ? BYTES_PER_THREAD_IF_QUICK : BYTES_PER_THREAD;
   const wanted = hasTopic ? Infinity : 1 + Math.floor(largest / bytesEach);
   const workers = Math.min(usableProcessors(), SCAN_THREADS_MAX, wanted);
@@ -53,7 +54,9 @@ export async function runGrep(argument: string, files: readonly string[], option
     const payloads = await Payloads.of(engine, filter, deps.schemas).catch((thrown: unknown) =>
       refuseExpression(thrown, question, options),
     );
-    await warnOf(engine, filter, topicOf(list.inputs.map(({ name }) => name)), WARNINGS_OUTPUT);
+    const inputs = await Promise.all(given.map((input) => withTopics(engine, input)));
+    const topic = inputs.some((input) => 'topics' in input) ? undefined : topicOf(list.inputs.map(({ name }) => name));
+    await warnOf(engine, filter, topic, WARNINGS_OUTPUT);
     // A name such as `a.json` is a valid expression, so the command would wait for the keyboard without a word.
     const slip = files.length === 0 ? missingExpression(question, options) : undefined;
     if (slip !== undefined && process.stdin.isTTY) WARNINGS_OUTPUT.error(slip);
@@ -79,6 +82,8 @@ export async function runGrep(argument: string, files: readonly string[], option
         hasMetLimit: false,
         hasToldOfRegistry: false,
       },
+      lastNotes: new Set(),
+      hasOneInput: inputs.length === 1,
       stopAll: () => greps.forEach((one) => one.stop.abort()),
     };
     const greps = inputs.map((input) => new InputGrep(run, input));
@@ -88,7 +93,7 @@ export async function runGrep(argument: string, files: readonly string[], option
     status.unprinted = undefined;
     if (run.tally !== undefined) run.printer.tally(run.tally);
     await run.printer.flush();
-    if (!quiet) for (const note of await notesOf(run)) await run.printer.message(note);
+    if (!quiet) for (const note of [...(await notesOf(run)), ...run.lastNotes]) await run.printer.message(note);
     status.end(stopText(run), hasTopic);
     if (run.outcome.hasTrouble && !(quiet && status.selected > 0)) return EXIT_TROUBLE;
     return status.selected > 0 ? 0 : 1;

@@ -12,7 +12,6 @@ import { search } from '../../../search/search.js';
 import type { LeftOut } from '../../../wire/page.js';
 import { addLeftOut } from '../../faults.js';
 import { filterOf, type GivenFilter } from '../../filter-options.js';
-import { SAMPLE_RECORDS_MAX } from '../../input/limits.js';
 import type { LineChunk } from '../../input/lines.js';
 import { cliAsker, type LocalEngine } from '../../local-engine.js';
 import { type GrepQuestion, isRewritten } from './question.js';
@@ -24,7 +23,7 @@ import { BUDGETS, NORMAL_STOPS, queryOf, readAll } from '../reader/read.js';
  */
 export type GrepMatch = { readonly payload: Buffer | null; readonly fault?: string | undefined } & (
   | { readonly line: number; readonly offset?: number }
-  | { readonly record: LogRecord; readonly partition?: number | undefined }
+  | { readonly record: LogRecord; readonly partition?: number | undefined; readonly topic?: string | undefined }
 );
 
 /** The result of some lines. */
@@ -101,12 +100,13 @@ export class GrepSearch {
   /** Yields the first records of the range. A budget could run out before the merge has seen every partition. */
   async *sample(
     log: GrepLog,
+    limit: number,
     signal: AbortSignal,
     filter: GivenFilter = EVERY_RECORD,
   ): AsyncGenerator<GrepMatch, void, void> {
-    const question = { filter, isInverted: false, limit: SAMPLE_RECORDS_MAX };
+    const question = { filter, isInverted: false, limit };
     for await (const event of this.log(log, question, signal))
-      if (event.kind === 'records') yield* event.records.map(foundOf);
+      if (event.kind === 'records') yield* event.records.map((record) => foundOf(record, log));
   }
 }
 
@@ -148,7 +148,9 @@ export function refuseEarly(stop: string): never {
   refuse('unavailable', `The search stopped early (${stop}).`);
 }
 
-export function foundOf(delivered: FoundRecord): GrepMatch {
+export function foundOf(delivered: FoundRecord, { source, segments }: GrepLog): GrepMatch {
   const { record, payload } = undecodedOf(delivered);
-  return { record, payload, partition: delivered.partition, fault: delivered.fault };
+  // A single file has no topic.
+  const topic = delivered.topic ?? (segments === undefined ? source.topic : undefined);
+  return { record, payload, topic, partition: delivered.partition, fault: delivered.fault };
 }

@@ -30,6 +30,8 @@ export class GrepStatus {
   bad = 0;
   unvalidated = 0;
   unprinted: Unprinted | undefined;
+  /** Set while `--latest` reads only keys. */
+  keysRead: number | undefined;
   /** Of the log that is being read: the time that the search has reached, and the share of its range, from 0 to 1. */
   reached: { readonly timeUs: number | undefined; readonly share: number | undefined } | undefined;
   private readonly terminal: Terminal;
@@ -160,7 +162,8 @@ export class GrepStatus {
   }
 
   private parts(outlook: readonly string[]): string[] {
-    const { examined, bad, unvalidated, reached } = this;
+    const { examined, bad, unvalidated, reached, keysRead } = this;
+    if (keysRead !== undefined) return [`read the keys of ${figure(keysRead)} records`];
     const counts = `${this.matches} in ${figure(examined)} ${examined === 1 ? 'record' : 'records'}`;
     const parts = [outlook.length === 0 ? counts : `${counts} (${outlook.join(', ')})`];
     const time = timeOf(BigInt(reached?.timeUs ?? 0))?.replace(/\.\d+/, '');

@@ -1,0 +1,79 @@
+/** What `winnow grep` asks a broker about the topics of an address: which they are, and whether they are compacted. */
+import { schemeOf } from '../../../config/remote-url.js';
+import { asRefusal, Refusal, refuse } from '../../../core/error-codes.js';
+import type { SearchEnd } from '../../../search/query.js';
+import { logOf, NO_TOPIC } from '../../input/list.js';
+import { troubleText } from '../../input/trouble.js';
+import { cliAsker, type LocalEngine } from '../../local-engine.js';
+import type { GrepArguments } from './arguments.js';
+import type { Origin } from './print.js';
+import type { GrepInput } from './run-share.js';
+import type { GrepLog } from './search.js';
+
+/** The result is ready, so a hint mustn't keep it waiting for longer. */
+const HINT_MS_MAX = 1000;
+
+/** Gives an address its `topics` if it has a list, a pattern or no topic. Any other input stays as it is. */
+export async function withTopics(engine: LocalEngine, input: GrepInput): Promise<GrepInput> {
+  if (input.kind !== 'topic' && input.kind !== 'partition') return input;
+  const log = input.kind === 'topic' ? input.log : logOf(input.place);
+  const text = log.source.topic;
+  if (log.broker === undefined || (text !== NO_TOPIC && !/[,*]/.test(text))) return input;
+  try {
+    const taken = await freeFormNames(engine, log);
+    if (taken.includes(text)) return input;
+    const names = text === NO_TOPIC ? [patternForAll(taken)] : text.split(',');
+    if (names.includes(''))
+      refuse('invalid_request', 'A name in the list is empty. Join the topics with a comma and no space.');
+    return { kind: 'topic', name: input.name, log, topics: { names } };
+  } catch (thrown) {
+    return { kind: 'unreadable', name: input.name, why: troubleText(thrown) };
+  }
+}
+
+/** Lists the topics of a broker that allows commas and stars in their names. */
+async function freeFormNames({ runner, clock }: LocalEngine, log: GrepLog): Promise<string[]> {
+  if (!runner.logs.hasStreams(log.broker!)) return [];
+  const call = { ...cliAsker(clock), signal: runner.stopped };
+  const topics = await runner.logs.topics(log, { stream: log.source.stream }, call);
+  return topics.map(({ topic }) => topic);
+}
+
+/** A text that is a topic's name would stand for that topic alone. */
+function patternForAll(taken: readonly string[]): string {
+  let pattern = '*';
+  while (taken.includes(pattern)) pattern += '*';
+  return pattern;
+}
+
+/** Beside other inputs, a topic goes by its whole address, because two brokers may have the same name. */
+export function originOfTopic(address: string, topic: string, isOnlyInput: boolean): Origin {
+  const parts = address.split('/');
+  // Before the path stand the scheme, the gap between its slashes, and the host.
+  parts[schemeOf(address)!.hasStreams ? 4 : 3] = topic.replaceAll(/[%/?@]/g, encodeURIComponent);
+  const file = parts.join('/');
+  return { name: isOnlyInput ? topic : file, file, topic, hasPartitions: true };
+}
+
+/** Tells someone at a terminal that a count is one of versions, and not of keys. */
+export async function compactionHint(
+  { runner }: LocalEngine,
+  log: GrepLog,
+  end: SearchEnd,
+  options: GrepArguments,
+): Promise<string | undefined> {
+  const counts = options.count === true || options.countBy !== undefined;
+  if (!counts || options.latest === true || !process.stderr.isTTY) return undefined;
+  const searched = end.topics ?? [{ topic: log.source.topic, totals: end.totals }];
+  const counted = searched.filter(({ totals }) => totals.matched > 0).map(({ topic }) => ({ ...log.source, topic }));
+  if (counted.length === 0) return undefined;
+  const storage = await runner.logs
+    .of(log)
+    .remote?.storage?.(counted, AbortSignal.timeout(HINT_MS_MAX))
+    .catch(asRefusal);
+  if (storage === undefined || storage instanceof Refusal) return undefined;
+  const [first, ...more] = counted.filter((_, at) => storage[at]?.isCompacted === true);
+  if (first === undefined) return undefined;
+  const subject = more.length === 0 ? `${first.topic} is` : `${first.topic} and ${more.length} more are`;
+  return `${subject} compacted, so old versions of a key may be in the count. To count each key once, add --latest.`;
+}

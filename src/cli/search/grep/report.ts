@@ -1,0 +1,181 @@
+/** What `winnow grep` tells of one input, or of one of an address's topics: all that it couldn't read there. */
+import type { Problem } from '../../../core/error-codes.js';
+import { brokenOf, type NamedFault } from '../../../core/record/fault-advice.js';
+import { wasNotLookedUp } from '../../../core/record/not-looked-up.js';
+import { NO_KEY } from '../../../core/record/verdict.js';
+import type { SearchProblem } from '../../../search/query.js';
+import type { LeftOut } from '../../../wire/page.js';
+import { addLeftOut, type Adviser, leftOutLines, schemaText } from '../../faults.js';
+import { documentAdvice } from '../../input/inner-list.js';
+import { figure, partitionsText } from '../../terminal-text.js';
+import type { GrepRun } from './input.js';
+import type { Origin } from './print.js';
+import type { GrepMatch } from './search.js';
+
+/** The bad records of one input that get a message each. More would bury the matches. */
+const BAD_LISTED_MAX = 20;
+
+const ONLY_SAMPLED = 'Not all records were validated. To see what is wrong with each, give --validate all.';
+
+/** What a search couldn't read, apart from single records. */
+type Gap = Exclude<SearchProblem, { reason: string }>;
+
+export class InputReport {
+  readonly origin: Origin;
+  selected = 0;
+  /** They wait for `reportGaps`, so that one message names them all. */
+  readonly gaps: Gap[] = [];
+  private readonly run: GrepRun;
+  private bad = 0;
+  private listed = 0;
+  /** True if validation found a broken record that can't match. Under `--fast` that is no bad record. */
+  private hasSampledBroken = false;
+  private readonly leftOut: LeftOut = {};
+  /** For each reason, the fault that the advice is about. */
+  private readonly examples = new Map<string, NamedFault>();
+  /** The records whose schemas were not looked up. */
+  private unasked: { readonly first: Extract<GrepMatch, { record: unknown }>; count: number } | undefined;
+  /** The partitions of which it has said that an open transaction hides records. */
+  readonly heldBack = new Set<number>();
+  /** Set while the text seems to be of another kind, such as CSV. One message then stands for all its bad lines. */
+  otherKind: string | undefined;
+  /** The advice for a record that is too large because it holds the records. */
+  private eachAdvice: string | undefined;
+  /** Of one of several topics, whose bad records get no message each. */
+  private firstBad: string | undefined;
+
+  constructor(run: GrepRun, origin: Origin) {
+    this.run = run;
+    this.origin = origin;
+  }
+
+  /** Counts what was left out. Returns the lines of advice, which several topics may share. */
+  async sumUp(): Promise<string[]> {
+    if (this.bad > this.listed && this.otherKind === undefined && this.firstBad === undefined)
+      await this.say(`and ${figure(this.bad - this.listed)} more that can't be read`);
+    const advise: Adviser = (fault) => this.run.advise(this.examples.get(fault.reason) ?? fault);
+    const [counts, ...advice] = leftOutLines(this.leftOut, advise);
+    if (counts !== undefined)
+      await this.say(this.firstBad === undefined ? counts : `${counts}; the first is at ${this.firstBad}`);
+    if (this.eachAdvice !== undefined) advice.push(`  ${this.eachAdvice}`);
+    if (this.hasSampledBroken) advice.push(`  ${(this.bad === 0 && this.otherKind) || ONLY_SAMPLED}`);
+    if (this.unasked !== undefined) {
+      const { count, first } = this.unasked;
+      const where = this.origin.hasPartitions ? ` on partition ${first.partition}` : '';
+      advice.push(
+        `  For ${figure(count)} of them the schema was not looked up. To start again at the first, run "winnow scan"${where} with --from ${first.record.offset}.`,
+      );
+    }
+    return advice;
+  }
+
+  /** With `-v`, records with a field of another type are printed. */
+  leaveOut(leftOut: LeftOut): void {
+    this.hasSampledBroken ||= brokenOf(leftOut) > 0;
+    // Unlike the broken records that `--fast` passes over, these may match.
+    this.run.outcome.hasTrouble ||= 'packed' in leftOut;
+    if (!this.run.question.isInverted) addLeftOut(this.leftOut, leftOut);
+    else if (NO_KEY in leftOut) addLeftOut(this.leftOut, { [NO_KEY]: leftOut[NO_KEY]! });
+  }
+
+  async skip(found: GrepMatch, reason: string, explain: () => Promise<NamedFault>): Promise<void> {
+    this.bad += 1;
+    this.run.status.bad += 1;
+    addLeftOut(this.leftOut, { [reason]: 1 });
+    if (
+      reason === 'too_large' &&
+      'line' in found &&
+      found.payload !== null &&
+      this.bad <= BAD_LISTED_MAX &&
+      this.run.options.each === undefined
+    )
+      this.eachAdvice ??= documentAdvice(found.payload);
+    // The guess is only believed if the very first line is bad.
+    if (this.bad === 1 && 'line' in found && found.line > 1) this.otherKind = undefined;
+    if (this.otherKind !== undefined) return this.bad === 1 ? this.trouble(this.otherKind) : undefined;
+    const { follow = false, strict = false } = this.run.options;
+    const isOneOfSeveral = this.origin.topic !== undefined;
+    const listedMax = isOneOfSeveral ? 1 : BAD_LISTED_MAX;
+    const isListed = this.bad <= listedMax;
+    if (this.bad === listedMax + 1 && follow)
+      await this.say('more bad records follow; from here on they are only counted');
+    if (!isListed && reason === 'malformed' && this.examples.has(reason)) return;
+    const fault = await explain();
+    // A fault that an option mends, such as a missing registry, is the same for each record.
+    const isRepeat =
+      reason === 'malformed' && fault.detail === this.examples.get(reason)?.detail && this.run.advise(fault) !== '';
+    if (wasNotLookedUp(fault) && 'record' in found) (this.unasked ??= { first: found, count: 0 }).count += 1;
+    else if (schemaText(this.examples.get(reason) ?? {}) === '') this.examples.set(reason, fault);
+    if (!isListed || isRepeat) return;
+    this.listed += 1;
+    const text = badRecordText(this.placeOf(found), fault);
+    if (!isOneOfSeveral || follow || strict) return this.trouble(text);
+    this.firstBad = text;
+    this.run.outcome.hasTrouble = true;
+  }
+
+  placeOf(found: GrepMatch): string {
+    if ('line' in found) return `line ${found.line}`;
+    return `${this.origin.hasPartitions ? `partition ${found.partition}, ` : ''}offset ${found.record.offset}`;
+  }
+
+  /** Gives one message for each kind of gap. They matter even after enough matches, which may not be the first ones. */
+  async reportGaps(): Promise<void> {
+    const gaps = this.gaps.splice(0);
+    for (const kind of new Set(gaps.map(kindOf))) {
+      const alike = gaps.filter((gap) => kindOf(gap) === kind);
+      const [first] = alike as [Gap];
+      const partitions = alike.flatMap(({ partition }) => partition ?? []);
+      const place = partitions.length === 0 ? 'the topic' : partitionsText(partitions);
+      const deleted = alike.reduce((sum, gap) => sum + ('deleted' in gap ? gap.deleted : 0), 0);
+      const lost = `The broker deleted ${deleted} offsets${this.origin.hasPartitions ? ` of ${place}` : ''}`;
+      this.run.outcome.isCutShort = true;
+      await this.trouble(
+        'problem' in first
+          ? `${place} couldn't be read to the end: ${first.problem.detail}`
+          : `${lost} before they were read.`,
+      );
+    }
+  }
+
+  async reportUnread(unsure: readonly number[]): Promise<void> {
+    if (unsure.length === 0) return;
+    const place = this.origin.hasPartitions ? ` in ${partitionsText(unsure)}` : '';
+    this.run.outcome.isCutShort = true;
+    await this.trouble(
+      `Times are out of order${place}, so more records from before --until may follow where the search stopped. To be sure, add --read-to-end.`,
+    );
+  }
+
+  async noteHeldBack(partitions: readonly number[]): Promise<void> {
+    const news = partitions.filter((partition) => !this.heldBack.has(partition));
+    if (news.length === 0 || this.run.options.quiet === true) return;
+    for (const partition of news) this.heldBack.add(partition);
+    this.run.outcome.isHeldBack = true;
+    await this.say(`an open transaction hides the newest records of ${partitionsText(news)}`);
+  }
+
+  /** Says what makes the exit code 2. */
+  async trouble(text: string): Promise<void> {
+    const { options, outcome } = this.run;
+    outcome.hasTrouble = true;
+    outcome.isCutShort ||= options.strict === true;
+    if (options.strict === true) this.run.stopAll();
+    await this.say(text);
+  }
+
+  async say(text: string): Promise<void> {
+    if (this.run.options.messages) await this.run.printer.message(`${this.origin.name}: ${text}`);
+  }
+}
+
+function kindOf(gap: Gap): Problem['code'] | 'deleted' {
+  return 'problem' in gap ? gap.problem.code : 'deleted';
+}
+
+/** Says where a bad record is and what is wrong with it: `line 3, byte 21: expected , or }`. */
+function badRecordText(place: string, fault: NamedFault): string {
+  const { reason, detail = reason } = fault;
+  const text = `${place}${detail.startsWith('byte ') ? ',' : ':'} ${detail}`;
+  return detail.includes(`schema ${fault.schema_id ?? fault.schema_guid}`) ? text : text + schemaText(fault);
+}
