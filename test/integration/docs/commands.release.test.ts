@@ -65,8 +65,9 @@ async function startKafka(): Promise<Replacement[]> {
   const fleet = FILES.find(({ file }) => file === 'fleet.ndjson')!;
   const values = fleet.text.trimEnd().split('\n');
   await client.createTopic('changes');
-  // The first page writes to this one. Kafka's default would create it, but the tests' brokers don't.
-  await client.createTopic('fleet');
+  // Pages write to these. Kafka's default would create them, but the tests' brokers don't.
+  for (const topic of ['fleet', 'shop.orders', 'shop.payments', 'shop.logs', 'shop.customers'])
+    await client.createTopic(topic);
   await client.produce({ topic: 'changes', records: values.map((value) => ({ value })) });
   // Records become visible in the broker's folder when the checkpoint includes them.
   const checkpoint = join(broker.dataFolder, 'replication-offset-checkpoint');

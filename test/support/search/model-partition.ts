@@ -12,6 +12,9 @@ export interface ModelRecord {
   readonly offset: number;
   readonly timeMs: number;
   readonly value: string;
+  readonly key?: string | undefined;
+  /** If true, `value` isn't stored. */
+  readonly isTombstone?: boolean;
 }
 
 interface Batch {
@@ -61,13 +64,18 @@ export class ModelPartition {
 
   /** Appends one batch. `gap` offsets before a record were compacted away. A marker has its own time. */
   append(
-    given: readonly { timeMs: number; value: string; gap?: number }[],
+    given: readonly (Omit<ModelRecord, 'offset'> & { gap?: number })[],
     ending?: 'commit' | 'abort' | 'open',
     markerMs = 0,
   ): this {
-    const records = given.map(({ timeMs, value, gap = 0 }) => ({ offset: (this.end += gap + 1) - 1, timeMs, value }));
+    const records = given.map(({ gap = 0, ...record }) => ({ ...record, offset: (this.end += gap + 1) - 1 }));
     const [first, producerId] = [records[0]!.offset, ending === undefined ? -1n : ending === 'open' ? 8n : 7n];
-    const inputs = records.map(({ offset, timeMs, value }) => ({ offset, timestamp: timeMs, value }));
+    const inputs = records.map(({ offset, timeMs, key = null, value, isTombstone = false }) => ({
+      offset,
+      timestamp: timeMs,
+      key,
+      value: isTombstone ? null : value,
+    }));
     const bytes = kafkaBatch({
       baseOffset: first,
       records: inputs,

@@ -1,0 +1,164 @@
+/**
+ * Finds each key's latest record for a search with `latest`.
+ *
+ * Before the search judges anything, a search of its own reads the keys of one partition after the other. Only the
+ * offsets of the latest records are kept. The windows then judge just those, so order, limits and counts work as ever.
+ *
+ * Invariants:
+ * - A partition gives matches only if all keys of its range were read.
+ * - A latest record that has gone by its window's turn is a problem of its partition.
+ * - A continuation has the digest of the offsets, and goes on only with the same ones.
+ */
+import { type Problem, Refusal, refuse } from '../../core/error-codes.js';
+import { RecentlyUsed } from '../../core/recently-used.js';
+import { refuseClientGone } from '../../run/acquire.js';
+import type { Cursor } from '../cursor.js';
+import { PARTITIONS_MAX } from '../limits.js';
+import type { SearchEnd, SearchEvent, SearchProblem, SearchQuery } from '../query.js';
+import { isOfPartition } from '../window-scans.js';
+import { KeyTable } from './key-table.js';
+import { LatestOffsets, RECORDS_REMOVED } from './latest-offsets.js';
+import { KeyAccount, PROCESS_KEY_MEMORY } from './memory.js';
+
+/** Each round reads what was written during the one before. The last reads records too young to be compacted. */
+const ROUNDS_MAX = 4;
+
+/** Spares the continuations of 4 million keys from reading them again. */
+const KEPT_BYTES_MAX = 32 * 1024 * 1024;
+
+/** By their digests. */
+export const KEPT_OFFSETS: RecentlyUsed<LatestOffsets> = new RecentlyUsed(PARTITIONS_MAX, KEPT_BYTES_MAX);
+
+/** It judges no record, but a search needs one. */
+const ANY_FILTER = { dialect: 'cel', filter_text: 'true' };
+
+type RunSearch = (query: SearchQuery) => AsyncGenerator<SearchEvent, void, void>;
+
+/** Yields now and then, so that its caller can tell of progress. */
+type Steps<Result> = AsyncGenerator<void, Result, void>;
+
+interface KeysRead {
+  start: number;
+  end: number;
+  keyless: number;
+  identity: string | undefined;
+}
+
+export class LatestRecords {
+  /** The records whose keys were read so far. */
+  keysRead = 0;
+  readonly #query: SearchQuery;
+  readonly #search: RunSearch;
+  readonly #account = new KeyAccount(PROCESS_KEY_MEMORY);
+
+  /** Refuses a query that can't have `latest`. */
+  constructor(query: SearchQuery, search: RunSearch) {
+    const place = { field: '/latest' };
+    if (query.follow === true) refuse('invalid_request', 'A live search has no end, and so no latest records.', place);
+    // Its reader would learn of records that the group's filter hides.
+    if (query.filter.group !== undefined) refuse('invalid_request', "`latest` can't be combined with `group`.", place);
+    this.#query = query;
+    this.#search = search;
+  }
+
+  /** Gives the cursor its `latest`, or a problem. Returns how many records have no key, unless an earlier search has. */
+  async *find(cursor: Cursor): Steps<number> {
+    const { latestDigest } = cursor;
+    if (cursor.problem !== undefined || !cursor.needsWindow) return 0;
+    cursor.latest = latestDigest === undefined ? undefined : KEPT_OFFSETS.get(latestDigest);
+    if (cursor.latest !== undefined) {
+      this.#account.take(cursor.latest.bytes);
+      return 0;
+    }
+    const table = new KeyTable(this.#account);
+    try {
+      const read = yield* this.#readKeys(cursor, table);
+      if (read === undefined) return 0;
+      const latest = new LatestOffsets(table.offsets());
+      if (latest.bytes <= KEPT_BYTES_MAX) KEPT_OFFSETS.set(latest.digest, latest, latest.bytes);
+      cursor.latest = latest;
+      if (latestDigest !== undefined) {
+        if (latest.digest !== latestDigest) cursor.problem = RECORDS_REMOVED;
+        return 0;
+      }
+      cursor.latestDigest = latest.digest;
+      cursor.identity = read.identity ?? cursor.identity;
+      cursor.measure(read.start, read.end);
+      cursor.ahead?.begin(read.end, read.end);
+      return read.keyless;
+    } finally {
+      table.close();
+    }
+  }
+
+  close(): void {
+    this.#account.giveBack();
+  }
+
+  /**
+   * Returns undefined if the cursor has got a problem.
+   *
+   * Where offsets are missing, compaction may just have removed a key in favour of a record beyond the range's end. So
+   * unless that end was given, the range grows by what was written meanwhile.
+   */
+  async *#readKeys(cursor: Cursor, table: KeyTable): Steps<KeysRead | undefined> {
+    const { sinceUs, untilUs, offsets: asked = {}, mayRead } = this.#query;
+    const read: KeysRead = { start: Infinity, end: 0, keyless: 0, identity: undefined };
+    const takeKeys: SearchQuery['takeKeys'] = (slices, identity) => {
+      read.identity = identity;
+      for (const keys of slices) {
+        table.add(keys);
+        read.keyless += keys.keyless;
+        this.keysRead += keys.ends.length + keys.keyless;
+      }
+    };
+    const log = { ...cursor.topic.log, partitions: [cursor.partition] };
+    const query = {
+      log,
+      filter: ANY_FILTER,
+      sinceUs,
+      untilUs,
+      readsToEnd: true,
+      countsOnly: true,
+      takeKeys,
+      ...(mayRead && { mayRead }),
+    };
+    let offsets = cursor.latestDigest === undefined ? asked : { start: cursor.start, end: cursor.end };
+    const rounds = (untilUs ?? offsets.end) === undefined ? ROUNDS_MAX : 1;
+    for (let round = 0; round < rounds; round++) {
+      const ending = yield* this.#run({ ...query, offsets });
+      if ('code' in ending) return void (cursor.problem = ending);
+      const { start, end } = ending.partitions[0]!.read!;
+      read.start = Math.min(read.start, start);
+      read.end = end;
+      cursor.isHeldBack ||= ending.heldBack.length > 0;
+      if (ending.totals.examined === end - start) break;
+      offsets = { start: end };
+    }
+    return read;
+  }
+
+  /** Returns the search's end, or the problem of its partition. Throws what concerns all partitions. */
+  async *#run(query: SearchQuery): Steps<SearchEnd | Problem> {
+    let end!: SearchEnd;
+    try {
+      for await (const event of this.#search(query)) {
+        if (event.kind === 'problem') return problemOf(event);
+        if (event.kind === 'end') end = event;
+        else yield;
+      }
+    } catch (thrown) {
+      if (thrown instanceof Refusal && isOfPartition(thrown.problem)) return thrown.problem;
+      throw thrown;
+    }
+    if (end.problem !== undefined) throw new Refusal(end.problem);
+    return end.isComplete ? end : refuseClientGone();
+  }
+}
+
+function problemOf(event: SearchProblem): Problem {
+  if ('problem' in event) return event.problem;
+  if ('deleted' in event) return RECORDS_REMOVED;
+  const detail = `The record at offset ${event.offset} can't be read (${event.reason}), and may be the latest of any key.`;
+  return { code: 'unsupported', detail };
+}
