@@ -100,8 +100,8 @@ async function trial(random: Seeded, place: 'broker' | 'kafka'): Promise<void> {
 
 describe('random topics', FUZZ_SUITE, () => {
   it.each(['broker', 'kafka'] as const)('have the latest records and counts of a plain read (%s)', async (place) => {
-    const random = new Seeded(fuzzSeed(49));
-    for (let round = 0; round < 25 * fuzzScale(); round++) await trial(random, place);
+    const random = new Seeded(fuzzSeed(1));
+    for (let round = 0; round < fuzzScale(25, 1000); round++) await trial(random, place);
   });
 });
 

@@ -1,6 +1,6 @@
 /** What `winnow grep` asks a broker about the topics of an address: which they are, and whether they are compacted. */
 import { schemeOf } from '../../../config/remote-url.js';
-import { asRefusal, Refusal, refuse } from '../../../core/error-codes.js';
+import { refuse } from '../../../core/error-codes.js';
 import type { SearchEnd } from '../../../search/query.js';
 import { logOf, NO_TOPIC } from '../../input/list.js';
 import { troubleText } from '../../input/trouble.js';
@@ -67,12 +67,8 @@ export async function compactionHint(
   const searched = end.topics ?? [{ topic: log.source.topic, totals: end.totals }];
   const counted = searched.filter(({ totals }) => totals.matched > 0).map(({ topic }) => ({ ...log.source, topic }));
   if (counted.length === 0) return undefined;
-  const storage = await runner.logs
-    .of(log)
-    .remote?.storage?.(counted, AbortSignal.timeout(HINT_MS_MAX))
-    .catch(asRefusal);
-  if (storage === undefined || storage instanceof Refusal) return undefined;
-  const [first, ...more] = counted.filter((_, at) => storage[at]?.isCompacted === true);
+  const storage = await runner.logs.of(log).remote?.storage?.(counted, AbortSignal.timeout(HINT_MS_MAX));
+  const [first, ...more] = counted.filter((_, at) => storage?.[at]?.isCompacted === true);
   if (first === undefined) return undefined;
   const subject = more.length === 0 ? `${first.topic} is` : `${first.topic} and ${more.length} more are`;
   return `${subject} compacted, so old versions of a key may be in the count. To count each key once, add --latest.`;

@@ -37,12 +37,7 @@ interface Column extends RowField {
 const { fieldText, meantField } = EXPRESSIONS.writing!;
 
 /** Returns undefined if whole records are printed. */
-export function columnsOf({
-  select,
-  countBy,
-  every,
-  csv = false,
-}: GrepArguments & { readonly every?: number }): Columns | undefined {
+export function columnsOf({ select, countBy, every, csv = false }: GrepArguments): Columns | undefined {
   if (countBy !== undefined || every !== undefined) return new Columns(countBy, '--count-by', csv, every);
   return select === undefined ? undefined : new Columns(select, '--select', csv);
 }

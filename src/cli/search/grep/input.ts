@@ -429,14 +429,15 @@ export class InputGrep implements InputReader {
         await report.skip(found, found.fault, () => this.faultOf(found, found.fault!));
         continue;
       }
-      const row = columns && (await columns.rowOf(found, payloads, question.isText));
-      if (columns !== undefined && row === undefined) {
+      const counted = tally && (await columns!.rowsOf(found, payloads, question.isText));
+      const row = tally ? undefined : columns && (await columns.rowOf(found, payloads, question.isText));
+      if (columns !== undefined && (counted ?? row) === undefined) {
         const fault = (await this.decodingFault(found))!;
         await report.skip(found, fault.reason, async () => fault);
         continue;
       }
-      if (prints && report.selected === 0 && row === undefined) await this.noteMissingSchema(found, report);
-      if (tally !== undefined) tally.add(row!);
+      if (prints && report.selected === 0 && columns === undefined) await this.noteMissingSchema(found, report);
+      counted?.forEach((one) => tally!.add(one));
       const printing = prints && tally === undefined ? printer.record(report.origin, found, row) : undefined;
       if (printing !== undefined) await printing;
       if (report.selected === 0 && this.namesAtOnce) printer.name(report.origin.name);

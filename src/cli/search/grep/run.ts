@@ -68,7 +68,7 @@ export async function runGrep(argument: string, files: readonly string[], option
       columns,
       status,
       workers,
-      tally: options.countBy === undefined ? undefined : new Tally(),
+      tally: (options.countBy ?? options.every) === undefined ? undefined : new Tally(options.every !== undefined),
       search: new GrepSearch(engine, question),
       printer: new GrepPrinter(options, payloads, status, list.namesInputs, columns?.names ?? []),
       sample: new WhySample(),

@@ -10,8 +10,11 @@ const FILE_ENDING = /\.(\w*json\w*|log|txt|csv|avro|gz|zst|\d+)$/i;
 /** Returns advice if an input stands in the expression's place. It quotes no address, which may have a password. */
 export function missingExpression(text: string, options: GrepArguments): string | undefined {
   const flag = flagOf(options);
-  if (flag === undefined || (schemeOf(text) === undefined && !existsSync(text))) return undefined;
-  return `An input stands where the expression belongs. For all records, write: winnow grep true INPUT ${flag} PATHS`;
+  const rest = [options.latest && '--latest', flag && `${flag} PATHS`, options.every && '--every INTERVAL'].filter(
+    Boolean,
+  );
+  if (rest.length === 0 || (schemeOf(text) === undefined && !existsSync(text))) return undefined;
+  return `An input stands where the expression belongs. For all records, write: winnow grep true INPUT ${rest.join(' ')}`;
 }
 
 /** Returns advice if the input `name` doesn't exist, and looks like a field. */
