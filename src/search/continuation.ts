@@ -51,7 +51,8 @@ type Row =
       deleted: number,
       identity: string,
       isHeldBack?: 0 | 1 | null,
-      ahead?: SavedLookAhead,
+      ahead?: SavedLookAhead | null,
+      latestDigest?: string,
     ];
 
 type Saved = Omit<SearchPlace<never>, 'topics'> & { readonly binding: string } & (
@@ -81,6 +82,7 @@ function rowOf(cursor: Cursor): Row {
   const rank = cursor.looksAhead && cursor.held.length === 0 ? cursor.bound : cursor.rank;
   const row = [partition, start, end - start, next - start, counted - next, rank, deleted, identity] as const;
   const flag = isHeldBack === undefined ? null : isHeldBack ? 1 : 0;
+  if (cursor.latestDigest !== undefined) return [...row, flag, ahead?.save() ?? null, cursor.latestDigest];
   return ahead === undefined ? [...row, flag] : [...row, flag, ahead.save()];
 }
 
@@ -110,15 +112,17 @@ export function cursorsOf({ view, rows }: SavedTopic, topic: SearchedTopic, quer
   return rows.map((row) => {
     const cursor = new Cursor(topic, row[0], query);
     if (row.length === 1) return cursor;
-    const [, start, length, next, counted, rank, deleted, identity, isHeldBack = null, ahead] = row;
+    const [, start, length, next, counted, rank, deleted, identity, isHeldBack = null, ahead = null, latestDigest] =
+      row;
     cursor.measure(start, start + (length ?? Infinity));
-    if (ahead !== undefined) cursor.ahead!.restore(ahead);
+    if (ahead !== null) cursor.ahead!.restore(ahead);
     const read = start + next;
     return Object.assign(cursor, {
       read,
       counted: read + counted,
       bound: rank ?? AT_ONCE,
       deleted,
+      latestDigest,
       identity: identity || undefined,
       isHeldBack: isHeldBack === null ? undefined : isHeldBack === 1,
     });
@@ -130,6 +134,7 @@ function bindingOf(query: SearchQuery): string {
   const partitions = log.partitions?.toSorted((a, b) => a - b);
   const place = [log.store, log.broker, log.isolation ?? 'committed', partitions, offsets?.start, offsets?.end];
   const kind = [order, isInverted, replyOf(query) === 'count', ...(query.readsToEnd === true ? ['to_end'] : [])];
+  if (query.latest === true) kind.push('latest');
   const names = query.topics === undefined ? [] : [query.topics.names.toSorted()];
   return domainDigest('winnow.search', JSON.stringify([place, ...names, ...kind]));
 }

@@ -11,6 +11,7 @@
 import type { Problem } from '../core/error-codes.js';
 import { type ExaminedTimes, RUN_RECORDS } from '../scan/task.js';
 import { FIRST_WINDOW_OFFSETS, RECORD_BYTES_GUESS, STRETCH_RECORDS } from './limits.js';
+import type { LatestOffsets } from './latest/latest-offsets.js';
 import { LookAhead } from './look-ahead.js';
 import type { FoundRecord, PartitionReport, SearchProblem, SearchQuery } from './query.js';
 import type { SearchedTopic } from './searched-topic.js';
@@ -66,6 +67,9 @@ export class Cursor {
   deleted = 0;
   identity: string | undefined;
   problem: Problem | undefined;
+  /** With `latest`: the only records to judge. A continuation brings just their digest. */
+  latest: LatestOffsets | undefined;
+  latestDigest: string | undefined;
   /** Set if the search has `until`. */
   readonly ahead: LookAhead | undefined;
   /** True if the range is to be read before the look-ahead, which has met damage. */

@@ -2,6 +2,7 @@
 import type { Problem } from '../core/error-codes.js';
 import type { TimeCounts } from '../core/histogram.js';
 import type { RunRequest } from '../run/run-request.js';
+import type { SliceKeys } from '../scan/latest.js';
 import type { CountedRun } from '../scan/pages/plain-page.js';
 import type { QueryFilter, ScanQuery } from '../scan/plan/query.js';
 import type { RowSpec, ScanSpec } from '../scan/plan/spec.js';
@@ -65,8 +66,10 @@ interface SearchOptions {
    */
   countBy: { readonly rows: RowSpec; take(run: CountedRun): void };
   wantsHistogram: boolean;
-  /** Judges only each key's last record in its partition, within the range. */
+  /** Judges only each key's last record in its partition, within the range. The budgets don't cover finding those. */
   latest: boolean;
+  /** No record is judged. Instead this gets the keys of each window once, and the log's identity at its end. */
+  takeKeys: (slices: readonly SliceKeys[], identity: string | undefined) => void;
 }
 
 export type { FoundRecord };
@@ -167,7 +170,13 @@ export type SearchEvent =
   | SearchProblem
   /**
    * Also comes while nothing happens. Call `continuation` before you ask for the next event. `waiting` counts the
-   * matches that are held until their turn, as far as the limit allows them.
+   * matches that are held until their turn, as far as the limit allows them. `keysRead` is set while a search
+   * with `latest` reads only keys.
    */
-  | ({ readonly kind: 'progress'; readonly waiting: number; continuation(): string } & SearchStatus)
+  | ({
+      readonly kind: 'progress';
+      readonly waiting: number;
+      readonly keysRead?: number;
+      continuation(): string;
+    } & SearchStatus)
   | SearchEnd;

@@ -18,6 +18,7 @@ import { REVOKED } from '../run/slice-driver.js';
 import { BROKER_FIELD } from './broker-topics.js';
 import { CONTINUATION_FIELD, readPlace, writePlace } from './continuation.js';
 import type { Cursor, Window } from './cursor.js';
+import { LatestRecords } from './latest/latest.js';
 import { BUSY_START_MS_MAX, EVENT_BYTES, PROGRESS_MS, WINDOW_BYTES_LEAST, WINDOWS_AT_ONCE } from './limits.js';
 import { POLL_MS, POLL_MS_PER_STORED_PARTITION, POLL_MS_PER_TOPIC } from './limits.js';
 import { Merge } from './merge.js';
@@ -46,7 +47,12 @@ export async function* search(
   const query = { ...given, sinceUs, untilUs };
   const stop = abortedBy([signal, runner.stopped]);
   const room = new Room(rooms);
+  let latest: LatestRecords | undefined;
   try {
+    if (query.latest === true)
+      latest = new LatestRecords(query, (ofKeys) =>
+        search(runner, ofKeys, { ...asker, arrivedAtMs: PROCESS_CLOCK.nowMs() }, stop.signal, rooms),
+      );
     const scans = new WindowScans(runner, query, asker);
     const topics = new TopicSet(runner, query, scans, { ...asker, signal: stop.signal });
     const { begin, token } = await whenFree(PROCESS_CLOCK.nowMs() + BUSY_START_MS_MAX, stop.signal, async () => {
@@ -65,6 +71,7 @@ export async function* search(
       query,
       scans,
       topics,
+      latest,
       room,
       stop,
       // Half of the shard's slots stay free for its other work.
@@ -75,6 +82,7 @@ export async function* search(
   } finally {
     stop.abort();
     room.keep(0);
+    latest?.close();
   }
 }
 
@@ -87,10 +95,11 @@ interface SearchParts {
   readonly query: SearchQuery;
   readonly scans: WindowScans;
   readonly topics: TopicSet;
+  readonly latest: LatestRecords | undefined;
   readonly room: Room;
   readonly stop: AbortController;
   readonly windowsMax: number;
-  readonly deadlineAtMs: number;
+  deadlineAtMs: number;
   continuation(): string;
 }
 
@@ -116,9 +125,10 @@ class Search {
   }
 
   async *events(): AsyncGenerator<SearchEvent, void, void> {
-    const { stop, topics, room, continuation } = this.#parts;
+    const { stop, topics, latest, room, continuation } = this.#parts;
     let ending: Pick<SearchEnd, 'stop' | 'problem'>;
     try {
+      if (latest !== undefined) yield* this.#findLatest(latest);
       ending = { stop: yield* this.#untilStop() };
     } catch (thrown) {
       if (stop.signal.aborted) ending = { stop: 'cancelled' };
@@ -137,6 +147,24 @@ class Search {
       continuation: continuation(),
     };
     yield* room.offer(end, this.#giveUp);
+  }
+
+  /** No continuation could take up the keys halfway, so the deadline waits for them. */
+  async *#findLatest(latest: LatestRecords): AsyncGenerator<SearchEvent, void, void> {
+    const { scans, topics, continuation } = this.#parts;
+    const startedAtMs = PROCESS_CLOCK.nowMs();
+    for (const cursor of topics.cursors) {
+      if (cursor.problem !== undefined || !cursor.needsWindow) continue;
+      for await (const keysRead of latest.find(cursor)) {
+        if (PROCESS_CLOCK.nowMs() < this.#progressAtMs) continue;
+        yield { kind: 'progress', ...this.#status, waiting: 0, keysRead, continuation };
+        this.#progressAtMs = PROCESS_CLOCK.nowMs() + PROGRESS_MS;
+      }
+      const { problem } = cursor.report();
+      if (scans.broker !== undefined && problem?.code === 'unavailable') await topics.lookUpRanges(cursor, problem);
+    }
+    this.#parts.deadlineAtMs += PROCESS_CLOCK.nowMs() - startedAtMs;
+    this.#merge.gather(topics.cursors, this.#told);
   }
 
   async *#untilStop(): AsyncGenerator<SearchEvent, SearchEnd['stop'], void> {
@@ -258,6 +286,10 @@ class Search {
     if (cursor.problem !== undefined) return;
     if (!('thrown' in outcome)) {
       if (this.#merge.apply(window, outcome)) this.#hasMoved = true;
+      this.#parts.query.takeKeys?.(
+        outcome.times.flatMap(({ keys }) => keys ?? []),
+        cursor.identity,
+      );
       return;
     }
     if (!(outcome.thrown instanceof Refusal) || !isOfPartition(outcome.thrown.problem)) throw outcome.thrown;

@@ -207,6 +207,7 @@ export class WindowScans {
       );
     if (problem !== undefined && (kind === 'newest' || reached === from || !isWhole)) throw new Refusal(problem);
     if (stop === 'deadline' && reached === from) throw new LateScan();
+    cursor.latest?.confirm(from, reached, sumOf(times, 'offsetsMet'));
     const { next_scan_offset: offset, continuation: token } = pages.at(-1) ?? {};
     const resume = searched.segments === undefined || offset === undefined ? undefined : { offset, token: token! };
     const faults = fetching?.faults.filter((fault) => fault.offset < reached) ?? [];
@@ -255,9 +256,19 @@ export function replyOf({ countsOnly, limit }: SearchQuery): 'records' | 'offset
 }
 
 /** A live search gives what arrives, also if its time is from before `since`. */
-function searchSpecOf({ isInverted = false, follow, sinceUs, untilUs }: SearchQuery, window: Window): SearchSpec {
+function searchSpecOf(
+  { isInverted = false, follow, sinceUs, untilUs, takeKeys }: SearchQuery,
+  window: Window,
+): SearchSpec {
   const times = { sinceUs: follow === true ? undefined : sinceUs, untilUs };
-  return { isInverted, bucketUs: window.bucketUs, ...times, readsOnlyTimes: window.kind === 'ahead' };
+  return {
+    isInverted,
+    bucketUs: window.bucketUs,
+    ...times,
+    readsOnlyTimes: window.kind === 'ahead',
+    readsOnlyKeys: takeKeys !== undefined,
+    onlyOffsets: window.cursor.latest?.maskFrom(window.from, window.examined),
+  };
 }
 
 /** Repeats `attempt` while the service has no capacity for it, but not past `untilMs`. */

@@ -11,10 +11,12 @@
  */
 import { type Problem, Refusal, refuse } from '../../core/error-codes.js';
 import { RecentlyUsed } from '../../core/recently-used.js';
+import { NO_KEY } from '../../core/record/verdict.js';
 import { refuseClientGone } from '../../run/acquire.js';
 import type { Cursor } from '../cursor.js';
 import { PARTITIONS_MAX } from '../limits.js';
 import type { SearchEnd, SearchEvent, SearchProblem, SearchQuery } from '../query.js';
+import { addTotals } from '../totals.js';
 import { isOfPartition } from '../window-scans.js';
 import { KeyTable } from './key-table.js';
 import { LatestOffsets, RECORDS_REMOVED } from './latest-offsets.js';
@@ -34,8 +36,8 @@ const ANY_FILTER = { dialect: 'cel', filter_text: 'true' };
 
 type RunSearch = (query: SearchQuery) => AsyncGenerator<SearchEvent, void, void>;
 
-/** Yields now and then, so that its caller can tell of progress. */
-type Steps<Result> = AsyncGenerator<void, Result, void>;
+/** Now and then it yields how many records' keys were read so far. */
+type Steps<Result> = AsyncGenerator<number, Result, void>;
 
 interface KeysRead {
   start: number;
@@ -45,8 +47,7 @@ interface KeysRead {
 }
 
 export class LatestRecords {
-  /** The records whose keys were read so far. */
-  keysRead = 0;
+  #keysRead = 0;
   readonly #query: SearchQuery;
   readonly #search: RunSearch;
   readonly #account = new KeyAccount(PROCESS_KEY_MEMORY);
@@ -61,31 +62,30 @@ export class LatestRecords {
     this.#search = search;
   }
 
-  /** Gives the cursor its `latest`, or a problem. Returns how many records have no key, unless an earlier search has. */
-  async *find(cursor: Cursor): Steps<number> {
+  /** Gives the cursor its `latest`, or a problem. Records without a key are counted only the first time. */
+  async *find(cursor: Cursor): Steps<void> {
     const { latestDigest } = cursor;
-    if (cursor.problem !== undefined || !cursor.needsWindow) return 0;
     cursor.latest = latestDigest === undefined ? undefined : KEPT_OFFSETS.get(latestDigest);
     if (cursor.latest !== undefined) {
       this.#account.take(cursor.latest.bytes);
-      return 0;
+      return;
     }
     const table = new KeyTable(this.#account);
     try {
       const read = yield* this.#readKeys(cursor, table);
-      if (read === undefined) return 0;
+      if (read === undefined) return;
       const latest = new LatestOffsets(table.offsets());
       if (latest.bytes <= KEPT_BYTES_MAX) KEPT_OFFSETS.set(latest.digest, latest, latest.bytes);
       cursor.latest = latest;
       if (latestDigest !== undefined) {
         if (latest.digest !== latestDigest) cursor.problem = RECORDS_REMOVED;
-        return 0;
+        return;
       }
       cursor.latestDigest = latest.digest;
       cursor.identity = read.identity ?? cursor.identity;
       cursor.measure(read.start, read.end);
       cursor.ahead?.begin(read.end, read.end);
-      return read.keyless;
+      if (read.keyless > 0) addTotals(cursor.topic.totals, { leftOut: { [NO_KEY]: read.keyless } });
     } finally {
       table.close();
     }
@@ -109,7 +109,7 @@ export class LatestRecords {
       for (const keys of slices) {
         table.add(keys);
         read.keyless += keys.keyless;
-        this.keysRead += keys.ends.length + keys.keyless;
+        this.#keysRead += keys.ends.length + keys.keyless;
       }
     };
     const log = { ...cursor.topic.log, partitions: [cursor.partition] };
@@ -121,7 +121,7 @@ export class LatestRecords {
       readsToEnd: true,
       countsOnly: true,
       takeKeys,
-      ...(mayRead && { mayRead }),
+      mayRead: () => mayRead?.() !== false && cursor.topic.mayRead(),
     };
     let offsets = cursor.latestDigest === undefined ? asked : { start: cursor.start, end: cursor.end };
     const rounds = (untilUs ?? offsets.end) === undefined ? ROUNDS_MAX : 1;
@@ -145,7 +145,7 @@ export class LatestRecords {
       for await (const event of this.#search(query)) {
         if (event.kind === 'problem') return problemOf(event);
         if (event.kind === 'end') end = event;
-        else yield;
+        else yield this.#keysRead;
       }
     } catch (thrown) {
       if (thrown instanceof Refusal && isOfPartition(thrown.problem)) return thrown.problem;
