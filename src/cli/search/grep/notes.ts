@@ -52,7 +52,7 @@ async function hintsOf(
   const hasSelected = selected > 0 || question.isInverted;
   const offer = question.isText
     ? sample.storedTextHint(payloads, examined, hidesFields(question.filter))
-    : (missingExpression(question, options) ?? textOffer(question));
+    : (missingExpression(question.filter.filter_text, options) ?? textOffer(question));
   const hints = await sample.hints(payloads, examined, hasSelected);
   const undecoded = question.isText && !hasSelected ? await sample.undecodedHint(payloads) : undefined;
   if (undecoded !== undefined) hints.push(undecoded);

@@ -58,7 +58,7 @@ export async function runGrep(argument: string, files: readonly string[], option
     const topic = inputs.some((input) => 'topics' in input) ? undefined : topicOf(list.inputs.map(({ name }) => name));
     await warnOf(engine, filter, topic, WARNINGS_OUTPUT);
     // A name such as `a.json` is a valid expression, so the command would wait for the keyboard without a word.
-    const slip = files.length === 0 ? missingExpression(question, options) : undefined;
+    const slip = files.length === 0 ? missingExpression(filter.filter_text, options) : undefined;
     if (slip !== undefined && process.stdin.isTTY) WARNINGS_OUTPUT.error(slip);
     status = new GrepStatus(process.stderr, !quiet, options.follow === true ? [] : inputs);
     const run: GrepRun = {
