@@ -65,14 +65,6 @@ export async function findPlace(
   return placeOf({ stream, topic, ...(status?.place ?? listeners) });
 }
 
-/** True if the topic's name is that of a view. Whoever may search it may ask. */
-export async function isViewAt({ winnow, me }: Session, place: ShownPlace): Promise<boolean> {
-  const { kind, name, stream, topic } = place;
-  if (kind !== 'broker' || name !== me.info.kafka?.stream) return false;
-  const [entry] = await listOf(winnow.topics({ kind, name }, { stream, topic, offsets: false }));
-  return entry?.is_view === true;
-}
-
 /** Returns undefined if there is no such view or group. Throws if it has a filter that can't be read. */
 export async function readPresent(winnow: Winnow, target: DeliveryTarget): Promise<Present | undefined> {
   if (target.kind === 'view') {

@@ -54,7 +54,15 @@ function Findings(props: FilterReportProps & { preview: Preview }): VNode {
   const text = filter.dialect === 'cel' ? textOf(filter) : '';
   if (examined === 0) return <Notes texts={[EMPTY_SAMPLE, ...gapsOf(preview)]} />;
   if (text === 'true') return <p class="muted">Type a filter to see what each of its conditions does.</p>;
-  const cause = currentAddress().params['partitions'] ? 'time range or choice of partitions' : 'time range';
+  const { partitions, from, to, latest } = currentAddress().params;
+  const cause = [
+    'time range',
+    ...(partitions ? ['choice of partitions'] : []),
+    ...((from ?? to) ? ['range of offsets'] : []),
+  ].join(' or ');
+  const doubt = latest
+    ? 'they may be older records of their keys. Turn off Latest per key to see them.'
+    : `its ${cause} is the likely cause. Try a wider one.`;
   const offer = (label: string, other: string | undefined): ComponentChildren =>
     onFilter && other && <button onClick={() => onFilter(other)}>{label}</button>;
   const phrase = searchedText(text);
@@ -67,7 +75,7 @@ function Findings(props: FilterReportProps & { preview: Preview }): VNode {
       <p>
         The sample is {sampleText(preview)} of {place.topic}.{' '}
         <b>{matched === 0 ? 'None matches.' : `${counted(matched, 'matches', 'match')}.`}</b>
-        {isNoMatch && matched > 0 && ` The search found none, so its ${cause} is the likely cause. Try a wider one.`}
+        {isNoMatch && matched > 0 && ` The search found none, so ${doubt}`}
       </p>
       <Notes texts={gapsOf(preview)} />
       {[...hints, ...warnings.map(({ hint }) => hint)].map((sentence, at) => {

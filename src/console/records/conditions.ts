@@ -48,7 +48,7 @@ export async function conditionsFor(
 
 type Candidate = Omit<TopValue, 'records'>;
 
-function candidatesOf(field: string, value: Json | BytesValue, hasSchema: boolean): Candidate[] {
+export function candidatesOf(field: string, value: Json | BytesValue, hasSchema: boolean): Candidate[] {
   const equals = (text: string, left = field): Candidate => ({ value: text, filter: `${left} == ${text}` });
   const isWritten = (text: string): Candidate => equals(literal(text), `string(${field})`);
   if (value.kind === 'bytes') return [equals(literal(value.bytes))];

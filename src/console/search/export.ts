@@ -40,7 +40,13 @@ export class Export {
     onChange: () => void,
     bytesMax = EXPORT_BYTES_MAX,
   ) {
-    const names = [...new Set([...FIRST_COLUMNS, ...(columns.length > 0 ? columns : ['record.key', 'payload'])])];
+    const names = [
+      ...new Set([
+        ...(question.topics ? ['record.topic'] : []),
+        ...FIRST_COLUMNS,
+        ...(columns.length > 0 ? columns : ['record.key', 'payload']),
+      ]),
+    ];
     const paths = names.map(pathOf);
     const csvLine = (record: SearchRecord): string => {
       const values = paths.map((path) => valueAt(record, path));
@@ -74,7 +80,7 @@ export class Export {
   }
 
   file(): File {
-    const name = `${this.isWhole ? '' : 'INCOMPLETE-'}${this.reading.options.source.topic}.${this.#format}`;
+    const name = `${this.isWhole ? '' : 'INCOMPLETE-'}${this.reading.options.source.topic ?? 'topics'}.${this.#format}`;
     return new File([...this.#parts, this.#text], name, {
       type: this.#format === 'csv' ? 'text/csv' : 'application/x-ndjson',
     });

@@ -1,20 +1,18 @@
 /** Turns what the user typed, and the rest of the URL, into what the service is asked. */
 import type { FilterDefinition, PayloadCodec, SearchOptions } from '../../client/client.js';
 import { CEL_MARK } from '../../core/filter-mark.js';
-import { shellWord } from '../../core/shell-word.js';
 import { readUserTime } from '../../core/time-text.js';
 import { textSearch } from '../cel/literals.js';
 import { operandOf } from '../cel/parts.js';
 import type { Params } from '../parts/address.js';
-import { membersOf, type ShownPlace } from '../parts/place.js';
-import { escapeOf } from '../records/hidden.js';
+import { scopeMembers, type SearchScope } from './scope.js';
 
 /** The text of the filter box. `as` is `text` or `filter` if it overrides the guess. */
 export type FilterBoxText = { readonly q: string; readonly as: string | undefined };
 
 export type SearchQuestion = Pick<
   SearchOptions,
-  'source' | 'store' | 'broker' | 'partitions' | 'order' | 'since' | 'until'
+  'source' | 'topics' | 'store' | 'broker' | 'partitions' | 'offsets' | 'latest' | 'order' | 'since' | 'until'
 > & {
   readonly filter: FilterDefinition;
 };
@@ -29,9 +27,9 @@ export function typedAs(as: 'text' | 'filter', q: string): FilterBoxText {
   return { q, as: isPlainText({ q, as }) === isPlainText({ q, as: undefined }) ? undefined : as };
 }
 
-/** Returns CEL, or nothing for an empty box. */
+/** Returns CEL, or nothing for an empty box. The spaces around a plain text come from pasting, and don't count. */
 export function expressionOf(typed: FilterBoxText): string {
-  if (isPlainText(typed)) return textSearch(typed.q);
+  if (isPlainText(typed)) return textSearch(typed.q.trim());
   return typed.q.trim() === '' ? '' : typed.q;
 }
 
@@ -48,18 +46,16 @@ export function narrowed(typed: FilterBoxText, condition: string): FilterBoxText
   return typedAs('filter', isThere ? before : `${before} && ${added}`);
 }
 
-/** Throws if a time or a partition can't be read, because a search without it would be wider than asked. */
-export function questionOf(place: ShownPlace, params: Params, nowMs: number): SearchQuestion {
+/** Throws if a time, a partition or an offset can't be read, because a search without it would be wider than asked. */
+export function questionOf(scope: SearchScope, params: Params, nowMs: number): SearchQuestion {
   const typed = { q: params['q'] ?? '', as: params['as'] };
   const [since, until] = [timeOf(params['since'], nowMs), timeOf(params['until'], nowMs)];
   if (since !== undefined && until !== undefined && since >= until)
     throw new Error('The time range ends before it starts. Choose another.');
-  const { partitions } = params;
-  if (partitions && !/^\d{1,9}(,\d{1,9})*$/.test(partitions))
-    throw new Error(`"${partitions}" is not a list of partitions such as 0,2.`);
   return {
-    ...membersOf(place),
-    ...(partitions && { partitions: partitions.split(',').map(Number) }),
+    ...scopeMembers(scope),
+    ...positionsOf(params),
+    ...(params['latest'] === '1' && { latest: true }),
     // Only `all` reports every broken record. Text is also found in those, so it can take the faster way.
     filter: { ...filterOf(typed, params['codec']), validate: isPlainText(typed) ? 'candidates' : 'all' },
     order: params['order'] === 'oldest' && !isLive(params) ? 'oldest' : 'newest',
@@ -68,9 +64,28 @@ export function questionOf(place: ShownPlace, params: Params, nowMs: number): Se
   };
 }
 
-/** A range with an end gets no new records. */
-export function isLive({ live, until }: Params): boolean {
-  return live === '1' && !until;
+/** Reads `partitions`, and the offsets `from` and `to`, which are both included. Throws for a mistake. */
+export function positionsOf({ partitions, from, to }: Params): Pick<SearchQuestion, 'partitions' | 'offsets'> {
+  if (partitions && !/^\d{1,9}( *, *\d{1,9})*$/.test(partitions))
+    throw new Error(`"${partitions}" is not a list of partitions such as 0,2.`);
+  const offsets = { ...(from && { start: offsetOf(from) }), ...(to && { end: offsetOf(to) + 1 }) };
+  if ((offsets.start ?? 0) >= (offsets.end ?? Infinity)) throw new Error('The last offset lies before the first.');
+  return {
+    ...(partitions && { partitions: [...new Set(partitions.split(',').map(Number))] }),
+    ...((from || to) && { offsets }),
+  };
+}
+
+/** Other screens show offsets with commas, so those may be pasted. */
+function offsetOf(text: string): number {
+  const offset = Number(text.replaceAll(',', ''));
+  if (/^\d+(,\d{3})*$/.test(text) && offset < Number.MAX_SAFE_INTEGER) return offset;
+  throw new Error(`"${text}" is not an offset such as 1041.`);
+}
+
+/** New records may lie outside a range that has an end or offsets, and they would outdate the latest of a key. */
+export function isLive({ live, until, from, to, latest }: Params): boolean {
+  return live === '1' && !until && !from && !to && latest !== '1';
 }
 
 /** A time needs its day and zone, because the page shows local times, and a link must mean the same everywhere. */
@@ -79,23 +94,4 @@ function timeOf(text: string | undefined, nowMs: number): Date | undefined {
   const time = readUserTime(text, nowMs);
   if (time?.hasZone === true && time.hasDay) return new Date(Number(time.us / 1000n));
   throw new Error(`"${text}" is not a time such as 15m or 2026-01-31T08:00:00Z. Choose another time range.`);
-}
-
-/** Writes the request for a shell. The page knows only the service's address, not that of a broker or a store. */
-export function curlOf(
-  { filter, since, until, ...rest }: SearchQuestion,
-  address: string,
-  needsToken: boolean,
-): string {
-  const { filter: filter_text, ...options } = filter;
-  const micros = (time: Date | undefined): object | undefined => time && { timestamp: time.getTime() * 1000 };
-  const body = JSON.stringify({ ...rest, ...options, filter_text, since: micros(since), until: micros(until) });
-  // Beyond ASCII lie characters that a terminal acts on, or that hide the text around them.
-  const plain = body.replaceAll(/[^ -~]/g, escapeOf);
-  return [
-    `curl -sSNg ${shellWord(`${address}/v1/search`)}`,
-    ...(needsToken ? ['-H "authorization: Bearer $WINNOW_TOKEN"'] : []),
-    "-H 'content-type: application/json'",
-    `-d ${shellWord(plain)}`,
-  ].join(' \\\n  ');
 }

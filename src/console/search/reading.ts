@@ -18,13 +18,12 @@ import type {
   Winnow,
 } from '../../client/client.js';
 import { errorOf } from '../parts/use-load.js';
-import { sumOfTimes, type Times } from './times.js';
 
 /** `paused` has as many matches as were asked for. `spent` has used up its time, or a budget of the service. */
 export type Phase = 'new' | 'reading' | 'ended' | 'paused' | 'spent' | 'stopped' | 'cut off' | 'failed';
 
 export interface SearchObserver {
-  onRecord(record: SearchRecord): void;
+  onRecord?(record: SearchRecord): void;
   onChange(): void;
   onProgress?(progress: SearchProgress): void;
   /** A search without a limit waits for this between two replies. */
@@ -32,7 +31,7 @@ export interface SearchObserver {
 }
 
 /** A search that nobody waits for any more shouldn't read a whole cluster. */
-const DEADLINE_MS = 30_000;
+export const DEADLINE_MS = 30_000;
 
 /** All tabs share a browser's six connections to the service, so a live search hands its own back this often. */
 const LIVE_DEADLINE_MS = 5000;
@@ -48,6 +47,18 @@ const PHASES: Readonly<Record<SearchSummary['stop'], Phase>> = {
   cancelled: 'cut off',
   error: 'failed',
 };
+
+/** Only a search of several topics names the topic. Without either member, the whole search is meant. */
+interface SearchPart {
+  readonly topic?: string | undefined;
+  readonly partition?: number | undefined;
+}
+
+export type SearchTrouble = SearchPart & { readonly detail: string };
+
+export function partKey({ topic = '', partition }: SearchPart): string {
+  return `${partition ?? ''}:${topic}`;
+}
 
 export class SearchReader {
   phase: Phase = 'new';
@@ -70,13 +81,12 @@ export class SearchReader {
   leftOut: Readonly<Record<string, number>> = {};
   /** The first of the broken records and deleted offsets. */
   readonly places: SearchProblem[] = [];
-  /** By partition, why it can't be read. A problem of the whole search, such as its registry's, has no partition. */
-  readonly troubles = new Map<number | undefined, string>();
+  /** By `partKey`, why a topic or a partition can't be read, or what hinders the whole search, such as its registry. */
+  readonly troubles = new Map<string, SearchTrouble>();
   partitions: Search['partitions'] = [];
   progress: SearchProgress | undefined;
-  times: Times | undefined;
-  /** By partition, the last offset that was given. Set it to leave out what another search gives. */
-  readonly lastOffsets = new Map<number, number>();
+  /** By `partKey`, the last offset that was given. Set it to leave out what another search gives. */
+  readonly lastOffsets = new Map<string, number>();
   /** Stands for the last offset of a partition that has none. */
   lastOfOthers: number | undefined;
   readonly options: SearchOptions;
@@ -90,7 +100,10 @@ export class SearchReader {
     this.#listener = listener;
   }
 
-  /** Starts or goes on, for `limit` matches or one deadline. Without a limit it reads to the end. It never throws. */
+  /**
+   * Starts or goes on with one request, for `limit` matches, which may be `Infinity`. Without a limit it reads to the
+   * end. It never throws.
+   */
   async read(limit?: number): Promise<void> {
     if (this.#running !== undefined || this.phase === 'ended') return;
     const { signal } = (this.#running = new AbortController());
@@ -111,29 +124,30 @@ export class SearchReader {
   }
 
   async #reply(limit: number | undefined, signal: AbortSignal): Promise<Phase> {
-    const { examined, unvalidated, tornBytes, leftOut, times, progress: last } = this;
+    const last = this.progress;
     let search: Search | undefined;
     const early: (SearchRecord | SearchProblem)[] = [];
     const take = (found: SearchRecord | SearchProblem): void => {
       if (this.progress === undefined) early.push(found);
       else if (!('timestamp' in found)) this.#note(found);
-      else if (this.#advance(found.partition, found.offset) > 0) {
+      else if (this.#advance(found, found.offset) > 0) {
         this.matches += 1;
-        this.#listener.onRecord(found);
+        this.#listener.onRecord?.(found);
       }
     };
     const onProgress = (progress: SearchProgress): void => {
       if (signal.aborted) return;
       const { totals } = progress;
       this.partitions = search!.partitions;
-      this.examined = examined + totals.examined;
-      this.unvalidated = unvalidated + (totals.unvalidated ?? 0);
-      this.tornBytes = tornBytes + (totals.torn_bytes ?? 0);
-      const sums = Object.entries(totals.left_out).map(([reason, count]) => [reason, count + (leftOut[reason] ?? 0)]);
-      this.leftOut = { ...leftOut, ...Object.fromEntries(sums) };
-      this.times = sumOfTimes([times, progress.histogram]);
+      this.examined = totals.examined;
+      this.unvalidated = totals.unvalidated ?? 0;
+      this.tornBytes = totals.torn_bytes ?? 0;
+      this.leftOut = totals.left_out;
       this.progress = progress;
-      this.heldBack = progress.held_back === undefined ? [] : progress.held_back;
+      this.heldBack =
+        progress.held_back === undefined
+          ? (progress.topics ?? []).flatMap((one) => one.held_back ?? [])
+          : progress.held_back;
       for (const found of early.splice(0)) take(found);
       this.reported = this.matches;
       this.#listener.onProgress?.(progress);
@@ -142,8 +156,8 @@ export class SearchReader {
     try {
       search = this.#winnow.search({
         ...this.options,
-        ...(limit !== undefined && { limit }),
-        ...(last && { continuation: last.continuation }),
+        ...(limit !== undefined && limit < Infinity && { limit }),
+        ...(last && { after: last }),
         deadline_ms: this.options.follow === true ? LIVE_DEADLINE_MS : DEADLINE_MS,
         signal,
         onProblem: (problem) => void (signal.aborted || take(problem)),
@@ -159,34 +173,38 @@ export class SearchReader {
     }
     if (signal.aborted) return 'stopped';
     if (search?.summary === undefined) return this.error?.name === 'ConnectionError' ? 'cut off' : 'failed';
-    const { stop, is_complete, partitions } = search.summary;
+    const { stop, is_complete, partitions, topics = [] } = search.summary;
     this.unsure = partitions.filter(({ unread }) => unread !== undefined).map(({ partition }) => partition);
     // A live search may have missed records of a partition that is back, so its trouble stays.
-    for (const { partition, problem } of partitions)
-      if (problem !== undefined) this.troubles.set(partition, problem.detail);
-      else if (this.options.follow !== true) this.troubles.delete(partition);
+    for (const part of [...topics, ...partitions])
+      if (part.problem !== undefined) this.#noteTrouble(part, part.problem.detail);
+      else if (this.options.follow !== true) this.troubles.delete(partKey(part));
     this.isComplete = is_complete && stop === 'end_of_range';
     if (stop === 'cancelled') this.error = new Error('The service is shutting down.');
     return PHASES[stop];
   }
 
   #note(problem: SearchProblem): void {
-    const { partition, offset, deleted, unread } = problem;
+    const { offset, deleted, unread } = problem;
     // The last frame lists these too.
     if (unread !== undefined) return;
-    if (offset === undefined) return void this.troubles.set(partition, problem.problem!.detail);
-    const count = this.#advance(partition!, offset, deleted);
+    if (offset === undefined) return this.#noteTrouble(problem, problem.problem!.detail);
+    const count = this.#advance(problem, offset, deleted);
     if (deleted === undefined) this.broken += count;
     else this.deleted += count;
     if (count > 0 && this.places.length < PLACES_MAX) this.places.push(problem);
   }
 
+  #noteTrouble({ topic, partition }: SearchPart, detail: string): void {
+    this.troubles.set(partKey({ topic, partition }), { topic, partition, detail });
+  }
+
   /** Moves past `count` offsets from `offset` up, and returns how many of them are no repeats. */
-  #advance(partition: number, offset: number, count = 1): number {
+  #advance(part: SearchPart, offset: number, count = 1): number {
     const [direction, next] = this.options.order === 'newest' ? [-1, offset] : [1, offset + count - 1];
-    const last = this.lastOffsets.get(partition) ?? this.lastOfOthers;
+    const last = this.lastOffsets.get(partKey(part)) ?? this.lastOfOthers;
     const ahead = last === undefined ? count : Math.max(0, Math.min(count, (next - last) * direction));
-    if (ahead > 0) this.lastOffsets.set(partition, next);
+    if (ahead > 0) this.lastOffsets.set(partKey(part), next);
     return ahead;
   }
 }

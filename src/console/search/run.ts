@@ -7,7 +7,7 @@
  */
 import type { SearchProgress, SearchRecord, Winnow } from '../../client/client.js';
 import type { SearchQuestion } from './question.js';
-import { SearchReader } from './reading.js';
+import { partKey, SearchReader } from './reading.js';
 
 export const LIMITS = {
   /** The first page. Later ones double what is there, up to ten times this. */
@@ -68,7 +68,7 @@ export class SearchRun {
     onRedraw: () => void,
     limits = LIMITS,
   ) {
-    const options = { ...question, histogram: true, max_value_bytes: VALUE_BYTES_MAX };
+    const options = { ...question, max_value_bytes: VALUE_BYTES_MAX };
     const onChange = (): void => this.#redrawSoon();
     this.question = question;
     this.#onRedraw = onRedraw;
@@ -156,7 +156,7 @@ export class SearchRun {
     if (isAtEnd || this.past.phase === 'new') this.#caughtUpAtMs = Date.now();
     this.#examinedBefore = examined;
     if (this.past.phase !== 'new') return;
-    for (const { partition, range } of partitions) this.past.lastOffsets.set(partition, range?.start ?? Infinity);
+    for (const part of partitions) this.past.lastOffsets.set(partKey(part), part.range?.start ?? Infinity);
     // The live search gives all of a partition that is added later.
     this.past.lastOfOthers = 0;
     this.#readPast();

@@ -1,30 +1,32 @@
 /**
  * The search screen. The URL holds its whole state, and only what is typed but not yet searched for is kept here.
  *
- * Parameters: those of the place, `partitions`, `q`, `as`, `codec`, `since`, `until`, `order`, `live`, `columns` (one
- * path on each line), `record` (`PARTITION:OFFSET`), and the panes `fields`, `conditions` and `explain`.
+ * Parameters: those of the scope, `ASKED`, `columns` (one path on each line), `split`, `record` (`PARTITION:OFFSET`)
+ * with its `record_topic` if there are several, and the panes `fields`, `conditions` and `explain`.
  */
 import './search.css';
 import type { VNode } from 'preact';
 import { useEffect, useLayoutEffect, useMemo, useReducer, useRef, useState } from 'preact/hooks';
+import type { TopicEntry } from '../../client/client.js';
 import { ConditionRows } from '../conditions/condition-rows.js';
+import { FieldList } from '../counts/field-list.js';
+import { Histogram } from '../counts/histogram.js';
+import { pathsToCount, splitPaths } from '../counts/listed-fields.js';
+import { useCounts } from '../counts/use-counts.js';
+import { useSample } from '../counts/use-sample.js';
 import { DeliverActions } from '../deliver/deliver-actions.js';
-import { isViewAt } from '../deliver/target.js';
-import { FieldList } from '../editor/field-list.js';
 import { FilterEditor } from '../editor/filter-editor.js';
 import { rememberFilter } from '../editor/recent-filters.js';
 import { FilterReport } from '../explain/filter-report.js';
 import { currentAddress, go, hrefOf, type Params } from '../parts/address.js';
-import { Select } from '../parts/controls.js';
-import { membersOf, type ShownPlace, placeOf, recordText } from '../parts/place.js';
+import { membersOf, type ShownPlace, recordText } from '../parts/place.js';
 import { useSession } from '../parts/session.js';
 import { Empty, Problem } from '../parts/states.js';
-import { errorOf, useLoad } from '../parts/use-load.js';
+import { errorOf, listOf, useLoad } from '../parts/use-load.js';
 import { RecordPanel } from '../records/record-panel.js';
 import { SidePanel } from '../records/side-panel.js';
 import { SavedPicker } from '../saved/saved-list.js';
 import { ViewBadge } from '../topics/view-badge.js';
-import { Histogram } from './histogram.js';
 import {
   expressionOf,
   filterOf,
@@ -37,35 +39,38 @@ import {
 } from './question.js';
 import { Results } from './results.js';
 import { SearchRun } from './run.js';
+import { namesOf, placeIn, scopeOf, type SearchScope } from './scope.js';
+import { SearchOptions } from './search-options.js';
 import { StatusLine } from './status-line.js';
 import { isMistake, statusOf } from './status.js';
 import { TakeAway } from './take-away.js';
-import { TimeRange } from './time-range.js';
+import { TopicPicker } from './topic-picker.js';
+
+/** Without these, a search selects every record. */
+const NARROWING = ['q', 'partitions', 'from', 'to', 'since', 'until', 'latest'];
 
 /** A change of one of these starts another search. */
-const ASKED = ['partitions', 'q', 'as', 'codec', 'since', 'until', 'order', 'live'];
+const ASKED = [...NARROWING, 'as', 'codec', 'order', 'live'];
 
 /** A link can name any number, and each costs a cell in every visible row. */
 const COLUMNS_MAX = 100;
-
-const ORDERS = Object.entries({ newest: 'Newest first', oldest: 'Oldest first' });
 
 /** As in records.css. */
 const NARROW = matchMedia('(width < 1000px)');
 
 export function SearchScreen({ params }: { params: Params }): VNode {
   const { me } = useSession();
-  const named = JSON.stringify(placeOf(params));
-  const place = useMemo(() => placeOf(params), [named]);
+  const named = JSON.stringify(scopeOf(params));
+  const scope = useMemo(() => scopeOf(params), [named]);
   const partitions = params['partitions']?.split(',').map(Number);
-  if (place !== undefined && me.maySearch({ ...membersOf(place), partitions }))
-    return <TopicSearch key={named} place={place} params={params} />;
+  if (scope !== undefined && ('topics' in scope ? me.mayBrowse() : me.maySearch({ ...membersOf(scope), partitions })))
+    return <ScopeSearch key={named} scope={scope} params={params} />;
   return (
-    <Empty title={place === undefined ? 'This link names no topic' : `You may not search ${place.topic}`}>
-      {place && (
+    <Empty title={scope === undefined ? 'This link names no topic' : `You may not search ${namesOf(scope).join(', ')}`}>
+      {scope && (
         <p>
           A search can show every record. So your key needs the scope <code>scan</code>, the permission to read this
-          topic without a group, and a grant on the {place.kind} <code>{place.name}</code>. Ask whoever runs Winnow.
+          topic without a group, and a grant on the {scope.kind} <code>{scope.name}</code>. Ask whoever runs Winnow.
         </p>
       )}
       <a href={hrefOf('topics')}>Show the topics</a>
@@ -77,72 +82,76 @@ function change(changes: Params): void {
   go('search', { ...currentAddress().params, ...changes });
 }
 
-function TopicSearch({ place, params }: { place: ShownPlace; params: Params }): VNode {
-  const session = useSession();
-  const { winnow, capabilities } = session;
-  const { q = '', as, codec, partitions } = params;
+function ScopeSearch({ scope, params }: { scope: SearchScope; params: Params }): VNode {
+  const { q = '', as, codec, split } = params;
+  const place = 'topic' in scope ? scope : undefined;
   const [draft, setDraft] = useState<FilterBoxText>({ q, as });
-  const { run, error, submit } = useRun(place, params);
+  const [isFolded, setFolded] = useState(true);
+  const { run, error, submit } = useRun(scope, params);
   useLayoutEffect(() => setDraft({ q, as }), [run, error]);
-  useEffect(() => rememberFilter(place, q), [q]);
+  useEffect(() => place && rememberFilter(place, q), [q]);
   const filter = useMemo(() => filterOf({ q, as }, codec), [q, as, codec]);
   const hasFilter = q.trim() !== '';
-  const sample = useLoad(
-    () => winnow.fields({ ...membersOf(place), ...(filter.codec && { codec: filter.codec }) }),
-    [codec],
-  );
-  const isView = useLoad(() => isViewAt(session, place), []).value;
+  const sample = useSample(scope, run?.rows ?? [], filter.codec);
+  const [opened, setOpened] = useState<readonly string[]>([]);
+  const paths = useMemo(() => pathsToCount(sample.value, opened), [sample.value, opened]);
+  const splits = useMemo(() => splitPaths(sample.value), [sample.value]);
+  const shown = useCounts(run, { paths, split }, (sample.value ?? sample.error) !== undefined);
+  const entry = useTopicEntry(place);
+  const isView = entry?.is_view === true;
   const columns = useMemo(
     () => [...new Set(params['columns']?.split('\n'))].filter(Boolean).slice(0, COLUMNS_MAX),
     [params['columns']],
   );
-  const [, partition, offset] = /^(\d{1,10}):(\d{1,16})$/.exec(params['record'] ?? '') ?? [];
-  const selected = useMemo(
-    () => (offset === undefined ? undefined : { partition: Number(partition), offset: Number(offset) }),
-    [partition, offset],
-  );
+  const selected = useMemo(() => selectedOf(params), [params['record'], params['record_topic']]);
+  // Each record of several topics names its own, which takes the place of this one.
+  const rowsPlace = useMemo(() => placeIn(scope, namesOf(scope)[0]!), []);
   const isNarrow = useIsNarrow();
   useSlashKey();
   useKeptFocus();
   // Lines of a file all have the time 0. That is remembered, so that the controls don't flicker with each search.
   const isTimeless = useRef(false);
-  const lastBucket = run?.past.times?.buckets.at(-1);
-  if (lastBucket !== undefined)
-    isTimeless.current = lastBucket.timestamp === 0 && !run?.past.progress?.reached_timestamp;
+  if (place && run?.rows.length) isTimeless.current = run.rows.every(({ timestamp }) => Number(timestamp) === 0);
 
   const status = run && statusOf(run, Date.now());
   const isText = isPlainText(draft);
   const onColumns = (paths: readonly string[]): void => change({ columns: paths.join('\n') || undefined });
   const onCondition = (condition: string): void => submit(narrowed(draft, condition));
   const onFilter = (text: string): void => submit(typedAs('filter', text));
-  const onRange = (range: Params): void => submit(draft, { ...range, ...(range['until'] && { live: undefined }) });
+  const onRange = (range: Params): void =>
+    submit(draft, { ...range, live: isLive({ ...params, ...range }) ? '1' : undefined });
   const isOpen = (name: string): boolean => (params[name] ?? (name === 'fields' && !isNarrow ? '1' : '0')) === '1';
   const pane = (name: string, label: string): VNode => (
     <button
-      class="quiet"
+      class={name === 'fields' || isOpen(name) ? 'quiet' : 'quiet optional'}
       aria-pressed={isOpen(name)}
       onClick={() => change({ [name]: !isOpen(name) ? '1' : name === 'fields' && !isNarrow ? '0' : undefined })}
     >
       {label}
     </button>
   );
-  const codecs = capabilities.codecs.filter((name) => name !== 'headers_only');
+  const hasNothing = run === undefined || (run.rows.length === 0 && ['ended', 'failed'].includes(run.past.phase));
   const hasNoMatch = hasFilter && (status?.nothing === 'no match' || status?.nothing === 'unjudged');
   return (
     <div class="search">
-      <div class="search-top">
+      <div class={isFolded ? 'search-top folded' : 'search-top'}>
         <div class="row">
-          <h1 class="cut" title={place.topic}>
-            {place.topic}
-          </h1>
-          {isView && <ViewBadge name={place.topic} />}
-          <span class="muted cut grow">
-            {place.stream === place.name ? place.name : `in ${place.stream} on ${place.name}`}
+          <TopicPicker scope={scope} onPick={(topics) => submit(draft, topics)} />
+          {isView && <ViewBadge name={entry.topic} />}
+          <span class="muted cut grow search-aside">
+            {scope.stream === scope.name ? scope.name : `in ${scope.stream} on ${scope.name}`}
             {isView && ', as its consumers get it'}
           </span>
-          <SavedPicker onPick={(picked) => submit(draft, picked)} />
-          {run && <TakeAway question={run.question} columns={columns} />}
-          {!isView && !isMistake((run?.live ?? run?.past)?.error) && <DeliverActions place={place} filter={filter} />}
+          <button class="search-more" aria-expanded={!isFolded} onClick={() => setFolded(!isFolded)}>
+            {isFolded ? 'More' : 'Less'}
+          </button>
+          <div class="row search-actions optional">
+            <SavedPicker onPick={(picked) => submit(draft, picked)} />
+            {run && <TakeAway question={run.question} columns={columns} isLive={isLive(params)} />}
+            {place && !isView && !isMistake((run?.live ?? run?.past)?.error) && (
+              <DeliverActions place={place} filter={filter} />
+            )}
+          </div>
         </div>
         <div class="search-box">
           <div class="grow">
@@ -162,50 +171,32 @@ function TopicSearch({ place, params }: { place: ShownPlace; params: Params }): 
         <div class="row">
           {pane('fields', 'Fields')}
           {pane('conditions', 'Conditions')}
-          {pane('explain', 'Explain')}
+          {place && pane('explain', 'Explain')}
           <button
-            class="quiet"
+            class="quiet optional"
             aria-pressed={isText}
             disabled={draft.q.trim() === ''}
             onClick={() => submit(typedAs(isText ? 'filter' : 'text', draft.q))}
           >
             Plain text
           </button>
-          <span class="muted cut grow">{isText && plainTextNote(draft.q)}</span>
-          <div class="row">
-            {partitions && (
-              <button
-                aria-label={`Search all partitions, not only ${partitions}`}
-                onClick={() => submit(draft, { partitions: undefined })}
-              >
-                Partition {partitions} ✕
-              </button>
-            )}
-            {(codec !== undefined || Boolean(sample.value?.undecoded.length)) && (
-              <Select
-                label="Codec"
-                value={codec ?? 'auto'}
-                choices={codecs.map((name) => [name, `Read as ${name}`])}
-                onChoose={(name) => submit(draft, { codec: name === 'auto' ? undefined : name })}
-              />
-            )}
-            {!isTimeless.current && <TimeRange params={params} question={run?.question} onRange={onRange} />}
-            <Select
-              label="Order"
-              value={run?.question.order ?? 'newest'}
-              choices={ORDERS}
-              isDisabled={isLive(params)}
-              onChoose={(order) => submit(draft, { order: order === 'oldest' ? order : undefined })}
-            />
-            <button
-              aria-pressed={isLive(params)}
-              onClick={() => submit(draft, isLive(params) ? { live: undefined } : { live: '1', until: undefined })}
-            >
-              Live
-            </button>
-          </div>
+          <span class="muted cut grow search-aside">{isText && plainTextNote(draft.q)}</span>
+          <SearchOptions
+            params={params}
+            question={run?.question}
+            partitionCount={entry?.partition_count}
+            isTimeless={isTimeless.current}
+            hasUndecoded={Boolean(sample.value?.undecoded.length)}
+            onChange={onRange}
+          />
         </div>
       </div>
+      {entry?.is_compacted && params['latest'] !== '1' && (
+        <p class="note">
+          This topic is compacted, but may still hold older records of a key.
+          <button onClick={() => onRange({ latest: '1' })}>Only the latest</button>
+        </p>
+      )}
       {isOpen('conditions') && (
         <div class="search-pane">
           <ConditionRows
@@ -219,14 +210,31 @@ function TopicSearch({ place, params }: { place: ShownPlace; params: Params }): 
       <div class="search-body">
         {isOpen('fields') && (
           <div class="search-fields">
-            <FieldList sample={sample} columns={columns} onColumns={onColumns} onCondition={onCondition} />
+            <FieldList
+              sample={sample}
+              shown={hasNothing ? undefined : shown}
+              isUnfiltered={NARROWING.every((name) => !params[name])}
+              onCount={(path) => paths.includes(path) || setOpened([...opened, path])}
+              columns={columns}
+              onColumns={onColumns}
+              onCondition={onCondition}
+            />
           </div>
         )}
         <div class="search-results">
           {error && <Problem error={error} />}
-          {run && !isTimeless.current && !status?.nothing && <Histogram run={run} onRange={onRange} />}
+          {!hasNothing && shown && !isTimeless.current && (
+            <Histogram
+              shown={shown}
+              question={run.question}
+              split={split}
+              splits={splits}
+              onSplit={(path) => change({ split: path })}
+              onRange={onRange}
+            />
+          )}
           {run && status && <StatusLine run={run} status={status} onAgain={() => submit({ q, as })} />}
-          {(hasNoMatch || isOpen('explain')) && (
+          {place && (hasNoMatch || isOpen('explain')) && (
             <div class={run?.rows.length ? 'search-pane' : 'search-pane alone'} tabIndex={0}>
               <FilterReport
                 place={place}
@@ -247,12 +255,12 @@ function TopicSearch({ place, params }: { place: ShownPlace; params: Params }): 
           {run && (
             <Results
               run={run}
-              place={place}
+              place={rowsPlace}
               filter={filter}
               columns={columns}
               onColumns={onColumns}
               selected={selected}
-              onSelect={(record) => change({ record: record && recordText(record) })}
+              onSelect={(record) => change({ record: record && recordText(record), record_topic: record?.topic })}
               onCondition={onCondition}
             />
           )}
@@ -260,19 +268,38 @@ function TopicSearch({ place, params }: { place: ShownPlace; params: Params }): 
         {selected && (
           <SidePanel>
             <RecordPanel
-              place={place}
+              place={rowsPlace}
               {...selected}
               filter={hasFilter || codec !== undefined ? filter : undefined}
               onMove={(to) => change({ record: recordText({ ...selected, offset: to }) })}
               onCondition={onCondition}
               onColumn={(path) => onColumns([...new Set([...columns, path])])}
-              onClose={() => change({ record: undefined })}
+              onClose={() => change({ record: undefined, record_topic: undefined })}
             />
           </SidePanel>
         )}
       </div>
     </div>
   );
+}
+
+function selectedOf(params: Params): { topic?: string; partition: number; offset: number } | undefined {
+  const [, partition, offset] = /^(\d{1,10}):(\d{1,16})$/.exec(params['record'] ?? '') ?? [];
+  if (offset === undefined) return undefined;
+  const position = { partition: Number(partition), offset: Number(offset) };
+  if (params['topic'] !== undefined) return position;
+  return params['record_topic'] === undefined ? undefined : { topic: params['record_topic'], ...position };
+}
+
+function useTopicEntry(place: ShownPlace | undefined): TopicEntry | undefined {
+  const { winnow } = useSession();
+  return useLoad(async () => {
+    if (place === undefined) return undefined;
+    const { kind, name, stream, topic } = place;
+    // Only a broker tells whether it compacts a topic, and that comes with the offsets.
+    const [entry] = await listOf(winnow.topics({ kind, name }, { stream, topic, offsets: kind === 'broker' }));
+    return entry;
+  }, []).value;
 }
 
 interface Running {
@@ -283,7 +310,7 @@ interface Running {
 
 /** Runs the search that the URL names. `submit` changes the URL, and searches again even if that is the same. */
 function useRun(
-  place: ShownPlace,
+  scope: SearchScope,
   params: Params,
 ): Running & { submit: (typed: FilterBoxText, changes?: Params) => void } {
   const { winnow } = useSession();
@@ -291,7 +318,7 @@ function useRun(
   const [, redraw] = useReducer<number, void>((count) => count + 1, 0);
   const running = useMemo((): Running => {
     try {
-      const run = new SearchRun(winnow, questionOf(place, params, Date.now()), isLive(params), redraw);
+      const run = new SearchRun(winnow, questionOf(scope, params, Date.now()), isLive(params), redraw);
       // A hidden tab gets no frames, so it holds no connection and no slot of the service.
       run.whenSeen = () => new Promise(requestAnimationFrame);
       return { run };

@@ -6,7 +6,7 @@ import { recordText } from '../parts/place.js';
 import { Message } from '../parts/states.js';
 import type { SearchReader } from './reading.js';
 import type { SearchRun } from './run.js';
-import { gapsOf, isMistake, isPlaceLost, type StatusText } from './status.js';
+import { gapsOf, isMistake, isPlaceLost, type StatusText, troublesOf } from './status.js';
 
 export function StatusLine({
   run,
@@ -55,17 +55,23 @@ export function Gaps({
   const gaps = gapsOf(readings);
   if (gaps.length === 0) return null;
   const places = readings.flatMap((reading) => reading.places);
-  const hrefTo = (record: string): string => hrefOf('search', { ...currentAddress().params, record });
+  const hrefTo = (record: string, topic: string | undefined): string =>
+    hrefOf('search', { ...currentAddress().params, record, record_topic: topic });
+  const troubles = troublesOf(readings);
   return (
-    <details class="search-gaps" open={isOpen}>
+    <details class="search-gaps" open={isOpen || troubles.some(({ topic }) => topic !== undefined)}>
       <summary>{gaps.join(', ')}</summary>
       <ul tabIndex={0}>
-        {[...new Map(readings.flatMap(({ troubles }) => [...troubles]))].map(([partition, detail]) => (
+        {troubles.map(({ topic, partition, detail }) => (
           <li>
+            {topic && <b>{topic}: </b>}
             <Message text={partition === undefined ? detail : `Partition ${partition}: ${detail}`} />
           </li>
         ))}
-        {readings.some(({ leftOut }) => Object.keys(leftOut).length > 0) && (
+        {readings.some(({ leftOut }) => 'no_key' in leftOut) && (
+          <li>"Latest per key" leaves out the records that have no key.</li>
+        )}
+        {readings.some(({ leftOut }) => Object.keys(leftOut).some((reason) => reason !== 'no_key')) && (
           <li>
             Left-out records have a value of another type than the filter expects, or can't be read with this codec. The
             service only counts them. "Explain" shows those of a sample.
@@ -76,10 +82,11 @@ export function Gaps({
         )}
         {places.map(({ deleted, reason, detail, problem, ...place }) => {
           const record = recordText(place);
-          if (deleted !== undefined) return <li>{`${record} ${counted(deleted, 'offset')} from here on: deleted`}</li>;
+          const name = place.topic === undefined ? record : `${place.topic} ${record}`;
+          if (deleted !== undefined) return <li>{`${name} ${counted(deleted, 'offset')} from here on: deleted`}</li>;
           return (
             <li>
-              <a href={hrefTo(record)}>{record}</a> {problem?.detail ?? detail ?? reason}
+              <a href={hrefTo(record, place.topic)}>{name}</a> {problem?.detail ?? detail ?? reason}
             </li>
           );
         })}

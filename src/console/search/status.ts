@@ -4,8 +4,8 @@
  * Invariant: the words "No match" appear only if the whole range was read, and the filter judged a fair part of it.
  */
 import { ServiceError, WinnowError } from '../../client/client.js';
-import { counted, countText, heldBackText, sumOf, timeText } from '../parts/format.js';
-import type { Phase, SearchReader } from './reading.js';
+import { counted, countText, heldBackText, sumOf, timeText, zoneText } from '../parts/format.js';
+import { partKey, type Phase, type SearchReader, type SearchTrouble } from './reading.js';
 import type { SearchRun } from './run.js';
 
 export interface StatusText {
@@ -56,9 +56,9 @@ export function statusOf(run: SearchRun, nowMs: number): StatusText {
 
 /** The offsets that arrived between the starts of the two searches. Only the live one gives their matches. */
 function overlapOf(past: SearchReader, live: SearchReader): number {
-  const starts = new Map(live.partitions.map(({ partition, range }) => [partition, range?.start]));
+  const starts = new Map(live.partitions.map((part) => [partKey(part), part.range?.start]));
   return sumOf(
-    past.partitions.map(({ partition, range }) => Math.max(0, (range?.end ?? 0) - (starts.get(partition) ?? Infinity))),
+    past.partitions.map((part) => Math.max(0, (part.range?.end ?? 0) - (starts.get(partKey(part)) ?? Infinity))),
   );
 }
 
@@ -87,9 +87,13 @@ function statusOfRecords(reading: SearchReader, whyFull: string | undefined, ove
   if (phase === 'ended' && reading.deleted === 0 && doubtsOf(reading).length > 0)
     return { text: `${found} so far in ${counted(examined, 'record')}.`, tone: 'warn' };
   if (reading.isComplete) {
+    const ofTopics = progress?.topics ? ` of ${counted(progress.topics.length, 'topic')}` : '';
     if (matches > 0)
-      return { text: `${found} in ${examined > 1 ? 'all ' : ''}${counted(examined, 'record')}.`, tone: 'plain' };
-    const where = (options.since ?? options.until) ? 'time range' : options.partitions ? 'part of the topic' : 'topic';
+      return {
+        text: `${found} in ${examined > 1 ? 'all ' : ''}${counted(examined, 'record')}${ofTopics}.`,
+        tone: 'plain',
+      };
+    const where = rangeName(options);
     if (examined === 0 && broken === 0) return { text: `This ${where} is empty.`, tone: 'plain', nothing: 'empty' };
     const unjudged = broken + sumOf(Object.values(reading.leftOut));
     if (unjudged >= UNJUDGED_SHARE_HIGH * (examined - reading.unvalidated) && unjudged > 0) {
@@ -98,7 +102,7 @@ function statusOfRecords(reading: SearchReader, whyFull: string | undefined, ove
     }
     const judged = unjudged === 0 ? `. The whole ${where} was read.` : ' that the filter could judge.';
     return {
-      text: `No match in ${counted(examined - unjudged, 'record')}${judged}`,
+      text: `No match in ${counted(examined - unjudged, 'record')}${ofTopics}${judged}`,
       tone: 'plain',
       nothing: 'no match',
     };
@@ -107,13 +111,21 @@ function statusOfRecords(reading: SearchReader, whyFull: string | undefined, ove
     whyFull === undefined || phase === 'ended' || phase === 'reading' ? ENDINGS[phase] : [whyFull, 'warn' as const];
   // Records without a time have the time 0.
   const reached = phase === 'ended' ? undefined : progress?.reached_timestamp;
-  const time = !reached ? '' : `, ${options.order === 'newest' ? 'back' : 'up'} to ${timeText(reached).slice(0, -4)}`;
+  const time = !reached
+    ? ''
+    : `, ${options.order === 'newest' ? 'back' : 'up'} to ${timeText(reached).slice(0, -4)} ${zoneText(reached)}`;
   const parts = [
     progress && `${found} so far in ${readText(reading, overlap)}${time}${sinceText(reading)}.`,
     ending,
     error && reasonOf(error),
   ];
   return { text: parts.filter(Boolean).join(' '), tone };
+}
+
+function rangeName({ since, until, partitions, offsets, topics }: SearchReader['options']): string {
+  if (since ?? until) return 'time range';
+  if (topics) return 'range';
+  return (partitions ?? offsets) ? 'part of the topic' : 'topic';
 }
 
 function sinceText({ matches, reported }: SearchReader): string {
@@ -154,18 +166,30 @@ function readText(
   return `${countText(Math.max(Math.round(share * all) - overlap, matches + broken))} of ${counted(all - overlap, 'record')}`;
 }
 
+/** A topic's trouble that only repeats that of a partition is left out. */
+export function troublesOf(readings: readonly SearchReader[]): SearchTrouble[] {
+  const all = [...new Map(readings.flatMap(({ troubles }) => [...troubles])).values()];
+  const told = new Set(
+    all.flatMap(({ topic, partition, detail }) => (partition === undefined ? [] : `${topic} ${detail}`)),
+  );
+  return all.filter(({ topic, partition, detail }) => partition !== undefined || !told.has(`${topic} ${detail}`));
+}
+
 /** Counts all that is missing from the matches although the filter didn't say no. */
 export function gapsOf(readings: readonly SearchReader[]): string[] {
   const sum = (count: (reading: SearchReader) => number): number => sumOf(readings.map(count));
   const reasons = new Set(readings.flatMap(({ leftOut }) => Object.keys(leftOut)));
-  const troubled = new Set(readings.flatMap(({ troubles }) => [...troubles.keys()]));
-  const hasOtherTrouble = troubled.delete(undefined);
+  const troubles = troublesOf(readings);
+  const topics = new Set(troubles.flatMap(({ topic }) => topic ?? []));
+  const partitions = troubles.filter(({ partition }) => partition !== undefined);
+  const hasOtherTrouble = troubles.some(({ topic, partition }) => (topic ?? partition) === undefined);
   const counts: (readonly [number, string, string])[] = [
     [sum(({ broken }) => broken), 'broken record', ''],
     ...[...reasons].map((why) => [sum(({ leftOut }) => leftOut[why] ?? 0), 'record', ` left out (${why})`] as const),
     [sum(({ deleted }) => deleted), 'offset', ' deleted unread'],
     [sum(({ tornBytes }) => tornBytes), 'byte', ' of unfinished writes'],
-    [troubled.size, 'unreadable partition', ''],
+    [topics.size, 'topic', ' not fully read'],
+    [partitions.length, 'unreadable partition', ''],
     [Number(hasOtherTrouble), 'problem', ' with decoding'],
   ];
   return counts.filter(([count]) => count > 0).map(([count, what, how]) => counted(count, what) + how);

@@ -1,14 +1,14 @@
 /** The buttons and dialogs that take a search out of the page: as a file, or as a command. */
 import type { VNode } from 'preact';
 import { useEffect, useReducer, useState } from 'preact/hooks';
-import { Snippet } from '../parts/copy.js';
 import { Dialog } from '../parts/dialog.js';
 import { bytesText, counted } from '../parts/format.js';
 import { saveFile } from '../parts/save-file.js';
 import { useSession } from '../parts/session.js';
 import { Message, Notes } from '../parts/states.js';
+import { CommandDialog } from './command-dialog.js';
 import { Export, EXPORT_BYTES_MAX, type Format } from './export.js';
-import { curlOf, type SearchQuestion } from './question.js';
+import type { SearchQuestion } from './question.js';
 import { Gaps } from './status-line.js';
 import { isPlaceLost, statusOfReading } from './status.js';
 
@@ -17,11 +17,10 @@ interface TakeAwayProps {
   readonly columns: readonly string[];
 }
 
-export function TakeAway({ question, columns }: TakeAwayProps): VNode {
-  const { me, address } = useSession();
+export function TakeAway({ question, columns, isLive }: TakeAwayProps & { isLive: boolean }): VNode {
+  const { me } = useSession();
   const [open, setOpen] = useState<'export' | 'command'>();
   const close = (): void => setOpen(undefined);
-  const needsToken = me.info.name !== undefined;
   return (
     <>
       {me.info.may_export && (
@@ -33,21 +32,7 @@ export function TakeAway({ question, columns }: TakeAwayProps): VNode {
         Copy as command
       </button>
       {open === 'export' && <ExportDialog question={question} columns={columns} onClose={close} />}
-      {open === 'command' && (
-        <Dialog title="This search as a command" isWide onClose={close}>
-          <Snippet text={curlOf(question, address, needsToken)} />
-          {needsToken && (
-            <p>
-              Set <code>WINNOW_TOKEN</code> to your key or token first.
-            </p>
-          )}
-          <p class="muted">
-            It prints one line for each match, and reads for up to 10 seconds. It has read everything only if its last
-            line has <code>"is_complete":true</code>. Otherwise add that line's <code>continuation</code> to the
-            request.
-          </p>
-        </Dialog>
-      )}
+      {open === 'command' && <CommandDialog question={question} isLive={isLive} onClose={close} />}
     </>
   );
 }
@@ -73,7 +58,10 @@ function ExportDialog({ question, columns, onClose }: TakeAwayProps & { onClose:
     return (
       <Dialog title="Export" onClose={onClose} action={{ label: 'Export', run }}>
         {choice('jsonl', 'JSON lines: whole records')}
-        {choice('csv', `CSV: time, partition, offset, ${columns.length > 0 ? columns.join(', ') : 'key, payload'}`)}
+        {choice(
+          'csv',
+          `CSV: ${question.topics ? 'topic, ' : ''}time, partition, offset, ${columns.length > 0 ? columns.join(', ') : 'key, payload'}`,
+        )}
         <p class="muted">
           This searches the whole time range again and saves every match, up to {bytesText(EXPORT_BYTES_MAX)}.
         </p>

@@ -3,7 +3,7 @@ import type { VNode } from 'preact';
 import { useState } from 'preact/hooks';
 import type { Params } from '../parts/address.js';
 import { Dialog } from '../parts/dialog.js';
-import { timeText } from '../parts/format.js';
+import { timeText, zoneText } from '../parts/format.js';
 import type { SearchQuestion } from './question.js';
 
 const PRESETS: Readonly<Record<string, string>> = {
@@ -28,6 +28,7 @@ export function TimeRange({ params: { since = '', until }, question, onRange }: 
   const [from, to] = [question?.since, question?.until].map(
     (time) => time && timeText(time.getTime() * 1000).replace('.000', ''),
   );
+  const zone = zoneText(Number(question?.until ?? question?.since) * 1000);
   const value = Object.hasOwn(PRESETS, since) && !until ? since : 'given';
   const choose = (select: HTMLSelectElement): void => {
     if (select.value !== 'exact') return onRange({ since: select.value || undefined, until: undefined });
@@ -46,7 +47,9 @@ export function TimeRange({ params: { since = '', until }, question, onRange }: 
           <option value={preset}>{label}</option>
         ))}
         {value === 'given' && (
-          <option value="given">{question ? `${from ?? 'The start'} to ${to ?? 'now'}` : 'Invalid range'}</option>
+          <option value="given">
+            {question ? `${from ?? 'The start'} to ${to ?? 'now'} (${zone})` : 'Invalid range'}
+          </option>
         )}
         <option value="exact">Exact times…</option>
       </select>

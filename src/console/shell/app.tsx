@@ -10,6 +10,7 @@ import { type Session, SessionContext, UI_KEY_NAME } from '../parts/session.js';
 import { Empty, Loaded, Problem } from '../parts/states.js';
 import { errorOf, useLoad } from '../parts/use-load.js';
 import { FilterScreen, FiltersScreen } from '../saved/filter-screens.js';
+import { carriedToTopics } from '../search/scope.js';
 import { SearchScreen } from '../search/search-screen.js';
 import { TopicsScreen } from '../topics/topics-screen.js';
 import { SignIn } from './sign-in.js';
@@ -54,7 +55,11 @@ export function App(): VNode {
         <nav class="row grow" aria-label="Sections">
           {value &&
             sections.map(([name, title]) => (
-              <a key={name} href={hrefOf(name as Screen)} aria-current={name === section ? 'page' : undefined}>
+              <a
+                key={name}
+                href={hrefOf(name as Screen, name === 'topics' && screen === 'search' ? carriedToTopics(params) : {})}
+                aria-current={name === section ? 'page' : undefined}
+              >
                 {title}
               </a>
             ))}

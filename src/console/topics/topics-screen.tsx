@@ -10,6 +10,8 @@ import { searchHref } from '../parts/place.js';
 import { UI_KEY_NAME, useSession } from '../parts/session.js';
 import { Empty, Loaded, Message } from '../parts/states.js';
 import { listOf, useLoad } from '../parts/use-load.js';
+import { carriedToSearch } from '../search/scope.js';
+import { SearchAll } from '../search/search-all.js';
 import { ViewBadge } from './view-badge.js';
 
 /** A cluster may have 100,000 topics. A table of this many rows is still drawn between two keystrokes. */
@@ -89,6 +91,7 @@ function SourceTopics({ source, sought }: { source: Source; sought: string }): V
       <h2>
         {source.name} <span class="badge muted">{source.kind}</span>
       </h2>
+      <SearchAll source={source} topics={topics.value ?? []} />
       <Loaded load={topics}>
         {(all) =>
           fitting.length === 0 ? (
@@ -147,7 +150,6 @@ function TopicRow({ source, entry, name }: { source: Source; entry: TopicEntry; 
     if (found === undefined) throw new Error('The topic is gone.');
     return found;
   }, [wasSeen]);
-  const { codec } = currentAddress().params;
   const isView = entry.is_view === true;
   const problem = error?.message ?? value?.problem?.detail;
   // A view's own topic is empty, and its settings say nothing of the records.
@@ -156,7 +158,7 @@ function TopicRow({ source, entry, name }: { source: Source; entry: TopicEntry; 
   return (
     <tr ref={row}>
       <th scope="row">
-        <a href={searchHref(place, { codec })}>{name}</a>
+        <a href={searchHref(place, carriedToSearch(currentAddress().params))}>{name}</a>
         {isView && ' '}
         {isView && <ViewBadge name={topic} />}
         {stored?.is_compacted && (

@@ -1,8 +1,8 @@
-/** The sampled fields with their types and top values. */
-import './editor.css';
+/** The fields of a sample, with their types and their most frequent values among a search's matches. */
+import './counts.css';
 import type { VNode } from 'preact';
 import { useMemo, useState } from 'preact/hooks';
-import type { Field, FieldsReply, TopValue } from '../../client/client.js';
+import type { FieldsReply, TopValue } from '../../client/client.js';
 import { fieldsOf, type KnownField, typesOf } from '../cel/fields.js';
 import { otherThan, presenceOf } from '../cel/paths.js';
 import { FindBox, moveFocus, SignButton } from '../parts/controls.js';
@@ -10,9 +10,18 @@ import { countText, counted, heldBackText, shareText, sumOf, tornText } from '..
 import { Loaded, Notes } from '../parts/states.js';
 import type { Load } from '../parts/use-load.js';
 import { escaped } from '../records/hidden.js';
+import { Coverage } from './coverage.js';
+import { type FieldFigures, figuresOf, isCountable, isLikeId, leadingFields, TOPIC_PATH } from './listed-fields.js';
+import type { ShownCounts } from './use-counts.js';
 
 interface FieldListProps {
-  readonly sample: Load<FieldsReply>;
+  readonly sample: Load<FieldsReply | undefined>;
+  /** Undefined if the search has ended without a match. The sample's values then help to write a better filter. */
+  readonly shown: ShownCounts | undefined;
+  /** True if the search selects every record of one topic. */
+  readonly isUnfiltered: boolean;
+  /** Asks to count a field too. */
+  readonly onCount: (path: string) => void;
   /** The paths, in CEL, that the table shows. */
   readonly columns: readonly string[];
   readonly onColumns: (columns: readonly string[]) => void;
@@ -23,17 +32,21 @@ interface FieldListProps {
 /** The list is drawn again with each key and each result, so it grows only on demand. */
 const FIELDS_STEP = 100;
 
-/** These leave room for other fields on the first screen. */
-const OPEN_FIELDS_MAX = 2;
-const OPEN_VALUES_MAX = 6;
+/** A long name goes on in the next line after a dot or an underscore, or before a bracket or a capital. */
+const NAME_BREAK = /(?<=[._])|(?=\[)|(?<=[a-z])(?=[A-Z])/;
 
 /** A JSON number that is no 64-bit integer is counted as a double. One that needs all its digits may have had more. */
 const FULL_DOUBLE = /^-?(?=.*\.)[0.]*[1-9](?:\.?\d){15}/;
 
 export function FieldList(props: FieldListProps): VNode {
+  const isWaiting = props.sample.value === undefined && !props.sample.error && !props.shown?.counts.matches;
   return (
     <section class="field-list" aria-label="Fields">
-      <Loaded load={props.sample}>{(reply) => <Fields {...props} reply={reply} />}</Loaded>
+      {isWaiting ? (
+        <p class="muted">The fields of the matches will show here.</p>
+      ) : (
+        <Loaded load={props.sample}>{(reply) => <Fields {...props} reply={reply!} />}</Loaded>
+      )}
     </section>
   );
 }
@@ -42,18 +55,33 @@ function Fields({ reply, ...props }: FieldListProps & { reply: FieldsReply }): V
   const [wanted, setWanted] = useState('');
   const [limit, setLimit] = useState(FIELDS_STEP);
   const { examined, sample } = reply;
+  const { shown, isUnfiltered } = props;
+  const total = shown?.counts.matches ?? examined;
+  // A sample of exactly the matches has counted every field already.
+  const isSampleAll = isUnfiltered && sample?.is_whole === true && total === examined;
+  const isOfSample = shown === undefined || isSampleAll;
+  const figuresAt = (field: KnownField): FieldFigures | undefined => {
+    if (isOfSample) return { records: 0, top_values: [], ...field };
+    const counts = shown.counts.fields.get(field.path);
+    return counts && figuresOf(field, counts);
+  };
   const leading = useMemo(() => leadingFields(reply), [reply]);
   const all = [...new Set([...leading, ...fieldsOf(reply)])];
   const found = all.filter(({ path }) => path.toLowerCase().includes(wanted.trim().toLowerCase()));
   return (
     <>
       <FindBox label="Find a field" text={wanted} onText={setWanted} />
-      <p class="row muted">
-        <span class="grow">
-          {sample?.is_whole ? 'In all' : 'In a sample of'} {counted(examined, 'record')}
-        </span>
+      <div class="field-coverage muted">
+        {isOfSample ? (
+          <p class="grow">
+            {sample?.is_whole ? 'In all' : 'In a sample of'} {counted(examined, 'record')}
+            {!isSampleAll && ', without the filter'}
+          </p>
+        ) : (
+          <Coverage lead="In" shown={shown} />
+        )}
         <SignButton sign="↻" label="Sample again" onClick={props.sample.reload} />
-      </p>
+      </div>
       <Notes texts={gapsOf(reply)} />
       {/* The list is one stop for Tab, so that the records after it are near. */}
       <div role="toolbar" aria-label="Fields and values" aria-orientation="vertical" onKeyDown={moveFocus}>
@@ -63,7 +91,8 @@ function Fields({ reply, ...props }: FieldListProps & { reply: FieldsReply }): V
               key={field.path}
               {...props}
               field={field}
-              examined={examined}
+              figures={figuresAt(field)}
+              total={total}
               isFirst={at === 0}
               isLeading={leading.includes(field)}
             />
@@ -80,17 +109,6 @@ function Fields({ reply, ...props }: FieldListProps & { reply: FieldsReply }): V
       )}
     </>
   );
-}
-
-/** The fields that sort most records into a few kinds, such as a status or a level. They come first, and open. */
-function leadingFields({ fields, examined }: FieldsReply): KnownField[] {
-  const sorts = ({ records, top_values: top, is_approximate }: Field): boolean =>
-    !is_approximate && top.length > 1 && top.length <= OPEN_VALUES_MAX && records >= 2 * top.length;
-  const rank = (field: Field): number => ['enum', 'string', 'bool'].indexOf(typesOf(field)[0]!);
-  return fields
-    .filter((field) => sorts(field) && rank(field) >= 0 && 2 * field.records >= examined)
-    .toSorted((a, b) => rank(a) - rank(b) || b.records - a.records)
-    .slice(0, OPEN_FIELDS_MAX);
 }
 
 /** Says why fields may be missing from the list. */
@@ -112,16 +130,32 @@ function gapsOf(reply: FieldsReply): string[] {
   return gaps;
 }
 
-type ItemProps = FieldListProps & { field: KnownField; examined: number; isFirst: boolean; isLeading: boolean };
+interface ItemProps extends FieldListProps {
+  readonly field: KnownField;
+  /** Undefined if the field isn't counted. */
+  readonly figures: FieldFigures | undefined;
+  /** The records that the figures are of. */
+  readonly total: number;
+  readonly isFirst: boolean;
+  readonly isLeading: boolean;
+}
 
-function Item({ field, examined, isFirst, isLeading, columns, onColumns, onCondition }: ItemProps): VNode {
+function Item(props: ItemProps): VNode {
+  const { field, figures, total, isFirst, isLeading, columns, onColumns, onCondition, onCount } = props;
   const [isOpen, setOpen] = useState(isLeading);
-  const { path, records = 0, top_values: top = [], is_approximate } = field;
+  const { path } = field;
+  const { records = 0, top_values = [], is_approximate } = figures ?? {};
+  const isId = figures !== undefined && isLikeId(figures);
+  const top = isId ? [] : top_values;
   const types = typesOf(field);
   const isColumn = columns.includes(path);
-  const presence = isOpen ? presenceOf(escaped(path)) : undefined;
+  const presence = isOpen && path !== TOPIC_PATH ? presenceOf(escaped(path)) : undefined;
   const unseen = isOpen ? (field.enum_values ?? []).filter((value) => !top.some((one) => one.value === value)) : [];
   const others = records - sumOf(top.map((one) => one.records));
+  const toggle = (): void => {
+    if (!isOpen && isCountable(field)) onCount(path);
+    setOpen(!isOpen);
+  };
   const valueRow = (one: Omit<TopValue, 'records'> & { records?: number }): VNode => {
     const text = `${escaped(one.value)}${one.is_cut ? '…' : ''}`;
     const [same, other] = [escaped(one.filter), escaped(otherThan(path, one))];
@@ -150,11 +184,18 @@ function Item({ field, examined, isFirst, isLeading, columns, onColumns, onCondi
         tabIndex={isFirst ? 0 : -1}
         class="quiet field"
         aria-expanded={isOpen}
-        title={`${path}: ${types.join(', ')}, in ${counted(records, 'record')}`}
-        onClick={() => setOpen(!isOpen)}
+        title={`${path}: ${types.join(', ')}${figures ? `, in ${counted(records, 'record')}` : ''}`}
+        onClick={toggle}
       >
-        <code class="grow">{escaped(path)}</code> {types[0]}
-        {types.length > 1 && '+'} <span class="figure">{shareText(records, examined)}</span>
+        <code class="grow">
+          {escaped(path)
+            .split(NAME_BREAK)
+            .map((word) => (
+              <span>{word}</span>
+            ))}
+        </code>{' '}
+        {types[0]}
+        {types.length > 1 && '+'} <span class="figure">{figures && shareText(records, total)}</span>
       </button>
       {isOpen && (
         <div class="field-details">
@@ -163,8 +204,10 @@ function Item({ field, examined, isFirst, isLeading, columns, onColumns, onCondi
           {types.includes('double') && top.some(({ value }) => FULL_DOUBLE.test(value)) && (
             <p class="muted">Long numbers may be rounded here. For all digits, click the value in a record.</p>
           )}
-          {records === 0 && <p class="muted">The schema has it, but the sample doesn't.</p>}
-          {is_approximate && <p class="muted">It has too many values to count them all.</p>}
+          {figures === undefined && <p class="muted">Its values aren't counted.</p>}
+          {figures?.records === 0 && <p class="muted">None of these records has it.</p>}
+          {isId && <p class="muted">It has many different values, and no frequent one.</p>}
+          {is_approximate && !isId && <p class="muted">Not all of its values could be counted.</p>}
           {!is_approximate && top.length > 0 && others > 0 && <p class="muted">Other values: {countText(others)}</p>}
           <div class="row">
             <button

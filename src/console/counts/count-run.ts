@@ -1,0 +1,81 @@
+/** Has the service count all matches of a search, by field and by time, in one pass. It needs no DOM. */
+import type { Winnow } from '../../client/client.js';
+import { errorOf } from '../parts/use-load.js';
+import type { SearchQuestion } from '../search/question.js';
+import { DEADLINE_MS, SearchReader } from '../search/reading.js';
+import { intervalFor } from './chart.js';
+import { type CountPlan, countsOfProgress, type MatchCounts } from './match-counts.js';
+
+export class CountRun {
+  /** Both are undefined until the service has answered. */
+  reading: SearchReader | undefined;
+  counts: MatchCounts | undefined;
+  error: Error | undefined;
+  readonly #winnow: Pick<Winnow, 'search'>;
+  readonly #question: SearchQuestion;
+  readonly #plan: CountPlan;
+  readonly #onChange: () => void;
+  #running: AbortController | undefined;
+
+  constructor(winnow: Pick<Winnow, 'search'>, question: SearchQuestion, plan: CountPlan, onChange: () => void) {
+    this.#winnow = winnow;
+    this.#question = question;
+    this.#plan = plan;
+    this.#onChange = onChange;
+  }
+
+  get isBusy(): boolean {
+    return this.#running !== undefined;
+  }
+
+  /** Starts or goes on, for about as long as a search does unasked. It never throws. */
+  async resume(): Promise<void> {
+    if (this.isBusy) return;
+    const { signal } = (this.#running = new AbortController());
+    const endMs = Date.now() + DEADLINE_MS;
+    this.error = undefined;
+    this.#onChange();
+    try {
+      this.reading ??= await this.#open(signal);
+      do {
+        signal.throwIfAborted();
+        await this.reading.read(Infinity);
+      } while (this.reading.phase === 'spent' && Date.now() < endMs);
+      this.error = this.reading.error;
+    } catch (thrown) {
+      if (!signal.aborted) this.error = errorOf(thrown);
+    }
+    this.#running = undefined;
+    this.#onChange();
+  }
+
+  stop(): void {
+    this.#running?.abort();
+    this.reading?.stop();
+  }
+
+  async #open(signal: AbortSignal): Promise<SearchReader> {
+    const { paths, split } = this.#plan;
+    const [firstMs, lastMs] = await Promise.all([this.#edgeMs('oldest', signal), this.#edgeMs('newest', signal)]);
+    const everyMs = intervalFor(firstMs, lastMs);
+    const options = {
+      ...this.#question,
+      every_ms: everyMs,
+      ...(split !== undefined && { count_by: [split] }),
+      ...(paths.length > 0 && { count_each: [...paths] }),
+    };
+    return new SearchReader(this.#winnow, options, {
+      onChange: this.#onChange,
+      onProgress: (progress) => void (this.counts = countsOfProgress(progress, everyMs)),
+    });
+  }
+
+  /** The time of the range's first or last record. The intervals must be chosen before the count starts. */
+  async #edgeMs(order: 'oldest' | 'newest', signal: AbortSignal): Promise<number> {
+    const { latest: _, ...range } = this.#question;
+    const filter = { dialect: 'cel', filter: 'true' } as const;
+    const search = this.#winnow.search({ ...range, filter, order, limit: 1, max_value_bytes: 0, signal });
+    for await (const { timestamp } of search) return Number(timestamp) / 1000;
+    return 0;
+  }
+}

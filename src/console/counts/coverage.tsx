@@ -1,0 +1,36 @@
+/** Says how much of a search its counts cover, and lets the user stop the counting or go on with it. */
+import type { ComponentChildren, VNode } from 'preact';
+import { Message } from '../parts/states.js';
+import { gapsOf, isPlaceLost } from '../search/status.js';
+import type { ShownCounts } from './use-counts.js';
+
+interface CoverageProps {
+  readonly shown: ShownCounts;
+  /** The words before and after the number of matches. */
+  readonly lead: string;
+  readonly children?: ComponentChildren;
+}
+
+export function Coverage({ shown: { coverage, isWhole, job }, lead, children }: CoverageProps): VNode {
+  // The count reads further than the table, so it may meet what the status line doesn't know of.
+  const gaps = job?.reading ? gapsOf([job.reading]) : [];
+  return (
+    <div class="coverage grow" aria-busy={job?.isBusy}>
+      <span class={isWhole ? undefined : 'partial'}>
+        {lead} {coverage}
+      </span>
+      {children}{' '}
+      {job && job.reading?.phase !== 'ended' && !isPlaceLost(job.error) && (
+        <button onClick={() => (job.isBusy ? job.stop() : void job.resume())}>
+          {job.isBusy ? 'Pause counting' : 'Count the rest'}
+        </button>
+      )}
+      {gaps.length > 0 && <p class="partial">Not counted: {gaps.join(', ')}.</p>}
+      {job?.error && (
+        <p class="partial">
+          <Message text={job.error.message} />
+        </p>
+      )}
+    </div>
+  );
+}

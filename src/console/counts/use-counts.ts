@@ -1,0 +1,84 @@
+/**
+ * The counts of a search's matches, and how much they cover.
+ *
+ * While the table has all matches so far, its rows are counted, so that the search for one id reads the cluster once.
+ * If there are more than a page, the service counts them all. A live search counts only its rows.
+ */
+import { useEffect, useMemo, useReducer } from 'preact/hooks';
+import { counted, shareText } from '../parts/format.js';
+import { useSession } from '../parts/session.js';
+import type { SearchReader } from '../search/reading.js';
+import { LIMITS, type SearchRun } from '../search/run.js';
+import { CountRun } from './count-run.js';
+import { type CountPlan, type MatchCounts, rowCounter } from './match-counts.js';
+
+export interface ShownCounts {
+  readonly counts: MatchCounts;
+  /** True if every match of the range is counted. */
+  readonly isWhole: boolean;
+  /** Such as "all 484 matches". */
+  readonly coverage: string;
+  /** The time that the count has come to in all partitions, if that is known. */
+  readonly reachedMs: number | undefined;
+  /** The service's count, if the rows aren't enough. */
+  readonly job: CountRun | undefined;
+}
+
+/** The service is asked only once the plan `isSettled`, because another plan makes it start again. */
+export function useCounts(run: SearchRun | undefined, plan: CountPlan, isSettled: boolean): ShownCounts | undefined {
+  const { winnow } = useSession();
+  const [, redraw] = useReducer<number, void>((count) => count + 1, 0);
+  const planKey = JSON.stringify(plan);
+  const needsService = run !== undefined && isSettled && !areRowsEnough(run);
+  const job = useMemo(
+    () => (needsService ? new CountRun(winnow, run.question, plan, redraw) : undefined),
+    [run, needsService, planKey],
+  );
+  useEffect(() => {
+    void job?.resume();
+    return () => job?.stop();
+  }, [job]);
+  const countRows = useMemo(() => rowCounter(plan), [planKey]);
+  const rows = useMemo(() => (run?.live ? run.rows : (run?.rows ?? []).slice(0, LIMITS.pageRows)), [run?.rows]);
+  const ofRows = useMemo(() => countRows(rows), [countRows, rows]);
+  if (run === undefined) return undefined;
+
+  if (job?.reading && job.counts && (job.reading.isComplete || job.counts.matches >= rows.length)) {
+    const { counts, reading } = job;
+    const isWhole = reading.isComplete;
+    const coverage = coverageText(counts, isWhole, reading.progress?.share_read);
+    return { counts, job, isWhole, coverage, reachedMs: reachedMsOf(reading, reading.progress?.reached_timestamp) };
+  }
+  const { past, live, dropped } = run;
+  const hasAllSoFar = dropped === 0 && rows.length === past.matches + (live?.matches ?? 0) - run.waiting;
+  const isWhole = past.isComplete && hasAllSoFar && job === undefined;
+  const progress = hasAllSoFar ? past.progress : undefined;
+  return {
+    counts: ofRows,
+    job,
+    isWhole,
+    coverage: live
+      ? `the ${counted(rows.length, 'listed match', 'listed matches')}`
+      : coverageText(ofRows, isWhole, progress?.share_read),
+    reachedMs: reachedMsOf(past, progress?.reached_timestamp ?? Number(rows.at(-1)?.timestamp)),
+  };
+}
+
+/** A row that is cut may lack a value. */
+function areRowsEnough({ live, past, rows }: SearchRun): boolean {
+  if (live !== undefined) return true;
+  return rows.length < LIMITS.pageRows && !(past.phase === 'ended' && rows.some(({ cut }) => cut !== undefined));
+}
+
+function coverageText({ matches }: MatchCounts, isWhole: boolean, share: number | undefined): string {
+  const text = counted(matches, 'match', 'matches');
+  if (isWhole) return matches > 1 ? `all ${text}` : text;
+  // A topic that can't be read has no share in the range.
+  return share === undefined || share === 1
+    ? `${text} so far`
+    : `${text} so far, from ${shareText(share)} of the range`;
+}
+
+function reachedMsOf({ troubles, phase }: SearchReader, reachedUs: number | undefined): number | undefined {
+  return reachedUs && troubles.size === 0 && phase !== 'ended' ? reachedUs / 1000 : undefined;
+}

@@ -1,0 +1,76 @@
+/**
+ * Writes a search as a line for a shell.
+ *
+ * Invariant: a line selects the records of the search, and holds no secret. Where `winnow grep` can't, there is none.
+ */
+import type { Source } from '../../client/client.js';
+import { commandText, shellWord } from '../../core/shell-word.js';
+import { searchedText } from '../cel/literals.js';
+import { operandOf } from '../cel/parts.js';
+import { escapeOf } from '../records/hidden.js';
+import type { SearchQuestion } from './question.js';
+
+export interface GrepSetting {
+  readonly source: Source | undefined;
+  /** True if the search names a view. */
+  readonly hasView: boolean;
+  /** The address of the Kafka listener, if a command can read the view there without a login. */
+  readonly listener: string | undefined;
+  readonly isLive: boolean;
+}
+
+export function grepOf(question: SearchQuestion, setting: GrepSetting): { line: string } | { whyNot: string } {
+  const { filter, partitions, offsets, latest, since, until, order, topics } = question;
+  const { source, hasView, listener, isLive } = setting;
+  const server = hasView ? listener : source?.address;
+  if (question.store !== undefined) return { whyNot: 'Only the service knows where these files are.' };
+  if (hasView && topics) return { whyNot: 'Only the service reads views and topics in one search.' };
+  if (hasView && !server) return { whyNot: "It would need a consumer's Kafka login to read this view." };
+  if (!server) return { whyNot: "The service doesn't tell you its broker's address." };
+  if (latest && offsets?.end !== undefined) return { whyNot: "It can't take the latest records up to an offset." };
+
+  const conditions = [
+    ...(partitions ? [`record.partition in [${partitions.join(', ')}]`] : []),
+    ...(offsets?.start === undefined ? [] : [`record.offset >= ${offsets.start}`]),
+    ...(offsets?.end === undefined ? [] : [`record.offset < ${offsets.end}`]),
+  ];
+  const own = String(filter.filter);
+  const expression = conditions.length === 0 ? own : [...conditions, operandOf(own)].join(' && ');
+  // No argument can hold a zero byte, but CEL has an escape for it.
+  const text = searchedText(expression).includes('\0') ? '' : searchedText(expression);
+  const options = [
+    isLive ? '--follow' : order === 'newest' && '--newest',
+    latest && '--latest',
+    since && `--since ${since.toISOString()}`,
+    until && `--until ${until.toISOString()}`,
+    filter.codec && `--codec ${shellWord(filter.codec)}`,
+    source?.schema_registry && `--schema-registry ${shellWord(source.schema_registry)}`,
+  ].filter((option) => typeof option === 'string');
+  const names = [text || expression, addressOf(server, question)];
+  return { line: commandText(text ? 'winnow grep -iF' : 'winnow grep', names, ...options) };
+}
+
+function addressOf(server: string, { source, topics = [source.topic!] }: SearchQuestion): string {
+  const stream = server.startsWith('iggy') ? `/${encodeURIComponent(source.stream)}` : '';
+  const path = `${stream}/${topics.map(encodeURIComponent).join(',')}`;
+  return server.replace(/\/?(?=\?|$)/, () => path);
+}
+
+/** Writes the request to the service at `address`. */
+export function curlOf(
+  { filter, since, until, ...rest }: SearchQuestion,
+  address: string,
+  needsToken: boolean,
+): string {
+  const { filter: filter_text, ...options } = filter;
+  const micros = (time: Date | undefined): object | undefined => time && { timestamp: time.getTime() * 1000 };
+  const body = JSON.stringify({ ...rest, ...options, filter_text, since: micros(since), until: micros(until) });
+  // Beyond ASCII lie characters that a terminal acts on, or that hide the text around them.
+  const plain = body.replaceAll(/[^ -~]/g, escapeOf);
+  return [
+    `curl -sSNg ${shellWord(`${address}/v1/search`)}`,
+    ...(needsToken ? ['-H "authorization: Bearer $WINNOW_TOKEN"'] : []),
+    "-H 'content-type: application/json'",
+    `-d ${shellWord(plain)}`,
+  ].join(' \\\n  ');
+}

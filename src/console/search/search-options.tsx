@@ -1,0 +1,71 @@
+/** The controls that choose which records a search reads, and in which order. */
+import type { VNode } from 'preact';
+import type { Params } from '../parts/address.js';
+import { Select } from '../parts/controls.js';
+import { useSession } from '../parts/session.js';
+import { OffsetRange } from './offset-range.js';
+import { isLive, type SearchQuestion } from './question.js';
+import { TimeRange } from './time-range.js';
+
+interface SearchOptionsProps {
+  readonly params: Params;
+  readonly question: SearchQuestion | undefined;
+  readonly partitionCount: number | undefined;
+  /** True for the lines of a file, which have neither times nor keys. */
+  readonly isTimeless: boolean;
+  readonly hasUndecoded: boolean;
+  readonly onChange: (changes: Params) => void;
+}
+
+const ORDERS = Object.entries({ newest: 'Newest first', oldest: 'Oldest first' });
+
+const LIVE_ON = { live: '1', until: undefined, from: undefined, to: undefined, latest: undefined };
+
+/** A phone folds away what is `optional`. A control that narrows the search never is. */
+export function SearchOptions(props: SearchOptionsProps): VNode {
+  const { params, question, partitionCount, isTimeless, hasUndecoded, onChange } = props;
+  const codecs = useSession().capabilities.codecs.filter((name) => name !== 'headers_only');
+  const { codec, partitions, from, to } = params;
+  const isLatest = params['latest'] === '1';
+  const hasPositions = Boolean(partitions || from || to);
+  return (
+    <div class="row search-options">
+      {(codec !== undefined || hasUndecoded) && (
+        <Select
+          label="Codec"
+          value={codec ?? 'auto'}
+          choices={codecs.map((name) => [name, `Read as ${name}`])}
+          onChoose={(name) => onChange({ codec: name === 'auto' ? undefined : name })}
+        />
+      )}
+      {(!isTimeless || isLatest) && (
+        <button
+          class={isLatest ? undefined : 'optional'}
+          aria-pressed={isLatest}
+          title="Takes the last record of each key, and then applies the filter"
+          onClick={() => onChange({ latest: isLatest ? undefined : '1' })}
+        >
+          Latest per key
+        </button>
+      )}
+      {(params['topic'] !== undefined || hasPositions) && (
+        <OffsetRange params={params} partitionCount={partitionCount} onRange={onChange} />
+      )}
+      {(!isTimeless || params['since'] || params['until']) && (
+        <TimeRange params={params} question={question} onRange={onChange} />
+      )}
+      <span class="optional">
+        <Select
+          label="Order"
+          value={question?.order ?? 'newest'}
+          choices={ORDERS}
+          isDisabled={isLive(params)}
+          onChoose={(order) => onChange({ order: order === 'oldest' ? order : undefined })}
+        />
+      </span>
+      <button aria-pressed={isLive(params)} onClick={() => onChange(isLive(params) ? { live: undefined } : LIVE_ON)}>
+        Live
+      </button>
+    </div>
+  );
+}
