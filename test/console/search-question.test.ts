@@ -1,7 +1,8 @@
 /** What the console asks the service for a text, a click and a time range. */
 import { expect, test } from 'vitest';
-import { curlOf, expressionOf, narrowed, questionOf, typedAs } from '../../src/console/search/question.js';
-import { chartOf, sumOfTimes } from '../../src/console/search/times.js';
+import { curlOf, grepOf, type GrepSetting } from '../../src/console/search/command.js';
+import { expressionOf, narrowed, questionOf, typedAs } from '../../src/console/search/question.js';
+import { scopeOf } from '../../src/console/search/scope.js';
 
 const PLACE = { kind: 'store', name: 'shop', stream: 'shop', topic: 'orders' } as const;
 const NOW_MS = Date.parse('2026-01-31T08:00:00Z');
@@ -14,6 +15,7 @@ test.each([
   ['true', undefined, 'true'],
   ['true love', undefined, 'search("true love", "i")'],
   [' ', 'text', ''],
+  [' ORD 7 \n', undefined, 'search("ORD 7", "i")'],
 ])('%s as %s is searched as %s', (q, as, expression) => {
   expect(expressionOf({ q, as })).toBe(expression);
 });
@@ -55,6 +57,10 @@ test.each([
   { until: '1969-01-01T00:00:00Z' },
   { since: '1m', until: '2m' },
   { partitions: '1,x' },
+{ from: '-1' },
+{ to: '1,2' },
+{ from: '9007199254740993' },
+{ from: '5', to: '4' },
 ])('%j is refused, not ignored', (params) => {
   expect(() => questionOf(PLACE, params, NOW_MS)).toThrow();
 });
@@ -65,27 +71,22 @@ test('a command has no character that a terminal acts on, and names the key with
   expect(command).toContain('Bearer $WINNOW_TOKEN');
 });
 
-const timesOf = (width_us: number, starts: number[]) => ({
-  width_us,
-  buckets: starts.map((timestamp) => ({ timestamp, examined: 2, matched: 1 })),
-});
-
-test('histograms of different widths add up, and stay bounded', () => {
-  expect(sumOfTimes([timesOf(1000, [4000, 7000]), undefined, timesOf(4000, [4000])])).toEqual({
-    width_us: 4000,
-    buckets: [{ timestamp: 4000, examined: 6, matched: 3 }],
-  });
-  const many = Array.from({ length: 1024 }, (_, at) => at * 1000);
-  expect(sumOfTimes([timesOf(1000, many)])!.buckets.map(({ matched }) => matched)).toEqual(Array(128).fill(8));
-});
+function grepFor(params: Record<string, string>, address: string, setting: Partial<GrepSetting> = {}): object {
+  const question = questionOf(scopeOf({ broker: 'main', stream: 'my shop', ...params })!, params, NOW_MS);
+  const source = { kind: 'broker', name: 'main', address } as const;
+  return grepOf(question, { source, hasView: false, listener: undefined, isLive: false, ...setting });
+}
 
 test.each([
-  [{ reached: 'end' }, undefined],
-  [{ reached: 12_000 }, [8500, 12_000]],
-  [{ reached: 12_000, sinceUs: 2000 }, [2000, 12_000]],
-  [{ reached: 12_000, isNewestFirst: false }, [12_000, 21_500]],
-  [{ reached: 'unknown', sinceUs: 2000 }, [2000, 20_000]],
-] as const)('with %j, the time that is hatched is %j', (coverage, unread) => {
-  const whole = { sinceUs: undefined, untilUs: undefined, isNewestFirst: true, ...coverage };
-  expect(chartOf(timesOf(1000, [10_000, 19_000]), whole)!.unread).toEqual(unread);
+  [{ q: '-v' }, 'kafka://b:1', "winnow grep -iF --newest -- -v 'kafka://b:1/*'"],
+  [{ topics: 'a\nb*', order: 'oldest', since: '1h' }, 'kafkas://USER:PASSWORD@b:1?sasl=plain', "winnow grep true 'kafkas://USER:PASSWORD@b:1/a,b*?sasl=plain' --since 2026-01-31T07:00:00.000Z"],
+  [{ topic: 'a/b', codec: 'text' }, 'iggy://b:1', "winnow grep true 'iggy://b:1/my%20shop/a%2Fb' --newest --codec text"],
+])('%j at %s is the command %s', (params, address, line) => {
+  expect(grepFor(params, address)).toEqual({ line });
+});
+
+test('a command reads a view at the listener, and there is none where it would give other records', () => {
+  expect(grepFor({ topic: 'eu' }, 'kafka://b:1', { hasView: true, listener: 'kafka://w:2', isLive: true })).toEqual({ line: 'winnow grep true kafka://w:2/eu --follow' });
+  expect(grepFor({ topic: 'eu' }, 'kafka://b:1', { hasView: true })).toHaveProperty('whyNot');
+  expect(grepFor({ topic: 'a', latest: '1', to: '5' }, 'kafka://b:1')).toHaveProperty('whyNot');
 });

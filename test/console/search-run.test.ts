@@ -2,6 +2,7 @@
 import fc from 'fast-check';
 import { afterEach, beforeEach, expect, test, vi } from 'vitest';
 import { Winnow } from '../../src/client/client.js';
+import { CountRun } from '../../src/console/counts/count-run.js';
 import { Export } from '../../src/console/search/export.js';
 import { questionOf } from '../../src/console/search/question.js';
 import { SearchReader } from '../../src/console/search/reading.js';
@@ -337,4 +338,34 @@ test('an export stops at its bound, and is then incomplete', async () => {
   await settled(job.reading.read());
   await service.last.send(begin(0, 10), progress(), ...records(9, 8, 7, 6), end('end_of_range', {}));
   expect([job.isFull, job.reading.matches, job.file().name]).toEqual([true, 2, 'INCOMPLETE-orders.jsonl']);
+});
+
+test('the same offset in two topics is no repeat, and a topic that cannot be read is counted', async () => {
+  const { service, run } = await started();
+  const topics = [{ topic: 'c', totals: progress().totals, problem: PROBLEM }];
+  const found = ['a', 'b', 'a'].map((topic) => Object.assign(record(5), { topic }));
+  const last = end('error', { matched: 2 }, { frame: 'error', problem: PROBLEM, topics });
+  await service.last.send(begin(0, 9), progress(), ...found, last);
+  expect(run.rows.map(({ topic }) => topic)).toEqual(['a', 'b']);
+  expect(gapsOf([run.past])).toEqual(['1 topic not fully read']);
+  expect(statusOf(run, 0).tone).toBe('bad');
+});
+
+test('a count fills in as it runs, and counts nothing twice when it goes on after a cut', async () => {
+  const service = new Service();
+  const job = new CountRun(service.winnow, QUESTION, { paths: ['a'], split: undefined }, () => undefined);
+  const countsOf = (count: number) => ({
+    counts: [{ timestamp: 1000, count }],
+    field_counts: [{ path: 'a', present: count, values: [{ value_json: '7', count }] }],
+  });
+  await settled(job.resume());
+  for (const edge of service.requests.slice(0, 2)) await edge.send(begin(0, 9), record(0));
+  await service.last.send(begin(0, 9), progress({ matched: 2 }, countsOf(2)), progress({ matched: 3 }, countsOf(3)));
+  expect([job.isBusy, job.counts!.matches]).toEqual([true, 3]);
+  await service.last.cut();
+  expect([job.isBusy, job.error?.name]).toEqual([false, 'ConnectionError']);
+  await settled(job.resume());
+  await service.last.send(begin(0, 9), end('end_of_range', { matched: 4 }, countsOf(4)));
+  expect(job.counts).toMatchObject({ matches: 7, intervals: [{ startMs: 1, count: 7 }] });
+  expect(job.counts!.fields.get('a')!.values).toEqual(new Map([['7', 7]]));
 });

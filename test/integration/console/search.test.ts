@@ -36,18 +36,31 @@ beforeAll(() => {
   stage.write('lines', [{ value: 'GET /cart 200' }, { value: 'GET /pay 503' }]);
 });
 
-it('opens with the newest records, hatches the rest, and loads it on scrolling', async () => {
+it('opens with the newest records, counts all, and loads the rest on scrolling', async () => {
   const page = await stage.search('orders');
   await expectStatus(page, '1,000 matches so far in 1,000 of 2,500 records, back to 2026-01-31 08:2');
   expect(await row(page, 0).innerText()).toContain('order-2499');
-  expect(await page.getByTitle('Not read').count()).toBe(1);
+  await page.getByText('Counted all 2,500 matches').waitFor();
+  expect(await page.getByTitle('Not read').count()).toBe(0);
   await shoot(page, 'search');
   await expectAccessible(page);
   await row(page, 0).hover();
   await expectSoon(() => page.mouse.wheel(0, 100_000).then(() => statusOf(page))).toMatch(
     '2,500 matches in all 2,500 records.',
   );
-  expect(await page.getByTitle('Not read').count()).toBe(0);
+});
+
+it('hatches the time that it has not counted, and counts it on request', async () => {
+  const page = await stage.search('orders', { q: 'n < 0' });
+  await page.route('**/v1/search', (route) => ('every_ms' in route.request().postDataJSON() ? undefined : route.continue()));
+  await searchFor(page, 'n >= 0');
+  const histogram = page.getByRole('region', { name: 'Histogram' });
+  await histogram.getByRole('button', { name: 'Pause counting' }).click();
+  await histogram.getByText('Counted 1,000 matches so far, from 40% of the range').waitFor();
+  expect(await page.getByTitle('Not read').count()).toBe(1);
+  await page.unrouteAll();
+  await histogram.getByRole('button', { name: 'Count the rest' }).click();
+  await histogram.getByText('Counted all 2,500 matches').waitFor();
 });
 
 it('keeps its whole state in the URL, also for back, forward and a reload', async () => {
@@ -134,7 +147,7 @@ it('counts broken and left-out records, links to them, and offers another codec'
 
 it('never shows a search that was cut off or stopped as "no match"', async () => {
   const page = await stage.search('orders');
-  await expectStatus(page, '1,000 matches');
+  await page.getByText('Counted all 2,500 matches').waitFor();
   await page.route(
     '**/v1/search',
     async (route) => {
