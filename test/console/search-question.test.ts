@@ -57,10 +57,10 @@ test.each([
   { until: '1969-01-01T00:00:00Z' },
   { since: '1m', until: '2m' },
   { partitions: '1,x' },
-{ from: '-1' },
-{ to: '1,2' },
-{ from: '9007199254740993' },
-{ from: '5', to: '4' },
+  { from: '-1' },
+  { to: '1,2' },
+  { from: '9007199254740993' },
+  { from: '5', to: '4' },
 ])('%j is refused, not ignored', (params) => {
   expect(() => questionOf(PLACE, params, NOW_MS)).toThrow();
 });
@@ -79,14 +79,24 @@ function grepFor(params: Record<string, string>, address: string, setting: Parti
 
 test.each([
   [{ q: '-v' }, 'kafka://b:1', "winnow grep -iF --newest -- -v 'kafka://b:1/*'"],
-  [{ topics: 'a\nb*', order: 'oldest', since: '1h' }, 'kafkas://USER:PASSWORD@b:1?sasl=plain', "winnow grep true 'kafkas://USER:PASSWORD@b:1/a,b*?sasl=plain' --since 2026-01-31T07:00:00.000Z"],
-  [{ topic: 'a/b', codec: 'text' }, 'iggy://b:1', "winnow grep true 'iggy://b:1/my%20shop/a%2Fb' --newest --codec text"],
+  [
+    { topics: 'a\nb*', order: 'oldest', since: '1h' },
+    'kafkas://USER:PASSWORD@b:1?sasl=plain',
+    "winnow grep true 'kafkas://USER:PASSWORD@b:1/a,b*?sasl=plain' --since 2026-01-31T07:00:00.000Z",
+  ],
+  [
+    { topic: 'a/b', codec: 'text' },
+    'iggy://b:1',
+    "winnow grep true 'iggy://b:1/my%20shop/a%2Fb' --newest --codec text",
+  ],
 ])('%j at %s is the command %s', (params, address, line) => {
   expect(grepFor(params, address)).toEqual({ line });
 });
 
 test('a command reads a view at the listener, and there is none where it would give other records', () => {
-  expect(grepFor({ topic: 'eu' }, 'kafka://b:1', { hasView: true, listener: 'kafka://w:2', isLive: true })).toEqual({ line: 'winnow grep true kafka://w:2/eu --follow' });
+  expect(grepFor({ topic: 'eu' }, 'kafka://b:1', { hasView: true, listener: 'kafka://w:2', isLive: true })).toEqual({
+    line: 'winnow grep true kafka://w:2/eu --follow',
+  });
   expect(grepFor({ topic: 'eu' }, 'kafka://b:1', { hasView: true })).toHaveProperty('whyNot');
   expect(grepFor({ topic: 'a', latest: '1', to: '5' }, 'kafka://b:1')).toHaveProperty('whyNot');
 });

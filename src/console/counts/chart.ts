@@ -16,11 +16,11 @@ const UNITS = [
 ];
 const STEPS = UNITS.flatMap(({ ms, steps }) => steps.map((step) => step * ms));
 
-/** Each of these divides nearly all longer steps, so its intervals add up to bars of any width. */
-const INTERVALS = [1, 10, 100, SECOND, 10 * SECOND, MINUTE, 5 * MINUTE, 15 * MINUTE, HOUR, DAY, 10 * DAY];
-
-/** Each comes with every progress, once for each value of the split. Far more than bars, as matches may be a burst. */
+/** Far more than bars, because the matches may be a burst in a long range. */
 const INTERVALS_MAX = 1000;
+
+/** A field that is offered for a split has up to 64 values, and the service keeps 10,000 counts. */
+const SPLIT_INTERVALS_MAX = 150;
 
 /** A record can claim any time, but a request has none beyond the exact microseconds, which end in the year 2255. */
 export const TIME_MS_MAX = Math.floor(Number.MAX_SAFE_INTEGER / 1000);
@@ -66,8 +66,8 @@ export interface Chart {
 }
 
 /** The intervals in which the service should count the records between two times. */
-export function intervalFor(firstMs: number, lastMs: number): number {
-  return INTERVALS.find((ms) => Math.abs(lastMs - firstMs) <= ms * INTERVALS_MAX) ?? INTERVALS.at(-1)!;
+export function intervalFor(firstMs: number, lastMs: number, isSplit: boolean): number {
+  return stepFrom(Math.abs(lastMs - firstMs) / (isSplit ? SPLIT_INTERVALS_MAX : INTERVALS_MAX), 1);
 }
 
 export function chartOf(counts: Pick<MatchCounts, 'intervals' | 'everyMs'>, frame: ChartFrame): Chart | undefined {

@@ -57,7 +57,7 @@ export class CountRun {
   async #open(signal: AbortSignal): Promise<SearchReader> {
     const { paths, split } = this.#plan;
     const [firstMs, lastMs] = await Promise.all([this.#edgeMs('oldest', signal), this.#edgeMs('newest', signal)]);
-    const everyMs = intervalFor(firstMs, lastMs);
+    const everyMs = intervalFor(firstMs, lastMs, split !== undefined);
     const options = {
       ...this.#question,
       every_ms: everyMs,

@@ -1,5 +1,6 @@
 /** Says how much of a search its counts cover, and lets the user stop the counting or go on with it. */
 import type { ComponentChildren, VNode } from 'preact';
+import { counted } from '../parts/format.js';
 import { Message } from '../parts/states.js';
 import { gapsOf, isPlaceLost } from '../search/status.js';
 import type { ShownCounts } from './use-counts.js';
@@ -14,6 +15,8 @@ interface CoverageProps {
 export function Coverage({ shown: { coverage, isWhole, job }, lead, children }: CoverageProps): VNode {
   // The count reads further than the table, so it may meet what the status line doesn't know of.
   const gaps = job?.reading ? gapsOf([job.reading]) : [];
+  const undecoded = job?.reading?.progress?.counts_undecoded;
+  if (undecoded) gaps.push(`the fields of ${counted(undecoded, 'match', 'matches')} that didn't decode`);
   return (
     <div class="coverage grow" aria-busy={job?.isBusy}>
       <span class={isWhole ? undefined : 'partial'}>

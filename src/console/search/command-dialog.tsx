@@ -61,8 +61,8 @@ function GrepLine({ line }: { line: string }): VNode {
     <>
       <Snippet text={line} />
       <p class="muted">
-        It prints every match, on a machine that reaches this address.
-        {' '}If the address has words in capitals, put your own login and files in their place.
+        It prints every match, on a machine that reaches this address. If the address has words in capitals, put your
+        own login and files in their place.
       </p>
     </>
   );

@@ -33,7 +33,11 @@ beforeAll(async () => {
     inputs.push(`kafka://${address}/${topic}`);
   };
   const step = (id: string, state: string, second: number) => ({ id, state, second });
-  await write('orders', 'delete', [step('ORD-7', 'placed', 1), step('ORD-8', "it's $HOME", 2), step('ORD-7', 'held', 5)]);
+  await write('orders', 'delete', [
+    step('ORD-7', 'placed', 1),
+    step('ORD-8', "it's $HOME", 2),
+    step('ORD-7', 'held', 5),
+  ]);
   await write('payments', 'delete', [step('ORD-7', 'declined', 3), step('ORD-8', 'paid', 4)]);
   // The newest records blame the wrong service, and the errors are more than a page.
   const line = (second: number) => ({
@@ -42,9 +46,17 @@ beforeAll(async () => {
     service: second < 1200 ? 'gateway' : ['checkout', 'cart'][second % 2],
     second,
   });
-  await write('logs', 'delete', Array.from({ length: 3000 }, (_, at) => line(at)));
+  await write(
+    'logs',
+    'delete',
+    Array.from({ length: 3000 }, (_, at) => line(at)),
+  );
   const customer = (at: number) => ({ id: `C-${at % 1200}`, tier: at < 1200 ? 'free' : 'gold', second: at });
-  await write('customers', 'compact', Array.from({ length: 1500 }, (_, at) => customer(at)));
+  await write(
+    'customers',
+    'compact',
+    Array.from({ length: 1500 }, (_, at) => customer(at)),
+  );
   await client.stop();
   ui = await new UiProcess([...inputs, '--no-open']).ready();
 });
@@ -82,7 +94,11 @@ it('follows a pasted id through all topics, and keeps it when the topics change'
   await page.getByText('3 matches in all 4,505 records of 4 topics.').waitFor();
   await expectSoon(() => shownStates(page)).toEqual(['held', 'declined', 'placed']);
   await button(page, `record.topic is "${PREFIX}orders" 2`).waitFor();
-  await page.getByRole('row', { name: /declined/ }).getByRole('gridcell').first().click();
+  await page
+    .getByRole('row', { name: /declined/ })
+    .getByRole('gridcell')
+    .first()
+    .click();
   await page.reload();
   await page.getByRole('tree').getByText('declined').waitFor();
   await shoot(page, 'job-order');
@@ -110,7 +126,10 @@ it('tells which service has the errors, by counting all matches', async () => {
 
   await page.getByLabel('Split by').selectOption('service');
   const histogram = page.getByRole('region', { name: 'Histogram' });
-  await expectSoon(() => histogram.getByRole('listitem').allTextContents()).toEqual(['"gateway" 1,200', '"checkout" 18']);
+  await expectSoon(() => histogram.getByRole('listitem').allTextContents()).toEqual([
+    '"gateway" 1,200',
+    '"checkout" 18',
+  ]);
   expect(await histogram.innerText()).toMatch(/all 1,218 matches.* UTC\+5:30[^]*13:40/);
   await shoot(page, 'job-errors');
   await expectAccessible(page);

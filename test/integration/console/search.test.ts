@@ -52,7 +52,9 @@ it('opens with the newest records, counts all, and loads the rest on scrolling',
 
 it('hatches the time that it has not counted, and counts it on request', async () => {
   const page = await stage.search('orders', { q: 'n < 0' });
-  await page.route('**/v1/search', (route) => ('every_ms' in route.request().postDataJSON() ? undefined : route.continue()));
+  await page.route('**/v1/search', (route) =>
+    'every_ms' in route.request().postDataJSON() ? undefined : route.continue(),
+  );
   await searchFor(page, 'n >= 0');
   const histogram = page.getByRole('region', { name: 'Histogram' });
   await histogram.getByRole('button', { name: 'Pause counting' }).click();
