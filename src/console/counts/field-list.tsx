@@ -32,8 +32,8 @@ interface FieldListProps {
 /** The list is drawn again with each key and each result, so it grows only on demand. */
 const FIELDS_STEP = 100;
 
-/** A long name goes on in the next line after a dot or an underscore, or before a bracket or a capital. */
-const NAME_BREAK = /(?<=[._])|(?=\[)|(?<=[a-z])(?=[A-Z])/;
+/** A long name goes on in the next line after a dot or an underscore, or before a bracket. */
+const NAME_BREAK = /(?<=[._])|(?=\[)/;
 
 /** A JSON number that is no 64-bit integer is counted as a double. One that needs all its digits may have had more. */
 const FULL_DOUBLE = /^-?(?=.*\.)[0.]*[1-9](?:\.?\d){15}/;

@@ -51,7 +51,12 @@ export function Histogram({ shown, question, split, splits, onSplit, onRange }: 
     <section class="histogram" aria-label="Histogram">
       <div class="histogram-head muted">
         <Coverage lead="Counted" shown={shown}>
-          {chart && `, per ${stepText(chart.barMs)} from ${chartTimeText(chart, chart.from)} ${chart.zone}.`}
+          {chart && (
+            <>
+              , per {stepText(chart.barMs)}
+              <span class="histogram-start"> from {chartTimeText(chart, chart.from)}</span>, {chart.zone}.
+            </>
+          )}
           {!!chart?.timeless && ` Not drawn: ${countText(chart.timeless)} without a usable time.`}
           {counts.isApproximate && ' There are too many values, so bars may be too low.'}
         </Coverage>

@@ -2,7 +2,7 @@
 import type { VNode } from 'preact';
 import { useState } from 'preact/hooks';
 import type { TopicEntry } from '../../client/client.js';
-import { isGranted } from '../../core/access/grant-pattern.js';
+import { matchesParts } from '../../core/access/grant-pattern.js';
 import type { Params } from '../parts/address.js';
 import { FindBox } from '../parts/controls.js';
 import { Dialog } from '../parts/dialog.js';
@@ -103,5 +103,5 @@ function TopicDialog({ scope, onPick, onClose }: PickerProps & { onClose: () => 
 /** A pattern finds what a search for it reads. Any other word finds the names that contain it. */
 function isFoundBy(word: string, { topic, is_view }: TopicEntry): boolean {
   if (!word.includes('*')) return topic.toLowerCase().includes(word.toLowerCase());
-  return !is_view && isGranted([{ head: [''], tail: word.split('*') }], '', topic);
+  return !is_view && matchesParts(word.split('*'), topic);
 }
