@@ -25,7 +25,7 @@ export interface GroupOrView extends Advised {
 
 type Figures = Omit<ViewFigures, 'groups' | 'groups_problem'>;
 
-export function groupSubject({ stream, topic, group }: GroupObject): GroupOrView {
+export function groupSubject({ stream, topic, group }: Pick<GroupObject, 'stream' | 'topic' | 'group'>): GroupOrView {
   return { kind: 'group', title: `Group ${group}`, topic, names: [stream, topic, group] };
 }
 

@@ -33,6 +33,7 @@ import {
 } from './service-command.js';
 import { aligned } from '../terminal-text.js';
 import { printTest } from '../explain/test.js';
+import { findCommand, findHint, hintAtViews } from './group-find.js';
 import {
   commitsOf,
   groupSubject,
@@ -91,9 +92,12 @@ export function register(program: Command): void {
       .argument('<group>', "the group; for the Kafka listener, the consumer's group.id");
 
   listCommand(group);
-  command('show', 'show a group and its filter').action((...[s, t, g, options]: [...Names, ServiceArguments]) =>
-    withService('group show', options, (access) => show(access, [s, t, g], options)),
-  );
+  findCommand(group);
+  command('show', 'show a group and its filter')
+    .showHelpAfterError(findHint())
+    .action((...[s, t, g, options]: [...Names, ServiceArguments]) =>
+      withService('group show', options, (access) => show(access, [s, t, g], options)),
+    );
   checkOptions(sentFilterOptions(command('create', 'create a group unless it exists, optionally with its own filter')))
     .argument('[file]', 'filter file, - for standard input')
     .option('--generation <text>', 'generation of the source, the same as in scan requests')
@@ -185,7 +189,9 @@ function groupOf(winnow: ServiceAccess['winnow'], [stream, topic, group]: Names,
 }
 
 async function show(access: ServiceAccess, names: Names, { json }: ServiceArguments): Promise<number> {
-  const group = await groupOf(access.winnow, names).info();
+  const asked = groupOf(access.winnow, names).info();
+  if ((await unless(asked, 'not_found')) === undefined) await hintAtViews(access, names[2]);
+  const group = await asked;
   const status = await statusOf(access, names);
   const runs = group.binding && (await unless(groupOf(access.winnow, names).filter().get()))?.revision;
   const validate = runs && validationOf(runs.options, runs.beside['validate']);
@@ -372,13 +378,16 @@ function listCommand(parent: Command): void {
     .argument('[topic]')
     .argument('[group]')
     .action((stream: Name, topic: Name, group: Name, options: ServiceArguments) =>
-      withService('group list', options, async ({ winnow, output }) => {
+      withService('group list', options, async (access) => {
+        const { winnow, output } = access;
         const rows = [LIST_HEADINGS];
         for await (const status of winnow.groups({ stream, topic, group })) {
           if (options.json === true) output.out(JSON.stringify(status));
           else for (const row of listRows(status)) rows.push(row);
         }
-        if (options.json !== true) for (const line of aligned(rows, [0, LIST_HEADINGS.length - 1])) output.out(line);
+        if (options.json === true) return EXIT_DONE;
+        for (const line of aligned(rows, [0, LIST_HEADINGS.length - 1])) output.out(line);
+        if (rows.length === 1 || process.stderr.isTTY) await hintAtViews(access, group);
         return EXIT_DONE;
       }),
     );

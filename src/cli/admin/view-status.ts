@@ -82,19 +82,12 @@ export function definitionLines(
 }
 
 export function viewLines(status: ViewStatus): string[] {
-  const groups = status.groups.flatMap((reader): PrintedMember[] => [
-    ['group', `${reader.group}, lag ${lagText(reader)}`],
-    ['warning', reader.fell_to_zero?.detail],
-    ['command', reader.fell_to_zero?.command],
-    ...membershipLines(reader),
-  ]);
+  const groups = groupMembers(status);
   const warnings = [...(status.warnings ?? []), ...(status.access?.warnings ?? [])];
   const lines = definitionLines(status, [
     ...warnings.map(({ reason, hint }): PrintedMember => ['warning', `${reason}. ${hint}`]),
     ['address', status.address],
-    ...statusMembers(status, subjectOf(status), ({ reason }, skip) =>
-      reason === 'not_rewritable' ? rewriteAdvice(status, skip) : undefined,
-    ),
+    ...faultMembers(status),
     ...fetchingMembers(status),
     ['no match', noMatchHint(status)],
     ...groups,
@@ -108,6 +101,31 @@ export function viewLines(status: ViewStatus): string[] {
     ],
   ]);
   return status.access === undefined ? lines : [...lines, '', ...grantLines(status.access)];
+}
+
+/** The part of {@link viewLines} that tells why a group is behind. */
+export function readerLines(status: ViewStatus): string[] {
+  const { listener: _counts, ...withoutCounts } = status;
+  return definitionLines(status, [
+    ...groupMembers(status),
+    ...faultMembers(withoutCounts),
+    ['see', commandText('winnow view show', [status.name])],
+  ]);
+}
+
+function groupMembers(status: ViewStatus): PrintedMember[] {
+  return status.groups.flatMap((reader): PrintedMember[] => [
+    ['group', `${reader.group}, lag ${lagText(reader)}`],
+    ['warning', reader.fell_to_zero?.detail],
+    ['command', reader.fell_to_zero?.command],
+    ...membershipLines(reader),
+  ]);
+}
+
+function faultMembers(status: ViewStatus): PrintedMember[] {
+  return statusMembers(status, subjectOf(status), ({ reason }, skip) =>
+    reason === 'not_rewritable' ? rewriteAdvice(status, skip) : undefined,
+  );
 }
 
 function fetchingMembers({ topic, fetching, private: isPrivate }: ViewStatus): PrintedMember[] {

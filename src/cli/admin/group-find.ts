@@ -1,0 +1,92 @@
+/**
+ * `winnow group find GROUP` says what a consumer group reads: its views, and the topics on which the catalog has it.
+ * A view knows its groups by their commits in Kafka, so this needs no running consumer, and outlasts a restart.
+ *
+ * Exit codes: 0 found, 1 not found, 2 the service or the broker didn't tell everything.
+ */
+import type { Command } from 'commander';
+import { commandText } from '../../core/shell-word.js';
+import { nearestWord } from '../../filter/dialect/nearest-word.js';
+import type { GroupStatus } from '../../wire/group-status.js';
+import type { ViewList, ViewStatus } from '../../wire/views.js';
+import { EXIT_TROUBLE } from '../command-output.js';
+import { shown } from '../terminal-text.js';
+import { groupSubject, lagText, statusMembers } from './group-status.js';
+import { EXIT_DONE, memberLines, serviceCommand, unless, withService } from './service-command.js';
+import type { ServiceAccess, ServiceArguments } from './service-command.js';
+import { readerLines } from './view-status.js';
+
+const EXIT_NOT_FOUND = 1;
+
+export function findCommand(parent: Command): void {
+  serviceCommand(parent, 'find', 'find the views and topics that a group reads, with its lag and what stops it')
+    .argument('<group>', "the group's name; for a Kafka consumer, its group.id")
+    .action((group: string, options: ServiceArguments) =>
+      withService('group find', options, (access) => find(access, group, options)),
+    );
+}
+
+export function findHint(group = 'GROUP'): string {
+  return shown(
+    `To find a group by its name alone, also one that reads a view: ${commandText('winnow group find', [group])}`,
+  );
+}
+
+/** For the commands that know only the groups of the catalog. It says nothing if the caller sees no view. */
+export async function hintAtViews({ connection, output }: ServiceAccess, group: string | undefined): Promise<void> {
+  const page = await unless(connection.askAgain<ViewList>({ path: '/v1/views?page_size=1' }));
+  if (page?.views.length) output.error(findHint(group));
+}
+
+async function find({ winnow, output }: ServiceAccess, name: string, { json }: ServiceArguments): Promise<number> {
+  const listed = await unless(allOf(winnow.views()), 'unsupported', 'forbidden');
+  // Either list will do. Kafka allows names that the catalog doesn't, and a key may be for views only.
+  const ofCatalog = allOf(winnow.groups({ group: name }));
+  const groups = (await (listed ? unless(ofCatalog, 'invalid_request', 'forbidden') : ofCatalog)) ?? [];
+  const all = listed ?? [];
+  const views: ViewStatus[] = [];
+  for (const view of all.filter((one) => one.groups.some(({ group }) => group === name))) {
+    // Only the status of a single view has the members of its groups.
+    const readers = [...((await unless(winnow.view(view.name).status()))?.groups ?? []), ...view.groups];
+    views.push({ ...view, groups: [readers.find(({ group }) => group === name)!] });
+  }
+  const lines =
+    json === true
+      ? [...views.map((view) => JSON.stringify({ view })), ...groups.map((group) => JSON.stringify({ group }))]
+      : [...views.map(readerLines), ...groups.map(groupLines)].flatMap((block) => ['', ...block]).slice(1);
+  for (const line of lines) output.out(line);
+  const problem = all.find((view) => view.groups_problem !== undefined)?.groups_problem;
+  if (problem !== undefined) {
+    output.error(`winnow group find: Views that the group reads may be missing. ${shown(problem.detail)}`);
+    return EXIT_TROUBLE;
+  }
+  if (lines.length > 0) return EXIT_DONE;
+  output.error(`winnow group find: ${shown(notFoundText(name, all))}`);
+  return EXIT_NOT_FOUND;
+}
+
+function groupLines(status: GroupStatus): string[] {
+  const subject = groupSubject(status);
+  return memberLines([
+    ['topic', `${status.stream}/${status.topic}`],
+    ['group', `${status.group}, lag ${lagText(status)}`],
+    ...statusMembers(status, subject),
+    ['see', commandText('winnow group show', subject.names)],
+  ]);
+}
+
+function notFoundText(name: string, views: readonly ViewStatus[]): string {
+  const missing = `No view or topic that you may see has a group ${name}.`;
+  if (views.length === 0) return missing;
+  const known = views.flatMap(({ groups }) => groups.map(({ group }) => group));
+  const near = nearestWord(name, known);
+  return near === undefined
+    ? `${missing} A view knows a group from its first commit, if Winnow's Kafka user may describe that group.`
+    : `${missing} Did you mean ${near}?`;
+}
+
+async function allOf<Item>(items: AsyncIterable<Item>): Promise<Item[]> {
+  const all: Item[] = [];
+  for await (const item of items) all.push(item);
+  return all;
+}
