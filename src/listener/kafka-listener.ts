@@ -6,7 +6,6 @@ import { CertifiedNames } from '../config/certified-names.js';
 import type { ListenerSettings } from '../config/listener-settings.js';
 import { BROKER_REPLY_BYTES_MAX } from '../core/limits/broker-limits.js';
 import type { Clock } from '../core/clock.js';
-import { refuse } from '../core/error-codes.js';
 import { RecentlyUsed } from '../core/recently-used.js';
 import { RELAY_DRAIN_MS_MAX, TRANSFER_STEP_MS_MAX, WARNING_PAUSE_MS, WARNINGS_KEPT_MAX } from './limits.js';
 import { ConnectionFault } from './connection-fault.js';
@@ -14,6 +13,7 @@ import { Discovery } from './discovery.js';
 import type { FetchHandler } from './exchange.js';
 import { MessageMemory } from './message-memory.js';
 import { type FindRoute, Ports } from './ports.js';
+import { PortRefusal } from './port-refusal.js';
 import { Readers } from './readers.js';
 import { Relay, type RelayContext } from './relay.js';
 import { TopicIds } from './topic-ids.js';
@@ -109,7 +109,8 @@ export class KafkaListener {
       await listener.ports.open();
     } catch (thrown) {
       await listener.close(0);
-      refuse('invalid_request', `The Kafka listener can't start: ${(thrown as Error).message}.`);
+      const detail = `The Kafka listener can't start: ${(thrown as Error).message}.`;
+      throw new PortRefusal({ code: 'invalid_request', detail });
     }
     const periodMs = Math.min(options.settings.transfer_timeout, TRANSFER_STEP_MS_MAX) / CHECKS_PER_LIMIT;
     listener.checks = setInterval(() => {

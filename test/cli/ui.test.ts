@@ -78,3 +78,10 @@ it('opens no listener for an Iggy server, and gives it to the Kafka cluster besi
   ]);
   expect((await uiConfigOf([iggy], { open: false }, 'secret')).config.kafka).toBeUndefined();
 });
+
+it.each([
+  ['localhost:9192', 'takes a number'],
+  ['9192', 'needs a Kafka broker'],
+])('refuses --listener-port %s with a file', async (listenerPort, why) => {
+  await expect(uiConfigOf(['app.log'], { open: false, listenerPort }, 'secret')).rejects.toThrow(why);
+});

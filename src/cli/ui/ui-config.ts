@@ -19,6 +19,7 @@ import { FILES } from './file-log.js';
 
 export interface UiArguments extends InputOptions, SchemasArgument, ConfigArguments {
   readonly port?: string;
+  readonly listenerPort?: string;
   readonly open: boolean;
 }
 
@@ -40,9 +41,9 @@ export interface UiConfig {
 
 /** `secret` becomes the only API key. It may do everything, but only with the named inputs. */
 export async function uiConfigOf(names: readonly string[], options: UiArguments, secret: string): Promise<UiConfig> {
-  const { port = '0', format, baseOffset = '0' } = options;
-  if (!/^\d+$/.test(port) || Number(port) > PORT_MAX)
-    refuse('invalid_request', `--port takes a number up to ${PORT_MAX}, not ${JSON.stringify(port)}.`);
+  const { port = '0', listenerPort, format, baseOffset = '0' } = options;
+  checkPort(port, '--port');
+  if (listenerPort !== undefined) checkPort(listenerPort, '--listener-port');
   // Files are read much later.
   if (format !== undefined) checkSegmentFormat(format, '--format');
   countOf(baseOffset, '--base-offset');
@@ -74,7 +75,13 @@ export async function uiConfigOf(names: readonly string[], options: UiArguments,
   for (const key of ['advertised_host', 'ports', 'server_names', 'tls_cert', 'tls_key', 'tls_ca'])
     section('kafka').delete(key);
   const broker = given.value('kafka', 'broker') as string | undefined;
-  set('kafka', 'listen', broker ? `${HOST}:0` : '');
+  if (listenerPort !== undefined && !broker)
+    refuse(
+      'invalid_request',
+      '--listener-port needs a Kafka broker. Name one as kafka://HOST:PORT. For the page, give --port.',
+    );
+  const listen = `${HOST}:${Number(listenerPort ?? 0)}`;
+  set('kafka', 'listen', broker ? listen : '');
 
   const sources = inputs.length === 0 ? ['stream:*/*', 'store:*/*', 'broker:*/*'] : grantsOn(brokers);
   const grants = ['scan', ...sources, ...ACTIONS.map((action) => `${action}:*/*/*`)];
@@ -97,10 +104,17 @@ export async function uiConfigOf(names: readonly string[], options: UiArguments,
     if (/^WINNOW_(BROKERS_\w+|KAFKA_BROKER)$/.test(origin)) variables.push(`${origin}=${shellWord(String(value))}`);
   const file = inputs.length === 0 ? configFileOf(options) : undefined;
   const words = ['winnow serve', ...(file ? ['--config', shellWord(file)] : [])];
-  if (listened !== undefined && config.kafka?.broker.login)
-    variables.push(`WINNOW_KAFKA_BROKER=${shellWord(listened)} WINNOW_KAFKA_LISTEN=${LISTEN}`);
+  const hasLogin = listened !== undefined && Boolean(config.kafka?.broker.login);
+  if (hasLogin) variables.push(`WINNOW_KAFKA_BROKER=${shellWord(listened)}`);
   else if (section('kafka').get('broker')?.origin === ORIGIN) words.push('--kafka', shellWord(broker!));
+  const hasOwnPort = Number(listenerPort) > 0;
+  if (hasOwnPort || hasLogin) variables.push(`WINNOW_KAFKA_LISTEN=${hasOwnPort ? listen : LISTEN}`);
   return { config, files, brokers, serve: [...variables, ...words].join(' ') };
+}
+
+function checkPort(port: string, flag: string): void {
+  if (!/^\d+$/.test(port) || Number(port) > PORT_MAX)
+    refuse('invalid_request', `${flag} takes a number up to ${PORT_MAX}, not ${JSON.stringify(port)}.`);
 }
 
 function mayHaveListener(url: string): boolean {

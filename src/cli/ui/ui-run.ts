@@ -9,9 +9,10 @@ import { homedir, tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { addressText, readAddress } from '../../config/broker-url.js';
 import { type Config, readableBrokers } from '../../config/load.js';
-import { Refusal, refuse } from '../../core/error-codes.js';
+import { refuse } from '../../core/error-codes.js';
 import { shellWord } from '../../core/shell-word.js';
 import type { Logger } from '../../http/log.js';
+import { PortRefusal } from '../../listener/port-refusal.js';
 import { type Service, type ServiceOptions, startService } from '../../service.js';
 import { LISTEN } from '../admin/config-options.js';
 import { STANDARD_OUTPUT } from '../command-output.js';
@@ -27,7 +28,8 @@ import { type UiArguments, type UiConfig, uiConfigOf } from './ui-config.js';
 /** The time in which running searches get their last frame. Somebody who pressed Ctrl-C is waiting. */
 const GRACE_MS = 500;
 
-const PORT_TAKEN = 'The usual ports were taken, so this one holds only for this run.';
+const PORT_TAKEN =
+  'The usual ports were taken, so this one holds only for this run. To choose one, give --listener-port.';
 
 function say(text: string): void {
   STANDARD_OUTPUT.error(`winnow ui: ${text}`);
@@ -65,13 +67,14 @@ export async function runUi(names: readonly string[], options: UiArguments): Pro
       wanted.files.length === 0 ? { ...wanted.config, inputs: undefined } : filesOf(wanted, options, stopping.signal);
     const cluster = await visitAll(wanted);
     const config = { ...wanted.config, stores, catalog: catalogOf(wanted, cluster) };
-    service = await started(config, cluster, { log: LOG, graceMs: GRACE_MS, inputs });
+    const isPortChosen = options.listenerPort !== undefined;
+    service = await started(config, cluster, isPortChosen, { log: LOG, graceMs: GRACE_MS, inputs });
     const codec = options.codec === 'text' ? 'codec=text&' : '';
     const url = `${service.address}/console/#/${pageOf(wanted, inputs)}${codec}secret=${secret}`;
     STANDARD_OUTPUT.out(url);
     const catalog = config.catalog.file || config.catalog.url;
     if (service.kafkaAddress !== undefined) {
-      const moved = service.kafkaAddress === LISTEN ? '' : `${PORT_TAKEN} `;
+      const moved = isPortChosen || service.kafkaAddress === LISTEN ? '' : `${PORT_TAKEN} `;
       say(`While this runs, Kafka clients read views at ${service.kafkaAddress}. ${moved}Views are kept in ${catalog}`);
       say(`To serve them for good: ${wanted.serve} --catalog ${shellWord(catalog)}`);
     }
@@ -130,8 +133,13 @@ function catalogOf({ config, brokers: [first] }: UiConfig, cluster: VisitedClust
   }
 }
 
-/** The listener takes its usual ports if all of them are free, and otherwise any. */
-async function started(config: Config, cluster: VisitedCluster | undefined, options: ServiceOptions): Promise<Service> {
+/** Unless its port is chosen, the listener takes its usual ports if all of them are free, and otherwise any. */
+async function started(
+  config: Config,
+  cluster: VisitedCluster | undefined,
+  isPortChosen: boolean,
+  options: ServiceOptions,
+): Promise<Service> {
   const { kafka, ...browsing } = config;
   const start = (chosen: Config): Promise<Service> =>
     startService(chosen, options).catch((thrown: NodeJS.ErrnoException) => {
@@ -142,11 +150,18 @@ async function started(config: Config, cluster: VisitedCluster | undefined, opti
   if (cluster?.obstacle !== undefined) say(`There are no views, because ${cluster.obstacle}.`);
   if (kafka === undefined || cluster?.obstacle !== undefined || config.catalog.file + config.catalog.url === '')
     return start({ ...browsing, brokers: readableBrokers(config) });
-  const listen = readAddress(LISTEN)!;
+  const listen = isPortChosen ? kafka.listen : readAddress(LISTEN)!;
+  if (listen.port === 0) return start(config);
   const ports = new Map(Array.from(cluster?.nodes.keys() ?? [], (id) => [id, listen.port + 1 + id]));
-  return start({ ...config, kafka: { ...kafka, listen, ports } }).catch((thrown: unknown) =>
-    thrown instanceof Refusal && thrown.code === 'invalid_request' ? start(config) : Promise.reject(thrown as Error),
-  );
+  return start({ ...config, kafka: { ...kafka, listen, ports } }).catch((thrown: unknown) => {
+    if (!(thrown instanceof PortRefusal)) throw thrown;
+    if (!isPortChosen) return start(config);
+    const needed = [listen.port, ...ports.values()].join(', ');
+    return refuse(
+      'unavailable',
+      `The Kafka listener can't open all of the ports ${needed}. Give another --listener-port, or none.`,
+    );
+  });
 }
 
 /** Returns the page's path and the start of its query. */

@@ -22,6 +22,10 @@ export function register(program: Command): void {
     .description('search files, pipes and topics in your browser, and make views and groups')
     .argument('[inputs...]', 'what winnow grep takes, or a kafka:// or iggy:// address without a topic')
     .option('--port <number>', 'port of the page, on 127.0.0.1; default: a free one')
+    .option(
+      '--listener-port <number>',
+      'port at which Kafka clients read views; each broker takes this + 1 + its id; default: 9192, or else a free one',
+    )
     .option('--no-open', "only print the URL, and don't open a browser")
     .option('--catalog <place>', 'SQLite file or postgres:// URL for views and filters; default: in your state folder')
     .addOption(configOption())

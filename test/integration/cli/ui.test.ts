@@ -1,5 +1,7 @@
 /** `winnow ui` on files, folders and pipes. What `winnow grep` prints is what its topics must hold. */
+import { once } from 'node:events';
 import { appendFileSync, chmodSync, cpSync, readdirSync, readFileSync, renameSync, statSync } from 'node:fs';
+import { createServer } from 'node:net';
 import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { gzipSync } from 'node:zlib';
@@ -7,6 +9,8 @@ import { afterAll, beforeAll, describe, expect, it, onTestFinished, vi } from 'v
 import { cel, type SearchOptions } from '../../../src/client/client.js';
 import { fileNameOf } from '../../../src/source/files/segment-name.js';
 import { winnow } from '../../support/command.js';
+import { AdminBroker } from '../../support/kafka/admin-broker.js';
+import { freePorts } from '../../support/kafka/kafka-broker.js';
 import { kafkaBatch } from '../../support/kafka/kafka-writer.js';
 import { newFolder, removeFolders, writeUnder } from '../../support/scan/column-store.js';
 import { segmentOf } from '../../support/scan/scan-requests.js';
@@ -58,6 +62,18 @@ async function started(words: readonly string[], options: UiOptions = {}): Promi
   const ui = new UiProcess(words, { cwd: folder, ...options });
   onTestFinished(async () => void (await ui.stop()));
   return ui.ready();
+}
+
+/** Returns the first of two free ports in a row. */
+async function freePortPair(): Promise<number> {
+  const [port] = await freePorts(1);
+  const next = createServer().listen(port! + 1, '127.0.0.1');
+  const isFree = await once(next, 'listening').then(
+    () => true,
+    () => false,
+  );
+  await once(next.close(), 'close');
+  return isFree ? port! : freePortPair();
 }
 
 const placeOf = (topic: string) => ({ store: 'files', source: { stream: 'files', topic } });
@@ -266,6 +282,20 @@ it('names a busy port in one line', async () => {
     `winnow ui: Port ${port} can't be used: address already in use. Give another --port, or none.\n`,
   );
   expect(readdirSync(second.temporary)).toEqual([]);
+});
+
+it('opens the listener at --listener-port, and takes no other if that is busy', async () => {
+  const broker = await AdminBroker.start();
+  onTestFinished(() => broker.stop());
+  broker.add('orders');
+  const port = await freePortPair();
+  const words = [`kafka://${broker.address}`, '--no-open', '--listener-port', String(port)];
+  const first = await started(words);
+  expect((await winnow(['topics', `kafka://127.0.0.1:${port}`])).out).toMatch(/^orders +3 +0 /m);
+  expect(first.error).toContain(`WINNOW_KAFKA_LISTEN=127.0.0.1:${port} winnow serve`);
+  const second = new UiProcess(words);
+  expect(await second.ended).toBe(2);
+  expect(second.error).toContain(`${port}, ${port + 1}. Give another --listener-port`);
 });
 
 it("joins Docker's parts after lines that are read in place", async () => {
