@@ -47,6 +47,7 @@ write('odd-0', [
   { value: '{}', key: Buffer.from('fffe', 'hex') },
 ]);
 write('uneven-0', values(...Array.from({ length: 300 }, (_, n) => `{"user":${n % 3 === 0 ? '"often"' : n}}`)));
+write('ids-0', values(...Array.from({ length: 300 }, (_, n) => `{"id":${n}${n < 20 ? `,"ref":${n}` : ''}}`)));
 write('uneven-1', values('{"rare":1}'));
 const wide = Object.fromEntries(Array.from({ length: 300 }, (_, n) => [`k${n}`, 1]));
 write('large-0', values(JSON.stringify({ wide, next: 1 }), `${'{"a":'.repeat(30)}1${'}'.repeat(30)}`, '{"next":2}'));
@@ -231,6 +232,12 @@ it('the sample comes from all partitions, and a frequent value stands out among 
   expect([records, is_approximate, top_values[0]!.value]).toEqual([249, true, '"often"']);
   expect(top_values[0]!.records).toBeGreaterThanOrEqual(83 - 249 / 64);
   expect(top_values[0]!.records).toBeLessThanOrEqual(83);
+});
+
+it('the command shows no top values for ids, and only the frequent one among them', async () => {
+  const { out } = await runHere(['fields', `${folder}/ids-0`]);
+  expect(out).toMatch(/^id +int +100% +\(many different values\)\nref .*% +\(all different\)$/m);
+  expect((await runHere(['fields', `${folder}/uneven-0`])).out).toMatch(/% +"often" \(≥\d+\)$/m);
 });
 
 it('records with too many or too deep fields are counted, and their other fields are listed', async () => {

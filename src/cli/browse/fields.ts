@@ -17,6 +17,12 @@ const EXIT_NO_RECORDS = 1;
 /** No further value is shown if it would make the column wider. `--json` has all. */
 const VALUES_WIDTH = 72;
 
+/** Up to this many values are shown even if none repeats, because so few records can't tell an id from a status. */
+const FEW_RECORDS = 10;
+
+/** Among too many values to count, a rarer one is only on top because it came last. */
+const FREQUENT_SHARE = 0.01;
+
 const LIST_HINT =
   'A path like items[0].sku is one element of a list. To test all, write items.exists(i, i.sku == VALUE).';
 
@@ -78,15 +84,24 @@ async function runFields(names: readonly string[], options: RangeArguments & Fil
   return examined === 0 ? EXIT_NO_RECORDS : 0;
 }
 
-function rowOf({ path, types, records, top_values: top, is_approximate }: Field, examined: number): string[] {
+function rowOf(field: Field, examined: number): string[] {
+  const { path, types, records } = field;
   const names = Object.keys(types).toSorted((a, b) => types[b]! - types[a]!);
+  return [shown(path), names.join(', '), percent(records, examined), topValuesText(field)];
+}
+
+/** Ids, times and amounts have no top values. */
+function topValuesText({ records, top_values: all, is_approximate }: Field): string {
+  const top = is_approximate ? all.filter((one) => one.records > Math.max(1, records * FREQUENT_SHARE)) : all;
+  if (is_approximate && top.length === 0) return '(many different values)';
+  if (records > FEW_RECORDS && top[0]?.records === 1 && top.length >= FEW_RECORDS) return '(all different)';
   let values = '';
   for (const { value, is_cut, records: count } of top) {
     const text = `${shown(value)}${is_cut ? '…' : ''} (${is_approximate ? '≥' : ''}${figure(count)})`;
     if (values !== '' && values.length + text.length > VALUES_WIDTH) break;
     values += `${text}  `;
   }
-  return [shown(path), names.join(', '), percent(records, examined), values];
+  return values;
 }
 
 function recordsText(count: number): string {
