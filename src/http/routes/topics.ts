@@ -2,9 +2,10 @@
  * The routes that show what there is to search: sources, their topics, and the fields of records
  * (docs/contract/topics.md).
  */
-import type { Caller } from '../../core/access/caller.js';
-import { isGranted } from '../../core/access/grant-pattern.js';
+import { type Caller, mayDo } from '../../core/access/caller.js';
+import { isHeadGranted } from '../../core/access/grant-pattern.js';
 import { type Config, readableBrokers } from '../../config/load.js';
+import { publicBrokerUrl, publicRegistryUrl } from '../../config/public-url.js';
 import { isAllowed, refuse } from '../../core/error-codes.js';
 import { STATUS_LIST_MS } from '../../core/limits/status-limits.js';
 import { type FoundTopic, pathOf } from '../../run/logs/logs.js';
@@ -106,11 +107,21 @@ export const TOPICS: RouteGroup = {
 
 function sourcesOf(config: Config, caller: Caller | undefined): Source[] {
   const ofKind = (kind: Source['kind'], configured: object): Source[] => {
-    const anyTopic = caller?.grant[`${kind}s`].map(({ head }) => ({ head, tail: [''] }));
-    const names = Object.keys(configured).filter((name) => anyTopic === undefined || isGranted(anyTopic, name, ''));
+    const patterns = caller?.grant[`${kind}s`];
+    const names = Object.keys(configured).filter((name) => patterns === undefined || isHeadGranted(patterns, name));
     return names.toSorted().map((name) => ({ name, kind }));
   };
-  return [...ofKind('broker', readableBrokers(config)), ...ofKind('store', config.stores)];
+  const brokers = readableBrokers(config);
+  const { registry } = config.schemas;
+  const withAddresses = (source: Source): Source => ({
+    ...source,
+    address: publicBrokerUrl(brokers[source.name]!),
+    ...(registry && { schema_registry: publicRegistryUrl(registry) }),
+  });
+  // A reader who was given only this service needn't learn what lies behind it.
+  const isOperator = caller === undefined || mayDo(caller, 'filter:admin', undefined);
+  const granted = ofKind('broker', brokers);
+  return [...(isOperator ? granted.map(withAddresses) : granted), ...ofKind('store', config.stores)];
 }
 
 async function topicPage(call: RouteCall, query: Query<string>): Promise<TopicList> {

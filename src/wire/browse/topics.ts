@@ -4,7 +4,14 @@ import { Int64Output, Uint53, words } from '../primitives.js';
 
 const SourceKindSchema = words(['broker', 'store'], 'The member of a request that takes the name.');
 
-const SourceSchema = Type.Object({ name: Type.String(), kind: SourceKindSchema });
+const SourceSchema = Type.Object({
+  name: Type.String(),
+  kind: SourceKindSchema,
+  address: Type.Optional(
+    Type.String({ description: "A broker's URL, with words in capitals for its login and files." }),
+  ),
+  schema_registry: Type.Optional(Type.String({ description: "The registry's URL, likewise. Only beside `address`." })),
+});
 export type Source = Type.Static<typeof SourceSchema>;
 
 export const SourceListSchema = Type.Object({ sources: Type.Array(SourceSchema) }, { $id: 'SourceList' });

@@ -1,0 +1,34 @@
+/**
+ * Writes the URL of a broker or a registry for somebody who brings their own login.
+ *
+ * Invariant: only hosts, ports, a registry's path and the kind of login are taken from the settings. A user, a secret or
+ * a file is a word in capitals, which the reader replaces.
+ */
+import { addressText, type BrokerSettings } from './broker-url.js';
+import type { IggySettings } from './iggy-url.js';
+import type { RegistrySettings } from './registry-url.js';
+import { hasStreams, type RemoteSettings } from './remote-url.js';
+
+const LOGIN = 'USER:PASSWORD@';
+
+export function publicBrokerUrl(settings: RemoteSettings): string {
+  const [url, ...own] = hasStreams(settings) ? iggyParts(settings) : kafkaParts(settings);
+  const files = Object.keys(settings.tls ?? {}).map((name) => `${name}=${name.toUpperCase()}_FILE`);
+  const query = [...own, ...files].join('&');
+  return query === '' ? url : `${url}?${query}`;
+}
+
+export function publicRegistryUrl({ url, authorization }: RegistrySettings): string {
+  return authorization?.startsWith('Basic ') ? url.replace('://', `://${LOGIN}`) : url;
+}
+
+function iggyParts({ address, tls, isEncrypted }: IggySettings): [url: string, ...options: string[]] {
+  return [`${tls ? 'iggys' : 'iggy'}://${LOGIN}${addressText(address)}`, ...(isEncrypted ? ['encrypted=true'] : [])];
+}
+
+function kafkaParts({ addresses, tls, login }: BrokerSettings): [url: string, ...options: string[]] {
+  const url = (user: string): string => `${tls ? 'kafkas' : 'kafka'}://${user}${addresses.map(addressText).join(',')}`;
+  if (login === undefined) return [url('')];
+  const sasl = `sasl=${login.mechanism}`;
+  return login.mechanism === 'oauthbearer' ? [url(''), sasl, 'token_file=TOKEN_FILE'] : [url(LOGIN), sasl];
+}
