@@ -3,7 +3,8 @@ import { setTimeout as pause } from 'node:timers/promises';
 import { LOOKUP_RETRY_MS_MAX } from '../core/limits/status-limits.js';
 import type { FoundTopic, TopicName } from '../source/files/listed-partition.js';
 import type { RemoteLog } from '../source/remote/remote-log.js';
-import { unlessAborted } from '../source/remote/retries.js';
+import { ifTold, unlessAborted } from '../source/remote/retries.js';
+import type { Storage } from '../source/remote/storage.js';
 import { type Command, type PartitionSize, STREAMS, topicsOf } from './messages.js';
 import { IggyPartition } from './partition.js';
 import { IggyServer, isName } from './server.js';
@@ -24,7 +25,9 @@ export class IggyLog extends IggyServer implements RemoteLog {
       this.settled(signal, () => this.ask(command), LOOKUP_RETRY_MS_MAX);
     const found: FoundTopic[] = [];
     for (const stream of onlyStream === undefined ? await ask(STREAMS) : [onlyStream].filter(isName)) {
-      for (const { topic, partitions } of await ask(topicsOf(stream)))
+      // A failure must not name a stream that the caller hasn't named, because its grants may not cover it.
+      const unnamed = onlyStream === undefined && { what: 'the topics of one of its streams' };
+      for (const { topic, partitions } of await ask({ ...topicsOf(stream), ...unnamed }))
         found.push({ stream, topic, ids: [...Array(partitions).keys()] });
     }
     return found;
@@ -40,6 +43,15 @@ export class IggyLog extends IggyServer implements RemoteLog {
 
   open({ stream, topic }: TopicName, partition: number, signal: AbortSignal): Promise<IggyPartition> {
     return IggyPartition.open(this, { stream, topic, partition }, signal);
+  }
+
+  async storage(topics: readonly TopicName[], until: AbortSignal): Promise<Storage[]> {
+    const byStream = new Map<string, Map<string, Storage>>();
+    for (const stream of new Set(topics.map((one) => one.stream))) {
+      const told = await ifTold(until, () => this.ask(topicsOf(stream)));
+      byStream.set(stream, new Map(told?.map(({ topic, storage }) => [topic, storage])));
+    }
+    return topics.map(({ stream, topic }) => byStream.get(stream)!.get(topic) ?? {});
   }
 
   async wait(topic: TopicName, ends: ReadonlyMap<number, number>, signal: AbortSignal): Promise<void> {

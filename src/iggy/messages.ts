@@ -14,6 +14,7 @@
 import { OFFSET_MAX } from '../core/limits/limits.js';
 import type { TopicName } from '../source/files/listed-partition.js';
 import { BrokerFault } from '../source/remote/retries.js';
+import { NO_LIMIT, type Storage } from '../source/remote/storage.js';
 
 export type Protocol = '0.8' | '0.9';
 
@@ -61,9 +62,14 @@ export class BodyReader {
     return this.bytes.readUInt32LE(this.skip(4));
   }
 
+  /** Any u64. One above 2 ** 53 is rounded. */
+  roundedU64(): number {
+    return this.u32() + this.u32() * 2 ** 32;
+  }
+
   /** For an offset, a count or a time. */
   u64(): number {
-    const value = this.u32() + this.u32() * 2 ** 32;
+    const value = this.roundedU64();
     return value < OFFSET_MAX ? value : this.fail('a number is too large');
   }
 
@@ -142,7 +148,13 @@ export const STREAMS: Command<string[]> = {
     }),
 };
 
-export function topicsOf(stream: string): Command<{ topic: string; partitions: number }[]> {
+interface IggyTopic {
+  readonly topic: string;
+  readonly partitions: number;
+  readonly storage: Storage;
+}
+
+export function topicsOf(stream: string): Command<IggyTopic[]> {
   return {
     code: 301,
     what: `the topics of stream ${stream}`,
@@ -177,7 +189,7 @@ export function partitionsOf({ stream, topic }: TopicName): Command<PartitionSiz
       const sizes = fields.list(() => {
         if (fields.u32() !== id++) fields.fail(`partition ${id - 1} is missing`);
         fields.skip(12);
-        const [current, bytes, count] = [fields.u64(), fields.u32() + fields.u32() * 2 ** 32, fields.u64()];
+        const [current, bytes, count] = [fields.u64(), fields.roundedU64(), fields.u64()];
         // The current offset is 0 both before and after the first record.
         return { end: current === 0 && count === 0 ? 0 : current + 1, count, bytes };
       });
@@ -186,12 +198,25 @@ export function partitionsOf({ stream, topic }: TopicName): Command<PartitionSiz
   };
 }
 
-function readTopic(fields: BodyReader, protocol: Protocol): { topic: string; partitions: number } {
+function readTopic(fields: BodyReader, protocol: Protocol): IggyTopic {
   fields.skip(12);
   const partitions = fields.u32();
   if (partitions > PARTITIONS_MAX) fields.fail(`a topic has more than ${PARTITIONS_MAX} partitions`);
-  fields.skip(protocol === '0.8' ? 34 : 33);
+  const retentionMs = readLimit(fields, 1000);
+  fields.skip(1);
+  const retentionBytes = readLimit(fields, 1);
+  if (protocol === '0.8') fields.skip(1);
+  const bytes = fields.roundedU64();
+  const sizeBytes = Number.isSafeInteger(bytes) ? bytes : undefined;
+  fields.skip(8);
   const topic = fields.name();
   if (protocol === '0.9') for (let block = 0; block < 2; block += 1) fields.skip(fields.u32());
-  return { topic, partitions };
+  return { topic, partitions, storage: { isCompacted: false, retentionMs, retentionBytes, sizeBytes } };
+}
+
+/** The largest number stands for no limit, and 0 for the server's default, which it doesn't tell. */
+function readLimit(fields: BodyReader, unit: number): number | undefined {
+  const limit = fields.roundedU64();
+  if (limit === 0) return undefined;
+  return Number.isSafeInteger(limit) ? Math.ceil(limit / unit) : NO_LIMIT;
 }

@@ -3,6 +3,7 @@
  *
  * Invariant: a figure that isn't known is absent, and so is every sum that it is a part of.
  */
+import { setMaxListeners } from 'node:events';
 import { asRefusal, Refusal } from '../core/error-codes.js';
 import { problemFor } from '../run/groups/kafka-lag.js';
 import type { MeasuredTopic } from '../run/logs/log.js';
@@ -10,11 +11,15 @@ import type { Asker } from '../run/run-request.js';
 import type { Runner } from '../run/runner.js';
 import type { LogName } from '../scan/plan/query.js';
 import type { FoundTopic } from '../source/files/listed-partition.js';
-import type { Range, RemoteView } from '../source/remote/remote-log.js';
+import type { Range, RemoteLog, RemoteView } from '../source/remote/remote-log.js';
+import type { Storage } from '../source/remote/storage.js';
 import type { TopicEntry, TopicPartition } from '../wire/browse/topics.js';
 
 /** The topics that are asked of a broker at once. It hides the round trips without queueing much in front of scans. */
 const TOPICS_AT_ONCE = 16;
+
+/** How long a list waits for sizes and settings. It is well below the time after which a page of topics ends. */
+const STORAGE_MS_MAX = 3000;
 
 export interface ListedTopic extends FoundTopic {
   /** Set if the name is to be read as a view. */
@@ -51,8 +56,39 @@ export async function* measureTopics(
     return summed(found, partitions);
   };
   const atOnce = log.remote === undefined ? 1 : TOPICS_AT_ONCE;
-  for (let at = 0; at < topics.length && !signal.aborted; at += atOnce)
-    yield* await Promise.all(topics.slice(at, at + atOnce).map(measured));
+  let storage: Promise<Storage[]> | undefined;
+  for (let at = 0; at < topics.length && !signal.aborted; at += atOnce) {
+    storage ??= storageOf(log.remote, topics);
+    const [told, ...entries] = await Promise.all([storage, ...topics.slice(at, at + atOnce).map(measured)]);
+    yield* entries.map((entry, index) => withStorage(entry, told[at + index]));
+  }
+}
+
+/** True for a view, and for its empty topic at the broker itself. A broker lists no other name that is refused so. */
+export function isViewEntry({ is_view, problem }: TopicEntry): boolean {
+  return is_view === true || problem?.code === 'invalid_request';
+}
+
+async function storageOf(remote: RemoteLog | undefined, topics: readonly FoundTopic[]): Promise<Storage[]> {
+  const until = AbortSignal.timeout(STORAGE_MS_MAX);
+  // The question to each broker adds a listener.
+  setMaxListeners(0, until);
+  return remote?.storage?.(topics, until) ?? [];
+}
+
+/** A view gets nothing: the figures of its empty topic would mislead, and those of its base may be private. */
+function withStorage(entry: TopicEntry, storage: Storage | undefined): TopicEntry {
+  if (storage === undefined || isViewEntry(entry)) return entry;
+  const { isCompacted, retentionMs, retentionBytes, sizeBytes } = storage;
+  // Records without bytes are kept elsewhere, as those of a view that is listed through the listener.
+  const isElsewhere = sizeBytes === 0 && entry.records !== 0;
+  return {
+    ...entry,
+    ...(isCompacted !== undefined && { is_compacted: isCompacted }),
+    ...(retentionMs !== undefined && { retention_ms: retentionMs }),
+    ...(retentionBytes !== undefined && { retention_bytes: retentionBytes }),
+    ...(sizeBytes !== undefined && !isElsewhere && { size_bytes: sizeBytes }),
+  };
 }
 
 function figuresOf(partition: number, range: Range | Refusal): TopicPartition {

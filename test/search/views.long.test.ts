@@ -334,6 +334,21 @@ describe("the base's name and id", () => {
     for (const text of await replies()) expect(text).toContain(view.base.name);
   });
 
+  it("are not in the lists of topics and fields, nor are the base's settings, also once it is deleted", async () => {
+    const view = await published('ab', HIDING);
+    stage.broker.alter(view.base.name, { cleanup: 'compact', bytes: 100 });
+    const told = async () => (await send('reader', 'GET', '/v1/topics?source=kafka')) + (await view.text('fields'));
+    const ofBase = new RegExp(`${view.base.name}|${MARKER}|is_compacted|size_bytes|retention_`);
+    expect(await told()).toContain(view.name);
+    expect(await told()).not.toMatch(ofBase);
+    const path = `/v1/topics?source=kafka&topic=${view.base.name}`;
+    expect(JSON.parse(await send('insider', 'GET', path)).topics).toMatchObject([
+      { is_compacted: true, size_bytes: 200 },
+    ]);
+    stage.broker.topics.delete(view.base.name);
+    expect(await told()).not.toMatch(ofBase);
+  });
+
   it('are not told if the login may not read the base', async () => {
     const view = await published('a');
     stage.broker.unreadable.add(`${LOGIN} ${view.base.name}`);

@@ -12,15 +12,19 @@ import { recognisedLayout } from '../../source/files/store-layout.js';
 import { EXIT_TROUBLE, guarded, STANDARD_OUTPUT } from '../command-output.js';
 import { brokerOf, refuseNoTopic } from '../input/broker-argument.js';
 import { aligned, figure, partitionsText, shown } from '../terminal-text.js';
+import { STORAGE_HEADINGS, storageCells } from './storage-cells.js';
 
 interface TopicsArguments {
   readonly internal?: boolean;
   readonly json?: boolean;
 }
 
+const HEADINGS = ['TOPIC', 'PARTITIONS', 'RECORDS', 'NEWEST'];
+
 const HELP = `
 RECORDS counts offsets, so a compacted or transactional topic has fewer records.
-NEWEST is in UTC.
+NEWEST is in UTC. SIZE counts one replica. RETENTION is the age or size at which records are deleted.
+On Kafka, SIZE needs Describe on the cluster. RETENTION and COMPACTED need DescribeConfigs on the topic.
 
 Examples:
   winnow topics kafka://localhost:9092
@@ -56,18 +60,19 @@ async function runTopics(source: string, { internal = false, json = false }: Top
       'not_found',
       `${source} is no folder. For a broker, write kafka://HOST:PORT or iggy://USER:PASSWORD@HOST:PORT.`,
     );
-  const [{ cliAsker, withLocalEngine }, { measureTopics }, { refuseMissing }, { timeOf }] = await Promise.all([
-    import('../local-engine.js'),
-    import('../../search/topics.js'),
-    import('../../search/ranges.js'),
-    import('../../scan/describe/record-text.js'),
-  ]);
+  const [{ cliAsker, withLocalEngine }, { isViewEntry, measureTopics }, { refuseMissing }, { timeOf }] =
+    await Promise.all([
+      import('../local-engine.js'),
+      import('../../search/topics.js'),
+      import('../../search/ranges.js'),
+      import('../../scan/describe/record-text.js'),
+    ]);
   const log = broker === undefined ? { store: 'folder' } : { broker: broker.broker };
   const deps = broker ?? { stores: { folder: { folder: resolve(source) } } };
   const hasStream = schemeOf(source)?.hasStreams ?? recognisedLayout(source) !== 'kafka';
   // A broker's names are shown as an address takes them.
   const inPath = (name: string): string => (broker ? name.replaceAll(/[%/?@]/g, encodeURIComponent) : name);
-  const rows = [['TOPIC', 'PARTITIONS', 'RECORDS', 'NEWEST']];
+  const rows: string[][] = [];
   const problems: string[] = [];
   let hasTrouble = false;
   await withLocalEngine(deps, async ({ runner, clock }) => {
@@ -78,25 +83,27 @@ async function runTopics(source: string, { internal = false, json = false }: Top
       if (topic !== undefined) await refuseMissing(runner, { ...log, source: { stream, topic } }, asker, signal);
       if (hasStream) refuseNoTopic(`in stream ${stream}`);
     }
-    for await (const { stream: its, ...entry } of measureTopics(runner, log, found, asker, signal)) {
+    for await (const measured of measureTopics(runner, log, found, asker, signal)) {
+      const { stream: its, ...entry } = measured;
       const name = shown((hasStream ? [its, entry.topic] : [entry.topic]).map(inPath).join('/'));
       const { records, problem, newest_timestamp: newest = 0 } = entry;
       const time = timeOf(BigInt(newest));
       if (json) out(JSON.stringify({ ...(hasStream && { stream: its }), ...entry, newest_time: time }));
-      // A broker lists only valid names, so this is a view's topic. It has no figures, but nothing is wrong with it.
-      const isView = broker !== undefined && problem?.code === 'invalid_request';
+      // A view's topic has no figures, but nothing is wrong with it.
+      const isView = broker !== undefined && isViewEntry(measured);
       const noFigures = isView ? ['view', '-'] : ['unknown', 'unknown'];
       const figures = records === undefined ? noFigures : [figure(records), time ?? '-'];
-      rows.push([name, figure(entry.partition_count), ...figures]);
+      rows.push([name, figure(entry.partition_count), ...figures, ...storageCells(entry)]);
       const ids = entry.partitions?.flatMap((one) => (one.problem === undefined ? [] : [one.partition]));
       if (problem === undefined) continue;
       problems.push(`${name}${ids ? `, ${partitionsText(ids)}` : ''}: ${shown(problem.detail)}`);
       hasTrouble ||= !isView;
     }
   });
-  if (rows.length === 1) error(`winnow topics: ${noTopicsText(broker?.name ?? source, broker === undefined)}`);
-  else if (!json) for (const line of aligned(rows, [0, 3])) out(line);
-  if (rows.length > 1 && !json && !(broker && hasStream))
+  const headings = rows.some((row) => row.length > HEADINGS.length) ? [...HEADINGS, ...STORAGE_HEADINGS] : HEADINGS;
+  if (rows.length === 0) error(`winnow topics: ${noTopicsText(broker?.name ?? source, broker === undefined)}`);
+  else if (!json) for (const line of aligned([headings, ...rows], [0, 3, 5, 6])) out(line);
+  if (rows.length > 0 && !json && !(broker && hasStream))
     error('RECORDS counts offsets. Compaction and transactions leave fewer records.');
   for (const problem of problems) error(`winnow topics: ${problem}`);
   return hasTrouble ? EXIT_TROUBLE : 0;

@@ -5,7 +5,7 @@
 import type { LogPlace } from '../../catalog/catalog.js';
 import { readableBrokers } from '../../config/load.js';
 import { asRefusal, Refusal } from '../../core/error-codes.js';
-import { isCompacted } from '../../kafka/client/cleanup-policy.js';
+import { isCompacted } from '../../kafka/client/topic-storage.js';
 import { Cluster } from '../../kafka/client/cluster.js';
 import type { FoundTopic } from '../../run/logs/logs.js';
 import { refuseMissing } from '../../search/ranges.js';

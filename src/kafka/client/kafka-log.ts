@@ -3,6 +3,7 @@ import { LOOKUP_RETRY_MS_MAX } from '../../core/limits/status-limits.js';
 import type { FoundTopic, TopicName } from '../../source/files/listed-partition.js';
 import type { RemoteLog, RemoteTopic } from '../../source/remote/remote-log.js';
 import { unlessAborted } from '../../source/remote/retries.js';
+import type { Storage } from '../../source/remote/storage.js';
 import { KAFKA_ERRORS } from '../protocol/error-codes.js';
 import { Arrivals } from './arrivals.js';
 import { faultOf } from './broker-fault.js';
@@ -10,6 +11,7 @@ import { Cluster } from './cluster.js';
 import { PartitionLog } from './partition-log.js';
 import { isNoTopic, topicList } from './questions.js';
 import { KafkaOffsetLookup } from './offset-lookup.js';
+import { storageOf } from './topic-storage.js';
 import { areViewTopics, writtenTopics } from './view-topics.js';
 
 export class KafkaLog extends Cluster implements RemoteLog {
@@ -54,6 +56,11 @@ export class KafkaLog extends Cluster implements RemoteLog {
     if (isListed) return (await this.settled(signal, () => writtenTopics(this, [topic]))).get(topic) !== true;
     const answer = (await unlessAborted(signal, areViewTopics(this, [topic]))).get(topic);
     return answer === 'no_answer' ? undefined : answer === 'yes';
+  }
+
+  storage(topics: readonly TopicName[], until: AbortSignal): Promise<Storage[]> {
+    const names = topics.map(({ topic }) => topic);
+    return storageOf(this, names, until);
   }
 
   wait(topic: RemoteTopic, ends: ReadonlyMap<number, number>, signal: AbortSignal): Promise<void> {

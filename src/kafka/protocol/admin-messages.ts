@@ -1,6 +1,6 @@
-/** Kafka's messages that create, grow, configure and delete topics, and list their ACLs. `messages.ts` explains the conventions. */
+/** Kafka's messages that create, grow, configure and delete topics, and list their ACLs and sizes. `messages.ts` explains the conventions. */
 import { api, OUTCOME } from './declare.js';
-import { boolean, int8, int16, int32, lazy, list, string, struct, uuid } from './fields.js';
+import { boolean, int8, int16, int32, int64, lazy, list, string, struct, uuid } from './fields.js';
 
 const SETTING = { name: string(), value: string('0+', null) };
 const RESOURCE = { type: int8(), name: string() };
@@ -95,4 +95,19 @@ export const DESCRIBE_ACLS = api('DescribeAcls', {
     ...OUTCOME,
     resources: list(struct({ ...RESOURCE, patternType: int8('1+'), acls: list(ACL) })),
   },
+});
+
+/** A replica that moves to another folder of its broker is listed in both. The new one `isFuture`. */
+const STORED_REPLICA = struct({ index: int32(), bytes: int64(), lag: int64(), isFuture: boolean() });
+const LOG_FOLDER = struct({
+  error: int16(),
+  path: string(),
+  topics: list(struct({ name: string(), partitions: list(STORED_REPLICA) })),
+  totalBytes: int64('4+'),
+  usableBytes: int64('4+'),
+  isCordoned: boolean('5+'),
+});
+export const DESCRIBE_LOG_DIRS = api('DescribeLogDirs', {
+  request: { topics: list(struct({ name: string(), partitions: list(int32()) }), '0+', null) },
+  reply: { throttleMs: int32(), error: int16('3+'), folders: list(LOG_FOLDER) },
 });

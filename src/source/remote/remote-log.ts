@@ -11,6 +11,7 @@ import type { LogState, ReaderPlace } from '../../core/same-log.js';
 import type { SegmentFormatName } from '../../segment/formats.js';
 import type { FoundTopic, TopicName } from '../files/listed-partition.js';
 import type { LogChunk } from './log-chunk.js';
+import type { Storage } from './storage.js';
 
 export interface RemoteLog {
   /** The format of all its chunks. A scan must know it before the first one, to begin its pages. */
@@ -40,6 +41,8 @@ export interface RemoteLog {
    * doesn't say just now. If a catalog knows that it is (`isListed`), it only has to be without records.
    */
   isViewTopic?(topic: string, isListed: boolean, signal: AbortSignal): Promise<boolean | undefined>;
+  /** Answers in the order of `topics`, with what the broker has told when `until` aborts. It never refuses. */
+  storage?(topics: readonly TopicName[], until: AbortSignal): Promise<Storage[]>;
   close(): Promise<void>;
 }
 

@@ -75,3 +75,13 @@ export function unlessAborted<Result>(signal: AbortSignal, work: Promise<Result>
     work.then(resolve, reject).finally(() => signal.removeEventListener('abort', onAbort));
   });
 }
+
+/** For an answer that the caller can do without: undefined if the broker fails, or `until` aborts first. */
+export async function ifTold<Answer>(until: AbortSignal, ask: () => Promise<Answer>): Promise<Answer | undefined> {
+  try {
+    return until.aborted ? undefined : await unlessAborted(until, ask());
+  } catch (thrown) {
+    if (thrown instanceof BrokerFault || until.aborted) return undefined;
+    throw thrown;
+  }
+}

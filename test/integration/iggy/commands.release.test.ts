@@ -45,7 +45,9 @@ describe.each(IGGY_VERSIONS)('on Iggy %s', (version) => {
 
   it('topics lists names as an address takes them, of the server or of one stream', async () => {
     const { out } = await winnow(['topics', iggy.url()]);
-    expect(out).toMatch(/^eu%2Fshop\/new orders +3 +6 +2026-01-01.00:00:05.*\nother\/__own +1 +0 +-$/m);
+    expect(out).toMatch(
+      /^eu%2Fshop\/new orders +3 +6 +2026-01-01.00:00:05.*\nother\/__own +1 +0 +- +0B +forever +no$/m,
+    );
     const only = await winnow(['topics', iggy.url('eu%2Fshop'), '--json']);
     expect(JSON.parse(only.out)).toMatchObject({ stream: STREAM, topic: TOPIC, records: 6 });
   });
@@ -114,7 +116,9 @@ describe.each(IGGY_VERSIONS)('on Iggy %s', (version) => {
     writeUnder(folder, 'url', iggy.url());
     const ui = new UiProcess(['--no-open'], { env: { WINNOW_BROKERS_MAIN_FILE: join(folder, 'url') } });
     onTestFinished(async () => void (await ui.stop()));
-    expect(await (await ui.ready()).winnow.sources()).toEqual([{ name: 'main', kind: 'broker' }]);
+    expect(await (await ui.ready()).winnow.sources()).toEqual([
+      { name: 'main', kind: 'broker', address: `iggy://USER:PASSWORD@127.0.0.1:${iggy.port}` },
+    ]);
   });
 
   it('ui does not start with a wrong password', async () => {

@@ -70,6 +70,10 @@ it.each(IGGY_VERSIONS)('a group receives exactly the matches from a real Iggy %s
   const log = logAt(`iggy://${address}?token=${encodeURIComponent(token as string)}`);
   expect(await log.topics(undefined, NEVER)).toEqual([{ ...TOPIC, ids: [0, 1] }]);
   expect(await log.topics(undefined, NEVER, 'other')).toEqual([]);
+  const sizeBytes = (await log.partitions(TOPIC))!.reduce((sum, { bytes }) => sum + bytes, 0);
+  expect(await log.storage([TOPIC], NEVER)).toEqual([
+    { isCompacted: false, retentionMs: -1, retentionBytes: -1, sizeBytes },
+  ]);
   await expect(log.open(TOPIC, 2, NEVER)).rejects.toMatchObject({ code: 'not_found' });
   await expect(log.open({ ...TOPIC, topic: 'other' }, 0, NEVER)).rejects.toMatchObject({ code: 'not_found' });
 

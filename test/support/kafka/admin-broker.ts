@@ -22,6 +22,10 @@ export interface MockTopic {
   readonly limit: string | null;
   /** Its `cleanup.policy`. */
   readonly cleanup?: string;
+  /** Its other settings. */
+  readonly settings?: Readonly<Record<string, string>>;
+  /** The size of each replica of each partition. Without it, no node lists the topic in its folders. */
+  readonly bytes?: number;
   /** The end offset of its last partition. The others are empty. */
   readonly end: number;
 }
@@ -53,6 +57,8 @@ export class AdminBroker {
   readonly running = new Set<string>();
   /** The requests that the login may not make. */
   readonly denied = new Set<ApiName>();
+  /** The requests that it doesn't offer to new connections. */
+  readonly unknown = new Set<ApiName>();
   /** `USER TOPIC` for each user who has no right on a topic. */
   readonly hidden = new Set<string>();
   /** The answer to DescribeAcls, for any topic. */
@@ -127,7 +133,9 @@ export class AdminBroker {
   }
 
   protected declareReads(): void {
-    this.on(messages.API_VERSIONS, () => ({ apis: [...APIS_BY_KEY.values()] }));
+    this.on(messages.API_VERSIONS, () => ({
+      apis: [...APIS_BY_KEY.values()].filter(({ name }) => !this.unknown.has(name)),
+    }));
     this.on(messages.METADATA, ({ topics, createsTopics, wantsTopicOperations }, node, call) => ({
       brokers: this.ports.map((port, nodeId) => ({ nodeId, host: '127.0.0.1', port })),
       controllerId: 0,
@@ -172,15 +180,30 @@ export class AdminBroker {
         }),
       })),
     }));
+    this.on(admin.DESCRIBE_LOG_DIRS, ({ topics }) => {
+      // Every node has every partition, and has begun to move it to a second folder.
+      const folder = (isFuture: boolean) => ({
+        topics: (topics ?? []).flatMap(({ name, partitions }) => {
+          const size = this.topics.get(name)?.bytes;
+          if (size === undefined) return [];
+          return {
+            name,
+            partitions: partitions.map((index) => ({ index, bytes: BigInt(isFuture ? 1 : size), isFuture })),
+          };
+        }),
+      });
+      return { folders: this.denied.has('DescribeLogDirs') ? [] : [folder(false), folder(true)] };
+    });
     this.on(admin.DESCRIBE_ACLS, () => this.aclReply);
     this.on(admin.DESCRIBE_CONFIGS, ({ resources }) => ({
       results: resources.map(({ name, keys }) => {
         if (this.denied.has('DescribeConfigs')) return { name, error: FORBIDDEN };
         if (!this.topics.has(name)) return { name, error: NO_TOPIC };
-        const { limit, cleanup = 'delete' } = this.topics.get(name)!;
+        const { limit, cleanup = 'delete', settings: others = {} } = this.topics.get(name)!;
         const settings = [
           { name: 'cleanup.policy', value: cleanup, source: 1 },
           { name: 'max.message.bytes', value: limit ?? '1048588', source: limit === null ? 5 : 1 },
+          ...Object.entries(others).map(([key, value]) => ({ name: key, value, source: 1 })),
         ];
         return { name, settings: settings.filter((one) => keys?.includes(one.name) ?? true) };
       }),
