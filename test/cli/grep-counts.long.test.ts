@@ -63,6 +63,8 @@ it.each([
   ['true lines json-0 --hide state --count-by state', 'no selected record has `state`'],
   ['true json-0 --newest --count-by stat', 'did you mean `state`?'],
   ['true json-0 --count-by record.key,record.partition,headers.a.b', 'did you mean `headers["a.b"]`?'],
+  ['true json-0 --count-by state[],record.topic', '71\t2\tjson\n'],
+  ['true lines json-0 --every 1s', '500\t1970-01-01T00:00:01Z\n6000\t(missing)\n'],
   ['true avro-0 --count-by state', '2\ta\n1\tc\n'],
   ['true avro-0 --count-by record.key.state,record.schema', '2\tk\tOrder\n'],
 ])('prints the same for %s', async (words, part) => {
@@ -81,4 +83,15 @@ it.each([
 ])('keeps empty, null, missing and each spelling of a number apart with %j', async (more, out) => {
   const input = '{"a":200}\n{"a":200.0}\n{"a":""}\n{"a":null}\n{}\n';
   expect(await winnow(['grep', 'true', '--count-by', 'a', ...more], input)).toMatchObject({ code: 0, out });
+});
+
+it.each([
+  ['items.sku', 'did you mean `items[].sku`?'],
+  ['items[*].sku', 'Did you mean items[].sku?'],
+  ['log.level', 'did you mean `json(log).level`?'],
+  ['a[],b[]', 'the counts are approximate: `a[]` was counted only in part in 1 of the records'],
+])('says what is wrong with counting by %s', async (paths, message) => {
+  const many = Array.from({ length: 101 }, () => 0);
+  const line = JSON.stringify({ items: [{ sku: 'x' }], log: '{"level":"E"}', a: many, b: many });
+  expect((await winnow(['grep', 'true', '--count-by', paths], `${line}\n`)).error).toContain(message);
 });

@@ -5,7 +5,7 @@ import { loweredIn } from '../support/filter/languages.js';
 import { avroRecord, bytesOf, guidOf, hexGuid, hexId } from '../support/filter/mixed-topic.js';
 import { cachedRegexEngine } from '../support/filter/regex-engine.js';
 
-const FILTER = 'qty == 7 && record.partition == 2';
+const FILTER = 'qty == 7 && record.partition == 2 && record.topic == "orders"';
 const source = { kind: 'avro', schema: JSON.stringify(avroRecord('Order', { qty: 'int' })) } as const;
 const schemas = [{ id: 1, guid: guidOf(1), source }];
 
@@ -44,5 +44,5 @@ it.each<[string, GuardOptions, string, string | undefined, string | undefined]>(
     headerBlock: undefined,
     unevaluated,
   };
-  expect(judge.faultOf({ records: [record], evaluationLimits: undefined })).toBe(wanted);
+  expect(judge.faultOf({ records: [record], evaluationLimits: undefined }, 'orders')).toBe(wanted);
 });

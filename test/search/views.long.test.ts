@@ -475,3 +475,28 @@ describe('with a schema registry', () => {
     expect(await validated(view)).toContain('card');
   });
 });
+
+describe('choosing and counting in a private view', () => {
+  it('see no hidden field, no rejected record and not the name of the base', async () => {
+    const view = await published('abab', HIDING);
+    const paths = ['kind', 'card', 'record.topic'];
+    const values = { kind: 'a', 'record.topic': view.name };
+    const selected = await view.search({ select: paths });
+    expect(selected.records.map((record) => record.values)).toEqual([values, values]);
+    const counted = await view.search({ count_by: paths, count_each: ['payload', 'card', 'record.topic'] });
+    expect(counted.end.counts).toEqual([{ count: 2, values }]);
+    expect(selected.text + counted.text).not.toMatch(new RegExp(`${MARKER}|${view.base.name}`));
+  });
+
+  it("give the base as record.topic to the view's own filter only", async () => {
+    const view = await published('ab', where('kind == "a" && record.topic.startsWith("topic")'));
+    for (const [topic, matched] of [
+      [view.name, 1],
+      [view.base.name, 0],
+    ] as const) {
+      const filter = where(`record.topic == "${topic}"`);
+      expect((await view.search(filter)).records).toHaveLength(matched);
+      expect(await view.post('filters/preview', filter)).toMatchObject({ matched });
+    }
+  });
+});

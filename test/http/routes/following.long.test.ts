@@ -231,6 +231,19 @@ it('a filter sees the partition in a scan, a preview and a test', async () => {
   }
 });
 
+it.each([
+  ['orders', 1],
+  ['payments', 0],
+])('a filter sees the topic %s in a scan, a preview and a test', async (topic, matched) => {
+  const filter = cel('record.topic == "orders"');
+  const source = { stream: 'shop', topic };
+  expect(await stage.page(['{}'], { source, filters: [{ id: 'f', ...filter }] })).toMatchObject({ matched });
+  const range = { source, segments: segmentsOf(['{}']) };
+  expect(await stage.send('POST', '/v1/filters/preview', { ...filter, ...range })).toMatchObject({ matched });
+  const { explanation } = await stage.send('POST', '/v1/filters/test', { ...filter, record: { topic } });
+  expect(explanation.verdict).toBe(matched === 1 ? 'selected' : 'rejected');
+});
+
 describe('records that are left out', () => {
   const RECORDS = ['{"qty":"9"}', '{"qty":9}', '{"qty":1}', '{', '{"qty":"8"}', '{"qty":8}', '{"qty":2}'];
   const DROPPING = { ...BIG, fault_policy: 'drop' };

@@ -135,6 +135,13 @@ describe('a shared pass', () => {
     expect(filtering.tasks).toHaveLength(1);
   });
 
+  it('tells each topic its own name', async () => {
+    const { filtering } = withRegistry();
+    const entry = filtering.group('record.topic != "b"');
+    const all = await filtering.filterAll(...['a', 'b', 'c'].map((topic) => ({ entry, topic, records: batchOf('x') })));
+    expect(all.map((one) => recordsOf(one).counts.matched)).toEqual([1, 0, 1]);
+  });
+
   it('tells each partition its own number', async () => {
     const { filtering } = withRegistry();
     const entry = filtering.group('record.partition == 1');

@@ -1,70 +1,20 @@
 /** Scans that count by values, against a plain read of the records that the same scan delivers without counting. */
 import { afterEach, describe, expect, it, vi } from 'vitest';
 import { Columns } from '../../../src/cli/search/grep/columns.js';
-import { schemaHash } from '../../../src/codec/schema-source.js';
-import { firstSliceTask, inSharedMemory } from '../../../src/run/slice-driver.js';
 import { KNOWN_BYTES_MAX, RUN_BYTES_MAX } from '../../../src/scan/count/limits.js';
 import { needsPayload, noMisses, RecordRows, UNREAD } from '../../../src/scan/count/row.js';
 import { rowText } from '../../../src/scan/count/row-text.js';
 import { RecordDecoder, undecodedOf } from '../../../src/scan/describe/record-decoder.js';
-import { forEachRow, type PlainPage, recordsOf, runBytes } from '../../../src/scan/pages/plain-page.js';
-import { planSegments } from '../../../src/scan/plan/plan-segments.js';
-import { planScan } from '../../../src/scan/plan/plan.js';
-import { placeOfSegments } from '../../../src/scan/plan/query.js';
-import type { RowSpec, ScanSpec } from '../../../src/scan/plan/spec.js';
-import type { ScanState } from '../../../src/scan/task.js';
-import { kafkaBatch } from '../../support/kafka/kafka-writer.js';
+import { forEachRow, recordsOf, runBytes } from '../../../src/scan/pages/plain-page.js';
+import type { RowSpec } from '../../../src/scan/plan/spec.js';
 import { breakJson, randomJson, randomScalar } from '../../support/random/random-json.js';
-import {
-  join,
-  randomTypedAvro,
-  randomTypedProtobuf,
-  TYPED_AVRO,
-  TYPED_FIELDS,
-  TYPED_PROTOBUF,
-} from '../../support/random/random-typed.js';
+import { join, TYPED_FIELDS } from '../../support/random/random-typed.js';
 import { Seeded } from '../../support/random/seeded.js';
-import { CAPS, newRunner, WIDE_BOUNDS } from '../../support/scan/scan-harness.js';
+import { type Payload, runner, scan, someAvro, someProtobuf } from './stage.js';
 
-type Payload = Uint8Array | string | null;
-
-const schemas = [TYPED_AVRO, TYPED_PROTOBUF].map((source, at) => ({ id: at + 1, source, hash: schemaHash(source) }));
-const runner = newRunner({ schemas });
 const rowsBy = (paths: string, padsTimes = false): RowSpec => new Columns(paths, '--count-by', padsTimes).spec;
-let scans = 0;
 
 afterEach(() => void vi.restoreAllMocks());
-
-function scan(
-  payloads: readonly Payload[],
-  where: string,
-  countBy?: RowSpec,
-  recordsMax = 4096,
-): { spec: ScanSpec; pages: PlainPage[] } {
-  const bytes = kafkaBatch({ records: payloads.map((value, at) => ({ key: `k${at % 3}`, value })) });
-  const place = placeOfSegments([{ format: 'kafka', bytes }]);
-  const filters = [{ dialect: 'cel', filter_text: where, fault_policy: 'pass', foreign_policy: 'pass' } as const];
-  const plan = planScan({
-    query: { place, filters, countBy, budgets: { count: 7, pages: 0 } },
-    partition: planSegments(place.segments!, undefined),
-    requestId: 'test',
-    arrivedAtMs: 0,
-    caps: CAPS,
-    encoding: 'plain',
-    framed: true,
-    wantsWholePages: true,
-  });
-  const inline = inSharedMemory(plan.inline, 0);
-  const task = firstSliceTask({ ...plan, inline, scanKey: `${scans++}`, bounds: { ...WIDE_BOUNDS, recordsMax } });
-  const pages: PlainPage[] = [];
-  for (let state: ScanState | null = null; ;) {
-    const reply = runner.run({ ...task, state });
-    if ('problem' in reply) throw new Error(reply.problem.detail);
-    pages.push(...reply.ok.pages.map(({ plain }) => plain!));
-    if (reply.ok.done) return { spec: plan.spec, pages };
-    state = structuredClone(reply.ok.state);
-  }
-}
 
 /** Returns the matches of each row, the misses of each field, and the offsets of the records without a row. */
 function readPlainly(payloads: readonly Payload[], where: string, rows: RowSpec) {
@@ -107,8 +57,6 @@ function someJson(random: Seeded): Payload {
   return json;
 }
 
-const someAvro = (random: Seeded): Payload => join(0, 0, 0, 0, 1, randomTypedAvro(random));
-const someProtobuf = (random: Seeded): Payload => join(0, 0, 0, 0, 2, 0, randomTypedProtobuf(random));
 const JSON_PATHS = ['a', 'b', 'a.a', 'a.b', 'a[0]', 'a.b[1]', 'a.type_url', 'payload', 'payload[0]', 'record.key'];
 
 describe('counts equal those of a plain read', () => {

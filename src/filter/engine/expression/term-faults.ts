@@ -42,8 +42,8 @@ export function expressionMayFault(
     const input = inputs[one.index]!;
     if (input.from === 'payload') inputBytes = Math.max(inputBytes, payloadBytes);
     else if (input.from === 'search') return;
-    else if (input.from !== 'record' || ['key', 'stored_key', 'topic', 'schema'].includes(input.field))
-      inputBytes = Infinity;
+    else if (input.from === 'record' && input.field === 'topic') inputBytes = Math.max(inputBytes, NAME_BYTES_MAX);
+    else if (input.from !== 'record' || ['key', 'stored_key', 'schema'].includes(input.field)) inputBytes = Infinity;
   });
   const workPerRun = TERM_WORK + copies * growth * (textBytes + 3 * ENTRY_WORK);
   return !isLinear(term) || Math.ceil(inputBytes / 2) * (terms * workPerRun + calls) > workMax;
