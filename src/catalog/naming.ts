@@ -2,6 +2,7 @@
  * Validates the length and the characters of names and other strings before the catalog stores them.
  */
 import { FILTER_DESCRIPTION_BYTES_MAX, FILTER_NAME_BYTES_MAX } from '../core/limits/catalog-limits.js';
+import { SOURCE_NAME_BYTES_MAX } from '../core/limits/limits.js';
 import { refuse } from '../core/error-codes.js';
 import { LOG_IDENTITY_BYTES_MAX } from '../core/log-identity.js';
 import type { GroupKey } from './catalog.js';
@@ -10,8 +11,7 @@ import type { ViewName, ViewTopics } from './views/view.js';
 /** PostgreSQL can't store U+0000. UTF-8 can't encode unpaired surrogates, so two such names could collide. */
 const UNSTORABLE = /[\0\p{Surrogate}]/u;
 
-/** The limits for stream, topic and group names, and for a source generation (docs/contract/scan-protocol.md §1). */
-export const SOURCE_NAME_BYTES_MAX = 255;
+/** The limit for a source generation (docs/contract/scan-protocol.md §1). */
 const GENERATION_BYTES_MAX = 128;
 
 /** Throws `invalid_request` for an invalid filter name (docs/contract/catalog.md §1). */

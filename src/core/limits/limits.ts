@@ -367,3 +367,6 @@ export const MAX_EXAMINED_BYTES_CAP = 1024 * 1024 * MIB;
 
 /** The longest interval between progress frames. Beyond the longest deadline there would never be one. */
 export const PROGRESS_MS_CAP = DEADLINE_MS_MAX;
+
+/** The name of a stream, a topic or a group, in UTF-8. Iggy writes its length in one byte. */
+export const SOURCE_NAME_BYTES_MAX = 255;

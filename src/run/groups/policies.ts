@@ -20,10 +20,10 @@ import type {
   StoredOffset,
 } from '../../catalog/catalog.js';
 import { ownerKey } from '../../catalog/filter-use.js';
-import { SOURCE_NAME_BYTES_MAX } from '../../catalog/naming.js';
 import type { StoredView } from '../../catalog/views/view.js';
 import { indexTopics, type KafkaTopics } from '../../catalog/views/views.js';
 import { LIST_PAGE_MAX } from '../../core/limits/catalog-limits.js';
+import { SOURCE_NAME_BYTES_MAX } from '../../core/limits/limits.js';
 import type { Clock } from '../../core/clock.js';
 import { Refusal, refuse } from '../../core/error-codes.js';
 import { identityOfTopic } from '../../core/log-identity.js';

@@ -12,9 +12,6 @@ export const ROW_BYTES = 9;
 export const KNOWN_ROWS_MAX = 100_000;
 export const KNOWN_BYTES_MAX = 2 * MIB;
 
-/** The paths in one member of a request. Each is parsed on the main thread, and read from every match. */
-export const ROW_FIELDS_MAX = 32;
-
 /** Ten years. A longer interval was probably given in another unit. */
 export const EVERY_MS_MAX = 3660 * 86_400_000;
 

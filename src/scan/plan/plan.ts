@@ -16,6 +16,7 @@ import {
   MAX_REPLY_BYTES_DEFAULT,
   PAGES_DEFAULT,
   PROGRESS_MS_DEFAULT,
+  SOURCE_NAME_BYTES_MAX,
 } from '../../core/limits/limits.js';
 import type { StartInput } from '../../wire/scan-request.js';
 import { frameFormatOf } from '../open-segment.js';
@@ -29,7 +30,6 @@ import type { QueryFilter, ScanQuery, TopicPlace } from './query.js';
 import type { Budgets, FilterEntrySpec, ReplyEncoding, ScanSpec, SegmentSpec, StartSpec } from './spec.js';
 
 /** Length limits of names in UTF-8 bytes (docs/contract/scan-protocol.md §1). The schema can only count characters. */
-export const SOURCE_NAME_BYTES_MAX = 255;
 const GENERATION_BYTES_MAX = 128;
 const FILTER_ID_BYTES_MAX = 128;
 

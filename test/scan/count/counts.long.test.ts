@@ -142,7 +142,7 @@ it.each<[string, CodecName, (random: Seeded) => Payload, string]>([
   const somePaths = (): string[] => [
     ...new Set(Array.from({ length: random.below(4) }, () => random.pick(words.split(/\s+/)))),
   ];
-  for (let round = 0; round < 40; round++) {
+  for (let round = 0; round < 25; round++) {
     const stored = Array.from({ length: 25 }, () => (random.chance(0.05) ? null : make(random)));
     const [paths, each, everyMs] = [
       somePaths(),

@@ -1,5 +1,6 @@
 /** Says when an `expression` leaf can't fault, so that a shortcut may leave it out. In doubt, it can. */
 import { ENTRY_WORK, TERM_WORK } from '../../../core/limits/expression-limits.js';
+import { SOURCE_NAME_BYTES_MAX } from '../../../core/limits/limits.js';
 import type { Callee } from '../../functions/declaration.js';
 import { callWork } from '../../term-work.js';
 import { type ExpressionLeaf, forEachTerm, operandsOf, type Term } from '../../term.js';
@@ -42,7 +43,8 @@ export function expressionMayFault(
     const input = inputs[one.index]!;
     if (input.from === 'payload') inputBytes = Math.max(inputBytes, payloadBytes);
     else if (input.from === 'search') return;
-    else if (input.from === 'record' && input.field === 'topic') inputBytes = Math.max(inputBytes, NAME_BYTES_MAX);
+    else if (input.from === 'record' && input.field === 'topic')
+      inputBytes = Math.max(inputBytes, SOURCE_NAME_BYTES_MAX);
     else if (input.from !== 'record' || ['key', 'stored_key', 'schema'].includes(input.field)) inputBytes = Infinity;
   });
   const workPerRun = TERM_WORK + copies * growth * (textBytes + 3 * ENTRY_WORK);
