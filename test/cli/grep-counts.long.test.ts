@@ -34,6 +34,7 @@ writeUnder(
     })),
   }),
 );
+writeUnder(folder, `timeless-0/${fileNameOf(0)}`, kafkaBatch({ records: [{ value: '{}', timestamp: -1 }] }));
 beforeAll(async () => {
   await registry.start();
   for (const id of [1, 2]) registry.add(id, JSON.stringify(recordType('Order', { state: 'string' })));
@@ -64,7 +65,7 @@ it.each([
   ['true json-0 --newest --count-by stat', 'did you mean `state`?'],
   ['true json-0 --count-by record.key,record.partition,headers.a.b', 'did you mean `headers["a.b"]`?'],
   ['true json-0 --count-by state[],record.topic', '71\t2\tjson\n'],
-  ['true lines json-0 --every 1s', '500\t1970-01-01T00:00:01Z\n6000\t(missing)\n'],
+  ['true timeless-0 json-0 --every 1s', '500\t1970-01-01T00:00:01Z\n1\t(missing)\nwinnow grep: records without a time'],
   ['true avro-0 --count-by state', '2\ta\n1\tc\n'],
   ['true avro-0 --count-by record.key.state,record.schema', '2\tk\tOrder\n'],
 ])('prints the same for %s', async (words, part) => {

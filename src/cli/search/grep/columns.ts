@@ -123,8 +123,7 @@ export class Columns {
 
   /** Returns messages about all that the rows lack. */
   unseenLines(): string[] {
-    const timeless =
-      '--every counts by the times of a Kafka or Iggy log. Records without one come last, with their time missing';
+    const timeless = 'records without a time are counted last, in rows without an interval';
     return [...this.pathLines(), ...(this.hasTimeless ? [timeless] : [])];
   }
 
