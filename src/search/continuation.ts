@@ -135,6 +135,7 @@ function bindingOf(query: SearchQuery): string {
   const place = [log.store, log.broker, log.isolation ?? 'committed', partitions, offsets?.start, offsets?.end];
   const kind = [order, isInverted, replyOf(query) === 'count', ...(query.readsToEnd === true ? ['to_end'] : [])];
   if (query.latest === true) kind.push('latest');
+  if (query.countBy !== undefined) kind.push(JSON.stringify(query.countBy.rows));
   const names = query.topics === undefined ? [] : [query.topics.names.toSorted()];
   return domainDigest('winnow.search', JSON.stringify([place, ...names, ...kind]));
 }

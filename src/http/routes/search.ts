@@ -167,7 +167,8 @@ class SearchReply {
         return yield* this.matches(event.records);
       case 'progress': {
         if (clock.nowMs() < this.progressDueAtMs) return;
-        const line = this.statusLine(progressFrame(event, event.continuation(), trace.requestId));
+        const frame = progressFrame(event, event.continuation(), trace.requestId);
+        const line = this.statusLine({ ...frame, ...(event.keysRead !== undefined && { keys_read: event.keysRead }) });
         this.progressDueAtMs = clock.nowMs() + progressPauseMs(line.length);
         return yield line;
       }

@@ -17,7 +17,7 @@ export const VALUE_BYTES_DEFAULT = 64 * 1024;
 /** The most that a request may list. In a store, the grant for each is checked again before every slice. */
 const PARTITIONS_MAX = 4096;
 
-/** Each name is compared with every topic of the cluster. A search may have as many topics. */
+/** Each name is compared with every topic of the cluster. Patterns can stand for more topics. */
 const TOPIC_NAMES_MAX = 1000;
 
 /** Each path is looked up in every match. A table has room for fewer. */
@@ -40,7 +40,19 @@ const paths = (description: string) =>
   );
 
 const TIME_ADVICE = 'A time is {"timestamp": MICROSECONDS}, counted from 1970.';
-const START_ADVICE = 'A search goes on with "continuation", and starts at "since" or "offsets".';
+const PATHS_ADVICE = 'Paths are a list, such as ["level", "user.id"].';
+const EVERY_ADVICE = 'To count by the hour, send "every_ms": 3600000.';
+const ADVICE = {
+  since: TIME_ADVICE,
+  until: TIME_ADVICE,
+  start: 'A search goes on with "continuation", and starts at "since" or "offsets".',
+  topics: 'Topics are a list of names and patterns, such as ["orders", "pay*"].',
+  select: PATHS_ADVICE,
+  count_by: PATHS_ADVICE,
+  count_each: PATHS_ADVICE,
+  every: EVERY_ADVICE,
+  every_ms: EVERY_ADVICE,
+};
 
 export const SearchRequestSchema = Type.Object(
   {
@@ -95,7 +107,7 @@ export const SearchRequestSchema = Type.Object(
     raw: flag('Also send the stored bytes, in `payload_base64` and `key`.'),
     json_as_text: flag('Send `payload`, `key_value` and `values` as text, for parsers that round large numbers.'),
   },
-  { ...CLOSED, $id: 'SearchRequest', 'x-advice': { since: TIME_ADVICE, until: TIME_ADVICE, start: START_ADVICE } },
+  { ...CLOSED, $id: 'SearchRequest', 'x-advice': ADVICE },
 );
 export type SearchRequest = Type.Static<typeof SearchRequestSchema>;
 
@@ -271,7 +283,12 @@ export const SEARCH_FRAMES = [
     ...UNREAD_MEMBER,
     problem: Type.Optional(ProblemSchema),
   }),
-  frame('progress', STATUS_MEMBERS),
+  frame('progress', {
+    ...STATUS_MEMBERS,
+    keys_read: Type.Optional(
+      Type.Integer({ ...Uint53, description: 'While `latest` reads only keys: how many so far.' }),
+    ),
+  }),
   frame('end', {
     stop: words(['end_of_range', 'limit', 'budget', 'deadline', 'cancelled'], 'Why the reply ends.'),
     ...LAST_MEMBERS,

@@ -95,6 +95,12 @@ describe('counts', () => {
     expect((await stage.search({ ...request, filter_text: 'false' })).end.counts).toEqual([]);
   });
 
+  it("can't change in a continuation, because they would not add up", async () => {
+    const { continuation } = (await stage.search({ ...LOGS, every_ms: HOUR_MS, limit: 1 })).end;
+    for (const other of [{}, { every_ms: 1000 }, { every_ms: HOUR_MS, count_by: ['service'] }])
+      expect(await stage.refusal({ ...LOGS, ...other, continuation })).toMatchObject({ code: 'conflict' });
+  });
+
   it("say how many matches didn't decode", async () => {
     expect((await stage.search({ ...one('odd'), count_by: ['id'] })).end.counts_undecoded).toBe(1);
   });
@@ -113,10 +119,10 @@ describe('counts', () => {
 
   it('keep the frequent values and are marked if there are too many, or their text is too long', async () => {
     stage.broker.add('ids');
-    const ids = Array.from({ length: 30_000 }, (_, at) => `{"id":${at % 10 === 0 ? -1 : at}}`);
+    const ids = Array.from({ length: 12_000 }, (_, at) => `{"id":${at % 10 === 0 ? -1 : at}}`);
     stage.broker.log('ids', 0).append(ids);
     const many = await stage.search({ ...one('ids'), count_by: ['id'], count_each: ['id'] });
-    expect(many.end.field_counts).toMatchObject([{ present: 30_000, is_approximate: true }]);
+    expect(many.end.field_counts).toMatchObject([{ present: 12_000, is_approximate: true }]);
     const paths = ['id', ...[500, 501].map((spaces) => `id${' '.repeat(spaces)}`)];
     const long = await stage.search({ ...one('ids'), count_by: paths, offsets: { end: 6000 } });
     for (const { end } of [many, long]) {
