@@ -4,7 +4,8 @@ import { runConsoleDemo } from './console.js';
 
 const SEARCH = {
   q: 'after.mode == "safe" && after.battery.charge < 0.5',
-  columns: ['after.id', 'after.battery.charge', 'source.region'].join('\n'),
+  columns: ['after.id', 'after.mode', 'after.battery.charge'].join('\n'),
+  split: 'source.region',
 };
 
 async function takePicture(url: string): Promise<void> {
@@ -14,10 +15,13 @@ async function takePicture(url: string): Promise<void> {
     await page.goto(url);
     const link = await page.getByRole('link', { name: /fleet$/ }).getAttribute('href');
     await page.goto(new URL(`${link}&${new URLSearchParams(SEARCH)}`, url).href);
-    await page.getByText(/matches in all/).waitFor();
+    await page
+      .getByText(/matches in all/)
+      .first()
+      .waitFor();
     await page.getByRole('grid', { name: 'Records' }).getByRole('row').nth(3).getByRole('gridcell').first().click();
     await page.getByText('The filter selects it').waitFor();
-    await page.getByText(/^In a sample/).waitFor();
+    await page.getByText('Counted all').first().waitFor();
     await page.screenshot({ path: 'docs/guides/console.png' });
   } finally {
     await browser.close();

@@ -29,7 +29,7 @@ export const SAMPLE_RECORDS = 50;
 const [CHARACTER_PX, PADDING_PX] = [7.3, 16];
 /** A UUID in quotes. A key up to this length is never cut. */
 const ID_LENGTH = 38;
-const [TEXT_LEAST, TEXT_WANTED] = [22, 90];
+const [TEXT_LEAST, MAIN_LEAST, TEXT_WANTED] = [22, 30, 90];
 const TIME_LENGTHS = { wide: 23, narrow: 13, tiny: 14 };
 
 /** What common loggers and log shippers call these fields. */
@@ -110,7 +110,7 @@ function measured(
   });
   // Later records may have one digit more.
   const wanted = clamped(Math.max(column.name.length, ...lengths) + 1, shortest, TEXT_WANTED);
-  return { ...column, wanted, least: Math.min(wanted, column.kind === 'main' ? ID_LENGTH : TEXT_LEAST) };
+  return { ...column, wanted, least: Math.min(wanted, column.kind === 'main' ? MAIN_LEAST : TEXT_LEAST) };
 }
 
 /**

@@ -45,8 +45,8 @@ export function layoutFaults(): string[] {
     const range = document.createRange();
     range.selectNodeContents(node);
     const boxes = [...range.getClientRects()];
-    if (boxes.length > 3 && node.length / boxes.length < 4)
-      faults.add(`${quoted(node)} has a few letters on each line`);
+    const lineCount = new Set(boxes.map(({ top }) => top)).size;
+    if (lineCount > 3 && node.length / lineCount < 8) faults.add(`${quoted(node)} has a few letters on each line`);
     for (const box of boxes) addLine(node, box);
   }
 

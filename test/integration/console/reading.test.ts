@@ -86,6 +86,14 @@ it.each(['logs', 'plain'])(
   },
 );
 
+it('tells records at the same offset of several topics apart', async () => {
+  const page = await stage.open('search', { store: 'shop', stream: 'shop', q: 'timeout' });
+  await page.getByRole('gridcell', { name: 'orders', exact: true }).click();
+  await panelOf(page).getByText(KEY).waitFor();
+  expect(await panelOf(page).getByRole('heading').innerText()).toBe('orders\nPartition 0, offset 0');
+  expect(await page.getByRole('row', { selected: true }).allInnerTexts()).toEqual([expect.stringContaining(KEY)]);
+});
+
 it('resizes a column and the panel by pointer and keyboard, and remembers their widths', async () => {
   const page = await stage.search('orders', { q: 'timeout', record: '0:0' }, { viewport: DESKTOP });
   const key = page.getByRole('gridcell', { name: KEY });

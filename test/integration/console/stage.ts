@@ -22,6 +22,8 @@ export const PHONE = { width: 390, height: 844 };
 /** A busy machine can stall a process for seconds. */
 const PATIENCE_MS = 30_000;
 
+const SHOTS = process.env['CONSOLE_SHOTS'];
+
 const MAIN = join(import.meta.dirname, '../../../dist/src/cli/main.js');
 
 /** Registers hooks that start the browser, and close its pages after each test. */
@@ -148,6 +150,7 @@ async function atEachSize(page: Page, look: (width: number) => Promise<void>): P
 }
 
 async function resize(page: Page, size: ViewportSize): Promise<void> {
+  if (page.viewportSize()!.width === size.width) return;
   await page.setViewportSize(size);
   // The page learns of its size in one frame, and its parts of theirs in the next.
   await page.evaluate(async () => {
@@ -157,20 +160,20 @@ async function resize(page: Page, size: ViewportSize): Promise<void> {
 
 /** Fails if text overlaps or is clipped, or the page scrolls sideways. The test goes on, and so reports every screen. */
 export async function expectTidy(page: Page, name: string): Promise<void> {
-  await shoot(page, name);
   await atEachSize(page, async (width) => {
     expect.soft(await page.evaluate(layoutFaults), `${name} at ${width} px`).toEqual([]);
+    if (SHOTS !== undefined) await savePictures(page, join(SHOTS, `${name}-${width}`));
   });
 }
 
 /** If `CONSOLE_SHOTS` names a folder, saves what the page shows there: light and dark, wide and narrow. */
 export async function shoot(page: Page, name: string): Promise<void> {
-  const folder = process.env['CONSOLE_SHOTS'];
-  if (folder === undefined) return;
-  await atEachSize(page, async (width) => {
-    for (const colorScheme of ['dark', 'light'] as const) {
-      await page.emulateMedia({ colorScheme });
-      await page.screenshot({ path: join(folder, `${name}-${width}-${colorScheme}.png`) });
-    }
-  });
+  if (SHOTS !== undefined) await atEachSize(page, (width) => savePictures(page, join(SHOTS, `${name}-${width}`)));
+}
+
+async function savePictures(page: Page, stem: string): Promise<void> {
+  for (const colorScheme of ['dark', 'light'] as const) {
+    await page.emulateMedia({ colorScheme });
+    await page.screenshot({ path: `${stem}-${colorScheme}.png` });
+  }
 }
