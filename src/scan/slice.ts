@@ -29,7 +29,7 @@ import { type CompiledFilterEntry, type CompiledScan, ScanCompiler } from './com
 import { ScanWarnings } from './compile/scan-warnings.js';
 import { SliceControl } from './control.js';
 import { Counter } from './count/counter.js';
-import { decoderOfMatches } from './describe/record-decoder.js';
+import { decoderOfScan } from './count/scan-decoder.js';
 import { noCounters, addTo } from './counters.js';
 import { faultFacts } from './fault-detail.js';
 import { continuationOf, type SliceContext } from './pages/filter-pager.js';
@@ -293,13 +293,14 @@ export class SliceRunner {
     };
   }
 
-  private counterOf({ spec, slotRows }: CompiledScan, format: FrameFormat, control: SliceControl): Counter | undefined {
+  private counterOf(scan: CompiledScan, format: FrameFormat, control: SliceControl): Counter | undefined {
+    const { spec, slotRows } = scan;
     if (spec.countBy === undefined) return undefined;
     const { compiler } = this;
     return new Counter({
       spec: spec.countBy,
       slots: slotRows,
-      makeDecoder: () => decoderOfMatches(compiler, spec.filters[0]!, spec.schemas),
+      makeDecoder: () => decoderOfScan(compiler, scan),
       schemaCache: compiler.schemaCache,
       format,
       topic: spec.topic || undefined,

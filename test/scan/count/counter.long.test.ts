@@ -92,6 +92,12 @@ describe('a counter', () => {
     expect(decoded).toHaveBeenCalledOnce();
   });
 
+  it('uses one decoder for all slices', () => {
+    const decoded = vi.spyOn(RecordDecoder.prototype, 'readable');
+    count(['{"a":[1]}', '{"a":[2]}', '{"a":[3]}'], 'true', rowsBy('a[]'), 1);
+    expect(new Set(decoded.mock.contexts).size).toBe(1);
+  });
+
   it('stays exact, in runs of bounded size, with more values than it can know', () => {
     const values = Array.from({ length: KNOWN_BYTES_MAX / 200 }, (_, at) => `"${String(at).padEnd(240, 'x')}"`);
     const payloads = [...values, ...values].map((value) => `{"a":${value}}`);
