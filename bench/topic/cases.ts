@@ -1,5 +1,6 @@
 /** The searches that the benchmark times, and the other programs that it sets beside them. */
 import { join } from 'node:path';
+import { MANY } from './many-topics.js';
 import type { Stage } from './stage.js';
 
 /** The arguments of `winnow grep`, or a request to a warm service. */
@@ -38,6 +39,22 @@ export function searchesOf({ broker, registry, needle, smallFile, largeFile }: S
     { name: 'Large file, `-c`', grep: ['-c', ONE_PERCENT, largeFile] },
     { name: 'Large file, `-c --fast`', grep: ['-c', '--fast', ONE_PERCENT, largeFile] },
   ];
+}
+
+/** The arguments of `winnow grep` for the same search of the same orders, in one topic and in many. */
+export interface SpreadSearch {
+  readonly name: string;
+  readonly inOne: readonly string[];
+  readonly inMany: readonly string[];
+}
+
+export function spreadSearchesOf({ broker, needle }: Stage): SpreadSearch[] {
+  const both = (name: string, ...flags: string[]): SpreadSearch => ({
+    name: `Many topics, ${name}`,
+    inOne: ['-F', needle, `kafka://${broker}/orders`, ...flags],
+    inMany: ['-F', needle, `kafka://${broker}/${MANY.prefix}*`, ...flags],
+  });
+  return [both('one id'), both('one id, `--newest -m 100`', '--newest', '-m', '100')];
 }
 
 function requestFor(topic: string, condition: string): object {

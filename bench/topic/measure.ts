@@ -3,7 +3,8 @@ import { createHash } from 'node:crypto';
 import { spreadOf } from '../harness.js';
 import type { ServiceProcess } from '../service-process.js';
 import { cell, timeCommand, type TimedCommand } from '../time-command.js';
-import { type Peer, peersOf, type Search, searchesOf } from './cases.js';
+import { type Peer, peersOf, type Search, searchesOf, type SpreadSearch, spreadSearchesOf } from './cases.js';
+import { MANY } from './many-topics.js';
 import { countRoundTrips } from './round-trips.js';
 import type { Stage } from './stage.js';
 import { serviceOn, timeSearch, WARM_UP_SEARCHES } from './warm-service.js';
@@ -26,14 +27,18 @@ type Runs = readonly (readonly TimedCommand[])[];
 const TIMES = ['processorMs', 'wallMs'] as const;
 
 export async function measure(stage: Stage, plan: Plan): Promise<void> {
-  const isWanted = ({ name }: Search | Peer): boolean =>
+  const isWanted = ({ name }: Search | Peer | SpreadSearch): boolean =>
     plan.only.some((text) => name.toLowerCase().includes(text.toLowerCase()));
   const searches = searchesOf(stage).filter(isWanted);
   const peers = peersOf(stage).filter(isWanted);
-  if (searches.length + peers.length === 0) throw new Error(`No case has "${plan.only.join('" or "')}" in its name.`);
+  const spread = spreadSearchesOf(stage).filter(isWanted);
+  if (searches.length + peers.length + spread.length === 0)
+    throw new Error(`No case has "${plan.only.join('" or "')}" in its name.`);
   const compares = plan.mains.length > 1;
 
   console.log(`${stage.records} records in ${stage.partitions} partitions, ${plan.rounds} rounds: median (min–max)`);
+  if (spread.length > 0) await compareSpread(spread, plan);
+  if (searches.length + peers.length === 0) return;
   const ofOther = compares ? ['CPU, other ÷ this', 'Wall, other ÷ this', "Other's peak MiB"] : [];
   printHead(['Case', 'Lines', 'Checksum', 'CPU seconds', 'Wall seconds', 'Peak MiB', ...ofOther]);
   for (const search of searches) {
@@ -46,6 +51,17 @@ export async function measure(stage: Stage, plan: Plan): Promise<void> {
   if (distant.length === 0 || plan.delayMs === 0) return;
   printHead(['Round trips in a row', 'This build', ...(compares ? ['The other'] : [])]);
   for (const { name, grep } of distant) printRow([name, ...(await roundTripsOf(grep, stage, plan))]);
+}
+
+/** One topic and many take turns, as two builds do. */
+async function compareSpread(searches: readonly SpreadSearch[], plan: Plan): Promise<void> {
+  const title = `${MANY.topics} topics with ${MANY.topics * MANY.partitionsEach} partitions`;
+  const ofOne = ['CPU seconds of one topic', 'Wall seconds', 'Peak MiB'];
+  printHead([title, 'Lines', 'Checksum', ...ofOne, 'CPU, many ÷ one', 'Wall, many ÷ one', 'Peak MiB of many']);
+  for (const { name, inOne, inMany } of searches) {
+    const runs = await inTurn([inOne, inMany], 1 + plan.rounds, (grep) => timeGrep(plan.mains[0]!, grep, plan));
+    printRow([name, ...cellsOf(runs.map((ofSide) => ofSide.slice(1)))]);
+  }
 }
 
 function timeGrep(main: string, grep: readonly string[], { folder }: Plan): Promise<TimedCommand> {

@@ -9,7 +9,8 @@ import { KafkaClient } from '../../test/support/kafka/kafka-broker-client.js';
 import { startKafkaBroker } from '../../test/support/kafka/kafka-broker.js';
 import { MockRegistry } from '../../test/support/mock-registry.js';
 import { type Order, ORDER_SCHEMAS, orderAt } from '../datasets/orders.js';
-import { producePairs } from './produce-pairs.js';
+import { fillManyTopics } from './many-topics.js';
+import { keyedOrderAt, produceBatches } from './produce-batches.js';
 
 /** It is plain data, so that another process can use the stage. */
 export interface Stage {
@@ -73,6 +74,7 @@ export async function withStage(
     await Promise.all([createTopics(stage), writeFiles(stage, folder)]);
     await fillTopics(stage, folder);
     await fillPairs(stage);
+    await fillManyTopics(stage.broker, records);
     await use(stage);
   } finally {
     await Promise.all([broker.stop(), registry.stop()]);
@@ -114,10 +116,7 @@ async function writeFiles({ records, largeFile, smallFile }: Stage, folder: stri
 
 function fillPairs(stage: Stage): Promise<void> {
   console.error(`Filling kafka://${stage.broker}/${PAIRS_TOPIC}`);
-  return producePairs(stage, PAIRS_TOPIC, (index) => {
-    const order = orderAt(index);
-    return { key: order.customer.id, value: JSON.stringify(order) };
-  });
+  return produceBatches({ ...stage, topic: PAIRS_TOPIC }, 2, keyedOrderAt);
 }
 
 function keyOf(order: Order): string {

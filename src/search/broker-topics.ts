@@ -82,7 +82,7 @@ export class BrokerTopics {
   }
 
   /**
-   * Begins the fetches of windows that will be read forwards, the soonest first. If their partitions are too few to fill
+   * Begins the fetches of windows that will be read, the soonest first. If their partitions are too few to fill
    * the link, it also fetches further ranges of each. Call it before those windows start.
    */
   prefetch(upcoming: readonly UpcomingWindow[], roomBytes: number, signal: AbortSignal): void {
@@ -90,10 +90,10 @@ export class BrokerTopics {
     const bytesMax = Math.min(WINDOWS_AT_ONCE * this.#sizes.bytesMax, PREFETCH_ROOMS * roomBytes);
     const lacksChunk = ({ cursor: { key } }: UpcomingWindow): boolean =>
       this.#prefetches.of(key).length === 0 && !this.#inUse.has(key) && !this.#kept.has(key);
-    const begin = ({ cursor, offsets }: UpcomingWindow, from: number): boolean => {
-      const { key, end } = cursor;
-      const bytes = this.#sizes.bytesFor(key, Math.min(offsets, end - from), roomBytes);
-      if (from >= end || this.#prefetches.bytes + bytes > bytesMax) return false;
+    const begin = ({ cursor, offsets, to }: UpcomingWindow, from: number): boolean => {
+      const { key } = cursor;
+      const bytes = this.#sizes.bytesAheadFor(key, Math.min(offsets, to - from), roomBytes);
+      if (from >= to || this.#prefetches.bytes + bytes > bytesMax) return false;
       const prefetch = this.#open(cursor, signal).then(
         (log) => log.prefetch?.(from, bytes),
         () => undefined,
@@ -101,9 +101,13 @@ export class BrokerTopics {
       this.#prefetches.add(key, { from, to: from + this.#sizes.offsetsIn(key, bytes), bytes, prefetch });
       return true;
     };
-    // Waiting until half of them lack a chunk lets many share a request.
-    if (upcoming.slice(0, Math.max(WINDOWS_AT_ONCE, upcoming.length / 2)).some(lacksChunk)) {
-      for (const window of upcoming.filter(lacksChunk)) if (!begin(window, window.cursor.read)) return;
+    // Waiting until half of them lack a chunk, and half of the bytes are free, lets many share a request.
+    const urgent = Math.min(
+      upcoming.length / 2,
+      this.#prefetches.bytes > bytesMax / 2 ? 2 * WINDOWS_AT_ONCE : Infinity,
+    );
+    if (upcoming.slice(0, Math.max(WINDOWS_AT_ONCE, urgent)).some(lacksChunk)) {
+      for (const window of upcoming.filter(lacksChunk)) if (!begin(window, window.from)) return;
     }
     for (const window of upcoming) {
       const ranges = (): readonly PrefetchedRange[] => this.#prefetches.of(window.cursor.key);
@@ -113,12 +117,12 @@ export class BrokerTopics {
   }
 
   /** Call it when a window is done. It lets go of the partition's chunks, but for those that the cursor will need. */
-  settle({ key, wantedOffset, needsWindow, problem }: Cursor): void {
+  settle({ key, wantedOffset, needsWindow, isNewest, problem }: Cursor): void {
     const kept = this.#kept.get(key);
     if (kept && (wantedOffset < kept.first || wantedOffset >= kept.nextOffset)) this.#kept.delete(key);
     for (const chunk of this.#inUse.get(key) ?? []) if (chunk !== this.#kept.get(key)) reuseReplyMemory(chunk.bytes);
     this.#inUse.delete(key);
-    this.#prefetches.settle(key, !needsWindow || problem !== undefined);
+    this.#prefetches.settle(key, !needsWindow || isNewest || problem !== undefined);
   }
 
   dropChunks(): void {

@@ -43,8 +43,8 @@ export interface Window {
   readonly bucketUs: number | undefined;
 }
 
-/** A partition whose next window will be read, and the offsets that it will have. */
-export type UpcomingWindow = Pick<Window, 'cursor' | 'offsets'>;
+/** A partition whose next window will be read, and the offsets that it will have. All up to `to` will be read. */
+export type UpcomingWindow = Pick<Window, 'cursor' | 'offsets' | 'from' | 'to'>;
 
 export const AT_ONCE = -Infinity;
 

@@ -18,6 +18,12 @@ const SURE_SHARE = 0.95;
 /** A shorter time may be all latency, and says nothing about how many bytes the link carries. */
 const ROUND_TRIP_MS_MAX = 250;
 
+/**
+ * The least share of the largest fetch that a partition gets whose sizes are guesses. At first that is two batches of the
+ * producers' default size. In a joint request, a partition that gets no whole batch costs a request of its own.
+ */
+const GUESSED_SHARE_MIN = 1 / 64;
+
 export class FetchSizes {
   /** For one fetch. */
   bytesMax = FETCH_BYTES_FIRST;
@@ -27,6 +33,12 @@ export class FetchSizes {
 
   bytesFor(partition: string, offsets: number, roomBytes: number): number {
     return Math.min(Math.ceil(offsets * this.#sizeIn(partition) * FETCH_MARGIN), roomBytes, this.bytesMax);
+  }
+
+  /** The same for a fetch that may share its request. */
+  bytesAheadFor(partition: string, offsets: number, roomBytes: number): number {
+    const least = this.#bytesPerOffset.has(partition) ? 0 : Math.ceil(this.bytesMax * GUESSED_SHARE_MIN);
+    return Math.max(this.bytesFor(partition, offsets, roomBytes), least);
   }
 
   /** Returns how many offsets a fetch of this size will very likely have. */

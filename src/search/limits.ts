@@ -9,9 +9,6 @@ const MIB = 1024 * 1024;
 export const PARTITIONS_MAX = 32_768;
 export const TOPICS_MAX = 2000;
 
-/** The topics that a broker is asked about at once. It must find a time in all their partitions within one answer's time. */
-export const TOPICS_AT_ONCE = 32;
-
 /** The windows that are read at once: enough to fetch some while workers judge others. */
 export const WINDOWS_AT_ONCE = 4;
 

@@ -129,7 +129,7 @@ export class Merge {
     if (cursor.looksAhead) return this.#planAhead(cursor, bytes);
     if (examined === 0) return undefined;
 
-    const { read, counted, start, end } = cursor;
+    const { read, counted, end } = cursor;
     const offsets = this.#offsetsOf(cursor, examined, bytes);
     cursor.hasHadWindow = true;
     const window = {
@@ -141,7 +141,7 @@ export class Merge {
       findings: Infinity,
     };
     if (cursor.isNewest) {
-      const from = Math.max(read - offsets, counted < read ? counted : start);
+      const from = startBackwards(cursor, offsets);
       return { ...window, kind: 'newest', from, to: read, examined: Math.min(examined, read - from) };
     }
     return {
@@ -157,12 +157,22 @@ export class Merge {
 
   /** Returns the `running` windows and those that will follow, the soonest first, if the search is sure to read them. */
   upcoming(running: readonly Window[]): UpcomingWindow[] {
-    if (!this.#readsAll || this.#query.order === 'newest') return [];
+    const readsOn = this.#readsAll && this.#query.order !== 'newest';
+    // Otherwise only one window of each is certain, and fetching it early pays only if many can share a request.
+    if (!readsOn && this.#partitions <= READ_AHEAD_CURSORS) return [];
+    const isSure = (cursor: Cursor): boolean =>
+      (this.#readsAll || cursor.rank === AT_ONCE) && this.#wantsMore(cursor) && !cursor.looksAhead;
     const waiting = this.#queue
       .slice(-READ_AHEAD_CURSORS)
-      .filter((one) => this.#wantsMore(one) && !one.looksAhead && !running.some(({ cursor }) => cursor === one))
+      .filter((one) => isSure(one) && !running.some(({ cursor }) => cursor === one))
       .map((cursor) => ({ cursor, offsets: this.#offsetsOf(cursor, this.#examinedMax, this.#room.bytes) }));
-    const windows = [...running.filter(({ kind }) => kind === 'oldest'), ...waiting.toReversed()];
+    const windows = [...running.filter(({ kind }) => kind !== 'ahead'), ...waiting.toReversed()].map(
+      ({ cursor, offsets }): UpcomingWindow => {
+        const { read, end } = cursor;
+        if (cursor.isNewest) return { cursor, offsets, from: startBackwards(cursor, offsets), to: read };
+        return { cursor, offsets, from: read, to: readsOn ? end : Math.min(end, read + offsets) };
+      },
+    );
     const isAffordable = sumOf(windows, 'offsets') < this.#left.examined && this.#room.bytes < this.#left.bytes;
     return isAffordable ? windows : [];
   }
@@ -284,7 +294,7 @@ export class Merge {
     }
   }
 
-  status(cursors: readonly Cursor[]): Omit<SearchStatus, 'totals' | 'heldBack'> {
+  status(cursors: readonly Cursor[], areAll: boolean): Omit<SearchStatus, 'totals' | 'heldBack'> {
     const slowest = this.#queue.reduce((lowest, { reachedRank }) => Math.min(lowest, reachedRank), Infinity);
     const rank = Math.max(this.#lastRank, this.#queue.length > 0 ? slowest : AT_ONCE);
     let [read, examined, all] = [0, 0, 0];
@@ -293,7 +303,7 @@ export class Merge {
       examined += isNewest ? end - counted : counted - start;
       all += end - start;
     }
-    const isKnown = all < Infinity && cursors.every(({ isMeasured }) => isMeasured);
+    const isKnown = areAll && all < Infinity && cursors.every(({ isMeasured }) => isMeasured);
     const shareOf = (offsets: number): number | undefined => (!isKnown ? undefined : all === 0 ? 1 : offsets / all);
     return {
       shareRead: shareOf(read),
@@ -333,6 +343,11 @@ export class Merge {
     }
     queue.splice(low, 0, cursor);
   }
+}
+
+/** Where a window of a search for the newest begins. It doesn't mix offsets that were counted with others. */
+function startBackwards({ read, counted, start }: Cursor, offsets: number): number {
+  return Math.max(read - offsets, counted < read ? counted : start);
 }
 
 function matchesIn(finding: SearchFinding): number {

@@ -235,7 +235,7 @@ class Search {
 
   get #status(): SearchStatus {
     const { topics } = this.#parts;
-    return { ...topics.status(), ...this.#merge.status(topics.cursors) };
+    return { ...topics.status(), ...this.#merge.status(topics.cursors, topics.isKnown) };
   }
 
   get #usedBytes(): number {

@@ -6,6 +6,7 @@
  */
 import { PROCESS_CLOCK, WALL_CLOCK } from '../core/clock.js';
 import { asRefusal, type Problem, Refusal, refuse } from '../core/error-codes.js';
+import { JOINT_TOPICS_MAX } from '../core/limits/broker-limits.js';
 import { EmptyViewTopic } from '../run/logs/empty-topics.js';
 import type { LogCall } from '../run/logs/log.js';
 import type { Runner } from '../run/runner.js';
@@ -13,7 +14,7 @@ import type { RemoteView } from '../source/remote/remote-log.js';
 import { cursorsOf, type SavedTopic } from './continuation.js';
 import { type Cursor, heldBackOf } from './cursor.js';
 import { HELD_BACK_POLL_MS, MARKS_AT_ONCE, NEW_TOPICS_POLL_MS, PARTITIONS_MAX } from './limits.js';
-import { TIME_LOOKUPS_MAX, TOPICS_AT_ONCE, TOPICS_MAX } from './limits.js';
+import { TIME_LOOKUPS_MAX, TOPICS_MAX } from './limits.js';
 import { isOpen, lacksMark, Partitions } from './partitions.js';
 import type { SearchProblem, SearchQuery, SearchStatus, TopicReport } from './query.js';
 import { type FindRanges, rangesOf, sharedRanges } from './ranges.js';
@@ -60,9 +61,14 @@ export class TopicSet {
     return this.#awaitsTopics || this.cursors.some(isOpen);
   }
 
+  /** False if the partitions of some topic aren't known. */
+  get isKnown(): boolean {
+    return this.all.every(({ topic }) => topic.problem === undefined);
+  }
+
   /** True if all that may match was read and delivered. */
   get isWhole(): boolean {
-    return this.all.every(({ topic }) => topic.problem === undefined) && this.cursors.every(({ isWhole }) => isWhole);
+    return this.isKnown && this.cursors.every(({ isWhole }) => isWhole);
   }
 
   /** Finds the topics and their ranges, as far as a continuation hasn't `saved` them. It can be tried again. */
@@ -204,7 +210,7 @@ export class TopicSet {
         ? (log, wanted) => rangesOf(runner, log, wanted, call, call.signal)
         : sharedRanges(runner, this.#query.log, call);
     // A store is measured with scans, which take slots.
-    const atOnce = this.#scans.broker === undefined ? 1 : TOPICS_AT_ONCE;
+    const atOnce = this.#scans.broker === undefined ? 1 : JOINT_TOPICS_MAX;
     for (let at = 0; at < topics.length; at += atOnce)
       await Promise.all(topics.slice(at, at + atOnce).map((one) => ask(one, find)));
   }

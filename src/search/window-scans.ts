@@ -13,7 +13,7 @@ import type { Log } from '../run/logs/log.js';
 import type { Asker, UnadmittedRequest } from '../run/run-request.js';
 import type { Runner } from '../run/runner.js';
 import type { FilterProgress, PlainSink, ScanBegin } from '../run/sink.js';
-import type { PlannedScan } from '../run/slice-driver.js';
+import { nextChunk, type PlannedScan } from '../run/slice-driver.js';
 import { type CountedRun, type PlainPage, recordsOf, runBytes, timestampOf } from '../scan/pages/plain-page.js';
 import { withSchemas } from '../scan/plan/plan-schemas.js';
 import type { ScanQuery, TopicPlace } from '../scan/plan/query.js';
@@ -180,7 +180,7 @@ export class WindowScans {
     const known = stamp && { offset: stamp.offset, log_identity };
     const fetching = await this.broker?.logOf(window, signal);
     const times: ExaminedTimes[] = [];
-    const { pages, last } = await this.#scan({ query, fetching, known }, signal, ({ spec, ...planned }) => {
+    const { pages, last } = await this.#scan({ query, fetching, known }, signal, async ({ spec, ...planned }) => {
       const offset = lastKnownOffset(window, fetching !== undefined);
       const change = spec.log && changeProblem(spec.log, { offset, log_identity });
       if (change !== undefined) throw new Refusal(change);
@@ -188,7 +188,17 @@ export class WindowScans {
       const { recordsMax, bytesMax, timeMaxMs } = planned.bounds;
       const bounds = { recordsMax: recordsMax * SLICE_FACTOR, bytesMax: bytesMax * SLICE_FACTOR, timeMaxMs };
       const mayRead = (): boolean => planned.mayRead?.() !== false && cursor.topic.mayRead();
-      return { ...planned, bounds, mayRead, spec: { ...spec, search }, onTimes: (more) => void times.push(more) };
+      // Without it, the first slice would only ask for it.
+      const leftMs = planned.deadlineAtMs - PROCESS_CLOCK.nowMs();
+      const chunk = planned.log && (await nextChunk(planned.log, { offset: from, bytesMax: Infinity }, leftMs, signal));
+      return {
+        ...planned,
+        chunk,
+        bounds,
+        mayRead,
+        spec: { ...spec, search },
+        onTimes: (more) => void times.push(more),
+      };
     });
     if (pages.some(({ policy }) => JSON.stringify(policy) !== this.checkedFor(name).policy))
       refuse('conflict', "The group's filter changed during the search. Start a new one.");
@@ -230,7 +240,7 @@ export class WindowScans {
   async #scan(
     wanted: Pick<UnadmittedRequest, 'query' | 'fetching' | 'known' | 'wantsWarnings' | 'isCounted'>,
     signal: AbortSignal,
-    adapt: (planned: PlannedScan) => PlannedScan,
+    adapt: (planned: PlannedScan) => PlannedScan | Promise<PlannedScan>,
   ): Promise<Frames> {
     const { mayRead, checkOwner } = this.#query;
     const form = { encoding: 'plain', framed: true, wantsWholePages: true } as const;
@@ -243,8 +253,8 @@ export class WindowScans {
       error: (failure) => void (frames.last = failure),
     };
     const asker = { ...this.#asker, arrivedAtMs: PROCESS_CLOCK.nowMs() };
-    await this.#runner.withPrepared(request, asker, signal, (prepared) =>
-      this.#runner.scan({ ...prepared, planned: adapt(prepared.planned) }, sink, signal),
+    await this.#runner.withPrepared(request, asker, signal, async (prepared) =>
+      this.#runner.scan({ ...prepared, planned: await adapt(prepared.planned) }, sink, signal),
     );
     return frames.last === undefined ? refuseClientGone() : frames;
   }

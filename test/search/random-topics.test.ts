@@ -6,37 +6,15 @@ import type { SearchQuery } from '../../src/search/query.js';
 import { Room } from '../../src/search/room.js';
 import { FUZZ_SUITE, fuzzScale, fuzzSeed } from '../support/fuzz-mode.js';
 import { Seeded } from '../support/random/seeded.js';
-import { ModelPartition, type ModelRecord } from '../support/search/model-partition.js';
-import { cel, placeOf, type Searched, SearchStage } from '../support/search/search-stage.js';
+import type { ModelPartition, ModelRecord } from '../support/search/model-partition.js';
+import { BROKEN, inSteps, merged, randomPartition } from '../support/search/random-searches.js';
+import { cel, placeOf, SearchStage } from '../support/search/search-stage.js';
 
 type Placed = ModelRecord & { readonly partition: number };
-
-const BROKEN = '{"n":';
-/** A few of these fill a partition's room, so that matches are dropped and read again. */
-const PADDING = 'x'.repeat(400_000);
 
 let stage: SearchStage;
 beforeAll(async () => void (stage = await SearchStage.start({ WINNOW_SLICE_RECORDS_MAX: '100' })));
 afterAll(() => stage.close());
-
-function randomPartition(random: Seeded, largeShare: number, mayStayOpen: boolean): ModelPartition {
-  const partition = new ModelPartition();
-  let timeMs = 2000 + random.below(300);
-  for (let batches = random.pick(largeShare > 0 ? [4] : [0, 1, 5, 40]); batches > 0; batches--) {
-    const records = Array.from({ length: 1 + random.below(random.pick([3, 30])) }, () => ({
-      timeMs: (timeMs += random.below(4)) + (random.chance(0.1) ? random.below(400) - 200 : 0),
-      value: random.chance(0.02)
-        ? BROKEN
-        : `{"n":${random.below(100)},"p":"${random.chance(largeShare) ? PADDING : ''}"}`,
-      gap: random.chance(0.05) ? random.pick([1, 7, 5000]) : 0,
-    }));
-    const ending = random.pick([undefined, undefined, 'commit', 'abort'] as const);
-    // Kafka compacts nothing in an open transaction, and keeps the batch before it.
-    const staysOpen = mayStayOpen && random.chance(0.01) && records[0]!.gap === 0;
-    partition.append(records, staysOpen ? 'open' : ending, random.pick([timeMs, 9000]));
-  }
-  return partition;
-}
 
 /** The records of the time range, in the order of the search. The partitions are shorter than the look-ahead. */
 function plainRead(log: ModelPartition, partition: number, { sinceUs, untilUs, order }: SearchQuery): Placed[] {
@@ -44,43 +22,6 @@ function plainRead(log: ModelPartition, partition: number, { sinceUs, untilUs, o
     .filter(({ timeMs }) => timeMs * 1000 >= (sinceUs ?? 0) && timeMs * 1000 < (untilUs ?? Infinity))
     .map((one) => ({ ...one, partition }));
   return order === 'newest' ? records.toReversed() : records;
-}
-
-function merged(lists: readonly Placed[][], sign: number): Placed[] {
-  const [left, all] = [lists.map((list) => [...list]), [] as Placed[]];
-  for (;;) {
-    const [first] = left.filter((list) => list.length > 0).toSorted((a, b) => sign * (a[0]!.timeMs - b[0]!.timeMs));
-    if (first === undefined) return all;
-    all.push(first.shift()!);
-  }
-}
-
-/** Goes from one continuation to the next, each with other limits. `between` runs after each event. */
-async function inSteps(random: Seeded, query: SearchQuery, between: () => void): Promise<Searched[]> {
-  const steps: Searched[] = [];
-  const isLimited = query.countsOnly === true && random.chance(0.5);
-  while (steps.at(-1)?.end.stop !== 'end_of_range') {
-    const limit = random.pick([1, 7, 100, 5000]);
-    const examined = random.pick([1, 10, 300, undefined]);
-    const budgets = {
-      examined,
-      bytes: random.pick([1, 3000, undefined, undefined]),
-      deadlineMs: random.chance(0.1) ? 0 : undefined,
-    };
-    const continuation = steps.at(-1)?.end.continuation;
-    const hasLimit = query.countsOnly === true ? isLimited : random.chance(0.5);
-    const mayCancel = random.chance(0.1);
-    const step = await stage.search({ ...query, budgets, continuation, limit: hasLimit ? limit : undefined }, () => {
-      between();
-      return mayCancel && random.chance(0.3);
-    });
-    expect(step.end.problem).toBeUndefined();
-    expect(step.end.totals.examined).toBeLessThanOrEqual(examined ?? Infinity);
-    expect(step.end.totals.matched).toBeLessThanOrEqual(hasLimit ? limit : Infinity);
-    if (!['cancelled', 'end_of_range'].includes(step.end.stop)) expect(step.end.continuation).not.toBe(continuation);
-    steps.push(step);
-  }
-  return steps;
 }
 
 async function trial(random: Seeded, place: 'broker' | 'kafka' | 'iggy'): Promise<void> {
@@ -108,7 +49,7 @@ async function trial(random: Seeded, place: 'broker' | 'kafka' | 'iggy'): Promis
   const heldBack = partitions.flatMap((log, partition) => (log.stableEnd < log.end ? partition : []));
   const deletes = random.chance(0.3);
   const others = random.chance(0.5) ? new Room(stage.rooms) : undefined;
-  const steps = await inSteps(random, query, () => {
+  const steps = await inSteps(stage, random, query, () => {
     // Other searches take memory and give it back, and the reader stalls.
     others?.keep(random.pick([0, SEARCHES_BYTES_MAX]));
     stage.nowMs += random.pick([0, STALLED_MS]);

@@ -14,6 +14,9 @@ export const BROKER_CHUNK_BYTES = 4 * MIB;
 /** Fetches of up to this size share a request. Beyond it, copying a partition out of the reply costs more than one. */
 export const JOINT_FETCH_BYTES_MAX = MIB;
 
+/** The most topics that share a request for metadata or offsets. The reply then stays short, and comes in time. */
+export const JOINT_TOPICS_MAX = 32;
+
 /**
  * The size of a scan's first chunk. Each further chunk is four times larger, up to BROKER_CHUNK_BYTES. Most scans
  * follow the end of a log and want only a few records; a long scan reaches full size after 1.3 MiB.

@@ -7,12 +7,13 @@
 import type { BrokerAddress, BrokerSettings } from '../../config/broker-url.js';
 import { PROCESS_CLOCK } from '../../core/clock.js';
 import { BROKER_ANSWER_MS_MAX, NARROW_TOPIC_PARTITIONS_MAX } from '../../core/limits/broker-limits.js';
-import { RECENT_TOPIC_MS_MAX, RECENT_TOPICS_KEPT } from '../../core/limits/broker-limits.js';
+import { JOINT_TOPICS_MAX, RECENT_TOPIC_MS_MAX, RECENT_TOPICS_KEPT } from '../../core/limits/broker-limits.js';
 import { RecentlyUsed } from '../../core/recently-used.js';
 import { ConnectionPool } from '../../source/remote/reply-socket.js';
 import { BrokerFault, Retries } from '../../source/remote/retries.js';
 import { BrokerConnection, type BrokerConnectionOptions, connectionOptions } from './connection.js';
 import { JointFetches } from './joint-fetches.js';
+import { JointRequests } from './joint-requests.js';
 import { type BrokerQuestion, type TopicOutline, topicsNamed } from './questions.js';
 
 export class Cluster extends Retries {
@@ -25,6 +26,7 @@ export class Cluster extends Retries {
   private readonly connections = new ConnectionPool<BrokerConnection>();
   /** The address for requests that any broker can answer. It moves to the next one after each failure. */
   private preferred = 0;
+  private readonly jointTopics = new JointRequests<string, TopicOutline>((names) => names.length < JOINT_TOPICS_MAX);
   private readonly askedTopics = new Map<string, Promise<TopicOutline>>();
   private readonly recentTopics = new RecentlyUsed<{ topic: TopicOutline; untilMs: number }>(
     RECENT_TOPICS_KEPT,
@@ -68,16 +70,17 @@ export class Cluster extends Retries {
 
   /** Asks for a topic's id and leaders. Throws a {@link BrokerFault}. */
   async topic(name: string): Promise<TopicOutline> {
-    const untilMs = PROCESS_CLOCK.nowMs() + RECENT_TOPIC_MS_MAX;
-    const topic = (await this.ask(undefined, topicsNamed([name])))[0]!;
-    if (topic.leaders.length > NARROW_TOPIC_PARTITIONS_MAX) this.recentTopics.set(name, { topic, untilMs }, 0);
-    else this.recentTopics.delete(name);
-    return topic;
+    return (await this.outlines([name]))[0]!;
   }
 
-  /** Like {@link topic}, but those who ask while a request is under way share its answer. */
+  /** Like {@link topic}, but topics that are asked for together share a request. */
+  jointTopic(name: string): Promise<TopicOutline> {
+    return this.jointTopics.ask('', name, (names) => this.outlines(names));
+  }
+
+  /** Like {@link jointTopic}, but those who ask while a request is under way share its answer. */
   sharedTopic(name: string): Promise<TopicOutline> {
-    const asked = this.askedTopics.get(name) ?? this.topic(name).finally(() => this.askedTopics.delete(name));
+    const asked = this.askedTopics.get(name) ?? this.jointTopic(name).finally(() => this.askedTopics.delete(name));
     this.askedTopics.set(name, asked);
     return asked;
   }
@@ -93,6 +96,17 @@ export class Cluster extends Retries {
   /** Ends all connections. */
   close(): Promise<void> {
     return this.connections.close();
+  }
+
+  private async outlines(names: readonly string[]): Promise<readonly TopicOutline[]> {
+    const untilMs = PROCESS_CLOCK.nowMs() + RECENT_TOPIC_MS_MAX;
+    const topics = await this.ask(undefined, topicsNamed(names));
+    for (const [at, name] of names.entries()) {
+      const topic = topics[at]!;
+      if (topic.leaders.length > NARROW_TOPIC_PARTITIONS_MAX) this.recentTopics.set(name, { topic, untilMs }, 0);
+      else this.recentTopics.delete(name);
+    }
+    return topics;
   }
 
   private noteThrottle(ms: number): void {

@@ -1,4 +1,5 @@
 /** A Kafka cluster as a {@link RemoteLog}. Its topics are in one stream, which has the cluster's name. */
+import { JOINT_TOPICS_MAX } from '../../core/limits/broker-limits.js';
 import { LOOKUP_RETRY_MS_MAX } from '../../core/limits/status-limits.js';
 import type { FoundTopic, TopicName } from '../../source/files/listed-partition.js';
 import type { RemoteLog, RemoteTopic } from '../../source/remote/remote-log.js';
@@ -8,17 +9,19 @@ import { KAFKA_ERRORS } from '../protocol/error-codes.js';
 import { Arrivals } from './arrivals.js';
 import { faultOf } from './broker-fault.js';
 import { Cluster } from './cluster.js';
+import { JointRequests } from './joint-requests.js';
 import { PartitionLog } from './partition-log.js';
 import { isNoTopic, topicList } from './questions.js';
 import { KafkaOffsetLookup } from './offset-lookup.js';
 import { storageOf } from './topic-storage.js';
-import { areViewTopics, writtenTopics } from './view-topics.js';
+import { areViewTopics, type ViewTopicAnswer, writtenTopics } from './view-topics.js';
 
 export class KafkaLog extends Cluster implements RemoteLog {
   readonly format = 'kafka';
   readonly hasStreams = false;
   readonly hasTransactions = true;
   readonly #arrivals = new Arrivals(this);
+  readonly #viewRequests = new JointRequests<string, ViewTopicAnswer>((names) => names.length < JOINT_TOPICS_MAX);
 
   async topics(only: string | undefined, signal: AbortSignal): Promise<FoundTopic[]> {
     const listed = await this.settled(signal, () => this.ask(undefined, topicList(only)), LOOKUP_RETRY_MS_MAX);
@@ -54,7 +57,11 @@ export class KafkaLog extends Cluster implements RemoteLog {
   async isViewTopic(topic: string, isListed: boolean, signal: AbortSignal): Promise<boolean | undefined> {
     // Through the listener a view has its base's records, although some partitions may have none.
     if (isListed) return (await this.settled(signal, () => writtenTopics(this, [topic]))).get(topic) !== true;
-    const answer = (await unlessAborted(signal, areViewTopics(this, [topic]))).get(topic);
+    const asked = this.#viewRequests.ask('', topic, async (names) => {
+      const answers = await areViewTopics(this, names);
+      return names.map((name) => answers.get(name)!);
+    });
+    const answer = await unlessAborted(signal, asked);
     return answer === 'no_answer' ? undefined : answer === 'yes';
   }
 

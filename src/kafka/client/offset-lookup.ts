@@ -1,6 +1,6 @@
 /**
  * Asks a cluster where its logs begin and end, and what its groups have committed. One lookup serves one list, scrape
- * or search. The cost is one request for each topic or broker, not one for each partition.
+ * or search. A request serves all partitions of a broker, also of several topics that are asked about together.
  *
  * Invariant: a broker that is down delays a lookup once. After that its part of each answer is missing at once, and the
  * other brokers' parts are still there.
@@ -10,6 +10,7 @@ import { setTimeout as pause } from 'node:timers/promises';
 import type { BrokerAddress } from '../../config/broker-url.js';
 import { PROCESS_CLOCK } from '../../core/clock.js';
 import { asRefusal, Refusal, refuse } from '../../core/error-codes.js';
+import { JOINT_TOPICS_MAX } from '../../core/limits/broker-limits.js';
 import { GROUPS_PER_QUESTION, LOOKUP_ANSWER_MS_MAX, LOOKUP_RETRY_MS_MAX } from '../../core/limits/status-limits.js';
 import { areOfTwoLogs, identityOfTopic } from '../../core/log-identity.js';
 import type { OffsetLookup, Range, RemoteTopic, TopicRanges, WantedRanges } from '../../source/remote/remote-log.js';
@@ -18,6 +19,7 @@ import { KAFKA_ERRORS } from '../protocol/error-codes.js';
 import { faultOf } from './broker-fault.js';
 import type { Cluster } from './cluster.js';
 import { askGroups, type KafkaGroup } from './group-members.js';
+import { JointRequests } from './joint-requests.js';
 import {
   type AskBroker,
   type Commits,
@@ -26,16 +28,18 @@ import {
   GROUP_NAMES,
   LOG_END,
   LOG_START,
-  offsetsAt,
+  offsetsOfEach,
 } from './questions.js';
 import {
   isNoTopic,
   type ListedOffset,
+  type ListedOffsets,
   NEWEST,
   OUTLINE,
   printedId,
   type BrokerQuestion,
   type TopicOutline,
+  type TopicPartitions,
 } from './questions.js';
 
 const PAUSE_MS = LOOKUP_RETRY_MS_MAX / 10;
@@ -61,6 +65,7 @@ export class KafkaOffsetLookup implements OffsetLookup {
   readonly #cluster: Cluster;
   readonly #gone: AbortSignal;
   readonly #outlines = new Map<string, TopicOutline & { readonly staleAtMs: number }>();
+  readonly #offsetRequests = new JointRequests<TopicPartitions, ListedOffsets>(hasRoomFor);
   #readers: Promise<TopicReaders> | undefined;
   readonly #coordinators = new Map<string, BrokerAddress | Refusal>();
   #pausedMs = 0;
@@ -87,7 +92,7 @@ export class KafkaOffsetLookup implements OffsetLookup {
   async ends(name: Topic, identity: string | undefined): Promise<(number | undefined)[]> {
     const known = this.#outlines.get(name.topic);
     if (known === undefined || known.staleAtMs <= PROCESS_CLOCK.nowMs()) {
-      const topic = await briefly(this.#cluster.topic(name.topic));
+      const topic = await briefly(this.#cluster.jointTopic(name.topic));
       if (topic === undefined || topic.error !== KAFKA_ERRORS.none) return [];
       this.#outlines.set(name.topic, { ...topic, staleAtMs: PROCESS_CLOCK.nowMs() + LEADERS_AGE_MS_MAX });
     }
@@ -96,7 +101,7 @@ export class KafkaOffsetLookup implements OffsetLookup {
     const ends = leaders.map((): number | undefined => undefined);
     const asked = [...new Set(leaders)].map(async (leader) => {
       const ids = [...leaders.keys()].filter((id) => leaders[id] === leader);
-      const endOf = leader && (await briefly(this.#cluster.ask(leader, offsetsAt(name, ids, LOG_END))));
+      const endOf = leader && (await briefly(this.#offsetsAt(leader, name, ids, LOG_END)));
       for (const id of ids) if (endOf?.(id).error === KAFKA_ERRORS.none) ends[id] = endOf(id).offset;
     });
     await unlessAborted(this.#gone, Promise.all(asked));
@@ -143,7 +148,7 @@ export class KafkaOffsetLookup implements OffsetLookup {
 
   async #findRanges({ topic, isCommitted }: Topic, wanted: WantedRanges = {}): Promise<TopicRanges> {
     const [sinceMs, untilMs] = [wanted.sinceUs, wanted.untilUs].map((us) => us && Math.max(Math.ceil(us / 1000), 0));
-    const { error, id, leaders } = await this.#reach('', () => this.#cluster.topic(topic));
+    const { error, id, leaders } = await this.#reach(undefined, () => this.#cluster.jointTopic(topic));
     if (isNoTopic(error)) refuse('not_found', 'No partition of this topic was found.');
     if (error !== KAFKA_ERRORS.none) throw this.#refusal(error);
     const noLeader = this.#cluster.refusalOf(new BrokerFault('has no leader for this partition'));
@@ -151,18 +156,14 @@ export class KafkaOffsetLookup implements OffsetLookup {
     const asked = [...new Set(wanted.indexes ?? leaders.keys())];
     const askLeader = async (leader: BrokerAddress): Promise<void> => {
       const indexes = asked.filter((index) => leaders[index] === leader);
-      // Kafka refuses a request that names a partition twice.
+      const askAt = (timeMs: number, name: Topic = { topic, isCommitted }): Promise<ListedOffsets> =>
+        this.#reach(leader, () => this.#offsetsAt(leader, name, indexes, timeMs));
       const ask = (...times: (number | undefined)[]) =>
-        Promise.all(
-          times.map(async (time) =>
-            time === undefined ? time : this.#ask(leader, offsetsAt({ topic, isCommitted }, indexes, time)),
-          ),
-        );
+        Promise.all(times.map(async (time) => (time === undefined ? time : askAt(time))));
       // In this order, a record that arrives between two answers neither seems hidden nor is skipped.
       const askAll = async () => {
         const mayHide = isCommitted && wanted.wantsVisibleEnd === true;
-        const all = offsetsAt({ topic, isCommitted: false }, indexes, LOG_END);
-        const written = mayHide ? await this.#ask(leader, all) : undefined;
+        const written = mayHide ? await askAt(LOG_END, { topic, isCommitted: false }) : undefined;
         const bounds = await ask(LOG_START, LOG_END);
         return [written, ...bounds, ...(await ask(sinceMs, untilMs, wanted.wantsNewest && NEWEST))];
       };
@@ -174,6 +175,18 @@ export class KafkaOffsetLookup implements OffsetLookup {
     };
     await Promise.all([...new Set(asked.flatMap((index) => leaders[index] ?? []))].map(askLeader));
     return { id, log: { topicId: printedId(id) || undefined }, partitions };
+  }
+
+  #offsetsAt(
+    leader: BrokerAddress,
+    { topic, isCommitted }: Topic,
+    indexes: readonly number[],
+    timeMs: number,
+  ): Promise<ListedOffsets> {
+    const key = [leader.host, leader.port, isCommitted, timeMs].join(' ');
+    return this.#offsetRequests.ask(key, { topic, indexes }, (asked) =>
+      this.#cluster.ask(leader, offsetsOfEach(asked, isCommitted, timeMs)),
+    );
   }
 
   #rangeOf(answers: readonly (ListedOffset | undefined)[], { wantsVisibleEnd }: WantedRanges): Range | Refusal {
@@ -215,12 +228,12 @@ export class KafkaOffsetLookup implements OffsetLookup {
   }
 
   #ask<Answer>(address: BrokerAddress | undefined, question: BrokerQuestion<Answer>): Promise<Answer> {
-    const key = address === undefined ? '' : `(${address.host}:${address.port}) `;
-    return this.#reach(key, () => this.#cluster.ask(address, question));
+    return this.#reach(address, () => this.#cluster.ask(address, question));
   }
 
   /** Retries only a broker that doesn't answer. */
-  async #reach<Answer>(key: string, ask: () => Promise<Answer>): Promise<Answer> {
+  async #reach<Answer>(address: BrokerAddress | undefined, ask: () => Promise<Answer>): Promise<Answer> {
+    const key = address === undefined ? '' : `(${address.host}:${address.port}) `;
     if (this.#down.has(key)) throw this.#down.get(key)!;
     const late = AbortSignal.timeout(LOOKUP_ANSWER_MS_MAX);
     try {
@@ -238,6 +251,11 @@ export class KafkaOffsetLookup implements OffsetLookup {
   #refusal(error: number): Refusal {
     return this.#cluster.refusalOf(faultOf(error));
   }
+}
+
+/** Kafka refuses a request that names a partition twice. */
+function hasRoomFor(asked: readonly TopicPartitions[], more: TopicPartitions): boolean {
+  return asked.length < JOINT_TOPICS_MAX && !asked.some(({ topic }) => topic === more.topic);
 }
 
 /** Returns undefined if the broker fails or is slow. */

@@ -166,9 +166,9 @@ export class PartitionLog implements RemotePartition {
     const { cluster, name, topicId, leader } = this;
     if (leader === undefined) return { tookMs: Promise.resolve(0), take: async () => undefined };
     const startedAtMs = PROCESS_CLOCK.nowMs();
-    const fetch = { partition: name.partition, fromOffset, bytesMax, leaderEpoch: leader.epoch };
+    const fetch = { ...name, topicId, fromOffset, bytesMax, leaderEpoch: leader.epoch };
     const outcome = cluster.jointFetches
-      .fetch(leader.address, { ...name, topicId }, fetch)
+      .fetch(leader.address, fetch)
       .then((answer) => this.outcomeOf(answer, leader, fromOffset))
       .catch(() => undefined);
     return {

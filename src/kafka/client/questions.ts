@@ -167,19 +167,57 @@ const LIST_LOCAL_START = speak(messages.LIST_OFFSETS, 8, 8);
 
 export type ListedOffset = { readonly error: number; readonly offset: number; readonly timeMs?: bigint };
 
-/** Asks a leader for the same time in several partitions. The answer gives the offset of each, or −1. */
+export interface TopicPartitions {
+  readonly topic: string;
+  readonly indexes: readonly number[];
+}
+
+/** Gives a partition's offset, or −1. */
+export type ListedOffsets = (index: number) => ListedOffset;
+
+/** Asks a leader for the same time in the partitions of several topics, which must differ. Answers in their order. */
+export function offsetsOfEach(
+  asked: readonly TopicPartitions[],
+  isCommitted: boolean,
+  timeMs: number,
+): BrokerQuestion<ListedOffsets[]> {
+  const topics = asked.map(({ topic, indexes }) => ({
+    name: topic,
+    partitions: indexes.map((index) => ({ index, timeMs: BigInt(timeMs) })),
+  }));
+  const api = timeMs === NEWEST ? LIST_NEWEST : timeMs === LOCAL_START ? LIST_LOCAL_START : LIST_OFFSETS;
+  const question = api.question({ isCommitted, topics }, (reply) =>
+    asked.map(({ topic }): ListedOffsets => {
+      const found = byIndexIn(reply.topics.filter(({ name }) => asked.length === 1 || name === topic));
+      return (index) => found.get(index) ?? { error: KAFKA_ERRORS.unknownTopic, offset: -1 };
+    }),
+  );
+  return { ...question, otherwise: () => asked.map(() => () => ({ error: KAFKA_ERRORS.none, offset: -1 })) };
+}
+
+/** The same for one topic. */
 export function offsetsAt(
   { topic, isCommitted }: Omit<KafkaPartition, 'partition'>,
   indexes: readonly number[],
   timeMs: number,
-): BrokerQuestion<(index: number) => ListedOffset> {
-  const partitions = indexes.map((index) => ({ index, timeMs: BigInt(timeMs) }));
-  const api = timeMs === NEWEST ? LIST_NEWEST : timeMs === LOCAL_START ? LIST_LOCAL_START : LIST_OFFSETS;
-  const question = api.question({ isCommitted, topics: [{ name: topic, partitions }] }, ({ topics }) => {
-    const found = new Map(topics[0]?.partitions.map((one) => [one.index, one]));
-    return (index: number): ListedOffset => found.get(index) ?? { error: KAFKA_ERRORS.unknownTopic, offset: -1 };
-  });
-  return { ...question, otherwise: () => () => ({ error: KAFKA_ERRORS.none, offset: -1 }) };
+): BrokerQuestion<ListedOffsets> {
+  return forOne(offsetsOfEach([{ topic, indexes }], isCommitted, timeMs));
+}
+
+/** A reply may have several entries for one topic. */
+function byIndexIn<One extends { index: number }>(
+  entries: readonly { partitions: readonly One[] }[],
+): Map<number, One> {
+  return new Map(entries.flatMap(({ partitions }) => partitions).map((one) => [one.index, one]));
+}
+
+function forOne<Answer>({ api, write, read, otherwise }: BrokerQuestion<Answer[]>): BrokerQuestion<Answer> {
+  return {
+    api,
+    write,
+    read: (body, version, onThrottle) => read(body, version, onThrottle)[0]!,
+    ...(otherwise && { otherwise: async (ask: AskBroker) => (await otherwise(ask))[0]! }),
+  };
 }
 
 /** Asks the leader of `leaderEpoch` where an earlier epoch ends. The answer is undefined if it can't tell. */
@@ -213,7 +251,7 @@ export type FetchAnswer = (Fetched | { readonly error: number }) & { readonly th
 
 export type FetchedTopic = Omit<KafkaPartition, 'partition'> & { readonly topicId: string };
 
-export interface PartitionFetch {
+export interface PartitionFetch extends FetchedTopic {
   readonly partition: number;
   readonly fromOffset: number;
   readonly bytesMax: number;
@@ -221,47 +259,54 @@ export interface PartitionFetch {
   readonly leaderEpoch: number;
 }
 
-/** Answers in the order of `fetches`. It doesn't wait, because a scan wants only the records that exist now. */
-export function batchesOfEach(
-  { topic, topicId, isCommitted }: FetchedTopic,
-  fetches: readonly PartitionFetch[],
-): BrokerQuestion<FetchAnswer[]> {
-  const id = Buffer.from(topicId, 'base64url').toString('hex');
-  const partitions = fetches.map(({ partition, fromOffset, ...rest }) => ({
-    index: partition,
-    offset: BigInt(fromOffset),
-    ...rest,
+/**
+ * Answers in the order of `fetches`, which must agree on the isolation and on having ids. It doesn't wait, because a scan
+ * wants only the records that exist now.
+ */
+export function batchesOfEach(fetches: readonly PartitionFetch[]): BrokerQuestion<FetchAnswer[]> {
+  const ids = new Map(fetches.map(({ topic, topicId }) => [topic, topicId]));
+  const asked = [...ids].map(([name, topicId]) => ({
+    name,
+    id: Buffer.from(topicId, 'base64url').toString('hex'),
+    partitions: fetches
+      .filter(({ topic }) => topic === name)
+      .map(({ partition, fromOffset, bytesMax, leaderEpoch }) => ({
+        index: partition,
+        offset: BigInt(fromOffset),
+        bytesMax,
+        leaderEpoch,
+      })),
   }));
   const bytesMax = fetches.reduce((sum, fetch) => sum + fetch.bytesMax, 0);
+  const { topicId, isCommitted } = fetches[0]!;
   const api = topicId === '' ? FETCH_BY_NAME : FETCH;
-  return api.question(
-    { bytesMax, isCommitted, topics: [{ name: topic, id, partitions }] },
-    ({ throttleMs, error, topics }) => {
-      const byIndex = new Map(topics.flatMap((one) => one.partitions).map((one) => [one.index, one]));
-      return fetches.map(({ partition }) => {
-        const fetched = byIndex.get(partition);
-        if (fetched === undefined) return { throttleMs, error: error || KAFKA_ERRORS.unknownTopic };
-        return {
-          ...fetched,
-          throttleMs,
-          highWatermark: offsetOf(fetched.highWatermark),
-          lastStableOffset: offsetOf(fetched.lastStableOffset),
-          logStart: offsetOf(fetched.logStart),
-        };
-      });
-    },
-  );
+  return api.question({ bytesMax, isCommitted, topics: asked }, ({ throttleMs, error, topics }) => {
+    // A reply has either names or ids.
+    const entriesOf = (name: string, id: string): typeof topics =>
+      asked.length === 1 ? topics : topics.filter((one) => one.name === name || one.id === id);
+    const byTopic = new Map(asked.map(({ name, id }) => [name, byIndexIn(entriesOf(name, id))]));
+    return fetches.map(({ topic, partition }) => {
+      const fetched = byTopic.get(topic)!.get(partition);
+      if (fetched === undefined) return { throttleMs, error: error || KAFKA_ERRORS.unknownTopic };
+      return {
+        ...fetched,
+        throttleMs,
+        highWatermark: offsetOf(fetched.highWatermark),
+        lastStableOffset: offsetOf(fetched.lastStableOffset),
+        logStart: offsetOf(fetched.logStart),
+      };
+    });
+  });
 }
 
 /** The same for one partition. */
 export function batchesFrom(
-  { partition, ...topic }: KafkaPartition & FetchedTopic,
+  partition: KafkaPartition & FetchedTopic,
   fromOffset: number,
   bytesMax: number,
   leaderEpoch = -1,
 ): BrokerQuestion<FetchAnswer> {
-  const { api, write, read } = batchesOfEach(topic, [{ partition, fromOffset, bytesMax, leaderEpoch }]);
-  return { api, write, read: (body, version, onThrottle) => read(body, version, onThrottle)[0]! };
+  return forOne(batchesOfEach([{ ...partition, fromOffset, bytesMax, leaderEpoch }]));
 }
 
 /** Connect's workers form groups too, but those read no topic. A group that only commits has no type. */

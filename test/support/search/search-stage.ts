@@ -1,4 +1,4 @@
-/** A runner with one worker, a store, and a mock cluster of two brokers that has one topic. Nothing is connected. */
+/** A runner with one worker, a store, and a mock cluster of two brokers. Nothing is connected. */
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -7,6 +7,7 @@ import { PROCESS_CLOCK } from '../../../src/core/clock.js';
 import type { KafkaLog } from '../../../src/kafka/client/kafka-log.js';
 import { LOG_END, LOG_START } from '../../../src/kafka/client/questions.js';
 import { DESCRIBE_CONFIGS } from '../../../src/kafka/protocol/admin-messages.js';
+import { KAFKA_ERRORS } from '../../../src/kafka/protocol/error-codes.js';
 import { FETCH, LIST_OFFSETS, METADATA, OFFSET_FOR_LEADER_EPOCH } from '../../../src/kafka/protocol/messages.js';
 import { loadModules } from '../../../src/pool/modules.js';
 import { ScanPool } from '../../../src/pool/scan-pool.js';
@@ -30,6 +31,14 @@ export interface Searched {
   readonly end: SearchEnd;
 }
 
+export interface ModelTopic {
+  readonly partitions: ModelPartition[];
+  /** Kafka's answer to all that is asked about it. */
+  error?: number;
+  /** True for the empty topic of a view. */
+  readonly refusesWrites?: boolean;
+}
+
 export function cel(text: string): SearchQuery['filter'] {
   return { dialect: 'cel', filter_text: text };
 }
@@ -45,6 +54,8 @@ export class SearchStage {
   /** Even partitions are on node 1, and odd ones on node 2. */
   partitions: ModelPartition[] = [];
   topicId = '';
+  /** By name. While there are none, every name stands for the topic with `partitions`. */
+  readonly named = new Map<string, ModelTopic & { readonly id: string }>();
   /** The nodes that can't be reached. */
   down: number[] = [];
   /** Such as `Fetch 2`. */
@@ -99,12 +110,28 @@ export class SearchStage {
     const topic = `t${(this.topics += 1)}`;
     const topicId = String(this.topics).padStart(32, '0');
     Object.assign(this, { partitions, topicId, down: [], asked: [], fetchedBytes: 0, onFetch() {} });
+    this.named.clear();
     if (place === 'broker') return { broker: 'main', source: { stream: 'main', topic } };
     partitions.forEach((partition, id) => {
       const folder = place === 'kafka' ? `${topic}-${id}` : `data/${topic}/${id}`;
       partition.write(join(this.folder, folder), place, batchesEach);
     });
     return { store: 'data', source: { stream: 'data', topic } };
+  }
+
+  /** Makes several topics, on the broker or as a stream of the store, and forgets all about the last ones. */
+  cluster(topics: Record<string, ModelTopic>, place: 'broker' | 'iggy' = 'broker'): SearchQuery['log'] {
+    const { topic: stream } = this.topic([]).source;
+    for (const [name, topic] of Object.entries(topics)) {
+      if (place === 'broker') this.add(name, topic);
+      else topic.partitions.forEach((one, id) => one.write(join(this.folder, stream, name, String(id)), place, 5));
+    }
+    if (place === 'broker') return { broker: 'main', source: { stream: 'main', topic: '' } };
+    return { store: 'data', source: { stream, topic: '' } };
+  }
+
+  add(name: string, topic: ModelTopic): void {
+    this.named.set(name, { ...topic, id: String((this.topics += 1)).padStart(32, '0') });
   }
 
   events(query: SearchQuery, signal = new AbortController().signal): AsyncGenerator<SearchEvent, void, void> {
@@ -124,34 +151,50 @@ export class SearchStage {
     throw new Error('the search has no end');
   }
 
+  private find(name: string | null, id?: string): ModelTopic & { readonly id: string } {
+    if (this.named.size === 0) return { id: this.topicId, partitions: this.partitions };
+    const found = this.named.get(name ?? '') ?? [...this.named.values()].find((one) => one.id === id);
+    return found ?? { id: this.topicId, partitions: [], error: KAFKA_ERRORS.unknownTopic };
+  }
+
   private answer(name: string, body: Buffer, version: number): Uint8Array {
     if (name === 'Metadata') {
-      const partitions = {
-        decode: () =>
-          this.partitions.map(({ epoch }, index) => ({ index, leaderId: 1 + (index % 2), leaderEpoch: epoch })),
-      };
-      const asked = METADATA.request.read(body, version).topics!;
-      const topics = asked.map((topic) => ({ name: topic.name, id: this.topicId, partitions }));
+      const asked = METADATA.request.read(body, version).topics?.map((one) => one.name) ?? [...this.named.keys()];
+      const topics = asked.map((topic) => {
+        const { id, partitions, error = 0 } = this.find(topic);
+        const led = partitions.map(({ epoch }, index) => ({ index, leaderId: 1 + (index % 2), leaderEpoch: epoch }));
+        return { name: topic, id, error, partitions: { decode: () => (error === 0 ? led : []) } };
+      });
       const brokers = [1, 2].map((nodeId) => ({ nodeId, host: 'broker.invalid', port: nodeId }));
       return METADATA.reply.write({ brokers, topics }, version);
     }
     if (name === 'DescribeConfigs') {
       const { resources } = DESCRIBE_CONFIGS.request.read(body, version);
+      const lock = { name: 'max.message.bytes', value: '1', source: 1 };
       return DESCRIBE_CONFIGS.reply.write(
-        { results: resources.map((one) => ({ name: one.name, settings: [] })) },
+        {
+          results: resources.map((one) => ({
+            name: one.name,
+            settings: this.find(one.name).refusesWrites ? [lock] : [],
+          })),
+        },
         version,
       );
     }
     if (name === 'ListOffsets') {
       const { topics, isCommitted } = LIST_OFFSETS.request.read(body, version);
-      const partitions = topics[0]!.partitions.map(({ index, timeMs }) => {
-        const [log, time] = [this.partitions[index]!, Number(timeMs)];
-        const end = isCommitted ? log.stableEnd : log.end;
-        if (time === LOG_START || time === LOG_END) return { index, offset: time === LOG_END ? end : log.start };
-        const offset = log.offsetAt(time) ?? end;
-        return { index, offset: offset < end ? offset : -1 };
-      });
-      return LIST_OFFSETS.reply.write({ topics: [{ partitions }] }, version);
+      const answers = topics.map((topic) => ({
+        name: topic.name,
+        partitions: topic.partitions.map(({ index, timeMs }) => {
+          const [log, time] = [this.find(topic.name).partitions[index], Number(timeMs)];
+          if (log === undefined) return { index, error: KAFKA_ERRORS.unknownTopic };
+          const end = isCommitted ? log.stableEnd : log.end;
+          if (time === LOG_START || time === LOG_END) return { index, offset: time === LOG_END ? end : log.start };
+          const offset = log.offsetAt(time) ?? end;
+          return { index, offset: offset < end ? offset : -1 };
+        }),
+      }));
+      return LIST_OFFSETS.reply.write({ topics: answers.toReversed() }, version);
     }
     if (name === 'OffsetForLeaderEpoch') {
       const { index, epoch: asked } = OFFSET_FOR_LEADER_EPOCH.request.read(body, version).topics[0]!.partitions[0]!;
@@ -163,12 +206,17 @@ export class SearchStage {
     this.onFetch();
     const { topics, isCommitted } = FETCH.request.read(body, version);
     const before = this.fetchedBytes;
-    const partitions = topics[0]!.partitions.map(({ index, offset, bytesMax, leaderEpoch }) => {
-      const log = this.partitions[index]!;
-      if (leaderEpoch < log.epoch) return { index, error: 74 };
-      return { index, ...this.fetch(log, Number(offset), bytesMax, isCommitted, this.fetchedBytes === before) };
-    });
-    return FETCH.reply.write({ topics: [{ id: this.topicId, partitions }] }, version);
+    const answers = topics.map(({ id, partitions }) => ({
+      id,
+      partitions: partitions.map(({ index, offset, bytesMax, leaderEpoch }) => {
+        const topic = this.find(null, id);
+        if (topic.error) return { index, error: topic.error };
+        const log = topic.partitions[index]!;
+        if (leaderEpoch < log.epoch) return { index, error: 74 };
+        return { index, ...this.fetch(log, Number(offset), bytesMax, isCommitted, this.fetchedBytes === before) };
+      }),
+    }));
+    return FETCH.reply.write({ topics: answers.toReversed() }, version);
   }
 
   /** Like Kafka, it sends the first batch of a reply whole, and cuts the last one. */

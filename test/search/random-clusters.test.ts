@@ -1,0 +1,108 @@
+/** A search of several random topics, in random steps, gives the merge of each topic's own search. */
+import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { Counts } from '../../src/scan/count/counts.js';
+import { rowFieldOf } from '../../src/scan/count/fields.js';
+import { timestampOf } from '../../src/scan/pages/plain-page.js';
+import type { SearchQuery, SearchTotals } from '../../src/search/query.js';
+import { addTotals, noTotals } from '../../src/search/totals.js';
+import { FUZZ_SUITE, fuzzScale, fuzzSeed } from '../support/fuzz-mode.js';
+import { Seeded } from '../support/random/seeded.js';
+import { ModelPartition } from '../support/search/model-partition.js';
+import { inSteps, merged, randomPartition } from '../support/search/random-searches.js';
+import { cel, type ModelTopic, placeOf, type Searched, SearchStage } from '../support/search/search-stage.js';
+
+const NAMES = ['__a', 'a', 'a.b', 'aa', 'ab', 'aba', 'b', 'ba'];
+const PATTERNS = ['*', '*', 'a*', '*a', '*b*', 'a*a', 'a.*', '**b'];
+const ROWS = { fields: ['record.topic', 'n'].map((path) => rowFieldOf(path, 'count_by')), padsTimes: false };
+
+let stage: SearchStage;
+beforeAll(async () => void (stage = await SearchStage.start()));
+afterAll(() => stage.close());
+
+function fits(text: string, name: string): boolean {
+  const pattern = new RegExp(`^${text.replaceAll('.', '\\.').replaceAll('*', '.*')}$`);
+  return text === name || (pattern.test(name) && !name.startsWith('__'));
+}
+
+function randomTopic(random: Seeded, isOnBroker: boolean): ModelTopic {
+  const partitions = Array.from({ length: 1 + random.below(3) }, () => randomPartition(random, 0, isOnBroker));
+  // A search of many partitions fetches ahead in every order.
+  if (isOnBroker && random.chance(0.2)) partitions.push(...Array.from({ length: 64 }, () => new ModelPartition()));
+  return { partitions };
+}
+
+function brokenIn({ problems }: Searched, topic?: string): string[] {
+  return problems.map((one) => `${one.topic ?? topic} ${'reason' in one ? placeOf(one) : JSON.stringify(one)}`);
+}
+
+function figuresOf({ examined, matched, broken }: SearchTotals): number[] {
+  return [examined, matched, broken];
+}
+
+async function trial(random: Seeded, place: 'broker' | 'iggy'): Promise<void> {
+  const existing = NAMES.filter((name) => name === 'ab' || random.chance(0.6));
+  const topics = Object.fromEntries(existing.map((name) => [name, randomTopic(random, place === 'broker')]));
+  const log = stage.cluster(topics, place);
+  const names = Array.from({ length: 1 + random.below(3) }, () => random.pick(random.pick([PATTERNS, existing])));
+  const time = () => (random.chance(0.4) ? (1950 + random.below(700)) * 1000 : undefined);
+  const common = {
+    filter: cel(`n < ${random.pick([2, 30, 100])}`),
+    order: random.pick(['oldest', 'newest'] as const),
+    sinceUs: time(),
+    untilUs: time(),
+    offsets: random.chance(0.2) ? { start: random.below(20), end: 20 + random.below(200) } : undefined,
+  };
+  const query: SearchQuery = { ...common, log, topics: { names } };
+  if (!names.every((text) => existing.some((name) => fits(text, name))))
+    return expect(stage.search(query)).rejects.toMatchObject({ code: 'not_found' });
+
+  const chosen = existing.filter((name) => names.some((text) => fits(text, name)));
+  const own: (Searched & { topic: string })[] = [];
+  for (const topic of chosen)
+    own.push({ topic, ...(await stage.search({ ...common, log: { ...log, source: { ...log.source, topic } } })) });
+  const matches = merged(
+    own.map(({ topic, records }) => records.map((one) => ({ ...one, topic, timeMs: timestampOf(one) / 1000 }))),
+    common.order === 'newest' ? -1 : 1,
+  );
+
+  const counts = random.chance(0.3) ? new Counts(ROWS) : undefined;
+  const steps = await inSteps(stage, random, {
+    ...query,
+    countBy: counts && { rows: ROWS, take: (run) => counts.add(run) },
+  });
+  const found = steps.flatMap(({ records }) => records);
+  if (counts === undefined) {
+    const [places, expected] = [found, matches].map((all) => all.map((one) => `${one.topic} ${placeOf(one)}`));
+    expect(places).toEqual(expected);
+  } else {
+    const [rows, expected] = [found, matches].map((all) =>
+      all.map(({ topic, frame }) => `"${topic}" ${/"n":(\d+)/.exec(Buffer.from(frame).toString())![1]}`),
+    );
+    const counted = counts.rows().flatMap(({ count, values }) => Array<string>(count).fill(values.join(' ')));
+    expect([...rows!, ...counted].toSorted()).toEqual(expected!.toSorted());
+  }
+  expect(steps.flatMap((step) => brokenIn(step)).toSorted()).toEqual(
+    own.flatMap((one) => brokenIn(one, one.topic)).toSorted(),
+  );
+  for (const [at, { topic, end }] of own.entries()) {
+    const reports = steps.map((step) => step.end.topics![at]!);
+    const totals = reports.reduce((sum, report) => addTotals(sum, report.totals), noTotals());
+    expect(figuresOf(totals)).toEqual(figuresOf(end.totals));
+    expect(reports.at(-1)).toMatchObject({ topic, heldBack: end.heldBack });
+  }
+  expect(steps.at(-1)!.end.isComplete).toBe(true);
+}
+
+describe('a search of a random cluster', FUZZ_SUITE, () => {
+  it.each(['broker', 'iggy'] as const)(
+    'equals the merge of its topics, and loses and repeats nothing: %s',
+    async (place) => {
+      for (let round = 0; round < fuzzScale(place === 'broker' ? 40 : 10, 2000); round++) {
+        const seed = fuzzSeed(1) + round;
+        await trial(new Seeded(seed), place).catch((thrown: Error) => {
+          throw Object.assign(thrown, { message: `seed ${seed}: ${thrown.message}` });
+        });
+      }
+    },
+  );
+});
