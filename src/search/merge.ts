@@ -361,9 +361,14 @@ function hasMore({ held, needsWindow, problem }: Cursor): boolean {
 
 function compare(a: Cursor, b: Cursor): number {
   if (a.rank !== b.rank) return a.rank - b.rank;
+  if (a.rank === AT_ONCE && hasRunNext(a) !== hasRunNext(b)) return hasRunNext(a) ? -1 : 1;
   // While nothing is known of their times, partitions take turns, so that a recent match in any of them is found early.
   const lead = a.rank === AT_ONCE && a.isNewest ? readFromEnd(a) - readFromEnd(b) : 0;
   return lead || compareTopics(a.topic, b.topic) || a.partition - b.partition;
+}
+
+function hasRunNext({ held }: Cursor): boolean {
+  return held.length > 0 && isCounted(held.at(-1)!);
 }
 
 function readFromEnd({ held, problem, end, read }: Cursor): number {

@@ -62,9 +62,10 @@ interface SearchOptions {
   /**
    * Workers count the matches by their rows, and `take` gets each run once, in its turn. Any match may still come as a
    * record instead. All do with a `limit`, which could end inside a run, and in a view, whose faults come apart.
-   * Don't give it with `countsOnly`, which would lose the rows of those records.
+   * Don't give it with `countsOnly`, which would lose the rows of those records. With `isUnordered`, a run waits for
+   * no other partition, so the counts keep up with what was examined.
    */
-  countBy: { readonly rows: RowSpec; take(run: CountedRun): void };
+  countBy: { readonly rows: RowSpec; readonly isUnordered?: boolean; take(run: CountedRun): void };
   wantsHistogram: boolean;
   /** Judges only each key's last record in its partition, within the range. The budgets don't cover finding those. */
   latest: boolean;

@@ -41,7 +41,7 @@ export interface WindowRead {
   readonly resume: Cursor['resume'];
 }
 
-/** Matches that a worker has counted. They wait as long as the last of them would. */
+/** Matches that a worker has counted. In order, they wait as long as the last of them would. */
 interface CountedFinding extends SearchFinding {
   readonly run: CountedRun;
 }
@@ -221,7 +221,14 @@ export class WindowScans {
     const { next_scan_offset: offset, continuation: token } = pages.at(-1) ?? {};
     const resume = searched.segments === undefined || offset === undefined ? undefined : { offset, token: token! };
     const faults = fetching?.faults.filter((fault) => fault.offset < reached) ?? [];
-    return { reached, stop, pages, times, resume, findings: kind === 'ahead' ? [] : findingsOf(window, pages, faults) };
+    return {
+      reached,
+      stop,
+      pages,
+      times,
+      resume,
+      findings: kind === 'ahead' ? [] : findingsOf(this.#query, window, pages, faults),
+    };
   }
 
   /** Adds what all scans of the search have in common. */
@@ -327,6 +334,7 @@ function startOf({ cursor, from, to }: Window): StartInput {
 }
 
 function findingsOf(
+  { countBy }: SearchQuery,
   { cursor, from, to }: Window,
   pages: readonly PlainPage[],
   faultsOfView: readonly RecordFault[],
@@ -368,7 +376,8 @@ function findingsOf(
   for (const { offset, reason } of faultsOfView) add(offset, reason);
   const runs = pages.flatMap((page) => page.runs ?? []);
   for (const run of runs) {
-    const rank = isNewest ? -run.lowestUs : run.highestUs;
+    const lastRank = isNewest ? -run.lowestUs : run.highestUs;
+    const rank = countBy?.isUnordered === true ? AT_ONCE : lastRank;
     findings.push({ from: run.from, to: run.to, rank, bytes: RECORD_BYTES_GUESS + runBytes(run), run });
   }
   if (faultsOfView.length + runs.length > 0) findings.sort((a, b) => a.from - b.from);

@@ -68,7 +68,7 @@ async function trial(random: Seeded, place: 'broker' | 'iggy'): Promise<void> {
   const counts = random.chance(0.3) ? new Counts(ROWS) : undefined;
   const steps = await inSteps(stage, random, {
     ...query,
-    countBy: counts && { rows: ROWS, take: (run) => counts.add(run) },
+    countBy: counts && { rows: ROWS, isUnordered: random.chance(0.5), take: (run) => counts.add(run) },
   });
   const found = steps.flatMap(({ records }) => records);
   if (counts === undefined) {

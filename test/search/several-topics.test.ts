@@ -149,6 +149,13 @@ it.each([{}, { order: 'newest', limit: 1000 }] as const)('lets 200 topics share 
     expect(stage.asked.filter((one) => one.startsWith(request)).length, request).toBeLessThan(50);
 });
 
+it('gives unordered counts before all partitions were read', async () => {
+  const query = queryOf(stage.cluster({ a: topicAt(3, 4), b: topicAt(1, 2) }), ['*']);
+  const countBy = { rows: { fields: [], padsTimes: false, everyMs: 1000 }, isUnordered: true, take() {} };
+  const { end } = await stage.search({ ...query, countBy, budgets: { examined: 2 } });
+  expect(end).toMatchObject({ stop: 'budget', totals: { examined: 2, matched: 2 } });
+});
+
 it.each(['oldest', 'newest'] as const)('counts matches that wait as examined, but not as read: %s', async (order) => {
   const query = queryOf(stage.cluster({ a: topicAt(1, 2), b: topicAt(3, 4) }), ['*']);
   expect((await stage.search({ ...query, order, limit: 1 })).end).toMatchObject({ shareRead: 0.25, shareExamined: 1 });

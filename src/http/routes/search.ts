@@ -152,7 +152,7 @@ class SearchReply {
     return {
       ...(await queryOf(this.call, this.request, this.views)),
       budgets: { examined: budgets.max_examined, bytes: budgets.max_examined_bytes, deadlineMs: budgets.deadline_ms },
-      countBy: counting && { rows: counting.rows, take: (run) => counting.counts.add(run) },
+      countBy: counting && { rows: counting.rows, isUnordered: true, take: (run) => counting.counts.add(run) },
     };
   }
 
