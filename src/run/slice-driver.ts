@@ -117,6 +117,9 @@ export const REVOKED: Problem = {
   detail: 'Your API key or token no longer allows reading this source. It may have expired or been revoked.',
 };
 
+/** Without a reason, each abort would build an exception with its stack. */
+const FETCH_OVER = new Error('The fetch is over.');
+
 const FLOODED: Problem = {
   code: 'unavailable',
   detail: 'Too many records that were sent inline name unknown schemas. Scan the stored segments without them.',
@@ -196,7 +199,7 @@ export async function nextChunk(
     if (thrown instanceof Refusal || !ending.signal.aborted) throw thrown;
     return undefined;
   } finally {
-    ending.abort();
+    ending.abort(FETCH_OVER);
   }
 }
 

@@ -228,7 +228,7 @@ export class TopicSet {
 
 function reportOf({ topic, cursors }: Partitions): TopicReport {
   const problem = topic.problem ?? cursors.find((cursor) => cursor.problem !== undefined)?.problem;
-  const totals = addTotals(noTotals(), topic.totals);
+  const totals = { ...topic.totals, leftOut: { ...topic.totals.leftOut } };
   return { topic: topic.name, totals, heldBack: heldBackOf(cursors), ...(problem && { problem }) };
 }
 
