@@ -112,7 +112,7 @@ it('committed matches arrive once with their stored bytes, also in a chosen topi
   const listener = (JSON.parse(made.out) as { address: string }).address;
 
   const [worker, copy, rename] = blocksOf(PAGE)
-    .filter(({ language }) => language === 'properties')
+    .filter(({ text }) => /^[\w.]+=/.test(text))
     .map(({ text }) => text.replace('localhost:9092', broker.address).replace('127.0.0.1:9192', listener));
   const folder = newFolder();
   writeUnder(folder, 'worker.properties', worker!);
