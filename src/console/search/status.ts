@@ -107,6 +107,8 @@ function statusOfRecords(reading: SearchReader, whyFull: string | undefined, ove
       nothing: 'no match',
     };
   }
+  if (phase === 'reading' && progress?.keys_read !== undefined)
+    return { text: `Finding the latest record of each key… ${countText(progress.keys_read)} read.`, tone: 'plain' };
   const [ending, tone] =
     whyFull === undefined || phase === 'ended' || phase === 'reading' ? ENDINGS[phase] : [whyFull, 'warn' as const];
   // Records without a time have the time 0.

@@ -46,7 +46,8 @@ function TopicDialog({ scope, onPick, onClose }: PickerProps & { onClose: () => 
   const { kind, name, stream } = scope;
   const entries = useLoad(() => listOf(winnow.topics({ kind, name }, { stream, offsets: false })), []);
   const before = 'topics' in scope ? scope.topics.filter((one) => one !== ALL_TOPICS) : [];
-  const [ticked, setTicked] = useState(before);
+  const [changed, setTicked] = useState<readonly string[]>();
+  const ticked = changed ?? before;
   const [text, setText] = useState('');
   const words = text.split(',').flatMap((word) => word.trim() || []);
   const known = new Set(entries.value?.map(({ topic }) => topic));
@@ -54,14 +55,15 @@ function TopicDialog({ scope, onPick, onClose }: PickerProps & { onClose: () => 
     (entry) => words.length === 0 || words.some((word) => isFoundBy(word, entry)),
   );
   const listed = [...new Set([...(words.length === 0 ? before : []), ...fitting.map(({ topic }) => topic)])];
-  // Once something is ticked, a word without a star only serves to find more.
+  // What is typed replaces the present choice. Once the user ticks, a word without a star only serves to find more.
   const typed = words.flatMap((word) => {
     if (word.includes('*')) return word;
-    if (ticked.length > 0) return [];
+    if (changed?.length) return [];
     const found = fitting.filter((entry) => isFoundBy(word, entry)).map(({ topic }) => topic);
     return known.has(word) || found.length === 0 ? word : found;
   });
-  const chosen = [...new Set([...ticked, ...typed])];
+  const kept = changed ?? (words.length === 0 ? before : []);
+  const chosen = [...new Set([...kept, ...typed])];
   const pick = (names: readonly string[]): void =>
     onPick(
       names.length === 1 && known.has(names[0]!) ? { topic: names[0] } : { topics: names.join('\n') || undefined },

@@ -8,7 +8,6 @@ const stage = new Stage();
 const TURN = '\u202e';
 
 const statusOf = (page: Page): Promise<string> => page.locator('.search-status').getByRole('status').innerText();
-const paramOf = (page: Page, name: string): string | null => new URLSearchParams(page.url().split('?')[1]).get(name);
 
 beforeAll(() => {
   stage.write('files', [{ value: `{"name":"a${TURN}gnp.exe","n${TURN}":1}` }, { value: '{"name":"logged in user"}' }]);
@@ -70,10 +69,10 @@ it('makes no condition and no column of a huge name', async () => {
 it('takes a range from a drag although a record claims a time beyond all dates', async () => {
   const page = await stage.search('times');
   await expectSoon(() => statusOf(page)).toMatch('2 matches');
+  await page.getByText('Not drawn: 1 without a usable time.').waitFor();
   const chart = page.getByRole('img', { name: /Matches by time/ });
   const { width } = (await chart.boundingBox())!;
   await chart.dragTo(chart, { sourcePosition: { x: width - 2, y: 9 }, targetPosition: { x: 0, y: 9 } });
-  await expectSoon(() => paramOf(page, 'until')).toMatch(/^2255-/);
   await expectSoon(() => statusOf(page)).toMatch('1 match in 1 record');
 });
 

@@ -77,6 +77,12 @@ async function openTopic(name: string, filter = ''): Promise<Page> {
   return page;
 }
 
+/** Some fields are open from the start. */
+async function openField(page: Page, path: string): Promise<void> {
+  const field = button(page, `${path} string 100%`);
+  if ((await field.getAttribute('aria-expanded')) === 'false') await field.click();
+}
+
 /** Pastes the page's command into a shell, and returns what it prints. */
 async function outputOfCommand(page: Page): Promise<string> {
   await button(page, 'Copy as command').click();
@@ -100,7 +106,7 @@ it('follows a pasted id through all topics, and keeps it when the topics change'
     .first()
     .click();
   await page.reload();
-  await page.getByRole('tree').getByText('declined').waitFor();
+  await page.getByRole('list', { name: 'Fields of the record' }).getByText('declined').waitFor();
   await shoot(page, 'job-order');
 
   await button(page, 'All topics').click();
@@ -115,12 +121,12 @@ it('follows a pasted id through all topics, and keeps it when the topics change'
 });
 
 it('tells which service has the errors, by counting all matches', async () => {
-  const page = await openTopic('logs');
-  await button(page, 'level is "ERROR" 1,218').click();
+  const page = await openTopic('logs', 'level == "ERROR"');
   await fieldsOf(page).getByText('In all 1,218 matches').waitFor();
+  await openField(page, 'service');
   await button(page, 'service is "gateway" 1,200').waitFor();
   expect(await fieldsOf(page).innerText()).not.toContain('INFO');
-  await button(page, 'id string 100%').click();
+  await openField(page, 'id');
   await fieldsOf(page).getByText('many different values').waitFor();
   expect(await fieldsOf(page).innerText()).not.toContain('trace-');
 
@@ -137,6 +143,7 @@ it('tells which service has the errors, by counting all matches', async () => {
 
 it('tells how many customers each tier has, by the latest record of each key', async () => {
   const page = await openTopic('customers');
+  await openField(page, 'tier');
   await button(page, 'tier is "free" 1,200').waitFor();
   await button(page, 'Only the latest').click();
   await fieldsOf(page).getByText('In all 1,200 matches').waitFor();
