@@ -105,8 +105,12 @@ function SourceTopics({ source, sought }: { source: Source; sought: string }): V
                   <th>Topic</th>
                   <th class="figure">Partitions</th>
                   <th class="figure">Records</th>
-                  <th class="figure">Size</th>
-                  <th class="figure retention">Retention</th>
+                  {source.kind === 'broker' && (
+                    <>
+                      <th class="figure">Size</th>
+                      <th class="figure retention">Retention</th>
+                    </>
+                  )}
                   <th class="figure">Newest record</th>
                 </tr>
               </thead>
@@ -181,12 +185,16 @@ function TopicRow({ source, entry, name }: { source: Source; entry: TopicEntry; 
       <td class="figure" data-label="Records">
         {(value ?? error) && !isView && countText(value?.records)}
       </td>
-      <td class="figure" data-label="Size">
-        {stored?.size_bytes !== undefined && bytesText(stored.size_bytes)}
-      </td>
-      <td class="figure" data-label="Retention">
-        {stored && retentionText(stored)}
-      </td>
+      {source.kind === 'broker' && (
+        <>
+          <td class="figure" data-label="Size">
+            {stored?.size_bytes !== undefined && bytesText(stored.size_bytes)}
+          </td>
+          <td class="figure" data-label="Retention">
+            {stored && retentionText(stored)}
+          </td>
+        </>
+      )}
       <td class="figure muted" data-label="Newest">
         {newest === undefined ? problem && UNAVAILABLE : agoText(newest)}
       </td>

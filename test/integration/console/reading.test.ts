@@ -112,22 +112,3 @@ it('resizes a column and the panel by pointer and keyboard, and remembers their 
   await edge('the record').dblclick();
   await expectSoon(widths).toEqual([keyPx, panelPx]);
 });
-
-it('lists size, retention and compaction, and leaves out what the broker does not tell', async () => {
-  const page = await stage.open('filters');
-  const topics = [
-    { topic: 'events', size_bytes: 1_500_000, retention_ms: 604_800_000, retention_bytes: 5e10 },
-    { topic: 'states', size_bytes: 0, retention_ms: -1, retention_bytes: -1, is_compacted: true },
-    { topic: 'untold' },
-  ].map((entry) => ({ stream: 'shop', partition_count: 1, records: 2, ...entry }));
-  await page.route('**/v1/topics?*', (route) => {
-    const asked = new URL(route.request().url()).searchParams.get('topic');
-    return route.fulfill({ json: { topics: topics.filter(({ topic }) => topic === (asked ?? topic)) } });
-  });
-  await page.getByRole('link', { name: 'Topics' }).click();
-  await expectSoon(() => page.locator('tbody tr').allInnerTexts()).toEqual([
-    'events\t1\t2\t1.5 MB\t7 days or 50 GB\t',
-    'states compacted\t1\t2\t0 B\tno limit\t',
-    'untold\t1\t2\t\t\t',
-  ]);
-});

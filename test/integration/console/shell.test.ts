@@ -68,8 +68,6 @@ describe('the list of topics', () => {
     await expectSoon(() => page.getByRole('row', { name: 'orders' }).getByRole('cell').allTextContents()).toEqual([
       '2',
       '3',
-      expect.stringMatching(/^\d+ B$/),
-      '',
       '2020-01-31',
     ]);
     await page.getByRole('button', { name: 'Show more of 302 topics' }).waitFor();

@@ -105,3 +105,14 @@ it("finds a view by the name of a consumer group, and says if it can't list the 
   await page.reload();
   await page.getByText("A group's name may not find its view. No reply.").waitFor();
 });
+
+it('lists the size, retention and compaction of topics', async () => {
+  const settings = { 'retention.ms': '604800000', 'retention.bytes': '50000000000' };
+  broker.add('kept-events', { partitions: 1, cleanup: 'delete', settings, bytes: 1_500_000 });
+  broker.add('kept-states', { partitions: 1, cleanup: 'compact', settings, bytes: 0 });
+  const page = await stage.open('topics', { q: 'kept-' });
+  await expectSoon(() => page.locator('tbody tr').allInnerTexts()).toEqual([
+    'kept-events\t1\t0\t1.5 MB\t7 days or 50 GB\t',
+    'kept-states compacted\t1\t0\t0 B\tno limit\t',
+  ]);
+});
