@@ -83,13 +83,16 @@ export function usualColumns(sample: readonly SearchRecord[], hasKey: boolean, s
   return columns;
 }
 
-/** The first of the paths at which most records have a text or a number. */
+/** The first of the paths at which most records, and some of each topic, have a text or a number. */
 function commonField(paths: readonly string[], sample: readonly SearchRecord[]): string | undefined {
   return paths.find((text) => {
     const path = pathOf(text);
-    const values = sample.map((record) => valueAt(record, path));
-    const plain = values.filter((value) => value.kind === 'json' && ['string', 'number'].includes(typeOf(value)));
-    return plain.length > sample.length / 2;
+    const having = sample.filter((record) => {
+      const value = valueAt(record, path);
+      return value.kind === 'json' && ['string', 'number'].includes(typeOf(value));
+    });
+    const topics = new Set(having.map(({ topic }) => topic));
+    return having.length > sample.length / 2 && sample.every(({ topic }) => topics.has(topic));
   });
 }
 

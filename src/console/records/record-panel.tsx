@@ -43,7 +43,8 @@ const VERDICTS = {
 };
 
 export function RecordPanel(props: RecordPanelProps): VNode {
-  const { place, topic, partition, offset, filter, onMove, onCondition, onColumn, onClose } = props;
+  const { topic, partition, offset, filter, onMove, onCondition, onColumn, onClose } = props;
+  const place = { ...props.place, topic: topic ?? props.place.topic };
   const sought = useMemo(() => soughtBy(filter), [filter?.filter]);
   const reader = new TopicReader(useSession().winnow, place, filter);
   const which = JSON.stringify([place, partition, offset, filter?.codec]);
@@ -75,7 +76,7 @@ export function RecordPanel(props: RecordPanelProps): VNode {
   const content = (record: SearchRecord): VNode => (
     <>
       <Facts record={record} place={place} />
-      {filter && <Why {...props} filter={filter} />}
+      {filter && <Why {...{ place, partition, offset, filter }} />}
       <Tabs label="Form of the record" names={['Tree', 'JSON', 'Bytes']} value={form} onChoose={setForm} />
       {form === 'Tree' && <RecordTree record={record} sought={sought} onPick={setPicked} />}
       {form === 'JSON' && <PayloadText record={record} sought={sought} />}

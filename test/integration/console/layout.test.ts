@@ -119,6 +119,8 @@ it('lays out a search and its panes', async () => {
 it('lays out a search of all topics', async () => {
   const page = await stage.open('search', { store: 'shop', stream: 'shop', q: ID }, ON_PHONE);
   await check(page, 'all-topics', 'Counted');
+  // Most matches are lines of a log, but the orders have no message to show.
+  expect(await page.getByRole('columnheader').last().innerText()).toBe('Payload');
   await page.getByRole('heading', { level: 1 }).getByRole('button').click();
   await check(page, 'all-topics-choice', 'Choose topics');
   await press(page, 'Cancel');
