@@ -13,7 +13,6 @@ const SIX_PATTERNS = Array.from({ length: 6 }, (_, n) => `a.matches("x+${n}")`).
 it.each([
   ['--count-by a a.json', 1, /^[^\n]*winnow grep true INPUT --count-by PATHS\n$/],
   ['--count-by a ./a.json', 2, /^[^\n]*winnow grep true INPUT --count-by PATHS\n$/],
-  ['--count-by a a.json', 1, /winnow grep true INPUT --count-by PATHS\n$/],
   ['--select a kafka://broker.invalid/orders', 2, /^[^\n]*winnow grep true INPUT --select PATHS\n$/],
   ['true a.json --count-by a b', 2, /no space: --count-by a,b\n$/],
   ['true a.json --count-by a, b', 2, /no space: --count-by a,b\n$/],
