@@ -4,19 +4,7 @@ import { MARK_KEY_LAST, MARK_NULL_PAYLOAD } from '../core/record/record-marks.js
 import { copyChunk } from '../segment/copy-chunk.js';
 import type { FrameFormat } from '../segment/formats.js';
 import { recordKeyStart } from '../segment/kafka/stored-record.js';
-
-/** Stands in the place of a tombstone's offset. */
-export const TOMBSTONE = -1;
-
-/** The keys of one slice, in the order of their records. */
-export interface SliceKeys {
-  readonly bytes: Uint8Array;
-  /** Where each key ends in `bytes`. The next one starts there. */
-  readonly ends: Uint32Array;
-  readonly offsets: Float64Array;
-  /** How many records had no key. */
-  readonly keyless: number;
-}
+import { type SliceKeys, TOMBSTONE } from './task.js';
 
 /** The first pass: copies the keys out of a slice's records. */
 export class KeyCollector {

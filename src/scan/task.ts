@@ -34,7 +34,6 @@ import type { Warning } from '../wire/warnings.js';
 import type { ReaderPlace } from '../core/same-log.js';
 import type { CountedRows, CountedRun, DeliveredRecord, PlainPage } from './pages/plain-page.js';
 import type { SchemaSpec, RowField, RowSpec, FilterTextSpec } from './plan/spec.js';
-import type { SliceKeys } from './latest.js';
 import type { FetchJob } from './fetch/fetch-task.js';
 import type { TrialFound, TrialTerms } from './trial/trial-task.js';
 
@@ -219,6 +218,19 @@ export interface FilterPolicy {
 
 /** The most records in one of `ExaminedTimes.runs`. A search knows times only to within a run. */
 export const RUN_RECORDS = 512;
+
+/** Stands in the place of a tombstone's offset. */
+export const TOMBSTONE = -1;
+
+/** The keys of one slice, in the order of their records. */
+export interface SliceKeys {
+  readonly bytes: Uint8Array;
+  /** Where each key ends in `bytes`. The next one starts there. */
+  readonly ends: Uint32Array;
+  readonly offsets: Float64Array;
+  /** How many records had no key. */
+  readonly keyless: number;
+}
 
 /** The times of the records that a slice examined. */
 export interface ExaminedTimes {

@@ -2,11 +2,10 @@
 import type { Problem } from '../core/error-codes.js';
 import type { TimeCounts } from '../core/histogram.js';
 import type { RunRequest } from '../run/run-request.js';
-import type { SliceKeys } from '../scan/latest.js';
 import type { CountedRun } from '../scan/pages/plain-page.js';
 import type { QueryFilter, ScanQuery } from '../scan/plan/query.js';
 import type { RowSpec, ScanSpec } from '../scan/plan/spec.js';
-import type { FilterPolicy, FoundRecord } from '../scan/task.js';
+import type { FilterPolicy, FoundRecord, SliceKeys } from '../scan/task.js';
 import type { RemoteView } from '../source/remote/remote-log.js';
 import type { LeftOut } from '../wire/page.js';
 import type { SearchedLog, TimeRange } from './ranges.js';

@@ -6,7 +6,7 @@
  *     offset f64 | key length u32 | key
  */
 import { randomInt } from 'node:crypto';
-import { type SliceKeys, TOMBSTONE } from '../../scan/latest.js';
+import { type SliceKeys, TOMBSTONE } from '../../scan/task.js';
 import type { KeyAccount } from './memory.js';
 
 const LENGTH_AT = 8;

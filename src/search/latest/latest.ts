@@ -31,9 +31,6 @@ const KEPT_BYTES_MAX = 32 * 1024 * 1024;
 /** By their digests. */
 export const KEPT_OFFSETS: RecentlyUsed<LatestOffsets> = new RecentlyUsed(PARTITIONS_MAX, KEPT_BYTES_MAX);
 
-/** It judges no record, but a search needs one. */
-const ANY_FILTER = { dialect: 'cel', filter_text: 'true' };
-
 type RunSearch = (query: SearchQuery) => AsyncGenerator<SearchEvent, void, void>;
 
 /** Now and then it yields how many records' keys were read so far. */
@@ -102,7 +99,7 @@ export class LatestRecords {
    * unless that end was given, the range grows by what was written meanwhile.
    */
   async *#readKeys(cursor: Cursor, table: KeyTable): Steps<KeysRead | undefined> {
-    const { sinceUs, untilUs, offsets: asked = {}, mayRead } = this.#query;
+    const { filter, schemas, checkOwner, sinceUs, untilUs, offsets: asked = {}, mayRead } = this.#query;
     const read: KeysRead = { start: Infinity, end: 0, keyless: 0, identity: undefined };
     const takeKeys: SearchQuery['takeKeys'] = (slices, identity) => {
       read.identity = identity;
@@ -115,7 +112,9 @@ export class LatestRecords {
     const log = { ...cursor.topic.log, partitions: [cursor.partition] };
     const query = {
       log,
-      filter: ANY_FILTER,
+      filter,
+      schemas,
+      ...(checkOwner && { checkOwner }),
       sinceUs,
       untilUs,
       readsToEnd: true,

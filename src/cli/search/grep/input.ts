@@ -6,7 +6,7 @@ import { REASON_NAMES } from '../../../core/record/verdict.js';
 import type { CountedRun } from '../../../scan/pages/plain-page.js';
 import type { RowSpec } from '../../../scan/plan/spec.js';
 import type { SearchEnd, SearchQuery, SearchStatus } from '../../../search/query.js';
-import { type Adviser, HIDING_CODECS, schemaText, tornText } from '../../faults.js';
+import { HIDING_CODECS, schemaText, tornText } from '../../faults.js';
 import { transactionNotes, unsealedHints } from '../../input/file-hints.js';
 import { bytesFrom, tracked } from '../../input/bytes.js';
 import { withDockerLines } from '../../input/docker.js';
@@ -17,36 +17,13 @@ import { type Input, logOf, type InputPlace, type TopicInput } from '../../input
 import { type InputReader, type PlainFile, readInput } from '../../input/open.js';
 import { troubleText } from '../../input/trouble.js';
 import { compactionHint, originOfTopic } from './addresses.js';
-import type { Columns } from './columns.js';
-import type { GrepPrinter } from './print.js';
 import { forEveryRecord, timeAdvice } from './question.js';
 import { InputReport } from './report.js';
 import { type GrepResult, type GrepMatch, foundOf, type GrepLog, refuseEarly } from './search.js';
+import type { GrepRun } from './shared.js';
 import { missingComma } from './slips.js';
-import { mayReadSpans, grepSpans, type SpanRun } from './spans.js';
-import type { GrepStatus } from './status.js';
-import type { Tally } from './tally.js';
-import type { WhySample } from './why.js';
-import type { Payloads } from '../payloads.js';
+import { mayReadSpans, grepSpans } from './spans.js';
 import { otherTextKind } from '../../input/text-kind.js';
-
-/** What the inputs of one run share. */
-export interface GrepRun extends SpanRun {
-  readonly payloads: Payloads;
-  readonly columns: Columns | undefined;
-  readonly tally: Tally | undefined;
-  readonly printer: GrepPrinter;
-  readonly status: GrepStatus;
-  readonly sample: WhySample;
-  /** The same records as they would be printed. Only set if they are rewritten. */
-  readonly rewrittenSample: WhySample | undefined;
-  readonly advise: Adviser;
-  readonly outcome: Record<'hasTrouble' | 'isCutShort' | 'isHeldBack' | 'hasMetLimit' | 'hasToldOfRegistry', boolean>;
-  /** What to say once the result is printed. */
-  readonly lastNotes: Set<string>;
-  readonly hasOneInput: boolean;
-  stopAll(): void;
-}
 
 const NO_WAY_BACK =
   '--newest needs a Kafka or Iggy log, and this input can only be read from its start. ' +

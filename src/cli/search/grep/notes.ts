@@ -6,7 +6,7 @@
 import { hidesFields } from '../../../core/options/filter-options.js';
 import { readsPayload } from '../../../filter/ir.js';
 import { figure } from '../../terminal-text.js';
-import type { GrepRun } from './input.js';
+import type { GrepRun } from './shared.js';
 import { textOffer } from './question.js';
 import { missingExpression } from './slips.js';
 import type { WhySample } from './why.js';

@@ -8,7 +8,7 @@ import type { LeftOut } from '../../../wire/page.js';
 import { addLeftOut, type Adviser, leftOutLines, schemaText } from '../../faults.js';
 import { documentAdvice } from '../../input/inner-list.js';
 import { figure, partitionsText } from '../../terminal-text.js';
-import type { GrepRun } from './input.js';
+import type { GrepRun } from './shared.js';
 import type { Origin } from './print.js';
 import type { GrepMatch } from './search.js';
 

@@ -4,7 +4,7 @@ import { fieldsOf } from '../../../scan/trial/field-tree.js';
 import { allMissing, seekPaths, SUGGESTIONS_MAX } from '../../../scan/trial/missing-paths.js';
 import { recordTree } from '../../../scan/trial/record-tree.js';
 import { figure } from '../../terminal-text.js';
-import type { GrepRun } from './input.js';
+import type { GrepRun } from './shared.js';
 
 export async function unknownPathNotes({ question, sample, payloads, status }: GrepRun): Promise<string[]> {
   const paths = pathsOf(question.filter);

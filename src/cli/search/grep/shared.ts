@@ -1,0 +1,26 @@
+/** What the inputs of one run of `winnow grep` share. */
+import type { Adviser } from '../../faults.js';
+import type { SpanRun } from './spans.js';
+import type { Columns } from './columns.js';
+import type { GrepPrinter } from './print.js';
+import type { GrepStatus } from './status.js';
+import type { Tally } from './tally.js';
+import type { WhySample } from './why.js';
+import type { Payloads } from '../payloads.js';
+
+export interface GrepRun extends SpanRun {
+  readonly payloads: Payloads;
+  readonly columns: Columns | undefined;
+  readonly tally: Tally | undefined;
+  readonly printer: GrepPrinter;
+  readonly status: GrepStatus;
+  readonly sample: WhySample;
+  /** The same records as they would be printed. Only set if they are rewritten. */
+  readonly rewrittenSample: WhySample | undefined;
+  readonly advise: Adviser;
+  readonly outcome: Record<'hasTrouble' | 'isCutShort' | 'isHeldBack' | 'hasMetLimit' | 'hasToldOfRegistry', boolean>;
+  /** What to say once the result is printed. */
+  readonly lastNotes: Set<string>;
+  readonly hasOneInput: boolean;
+  stopAll(): void;
+}
