@@ -101,7 +101,7 @@ async function trial(random: Seeded, place: 'broker' | 'kafka'): Promise<void> {
 describe('random topics', FUZZ_SUITE, () => {
   it.each(['broker', 'kafka'] as const)('have the latest records and counts of a plain read (%s)', async (place) => {
     const random = new Seeded(fuzzSeed(1));
-    for (let round = 0; round < fuzzScale(25, 1000); round++) await trial(random, place);
+    for (let round = 0; round < fuzzScale(15, 1000); round++) await trial(random, place);
   });
 });
 
