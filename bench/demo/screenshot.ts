@@ -12,6 +12,8 @@ async function takePicture(url: string): Promise<void> {
   const browser = await launchBrowser();
   try {
     const page = await browser.newPage({ viewport: { width: 1440, height: 780 }, locale: 'en-GB' });
+    // A broker that has just started is slow on a busy machine.
+    page.setDefaultTimeout(120_000);
     await page.goto(url);
     const link = await page.getByRole('link', { name: /fleet$/ }).getAttribute('href');
     await page.goto(new URL(`${link}&${new URLSearchParams(SEARCH)}`, url).href);

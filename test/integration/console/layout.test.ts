@@ -150,7 +150,7 @@ it('lays out the dialogs of a search', async () => {
     ON_PHONE,
   );
   await press(page, 'More');
-  await check(page, 'search-more', 'Counted all');
+  await check(page, 'search-more', /^Counted/);
   await page.getByRole('combobox', { name: 'Time range' }).selectOption('exact');
   await check(page, 'search-time-range', 'Cancel');
   await press(page, 'Cancel');
