@@ -139,6 +139,8 @@ const filters = (round: Round): unknown =>
     round.random.chance(0.2) ? withSome(ENTRY, round, { id: group, group }) : { id: group, group },
   );
 
+const paths = oneOf(['card'], ['record.key', 'card']);
+
 const SHARED = {
   v: oneOf(1),
   source,
@@ -184,6 +186,12 @@ const SEARCH: Makers<SearchRequest> = {
   raw: flag,
   json_as_text: flag,
   read_to_end: flag,
+  topics: oneOf(['*']),
+  latest: flag,
+  select: paths,
+  count_by: paths,
+  count_each: paths,
+  every_ms: oneOf(1, 60_000),
 };
 
 /** Without the registry it delivers every record, so it is not among the groups that are picked at random. */
