@@ -115,7 +115,7 @@ function ScopeSearch({ scope, params }: { scope: SearchScope; params: Params }):
 
   const status = run && statusOf(run, Date.now());
   const isText = isPlainText(draft);
-  const onColumns = (paths: readonly string[]): void => change({ columns: paths.join('\n') || undefined });
+  const onColumns = (chosen: readonly string[]): void => change({ columns: chosen.join('\n') || undefined });
   const onCondition = (condition: string): void => submit(narrowed(draft, condition));
   const onFilter = (text: string): void => submit(typedAs('filter', text));
   const onRange = (range: Params): void =>
