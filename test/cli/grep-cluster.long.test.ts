@@ -121,7 +121,7 @@ it("prefers an Iggy topic whose name is the address's text", async () => {
     iggy.append('shop', topic, 0, ['{}']);
   }
   const count = async (path: string): Promise<string> =>
-    (await winnow(['grep', '-c', 'true', iggy.url(`/shop${path}`)])).out;
+    (await winnow(['grep', '-c', 'true', iggy.url(`shop${path}`)])).out;
   expect(await Promise.all(['/a,b', '/b,a', ''].map(count))).toEqual(['1\n', 'a:1\nb:1\n', '*:1\na:1\na,b:1\nb:1\n']);
 });
 
