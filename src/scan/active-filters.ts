@@ -289,6 +289,12 @@ export class ActiveFilters {
     }
   }
 
+  /** Closes the open pages that have at least `runsMax` runs of counted matches. */
+  flushRuns(runsMax: number): void {
+    this.settleAll();
+    for (const pager of this.pagers) if (pager !== undefined && pager.openRuns >= runsMax) pager.flush();
+  }
+
   /** True if this slice found a filter's first match and its page is still open. */
   get holdsFirstMatch(): boolean {
     return this.pagers.some((pager) => pager?.holdsFirstMatch === true);

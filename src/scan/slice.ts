@@ -29,6 +29,7 @@ import { type CompiledFilterEntry, type CompiledScan, ScanCompiler } from './com
 import { ScanWarnings } from './compile/scan-warnings.js';
 import { SliceControl } from './control.js';
 import { Counter } from './count/counter.js';
+import { OPEN_RUNS_MAX } from './count/limits.js';
 import { decoderOfScan } from './count/scan-decoder.js';
 import { noCounters, addTo } from './counters.js';
 import { faultFacts } from './fault-detail.js';
@@ -265,6 +266,7 @@ export class SliceRunner {
     // Columns and explanations read more than verdicts need. A scan must not depend on the registry for that.
     if (!pass.awaitsSchema) this.compiler.schemaCache.takeWanted();
     if (scan.spec.flushes && pass.isRunning) activeFilters.flush(OPEN_PAGES_BYTES_MAX);
+    if (this.counter !== undefined && pass.isRunning) activeFilters.flushRuns(OPEN_RUNS_MAX);
     activeFilters.settleAll();
     entries.forEach(({ lowered }, filter) => {
       const examined = table.examined(filter) - examinedBefore[filter]!;

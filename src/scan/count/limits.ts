@@ -5,6 +5,9 @@ const MIB = 1024 * 1024;
 /** A run ends once its rows take this much. A search holds it as one finding, so it has to fit into a small room. */
 export const RUN_BYTES_MAX = MIB / 2;
 
+/** A page with this many runs is sent when its slice ends. An open page's runs are copied to and from every slice. */
+export const OPEN_RUNS_MAX = 3;
+
 /** What a row takes in a run besides its text: its count, and the mark between two rows. */
 export const ROW_BYTES = 9;
 

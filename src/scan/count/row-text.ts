@@ -9,9 +9,11 @@ const BETWEEN = '\0';
 
 /** Returns a text that equal rows share, even if their strings were written with different escapes. */
 export function rowText(row: Row): string {
-  return row
-    .map((json = '') => (json[0] === '"' && json.includes('\\') ? JSON.stringify(stringOf(json)) : json))
-    .join(BETWEEN);
+  return row.length === 1 ? valueText(row[0]) : row.map(valueText).join(BETWEEN);
+}
+
+function valueText(json: string = ''): string {
+  return json[0] === '"' && json.includes('\\') ? JSON.stringify(stringOf(json)) : json;
 }
 
 export function rowOfText(text: string): Row {

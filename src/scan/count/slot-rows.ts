@@ -78,6 +78,7 @@ export class SlotRows {
   private readonly values: PayloadValues;
   private readonly fields: readonly FieldSlots[];
   private readonly writer = new ValueWriter();
+  private readonly ofTombstones: CountedRow = { text: undefined, count: 0 };
   private dictionary = new Dictionary(KNOWN_BYTES_MAX);
   /** By their codes in the dictionary. Null for an encoding that different rows may have. */
   private known: (CountedRow | null)[] = [];
@@ -98,7 +99,8 @@ export class SlotRows {
   current(): CountedRow | null {
     const { payload, fields, writer } = this;
     const { record } = payload.texts;
-    if (record.isPayloadNull || payload.read() !== NO_REASON || record.needsGuards) return null;
+    if (record.isPayloadNull) return this.ofTombstones;
+    if (payload.read() !== NO_REASON || record.needsGuards) return null;
     writer.length = 0;
     for (let at = 0; at < fields.length; at++) {
       if (!this.saysAll(fields[at]!)) return null;

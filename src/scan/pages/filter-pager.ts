@@ -177,6 +177,10 @@ export class FilterPager {
     return page !== null && this.matchedBefore === 0 && matched > 0 && table.pageCount(index, MATCHED) === matched;
   }
 
+  get openRuns(): number {
+    return this.page?.runs.length ?? 0;
+  }
+
   /** Closes the open page before it is full and opens the next one. */
   flush(): void {
     this.close({ stop: 'flushed' }, -1);

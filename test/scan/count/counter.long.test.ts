@@ -1,7 +1,7 @@
 /** Scans that count by values, against a plain read of the records that the same scan delivers without counting. */
 import { afterEach, describe, expect, it, vi } from 'vitest';
 import { Columns } from '../../../src/cli/search/grep/columns.js';
-import { KNOWN_BYTES_MAX, RUN_BYTES_MAX } from '../../../src/scan/count/limits.js';
+import { KNOWN_BYTES_MAX, OPEN_RUNS_MAX, RUN_BYTES_MAX } from '../../../src/scan/count/limits.js';
 import { needsPayload, noMisses, RecordRows, UNREAD } from '../../../src/scan/count/row.js';
 import { rowText } from '../../../src/scan/count/row-text.js';
 import { RecordDecoder, undecodedOf } from '../../../src/scan/describe/record-decoder.js';
@@ -90,6 +90,12 @@ describe('a counter', () => {
     const { counts } = count([...json, paid, ...json, paid, paid], 'record.offset >= 0', rowsBy('status'));
     expect(counts).toEqual({ '"x"': 2, 7: 2, null: 2, true: 2, '': 2, '"PAID"': 3 });
     expect(decoded).toHaveBeenCalledOnce();
+  });
+
+  it('carries few runs from slice to slice', () => {
+    const payloads = Array.from({ length: 20 }, () => '{"a":1}');
+    const { pages } = scan(payloads, 'true', rowsBy('a'), 1);
+    expect(Math.max(...pages.map(({ runs = [] }) => runs.length))).toBe(OPEN_RUNS_MAX + 1);
   });
 
   it('uses one decoder for all slices', () => {
