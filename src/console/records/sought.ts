@@ -29,8 +29,7 @@ export interface Sought {
 const [PARTS_MAX, PART_LENGTH_MAX] = [50, 2048];
 
 const RELATIONS: Readonly<Record<string, (a: number | bigint, b: number | bigint) => boolean>> = {
-  // An integer is never identical to a double.
-  '==': (a, b) => a <= b && a >= b,
+  '==': (a, b) => (typeof a === typeof b ? a === b : Number(a) === Number(b)),
   '<': (a, b) => a < b,
   '<=': (a, b) => a <= b,
   '>': (a, b) => a > b,
