@@ -110,7 +110,7 @@ export function chartOf(counts: Pick<MatchCounts, 'intervals' | 'everyMs'>, fram
     barMs,
     bars,
     series,
-    top: roundCountFrom(Math.max(...Array.from(bars.values(), sumOf))),
+    top: roundCountFrom(Array.from(bars.values(), sumOf).reduce((most, sum) => Math.max(most, sum), 0)),
     ticks,
     zone: aheadMs === 0 ? 'UTC' : zoneText(last * 1000),
     aheadMs,

@@ -111,8 +111,9 @@ function measured(
     if (value.kind === 'json') return value.text.length;
     return value.kind === 'bytes' ? ID_LENGTH : value.kind.length;
   });
+  const longest = lengths.reduce((most, length) => Math.max(most, length), column.name.length);
   // Later records may have one digit more.
-  const wanted = clamped(Math.max(column.name.length, ...lengths) + 1, shortest, TEXT_WANTED);
+  const wanted = clamped(longest + 1, shortest, TEXT_WANTED);
   return { ...column, wanted, least: Math.min(wanted, column.kind === 'main' ? MAIN_LEAST : TEXT_LEAST) };
 }
 

@@ -45,18 +45,17 @@ const ANCHORS: Readonly<Record<string, readonly [string, string]>> = {
 
 export function soughtBy(definition: FilterDefinition | undefined): Sought[] {
   if (definition?.dialect !== 'cel' || typeof definition.filter !== 'string') return [];
-  const sought: Sought[] = [];
-  const texts = [definition.filter];
+  const simple: string[] = [];
+  let texts = [definition.filter];
   for (let at = 0; at < Math.min(texts.length, PARTS_MAX); at += 1) {
     const text = texts[at]!.trim();
     const parts = splitFilter(text)?.parts ?? [];
     if (parts.length === 0) continue;
-    if (parts.length > 1) texts.push(...parts.slice(0, PARTS_MAX));
+    if (parts.length > 1) texts = texts.concat(parts);
     else if (text.startsWith('(') && text.endsWith(')')) texts.push(text.slice(1, -1));
-    else if (text.length <= PART_LENGTH_MAX)
-      sought.push(...ofSearch(text), ...readCondition(text).flatMap(ofCondition));
+    else if (text.length <= PART_LENGTH_MAX) simple.push(text);
   }
-  return sought;
+  return simple.flatMap((text) => [...ofSearch(text), ...readCondition(text).flatMap(ofCondition)]);
 }
 
 function ofSearch(part: string): Sought[] {

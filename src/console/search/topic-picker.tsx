@@ -85,7 +85,7 @@ function TopicDialog({ scope, onPick, onClose }: PickerProps & { onClose: () => 
                   checked={ticked.includes(topic)}
                   onChange={() => toggle(topic)}
                 />
-                <button type="button" class="quiet cut grow" title={`Only ${topic}`} onClick={() => pick([topic])}>
+                <button type="button" class="quiet grow" title={`Only ${topic}`} onClick={() => pick([topic])}>
                   {topic}
                 </button>
               </li>

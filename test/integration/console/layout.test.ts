@@ -118,7 +118,7 @@ it('lays out a search and its panes', async () => {
 
 it('lays out a search of all topics', async () => {
   const page = await stage.open('search', { store: 'shop', stream: 'shop', q: ID }, ON_PHONE);
-  await check(page, 'all-topics', 'Counted');
+  await check(page, 'all-topics', '62 matches in all');
   // Most matches are lines of a log, but the orders have no message to show.
   expect(await page.getByRole('columnheader').last().innerText()).toBe('Payload');
   await page.getByRole('heading', { level: 1 }).getByRole('button').click();
