@@ -1,3 +1,4 @@
+/** Counts the matches of several topics by a field. */
 import { cel, type Winnow } from 'winnow/client';
 
 /** Returns how many errors each service has in all log topics, most first. */

@@ -173,8 +173,9 @@ const NARROWED: readonly { from: string; to: string; files: RegExp; why: string 
   ...['run', 'search', 'listener'].map((from) => ({
     from,
     to: 'scan',
-    files: /\/((fetch-)?task|plan\/[a-z-]+|plain-page|pass-reply|progress|control)\.ts$/,
-    why: 'the main thread plans and hands out tasks; scanning happens in workers',
+    files:
+      /\/((fetch-)?task|plan\/[a-z-]+|count\/(counts|fields|limits|row-text)|plain-page|pass-reply|progress|control)\.ts$/,
+    why: 'the main thread plans, hands out tasks and adds up their counts; scanning happens in workers',
   })),
   {
     from: 'client',

@@ -11,8 +11,6 @@ import { Refusal, refuse } from '../../core/error-codes.js';
 import { DEADLINE_MS_DEFAULT } from '../../core/limits/limits.js';
 import { refuseClientGone } from '../../run/acquire.js';
 import type { Described, RecordDescriber, RecordForm } from '../../run/record-describer.js';
-import { Counts } from '../../scan/count/counts.js';
-import type { RowSpec } from '../../scan/plan/spec.js';
 import type { FoundRecord, SearchBegin, SearchEvent, SearchQuery, SearchStatus } from '../../search/query.js';
 import { search } from '../../search/search.js';
 import { problemDocument } from '../../wire/problem.js';
@@ -31,7 +29,7 @@ import { SATELLITES } from './openapi-examples.js';
 import { queryOf } from './search-query.js';
 import { codecProblem, heldBackMember, inRequest, lastFrame, partitionsOf, progressFrame } from './search-reply.js';
 import { progressPauseMs, timeWarnings, topicEntry, unreadProblems } from './search-reply.js';
-import { countedRowsOf, selectionOf, textWithCounts } from './search-values.js';
+import { type Counting, countingOf, selectionOf, textWithCounts } from '../../search/values.js';
 import { withWarnings } from './warnings.js';
 
 /**
@@ -98,7 +96,7 @@ class SearchReply {
   private readonly call: RouteCall;
   private readonly request: SearchRequest;
   private readonly budgets: SearchFrame<'begin'>['budgets'];
-  private readonly counting: { readonly rows: RowSpec; readonly counts: Counts } | undefined;
+  private readonly counting: Counting | undefined;
   private readonly form: Omit<RecordForm, 'filter' | 'schemas'>;
   private readonly describers = new Map<SearchBegin['spec'], RecordDescriber>();
   private readonly views = new Set<string>();
@@ -115,7 +113,7 @@ class SearchReply {
     const lowered = (name: keyof typeof this.budgets, byDefault = Infinity): number =>
       Math.min(Number(request[name] ?? byDefault), caps[name]);
     const hasDeadline = request.follow !== true || request.deadline_ms !== undefined;
-    const rows = countedRowsOf(request);
+    this.counting = countingOf(request);
     this.call = call;
     this.request = request;
     this.budgets = {
@@ -123,7 +121,6 @@ class SearchReply {
       max_examined_bytes: lowered('max_examined_bytes'),
       ...(hasDeadline && { deadline_ms: lowered('deadline_ms', DEADLINE_MS_DEFAULT) }),
     };
-    this.counting = rows && { rows, counts: new Counts(rows) };
     this.form = {
       valueBytesMax: request.max_value_bytes ?? VALUE_BYTES_DEFAULT,
       hasRaw: request.raw === true,

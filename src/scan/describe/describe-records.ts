@@ -12,7 +12,8 @@ import { valuesMember } from '../count/row-text.js';
 import { allFields, needsKey, needsPayload, RecordRows, UNREAD } from '../count/row.js';
 import type { DescribeReply, DescribeTask, FoundRecord } from '../task.js';
 import { decoderOfMatches, type ReadableKey, type RecordDecoder, undecodedOf } from './record-decoder.js';
-import { describe, objectText, storedMembers, type WrittenMembers } from './record-text.js';
+import { objectText, type WrittenMembers } from '../../core/json/object-text.js';
+import { describe, storedMembers } from './record-text.js';
 
 /** The most bytes of UTF-8 for one unit of a string's length. */
 const UNIT_BYTES_MAX = 3;
@@ -26,6 +27,7 @@ export function describeRecords(compiler: ScanCompiler, task: DescribeTask, cloc
   const decoder = decoderOfMatches(compiler, task.filter, task.schemas);
   const fields = countBy === undefined ? select?.fields : allFields(countBy);
   const run = countBy && new OpenRun(countBy);
+  const hasRoom = (): boolean => run?.isFull !== true;
   /** Reads up to `most` records, and keeps what was read without a schema being wanted. */
   const pass = <T>(
     part: keyof DescribeTask['told'],
@@ -42,7 +44,7 @@ export function describeRecords(compiler: ScanCompiler, task: DescribeTask, cloc
       if (names.length > 0 && !task.isRegistryDown) return { count, wanted: { part, names } };
       keep(one);
       count += 1;
-    } while (count < most && clock.nowMs() < endsAtMs && run?.isFull !== true);
+    } while (count < most && clock.nowMs() < endsAtMs && hasRoom());
     return { count };
   };
 

@@ -5,15 +5,13 @@
  *
  * PERF: Node 20 takes microseconds to add a member to a copy, as in `{ ...members, more }`. So one object grows here.
  */
+import type { WrittenMembers } from '../../core/json/object-text.js';
 import { isUtf8 } from 'node:buffer';
 import { bufferOf } from '../../core/record/buffer-of.js';
 import type { HeaderValue } from '../../core/record/header-value.js';
 import { base64Of, replyValue } from '../../segment/header-reply.js';
 import { headersOf, JSON_NOTATION, recordMembers } from '../../segment/record-parts.js';
 import type { LogRecord, Readable, ReadableKey, Undecoded } from './record-decoder.js';
-
-/** Members whose values are JSON text already. Undefined ones are left out. */
-export type WrittenMembers = Record<string, string | undefined>;
 
 /** The start of the year 10000, which RFC 3339 can't write. */
 export const TIME_END_US = 253_402_300_800_000_000;
@@ -42,13 +40,6 @@ export function windowMember(key: ReadableKey | undefined): object {
   const { startMs, endMs } = key.window;
   const end = endMs === undefined ? undefined : new Date(endMs).toISOString();
   return { key_window: { start: new Date(startMs).toISOString(), end } };
-}
-
-/** Writes an object that has some `members`, at least one, followed by the `written` ones. */
-export function objectText(members: object, written: WrittenMembers): string {
-  let text = JSON.stringify(members).slice(0, -1);
-  for (const name in written) if (written[name] !== undefined) text += `,"${name}":${written[name]}`;
-  return `${text}}`;
 }
 
 /** Returns the members that a page has for a record, with its key as text, and with `time` and `headers_text`. */

@@ -44,6 +44,7 @@ interface KeysRead {
 }
 
 export class LatestRecords {
+  // oxlint-disable-next-line no-unused-private-class-members -- The rule overlooks the `yield` that reads it.
   #keysRead = 0;
   readonly #query: SearchQuery;
   readonly #search: RunSearch;

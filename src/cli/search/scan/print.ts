@@ -6,7 +6,8 @@
 import type { CommandOutput } from '../../command-output.js';
 import type { HeaderValue } from '../../../core/record/header-value.js';
 import type { LogRecord, Readable, ReadableKey } from '../../../scan/describe/record-decoder.js';
-import { bytesAs, objectText, storedMembers, textOf, windowMember } from '../../../scan/describe/record-text.js';
+import { objectText } from '../../../core/json/object-text.js';
+import { bytesAs, storedMembers, textOf, windowMember } from '../../../scan/describe/record-text.js';
 import { base64Of, replyValue } from '../../../segment/header-reply.js';
 import { headersOf } from '../../../segment/record-parts.js';
 import { cut, shown } from '../../terminal-text.js';

@@ -3,15 +3,15 @@
  *
  * Invariant: values stay the JSON text that workers wrote, so no number is rounded.
  */
-import { refuse } from '../../core/error-codes.js';
-import type { RecordForm } from '../../run/record-describer.js';
-import type { Counts } from '../../scan/count/counts.js';
-import { rowFieldOf } from '../../scan/count/fields.js';
-import { EVERY_MS_MAX } from '../../scan/count/limits.js';
-import { valuesMember } from '../../scan/count/row-text.js';
-import { objectText } from '../../scan/describe/record-text.js';
-import type { RowField, RowSpec } from '../../scan/plan/spec.js';
-import type { SearchRequest } from '../../wire/browse/search.js';
+import { refuse } from '../core/error-codes.js';
+import type { RecordForm } from '../run/record-describer.js';
+import { Counts } from '../scan/count/counts.js';
+import { rowFieldOf } from '../scan/count/fields.js';
+import { EVERY_MS_MAX } from '../scan/count/limits.js';
+import { valuesMember } from '../scan/count/row-text.js';
+import { objectText } from '../core/json/object-text.js';
+import type { RowField, RowSpec } from '../scan/plan/spec.js';
+import type { SearchRequest } from '../wire/browse/search.js';
 
 type CountedRow = ReturnType<Counts['rows']>[number];
 
@@ -20,8 +20,14 @@ const COUNTS_CHARACTERS_MAX = 4 * 1024 * 1024;
 
 const COUNTING = ['count_by', 'every_ms', 'count_each'] as const;
 
+/** What a request counts, and the counts of its reply so far. */
+export interface Counting {
+  readonly rows: RowSpec;
+  readonly counts: Counts;
+}
+
 /** Returns undefined unless the request counts. */
-export function countedRowsOf(request: SearchRequest): RowSpec | undefined {
+export function countingOf(request: SearchRequest): Counting | undefined {
   const counting = COUNTING.find((member) => request[member] !== undefined);
   if (counting === undefined) return undefined;
   for (const member of ['select', 'raw'] as const) {
@@ -32,12 +38,13 @@ export function countedRowsOf(request: SearchRequest): RowSpec | undefined {
     const detail = '`every_ms` is in milliseconds, and may be at most ten years. An hour is 3600000.';
     refuse('invalid_request', detail, { field: '/every_ms', limit: EVERY_MS_MAX });
   }
-  return {
+  const rows = {
     fields: fieldsOf(request, 'count_by'),
     padsTimes: false,
     ...(request.every_ms !== undefined && { everyMs: request.every_ms }),
     ...(request.count_each && { each: fieldsOf(request, 'count_each') }),
   };
+  return { rows, counts: new Counts(rows) };
 }
 
 export function selectionOf(request: SearchRequest): Pick<RecordForm, 'select'> {
