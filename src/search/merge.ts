@@ -201,6 +201,12 @@ export class Merge {
     const leap = this.#readsAll && bytesPerOffset > 0 ? Math.min(last * WINDOW_GROWTH_WITHOUT_LIMIT, share) : 0;
     const filling = Math.ceil((span * this.#findingsWanted(cursor)) / findings.length);
     cursor.width = Math.min(Math.max(last * WINDOW_GROWTH, leap), filling, WIDTH_MAX);
+    if (!this.#readsAll && this.#partitions > READ_AHEAD_CURSORS) {
+      // Where matches are rare, each of many partitions is spared its smallest window.
+      const width = FIRST_WINDOW_OFFSETS * WINDOW_GROWTH;
+      this.#firstSize =
+        findings.length === 0 && bytesPerOffset > 0 && share >= width ? { width, bytesPerOffset } : undefined;
+    }
     if (leap <= 0) return;
     const fitting = Math.floor((span * this.#room.bytes) / this.#partitions / 2 / sumOf(findings, 'bytes'));
     const width = Math.max(Math.min(leap, fitting, STRETCH_RECORDS), FIRST_WINDOW_OFFSETS);

@@ -280,6 +280,7 @@ function searchSpecOf(
   const times = { sinceUs: follow === true ? undefined : sinceUs, untilUs };
   return {
     isInverted,
+    resumesByOffset: window.cursor.topic.log.segments === undefined,
     bucketUs: window.bucketUs,
     ...times,
     readsOnlyTimes: window.kind === 'ahead',

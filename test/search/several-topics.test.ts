@@ -1,5 +1,5 @@
 /** Which topics a search reads, what it does about those that fail, and what each of them costs. */
-import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { afterAll, beforeAll, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { refuse } from '../../src/core/error-codes.js';
 import { KAFKA_ERRORS } from '../../src/kafka/protocol/error-codes.js';
 import { TOPICS_MAX } from '../../src/search/limits.js';
@@ -147,6 +147,18 @@ it.each([{}, { order: 'newest', limit: 1000 }] as const)('lets 200 topics share 
   expect((await stage.search({ ...queryOf(log, ['*']), ...more })).records).toHaveLength(400);
   for (const request of ['Metadata', 'ListOffsets', 'Fetch'])
     expect(stage.asked.filter((one) => one.startsWith(request)).length, request).toBeLessThan(50);
+});
+
+it('reads most of many small partitions with one scan each, if they have no match', async () => {
+  const records = Array.from({ length: 500 }, (_, at) => ({ timeMs: at + 1, value: '{}' }));
+  const log = stage.cluster({
+    a: { partitions: Array.from({ length: 80 }, () => new ModelPartition().append(records)) },
+  });
+  const scan = vi.spyOn(stage.runtime.runner, 'scan');
+  onTestFinished(() => scan.mockRestore());
+  const { end } = await stage.search({ ...queryOf(log, ['*']), filter: cel('id == 1'), order: 'newest', limit: 10 });
+  expect(end).toMatchObject({ isComplete: true, totals: { examined: 40_000 } });
+  expect(scan.mock.calls.length).toBeLessThan(90);
 });
 
 it('gives unordered counts before all partitions were read', async () => {

@@ -363,6 +363,7 @@ export function continuationOf(
   binding: ContinuationBinding,
   signingKey: Uint8Array,
 ): string {
+  if (spec.search?.resumesByOffset === true) return '';
   const start = table.continuationStart(filter);
   const hint = table.hint(filter);
   return writeContinuation(signingKey, binding, {
