@@ -78,6 +78,7 @@ function grepFor(params: Record<string, string>, address: string, setting: Parti
 }
 
 test.each([
+  [{ topic: 'a', from: '5' }, 'kafka://b:1', "winnow grep 'record.offset >= 5' kafka://b:1/a --newest"],
   [{ q: '-v' }, 'kafka://b:1', "winnow grep -iF --newest -- -v 'kafka://b:1/*'"],
   [
     { topics: 'a\nb*', order: 'oldest', since: '1h' },

@@ -90,6 +90,11 @@ test.each([
     "The filter couldn't judge 9 of 10 records.",
     'unjudged',
   ],
+  [
+    [end('end_of_range', { examined: 10, left_out: { no_key: 10 } })],
+    'No record of this topic has a key. Turn off "Latest per key".',
+    'unjudged',
+  ],
   [[end('end_of_range', { examined: 0 })], 'This topic is empty.', 'empty'],
   [[end('end_of_range', { examined: 5 }, { is_complete: false })], 'Some records were deleted before they were read.'],
   [[end('deadline', { examined: 7 })], '0 matches so far in 5 of 10 records. Stopped at the limit for one request.'],
@@ -293,12 +298,42 @@ test.each([
   expect([job.file().name, job.unjudged]).toEqual([name, 2]);
 });
 
-test('matches that came after the last progress are not counted among its records', async () => {
+test('matches that came after the last progress are counted, and make its records a lower bound', async () => {
   const { service, run } = await started();
   await service.last.send(begin(0, 10), record(9), progress({ examined: 5 }), ...records(3, 2));
-  expect(statusOf(run, 0).text).toBe('1 match so far in 5 of 10 records, and 2 more after those. Searching…');
+  expect(statusOf(run, 0).text).toBe('3 matches so far in at least 5 of 10 records. Searching…');
   await service.last.send(end('end_of_range', { examined: 10 }));
   expect(statusOf(run, 0).text).toBe('3 matches in all 10 records.');
+});
+
+test('the first matches end the wait for the latest record of each key', async () => {
+  const { service, run } = await started();
+  await service.last.send(begin(0, 10), progress({}, { share_read: 0, keys_read: 4 }));
+  expect(statusOf(run, 0).text).toBe('Finding the latest record of each key… 4 read.');
+  await service.last.send(...records(3, 2));
+  expect(statusOf(run, 0).text).toBe('2 matches so far in at least 2 of 10 records. Searching…');
+});
+
+test('a stopped live search counts the matches after its last progress', async () => {
+  const { service, run } = await started(true);
+  await service.last.send(begin(0, 0), progress(), ...records(0, 1));
+  await settled(run.stop());
+  expect(statusOf(run, 0).text).toContain('Live is stopped: 2 new matches in at least 2 new records.');
+});
+
+test('a search of several topics says where its broken records are', async () => {
+  const { service, run } = await started();
+  const broken = (topic: string, offset: number) => ({
+    frame: 'problem',
+    topic,
+    partition: 0,
+    offset,
+    reason: 'malformed',
+  });
+  await service.last.send(begin(0, 10), progress(), broken('access', 9), broken('access', 8));
+  expect(gapsOf([run.past])).toEqual(['2 broken records in the topic access']);
+  await service.last.send(broken('orders', 9));
+  expect(gapsOf([run.past])).toEqual(['3 broken records in 2 topics']);
 });
 
 test('a live search says how far it is behind, until it has caught up', async () => {

@@ -117,7 +117,7 @@ function gapsOf(reply: FieldsReply): string[] {
   const gaps = undecoded.map(({ records, reason, detail, schema_id, schema_guid }) => {
     const schema = schema_id ?? schema_guid;
     const why = schema === undefined ? reason : `${reason}, schema ${schema}`;
-    return `${counted(records, 'record')} didn't decode (${why})${detail === undefined ? '.' : `: ${detail}`}`;
+    return `In the sample, ${counted(records, 'record')} didn't decode (${why})${detail === undefined ? '.' : `: ${detail}`}`;
   });
   const [problem, ...others] = sample?.problems ?? [];
   if (problem) gaps.push(`The sample lacks ${counted(1 + others.length, 'partition')}: ${problem.detail}`);

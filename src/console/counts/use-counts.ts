@@ -73,10 +73,8 @@ function areRowsEnough({ live, past, rows }: SearchRun): boolean {
 function coverageText({ matches }: MatchCounts, isWhole: boolean, share: number | undefined): string {
   const text = counted(matches, 'match', 'matches');
   if (isWhole) return matches > 1 ? `all ${text}` : text;
-  // A topic that can't be read has no share in the range.
-  return share === undefined || share === 1
-    ? `${text} so far`
-    : `${text} so far, from ${shareText(share)} of the range`;
+  // A topic that can't be read has no share in the range, and the first matches come before their share does.
+  return !share || share === 1 ? `${text} so far` : `${text} so far, from ${shareText(share)} of the range`;
 }
 
 function reachedMsOf({ troubles, phase }: SearchReader, reachedUs: number | undefined): number | undefined {

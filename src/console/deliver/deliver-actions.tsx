@@ -226,7 +226,7 @@ function DeliverDialog({ kind, place, filter: searched, onClose }: Props & { kin
         preview={preview}
         onPolicy={(fault_policy) => setJudging({ ...judging, fault_policy })}
       />
-      <p class="muted">A search's time range is not part of the filter.</p>
+      <p class="muted">A search's time range, partitions, offsets and "Latest per key" are not part of the filter.</p>
     </Dialog>
   );
 }

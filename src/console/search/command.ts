@@ -35,7 +35,8 @@ export function grepOf(question: SearchQuestion, setting: GrepSetting): { line: 
     ...(offsets?.end === undefined ? [] : [`record.offset < ${offsets.end}`]),
   ];
   const own = String(filter.filter);
-  const expression = conditions.length === 0 ? own : [...conditions, operandOf(own)].join(' && ');
+  const operands = own === 'true' ? conditions : [...conditions, operandOf(own)];
+  const expression = conditions.length === 0 ? own : operands.join(' && ');
   // No argument can hold a zero byte, but CEL has an escape for it.
   const text = searchedText(expression).includes('\0') ? '' : searchedText(expression);
   const options = [

@@ -79,6 +79,8 @@ export class SearchReader {
   deleted = 0;
   tornBytes = 0;
   leftOut: Readonly<Record<string, number>> = {};
+  /** The topics with a broken record, in a search of several. */
+  readonly brokenTopics: Set<string> = new Set();
   /** The first of the broken records and deleted offsets. */
   readonly places: SearchProblem[] = [];
   /** By `partKey`, why a topic or a partition can't be read, or what hinders the whole search, such as its registry. */
@@ -185,13 +187,14 @@ export class SearchReader {
   }
 
   #note(problem: SearchProblem): void {
-    const { offset, deleted, unread } = problem;
+    const { topic, offset, deleted, unread } = problem;
     // The last frame lists these too.
     if (unread !== undefined) return;
     if (offset === undefined) return this.#noteTrouble(problem, problem.problem!.detail);
     const count = this.#advance(problem, offset, deleted);
     if (deleted === undefined) this.broken += count;
     else this.deleted += count;
+    if (deleted === undefined && topic !== undefined) this.brokenTopics.add(topic);
     if (count > 0 && this.places.length < PLACES_MAX) this.places.push(problem);
   }
 

@@ -22,7 +22,7 @@ const UNJUDGED_SHARE_HIGH = 0.9;
 const ENDINGS: Readonly<Record<Phase, readonly [string, StatusText['tone']]>> = {
   new: ['Searching…', 'plain'],
   reading: ['Searching…', 'plain'],
-  paused: ['The rest is not read yet. Scroll down for more.', 'plain'],
+  paused: ['The table lists more as you scroll.', 'plain'],
   ended: ['Some records were deleted before they were read.', 'warn'],
   spent: ['Stopped at the limit for one request. The rest was not read.', 'warn'],
   stopped: ['Stopped. The rest was not read.', 'warn'],
@@ -36,7 +36,9 @@ export function statusOf(run: SearchRun, nowMs: number): StatusText {
     return statusOfReading(past, isFull ? 'No more fit here. Narrow the search, or export it.' : undefined);
   const { phase, matches, reported, examined, error } = live;
   const isOn = phase === 'new' || phase === 'reading';
-  const found = `${counted(reported, 'new match', 'new matches')} in ${counted(Math.max(examined, reported), 'new record')}${isOn ? '' : sinceText(live)}.`;
+  const told = isOn ? reported : matches;
+  const read = `${isOn ? '' : boundText(live)}${counted(Math.max(examined, told), 'new record')}`;
+  const found = `${counted(told, 'new match', 'new matches')} in ${read}.`;
   if (error !== undefined)
     return {
       text: `Live is off. ${matches > 0 ? `${found} ` : ''}${ENDINGS[phase][0]} ${reasonOf(error)}`,
@@ -83,7 +85,7 @@ function doubtsOf({ heldBack, unsure }: SearchReader): string[] {
 function statusOfRecords(reading: SearchReader, whyFull: string | undefined, overlap: number): StatusText {
   const { phase, matches, broken, error, progress, options } = reading;
   const examined = Math.max(reading.examined - overlap, matches + broken);
-  const found = counted(reading.reported, 'match', 'matches');
+  const found = counted(matches, 'match', 'matches');
   if (phase === 'ended' && reading.deleted === 0 && doubtsOf(reading).length > 0)
     return { text: `${found} so far in ${counted(examined, 'record')}.`, tone: 'warn' };
   if (reading.isComplete) {
@@ -95,6 +97,12 @@ function statusOfRecords(reading: SearchReader, whyFull: string | undefined, ove
       };
     const where = rangeName(options);
     if (examined === 0 && broken === 0) return { text: `This ${where} is empty.`, tone: 'plain', nothing: 'empty' };
+    if (reading.leftOut['no_key'] === examined)
+      return {
+        text: `No record of this ${where} has a key. Turn off "Latest per key".`,
+        tone: 'warn',
+        nothing: 'unjudged',
+      };
     const unjudged = broken + sumOf(Object.values(reading.leftOut));
     if (unjudged >= UNJUDGED_SHARE_HIGH * (examined - reading.unvalidated) && unjudged > 0) {
       const text = `The filter couldn't judge ${countText(unjudged)} of ${counted(examined, 'record')}.`;
@@ -107,7 +115,7 @@ function statusOfRecords(reading: SearchReader, whyFull: string | undefined, ove
       nothing: 'no match',
     };
   }
-  if (phase === 'reading' && progress?.keys_read !== undefined)
+  if (phase === 'reading' && progress?.keys_read !== undefined && matches === reading.reported)
     return { text: `Finding the latest record of each key… ${countText(progress.keys_read)} read.`, tone: 'plain' };
   const [ending, tone] =
     whyFull === undefined || phase === 'ended' || phase === 'reading' ? ENDINGS[phase] : [whyFull, 'warn' as const];
@@ -117,7 +125,7 @@ function statusOfRecords(reading: SearchReader, whyFull: string | undefined, ove
     ? ''
     : `, ${options.order === 'newest' ? 'back' : 'up'} to ${timeText(reached).slice(0, -4)} ${zoneText(reached)}`;
   const parts = [
-    progress && `${found} so far in ${readText(reading, overlap)}${time}${sinceText(reading)}.`,
+    progress && `${found} so far in ${boundText(reading)}${readText(reading, overlap)}${time}.`,
     ending,
     error && reasonOf(error),
   ];
@@ -130,8 +138,9 @@ function rangeName({ since, until, partitions, offsets, topics }: SearchReader['
   return (partitions ?? offsets) ? 'part of the topic' : 'topic';
 }
 
-function sinceText({ matches, reported }: SearchReader): string {
-  return matches > reported ? `, and ${countText(matches - reported)} more after those` : '';
+/** Matches that came after the last progress show that more records were read than it says. */
+function boundText({ matches, reported }: SearchReader): string {
+  return matches > reported ? 'at least ' : '';
 }
 
 /** True for a mistake in the filter's text, which another try won't mend. */
@@ -158,10 +167,7 @@ function reasonOf(error: Error): string {
 }
 
 /** It goes by offsets if it can, because `examined` also counts what was read ahead of the matches. */
-function readText(
-  { partitions, progress, examined, reported: matches, broken }: SearchReader,
-  overlap: number,
-): string {
+function readText({ partitions, progress, examined, matches, broken }: SearchReader, overlap: number): string {
   const all = sumOf(partitions.map(({ range }) => (range?.end ?? Number.NaN) - (range?.start ?? 0)));
   const share = progress?.share_read;
   if (Number.isNaN(all) || share === undefined) return counted(Math.max(examined, matches + broken), 'record');
@@ -177,6 +183,13 @@ export function troublesOf(readings: readonly SearchReader[]): SearchTrouble[] {
   return all.filter(({ topic, partition, detail }) => partition !== undefined || !told.has(`${topic} ${detail}`));
 }
 
+/** Among several topics, one of plain text often has all the broken records. */
+function whereBroken(readings: readonly SearchReader[]): string {
+  const topics = [...new Set(readings.flatMap(({ brokenTopics }) => [...brokenTopics]))];
+  if (topics.length === 0) return '';
+  return ` in ${topics.length === 1 ? `the topic ${topics[0]}` : counted(topics.length, 'topic')}`;
+}
+
 /** Counts all that is missing from the matches although the filter didn't say no. */
 export function gapsOf(readings: readonly SearchReader[]): string[] {
   const sum = (count: (reading: SearchReader) => number): number => sumOf(readings.map(count));
@@ -186,7 +199,7 @@ export function gapsOf(readings: readonly SearchReader[]): string[] {
   const partitions = troubles.filter(({ partition }) => partition !== undefined);
   const hasOtherTrouble = troubles.some(({ topic, partition }) => (topic ?? partition) === undefined);
   const counts: (readonly [number, string, string])[] = [
-    [sum(({ broken }) => broken), 'broken record', ''],
+    [sum(({ broken }) => broken), 'broken record', whereBroken(readings)],
     ...[...reasons].map((why) => [sum(({ leftOut }) => leftOut[why] ?? 0), 'record', ` left out (${why})`] as const),
     [sum(({ deleted }) => deleted), 'offset', ' deleted unread'],
     [sum(({ tornBytes }) => tornBytes), 'byte', ' of unfinished writes'],

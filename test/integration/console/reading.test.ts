@@ -86,6 +86,17 @@ it.each(['logs', 'plain'])(
   },
 );
 
+it("puts a field's name level with its value in the tree", async () => {
+  const panel = panelOf(await stage.search('logs', { record: '0:0' }));
+  const topOf = (text: string): Promise<number> =>
+    panel.getByText(text, { exact: true }).evaluate((element) => {
+      const range = document.createRange();
+      range.selectNodeContents(element);
+      return range.getBoundingClientRect().top;
+    });
+  expect(await topOf('service')).toBeCloseTo(await topOf('"pay"'), 0);
+});
+
 it('tells records at the same offset of several topics apart', async () => {
   const page = await stage.open('search', { store: 'shop', stream: 'shop', q: 'timeout' });
   await page.getByRole('gridcell', { name: 'orders', exact: true }).click();
