@@ -185,7 +185,7 @@ export class Partitions {
   }
 }
 
-const RECREATED: Problem = {
+export const RECREATED: Problem = {
   code: 'source_changed',
   detail: 'The topic was deleted and recreated during the search. Start a new one.',
 };

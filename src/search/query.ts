@@ -68,6 +68,8 @@ interface SearchOptions {
   wantsHistogram: boolean;
   /** Judges only each key's last record in its partition, within the range. The budgets don't cover finding those. */
   latest: boolean;
+  /** What `latest` may read for the keys, in all partitions. A search that needs more fails. Default: no bound. */
+  keyBudgets: { readonly examined: number; readonly bytes: number };
   /** No record is judged. Instead this gets the keys of each window once, and the log's identity at its end. */
   takeKeys: (slices: readonly SliceKeys[], identity: string | undefined) => void;
 }

@@ -84,12 +84,13 @@ export class TopicFinder {
   /** Returns those of the `listed` topics that only a pattern chooses. */
   async fitting(listed: readonly string[]): Promise<SearchedTopic[]> {
     const patterns = [...this.#patterns.values()];
-    const topics: SearchedTopic[] = [];
+    const names: string[] = [];
     for (const name of listed) {
       if (!patterns.some((parts) => this.#fits(parts, name)) || this.isNamed(name)) continue;
-      if ((await this.#choice.isView?.(name)) !== true) topics.push(await this.#open(name));
+      if ((await this.#choice.isView?.(name)) !== true) names.push(name);
     }
-    return topics;
+    const views = new Set(await this.#log.remote?.servedViews?.(names, this.#call.signal));
+    return Promise.all(names.filter((name) => !views.has(name)).map((name) => this.#open(name)));
   }
 
   /** Throws `not_found` for a pattern that fits none of the topics. */

@@ -15,7 +15,7 @@ import { cursorsOf, type SavedTopic } from './continuation.js';
 import { type Cursor, heldBackOf } from './cursor.js';
 import { HELD_BACK_POLL_MS, MARKS_AT_ONCE, NEW_TOPICS_POLL_MS, PARTITIONS_MAX } from './limits.js';
 import { TIME_LOOKUPS_MAX, TOPICS_MAX } from './limits.js';
-import { isOpen, lacksMark, Partitions } from './partitions.js';
+import { isOpen, lacksMark, Partitions, RECREATED } from './partitions.js';
 import type { SearchProblem, SearchQuery, SearchStatus, TopicReport } from './query.js';
 import { type FindRanges, rangesOf, sharedRanges } from './ranges.js';
 import { compareTopics, SearchedTopic } from './searched-topic.js';
@@ -152,18 +152,30 @@ export class TopicSet {
   async #findNew(finder: TopicFinder): Promise<Partitions[]> {
     if (!finder.hasPatterns) return [];
     const isBeforeUntil = WALL_CLOCK.unixMs() * 1000 < (this.#query.untilUs ?? Infinity);
-    const listed = await finder.list().catch(asRefusal);
-    if (listed instanceof Refusal) {
+    const topics = await this.#listNew(finder).catch(asRefusal);
+    if (topics instanceof Refusal) {
       // While some partition can still be read, the next look may succeed.
-      if (listed.code === 'capacity_exhausted' || !this.cursors.some(isOpen)) throw listed;
+      if (topics.code === 'capacity_exhausted' || !this.cursors.some(isOpen)) throw topics;
       return [];
     }
-    for (const name of this.#leftOut) if (!listed.includes(name)) this.#leftOut.delete(name);
-    const known = new Set([...this.#leftOut, ...this.all.map(({ topic }) => topic.name)]);
-    const topics = await finder.fitting(listed.filter((name) => !known.has(name)));
     for (const topic of topics) topic.isNew = true;
     this.#awaitsTopics = isBeforeUntil;
     return topics.map((topic) => this.#partitionsOf(topic, []));
+  }
+
+  async #listNew(finder: TopicFinder): Promise<SearchedTopic[]> {
+    const listed = new Set(await finder.list());
+    for (const name of this.#leftOut) if (!listed.has(name)) this.#leftOut.delete(name);
+    for (const one of this.all) if (listed.has(one.topic.name)) this.#tellIfBack(one);
+    const known = new Set([...this.#leftOut, ...this.all.map(({ topic }) => topic.name)]);
+    return finder.fitting([...listed].filter((name) => !known.has(name)));
+  }
+
+  /** The successor of a deleted topic isn't read, because a name and an offset would then stand for two records. */
+  #tellIfBack({ topic, cursors }: Partitions): void {
+    if (cursors.length === 0 || !cursors.every(({ problem }) => problem?.code === 'not_found')) return;
+    for (const cursor of cursors) cursor.problem = RECREATED;
+    this.untold.push({ kind: 'problem', ...topic.label, problem: RECREATED });
   }
 
   /** Measures topics, and adds those that it doesn't have yet. */

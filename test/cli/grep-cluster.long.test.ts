@@ -99,6 +99,12 @@ it("goes on past a topic that it can't read, and exits with 2", async () => {
   expect(error).toMatch(/^winnow grep: orders: .*couldn't be read/);
 });
 
+it("gives no count of 0 for a topic that it can't read", async () => {
+  broker.unreadable.add('ann orders');
+  const ended = await winnow(['grep', '-cF', 'X-1', `kafka://ann:x@${broker.address}?sasl=plain`]);
+  expect(ended).toMatchObject({ code: 2, out: 'payments:1\ntext:0\n' });
+});
+
 it('names a new topic while it follows', async () => {
   const child = spawn(process.execPath, [MAIN, 'grep', '-l', 'true', `${address}/pay*`, '--follow']);
   const closed = once(child, 'close');

@@ -174,6 +174,22 @@ it('fails before any match if the keys outgrow their memory', async () => {
   });
 });
 
+it.each([
+  [6, Infinity, undefined],
+  [5, Infinity, 'too_large'],
+  [3, Infinity, 'too_large'],
+  [Infinity, 10, 'too_large'],
+])('reads the keys of all partitions within %d records and %d bytes, or fails', async (examined, bytes, code) => {
+  const log = stage.topic(['abc', 'abc'].map((keys) => write(new ModelPartition(), keys)));
+  const { records, end } = await stage.search({
+    log,
+    filter: cel('true'),
+    latest: true,
+    keyBudgets: { examined, bytes },
+  });
+  expect([end.problem?.code, records.length]).toEqual([code, code === undefined ? 6 : 0]);
+});
+
 it('tells keys apart that are so many that some hashes are equal', () => {
   const random = new Seeded(1);
   const count = 300_000;

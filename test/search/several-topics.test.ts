@@ -141,6 +141,18 @@ it('follows a new topic from its start, also after the last one was deleted, and
   expect(first.problems).toMatchObject([{ topic: 'a1', problem: { code: 'not_found' } }]);
 });
 
+it('tells a live search that a deleted topic is back', async () => {
+  const query = { ...queryOf(stage.cluster({ a: topicAt(1), b: topicAt(1) }), ['*']), sinceUs: 5000, follow: true };
+  const { problems } = await stage.search(query, ({ kind }) => {
+    if (kind === 'begin') stage.named.delete('a');
+    if (kind !== 'problem') return false;
+    if (stage.named.has('a')) return true;
+    stage.add('a', topicAt(9));
+    return false;
+  });
+  expect(problems).toMatchObject(['not_found', 'source_changed'].map((code) => ({ topic: 'a', problem: { code } })));
+});
+
 it.each([{}, { order: 'newest', limit: 1000 }] as const)('lets 200 topics share their requests: %o', async (more) => {
   const log = stage.cluster({});
   for (let at = 0; at < 200; at++) stage.add(`t${at}`, topicAt(at + 1, at + 1));

@@ -476,6 +476,30 @@ describe('with a schema registry', () => {
   });
 });
 
+describe("a command at the listener's address", () => {
+  const count = (topics: string, ...flags: string[]) =>
+    winnow(['grep', '-c', 'true', `kafka://ann:secret@${stage.service.kafkaAddress!}/${topics}?sasl=plain`, ...flags]);
+
+  it.each([true, false])('reads a view only if it is named (may read settings: %s)', async (mayReadSettings) => {
+    const { name, base } = await published('ab');
+    if (!mayReadSettings) stage.broker.denied.add('DescribeConfigs');
+    onTestFinished(() => void stage.broker.denied.delete('DescribeConfigs'));
+    expect(await count(`${name}*`)).toMatchObject({ code: 2, error: expect.stringContaining('leaves out views') });
+    expect(await count(`*${base.name},${name}`)).toMatchObject({ code: 0, out: `${base.name}:2\n${name}:1\n` });
+  });
+
+  it("warns, as a search does, that a view's latest records may be old states", async () => {
+    const view = await published('b');
+    view.base.log().append(['{"kind":"a"}', '{"kind":"b"}'], { each: { key: 'k' } });
+    expect(await count(view.name, '--latest')).toMatchObject({
+      out: '1\n',
+      error: expect.stringContaining('is a view'),
+    });
+    expect((await count(view.base.name, '--latest')).error).not.toContain('is a view');
+    expect((await view.search({ latest: true })).text).toContain('latest_of_view');
+  });
+});
+
 describe('choosing and counting in a private view', () => {
   it('see no hidden field, no rejected record and not the name of the base', async () => {
     const view = await published('abab', HIDING);

@@ -11,6 +11,8 @@ import { LEFT_OUT_SHARE_HIGH } from '../../core/limits/status-limits.js';
 import { brokenOf, faultAdvice } from '../../core/record/fault-advice.js';
 import { problemDocument } from '../../wire/problem.js';
 import type { SearchFrame, SearchRequest } from '../../wire/browse/search.js';
+import type { Warning } from '../../wire/warnings.js';
+import { viewCaveat } from '../../search/latest/view-caveat.js';
 import type { PartitionReport, SearchEnd, SearchStatus, SearchTotals, TopicReport } from '../../search/query.js';
 
 /** The most topics or partitions that a message names. The frame lists them all. */
@@ -27,15 +29,25 @@ export function progressPauseMs(characters: number): number {
   return Math.min(Math.max(PROGRESS_MS_DEFAULT, characters / PROGRESS_CHARACTERS_PER_MS), PROGRESS_PAUSE_MS_MAX);
 }
 
+/** Warns of what a request may not mean, apart from its filter. `views` are those that it names. */
+export function requestWarnings(
+  request: SearchRequest,
+  views: ReadonlySet<string>,
+): Pick<SearchFrame<'begin'>, 'warnings'> {
+  const warnings = timeWarnings(request);
+  if (request.latest === true)
+    for (const view of views) warnings.push({ pointer: '', reason: 'latest_of_view', hint: viewCaveat(view) });
+  return warnings.length === 0 ? {} : { warnings };
+}
+
 /** A time of today in seconds or milliseconds, read as microseconds, lies in the first months of 1970. */
-export function timeWarnings(request: SearchRequest): Pick<SearchFrame<'begin'>, 'warnings'> {
-  const warnings = (['since', 'until'] as const).flatMap((name) => {
+function timeWarnings(request: SearchRequest): Warning[] {
+  return (['since', 'until'] as const).flatMap((name) => {
     const us = request[name]?.timestamp ?? 0;
     if (us < 1e9 || us >= 1e13) return [];
     const hint = `\`${name}\` is in microseconds, so it means ${new Date(us / 1000).toISOString()}. Multiply milliseconds by 1,000.`;
     return { pointer: '', reason: 'time_in_1970', hint };
   });
-  return warnings.length === 0 ? {} : { warnings };
 }
 
 /**

@@ -28,7 +28,7 @@ import { type RouteCall, route } from '../route.js';
 import { SATELLITES } from './openapi-examples.js';
 import { queryOf } from './search-query.js';
 import { codecProblem, heldBackMember, inRequest, lastFrame, partitionsOf, progressFrame } from './search-reply.js';
-import { progressPauseMs, timeWarnings, topicEntry, unreadProblems } from './search-reply.js';
+import { progressPauseMs, requestWarnings, topicEntry, unreadProblems } from './search-reply.js';
 import { type Counting, countingOf, selectionOf, textWithCounts } from '../../search/values.js';
 import { withWarnings } from './warnings.js';
 
@@ -146,9 +146,11 @@ class SearchReply {
 
   private async query(): Promise<SearchQuery> {
     const { budgets, counting } = this;
+    const caps = budgetCaps(this.call.config);
     return {
       ...(await queryOf(this.call, this.request, this.views)),
       budgets: { examined: budgets.max_examined, bytes: budgets.max_examined_bytes, deadlineMs: budgets.deadline_ms },
+      keyBudgets: { examined: caps.max_examined, bytes: caps.max_examined_bytes },
       countBy: counting && { rows: counting.rows, isUnordered: true, take: (run) => counting.counts.add(run) },
     };
   }
@@ -197,7 +199,7 @@ class SearchReply {
       ...(topics && { topics: topics.map((report) => topicEntry(report, requestId)) }),
       partitions: partitionsOf(ranges, requestId),
       ...heldBackMember({ heldBack }),
-      ...timeWarnings(request),
+      ...requestWarnings(request, this.views),
     } as const;
     // As in a scan, a group's readers learn nothing about its filter, and going on costs nothing.
     if ((request.group ?? request.revision ?? request.continuation) !== undefined) return frame;

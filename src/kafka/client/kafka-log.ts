@@ -14,7 +14,7 @@ import { PartitionLog } from './partition-log.js';
 import { isNoTopic, topicList } from './questions.js';
 import { KafkaOffsetLookup } from './offset-lookup.js';
 import { storageOf } from './topic-storage.js';
-import { areViewTopics, type ViewTopicAnswer, writtenTopics } from './view-topics.js';
+import { areViewTopics, markedViews, type ViewTopicAnswer, writtenTopics } from './view-topics.js';
 
 export class KafkaLog extends Cluster implements RemoteLog {
   readonly format = 'kafka';
@@ -63,6 +63,15 @@ export class KafkaLog extends Cluster implements RemoteLog {
     });
     const answer = await unlessAborted(signal, asked);
     return answer === 'no_answer' ? undefined : answer === 'yes';
+  }
+
+  async servedViews(topics: readonly string[], signal: AbortSignal): Promise<string[]> {
+    const views: string[][] = [];
+    for (let at = 0; at < topics.length; at += JOINT_TOPICS_MAX) {
+      const question = markedViews(topics.slice(at, at + JOINT_TOPICS_MAX));
+      views.push(await this.settled(signal, () => this.ask(undefined, question), LOOKUP_RETRY_MS_MAX));
+    }
+    return views.flat();
   }
 
   storage(topics: readonly TopicName[], until: AbortSignal): Promise<Storage[]> {

@@ -18,9 +18,12 @@ export const WRITE_LIMIT = 'max.message.bytes';
 /** The limit that Winnow gives an empty topic. Redpanda refuses 0. */
 export const WRITE_LOCK = '1';
 
+/** A setting that no broker has. The listener gives it to a view, for a client that asks for nothing else. */
+export const VIEW_MARK = 'winnow.view';
+
 /** Kafka's numbers for a type of resource, and for the source of a setting. */
 export const TOPIC_RESOURCE = 2;
-const SET_ON_TOPIC = 1;
+export const SET_ON_TOPIC = 1;
 
 // Every broker that can have views speaks this version.
 const DESCRIBE = speak(DESCRIBE_CONFIGS, 4, 4);
@@ -58,6 +61,15 @@ export async function areViewTopics(
     if (!(thrown instanceof BrokerFault)) throw thrown;
   }
   return answers;
+}
+
+/** Asks which of these names a listener serves as views. A broker itself names none. */
+export function markedViews(names: readonly string[]): BrokerQuestion<string[]> {
+  const resources = names.map((name) => ({ type: TOPIC_RESOURCE, name, keys: [VIEW_MARK] }));
+  const question = DESCRIBE.question({ resources }, ({ results }) =>
+    results.filter(({ settings }) => settings.some(({ name }) => name === VIEW_MARK)).map(({ name }) => name),
+  );
+  return { ...question, otherwise: () => [] };
 }
 
 /** True if not even a batch's header fits the limit. */

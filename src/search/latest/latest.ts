@@ -31,6 +31,14 @@ const KEPT_BYTES_MAX = 32 * 1024 * 1024;
 /** By their digests. */
 export const KEPT_OFFSETS: RecentlyUsed<LatestOffsets> = new RecentlyUsed(PARTITIONS_MAX, KEPT_BYTES_MAX);
 
+const OVER_BUDGET: Problem = {
+  code: 'too_large',
+  detail:
+    "`latest` reads all keys in one request, and this range is beyond the service's limits.max_examined or " +
+    'limits.max_examined_bytes. Search fewer partitions or from a later time, or use winnow grep --latest.',
+  field: '/latest',
+};
+
 type RunSearch = (query: SearchQuery) => AsyncGenerator<SearchEvent, void, void>;
 
 /** Now and then it yields how many records' keys were read so far. */
@@ -49,6 +57,8 @@ export class LatestRecords {
   readonly #query: SearchQuery;
   readonly #search: RunSearch;
   readonly #account = new KeyAccount(PROCESS_KEY_MEMORY);
+  /** What is left of `keyBudgets`. */
+  readonly #left: { examined: number; bytes: number };
 
   /** Refuses a query that can't have `latest`. */
   constructor(query: SearchQuery, search: RunSearch) {
@@ -58,6 +68,7 @@ export class LatestRecords {
     if (query.filter.group !== undefined) refuse('invalid_request', "`latest` can't be combined with `group`.", place);
     this.#query = query;
     this.#search = search;
+    this.#left = { examined: Infinity, bytes: Infinity, ...query.keyBudgets };
   }
 
   /** Gives the cursor its `latest`, or a problem. Records without a key are counted only the first time. */
@@ -142,7 +153,7 @@ export class LatestRecords {
   async *#run(query: SearchQuery): Steps<SearchEnd | Problem> {
     let end!: SearchEnd;
     try {
-      for await (const event of this.#search(query)) {
+      for await (const event of this.#search({ ...query, budgets: { ...this.#left } })) {
         if (event.kind === 'problem') return problemOf(event);
         if (event.kind === 'end') end = event;
         else yield this.#keysRead;
@@ -152,6 +163,9 @@ export class LatestRecords {
       throw thrown;
     }
     if (end.problem !== undefined) throw new Refusal(end.problem);
+    this.#left.examined -= end.totals.examined;
+    this.#left.bytes -= end.totals.examinedBytes;
+    if (end.stop === 'budget' || this.#left.examined < 0 || this.#left.bytes < 0) throw new Refusal(OVER_BUDGET);
     return end.isComplete ? end : refuseClientGone();
   }
 }

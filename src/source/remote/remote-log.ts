@@ -41,6 +41,8 @@ export interface RemoteLog {
    * doesn't say just now. If a catalog knows that it is (`isListed`), it only has to be without records.
    */
   isViewTopic?(topic: string, isListed: boolean, signal: AbortSignal): Promise<boolean | undefined>;
+  /** Returns those of the topics that are views, if this is the address of Winnow's Kafka listener. */
+  servedViews?(topics: readonly string[], signal: AbortSignal): Promise<string[]>;
   /** Answers in the order of `topics`, with what the broker has told when `until` aborts. It never refuses. */
   storage?(topics: readonly TopicName[], until: AbortSignal): Promise<Storage[]>;
   close(): Promise<void>;

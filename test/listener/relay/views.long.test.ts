@@ -473,6 +473,13 @@ describe('DescribeConfigs', () => {
     expect(await settings(['eu', 'us'])).toEqual(['eu: of eu', 'us: 1,of us']);
   });
 
+  it('marks a view only for a client that may see its name', async () => {
+    topics.get('us')!.error = FORBIDDEN;
+    const resources = ['eu', 'us', 'orders'].map((name) => ({ type: TOPIC, name, keys: ['winnow.view'] }));
+    const { results } = await ask(DESCRIBE_CONFIGS, 4, { resources });
+    expect(results.map((one) => one.settings.some(({ name }) => name === 'winnow.view'))).toEqual([true, false, false]);
+  });
+
   it('answers for more settings than one list may have', async () => {
     const names = ['eu', ...Array.from({ length: REQUEST_ITEMS_MAX / 2 }, (_, at) => `topic-${at}`)];
     const resources = names.map((name) => ({ type: TOPIC, name, keys: null }));

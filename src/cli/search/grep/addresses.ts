@@ -1,6 +1,7 @@
-/** What `winnow grep` asks a broker about the topics of an address: which they are, and whether they are compacted. */
+/** What `winnow grep` asks a broker about the topics of an address: which they are, and whether they are views or compacted. */
 import { schemeOf } from '../../../config/remote-url.js';
-import { refuse } from '../../../core/error-codes.js';
+import { asRefusal, Refusal, refuse } from '../../../core/error-codes.js';
+import { viewCaveat } from '../../../search/latest/view-caveat.js';
 import type { SearchEnd } from '../../../search/query.js';
 import { logOf, NO_TOPIC } from '../../input/list.js';
 import { troubleText } from '../../input/trouble.js';
@@ -55,6 +56,18 @@ export function originOfTopic(address: string, topic: string, isOnlyInput: boole
   return { name: isOnlyInput ? topic : file, file, topic, hasPartitions: true };
 }
 
+function topicsWithMatches(log: GrepLog, end: SearchEnd): string[] {
+  const searched = end.topics ?? [{ topic: log.source.topic, totals: end.totals }];
+  return searched.filter(({ totals }) => totals.matched > 0).map(({ topic }) => topic);
+}
+
+/** Says of each view that the matches of `--latest` may be old states. */
+export async function viewCaveats({ runner }: LocalEngine, log: GrepLog, end: SearchEnd): Promise<string[]> {
+  const { remote } = runner.logs.of(log);
+  const views = await remote?.servedViews?.(topicsWithMatches(log, end), runner.stopped).catch(asRefusal);
+  return views === undefined || views instanceof Refusal ? [] : views.map(viewCaveat);
+}
+
 /** Tells someone at a terminal that a count is one of versions, and not of keys. */
 export async function compactionHint(
   { runner }: LocalEngine,
@@ -64,8 +77,7 @@ export async function compactionHint(
 ): Promise<string | undefined> {
   const counts = options.count === true || options.countBy !== undefined;
   if (!counts || options.latest === true || !process.stderr.isTTY) return undefined;
-  const searched = end.topics ?? [{ topic: log.source.topic, totals: end.totals }];
-  const counted = searched.filter(({ totals }) => totals.matched > 0).map(({ topic }) => ({ ...log.source, topic }));
+  const counted = topicsWithMatches(log, end).map((topic) => ({ ...log.source, topic }));
   if (counted.length === 0) return undefined;
   const storage = await runner.logs.of(log).remote?.storage?.(counted, AbortSignal.timeout(HINT_MS_MAX));
   const [first, ...more] = counted.filter((_, at) => storage?.[at]?.isCompacted === true);

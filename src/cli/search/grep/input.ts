@@ -16,7 +16,7 @@ import { type LineChunk, type LineChunks, lineChunks } from '../../input/lines.j
 import { type Input, logOf, type InputPlace, type TopicInput } from '../../input/list.js';
 import { type InputReader, type PlainFile, readInput } from '../../input/open.js';
 import { troubleText } from '../../input/trouble.js';
-import { compactionHint, originOfTopic } from './addresses.js';
+import { compactionHint, originOfTopic, viewCaveats } from './addresses.js';
 import { forEveryRecord, timeAdvice } from './question.js';
 import { InputReport } from './report.js';
 import { type GrepResult, type GrepMatch, foundOf, type GrepLog, refuseEarly } from './search.js';
@@ -167,8 +167,8 @@ export class InputGrep implements InputReader {
 
   private async printTotals(): Promise<void> {
     const { options, printer } = this.run;
-    for (const { origin, selected } of this.reports) {
-      if (options.count === true && this.isOpen) printer.count(origin, selected);
+    for (const { origin, selected, isUnread } of this.reports) {
+      if (options.count === true && this.isOpen && !isUnread) printer.count(origin, selected);
       if (options.filesWithMatches === true && selected > 0 && !this.namesAtOnce) printer.name(origin.name);
     }
     await printer.flush();
@@ -365,8 +365,9 @@ export class InputGrep implements InputReader {
     if (countsOnly) this.selected = end.totals.matched;
     this.run.outcome.hasMetLimit ||= end.stop === 'limit';
     const unsure = end.partitions.filter(({ unread }) => unread !== undefined);
-    for (const { topic, totals } of end.topics ?? [{ ...end, topic: undefined }]) {
+    for (const { topic, totals, problem } of end.topics ?? [{ ...end, topic: undefined }]) {
       const report = this.reportOf(topic);
+      report.isUnread = topic !== undefined && problem !== undefined && totals.examined === 0;
       if (countsOnly) report.selected = totals.matched;
       report.leaveOut(totals.leftOut);
       if (totals.torn_bytes !== undefined) await report.say(tornText(totals.torn_bytes));
@@ -384,6 +385,8 @@ export class InputGrep implements InputReader {
     const { examined } = end.totals;
     const hint = await compactionHint(search.engine, log, end, options);
     if (hint !== undefined) lastNotes.add(hint);
+    if (options.latest === true && options.quiet !== true)
+      for (const caveat of await viewCaveats(search.engine, log, end)) lastNotes.add(caveat);
     // The sample also shows a misspelt path in the lists, which matters most if something was printed.
     const checksPaths = this.hidesFields && options.quiet !== true;
     if ((status.selected > 0 && !checksPaths) || outcome.isCutShort) return;

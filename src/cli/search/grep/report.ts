@@ -23,6 +23,8 @@ type Gap = Exclude<SearchProblem, { reason: string }>;
 export class InputReport {
   readonly origin: Origin;
   selected = 0;
+  /** True for one of several topics that failed before its first record. A count of 0 would mislead. */
+  isUnread = false;
   /** They wait for `reportGaps`, so that one message names them all. */
   readonly gaps: Gap[] = [];
   private readonly run: GrepRun;
