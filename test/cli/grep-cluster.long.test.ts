@@ -88,6 +88,10 @@ it("sums up a topic's broken records in one line", async () => {
   });
 });
 
+it('advises another codec only for the topic that needs it', async () => {
+  expect((await grep('-c has(id) @')).error).toMatch(/use the codec text.*in a search of only this topic/);
+});
+
 it('gives a hint from any topic if none has a match', async () => {
   expect(await grep('reff=="X-1" @/*s')).toMatchObject({ code: 1, error: expect.stringContaining('`ref`') });
 });

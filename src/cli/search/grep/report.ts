@@ -17,6 +17,9 @@ const BAD_LISTED_MAX = 20;
 
 const ONLY_SAMPLED = 'Not all records were validated. To see what is wrong with each, give --validate all.';
 
+/** A codec applies to all topics of a search, so the one that fits this topic would lose the matches of the others. */
+const ON_ITS_OWN = '(in a search of only this topic)';
+
 /** What a search couldn't read, apart from single records. */
 type Gap = Exclude<SearchProblem, { reason: string }>;
 
@@ -112,7 +115,7 @@ export class InputReport {
     this.listed += 1;
     const text = badRecordText(this.placeOf(found), fault);
     if (!isOneOfSeveral || follow || strict) return this.trouble(text);
-    this.firstBad = text;
+    this.firstBad = /\bcodec\b/.test(fault.detail ?? '') ? `${text} ${ON_ITS_OWN}` : text;
     this.run.outcome.hasTrouble = true;
   }
 
