@@ -12,7 +12,8 @@ async function written(payloads: readonly string[], describe: (records: readonly
       const done = records.slice(0, describe(records));
       return { ok: { count: done.length, text: done.map(({ offset }) => offset).join() } };
     },
-    met: undefined,
+    topic: 'orders',
+    metIn: () => undefined,
     clock: { nowMs: () => 0 },
     timeMaxMs: 10,
     gone: signal,
