@@ -22,7 +22,12 @@ export interface Download {
 /** `dependencies` lists all that the library needs, each as NAME==VERSION, or names a file of them. */
 export function pipDownload(library: string, version: string, dependencies: readonly string[] = []): Download {
   const folder = pythonFolder(library.replace(/\[.*/, '-extras'), version);
-  const pip = ['python3', '-m', 'pip', 'install', '--quiet', '--upgrade', '--no-deps', '--only-binary=:all:'];
-  const commands = [[...pip, '--target', folder, `${library}==${version}`, ...dependencies]];
+  const commands = [pipInstall(folder, [`${library}==${version}`, ...dependencies])];
   return { what: `${library} ${version}`, tool: 'pip', folder, commands };
+}
+
+/** Returns the command that installs exactly these wheels into `folder`. */
+export function pipInstall(folder: string, requirements: readonly string[]): string[] {
+  const pip = ['python3', '-m', 'pip', 'install', '--quiet', '--upgrade', '--no-deps', '--only-binary=:all:'];
+  return [...pip, '--target', folder, ...requirements];
 }

@@ -8,6 +8,7 @@ import { cacheFolder, findOnPath, HELM_VERSION } from '../support/installed.js';
 import { KAFKA_TOOLS } from '../support/kafka/kafka-broker-tools.js';
 import { fetchKafkaCommand, KAFKA_VERSION, kafkaFolder, testedKafkaVersions } from '../support/kafka/kafka-broker.js';
 import { type Download, pipDownload } from './download.js';
+import { PYTHON_TOOLS } from './python-tools.js';
 
 export function downloads(): Download[] {
   const manifests = ['package.json', 'package-lock.json'].map((name) => `test/support/consumers/platformatic/${name}`);
@@ -20,6 +21,7 @@ export function downloads(): Download[] {
     })),
     ...new Set([...CLIENTS, ...MIRRORS].flatMap(({ download }) => download ?? [])),
     INSTALLS.deserializing.download,
+    PYTHON_TOOLS,
     ...Object.values(IGGY_CLIENTS)
       .flat()
       .map((version) => pipDownload(IGGY_LIBRARY, version)),
