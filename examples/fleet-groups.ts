@@ -1,5 +1,5 @@
 /** Reads four filtered groups of one Iggy topic. Each has its own offsets, and gets only its matches. */
-import { PolicyChangedError, Winnow } from 'winnow/client';
+import { Winnow } from 'winnow/client';
 
 const GROUPS = ['safe-mode-entered', 'safe-mode-updates', 'thruster-alarms', 'heavy-cargo'];
 
@@ -9,17 +9,10 @@ export async function followFleet(
   signal: AbortSignal,
 ): Promise<void> {
   const changes = new Winnow({ address }).stream('fleet').topic('changes', { broker: 'iggy' });
-  const running = GROUPS.map(async (name) => {
-    const consumer = changes.consumerGroup(name).consumer();
-    for (;;) {
-      try {
-        return await consumer.run((record) => handle(name, record.offset, record.json()), signal);
-      } catch (error) {
-        // The group was reset, or has a new filter.
-        if (!(error instanceof PolicyChangedError)) throw error;
-        consumer.rejoin();
-      }
-    }
+  const running = GROUPS.map((name) => {
+    // It goes on by itself if the group is reset, or gets a new filter.
+    const consumer = changes.consumerGroup(name).consumer({ autoRejoin: true });
+    return consumer.run((record) => handle(name, record.offset, record.json()), signal);
   });
   await Promise.all(running);
 }

@@ -41,6 +41,7 @@ export { Me, type GroupRights, type ViewRights } from './me.js';
 export { ReaderBuilder, type Start } from './reader-builder.js';
 export { GroupReader, type Waiting } from './reader.js';
 export { Commit, Consumer, type CommitPolicy, type ConsumerOptions } from './consumer.js';
+export type { PolicyChange, PolicyChangeHandler } from './auto-rejoin.js';
 export type { PartitionErrorHandler } from './stuck-partitions.js';
 export { WinnowRecord, type RecordHeader } from './record.js';
 export type { LocalGuard, PageJudge } from './local-guard.js';

@@ -7,6 +7,7 @@
  * Invariant: no record is stored as done before the application has handled it.
  */
 import { LEASE_MS_DEFAULT, LEASE_MS_MAX, LEASE_MS_MIN } from '../core/limits/catalog-limits.js';
+import type { PolicyChangeHandler } from './auto-rejoin.js';
 import { isRetryable } from './connection.js';
 import { ClosedError, WinnowError } from './errors.js';
 import type { LocalGuard } from './local-guard.js';
@@ -54,6 +55,11 @@ export interface ConsumerOptions {
   readonly largeRecords?: boolean;
   /** Called when a partition can't go on. The consumer reads the others and keeps trying it, unless this throws. */
   readonly onPartitionError?: PartitionErrorHandler;
+  /**
+   * Goes on after the stored offsets when the group's filter is changed or released, or the group is reset. A function
+   * hears of each change, and `true` prints a warning. By default the consumer throws `PolicyChangedError`.
+   */
+  readonly autoRejoin?: boolean | PolicyChangeHandler;
   /** A {@link Commit} policy, or the name of one without arguments, such as `'each'`. Default `polling`. */
   readonly commit?: CommitPolicy | 'polling' | 'each' | 'all' | 'disabled';
   /** Default `next`. Any other start needs `partitions`. */
@@ -104,8 +110,6 @@ export class Consumer implements AsyncIterable<WinnowRecord> {
   private readonly ended = new AbortController();
   /** Records that interrupted loops didn't handle. */
   private left: (readonly WinnowRecord[])[] = [];
-  /** The highest offset given to `commit`, by partition. */
-  private committed = new Map<number, number>();
   private unstored = 0;
   private isClosed = false;
   /** The pending commit of the `interval` policy. If it fails, the next read throws the error. */
@@ -119,6 +123,7 @@ export class Consumer implements AsyncIterable<WinnowRecord> {
       batchLength = BATCH_LENGTH_DEFAULT,
       maxExamined = options.batchLength,
       onPartitionError = partitions === undefined ? warningFor(reading.group) : undefined,
+      autoRejoin = false,
       commit = Commit.polling,
       start = { kind: 'next' },
     } = options;
@@ -127,6 +132,7 @@ export class Consumer implements AsyncIterable<WinnowRecord> {
     if (maxExamined !== undefined) reading.maxExamined(maxExamined);
     if (options.maxReplyBytes !== undefined) reading.maxReplyBytes(options.maxReplyBytes);
     if (options.largeRecords === true) reading.largeRecords();
+    if (autoRejoin !== false) reading.autoRejoin(autoRejoin === true ? undefined : autoRejoin);
     this.leaseMs = integer('leaseMs', options.leaseMs ?? LEASE_MS_DEFAULT, LEASE_MS_MIN, LEASE_MS_MAX);
     if (partitions === undefined) {
       ({ reader: this.reader, join: this.join } = reading.buildShared(this.leaseMs));
@@ -182,14 +188,12 @@ export class Consumer implements AsyncIterable<WinnowRecord> {
   /** Stores this record and everything before it in its partition as done. */
   async commit(record: WinnowRecord): Promise<void> {
     await this.reader.ackThrough(record);
-    this.committed.set(record.partitionId, Math.max(record.offset, this.committed.get(record.partitionId) ?? 0));
   }
 
   /** Joins the group again after its policy changed: everything that was not stored comes again. */
   rejoin(): void {
     this.reader.rejoin();
     this.left = [];
-    this.committed = new Map();
     this.failure = undefined;
   }
 
@@ -231,7 +235,7 @@ export class Consumer implements AsyncIterable<WinnowRecord> {
         }
       }
     } finally {
-      const rest = batch.slice(handled).filter((record) => reader.holds(record) && !this.isCommitted(record));
+      const rest = batch.slice(handled).filter((record) => reader.holds(record) && !reader.hasStored(record));
       if (rest.length > 0) this.left.push(rest);
     }
   }
@@ -253,7 +257,7 @@ export class Consumer implements AsyncIterable<WinnowRecord> {
       if (stuck === undefined || !(error instanceof WinnowError)) throw error;
       // A record can be skipped only after everything before it is stored.
       await this.store();
-      await this.stuck.note(stuck, error, partitions);
+      if (!stuck.isOutdated) await this.stuck.note(stuck, error, partitions);
       return [];
     }
   }
@@ -297,9 +301,5 @@ export class Consumer implements AsyncIterable<WinnowRecord> {
     const failure = this.failure ?? this.membership?.failure;
     this.failure = undefined;
     if (failure !== undefined) throw failure;
-  }
-
-  private isCommitted({ partitionId, offset }: WinnowRecord): boolean {
-    return offset <= (this.committed.get(partitionId) ?? -1);
   }
 }

@@ -8,6 +8,7 @@
 import type { Page } from '../wire/page.js';
 import type { StartInput } from '../wire/scan-request.js';
 import { AckTracker } from './ack-tracker.js';
+import type { AutoRejoin } from './auto-rejoin.js';
 import { backOffMs, type Connection, isRetryable } from './connection.js';
 import {
   FilterExecutionError,
@@ -41,6 +42,11 @@ export interface JoinedPolicy extends Judging {
   policy?: PagePolicy;
   /** The group's name. It is looked up once if only the id was given. */
   name?: string;
+  readonly autoRejoin: AutoRejoin | undefined;
+  /** True once the reader has rejoined by itself. Nothing that was read under this policy is stored after that. */
+  isOutdated: boolean;
+  /** Tells the reader that the group has another policy by now. */
+  noteChange(): void;
 }
 
 /** An idle consumer notices a change of its group after this time at the latest. */
@@ -95,6 +101,11 @@ export class PartitionReading {
     this.joined = joined;
   }
 
+  /** See {@link JoinedPolicy.isOutdated}. */
+  get isOutdated(): boolean {
+    return this.joined.isOutdated;
+  }
+
   /**
    * Reads one page. Resolves to undefined after a temporary failure, or after storing the range of a page without
    * records. Other errors are thrown, and the partition then pauses for an idle interval.
@@ -124,6 +135,7 @@ export class PartitionReading {
     } catch (error) {
       if (!isRetryable(error)) {
         if (isOfPartition(error)) this.stuckAt = error;
+        if (this.isMendedByRejoin(error)) this.joined.noteChange();
         this.rest(0);
         throw error;
       }
@@ -149,10 +161,19 @@ export class PartitionReading {
   /** Resolves once everything that is done now is stored. Concurrent calls share the next request. */
   async store(): Promise<void> {
     const wanted = this.acks.done ?? -1;
-    while (this.storedOffset < wanted) {
+    while (!this.hasStored(wanted) && !this.isOutdated) {
       this.storing ??= this.sendDone().finally(() => (this.storing = undefined));
       await this.storing;
     }
+  }
+
+  hasStored(offset: number): boolean {
+    return offset <= this.storedOffset;
+  }
+
+  /** Pauses reading for an idle interval, or for `leastMs` if that is longer. */
+  rest(leastMs: number): void {
+    this.restsUntilMs = this.connection.timer.nowMs() + Math.max(this.budgets.idleIntervalMs, leastMs);
   }
 
   /** Returns where to continue after a rejoin: at the first record that isn't done, or at the original start. */
@@ -162,6 +183,12 @@ export class PartitionReading {
     if (done !== undefined) return { offset: done + 1 };
     // Prefer an offset: `last` may mean another record by now, and a continuation is valid for only one policy.
     return unfinished === undefined ? this.origin : { offset: unfinished };
+  }
+
+  /** False for a conflict that would only come again: one before the first page, or of a scan without a continuation. */
+  private isMendedByRejoin(error: unknown): boolean {
+    if (!(error instanceof PolicyChangedError) || this.joined.policy === undefined) return false;
+    return this.continuation !== undefined || !(error.cause instanceof ServiceError);
   }
 
   /** Moves past the record that stops this partition, if the group has skipped it. */
@@ -185,7 +212,7 @@ export class PartitionReading {
     if (page.examined > 0 && page.safeAckOffset === undefined) {
       throw new ReplyError(`The service sent a page for partition ${partitionId} without a safe_ack_offset.`);
     }
-    checkPolicy(page.policy, this.joined, this.group);
+    await checkPolicy(page.policy, this.joined, this.group);
     const { localGuard } = this.budgets;
     if (localGuard !== undefined) await guardPage(localGuard, page, this.joined, this.connection, this.group);
     const place = { stream: this.group.stream, topic: this.group.topic, group: await this.name(), partitionId };
@@ -266,12 +293,13 @@ export class PartitionReading {
       this.isLost = true;
       throw new PartitionLostError(this.partitionId, { cause });
     });
-    await asPolicyChange(reply);
-    this.storedOffset = offset;
-  }
-
-  private rest(leastMs: number): void {
-    this.restsUntilMs = this.connection.timer.nowMs() + Math.max(this.budgets.idleIntervalMs, leastMs);
+    try {
+      await asPolicyChange(reply);
+      this.storedOffset = offset;
+    } catch (error) {
+      if (error instanceof PolicyChangedError) this.joined.noteChange();
+      if (!this.isOutdated) throw error;
+    }
   }
 }
 
@@ -299,7 +327,7 @@ function blockedOf({ partitionId, stop, fault }: ScanPage): WinnowError | undefi
 }
 
 /** Adopts the first page's policy for the reader, and refuses later pages that have a different one. */
-function checkPolicy(policy: PagePolicy, joined: JoinedPolicy, { group }: GroupAddress): void {
+async function checkPolicy(policy: PagePolicy, joined: JoinedPolicy, { group }: GroupAddress): Promise<void> {
   const { group_id, policy_generation, mode, digest } = policy;
   if (group_id === undefined || policy_generation === undefined || mode === undefined) {
     throw new ReplyError("The service sent a page without the group's policy.");
@@ -309,6 +337,7 @@ function checkPolicy(policy: PagePolicy, joined: JoinedPolicy, { group }: GroupA
       `Group ${group} was recreated and now has the id ${group_id}. Read it by that id or by its name.`,
     );
   }
+  await joined.autoRejoin?.accept(policy);
   const first = (joined.policy ??= policy);
   if (
     first.group_id !== group_id ||

@@ -2,6 +2,7 @@
  * Collects and checks the options of a group reader (docs/contract/catalog.md §7). It does no I/O.
  */
 import { COUNT_DEFAULT, COUNT_MAX, MAX_REPLY_BYTES_DEFAULT, MAX_REPLY_BYTES_MAX } from '../core/limits/limits.js';
+import { changeWarningFor, type PolicyChangeHandler } from './auto-rejoin.js';
 import type { Connection } from './connection.js';
 import { WinnowError } from './errors.js';
 import type { GroupAddress } from './group-address.js';
@@ -92,6 +93,15 @@ export class ReaderBuilder {
     return this.with({ localGuard: guard });
   }
 
+  /**
+   * Goes on after the stored offsets when the group's filter is changed or released, or the group is reset. `onChange`
+   * hears of it before the next record, and by default prints a warning. The start must be `next`.
+   */
+  autoRejoin(onChange: PolicyChangeHandler = changeWarningFor(this.group)): this {
+    if (typeof onChange !== 'function') refuseOption('The handler of autoRejoin', 'a function', onChange);
+    return this.with({ onPolicyChange: onChange });
+  }
+
   /** Creates the reader. It doesn't call the service until the first read. */
   build(): GroupReader {
     const { connection, group, plan } = this;
@@ -104,6 +114,10 @@ export class ReaderBuilder {
         'invalid_request',
         `A continuation belongs to one partition, but ${partitions.length} were given. Name only that one.`,
       );
+    }
+    // A reader with its own position would ignore a reset, and then acknowledge past the records to repeat.
+    if (plan.onPolicyChange !== undefined && plan.start !== 'next') {
+      refuseOption('start', "'next' with autoRejoin", plan.start);
     }
     return new GroupReader(connection, group, { ...plan, partitions });
   }

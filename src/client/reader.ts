@@ -5,8 +5,10 @@
  * records are done. After a restart it gets every unfinished record again, and perhaps some finished ones.
  *
  * Invariants: a partition's records arrive in order, and at most `maxUnackedPages` of its pages are unfinished. Records
- * from another reader, or from before `rejoin()`, can't be acknowledged.
+ * from another reader, or from before `rejoin()`, can't be acknowledged. If the reader has rejoined by itself,
+ * acknowledging an earlier record does nothing.
  */
+import { AutoRejoin, type PolicyChangeHandler } from './auto-rejoin.js';
 import type { Connection } from './connection.js';
 import { ClosedError, NotOfThisReaderError, PartitionLostError, ServiceError } from './errors.js';
 import type { GroupAddress } from './group-address.js';
@@ -19,6 +21,8 @@ export interface ReaderPlan extends PageBudgets {
   readonly partitions: readonly number[];
   readonly start: GroupStart;
   readonly maxUnackedPages: number;
+  /** If it is given, the reader rejoins by itself. */
+  readonly onPolicyChange?: PolicyChangeHandler;
 }
 
 export interface Waiting {
@@ -31,7 +35,8 @@ export class GroupReader implements AsyncIterable<WinnowRecord> {
   private readonly group: GroupAddress;
   private readonly plan: ReaderPlan;
   private readonly readings = new Map<number, PartitionReading>();
-  private joined: JoinedPolicy = {};
+  private readonly autoRejoin: AutoRejoin | undefined;
+  private joined: JoinedPolicy;
   /** The reading that returned each record or page. */
   private readonly origins = new WeakMap<object, PartitionReading>();
   /** Concurrent reads are queued after this promise. */
@@ -49,6 +54,8 @@ export class GroupReader implements AsyncIterable<WinnowRecord> {
     this.connection = connection;
     this.group = group;
     this.plan = plan;
+    this.autoRejoin = plan.onPolicyChange && new AutoRejoin(plan.onPolicyChange);
+    this.joined = this.join();
     for (const partitionId of plan.partitions) this.open(partitionId, plan.start);
   }
 
@@ -98,7 +105,10 @@ export class GroupReader implements AsyncIterable<WinnowRecord> {
     }
   }
 
-  /** Says that a record is handled. Resolves once what is now done is stored; then it will not come again. */
+  /**
+   * Says that a record is handled. Resolves once what is now done is stored; then it will not come again. With
+   * `autoRejoin`, it stores nothing if the group's policy has changed since the record was read.
+   */
   async ack(record: WinnowRecord): Promise<void> {
     this.finish(record);
     await this.store(record.partitionId);
@@ -140,12 +150,8 @@ export class GroupReader implements AsyncIterable<WinnowRecord> {
    * be acknowledged, and unfinished ones are delivered again.
    */
   rejoin(): void {
-    this.joined = {};
-    this.begun = undefined;
-    for (const before of this.partitions) {
-      this.open(before.partitionId, before.restart(), before.member).isLost = before.isLost;
-    }
-    this.wake();
+    this.autoRejoin?.acceptAny();
+    this.restart();
   }
 
   /**
@@ -207,6 +213,39 @@ export class GroupReader implements AsyncIterable<WinnowRecord> {
     return partition !== undefined && this.isCurrent(partition);
   }
 
+  /** @internal True if this reader has stored the record as done. */
+  hasStored(record: WinnowRecord): boolean {
+    return this.origins.get(record)?.hasStored(record.offset) === true;
+  }
+
+  private join(): JoinedPolicy {
+    const joined: JoinedPolicy = {
+      autoRejoin: this.autoRejoin,
+      isOutdated: false,
+      noteChange: () => this.goOnAfter(joined),
+    };
+    return joined;
+  }
+
+  /** With `autoRejoin`, rejoins once for a policy that has ended, however many partitions notice that. */
+  private goOnAfter(ended: JoinedPolicy): void {
+    if (this.autoRejoin === undefined) return;
+    ended.isOutdated = true;
+    if (ended !== this.joined) return;
+    this.restart();
+    // A replica that lags may serve the old policy again. Without a pause, its records would repeat at full speed.
+    for (const partition of this.partitions) partition.rest(0);
+  }
+
+  private restart(): void {
+    this.joined = this.join();
+    this.begun = undefined;
+    for (const before of this.partitions) {
+      this.open(before.partitionId, before.restart(), before.member).isLost = before.isLost;
+    }
+    this.wake();
+  }
+
   private isCurrent(partition: PartitionReading): boolean {
     return !partition.isLost && this.readings.get(partition.partitionId) === partition;
   }
@@ -265,7 +304,7 @@ export class GroupReader implements AsyncIterable<WinnowRecord> {
         // The page is stale if the reader rejoined or lost the partition during the read.
         if (page !== undefined && this.isCurrent(partition)) return this.owned(page, partition);
       } catch (error) {
-        if (!partition.isLost) throw error;
+        if (!partition.isLost && !partition.isOutdated) throw error;
       }
     }
     return undefined;
@@ -281,9 +320,10 @@ export class GroupReader implements AsyncIterable<WinnowRecord> {
     return page;
   }
 
-  /** Returns the partition of a record or page. Throws unless it can still be acknowledged. */
+  /** Returns the partition of a record or page. Throws unless it is outdated or can still be acknowledged. */
   private partitionOf(handedOut: WinnowRecord | ScanPage): PartitionReading {
     const partition = this.origins.get(handedOut);
+    if (partition?.isOutdated === true) return partition;
     if (partition?.isLost === true) throw new PartitionLostError(partition.partitionId);
     if (partition === undefined || !this.isCurrent(partition)) throw new NotOfThisReaderError();
     return partition;

@@ -40,7 +40,7 @@ export function stagedGroup(...logs: readonly string[]): StagedGroup {
   return { service, timer, retries, group, reading };
 }
 
-function logOf(text: string): SimulatedRecord[] {
+export function logOf(text: string): SimulatedRecord[] {
   return [...text].flatMap((letter, offset) =>
     letter === '.' ? [] : [{ offset, outcome: OUTCOMES[letter as keyof typeof OUTCOMES] }],
   );

@@ -10,7 +10,7 @@ export interface SimulatedRecord {
   readonly outcome: 'matched' | 'rejected' | 'dropped' | 'unevaluated' | 'fault';
 }
 
-export type Mishap = 'refused' | 'request lost' | 'reply lost' | 'reply cut';
+export type Mishap = 'refused' | 'conflict' | 'request lost' | 'reply lost' | 'reply cut';
 
 interface ScanBody {
   readonly source: { readonly stream: string; readonly topic: string; readonly generation?: string };
@@ -38,6 +38,8 @@ export class SimulatedService {
   generation = '';
   groupId = 7;
   policyGeneration = 1;
+  /** What pages say. The outcomes in `logs` don't follow it. */
+  mode: 'filtered' | 'unfiltered' = 'filtered';
   /** Changes with a restart; continuations of before are then refused. */
   key = 1;
   mishap: () => Mishap | undefined = () => undefined;
@@ -58,6 +60,7 @@ export class SimulatedService {
     const mishap = this.mishap();
     if (mishap === 'request lost') throw new TypeError('fetch failed');
     if (mishap === 'refused') return problem(503, 'unavailable');
+    if (mishap === 'conflict') return problem(409, 'conflict');
     const answer = this.answer(pathname, body);
     if (mishap === 'reply lost') throw new TypeError('terminated');
     if (mishap !== 'reply cut') return answer;
@@ -75,6 +78,7 @@ export class SimulatedService {
 
   private get policy(): Record<string, unknown> {
     const { groupId: group_id, policyGeneration: policy_generation } = this;
+    if (this.mode === 'unfiltered') return { mode: this.mode, group_id, policy_generation };
     const digest = 'd'.repeat(64);
     return { mode: 'filtered', dialect: 'laser', digest, filter_id: 1, revision: 1, group_id, policy_generation };
   }
