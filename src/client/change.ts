@@ -43,6 +43,12 @@ export interface FilterDefinition extends GivenOptions {
   readonly schemas?: SchemaInput[];
 }
 
+/** A filter to save or validate. An `iii` filter is checked against these JSON Schemas, which are not stored. */
+export interface CheckedDefinition extends FilterDefinition {
+  readonly input_schema?: object | boolean;
+  readonly output_schema?: object | boolean;
+}
+
 /** Converts a filter to the members of a request body. */
 export function definitionBody({ filter, ...options }: FilterDefinition): object {
   return { ...options, filter_text: typeof filter === 'string' ? filter : wireText(filter) };

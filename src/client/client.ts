@@ -21,6 +21,7 @@ export {
 export {
   newOperationId,
   type ChangeOptions,
+  type CheckedDefinition,
   type FilterDefinition,
   type FilterObject,
   type GroupObject,

@@ -14,6 +14,7 @@ import type { DiffReply, PreviewReply, PreviewRequest, RangeRequest } from '../w
 import {
   change,
   type ChangeOptions,
+  type CheckedDefinition,
   definitionBody,
   type FilterDefinition,
   type FilterObject,
@@ -92,7 +93,7 @@ export class SavedFilters {
   }
 
   register(
-    { name, description, ...definition }: FilterDefinition & { readonly name: string; readonly description?: string },
+    { name, description, ...definition }: CheckedDefinition & { readonly name: string; readonly description?: string },
     options?: ChangeOptions,
   ): Promise<Warned<FilterObject>> {
     const body = { name, description, ...definitionBody(definition) };
@@ -128,7 +129,7 @@ export class SavedFilters {
   revise(
     filterId: number,
     expectedRevision: number,
-    definition: FilterDefinition,
+    definition: CheckedDefinition,
     options?: ChangeOptions,
   ): Promise<Warned<Revision>> {
     const body = { expected_revision: expectedRevision, ...definitionBody(definition) };
@@ -146,7 +147,7 @@ export class SavedFilters {
    * checked against that topic's latest schema.
    */
   validate(
-    definition: FilterDefinition,
+    definition: CheckedDefinition,
     source: Pick<ValidateRequest, 'stream' | 'topic'> = {},
   ): Promise<ValidateReply> {
     return this.post('/v1/filters/validate', { ...definitionBody(definition), ...source });

@@ -9,8 +9,8 @@ import type { TestReply, TestRequest } from '../wire/filter-request.js';
 import {
   change,
   type ChangeOptions,
+  type CheckedDefinition,
   definitionBody,
-  type FilterDefinition,
   type FilterObject,
   type GroupObject,
   type Revision,
@@ -51,7 +51,7 @@ export class GroupFilter {
    * Saves a filter as the group's own and binds it, in one step. The same filter again changes nothing. With more
    * `schema_refs`, or none, it takes the place of the earlier one, and the offsets stay.
    */
-  configure(definition: FilterDefinition, options: ConfigureOptions = {}): Promise<Warned<GroupObject>> {
+  configure(definition: CheckedDefinition, options: ConfigureOptions = {}): Promise<Warned<GroupObject>> {
     return this.put(definitionBody(definition), options);
   }
 
@@ -69,7 +69,7 @@ export class GroupFilter {
   }
 
   /** Like {@link configure}, with an operation id that the caller saved to retry after a crash. */
-  configureAs(operationId: string, definition: FilterDefinition): Promise<Warned<GroupObject>> {
+  configureAs(operationId: string, definition: CheckedDefinition): Promise<Warned<GroupObject>> {
     return this.configure(definition, { operationId });
   }
 
@@ -85,7 +85,7 @@ export class GroupFilter {
   /** Adds a draft revision to the group's filter. The group keeps its current revision. */
   async revise(
     expectedRevision: number,
-    definition: FilterDefinition,
+    definition: CheckedDefinition,
     options?: ChangeOptions,
   ): Promise<Warned<Revision>> {
     const body = { expected_revision: expectedRevision, ...definitionBody(definition) };

@@ -5,7 +5,7 @@
 import {
   change,
   type ChangeOptions,
-  type FilterDefinition,
+  type CheckedDefinition,
   followingId,
   type GroupObject,
   newOperationId,
@@ -38,7 +38,7 @@ export type ResetTo = 'earliest' | 'latest' | number | Date;
 
 export interface CreateGroupOptions extends Pick<ChangeOptions, 'operationId'> {
   /** The group has this filter from its first moment. */
-  readonly filter?: FilterDefinition;
+  readonly filter?: CheckedDefinition;
 }
 
 export class ConsumerGroup {

@@ -4,11 +4,11 @@
  */
 import type { FieldLists } from '../core/options/filter-options.js';
 import type { ViewCheck, ViewObject, ViewStatus } from '../wire/views.js';
-import { change, type ChangeOptions, definitionBody, type FilterDefinition, type Warned } from './change.js';
+import { change, type ChangeOptions, definitionBody, type CheckedDefinition, type Warned } from './change.js';
 import type { Connection } from './connection.js';
 
 /** A filter of the view's own. Its `keep`, `hide` and `hash` are lists of paths, such as `user.email`. */
-export interface ViewDefinition extends FilterDefinition, FieldLists {}
+export interface ViewDefinition extends CheckedDefinition, FieldLists {}
 
 /** That, or a revision of a saved filter. Beside a revision, a list can only be empty, to stop hiding fields. */
 export type ViewFilter = ViewDefinition | ({ readonly filter_id: number; readonly revision: number } & FieldLists);
