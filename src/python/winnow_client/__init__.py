@@ -1,1 +1,48 @@
-"""The Python client of Winnow."""
+"""Search topics and consume filtered records through a Winnow service. Start with `Winnow` and `cel`."""
+
+from ._client import Winnow
+from ._consumer import Consumer
+from ._errors import (
+    BlockedRecordError,
+    PartitionLostError,
+    PolicyChangedError,
+    ReplyError,
+    SearchIncompleteError,
+    ServiceError,
+    StaleRecordError,
+    TransportError,
+    WinnowError,
+)
+from ._filter import Filter, cel
+from ._group import Group
+from ._notices import LeftOutRecords, SkippedOffsets
+from ._reader import Reader
+from ._record import Record
+from ._search import Search, SearchSummary
+from ._topic import Topic
+from ._view import View
+
+__all__ = [
+    "BlockedRecordError",
+    "Consumer",
+    "Filter",
+    "Group",
+    "LeftOutRecords",
+    "PartitionLostError",
+    "PolicyChangedError",
+    "Reader",
+    "Record",
+    "ReplyError",
+    "Search",
+    "SearchIncompleteError",
+    "SearchSummary",
+    "ServiceError",
+    "SkippedOffsets",
+    "StaleRecordError",
+    "Topic",
+    "TransportError",
+    "View",
+    "Winnow",
+    "WinnowError",
+    "cel",
+]

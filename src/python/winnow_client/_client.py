@@ -1,0 +1,87 @@
+"""The entry point: one service with its sources, topics and views."""
+
+from collections.abc import Callable, Iterator
+from ssl import SSLContext
+from typing import Literal, Self
+from urllib.parse import urlencode
+
+from ._address import Isolation, TopicAddress
+from ._connection import Connection
+from ._errors import WinnowError
+from ._notices import LeftOutRecords, Notices, SkippedOffsets
+from ._topic import Topic
+from ._view import View
+from ._wire import Json, without_none
+
+
+class Winnow:
+    """A client of one service. Threads may share it, but each process needs its own.
+
+    Args:
+        address: Such as `http://127.0.0.1:7373`.
+        token: An API key or JWT.
+        shard: The unit of isolation that this client's scans count toward.
+        ssl_context: For a private certificate authority, or a client certificate.
+        on_retry: Called for each failed attempt that will be retried, also from a consumer's heartbeat thread.
+        on_skipped: Called when a group misses offsets because the broker has deleted them.
+        on_left_out: Called for each page on which a group's filter left out records that it couldn't judge.
+
+    Without a callback, the logger `winnow_client` gets a warning.
+    """
+
+    def __init__(
+        self,
+        address: str,
+        *,
+        token: str | None = None,
+        shard: str | None = None,
+        ssl_context: SSLContext | None = None,
+        on_retry: Callable[[WinnowError], object] | None = None,
+        on_skipped: Callable[[SkippedOffsets], object] | None = None,
+        on_left_out: Callable[[LeftOutRecords], object] | None = None,
+    ) -> None:
+        self._connection = Connection(address, token, shard, ssl_context, Notices(on_retry, on_skipped, on_left_out))
+
+    def sources(self) -> list[Json]:
+        """Return the `name` and `kind` of each broker and store that this caller may read."""
+        return list(self._connection.ask("GET", "/v1/sources")["sources"])
+
+    def topics(
+        self, source: str, *, kind: Literal["broker", "store"] | None = None, offsets: bool = True
+    ) -> Iterator[Json]:
+        """Yield the topics of a source that this caller may read. `offsets=False` is faster, and has no figures."""
+        query = without_none({"source": source, "kind": kind, "offsets": "true" if offsets else "false"})
+        while True:
+            page = self._connection.ask("GET", f"/v1/topics?{urlencode(query)}")
+            yield from page["topics"]
+            if "next_after" not in page:
+                return
+            query["after"] = page["next_after"]
+
+    def topic(
+        self,
+        stream: str,
+        name: str,
+        *,
+        broker: str | None = None,
+        store: str | None = None,
+        isolation: Isolation | None = None,
+        generation: str = "",
+    ) -> Topic:
+        """Address a topic on one of the service's brokers or stores. A Kafka cluster's stream has the broker's name."""
+        if (broker is None) == (store is None):
+            raise ValueError("Say where the topic is, with either broker=NAME or store=NAME. sources() lists them.")
+        return Topic(self._connection, TopicAddress(stream, name, store, broker, isolation, generation))
+
+    def view(self, name: str) -> View:
+        return View(self._connection, name)
+
+    def close(self) -> None:
+        """Close the idle connections."""
+        self._connection.close()
+
+    def __enter__(self) -> Self:
+        return self
+
+    def __exit__(self, *_: object) -> None:
+        self.close()

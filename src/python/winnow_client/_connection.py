@@ -1,0 +1,158 @@
+"""Calls one service over HTTP, turns refusals into errors, and retries. No other module uses the network.
+
+An incomplete reply is an error, never a short answer. Every attempt of a change has the same operation id.
+"""
+
+import re
+import time
+import uuid
+from collections.abc import Callable, Generator, Iterator
+from contextlib import contextmanager, suppress
+from ssl import SSLContext
+from typing import TypeVar
+
+import urllib3
+from urllib3.exceptions import HTTPError, InvalidHeader
+
+from ._errors import ReplyError, ServiceError, TransportError, WinnowError
+from ._notices import Notices, log_warnings
+from ._wire import FloatParser, Json, decode, encode, exact_number, without_none
+
+_T = TypeVar("_T")
+
+# The waits between six attempts add up to about six seconds.
+_ATTEMPTS_MAX = 6
+_BACK_OFF_SECONDS = (0.2, 0.4, 0.8, 1.6, 3.2, 5.0)
+# A proxy's mistake must not put a consumer to sleep for hours.
+_RETRY_AFTER_SECONDS_MAX = 60
+# No step of the service takes more than seconds, and a search sends a frame at least every ten.
+_SILENCE_SECONDS_MAX = 30.0
+# As many as a default ThreadPoolExecutor can have threads. Further connections are closed after use.
+_KEPT_CONNECTIONS_MAX = 32
+_TRY_LATER_STATUSES = {408, 429, 502, 503, 504}
+
+
+class Connection:
+    def __init__(
+        self, address: str, token: str | None, shard: str | None, ssl_context: SSLContext | None, notices: Notices
+    ) -> None:
+        # Neither message repeats the value, which may be a secret.
+        if not re.fullmatch(r"https?://[^/@?#\s]+(/[^@?#\s]*)?", address):
+            raise ValueError("The address must be a URL without a login, such as http://127.0.0.1:7373.")
+        if token is not None and not re.fullmatch(r"[!-~]+", token):
+            raise ValueError("The token must be one word in ASCII. If it comes from a file, strip() the line break.")
+        self.notices = notices
+        #: By a group's path, the catalog position at which this client gave it a filter. Its reads ask for that
+        #: position, so the service refuses to read it unfiltered if a restore has lost the filter.
+        self.bound_at: dict[str, int] = {}
+        self._address = urllib3.util.parse_url(address).url.rstrip("/")
+        self._headers = without_none({"authorization": token and f"Bearer {token}", "winnow-shard": shard})
+        self._pool = urllib3.PoolManager(maxsize=_KEPT_CONNECTIONS_MAX, ssl_context=ssl_context)
+
+    def close(self) -> None:
+        self._pool.clear()
+
+    def ask_once(
+        self, method: str, path: str, body: Json | None = None, silence_seconds: float = _SILENCE_SECONDS_MAX
+    ) -> Json:
+        with self._transport_errors(path):
+            return _object_in(self._open(method, path, body, "application/json", silence_seconds).data)
+
+    def ask(self, method: str, path: str, body: Json | None = None) -> Json:
+        """Retry temporary failures. The request must be safe to repeat."""
+        return self._retried(lambda: self.ask_once(method, path, body))
+
+    def change(self, method: str, path: str, body: Json) -> Json:
+        """Change the catalog once, however often the request arrives. Return the changed object."""
+        try:
+            outcome = self.ask(method, path, {**body, "operation_id": str(uuid.uuid4().int)})
+        except WinnowError as error:
+            if error.retryable:
+                error.add_note("The change may have been made, or may still be. Look before you repeat it.")
+            raise
+        log_warnings(outcome)
+        return {
+            **outcome["result"],
+            "catalog_position": outcome["catalog_position"],
+            "warnings": outcome.get("warnings", []),
+        }
+
+    def frames(self, path: str, body: Json, parse_float: FloatParser) -> Generator[Json, None, None]:
+        """Yield the complete lines of a streamed reply. The request is repeated only before the reply begins."""
+        response = self._retried(lambda: self._open("POST", path, body, "application/x-ndjson", _SILENCE_SECONDS_MAX))
+        try:
+            with self._transport_errors(path):
+                for line in response:
+                    if line.endswith(b"\n"):
+                        yield _object_in(line, parse_float)
+        finally:
+            response.close()
+            response.release_conn()
+
+    def _retried(self, attempt: Callable[[], _T]) -> _T:
+        for failures in range(1, _ATTEMPTS_MAX):
+            try:
+                return attempt()
+            except WinnowError as error:
+                if not error.retryable:
+                    raise
+                self.notices.retry(error, failures)
+                time.sleep(back_off_seconds(error, failures))
+        return attempt()
+
+    def _open(
+        self, method: str, path: str, body: Json | None, accept: str, silence_seconds: float
+    ) -> urllib3.BaseHTTPResponse:
+        headers = {**self._headers, "accept": accept}
+        if body is not None:
+            headers["content-type"] = "application/json"
+        with self._transport_errors(path):
+            response = self._pool.urlopen(
+                method,
+                self._address + path,
+                body=None if body is None else encode(body),
+                headers=headers,
+                timeout=silence_seconds,
+                retries=False,
+                redirect=False,  # It could send the key to another host.
+                preload_content=False,
+            )
+            if response.status < 300:
+                return response
+            refusal = _refusal_of(response)
+        with suppress(InvalidHeader):
+            asked_seconds = urllib3.Retry().get_retry_after(response) or 0
+            refusal.retry_after_seconds = min(asked_seconds, _RETRY_AFTER_SECONDS_MAX)
+        raise refusal
+
+    @contextmanager
+    def _transport_errors(self, path: str) -> Iterator[None]:
+        try:
+            yield
+        except HTTPError as error:
+            raise TransportError(f"Got no complete reply from {self._address}{path}: {error}") from error
+
+
+def back_off_seconds(error: WinnowError, failures: int) -> float:
+    """Return the wait after so many failures in a row. It is at least what the service asks for."""
+    return max(error.retry_after_seconds, _BACK_OFF_SECONDS[min(failures, len(_BACK_OFF_SECONDS)) - 1])
+
+
+def _object_in(text: bytes, parse_float: FloatParser = exact_number) -> Json:
+    advice = "Check that the address is that of a Winnow service."
+    try:
+        value = decode(text, parse_float)
+    except (ValueError, ArithmeticError) as error:
+        raise ReplyError(f"The reply can't be read as JSON ({error}). {advice}") from error
+    if not isinstance(value, dict):
+        raise ReplyError(f"The reply is not a JSON object. {advice}")
+    return value
+
+
+def _refusal_of(response: urllib3.BaseHTTPResponse) -> WinnowError:
+    with suppress(ReplyError):
+        problem = _object_in(response.data)
+        if problem.keys() >= {"code", "detail", "retryable"}:
+            return ServiceError(problem)
+    message = f"Got HTTP status {response.status} without a Winnow error document. Check the address and any proxy."
+    return TransportError(message) if response.status in _TRY_LATER_STATUSES else ReplyError(message)

@@ -1,0 +1,205 @@
+"""Reads a group and stores its progress by itself (docs/contract/catalog.md §7).
+
+No record is stored as done before the application has handled it.
+"""
+
+import time
+from collections import deque
+from collections.abc import Callable, Generator, Iterator
+from contextlib import closing, contextmanager, suppress
+from inspect import isawaitable
+from typing import Literal, Self, TypeAlias, get_args
+
+from ._errors import PartitionLostError, PolicyChangedError, StaleRecordError, WinnowError
+from ._membership import Membership
+from ._notices import logger
+from ._record import Record
+from ._rotation import Rotation
+from ._stuck import StuckPartitions
+
+CommitMode: TypeAlias = Literal["batch", "each", "manual"]
+
+# How often a waiting consumer looks at its claims, and whether it was stopped.
+_CHECK_SECONDS = 0.1
+
+
+class Consumer:
+    """Delivers each record at least once, and in order within its partition.
+
+    A record counts as handled when the loop asks for the next one. After an exception or a `break`, it comes again.
+    Only `stop` may be called from another thread or a signal handler.
+    """
+
+    def __init__(
+        self,
+        rotation: Rotation,
+        *,
+        join: Callable[[], Membership] | None,
+        stuck: StuckPartitions,
+        commit: CommitMode,
+        rejoin: bool,
+        on_rejoin: Callable[[PolicyChangedError], object] | None,
+    ) -> None:
+        if commit not in get_args(CommitMode):
+            raise ValueError(f"commit must be one of {get_args(CommitMode)}, not {commit!r}.")
+        if on_rejoin and not rejoin:
+            raise ValueError("on_rejoin is never called with rejoin=False. Leave out one of them.")
+        self._rotation = rotation
+        self._join = join
+        self._stuck = stuck
+        self._commit_mode = commit
+        self._should_rejoin = rejoin
+        self._on_rejoin = on_rejoin
+        self._membership: Membership | None = None
+        #: The unhandled records of the last page, which may include the one in hand.
+        self._batch: deque[Record] = deque()
+        self._is_looping = False
+        self._is_stopped = False
+
+    def __iter__(self) -> Generator[Record, None, None]:
+        """Yield records until the consumer is stopped. A member is in its group only while this loop runs."""
+        if self._is_looping:
+            raise RuntimeError("This consumer is in a loop already. Give each thread a consumer of its own.")
+        if self._is_stopped:
+            return
+        self._is_looping = True
+        try:
+            self._membership = self._join() if self._join else None
+            while not self._is_stopped:
+                if record := self._next_record():
+                    yield record
+                    self._finish(record)
+        finally:
+            self._end_loop()
+
+    def run(self, handler: Callable[[Record], object]) -> None:
+        """Call `handler` with each record until the consumer is stopped. Raises what the handler raises."""
+        with closing(iter(self)) as records:
+            for record in records:
+                if isawaitable(handler(record)):
+                    raise TypeError("The handler must finish its record before it returns, so it cannot be async.")
+
+    def commit(self, record: Record) -> bool:
+        """Store this record and all before it in its partition as done.
+
+        Returns False if the consumer has rejoined instead. The record then comes again, if it still matches.
+        """
+        if self._should_rejoin and self._rotation.has_rejoined_since(record):
+            return False
+        partition = self._rotation.partition_of(record)
+        partition.acks.finish_through(record.offset)
+        self._remove_from_batch(record)
+        with self._following_changes():
+            partition.store()
+        return not self._rotation.has_rejoined_since(record)
+
+    def rejoin(self) -> None:
+        """Go on after a `PolicyChangedError`, from the stored offsets and with the group's current filter."""
+        self._rotation.rejoin()
+
+    def stop(self) -> None:
+        """End the loop after the record in hand."""
+        self._is_stopped = True
+
+    def close(self) -> None:
+        """Stop, store what was handled, and leave the group."""
+        self.stop()
+        self._end_loop()
+
+    def __enter__(self) -> Self:
+        return self
+
+    def __exit__(self, *_: object) -> None:
+        self.close()
+
+    def _next_record(self) -> Record | None:
+        """Return the record to handle, or take one step towards the next."""
+        with self._following_changes():
+            if self._commit_mode == "each" or not self._batch:
+                self._store()
+            if self._membership:
+                self._follow_claims(self._membership)
+            if self._is_stopped:
+                return None
+            if not self._batch or not self._rotation.holds(self._batch[0]):
+                self._batch = deque(self._read())
+            elif self._membership and not self._membership.has_time_for_record:
+                time.sleep(_CHECK_SECONDS)
+            else:
+                return self._batch[0]
+        return None
+
+    def _read(self) -> list[Record]:
+        try:
+            records = self._rotation.read()
+        except WinnowError as error:
+            partitions = self._rotation.partitions.values()
+            stuck = next((partition for partition in partitions if partition.stuck_at is error), None)
+            if stuck is None:
+                raise
+            self._stuck.note(stuck, error, partitions)
+            return []
+        if not records:
+            self._rotation.await_records()
+            self._rotation.rest(_CHECK_SECONDS)
+        return records
+
+    def _finish(self, record: Record) -> None:
+        self._remove_from_batch(record)
+        if self._commit_mode != "manual":
+            # If the partition has moved or the consumer has rejoined meanwhile, the record is read again.
+            with suppress(PartitionLostError, StaleRecordError):
+                self._rotation.partition_of(record).acks.finish(record.offset)
+
+    def _remove_from_batch(self, record: Record) -> None:
+        if self._batch and self._batch[0] is record:
+            self._batch.popleft()
+
+    def _store(self) -> None:
+        """Keep trying until the service is back, since reading needs it too."""
+        while not self._is_stopped:
+            try:
+                self._rotation.store()
+                return
+            except WinnowError as error:
+                if not error.retryable:
+                    raise
+                time.sleep(error.retry_after_seconds)
+
+    def _follow_claims(self, membership: Membership) -> None:
+        if membership.failure:
+            raise membership.failure
+        for claim in membership.claims:
+            partition = self._rotation.partitions.get(claim.partition)
+            if claim.is_wanted or claim.is_lost:
+                self._store()
+                # A stopped consumer stores and releases everything when its loop ends.
+                if not self._is_stopped:
+                    membership.release(claim)
+            elif partition is None or partition.claim is not claim:
+                self._rotation.open(claim.partition, claim)
+
+    @contextmanager
+    def _following_changes(self) -> Iterator[None]:
+        try:
+            yield
+        except PolicyChangedError as error:
+            # Without a policy, no page has been read since the last join, and another join would fail the same way.
+            if not self._should_rejoin or self._rotation.fence.policy is None:
+                raise
+            if self._on_rejoin:
+                self._on_rejoin(error)
+            self._rotation.rejoin(after=error)
+
+    def _end_loop(self) -> None:
+        """Only logs a failure. After a `break` nobody could catch it, and after an exception it would hide that."""
+        if not self._is_looping:
+            return
+        self._is_looping = False
+        try:
+            self._rotation.store()
+        except WinnowError as error:
+            logger.warning("The consumer's last progress was not stored, so some records may come again. %s", error)
+        finally:
+            if self._membership:
+                self._membership.leave()

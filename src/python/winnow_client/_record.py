@@ -1,0 +1,73 @@
+"""A record as a group's reader or consumer gets it: with its stored bytes."""
+
+from base64 import b64decode
+from collections.abc import Callable
+from dataclasses import dataclass
+from typing import Any, TypeAlias
+
+from ._wire import FloatParser, Json, decode, exact_number
+
+HeaderValue: TypeAlias = bool | int | float | str | bytes | None
+
+_TEXT_KEY_KIND = 2
+_HEADER_READERS: dict[str, Callable[[Any], HeaderValue]] = {
+    "bool": bool,
+    "int": int,
+    "uint": int,
+    "float": float,
+    "string": str,
+    "raw": b64decode,
+}
+
+
+@dataclass(frozen=True, eq=False)
+class Record:
+    """One delivery of a record. Acknowledge this very object, not a copy."""
+
+    partition: int
+    offset: int
+    #: Microseconds since 1970, or 0 if the log has no times.
+    timestamp: int
+    key: bytes | None
+    #: None for a tombstone.
+    payload: bytes | None
+    #: In stored order, with repeats.
+    headers: tuple[tuple[str | bytes, HeaderValue], ...]
+    #: The stored bytes of the headers, if they couldn't be parsed.
+    header_block: bytes | None
+    #: Iggy's id of the record.
+    id: int | None
+    #: Why the filter couldn't judge the record, if a `pass` policy delivered it anyway.
+    unevaluated: str | None
+
+    def json(self, *, parse_float: FloatParser = exact_number) -> Any:
+        """Parse the payload. A fraction that a float would round is a Decimal, and a tombstone is None."""
+        return None if self.payload is None else decode(self.payload, parse_float)
+
+    def header(self, key: str) -> HeaderValue:
+        """Return the value of the first header with this key, or None."""
+        return next((value for name, value in self.headers if name == key), None)
+
+
+def record_of(partition: int, wire: Json, unevaluated: str | None) -> Record:
+    return Record(
+        partition=partition,
+        offset=wire["offset"],
+        timestamp=int(wire["timestamp"]),
+        key=_bytes_of(wire.get("key")),
+        payload=_bytes_of(wire["payload"]),
+        headers=tuple(map(_header_of, wire.get("headers", ()))),
+        header_block=_bytes_of(wire.get("header_block")),
+        id=int(wire["id"]) if "id" in wire else None,
+        unevaluated=unevaluated,
+    )
+
+
+def _bytes_of(base64: str | None) -> bytes | None:
+    return None if base64 is None else b64decode(base64, validate=True)
+
+
+def _header_of(wire: Json) -> tuple[str | bytes, HeaderValue]:
+    key = wire["key"] if wire["key_kind"] == _TEXT_KEY_KIND else b64decode(wire["key"])
+    value = wire["value"]
+    return key, None if value is None else _HEADER_READERS[value["kind"]](value["value"])

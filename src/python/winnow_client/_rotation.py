@@ -1,0 +1,136 @@
+"""Reads a group's partitions in turn, and knows where each record came from. Readers and consumers are built on it."""
+
+import time
+from collections import OrderedDict
+from collections.abc import Iterable
+from contextlib import suppress
+from threading import Event, Thread
+from weakref import WeakKeyDictionary
+
+from ._address import GroupAddress
+from ._connection import Connection
+from ._errors import PartitionLostError, PolicyChangedError, StaleRecordError, TransportError, WinnowError
+from ._fence import Fence
+from ._membership import Claim
+from ._partition import PageBudgets, Partition
+from ._record import Record
+
+# A partition pauses at so many unfinished pages, so that one forgotten record can't take up ever more memory.
+_OPEN_PAGES_MAX = 1024
+
+
+class Rotation:
+    def __init__(
+        self, connection: Connection, group: GroupAddress, budgets: PageBudgets, partitions: Iterable[int] | None
+    ) -> None:
+        self.fence = Fence(group)
+        #: By id. The first has the next turn.
+        self.partitions: OrderedDict[int, Partition] = OrderedDict()
+        #: Ends a `rest`.
+        self.wake = Event()
+        self._connection = connection
+        self._group = group
+        self._budgets = budgets
+        self._origins: WeakKeyDictionary[Record, Partition] = WeakKeyDictionary()
+        if partitions is not None:
+            for id in partitions:
+                self.open(id, None)
+            if not self.partitions:
+                raise ValueError("partitions is empty. Name at least one, such as [0].")
+
+    @property
+    def held(self) -> list[Partition]:
+        return [partition for partition in list(self.partitions.values()) if not partition.is_lost]
+
+    def open(self, id: int, claim: Claim | None) -> None:
+        """Start to read a partition after the group's stored offset."""
+        self.partitions[id] = Partition(self._connection, self.fence, self._budgets, id, claim)
+
+    def rejoin(self, after: PolicyChangedError | None = None) -> None:
+        """Start again at the stored offsets. `after` an error, only a later policy of the same group will do."""
+        before = self.fence.policy
+        self.fence = Fence(self._group, (before, after) if before and after else None)
+        for partition in self.held:
+            self.open(partition.id, partition.claim)
+
+    def read(self) -> list[Record]:
+        """Ask each partition that is ready, until one has records."""
+        self.wake.clear()
+        for partition in self._readable():
+            if partition.rests_until > time.monotonic():
+                continue
+            self.partitions.move_to_end(partition.id)
+            try:
+                records = partition.read()
+            except WinnowError:
+                if partition.is_lost:
+                    continue
+                raise
+            if records:
+                self._origins.update(dict.fromkeys(records, partition))
+                return records
+        return []
+
+    def rest(self, seconds_max: float) -> None:
+        """Wait until a partition may be ready."""
+        now = time.monotonic()
+        self.wake.wait(min([seconds_max, *(partition.rests_until - now for partition in self._readable())]))
+
+    def await_records(self) -> None:
+        """If all of a broker's partitions are idle, let one scan wait in the background instead of asking each."""
+        idle = self.held
+        if self._group.topic.broker is None or not idle:
+            return
+        if any(partition.is_awaited or partition.idle_at is None for partition in idle):
+            return
+        for partition in idle:
+            partition.is_awaited = True
+        Thread(target=self._await, args=(idle,), name=f"winnow wait {self._group}", daemon=True).start()
+
+    def store(self) -> None:
+        """Store what is done. A refusal in one partition doesn't cost the progress of the others."""
+        refusal = None
+        for partition in self.held:
+            try:
+                with suppress(PartitionLostError):
+                    partition.store()
+            except WinnowError as error:
+                if isinstance(error, TransportError):
+                    raise
+                refusal = refusal or error
+        if refusal:
+            raise refusal
+
+    def holds(self, record: Record) -> bool:
+        """True if the record can still be acknowledged."""
+        partition = self._origins.get(record)
+        return partition is not None and partition.fence is self.fence and not partition.is_lost
+
+    def has_rejoined_since(self, record: Record) -> bool:
+        return record in self._origins and self._origins[record].fence is not self.fence
+
+    def partition_of(self, record: Record) -> Partition:
+        """Raises unless the record can still be acknowledged."""
+        partition = self._origins.get(record)
+        if partition is None or partition.fence is not self.fence:
+            raise StaleRecordError(
+                "This record is a copy, came from another reader, or was read before rejoin(). "
+                "Read it again before you acknowledge it."
+            )
+        if partition.is_lost:
+            raise PartitionLostError(partition.id)
+        return partition
+
+    def _readable(self) -> list[Partition]:
+        return [one for one in self.held if not one.is_awaited and one.acks.open_pages < _OPEN_PAGES_MAX]
+
+    def _await(self, idle: list[Partition]) -> None:
+        try:
+            # The reads that follow meet any trouble again.
+            with suppress(WinnowError):
+                idle[0].await_records(idle[1:])
+        finally:
+            for partition in idle:
+                partition.idle_at = None
+                partition.is_awaited = False
+            self.wake.set()

@@ -1,0 +1,144 @@
+"""Searches a topic, and goes from one continuation to the next (docs/contract/search.md).
+
+The iteration ends without an error only at the end of the range or at `limit`, and only if `on_problem` has heard of
+all that was skipped.
+"""
+
+from collections import Counter
+from collections.abc import Callable, Generator, Iterator
+from contextlib import closing
+from dataclasses import dataclass, field
+from typing import Self
+
+from ._connection import Connection
+from ._errors import SearchIncompleteError, TransportError
+from ._notices import log_warnings, logger
+from ._wire import FloatParser, Json
+
+# The largest value that the service takes, so that it cuts no payload.
+_VALUE_BYTES_MAX = 2**53 - 1
+
+
+@dataclass
+class SearchSummary:
+    """What a search has read. It is final when the iteration has ended."""
+
+    #: Such as `examined`, `matched`, `broken` and `deleted`.
+    totals: Counter[str] = field(default_factory=Counter)
+    #: The records that were left out although the filter didn't say no to them, by reason.
+    left_out: Counter[str] = field(default_factory=Counter)
+    #: The partitions in which an open transaction hid the newest records.
+    held_back: list[int] = field(default_factory=list)
+    warnings: list[Json] = field(default_factory=list)
+    #: True if the whole range was read.
+    is_complete: bool = False
+
+
+@dataclass
+class SearchRun:
+    """The requests of one search. It doesn't refer to its `Search`, so dropping that closes the reply at once."""
+
+    connection: Connection
+    body: Json
+    parse_float: FloatParser
+    on_problem: Callable[[Json], object] | None
+    summary: SearchSummary = field(default_factory=SearchSummary)
+    has_succeeded: bool = False
+    _unheard: SearchIncompleteError | None = None
+
+    def records(self) -> Generator[Json, None, None]:
+        body = {**self.body, "max_value_bytes": _VALUE_BYTES_MAX}
+        while True:
+            try:
+                last = yield from self._reply(body)
+            except TransportError as error:
+                raise SearchIncompleteError(str(error), retryable=True) from error
+            self._add_up(last)
+            body["continuation"] = last["continuation"]
+            if body["limit"] is not None:
+                body["limit"] -= last["totals"]["matched"]
+            if last["frame"] == "error" or last["stop"] == "end_of_range" or body["limit"] == 0:
+                break
+        self._conclude(last)
+
+    def _reply(self, body: Json) -> Generator[Json, None, Json]:
+        """Yield the records of one reply, and return its last frame."""
+        with closing(self.connection.frames("/v1/search", body, self.parse_float)) as frames:
+            for frame in frames:
+                match frame.get("frame"):
+                    case "record":
+                        del frame["frame"]
+                        yield frame
+                    case "begin":
+                        self.summary.warnings += frame.get("warnings", ())
+                        log_warnings(frame)
+                    case "problem":
+                        self._report(frame)
+                    case "end" | "error":
+                        return frame
+        raise TransportError("Its reply was cut off before the last frame.")
+
+    def _report(self, problem: Json) -> None:
+        if self.on_problem:
+            self.on_problem(problem)
+        elif self.body["follow"]:
+            raise _error_of(problem)
+        elif self._unheard is None:
+            self._unheard = _error_of(problem)
+
+    def _add_up(self, last: Json) -> None:
+        totals = last["totals"]
+        self.summary.totals.update({name: count for name, count in totals.items() if isinstance(count, int)})
+        self.summary.left_out.update(totals.get("left_out", {}))
+        self.summary.held_back = last.get("held_back", [])
+        self.summary.is_complete = last["is_complete"]
+
+    def _conclude(self, last: Json) -> None:
+        if self.summary.left_out:
+            logger.warning("The search left out records that it couldn't judge: %s", dict(self.summary.left_out))
+        if self.summary.held_back:
+            logger.warning("An open transaction hid the newest records of the partitions %s.", self.summary.held_back)
+        for part in (last, *last["partitions"]):
+            if problem := part.get("problem"):
+                raise SearchIncompleteError(problem["detail"], problem["code"], problem["retryable"])
+        if self._unheard:
+            raise self._unheard
+        self.has_succeeded = True
+
+
+class Search(Iterator[Json]):
+    """The matches of a search, as dictionaries. Nothing is sent until the first one is asked for."""
+
+    def __init__(self, run: SearchRun) -> None:
+        self.summary = run.summary
+        self._run = run
+        self._records = run.records()
+
+    def __next__(self) -> Json:
+        record = next(self._records, None)
+        if record is not None:
+            return record
+        if self._run.has_succeeded:
+            raise StopIteration
+        raise SearchIncompleteError("It has failed or was closed. Start another.")
+
+    def close(self) -> None:
+        """Cancel the search."""
+        self._records.close()
+
+    def __enter__(self) -> Self:
+        return self
+
+    def __exit__(self, *_: object) -> None:
+        self.close()
+
+
+def _error_of(frame: Json) -> SearchIncompleteError:
+    if "problem" in frame:
+        code, what = frame["problem"]["code"], frame["problem"]["detail"]
+    elif "deleted" in frame:
+        code, what = "source_changed", f"{frame['deleted']} offsets were deleted unread."
+    else:
+        code, what = "conflict", f"{frame.get('detail', frame['reason'])!r}."
+    place = f"Partition {frame['partition']}, offset {frame['offset']}: " if "offset" in frame else ""
+    return SearchIncompleteError(f"{place}{what} Set on_problem to hear of each problem instead.", code)

@@ -1,0 +1,66 @@
+"""A view: a name that Kafka's clients read like a topic, for a base topic and a filter (docs/contract/views.md)."""
+
+from typing import Unpack
+
+from ._address import TopicAddress
+from ._connection import Connection
+from ._errors import ServiceError
+from ._filter import Filter, members_of
+from ._topic import Topic
+from ._trial import Envelope, Payload, Sample
+from ._wire import Json, path_of
+
+_FIELD_LISTS = {"keep", "hide", "hash"}
+
+
+class View:
+    """Manages a view. To see what it delivers, search it as a topic."""
+
+    def __init__(self, connection: Connection, name: str) -> None:
+        self._connection = connection
+        self._path = path_of("views", name)
+
+    def create(self, topic: str, filter: Filter, *, private: bool = False) -> Json:
+        """Create the view of `topic`, and its empty topic on the broker. The same again changes nothing."""
+        # An older service refuses a member that it doesn't know.
+        privacy = {"private": True} if private else {}
+        return self._connection.change("PUT", self._path, {**members_of(filter), "topic": topic, **privacy})
+
+    def change(self, filter: Filter) -> Json:
+        """Swap the filter and all its options. If the view hides fields, repeat its lists or give an empty one."""
+        return self._connection.change("PUT", f"{self._path}?replace=true", members_of(filter))
+
+    def delete(self, *, delete_topic: bool = False) -> Json:
+        """Delete the view. `delete_topic` also deletes its empty topic, and with that its groups' offsets."""
+        return self._connection.change("DELETE", self._path + ("?delete_topic=true" if delete_topic else ""), {})
+
+    def status(self) -> Json:
+        """Return the view with its filter, problems, faults and groups."""
+        return self._connection.ask("GET", self._path)
+
+    def test(self, payload: Payload, **envelope: Unpack[Envelope]) -> Json:
+        """Like `Topic.test`, with the view's filter."""
+        base, filter = self._definition()
+        return base.test(filter, payload, **envelope)
+
+    def preview(self, **sample: Unpack[Sample]) -> Json:
+        """Like `Topic.preview` of the base, but without records: they would have the fields that the view hides."""
+        base, filter = self._definition()
+        return base.preview(filter, max_records=0, **sample)
+
+    def _definition(self) -> tuple[Topic, Filter]:
+        view = self.status()
+        if view["state"] == "deleted":
+            raise _refusal("not_found", "The view is deleted.")
+        if "faults_of" in view:
+            raise _refusal("invalid_request", f"A view of faults has no filter. Try {view['faults_of']} instead.")
+        if "revision" not in view:
+            raise _refusal("forbidden", "Trying a view's filter requires filter:read.")
+        revision = view["revision"]
+        options = {name: value for name, value in revision["beside"].items() if name not in _FIELD_LISTS}
+        base = Topic(self._connection, TopicAddress(view["stream"], view["topic"], broker=view["stream"]))
+        return base, Filter(revision["filter_text"], revision["dialect"], options)
+
+
+def _refusal(code: str, detail: str) -> ServiceError:
+    return ServiceError({"code": code, "detail": detail, "retryable": False})

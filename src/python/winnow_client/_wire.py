@@ -1,0 +1,58 @@
+"""Converts between Python's values and the service's JSON. No number loses a digit on the way."""
+
+import json
+from base64 import b64encode
+from collections.abc import Callable, Mapping
+from datetime import UTC, datetime, timedelta
+from decimal import Decimal
+from typing import Any, TypeAlias
+from urllib.parse import quote
+
+Json: TypeAlias = dict[str, Any]
+FloatParser: TypeAlias = Callable[[str], object]
+
+_EPOCH = datetime(1970, 1, 1, tzinfo=UTC)
+
+
+def exact_number(text: str) -> float | Decimal:
+    """Return a float if it prints as the same number, as 19.99 does. Otherwise return a Decimal."""
+    number = float(text)
+    shortest = repr(number)
+    return number if shortest == text or Decimal(shortest) == Decimal(text) else Decimal(text)
+
+
+def decode(text: bytes, parse_float: FloatParser = exact_number) -> Any:
+    return json.loads(text, parse_float=parse_float)
+
+
+def encode(body: Mapping[str, object]) -> bytes:
+    """Write a request's body, with bytes as base64. Its own members are left out if they are None."""
+    return json.dumps(without_none(body), default=_base64_of, allow_nan=False).encode()
+
+
+def without_none(members: Mapping[str, object]) -> Json:
+    return {name: value for name, value in members.items() if value is not None}
+
+
+def path_of(*names: str) -> str:
+    # A URL drops these parts, so releasing the filter of the group "." would address the group "filter".
+    if {"", ".", ".."} & set(names):
+        raise ValueError('A name cannot be empty, "." or "..". Choose another name.')
+    return "/v1/" + "/".join(quote(name, safe="") for name in names)
+
+
+def in_utc(time: datetime) -> datetime:
+    if not isinstance(time, datetime) or time.utcoffset() is None:
+        raise ValueError(f"{time!r} is not a datetime with a time zone. Give one such as datetime.now(UTC).")
+    return time.astimezone(UTC)
+
+
+def instant_of(time: datetime) -> Json:
+    """Times before 1970 become 0, since no record is older."""
+    return {"timestamp": max(0, (in_utc(time) - _EPOCH) // timedelta(microseconds=1))}
+
+
+def _base64_of(value: object) -> str:
+    if not isinstance(value, bytes):
+        raise TypeError(f"A request cannot hold a value of type {type(value).__name__}. Use JSON's types or bytes.")
+    return b64encode(value).decode()
