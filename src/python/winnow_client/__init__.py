@@ -13,6 +13,7 @@ from ._errors import (
     TransportError,
     WinnowError,
 )
+from ._fence import Policy, PolicyChange
 from ._filter import Filter, cel
 from ._group import Group
 from ._notices import LeftOutRecords, SkippedOffsets
@@ -29,6 +30,8 @@ __all__ = [
     "Group",
     "LeftOutRecords",
     "PartitionLostError",
+    "Policy",
+    "PolicyChange",
     "PolicyChangedError",
     "Reader",
     "Record",

@@ -3,14 +3,15 @@
 No record is stored as done before the application has handled it.
 """
 
+import sys
 import time
 from collections import deque
-from collections.abc import Callable, Generator, Iterator
-from contextlib import closing, contextmanager, suppress
+from collections.abc import Callable, Generator
+from contextlib import closing, suppress
 from inspect import isawaitable
 from typing import Literal, Self, TypeAlias, get_args
 
-from ._errors import PartitionLostError, PolicyChangedError, StaleRecordError, WinnowError
+from ._errors import PartitionLostError, StaleRecordError, WinnowError
 from ._membership import Membership
 from ._notices import logger
 from ._record import Record
@@ -37,19 +38,13 @@ class Consumer:
         join: Callable[[], Membership] | None,
         stuck: StuckPartitions,
         commit: CommitMode,
-        rejoin: bool,
-        on_rejoin: Callable[[PolicyChangedError], object] | None,
     ) -> None:
         if commit not in get_args(CommitMode):
             raise ValueError(f"commit must be one of {get_args(CommitMode)}, not {commit!r}.")
-        if on_rejoin and not rejoin:
-            raise ValueError("on_rejoin is never called with rejoin=False. Leave out one of them.")
         self._rotation = rotation
         self._join = join
         self._stuck = stuck
         self._commit_mode = commit
-        self._should_rejoin = rejoin
-        self._on_rejoin = on_rejoin
         self._membership: Membership | None = None
         #: The unhandled records of the last page, which may include the one in hand.
         self._batch: deque[Record] = deque()
@@ -79,19 +74,15 @@ class Consumer:
                 if isawaitable(handler(record)):
                     raise TypeError("The handler must finish its record before it returns, so it cannot be async.")
 
-    def commit(self, record: Record) -> bool:
+    def commit(self, record: Record) -> None:
         """Store this record and all before it in its partition as done.
 
-        Returns False if the consumer has rejoined instead. The record then comes again, if it still matches.
+        Stores nothing if the consumer goes on with a newer policy. The record then comes again if it still matches.
         """
-        if self._should_rejoin and self._rotation.has_rejoined_since(record):
-            return False
         partition = self._rotation.partition_of(record)
         partition.acks.finish_through(record.offset)
         self._remove_from_batch(record)
-        with self._following_changes():
-            partition.store()
-        return not self._rotation.has_rejoined_since(record)
+        partition.store()
 
     def rejoin(self) -> None:
         """Go on after a `PolicyChangedError`, from the stored offsets and with the group's current filter."""
@@ -114,19 +105,18 @@ class Consumer:
 
     def _next_record(self) -> Record | None:
         """Return the record to handle, or take one step towards the next."""
-        with self._following_changes():
-            if self._commit_mode == "each" or not self._batch:
-                self._store()
-            if self._membership:
-                self._follow_claims(self._membership)
-            if self._is_stopped:
-                return None
-            if not self._batch or not self._rotation.holds(self._batch[0]):
-                self._batch = deque(self._read())
-            elif self._membership and not self._membership.has_time_for_record:
-                time.sleep(_CHECK_SECONDS)
-            else:
-                return self._batch[0]
+        if self._commit_mode == "each" or not self._batch:
+            self._store()
+        if self._membership:
+            self._follow_claims(self._membership)
+        if self._is_stopped:
+            return None
+        if not self._batch or not self._rotation.holds(self._batch[0]):
+            self._batch = deque(self._read())
+        elif self._membership and not self._membership.has_time_for_record:
+            time.sleep(_CHECK_SECONDS)
+        else:
+            return self._batch[0]
         return None
 
     def _read(self) -> list[Record]:
@@ -179,21 +169,10 @@ class Consumer:
             elif partition is None or partition.claim is not claim:
                 self._rotation.open(claim.partition, claim)
 
-    @contextmanager
-    def _following_changes(self) -> Iterator[None]:
-        try:
-            yield
-        except PolicyChangedError as error:
-            # Without a policy, no page has been read since the last join, and another join would fail the same way.
-            if not self._should_rejoin or self._rotation.fence.policy is None:
-                raise
-            if self._on_rejoin:
-                self._on_rejoin(error)
-            self._rotation.rejoin(after=error)
-
     def _end_loop(self) -> None:
         """Only logs a failure. After a `break` nobody could catch it, and after an exception it would hide that."""
-        if not self._is_looping:
+        # While Python exits, the heartbeat thread is frozen and can't be joined.
+        if not self._is_looping or sys.is_finalizing():
             return
         self._is_looping = False
         try:

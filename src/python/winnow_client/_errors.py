@@ -27,6 +27,11 @@ class ServiceError(WinnowError):
         return str(self.problem["detail"])
 
 
+def refusal(code: str, detail: str) -> ServiceError:
+    """Make the error for trouble that the service shows inside a successful reply."""
+    return ServiceError({"code": code, "detail": detail, "retryable": code == "unavailable"})
+
+
 class TransportError(WinnowError):
     """The service was unreachable or silent, or its reply was cut off. The outcome is unknown."""
 

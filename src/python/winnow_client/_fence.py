@@ -1,9 +1,15 @@
-"""Keeps a reader to the policy of its first page, so that no acknowledgment covers two selections of records."""
+"""Keeps a reader to the policy of its first page, and decides with which policy it may go on after that one.
 
+No acknowledgment covers two selections of records. No page of a new policy is handed out or stored before the
+application has heard of that policy.
+"""
+
+from collections.abc import Callable
 from dataclasses import dataclass
+from typing import Literal, TypeAlias
 
 from ._address import GroupAddress
-from ._errors import PolicyChangedError
+from ._errors import PolicyChangedError, refusal
 from ._notices import logger
 
 
@@ -13,8 +19,22 @@ class Policy:
 
     group_id: int
     policy_generation: int
-    mode: str
+    mode: Literal["filtered", "unfiltered"]
     digest: str | None
+
+
+@dataclass(frozen=True)
+class PolicyChange:
+    before: Policy
+    after: Policy
+
+    @property
+    def kind(self) -> Literal["released", "changed"]:
+        """A `released` group now gets every record. A `changed` one has a new filter, or was reset."""
+        return "released" if (self.before.mode, self.after.mode) == ("filtered", "unfiltered") else "changed"
+
+
+RejoinHandler: TypeAlias = Callable[[PolicyChange], object]
 
 
 @dataclass
@@ -22,26 +42,45 @@ class Fence:
     """All partitions of a reader share one, until it rejoins."""
 
     group: GroupAddress
-    #: If a consumer goes on by itself: the policy that it had, and the error that ended it.
-    follows: tuple[Policy, PolicyChangedError] | None = None
+    should_rejoin: bool
+    on_rejoin: RejoinHandler | None
+    #: The policy before this one, if the reader has rejoined by itself.
+    predecessor: Policy | None = None
     policy: Policy | None = None
+    #: True once the reader is to rejoin by itself. Nothing more is stored under this policy.
+    is_outdated: bool = False
+
+    def __post_init__(self) -> None:
+        if self.on_rejoin and not self.should_rejoin:
+            raise ValueError("on_rejoin is never called with rejoin=False. Leave out one of them.")
 
     def admit(self, policy: Policy) -> None:
+        """Take the policy of every page, and raise if the page must not be used."""
         if self.policy is None:
-            if self.follows:
-                self._check_successor(policy, *self.follows)
+            if self.predecessor and self.predecessor != policy:
+                self._accept(PolicyChange(self.predecessor, policy))
             self.policy = policy
         elif policy != self.policy:
+            self.note_change()
             raise PolicyChangedError("The group's policy changed after this reader joined. Call rejoin() to continue.")
 
-    def _check_successor(self, policy: Policy, before: Policy, ending: PolicyChangedError) -> None:
-        if policy == before:
-            # The refusal had another cause, so going on would repeat the same records for ever.
-            raise ending
-        if policy.group_id != before.group_id or policy.policy_generation <= before.policy_generation:
+    def note_change(self) -> None:
+        self.is_outdated = self.should_rejoin
+
+    def _accept(self, change: PolicyChange) -> None:
+        if change.after.group_id != change.before.group_id:
             raise PolicyChangedError(
-                f"Group {self.group} was created again, or restored from a backup. "
-                "Check its filter and offsets, and then call rejoin()."
+                f"Group {self.group} was deleted and created again. Check its filter and offsets, then call rejoin()."
             )
-        selection = "its current filter" if policy.mode == "filtered" else "no filter: it gets every record"
-        logger.warning("Group %s has changed. It goes on from its stored offsets with %s.", self.group, selection)
+        if change.after.policy_generation < change.before.policy_generation:
+            detail = (
+                f"The service has an older policy of group {self.group} than before. A replica may lag. "
+                "If the catalog was restored, check the group's filter and start the consumer again."
+            )
+            raise refusal("unavailable", detail)
+        if self.on_rejoin:
+            self.on_rejoin(change)
+        elif change.kind == "released":
+            logger.warning("Group %s lost its filter, and now gets every record after its stored offsets.", self.group)
+        else:
+            logger.warning("Group %s has a new filter or was reset. It goes on after its stored offsets.", self.group)

@@ -1,6 +1,6 @@
 """A consumer group: its filter, its offsets, and the two ways to read it (docs/contract/catalog.md)."""
 
-from collections.abc import Callable, Iterable
+from collections.abc import Iterable
 from datetime import datetime
 from functools import partial
 from typing import Literal, Unpack
@@ -8,7 +8,7 @@ from typing import Literal, Unpack
 from ._address import GroupAddress
 from ._connection import Connection
 from ._consumer import CommitMode, Consumer
-from ._errors import PolicyChangedError
+from ._fence import Fence, RejoinHandler
 from ._filter import Filter, members_of
 from ._membership import Membership
 from ._partition import PageBudgets, stored_offsets
@@ -89,13 +89,16 @@ class Group:
         self,
         partitions: Iterable[int],
         *,
+        rejoin: bool = True,
+        on_rejoin: RejoinHandler | None = None,
         batch_length: int = 100,
         max_reply_bytes: int | None = None,
         large_records: bool = False,
     ) -> Reader:
         """Read these partitions, and acknowledge records in any order. The options are those of `consumer`."""
+        fence = Fence(self._address, rejoin, on_rejoin)
         budgets = PageBudgets(batch_length, max_reply_bytes, large_records)
-        return Reader(Rotation(self._connection, self._address, budgets, list(partitions)))
+        return Reader(Rotation(self._connection, fence, budgets, list(partitions)))
 
     def consumer(
         self,
@@ -103,7 +106,7 @@ class Group:
         *,
         commit: CommitMode = "batch",
         rejoin: bool = True,
-        on_rejoin: Callable[[PolicyChangedError], object] | None = None,
+        on_rejoin: RejoinHandler | None = None,
         on_partition_error: PartitionErrorHandler | None = None,
         lease_seconds: float | None = None,
         batch_length: int = 100,
@@ -116,7 +119,7 @@ class Group:
             partitions: Without them, the consumer shares the topic with the group's other members.
             commit: Store progress after each "batch", after "each" record, or only with `Consumer.commit`.
             rejoin: Go on after the filter was changed or released, or the group was reset.
-            on_rejoin: Called before the consumer tries that. Raise from it to end the loop.
+            on_rejoin: Hears of that before the next record, in place of a warning. Raise from it to end the loop.
             on_partition_error: Called once with each error that stops a partition, and the partition's id.
             lease_seconds: How long a member may be silent before its partitions move. Default 10.
             batch_length: The most records that one request returns.
@@ -131,14 +134,13 @@ class Group:
             raise ValueError(
                 f"lease_seconds must be {_LEASE_SECONDS_MIN} to {_LEASE_SECONDS_MAX}, not {lease_seconds}."
             )
+        fence = Fence(self._address, rejoin, on_rejoin)
         budgets = PageBudgets(batch_length, max_reply_bytes, large_records)
         return Consumer(
-            Rotation(self._connection, self._address, budgets, partitions),
+            Rotation(self._connection, fence, budgets, partitions),
             join=partial(Membership, self._connection, self._address, lease_seconds) if partitions is None else None,
             stuck=StuckPartitions(on_partition_error),
             commit=commit,
-            rejoin=rejoin,
-            on_rejoin=on_rejoin,
         )
 
     def _change(self, method: str, route: str, body: Json) -> Json:

@@ -6,7 +6,7 @@ A page that contradicts itself or its request is discarded whole.
 from dataclasses import dataclass
 from itertools import pairwise
 
-from ._errors import BlockedRecordError, ReplyError, ServiceError, WinnowError
+from ._errors import BlockedRecordError, ReplyError, WinnowError, refusal
 from ._fence import Policy
 from ._record import Record, record_of
 from ._wire import Json
@@ -83,5 +83,5 @@ def _blocker_of(partition: int, stop: str, fault: Json) -> WinnowError | None:
                 f"Partition {partition} is damaged at byte {fault.get('position')} of segment {fault.get('segment')}. "
                 "Check the file with winnow inspect --verify."
             )
-            return ServiceError({"code": "source_corrupt", "detail": detail, "retryable": False})
+            return refusal("source_corrupt", detail)
     return None

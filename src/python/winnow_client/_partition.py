@@ -22,7 +22,7 @@ from ._record import Record
 from ._wire import Json
 
 # A partition at its end is asked at most four times a second.
-_IDLE_SECONDS = 0.25
+IDLE_SECONDS = 0.25
 # An idle consumer notices a change of its group after this time at the latest.
 _WAIT_MS = 10_000
 
@@ -81,11 +81,11 @@ class Partition:
             if not error.retryable:
                 if _concerns_one_partition(error):
                     self.stuck_at = error
-                self._rest(_IDLE_SECONDS)
+                self.rest(IDLE_SECONDS)
                 raise
             self.trouble = error
             self._failures += 1
-            self._rest(back_off_seconds(error, self._failures))
+            self.rest(back_off_seconds(error, self._failures))
             self._connection.notices.retry(error, self._failures)
             return []
 
@@ -99,7 +99,7 @@ class Partition:
         """Store what is done. Threads that wait here share the next request."""
         with self._storing:
             done, policy = self.acks.done, self.fence.policy
-            if done is None or policy is None or done.offset <= self._stored_offset:
+            if done is None or policy is None or self.fence.is_outdated or done.offset <= self._stored_offset:
                 return
             body = {
                 "partition_id": self.id,
@@ -108,10 +108,18 @@ class Partition:
                 **done._asdict(),
                 **asdict(policy),
             }
-            # Retrying is safe, because the stored offset never goes back.
-            with self._conflicts_explained():
-                self._connection.ask("POST", f"{self._group.path}/acks", body)
-            self._stored_offset = done.offset
+            try:
+                # Retrying is safe, because the stored offset never goes back.
+                with self._conflicts_explained():
+                    self._connection.ask("POST", f"{self._group.path}/acks", body)
+                self._stored_offset = done.offset
+            except PolicyChangedError:
+                self.fence.note_change()
+                if not self.fence.is_outdated:
+                    raise
+
+    def rest(self, seconds: float) -> None:
+        self.rests_until = time.monotonic() + seconds
 
     def _read(self) -> list[Record]:
         blocked_by, self._blocked_by = self._blocked_by, None
@@ -123,7 +131,7 @@ class Partition:
         self._failures = 0
         self.is_at_end = page.is_at_end
         if page.is_at_end or page.examined == 0:
-            self._rest(_IDLE_SECONDS)
+            self.rest(IDLE_SECONDS)
         if page.records:
             self._blocked_by = page.blocked_by
             return page.records
@@ -161,6 +169,10 @@ class Partition:
         if self._continuation is not None:
             try:
                 return self._scan_from({"continue": self._continuation})
+            except PolicyChangedError:
+                # Only here can a rejoin help. The conflict of a scan without a continuation would come again.
+                self.fence.note_change()
+                raise
             except ServiceError as error:
                 # Continuations are signed, and the service may have restarted with another key.
                 if error.code != "invalid_request":
@@ -192,9 +204,6 @@ class Partition:
             if error.code == "conflict":
                 raise PolicyChangedError(f"{error} Call rejoin() to go on from the stored offset.") from error
             raise
-
-    def _rest(self, seconds: float) -> None:
-        self.rests_until = time.monotonic() + seconds
 
 
 def stored_offsets(connection: Connection, group: GroupAddress) -> dict[int, int]:

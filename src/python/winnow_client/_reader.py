@@ -23,7 +23,7 @@ class Reader:
     @property
     def is_at_end(self) -> bool:
         """True if every partition was at its end when last read. An empty `poll` only means "no match yet"."""
-        return all(partition.is_at_end for partition in self._rotation.held)
+        return not self._rotation.fence.is_outdated and all(partition.is_at_end for partition in self._rotation.held)
 
     def poll(self, timeout: float | None = None) -> list[Record]:
         """Return the next records of one partition, or none after `timeout` seconds or when closed meanwhile.
@@ -43,13 +43,18 @@ class Reader:
         return records
 
     def ack(self, *records: Record) -> None:
-        """Mark the records as handled, and store the offsets up to which all records are."""
+        """Mark the records as handled, and store the offsets up to which all records are.
+
+        Stores nothing if the reader goes on with a newer policy than theirs. They come again if they still match.
+        """
         partitions = [self._rotation.partition_of(record) for record in records]
         for partition, record in zip(partitions, records, strict=True):
             partition.acks.finish(record.offset)
         self._rotation.wake.set()
         for partition in set(partitions):
             partition.store()
+        if self._rotation.fence.is_outdated:
+            self._rotation.wake.set()
 
     def ack_through(self, record: Record) -> None:
         """Acknowledge this record and every earlier one of its partition."""

@@ -7,12 +7,11 @@ from contextlib import suppress
 from threading import Event, Thread
 from weakref import WeakKeyDictionary
 
-from ._address import GroupAddress
 from ._connection import Connection
-from ._errors import PartitionLostError, PolicyChangedError, StaleRecordError, TransportError, WinnowError
-from ._fence import Fence
+from ._errors import PartitionLostError, StaleRecordError, TransportError, WinnowError
+from ._fence import Fence, Policy
 from ._membership import Claim
-from ._partition import PageBudgets, Partition
+from ._partition import IDLE_SECONDS, PageBudgets, Partition
 from ._record import Record
 
 # A partition pauses at so many unfinished pages, so that one forgotten record can't take up ever more memory.
@@ -21,15 +20,15 @@ _OPEN_PAGES_MAX = 1024
 
 class Rotation:
     def __init__(
-        self, connection: Connection, group: GroupAddress, budgets: PageBudgets, partitions: Iterable[int] | None
+        self, connection: Connection, fence: Fence, budgets: PageBudgets, partitions: Iterable[int] | None
     ) -> None:
-        self.fence = Fence(group)
+        self.fence = fence
         #: By id. The first has the next turn.
         self.partitions: OrderedDict[int, Partition] = OrderedDict()
         #: Ends a `rest`.
         self.wake = Event()
         self._connection = connection
-        self._group = group
+        self._group = fence.group
         self._budgets = budgets
         self._origins: WeakKeyDictionary[Record, Partition] = WeakKeyDictionary()
         if partitions is not None:
@@ -46,16 +45,20 @@ class Rotation:
         """Start to read a partition after the group's stored offset."""
         self.partitions[id] = Partition(self._connection, self.fence, self._budgets, id, claim)
 
-    def rejoin(self, after: PolicyChangedError | None = None) -> None:
-        """Start again at the stored offsets. `after` an error, only a later policy of the same group will do."""
-        before = self.fence.policy
-        self.fence = Fence(self._group, (before, after) if before and after else None)
+    def rejoin(self, predecessor: Policy | None = None) -> None:
+        """Start again at the stored offsets. With a `predecessor`, the next policy must follow that one."""
+        self.fence = Fence(self._group, self.fence.should_rejoin, self.fence.on_rejoin, predecessor)
         for partition in self.held:
             self.open(partition.id, partition.claim)
 
     def read(self) -> list[Record]:
         """Ask each partition that is ready, until one has records."""
         self.wake.clear()
+        if self.fence.is_outdated:
+            self.rejoin(self.fence.policy)
+            # A replica that lags may serve the old policy again. Its records must not repeat at full speed.
+            for partition in self.held:
+                partition.rest(IDLE_SECONDS)
         for partition in self._readable():
             if partition.rests_until > time.monotonic():
                 continue
@@ -63,9 +66,12 @@ class Rotation:
             try:
                 records = partition.read()
             except WinnowError:
-                if partition.is_lost:
-                    continue
-                raise
+                if not partition.is_lost and not self.fence.is_outdated:
+                    raise
+                records = []
+            if self.fence.is_outdated:
+                self.wake.set()
+                break
             if records:
                 self._origins.update(dict.fromkeys(records, partition))
                 return records
@@ -102,16 +108,15 @@ class Rotation:
             raise refusal
 
     def holds(self, record: Record) -> bool:
-        """True if the record can still be acknowledged."""
-        partition = self._origins.get(record)
-        return partition is not None and partition.fence is self.fence and not partition.is_lost
-
-    def has_rejoined_since(self, record: Record) -> bool:
-        return record in self._origins and self._origins[record].fence is not self.fence
+        """True if a record of this rotation can still be stored as done."""
+        partition = self._origins[record]
+        return partition.fence is self.fence and not self.fence.is_outdated and not partition.is_lost
 
     def partition_of(self, record: Record) -> Partition:
-        """Raises unless the record can still be acknowledged."""
+        """Raises unless the record may be acknowledged. An outdated one may, but its partition stores nothing."""
         partition = self._origins.get(record)
+        if partition is not None and partition.fence.is_outdated:
+            return partition
         if partition is None or partition.fence is not self.fence:
             raise StaleRecordError(
                 "This record is a copy, came from another reader, or was read before rejoin(). "

@@ -4,7 +4,7 @@ from typing import Unpack
 
 from ._address import TopicAddress
 from ._connection import Connection
-from ._errors import ServiceError
+from ._errors import refusal
 from ._filter import Filter, members_of
 from ._topic import Topic
 from ._trial import Envelope, Payload, Sample
@@ -51,16 +51,12 @@ class View:
     def _definition(self) -> tuple[Topic, Filter]:
         view = self.status()
         if view["state"] == "deleted":
-            raise _refusal("not_found", "The view is deleted.")
+            raise refusal("not_found", "The view is deleted.")
         if "faults_of" in view:
-            raise _refusal("invalid_request", f"A view of faults has no filter. Try {view['faults_of']} instead.")
+            raise refusal("invalid_request", f"A view of faults has no filter. Try {view['faults_of']} instead.")
         if "revision" not in view:
-            raise _refusal("forbidden", "Trying a view's filter requires filter:read.")
+            raise refusal("forbidden", "Trying a view's filter requires filter:read.")
         revision = view["revision"]
         options = {name: value for name, value in revision["beside"].items() if name not in _FIELD_LISTS}
         base = Topic(self._connection, TopicAddress(view["stream"], view["topic"], broker=view["stream"]))
         return base, Filter(revision["filter_text"], revision["dialect"], options)
-
-
-def _refusal(code: str, detail: str) -> ServiceError:
-    return ServiceError({"code": code, "detail": detail, "retryable": False})
