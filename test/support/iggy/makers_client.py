@@ -2,6 +2,7 @@
 
 The argument is a connection string. Standard input has a JSON list of steps, each a name and its arguments.
 """
+
 import asyncio
 import json
 import os
