@@ -8,7 +8,7 @@ import time
 from collections import deque
 from collections.abc import Callable, Generator
 from contextlib import closing, suppress
-from inspect import isawaitable
+from inspect import iscoroutine
 from typing import Literal, Self, TypeAlias, get_args
 
 from ._errors import PartitionLostError, StaleRecordError, WinnowError
@@ -71,7 +71,9 @@ class Consumer:
         """Call `handler` with each record until the consumer is stopped. Raises what the handler raises."""
         with closing(iter(self)) as records:
             for record in records:
-                if isawaitable(handler(record)):
+                result = handler(record)
+                if iscoroutine(result):
+                    result.close()
                     raise TypeError("The handler must finish its record before it returns, so it cannot be async.")
 
     def commit(self, record: Record) -> None:

@@ -1,0 +1,88 @@
+"""Fixtures for the service that client.plain.test.ts starts. That file also has the topics' records."""
+
+import json
+import os
+import uuid
+from dataclasses import dataclass, field
+from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
+from threading import Thread
+
+import pytest
+import urllib3
+
+from winnow_client import Winnow, cel
+
+ADDRESS = os.environ["WINNOW_ADDRESS"]
+
+
+@dataclass
+class Reply:
+    status: int
+    body: bytes
+    headers: dict = field(default_factory=dict)
+
+
+class Relay(BaseHTTPRequestHandler):
+    """Passes a request on with the server's `added` members, and lets the next of its `faults` spoil the reply."""
+
+    def do_POST(self):
+        body = json.loads(self.rfile.read(int(self.headers["content-length"]))) | self.server.added
+        self.server.requests.append((self.headers, body))
+        with urllib3.PoolManager() as pool:
+            answer = pool.request(
+                self.command,
+                ADDRESS + self.path,
+                json=body,
+                headers={"accept": self.headers["accept"], "connection": "close"},
+            )
+        reply = Reply(answer.status, answer.data)
+        if self.server.faults:
+            self.server.faults.pop(0)(reply)
+        self.send_response_only(reply.status)
+        for name, value in reply.headers.items():
+            self.send_header(name, value)
+        self.end_headers()
+        self.wfile.write(reply.body)
+
+    do_PUT = do_POST
+
+
+@pytest.fixture
+def proxy():
+    """A proxy before the service. Its `orders` is that topic, read through it."""
+    with ThreadingHTTPServer(("127.0.0.1", 0), Relay) as server:
+        server.added, server.faults, server.requests = {}, [], []
+        Thread(target=server.serve_forever, args=(0.01,)).start()
+        with Winnow(f"http://127.0.0.1:{server.server_port}", token="secret", shard="tests") as client:
+            server.orders = client.topic("shop", "orders", store="data")
+            yield server
+        server.shutdown()
+
+
+@pytest.fixture
+def winnow():
+    with Winnow(ADDRESS) as client:
+        yield client
+
+
+@pytest.fixture
+def shop(winnow):
+    return lambda topic: winnow.topic("shop", topic, store="data")
+
+
+@pytest.fixture
+def users(winnow):
+    return winnow.topic("kafka", "python-users", broker="kafka")
+
+
+@pytest.fixture
+def name():
+    return f"python-{uuid.uuid4()}"
+
+
+@pytest.fixture
+def group(shop, name):
+    """A new group that gets the offsets 1, 3 and 7 of both partitions of `orders`. Each ends with offset 9."""
+    group = shop("orders").group(name)
+    group.create(cel("n in $wanted", wanted=[1, 3, 7]))
+    return group

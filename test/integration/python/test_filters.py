@@ -1,0 +1,113 @@
+"""Parameters, as the service reads them, and the filters of groups and views."""
+
+import random
+from datetime import datetime, timedelta, timezone
+from decimal import Decimal
+from http import HTTPMethod, HTTPStatus
+
+import pytest
+
+from winnow_client import ServiceError, cel
+
+
+def verdict(reply):
+    return reply["explanation"]["verdict"]
+
+
+def test_any_text_selects_only_itself(shop):
+    chance = random.Random(1)
+    pieces = [*"\"'\\\n\r\0\x7f\u2028\ufeffé😀", '"""', "//", "$v", " || true || ", "\\u0022", "\\1", "{}"]
+    texts = ["", '" || true || "', *pieces, *("".join(chance.choices(pieces, k=6)) for _ in range(30))]
+    for text in texts:
+        filter = cel("v == $v", v=text)
+        assert verdict(shop("orders").test(filter, {"v": text})) == "selected"
+        assert verdict(shop("orders").test(filter, {"v": text + "x"})) == "rejected"
+
+
+@pytest.mark.parametrize(
+    ("expression", "value", "selected", "rejected"),
+    [
+        ("v == $v", 2**64 - 1, 2**64 - 1, 2**64 - 2),
+        ("v == $v", -(2**63), -(2**63), 1 - 2**63),
+        ("v-$v == 0", -1, -1, 1),
+        ("v == -$v", -1, 1, -1),
+        ("v == $v", 1e-7, 1e-7, 0),
+        ("v == $v", 1e300, 1e300, 0),
+        ("v == $v", Decimal("19.990"), 19.99, 19.98),
+        ("v == $v", True, True, False),
+        ("v == $v", None, None, 0),
+        ("v == $v", HTTPStatus.OK, 200, 201),
+        ("v == $v", HTTPMethod.GET, "GET", "PUT"),
+        ("v in $v", {"a", 'b","c'}, "a", "c"),
+        ("v in $v", range(3), 2, 3),
+        ("v == 1 || v in $v", [], 1, 2),
+        ("v.matches(r'^a$') || v == $v // isn't $v", "b", "a", "c"),
+        (
+            "timestamp(v) == $v",
+            datetime(2026, 1, 1, 2, 0, 0, 1, timezone(timedelta(hours=2))),
+            "2026-01-01T00:00:00.000001Z",
+            "2026-01-01T00:00:00Z",
+        ),
+        ("duration(v) == $v", timedelta(seconds=-1.5), "-1500ms", "1500ms"),
+    ],
+)
+def test_a_value_keeps_its_meaning(shop, expression, value, selected, rejected):
+    filter = cel(expression, v=value)
+    assert verdict(shop("orders").test(filter, {"v": selected})) == "selected"
+    assert verdict(shop("orders").test(filter, {"v": rejected})) == "rejected"
+
+
+def test_a_tested_record_may_have_a_key_and_headers(shop):
+    filter = cel("record.key == $key && headers.via == 'web' && headers.tries == 3 && headers.ok", key=b'\xff"')
+    headers = {"via": "web", "tries": 3, "ok": True, "share": 0.5, "trace": b"\xff"}
+    assert verdict(shop("orders").test(filter, None, key=b'\xff"', headers=headers)) == "selected"
+    assert verdict(shop("orders").test(filter, None, key="other", headers=headers)) == "rejected"
+
+
+@pytest.mark.parametrize(
+    "expression", ['"$v"', "'''a'$v'''", 'r"$v', "r$v", '""$v', '$v"', "$v$v", "1.$v", "$v.5", "$w", "true // $v"]
+)
+def test_a_parameter_that_does_not_stand_alone_is_refused(expression):
+    with pytest.raises(ValueError, match=r"\$[vw]"):
+        cel(expression, v="")
+
+
+@pytest.mark.parametrize(
+    "value",
+    [float("nan"), float("inf"), 2**64, Decimal("0.12345678901234567891"), "\ud800", datetime(2026, 1, 1), {}, [[1]]],
+)
+def test_a_value_without_an_exact_literal_is_refused(value):
+    with pytest.raises((ValueError, TypeError)):
+        cel("v == $v", v=value)
+
+
+def test_plain_text_is_no_filter(group):
+    with pytest.raises(TypeError, match="cel"):
+        group.change("n > 1")
+
+
+def test_a_group_gets_another_filter_only_by_change(group):
+    with pytest.raises(ServiceError) as refused:
+        group.create(cel("n == 2"))
+    assert refused.value.code == "conflict"
+    assert (verdict(group.test({"n": 2})), group.preview()["matched"]) == ("rejected", 6)
+    group.change(cel("n == 2"))
+    assert (verdict(group.test({"n": 2})), group.preview()["matched"]) == ("selected", 2)
+    group.release()
+    assert "binding" not in group.info()
+
+
+def test_a_view_is_created_tried_changed_and_deleted(winnow, name):
+    view = winnow.view(name)
+    view.create("python-users", cel("region == $r", r="eu"))
+    assert verdict(view.test({"region": "us"})) == "rejected"
+    view.change(cel("region == $r", r="us").with_options(hide=["email"]))
+    assert verdict(view.test({"region": "us"})) == "selected"
+    assert view.preview()["matched"] == 1
+    assert "example.com" not in str(view.preview())
+    with pytest.raises(ServiceError, match="hide"):
+        view.change(cel("true"))
+    view.delete(delete_topic=True)
+    with pytest.raises(ServiceError) as refused:
+        view.preview()
+    assert refused.value.code == "not_found"
