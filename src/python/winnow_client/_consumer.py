@@ -64,8 +64,10 @@ class Consumer:
                 if record := self._next_record():
                     yield record
                     self._finish(record)
-        finally:
-            self._end_loop()
+        except BaseException:
+            self._abandon_loop()
+            raise
+        self._end_loop()
 
     def run(self, handler: Callable[[Record], object]) -> None:
         """Call `handler` with each record until the consumer is stopped. Raises what the handler raises."""
@@ -95,14 +97,16 @@ class Consumer:
         self._is_stopped = True
 
     def close(self) -> None:
-        """Stop, store what was handled, and leave the group."""
+        """Stop, store what was handled, and leave the group. Unlike with `stop`, a record in hand comes again."""
         self.stop()
         self._end_loop()
 
     def __enter__(self) -> Self:
         return self
 
-    def __exit__(self, *_: object) -> None:
+    def __exit__(self, _type: object, error: BaseException | None, _traceback: object) -> None:
+        if error is not None:
+            self._abandon_loop()
         self.close()
 
     def _next_record(self) -> Record | None:
@@ -171,16 +175,20 @@ class Consumer:
             elif partition is None or partition.claim is not claim:
                 self._rotation.open(claim.partition, claim)
 
-    def _end_loop(self) -> None:
+    def _abandon_loop(self) -> None:
         """Only logs a failure. After a `break` nobody could catch it, and after an exception it would hide that."""
+        try:
+            self._end_loop()
+        except WinnowError as error:
+            logger.warning("The consumer's last progress was not stored, so some records may come again. %s", error)
+
+    def _end_loop(self) -> None:
         # While Python exits, the heartbeat thread is frozen and can't be joined.
         if not self._is_looping or sys.is_finalizing():
             return
         self._is_looping = False
         try:
             self._rotation.store()
-        except WinnowError as error:
-            logger.warning("The consumer's last progress was not stored, so some records may come again. %s", error)
         finally:
             if self._membership:
                 self._membership.leave()

@@ -13,8 +13,9 @@ from typing import Self
 from ._ack_tracker import AckTracker, Mark
 from ._address import GroupAddress
 from ._connection import Connection, back_off_seconds
-from ._errors import BlockedRecordError, PartitionLostError, PolicyChangedError, ServiceError, WinnowError
+from ._errors import BlockedRecordError, PartitionLostError, PolicyChangedError, ServiceError, WinnowError, refusal
 from ._fence import Fence
+from ._log_cut import is_cut
 from ._membership import Claim
 from ._notices import LeftOutRecords, SkippedOffsets
 from ._page import Page, page_of
@@ -62,6 +63,7 @@ class Partition:
         self._budgets = budgets
         self._continuation: str | None = None
         self._next_offset: int | None = None
+        self._last_read: Mark | None = None
         self._blocked_by: WinnowError | None = None
         self._failures = 0
         self._stored_offset = -1
@@ -157,9 +159,9 @@ class Partition:
             self._connection.notices.skipped(SkippedOffsets(str(self._group), self.id, page.skipped_offsets))
         if page.left_out:
             self._connection.notices.left_out(LeftOutRecords(str(self._group), self.id, page.left_out))
-        # The records count as unfinished before the position moves, so a KeyboardInterrupt in between loses none.
         if page.safe_ack_offset is not None:
-            self.acks.add([record.offset for record in page.records], Mark(page.safe_ack_offset, page.log_identity))
+            self._last_read = Mark(page.safe_ack_offset, page.log_identity)
+            self.acks.add([record.offset for record in page.records], self._last_read)
         self._continuation = page.continuation
         if page.next_offset is not None:
             self._next_offset = page.next_offset
@@ -177,7 +179,24 @@ class Partition:
                 # Continuations are signed, and the service may have restarted with another key.
                 if error.code != "invalid_request":
                     raise
+            self._check_unstored()
         return self._scan_from("next" if self._next_offset is None else {"offset": self._next_offset})
+
+    def _check_unstored(self) -> None:
+        """Raise `source_changed` if the log has lost what was read and isn't stored yet."""
+        mark = self._last_read
+        if mark is None or mark.log_identity is None or mark.offset <= self._stored_offset:
+            return
+        wire = self._scan_from({"offset": mark.offset}, max_examined=1)
+        again = page_of(wire, self.id, self._group.topic.generation, mark.offset)
+        # A reset is the way on, and it shows as a new policy.
+        self.fence.admit(again.policy)
+        if is_cut(mark, again):
+            detail = (
+                f"Partition {self.id} was cut or replaced: it no longer has the record that was read at offset "
+                f"{mark.offset}. Reset the group to where it should go on."
+            )
+            raise refusal("source_changed", detail)
 
     def _scan_from(self, start: str | Json, **more: object) -> Json:
         body = {

@@ -65,6 +65,11 @@ class Rotation:
             self.partitions.move_to_end(partition.id)
             try:
                 records = partition.read()
+                self._origins.update(dict.fromkeys(records, partition))
+            except KeyboardInterrupt:
+                # A notebook may read on, and the interrupted page would never be delivered.
+                self.open(partition.id, partition.claim)
+                raise
             except WinnowError:
                 if not partition.is_lost and not self.fence.is_outdated:
                     raise
@@ -73,7 +78,6 @@ class Rotation:
                 self.wake.set()
                 break
             if records:
-                self._origins.update(dict.fromkeys(records, partition))
                 return records
         return []
 

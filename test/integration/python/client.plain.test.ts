@@ -16,7 +16,7 @@ const TEN = Array.from({ length: 10 }, (_, n) => `{"n":${n}}`);
 const PARTITIONS = {
   'orders/0': TEN,
   'orders/1': TEN,
-  'broken/0': ['{"n":0}', '{"n":', '{"n":2}'],
+  'broken/0': ['{"n":0}', '{"n":1,', '{"n":2}'],
   'broken/1': TEN,
   'numbers/0': ['{"id":18446744073709551615,"price":19.99,"sum":12345678901234567.89}'],
   'large/0': [JSON.stringify({ text: 'é'.repeat(100_000) })],

@@ -21,7 +21,9 @@ const INSTALLS = {
 };
 
 function joinedBlocks(wanted: string): string {
-  return blocksOf(GUIDE).flatMap(({ language, text }) => (language === wanted ? text : [])).join('');
+  return blocksOf(GUIDE)
+    .flatMap(({ language, text }) => (language === wanted ? text : []))
+    .join('');
 }
 
 /** Starts a broker whose only topic is `changes`, and the guide's service. Returns the service's address. */

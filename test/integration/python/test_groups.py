@@ -114,6 +114,15 @@ def test_a_record_whose_handler_raised_comes_again(group):
     assert group.offsets() == {0: 2}
 
 
+def test_a_stopped_consumer_raises_if_its_last_progress_is_refused(group):
+    def handle(_record):
+        group.release()
+        consumer.stop()
+
+    with group.consumer([0], rejoin=False) as consumer, pytest.raises(PolicyChangedError):
+        consumer.run(handle)
+
+
 def test_an_async_handler_is_refused_and_finishes_nothing(group):
     async def handle(_record):
         pass

@@ -76,7 +76,7 @@ def test_dropped_records_are_counted_and_logged(shop, caplog):
 
 
 def test_a_live_search_gives_records_at_once_and_frees_its_slot_when_dropped(shop):
-    for _ in range(40):
+    for _ in range(20):  # A shard may have 16 searches open.
         assert next(shop("numbers").search(cel("true"), follow=True))["offset"] == 0
 
 
