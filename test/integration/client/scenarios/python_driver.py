@@ -1,0 +1,70 @@
+"""The driver program for the Python client. driver.ts has its rules."""
+
+import json
+import os
+import signal
+import sys
+import threading
+
+from winnow_client import Winnow, WinnowError
+
+
+def report(kind, value):
+    # Unlike print, this is safe in a signal handler.
+    os.write(sys.stdout.fileno(), f"{json.dumps([kind, value])}\n".encode())
+
+
+def on_sigterm(stop):
+    def handler(*_):
+        stop()
+        report("signals", "SIGTERM")
+
+    signal.signal(signal.SIGTERM, handler)
+
+
+def report_change(change):
+    report("changes", change.kind)
+
+
+def handle(record):
+    report("records", record.json()["name"])
+    sys.stdin.readline()
+
+
+def consume(group, task):
+    with group.consumer(
+        lease_seconds=task["leaseMs"] / 1000,
+        on_rejoin=report_change,
+        on_partition_error=lambda error, _: report("errors", error.code),
+    ) as consumer:
+        on_sigterm(consumer.stop)
+        consumer.run(handle)
+
+
+def reporting_errors(call, *arguments, **options):
+    try:
+        return call(*arguments, **options)
+    except WinnowError as error:
+        report("errors", error.code)
+        return None
+
+
+def read(group, task):
+    stopping = threading.Event()
+    on_sigterm(stopping.set)
+    with group.reader(task["partitions"], on_rejoin=report_change) as reader:
+        while not stopping.is_set():
+            for record in reporting_errors(reader.poll, timeout=0.1) or []:
+                handle(record)
+                reporting_errors(reader.ack, record)
+
+
+def main():
+    task = json.loads(sys.argv[1])
+    winnow = Winnow(task["address"], on_skipped=lambda skipped: report("skipped", skipped.count))
+    group = winnow.topic("shop", task["topic"], broker="main").group("g")
+    run = consume if task["role"] == "consumer" else read
+    run(group, task)
+
+
+main()
