@@ -23,6 +23,7 @@ import {
 import { type GroupAddress, groupName, pathNamed, type StoredOffsets } from './group-address.js';
 import { guardPage, type Judging, type LocalGuard } from './local-guard.js';
 import { pageOf, type PagePolicy, type ScanPage } from './page.js';
+import { checkReadMark, type ReadMark, readMarkOf } from './read-mark.js';
 
 /** Where a group's reading begins: `next` is after its stored offset, or the first retained record. */
 export type GroupStart = 'next' | StartInput;
@@ -79,6 +80,7 @@ export class PartitionReading {
   private continuation: string | undefined;
   /** Known from the first page that examined anything. */
   private nextOffset: number | undefined;
+  private readMark: ReadMark | undefined;
   /** Thrown by the next read: the records before it were handed out first. */
   private blockedBy: WinnowError | undefined;
   private failures = 0;
@@ -219,6 +221,7 @@ export class PartitionReading {
     if (page.skippedOffsets !== undefined) this.connection.noteSkipped({ ...place, count: page.skippedOffsets });
     if (page.leftOut !== undefined) this.connection.noteLeftOut({ ...place, counts: page.leftOut });
     this.continuation = page.continuation;
+    this.readMark = readMarkOf(wire) ?? this.readMark;
     this.nextOffset = page.nextScanOffset ?? nextOffset;
     if (this.origin === 'last' && this.nextOffset === undefined && page.stop === 'end_of_visible') {
       // The log is empty, so every future record is wanted. The continuation would skip to the last of them.
@@ -240,8 +243,19 @@ export class PartitionReading {
         // slower.
         if (!(error instanceof WinnowError && error.code === 'invalid_request')) throw error;
       }
+      await this.checkUnstored(signal);
     }
     return this.scanFrom(nextOffset === undefined ? this.origin : { offset: nextOffset }, signal);
+  }
+
+  /** Throws `source_changed` if the log has lost what was read and isn't stored yet. */
+  private async checkUnstored(signal: AbortSignal): Promise<void> {
+    const { readMark } = this;
+    if (readMark === undefined || this.hasStored(readMark.offset)) return;
+    const again = await this.scanFrom({ offset: readMark.offset }, signal, { max_examined: 1 });
+    // A reset is the way on, and it shows as a new policy.
+    await checkPolicy(again.policy, this.joined, this.group);
+    checkReadMark(readMark, again);
   }
 
   private async scanFrom(start: GroupStart, signal: AbortSignal, more?: object): Promise<Page> {

@@ -14,7 +14,7 @@ import { endingWithUs } from '../../../support/installed.js';
 export interface Task {
   readonly address: string;
   readonly topic: string;
-  /** A consumer joins as a member. A reader reads `partitions`, and acknowledges each record. */
+  /** A consumer joins as a member. A reader reads `partitions`, and acknowledges each record but `ajar`. */
   readonly role: 'consumer' | 'reader';
   readonly partitions: readonly number[];
   readonly leaseMs: number;

@@ -56,7 +56,8 @@ def read(group, task):
         while not stopping.is_set():
             for record in reporting_errors(reader.poll, timeout=0.1) or []:
                 handle(record)
-                reporting_errors(reader.ack, record)
+                if record.json()["name"] != "ajar":
+                    reporting_errors(reader.ack, record)
 
 
 def main():

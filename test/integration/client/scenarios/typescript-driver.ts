@@ -23,8 +23,12 @@ function reportError({ code }: WinnowError): void {
   report('errors', code);
 }
 
+function nameOf(record: WinnowRecord): string {
+  return record.json<{ name: string }>().name;
+}
+
 async function handle(record: WinnowRecord): Promise<void> {
-  report('records', record.json<{ name: string }>().name);
+  report('records', nameOf(record));
   await lines.next();
 }
 
@@ -41,7 +45,7 @@ async function read(): Promise<void> {
     const page = await reader.nextPage({ timeoutMs: 100 }).catch(reportError);
     for (const record of page?.records ?? []) {
       await handle(record);
-      await reader.ack(record).catch(reportError);
+      if (nameOf(record) !== 'ajar') await reader.ack(record).catch(reportError);
     }
   }
   await reader.close();

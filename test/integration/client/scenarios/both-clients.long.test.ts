@@ -41,21 +41,25 @@ it('no consumer or reader loses or repeats a record when the service is killed, 
   }
 });
 
-it('every consumer and reader notices a log that was cut while the service was down', async () => {
-  const scenes = await Promise.all(CASTS.map((cast) => stage.scene(cast, 'a0 a1')));
-  const drivers = scenes.map((scene) => scene.start({ heldAt: 'a1' }));
+it('all tell a cut log from a sound one after a kill, even a reader that has acknowledged nothing', async () => {
+  const scenes = await Promise.all(CASTS.map((cast) => stage.scene(cast, 'ajar a1')));
+  const drivers = scenes.map((scene) => scene.start({ heldAt: 'a2' }));
   await Promise.all(drivers.map((driver) => reaches(driver, 'a1')));
+  await stage.crash(() => scenes.forEach((scene) => scene.append(0, 'a2')));
+  await Promise.all(drivers.map((driver) => reaches(driver, 'a2')));
   await stage.crash(() => {
     for (const scene of scenes) {
-      scene.log(0).cutAt(1);
-      scene.append(0, 'again1 again2');
+      scene.log(0).cutAt(2);
+      scene.append(0, 'again2 again3');
     }
   });
-  for (const driver of drivers) driver.resume();
   for (const [at, driver] of drivers.entries()) {
     const who = JSON.stringify(CASTS[at]);
+    driver.resume();
     await eventually(() => expect(driver.events.at(-1), who).toEqual(['errors', 'source_changed']));
-    expect(await storyOf(driver), who).toBe('a0 a1');
+    await scenes[at]!.group.reset(0, 2);
+    await scenes[at]!.stored();
+    expect(await storyOf(driver), who).toBe('ajar a1 a2 changed again2 again3');
   }
 });
 
