@@ -51,6 +51,11 @@ export function sentFilterOptions(command: Command): Command {
   return command;
 }
 
+/** Adds `--input-schema` and `--output-schema` to a command that validates or saves a filter. */
+export function jsonSchemaOptions(command: Command): Command {
+  return optionFlags(command, ({ value }) => value.kind === 'jsonSchema');
+}
+
 /** Adds `--validate` and `--fast` to a command that chooses the policies itself. */
 export function validateOptions(command: Command): Command {
   return fastOption(optionFlags(command, ({ name }) => name === 'validate'));

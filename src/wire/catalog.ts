@@ -11,6 +11,7 @@ import {
   FILTER_NAME_BYTES_MAX,
   LIST_PAGE_MAX,
 } from '../core/limits/catalog-limits.js';
+import { JSON_SCHEMA_MEMBERS } from './filter-options.js';
 import { PROBLEM_MEMBERS } from './problem.js';
 import { CLOSED, Uint53, words } from './primitives.js';
 import { FILTER_MEMBERS, SchemasSchema } from './scan-request.js';
@@ -38,8 +39,12 @@ const Description = Type.String({
   description: `Free text, at most ${FILTER_DESCRIPTION_BYTES_MAX} bytes.`,
 });
 
-/** A filter to save, plus any writer schemas that it needs and that aren't in the registry. */
-export const DEFINITION_MEMBERS = { ...FILTER_MEMBERS, schemas: Type.Optional(SchemasSchema) } as const;
+/** A filter to save, with the writer schemas that the registry lacks and the JSON Schemas to check it against. */
+export const DEFINITION_MEMBERS = {
+  ...FILTER_MEMBERS,
+  schemas: Type.Optional(SchemasSchema),
+  ...JSON_SCHEMA_MEMBERS,
+} as const;
 
 export const RegisterRequestSchema = Type.Object(
   {

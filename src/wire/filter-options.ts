@@ -4,6 +4,7 @@ import { LISTED_PATH_LENGTH_MAX, LISTED_PATHS_MAX } from '../core/limits/rewrite
 import type { FilterOption } from '../core/options/declaration.js';
 import {
   FILTER_OPTION_LIST,
+  type JsonSchemaName,
   type OptionName,
   type OptionsLike,
   type OptionType,
@@ -13,8 +14,6 @@ import { JsonValue, words } from './primitives.js';
 
 type Members<Names extends OptionName> = { readonly [Name in Names]: Type.TOptional<Type.TUnsafe<OptionType<Name>>> };
 
-type JsonSchemaName = OptionsLike<{ value: { kind: 'jsonSchema' } }>;
-
 /** The options that go with a filter in any request. */
 export const OPTION_MEMBERS = membersOf<Exclude<OptionName, JsonSchemaName | ViewOptionName>>(
   ({ value, scope }) => value.kind !== 'jsonSchema' && scope !== 'view',
@@ -23,7 +22,7 @@ export const OPTION_MEMBERS = membersOf<Exclude<OptionName, JsonSchemaName | Vie
 /** The options that only a view's own filter takes. */
 export const VIEW_MEMBERS = membersOf<ViewOptionName>(({ scope }) => scope === 'view');
 
-/** The options that only `POST /v1/filters/validate` takes. */
+/** The options that go with a filter only where it is validated, checked or saved. */
 export const JSON_SCHEMA_MEMBERS = membersOf<JsonSchemaName>(({ value }) => value.kind === 'jsonSchema');
 
 /** The options that say how payloads are read. */

@@ -116,6 +116,7 @@ export const CheckRequestSchema = Type.Object(
   {
     ...FILTER_MEMBERS,
     schemas: Type.Optional(SchemasSchema),
+    ...JSON_SCHEMA_MEMBERS,
     filter_id: Type.Optional(Type.Integer({ minimum: 1, maximum: 0xffffffff, description: 'A saved filter.' })),
     revision: Type.Optional(Type.Integer({ minimum: 1, maximum: 0xffffffff, description: 'Its revision.' })),
     ...VIEW_MEMBERS,

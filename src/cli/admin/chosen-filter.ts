@@ -9,16 +9,10 @@ import type { Revision } from '../../client/change.js';
 import type { SavedFilters } from '../../client/filters.js';
 import type { ViewDefinition, ViewFilter } from '../../client/view.js';
 import { refuse } from '../../core/error-codes.js';
-import { type CheckArguments, checkOptions } from '../check/check-first.js';
+import type { CheckArguments } from '../check/check-first.js';
 import { countOf } from '../command-output.js';
-import {
-  type FilterArguments,
-  sentFilterOptions,
-  hasFilter,
-  hasOptions,
-  refuseWithoutFilter,
-} from '../filter-options.js';
-import { definitionOf, filterIdOf } from './saved-filter.js';
+import { type FilterArguments, hasFilter, hasOptions, refuseWithoutFilter } from '../filter-options.js';
+import { definitionOf, definitionOptions, filterIdOf } from './saved-filter.js';
 
 export const APPLIES_FROM_NOW = "The new filter applies from each consumer's position on. Nothing is read again.";
 
@@ -30,7 +24,7 @@ export interface ChoiceArguments extends FilterArguments, CheckArguments {
 
 /** Adds the argument for a file, and the options. */
 export function choiceOptions(command: Command): Command {
-  return checkOptions(sentFilterOptions(command))
+  return definitionOptions(command)
     .argument('[file]', 'filter file, - for standard input')
     .option('--saved <filter>', 'name or id of a saved filter, instead of --where or a file')
     .option('--revision <number>', 'revision of the saved filter; default: the latest');

@@ -7,11 +7,11 @@ import { type Command, Option } from 'commander';
 import type { FilterObject, Revision, Warned } from '../../client/change.js';
 import type { SavedFilters } from '../../client/filters.js';
 import { refuse } from '../../core/error-codes.js';
-import { type CheckArguments, checkFirst, checkOptions } from '../check/check-first.js';
+import { type CheckArguments, checkFirst } from '../check/check-first.js';
 import { confirm, keyboardFor } from '../check/question.js';
 import { countOf } from '../command-output.js';
-import { type FilterArguments, sentFilterOptions } from '../filter-options.js';
-import { definitionOf, everyFilter, everyRevision, filterIdOf } from './saved-filter.js';
+import type { FilterArguments } from '../filter-options.js';
+import { definitionOf, definitionOptions, everyFilter, everyRevision, filterIdOf } from './saved-filter.js';
 import {
   EXIT_DONE,
   type PrintedMember,
@@ -137,7 +137,7 @@ export function register(program: Command): void {
 
 /** The clients in `kafka.clients` run the latest revision of their saved filter, so saving one is checked too. */
 function saveOptions(command: Command): Command {
-  return checkOptions(sentFilterOptions(command)).option(
+  return definitionOptions(command).option(
     '--topic <name>',
     'check the filter against this topic of the Kafka listener; default: those that its kafka.clients read',
   );

@@ -11,13 +11,13 @@ import type { GroupObject, Warned } from '../../client/change.js';
 import { pathNamed } from '../../client/group-address.js';
 import type { ConsumerGroup, ResetTo } from '../../client/group.js';
 import { refuse } from '../../core/error-codes.js';
-import { type CheckArguments, checkFirst, checkOptions } from '../check/check-first.js';
+import { type CheckArguments, checkFirst } from '../check/check-first.js';
 import { countOf } from '../command-output.js';
 import { GROUP_ADVISER } from '../faults.js';
-import { type FilterArguments, sentFilterOptions, hasFilter, refuseWithoutFilter } from '../filter-options.js';
+import { type FilterArguments, hasFilter, refuseWithoutFilter } from '../filter-options.js';
 import { type RecordArguments, recordOf, recordOptions } from '../explain/record-options.js';
 import { APPLIES_FROM_NOW, type ChoiceArguments, choiceOptions, chosenFilter, resetOption } from './chosen-filter.js';
-import { definitionOf } from './saved-filter.js';
+import { definitionOf, definitionOptions } from './saved-filter.js';
 import { type PreviewArguments, previewGroup, previewOptions } from './preview-commands.js';
 import { schemasOption } from '../schemas-option.js';
 import {
@@ -98,7 +98,7 @@ export function register(program: Command): void {
     .action((...[s, t, g, options]: [...Names, ServiceArguments]) =>
       withService('group show', options, (access) => show(access, [s, t, g], options)),
     );
-  checkOptions(sentFilterOptions(command('create', 'create a group unless it exists, optionally with its own filter')))
+  definitionOptions(command('create', 'create a group unless it exists, optionally with its own filter'))
     .argument('[file]', 'filter file, - for standard input')
     .option('--generation <text>', 'generation of the source, the same as in scan requests')
     .action((...[s, t, g, file, options]: [...Names, string | undefined, CreateArguments]) =>

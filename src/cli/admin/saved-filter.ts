@@ -1,14 +1,28 @@
 /**
  * Finds saved filters by name or id, lists them, and reads a filter file so that it can be saved.
  */
+import type { Command } from 'commander';
 import type { FilterDefinition, FilterObject, Revision } from '../../client/change.js';
 import type { FilterListOptions, ListOptions, SavedFilters } from '../../client/filters.js';
 import { LIST_PAGE_MAX } from '../../core/limits/catalog-limits.js';
 import { refuse } from '../../core/error-codes.js';
 import type { SchemaInput } from '../../wire/scan-request.js';
+import { checkOptions } from '../check/check-first.js';
 import { countOf } from '../command-output.js';
-import { type FilterArguments, filterOf, type ExistingFilterText } from '../filter-options.js';
+import {
+  type FilterArguments,
+  filterOf,
+  type ExistingFilterText,
+  jsonSchemaOptions,
+  sentFilterOptions,
+} from '../filter-options.js';
 import { schemasOf } from '../schemas-option.js';
+import { jsonSchemasIn } from './json-schemas.js';
+
+/** Adds the options of a command that saves a filter. */
+export function definitionOptions(command: Command): Command {
+  return checkOptions(jsonSchemaOptions(sentFilterOptions(command)));
+}
 
 /** Reads the filter of `--where` or in `file` for saving, with the options and the registry's schemas. */
 export function definitionOf(
@@ -18,7 +32,7 @@ export function definitionOf(
 ): FilterDefinition {
   const { filter_text: filter, ...filterOptions } = filterOf(file, options, present);
   const schemas = sentSchemasOf(options);
-  return { ...filterOptions, filter, ...(schemas.length === 0 ? {} : { schemas }) };
+  return { ...filterOptions, ...jsonSchemasIn(filterOptions), filter, ...(schemas.length === 0 ? {} : { schemas }) };
 }
 
 /** Reads the schemas of `--schemas` in the form that a request carries. */

@@ -10,11 +10,12 @@ import { checkListsOfSaved, EVERY_RECORD, listsIn, withoutLists } from '../../ca
 import { ServiceError } from '../../client/errors.js';
 import { parseToml, tomlValue } from '../../config/toml.js';
 import { Refusal, refuse } from '../../core/error-codes.js';
-import { hidesFields } from '../../core/options/filter-options.js';
+import { type GivenOptions, hidesFields, type JsonSchemaName } from '../../core/options/filter-options.js';
 import { compareByCodePoint } from '../../core/text-order.js';
 import { checked } from '../../wire/check.js';
-import { SAVED_MEMBERS, VIEW_MEMBERS } from '../../wire/filter-options.js';
+import { JSON_SCHEMA_MEMBERS, SAVED_MEMBERS, VIEW_MEMBERS } from '../../wire/filter-options.js';
 import { FILTER_MEMBERS } from '../../wire/scan-request.js';
+import { jsonSchemasIn } from '../admin/json-schemas.js';
 import { EXPRESSION_DIALECT } from '../filter-options.js';
 import { type AppliedFilter, definitionOf, type ApplyEntry, headingOf, isSame } from './entry.js';
 
@@ -22,9 +23,11 @@ const TEXT = { type: 'string' };
 
 const { filter_text: FILTER, dialect: DIALECT } = FILTER_MEMBERS;
 
+const JSON_SCHEMA_TEXTS = Object.fromEntries(Object.keys(JSON_SCHEMA_MEMBERS).map((name) => [name, TEXT]));
+
 const tableWith = (more: object, required: string[] = []) => ({
   type: 'object',
-  properties: { filter: FILTER, description: TEXT, dialect: DIALECT, ...SAVED_MEMBERS, ...more },
+  properties: { filter: FILTER, description: TEXT, dialect: DIALECT, ...SAVED_MEMBERS, ...JSON_SCHEMA_TEXTS, ...more },
   required,
   additionalProperties: false,
 });
@@ -38,7 +41,9 @@ const SECTIONS = {
   },
 };
 
-type Table = Omit<ApplyEntry, 'section' | 'names' | 'definition' | 'lists'> & Partial<AppliedFilter>;
+type Table = Omit<ApplyEntry, 'section' | 'names' | 'definition' | 'lists' | 'jsonSchemas'> &
+  Partial<AppliedFilter> &
+  GivenOptions<JsonSchemaName>;
 
 /** Returns the entries by heading. One that names a saved filter without a text has no `definition` yet. */
 export function entriesIn(text: string): Map<string, ApplyEntry> {
@@ -113,7 +118,19 @@ function entryOf(section: ApplyEntry['section'], names: string[], table: Table):
     refuse('invalid_request', 'A view needs filter or saved.');
   const definition =
     filter === undefined ? undefined : definitionOf(options.dialect ?? EXPRESSION_DIALECT, filter, options);
-  return { section, names, topic, private: isPrivate, generation, description, archived, saved, definition };
+  const jsonSchemas = jsonSchemasIn(options);
+  return {
+    section,
+    names,
+    topic,
+    private: isPrivate,
+    generation,
+    description,
+    archived,
+    saved,
+    definition,
+    jsonSchemas,
+  };
 }
 
 /** Puts an entry's heading before a refusal, be it ours or the service's. */

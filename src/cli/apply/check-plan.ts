@@ -42,7 +42,8 @@ export async function checkPlan(
     if (!after || !givesFilter) continue;
     // A view of faults has no filter of its own, but its name is checked.
     const definition = after.definition?.faults_of === undefined ? after.definition : undefined;
-    await check(heading, targetOf(after, before === undefined), definition && { ...after.lists, ...definition });
+    const filter = definition && { ...after.lists, ...after.jsonSchemas, ...definition };
+    await check(heading, targetOf(after, before === undefined), filter);
   }
   // A misspelt group may exist since an earlier run. It has no step then, while the real one is about to be pruned.
   const deleted = deletedByName(steps);

@@ -6,6 +6,7 @@ import type { FieldLists } from '../../core/options/filter-options.js';
 import { planFilterText, writtenOptions } from '../../scan/plan/plan-filter.js';
 import { planSavedFilter } from '../../scan/plan/plan-resolved.js';
 import type { FilterEntryInput } from '../../wire/scan-request.js';
+import type { JsonSchemas } from '../admin/json-schemas.js';
 
 /** A filter with all its options, defaults too. Equal definitions have equal JSON. */
 export type AppliedFilter = Readonly<
@@ -30,6 +31,8 @@ export interface ApplyEntry {
   readonly saved?: string | undefined;
   /** Only a group that reads unfiltered has none. */
   readonly definition?: AppliedFilter | undefined;
+  /** What the file wants `definition` checked against. The catalog doesn't keep them, so they are never a difference. */
+  readonly jsonSchemas?: JsonSchemas | undefined;
 }
 
 /** Returns the entry's heading in the file, such as `[views.eu-orders]`. It also names it in maps and messages. */

@@ -97,17 +97,19 @@ export class Planner {
   /** Asks the service what only it knows. Saved filters come first, so their users find the canonical text. */
   async #check(heading: string, given: ApplyEntry, held: Held | undefined): Promise<void> {
     const entry = given.section === 'views' ? this.#checkedView(given, held) : given;
-    const { section, names, saved } = entry;
+    const { section, names, saved, jsonSchemas } = entry;
     const source = section === 'groups' ? { stream: names[0]!, topic: names[1]! } : await this.#baseOf(entry, held);
     const latest = saved === undefined ? undefined : this.#wanted.get(headingOf('filters', saved))?.definition;
     if (saved !== undefined && latest === undefined)
       refuse('not_found', `The file has no ${headingOf('filters', saved)}. Add it, or correct the name in saved.`);
     let { definition } = entry;
-    if (definition !== undefined && definition.faults_of === undefined && !isSavedAs(definition, held?.revision)) {
+    // A JSON Schema may have changed although its filter hasn't.
+    const isChecked = (one: AppliedFilter): boolean => jsonSchemas === undefined && isSavedAs(one, held?.revision);
+    if (definition !== undefined && definition.faults_of === undefined && !isChecked(definition)) {
       const { filters } = this.#access.winnow;
       // `checkPlan` checks the lists.
       const { canonical, warnings } = await filters.validate(
-        { ...hiding.withoutLists(definition), strict: true },
+        { ...hiding.withoutLists(definition), ...jsonSchemas, strict: true },
         source,
       );
       this.#warnings.set(heading, warnings);

@@ -9,8 +9,13 @@ import { problemOf } from '../../core/error-codes.js';
 import { safeJson } from '../../core/safe-text.js';
 import type { ValidateReply } from '../../wire/filter-request.js';
 import { type CommandOutput, EXIT_TROUBLE, guarded, problemLines, STANDARD_OUTPUT } from '../command-output.js';
-import { EXPRESSION_DIALECT, type FilterArguments, filterOf, filterOptions } from '../filter-options.js';
-import { optionFlags } from '../option-flags.js';
+import {
+  EXPRESSION_DIALECT,
+  type FilterArguments,
+  filterOf,
+  filterOptions,
+  jsonSchemaOptions,
+} from '../filter-options.js';
 import { schemaDepsOf, type TopicArgument, topicOption } from '../schemas-option.js';
 import { warningLines } from '../warnings.js';
 
@@ -25,7 +30,7 @@ interface ValidateArguments extends FilterArguments, TopicArgument {
 /** Adds the command to the program. */
 export function register(program: Command): void {
   const command = topicOption(filterOptions(program.command('validate')));
-  optionFlags(command, ({ value }) => value.kind === 'jsonSchema')
+  jsonSchemaOptions(command)
     .description('check a filter: digest, what it reads, cost, warnings')
     .argument('[filter]', 'filter file, - for standard input')
     .option('--strict', 'refuse unknown members instead of warning')

@@ -19,7 +19,7 @@ export type OptionValue =
   | { readonly kind: 'paths'; readonly placeholder: 'paths' }
   /** The name of a view. */
   | { readonly kind: 'view'; readonly placeholder: 'view' }
-  /** A JSON Schema to check the filter against, which only `validate` takes. Its flag names a file. */
+  /** A JSON Schema to check the filter against when it is validated or saved. Its flag names a file. */
   | { readonly kind: 'jsonSchema'; readonly placeholder: 'file' };
 
 /**
@@ -39,8 +39,8 @@ export interface OptionDeclaration {
   readonly default?: string | number | boolean | readonly [];
   readonly scope: (typeof OPTION_SCOPES)[number];
   /**
-   * When the catalog saves it with a filter. `never` is for options that only check a filter, and `apply` has no key
-   * for those. A new option must not be `always`: older releases refuse to run a filter with an option they don't know.
+   * When the catalog saves it with a filter. `never` is for options that only check a filter. A new option must not
+   * be `always`: older releases refuse to run a filter with an option they don't know.
    */
   readonly saved: 'always' | 'unlessDefault' | 'never';
   /** Its heading in `--help`. Commands and routes that read payloads without a filter take those of `reading`. */

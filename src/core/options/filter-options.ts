@@ -12,7 +12,7 @@ import { SCHEMA_ID_MAX } from '../record/header-value.js';
 import { type FilterOption, listOptions, type OptionDeclaration, type TypeOf } from './declaration.js';
 
 const INSIDE_LASER = 'In the laser dialect, set this inside the filter instead.';
-const CHECKS_PATHS = 'Only for the iii dialect. The paths in the filter are checked against it.';
+const CHECKS_PATHS = 'Only for the iii dialect. The paths in the filter are checked against it. It is not saved.';
 
 export const FILTER_OPTIONS = {
   codec: {
@@ -177,6 +177,9 @@ export type ReadingOptions = GivenOptions<OptionsLike<{ heading: 'reading' }>>;
 
 /** The options that only a view's own filter takes. */
 export type ViewOptionName = OptionsLike<{ scope: 'view' }>;
+
+/** The options whose value is a JSON Schema. */
+export type JsonSchemaName = OptionsLike<{ value: { kind: 'jsonSchema' } }>;
 
 /** `keep`, `hide` and `hash`. An empty list is the same as none. */
 export type FieldLists = { readonly [Name in OptionsLike<{ heading: 'hiding' }>]?: readonly string[] };
