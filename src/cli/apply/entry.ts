@@ -31,7 +31,7 @@ export interface ApplyEntry {
   readonly saved?: string | undefined;
   /** Only a group that reads unfiltered has none. */
   readonly definition?: AppliedFilter | undefined;
-  /** What the file wants `definition` checked against. The catalog doesn't keep them, so they are never a difference. */
+  /** What the file wants `definition` checked against. They aren't saved, so they are never a difference. */
   readonly jsonSchemas?: JsonSchemas | undefined;
 }
 

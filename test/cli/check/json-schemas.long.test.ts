@@ -31,7 +31,8 @@ async function send(route: string, body: object) {
 }
 
 function apply(table: string, filter: object, schema: object, ...flags: string[]) {
-  const text = `${table}\ndialect = "iii"\nfilter = '${JSON.stringify(filter)}'\ninput_schema = '${JSON.stringify(schema)}'`;
+  const [filterText, schemaText] = [JSON.stringify(filter), JSON.stringify(schema)];
+  const text = `${table}\ndialect = "iii"\nfilter = '${filterText}'\ninput_schema = '${schemaText}'`;
   return run('apply', writeUnder(files, 'filters.toml', text), ...flags);
 }
 
