@@ -80,11 +80,13 @@ describe.each(GUIDES)('%s', (page) => {
   });
 
   it('has only code blocks that are run, loaded or quoted from tested files', () => {
+    // test/integration/python/install.release.test.ts runs that guide's Python.
+    const languages = ['sh', 'text', '', ...(page === 'docs/guides/python.md' ? ['python'] : [])];
     for (const { language, file, source, text } of blocksOf(page)) {
       if (source !== undefined) expect(read(source), `the quote from ${source}`).toContain(text);
       else if (/^\[(filters|groups|views)\./.test(text)) expect(entriesIn(text).size, text).toBeGreaterThan(0);
       else if (language === 'toml') expect(() => loadConfig(text, {}), text).not.toThrow();
-      else if (file === undefined) expect(['sh', 'text', ''], `add file= or source= to:\n${text}`).toContain(language);
+      else if (file === undefined) expect(languages, `add file= or source= to:\n${text}`).toContain(language);
     }
   });
 });
