@@ -60,7 +60,7 @@ type App = Awaited<ReturnType<typeof buildApp>>;
 /** A running service. */
 export interface Service {
   readonly app: App;
-  /** `http://HOST:PORT`, with the port that was taken. */
+  /** `http://HOST:PORT`, with the port that was taken. Empty without a port. */
   readonly address: string;
   /** `HOST:PORT` of the Kafka listener, if it is on. */
   readonly kafkaAddress?: string | undefined;
@@ -87,6 +87,8 @@ export interface ServiceOptions extends Pick<RuntimeOptions, 'inputs'> {
   readonly catalog?: Catalog;
   /** Time for `close`, in ms; default `SHUTDOWN_GRACE_MS` less a margin for the process to exit. */
   readonly graceMs?: number;
+  /** If false, HTTP gets no port, and only this process can hand connections to `app.server`. Default true. */
+  readonly hasPort?: boolean;
 }
 
 /** Time between the last moment of `close` and the end of the grace period, in ms. */
@@ -251,7 +253,7 @@ async function startWithCatalog(config: Config, options: ServiceOptions): Promis
         metrics,
       });
     }
-    const address = await listener.open(config.http);
+    const address = options.hasPort === false ? '' : await listener.open(config.http);
     let closed: Promise<void> | undefined;
     const graceMs = options.graceMs ?? SHUTDOWN_GRACE_MS - GRACE_MARGIN_MS;
     const renewKeys = (renewed: readonly ApiKey[]): void => {

@@ -122,6 +122,7 @@ const LIBRARY_HOME: Record<string, string> = {
   preact: 'console',
   '@fastify/swagger': 'http',
   '@fastify/swagger-ui': 'http',
+  '@modelcontextprotocol/server': 'cli',
   '@node-rs/crc32': 'segment',
   '@node-rs/xxhash': 'segment',
   '@photostructure/sqlite': 'catalog',
@@ -144,6 +145,7 @@ const LIBRARY_HOME: Record<string, string> = {
   'smol-toml': 'config',
   snappy: 'segment',
   typebox: 'wire',
+  zod: 'cli',
 };
 
 /** Interfaces and tables that a folder may take of another only in part. */

@@ -35,6 +35,7 @@ const COMMANDS_BY_TASK: Readonly<Record<string, Readonly<Record<string, LoadComm
   'Find records:': {
     grep: () => import('./search/grep/grep.js'),
     ui: () => import('./ui/ui.js'),
+    mcp: () => import('./mcp/mcp.js'),
     topics: () => import('./browse/topics.js'),
     fields: () => import('./browse/fields.js'),
     scan: () => import('./search/scan/scan.js'),

@@ -53,6 +53,10 @@ it.each(['--version', '--help'])('loads no engine for %s', async (flag) => {
   expect((await watch([flag], UNCACHED)).loaded).not.toMatch(/dialects\.cjs|task-runner|piscina/);
 });
 
+it.each([[GREP], [['--help']], [['mcp', '--help']]])("loads none of the assistant's tools for %j", async (words) => {
+  expect((await watch(words, UNCACHED)).loaded).not.toMatch(/modelcontextprotocol|\/zod\/|(mcp-run|tool-server)\.cjs/);
+});
+
 it('leaves the scan to a worker if payloads may be large', async () => {
   expect(await watch(GREP, { WINNOW_LIMITS_MAX_PAYLOAD_BYTES: '8 MiB' })).toMatchObject({ ...FOUND, workers: 1 });
 });

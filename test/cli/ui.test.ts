@@ -6,7 +6,7 @@ import { InputList } from '../../src/cli/input/list.js';
 import { FileLog } from '../../src/cli/ui/file-log.js';
 import { FileTopics } from '../../src/cli/ui/file-topics.js';
 import { uiConfigOf } from '../../src/cli/ui/ui-config.js';
-import { loggedText } from '../../src/cli/ui/ui-run.js';
+import { loggedText } from '../../src/cli/ui/plain-log.js';
 import { winnow } from '../support/command.js';
 import { newFolder, removeFolders, writeUnder } from '../support/scan/column-store.js';
 

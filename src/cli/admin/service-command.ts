@@ -29,13 +29,20 @@ export interface ServiceAccess {
   readonly output: CommandOutput;
 }
 
-/** Creates a subcommand of `parent` that calls a service. */
-export function serviceCommand(parent: Command, name: string, description: string): Command {
-  return addOptions(parent.command(name).description(description), 'service', [
+/** Returns the options that say where the service is, and who calls it. */
+export function serviceOptions(): Option[] {
+  return [
     new Option('--address <url>', 'where the service listens').env('WINNOW_ADDRESS').default('http://127.0.0.1:7373'),
     new Option('--token <token>', 'API key or JWT; prefer the variable, since other users can see command lines').env(
       'WINNOW_TOKEN',
     ),
+  ];
+}
+
+/** Creates a subcommand of `parent` that calls a service. */
+export function serviceCommand(parent: Command, name: string, description: string): Command {
+  return addOptions(parent.command(name).description(description), 'service', [
+    ...serviceOptions(),
     new Option('--json', "print the service's reply, one JSON object per line"),
   ]);
 }

@@ -1,4 +1,4 @@
-/** Turns the arguments of `winnow ui` into the settings of a service that only this user can use. */
+/** Turns the arguments of `winnow ui` or `winnow mcp` into the settings of a service that only this user can use. */
 import { createHash, randomBytes } from 'node:crypto';
 import { fstatSync } from 'node:fs';
 import { resolve } from 'node:path';
@@ -20,13 +20,12 @@ import { FILES } from './file-log.js';
 export interface UiArguments extends InputOptions, SchemasArgument, ConfigArguments {
   readonly port?: string;
   readonly listenerPort?: string;
-  readonly open: boolean;
+  readonly open?: boolean;
 }
 
 /** The sections that say what a service reads. Named inputs take their place. */
 const SOURCE_SECTIONS = ['stores', 'brokers', 'kafka', 'catalog'];
 
-const ORIGIN = 'winnow ui';
 const HOST = '127.0.0.1';
 const PORT_MAX = 65_535;
 
@@ -39,8 +38,28 @@ export interface UiConfig {
   readonly serve: string;
 }
 
+export interface ServingCommand {
+  readonly name: string;
+  /** Returns the inputs if none is named. An empty list stands for the configured stores and brokers. */
+  defaultInputs(isConfigured: boolean, options: UiArguments): string[];
+}
+
+const UI: ServingCommand = {
+  name: 'winnow ui',
+  defaultInputs(isConfigured, options) {
+    const input = fstatSync(0);
+    const isPiped = options.config !== '-' && (input.isFIFO() || input.isFile() || input.isSocket());
+    return isPiped ? ['-'] : isConfigured ? [] : ['.'];
+  },
+};
+
 /** `secret` becomes the only API key. It may do everything, but only with the named inputs. */
-export async function uiConfigOf(names: readonly string[], options: UiArguments, secret: string): Promise<UiConfig> {
+export async function uiConfigOf(
+  names: readonly string[],
+  options: UiArguments,
+  secret: string,
+  command: ServingCommand = UI,
+): Promise<UiConfig> {
   const { port = '0', listenerPort, format, baseOffset = '0' } = options;
   checkPort(port, '--port');
   if (listenerPort !== undefined) checkPort(listenerPort, '--listener-port');
@@ -50,13 +69,11 @@ export async function uiConfigOf(names: readonly string[], options: UiArguments,
   const given = await readGiven(options);
   const section = (name: string): Map<string, GivenValue> => given.sections.get(name)!;
   const set = (name: string, key: string, value: unknown): void =>
-    void (value !== undefined && section(name).set(key, { value, origin: ORIGIN }));
+    void (value !== undefined && section(name).set(key, { value, origin: command.name }));
   const hasListener = Boolean(given.value('kafka', 'broker'));
   const isConfigured = hasListener || section('stores').size + section('brokers').size > 0;
   const hasCatalog = [...section('catalog').values()].some(({ origin }) => origin !== '--catalog');
-  const input = fstatSync(0);
-  const isPiped = options.config !== '-' && (input.isFIFO() || input.isFile() || input.isSocket());
-  const inputs = names.length > 0 ? names : isPiped ? ['-'] : isConfigured ? [] : ['.'];
+  const inputs = names.length > 0 ? names : command.defaultInputs(isConfigured, options);
   for (const name of ['auth', 'columns', ...(inputs.length > 0 ? SOURCE_SECTIONS : [])])
     if (name !== 'catalog' || options.catalog === undefined) section(name).clear();
 
@@ -97,7 +114,7 @@ export async function uiConfigOf(names: readonly string[], options: UiArguments,
   const config = configFrom(given);
   // Other users can see command lines, so a URL with a password goes in a variable.
   const variables = [...section('schemas')].flatMap(([key, { origin, value }]) =>
-    origin === ORIGIN ? `WINNOW_SCHEMAS_${key.toUpperCase()}=${shellWord(String(value))}` : [],
+    origin === command.name ? `WINNOW_SCHEMAS_${key.toUpperCase()}=${shellWord(String(value))}` : [],
   );
   // The shell that started this command may have had these variables for that one line only.
   for (const { origin, value } of [...section('brokers').values(), ...section('kafka').values()])
@@ -106,7 +123,7 @@ export async function uiConfigOf(names: readonly string[], options: UiArguments,
   const words = ['winnow serve', ...(file ? ['--config', shellWord(file)] : [])];
   const hasLogin = listened !== undefined && Boolean(config.kafka?.broker.login);
   if (hasLogin) variables.push(`WINNOW_KAFKA_BROKER=${shellWord(listened)}`);
-  else if (section('kafka').get('broker')?.origin === ORIGIN) words.push('--kafka', shellWord(broker!));
+  else if (section('kafka').get('broker')?.origin === command.name) words.push('--kafka', shellWord(broker!));
   const hasOwnPort = Number(listenerPort) > 0;
   if (hasOwnPort || hasLogin) variables.push(`WINNOW_KAFKA_LISTEN=${hasOwnPort ? listen : LISTEN}`);
   return { config, files, brokers, serve: [...variables, ...words].join(' ') };

@@ -5,23 +5,22 @@
  */
 import { randomBytes } from 'node:crypto';
 import { mkdirSync } from 'node:fs';
-import { homedir, tmpdir } from 'node:os';
+import { homedir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { addressText, readAddress } from '../../config/broker-url.js';
 import { type Config, readableBrokers } from '../../config/load.js';
 import { refuse } from '../../core/error-codes.js';
 import { shellWord } from '../../core/shell-word.js';
-import type { Logger } from '../../http/log.js';
 import { PortRefusal } from '../../listener/port-refusal.js';
 import { type Service, type ServiceOptions, startService } from '../../service.js';
 import { LISTEN } from '../admin/config-options.js';
 import { STANDARD_OUTPUT } from '../command-output.js';
-import { InputList } from '../input/list.js';
 import { troubleText } from '../input/trouble.js';
 import { FILES } from './file-log.js';
-import { FileTopics } from './file-topics.js';
+import type { FileTopics } from './file-topics.js';
 import { openBrowser } from './open-browser.js';
-import { privateFolder } from './private-folder.js';
+import { plainLog } from './plain-log.js';
+import { servedFiles } from './served-files.js';
 import { visitBroker, visitCluster, type VisitedCluster } from './ui-cluster.js';
 import { type UiArguments, type UiConfig, uiConfigOf } from './ui-config.js';
 
@@ -34,20 +33,6 @@ const PORT_TAKEN =
 function say(text: string): void {
   STANDARD_OUTPUT.error(`winnow ui: ${text}`);
 }
-
-function sayLogged(fields: object, message: string): void {
-  if (!message.startsWith('the catalog is new')) say(loggedText({ ...fields }, message));
-}
-
-/** Such as `view is stuck (view eu, partition 1, offset 7): malformed`. */
-export function loggedText(fields: Readonly<Record<string, unknown>>, message: string): string {
-  const { view, group, topic, partition_id: partition, offset, reason, detail, fault } = fields;
-  const known = Object.entries({ view, group, topic, partition, offset }).filter(([, value]) => value !== undefined);
-  const place = known.map((pair) => pair.join(' ')).join(', ');
-  return [place ? `${message} (${place})` : message, reason ?? detail ?? fault ?? []].flat().join(': ');
-}
-
-const LOG: Logger = { debug: () => undefined, info: () => undefined, warn: sayLogged, error: sayLogged };
 
 /** Returns the exit code if the service can't start. Otherwise the process ends with 0 at a signal. */
 export async function runUi(names: readonly string[], options: UiArguments): Promise<number> {
@@ -63,12 +48,11 @@ export async function runUi(names: readonly string[], options: UiArguments): Pro
   try {
     const secret = randomBytes(24).toString('base64url');
     const wanted = await uiConfigOf(names, options, secret);
-    const { stores, inputs } =
-      wanted.files.length === 0 ? { ...wanted.config, inputs: undefined } : filesOf(wanted, options, stopping.signal);
+    const { stores, inputs } = servedFiles(wanted, options, stopping.signal, say);
     const cluster = await visitAll(wanted);
     const config = { ...wanted.config, stores, catalog: catalogOf(wanted, cluster) };
     const isPortChosen = options.listenerPort !== undefined;
-    service = await started(config, cluster, isPortChosen, { log: LOG, graceMs: GRACE_MS, inputs });
+    service = await started(config, cluster, isPortChosen, { log: plainLog(say), graceMs: GRACE_MS, inputs });
     const codec = options.codec === 'text' ? 'codec=text&' : '';
     const url = `${service.address}/console/#/${pageOf(wanted, inputs)}${codec}secret=${secret}`;
     STANDARD_OUTPUT.out(url);
@@ -86,26 +70,6 @@ export async function runUi(names: readonly string[], options: UiArguments): Pro
     stopping.abort();
     throw thrown;
   }
-}
-
-function filesOf(
-  { files, config }: UiConfig,
-  options: UiArguments,
-  signal: AbortSignal,
-): Pick<Config, 'stores'> & { inputs?: FileTopics } {
-  const list = new InputList(files);
-  for (const input of list.inputs) {
-    if (input.kind !== 'unreadable') continue;
-    if (files.includes(input.name)) refuse('not_found', `${input.name}: ${input.why}`);
-    say(`${input.name}: ${input.why}`);
-  }
-  if (list.inputs.length === 0) {
-    say(`There is no file to show in ${files.join(', ')}. Name a file, a folder or kafka://HOST:PORT.`);
-    return { stores: {} };
-  }
-  const folder = privateFolder(tmpdir());
-  const inputs = new FileTopics(list.byTopic(), { folder, options, signal, warn: say }, config.continuation.keys);
-  return { stores: { ...list.stores, [FILES]: { folder } }, inputs };
 }
 
 /** Checks every broker, and returns the listener's. */

@@ -16,6 +16,16 @@ Examples:
 Without an input it shows a pipe on standard input, else the configured stores and brokers,
 else the current folder. The URL holds a secret. Other users of this machine can't read without it.`;
 
+/** Adds the options that say what the service of a command reads, and how. */
+export function servedInputOptions(command: Command): Command {
+  command
+    .addOption(configOption())
+    .addOption(
+      new Option('--codec <name>', 'text: each line is a record, whatever it holds').choices(['auto', 'text']),
+    );
+  return segmentOptions(inputOptions(schemasOption(command)));
+}
+
 export function register(program: Command): void {
   const command = program
     .command('ui')
@@ -27,12 +37,8 @@ export function register(program: Command): void {
       'port at which Kafka clients read views; each broker takes this + 1 + its id; default: 9192, or else a free one',
     )
     .option('--no-open', "only print the URL, and don't open a browser")
-    .option('--catalog <place>', 'SQLite file or postgres:// URL for views and filters; default: in your state folder')
-    .addOption(configOption())
-    .addOption(
-      new Option('--codec <name>', 'text: each line is a record, whatever it holds').choices(['auto', 'text']),
-    );
-  segmentOptions(inputOptions(schemasOption(command)))
+    .option('--catalog <place>', 'SQLite file or postgres:// URL for views and filters; default: in your state folder');
+  servedInputOptions(command)
     .addHelpText('after', EXAMPLES)
     .action(async (inputs: string[], options: UiArguments) => {
       const { runUi } = await import('./ui-run.js');

@@ -40,7 +40,7 @@ afterAll(async () => {
 });
 
 /** These run until they are stopped. They hand all their options to the configuration, which is tested below. */
-const ENDLESS = ['serve', 'ui', 'grep --follow', 'scan --follow'];
+const ENDLESS = ['serve', 'ui', 'mcp', 'grep --follow', 'scan --follow'];
 
 /** By the name of an argument, or of an option's value. Any other gets `1`. */
 function valueOf(name: string): string {

@@ -76,9 +76,9 @@ async function printedBy(words: readonly string[]): Promise<string> {
 /** An option that several commands share is tried with the first of them. */
 const TRIED = new Set<string>();
 
-/** Returns command lines that have `HERE` in one place each. `serve` would not end, and `config check` has its options. */
+/** Returns command lines that have `HERE` in one place each. `serve` and `mcp` would not end. Others have their options. */
 function linesOf(command: Command, path: readonly string[]): string[][] {
-  const below = command.commands.filter((one) => one.name() !== 'serve');
+  const below = command.commands.filter((one) => !['serve', 'mcp'].includes(one.name()));
   if (below.length > 0) return [[...path, 'HERE'], ...below.flatMap((one) => linesOf(one, [...path, one.name()]))];
   const names = command.registeredArguments.map((one) => one.name());
   const usual = names.map((name) => USUAL[name] ?? 'x');

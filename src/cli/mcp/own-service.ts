@@ -1,0 +1,55 @@
+/**
+ * Starts the service of `winnow ui` for `winnow mcp`, but without a port, a Kafka listener or a catalog. Its only key
+ * stays in this process, and covers only the inputs.
+ */
+import { randomBytes } from 'node:crypto';
+import { Winnow } from '../../client/winnow.js';
+import { readableBrokers } from '../../config/load.js';
+import { refuse } from '../../core/error-codes.js';
+import { startService } from '../../service.js';
+import { configFileOf } from '../admin/config-options.js';
+import { plainLog } from '../ui/plain-log.js';
+import { servedFiles } from '../ui/served-files.js';
+import { visitBroker } from '../ui/ui-cluster.js';
+import { type ServingCommand, type UiArguments, uiConfigOf } from '../ui/ui-config.js';
+import { fetchInProcess } from './fetch-in-process.js';
+
+const STANDARD_INPUT = new Set<string | undefined>(['-', '/dev/stdin', '/dev/fd/0']);
+
+const NO_INPUT = 'Name what the assistant may read: files, a folder, kafka://HOST:PORT, or a service with --address.';
+
+const MCP: ServingCommand = {
+  name: 'winnow mcp',
+  // The current folder is no default, because an assistant may start its tools in the user's home.
+  defaultInputs: (isConfigured) => (isConfigured ? [] : refuse('invalid_request', NO_INPUT)),
+};
+
+/** Returns a client of the service, which runs until the process ends. */
+export async function startOwnService(
+  names: readonly string[],
+  options: UiArguments,
+  say: (text: string) => void,
+): Promise<Winnow> {
+  if ([...names, configFileOf(options)].some((name) => STANDARD_INPUT.has(name)))
+    refuse('invalid_request', "Standard input carries the assistant's requests. Name a file instead.");
+  const token = randomBytes(24).toString('base64url');
+  const wanted = await uiConfigOf(names, options, token, MCP);
+  if (wanted.brokers.some(({ partition }) => partition !== undefined))
+    refuse(
+      'invalid_request',
+      'An assistant can read all partitions of a topic. Leave the partition out of the address.',
+    );
+  const brokers = readableBrokers(wanted.config);
+  await Promise.all(Object.entries(brokers).map(([name, settings]) => visitBroker(name, settings, wanted.brokers)));
+  const reading = new AbortController();
+  try {
+    const { stores, inputs } = servedFiles(wanted, options, reading.signal, say);
+    const { kafka: _listener, catalog, ...rest } = wanted.config;
+    const config = { ...rest, stores, brokers, catalog: { ...catalog, file: '', url: '' } };
+    const { app } = await startService(config, { log: plainLog(say), inputs, hasPort: false });
+    return new Winnow({ address: 'http://localhost', token, fetch: fetchInProcess(app.server) });
+  } catch (thrown) {
+    reading.abort();
+    throw thrown;
+  }
+}

@@ -1,0 +1,126 @@
+/**
+ * Makes one request of a search, and says what it has found and what it couldn't read.
+ *
+ * Invariant: totals, counts and notes cover the search from its start, so its last reply alone tells how far to trust it.
+ */
+import type { SearchCount } from '../../client/search-progress.js';
+import type { SearchOptions, SearchProblem, SearchRecord, SearchSummary } from '../../client/search.js';
+import type { Winnow } from '../../client/winnow.js';
+import { objectText } from '../../core/json/object-text.js';
+import { messageOf } from '../command-output.js';
+import type { Findings } from './replies.js';
+
+/** Many hosts give a call up after 30 or 60 seconds. */
+const DEADLINE_MS = 20_000;
+
+/** A wrong codec makes every record broken. The totals count them all, and a few show why. */
+const EXAMPLES_MAX = 5;
+
+const UNDECODED = "A payload that doesn't decode is in payload_base64. If it is plain text, give the codec text.";
+
+/** `earlierNotes` are repeated in every reply. */
+export async function searchFindings(
+  winnow: Winnow,
+  options: SearchOptions,
+  signal: AbortSignal,
+  earlierNotes: readonly string[] = [],
+): Promise<Findings> {
+  const problems: string[] = [];
+  const examples: string[] = [];
+  const examplesMax = EXAMPLES_MAX - (options.after?.totals.broken ?? 0);
+  const onProblem = (problem: SearchProblem): void => {
+    if (problem.problem !== undefined) problems.push(problemNote(problem));
+    else if (problem.reason !== undefined && examples.length < examplesMax) examples.push(problemNote(problem));
+  };
+  const search = winnow.search({ ...options, deadline_ms: DEADLINE_MS, signal, onProblem });
+  const records: SearchRecord[] = [];
+  try {
+    for await (const record of search) records.push(record);
+  } catch (thrown) {
+    // Without the last frame, no continuation fits these records. The same call can be made again.
+    if (search.summary === undefined) throw thrown;
+    if (search.summary.stop === 'error') problems.unshift(messageOf(thrown));
+  }
+  if (records.some((record) => record.payload_base64 ?? record.cut?.['payload_base64'])) problems.push(UNDECODED);
+  const summary = search.summary!;
+  const { counts, totals, share_read } = summary;
+  const notes = [...new Set([...earlierNotes, ...search.warnings.map(({ hint }) => hint), ...problems, ...examples])];
+  const goesOn = hasMore(summary);
+  return {
+    items: counts?.map(countText) ?? records.map(recordText),
+    isComplete: summary.is_complete && !isHeldBack(summary),
+    totals: { ...totals, share_read },
+    notes: [...doubtsOf(summary), ...notes],
+    next: goesOn ? (later) => searchFindings(winnow, { ...options, after: summary }, later, notes) : undefined,
+    isInterim: goesOn && counts !== undefined,
+  };
+}
+
+/** A damaged partition ends every reply with an error, whether or not the others have been read to their ends. */
+function hasMore({ stop, is_complete, partitions }: SearchSummary): boolean {
+  if (stop !== 'error') return stop !== 'end_of_range' && !is_complete;
+  return partitions.some(({ problem, range, read }) => problem === undefined && lengthOf(read) < lengthOf(range));
+}
+
+function lengthOf(range: SearchSummary['partitions'][number]['range']): number {
+  return range === undefined ? 0 : (range.end ?? Infinity) - range.start;
+}
+
+function isHeldBack(summary: SearchSummary): boolean {
+  return [summary, ...(summary.topics ?? [])].some(({ held_back }) => held_back?.length);
+}
+
+/** Says why there may be more matches than were given. */
+function doubtsOf(summary: SearchSummary): string[] {
+  const { totals, counts, counts_approximate, counts_undecoded = 0 } = summary;
+  const unjudged = Object.values(totals.left_out).reduce((sum, count) => sum + count, totals.broken);
+  const early = counts
+    ? 'These are the counts so far. Those of the next reply include them, so do not add them up.'
+    : 'The search has not reached its end. More records may match.';
+  return [
+    hasMore(summary) && early,
+    isHeldBack(summary) && 'An open transaction hides the newest records. Search again when it has ended.',
+    totals.deleted > 0 && `Offsets that were deleted before they could be read: ${totals.deleted}.`,
+    unjudged > 0 && `Records that the filter couldn't judge, and that may be what you look for: ${unjudged}.`,
+    counts_approximate === true && 'There are too many values. Rare ones are missing, and a count may be too low.',
+    counts_undecoded > 0 && `Matches that don't decode, and are counted without their values: ${counts_undecoded}.`,
+  ].filter((doubt) => doubt !== false);
+}
+
+function problemNote({ topic, partition, offset, reason, detail, problem }: SearchProblem): string {
+  const known = Object.entries({ topic, partition, offset }).filter(([, value]) => value !== undefined);
+  const place = known.map((pair) => pair.join(' ')).join(', ');
+  return [place, reason, problem?.detail ?? detail].filter(Boolean).join(': ');
+}
+
+function recordText(record: SearchRecord): string {
+  const { topic, partition, offset, time, schema, key, key_text, key_window, headers_text } = record;
+  const { key_json, payload_json, payload_base64, values_json, is_undecoded, cut } = record;
+  return objectText(
+    {
+      topic,
+      partition,
+      offset,
+      time,
+      schema,
+      key_base64: key ?? undefined,
+      key_text,
+      key_window,
+      headers_text,
+      payload_base64,
+      is_undecoded,
+      cut,
+    },
+    { key_value: key_json, payload: payload_json, values: values_json && valuesText(values_json) },
+  );
+}
+
+function countText({ count, timestamp, values_json }: SearchCount): string {
+  const time = timestamp === undefined ? undefined : new Date(timestamp / 1000);
+  return objectText({ count, time }, { values: values_json && valuesText(values_json) });
+}
+
+function valuesText(values: Readonly<Record<string, string>>): string {
+  const members = Object.entries(values).map(([path, json]) => `${JSON.stringify(path)}:${json}`);
+  return `{${members.join()}}`;
+}

@@ -1,0 +1,91 @@
+/** The tool `search`, which finds or counts the matches in one topic or several. */
+import * as z from 'zod';
+import { WALL_CLOCK } from '../../core/clock.js';
+import { refuse } from '../../core/error-codes.js';
+import { intervalMsOf, microsOf } from '../search/time-options.js';
+import { searchFindings } from './search-findings.js';
+import { CODEC, definitionOf, PATHS, SELECT, SOURCE, type Tool } from './tool.js';
+import { placeOfTopics } from './topic-places.js';
+
+const LIMIT_DEFAULT = 20;
+
+/** A reply has no room for more, however small they are. */
+const LIMIT_MAX = 500;
+
+/** About ten payloads of this size fit a reply. */
+const VALUE_BYTES_MAX = 2_000;
+
+/** Each is compared with every topic. Patterns can stand for more. */
+const PATTERNS_MAX = 100;
+
+const DESCRIPTION = `Finds or counts the records that match a filter, in one topic or several, in the order of time.
+Find an id in all topics: ${JSON.stringify({ topics: ['*'], filter: "search('ORD-1042')" })}
+Count errors by service: ${JSON.stringify({ topics: ['*logs*'], filter: "level == 'error'", count_by: ['service'] })}
+Take the real names and values from the tool fields. Say "none" or "all" only if the reply has is_complete: true, and \
+tell the user of its notes. Totals and counts include the earlier replies of the same search. A long payload is cut, \
+and the tool record has all of it. If nothing matches, ask the tool why_no_match.`;
+
+const FILTER = `An expression in CEL. The fields of the payload are its variables. Examples:
+search('cust-42') finds a text anywhere in the payload, key or headers, and search('timeout', 'i') ignores case
+customer.id == 42 && status in ['paid', 'sent']
+message.contains('refused') || message.matches('^E[0-9]+')
+items.exists(item, item.qty > 10)
+record.key == 'A1' && headers['trace-id'] == 'abc'
+A text never equals a number. A record without the field fails even a test with !=, so use !has(field) for it.`;
+
+const INPUT = z.object({
+  topics: z.array(z.string()).min(1).max(PATTERNS_MAX).describe('Names, or patterns in which * stands for any text.'),
+  filter: z.string().default('true').describe(FILTER),
+  since: z
+    .string()
+    .optional()
+    .describe('From this time on: 2026-01-31T14:30Z, or how long ago: 15m, 2h, 7d. Lines of a file have no such time.'),
+  until: z.string().optional().describe('Before this time, written like since.'),
+  read_to_end: z.boolean().optional().describe('With until: also find records that were written much later. Slower.'),
+  order: z.enum(['oldest', 'newest']).default('oldest').describe('Which records come first.'),
+  limit: z
+    .int()
+    .min(1)
+    .max(LIMIT_MAX)
+    .optional()
+    .describe(`The most records in one reply. Default ${LIMIT_DEFAULT}. Not for counts.`),
+  select: SELECT,
+  count_by: PATHS.describe(
+    'Give no records, but count all matches by their values at these paths, most frequent first. ' +
+      'For a plain total, give ["record.topic"].',
+  ),
+  every: z.string().optional().describe('Count the matches in each interval of this length: 5m, 1h, 1d.'),
+  source: SOURCE,
+  codec: CODEC,
+});
+
+export const SEARCH: Tool<typeof INPUT> = {
+  name: 'search',
+  title: 'Search or count records',
+  description: DESCRIPTION,
+  input: INPUT,
+  async run(given, { winnow, codec }, signal) {
+    const { since, until, read_to_end, order, limit, select, count_by, every } = given;
+    const isCounting = count_by !== undefined || every !== undefined;
+    if (isCounting && limit !== undefined) refuse('invalid_request', 'Counts cover all matches. Leave out `limit`.');
+    const { place, viewsLeftOut } = await placeOfTopics(winnow, given.topics, given.source);
+    const options = {
+      ...place,
+      filter: definitionOf(given.filter, given.codec ?? codec),
+      order,
+      ...(since !== undefined && { since: timeOf(since, 'since') }),
+      ...(until !== undefined && { until: timeOf(until, 'until') }),
+      ...(read_to_end && { read_to_end }),
+      ...(select && { select }),
+      ...(count_by && { count_by }),
+      ...(every !== undefined && { every_ms: intervalMsOf(every) }),
+      ...(!isCounting && { limit: limit ?? LIMIT_DEFAULT, max_value_bytes: VALUE_BYTES_MAX }),
+    };
+    const notes = viewsLeftOut.length > 0 ? [`These views are searched only by name: ${viewsLeftOut.join(', ')}.`] : [];
+    return searchFindings(winnow, options, signal, notes);
+  },
+};
+
+function timeOf(text: string, name: string): Date {
+  return new Date(Number(microsOf(text, name, WALL_CLOCK.unixMs()) / 1000n));
+}

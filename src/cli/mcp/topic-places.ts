@@ -1,0 +1,111 @@
+/**
+ * Finds the broker or store and the stream of a topic, so that an assistant needs only its name.
+ *
+ * Invariant: a name is only ever compared with the service's list. It never becomes a path or an address.
+ */
+import type { Winnow } from '../../client/winnow.js';
+import { matchesParts } from '../../core/access/grant-pattern.js';
+import { refuse } from '../../core/error-codes.js';
+import type { Source, TopicEntry } from '../../wire/browse/topics.js';
+import { messageOf } from '../command-output.js';
+
+export interface PlacedTopic extends TopicEntry {
+  readonly source: Source;
+  /** What the tools call a source: `broker:kafka`, or with a stream of another name, `broker:iggy/shop`. */
+  readonly label: string;
+}
+
+type Log = { readonly broker: string } | { readonly store: string };
+
+/** The members of a request that name several topics. */
+export type TopicsPlace = Log & { readonly source: { readonly stream: string }; readonly topics: string[] };
+
+/** Lists the topics that the caller may read, with a problem for each source that can't be listed. */
+export async function listTopics(
+  winnow: Winnow,
+  onlyLabel?: string,
+): Promise<{ topics: PlacedTopic[]; problems: string[] }> {
+  const topics: PlacedTopic[] = [];
+  const problems: string[] = [];
+  for (const source of await winnow.sources()) {
+    const head = `${source.kind}:${source.name}`;
+    if (onlyLabel !== undefined && !`${onlyLabel}/`.startsWith(`${head}/`)) continue;
+    try {
+      for await (const entry of winnow.topics(source, { offsets: false })) {
+        const label = entry.stream === source.name ? head : `${head}/${entry.stream}`;
+        if (label === (onlyLabel ?? label)) topics.push({ ...entry, source, label });
+      }
+    } catch (thrown) {
+      problems.push(`The topics of ${head} can't be listed. ${messageOf(thrown)}`);
+    }
+  }
+  return { topics, problems };
+}
+
+/** As in a search, `*` stands for any text, unless a topic has exactly this name. */
+export function fitting(topics: readonly PlacedTopic[], pattern: string): PlacedTopic[] {
+  const named = topics.filter(({ topic }) => topic === pattern);
+  const parts = pattern.split('*');
+  return named.length > 0 ? named : topics.filter(({ topic }) => matchesParts(parts, topic));
+}
+
+/** Returns the members of a request that name one topic. */
+export async function placeOfTopic(
+  winnow: Winnow,
+  name: string,
+  label: string | undefined,
+): Promise<Log & { source: { stream: string; topic: string } }> {
+  const { source, stream, topic } = (await find(winnow, [name], label)).flat()[0]!;
+  if (topic !== name) refuse('invalid_request', `This tool takes no pattern. Name one topic, such as ${topic}.`);
+  return { ...logOf(source), source: { stream, topic } };
+}
+
+/**
+ * The service leaves views out of a pattern, because their records would count twice. If a pattern fits only views, as
+ * for a key that has nothing else, they are named in its place.
+ */
+export async function placeOfTopics(
+  winnow: Winnow,
+  patterns: readonly string[],
+  label: string | undefined,
+): Promise<{ place: TopicsPlace; viewsLeftOut: string[] }> {
+  const found = await find(winnow, patterns, label);
+  const topics = new Set(
+    found.flatMap((fits, at) =>
+      fits.every(({ is_view }) => is_view) ? fits.map(({ topic }) => topic) : patterns[at]!,
+    ),
+  );
+  const leftOut = new Set(found.flat().filter(({ topic, is_view }) => is_view && !topics.has(topic)));
+  const { source, stream } = found[0]![0]!;
+  return {
+    place: { ...logOf(source), source: { stream }, topics: [...topics] },
+    viewsLeftOut: Array.from(leftOut, ({ topic }) => topic),
+  };
+}
+
+/** Returns the topics of each pattern. Refuses unless each has some, and one request can read them all. */
+async function find(winnow: Winnow, patterns: readonly string[], label: string | undefined): Promise<PlacedTopic[][]> {
+  const { topics, problems } = await listTopics(winnow, label);
+  if (problems.length > 0)
+    refuse(
+      'unavailable',
+      problems.join(' ') + (topics.length > 0 ? ' To read another source, name it in `source`.' : ''),
+    );
+  const found = patterns.map((pattern) => fitting(topics, pattern));
+  const missing = patterns.find((_, at) => found[at]!.length === 0);
+  if (missing !== undefined) {
+    const where = label === undefined ? '' : ` in the source ${JSON.stringify(label)}`;
+    refuse('not_found', `You have no topic ${JSON.stringify(missing)}${where}. The tool topics lists yours.`);
+  }
+  const labels = [...new Set(found.flat().map((topic) => topic.label))];
+  if (labels.length > 1)
+    refuse(
+      'invalid_request',
+      `These topics are in several sources. Call once for each \`source\`, with its topics: ${labels.join(', ')}.`,
+    );
+  return found;
+}
+
+function logOf({ kind, name }: Source): Log {
+  return kind === 'broker' ? { broker: name } : { store: name };
+}

@@ -1,0 +1,43 @@
+/** The tool `topics`. It passes on no address, and nothing about the base of a view. */
+import * as z from 'zod';
+import type { Winnow } from '../../client/winnow.js';
+import type { Tool } from './tool.js';
+import { fitting, listTopics, type PlacedTopic } from './topic-places.js';
+
+/** Each takes a request that asks the broker about every partition, or reads a whole file. */
+const MEASURED_TOPICS_MAX = 20;
+
+const INPUT = z.object({
+  pattern: z.string().default('*').describe('Only these names. * stands for any text, as in "*order*".'),
+});
+
+export const TOPICS: Tool<typeof INPUT> = {
+  name: 'topics',
+  title: 'List topics',
+  description:
+    'Lists the topics that you can search. A file counts as a topic. So does a view, which is a filtered topic that ' +
+    `may hide fields. If at most ${MEASURED_TOPICS_MAX} are listed, topics also have their approximate number of ` +
+    'records, and the time of the newest.',
+  input: INPUT,
+  async run({ pattern }, { winnow }, signal) {
+    const { topics, problems } = await listTopics(winnow);
+    const listed = fitting(topics, pattern);
+    const items: string[] = [];
+    for (const one of listed) {
+      signal.throwIfAborted();
+      const { topic, label, partition_count, is_view } = one;
+      // The figures of a view would include the records that it rejects.
+      const figures = is_view || listed.length > MEASURED_TOPICS_MAX ? {} : await figuresOf(winnow, one);
+      items.push(JSON.stringify({ topic, source: label, partition_count, is_view, ...figures }));
+    }
+    return { items, isComplete: problems.length === 0, totals: { topics: listed.length }, notes: problems };
+  },
+};
+
+async function figuresOf(winnow: Winnow, { source, stream, topic }: PlacedTopic): Promise<object> {
+  const found = await winnow.topics(source, { stream, topic }).next();
+  if (found.done) return {};
+  const { records, newest_timestamp: newestUs, is_compacted, problem } = found.value;
+  const newest_time = newestUs ? new Date(Number(newestUs) / 1000) : undefined;
+  return { records, newest_time, is_compacted, problem: problem?.detail };
+}
