@@ -79,6 +79,11 @@ it('opens no listener for an Iggy server, and gives it to the Kafka cluster besi
   expect((await uiConfigOf([iggy], { open: false }, 'secret')).config.kafka).toBeUndefined();
 });
 
+it('grants only the named stream of an Iggy server', async () => {
+  const { config } = await uiConfigOf(['iggy://me:hush@127.0.0.1:1/shop'], { open: false }, 'secret');
+  expect(config.auth.keys[0]!.grant.streams).toMatchObject([{ head: ['shop'] }]);
+});
+
 it.each([
   ['localhost:9192', 'takes a number'],
   ['9192', 'needs a Kafka broker'],

@@ -5,13 +5,14 @@
 import { randomBytes } from 'node:crypto';
 import { Winnow } from '../../client/winnow.js';
 import { readableBrokers } from '../../config/load.js';
+import { schemeOf } from '../../config/remote-url.js';
 import { refuse } from '../../core/error-codes.js';
 import { startService } from '../../service.js';
 import { configFileOf } from '../admin/config-options.js';
 import { plainLog } from '../ui/plain-log.js';
 import { servedFiles } from '../ui/served-files.js';
 import { visitBroker } from '../ui/ui-cluster.js';
-import { type ServingCommand, type UiArguments, uiConfigOf } from '../ui/ui-config.js';
+import { type ServingCommand, type UiArguments, type UiConfig, uiConfigOf } from '../ui/ui-config.js';
 import { fetchInProcess } from './fetch-in-process.js';
 
 const STANDARD_INPUT = new Set<string | undefined>(['-', '/dev/stdin', '/dev/fd/0']);
@@ -34,11 +35,7 @@ export async function startOwnService(
     refuse('invalid_request', "Standard input carries the assistant's requests. Name a file instead.");
   const token = randomBytes(24).toString('base64url');
   const wanted = await uiConfigOf(names, options, token, MCP);
-  if (wanted.brokers.some(({ partition }) => partition !== undefined))
-    refuse(
-      'invalid_request',
-      'An assistant can read all partitions of a topic. Leave the partition out of the address.',
-    );
+  checkLimits(wanted);
   const brokers = readableBrokers(wanted.config);
   await Promise.all(Object.entries(brokers).map(([name, settings]) => visitBroker(name, settings, wanted.brokers)));
   const reading = new AbortController();
@@ -52,4 +49,20 @@ export async function startOwnService(
     reading.abort();
     throw thrown;
   }
+}
+
+/** Refuses addresses that name less than the key's grants would cover. */
+function checkLimits({ brokers, files }: UiConfig): void {
+  if (brokers.some(({ partition }) => partition !== undefined))
+    refuse(
+      'invalid_request',
+      'An assistant can read all partitions of a topic. Leave the partition out of the address.',
+    );
+  // A `stream:` grant holds on every server, so that of another input would open a stream of the same name here.
+  const limited = brokers.find(({ url, stream }) => schemeOf(url)?.hasStreams && stream !== undefined);
+  if (limited !== undefined && (files.length > 0 || brokers.some(({ url }) => url !== limited.url)))
+    refuse(
+      'invalid_request',
+      `Beside files or another broker, the assistant can't be kept to ${limited.name}. Give that its own winnow mcp.`,
+    );
 }

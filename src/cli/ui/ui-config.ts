@@ -100,7 +100,7 @@ export async function uiConfigOf(
   const listen = `${HOST}:${Number(listenerPort ?? 0)}`;
   set('kafka', 'listen', broker ? listen : '');
 
-  const sources = inputs.length === 0 ? ['stream:*/*', 'store:*/*', 'broker:*/*'] : grantsOn(brokers);
+  const sources = inputs.length === 0 ? ['stream:*/*', 'store:*/*', 'broker:*/*'] : grantsOn(brokers, files);
   const grants = ['scan', ...sources, ...ACTIONS.map((action) => `${action}:*/*/*`)];
   set('auth', 'keys', [`winnow-ui sha256:${createHash('sha256').update(secret).digest('hex')} ${grants.join(' ')}`]);
   set('continuation', 'keys', [randomBytes(32).toString('hex')]);
@@ -139,7 +139,7 @@ function mayHaveListener(url: string): boolean {
 }
 
 /** Returns the grants on the files and on what the addresses name. Where a broker has streams, those narrow it down. */
-function grantsOn(brokers: readonly BrokerArgument[]): string[] {
+function grantsOn(brokers: readonly BrokerArgument[], files: readonly string[]): string[] {
   const grants = brokers.flatMap(({ broker, url, stream, topic }) => {
     const [head, tail] = [stream, topic].map((name) => (name === undefined ? '*' : escapedName(name)));
     return mayHaveListener(url)
@@ -147,5 +147,6 @@ function grantsOn(brokers: readonly BrokerArgument[]): string[] {
       : [`stream:${head}/${tail}`, `broker:${broker}/*`];
   });
   const isNarrow = brokers.some(({ url }) => !mayHaveListener(url));
+  if (isNarrow && files.length === 0) return grants;
   return [`stream:${isNarrow ? FILES : '*'}/*`, `store:${FILES}/*`, ...grants];
 }

@@ -95,7 +95,7 @@ export function ChangeFilterDialog({
       <p>
         The new filter applies from each consumer's position on. Nothing is read again.
         {isPrivate && ` They get all its matches, even without a right on ${present.topic}.`}
-        {target.kind === 'group' && ' Consumers that use the TypeScript client stop until they rejoin or restart.'}
+        {target.kind === 'group' && ' TypeScript consumers without autoRejoin stop until they rejoin or restart.'}
       </p>
     </ReviewDialog>
   );

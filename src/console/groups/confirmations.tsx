@@ -141,7 +141,7 @@ export function ReleaseDialog(asked: ConfirmationProps<GroupStatus>): VNode {
     <Confirm {...asked} title={title} label="Release" isRisky isWide run={run} done="Released.">
       <p>
         The group <b>receives every record from now on</b>, even if it is paused. Its offsets stay, and the filter stays
-        saved. {!status.offsets_in_kafka && 'Running consumers get an error until they rejoin.'}
+        saved. {!status.offsets_in_kafka && "Running consumers that don't rejoin by themselves get an error."}
       </p>
       {status.revision && (
         <FilterDiff place={placeOfStatus(status)} before={definitionOf(status.revision)} after={undefined} />

@@ -85,7 +85,7 @@ export function ResetDialog({
       <p>{STARTS[kind][1]}</p>
       <p class="muted">
         {own
-          ? 'Running consumers get an error until they rejoin.'
+          ? "Running consumers that don't rejoin by themselves get an error."
           : "Kafka has this group's offsets, and Winnow doesn't change them. Stop its consumers, and run this. With a login, add --command-config."}
       </p>
       {!own && to !== undefined && <Snippet text={kafkaCommand(address, group, topic, to)} />}

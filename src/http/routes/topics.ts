@@ -49,7 +49,7 @@ export const TOPICS: RouteGroup = {
         schema: SourceListSchema,
         example: {
           sources: [
-            { name: 'kafka', kind: 'broker' },
+            { name: 'kafka', kind: 'broker', address: 'kafka://localhost:9092' },
             { name: 'data', kind: 'store' },
           ],
         },

@@ -149,6 +149,9 @@ describe('a reply that is cut to its size', () => {
 it.each([
   [[], 'Name what the assistant may read'],
   [['-'], "Standard input carries the assistant's requests"],
+  [['kafka://127.0.0.1:1/orders/0'], 'Leave the partition out'],
+  [['iggy://me:hush@127.0.0.1:1/shop', 'iggy://me:hush@127.0.0.1:2/hr'], 'kept to iggy://127.0.0.1:1/shop'],
+  [['orders', 'iggy://me:hush@127.0.0.1:1/shop'], 'Give that its own winnow mcp'],
   [['orders', '--token', 'key'], 'Leave out the inputs'],
 ])('refuses to start with the arguments %j', async (words, message) => {
   expect(await winnow(['mcp', ...words], '', cwd)).toEqual({
