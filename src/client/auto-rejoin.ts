@@ -61,6 +61,9 @@ function checkSuccessor(before: PagePolicy, after: PagePolicy): void {
   }
   // A replica caches "no filter" for up to a second after the group has got one.
   if (after.policy_generation! < before.policy_generation!) {
-    throw new WinnowError('unavailable', 'The service still uses an earlier policy of the group.', { retryable: true });
+    const message =
+      'The service still uses an earlier policy of the group. A replica may lag. ' +
+      "If the catalog was restored, check the group's filter and start the consumer again.";
+    throw new WinnowError('unavailable', message, { retryable: true });
   }
 }

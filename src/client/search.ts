@@ -11,12 +11,11 @@
 import type { ErrorCode } from '../core/error-codes.js';
 import type { SearchFrame, SearchRequest } from '../wire/browse/search.js';
 import type { Warning } from '../wire/warnings.js';
-import { definitionBody } from './change.js';
+import { definitionBody, type FilterDefinition } from './change.js';
 import type { Connection } from './connection.js';
 import { ConnectionError, WinnowError } from './errors.js';
 import { framesOf } from './scan.js';
 import { type SearchProgress, sumOfProgress } from './search-progress.js';
-import type { ViewFilter } from './view.js';
 
 /** A match. `payload_json`, `key_json` and the members of `values_json` are JSON text. */
 export type SearchRecord = Omit<SearchFrame<'record'>, 'frame' | 'payload' | 'key_value' | 'values'>;
@@ -34,7 +33,7 @@ type Budgets = 'max_examined' | 'max_examined_bytes' | 'deadline_ms';
 /** With a budget, the search is a single request. Values are cut only if you set `max_value_bytes`. */
 export interface SearchOptions extends Pick<SearchRequest, Log | Range | Result | Budgets> {
   /** A filter, a revision of a saved one, or that of a group. */
-  readonly filter: ViewFilter | { readonly group: string };
+  readonly filter: FilterDefinition | { readonly filter_id: number; readonly revision: number } | { readonly group: string };
   readonly since?: Date;
   readonly until?: Date;
   /** The `progress` of an earlier search with these options. This one goes on there, and adds to its sums. */

@@ -110,7 +110,7 @@ export const SETTINGS = {
   console: {
     enabled: flag(true, { doc: 'Whether the service serves the web console at `/console/`.' }),
     export: flag(true, {
-      doc: 'If false, the console hides its export button. That is no access control: who may search can still copy records.',
+      doc: 'If false, the console hides its export button. That is no access control: whoever may search can still copy records.',
     }),
   },
   pool: {
@@ -281,8 +281,8 @@ export const SETTINGS = {
       min: 0,
       max: '1s',
       doc:
-        'Shortest time between two fetches at the end of a base, with `kafka.fetch_once`. A longer one saves CPU ' +
-        'time, and adds about half of itself to the median delay.',
+        'Shortest time between two fetches at the end of a base, for `kafka.fetch_once` and private views. ' +
+        'A longer one saves CPU time, and adds about half of itself to the median delay.',
     }),
     cache_max: size('64 MiB', {
       min: '1 MiB',
