@@ -60,6 +60,8 @@ export interface ConsumerOptions {
    * hears of each change, and `true` prints a warning. By default the consumer throws `PolicyChangedError`.
    */
   readonly autoRejoin?: boolean | PolicyChangeHandler;
+  /** If true, throws `PolicyChangedError` instead of reading a group that has no filter. */
+  readonly requireFilter?: boolean;
   /** A {@link Commit} policy, or the name of one without arguments, such as `'each'`. Default `polling`. */
   readonly commit?: CommitPolicy | 'polling' | 'each' | 'all' | 'disabled';
   /** Default `next`. Any other start needs `partitions`. */
@@ -132,6 +134,7 @@ export class Consumer implements AsyncIterable<WinnowRecord> {
     if (maxExamined !== undefined) reading.maxExamined(maxExamined);
     if (options.maxReplyBytes !== undefined) reading.maxReplyBytes(options.maxReplyBytes);
     if (options.largeRecords === true) reading.largeRecords();
+    if (options.requireFilter) reading.requireFilter();
     if (autoRejoin !== false) reading.autoRejoin(autoRejoin === true ? undefined : autoRejoin);
     this.leaseMs = integer('leaseMs', options.leaseMs ?? LEASE_MS_DEFAULT, LEASE_MS_MIN, LEASE_MS_MAX);
     if (partitions === undefined) {
@@ -264,7 +267,11 @@ export class Consumer implements AsyncIterable<WinnowRecord> {
 
   private async handled(record: WinnowRecord, isLast: boolean): Promise<void> {
     const { policy } = this;
-    if (policy.when === 'disabled') return;
+    if (policy.when === 'disabled') {
+      if (isLast && this.reader.isPausedAt(record))
+        console.warn(`winnow: Partition ${record.partitionId} pauses until you call commit(). Call it more often.`);
+      return;
+    }
     this.reader.finish(record);
     this.unstored++;
     if (policy.when === 'interval') this.interval ??= this.storeAfter(policy.ms);

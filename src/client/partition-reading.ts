@@ -43,6 +43,7 @@ export interface JoinedPolicy extends Judging {
   policy?: PagePolicy;
   /** The group's name. It is looked up once if only the id was given. */
   name?: string;
+  readonly requiresFilter: boolean;
   readonly autoRejoin: AutoRejoin | undefined;
   /** True once the reader has rejoined by itself. Nothing that was read under this policy is stored after that. */
   isOutdated: boolean;
@@ -350,6 +351,9 @@ async function checkPolicy(policy: PagePolicy, joined: JoinedPolicy, { group }: 
     throw new PolicyChangedError(
       `Group ${group} was recreated and now has the id ${group_id}. Read it by that id or by its name.`,
     );
+  }
+  if (joined.requiresFilter && mode === 'unfiltered') {
+    throw new PolicyChangedError(`Group ${group} has no filter. Give it one, or leave out requireFilter.`);
   }
   await joined.autoRejoin?.accept(policy);
   const first = (joined.policy ??= policy);

@@ -102,6 +102,11 @@ export class ReaderBuilder {
     return this.with({ onPolicyChange: onChange });
   }
 
+  /** Throws `PolicyChangedError` instead of reading a group that has no filter. */
+  requireFilter(): this {
+    return this.with({ requiresFilter: true });
+  }
+
   /** Creates the reader. It doesn't call the service until the first read. */
   build(): GroupReader {
     const { connection, group, plan } = this;

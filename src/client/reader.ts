@@ -21,6 +21,7 @@ export interface ReaderPlan extends PageBudgets {
   readonly partitions: readonly number[];
   readonly start: GroupStart;
   readonly maxUnackedPages: number;
+  readonly requiresFilter?: boolean;
   /** If it is given, the reader rejoins by itself. */
   readonly onPolicyChange?: PolicyChangeHandler;
 }
@@ -218,8 +219,14 @@ export class GroupReader implements AsyncIterable<WinnowRecord> {
     return this.origins.get(record)?.hasStored(record.offset) === true;
   }
 
+  /** @internal True if the record's partition is read no further until more is acknowledged. */
+  isPausedAt(record: WinnowRecord): boolean {
+    return this.partitionOf(record).acks.openPages >= this.plan.maxUnackedPages;
+  }
+
   private join(): JoinedPolicy {
     const joined: JoinedPolicy = {
+      requiresFilter: this.plan.requiresFilter === true,
       autoRejoin: this.autoRejoin,
       isOutdated: false,
       noteChange: () => this.goOnAfter(joined),

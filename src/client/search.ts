@@ -33,7 +33,10 @@ type Budgets = 'max_examined' | 'max_examined_bytes' | 'deadline_ms';
 /** With a budget, the search is a single request. Values are cut only if you set `max_value_bytes`. */
 export interface SearchOptions extends Pick<SearchRequest, Log | Range | Result | Budgets> {
   /** A filter, a revision of a saved one, or that of a group. */
-  readonly filter: FilterDefinition | { readonly filter_id: number; readonly revision: number } | { readonly group: string };
+  readonly filter:
+    | FilterDefinition
+    | { readonly filter_id: number; readonly revision: number }
+    | { readonly group: string };
   readonly since?: Date;
   readonly until?: Date;
   /** The `progress` of an earlier search with these options. This one goes on there, and adds to its sums. */

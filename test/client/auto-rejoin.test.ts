@@ -131,3 +131,15 @@ describe('a consumer with autoRejoin', () => {
     expect(() => group.consumer({ partitions, autoRejoin: 'false' as never })).toThrow('must be a function');
   });
 });
+
+it('requireFilter refuses a released group, also in a consumer that starts later', async () => {
+  const { service, timer, group, reading } = stagedGroup('mr');
+  const reader = reading().autoRejoin(vi.fn<PolicyChangeHandler>()).requireFilter().build();
+  await timer.until(reader.nextPage());
+  changeTo(service, 'mm');
+  service.mode = 'unfiltered';
+  await expect(timer.until(reader.nextPage())).rejects.toThrow('has no filter');
+  const later = group.consumer({ partitions: [0], requireFilter: true });
+  await expect(timer.until(later.run(() => expect.unreachable()))).rejects.toThrow('has no filter');
+  expect(service.stored.size).toBe(0);
+});

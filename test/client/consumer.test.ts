@@ -1,5 +1,5 @@
 /** When a consumer stores its progress, policy by policy, and what a crash or an error in the application leaves to come again. */
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { Commit, type ConsumerOptions } from '../../src/client/consumer.js';
 import { Winnow } from '../../src/client/winnow.js';
 import { stagedGroup } from '../support/client/simulated-group.js';
@@ -178,4 +178,14 @@ describe('a consumer', () => {
     expect([offsets, service.stored.get(0)]).toEqual([[0, 1], 1]);
     expect(retries.length).toBeGreaterThan(20);
   });
+});
+
+it('warns when a partition pauses because nothing is committed', async () => {
+  const { timer, group } = stagedGroup('m'.repeat(1030));
+  const consumer = group.consumer({ partitions, commit: 'disabled', batchLength: 1 });
+  const warn = vi.spyOn(console, 'warn').mockImplementation(() => void consumer.close());
+  onTestFinished(() => warn.mockRestore());
+  let handled = 0;
+  await timer.until(consumer.run(() => void handled++));
+  expect([handled, warn.mock.calls]).toEqual([1024, [[expect.stringContaining('Partition 0 pauses')]]]);
 });

@@ -10,7 +10,7 @@ import { DIALECTS } from '../../src/filter/dialect/dialects.js';
 import { decodeMsgpack, decodeMsgpackFrames } from '../../src/wire/msgpack.js';
 import { newCatalog } from '../support/catalog/catalog.js';
 import { saveWhatExamplesSpeakOf } from '../support/catalog/catalog-examples.js';
-import { fuzzScale, fuzzSeed } from '../support/fuzz-mode.js';
+import { FUZZ_SUITE, fuzzScale, fuzzSeed } from '../support/fuzz-mode.js';
 import {
   ask,
   eventually,
@@ -146,39 +146,45 @@ function checkReply(shot: Shot, reply: Reply): void {
   expect([ERROR_CATALOGUE[code].status, ...KEPT_STATUSES], told()).toContain(status);
 }
 
-it('no request is answered with an internal fault, and every refusal is a problem of the catalogue', async () => {
-  const source = new RequestSource(document, new Seeded(SEED));
-  const counts = { mutated: 0, valid: 0, random: 0, scans: 0, refused: new Map<number, number>() };
-  let sent = 0;
-  const client = async (): Promise<void> => {
-    while (sent < REQUESTS) {
-      const kind = KINDS[sent % KINDS.length]!;
-      sent += 1;
-      const shot = source.next(kind);
-      const reply = await send(shot);
-      checkReply(shot, reply);
-      counts[kind] += 1;
-      if (reply.status === 200 && isScan(shot)) counts.scans += 1;
-      counts.refused.set(reply.status, (counts.refused.get(reply.status) ?? 0) + 1);
-    }
-  };
-  await Promise.all(Array.from({ length: CLIENTS }, client));
+it(
+  'no request is answered with an internal fault, and every refusal is a problem of the catalogue',
+  FUZZ_SUITE,
+  async () => {
+    const source = new RequestSource(document, new Seeded(SEED));
+    const counts = { mutated: 0, valid: 0, random: 0, scans: 0, refused: new Map<number, number>() };
+    let sent = 0;
+    const client = async (): Promise<void> => {
+      while (sent < REQUESTS) {
+        const kind = KINDS[sent % KINDS.length]!;
+        sent += 1;
+        const shot = source.next(kind);
+        const reply = await send(shot);
+        checkReply(shot, reply);
+        counts[kind] += 1;
+        if (reply.status === 200 && isScan(shot)) counts.scans += 1;
+        counts.refused.set(reply.status, (counts.refused.get(reply.status) ?? 0) + 1);
+      }
+    };
+    await Promise.all(Array.from({ length: CLIENTS }, client));
 
-  expect(counts.mutated).toBeGreaterThanOrEqual(Math.floor(REQUESTS / 3));
-  expect(counts.scans).toBeGreaterThanOrEqual(REQUESTS / 20);
-  // The fuzz reached what it is for: successes, refusals of many kinds.
-  for (const status of [200, 400, 404, 405, 406, 409, 415, 501]) {
-    expect(counts.refused.get(status) ?? 0, `status ${status}`).toBeGreaterThan(fuzzScale(10));
-  }
-  // Filters of every language went through scans.
-  for (const dialect of DIALECTS.keys()) {
-    expect(await stat(service, 'winnow_filter_compile_seconds', { dialect }), dialect).toBeGreaterThan(REQUESTS / 200);
-  }
-  await eventually(async () => (await stat(service, 'winnow_scans_running')) === 0);
-  expect(await stat(service, 'winnow_worker_restarts_total')).toBe(0);
-  expect(await stat(service, 'winnow_workers', { state: 'busy' })).toBe(0);
-  expect(service.lines.filter((line) => line.level === 'error')).toEqual([]);
-});
+    expect(counts.mutated).toBeGreaterThanOrEqual(Math.floor(REQUESTS / 3));
+    expect(counts.scans).toBeGreaterThanOrEqual(REQUESTS / 20);
+    // The fuzz reached what it is for: successes, refusals of many kinds.
+    for (const status of [200, 400, 404, 405, 406, 409, 415, 501]) {
+      expect(counts.refused.get(status) ?? 0, `status ${status}`).toBeGreaterThan(fuzzScale(10));
+    }
+    // Filters of every language went through scans.
+    for (const dialect of DIALECTS.keys()) {
+      expect(await stat(service, 'winnow_filter_compile_seconds', { dialect }), dialect).toBeGreaterThan(
+        REQUESTS / 200,
+      );
+    }
+    await eventually(async () => (await stat(service, 'winnow_scans_running')) === 0);
+    expect(await stat(service, 'winnow_worker_restarts_total')).toBe(0);
+    expect(await stat(service, 'winnow_workers', { state: 'busy' })).toBe(0);
+    expect(service.lines.filter((line) => line.level === 'error')).toEqual([]);
+  },
+);
 
 it('the metrics account for all of it: what replies said is what was counted, and nothing is lost between', async () => {
   const { text } = await ask(service, { method: 'GET', path: '/stats' });

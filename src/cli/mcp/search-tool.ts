@@ -81,6 +81,8 @@ export const SEARCH: Tool<typeof INPUT> = {
       ...(every !== undefined && { every_ms: intervalMsOf(every) }),
       ...(!isCounting && { limit: limit ?? LIMIT_DEFAULT, max_value_bytes: VALUE_BYTES_MAX }),
     };
+    if (options.since && options.until && options.since >= options.until)
+      refuse('invalid_request', `since ${since} is not before until ${until}, so no record lies between them.`);
     const notes = viewsLeftOut.length > 0 ? [`These views are searched only by name: ${viewsLeftOut.join(', ')}.`] : [];
     return searchFindings(winnow, options, signal, notes);
   },

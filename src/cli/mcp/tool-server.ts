@@ -17,6 +17,9 @@ const INSTRUCTIONS =
   'Winnow searches event logs: Kafka and Iggy topics, and files. List the topics, look at the fields of one, then ' +
   'search. Each reply is JSON. Read its is_complete and notes before you answer. Copy long numbers digit for digit.';
 
+/** No valid call has more. The library's error has a sentence for each wrong value, and must fit a reply. */
+const VALUES_MAX = 200;
+
 const ONLY_READS = { readOnlyHint: true, destructiveHint: false, idempotentHint: true, openWorldHint: false };
 
 const CONTINUATION = z
@@ -29,7 +32,10 @@ export function serveTools(session: Session, say: (text: string) => void): void 
 }
 
 function newServer(session: Session): McpServer {
-  const server = new McpServer({ name: 'winnow', version: VERSION }, { instructions: INSTRUCTIONS });
+  const server = new McpServer(
+    { name: 'winnow', version: VERSION },
+    { instructions: INSTRUCTIONS, maxToolInputElements: VALUES_MAX },
+  );
   const replies = new Replies();
   for (const tool of TOOLS) {
     const { name, title, description, input } = tool;

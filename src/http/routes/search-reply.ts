@@ -35,6 +35,10 @@ export function requestWarnings(
   views: ReadonlySet<string>,
 ): Pick<SearchFrame<'begin'>, 'warnings'> {
   const warnings = timeWarnings(request);
+  if ((request.since?.timestamp ?? 0) > (request.until?.timestamp ?? Infinity)) {
+    const hint = '`since` is later than `until`, so no record lies between them. Swap them.';
+    warnings.push({ pointer: '', reason: 'times_swapped', hint });
+  }
   if (request.latest === true)
     for (const view of views) warnings.push({ pointer: '', reason: 'latest_of_view', hint: viewCaveat(view) });
   return warnings.length === 0 ? {} : { warnings };

@@ -11,6 +11,9 @@ from dataclasses import dataclass
 from threading import Lock
 from typing import NamedTuple
 
+# A partition pauses at so many unfinished pages, so that one forgotten record can't take up ever more memory.
+OPEN_PAGES_MAX = 1024
+
 
 class Mark(NamedTuple):
     offset: int
@@ -33,8 +36,8 @@ class AckTracker:
         self._lock = Lock()
 
     @property
-    def open_pages(self) -> int:
-        return len(self._pages)
+    def is_full(self) -> bool:
+        return len(self._pages) >= OPEN_PAGES_MAX
 
     def add(self, offsets: Sequence[int], end: Mark) -> None:
         """Add the next page. An empty one only extends the one before, so it takes no memory."""

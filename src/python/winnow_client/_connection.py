@@ -16,7 +16,7 @@ from urllib3.exceptions import HTTPError, InvalidHeader
 
 from ._errors import ReplyError, ServiceError, TransportError, WinnowError
 from ._notices import Notices, log_warnings
-from ._wire import FloatParser, Json, decode, encode, exact_number, without_none
+from ._wire import Json, decode, encode, without_none
 
 _T = TypeVar("_T")
 
@@ -77,14 +77,14 @@ class Connection:
             "warnings": outcome.get("warnings", []),
         }
 
-    def frames(self, path: str, body: Json, parse_float: FloatParser) -> Generator[Json, None, None]:
+    def frames(self, path: str, body: Json) -> Generator[Json, None, None]:
         """Yield the complete lines of a streamed reply. The request is repeated only before the reply begins."""
         response = self._retried(lambda: self._open("POST", path, body, "application/x-ndjson", _SILENCE_SECONDS_MAX))
         try:
             with self._transport_errors(path):
                 for line in response:
                     if line.endswith(b"\n"):
-                        yield _object_in(line, parse_float)
+                        yield _object_in(line)
         finally:
             response.close()
             response.release_conn()
@@ -138,10 +138,10 @@ def back_off_seconds(error: WinnowError, failures: int) -> float:
     return max(error.retry_after_seconds, _BACK_OFF_SECONDS[min(failures, len(_BACK_OFF_SECONDS)) - 1])
 
 
-def _object_in(text: bytes, parse_float: FloatParser = exact_number) -> Json:
+def _object_in(text: bytes) -> Json:
     advice = "Check that the address is that of a Winnow service."
     try:
-        value = decode(text, parse_float)
+        value = decode(text)
     except (ValueError, ArithmeticError) as error:
         raise ReplyError(f"The reply can't be read as JSON ({error}). {advice}") from error
     if not isinstance(value, dict):

@@ -11,7 +11,8 @@ from contextlib import closing, suppress
 from inspect import iscoroutine
 from typing import Literal, Self, TypeAlias, get_args
 
-from ._errors import PartitionLostError, StaleRecordError, WinnowError
+from ._ack_tracker import OPEN_PAGES_MAX
+from ._errors import PartitionLostError, StaleRecordError, WinnowError, refusal
 from ._membership import Membership
 from ._notices import logger
 from ._record import Record
@@ -50,13 +51,14 @@ class Consumer:
         self._batch: deque[Record] = deque()
         self._is_looping = False
         self._is_stopped = False
+        self._is_in_block = False
 
     def __iter__(self) -> Generator[Record, None, None]:
         """Yield records until the consumer is stopped. A member is in its group only while this loop runs."""
-        if self._is_looping:
-            raise RuntimeError("This consumer is in a loop already. Give each thread a consumer of its own.")
         if self._is_stopped:
             return
+        if self._is_looping:
+            raise RuntimeError("This consumer is in a loop already. Give each thread a consumer of its own.")
         self._is_looping = True
         try:
             self._membership = self._join() if self._join else None
@@ -67,7 +69,9 @@ class Consumer:
         except BaseException:
             self._abandon_loop()
             raise
-        self._end_loop()
+        # A member keeps its partitions to the end of the `with` block, so that the last records can be committed.
+        if not (self._commit_mode == "manual" and self._is_in_block):
+            self._end_loop()
 
     def run(self, handler: Callable[[Record], object]) -> None:
         """Call `handler` with each record until the consumer is stopped. Raises what the handler raises."""
@@ -102,6 +106,7 @@ class Consumer:
         self._end_loop()
 
     def __enter__(self) -> Self:
+        self._is_in_block = True
         return self
 
     def __exit__(self, _type: object, error: BaseException | None, _traceback: object) -> None:
@@ -142,10 +147,18 @@ class Consumer:
 
     def _finish(self, record: Record) -> None:
         self._remove_from_batch(record)
-        if self._commit_mode != "manual":
-            # If the partition has moved or the consumer has rejoined meanwhile, the record is read again.
-            with suppress(PartitionLostError, StaleRecordError):
-                self._rotation.partition_of(record).acks.finish(record.offset)
+        # If the partition has moved or the consumer has rejoined meanwhile, the record is read again.
+        with suppress(PartitionLostError, StaleRecordError):
+            acks = self._rotation.partition_of(record).acks
+            if self._commit_mode != "manual":
+                acks.finish(record.offset)
+            elif acks.is_full and not self._batch:
+                # The application only runs when it gets a record, so a pause could last for ever.
+                detail = (
+                    f"Partition {record.partition} has {OPEN_PAGES_MAX} batches that aren't committed, which is the "
+                    "limit. A batch may be one record. Call commit() more often."
+                )
+                raise refusal("too_large", detail)
 
     def _remove_from_batch(self, record: Record) -> None:
         if self._batch and self._batch[0] is record:

@@ -44,6 +44,7 @@ class Fence:
     group: GroupAddress
     should_rejoin: bool
     on_rejoin: RejoinHandler | None
+    requires_filter: bool
     #: The policy before this one, if the reader has rejoined by itself.
     predecessor: Policy | None = None
     policy: Policy | None = None
@@ -56,6 +57,8 @@ class Fence:
 
     def admit(self, policy: Policy) -> None:
         """Take the policy of every page, and raise if the page must not be used."""
+        if self.requires_filter and policy.mode == "unfiltered":
+            raise PolicyChangedError(f"Group {self.group} has no filter. Give it one, or leave out require_filter.")
         if self.policy is None:
             if self.predecessor and self.predecessor != policy:
                 self._accept(PolicyChange(self.predecessor, policy))

@@ -91,12 +91,13 @@ class Group:
         *,
         rejoin: bool = True,
         on_rejoin: RejoinHandler | None = None,
+        require_filter: bool = False,
         batch_length: int = 100,
         max_reply_bytes: int | None = None,
         large_records: bool = False,
     ) -> Reader:
         """Read these partitions, and acknowledge records in any order. The options are those of `consumer`."""
-        fence = Fence(self._address, rejoin, on_rejoin)
+        fence = Fence(self._address, rejoin, on_rejoin, require_filter)
         budgets = PageBudgets(batch_length, max_reply_bytes, large_records)
         return Reader(Rotation(self._connection, fence, budgets, list(partitions)))
 
@@ -107,6 +108,7 @@ class Group:
         commit: CommitMode = "batch",
         rejoin: bool = True,
         on_rejoin: RejoinHandler | None = None,
+        require_filter: bool = False,
         on_partition_error: PartitionErrorHandler | None = None,
         lease_seconds: float | None = None,
         batch_length: int = 100,
@@ -120,6 +122,7 @@ class Group:
             commit: Store progress after each "batch", after "each" record, or only with `Consumer.commit`.
             rejoin: Go on after the filter was changed or released, or the group was reset.
             on_rejoin: Hears of that before the next record, in place of a warning. Raise from it to end the loop.
+            require_filter: Raise instead of reading a group that has no filter.
             on_partition_error: Called once with each error that stops a partition, and the partition's id.
             lease_seconds: How long a member may be silent before its partitions move. Default 10.
             batch_length: The most records that one request returns.
@@ -134,7 +137,7 @@ class Group:
             raise ValueError(
                 f"lease_seconds must be {_LEASE_SECONDS_MIN} to {_LEASE_SECONDS_MAX}, not {lease_seconds}."
             )
-        fence = Fence(self._address, rejoin, on_rejoin)
+        fence = Fence(self._address, rejoin, on_rejoin, require_filter)
         budgets = PageBudgets(batch_length, max_reply_bytes, large_records)
         return Consumer(
             Rotation(self._connection, fence, budgets, partitions),

@@ -4,6 +4,7 @@ import time
 from collections import OrderedDict
 from collections.abc import Iterable
 from contextlib import suppress
+from dataclasses import replace
 from threading import Event, Thread
 from weakref import WeakKeyDictionary
 
@@ -13,9 +14,6 @@ from ._fence import Fence, Policy
 from ._membership import Claim
 from ._partition import IDLE_SECONDS, PageBudgets, Partition
 from ._record import Record
-
-# A partition pauses at so many unfinished pages, so that one forgotten record can't take up ever more memory.
-_OPEN_PAGES_MAX = 1024
 
 
 class Rotation:
@@ -47,7 +45,7 @@ class Rotation:
 
     def rejoin(self, predecessor: Policy | None = None) -> None:
         """Start again at the stored offsets. With a `predecessor`, the next policy must follow that one."""
-        self.fence = Fence(self._group, self.fence.should_rejoin, self.fence.on_rejoin, predecessor)
+        self.fence = replace(self.fence, predecessor=predecessor, policy=None, is_outdated=False)
         for partition in self.held:
             self.open(partition.id, partition.claim)
 
@@ -131,7 +129,7 @@ class Rotation:
         return partition
 
     def _readable(self) -> list[Partition]:
-        return [one for one in self.held if not one.is_awaited and one.acks.open_pages < _OPEN_PAGES_MAX]
+        return [one for one in self.held if not one.is_awaited and not one.acks.is_full]
 
     def _await(self, idle: list[Partition]) -> None:
         try:

@@ -13,7 +13,7 @@ from typing import Self
 from ._connection import Connection
 from ._errors import SearchIncompleteError, TransportError
 from ._notices import log_warnings, logger
-from ._wire import FloatParser, Json
+from ._wire import FloatParser, Json, decode
 
 # The largest value that the service takes, so that it cuts no payload.
 _VALUE_BYTES_MAX = 2**53 - 1
@@ -47,7 +47,7 @@ class SearchRun:
     _unheard: SearchIncompleteError | None = None
 
     def records(self) -> Generator[Json, None, None]:
-        body = {**self.body, "max_value_bytes": _VALUE_BYTES_MAX}
+        body = {**self.body, "max_value_bytes": _VALUE_BYTES_MAX, "json_as_text": True}
         while True:
             try:
                 last = yield from self._reply(body)
@@ -63,12 +63,12 @@ class SearchRun:
 
     def _reply(self, body: Json) -> Generator[Json, None, Json]:
         """Yield the records of one reply, and return its last frame."""
-        with closing(self.connection.frames("/v1/search", body, self.parse_float)) as frames:
+        with closing(self.connection.frames("/v1/search", body)) as frames:
             for frame in frames:
                 match frame.get("frame"):
                     case "record":
-                        del frame["frame"]
-                        yield frame
+                        if record := self._record_of(frame):
+                            yield record
                     case "begin":
                         self.summary.warnings += frame.get("warnings", ())
                         log_warnings(frame)
@@ -77,6 +77,22 @@ class SearchRun:
                     case "end" | "error":
                         return frame
         raise TransportError("Its reply was cut off before the last frame.")
+
+    def _record_of(self, frame: Json) -> Json | None:
+        """Parse the JSON texts of a match. One that is beyond Python's limits is a problem of that record alone."""
+        del frame["frame"]
+        try:
+            for text_name, name in (("key_json", "key_value"), ("payload_json", "payload")):
+                if text_name in frame:
+                    frame[name] = decode(frame.pop(text_name), self.parse_float)
+            if (values := frame.pop("values_json", None)) is not None:
+                frame["values"] = {path: decode(text, self.parse_float) for path, text in values.items()}
+        except (ValueError, ArithmeticError, RecursionError):
+            detail = "The record matches, but has a number too large or a nesting too deep for Python"
+            place = {"partition": frame["partition"], "offset": frame["offset"]}
+            self._report({"frame": "problem", **place, "reason": "too_large", "detail": detail})
+            return None
+        return frame
 
     def _report(self, problem: Json) -> None:
         if self.on_problem:

@@ -10,7 +10,7 @@ from ._filter import Filter, members_of
 from ._group import Group
 from ._search import Search, SearchRun
 from ._trial import Envelope, Payload, PreviewOptions, Sample, tested_record
-from ._wire import FloatParser, Json, exact_number, instant_of
+from ._wire import FloatParser, Json, exact_number, in_utc, instant_of
 
 
 class Topic:
@@ -53,6 +53,8 @@ class Topic:
             parse_float: As in `json.loads`. By default a fraction is a float, or a Decimal if a float would round it.
             on_problem: Hears of each broken record and of deleted or unread offsets, which then raise no error.
         """
+        if since is not None and until is not None and in_utc(since) > in_utc(until):
+            raise ValueError("since is later than until, so no record lies between them. Swap them.")
         body = {
             **members_of(filter),
             **self._address.members,

@@ -2,6 +2,7 @@
 
 import json
 from collections.abc import Mapping
+from decimal import Decimal
 from typing import TypeAlias, TypedDict
 
 from ._wire import Json
@@ -31,13 +32,25 @@ class PreviewOptions(Sample, total=False):
 
 
 def tested_record(payload: Payload, envelope: Envelope) -> Json:
-    text = json.dumps(payload, ensure_ascii=False) if isinstance(payload, dict) else payload
+    text = _json_of(payload) if isinstance(payload, dict) else payload
     record: Json = {**envelope, "payload": _bytes_of(text)}
     if "key" in envelope:
         record["key"] = _bytes_of(envelope["key"])
     if "headers" in envelope:
         record["headers"] = [{"key": key, "value": _header_of(value)} for key, value in envelope["headers"].items()]
     return record
+
+
+def _json_of(value: object) -> str:
+    """Like `json.dumps`, which can't write the Decimals that a search returns."""
+    match value:
+        case Decimal():
+            return str(value)
+        case dict():
+            return "{" + ",".join(f"{_json_of(str(name))}:{_json_of(member)}" for name, member in value.items()) + "}"
+        case list():
+            return "[" + ",".join(map(_json_of, value)) + "]"
+    return json.dumps(value, ensure_ascii=False)
 
 
 def _bytes_of(value: str | bytes | None) -> bytes | None:

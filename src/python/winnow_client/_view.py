@@ -10,7 +10,7 @@ from ._topic import Topic
 from ._trial import Envelope, Payload, Sample
 from ._wire import Json, path_of
 
-_FIELD_LISTS = {"keep", "hide", "hash"}
+_FIELD_LISTS = ("keep", "hide", "hash")
 
 
 class View:
@@ -27,7 +27,16 @@ class View:
         return self._connection.change("PUT", self._path, {**members_of(filter), "topic": topic, **privacy})
 
     def change(self, filter: Filter) -> Json:
-        """Swap the filter and all its options. If the view hides fields, repeat its lists or give an empty one."""
+        """Swap the filter and all its options. If the view hides fields, repeat or empty each of its lists."""
+        present = self.status().get("revision", {}).get("beside", {})
+        # The service only warns of that, when consumers already get the fields.
+        for name in _FIELD_LISTS:
+            if present.get(name) and filter.options.get(name) is None:
+                detail = (
+                    f"The view hides fields with {name}, and the new filter would deliver them. "
+                    f"Add with_options({name}={present[name]}), or {name}=[] to stop that."
+                )
+                raise refusal("conflict", detail)
         return self._connection.change("PUT", f"{self._path}?replace=true", members_of(filter))
 
     def delete(self, *, delete_topic: bool = False) -> Json:

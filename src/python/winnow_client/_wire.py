@@ -21,7 +21,7 @@ def exact_number(text: str) -> float | Decimal:
     return number if shortest == text or Decimal(shortest) == Decimal(text) else Decimal(text)
 
 
-def decode(text: bytes, parse_float: FloatParser = exact_number) -> Any:
+def decode(text: str | bytes, parse_float: FloatParser = exact_number) -> Any:
     return json.loads(text, parse_float=parse_float)
 
 

@@ -257,6 +257,12 @@ describe('a search', () => {
     ]);
   });
 
+  it('is warned of swapped times', async () => {
+    const times = { since: { timestamp: 2 }, until: { timestamp: 1 } };
+    const { begin } = await frames('orders', { ...where('true'), ...times });
+    expect(begin.warnings).toMatchObject([{ reason: 'times_swapped' }]);
+  });
+
   it('is refused if the caller takes no NDJSON', async () => {
     expect((await post('orders', where('true'), 'all', { accept: 'application/json' })).status).toBe(406);
   });

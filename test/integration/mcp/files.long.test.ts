@@ -90,6 +90,12 @@ describe('the tools', () => {
     expect(reply.notes.join()).toContain('service');
   });
 
+  it('refuse swapped times, and many wrong values with a short error', async () => {
+    expect(await host.refusal('search', { topics: ['*'], since: '1h', until: '2h' })).toContain('is not before');
+    const select = Array.from({ length: 900 }, (_, n) => n);
+    expect(await host.refusal('search', { topics: ['*'], select })).toContain('200');
+  });
+
   it('keep every digit of a number', async () => {
     expect((await host.call('record', { topic: 'orders', partition: 0, offset: 1 })).text).toContain(ORDER);
     expect((await host.call('fields', { topic: 'orders' })).text).toContain('id == 9007199254740993');

@@ -7,7 +7,7 @@ from http import HTTPMethod, HTTPStatus
 
 import pytest
 
-from winnow_client import ServiceError, cel
+from winnow_client import ServiceError, WinnowError, cel
 
 
 def verdict(reply):
@@ -105,9 +105,17 @@ def test_a_view_is_created_tried_changed_and_deleted(winnow, name):
     assert verdict(view.test({"region": "us"})) == "selected"
     assert view.preview()["matched"] == 1
     assert "example.com" not in str(view.preview())
-    with pytest.raises(ServiceError, match="hide"):
-        view.change(cel("true"))
+    for options in [{}, {"hash": []}, {"keep": ["email"]}]:
+        with pytest.raises(WinnowError, match=r"hide=\['email'\]"):
+            view.change(cel("true").with_options(**options))
+    view.change(cel("true").with_options(hide=[]))
     view.delete(delete_topic=True)
     with pytest.raises(ServiceError) as refused:
         view.preview()
     assert refused.value.code == "not_found"
+
+
+def test_a_payload_that_a_search_gave_can_be_tested(shop):
+    [match] = shop("numbers").search(cel("true"), parse_float=Decimal)
+    payload = {"orders": [match["payload"]]}
+    assert verdict(shop("numbers").test(cel("orders[0].price == 19.99"), payload)) == "selected"

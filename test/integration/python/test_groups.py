@@ -6,7 +6,7 @@ from itertools import islice
 
 import pytest
 
-from winnow_client import BlockedRecordError, PartitionLostError, PolicyChangedError, StaleRecordError, cel
+from winnow_client import BlockedRecordError, PartitionLostError, PolicyChangedError, StaleRecordError, WinnowError, cel
 
 
 def offsets(records):
@@ -190,3 +190,33 @@ def test_kafkas_records_have_keys_headers_and_tombstones(users, name):
     first, _, last = islice(users.group(name).consumer(), 3)
     assert (first.key, first.header("via"), first.json()["region"]) == (b"a", b"web", "eu")
     assert (last.payload, last.json()) == (None, None)
+
+
+def test_require_filter_refuses_a_released_group_also_after_a_restart(group):
+    with group.reader([0], require_filter=True) as reader:
+        reader.poll()
+        group.release()
+        with pytest.raises(PolicyChangedError, match="has no filter"):
+            reader.poll()
+        with group.consumer(require_filter=True) as later, pytest.raises(PolicyChangedError, match="has no filter"):
+            next(iter(later))
+        assert group.offsets() == {}
+        group.change(cel("n == 2"))
+        assert offsets(reader.poll()) == [2]
+
+
+def test_a_stopped_member_can_commit_until_its_block_ends(group):
+    with group.consumer(commit="manual") as consumer:
+        for record in consumer:
+            last = record
+            consumer.stop()
+        consumer.commit(last)
+    assert group.offsets() == {last.partition: 2}
+
+
+def test_a_consumer_that_never_commits_raises_instead_of_stalling(group, monkeypatch):
+    monkeypatch.setattr("winnow_client._ack_tracker.OPEN_PAGES_MAX", 2)
+    records = []
+    with group.consumer([0], commit="manual", batch_length=1) as consumer, pytest.raises(WinnowError, match="commit"):
+        consumer.run(records.append)
+    assert offsets(records) == [1, 3]

@@ -12,7 +12,7 @@ from winnow_client import SearchIncompleteError, ServiceError, cel
 def test_sources_topics_and_fields_are_listed(winnow, shop):
     assert {source["name"] for source in winnow.sources()} == {"data", "kafka"}
     records = {topic["topic"]: topic["records"] for topic in winnow.topics("data")}
-    assert records == {"broken": 13, "large": 1, "numbers": 1, "orders": 20}
+    assert records == {"broken": 13, "large": 1, "numbers": 1, "odd": 3, "orders": 20}
     assert [field["path"] for field in shop("orders").fields()["fields"]] == ["n"]
 
 
@@ -84,3 +84,21 @@ def test_a_missing_topic_is_not_an_empty_one(shop):
     with pytest.raises(ServiceError) as refused:
         list(shop("missing").search(cel("true")))
     assert refused.value.code == "not_found"
+
+
+def test_a_match_that_python_cannot_parse_is_a_problem_of_that_record(shop):
+    problems = []
+    assert [match["offset"] for match in shop("odd").search(cel("true"), on_problem=problems.append)] == [2]
+    assert [problem["offset"] for problem in problems] == [0, 1]
+    with pytest.raises(SearchIncompleteError, match="offset 0"):
+        list(shop("odd").search(cel("true")))
+
+
+def test_a_tombstone_has_the_payload_none(users):
+    assert next(users.search(cel("true"), order="newest"))["payload"] is None
+
+
+def test_swapped_times_are_refused(users):
+    now = datetime.now(UTC)
+    with pytest.raises(ValueError, match="Swap"):
+        users.search(cel("true"), since=now, until=now - timedelta(hours=1))

@@ -69,7 +69,7 @@ describe('random records', FUZZ_SUITE, () => {
       if (!decoded.ok) continue;
       const json = readableJson(decoded.value);
       // In bytes that are UTF-8, `search` reads the text and not the numbers that are printed.
-      const searched = json.replace(/"blob":(\[[\d,]*\])/g, (member, list) =>
+      const searched = json.replace(/"(?:blob|value)":(\[[\d,]*\])/g, (member, list) =>
         isUtf8(Uint8Array.from(JSON.parse(list))) ? '"blob":[]' : member,
       );
       const values = searched.match(/"[^"]+"(?=[,\]}])|(?<=[:,[])-?\d[\d.e+-]*(?=[,\]}])/g)!;
