@@ -253,7 +253,7 @@ describe('the import table', () => {
   });
 
   it('shows in examples only what is published', () => {
-    const specifiers = examples.flatMap((file) => file.imports);
+    const specifiers = examples.flatMap((file) => file.imports).filter((name) => !name.startsWith('node:'));
     expect([...new Set(specifiers)]).toEqual(['winnow/client']);
   });
 

@@ -10,6 +10,7 @@ import { refuse } from '../../core/error-codes.js';
 import { EXIT_DONE, type ServiceArguments, withService } from '../admin/service-command.js';
 import { EXIT_TROUBLE, STANDARD_OUTPUT } from '../command-output.js';
 import type { UiArguments } from '../ui/ui-config.js';
+import type { Session } from './tool.js';
 
 export interface McpArguments extends UiArguments, ServiceArguments {
   readonly codec?: 'auto' | 'text';
@@ -26,13 +27,13 @@ export async function runMcp(names: readonly string[], options: McpArguments, co
   // Nothing is stored, so nothing has to finish. Unlike a signal, an exit removes the temporary files.
   const exit = (): never => process.exit(EXIT_DONE);
   for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP']) process.on(signal, exit);
-  const winnow = wantsRunningService(names, options, command)
+  const service = wantsRunningService(names, options, command)
     ? await runningService(options)
-    : await (await import('./own-service.js')).startOwnService(names, options, say);
-  if (winnow === undefined) return EXIT_TROUBLE;
+    : { winnow: await (await import('./own-service.js')).startOwnService(names, options, say) };
+  if (service === undefined) return EXIT_TROUBLE;
   // This must load last. zod finds out only once whether it may generate code, and a service forbids that as it starts.
   const { serveTools } = await import('./tool-server.js');
-  serveTools({ winnow, codec: options.codec }, say);
+  serveTools({ ...service, codec: options.codec }, say);
   process.stdin.once('end', exit).once('close', exit);
   if (process.stdin.isTTY) say('This command is for an assistant to start. See winnow mcp --help. Ctrl-C stops it.');
   return EXIT_DONE;
@@ -56,14 +57,27 @@ function wantsRunningService(names: readonly string[], options: McpArguments, co
 }
 
 /** If the service doesn't answer or turns the key down, says why and returns undefined. */
-async function runningService(options: ServiceArguments): Promise<Winnow | undefined> {
+async function runningService(options: ServiceArguments): Promise<Omit<Session, 'codec'> | undefined> {
   const { address, token } = options;
-  let lasting: Winnow | undefined;
+  let isUsable = false;
   await withService('mcp', options, async ({ winnow }) => {
     await winnow.sources();
-    // The client of a command gives a silent service up for good, but a session must outlast an outage.
-    lasting = new Winnow({ address, ...(token && { token }) });
+    if (token) await checkKeyCounts(winnow);
+    isUsable = true;
     return EXIT_DONE;
   });
-  return lasting;
+  if (!isUsable) return undefined;
+  // The client of a command gives a silent service up for good, but a session must outlast an outage.
+  const winnow = new Winnow({ address, ...(token && { token }) });
+  return token ? { winnow, check: () => checkKeyCounts(winnow) } : { winnow };
+}
+
+/** A service that was started without its keys ignores ours, and would show the assistant everything. */
+async function checkKeyCounts(winnow: Winnow): Promise<void> {
+  if ((await winnow.me()).info.grants !== undefined) return;
+  refuse(
+    'invalid_request',
+    "The service checks no keys, so yours wouldn't limit the assistant. Start the service with auth.keys_file. " +
+      'Or, to let the assistant read everything, leave out the key.',
+  );
 }

@@ -33,6 +33,8 @@ export async function startOwnService(
 ): Promise<Winnow> {
   if ([...names, configFileOf(options)].some((name) => STANDARD_INPUT.has(name)))
     refuse('invalid_request', "Standard input carries the assistant's requests. Name a file instead.");
+  if (names.some((name) => /^https?:\/\//.test(name)))
+    refuse('invalid_request', 'For a running service, write --address before its URL.');
   const token = randomBytes(24).toString('base64url');
   const wanted = await uiConfigOf(names, options, token, MCP);
   checkLimits(wanted);

@@ -34,8 +34,8 @@ export const WHY_NO_MATCH: Tool<typeof WHY_INPUT> = {
   title: 'Explain why nothing matched',
   description:
     "Tries a filter on a sample of a topic's newest records, and counts how many each of its conditions matched and " +
-    'rejected. "unknown" counts those where a field is missing, or has another type ("mismatch"). The notes name ' +
-    'misspelt fields and wrong types, with what to write instead.',
+    'rejected. "unknown" counts those where a field is missing, or has a type that the test cannot take ' +
+    '("mismatch"). The notes name misspelt fields and wrong types, with what to write instead.',
   input: WHY_INPUT,
   async run(given, { winnow, codec }) {
     const place = await placeOfTopic(winnow, given.topic, given.source);

@@ -17,6 +17,9 @@ const DEADLINE_MS = 20_000;
 const EXAMPLES_MAX = 5;
 
 const UNDECODED = "A payload that doesn't decode is in payload_base64. If it is plain text, give the codec text.";
+const NO_MATCH =
+  'Nothing matched. A misspelt field, or a text compared with a number, looks the same. If the filter names a field, ' +
+  'ask the tool why_no_match before you answer.';
 
 /** `earlierNotes` are repeated in every reply. */
 export async function searchFindings(
@@ -48,9 +51,9 @@ export async function searchFindings(
   const goesOn = hasMore(summary);
   return {
     items: counts?.map(countText) ?? records.map(recordText),
-    isComplete: summary.is_complete && !isHeldBack(summary),
-    totals: { ...totals, share_read },
-    notes: [...doubtsOf(summary), ...notes],
+    isComplete: summary.is_complete && !isHeldBack(summary) && totals.broken === 0,
+    totals: { ...totals, unvalidated: undefined, share_read },
+    notes: [...doubtsOf(summary), ...slipsOf(options, summary, counts ?? records), ...notes],
     next: goesOn ? (later) => searchFindings(winnow, { ...options, after: summary }, later, notes) : undefined,
     isInterim: goesOn && counts !== undefined,
   };
@@ -85,6 +88,18 @@ function doubtsOf(summary: SearchSummary): string[] {
     counts_approximate === true && 'There are too many values. Rare ones are missing, and a count may be too low.',
     counts_undecoded > 0 && `Matches that don't decode, and are counted without their values: ${counts_undecoded}.`,
   ].filter((doubt) => doubt !== false);
+}
+
+/** Says where an empty answer may come from a mistake in the call. */
+function slipsOf(
+  { select, count_by }: SearchOptions,
+  { totals }: SearchSummary,
+  items: readonly Partial<Pick<SearchRecord, 'values_json' | 'cut'>>[],
+): string[] {
+  if (items.length === 0) return totals.matched === 0 && totals.examined > 0 ? [NO_MATCH] : [];
+  return (select ?? count_by ?? [])
+    .filter((path) => items.every(({ values_json, cut }) => (values_json?.[path] ?? cut?.[path]) === undefined))
+    .map((path) => `None of these matches has a value at ${path}. The tool fields lists the paths.`);
 }
 
 function problemNote({ topic, partition, offset, reason, detail, problem }: SearchProblem): string {

@@ -31,7 +31,8 @@ customer.id == 42 && status in ['paid', 'sent']
 message.contains('refused') || message.matches('^E[0-9]+')
 items.exists(item, item.qty > 10)
 record.key == 'A1' && headers['trace-id'] == 'abc'
-A text never equals a number. A record without the field fails even a test with !=, so use !has(field) for it.`;
+A text never equals a number. An id may be either, and search() finds both.
+A record without the field fails even a test with !=, so use !has(field) for it.`;
 
 const INPUT = z.object({
   topics: z.array(z.string()).min(1).max(PATTERNS_MAX).describe('Names, or patterns in which * stands for any text.'),

@@ -47,6 +47,7 @@ function newServer(session: Session): McpServer {
       async ({ continuation, ...given }, { mcpReq: { signal } }): Promise<CallToolResult> => {
         const call = { name, given };
         try {
+          await session.check?.();
           const findings = await (continuation
             ? replies.goOn(call, continuation, signal)
             : tool.run(given, session, signal));

@@ -23,6 +23,8 @@ export const SELECT = PATHS.describe('Show only the values at these paths, such 
 /** What the command was given. */
 export interface Session {
   readonly winnow: Winnow;
+  /** Runs before each call, and throws if nothing may be read. */
+  readonly check?: () => Promise<void>;
   /** For calls that name none. */
   readonly codec: z.infer<typeof CODEC>;
 }

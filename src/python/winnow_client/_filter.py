@@ -102,6 +102,9 @@ def _scalar_of(value: object) -> str:
             return _number_of(Decimal(operator.index(value)))
         case float() | Decimal() if not math.isfinite(value):
             raise ValueError(f"A number in a filter must be finite, not {value}.")
+        case float() if 2**53 <= abs(value) <= 2**64:
+            # pandas makes such floats of long ids, and the filter would find a neighbour.
+            raise ValueError(f"The float {value} may be an id that was rounded. Pass the exact number as an int.")
         case float():
             return json.dumps(value)
         case Decimal():

@@ -31,7 +31,7 @@ export function planOptions(dialect: Dialect, entry: GivenOptions, field: string
     const detail =
       scope === 'common'
         ? `In dialect ${language}, \`${name}\` belongs inside the filter. Move it there.`
-        : `Dialect ${language} doesn't support \`${name}\`. Remove it.`;
+        : `Dialect ${language} doesn't support \`${name}\`. Check the dialect, or remove the option.`;
     refuse('invalid_request', detail, { field: `${field}/${name}` });
   }
   if (rules === null) return undefined;

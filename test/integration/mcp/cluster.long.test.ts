@@ -5,6 +5,7 @@ import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vites
 import { Winnow } from '../../../src/client/client.js';
 import { only, Stage } from '../../listener/sharing/stage.js';
 import { winnow } from '../../support/command.js';
+import { serviceWith } from '../../support/http-service.js';
 import { newFolder, removeFolders, writeUnder } from '../../support/scan/column-store.js';
 import { column, Host } from './host.js';
 
@@ -148,4 +149,16 @@ describe('with the key of a private view that hides a field', () => {
     const error = expect.stringContaining('Set WINNOW_TOKEN');
     expect(await winnow(['mcp', '--address', stage.service.address])).toEqual({ code: 2, out: '', error });
   });
+});
+
+it('reads nothing with a key once the service has lost its keys, and does not start then', async () => {
+  const guarded = await serviceWith({ WINNOW_AUTH_KEYS: KEYS.join() });
+  const words = ['--address', guarded.address, '--token', 'planted-reader'];
+  const host = await Host.start(words, { secrets });
+  onTestFinished(() => host.close());
+  await guarded.close();
+  const open = await serviceWith({ WINNOW_HTTP_PORT: String(guarded.port) });
+  onTestFinished(async () => void (await open.close()));
+  expect(await host.refusal('topics', {})).toContain('checks no keys');
+  expect(await winnow(['mcp', ...words])).toMatchObject({ code: 2, error: expect.stringContaining('checks no keys') });
 });

@@ -96,6 +96,15 @@ describe('the tools', () => {
     expect(await host.refusal('search', { topics: ['*'], select })).toContain('200');
   });
 
+  it.each([
+    [{ filter: "id == '9007199254740993'" }, 'why_no_match'],
+    [{ count_by: ['id', 'totl'] }, 'a value at totl'],
+    [{ select: ['id', 'totl'] }, 'a value at totl'],
+  ])('say that the empty answer to %j may be a slip', async (given, note) => {
+    const { notes } = await host.call('search', { topics: ['orders'], ...given });
+    expect(notes).toEqual([expect.stringContaining(note)]);
+  });
+
   it('keep every digit of a number', async () => {
     expect((await host.call('record', { topic: 'orders', partition: 0, offset: 1 })).text).toContain(ORDER);
     expect((await host.call('fields', { topic: 'orders' })).text).toContain('id == 9007199254740993');
@@ -109,7 +118,8 @@ describe('the tools', () => {
   });
 
   it('tell of a broken record, and keep its text out of the structure of a reply', async () => {
-    const { notes } = await host.call('search', { topics: ['torn'], filter: 'n > 0' });
+    const { notes, is_complete } = await host.call('search', { topics: ['torn'], filter: 'n > 0' });
+    expect(is_complete).toBe(false);
     expect(notes[0]).toMatch(/couldn't judge.*: 1\./);
     expect(await host.call('search', { topics: ['torn'] })).not.toHaveProperty('x');
   });
@@ -158,6 +168,7 @@ it.each([
   [['kafka://127.0.0.1:1/orders/0'], 'Leave the partition out'],
   [['iggy://me:hush@127.0.0.1:1/shop', 'iggy://me:hush@127.0.0.1:2/hr'], 'kept to iggy://127.0.0.1:1/shop'],
   [['orders', 'iggy://me:hush@127.0.0.1:1/shop'], 'Give that its own winnow mcp'],
+  [['http://127.0.0.1:1'], 'write --address'],
   [['orders', '--token', 'key'], 'Leave out the inputs'],
 ])('refuses to start with the arguments %j', async (words, message) => {
   expect(await winnow(['mcp', ...words], '', cwd)).toEqual({

@@ -119,3 +119,8 @@ def test_a_payload_that_a_search_gave_can_be_tested(shop):
     [match] = shop("numbers").search(cel("true"), parse_float=Decimal)
     payload = {"orders": [match["payload"]]}
     assert verdict(shop("numbers").test(cel("orders[0].price == 19.99"), payload)) == "selected"
+
+
+def test_a_float_that_may_be_a_rounded_id_is_refused():
+    with pytest.raises(ValueError, match="rounded"):
+        cel("id == $id", id=float(1834567890123456013))
