@@ -76,9 +76,12 @@ export function candidatesOf(field: string, value: Json | BytesValue, hasSchema:
     return [...(hasSchema ? [isWritten(text)] : []), isWhole || digits > DOUBLE_DIGITS + 2 ? written : double];
   }
   const items = Array.from(childrenOf(value), ([, item]) => (/^\d{1,3}$/.test(item.text) ? Number(item.text) : 256));
-  const mayBeBytes = hasSchema && type === 'list' && items.length > 0 && items.every((item) => item < 256);
   const compact = jsonTokensOf(text).filter((token) => token.trim() !== '');
-  return [...(mayBeBytes ? [equals(literal(Uint8Array.from(items)))] : []), isWritten(compact.join(''))];
+  const asJson = isWritten(compact.join(''));
+  if (type !== 'list' || items.some((item) => item > 255)) return [asJson];
+  // Bytes print as a list too, but `string` gives their text.
+  const asBytes = equals(literal(Uint8Array.from(items)));
+  return hasSchema && items.length > 0 ? [asBytes, asJson] : [asJson, asBytes];
 }
 
 function literal(value: ExpressionValue): string {

@@ -82,7 +82,7 @@ describe('the editor', () => {
   test('Enter searches for what was typed, also while suggestions are open', async () => {
     const page = await openOrders();
     await page.keyboard.type('stat');
-    await page.getByRole('option', { name: 'status' }).waitFor();
+    await page.getByRole('option', { name: 'status string' }).waitFor();
     await page.keyboard.press('Enter');
     await expectSoon(() => param(page, 'q')).toBe('stat');
     await expectSoon(() => offered(page)).toEqual([]);
@@ -94,8 +94,8 @@ describe('the editor', () => {
     await page.keyboard.press('Shift+Enter');
     await page.keyboard.type('&& id == 4');
     await page.keyboard.press('Enter');
-    await fieldsOf(page).getByRole('button', { name: 'status is "open"' }).click();
-    await expectSoon(() => typed(page)).toContain('"open"');
+    await fieldsOf(page).getByRole('button', { name: 'status is "paid"' }).click();
+    await expectSoon(() => typed(page)).toContain('"paid"');
     await boxOf(page).press('Control+z');
     expect(await typed(page)).toBe('total > 1\n&& id == 4');
     await page.reload();

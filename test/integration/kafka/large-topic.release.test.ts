@@ -64,11 +64,17 @@ beforeAll(async () => {
     METER,
     `if (require('node:worker_threads').isMainThread) {
       const [sockets, ids] = [[], []];
-      require('node:diagnostics_channel').subscribe('net.client.socket', ({ socket }) => {
-        sockets.push(socket);
-        if (!process.argv.includes('--since')) return;
-        socket.on('data', (bytes) => ids.push(...bytes.toString('latin1').match(/(?<="id":)\\d+(?=,)/g) ?? []));
-      });
+      const { connect } = require('node:net');
+      // A socket with onread has no data events.
+      require('node:net').connect = ({ onread, ...place }) => {
+        const callback = (length, buffer) => {
+          if (process.argv.includes('--since'))
+            ids.push(...Buffer.from(buffer.subarray(0, length)).toString('latin1').match(/(?<="id":)\\d+(?=,)/g) ?? []);
+          return onread.callback(length, buffer);
+        };
+        sockets.push(connect({ ...place, onread: { ...onread, callback } }));
+        return sockets.at(-1);
+      };
       process.on('exit', () => require('node:fs').writeFileSync(__filename + '.json', JSON.stringify({
         received: sockets.reduce((sum, socket) => sum + socket.bytesRead, 0),
         ids,
