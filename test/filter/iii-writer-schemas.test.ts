@@ -13,6 +13,8 @@ import type { WriterSchema } from '../../src/codec/codecs.js';
 import { SELECTED, verdictOf } from '../../src/core/record/verdict.js';
 import { Evaluator } from '../../src/filter/oracle/evaluate.js';
 import { compileProgram } from '../../src/filter/engine/program.js';
+import { recordDecodersOf } from '../../src/filter/oracle/record-values.js';
+import { unpackPayload } from '../../src/segment/compressed-payload.js';
 import { encodeHeaders } from '../../src/segment/header-encode.js';
 import { fuzzScale, fuzzSeed } from '../support/fuzz-mode.js';
 import { iiiAbout } from '../support/filter/iii-about-value.js';
@@ -29,6 +31,8 @@ import { WALKER_ENGINES } from '../support/codec/walker-engines.js';
 const LIMITS = { maxPayloadBytes: 1 << 20, maxDepth: 64 };
 const SCHEMA_ID = 7;
 const HEADERS = encodeHeaders([{ key: 'agdx.sid', value: { kind: 'u32', value: SCHEMA_ID } }]);
+/** CEL can begin with a map too, but its names are no paths or operators. */
+const IS_III = /^\{("input|"\$|\}$)/;
 const SEED = fuzzSeed(11);
 const SCHEMAS = fuzzScale(150, 3000);
 
@@ -42,11 +46,13 @@ function judge(
 ): { pairs: number; selected: number } {
   const filterOptions = { codec: schema.family, schemaRefs: [SCHEMA_ID] } as const;
   const filters = texts.map((text) =>
-    text.startsWith('{')
+    IS_III.test(text)
       ? loweredIn('iii', text, { ...filterOptions, document: 'input' })
       : loweredIn('cel', text, filterOptions),
   );
-  const decoders = new Map([[SCHEMA_ID, { family: schema.family, decode }]]);
+  const listed = new Map([[SCHEMA_ID, { family: schema.family, decode }]]);
+  // A random payload can be a Snappy block by chance, as 01 00 00 is.
+  const decoders = { ...recordDecodersOf(listed), unpack: unpackPayload };
   const oracles = filters.map((filter) => new Evaluator(filter, decoders, cachedRegexEngine));
   const records = payloads.map((payload) => ({ payload, headerBlock: HEADERS }));
   const wanted = payloads.map((payload) =>
@@ -59,8 +65,9 @@ function judge(
     for (const [index, payload] of payloads.entries()) {
       beginStaged(program, engine, staged, index);
       for (const [filter, text] of texts.entries()) {
-        if (program.evaluate(filter) === wanted[index]![filter]) continue;
-        throw new Error(`${engine.name}: ${text}: ${Buffer.from(payload).toString('hex')}`);
+        const [given, right] = [program.evaluate(filter), wanted[index]![filter]];
+        if (given === right) continue;
+        throw new Error(`${engine.name}: ${text}: ${Buffer.from(payload).toString('hex')}: ${given}, not ${right}`);
       }
     }
   }
