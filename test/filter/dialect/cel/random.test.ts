@@ -21,8 +21,9 @@ const MIXED: Record<string, (a: number, b: number) => number> = {
   '_/_': (a, b) => a / b,
 };
 
+/** JavaScript ignores white space around a number, and CEL doesn't. */
 function numeral(text: string): string {
-  if (text === '' || Number.isNaN(Number(text))) throw new Error('not a number');
+  if (text === '' || text !== text.trim() || Number.isNaN(Number(text))) throw new Error('not a number');
   return text;
 }
 
