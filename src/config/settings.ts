@@ -344,6 +344,12 @@ export const SETTINGS = {
         `The secret with which views [hash fields](contract/hidden-fields.md#hashes), of at least ${HASH_SECRET_BYTES_MIN} bytes. ` +
         'All replicas need the same. Without it, `hash` is refused.',
     }),
+    strict: flag(false, {
+      doc:
+        'Makes the service itself [check](contract/filter-check.md) each view that is private or ' +
+        'hides fields. It refuses what `--strict` refuses, and a change that shows more unless the request has ' +
+        '`widen`. Set it on all replicas.',
+    }),
   },
   schemas: {
     folder: path('folder', { doc: 'Folder of [writer schemas](reference/payloads.md#writer-schemas).' }),

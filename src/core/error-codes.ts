@@ -57,6 +57,16 @@ export interface Problem {
   /** For a catalog change that was rejected for good: the catalog's position at that time. */
   readonly catalog_position?: number;
   readonly errors?: readonly Problem[];
+  /** For a view that `views.strict` refuses: all that its checks found, notes too. */
+  readonly findings?: readonly RefusedFinding[];
+}
+
+interface RefusedFinding {
+  readonly level: 'mistake' | 'unchecked' | 'note';
+  readonly pointer: string;
+  readonly position?: number;
+  readonly reason: string;
+  readonly hint: string;
 }
 
 /** The project's only error class. Code that catches it reads `problem`. */

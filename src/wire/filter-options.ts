@@ -22,6 +22,15 @@ export const OPTION_MEMBERS = membersOf<Exclude<OptionName, JsonSchemaName | Vie
 /** The options that only a view's own filter takes. */
 export const VIEW_MEMBERS = membersOf<ViewOptionName>(({ scope }) => scope === 'view');
 
+/** It goes with a view's filter, but is no option: it holds for one request, and is never saved. */
+export const WIDEN_MEMBER = {
+  widen: Type.Optional(
+    Type.Boolean({
+      description: 'True if the view is meant to show more than before. The finding `shows_more` is then only a note.',
+    }),
+  ),
+} as const;
+
 /** The options that go with a filter only where it is validated, checked or saved. */
 export const JSON_SCHEMA_MEMBERS = membersOf<JsonSchemaName>(({ value }) => value.kind === 'jsonSchema');
 

@@ -9,11 +9,11 @@ import * as Type from 'typebox';
 import { DEPTH_CEILING } from '../core/limits/limits.js';
 import { PREVIEW_EXAMINED_MAX, PREVIEW_RECORDS_MAX } from '../core/limits/service-limits.js';
 import { SEARCH_FRAMES } from './browse/search.js';
-import { JSON_SCHEMA_MEMBERS, VIEW_MEMBERS } from './filter-options.js';
+import { JSON_SCHEMA_MEMBERS, VIEW_MEMBERS, WIDEN_MEMBER } from './filter-options.js';
 import { FAULT_SCHEMA_MEMBERS, FaultDetailSchema } from './page.js';
 import { CLOSED, JsonValue, Uint53, words } from './primitives.js';
 import { FILTER_MEMBERS, SchemasSchema, SourceSchema } from './scan-request.js';
-import { WARNINGS_MEMBER, WarningsSchema } from './warnings.js';
+import { FindingSchema, WARNINGS_MEMBER, WarningsSchema } from './warnings.js';
 
 const { stream, topic } = SourceSchema.properties;
 
@@ -120,6 +120,7 @@ export const CheckRequestSchema = Type.Object(
     filter_id: Type.Optional(Type.Integer({ minimum: 1, maximum: 0xffffffff, description: 'A saved filter.' })),
     revision: Type.Optional(Type.Integer({ minimum: 1, maximum: 0xffffffff, description: 'Its revision.' })),
     ...VIEW_MEMBERS,
+    ...WIDEN_MEMBER,
     view: nameOf('The view that is to get the filter.'),
     group: nameOf('The group that is to get the filter. It needs `stream` and `topic`.'),
     saved: nameOf('The name of the saved filter whose latest revision it is to be.'),
@@ -132,10 +133,6 @@ export const CheckRequestSchema = Type.Object(
 );
 export type CheckRequest = Type.Static<typeof CheckRequestSchema>;
 
-const FindingSchema = Type.Object({
-  level: words(['mistake', 'unchecked', 'note'], 'A likely mistake, a check that failed, or something to know.'),
-  ...WarningsSchema.items.properties,
-});
 export type Finding = Type.Static<typeof FindingSchema>;
 
 const [, RecordFrameSchema] = SEARCH_FRAMES;
@@ -144,6 +141,9 @@ const ShownRecordSchema = Type.Object(RecordFrameSchema.properties);
 export const FilterCheckSchema = Type.Object(
   {
     findings: Type.Array(FindingSchema),
+    is_strict: Type.Optional(
+      Type.Boolean({ description: "True if the service will itself refuse this view's mistakes (`views.strict`)." }),
+    ),
     records: Type.Optional(
       Type.Array(Type.Object({ before: ShownRecordSchema, after: ShownRecordSchema }), {
         description: 'With `sample`: matches as stored and as delivered, in the form of a search with `json_as_text`.',

@@ -8,6 +8,7 @@ import * as Type from 'typebox';
 import { ERROR_CATALOGUE, type ErrorCode, type Problem } from '../core/error-codes.js';
 import { masked } from '../core/safe-text.js';
 import { words } from './primitives.js';
+import { FindingSchema } from './warnings.js';
 
 const CODES = Object.keys(ERROR_CATALOGUE) as ErrorCode[];
 
@@ -42,6 +43,9 @@ export const ProblemSchema = Type.Object(
       }),
     ),
     errors: Type.Optional(Type.Array(Type.Object(PROBLEM_MEMBERS))),
+    findings: Type.Optional(
+      Type.Array(FindingSchema, { description: 'Set if `views.strict` refuses a view: what its checks found.' }),
+    ),
   },
   { $id: 'Problem' },
 );
@@ -58,7 +62,7 @@ export function statusOf(problem: Problem): number {
  */
 export function problemDocument(problem: Problem, requestId: string, instance?: string): ProblemDocument {
   const row = ERROR_CATALOGUE[problem.code];
-  const { status: _status, retryable, retry_after_s: _retryAfter, errors, ...members } = problem;
+  const { status: _status, retryable, retry_after_s: _retryAfter, errors, findings, ...members } = problem;
   const status = statusOf(problem);
   return {
     type: `urn:winnow:problem:${problem.code}`,
@@ -71,6 +75,7 @@ export function problemDocument(problem: Problem, requestId: string, instance?: 
     retryable: retryable ?? (row.retryable || status === 408),
     request_id: requestId,
     ...(errors === undefined ? {} : { errors: errors.map(membersOf) }),
+    ...(findings === undefined ? {} : { findings: findings.map((one) => ({ ...one, hint: masked(one.hint) })) }),
   };
 }
 

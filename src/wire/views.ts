@@ -1,7 +1,7 @@
 /** Schemas for the requests and replies of `/v1/views` (docs/contract/views.md). */
 import * as Type from 'typebox';
 import { OPERATION_MEMBER, DEFINITION_MEMBERS, ViewObjectSchema } from './catalog.js';
-import { VIEW_MEMBERS } from './filter-options.js';
+import { VIEW_MEMBERS, WIDEN_MEMBER } from './filter-options.js';
 import { RUNNING_MEMBERS, ViewFiguresSchema } from './group-status.js';
 import { ConfigureGroupRequestSchema, PartitionId } from './groups.js';
 import { CLOSED, Uint53, words } from './primitives.js';
@@ -25,6 +25,7 @@ export const PutViewRequestSchema = Type.Object(
     revision,
     ...DEFINITION_MEMBERS,
     ...VIEW_MEMBERS,
+    ...WIDEN_MEMBER,
     ...OPERATION_MEMBER,
   },
   {

@@ -1,5 +1,6 @@
 /** The warnings about a filter, which every route that takes one returns (docs/contract/scan-protocol.md §2). */
 import * as Type from 'typebox';
+import { words } from './primitives.js';
 
 export const WarningsSchema = Type.Array(
   Type.Object({
@@ -12,6 +13,12 @@ export const WarningsSchema = Type.Array(
   }),
 );
 export type Warning = Type.Static<typeof WarningsSchema>[number];
+
+/** A warning of the checks before a change (docs/contract/filter-check.md). */
+export const FindingSchema = Type.Object({
+  level: words(['mistake', 'unchecked', 'note'], 'A likely mistake, a check that failed, or something to know.'),
+  ...WarningsSchema.items.properties,
+});
 
 /** The member of every other reply to a request with a filter. */
 export const WARNINGS_MEMBER = {

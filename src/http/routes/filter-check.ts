@@ -64,9 +64,9 @@ interface Consumers {
   readonly checkLists?: (lists: FieldLists) => Finding[];
 }
 
-type Filter = Omit<CheckRequest, 'view' | 'group' | 'saved' | 'stream' | 'topic' | 'private' | 'sample'>;
+type Filter = Omit<CheckRequest, 'view' | 'group' | 'saved' | 'stream' | 'topic' | 'private' | 'sample' | 'widen'>;
 
-const ONLY_FOR_VIEWS: readonly string[] = [...Object.keys(VIEW_MEMBERS), 'sample'];
+const ONLY_FOR_VIEWS: readonly string[] = [...Object.keys(VIEW_MEMBERS), 'sample', 'widen'];
 
 const CHECK_ROUTE = route({
   id: 'checkFilter',
@@ -107,7 +107,8 @@ export const FILTER_CHECK: RouteGroup = {
 
 /** A view of faults has no filter to check. */
 function filterIn(request: CheckRequest): Filter {
-  const { view, topic, group: _group, saved: _saved, stream: _stream, private: _private, sample, ...given } = request;
+  const { view, topic, group: _group, saved: _saved, stream: _stream, ...others } = request;
+  const { private: _private, sample, widen: _widen, ...given } = others;
   const [misplaced] = view === undefined ? ONLY_FOR_VIEWS.filter((name) => name in request) : [];
   if (misplaced !== undefined)
     refuse('invalid_request', `Only a view takes "${misplaced}", not a group or a saved filter.`, {

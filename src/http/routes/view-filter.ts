@@ -15,7 +15,7 @@ import type { RouteCall } from '../route.js';
 import { ifThere } from './catalog-change.js';
 import { filterUseOf } from './groups.js';
 
-type WantedFilter = Omit<PutViewRequest, 'operation_id' | 'topic' | 'private'>;
+type WantedFilter = Omit<PutViewRequest, 'operation_id' | 'topic' | 'private' | 'widen'>;
 
 /**
  * Adds the text that a request may leave out. A new view with only lists has every record. A replacement must say so,

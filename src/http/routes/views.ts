@@ -172,7 +172,7 @@ export const VIEWS: RouteGroup = {
 };
 
 async function putView(call: RouteCall, body: wire.PutViewRequest, isReplacing: boolean): Promise<OperationOutcome> {
-  const { operation_id, topic: named, private: wantsPrivate, ...given } = body;
+  const { operation_id, topic: named, private: wantsPrivate, widen: _widen, ...given } = body;
   const wanted = withText(given, isReplacing);
   const { faults_of } = wanted;
   const view = viewOf(call);
