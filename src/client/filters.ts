@@ -1,6 +1,7 @@
 /**
  * Manages saved filters (docs/contract/catalog.md §2), and tries filters out before they are saved.
  */
+import type { FieldLists } from '../core/options/filter-options.js';
 import type {
   CheckSample,
   FilterCheck,
@@ -23,7 +24,7 @@ import {
 } from './change.js';
 import type { Connection } from './connection.js';
 import { ServiceError } from './errors.js';
-import { View, type ViewFilter } from './view.js';
+import { type CreateViewOptions, View, type ViewFaults, type ViewFilter, wideningOf } from './view.js';
 
 /** Selects a page of a list, newest first. For the next page, set `before_id` to the last id of this one. */
 export interface ListOptions {
@@ -62,9 +63,9 @@ export interface TestRecord {
 /** The records to preview, and how many of them to show (docs/contract/scan-protocol.md §2). */
 export type PreviewRange = RangeRequest & Pick<PreviewRequest, 'max_records' | 'explain'>;
 
-/** Who is to get a filter. A view that is to be created has a `topic`. */
+/** Who is to get a filter. A view that is to be created has a `topic`. `widen` is as in the change. */
 export type CheckTarget =
-  | { readonly view: string; readonly topic?: string | undefined; readonly private?: boolean | undefined }
+  | ({ readonly view: string; readonly topic?: string | undefined } & Pick<CreateViewOptions, 'private' | 'widen'>)
   | { readonly stream: string; readonly topic: string; readonly group: string }
   | { readonly saved: string; readonly topic?: string | undefined };
 
@@ -158,12 +159,17 @@ export class SavedFilters {
    * Throws if the change would be refused for its filter or its names. A check that can't be made is a finding.
    * For a view, `sample` asks for some recent matches before and after they are rewritten.
    */
-  async check(target: CheckTarget, filter?: ViewFilter, sample?: CheckSample): Promise<FilterCheck> {
+  async check(
+    target: CheckTarget,
+    filter?: ViewFilter | FieldLists | ViewFaults,
+    sample?: CheckSample,
+  ): Promise<FilterCheck> {
     const ofName =
       'view' in target && target.topic !== undefined
         ? await this.checkName(target.view, target.topic, target.private)
         : [];
-    const body = { ...target, sample, ...(filter && 'filter' in filter ? definitionBody(filter) : filter) };
+    const { widen } = 'view' in target ? wideningOf(target) : {};
+    const body = { ...target, widen, sample, ...(filter && 'filter' in filter ? definitionBody(filter) : filter) };
     const reply = await this.post<FilterCheck>('/v1/filters/check', body).catch((thrown: unknown) => ({
       findings: [uncheckedOf(thrown, 'filter_not_checked', 'the filter')],
     }));

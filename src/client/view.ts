@@ -18,12 +18,19 @@ export interface ViewFaults {
   readonly faults_of: string;
 }
 
-export interface CreateViewOptions extends ChangeOptions {
+export interface ChangeViewOptions extends ChangeOptions {
+  /**
+   * Says that readers are meant to get records, fields or values that the view has kept from them. With `views.strict`
+   * the service refuses such a change without it. It holds for this call alone, and waives no other finding.
+   */
+  readonly widen?: boolean | undefined;
+}
+
+/** `widen` is for a view that had this name and was deleted, since its readers still have their rights. */
+export interface CreateViewOptions extends ChangeViewOptions {
   /** Its consumers then need Read on the view's topic, and no right on its base. A change of filter keeps this. */
   readonly private?: boolean | undefined;
 }
-
-export type ChangeViewOptions = ChangeOptions;
 
 export interface DeleteViewOptions extends ChangeOptions {
   /** Also deletes the view's empty topic, and with it its groups' offsets. First look for `topic_warning` in the status. */
@@ -60,7 +67,7 @@ export class View {
     filter: ViewFilter | FieldLists | ViewFaults,
     options?: CreateViewOptions,
   ): Promise<Warned<ViewObject>> {
-    const body = { topic, ...privacyOf(options), ...bodyOf(filter) };
+    const body = { topic, ...privacyOf(options), ...wideningOf(options), ...bodyOf(filter) };
     return change(this.connection, { method: 'PUT', path: this.path, body }, options);
   }
 
@@ -70,7 +77,8 @@ export class View {
    */
   change(filter: ViewFilter | ViewFaults, options?: ChangeViewOptions): Promise<Warned<ViewObject>> {
     const path = `${this.path}?replace=true`;
-    return change(this.connection, { method: 'PUT', path, body: bodyOf(filter) }, options);
+    const body = { ...wideningOf(options), ...bodyOf(filter) };
+    return change(this.connection, { method: 'PUT', path, body }, options);
   }
 
   /** Returns the view with its filter, problems, faults and groups. */
@@ -107,6 +115,11 @@ export class View {
 /** An older service refuses a member that it doesn't know. */
 function privacyOf(options: Pick<CreateViewOptions, 'private'> | undefined): object {
   return options?.private ? { private: true } : {};
+}
+
+/** As for `private`, the member is sent only if it is true. */
+export function wideningOf(options: Pick<ChangeViewOptions, 'widen'> | undefined): { readonly widen?: true } {
+  return options?.widen === true ? { widen: true } : {};
 }
 
 function bodyOf(filter: ViewFilter | FieldLists | ViewFaults): object {
