@@ -9,7 +9,7 @@ export function optionTable(): string {
     code(name),
     code(flag),
     valuesText(value),
-    typeof byDefault === 'string' ? `${about}; default: ${byDefault}` : about,
+    typeof byDefault === 'string' && byDefault !== '' ? `${about}; default: ${byDefault}` : about,
   ]);
   return table(['Option', 'Flag', 'Values', 'Says'], rows);
 }
@@ -27,7 +27,7 @@ function valuesText(value: OptionValue): string {
     case 'paths':
       return 'a list of paths; only for a view';
     case 'view':
-      return 'a name; only for a view';
+      return `${value.placeholder === 'view' ? 'a name' : 'a text'}; only for a view`;
     case 'jsonSchema':
       return 'a JSON Schema';
   }

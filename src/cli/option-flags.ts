@@ -40,7 +40,7 @@ function flagOf({ flag, value, about, default: byDefault }: FilterOption): Optio
   const term = `${flag} <${value.placeholder}>`;
   if (value.kind === 'integers') return new Option(term, `${about}; repeat for several`).argParser(collect);
   if (value.kind === 'paths') return new Option(term, about).argParser(joinLists);
-  const option = new Option(term, byDefault === undefined ? about : `${about}; default: ${String(byDefault)}`);
+  const option = new Option(term, (byDefault ?? '') === '' ? about : `${about}; default: ${String(byDefault)}`);
   return value.kind === 'word' ? option.choices(value.flagWords ?? value.words) : option;
 }
 

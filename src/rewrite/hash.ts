@@ -1,5 +1,5 @@
 /** The keyed hash of `hash` (docs/contract/hidden-fields.md "Hashes"). */
-import { createHmac, createSecretKey, type KeyObject } from 'node:crypto';
+import { createHmac, createSecretKey, hkdfSync, type KeyObject } from 'node:crypto';
 import type { Splice } from './splice.js';
 
 export const HASH_BYTES = 16;
@@ -10,11 +10,16 @@ export const HASH_TEXT_BYTES = 36;
 const HEX_DIGITS = Buffer.from('0123456789abcdef');
 const HYPHEN = 0x2d;
 
+/** Consumers store hashes, so these two must never change. */
+const CONTEXT_SALT = 'winnow.views.hash_context';
+const CONTEXT_KEY_BYTES = 32;
+
 export class Hasher {
   private readonly key: KeyObject;
 
-  constructor(secret: Uint8Array) {
-    this.key = createSecretKey(secret);
+  /** An empty context is the same as none. */
+  constructor(secret: Uint8Array, context: string = '') {
+    this.key = createSecretKey(context === '' ? secret : keyOfContext(secret, context));
   }
 
   /** Appends the hash of some bytes. The caller leaves an empty value as it is. */
@@ -40,4 +45,12 @@ export class Hasher {
     digest[8] = (digest[8]! & 0x3f) | 0x80;
     return digest;
   }
+}
+
+/**
+ * An HMAC of the context under the secret would not do. A reader who may write to a base can have any bytes hashed by
+ * a view without a context, and would see half of that key. HKDF takes the secret as its message, not as its key.
+ */
+function keyOfContext(secret: Uint8Array, context: string): Uint8Array {
+  return new Uint8Array(hkdfSync('sha256', secret, CONTEXT_SALT, context, CONTEXT_KEY_BYTES));
 }

@@ -17,8 +17,13 @@ export type OptionValue =
   | { readonly kind: 'integers'; readonly placeholder: string; readonly max: number; readonly itemsMax: number }
   /** A list of paths such as `user.email`. Its flag takes them with commas, and may be repeated. */
   | { readonly kind: 'paths'; readonly placeholder: 'paths' }
-  /** The name of a view. */
-  | { readonly kind: 'view'; readonly placeholder: 'view' }
+  /** A short text, such as the name of a view. */
+  | {
+      readonly kind: 'view';
+      readonly placeholder: 'view' | 'text';
+      readonly lengthMin: number;
+      readonly lengthMax: number;
+    }
   /** A JSON Schema to check the filter against when it is validated or saved. Its flag names a file. */
   | { readonly kind: 'jsonSchema'; readonly placeholder: 'file' };
 

@@ -8,6 +8,7 @@
  */
 import { CODEC_NAMES, PAYLOAD_CODECS } from '../codecs.js';
 import { SCHEMAS_PER_SCAN_MAX } from '../limits/limits.js';
+import { HASH_CONTEXT_LENGTH_MAX } from '../limits/rewrite-limits.js';
 import { SCHEMA_ID_MAX } from '../record/header-value.js';
 import { type FilterOption, listOptions, type OptionDeclaration, type TypeOf } from './declaration.js';
 
@@ -148,8 +149,17 @@ export const FILTER_OPTIONS = {
     about: 'replace these texts by a keyed hash, so that equal ones stay equal',
     description: 'These paths are replaced by their hash, and count as listed in `keep`. It needs `views.hash_secret`.',
   },
+  hash_context: {
+    value: { kind: 'view', placeholder: 'text', lengthMin: 0, lengthMax: HASH_CONTEXT_LENGTH_MAX },
+    default: '',
+    scope: 'view',
+    saved: 'unlessDefault',
+    heading: 'hiding',
+    about: 'give hashes that only views with the same context share, such as the name of a team',
+    description: 'Only views with the same context share hashes. It needs `hash`. An empty one is the same as none.',
+  },
   faults_of: {
-    value: { kind: 'view', placeholder: 'view' },
+    value: { kind: 'view', placeholder: 'view', lengthMin: 1, lengthMax: 255 },
     scope: 'view',
     saved: 'unlessDefault',
     heading: 'faults',
@@ -182,7 +192,10 @@ export type ViewOptionName = OptionsLike<{ scope: 'view' }>;
 export type JsonSchemaName = OptionsLike<{ value: { kind: 'jsonSchema' } }>;
 
 /** `keep`, `hide` and `hash`. An empty list is the same as none. */
-export type FieldLists = { readonly [Name in OptionsLike<{ heading: 'hiding' }>]?: readonly string[] };
+export type FieldLists = { readonly [Name in OptionsLike<{ value: { kind: 'paths' } }>]?: readonly string[] };
+
+/** All options under the heading `hiding`: the lists, and `hash_context`. An empty context is the same as none. */
+export type HidingOptions = FieldLists & GivenOptions<'hash_context'>;
 
 export function hidesFields({ keep = [], hide = [], hash = [] }: FieldLists): boolean {
   return keep.length + hide.length + hash.length > 0;

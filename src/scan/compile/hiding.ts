@@ -3,9 +3,10 @@ import { randomBytes } from 'node:crypto';
 import type { CodecName } from '../../core/codecs.js';
 import { refuse } from '../../core/error-codes.js';
 import type { Kernel } from '../../core/kernel.js';
-import { HASH_SECRET_BYTES_MIN } from '../../core/limits/rewrite-limits.js';
+import { HASH_CONTEXT_LENGTH_MAX, HASH_SECRET_BYTES_MIN } from '../../core/limits/rewrite-limits.js';
 import { hidesFields } from '../../core/options/filter-options.js';
 import { secretOption, secretProblem } from '../../core/options/secret-mark.js';
+import { OPTION_FIELD } from '../../filter/dialect/compiled-filter.js';
 import type { EvaluationLimits, LoweredFilter } from '../../filter/ir.js';
 import { Hasher } from '../../rewrite/hash.js';
 import { RecordRewriter } from '../../rewrite/record-rewriter.js';
@@ -17,6 +18,9 @@ import type { SeenSchemas } from './schema-cache.js';
 const REWRITTEN_CODECS: readonly CodecName[] = ['auto', 'json', 'avro', 'protobuf'];
 
 const SETTING = 'views.hash_secret (WINNOW_VIEWS_HASH_SECRET)';
+
+/** Half of a surrogate pair has no UTF-8, so two such contexts would share their hashes. */
+const UNFIT_FOR_CONTEXT = /[\p{Control}\p{Surrogate}]/u;
 
 export class Hiding {
   private readonly secrets: HashSecrets;
@@ -35,6 +39,7 @@ export class Hiding {
 
   /** Refuses lists that the filter can't have. */
   check(filter: FilterTextSpec, lowered: LoweredFilter): void {
+    checkContext(filter);
     if (!hidesFields(filter)) return;
     const paths = pathsOf(filter);
     const { list } = paths[0]!;
@@ -79,7 +84,7 @@ export class Hiding {
   rewriterOf(filter: FilterTextSpec, lowered: LoweredFilter, finder: SeenSchemas): RecordRewriter | undefined {
     if (!hidesFields(filter)) return undefined;
     const { ofViews, ofTrials } = this.secrets;
-    const hasher = new Hasher(filter.isOfView === true && hashes(filter) ? ofViews! : ofTrials);
+    const hasher = new Hasher(filter.isOfView === true && hashes(filter) ? ofViews! : ofTrials, filter.hashContext);
     return new RecordRewriter({
       rules: rulesOf(pathsOf(filter)),
       filter: lowered,
@@ -89,6 +94,24 @@ export class Hiding {
       hasher,
     });
   }
+}
+
+function checkContext(filter: FilterTextSpec): void {
+  const { hashContext = '' } = filter;
+  if (hashContext === '') return;
+  if (!hashes(filter))
+    refuseContext(
+      "does nothing without `hash`. List the fields to hash, or give an empty context (--hash-context '').",
+    );
+  const { length } = [...hashContext];
+  if (length > HASH_CONTEXT_LENGTH_MAX)
+    refuseContext(`has ${length} characters, but the limit is ${HASH_CONTEXT_LENGTH_MAX}. Shorten it.`);
+  if (UNFIT_FOR_CONTEXT.test(hashContext))
+    refuseContext('has a control character, such as a line break, or half of a surrogate pair. Remove it.');
+}
+
+function refuseContext(problem: string): never {
+  refuse('invalid_request', `\`hash_context\` ${problem}`, { field: `${OPTION_FIELD}hash_context` });
 }
 
 function hashes({ hash = [] }: FilterTextSpec): boolean {
