@@ -62,9 +62,9 @@ function schemaOf({ value, description }: FilterOption): Type.TSchema {
         maxItems: LISTED_PATHS_MAX,
         description,
       });
-    case 'view':
-      return Type.String({ minLength: 1, maxLength: 255, description });
     case 'jsonSchema':
       return JsonValue(description);
+    default:
+      return Type.String({ minLength: value.lengthMin, maxLength: value.lengthMax, description });
   }
 }
