@@ -4,9 +4,9 @@
  * Invariants: a plan's parts are made when a datum first needs them, so a recursive type costs no recursion here. There
  * is one plan for each type and rule, however many ways lead to them.
  */
-import type { AvroField, AvroType } from '../../codec/avro/schema.js';
+import type { AvroType } from '../../codec/avro/schema.js';
 import { onceForEach } from '../../core/once-for-each.js';
-import { type FieldAction, type FieldRule, HIDDEN, inLowerCase, KEPT } from '../field-rule.js';
+import { type FieldAction, type FieldRule, KEPT } from '../field-rule.js';
 
 /** PERF: types come in many shapes, which makes them slow to read. All plans have the same. */
 export class Plan {
@@ -44,7 +44,9 @@ export function planOf(type: AvroType, rule: FieldRule): Plan {
 function partsOf({ type, rule }: Plan): Plan[] {
   switch (type.kind) {
     case 'record':
-      return type.fields.map((field) => planOf(field.type, rule.action === 'enter' ? ruleOf(field, rule) : rule));
+      return type.fields.map(({ type: ofField, name, aliases = [] }) =>
+        planOf(ofField, rule.action === 'enter' ? rule.member(name, [...aliases]) : rule),
+      );
     case 'union':
       return type.branches.map((branch) => planOf(branch, rule));
     case 'array':
@@ -54,18 +56,4 @@ function partsOf({ type, rule }: Plan): Plan[] {
     default:
       return [];
   }
-}
-
-const memberRulesOf = onceForEach<FieldRule, Map<string, FieldRule>>(() => new Map());
-
-/** Fields that the paths can't tell apart share a rule. Otherwise each level of unions would multiply the plans. */
-function ruleOf({ name, aliases = new Set() }: AvroField, around: FieldRule): FieldRule {
-  const byName = (text: string): FieldRule => around.memberAt(Buffer.from(text), 0, Buffer.byteLength(text));
-  const isListed = (text: string): boolean => ![KEPT, HIDDEN].includes(byName(text));
-  const listed = [...new Set([...aliases].map(inLowerCase))].filter(isListed).toSorted();
-  if (listed.length === 0) return byName(name);
-  const rules = memberRulesOf(around);
-  const key = JSON.stringify([isListed(name) ? name : null, listed]);
-  if (!rules.has(key)) rules.set(key, around.member(name, listed));
-  return rules.get(key)!;
 }

@@ -45,7 +45,7 @@ export function binaryRewriting(
   tell = (fault: RewriteFault): string => REASON_NAMES[fault.reason]!,
 ): (stored: Uint8Array) => Buffer | string {
   const listed = (steps: Steps): ListedPath => ({ text: steps.join('.'), steps });
-  const rule = new FieldRule({ keep: keep?.map(listed) ?? null, hide: hide.map(listed), hash: hash.map(listed) }, true);
+  const rule = FieldRule.of({ keep: keep?.map(listed) ?? null, hide: hide.map(listed), hash: hash.map(listed) }, true);
   const rewriter = schema.family === 'avro' ? avroRewriter(schema, rule, tools) : protobufRewriter(schema, rule, tools);
   return (stored) => {
     out.begin(LIMITS.maxPayloadBytes);

@@ -36,12 +36,14 @@ export function skipJsonMembers(start: usize, names: u32): usize {
   return end - READ_BUFFER_AT;
 }
 
+/** Only the part before the first dot counts, because a path may match the parts of a name one by one. */
 function mayBeNamed(name: usize, names: u32): bool {
   let end = name;
   let stops = 0;
   for (; stops == 0; end += 16) {
     const bytes = v128.load(end);
-    stops = i8x16.bitmask(v128.or(i8x16.eq(bytes, i8x16.splat(0x22)), i8x16.eq(bytes, i8x16.splat(0x5c))));
+    const ends = v128.or(i8x16.eq(bytes, i8x16.splat(0x22)), i8x16.eq(bytes, i8x16.splat(0x2e)));
+    stops = i8x16.bitmask(v128.or(ends, i8x16.eq(bytes, i8x16.splat(0x5c))));
   }
   end += <usize>ctz(stops) - 16;
   return end == name || load<u8>(end) == 0x5c || ((names >> (<u32>load<u8>(name) + <u32>(end - name))) & 1) != 0;
