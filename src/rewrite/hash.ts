@@ -22,7 +22,7 @@ export class Hasher {
     this.key = createSecretKey(context === '' ? secret : keyOfContext(secret, context));
   }
 
-  /** Appends the hash of some bytes. The caller leaves an empty value as it is. */
+  /** Appends the hash of some bytes. The caller leaves an empty value and a placeholder as they are. */
   writeBytes(out: Splice, bytes: Uint8Array, start: number, end: number): void {
     out.copy(this.uuidOf(bytes, start, end), 0, HASH_BYTES);
   }

@@ -32,6 +32,7 @@ import type { Hasher } from './hash.js';
 import { JsonEdit } from './json/edit.js';
 import { OPEN_LIST, OPEN_OBJECT, QUOTE } from './json/tokens.js';
 import { PartRewriter, type PartSetting } from './part-rewriter.js';
+import { isPlaceholder } from './placeholder.js';
 
 /** The headers that name a codec or a schema. No deserializer could read the record without them. */
 const NAMING_HEADERS: readonly string[] = [
@@ -172,11 +173,12 @@ export class RecordRewriter {
     else this.entry(rule, bytes, entryStart, end);
   }
 
-  /** Writes an entry of the header block: a header or the key. A null or empty value stays. */
+  /** Writes an entry of the header block: a header or the key. A null or empty value and a placeholder stay. */
   private entry(rule: FieldRule, bytes: Uint8Array, entryStart: number, end: number): void {
     const valueAt = fieldEnd(bytes, entryStart);
     const start = valueAt + FIELD_HEAD_BYTES;
-    if (rule.action === 'keep' || start === end) return out.copy(bytes, entryStart, end);
+    if (rule.action === 'keep' || start === end || isPlaceholder(bytes, start, end))
+      return out.copy(bytes, entryStart, end);
     const kind = bytes[valueAt]!;
     if (kind !== HEADER_KIND_CODES.raw && kind !== HEADER_KIND_CODES.string) doesNotFit(rule, 'a number or a boolean');
     this.checkSize(start, end);
@@ -194,9 +196,15 @@ export class RecordRewriter {
     const first = bytes[start]!;
     const isJson = first === OPEN_OBJECT || first === OPEN_LIST || first === QUOTE;
     if (isJson || keys.reading.namesSchema(start, end)) {
+      const outStart = out.length;
       const reason = keys.rewrite(start, end);
       if (reason === NO_REASON) return;
       const { name } = keys.names;
+      // A text such as `{tenant=a}` only begins like JSON. Nothing of it stays in its hash.
+      if (reason === MALFORMED && rule.action === 'hash' && !keys.reading.namesSchema(start, end)) {
+        out.length = outStart;
+        return this.text(rule, bytes, start, end);
+      }
       const isFault = reason === MALFORMED || isKeyFault(reason, name, finder.options.hasRegistry);
       // A long or a UUID only seems to name a schema. Waiting for that would stall the partition for good.
       const isBinaryId = mayBeBinaryId(reason, bytes, start, end) && finder.isUnasked?.(name) !== true;

@@ -164,6 +164,8 @@ describe('a hash in Avro', () => {
     ['a text', 'string', 'é', hashOfText('é')],
     ["Java's plain text", { type: 'string', 'avro.java.string': 'String' }, 'a', hashOfText('a')],
     ['a uuid', { type: 'string', logicalType: 'uuid' }, 'a', hashOfText('a')],
+    ['a text of an unknown logical type', { type: 'string', logicalType: 'varchar' }, 'a', hashOfText('a')],
+    ['a text with java-class', { type: 'string', 'java-class': 'java.net.URI' }, 'a', hashOfText('a')],
     ['bytes', 'bytes', ANN, hashOfBytes(ANN)],
     ['a fixed of 16', fixed(16), SIXTEEN, hashOfBytes(SIXTEEN)],
     [
@@ -184,8 +186,9 @@ describe('a hash in Avro', () => {
     ['a fixed of another size', fixed(3), ANN],
     ['a decimal of 16 bytes', { ...fixed(16), logicalType: 'decimal', precision: 9 }, SIXTEEN],
     ['a big-decimal', { type: 'bytes', logicalType: 'big-decimal' }, ANN],
-    ['an unknown logical type', { type: 'string', logicalType: 'varchar' }, 'a'],
-    ['a text with java-class', { type: 'string', 'java-class': 'java.net.URI' }, 'a'],
+    ['bytes of an unknown logical type', { type: 'bytes', logicalType: 'geometry' }, ANN],
+    ['a number that Java writes as a text', { type: 'string', 'java-class': 'java.math.BigDecimal' }, '1'],
+    ["Java's URL", { type: 'string', 'java-class': 'java.net.URL' }, 'a'],
   ])("doesn't take %s", (_, type, value) => {
     expect(field(type, value, { hash: 'f' })).toBe('not_rewritable');
   });

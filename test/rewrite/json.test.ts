@@ -191,7 +191,7 @@ describe('a key', () => {
     ['"id-1"', `"${hashOf('id-1')}"`],
     ['', ''],
     ['{"a":"b"}', 'not_rewritable'],
-    ['{id}', 'malformed'],
+    ['{id}', hashOf('{id}')],
     [[0, 0, 0, 0, 0, 0, 0, 42], 'not_rewritable'],
     [[0, 0, 1, 31, 113, 251, 4, 203], 'not_rewritable'],
     [[0, 0, 0, 42], 'not_rewritable'],

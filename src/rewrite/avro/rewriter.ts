@@ -11,6 +11,7 @@ import { fillVarint, writeVarint } from '../binary-cursor.js';
 import { cannotEnter, cannotHash, RewriteFault, tooDeep } from '../fault.js';
 import type { FieldRule } from '../field-rule.js';
 import { HASH_BYTES } from '../hash.js';
+import { isPlaceholder } from '../placeholder.js';
 import type { RewriteTools, ValueRewriter } from '../value-rewriter.js';
 import { EmptyValues } from './empty-values.js';
 import { type Plan, planOf } from './plan.js';
@@ -22,7 +23,8 @@ export function avroRewriter(schema: RootedAvro, rule: FieldRule, tools: Rewrite
   return {
     rewrite(bytes, start, end) {
       checkScalar(root);
-      if (end > start) tools.hasher.writeBytes(tools.out, bytes, start, end);
+      if (start === end || isPlaceholder(bytes, start, end)) tools.out.copy(bytes, start, end);
+      else tools.hasher.writeBytes(tools.out, bytes, start, end);
     },
   };
 }
@@ -152,7 +154,7 @@ class AvroRewriter implements ValueRewriter {
     const head = reader.at;
     const start = kind === 'string' ? reader.skipText() : reader.skipBytes();
     const { bytes, at: end } = reader;
-    if (start === end) return;
+    if (start === end || isPlaceholder(bytes, start, end)) return;
     reader.cut(head);
     const lengthPlace = out.reserve(1);
     if (action === 'enter') tools.enterText(rule, bytes, start, end);
@@ -178,9 +180,15 @@ function checkScalar({ type, rule }: Plan): void {
   if (type.kind !== 'string' && type.kind !== 'bytes' && type.kind !== 'fixed') cannotHash(rule, nounOf(type));
   if (type.meaning?.kind === 'decimal') cannotHash(rule, 'a decimal');
   if (type.kind === 'fixed' && type.size !== HASH_BYTES) cannotHash(rule, nounOf(type));
-  if ((type.conversion?.logicalType ?? 'uuid') !== 'uuid') cannotHash(rule, 'a value with a logical type');
-  if (type.conversion?.javaClass !== undefined) cannotHash(rule, 'a value with a `java-class`');
+  const { logicalType = 'uuid', javaClass } = type.conversion ?? {};
+  // Avro's only logical type for a text is `uuid`, and its readers must ignore any other.
+  if (type.kind !== 'string' && logicalType !== 'uuid') cannotHash(rule, 'a value with a logical type');
+  if (javaClass !== undefined && (type.kind !== 'string' || CLASSES_THAT_THROW.has(javaClass)))
+    cannotHash(rule, 'a value with a `java-class` that takes no hash');
 }
+
+/** Java's readers make these of a text, and their constructors throw at a hash. Those of `URI` and `File` take it. */
+const CLASSES_THAT_THROW = new Set(['java.math.BigDecimal', 'java.math.BigInteger', 'java.net.URL']);
 
 const NOUNS: Partial<Record<AvroType['kind'], string>> = { boolean: 'a boolean', enum: 'an enum', bytes: 'bytes' };
 

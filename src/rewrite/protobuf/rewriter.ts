@@ -8,6 +8,7 @@ import type { ProtobufField, ProtobufSchema } from '../../codec/protobuf/message
 import { fillVarint } from '../binary-cursor.js';
 import { cannotEnter, cannotHash, tooDeep } from '../fault.js';
 import type { FieldRule } from '../field-rule.js';
+import { isPlaceholder } from '../placeholder.js';
 import type { RewriteTools, ValueRewriter } from '../value-rewriter.js';
 import { ruleOfKey } from './map-keys.js';
 import { OverwrittenMembers } from './oneofs.js';
@@ -104,8 +105,8 @@ class ProtobufRewriter implements ValueRewriter {
     const start = reader.skipValue(tag, depth);
     const { bytes, at: end } = reader;
     if (type === 'bytes' && action === 'enter') cannotEnter(rule, 'bytes');
-    // An empty text, empty bytes, or a packed list without elements.
-    if (start === end) return;
+    // An empty text, empty bytes, a packed list without elements, or Debezium's placeholder.
+    if (start === end || isPlaceholder(bytes, start, end)) return;
     const lengthPlace = this.cutLength(head);
     if (type === 'bytes') tools.hasher.writeBytes(tools.out, bytes, start, end);
     else if (type !== 'string') (action === 'hash' ? cannotHash : cannotEnter)(rule, NOUNS[type] ?? 'a number');
