@@ -26,7 +26,7 @@ function valuesText(value: OptionValue): string {
       return 'a list of numbers';
     case 'paths':
       return 'a list of paths; only for a view';
-    case 'view':
+    case 'text':
       return `${value.placeholder === 'view' ? 'a name' : 'a text'}; only for a view`;
     case 'jsonSchema':
       return 'a JSON Schema';

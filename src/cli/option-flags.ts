@@ -23,7 +23,7 @@ export type OptionFlags = {
     integer: string;
     integers: readonly string[];
     paths: string;
-    view: string;
+    text: string;
     jsonSchema: string;
   }[KindOf<Name>];
 };
@@ -77,7 +77,7 @@ function valueOf({ flag, value }: FilterOption, given: unknown): unknown {
   switch (value.kind) {
     case 'switch':
     case 'word':
-    case 'view':
+    case 'text':
       return given;
     case 'paths':
       return pathsIn(given as string);

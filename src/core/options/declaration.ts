@@ -19,7 +19,7 @@ export type OptionValue =
   | { readonly kind: 'paths'; readonly placeholder: 'paths' }
   /** A short text, such as the name of a view. */
   | {
-      readonly kind: 'view';
+      readonly kind: 'text';
       readonly placeholder: 'view' | 'text';
       readonly lengthMin: number;
       readonly lengthMax: number;
@@ -77,7 +77,7 @@ export type TypeOf<Value extends OptionValue> = Value extends { readonly words: 
       integer: number;
       integers: number[];
       paths: string[];
-      view: string;
+      text: string;
       jsonSchema: string;
     }[Value['kind']];
 

@@ -150,7 +150,7 @@ export const FILTER_OPTIONS = {
     description: 'These paths are replaced by their hash, and count as listed in `keep`. It needs `views.hash_secret`.',
   },
   hash_context: {
-    value: { kind: 'view', placeholder: 'text', lengthMin: 0, lengthMax: HASH_CONTEXT_LENGTH_MAX },
+    value: { kind: 'text', placeholder: 'text', lengthMin: 0, lengthMax: HASH_CONTEXT_LENGTH_MAX },
     default: '',
     scope: 'view',
     saved: 'unlessDefault',
@@ -159,7 +159,7 @@ export const FILTER_OPTIONS = {
     description: 'Only views with the same context share hashes. It needs `hash`. An empty one is the same as none.',
   },
   faults_of: {
-    value: { kind: 'view', placeholder: 'view', lengthMin: 1, lengthMax: 255 },
+    value: { kind: 'text', placeholder: 'view', lengthMin: 1, lengthMax: 255 },
     scope: 'view',
     saved: 'unlessDefault',
     heading: 'faults',
