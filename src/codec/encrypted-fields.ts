@@ -21,6 +21,12 @@ const STEPS_MAX = 200_000;
 /** In a JSON Schema a field's name is its path, so recursion gives endless names. Nobody tags one of this length. */
 const NAME_LENGTH_MAX = 512;
 
+/** A path of `keep`, `hide` or `hash`, in which a list has no step of its own: `items.note` is `items[0].note`. */
+export interface ListedRead extends ValueRead {
+  /** A list is entered without a step if fewer steps than this lead to it. */
+  readonly impliedLists?: number;
+}
+
 export class SchemaEncryption implements Encryption<Schema> {
   private readonly rules: EncryptionRules;
   /** By writer, and then by reader. The rules stand for a writer or reader that is missing. */
@@ -65,10 +71,17 @@ interface Visit<Type> {
 function firstEncrypted<Type>(
   tree: SchemaTree<Type>,
   rules: EncryptionRules,
-  { path, isDeep }: ValueRead,
+  { path, isDeep, impliedLists = 0 }: ListedRead,
 ): string | undefined {
   const seen = new Map<Type, Set<string>>();
   const visits: Visit<Type>[] = [{ type: tree.root, depth: 0, name: '$', isTagged: false }];
+  const add = (visit: Visit<Type>): void => {
+    const key = `${visit.depth} ${visit.isTagged} ${tree.namesArePaths ? visit.name : ''}`;
+    const keys = seen.get(visit.type) ?? new Set<string>();
+    if (keys.has(key) || (tree.namesArePaths && visit.name.length > NAME_LENGTH_MAX)) return;
+    seen.set(visit.type, keys.add(key));
+    visits.push(visit);
+  };
   // The list grows during the loop.
   for (const { type, depth, name, isTagged } of visits) {
     const parts = tree.partsOf(type, name);
@@ -77,19 +90,18 @@ function firstEncrypted<Type>(
     for (const part of parts) {
       const { step, name: ownName = name, tags = [] } = part;
       const isBelow = step !== undefined && depth === path.length;
-      if (isBelow ? !isDeep : step !== undefined && !fits(step, path[depth])) continue;
+      const isRead = isBelow ? isDeep : step === undefined || fits(step, path[depth]);
+      const isImplied = step === ANY_STEP && depth < impliedLists;
+      if (!isRead && !isImplied) continue;
       const isField = typeof step === 'string';
       const visit = {
         type: part.type,
-        depth: step === undefined || isBelow ? depth : depth + 1,
+        depth,
         name: ownName,
         isTagged: (isField ? isNamed(rules, ownName) : isTagged) || tags.some((tag) => rules.tags.includes(tag)),
       };
-      const key = `${visit.depth} ${visit.isTagged} ${tree.namesArePaths ? ownName : ''}`;
-      const keys = seen.get(visit.type) ?? new Set<string>();
-      if (keys.has(key) || (tree.namesArePaths && ownName.length > NAME_LENGTH_MAX)) continue;
-      seen.set(visit.type, keys.add(key));
-      visits.push(visit);
+      if (isRead) add(step === undefined || isBelow ? visit : { ...visit, depth: depth + 1 });
+      if (isImplied) add(visit);
     }
   }
   return undefined;

@@ -1,5 +1,6 @@
 /**
- * What `winnow grep` says after its result: that it is approximate, that a path is in no record, or why it is empty.
+ * What `winnow grep` says after its result: that it is approximate, that a path is in no record, that a hash won't
+ * join, or why it is empty.
  *
  * Invariant: if fields are hidden, every hint that is printed comes from rewritten records.
  */
@@ -30,6 +31,10 @@ export async function notesOf(run: GrepRun): Promise<string[]> {
   if (hidesFields(question.filter)) {
     const { unknownPathNotes } = await import('./unknown-paths.js');
     for (const note of await unknownPathNotes(run)) notes.push(note);
+  }
+  if (question.filter.hash?.length && options.faults !== true) {
+    const { hashNotes } = await import('./hash-notes.js');
+    notes.push(...(await hashNotes(run)));
   }
   if (status.examined === 0 && (question.sinceUs ?? question.untilUs) !== undefined)
     return [`that time range has no ${outcome.isHeldBack ? 'visible ' : ''}records`];
