@@ -6,6 +6,7 @@ import { PROCESS_CLOCK } from '../src/core/clock.js';
 import { Kernel } from '../src/core/kernel.js';
 import { PageMemory } from '../src/core/page-memory.js';
 import { rustRegexEngine } from '../src/filter/text/rust-regex.js';
+import { compareDefinitions } from '../src/scan/compare/compare-definitions.js';
 import { diffSlice } from '../src/scan/preview/diff.js';
 import { describeRecords } from '../src/scan/describe/describe-records.js';
 import { listPartition } from '../src/scan/list-partition.js';
@@ -69,6 +70,11 @@ function replyTo(task: WorkerTask, runner: SliceRunner, stores: Stores): WorkerR
       return { ok: validateFilter(runner.compiler, task) };
     case 'define':
       return { ok: defineFilter(runner.compiler, task) };
+    case 'compare': {
+      const { schemas = [], schemaOptions } = runner.deps;
+      const hasSchemas = schemas.length > 0 || schemaOptions?.hasRegistry === true;
+      return { ok: compareDefinitions(task, { regex: runner.compiler.regex, hasSchemas }) };
+    }
     case 'test':
       return { ok: testFilter(runner.compiler, task) };
     case 'preview':

@@ -4,7 +4,7 @@
  */
 import { CEL_COMPILE_MS_PER_KIB } from '../core/limits/expression-limits.js';
 import { FILTER_COMPILE_MS_MAX, SCHEMA_COMPILE_MS_PER_MIB } from '../core/limits/limits.js';
-import type { SchemaAnswers, ValidateTask, WorkerTask } from '../scan/task.js';
+import type { CompareTask, SchemaAnswers, ValidateTask, WorkerTask } from '../scan/task.js';
 
 const MIB = 1024 * 1024;
 
@@ -40,4 +40,9 @@ export function compileMsOf(spec: {
   const celLength = spec.filters.reduce((sum, { text }) => sum + (/^\s*\{/.test(text) ? 0 : text.length), 0);
   const celMs = Math.ceil((celLength * CEL_COMPILE_MS_PER_KIB) / 1024);
   return (spec.filters.length - 1) * FILTER_COMPILE_MS_MAX + celMs + schemaCompileMs(spec.schemas);
+}
+
+/** Returns the time allowed for compiling both filters of a comparison, in ms. */
+export function compareCompileMs({ before, after }: CompareTask): number {
+  return before && after ? compileMsOf({ filters: [before.filter, after.filter], schemas: [] }) : 0;
 }

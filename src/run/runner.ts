@@ -15,15 +15,18 @@ import type { Definition } from '../catalog/catalog.js';
 import type { Clock } from '../core/clock.js';
 import { Refusal, refuse } from '../core/error-codes.js';
 import { DEADLINE_MS_DEFAULT } from '../core/limits/limits.js';
+import type { Gain } from '../core/view-gain.js';
 import type { TaskPool } from '../pool/scan-pool.js';
 import type { FetchJob, FetchPassReply, FetchTaskReply } from '../scan/fetch/fetch-task.js';
 import type { PlainPage } from '../scan/pages/plain-page.js';
+import { planCompare } from '../scan/plan/plan-compare.js';
 import { type DefineRequest, followsRegistry, planDefine, planTest, planValidate } from '../scan/plan/plan-filter.js';
 import type { ExplainPlan, RangeInput } from '../scan/plan/plan-preview.js';
 import { withSchemas } from '../scan/plan/plan-schemas.js';
 import { plannedStarts, planScan, type ScanPlan } from '../scan/plan/plan.js';
 import type { Budgets, FilterTextSpec } from '../scan/plan/spec.js';
 import type {
+  CompareTask,
   DefinedFilter,
   DefineTask,
   DescribeTask,
@@ -42,7 +45,7 @@ import type { RemoteLog } from '../source/remote/remote-log.js';
 import type { TestReply, TestRequest, ValidateReply, ValidateRequest } from '../wire/filter-request.js';
 import type { SchemaInput } from '../wire/scan-request.js';
 import { notChecked } from '../wire/not-checked.js';
-import { taskCompileMs } from './compile-time.js';
+import { compareCompileMs, taskCompileMs } from './compile-time.js';
 import { definitionOf } from './definition.js';
 import type { FetchedSchemas } from './fetched-schemas.js';
 import type { LogCall } from './logs/log.js';
@@ -89,7 +92,7 @@ export interface CommandInputs {
 }
 
 /** The tasks that take a single turn. */
-type OneTask = WorkerTask & (ValidateTask | DefineTask | DescribeTask | TestTask | ListTask | TopicTask);
+type OneTask = WorkerTask & (ValidateTask | DefineTask | CompareTask | DescribeTask | TestTask | ListTask | TopicTask);
 
 /**
  * Who asks the registry on behalf of `test`. No topic has this name, so made-up records can't use up a topic's share.
@@ -342,6 +345,11 @@ export class Runner {
     return definitionOf(task, await this.task<DefinedFilter>(task, shard, arrivedAtMs, signal));
   }
 
+  /** Returns what a view's readers gain if `after` replaces `before`, which is undefined if it isn't known. */
+  async compare(before: Definition | undefined, after: Definition, asker: Asker, gone: AbortSignal): Promise<Gain[]> {
+    return (await this.onTurn<Gain[]>(planCompare(before, after), asker.shard, this.waitEndsAtMs(asker), gone)).ok;
+  }
+
   /** `POST /v1/filters/test` (docs/contract/scan-protocol.md §2). Throws the filter's or the record's refusal. */
   test(request: TestRequest, shard: string, arrivedAtMs: number, signal: AbortSignal): Promise<TestReply> {
     return this.task(planTest(withSchemas(request, this.options.inputs?.recentSchemas())), shard, arrivedAtMs, signal);
@@ -545,7 +553,8 @@ export class Runner {
   }
 
   private async answer<T>(task: OneTask): Promise<Success<T>> {
-    const reply = await this.options.pool.run<T>(task, 'store' in task ? 0 : taskCompileMs(task));
+    const compileMs = task.kind === 'compare' ? compareCompileMs(task) : 'store' in task ? 0 : taskCompileMs(task);
+    const reply = await this.options.pool.run<T>(task, compileMs);
     if ('problem' in reply) refuse(reply.problem.code, reply.problem.detail, reply.problem);
     return reply;
   }

@@ -12,10 +12,16 @@ export function secretOption(secret: Secret): [name: string, mark: string] {
   return [OPTION, createHmac('sha256', secret).update(LABEL).digest().toString('hex', 0, MARK_BYTES)];
 }
 
+/** Returns the mark in a revision's `options`, or undefined if it hashes nothing. */
+export function secretMarkIn(options: string): string | undefined {
+  const last: unknown = (JSON.parse(options) as unknown[]).at(-1);
+  return Array.isArray(last) && last[0] === OPTION ? String(last[1]) : undefined;
+}
+
 /** Returns why a filter that was saved with these options can't run with this secret, or undefined if it can. */
 export function secretProblem(options: string, secret: Secret = '', view: string = 'NAME'): string | undefined {
-  const last: unknown = (JSON.parse(options) as unknown[]).at(-1);
-  if (!Array.isArray(last) || last[0] !== OPTION || last[1] === secretOption(secret)[1]) return undefined;
+  const mark = secretMarkIn(options);
+  if (mark === undefined || mark === secretOption(secret)[1]) return undefined;
   const has = secret.length === 0 ? 'no secret' : 'another secret than the view was saved with';
   return (
     `The view hashes fields, and this replica has ${has}. Set views.hash_secret to the view's secret. To go on with ` +

@@ -1,0 +1,189 @@
+/**
+ * Finds what the new `keep`, `hide` and `hash` of a view deliver that the earlier ones didn't.
+ *
+ * It walks both rules side by side, and asks them about one member of each kind that they can tell apart: each listed
+ * name, another spelling of it, each flattened name, and a name that no path has. So a path means here what it means to
+ * the rewriters.
+ */
+import { LISTED_PATH_LENGTH_MAX } from '../../core/limits/rewrite-limits.js';
+import { type Gain, type GainKind, plainGain } from '../../core/view-gain.js';
+import { WorkBudget } from '../../core/work-budget.js';
+import type { FieldRule, RecordPart } from '../../rewrite/field-rule.js';
+import { EVERY_KEY, type ListName, type Step } from '../../rewrite/listed-path.js';
+import { listedText, type RecordPath, rulesOf } from '../plan/field-lists.js';
+
+/** The members that one comparison asks about, in some microseconds each. 3,072 paths of two steps need 30,000. */
+const MEMBERS_MAX = 50_000;
+
+/** A message stays readable with so many. */
+const PATHS_NAMED_MAX = 10;
+
+/** Stands for every name that no path has, because it is longer than a path may be. */
+const UNLISTED_NAME = '_'.repeat(LISTED_PATH_LENGTH_MAX + 1);
+
+const PARTS = ['payload', 'key', 'headers'] as const;
+
+/**
+ * Why the earlier lists didn't deliver a value: by a list, because `keep` had only another `spelling` of its name, or
+ * because it has no fields, and so is `unfit` for a path that goes on below it.
+ */
+type Cause = ListName | 'spelling' | 'unfit';
+
+interface Place {
+  readonly part: RecordPart;
+  readonly steps: readonly Step[];
+  /** False if the way here took another spelling or a flattened name. */
+  readonly isAsListed: boolean;
+}
+
+/** `hasAliases` is true for a part whose fields may have more than one name. */
+export function fieldGains(
+  before: readonly RecordPath[],
+  after: readonly RecordPath[],
+  hasAliases: Readonly<Record<RecordPart, boolean>>,
+): Gain[] {
+  if (textOf(before) === textOf(after)) return [];
+  const budget = new WorkBudget(MEMBERS_MAX);
+  const lacking = (list: ListName): ListName | undefined =>
+    after.some((path) => path.list === list) ? undefined : list;
+  const { hide, hash, keep, spelling, unfit } = new RuleWalk(budget).compare(before, after, PARTS);
+  // A name that `hide` or `hash` no longer has may be the alias of a field that `keep` lists.
+  const aliased = PARTS.filter((part) => hasAliases[part] && isAnyKept(after, part));
+  const unmasked = new RuleWalk(budget).compare(masksOf(before), masksOf(after), aliased);
+  const renamed = (['hide', 'hash'] as const).map((list) => {
+    const paths = unmasked[list].filter((path) => !hide.includes(path) && !hash.includes(path));
+    const words = (names: string): string =>
+      `Winnow can't tell whether a kept field once had a name that \`${list}\` no longer has${names}. ` +
+      'To rule that out, give such names in `hide`.';
+    return gainOf('fields', paths, words, lacking(list));
+  });
+  if (budget.isUsedUp)
+    return [plainGain('unknown', "Winnow can't tell whether readers get more, because the lists are too complex.")];
+  const unkept =
+    keep.length > 0 && lacking('keep')
+      ? [plainGain('fields', 'The view no longer has `keep`, so readers get the fields that it left out.', 'keep')]
+      : gainOf('fields', keep, (names) => `Readers get fields that \`keep\` left out${names}.`);
+  return [
+    ...gainOf('fields', hide, (names) => `Readers get fields that were hidden${names}.`, lacking('hide')),
+    ...unkept,
+    ...gainOf('fields', keep.length > 0 ? [] : spelling, spellingWords),
+    ...gainOf('values', hash, (names) => `Readers get values in place of hashes${names}.`, lacking('hash')),
+    ...gainOf(
+      'fields',
+      unfit,
+      (names) => `With \`*\`, readers get numbers and texts where a path expected fields${names}.`,
+    ),
+    ...renamed.flat(),
+  ];
+}
+
+function spellingWords(names: string): string {
+  return `Unlike \`keep\`, \`hash\` ignores letter case, so readers get hashes of other spellings too${names}.`;
+}
+
+function textOf(paths: readonly RecordPath[]): string {
+  return JSON.stringify(paths.map(({ list, text }) => `${list} ${text}`).toSorted());
+}
+
+function masksOf(paths: readonly RecordPath[]): RecordPath[] {
+  return paths.filter(({ list }) => list !== 'keep');
+}
+
+function isAnyKept(paths: readonly RecordPath[], part: RecordPart): boolean {
+  const isListed = paths.some((path) => path.part === part && path.list !== 'hide');
+  return isListed && paths.some(({ list }) => list === 'keep');
+}
+
+function gainOf(kind: GainKind, paths: readonly string[], words: (names: string) => string, lacks?: ListName): Gain[] {
+  if (paths.length === 0) return [];
+  const more = paths.length > PATHS_NAMED_MAX ? ` and ${paths.length - PATHS_NAMED_MAX} more` : '';
+  const text = words(`: ${paths.slice(0, PATHS_NAMED_MAX).join(', ')}${more}`);
+  return [{ kind, ...(lacks && { lacks }), paths, text, discreetText: words('') }];
+}
+
+class RuleWalk {
+  private readonly budget: WorkBudget;
+  private readonly found: { readonly cause: Cause; readonly path: string }[] = [];
+  /** Whether each pair of rules has a gain. Many ways lead to one pair. */
+  private readonly seen = new Map<FieldRule, Map<FieldRule, boolean>>();
+
+  constructor(budget: WorkBudget) {
+    this.budget = budget;
+  }
+
+  /** Returns the paths of the gains by their cause. */
+  compare(
+    before: readonly RecordPath[],
+    after: readonly RecordPath[],
+    parts: readonly RecordPart[],
+  ): Record<Cause, string[]> {
+    const [earlier, next] = [rulesOf(before), rulesOf(after)];
+    for (const part of parts) this.value(earlier[part], next[part], { part, steps: [], isAsListed: true });
+    const of = (wanted: Cause): string[] => [
+      ...new Set(this.found.filter(({ cause }) => cause === wanted).map(({ path }) => path)),
+    ];
+    return { keep: of('keep'), hide: of('hide'), hash: of('hash'), spelling: of('spelling'), unfit: of('unfit') };
+  }
+
+  /** Returns true if there is a gain in the value. */
+  private value(before: FieldRule, after: FieldRule, place: Place): boolean {
+    if (after.action === 'hide' || before.action === 'keep') return false;
+    if (before.action === 'hash') return after.action !== 'hash' && this.note('hash', before.path);
+    if (before.action === 'hide' && before.path !== '') return this.note('hide', before.path);
+    if (before.action === 'enter' && after.action === 'enter') {
+      const passesUnfit = after.ifUnfit(false).action === 'keep' && before.ifUnfit(false).action !== 'keep';
+      return this.members(before, after, place) || (passesUnfit && this.note('unfit', before.path));
+    }
+    if (
+      after.action !== 'hash' &&
+      [before.action, after.action].includes('enter') &&
+      this.members(before, after, place)
+    )
+      return true;
+    // A hash of the whole tells something about each part, and an object without its members still shows that it is there.
+    if (before.keepsUnlisted) return this.note('hide', before.path);
+    const path = after.action === 'keep' ? listedText(place.part, place.steps) : after.path;
+    return this.note(place.isAsListed ? 'keep' : 'spelling', path);
+  }
+
+  private members(before: FieldRule, after: FieldRule, { part, steps, isAsListed }: Place): boolean {
+    const seen = this.seen.get(before) ?? new Map<FieldRule, boolean>();
+    this.seen.set(before, seen);
+    if (seen.has(after)) return seen.get(after)!;
+    let hasGain = false;
+    const ask = (step: Step, isListedName: boolean, memberOf: (rule: FieldRule) => FieldRule): void => {
+      const place = { part, steps: [...steps, step], isAsListed: isAsListed && isListedName };
+      if (this.budget.spend(1) && this.value(memberOf(before), memberOf(after), place)) hasGain = true;
+    };
+    const names = namesOf(before, after);
+    for (const name of names) ask(name, true, (rule) => rule.member(name));
+    ask(EVERY_KEY, true, (rule) => rule.unnamed);
+    // `keep` takes no alias, so an alias stands for every spelling of a name that `keep` lacks.
+    for (const name of [...names, ...this.flattenedNames(before, after)])
+      ask(name, false, (rule) => rule.member(UNLISTED_NAME, [name]));
+    seen.set(after, hasGain);
+    return hasGain;
+  }
+
+  /** Returns the names of two steps or more, such as "user.email". */
+  private flattenedNames(before: FieldRule, after: FieldRule, beginning?: string): string[] {
+    const steps = [...namesOf(before, after), UNLISTED_NAME];
+    if (!this.budget.spend(steps.length)) return [];
+    return steps.flatMap((step) => {
+      const name = beginning === undefined ? step : `${beginning}.${step}`;
+      const [earlier, next] = [before.member(step), after.member(step)];
+      const goesOn = [earlier, next].some((rule) => rule.names.length > 0 || rule.hasWildcard);
+      const longer = goesOn ? this.flattenedNames(earlier, next, name) : [`${name}.${UNLISTED_NAME}`];
+      return beginning === undefined ? longer : [name, ...longer];
+    });
+  }
+
+  private note(cause: Cause, path: string): true {
+    this.found.push({ cause, path });
+    return true;
+  }
+}
+
+function namesOf(before: FieldRule, after: FieldRule): string[] {
+  return [...new Set([...before.names, ...after.names])];
+}
