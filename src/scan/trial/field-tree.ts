@@ -4,12 +4,15 @@
  */
 import { EXPRESSIONS } from '../../filter/dialect/dialects.js';
 import type { FieldRule, RecordPart, RecordRules } from '../../rewrite/field-rule.js';
+import type { BinaryForm, EncryptedParts } from './hash-traps.js';
 
 /** A value other than null, or a type. */
 export interface Content {
   readonly members?: () => readonly Member[];
   /** Of a value: a text, bytes or an integer, as a text. */
   readonly text?: string;
+  /** Of bytes. */
+  readonly binary?: BinaryForm | undefined;
   /** Of a type that may contain itself. */
   readonly identity?: unknown;
   /** Of a type: true if its values can have members that it doesn't name, as maps and JSON texts do. */
@@ -27,7 +30,9 @@ export interface Member {
 }
 
 /** A part is missing if nothing is known of it, as of a payload that doesn't decode. */
-export type FieldTree = { readonly [Part in RecordPart]?: readonly Content[] | undefined };
+export type FieldTree = { readonly [Part in RecordPart]?: readonly Content[] | undefined } & {
+  readonly encrypted?: EncryptedParts;
+};
 
 export interface FieldPlace {
   readonly part: RecordPart;

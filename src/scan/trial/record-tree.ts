@@ -1,6 +1,6 @@
 /** The fields of a record (`field-tree.ts`). */
 import { decodeJson } from '../../codec/json/decode.js';
-import { plainOf, unwrapped, type Value } from '../../codec/value.js';
+import { plainOf, Typed, unwrapped, type Value } from '../../codec/value.js';
 import { EMBEDDED_JSON_DEPTH_MAX } from '../../core/limits/expression-limits.js';
 import { PAYLOAD_BYTES_MAX } from '../../core/limits/limits.js';
 import { bufferOf } from '../../core/record/buffer-of.js';
@@ -8,6 +8,7 @@ import type { Datum } from '../../filter/oracle/decode-by-schema.js';
 import { meantOf } from '../../filter/typed-values.js';
 import { headersOf, type RecordParts } from '../../segment/record-parts.js';
 import type { Content, FieldTree, Member } from './field-tree.js';
+import { formOfBytes } from './hash-traps.js';
 
 const IN_TEXT = { maxPayloadBytes: PAYLOAD_BYTES_MAX, maxDepth: EMBEDDED_JSON_DEPTH_MAX };
 
@@ -22,6 +23,7 @@ export function recordTree(record: RecordParts, payload: Datum | null, key: Datu
     payload: decodedContents(payload),
     key: decodedContents(key) ?? contentsOf(record.key ?? null),
     headers: [{ members: () => headers }],
+    encrypted: { payload: payload?.encrypted, key: key?.encrypted },
   };
 }
 
@@ -44,7 +46,10 @@ function memberOf(name: string, value: Value | Uint8Array): Member {
 function contentsOf(whole: Value | Uint8Array): Content[] {
   const typed = unwrapped(whole);
   const meant = meantOf(typed);
-  const value = meant instanceof Uint8Array ? meant : plainOf(typed);
+  if (typed instanceof Typed && typed.meaning.kind === 'uuid') return [{ binary: 'fixedUuid' }];
+  if (meant instanceof Uint8Array)
+    return contentsOf(meant).map((content) => ({ ...content, binary: formOfBytes(meant.length) }));
+  const value = plainOf(typed);
   if (value instanceof Uint8Array) return textContents(bufferOf(value).toString());
   if (typeof value === 'string') return textContents(value);
   if (Array.isArray(value)) return value.flatMap(contentsOf);

@@ -6,6 +6,7 @@ import type { RegistrySchema } from '../../codec/schema-source.js';
 import { jsonSchemaTree, type SchemaTree } from '../../codec/schema-trees.js';
 import type { RecordPath } from '../plan/field-lists.js';
 import type { Content, FieldTree, Member } from './field-tree.js';
+import { formOfAvro } from './hash-traps.js';
 
 const TEXT: Content = { mayBeText: true, isOpen: true };
 const BYTES: Content = { mayBeText: true };
@@ -36,7 +37,7 @@ function avroContents(type: AvroType): Content[] {
       return [TEXT];
     case 'bytes':
     case 'fixed':
-      return [BYTES];
+      return [{ ...BYTES, binary: formOfAvro(type) }];
     case 'record': {
       const members = (): Member[] =>
         type.fields.map(({ name, aliases, type: own }) => ({

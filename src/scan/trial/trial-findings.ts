@@ -7,7 +7,9 @@ import type { Finding } from '../../wire/filter-request.js';
 import type { RecordPath } from '../plan/field-lists.js';
 import { type Effects, NOTED_MAX, noteTwin, type Twin } from './effects.js';
 import { FIELDS_MAX } from './field-tree.js';
+import { trapFindings } from './hash-traps.js';
 import { type MissingPath, SUGGESTIONS_MAX } from './missing-paths.js';
+import { encryptedPayloadFindings } from './schema-traps.js';
 import type { TrialFound, TrialTerms } from './trial-task.js';
 
 const KEY_HIDDEN =
@@ -29,6 +31,8 @@ export function trialFindings(found: TrialFound, paths: readonly RecordPath[], {
     ...twinFindings(twins),
     ...faultFindings(ofRecords, ofRecords === ofMatches ? 'matches' : 'records'),
     ...(ofRecords.faults.has('not_rewritable') ? [] : Array.from(found.unhashable, unhashableFinding)),
+    ...encryptedPayloadFindings(latest.schema, paths),
+    ...trapFindings(found.traps),
   ];
   if (filled.length > 0) findings.push(filledFinding(filled, latest.schema?.source === null));
   if (ofRecords.hasKeys && !listsKey && paths.some(({ list }) => list === 'keep'))

@@ -2,6 +2,7 @@
 import type { RegistrySchema } from '../../codec/schema-source.js';
 import type { HintState } from '../../filter/advice/hints.js';
 import type { Effects } from './effects.js';
+import type { HashTraps } from './hash-traps.js';
 import type { MissingPath } from './missing-paths.js';
 
 export interface TrialTerms {
@@ -21,6 +22,7 @@ export interface TrialFound {
   readonly ofRejected: Effects;
   /** The paths of `hash` at which the schema has no text. */
   readonly unhashable: Set<string>;
+  readonly traps: HashTraps;
   schemaFailure: string | undefined;
   /** True if a record or the schema had too many fields to look at. */
   isCut: boolean;

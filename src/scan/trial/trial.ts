@@ -33,8 +33,10 @@ import type { SliceRunner } from '../slice.js';
 import type { ExplainReply, ScanState, TrialTask, WorkerReply } from '../task.js';
 import { type Effects, noEffects, noteEffects } from './effects.js';
 import { type Field, FIELDS_MAX, fieldsOf, type FieldTree } from './field-tree.js';
+import { noteEmptied, noteHashed } from './hash-traps.js';
 import { allMissing, seekPaths } from './missing-paths.js';
 import { recordTree } from './record-tree.js';
+import { noteSchemaTraps } from './schema-traps.js';
 import { schemaTree } from './schema-tree.js';
 import { trialFindings } from './trial-findings.js';
 import type { TrialFound } from './trial-task.js';
@@ -107,6 +109,7 @@ class TrialProgram extends ExplainingProgram {
     if (fate && output.reason === SCHEMA_PENDING) return PENDING;
 
     const before = this.seekIn(tree);
+    noteHashed(found.traps, before, tree.encrypted ?? {});
     const reading = this.hints.isCleared ? undefined : evaluator.read(withAllHeaders(record), limits);
     if (reading !== undefined) this.hints.add(reading);
     if (fate) {
@@ -136,6 +139,7 @@ class TrialProgram extends ExplainingProgram {
     try {
       const fields = this.seekIn(schemaTree(schema, paths));
       noteEffects(found.ofSchema, paths, fields, fields);
+      noteSchemaTraps(found.traps, schema, fields);
       for (const { rule, within, contents } of fields) {
         const hasNoText = contents.length > 0 && !contents.some(({ mayBeText }) => mayBeText);
         if (rule.action === 'hash' && within === undefined && hasNoText) found.unhashable.add(rule.path);
@@ -156,7 +160,10 @@ class TrialProgram extends ExplainingProgram {
   private compare(effects: Effects, stored: Found, before: readonly Field[]): void {
     const { found, decoder } = this;
     const rewritten = this.recordIn(this.output);
-    noteEffects(effects, this.paths, before, fieldsOf(this.treeOf(rewritten) ?? {}, this.rules));
+    const tree = this.treeOf(rewritten) ?? {};
+    const after = fieldsOf(tree, this.rules);
+    noteEffects(effects, this.paths, before, after);
+    noteEmptied(found.traps, after, tree.encrypted ?? {});
     if (effects !== found.ofMatches || found.records.length >= this.task.maxRecords) return;
     const textOf = (one: Found): string => frameOf(one, decoder.readableKey(one), decoder, FORM);
     found.records.push(`{"before":${textOf(stored)},"after":${textOf(rewritten)}}`);
@@ -193,6 +200,7 @@ function nothingFound(paths: readonly RecordPath[], { latest }: TrialTask): Tria
     ofMatches: noEffects(),
     ofRejected: noEffects(),
     unhashable: new Set(),
+    traps: new Map(),
     schemaFailure: latest.failure,
     isCut: false,
     keyLookups: 0,
