@@ -38,6 +38,7 @@ export async function checkRecords(
   paths: Paths,
   log: FoundLog,
   sample: CheckSample | undefined,
+  isPrivate: boolean = false,
 ): Promise<FilterCheck> {
   const what = `the filter against recent records of ${log.source.topic}`;
   const notChecked = (why: string): Finding => unchecked('records_not_checked', what, why);
@@ -50,7 +51,7 @@ export async function checkRecords(
     );
     const first = await preview(hasPolicy ? { ...filter, fault_policy: 'stop' } : filter);
     const whole = first.fault && hasPolicy ? await preview({ ...filter, fault_policy: 'drop' }) : first;
-    const trial = hidesFields(filter) || sample ? await trialOf(call, filter, log, sample) : undefined;
+    const trial = hidesFields(filter) || sample ? await trialOf(call, filter, log, isPrivate, sample) : undefined;
     const presence = filter.dialect === 'cel' ? undefined : presenceTest(filter, paths);
     const { hints = [], optional_hints: optional = [] } =
       presence === undefined ? (trial ?? whole) : await preview(presence);
@@ -77,9 +78,15 @@ export async function checkRecords(
   }
 }
 
-async function trialOf(call: RouteCall, filter: Filter, log: FoundLog, sample?: CheckSample): Promise<Trial> {
+async function trialOf(
+  call: RouteCall,
+  filter: Filter,
+  log: FoundLog,
+  isPrivate: boolean,
+  sample?: CheckSample,
+): Promise<Trial> {
   const latest = hidesFields(filter) ? await call.runner().latestSchema(log.source.topic, call.trace.gone) : {};
-  return explained(call, ['trial', { ...filter, ...log, ...sample, latest }]);
+  return explained(call, ['trial', { ...filter, ...log, ...sample, latest, isPrivate }]);
 }
 
 /** Only CEL has hints. So for another language, they come from an expression that asks for the same fields. */

@@ -5,12 +5,25 @@ import type { Effects } from './effects.js';
 import type { HashTraps } from './hash-traps.js';
 import type { MissingPath } from './missing-paths.js';
 
+/** What the registry has under one subject of the topic. */
+export interface SubjectSchemas {
+  /** The latest one. */
+  readonly schema?: RegistrySchema | undefined;
+  /** Its other versions, newest first, and whether still older ones were left out. */
+  readonly earlier?: { readonly schemas: readonly RegistrySchema[]; readonly isCut: boolean };
+  /** Why some or all of that isn't known. */
+  readonly failure?: string;
+}
+
 export interface TrialTerms {
   readonly kind: 'trial';
   /** How many matches to show before and after. */
   readonly maxRecords: number;
-  /** The latest schema of the topic's payloads, if it has one, or else why that isn't known. */
-  readonly latest: { readonly schema?: RegistrySchema | undefined; readonly failure?: string };
+  /** Of the topic's payloads. */
+  readonly latest: SubjectSchemas;
+  /** Only asked for if a path leads into the key. */
+  readonly ofKeys?: SubjectSchemas;
+  readonly isPrivate?: boolean;
 }
 
 export interface TrialFound {
@@ -31,4 +44,9 @@ export interface TrialFound {
   hints?: HintState;
   /** Each is the JSON text of `{before, after}`. */
   readonly records: string[];
+}
+
+/** Returns the schemas that the first slice compiles. */
+export function schemasOf({ latest, ofKeys = {} }: TrialTerms): RegistrySchema[] {
+  return [latest, ofKeys].flatMap(({ schema, earlier }) => [...(schema ? [schema] : []), ...(earlier?.schemas ?? [])]);
 }
