@@ -11,6 +11,12 @@ export interface SchemaReference {
   readonly text: string;
 }
 
+/** A JSON Schema, and the files that its `$ref` may name. */
+export interface JsonSchemaTexts {
+  readonly text: string;
+  readonly references?: readonly SchemaReference[] | undefined;
+}
+
 /**
  * Requests bring descriptor sets, never `proto_text`. Only a schema registry gives `references`, each after those that it
  * uses, and an empty `messageType`, which means the file's first message.
@@ -89,8 +95,10 @@ export interface RegistrySchema {
   readonly guid?: string;
   /** Null for a JSON Schema, whose records are read without it. */
   readonly source: SchemaSource | null;
-  /** The text of a JSON Schema, without its references. A view that hides fields needs it. */
+  /** The text of a JSON Schema. A view that hides fields needs it. */
   readonly jsonSchema?: string;
+  /** Its references. Missing if it has none, or if the registry doesn't give all of them. */
+  readonly jsonReferences?: readonly SchemaReference[];
   /** The size of the schema with its references. */
   readonly bytes: number;
   readonly encryption?: EncryptionRules;
@@ -130,7 +138,7 @@ export interface FoundSchema<Schema> {
   /** Null for a JSON Schema, whose records are read without it, and if there is a `mistake`. */
   readonly schema: Schema | null;
   /** Set for a JSON Schema. It is the same object for as long as the worker keeps the schema. */
-  readonly jsonSchema?: { readonly text: string };
+  readonly jsonSchema?: JsonSchemaTexts;
   /** Why the schema can't be used, in whole sentences. */
   readonly mistake?: string;
   /** True if the mistake is only that the filter's reader schema can't read this schema. */

@@ -3,6 +3,7 @@
  * `encrypted-fields.ts` searches it. A field's name is the one by which Confluent's metadata tags it.
  */
 import type { AvroSchema, AvroType } from './avro/schema.js';
+import { type JsonForm, refTargets } from './json-schema-refs.js';
 import type { ProtobufField, ProtobufMessage, ProtobufSchema } from './protobuf/message.js';
 import type { SchemaReference } from './schema-source.js';
 
@@ -83,22 +84,19 @@ export function protobufTree({ root }: ProtobufSchema): SchemaTree<ProtobufType>
 
 type JsonObject = Readonly<Record<string, unknown>>;
 
+const PLAIN_JSON: JsonForm<unknown> = {
+  child: memberOf,
+  children: (value) => (typeof value === 'object' && value !== null ? Object.values(value) : []),
+  text(value, key) {
+    const member = memberOf(value, key);
+    return typeof member === 'string' ? member : undefined;
+  },
+};
+
 /** The first document is the schema, and the others are its references. */
 export function jsonSchemaTree(texts: readonly SchemaReference[], namesArePaths: boolean): SchemaTree<unknown> {
-  const documents = texts.map(({ name, text }) => ({ name, root: parsed(text) }));
-  /** The document of each schema that was reached, for its `$ref`. */
-  const rootOf = new Map<unknown, unknown>(documents.map(({ root }) => [root, root]));
-
-  function referredBy(ref: string, from: unknown): Part<unknown> | undefined {
-    const [file = '', pointer = ''] = ref.split('#');
-    const root =
-      file === '' ? from : documents.find((one) => one.name === file || memberOf(one.root, '$id') === file)?.root;
-    const steps = pointer.split('/').map((step) => step.replaceAll('~1', '/').replaceAll('~0', '~'));
-    const type = steps[0] === '' ? steps.slice(1).reduce(memberOf, root) : undefined;
-    if (type === undefined) return undefined;
-    rootOf.set(type, root);
-    return { type };
-  }
+  const files = texts.map(({ name, text }) => ({ name, root: parsed(text) }));
+  const targets = refTargets(files, PLAIN_JSON);
 
   function partsOf(type: unknown, name: string): ReturnType<SchemaTree<unknown>['partsOf']> {
     if (type === undefined) return 'unknown';
@@ -112,14 +110,12 @@ export function jsonSchemaTree(texts: readonly SchemaReference[], namesArePaths:
       ...listed('items', 'prefixItems').map((own) => ({ type: own, step: ANY_STEP, name: `${name}[0]` }) as const),
       ...listed('allOf', 'anyOf', 'oneOf').map((own) => ({ type: own })),
     ];
-    for (const part of parts) rootOf.set(part.type, rootOf.get(type));
-    const ref = memberOf(type, '$ref');
-    if (typeof ref === 'string') parts.push(referredBy(ref, rootOf.get(type)) ?? { type: undefined });
+    if (targets.has(type)) parts.push({ type: targets.get(type) });
     if (parts.length === 0) return 'scalar';
     return parts.map((part) => ({ ...part, tags: [memberOf(part.type, 'confluent:tags') ?? []].flat().map(String) }));
   }
 
-  return { root: documents[0]?.root, namesArePaths, partsOf };
+  return { root: files[0]?.root, namesArePaths, partsOf };
 }
 
 function parsed(text: string): unknown {

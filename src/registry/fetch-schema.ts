@@ -14,7 +14,7 @@ import {
   type SchemaName,
   type SchemaSource,
 } from '../codec/schema-source.js';
-import { refuse } from '../core/error-codes.js';
+import { Refusal, refuse } from '../core/error-codes.js';
 import { ApicurioApi, isApicurio } from './apicurio.js';
 import { encryptionRulesIn } from './encryption-rules.js';
 import { type RegistryConnection, getJson, refuseUnavailable, type ReplyBody } from './request.js';
@@ -99,21 +99,37 @@ async function complete(
     ...(encryption && { encryption }),
   };
   const type = checkedType(root['schemaType'] ?? 'AVRO', which);
-  if (type === 'JSON' && encryption === undefined) {
-    // Only rules of encryption need its references.
-    const text = typeof root['schema'] === 'string' ? root['schema'] : '';
-    return { ...facts, ...contentOf(type, { text, references: [], bytes: Buffer.byteLength(text) }) };
-  }
+  const mayLackReferences = type === 'JSON' && encryption === undefined;
+  const texts = await (mayLackReferences ? textsIfAny : textsOf)(connection, root, place, which);
+  const schema = { ...facts, ...contentOf(type, texts) };
+  if (type !== 'JSON' || encryption === undefined) return schema;
+  return {
+    ...schema,
+    encryption: { ...encryption, jsonSchema: [{ name: '', text: texts.text }, ...texts.references] },
+  };
+}
+
+async function textsOf(
+  connection: RegistryConnection,
+  root: ReplyBody,
+  place: Place,
+  which: string,
+): Promise<SchemaTexts> {
   const linked = linkedText(connection, root, place.context, which);
   const mayCrossGroups = isApicurio(connection.url) && linked.links.length > 0 && place.id !== undefined;
   const across = mayCrossGroups ? await new ApicurioApi(connection, which).acrossGroups(place.id, linked) : undefined;
-  const texts = across ?? (await collectTexts(linked, which));
-  const schema = { ...facts, ...contentOf(type, texts) };
-  if (type !== 'JSON') return schema;
-  return {
-    ...schema,
-    encryption: { ...encryption!, jsonSchema: [{ name: '', text: texts.text }, ...texts.references] },
-  };
+  return across ?? collectTexts(linked, which);
+}
+
+/** A filter reads JSON without its schema, so a reference that is gone, forbidden or too large must not stop it. */
+async function textsIfAny(...[connection, root, place, which]: Parameters<typeof textsOf>): Promise<SchemaTexts> {
+  const text = typeof root['schema'] === 'string' ? root['schema'] : '';
+  try {
+    return await textsOf({ ...connection, isOptional: true }, { ...root, schema: text }, place, which);
+  } catch (thrown) {
+    if (!(thrown instanceof Refusal) || thrown.code === 'unavailable') throw thrown;
+    return { text, references: [], bytes: Buffer.byteLength(text) };
+  }
 }
 
 async function fetchFromApicurio(
@@ -132,7 +148,7 @@ function checkedType(type: unknown, which: string): SchemaType {
 }
 
 function contentOf(type: SchemaType, { text, references, bytes }: SchemaTexts): RegistrySchema {
-  if (type === 'JSON') return { source: null, jsonSchema: text, bytes };
+  if (type === 'JSON') return { source: null, jsonSchema: text, ...(references.length > 0 && { jsonReferences: references }), bytes };
   const source: SchemaSource =
     type === 'AVRO'
       ? { kind: 'avro', schema: text, references }

@@ -32,6 +32,8 @@ export interface RegistryConnection extends RegistrySettings {
   readonly closed: AbortSignal;
   /** Retries of one request, if not the usual number. */
   readonly retriesMax?: number;
+  /** If true, what the registry refuses for good, as with the status 403, counts as missing. */
+  readonly isOptional?: boolean;
   /** Tests replace these two. */
   readonly wait?: (ms: number) => Promise<void>;
   readonly answerMsMax?: number;
@@ -60,6 +62,7 @@ export async function getText(
     const attempt = await send(connection, path);
     if ('text' in attempt) return attempt.text;
     if (attempt.status === 404 && withoutRoute !== undefined) return withoutRoute();
+    if (attempt.status !== undefined && connection.isOptional === true) return undefined;
     if (retries === retriesMax || attempt.retryAfterMs > REGISTRY_WAIT_MS_MAX) refuseUnavailable(attempt.failure);
     await wait(Math.max(attempt.retryAfterMs, Math.random() * REGISTRY_WAIT_MS * 2 ** retries));
   }

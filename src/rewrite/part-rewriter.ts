@@ -93,7 +93,7 @@ export class PartRewriter {
     if (named === SCHEMA_PENDING || named === UNKNOWN_SCHEMA) return named;
     const schema = named === null ? jsonNames.jsonSchema : undefined;
     if (schema === undefined) return this.tryWith(this.plainJson, datumStart, end);
-    if (!bySchema.has(schema)) bySchema.set(schema, jsonRewriter(schema.text, rule, tools));
+    if (!bySchema.has(schema)) bySchema.set(schema, jsonRewriter(schema, rule, tools));
     return this.tryWith(bySchema.get(schema)!, datumStart, end);
   }
 

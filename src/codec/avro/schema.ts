@@ -183,8 +183,14 @@ class SchemaReader {
   }
 
   private withAttributes<Type extends AvroType>(node: JsonObject, type: Type): Type {
-    const conversion = { logicalType: textOf(node, 'logicalType'), javaClass: textOf(node, 'java-class') };
-    return withConversion(withMeaning(type, this.meaning(node, type)), conversion);
+    const parameters = lastMember(node, 'connect.parameters');
+    return withConversion(withMeaning(type, this.meaning(node, type)), {
+      logicalType: textOf(node, 'logicalType'),
+      javaClass: textOf(node, 'java-class'),
+      connectName: textOf(node, 'connect.name'),
+      connectAllowed: parameters?.kind === 'object' ? textOf(parameters, 'allowed') : undefined,
+      hasConnectDefault: (lastMember(node, 'connect.default')?.kind ?? 'null') !== 'null',
+    });
   }
 
   /** Returns what the attributes of a definition say that its type means. */

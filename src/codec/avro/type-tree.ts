@@ -12,6 +12,10 @@ interface Logical {
 export interface Conversion {
   readonly logicalType: string | undefined;
   readonly javaClass: string | undefined;
+  /** What Kafka Connect's converter wrote: the type's name, an enum's parameter `allowed`, and whether it has a default. */
+  readonly connectName: string | undefined;
+  readonly connectAllowed: string | undefined;
+  readonly hasConnectDefault: boolean;
 }
 
 interface Converted {
@@ -130,7 +134,7 @@ export function withMeaning<Type extends AvroType>(type: Type, meaning: Meaning 
 
 /** Like `withMeaning`. The member isn't enumerable, so that two definitions that filters read alike stay equal. */
 export function withConversion<Type extends AvroType>(type: Type, conversion: Conversion): Type {
-  if (conversion.logicalType === undefined && conversion.javaClass === undefined) return type;
+  if (Object.values(conversion).every((value) => value === undefined || value === false)) return type;
   return Object.defineProperty({ ...type }, 'conversion', { value: conversion });
 }
 

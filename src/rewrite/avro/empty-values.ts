@@ -4,32 +4,32 @@
  * A small schema can have an empty value of any size, such as a huge `fixed` in a union. So none is made in advance,
  * and the limits of a datum bound the writing.
  */
-import type { AvroType } from '../../codec/avro/schema.js';
+import type { AvroField, AvroRecord, AvroType, Conversion } from '../../codec/avro/schema.js';
 import { AVRO_FREE_VALUES_MAX } from '../../core/limits/limits.js';
 import { onceForEach } from '../../core/once-for-each.js';
 import { TOO_LARGE } from '../../core/record/verdict.js';
 import { writeVarint, writeZeros } from '../binary-cursor.js';
+import { emptyMembersOf, emptyTextOf, NIL_UUID } from '../connect-types.js';
 import { RewriteFault, tooDeep } from '../fault.js';
 import type { RewriteTools } from '../value-rewriter.js';
 import { emptyBranchOf } from './empty-branch.js';
 
-const withLength = (content: string): Uint8Array => Uint8Array.of(2 * content.length, ...Buffer.from(content));
-
-const NIL_UUID = withLength('00000000-0000-0000-0000-000000000000');
-const ZERO_TEXT = withLength('0');
 /** Java can't make a decimal of no bytes. */
-const ZERO_BYTE = withLength('\x00');
+const ZERO_BYTE = Uint8Array.of(0);
 /** One zero byte with its length, and the scale 0. */
-const ZERO_BIG_DECIMAL = withLength('\x02\x00\x00');
+const ZERO_BIG_DECIMAL = Uint8Array.of(2, 0, 0);
 
 /** An empty value is these members in turn. */
 interface EmptyValue {
-  /** Of a branch or a symbol. */
-  readonly index: number | null;
+  /** Such as the index of a branch or a symbol. None is negative. */
+  readonly integers: readonly number[];
+  /** Written after its length. */
   readonly bytes: Uint8Array | null;
   readonly zeros: number;
-  readonly parts: readonly AvroType[];
+  readonly parts: readonly (AvroType | EmptyValue)[];
 }
+
+const NOTHING: EmptyValue = { integers: [], bytes: null, zeros: 0, parts: [] };
 
 export class EmptyValues {
   private readonly tools: RewriteTools;
@@ -46,23 +46,23 @@ export class EmptyValues {
     this.written = 0;
   }
 
-  write(type: AvroType, depth: number): void {
+  write(type: AvroType | EmptyValue, depth: number): void {
     const { out, maxDepth } = this.tools;
     if (depth > maxDepth) tooDeep();
     if (++this.written > out.length - this.datumStart + AVRO_FREE_VALUES_MAX)
       throw new RewriteFault(TOO_LARGE, 'rewritten, the Avro datum would have too many values');
-    const { index, bytes, zeros, parts } = emptyValueOf(type);
-    if (index !== null) writeVarint(out, 2 * index);
-    if (bytes !== null) out.copy(bytes);
+    const { integers, bytes, zeros, parts } = emptyValueOf(type);
+    for (const integer of integers) writeVarint(out, 2 * integer);
+    if (bytes !== null) {
+      writeVarint(out, 2 * bytes.length);
+      out.copy(bytes);
+    }
     writeZeros(out, zeros);
     for (const part of parts) this.write(part, depth + 1);
   }
 }
 
-const emptyValueOf = onceForEach((type: AvroType): EmptyValue => {
-  const { index = null, bytes = null, zeros = 0, parts = [] } = membersOf(type);
-  return { index, bytes, zeros, parts };
-});
+const emptyValueOf = onceForEach((type: AvroType | EmptyValue): EmptyValue => ('kind' in type ? { ...NOTHING, ...membersOf(type) } : type));
 
 function membersOf(type: AvroType): Partial<EmptyValue> {
   switch (type.kind) {
@@ -70,15 +70,14 @@ function membersOf(type: AvroType): Partial<EmptyValue> {
       return {};
     case 'union': {
       const index = emptyBranchOf(type);
-      return { index, parts: [type.branches[index] ?? tooDeep()] };
+      return { integers: [index], parts: [type.branches[index] ?? tooDeep()] };
     }
     case 'record':
-      return { parts: type.fields.map((field) => field.type) };
+      return { parts: type.fields.map((field) => typedValueOf(type, field) ?? field.type) };
     case 'enum':
-      return { index: Math.max(0, type.symbols.indexOf(type.defaultSymbol ?? '')) };
+      return { integers: [Math.max(0, type.symbols.indexOf(type.defaultSymbol ?? ''))] };
     case 'string':
-      if (type.conversion?.logicalType === 'uuid') return { bytes: NIL_UUID };
-      return type.conversion?.javaClass === undefined ? { zeros: 1 } : { bytes: ZERO_TEXT };
+      return type.conversion === undefined ? { zeros: 1 } : { bytes: Buffer.from(convertibleText(type.conversion)) };
     case 'bytes':
       return { bytes: type.conversion?.logicalType === 'big-decimal' ? ZERO_BIG_DECIMAL : ZERO_BYTE };
     case 'fixed':
@@ -91,4 +90,22 @@ function membersOf(type: AvroType): Partial<EmptyValue> {
       // False, the integer 0, and the end of a list or map.
       return { zeros: 1 };
   }
+}
+
+function convertibleText({ logicalType, javaClass, connectName, connectAllowed }: Conversion): string {
+  if (logicalType === 'uuid') return NIL_UUID;
+  return emptyTextOf(connectName, connectAllowed) ?? (javaClass === undefined ? '' : '0');
+}
+
+/** Returns the value of a field in one of Debezium's structs, if it needs a certain one and its type can hold that. */
+function typedValueOf(record: AvroRecord, { name, type }: AvroField): EmptyValue | undefined {
+  const value = emptyMembersOf(record.name)?.get(name);
+  if (value === undefined) return undefined;
+  const branches = type.kind === 'union' ? type.branches : [type];
+  const index = branches.findIndex(({ kind }) => kind === (typeof value === 'number' ? 'int' : 'bytes'));
+  if (index < 0) return undefined;
+  const branch = type.kind === 'union' ? [index] : [];
+  return typeof value === 'number'
+    ? { ...NOTHING, integers: [...branch, value] }
+    : { ...NOTHING, integers: branch, bytes: Buffer.from(value, 'base64') };
 }

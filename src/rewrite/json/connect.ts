@@ -1,114 +1,143 @@
 /**
- * The envelope of Kafka Connect's `JsonConverter`: `{"schema": …, "payload": …}`. The converter throws at a field that
- * its schema has and its payload lacks, or reads it as the default. So a hidden field leaves the schema too.
+ * The envelope of Kafka Connect's `JsonConverter`: `{"schema": …, "payload": …}`. Every envelope that the converter
+ * accepts stays one.
+ *
+ * Invariant: only a schema that the converter wrote is exempt from the lists. Any other may be a user's own data, so
+ * no more of it stays than the lists allow, but for the types that the converter needs.
  */
-import type { JsonDocument } from '../../core/json/exact-json.js';
-import type { JsonNode } from '../../core/json/json-node.js';
 import { RecentlyUsed } from '../../core/recently-used.js';
 import { bufferOf } from '../../core/record/buffer-of.js';
-import { cannotEnter, cannotHash } from '../fault.js';
 import { FieldRule, HIDDEN } from '../field-rule.js';
-import type { JsonEdit, JsonTools } from './edit.js';
-import { memberOf, readSchema, textIn } from './nodes.js';
-import { CLOSE_OBJECT, type JsonTokens, OPEN_OBJECT } from './tokens.js';
+import { isAcceptedSchema, isWrittenSchema, SchemaNarrower } from './connect-schema.js';
+import { JsonEdit, type JsonTools } from './edit.js';
+import { readSchema } from './nodes.js';
+import { CLOSE_OBJECT, type JsonTokens, NULL_START, OPEN_OBJECT } from './tokens.js';
 
 /** Every record repeats its schema, and a topic has few. That of a table with 500 columns takes about 100 kB. */
 const SCHEMAS_KEPT_MAX = 16;
 const SCHEMAS_KEPT_LENGTH_MAX = 256 * 1024;
 
+/** The converter takes the last of a repeated name. No producer repeats one often, and each costs a look at it. */
+const MEMBERS_MAX = 8;
+
 /** Tells those two names from others without making a text. */
 const PARTS = FieldRule.keeping(['schema', 'payload']);
 
-interface Range {
+const NO_SCHEMA = Buffer.from('null');
+const NO_FIELDS = Buffer.from('{}');
+const SCHEMA_OF_NO_FIELDS = Buffer.from('{"type":"struct","optional":true,"fields":[]}');
+
+interface Member {
+  readonly isSchema: boolean;
   readonly start: number;
   readonly end: number;
 }
 
+/** What becomes of a stored schema. */
+interface NewSchema {
+  readonly json: Uint8Array;
+  /** True if the converter wrote it. */
+  readonly isWritten: boolean;
+}
+
 export class ConnectEnvelopes {
   private readonly tools: JsonTools;
-  /** For the member `payload`. */
-  private readonly rule: FieldRule;
+  private readonly ofPayload: FieldRule;
+  /** What the lists say of the member `schema`. */
+  private readonly ofSchema: FieldRule;
   /** By the stored schema. Null if that is none of Connect's. */
-  private readonly schemas = new RecentlyUsed<Uint8Array | null>(SCHEMAS_KEPT_MAX, SCHEMAS_KEPT_LENGTH_MAX);
+  private readonly schemas = new RecentlyUsed<NewSchema | null>(SCHEMAS_KEPT_MAX, SCHEMAS_KEPT_LENGTH_MAX);
 
   /** `rule` enters the envelope. */
   constructor(rule: FieldRule, tools: JsonTools) {
     const ofPayload = rule.member('payload');
-    this.rule = ofPayload.action === 'hide' ? HIDDEN : ofPayload;
+    this.ofPayload = ofPayload.action === 'hide' ? HIDDEN : ofPayload;
+    this.ofSchema = rule.member('schema');
     this.tools = tools;
   }
 
   /** Takes the outermost value. Returns false, and takes nothing, if that is no envelope. */
   rewrite(edit: JsonEdit): boolean {
-    const { bytes, start } = edit.tokens;
-    const members = membersOfEnvelope(edit.tokens);
-    edit.tokens.at = start;
-    const schema = members && this.schemaFor(bytes, members.get('schema')!);
-    if (!schema) return false;
-    for (const [name, range] of members) {
-      if (name === 'schema') {
-        edit.cut(range.start, range.end);
-        this.tools.out.copy(schema);
-        edit.tokens.at = range.end;
-      } else {
-        edit.tokens.at = range.start;
-        edit.value(this.rule, undefined, 1);
-      }
-    }
-    edit.tokens.hasMore(CLOSE_OBJECT);
+    const { tokens } = edit;
+    const members = membersOfEnvelope(tokens);
+    tokens.at = tokens.start;
+    if (members === undefined) return false;
+    const isRepeated = members.length > 2;
+    const schemas = members.map((one) => (one.isSchema ? this.schemaFor(tokens.bytes, one, isRepeated) : undefined));
+    if (schemas.includes(null)) return false;
+    // Hidden as a whole, the payload of a doubtful envelope must not tell its type or its length.
+    const isEmptied = this.ofPayload === HIDDEN && !schemas.some((schema) => schema?.isWritten);
+    members.forEach(({ start, end }, at) => {
+      const json = schemas[at]?.json ?? (isEmptied && tokens.bytes[start] !== NULL_START ? NO_FIELDS : undefined);
+      tokens.at = json === undefined ? start : end;
+      if (json === undefined) return edit.value(this.ofPayload, undefined, 1);
+      edit.cut(start, end);
+      this.tools.out.copy(json);
+    });
+    tokens.hasMore(CLOSE_OBJECT);
     return true;
   }
 
-  private schemaFor(bytes: Uint8Array, { start, end }: Range): Uint8Array | null {
+  private schemaFor(bytes: Uint8Array, { start, end }: Member, isRepeated: boolean): NewSchema | null {
     const stored = bufferOf(bytes).toString('utf8', start, end);
+    if (isRepeated) return this.doubtful(stored);
     let schema = this.schemas.get(stored);
     if (schema === undefined) {
-      const document = readSchema(stored);
-      const isConnect = ['type', 'optional'].every((name) => memberOf(document.root, name) !== undefined);
-      schema = isConnect ? Buffer.from(narrowed(document, document.root, this.rule)) : null;
+      schema = this.written(stored) ?? this.doubtful(stored);
       if (stored.length <= SCHEMAS_KEPT_LENGTH_MAX) this.schemas.set(stored, schema, stored.length);
     }
     return schema;
   }
+
+  private written(stored: string): NewSchema | undefined {
+    const document = readSchema(stored);
+    if (!isWrittenSchema(document.root)) return undefined;
+    const json = new SchemaNarrower(document, 'written').narrowed(document.root, this.ofPayload);
+    return { json: Buffer.from(json), isWritten: true };
+  }
+
+  /** Returns null if the converter wouldn't accept it, or if a list says that `schema` is data. */
+  private doubtful(stored: string): NewSchema | null {
+    const { ofSchema, ofPayload } = this;
+    const isUnlisted = ofSchema.action === 'hide' && ofSchema.path === '';
+    const stays = ofSchema.action === 'keep' || (ofSchema.action === 'enter' && ofSchema.keepsUnlisted);
+    if (!isUnlisted && !stays) return null;
+    const document = readSchema(stored);
+    if (document.root.kind === 'null') return { json: NO_SCHEMA, isWritten: false };
+    if (!isAcceptedSchema(document.root)) return null;
+    const narrower = new SchemaNarrower(document, stays ? 'accepted' : 'bare');
+    const json = ofPayload === HIDDEN ? SCHEMA_OF_NO_FIELDS : Buffer.from(narrower.narrowed(document.root, ofPayload));
+    return { json: ofSchema.action === 'enter' ? this.withoutListed(json) : json, isWritten: false };
+  }
+
+  /** Applies the paths that go on below `schema`. */
+  private withoutListed(json: Uint8Array): Uint8Array {
+    const { out } = this.tools;
+    const start = out.length;
+    const edit = new JsonEdit(this.tools, json, 0, json.length);
+    edit.value(this.ofSchema, undefined, 1);
+    edit.finish();
+    const edited = Buffer.from(out.bytes.subarray(start, out.length));
+    out.length = start;
+    return edited;
+  }
 }
 
-/** Returns the values of an object that has `schema` and `payload`, each once, and nothing else. */
-function membersOfEnvelope(tokens: JsonTokens): Map<string, Range> | undefined {
+/** Returns the values of an object that has `schema` and `payload`, and nothing else. */
+function membersOfEnvelope(tokens: JsonTokens): Member[] | undefined {
   if (tokens.peek() !== OPEN_OBJECT) return undefined;
-  let members: Map<string, Range> | undefined;
+  let members: Member[] | undefined;
   for (let has = tokens.open(CLOSE_OBJECT, 0); has; has = tokens.hasMore(CLOSE_OBJECT)) {
     tokens.name();
     if (!tokens.hasEscapes && PARTS.memberAt(tokens.bytes, tokens.textStart, tokens.textEnd) === HIDDEN)
       return undefined;
     const name = tokens.text;
     const first = tokens.peek();
-    const isPart = name === 'payload' || (name === 'schema' && first === OPEN_OBJECT);
-    if (!isPart || members?.has(name)) return undefined;
+    const isSchema = name === 'schema' && (first === OPEN_OBJECT || first === NULL_START);
+    if (!(isSchema || name === 'payload') || members?.length === MEMBERS_MAX) return undefined;
     const start = tokens.at;
     tokens.skipValue(1);
-    (members ??= new Map()).set(name, { start, end: tokens.at });
+    (members ??= []).push({ isSchema, start, end: tokens.at });
   }
-  return members?.size === 2 ? members : undefined;
-}
-
-/** Returns the JSON of a value's schema, as it must be once the rule was applied to the value. */
-function narrowed(document: JsonDocument, schema: JsonNode, rule: FieldRule): string {
-  if (rule.action === 'keep' || schema.kind !== 'object') return document.sourceOf(schema);
-  const type = textIn(schema, 'type');
-  if (rule.action === 'hash' && type !== 'string' && type !== 'array')
-    cannotHash(rule, "of another type than Connect's string");
-  // A map may be written as a list of pairs, and all its values share one schema.
-  if (type === 'map') cannotEnter(rule, "a map of Connect's");
-  const fieldsOf = (fields: readonly JsonNode[]): string[] =>
-    fields.flatMap((field) => {
-      const ofField = rule.member(textIn(field, 'field') ?? '');
-      return ofField.action === 'hide' ? [] : narrowed(document, field, ofField);
-    });
-  const members = schema.members.flatMap(({ key, value }) => {
-    if (key.value === 'default') return [];
-    if (key.value === 'items') return `"items":${narrowed(document, value, rule)}`;
-    if (key.value === 'fields' && value.kind === 'array') return `"fields":[${fieldsOf(value.items).join(',')}]`;
-    return `${document.sourceOf(key)}:${document.sourceOf(value)}`;
-  });
-  return `{${members.join(',')}}`;
+  return members?.some(({ isSchema }) => isSchema !== members[0]!.isSchema) ? members : undefined;
 }

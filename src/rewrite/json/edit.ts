@@ -126,7 +126,7 @@ export class JsonEdit {
       this.value(rule, rule.action === 'enter' ? shape?.member(tokens.text) : undefined, depth);
       return true;
     }
-    const empty = shape?.emptyIfRequired(tokens.text);
+    const empty = shape?.fillingOf(tokens.text)?.json;
     const start = tokens.at;
     tokens.skipValue(depth);
     if (empty === undefined) return false;

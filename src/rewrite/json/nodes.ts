@@ -19,7 +19,7 @@ export function memberOf(node: JsonNode | undefined, name: string): JsonNode | u
   return node?.kind === 'object' ? node.members.findLast(({ key }) => key.value === name)?.value : undefined;
 }
 
-export function textIn(node: JsonNode, name: string): string | undefined {
+export function textIn(node: JsonNode | undefined, name: string): string | undefined {
   const member = memberOf(node, name);
   return member?.kind === 'string' ? member.value : undefined;
 }

@@ -1,4 +1,5 @@
 /** Rewrites payloads or keys of JSON: plain, with a JSON Schema, or in Connect's envelope. */
+import type { JsonSchemaTexts } from '../../codec/schema-source.js';
 import { NOT_REWRITABLE } from '../../core/record/verdict.js';
 import { RewriteFault } from '../fault.js';
 import type { FieldRule } from '../field-rule.js';
@@ -8,8 +9,8 @@ import { JsonEdit, type JsonTools } from './edit.js';
 import { shapeOf } from './json-schema.js';
 import { JsonTokens } from './tokens.js';
 
-/** `jsonSchema` is the text of the schema that the records name. */
-export function jsonRewriter(jsonSchema: string | undefined, rule: FieldRule, tools: JsonTools): ValueRewriter {
+/** `jsonSchema` is the schema that the records name. */
+export function jsonRewriter(jsonSchema: JsonSchemaTexts | undefined, rule: FieldRule, tools: JsonTools): ValueRewriter {
   const shape = jsonSchema === undefined ? undefined : shapeOf(jsonSchema);
   const envelopes = shape === undefined && rule.action === 'enter' ? new ConnectEnvelopes(rule, tools) : undefined;
   return {

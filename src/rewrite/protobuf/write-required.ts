@@ -15,6 +15,14 @@ const requiredOf = onceForEach(({ fields }: ProtobufMessage) =>
   fields.filter(({ presence }) => presence === 'required'),
 );
 
+/** Connect's converter refuses these messages without fields: a decimal needs a byte, and a date a month and a day. */
+const TYPED_MESSAGES: ReadonlyMap<string, Uint8Array> = new Map([
+  // value = 00
+  ['confluent.type.Decimal', Uint8Array.of(0x0a, 1, 0)],
+  // year = 1970, month = 1, day = 1
+  ['google.type.Date', Uint8Array.of(0x08, 0xb2, 0x0f, 0x10, 1, 0x18, 1)],
+]);
+
 /** `levelsLeft` is how many messages may still be nested. */
 export function writeRequired(out: Splice, field: ProtobufField, levelsLeft: number): void {
   writeVarint(out, ownTagOf(field));
@@ -25,6 +33,8 @@ export function writeRequired(out: Splice, field: ProtobufField, levelsLeft: num
   const lengthPlace = out.reserve(1);
   if (field.message !== null) {
     if (levelsLeft === 0) tooDeep();
+    const typed = TYPED_MESSAGES.get(field.message.name);
+    if (typed !== undefined) out.copy(typed);
     for (const inner of requiredOf(field.message)) writeRequired(out, inner, levelsLeft - 1);
   }
   fillVarint(out, lengthPlace, out.length - lengthPlace - 1);

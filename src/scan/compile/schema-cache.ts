@@ -79,7 +79,7 @@ export interface SeenSchemas extends SchemaFinder<WriterSchema> {
 }
 
 /** A schema of a request. A registry may also tell its GUID, and that it is a JSON Schema, which has no source. */
-type BroughtSchema = Omit<SchemaSpec, 'source'> & Pick<RegistrySchema, 'source' | 'guid' | 'encryption' | 'jsonSchema'>;
+type BroughtSchema = Omit<SchemaSpec, 'source'> & Pick<RegistrySchema, 'source' | 'guid' | 'encryption' | 'jsonSchema' | 'jsonReferences'>;
 
 type Found = FoundSchema<WriterSchema>;
 
@@ -205,9 +205,9 @@ export class SchemaCache {
   }
 
   private remember(name: SchemaName, schema: RegistrySchema): Learned {
-    const hash = JSON.stringify([schema.source && schemaHash(schema.source), schema.encryption, schema.jsonSchema]);
+    const { id, source, encryption, jsonSchema, jsonReferences } = schema;
+    const hash = JSON.stringify([source && schemaHash(source), encryption, jsonSchema, jsonReferences]);
     const known = this.learned.get(String(name));
-    const { id, source, encryption } = schema;
     const find = (): Found =>
       withRules(source === null ? ofJson(schema) : tryToCompile(name, id, () => compileSchema(source)), encryption);
     const learned = known?.hash === hash && known.id === id ? known : { id, hash, found: once(find) };
@@ -299,8 +299,9 @@ export class SchemaCache {
   }
 }
 
-function ofJson({ id, jsonSchema: text }: Pick<RegistrySchema, 'id' | 'jsonSchema'>): Found {
-  return { id, schema: null, ...(text !== undefined && { jsonSchema: { text } }) };
+function ofJson(schema: Pick<RegistrySchema, 'id' | 'jsonSchema' | 'jsonReferences'>): Found {
+  const { id, jsonSchema: text, jsonReferences: references } = schema;
+  return { id, schema: null, ...(text !== undefined && { jsonSchema: { text, references } }) };
 }
 
 /** A payload that is ciphertext as a whole can't be read at all. */

@@ -1,0 +1,94 @@
+/**
+ * Finds what each `$ref` of a JSON Schema names, in its own file or in one of the registry's references: by a pointer,
+ * an `$anchor`, an `$id` or the reference's name. Nothing is ever fetched.
+ *
+ * Invariant: no `$ref` is followed to another here, so a cycle costs nothing. Each node is visited once.
+ */
+import { unescape } from 'node:querystring';
+
+/** How to read one form of parsed JSON. */
+export interface JsonForm<Node> {
+  /** Returns an object's member, or a list's element by its index. */
+  child(node: Node, name: string): Node | undefined;
+  /** Returns all members or elements. */
+  children(node: Node): readonly Node[];
+  text(node: Node, name: string): string | undefined;
+}
+
+export interface JsonSchemaFile<Node> {
+  /** The name of the registry's reference. It is empty for the schema itself. */
+  readonly name: string;
+  readonly root: Node;
+}
+
+/** What the names of files are relative to. */
+const NO_ADDRESS = 'schema:/';
+
+/** Each subschema repeats the address around it, so a longer one is ignored. Real ones have about 100 characters. */
+const ADDRESS_LENGTH_MAX = 2048;
+
+interface Place {
+  /** The part before `#`, as it is written. */
+  readonly written: string;
+  readonly address: string;
+  readonly fragment: string;
+}
+
+interface IndexedFile<Node> extends JsonSchemaFile<Node> {
+  /** That of its `$id`, or else of its name. */
+  readonly address: string;
+  /** By `address#anchor`. */
+  readonly named: ReadonlyMap<string, Node>;
+  readonly refs: ReadonlyMap<Node, Place | undefined>;
+}
+
+/** Returns the target of each subschema that has a `$ref`. It is undefined if the files lack it. */
+export function refTargets<Node>(
+  given: readonly JsonSchemaFile<Node>[],
+  form: JsonForm<Node>,
+): Map<Node, Node | undefined> {
+  const files = given.map((file) => indexed(file, form));
+  const byName = new Map(files.slice(1).map((file) => [file.name, file]));
+  const inAnyFile = new Map(files.toReversed().flatMap(({ named }) => [...named]));
+  const stepDown = (node: Node | undefined, step: string): Node | undefined =>
+    node === undefined ? undefined : form.child(node, step.replaceAll('~1', '/').replaceAll('~0', '~'));
+
+  function targetOf({ written, address, fragment }: Place, own: IndexedFile<Node>): Node | undefined {
+    const [anchor, ...steps] = fragment.split('/');
+    const referred = byName.get(written);
+    const inOwn = own.named.get(`${address}#${anchor}`);
+    // Some generators give each subschema an `$id`, and still point from the root.
+    if (inOwn !== undefined && referred === undefined)
+      return steps.reduce(stepDown, inOwn) ?? steps.reduce(stepDown, own.root);
+    const start = referred?.named.get(`${referred.address}#${anchor}`) ?? inAnyFile.get(`${address}#${anchor}`);
+    return steps.reduce(stepDown, start);
+  }
+
+  return new Map(files.flatMap((file) => Array.from(file.refs, ([node, ref]) => [node, ref && targetOf(ref, file)])));
+}
+
+function indexed<Node>({ name, root }: JsonSchemaFile<Node>, form: JsonForm<Node>): IndexedFile<Node> {
+  const ofName = placeOf(name, NO_ADDRESS)?.address ?? NO_ADDRESS;
+  const named = new Map([[`${ofName}#`, root]]);
+  const refs = new Map<Node, Place | undefined>();
+  // A map also visits what is added on the way.
+  const addresses = new Map([[root, ofName]]);
+  for (const [node, around] of addresses) {
+    const id = placeOf(form.text(node, '$id'), around);
+    const address = id?.address ?? around;
+    for (const anchor of [node === root ? '' : undefined, id?.fragment, form.text(node, '$anchor')]) {
+      if (anchor !== undefined && !named.has(`${address}#${anchor}`)) named.set(`${address}#${anchor}`, node);
+    }
+    const ref = form.text(node, '$ref');
+    if (ref !== undefined) refs.set(node, placeOf(ref, address));
+    for (const child of form.children(node)) addresses.set(child, address);
+  }
+  return { name, root, address: placeOf(form.text(root, '$id'), ofName)?.address ?? ofName, named, refs };
+}
+
+function placeOf(reference: string | undefined, around: string): Place | undefined {
+  if (reference === undefined) return undefined;
+  const [written = '', fragment = ''] = reference.split('#');
+  const address = written === '' ? around : URL.canParse(written, around) ? new URL(written, around).href : written;
+  return address.length > ADDRESS_LENGTH_MAX ? undefined : { written, address, fragment: unescape(fragment) };
+}
