@@ -104,6 +104,14 @@ export interface RegistrySchema {
   readonly encryption?: EncryptionRules;
 }
 
+/** Limits a task that reads what a caller has sent. Of the registry's schemas it may use only those in its answers. */
+export interface SchemaLimit {
+  /** The schemas of the folder that it may use. */
+  readonly folderIds: readonly number[];
+  /** Equal for callers that may use the same schemas. */
+  readonly key: string;
+}
+
 /** What the main thread tells a worker about the schemas that records named. */
 export interface SchemaAnswers {
   /** `schema` is null if the registry has none with that name. */
@@ -117,6 +125,7 @@ export interface SchemaAnswers {
   readonly isFlooded: boolean;
   /** The names that get an answer even in this flood: those in `cached`, as text, and the ids up to `idMax`. */
   readonly stillAnswered?: { readonly cached: readonly string[]; readonly idMax: number } | undefined;
+  readonly limit?: SchemaLimit | undefined;
 }
 
 /** The settings that decide how a worker finds the schemas that records name. */

@@ -8,6 +8,7 @@ import { MALFORMED } from '../../core/record/verdict.js';
 import { cannotEnter, cannotHash, RewriteFault } from '../fault.js';
 import type { FieldRule } from '../field-rule.js';
 import type { Hasher } from '../hash.js';
+import { isPlaceholder } from '../placeholder.js';
 import type { Splice } from '../splice.js';
 import type { Shape } from './json-schema.js';
 import {
@@ -142,6 +143,7 @@ export class JsonEdit {
     const { bytes, textStart, textEnd } = tokens;
     if (textStart === textEnd) return;
     const text = tokens.hasEscapes ? Buffer.from(tokens.text) : bytes.subarray(textStart, textEnd);
+    if (isPlaceholder(text, 0, text.length)) return;
     this.cut(textStart, textEnd);
     if (rule.action === 'hash') return hasher.writeText(out, text, 0, text.length);
     const start = out.length;

@@ -19,6 +19,7 @@ import {
   type SchemaAnswers,
   type SchemaFinder,
   schemaHash,
+  type SchemaLimit,
   type SchemaName,
   type SchemaOptions,
   type SchemaSource,
@@ -96,7 +97,10 @@ interface Learned {
 
 export class SchemaCache {
   readonly options: SchemaOptions;
-  private readonly registered: ReadonlyMap<number, Registered>;
+  private readonly folder: ReadonlyMap<number, Registered>;
+  /** The schemas of the folder that the current task may use. */
+  private registered: ReadonlyMap<number, Registered>;
+  private limit: SchemaLimit | undefined;
   private readonly folderKey: string;
   private readonly brought = new RecentlyUsed<CachedSchema>(SCHEMAS_PER_SCAN_MAX, SCHEMAS_CACHED_BYTES_MAX);
   private readonly learned = new RecentlyUsed<Learned>(SCHEMAS_PER_SCAN_MAX, SCHEMAS_CACHED_BYTES_MAX);
@@ -112,7 +116,8 @@ export class SchemaCache {
   private flood: { readonly cached: ReadonlySet<string>; readonly idMax: number } | undefined;
 
   constructor(registered: readonly IdentifiedSchema[], options: SchemaOptions = NO_REGISTRY) {
-    this.registered = new Map(registered.map((schema) => [schema.id, { ...schema }]));
+    this.folder = new Map(registered.map((schema) => [schema.id, { ...schema }]));
+    this.registered = this.folder;
     this.folderKey = domainDigest('winnow.schema-folder', JSON.stringify(registered.map(({ id, hash }) => [id, hash])));
     this.options = options;
   }
@@ -121,6 +126,9 @@ export class SchemaCache {
   learn(told: SchemaAnswers | undefined): void {
     this.pinned.clear();
     this.wanted.clear();
+    this.limit = told?.limit;
+    const ids = this.limit && new Set(this.limit.folderIds);
+    this.registered = ids ? new Map([...this.folder].filter(([id]) => ids.has(id))) : this.folder;
     const { cached, idMax = -1 } = told?.stillAnswered ?? {};
     this.flood = told?.isFlooded === true ? { cached: new Set(cached), idMax } : undefined;
     for (const { name, schema, problem } of told?.answers ?? []) {
@@ -162,6 +170,8 @@ export class SchemaCache {
     });
     const fetched = new Set(specs.filter(({ isFetched }) => isFetched).map(({ id }) => id));
     const local = [...own.keys()].filter((id) => !fetched.has(id));
+    // Programs keep the schemas that they have found, so callers with different limits must not share one.
+    const limitKey = this.limit?.key ?? '';
     const isLocal = (name: SchemaName): boolean =>
       typeof name === 'number' && (this.registered.has(name) || (own.has(name) && !fetched.has(name)));
     const named = (name: SchemaName): Found | Reason => this.named(name);
@@ -178,10 +188,12 @@ export class SchemaCache {
       },
       isUnasked: (name, kind) => this.isUnasked(askedAs(name, kind)),
       localIds: () => [...local, ...this.registered.keys()],
-      localKey: JSON.stringify([this.folderKey, local.map((id) => [id, own.get(id)!.hash])]),
-      key: JSON.stringify(
-        specs.map(({ id, guid, encryption }) => [id, own.get(id)?.hash, fetched.has(id), guid, encryption]),
-      ),
+      localKey: JSON.stringify([this.folderKey + limitKey, local.map((id) => [id, own.get(id)!.hash])]),
+      key:
+        limitKey +
+        JSON.stringify(
+          specs.map(({ id, guid, encryption }) => [id, own.get(id)?.hash, fetched.has(id), guid, encryption]),
+        ),
     };
   }
 
@@ -220,7 +232,8 @@ export class SchemaCache {
     let learned = this.pinned.get(name);
     if (learned === undefined) {
       if (!this.options.hasRegistry) return UNKNOWN_SCHEMA;
-      learned = this.learned.get(String(name));
+      // The task may not use what this worker has learned for others.
+      learned = this.limit === undefined ? this.learned.get(String(name)) : undefined;
       if (learned === undefined) return this.want(name);
       this.pinned.set(name, learned);
     }
