@@ -148,7 +148,8 @@ function checkedType(type: unknown, which: string): SchemaType {
 }
 
 function contentOf(type: SchemaType, { text, references, bytes }: SchemaTexts): RegistrySchema {
-  if (type === 'JSON') return { source: null, jsonSchema: text, ...(references.length > 0 && { jsonReferences: references }), bytes };
+  if (type === 'JSON')
+    return { source: null, jsonSchema: text, ...(references.length > 0 && { jsonReferences: references }), bytes };
   const source: SchemaSource =
     type === 'AVRO'
       ? { kind: 'avro', schema: text, references }

@@ -40,7 +40,9 @@ const shape = (kind: number, zeros: number): EmptyMembers =>
 
 const EMPTY_COLLECTION = shape(7, 4);
 const ORIGIN = shape(1, 16);
-const EPOCH: EmptyMembers = new Map(Object.entries({ year: 1970, month: 1, day: 1, hour: 0, minute: 0, second: 0, nanos: 0 }));
+const EPOCH: EmptyMembers = new Map(
+  Object.entries({ year: 1970, month: 1, day: 1, hour: 0, minute: 0, second: 0, nanos: 0 }),
+);
 
 const EMPTY_MEMBERS: ReadonlyMap<string, EmptyMembers> = new Map([
   ['io.debezium.data.geometry.Geometry', EMPTY_COLLECTION],

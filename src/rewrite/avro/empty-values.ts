@@ -62,7 +62,9 @@ export class EmptyValues {
   }
 }
 
-const emptyValueOf = onceForEach((type: AvroType | EmptyValue): EmptyValue => ('kind' in type ? { ...NOTHING, ...membersOf(type) } : type));
+const emptyValueOf = onceForEach((type: AvroType | EmptyValue): EmptyValue =>
+  'kind' in type ? { ...NOTHING, ...membersOf(type) } : type,
+);
 
 function membersOf(type: AvroType): Partial<EmptyValue> {
   switch (type.kind) {

@@ -57,7 +57,8 @@ export class SchemaNarrower {
     if (schema.kind !== 'object' || (rule.action === 'keep' && form !== 'bare')) return document.sourceOf(schema);
     if (form === 'written') checkFit(schema, rule);
     const members = schema.members.flatMap(({ key, value }) => {
-      if (form === 'bare' && !(value === memberOf(schema, key.value) && isNeeded(schema, key.value, isField))) return [];
+      if (form === 'bare' && !(value === memberOf(schema, key.value) && isNeeded(schema, key.value, isField)))
+        return [];
       const json = this.valueOf(schema, key.value, value, rule);
       return json === undefined ? [] : `${document.sourceOf(key)}:${json}`;
     });

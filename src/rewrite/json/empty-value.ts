@@ -119,7 +119,8 @@ export class EmptyValue {
     const [near, inwards] = low.at >= 0 ? [low.at, Math.floor(low.at) + 1] : [high.at, Math.ceil(high.at) - 1];
     const value = [near, inwards, (low.at + high.at) / 2].find(fits);
     if (value === undefined) this.mayBreak(schemas, 'minimum', 'exclusiveMinimum', 'maximum', 'exclusiveMaximum');
-    else if (this.files.numbersIn(schemas, 'multipleOf').some((step) => value % step !== 0)) this.unmet.add('multipleOf');
+    else if (this.files.numbersIn(schemas, 'multipleOf').some((step) => value % step !== 0))
+      this.unmet.add('multipleOf');
     return String(value ?? 0);
   }
 

@@ -10,7 +10,11 @@ import { shapeOf } from './json-schema.js';
 import { JsonTokens } from './tokens.js';
 
 /** `jsonSchema` is the schema that the records name. */
-export function jsonRewriter(jsonSchema: JsonSchemaTexts | undefined, rule: FieldRule, tools: JsonTools): ValueRewriter {
+export function jsonRewriter(
+  jsonSchema: JsonSchemaTexts | undefined,
+  rule: FieldRule,
+  tools: JsonTools,
+): ValueRewriter {
   const shape = jsonSchema === undefined ? undefined : shapeOf(jsonSchema);
   const envelopes = shape === undefined && rule.action === 'enter' ? new ConnectEnvelopes(rule, tools) : undefined;
   return {

@@ -80,7 +80,8 @@ export interface SeenSchemas extends SchemaFinder<WriterSchema> {
 }
 
 /** A schema of a request. A registry may also tell its GUID, and that it is a JSON Schema, which has no source. */
-type BroughtSchema = Omit<SchemaSpec, 'source'> & Pick<RegistrySchema, 'source' | 'guid' | 'encryption' | 'jsonSchema' | 'jsonReferences'>;
+type BroughtSchema = Omit<SchemaSpec, 'source'> &
+  Pick<RegistrySchema, 'source' | 'guid' | 'encryption' | 'jsonSchema' | 'jsonReferences'>;
 
 type Found = FoundSchema<WriterSchema>;
 

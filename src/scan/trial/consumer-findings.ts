@@ -43,7 +43,12 @@ export function consumerFindings(schema: RegistrySchema, fields: readonly Field[
 function findingsOf(all: readonly NeedingField[], isAvro: boolean): Finding[] {
   const findings: Finding[] = [];
   /** `why` returns nothing for a field that isn't meant, and else true or the words for behind its path. */
-  const add = (reason: string, why: (one: Needs) => string | boolean | undefined, fact: string, advice: string): void => {
+  const add = (
+    reason: string,
+    why: (one: Needs) => string | boolean | undefined,
+    fact: string,
+    advice: string,
+  ): void => {
     const meant = all.filter(why);
     if (meant.length === 0) return;
     const named = meant.slice(0, NAMED_MAX).map((one) => {
@@ -74,7 +79,7 @@ function findingsOf(all: readonly NeedingField[], isAvro: boolean): Finding[] {
   add(
     'null_is_default',
     ({ readsAsDefault }) => readsAsDefault,
-    "These hidden fields have a default, which Connect reads in place of null, so a sink stores a value that looks real",
+    'These hidden fields have a default, which Connect reads in place of null, so a sink stores a value that looks real',
     // The converter for JSON Schema puts the default in before any sink sees the null.
     isAvro ? `${LEAVE_OUT} For Confluent's JDBC sink, replace.null.with.default=false does too.` : LEAVE_OUT,
   );

@@ -68,7 +68,8 @@ const withItems = onceForEach(
 );
 
 function jsonNeeds(root: Shape, { steps, rule }: Field): Needs {
-  const stepDown = (shape: Shape | undefined, step: string): Shape | undefined => shape && withItems(shape).member(step);
+  const stepDown = (shape: Shape | undefined, step: string): Shape | undefined =>
+    shape && withItems(shape).member(step);
   const own = steps.reduce(stepDown, root);
   if (own === undefined) return {};
   if (rule.action === 'hash') return hashNeeds(withItems(own));
