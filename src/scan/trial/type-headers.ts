@@ -57,7 +57,8 @@ export function noteTypeHeaders(lost: LostTypeHeaders, fields: readonly Field[])
   }
 }
 
-export function typeHeaderFindings(lost: LostTypeHeaders, hasKeep: boolean): Finding[] {
+export function typeHeaderFindings(lost: LostTypeHeaders, lists: readonly { readonly list: string }[]): Finding[] {
+  const hasKeep = lists.some(({ list }) => list === 'keep');
   return DESERIALIZERS.flatMap(({ name, part, headers, setting }) => {
     const names = headers.filter((header) => lost.has(header));
     if (names.length === 0) return [];
