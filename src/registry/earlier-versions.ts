@@ -6,6 +6,7 @@
  */
 import type { RegistrySchema } from '../codec/schema-source.js';
 import type { Clock } from '../core/clock.js';
+import { Refusal } from '../core/error-codes.js';
 import { REGISTRY_FETCHES_PER_CALLER, REGISTRY_LATEST_MS } from '../core/limits/registry-limits.js';
 import { RecentlyUsed } from '../core/recently-used.js';
 import { getJson, type RegistryConnection } from './request.js';
@@ -57,7 +58,8 @@ export class EarlierVersions {
 
   private async fetch(subject: string): Promise<EarlierSchemas> {
     const path = `/subjects/${encodeURIComponent(subject)}/versions`;
-    const listed: unknown = isUrlStep(subject) && (await getJson(this.connection, `${path}?deleted=true`));
+    const listed: unknown =
+      isUrlStep(subject) && (await getJson(this.connection, `${path}?deleted=true`, async () => undefined));
     const versions = (Array.isArray(listed) ? listed : []).filter(Number.isInteger).toSorted((a, b) => b - a);
     // The newest is among them, because it may be a deleted one. `latest` then gives another.
     const left = versions.length > 1 ? versions.slice(0, VERSIONS_MAX) : [];
@@ -76,6 +78,11 @@ export class EarlierVersions {
 
   private async at(path: string): Promise<RegistrySchema | undefined> {
     const id = (await getJson(this.connection, `${path}?deleted=true`))?.['id'];
-    return typeof id === 'number' ? this.lookUp(id) : undefined;
+    if (typeof id !== 'number') return undefined;
+    return this.lookUp(id).catch((thrown: unknown) => {
+      if (!(thrown instanceof Refusal) || thrown.code === 'unavailable') throw thrown;
+      // No record of a schema that can't be used is delivered.
+      return undefined;
+    });
   }
 }

@@ -1,19 +1,9 @@
 /** The task that tries a view's lists on recent records (`trial.ts`), and what it carries from slice to slice. */
-import type { RegistrySchema } from '../../codec/schema-source.js';
 import type { HintState } from '../../filter/advice/hints.js';
+import type { SubjectSchemas } from '../plan/plan-trial.js';
 import type { Effects } from './effects.js';
 import type { HashTraps } from './hash-traps.js';
 import type { MissingPath } from './missing-paths.js';
-
-/** What the registry has under one subject of the topic. */
-export interface SubjectSchemas {
-  /** The latest one. */
-  readonly schema?: RegistrySchema | undefined;
-  /** Its other versions, newest first, and whether still older ones were left out. */
-  readonly earlier?: { readonly schemas: readonly RegistrySchema[]; readonly isCut: boolean };
-  /** Why some or all of that isn't known. */
-  readonly failure?: string;
-}
 
 export interface TrialTerms {
   readonly kind: 'trial';
@@ -44,9 +34,4 @@ export interface TrialFound {
   hints?: HintState;
   /** Each is the JSON text of `{before, after}`. */
   readonly records: string[];
-}
-
-/** Returns the schemas that the first slice compiles. */
-export function schemasOf({ latest, ofKeys = {} }: TrialTerms): RegistrySchema[] {
-  return [latest, ofKeys].flatMap(({ schema, earlier }) => [...(schema ? [schema] : []), ...(earlier?.schemas ?? [])]);
 }
