@@ -5,25 +5,26 @@ import { KAFKA_ERRORS } from '../kafka/protocol/error-codes.js';
 import { type Operation, OPERATIONS } from '../kafka/protocol/operations.js';
 import type { ViewAccess, ViewAcl } from '../wire/views.js';
 import type { Warning } from '../wire/warnings.js';
+import { allowing, EVERYONE, someOf } from './acl-rules.js';
+import { baseWarnings, type GuardedTopic } from './base-acls.js';
 import type { AclAnswer, TopicAdmin } from './topic-admin.js';
 
 /** Kafka's numbers for a pattern that is a prefix, and for an ACL that allows. */
 const [PREFIXED, ALLOW] = [4, 3];
 
 /** What the login does with a view's topic. Where a topic without ACLs is open to all, a reader's ACL would end that. */
-const LOGIN_OPERATIONS: readonly Operation[] = ['Describe', 'DescribeConfigs', 'Alter'];
+const LOGIN_OPERATIONS: readonly Operation[] = ['Describe', 'DescribeConfigs', 'Alter', 'Create'];
 
-/** A warning names this many principals, so that it stays readable. The status has all. */
-const PRINCIPALS_NAMED_MAX = 5;
-
-export async function accessOf(admin: TopicAdmin, name: string): Promise<ViewAccess | undefined> {
+/** Pass the view's `base` only for a caller who may learn of its ACLs. */
+export async function accessOf(admin: TopicAdmin, name: string, base?: string): Promise<ViewAccess | undefined> {
   try {
     const answer = await admin.acls(name);
     // That is the problem `no_authorizer`, and no command for ACLs works there.
     if (answer.error === KAFKA_ERRORS.securityDisabled) return undefined;
     if (answer.error !== KAFKA_ERRORS.none) return unlistedAccess(admin, name, whyUnlisted(answer));
     const acls = aclsIn(answer);
-    return { acls, warnings: warningsOf(admin, name, acls), commands: grantCommands(admin, name) };
+    const ofBase = base === undefined ? [] : await warningsOfBase(admin, { name, acls }, base);
+    return { acls, warnings: [...warningsOf(admin, name, acls), ...ofBase], commands: grantCommands(admin, name) };
   } catch (thrown) {
     if (!(thrown instanceof Refusal)) throw thrown;
     return unlistedAccess(admin, name, thrown.problem.detail);
@@ -34,6 +35,12 @@ export function unlistedAccess(admin: TopicAdmin, name: string, why: string): Vi
   const advice = admin.advice('acls', name, '--list --resource-pattern-type match');
   const hint = `Couldn't list the ACLs that decide who reads ${name}. ${why} You can list them yourself. ${advice}`;
   return { warnings: [{ pointer: '', reason: 'acls_not_checked', hint }], commands: grantCommands(admin, name) };
+}
+
+async function warningsOfBase(admin: TopicAdmin, view: GuardedTopic, base: string): Promise<Warning[]> {
+  const answer = await admin.acls(base);
+  if (answer.error !== KAFKA_ERRORS.none) return unlistedAccess(admin, base, whyUnlisted(answer)).warnings;
+  return baseWarnings(admin, view, { name: base, acls: aclsIn(answer) });
 }
 
 function whyUnlisted({ error }: AclAnswer): string {
@@ -61,27 +68,33 @@ function warningsOf(admin: TopicAdmin, name: string, acls: readonly ViewAcl[]): 
   if (acls.length === 0) {
     const hint =
       `No ACL matches ${name}. If the brokers have allow.everyone.if.no.acl.found, every user can read this view. ` +
-      `Any ACL closes it, such as one for Winnow's login. ${admin.advice('acls', name, loginGrant(admin))}`;
+      `Any ACL closes it to all others, such as one for Winnow's login. ${admin.advice('acls', name, loginGrant(admin))}`;
     return [{ pointer: '', reason: 'no_acl', hint }];
   }
-  const wide = acls.filter((acl) => isWideRead(acl) && acl.principal !== admin.principal);
+  const wide = acls.filter((acl) => isWideRead(acl, acls) && acl.principal !== admin.principal);
   if (wide.length === 0) return [];
-  const named = wide.slice(0, PRINCIPALS_NAMED_MAX).map(({ principal, pattern }) => `${principal} on ${pattern}`);
-  const more = wide.length > named.length ? `, and ${wide.length - named.length} more` : '';
+  const named = someOf(wide.map(({ principal, pattern }) => `${principal} on ${pattern}`));
   const hint =
-    `ACLs with a wildcard or prefix allow reading ${name}: ${named.join(', ')}${more}. If those users mustn't get ` +
+    `ACLs with a wildcard or prefix allow reading ${name}: ${named}. If those users mustn't get ` +
     'its records, give the view another name, or deny them Read on it.';
   return [{ pointer: '', reason: 'wide_acl', hint }];
 }
 
-function isWideRead({ principal, permission, operations, pattern }: ViewAcl): boolean {
-  const allowsRead = permission === 'allow' && (operations.includes('Read') || operations.includes('All'));
-  return allowsRead && (pattern.endsWith('*') || principal.endsWith(':*'));
+function isWideRead(acl: ViewAcl, all: readonly ViewAcl[]): boolean {
+  const isWide = acl.pattern.endsWith('*') || acl.principal === EVERYONE;
+  return isWide && allowing(all, acl.principal, 'Read').includes(acl);
 }
 
-/** The login's ACL is its own command, so that it stays when someone turns the reader's into `--remove`. */
+/**
+ * The login's ACLs are commands of their own, so that they stay when someone turns the reader's into `--remove`. It needs
+ * one on the group for the lag, and on an open cluster the reader's ACL ends the right that it had there.
+ */
 function grantCommands(admin: TopicAdmin, name: string): string[] {
-  const grants = [loginGrant(admin), '--add --allow-principal User:READER --consumer --group GROUP'];
+  const grants = [
+    loginGrant(admin),
+    '--add --allow-principal User:READER --consumer --group GROUP',
+    `--add --allow-principal ${shellWord(admin.principal)} --operation Describe --group GROUP`,
+  ];
   return grants.map((options) => admin.command('acls', name, options));
 }
 

@@ -178,7 +178,7 @@ export async function checkDeletable(admin: TopicAdmin, view: StoredView): Promi
   const { name } = view;
   if (!(await isThere(admin, view))) return;
   await checkEmpty(admin, name, 'Delete the view without its topic.');
-  if (await admin.mayDelete(name)) return;
+  if (await admin.may('Delete', name)) return;
   const advice = `Delete the view without its topic first. ${admin.advice('topics', name, '--delete')}`;
   check({ error: KAFKA_ERRORS.topicForbidden }, 'delete', name, advice);
 }

@@ -17,7 +17,7 @@ import { OFFSET_COMMIT } from '../kafka/protocol/commit-messages.js';
 import { KAFKA_ERRORS } from '../kafka/protocol/error-codes.js';
 import type { ValueOf } from '../kafka/protocol/fields.js';
 import { FETCH, FETCH_TOPIC_IDS_FROM } from '../kafka/protocol/messages.js';
-import { isAuthorized } from '../kafka/protocol/operations.js';
+import { isAuthorized, type Operation } from '../kafka/protocol/operations.js';
 import { BrokerFault, ifTold } from '../source/remote/retries.js';
 
 // Brokers from 3.0 on have these versions, and name topics by id in them.
@@ -78,6 +78,10 @@ export class TopicAdmin {
   get principal(): string {
     const { login } = this.#broker;
     return `User:${login !== undefined && 'user' in login ? login.user : 'WINNOW_USER'}`;
+  }
+
+  get knowsPrincipal(): boolean {
+    return this.#broker.login !== undefined && 'user' in this.#broker.login;
   }
 
   /** Tells the user to make a change with one of Kafka's tools. The command comes last, so that it can be pasted. */
@@ -149,10 +153,11 @@ export class TopicAdmin {
     return new Map(failed.map((verdict) => [verdict.name, verdict]));
   }
 
-  mayDelete(name: string): Promise<boolean> {
+  /** True if the broker says that the login may do that with a topic. The topic needn't exist. */
+  may(operation: Operation, name: string): Promise<boolean> {
     const asked = { topics: [{ name }], createsTopics: false, wantsTopicOperations: true };
     return this.#ask(
-      METADATA_WITH_IDS.question(asked, ({ topics }) => topics.some((one) => isAuthorized(one.operations, 'Delete'))),
+      METADATA_WITH_IDS.question(asked, ({ topics }) => topics.some((one) => isAuthorized(one.operations, operation))),
     );
   }
 

@@ -122,6 +122,8 @@ export const KafkaSummarySchema = Type.Object(
       waitingClients("Up to 64 clients that wait for a view that the catalog doesn't have."),
     ),
     fetch_once: Type.Optional(Type.Boolean({ description: '`kafka.fetch_once`, with `auto` resolved.' })),
+    is_strict: Type.Optional(Type.Boolean({ description: '`views.strict`.' })),
+    has_private_bases: Type.Optional(Type.Boolean({ description: 'True if `kafka.private_bases` has an entry.' })),
     bytes_spared: Type.Optional({
       ...Uint53,
       description: 'The bytes that fetching once has spared the broker since this replica started, over all bases.',

@@ -20,6 +20,7 @@ const KEYS = {
   'no-broker': `${ADMIN} scan stream:kafka/*`,
   'no-stream': `${ADMIN} scan stream:kafka/for-* broker:kafka/*`,
   denied: `${ADMIN} ${PREVIEW} deny:source:read:kafka/*/*`,
+  'view-only': 'filter:read:kafka/for-guarded/*',
   reader: 'scan stream:kafka/for-* broker:kafka/for-*',
 };
 const WINNOW_AUTH_KEYS = Object.entries(KEYS)
@@ -148,6 +149,41 @@ describe('a private view', () => {
     expect(await clientOf('reader').views().next()).toMatchObject({ done: true });
     expect(await viewFor('no-admin').status()).not.toHaveProperty('access');
   });
+});
+
+describe("the ACLs of a private view's base", () => {
+  const ofBase = async (token?: string) => {
+    const { access } = await viewFor(token).status();
+    return access!.warnings.filter(({ pointer }) => pointer === '/topic');
+  };
+
+  it('are a mistake in the check, the creation, the status and kafka check if there are none', async () => {
+    const open = { reason: 'open_base', hint: expect.stringContaining(`No ACL matches the base ${base}`) };
+    stage.broker.withoutAcl.add(base);
+    const deleting = { principal: `User:${LOGIN}`, host: '*', operation: 2, permissionType: 3 };
+    stage.broker.aclReply = { resources: [{ name, patternType: 3, acls: [deleting] }] };
+    const refused = await run(`view create ${name} --topic ${base} --where true --private --strict`);
+    expect(refused).toMatchObject({ code: 2, error: expect.stringContaining('open_base') });
+    expect(await viewFor().create(base, EU, PRIVATE)).toMatchObject({ warnings: [open] });
+    expect(await ofBase()).toMatchObject([open]);
+    expect(await run('kafka check')).toMatchObject({ code: 1, out: expect.stringContaining('open_base') });
+  });
+
+  it('are a note that names a reader of both, but not to a key without a permission on the base', async () => {
+    name = 'for-guarded';
+    const resources = [name, base].map((one) => ({ name: one, patternType: 3, acls: readBy('User:billing') }));
+    stage.broker.aclReply = { resources };
+    const named = expect.stringContaining(`User:billing on ${base}`);
+    const created = await run(`view create ${name} --topic ${base} --where true --private --strict`);
+    expect(created).toMatchObject({ code: 0, error: named });
+    expect(await run(`view show ${name}`)).toMatchObject({ out: named });
+    expect(await run('kafka check')).toMatchObject({ code: 0, out: named });
+    expect(await ofBase('view-only')).toEqual([]);
+  });
+});
+
+it('kafka check advises views.strict beside private bases, and still succeeds', async () => {
+  expect(await run('kafka check')).toMatchObject({ code: 0, out: expect.stringContaining('views.strict is off') });
 });
 
 describe('the commands', () => {

@@ -13,6 +13,8 @@ import type { SavedFilters } from '../../client/filters.js';
 import type { Winnow } from '../../client/winnow.js';
 import { clientEntry } from '../../config/name-patterns.js';
 import type { ListenerSettings } from '../../config/listener-settings.js';
+import { hidesFields } from '../../core/options/filter-options.js';
+import { BASE_POINTER } from '../../views/base-acls.js';
 import type { KafkaSummary } from '../../wire/capabilities.js';
 import type { GroupStatus } from '../../wire/group-status.js';
 import { groupSubject, readerProblems } from './group-status.js';
@@ -27,6 +29,10 @@ const DEFAULT_CLIENT_ID =
   /^(rdkafka|kgo|sarama|kafkajs|(kafka-python|aiokafka)-\d\S*|.* \(github\.com\/segmentio\/kafka-go\))$/;
 
 const CREATE_VIEW = 'winnow view create NAME --topic TOPIC --where EXPRESSION';
+
+const STRICT_ADVICE =
+  'views.strict is off, so a change that makes a view show more only gets a warning, and over HTTP only afterwards. ' +
+  'Set it on every replica, and Winnow refuses such a change unless it comes with --widen.';
 
 /** Returns undefined where `unless` does. A release from before views answers `not_found`. */
 export function summaryOf({ connection }: ServiceAccess, ...codes: string[]): Promise<KafkaSummary | undefined> {
@@ -51,7 +57,8 @@ export async function checkReaders(
   const { winnow } = access;
   try {
     // A service from before views, or without a listener, has none.
-    const ofViews = (await unless(viewReaders(winnow, findings), 'not_found', 'unsupported')) ?? [];
+    const { readers: ofViews = [], isAnyHiding = false } =
+      (await unless(viewReaders(winnow, findings), 'not_found', 'unsupported')) ?? {};
     const ofGroups = await groupReaders(stream, inKafka, ofViews, access, findings);
     const readers = [...ofViews, ...ofGroups];
     // A view is the same for every client, so the client ids of a group that reads only views don't matter.
@@ -60,6 +67,9 @@ export async function checkReaders(
     for (const warning of [...sharedClientIds(guessed, clients), ...memberWarnings(guessed, ofGroups, clients)])
       findings.warnings.push(warning);
     const summary = await summaryOf(access);
+    // An older service lacks the setting, and doesn't say `is_strict`.
+    if (summary?.is_strict === false && (summary.has_private_bases === true || isAnyHiding))
+      findings.warnings.push(STRICT_ADVICE);
     for (const warning of repeatedFetches(summary ?? {}, ofViews, inKafka)) findings.warnings.push(warning);
     for (const view of lostViewsIn(summary)) {
       // A client is listed for a few seconds after its view has come back.
@@ -88,16 +98,23 @@ function waitingIfUnfiltered(reader: ReaderDelivery): ReaderDelivery {
 }
 
 /** Returns each view, followed by the groups that read it. A deleted view counts while groups have commits on it. */
-async function viewReaders(winnow: Winnow, { problems, warnings }: KafkaFindings): Promise<ReaderDelivery[]> {
+async function viewReaders(
+  winnow: Winnow,
+  { problems, warnings }: KafkaFindings,
+): Promise<{ readers: ReaderDelivery[]; isAnyHiding: boolean }> {
   const readers: ReaderDelivery[] = [];
+  let isAnyHiding = false;
   for await (const status of winnow.views()) {
     const { name: view, topic, state, revision, groups } = status;
     if (state !== 'deleted') for (const problem of viewProblems(status)) problems.push(problem);
     else if (groups.length === 0) continue;
     else warnings.push(`View ${view} is deleted, so any consumer that still reads it waits.`);
-    for (const { reason, hint } of status.access?.warnings ?? []) {
-      // Without an ACL, either everybody can read the view or nobody can. A wide one may be just what was meant.
-      if (reason !== 'wide_acl') (reason === 'no_acl' ? problems : warnings).push(`View ${view}: ${reason}. ${hint}`);
+    isAnyHiding ||= status.private === true || hidesFields(revision?.beside ?? {});
+    for (const { reason, pointer, hint } of status.access?.warnings ?? []) {
+      // A prefix that opens the view may be just what was meant.
+      if (reason === 'wide_acl' && pointer !== BASE_POINTER) continue;
+      // Without an ACL, either everybody can read the view or nobody can.
+      (reason === 'no_acl' || reason === 'open_base' ? problems : warnings).push(`View ${view}: ${reason}. ${hint}`);
     }
     const fallback = fallbackWarning(status);
     if (fallback !== undefined && !warnings.includes(fallback)) warnings.push(fallback);
@@ -122,7 +139,7 @@ async function viewReaders(winnow: Winnow, { problems, warnings }: KafkaFindings
         );
     }
   }
-  return readers;
+  return { readers, isAnyHiding };
 }
 
 async function groupReaders(

@@ -16,7 +16,8 @@ function aclText({ principal, permission, operations, pattern, host }: ViewAcl):
 export function grantLines(access: ViewAccess): string[] {
   return [
     "To let a user read it, replace the words in capitals and run these, with an administrator's login in",
-    "--command-config FILE. The first is for Winnow's login, so that the view always has an ACL.",
+    "--command-config FILE. The first is for Winnow's login, so that the view always has an ACL. Name a group that",
+    'only this user has: on a cluster that is open by default, its first ACL locks out all others.',
     ...access.commands.map((command) => `  ${shown(command)}`),
   ];
 }

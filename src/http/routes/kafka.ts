@@ -25,15 +25,17 @@ export const KAFKA_ROUTE = route({
       unknown_readers: [],
       lost_view_readers: [],
       fetch_once: true,
+      is_strict: false,
+      has_private_bases: false,
       bytes_spared: 0,
       client_reads: [],
     },
   },
-  handle: ({ kafka, groupMonitor, trace }): KafkaSummary => {
+  handle: ({ kafka, config, groupMonitor, trace }): KafkaSummary => {
     // The reply names clients of any topic.
     trace.permit(['filter:read'], undefined);
     if (kafka === undefined) return refuse('unsupported', 'This service has no Kafka listener. Start it with --kafka.');
-    const { tls, server_names, stream, require_filter, clients, fetch_once } = kafka.settings;
+    const { tls, server_names, stream, require_filter, clients, fetch_once, private_bases } = kafka.settings;
     const bases = groupMonitor?.baseReads.list() ?? [];
     return {
       address: kafka.address(),
@@ -45,6 +47,8 @@ export const KAFKA_ROUTE = route({
       unknown_readers: groupMonitor?.unknownReaders.list() ?? [],
       lost_view_readers: groupMonitor?.lostViewReaders.list() ?? [],
       fetch_once,
+      is_strict: config.views.strict,
+      has_private_bases: private_bases.length > 0,
       bytes_spared: bases.reduce((sum, { bytesSpared }) => sum + bytesSpared, 0),
       client_reads: bases
         .flatMap(({ topic, clientReaders }) => (clientReaders.length > 0 ? { topic, readers: [...clientReaders] } : []))

@@ -30,7 +30,10 @@ function checkListed(problems: KafkaSide['privateProblems'], topic: string): voi
   if (detail !== undefined) refuse('forbidden', detail, { field: '/topic' });
 }
 
-/** Refuses if the broker couldn't serve or guard a private view of this base. Returns the warnings about its ACLs. */
+/**
+ * Refuses if the broker couldn't serve or guard a private view of this base. Returns the warnings about the ACLs
+ * of both, so the caller needs a permission on both.
+ */
 export async function checkGuarded(
   { admin, privateProblems }: KafkaSide,
   name: string,
@@ -40,7 +43,7 @@ export async function checkGuarded(
   const problems = (await privateProblems.of([topic])).get(topic)!;
   // No ACL helps on a broker that is too old.
   refuseFor(problems.find(({ code }) => code === 'broker_too_old') ?? problems[0]);
-  return (await accessOf(admin, name))?.warnings ?? [];
+  return (await accessOf(admin, name, topic))?.warnings ?? [];
 }
 
 /** Comes before the advice to delete an ordinary view and create it as a private one, which would then be refused. */
@@ -53,8 +56,13 @@ function refuseFor(problem: ViewProblem | undefined): void {
 }
 
 /** Returns the member `access` of a status, which only a living private view has. */
-export async function accessInStatus({ admin }: KafkaSide, view: StoredView): Promise<ViewAccess | undefined> {
+export async function accessInStatus(
+  { admin }: KafkaSide,
+  view: StoredView,
+  mayManageBase: boolean,
+): Promise<ViewAccess | undefined> {
   if (!view.private || view.state === 'deleted') return undefined;
   const late = unlistedAccess(admin, view.name, "The broker doesn't answer in time.");
-  return Promise.race([accessOf(admin, view.name), pause(ANSWER_MS_MAX, late, { ref: false })]);
+  const access = accessOf(admin, view.name, mayManageBase ? view.topic : undefined);
+  return Promise.race([access, pause(ANSWER_MS_MAX, late, { ref: false })]);
 }

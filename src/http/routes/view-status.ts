@@ -53,8 +53,9 @@ export async function statusesOf(
       groups: figures.groups.map((reader, at) => ({ ...reader, ...members[at] })),
     };
   };
+  const mayManage = (topic: ViewName): boolean => MANAGE_VIEW.some((action) => may(call, action, topic));
   const accessIfShown = async (view: StoredView) =>
-    MANAGE_VIEW.some((action) => may(call, action, view)) ? accessInStatus(kafka, view) : undefined;
+    mayManage(view) ? accessInStatus(kafka, view, mayManage({ ...view, name: view.topic })) : undefined;
   const inTurn = async () => {
     const known = await reconciler.follow(views, () => lags.kafkaReaders(settings.stream));
     const statuses = [];

@@ -14,6 +14,13 @@ import type { ValueOf, Writable } from '../../../src/kafka/protocol/fields.js';
 import * as groups from '../../../src/kafka/protocol/group-messages.js';
 import * as messages from '../../../src/kafka/protocol/messages.js';
 
+const [LITERAL, PREFIXED] = [3, 4];
+/** Allows Write. */
+const PRODUCER_ACL = {
+  patternType: LITERAL,
+  acls: [{ principal: 'User:producer', host: '*', operation: 4, permissionType: 3 }],
+};
+
 export interface MockTopic {
   readonly id: string;
   readonly partitions: number;
@@ -65,7 +72,9 @@ export class AdminBroker {
   readonly silent = new Set<number>();
   /** `USER TOPIC` for each user who has no right on a topic. */
   readonly hidden = new Set<string>();
-  /** The answer to DescribeAcls, for any topic. */
+  /** The topics with records that lack the ACL for their producer. */
+  readonly withoutAcl = new Set<string>();
+  /** The error or the further ACLs for DescribeAcls. It answers with those that match the name. */
   aclReply: Writable<ValueOf<typeof admin.DESCRIBE_ACLS.reply>> = {};
   readonly asked: ApiName[] = [];
   /** Runs before each answer. */
@@ -200,7 +209,14 @@ export class AdminBroker {
       });
       return { folders: this.denied.has('DescribeLogDirs') ? [] : [folder(false), folder(true)] };
     });
-    this.on(admin.DESCRIBE_ACLS, () => this.aclReply);
+    this.on(admin.DESCRIBE_ACLS, ({ name: asked }) => {
+      const name = asked!;
+      const matching = (this.aclReply.resources ?? []).filter((one) =>
+        one.patternType === PREFIXED ? name.startsWith(one.name!) : one.name === name || one.name === '*',
+      );
+      const hasProducer = this.topics.get(name)?.limit === null && !this.withoutAcl.has(name);
+      return { ...this.aclReply, resources: hasProducer ? [...matching, { name, ...PRODUCER_ACL }] : matching };
+    });
     this.on(admin.DESCRIBE_CONFIGS, ({ resources }) => ({
       results: resources.map(({ name, keys }) => {
         if (this.denied.has('DescribeConfigs')) return { name, error: FORBIDDEN };

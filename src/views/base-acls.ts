@@ -1,0 +1,94 @@
+/**
+ * Finds the readers of a private view who can read its base at the broker, so that the view hides nothing from them
+ * (docs/contract/views.md, "Its ACLs").
+ *
+ * Invariants:
+ * - Only `open_base` is a likely mistake, and its advice always ends it. Someone who was given both topics by name may
+ *   own the base, so that is a `wide_acl`, which every release takes for a note.
+ * - No command is printed for a base without ACLs. One for a single user would lock out all others on an open cluster,
+ *   and one for everyone would open the base on any other.
+ */
+import type { ViewAcl } from '../wire/views.js';
+import type { Warning } from '../wire/warnings.js';
+import { allowing, EVERYONE, someOf } from './acl-rules.js';
+import type { TopicAdmin } from './topic-admin.js';
+
+/** A topic's name, with the ACLs that match it. */
+export interface GuardedTopic {
+  readonly name: string;
+  readonly acls: readonly ViewAcl[];
+}
+
+/** Tells these warnings from those about the view's name. */
+export const BASE_POINTER = '/topic';
+
+const DENY_READER = '--add --deny-principal User:READER --operation Read';
+
+export async function baseWarnings(admin: TopicAdmin, view: GuardedTopic, base: GuardedTopic): Promise<Warning[]> {
+  const found = base.acls.length === 0 ? await withoutAcls(admin, view, base.name) : readersOfBoth(admin, view, base);
+  return found.map((warning) => ({ pointer: BASE_POINTER, ...warning }));
+}
+
+type Found = Pick<Warning, 'reason' | 'hint'>;
+
+/**
+ * No request tells whether a cluster is open by default. But a login that reads a topic without ACLs is either on such
+ * a cluster, or above the ACLs.
+ */
+async function withoutAcls(admin: TopicAdmin, view: GuardedTopic, base: string): Promise<Found[]> {
+  if (!(await admin.may('Read', base))) return [];
+  if (await isAboveAcls(admin, view)) {
+    const hint =
+      `No ACL matches the base ${base}. If the brokers have allow.everyone.if.no.acl.found, every user can read all ` +
+      "of it. Winnow can't tell, because its login has rights that no ACL gives, as a super user has. Give Winnow " +
+      'an ordinary user, and it will.';
+    return [{ reason: 'wide_acl', hint }];
+  }
+  const hint =
+    `No ACL matches the base ${base}, and Winnow's login can read it. So unless a role or super.users allows that, every user ` +
+    "can (allow.everyone.if.no.acl.found). Give ACLs on it to its producers, its consumers and Winnow's login. On " +
+    `such a cluster the first ACL locks out all others, so begin by allowing ${EVERYONE} the operation All on ${base}, ` +
+    'and remove that ACL last.';
+  return [{ reason: 'open_base', hint }];
+}
+
+/** True if the login may delete the view's topic, although that has ACLs and none allows it. */
+async function isAboveAcls(admin: TopicAdmin, { name, acls }: GuardedTopic): Promise<boolean> {
+  if (acls.length === 0) return false;
+  const candidates = admin.knowsPrincipal ? [admin.principal] : principalsIn(acls);
+  return candidates.every((one) => allowing(acls, one, 'Delete').length === 0) && admin.may('Delete', name);
+}
+
+function readersOfBoth(admin: TopicAdmin, view: GuardedTopic, base: GuardedTopic): Found[] {
+  const byName: string[] = [];
+  const asEveryone: string[] = [];
+  for (const principal of principalsIn([...view.acls, ...base.acls])) {
+    if (principal === admin.principal || allowing(view.acls, principal, 'Read').length === 0) continue;
+    const onBase = allowing(base.acls, principal, 'Read');
+    const own = onBase.find((acl) => acl.principal !== EVERYONE);
+    if (own !== undefined) byName.push(`${principal} on ${own.pattern}`);
+    else if (onBase.length > 0) asEveryone.push(principal);
+  }
+  const advice = admin.advice('acls', base.name, DENY_READER);
+  const found: Found[] = [];
+  if (asEveryone.length > 0) {
+    const hint =
+      `An ACL for ${EVERYONE} lets these readers of ${view.name} read all of its base ${base.name}: ` +
+      `${someOf(asEveryone)}. ` +
+      (asEveryone.includes(EVERYONE)
+        ? `Give the base's own producers and consumers their ACLs, and then remove the one for ${EVERYONE}.`
+        : `Give an ACL of its own to each who is meant to. Deny it to each other one, in place of READER. ${advice}`);
+    found.push({ reason: 'open_base', hint });
+  }
+  if (byName.length > 0) {
+    const hint =
+      `These readers of ${view.name} may also read its base ${base.name}, so the view hides nothing from them: ` +
+      `${someOf(byName)}. If one mustn't, deny it that, in place of READER. ${advice}`;
+    found.push({ reason: 'wide_acl', hint });
+  }
+  return found;
+}
+
+function principalsIn(acls: readonly ViewAcl[]): string[] {
+  return [...new Set(acls.map(({ principal }) => principal))].toSorted();
+}
