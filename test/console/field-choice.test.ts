@@ -1,8 +1,8 @@
 /** The paths that "Make a view" offers, and the lists that a change keeps. */
 import { expect, it } from 'vitest';
 import type { FieldsReply } from '../../src/client/client.js';
-import { withOptionsOf } from '../../src/console/deliver/definition.js';
-import { offeredPaths } from '../../src/console/deliver/field-choice.js';
+import { withOptionsOf, withoutLists } from '../../src/console/deliver/definition.js';
+import { flagsOf, offeredPaths } from '../../src/console/deliver/field-choice.js';
 import { pathsOf } from '../../src/scan/plan/field-lists.js';
 
 it('offers only paths that the lists take, and a hash only for texts', () => {
@@ -29,8 +29,11 @@ it('offers only paths that the lists take, and a hash only for texts', () => {
   expect(pathsOf({ hide: [...offers.keys()] })).toHaveLength(offers.size);
 });
 
-it("keeps a view's lists when its filter changes to another language", () => {
+it("keeps a view's lists and the context of its hashes when its filter changes to another language", () => {
   const next = { dialect: 'cel', filter: 'true' };
-  const before = { dialect: 'net', filter: '{}', net_compat: true, hide: ['email'] };
-  expect(withOptionsOf(before, next)).toEqual({ ...next, hide: ['email'] });
+  const hiding = { hide: ['email'], hash: ['id'], hash_context: 'team a' };
+  const before = { dialect: 'net', filter: '{}', net_compat: true, ...hiding };
+  expect(withOptionsOf(before, next)).toEqual({ ...next, ...hiding });
+  expect(withoutLists({ ...next, ...hiding })).toEqual(next);
+  expect(flagsOf(hiding)).toBe("--hide email --hash id --hash-context 'team a'");
 });

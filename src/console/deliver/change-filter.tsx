@@ -65,8 +65,8 @@ export function ChangeFilterDialog({
   const before = present.revision && definitionOf(present.revision);
   const given = proposed && 'filter' in proposed ? proposed : (before ?? { dialect: 'cel', filter: '' });
   const start = revision ? definitionOf(revision) : withOptionsOf(before, given);
-  const apply = async (filter: FilterDefinition): Promise<void> => {
-    await setFilter(winnow, target, saved ?? filter, present.changedAt).catch(async (thrown: unknown) => {
+  const apply = async (filter: FilterDefinition, widen: boolean): Promise<void> => {
+    await setFilter(winnow, target, saved ?? filter, present.changedAt, widen).catch(async (thrown: unknown) => {
       const isConflict = thrown instanceof ServiceError && thrown.code === 'conflict';
       if (!isConflict || (await readPresent(winnow, target))?.changedAt === present.changedAt) throw thrown;
       load.reload();
@@ -112,7 +112,7 @@ interface ReviewProps {
   readonly isFixed?: boolean;
   readonly isView?: boolean;
   readonly isPrivate?: boolean;
-  readonly apply: (filter: FilterDefinition) => Promise<void>;
+  readonly apply: (filter: FilterDefinition, widen: boolean) => Promise<void>;
   readonly onClose: () => void;
   /** States the effect. */
   readonly children: ComponentChildren;
@@ -150,7 +150,8 @@ export function ReviewDialog(props: ReviewProps): VNode {
   const sample = useLoad(async () => session.winnow.fields(rangeOf(session, place)), []);
   const isBlind = diff.error !== undefined || diff.value?.examined === 0;
   const isDisabled = !(diff.value ?? diff.error) || !(preview.value ?? preview.error);
-  const action = { label: isBlind ? `${label} without a sample` : label, isDisabled, run: () => apply(after) };
+  const run = (): Promise<void> => apply(after, findings.widen);
+  const action = { label: isBlind ? `${label} without a sample` : label, isDisabled, run };
   const editor = { text, place, sample: sample.value, ...(after.dialect !== 'cel' && { isPlainText: true }) };
   // The editor checks a CEL expression without its options, and shows the errors in place.
   const isInText = check.error instanceof ServiceError && 'position' in check.error.problem;

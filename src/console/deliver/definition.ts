@@ -1,6 +1,6 @@
 /** A filter's text and options: taken from a revision, written out, and compared. */
 import type { FilterDefinition, Revision, Winnow } from '../../client/client.js';
-import type { FieldLists } from '../../core/options/filter-options.js';
+import type { FieldLists, HidingOptions } from '../../core/options/filter-options.js';
 import type { Params } from '../parts/address.js';
 import type { Session } from '../parts/session.js';
 import { typedAs } from '../search/question.js';
@@ -21,9 +21,15 @@ export function listsOf(filter: object = {}): FieldLists {
   return Object.fromEntries(Object.entries({ keep, hide, hash }).filter(([, paths]) => paths?.length));
 }
 
+/** Returns those lists, and the context of the hashes if there is one. */
+export function hidingOf(filter: object = {}): HidingOptions {
+  const { hash_context }: HidingOptions = filter;
+  return { ...listsOf(filter), ...(hash_context && { hash_context }) };
+}
+
 /** Returns the part of a view's filter that judges records. Previews and searches of its base take no more. */
-export function withoutLists(definition: FilterDefinition & FieldLists): FilterDefinition {
-  const { keep: _keep, hide: _hide, hash: _hash, ...filter } = definition;
+export function withoutLists(definition: FilterDefinition & HidingOptions): FilterDefinition {
+  const { keep: _keep, hide: _hide, hash: _hash, hash_context: _context, ...filter } = definition;
   return filter;
 }
 
@@ -67,9 +73,9 @@ export function optionsText({ filter: _text, schemas: _schemas, ...options }: Fi
     .join(', ');
 }
 
-/** Gives `next` the options of `before` that it doesn't set. Only a view's lists carry over to another language. */
+/** Gives `next` the options of `before` that it doesn't set. Only what a view hides carries over to another language. */
 export function withOptionsOf(before: FilterDefinition | undefined, next: FilterDefinition): FilterDefinition {
-  return before?.dialect === next.dialect ? { ...before, ...next } : { ...listsOf(before), ...next };
+  return before?.dialect === next.dialect ? { ...before, ...next } : { ...hidingOf(before), ...next };
 }
 
 /** Returns undefined for a language that has the policy inside the filter. */

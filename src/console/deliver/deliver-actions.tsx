@@ -128,7 +128,9 @@ function DeliverDialog({ kind, place, filter: searched, onClose }: Props & { kin
   const target: DeliveryTarget = kind === 'view' ? { kind, name } : { kind: 'group', stream, topic, group: name };
   const isAllowed = mayUse(session, kind, place, name);
   const checked = kind === 'saved' ? { saved: name } : checkTargetOf(target, topic, isPrivate);
-  const findings = useFindings(isAllowed && name !== '' && !obstacle && !next ? checked : undefined, filter);
+  const isLiving = async (): Promise<boolean> =>
+    ((await readPresent(winnow, target))?.state ?? 'deleted') !== 'deleted';
+  const findings = useFindings(isAllowed && name !== '' && !obstacle && !next ? checked : undefined, filter, isLiving);
   if (obstacle)
     return (
       <Dialog title={title} onClose={onClose}>
@@ -175,7 +177,7 @@ function DeliverDialog({ kind, place, filter: searched, onClose }: Props & { kin
     const present = await readPresent(winnow, target);
     const run = (): Promise<void> =>
       (kind === 'view'
-        ? winnow.view(name).create(topic, filter, { private: isPrivate })
+        ? winnow.view(name).create(topic, filter, { private: isPrivate, widen: findings.widen })
         : setFilter(winnow, target, filter, 0)
       ).then(done);
     if (present === undefined) return run();

@@ -1,6 +1,6 @@
 /** The fields that a user ticks for a view, and the lists that they become. */
 import type { FieldsReply } from '../../client/client.js';
-import type { FieldLists } from '../../core/options/filter-options.js';
+import type { FieldLists, HidingOptions } from '../../core/options/filter-options.js';
 import { shellWord } from '../../core/shell-word.js';
 import { fieldsOf, typesOf } from '../cel/fields.js';
 
@@ -43,10 +43,9 @@ export function isInside(path: string, outer: string): boolean {
 }
 
 /** Writes lists as the flags of `winnow view create` and `winnow grep`. */
-export function flagsOf(lists: FieldLists): string {
-  return Object.entries(lists)
-    .map(([name, paths]) => `--${name} ${shellWord(paths.join(','))}`)
-    .join(' ');
+export function flagsOf({ hash_context: context, ...lists }: HidingOptions): string {
+  const flags = Object.entries(lists).map(([name, paths]) => `--${name} ${shellWord(paths.join(','))}`);
+  return [...flags, ...(context ? [`--hash-context ${shellWord(context)}`] : [])].join(' ');
 }
 
 /** A name in quotes stays as it is. */

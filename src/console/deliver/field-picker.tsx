@@ -10,7 +10,11 @@ import { Visible } from '../records/value-text.js';
 import { type FieldChoice, isInside, listsOfChoice, NOTHING_TICKED, offeredPaths } from './field-choice.js';
 
 const LISTS = [
-  ['keep', 'Keep only the ticked fields', 'This is safer: it also hides a field that the producer adds later.'],
+  [
+    'keep',
+    'Keep only the ticked fields',
+    'This is safer: it also hides a field that the producer adds later, or that the schema lacks.',
+  ],
   ['hide', 'Hide the ticked fields', 'A field that is added or renamed later is delivered.'],
 ] as const;
 
@@ -68,7 +72,7 @@ export function FieldPicker({ place, codec, choice, onChoose }: PickerProps): VN
       )}
       <input
         aria-label="Another path"
-        placeholder="Another path, such as user.phone"
+        placeholder="Another path, such as user.phone or users.*.password"
         onKeyDown={addOnEnter}
         onBlur={(event) => add(event.currentTarget)}
       />

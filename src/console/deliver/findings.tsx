@@ -1,5 +1,6 @@
 /** The service's checks of a filter, which a dialog shows before its button gives the filter to consumers. */
 import type { VNode } from 'preact';
+import { useMemo, useState } from 'preact/hooks';
 import type { FilterCheck, SavedFilters, ViewFilter } from '../../client/client.js';
 import { hidesFields } from '../../core/options/filter-options.js';
 import type { DialogAction } from '../parts/dialog.js';
@@ -9,19 +10,16 @@ import { type Load, useLoad } from '../parts/use-load.js';
 
 export type FindingsTarget = Parameters<SavedFilters['check']>[0];
 
-/** The notes that no other part of a dialog has. */
-const SHOWN_NOTES: ReadonlySet<string> = new Set([
-  'wide_acl',
-  'path_dropped',
-  'path_not_found',
-  'still_visible',
-  'not_rewritable',
-  'not_null',
-  'key_hidden',
-  'not_private',
-  'many_fields',
-  'few_records',
+/** The dialog's sample says itself what it lacks, and which records it can't judge. */
+const TOLD_BY_SAMPLE: ReadonlySet<string> = new Set([
+  'no_records',
+  'optional_field_absent',
+  'some_records_unreadable',
+  'records_not_checked',
 ]);
+
+/** These say that consumers would get more than they do now. */
+const WIDENING: ReadonlySet<string> = new Set(['shows_more', 'list_dropped', 'path_dropped']);
 
 /** The matches that a dialog can show before and after. */
 const SAMPLE = { max_records: 5 };
@@ -29,47 +27,73 @@ const SAMPLE = { max_records: 5 };
 /** Longer than the time between two keys, so that typing takes no samples. */
 export const TYPING_MS = 300;
 
-interface Checking extends Load<FilterCheck> {
+export interface Checking extends Load<FilterCheck> {
   /** Asks without the pause for typing. Without a target or a filter, it never ends. */
   readonly askNow: () => Promise<FilterCheck>;
+  /** True if the user has agreed that this very filter shows more. Another filter or name takes that back. */
+  readonly widen: boolean;
+  readonly setWiden: (widen: boolean) => void;
 }
 
-/** Checks again whenever the target or the filter changes. */
-export function useFindings(target: FindingsTarget | undefined, filter: ViewFilter | undefined): Checking {
+/**
+ * Checks again whenever the target or the filter changes. If `isReviewedLater` says so, the dialog's button only leads
+ * to another dialog, which compares the filter with the view's present one.
+ */
+export function useFindings(
+  target: FindingsTarget | undefined,
+  filter: ViewFilter | undefined,
+  isReviewedLater?: () => Promise<boolean>,
+): Checking {
   const { winnow } = useSession();
-  const askNow = async (): Promise<FilterCheck> =>
-    target && filter
-      ? winnow.filters.check(target, filter, hidesFields(filter) ? SAMPLE : undefined)
-      : new Promise<never>(() => {});
+  const question = useMemo(() => ({}), [JSON.stringify(target), filter]);
+  const [agreed, setAgreed] = useState<object>();
+  const widen = agreed === question;
+  const askNow = async (): Promise<FilterCheck> => {
+    if (!target || !filter) return new Promise<never>(() => {});
+    const asked = { ...target, ...(widen && { widen }) };
+    const check = await winnow.filters.check(asked, filter, hidesFields(filter) ? SAMPLE : undefined);
+    const others = check.findings.filter(({ reason }) => !WIDENING.has(reason));
+    return others.length < check.findings.length && (await isReviewedLater?.())
+      ? { ...check, findings: others }
+      : check;
+  };
   const load = useLoad(
     async (signal) => {
       await new Promise((resolve) => setTimeout(resolve, TYPING_MS));
       return signal.aborted ? { findings: [] } : askNow();
     },
-    [JSON.stringify(target), filter],
+    [question, widen],
   );
-  return { ...load, askNow };
+  return { ...load, askNow, widen, setWiden: (isAgreed) => setAgreed(isAgreed ? question : undefined) };
 }
 
 /**
- * After a likely mistake, the button says "anyway". If it is pressed before the checks are done, it waits for them, and
- * goes on only if they find none, and no ACL that gives a private view more readers than its maker may expect.
+ * After a likely mistake, the button says "anyway", or is disabled if the service would refuse the change. If it is
+ * pressed before the checks are done, it waits for them. It then goes on only if they find no mistake, and nothing that
+ * gives a view more readers or its readers more than the user may expect.
  */
-export function afterChecks(action: DialogAction, { value, error, askNow }: Checking): DialogAction {
+export function afterChecks(action: DialogAction, { value, error, askNow, widen }: Checking): DialogAction {
+  if (value !== undefined && isRefused(value)) return { ...action, isDisabled: true };
   const isRisky = value !== undefined && hasMistake(value);
+  const mustBeSeen = (check: FilterCheck): boolean =>
+    hasMistake(check) || has(check, 'wide_acl') || (has(check, 'shows_more') && !widen);
   const run = async (): Promise<unknown> => {
     const isStopped = (value ?? error) === undefined && (await askNow().then(mustBeSeen, () => true));
     return isStopped ? undefined : action.run();
   };
-  return { ...action, label: isRisky ? `${action.label} anyway` : action.label, isRisky, run };
+  return { ...action, label: isRisky ? `${action.label} anyway` : action.label, isRisky: isRisky || widen, run };
 }
 
 function hasMistake({ findings }: FilterCheck): boolean {
   return findings.some(({ level }) => level === 'mistake');
 }
 
-function mustBeSeen(check: FilterCheck): boolean {
-  return hasMistake(check) || check.findings.some(({ reason }) => reason === 'wide_acl');
+function has({ findings }: FilterCheck, reason: string): boolean {
+  return findings.some((finding) => finding.reason === reason);
+}
+
+function isRefused(check: FilterCheck): boolean {
+  return check.is_strict === true && hasMistake(check);
 }
 
 /** The texts that {@link ShownFindings} has, so that no other part of the dialog repeats them. */
@@ -77,12 +101,9 @@ export function toldBy({ value }: Load<FilterCheck>): string[] {
   return (value?.findings ?? []).filter(({ level }) => level === 'mistake').map(({ hint }) => hint);
 }
 
-/** The dialog's sample says itself what it lacks, and which records it can't judge. */
-export function ShownFindings({ findings }: { findings: Load<FilterCheck> }): VNode {
-  const notes = findings.value?.findings.filter(
-    ({ level, reason }) =>
-      (level === 'note' && SHOWN_NOTES.has(reason)) || (level === 'unchecked' && reason !== 'records_not_checked'),
-  );
+export function ShownFindings({ findings }: { findings: Checking }): VNode {
+  const { value: check, error, widen, setWiden } = findings;
+  const notes = check?.findings.filter(({ level, reason }) => level !== 'mistake' && !TOLD_BY_SAMPLE.has(reason));
   return (
     <>
       {toldBy(findings).map((hint) => (
@@ -90,7 +111,16 @@ export function ShownFindings({ findings }: { findings: Load<FilterCheck> }): VN
           <Message text={hint} />
         </p>
       ))}
-      <Notes texts={[...(notes ?? []).map(({ hint }) => hint), findings.error?.message]} />
+      <Notes texts={[...(notes ?? []).map(({ hint }) => hint), error?.message]} />
+      {(widen || (check?.is_strict && has(check, 'shows_more'))) && (
+        <label>
+          <input type="checkbox" checked={widen} onChange={() => setWiden(!widen)} /> Let consumers get more.{' '}
+          <span class="muted">What they have read can't be taken back.</span>
+        </label>
+      )}
+      {check && isRefused(check) && (
+        <p class="muted">This service has views.strict, so it refuses the change while a red warning is left.</p>
+      )}
     </>
   );
 }

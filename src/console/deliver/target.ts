@@ -81,14 +81,15 @@ export async function readPresent(winnow: Winnow, target: DeliveryTarget): Promi
   return info && { ...target, revision: bound?.revision, savedAs, changedAt: info.changed_at, isPrivate: false };
 }
 
-/** Fails if the target has changed since `changedAt`. With 0 it creates a group. */
+/** Fails if the target has changed since `changedAt`. With 0 it creates a group. Only a view takes `widen`. */
 export function setFilter(
   winnow: Winnow,
   target: DeliveryTarget,
   to: ViewFilter,
   changedAt: number,
+  widen = false,
 ): Promise<Warned<object>> {
-  if (target.kind === 'view') return winnow.view(target.name).change(to, { ifChangedAt: changedAt });
+  if (target.kind === 'view') return winnow.view(target.name).change(to, { ifChangedAt: changedAt, widen });
   const options = { ifChangedAt: changedAt, create: changedAt === 0, replace: changedAt !== 0 };
   const filter = groupOf(winnow, target).filter();
   return 'filter' in to ? filter.configure(to, options) : filter.configureWith(to.filter_id, to.revision, options);

@@ -4,7 +4,7 @@ import { useState } from 'preact/hooks';
 import { hidesFields } from '../../core/options/filter-options.js';
 import { ChangeFilterDialog } from '../deliver/change-filter.js';
 import { ConsumerLines } from '../deliver/consumer-lines.js';
-import { definitionOf, listsOf, optionsText, searchParamsOf, withoutLists } from '../deliver/definition.js';
+import { definitionOf, hidingOf, optionsText, searchParamsOf, withoutLists } from '../deliver/definition.js';
 import { Revisions } from '../deliver/revisions.js';
 import { type DeliveryTarget, targetHref } from '../deliver/target.js';
 import { Access, ACCESS_TITLE } from '../deliver/view-access.js';
@@ -118,7 +118,7 @@ function Body(watched: Watched): VNode {
   const { binding, saved_filter } = status;
   const followed = binding && faultsOf(status);
   const revision = followed === undefined ? status.revision : undefined;
-  const lists = listsOf(revision?.beside);
+  const hiding = hidingOf(revision?.beside);
   // The permission on one group shows only that revision of a saved filter which the group runs.
   const maySeeAll = saved_filter === undefined || me.may('filter:read');
   const place = placeOfStatus(status);
@@ -146,15 +146,15 @@ function Body(watched: Watched): VNode {
             </span>
             {place && search && me.maySearch(membersOf(place)) && (
               <a href={searchHref(place, search)}>
-                Search {hidesFields(lists) && 'the stored records '}with this filter
+                Search {hidesFields(hiding) && 'the stored records '}with this filter
               </a>
             )}
           </p>
         )}
       </Section>
-      {isView(status) && hidesFields(lists) && (
+      {isView(status) && hidesFields(hiding) && (
         <Section title="Hidden fields">
-          <HiddenFields view={status} lists={lists} />
+          <HiddenFields view={status} hiding={hiding} />
         </Section>
       )}
       {isPrivateView(status) && status.state !== 'deleted' && (

@@ -1,7 +1,7 @@
 /** What a view's screen says about the records that its consumers get. */
 import type { VNode } from 'preact';
 import type { ViewStatus } from '../../client/client.js';
-import type { FieldLists } from '../../core/options/filter-options.js';
+import type { HidingOptions } from '../../core/options/filter-options.js';
 import { flagsOf } from '../deliver/field-choice.js';
 import { hrefOf } from '../parts/address.js';
 import { CopyButton } from '../parts/copy.js';
@@ -10,23 +10,28 @@ import { useSession } from '../parts/session.js';
 import { Notes } from '../parts/states.js';
 import { Visible } from '../records/value-text.js';
 
-const VERBS: Readonly<Record<string, string>> = { keep: 'Keeps only', hide: 'Hides', hash: 'Hashes' };
+const VERBS: Readonly<Record<string, string>> = {
+  keep: 'Keeps only',
+  hide: 'Hides',
+  hash: 'Hashes',
+  hash_context: 'Shares its hashes only with views of the context',
+};
 
-export function HiddenFields({ view, lists }: { view: ViewStatus; lists: FieldLists }): VNode {
+export function HiddenFields({ view, hiding }: { view: ViewStatus; hiding: HidingOptions }): VNode {
   return (
     <>
       <div class="row">
         <div class="grow">
-          {Object.entries(lists).map(([list, paths]) => (
+          {Object.entries(hiding).map(([option, value]) => (
             <p>
-              {VERBS[list]}{' '}
+              {VERBS[option]}{' '}
               <code>
-                <Visible text={paths.join(', ')} />
+                <Visible text={[value].flat().join(', ')} />
               </code>
             </p>
           ))}
         </div>
-        <CopyButton label="Copy as flags" text={flagsOf(lists)} />
+        <CopyButton label="Copy as flags" text={flagsOf(hiding)} />
       </div>
       <Notes
         texts={[!view.private && `The view isn't private, so its consumers can read all fields in ${view.topic}.`]}
