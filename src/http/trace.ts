@@ -7,7 +7,6 @@
 import { randomUUID } from 'node:crypto';
 import type { ServerResponse } from 'node:http';
 import { DEFAULT_SHARD } from '../admission/shard.js';
-import type { KafkaTopics } from '../catalog/views/views.js';
 import { type Caller, mayDo, maySeeView, permit, type PermissionCheck } from '../core/access/caller.js';
 import { isRestricted } from '../core/access/scan-access.js';
 import type { Config } from '../config/load.js';
@@ -16,6 +15,8 @@ import type { Problem } from '../core/error-codes.js';
 import type { Metrics } from '../metrics/metrics.js';
 import type { Asker, Rights, ScanSlot } from '../run/run-request.js';
 import { statusOf } from '../wire/problem.js';
+import type { SchemaList } from '../wire/schema-list.js';
+import { type ListenerTopics, ownSchemasFinder } from './auth/own-schemas.js';
 import type { RequestAtWork } from './client-error.js';
 import type { Logger } from './log.js';
 
@@ -25,7 +26,8 @@ interface TraceDeps {
   readonly metrics: Metrics;
   readonly log: Pick<Logger, 'debug' | 'info' | 'error'>;
   readonly config: Config;
-  readonly kafka: { topics(): Promise<KafkaTopics> } | undefined;
+  readonly kafka: ListenerTopics | undefined;
+  readonly schemas: SchemaList;
 }
 
 export class RequestTrace implements RequestAtWork {
@@ -60,6 +62,7 @@ export class RequestTrace implements RequestAtWork {
   /** Returns the caller with its current grants, or `undefined` once its key is revoked. */
   callerNow: () => Caller | undefined = () => this.caller;
   private readonly reply: ServerResponse;
+  private readonly deps: TraceDeps;
   /** True if we abandoned the reply because the client didn't read it. `writableFinished` is unreliable then. */
   private isCut = false;
   /** The problem that was written directly to the socket, if any. */
@@ -68,8 +71,10 @@ export class RequestTrace implements RequestAtWork {
   constructor(
     { label: route, isPolled }: { readonly label: string; readonly isPolled?: true },
     reply: ServerResponse,
-    { clock, wallClock, metrics, log, config, kafka }: TraceDeps,
+    deps: TraceDeps,
   ) {
+    const { clock, wallClock, metrics, log, config, kafka } = deps;
+    this.deps = deps;
     const stream = config.kafka?.stream;
     this.listenersBroker = stream === undefined || Object.hasOwn(config.brokers, stream) ? undefined : stream;
     this.baseOfView = async (topicId) => {
@@ -107,6 +112,7 @@ export class RequestTrace implements RequestAtWork {
       stores: caller.grant.stores,
       consumes: (group) => mayDo(caller, 'offset:store', group),
       isRestricted: (place) => isRestricted({ ...this, caller: now() ?? caller }, place),
+      ownSchemas: ownSchemasFinder(caller.grant, this.deps.kafka, this.deps.schemas),
     };
   }
 

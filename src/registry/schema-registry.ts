@@ -5,7 +5,7 @@
  * waiting. So even a consumer whose deadline is shorter than the fetch gets its schema on a later try.
  */
 import { setMaxListeners } from 'node:events';
-import type { RegistrySchema, SchemaAnswers, SchemaName } from '../codec/schema-source.js';
+import { kindAndIdOf, type RegistrySchema, type SchemaAnswers, type SchemaName } from '../codec/schema-source.js';
 import type { Clock } from '../core/clock.js';
 import { Refusal } from '../core/error-codes.js';
 import { SCHEMA_REGISTRY_BYTES_MAX, SCHEMA_REGISTRY_COUNT_MAX } from '../core/limits/limits.js';
@@ -21,9 +21,11 @@ import {
   REGISTRY_SPARE_MISSES_OF_ALL,
   REGISTRY_SPARE_MISSES_PER_ASKER,
 } from '../core/limits/registry-limits.js';
+import { EarlierVersions } from './earlier-versions.js';
 import { fetchLatest, fetchSchema } from './fetch-schema.js';
 import { MissBudget } from './miss-budget.js';
 import { type RegistryConnection, refuseUnavailable } from './request.js';
+import { SchemaSubjects, type SubjectTest } from './schema-subjects.js';
 
 type Fetch = Promise<RegistrySchema | undefined>;
 type Answer = SchemaAnswers['answers'][number];
@@ -38,10 +40,12 @@ interface Result {
 const LATEST = 'latest ';
 
 export class SchemaRegistry {
+  readonly earlier: EarlierVersions;
   private readonly connection: RegistryConnection;
   private readonly clock: Clock;
   private readonly misses: MissBudget;
   private readonly spareMisses: MissBudget;
+  private readonly subjects: SchemaSubjects;
   private likelyIdMax = REGISTRY_LIKELY_IDS_AHEAD;
   private readonly closing = new AbortController();
   private readonly found = new RecentlyUsed<Result>(SCHEMA_REGISTRY_COUNT_MAX, SCHEMA_REGISTRY_BYTES_MAX);
@@ -54,21 +58,27 @@ export class SchemaRegistry {
     this.clock = clock;
     this.misses = new MissBudget(clock, REGISTRY_MISSES_PER_ASKER, REGISTRY_MISSES_OF_ALL);
     this.spareMisses = new MissBudget(clock, REGISTRY_SPARE_MISSES_PER_ASKER, REGISTRY_SPARE_MISSES_OF_ALL);
+    this.subjects = new SchemaSubjects(this.connection, clock);
+    this.earlier = new EarlierVersions(this.connection, clock, (id) => this.lookUp(id));
     setMaxListeners(REGISTRY_FETCHES_MAX, this.closing.signal);
   }
 
   /**
    * Looks up the schemas that records of `asker`, a topic or an input, have named. Every name gets an answer, unless
-   * the result is flooded. Throws `unavailable` if the registry is down.
+   * the result is flooded. Throws `unavailable` if the registry is down. A schema that fails `owns` counts as unknown.
    */
-  async answer(names: readonly SchemaName[], asker: string): Promise<SchemaAnswers> {
+  async answer(names: readonly SchemaName[], asker: string, owns?: SubjectTest): Promise<SchemaAnswers> {
     const distinct = [...new Set(names)];
     const answers: Answer[] = [];
     for (let at = 0; at < distinct.length; at += REGISTRY_FETCHES_PER_CALLER) {
-      const some = distinct.slice(at, at + REGISTRY_FETCHES_PER_CALLER).map((name) => this.answerOne(name, asker));
+      const some = distinct
+        .slice(at, at + REGISTRY_FETCHES_PER_CALLER)
+        .map((name) => (owns === undefined ? this.answerOne(name, asker) : this.answerIfOwn(name, asker, owns)));
       answers.push(...(await Promise.all(some)).filter((answer) => answer !== undefined));
     }
-    if (answers.length === distinct.length) return { answers, isFlooded: false };
+    const isFlooded = answers.length < distinct.length;
+    // The names in the cache are also those of other topics.
+    if (!isFlooded || owns !== undefined) return { answers, isFlooded };
     const cached = this.found.keys().filter((key) => !key.startsWith(LATEST));
     return { answers, isFlooded: true, stillAnswered: { cached, idMax: this.spareIdMax(asker) } };
   }
@@ -94,6 +104,14 @@ export class SchemaRegistry {
     );
   }
 
+  /** True if the subjects of a schema pass `owns`. Throws `unavailable` if the registry is down. */
+  async isOwn(name: SchemaName, owns: SubjectTest): Promise<boolean> {
+    // Subjects are found by an id of Confluent's API, and Apicurio's own ids may mean other schemas there.
+    if (kindAndIdOf(name) !== undefined) return owns([]);
+    const id = typeof name === 'number' ? name : (await this.answerTo(name)).schema?.id;
+    return id === undefined ? owns([]) : this.subjects.pass(id, owns);
+  }
+
   close(): void {
     this.closing.abort();
   }
@@ -103,15 +121,27 @@ export class SchemaRegistry {
     const isNew = this.known(String(name)) === undefined;
     const budget = this.budgetFor(name, asker);
     if (isNew && budget === undefined) return undefined;
-    const answer = await this.lookUp(name).then(
+    const answer = await this.answerTo(name);
+    if (isNew && answer.schema === null) budget!.charge(asker);
+    return answer;
+  }
+
+  /** Like {@link answerOne}. Another topic's schema is a miss, so the budget doesn't show which names exist. */
+  private async answerIfOwn(name: SchemaName, asker: string, owns: SubjectTest): Promise<Answer | undefined> {
+    if (!this.misses.allows(asker)) return undefined;
+    const answer = (await this.isOwn(name, owns)) ? await this.answerTo(name) : { name, schema: null };
+    if (answer.schema === null) this.misses.charge(asker);
+    return answer;
+  }
+
+  private answerTo(name: SchemaName): Promise<Answer> {
+    return this.lookUp(name).then(
       (schema): Answer => ({ name, schema: schema ?? null }),
       (thrown: unknown): Answer => {
         if (!(thrown instanceof Refusal) || thrown.code === 'unavailable') throw thrown;
         return { name, schema: null, problem: thrown.message };
       },
     );
-    if (isNew && answer.schema === null) budget!.charge(asker);
-    return answer;
   }
 
   /** Returns the budget that would pay for a miss, if one has room. */

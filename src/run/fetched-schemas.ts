@@ -12,11 +12,14 @@ import { Refusal, refuse } from '../core/error-codes.js';
 import { SCHEMAS_BYTES_MAX, SCHEMAS_PER_SCAN_MAX } from '../core/limits/limits.js';
 import { REGISTRY_FETCHES_PER_CALLER } from '../core/limits/registry-limits.js';
 import type { SchemaRegistry } from '../registry/schema-registry.js';
+import type { SubjectTest } from '../registry/schema-subjects.js';
 import { namedSchemaIds } from '../scan/plan/plan-filter.js';
 import { distrustsSchemas, isSameSchema } from '../scan/plan/plan-schemas.js';
 import type { FilterTextSpec, ScanSpec, SchemaSpec } from '../scan/plan/spec.js';
 import type { RegistrySchema, SchemaAnswers, SchemaName } from '../scan/task.js';
+import type { SubjectSchemas } from '../scan/plan/plan-trial.js';
 import { answersCompileMs } from './compile-time.js';
+import type { OwnSchemas } from './schema-rights.js';
 
 /** When a request stops waiting. */
 export interface WaitLimits {
@@ -45,7 +48,10 @@ const ANSWERS_MIN = 2;
 /** How long a request waits for a schema that only serves its warnings. That is enough for a first TLS connection. */
 const LATEST_WAIT_MS = 2000;
 
-type Registry = Pick<SchemaRegistry, 'lookUp' | 'answer' | 'latest'>;
+/** The check of a view waits longer, because it may refuse the view without them. */
+const VERSIONS_WAIT_MS = 8000;
+
+type Registry = Pick<SchemaRegistry, 'lookUp' | 'answer' | 'latest' | 'earlier' | 'isOwn'>;
 
 export class FetchedSchemas {
   private readonly registry: Registry;
@@ -100,8 +106,16 @@ export class FetchedSchemas {
   }
 
   /** Starts an empty set of answers for the tasks that read one topic or input, which `asker` names. */
-  metIn(asker: string): MetSchemas {
-    return new MetSchemas((names, patience) => this.inTime(this.registry.answer(names, asker), patience));
+  metIn(asker: string, own?: OwnSchemas): MetSchemas {
+    // A limited caller's misses are its own, so it can't use up a topic's share.
+    const ask: Ask = (names, patience) =>
+      this.inTime(this.registry.answer(names, own?.key ?? asker, own?.owns), patience);
+    return new MetSchemas(ask, own);
+  }
+
+  /** True if the subjects of the registry's schema pass `owns`. Throws `unavailable` if it is down or too slow. */
+  isOwn(id: number, owns: SubjectTest, patience: WaitLimits): Promise<boolean> {
+    return this.inTime(this.registry.isOwn(id, owns), patience);
   }
 
   /** Returns the latest schema of a topic's payloads, if it has one, or else why that isn't known. */
@@ -115,6 +129,20 @@ export class FetchedSchemas {
     } catch (thrown) {
       if (!(thrown instanceof Refusal)) throw thrown;
       return { failure: thrown.problem.detail };
+    }
+  }
+
+  /** Returns the latest and the earlier schemas of a subject. JSON Schema can't say that a field has a new name. */
+  async versions(subject: string, signals: WaitLimits['signals']): Promise<SubjectSchemas> {
+    const patience = { deadlineAtMs: this.clock.nowMs() + VERSIONS_WAIT_MS, signals };
+    let schema: RegistrySchema | undefined;
+    try {
+      schema = await this.inTime(this.registry.latest(subject), patience);
+      if (!schema?.source) return { schema };
+      return { schema, earlier: await this.inTime(this.registry.earlier.of(subject), patience) };
+    } catch (thrown) {
+      if (!(thrown instanceof Refusal)) throw thrown;
+      return { schema, failure: thrown.problem.detail };
     }
   }
 
@@ -143,14 +171,24 @@ export class FetchedSchemas {
 
 type Ask = (names: readonly SchemaName[], patience: WaitLimits) => Promise<SchemaAnswers>;
 
+/** Like `metIn`, also without a registry: workers then want nothing, but must still be told of a limit. */
+export function metSchemas(
+  fetched: FetchedSchemas | undefined,
+  asker: string,
+  own: OwnSchemas | undefined,
+): MetSchemas | undefined {
+  return fetched?.metIn(asker, own) ?? (own && new MetSchemas(async () => ({ answers: [], isFlooded: false }), own));
+}
+
 /** The registry's answers about the schemas that a series of tasks has met. Each task of the series carries them. */
 export class MetSchemas {
   /** For the next task, newest first. */
   answers: SchemaAnswers | undefined;
   private readonly ask: Ask;
 
-  constructor(ask: Ask) {
+  constructor(ask: Ask, own?: OwnSchemas) {
     this.ask = ask;
+    this.answers = own && { answers: [], isFlooded: false, limit: { folderIds: own.folderIds, key: own.key } };
   }
 
   /** The time that a worker may need to compile `answers`, in ms. */
@@ -164,8 +202,13 @@ export class MetSchemas {
    * A reply that wants nothing ends what was said about unknown names, because they may be registered at any time.
    */
   async fetch(wanted: readonly SchemaName[] | undefined, patience: WaitLimits): Promise<void> {
+    const limit = this.answers?.limit;
     if (wanted === undefined) {
-      this.answers &&= { answers: this.answers.answers.filter(({ schema }) => schema !== null), isFlooded: false };
+      this.answers &&= {
+        answers: this.answers.answers.filter(({ schema }) => schema !== null),
+        isFlooded: false,
+        limit,
+      };
       return;
     }
     const { answers, isFlooded, stillAnswered } = await this.ask(wanted, patience);
@@ -177,7 +220,7 @@ export class MetSchemas {
     });
     // Another reader's flood doesn't concern tasks that got all they wanted.
     const foundCount = answers.filter(({ schema }) => schema !== null).length;
-    this.answers = { answers: kept, isFlooded: isFlooded && foundCount < wanted.length, stillAnswered };
+    this.answers = { answers: kept, isFlooded: isFlooded && foundCount < wanted.length, stillAnswered, limit };
   }
 }
 

@@ -8,6 +8,7 @@ import type { ReplyEncoding, ScanSpec, SegmentSpec } from '../scan/plan/spec.js'
 import type { StoreGrants } from '../source/files/links.js';
 import type { FetchedLog } from '../source/remote/log-reading.js';
 import type { CheckOwner } from './groups/policies.js';
+import type { OwnSchemas } from './schema-rights.js';
 import type { PlannedScan } from './slice-driver.js';
 
 export type { ScanQuery };
@@ -28,6 +29,8 @@ export interface Rights {
   readonly consumes: (group: GroupKey) => boolean;
   /** True if the caller may read the records of this partition only through its groups. */
   readonly isRestricted: (place: PartitionPlace) => boolean;
+  /** Finds the schemas that the caller may name. Absent if it may name all. */
+  readonly ownSchemas?: (() => Promise<OwnSchemas>) | undefined;
 }
 
 export interface RunRequest extends Pick<Asker, 'baseOfView'> {

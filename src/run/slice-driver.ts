@@ -17,6 +17,7 @@ import { SHARED_BODY_SEGMENTS_SHARE_MIN } from '../core/limits/service-limits.js
 import type { TaskPool } from '../pool/scan-pool.js';
 import type { ScanSpec } from '../scan/plan/spec.js';
 import { distrustsSchemas } from '../scan/plan/plan-schemas.js';
+import { schemasOf } from '../scan/plan/plan-trial.js';
 import {
   type BlockTask,
   CONTROL_CANCEL,
@@ -35,10 +36,11 @@ import type { ChunkWanted, LogChunk } from '../source/remote/log-chunk.js';
 import type { LogReading } from '../source/remote/log-reading.js';
 import { packedForThread } from '../wire/msgpack.js';
 import { abortedBy } from './abort.js';
-import { compileMsOf } from './compile-time.js';
+import { compileMsOf, schemaCompileMs } from './compile-time.js';
 import { acquire } from './acquire.js';
-import type { FetchedSchemas } from './fetched-schemas.js';
+import { type FetchedSchemas, metSchemas } from './fetched-schemas.js';
 import type { RunMetrics } from './run-metrics.js';
+import type { OwnSchemas } from './schema-rights.js';
 
 /** A scan that is ready for its first slice. */
 export interface PlannedScan {
@@ -55,6 +57,8 @@ export interface PlannedScan {
   readonly shard: string;
   /** Returns false once the caller has lost permission. If absent, permission isn't checked. */
   readonly mayRead?: (() => boolean) | undefined;
+  /** The schemas that its inline bytes may name, if not all. */
+  readonly ownSchemas?: OwnSchemas | undefined;
   /** Called for each page before it is sent. */
   readonly onPage?: (page: PageOut) => void;
   /** Called after each slice of a search's scan. */
@@ -136,7 +140,7 @@ export async function driveSlices<Result>(
   const { topic, segments, isRestricted = false } = scan.spec;
   // In a flood of unknown ids, the policy `pass` delivers records unjudged. A group's reader must not cause one.
   const mayFlood = isRestricted && segments.some(({ place }) => 'inline' in place);
-  const met = fetched?.metIn(mayFlood ? `bytes sent for ${topic}` : topic);
+  const met = metSchemas(fetched, mayFlood ? `bytes sent for ${topic}` : topic, scan.ownSchemas);
   const driver: SliceDriver = {
     first: firstSliceTask(scan),
     chunk: scan.chunk,
@@ -147,7 +151,8 @@ export async function driveSlices<Result>(
       try {
         if (scan.mayRead?.() === false) return { problem: REVOKED };
         const told = met?.answers === undefined ? task : { ...task, answers: met.answers };
-        return await pool.run<T>(told, compileMs + (met?.compileMs ?? 0), (silent) => (driver.lostWorker = silent));
+        const extraMs = (met?.compileMs ?? 0) + (task.kind === 'trial' ? schemaCompileMs(schemasOf(task)) : 0);
+        return await pool.run<T>(told, compileMs + extraMs, (silent) => (driver.lostWorker = silent));
       } finally {
         turn.permit.release(clock.nowMs());
       }

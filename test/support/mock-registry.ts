@@ -77,8 +77,10 @@ export class MockRegistry {
         ? `/schemas/ids/${place}`
         : `/subjects/${encodeURIComponent(place)}/versions/1?deleted=true`;
     this.bodies.set(path, body);
-    if (subject !== undefined)
+    if (subject !== undefined) {
       this.bodies.set(`/subjects/${encodeURIComponent(subject)}/versions/latest`, { ...body, id: place, subject });
+      this.bodies.set(`/schemas/ids/${place}/versions?deleted=true`, [{ subject, version: 1 }]);
+    }
     if (guid !== undefined) this.addGuid(Number(place), guid);
   }
 

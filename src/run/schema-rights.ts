@@ -1,0 +1,56 @@
+/**
+ * Keeps a caller to the schemas of its own topics (docs/operating/access-control.md, "Schemas").
+ *
+ * A caller can name a schema in two ways: in a filter that it sends, and in bytes that it sends. The runner brings
+ * both here. Stored records and saved filters name their own schemas, and nothing limits them.
+ *
+ * Invariant: the answer for another topic's schema doesn't depend on what that schema holds.
+ */
+import type { SchemaLimit } from '../codec/schema-source.js';
+import { refuse } from '../core/error-codes.js';
+import type { SubjectTest } from '../registry/schema-subjects.js';
+import { namedSchemaIds } from '../scan/plan/plan-filter.js';
+import type { FilterSpec, SchemaSpec } from '../scan/plan/spec.js';
+import type { FetchedSchemas, WaitLimits } from './fetched-schemas.js';
+
+/** The schemas that a caller may name. */
+export interface OwnSchemas extends SchemaLimit {
+  readonly owns: SubjectTest;
+}
+
+interface Naming {
+  readonly filters: readonly FilterSpec[];
+  /** Those that came with the request. */
+  readonly schemas: readonly SchemaSpec[];
+  /** False if workers get only stored records. */
+  readonly isAllSent: boolean;
+}
+
+/**
+ * Throws `forbidden` if a filter of the caller lists a schema that isn't its own. Returns what workers may use for
+ * what the caller has sent, or undefined if they may use all. `findOwn` is absent for a caller without a limit.
+ */
+export async function checkNamedSchemas(
+  { filters, schemas, isAllSent }: Naming,
+  findOwn: (() => Promise<OwnSchemas>) | undefined,
+  fetched: FetchedSchemas | undefined,
+  patience: WaitLimits,
+): Promise<OwnSchemas | undefined> {
+  if (findOwn === undefined) return undefined;
+  const brought = new Set(schemas.map(({ id }) => id));
+  const listedBy = (some: readonly FilterSpec[]): number[] =>
+    some.flatMap(namedSchemaIds).filter((id) => !brought.has(id));
+  const ids = new Set(listedBy(filters.filter(({ resolved }) => resolved === undefined)));
+  if (ids.size === 0 && !isAllSent) return undefined;
+  const own = await findOwn();
+  for (const id of ids) {
+    if (own.folderIds.includes(id) || (await (fetched?.isOwn(id, own.owns, patience) ?? own.owns([])))) continue;
+    refuse(
+      'forbidden',
+      `Your API key or token may name only the schemas of its own topics, and ${id} is none of them. Leave the id ` +
+        'out, or register that schema under the subject TOPIC-value of your topic or view.',
+      { given: id },
+    );
+  }
+  return isAllSent ? { ...own, folderIds: [...new Set([...own.folderIds, ...listedBy(filters)])] } : undefined;
+}
