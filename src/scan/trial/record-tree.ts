@@ -6,6 +6,7 @@ import { PAYLOAD_BYTES_MAX } from '../../core/limits/limits.js';
 import { bufferOf } from '../../core/record/buffer-of.js';
 import type { Datum } from '../../filter/oracle/decode-by-schema.js';
 import { meantOf } from '../../filter/typed-values.js';
+import { CONNECT_TYPES } from '../../rewrite/json/connect-schema.js';
 import { headersOf, type RecordParts } from '../../segment/record-parts.js';
 import type { Content, FieldTree, Member } from './field-tree.js';
 import { formOfBytes } from './hash-traps.js';
@@ -36,7 +37,8 @@ function decodedContents(datum: Datum | null): Content[] | undefined {
 /** The `schema` of Connect's envelope always stays, and its members such as `name` are no fields of the row. */
 function isEnvelope(value: Value): value is Map<string, Value> {
   const schema = value instanceof Map && value.size === 2 && value.has('payload') && value.get('schema');
-  return schema instanceof Map && schema.has('type') && schema.has('optional');
+  if (!(schema instanceof Map)) return schema === null;
+  return schema.has('optional') ? schema.has('type') : CONNECT_TYPES.has(schema.get('type'));
 }
 
 function memberOf(name: string, value: Value | Uint8Array): Member {

@@ -14,9 +14,12 @@ const MAP: Content = { isOpen: true };
 const OTHER: Content = {};
 
 /** Throws a `Refusal` if the schema doesn't compile. */
-export function schemaTree({ source, jsonSchema }: RegistrySchema, paths: readonly RecordPath[]): FieldTree {
+export function schemaTree(
+  { source, jsonSchema, jsonReferences = [] }: RegistrySchema,
+  paths: readonly RecordPath[],
+): FieldTree {
   if (source === null) {
-    const tree = jsonSchemaTree([{ name: '', text: jsonSchema ?? '' }], false);
+    const tree = jsonSchemaTree([{ name: '', text: jsonSchema ?? '' }, ...jsonReferences], false);
     return { payload: jsonContents(tree, tree.root) };
   }
   const schema = compileSchema(source);
@@ -86,7 +89,7 @@ function jsonContents(tree: JsonTree, schema: unknown): Content[] {
     named.map(({ step, type }) => ({
       name: String(step),
       contents: jsonContents(tree, type),
-      isFilled: required.has(step) && !takesNull(tree, type),
+      isFilled: (required.has(step) || 'connect.index' in Object(type)) && !takesNull(tree, type),
     }));
   const mayBeText = types.length === 0 || types.includes('string');
   const isOpen = named.length === 0 && (mayBeText || types.includes('object'));

@@ -11,6 +11,7 @@ import { trapFindings } from './hash-traps.js';
 import { type MissingPath, SUGGESTIONS_MAX } from './missing-paths.js';
 import { encryptedPayloadFindings } from './schema-traps.js';
 import type { TrialFound, TrialTerms } from './trial-task.js';
+import { typeHeaderFindings } from './type-headers.js';
 
 const KEY_HIDDEN =
   'The records have keys, but `keep` lists nothing of the key, so consumers get null. If they join or update by ' +
@@ -33,8 +34,10 @@ export function trialFindings(found: TrialFound, paths: readonly RecordPath[], {
     ...(ofRecords.faults.has('not_rewritable') ? [] : Array.from(found.unhashable, unhashableFinding)),
     ...encryptedPayloadFindings(latest.schema, paths),
     ...trapFindings(found.traps),
+    ...typeHeaderFindings(found.lostTypeHeaders, paths),
+    ...found.ofConsumers,
   ];
-  if (filled.length > 0) findings.push(filledFinding(filled, latest.schema?.source === null));
+  if (filled.length > 0) findings.push(filledFinding(filled));
   if (ofRecords.hasKeys && !listsKey && paths.some(({ list }) => list === 'keep'))
     findings.push(finding('note', 'key_hidden', KEY_HIDDEN));
   if (found.isCut) findings.push(finding('note', 'many_fields', CUT));
@@ -101,10 +104,9 @@ function unhashableFinding(path: string): Finding {
   return finding('mistake', 'not_rewritable', hint);
 }
 
-function filledFinding(paths: readonly string[], isJsonSchema: boolean): Finding {
+function filledFinding(paths: readonly string[]): Finding {
   const fact = `These hidden fields can't be null, so consumers get a value such as 0 or "" that looks like data: ${listText(paths)}. An enum gets its default or first symbol.`;
-  const risk = " The schema's minLength, pattern or minimum can make a deserializer refuse such a value, or a hash.";
-  return finding('note', 'not_null', isJsonSchema ? fact + risk : fact);
+  return finding('note', 'not_null', fact);
 }
 
 function listText(paths: readonly string[]): string {

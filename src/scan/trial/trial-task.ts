@@ -1,9 +1,11 @@
 /** The task that tries a view's lists on recent records (`trial.ts`), and what it carries from slice to slice. */
 import type { HintState } from '../../filter/advice/hints.js';
+import type { Finding } from '../../wire/filter-request.js';
 import type { SubjectSchemas } from '../plan/plan-trial.js';
 import type { Effects } from './effects.js';
 import type { HashTraps } from './hash-traps.js';
 import type { MissingPath } from './missing-paths.js';
+import type { LostTypeHeaders } from './type-headers.js';
 
 export interface TrialTerms {
   readonly kind: 'trial';
@@ -26,6 +28,9 @@ export interface TrialFound {
   /** The paths of `hash` at which the schema has no text. */
   readonly unhashable: Set<string>;
   readonly traps: HashTraps;
+  readonly lostTypeHeaders: LostTypeHeaders;
+  /** What the latest schema means for consumers. */
+  ofConsumers: readonly Finding[];
   schemaFailure: string | undefined;
   /** True if a record or the schema had too many fields to look at. */
   isCut: boolean;

@@ -31,6 +31,7 @@ import { ExplainingProgram } from '../preview/explaining-program.js';
 import { explainSlice, progressMembers } from '../preview/preview.js';
 import type { SliceRunner } from '../slice.js';
 import type { ExplainReply, ScanState, TrialTask, WorkerReply } from '../task.js';
+import { consumerFindings } from './consumer-findings.js';
 import { type Effects, noEffects, noteEffects } from './effects.js';
 import { type Field, FIELDS_MAX, fieldsOf, type FieldTree } from './field-tree.js';
 import { noteEmptied, noteHashed } from './hash-traps.js';
@@ -40,6 +41,7 @@ import { noteSchemaTraps } from './schema-traps.js';
 import { schemaTree } from './schema-tree.js';
 import { trialFindings } from './trial-findings.js';
 import type { TrialFound } from './trial-task.js';
+import { noteTypeHeaders } from './type-headers.js';
 
 /** Binary keys can look like prefixes. After this many lookups they stay undecoded, to spare the registry. */
 const KEY_LOOKUPS_MAX = 16;
@@ -115,6 +117,7 @@ class TrialProgram extends ExplainingProgram {
     if (fate) {
       const effects = isMatch ? found.ofMatches : found.ofRejected;
       effects.records += 1;
+      noteTypeHeaders(found.lostTypeHeaders, before);
       effects.hasKeys ||= Boolean(record.key);
       if (output.reason === NO_REASON) this.compare(effects, stored, before);
       else this.noteFault(effects, fate);
@@ -139,6 +142,7 @@ class TrialProgram extends ExplainingProgram {
     try {
       const fields = this.seekIn(schemaTree(schema, paths));
       noteEffects(found.ofSchema, paths, fields, fields);
+      found.ofConsumers = consumerFindings(schema, fields);
       noteSchemaTraps(found.traps, schema, fields);
       for (const { rule, within, contents } of fields) {
         const hasNoText = contents.length > 0 && !contents.some(({ mayBeText }) => mayBeText);
@@ -201,6 +205,8 @@ function nothingFound(paths: readonly RecordPath[], { latest }: TrialTask): Tria
     ofRejected: noEffects(),
     unhashable: new Set(),
     traps: new Map(),
+    lostTypeHeaders: new Map(),
+    ofConsumers: [],
     schemaFailure: latest.failure,
     isCut: false,
     keyLookups: 0,
