@@ -37,6 +37,7 @@ export {
   type ViewDefinition,
   type ViewFaults,
   type ViewFilter,
+  type ViewLists,
 } from './view.js';
 export { Me, type GroupRights, type ViewRights } from './me.js';
 export { ReaderBuilder, type Start } from './reader-builder.js';

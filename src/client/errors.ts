@@ -6,6 +6,7 @@
  */
 import type { ErrorCode } from '../core/error-codes.js';
 import { faultAdvice, faultText, type NamedFault } from '../core/record/fault-advice.js';
+import type { Finding } from '../wire/filter-request.js';
 import type { ProblemDocument } from '../wire/problem.js';
 import { isLasting } from './network/fault.js';
 
@@ -26,12 +27,15 @@ export class WinnowError extends Error {
 export class ServiceError extends WinnowError {
   override readonly name = 'ServiceError';
   readonly problem: ProblemDocument;
+  /** What the checks found, if `views.strict` refuses a view. Otherwise it is empty. */
+  readonly findings: readonly Finding[];
   /** How long the service asks the client to wait before the next attempt. */
   readonly retryAfterMs: number | undefined;
 
   constructor(problem: ProblemDocument, retryAfterMs?: number) {
     super(problem.code, problem.detail, { retryable: problem.retryable });
     this.problem = problem;
+    this.findings = problem.findings ?? [];
     this.retryAfterMs = retryAfterMs;
   }
 }

@@ -1,7 +1,6 @@
 /**
  * Manages saved filters (docs/contract/catalog.md §2), and tries filters out before they are saved.
  */
-import type { FieldLists } from '../core/options/filter-options.js';
 import type {
   CheckSample,
   FilterCheck,
@@ -24,7 +23,7 @@ import {
 } from './change.js';
 import type { Connection } from './connection.js';
 import { ServiceError } from './errors.js';
-import { type CreateViewOptions, View, type ViewFaults, type ViewFilter, wideningOf } from './view.js';
+import { type CreateViewOptions, View, type ViewFaults, type ViewFilter, type ViewLists, wideningOf } from './view.js';
 
 /** Selects a page of a list, newest first. For the next page, set `before_id` to the last id of this one. */
 export interface ListOptions {
@@ -161,7 +160,7 @@ export class SavedFilters {
    */
   async check(
     target: CheckTarget,
-    filter?: ViewFilter | FieldLists | ViewFaults,
+    filter?: ViewFilter | ViewLists | ViewFaults,
     sample?: CheckSample,
   ): Promise<FilterCheck> {
     const ofName =

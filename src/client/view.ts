@@ -2,13 +2,16 @@
  * A view: a name that Kafka clients read like a topic, and that stands for a topic and a filter
  * (docs/contract/views.md). Constructing this object doesn't call the service.
  */
-import type { FieldLists } from '../core/options/filter-options.js';
+import type { FieldLists, HidingOptions } from '../core/options/filter-options.js';
 import type { ViewCheck, ViewObject, ViewStatus } from '../wire/views.js';
 import { change, type ChangeOptions, definitionBody, type CheckedDefinition, type Warned } from './change.js';
 import type { Connection } from './connection.js';
 
 /** A filter of the view's own. Its `keep`, `hide` and `hash` are lists of paths, such as `user.email`. */
-export interface ViewDefinition extends CheckedDefinition, FieldLists {}
+export interface ViewDefinition extends CheckedDefinition, HidingOptions {}
+
+/** Lists and options without a filter. A new view then has every record. */
+export type ViewLists = Omit<ViewDefinition, 'filter'>;
 
 /** That, or a revision of a saved filter. Beside a revision, a list can only be empty, to stop hiding fields. */
 export type ViewFilter = ViewDefinition | ({ readonly filter_id: number; readonly revision: number } & FieldLists);
@@ -64,7 +67,7 @@ export class View {
    */
   create(
     topic: string,
-    filter: ViewFilter | FieldLists | ViewFaults,
+    filter: ViewFilter | ViewLists | ViewFaults,
     options?: CreateViewOptions,
   ): Promise<Warned<ViewObject>> {
     const body = { topic, ...privacyOf(options), ...wideningOf(options), ...bodyOf(filter) };
@@ -73,7 +76,9 @@ export class View {
 
   /**
    * Replaces the filter and its lists. The new one applies from each consumer's position on. If the view hides fields,
-   * repeat its lists, or give an empty one to stop that. Otherwise this throws `conflict`.
+   * repeat its lists and its `hash_context`, or give empty ones to stop that. With no list at all this throws `conflict`.
+   * If it only lacks one, the warning comes when readers already get the fields, unless the service has `views.strict`.
+   * So call `filters.check` first.
    */
   change(filter: ViewFilter | ViewFaults, options?: ChangeViewOptions): Promise<Warned<ViewObject>> {
     const path = `${this.path}?replace=true`;
@@ -122,6 +127,6 @@ export function wideningOf(options: Pick<ChangeViewOptions, 'widen'> | undefined
   return options?.widen === true ? { widen: true } : {};
 }
 
-function bodyOf(filter: ViewFilter | FieldLists | ViewFaults): object {
+function bodyOf(filter: ViewFilter | ViewLists | ViewFaults): object {
   return 'filter' in filter ? definitionBody(filter) : filter;
 }

@@ -4,6 +4,7 @@ from ._client import Winnow
 from ._consumer import Consumer
 from ._errors import (
     BlockedRecordError,
+    Finding,
     PartitionLostError,
     PolicyChangedError,
     ReplyError,
@@ -27,6 +28,7 @@ __all__ = [
     "BlockedRecordError",
     "Consumer",
     "Filter",
+    "Finding",
     "Group",
     "LeftOutRecords",
     "PartitionLostError",

@@ -1,6 +1,18 @@
 """The client's errors. Each has one of the service's error codes (docs/reference/http.md)."""
 
+from typing import Literal, NotRequired, TypedDict
+
 from ._wire import Json
+
+
+class Finding(TypedDict):
+    """What a check before a change found (docs/contract/filter-check.md). Match on `reason`, and show `hint`."""
+
+    level: Literal["mistake", "unchecked", "note"]
+    reason: str
+    hint: str
+    pointer: str
+    position: NotRequired[int]
 
 
 class WinnowError(Exception):
@@ -22,6 +34,8 @@ class ServiceError(WinnowError):
         self.code = problem["code"]
         self.retryable = problem["retryable"]
         self.field = problem.get("field", "")
+        #: What the checks found, if `views.strict` refuses a view. Otherwise it is empty.
+        self.findings: list[Finding] = problem.get("findings", [])
 
     def __str__(self) -> str:
         return str(self.problem["detail"])

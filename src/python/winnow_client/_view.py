@@ -11,6 +11,7 @@ from ._trial import Envelope, Payload, Sample
 from ._wire import Json, path_of
 
 _FIELD_LISTS = ("keep", "hide", "hash")
+_HIDING_OPTIONS = (*_FIELD_LISTS, "hash_context")
 
 
 class View:
@@ -20,24 +21,23 @@ class View:
         self._connection = connection
         self._path = path_of("views", name)
 
-    def create(self, topic: str, filter: Filter, *, private: bool = False) -> Json:
-        """Create the view of `topic`, and its empty topic on the broker. The same again changes nothing."""
-        # An older service refuses a member that it doesn't know.
-        privacy = {"private": True} if private else {}
-        return self._connection.change("PUT", self._path, {**members_of(filter), "topic": topic, **privacy})
+    def create(self, topic: str, filter: Filter, *, private: bool = False, widen: bool = False) -> Json:
+        """Create the view of `topic`, and its empty topic on the broker. The same again changes nothing.
 
-    def change(self, filter: Filter) -> Json:
-        """Swap the filter and all its options. If the view hides fields, repeat or empty each of its lists."""
-        present = self.status().get("revision", {}).get("beside", {})
-        # The service only warns of that, when consumers already get the fields.
-        for name in _FIELD_LISTS:
-            if present.get(name) and filter.options.get(name) is None:
-                detail = (
-                    f"The view hides fields with {name}, and the new filter would deliver them. "
-                    f"Add with_options({name}={present[name]}), or {name}=[] to stop that."
-                )
-                raise refusal("conflict", detail)
-        return self._connection.change("PUT", f"{self._path}?replace=true", members_of(filter))
+        `widen` is as in `change`, for a view that had this name and was deleted.
+        """
+        body = {**members_of(filter), "topic": topic, **_switches(private=private, widen=widen is True)}
+        return self._connection.change("PUT", self._path, body)
+
+    def change(self, filter: Filter, *, widen: bool = False) -> Json:
+        """Swap the filter and all its options. If the view hides fields, repeat or empty each of its lists.
+
+        `widen` says that readers are meant to get more than before. With `views.strict` the service refuses such a
+        change without it. It holds for this call alone.
+        """
+        body = {**members_of(filter), **_switches(widen=widen is True)}
+        _check_named(self.status().get("revision", {}).get("beside", {}), filter)
+        return self._connection.change("PUT", f"{self._path}?replace=true", body)
 
     def delete(self, *, delete_topic: bool = False) -> Json:
         """Delete the view. `delete_topic` also deletes its empty topic, and with that its groups' offsets."""
@@ -66,6 +66,28 @@ class View:
         if "revision" not in view:
             raise refusal("forbidden", "Trying a view's filter requires filter:read.")
         revision = view["revision"]
-        options = {name: value for name, value in revision["beside"].items() if name not in _FIELD_LISTS}
+        options = {name: value for name, value in revision["beside"].items() if name not in _HIDING_OPTIONS}
         base = Topic(self._connection, TopicAddress(view["stream"], view["topic"], broker=view["stream"]))
         return base, Filter(revision["filter_text"], revision["dialect"], options)
+
+
+def _switches(**switches: bool) -> Json:
+    """Leave out those that are off, because an older service refuses a member that it doesn't know."""
+    return {name: True for name, is_on in switches.items() if is_on}
+
+
+def _check_named(present: Json, filter: Filter) -> None:
+    """Without `views.strict`, the service only warns of a list that is left out, when consumers already get more."""
+    for name in _FIELD_LISTS:
+        if present.get(name) and filter.options.get(name) is None:
+            detail = (
+                f"The view hides fields with {name}, and the new filter would deliver them. "
+                f"Add with_options({name}={present[name]}), or {name}=[] to stop that."
+            )
+            raise refusal("conflict", detail)
+    if present.get("hash_context") and filter.options.get("hash") and filter.options.get("hash_context") is None:
+        detail = (
+            "The view has a hash_context. Without it all hashes change, and can be joined with those of other views. "
+            f"Add with_options(hash_context={present['hash_context']!r}), or hash_context='' to drop it."
+        )
+        raise refusal("conflict", detail)

@@ -56,6 +56,7 @@ beforeAll(async () => {
     WINNOW_KAFKA_BROKER: sharedBroker().address,
     WINNOW_KAFKA_LISTEN: '127.0.0.1:0',
     WINNOW_KAFKA_SETTLE_TIME: '0s',
+    WINNOW_VIEWS_HASH_SECRET: 's'.repeat(32),
   }));
 }, 120_000);
 

@@ -115,6 +115,19 @@ def test_a_view_is_created_tried_changed_and_deleted(winnow, name):
     assert refused.value.code == "not_found"
 
 
+def test_a_change_keeps_a_hash_context_unless_it_is_emptied(winnow, name):
+    view = winnow.view(name)
+    hashed = cel("true").with_options(hash=["email"])
+    view.create("python-users", hashed.with_options(hash_context="billing"))
+    assert view.preview()["matched"] > 0
+    with pytest.raises(ServiceError, match="hash_context='billing'"):
+        view.change(hashed, widen=True)
+    assert view.status()["revision"]["beside"]["hash_context"] == "billing"
+    view.change(hashed.with_options(hash_context=""), widen=True)
+    assert not {"hash_context", "widen"} & view.status()["revision"]["beside"].keys()
+    view.delete(delete_topic=True)
+
+
 def test_a_payload_that_a_search_gave_can_be_tested(shop):
     [match] = shop("numbers").search(cel("true"), parse_float=Decimal)
     payload = {"orders": [match["payload"]]}
