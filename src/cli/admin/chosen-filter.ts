@@ -4,7 +4,7 @@
  * Invariant: a change loses no option of the present filter, unless `--reset-options` or `--saved` asks for that.
  */
 import { type Command, Option } from 'commander';
-import { listsIn } from '../../catalog/views/hiding.js';
+import { listsIn, withoutLists } from '../../catalog/views/hiding.js';
 import type { Revision } from '../../client/change.js';
 import type { SavedFilters } from '../../client/filters.js';
 import type { ViewDefinition, ViewFilter } from '../../client/view.js';
@@ -61,7 +61,10 @@ export async function chosenFilter(
 /** Returns `present` with the text and the options that were given. `--reset-options` keeps a view's lists. */
 export function changedFilter(present: Revision, file: string | undefined, options: ChoiceArguments): ViewDefinition {
   const given = definitionOf(file, options, present);
-  if (options.resetOptions === true) return { ...listsIn(present.beside), ...given };
+  // A context goes with the last hash, because the service refuses one that does nothing.
+  const { hash_context: _context, ...withoutContext } = present.beside;
+  const kept = options.hash === '' ? withoutContext : present.beside;
+  if (options.resetOptions === true) return { ...listsIn(kept), ...given };
   if ((given.dialect ?? present.dialect) !== present.dialect) {
     refuse(
       'invalid_request',
@@ -75,5 +78,10 @@ export function changedFilter(present: Revision, file: string | undefined, optio
       'The present filter names schemas for its codec. Add --reset-options, and the options that you want with the new codec.',
     );
   }
-  return { ...present.beside, dialect: present.dialect, ...given };
+  return { ...kept, dialect: present.dialect, ...given };
+}
+
+/** Leaves out `--keep`, `--hide`, `--hash` and `--hash-context`. */
+export function withoutHidingFlags({ hashContext: _context, ...flags }: ChoiceArguments): ChoiceArguments {
+  return withoutLists(flags);
 }

@@ -32,7 +32,7 @@ import { headOfFile, wrappingOf } from '../input/segment-format.js';
 import { optionFlags } from '../option-flags.js';
 import { registryOptionsOf } from '../schemas-option.js';
 import { shown } from '../terminal-text.js';
-import { changedFilter, type ChoiceArguments } from './chosen-filter.js';
+import { changedFilter, type ChoiceArguments, withoutHidingFlags } from './chosen-filter.js';
 import { sentSchemasOf } from './saved-filter.js';
 import type { ServiceAccess, ServiceArguments } from './service-command.js';
 
@@ -103,7 +103,7 @@ export async function previewView(
   const present: ViewDefinition = presentOf(revision);
   const next = changes(change) ? changedFilter(revision, options.filter, change) : present;
   const isHiding = hidesFields(present) || hidesFields(next);
-  const [a, b] = [withoutLists(present), changes(withoutLists(change)) && withoutLists(next)];
+  const [a, b] = [withoutLists(present), changes(withoutHidingFlags(change)) && withoutLists(next)];
   if (isHiding) checkShowsNoStored(names, options);
   else if (b && shownOf(options).max_records > 0)
     refuse('invalid_request', 'A comparison shows offsets, not records. Leave out --records, or the new filter.');

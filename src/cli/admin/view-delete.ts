@@ -2,13 +2,15 @@
 import type { Command } from 'commander';
 import { listsIn } from '../../catalog/views/hiding.js';
 import type { View } from '../../client/view.js';
-import { commandText, shellWord } from '../../core/shell-word.js';
+import { hidesFields } from '../../core/options/filter-options.js';
+import { commandText } from '../../core/shell-word.js';
 import type { Finding } from '../../wire/filter-request.js';
 import type { ViewStatus } from '../../wire/views.js';
 import { type CheckArguments, checkOptions, decide } from '../check/check-first.js';
 import { keyboardFor } from '../check/question.js';
 import { shown } from '../terminal-text.js';
 import { printWarnings } from '../warnings.js';
+import { createCommand, flagsOf } from './create-command.js';
 import { type ServiceAccess, unless } from './service-command.js';
 
 export interface DeleteArguments extends CheckArguments {
@@ -31,11 +33,24 @@ export function deleteOptions(command: Command): Command {
 /** Returns what `--json` prints, and the lines for a person. */
 export async function deleteView(call: DeleteCall): Promise<[reply: object, lines: string[]]> {
   const status = await checkedStatus(call);
-  const lists = listsIn(status?.revision?.beside);
-  const flags = Object.entries(lists).map(([list, paths]) => `--${list} ${shellWord(paths.join(','))}`);
+  const advice = status === undefined ? [] : await definitionAdvice(call, status);
   const [reply, lines] = await deleteWithTopic(call, status);
-  if (flags.length > 0) lines.push(`A new view of this name hides no fields, unless you repeat: ${flags.join(' ')}`);
-  return [reply, lines];
+  return [reply, [...lines, ...advice]];
+}
+
+/** The definition goes with the view, but its readers keep their ACLs. A new view of that name must not show them more. */
+async function definitionAdvice({ winnow }: DeleteCall, view: ViewStatus): Promise<string[]> {
+  const { revision } = view;
+  if (revision === undefined) return [];
+  const again = `To make it again as it was: ${createCommand(view, revision)}`;
+  if (hidesFields(revision.beside)) return [again];
+  // A replica of 0.3.0 drops the lists when it changes a view. The view's own filter still has them in a revision.
+  const hasPast = view.saved_filter === undefined && revision.revision > 1;
+  const revisions = hasPast ? await unless(winnow.filters.revisions(revision.filter_id)) : undefined;
+  const hiding = revisions?.find(({ beside }) => hidesFields(beside));
+  if (hiding === undefined) return view.private ? [again] : [];
+  const flags = flagsOf(listsIn(hiding.beside)).join(' ');
+  return [again, `Its revision ${hiding.revision} hid fields. To hide them again, add: ${flags}`];
 }
 
 /** Refuses if the command would change the view's topic, and the findings about that stop it. */

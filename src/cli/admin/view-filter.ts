@@ -6,16 +6,24 @@
 import type { Command } from 'commander';
 import * as hiding from '../../catalog/views/hiding.js';
 import type { SavedFilters } from '../../client/filters.js';
-import type { ViewFaults, ViewFilter } from '../../client/view.js';
+import type { ViewFaults, ViewFilter, ViewLists } from '../../client/view.js';
 import { refuse } from '../../core/error-codes.js';
 import { hidesFields } from '../../core/options/filter-options.js';
 import type { ViewStatus } from '../../wire/views.js';
+import { widenOption } from '../check/check-first.js';
 import { hasFilter, hasOptions } from '../filter-options.js';
 import { optionFlags, optionsFrom } from '../option-flags.js';
-import { changedFilter, type ChoiceArguments, choiceOptions, chosenFilter } from './chosen-filter.js';
+import {
+  changedFilter,
+  type ChoiceArguments,
+  choiceOptions,
+  chosenFilter,
+  withoutHidingFlags,
+} from './chosen-filter.js';
+import { definitionOf } from './saved-filter.js';
 
 export function viewChoiceOptions(command: Command): Command {
-  return optionFlags(choiceOptions(command), ({ scope }) => scope === 'view');
+  return optionFlags(widenOption(choiceOptions(command)), ({ scope }) => scope === 'view');
 }
 
 /** Returns undefined without `--faults-of`. */
@@ -27,6 +35,18 @@ export function chosenFaults(
   if (hasFilter(file, others) || hasOptions(others) || (others.saved ?? others.revision) !== undefined)
     refuse('invalid_request', 'A view of faults has no filter, lists or options of its own. Give only --faults-of.');
   return { faults_of: faultsOf };
+}
+
+/** With lists and no filter it sends no text, so that the check can tell that from a filter for every record. */
+export async function newViewFilter(
+  filters: SavedFilters,
+  file: string | undefined,
+  options: ChoiceArguments,
+): Promise<ViewFilter | ViewLists> {
+  const hasText = hasFilter(file, options) || (options.saved ?? options.revision) !== undefined;
+  if (hasText || !hidesFields(optionsFrom(options))) return chosenViewFilter(filters, file, options);
+  const { filter: _filter, ...lists } = definitionOf(file, { ...options, where: hiding.EVERY_RECORD });
+  return lists;
 }
 
 /** `status` is that of the view that is changed. */
@@ -41,13 +61,10 @@ export async function chosenViewFilter(
   if (options.saved !== undefined) {
     hiding.checkListsOfSaved(lists);
     if (present !== undefined) hiding.checkListsNamed(status!.name, present.beside, lists);
-    return { ...(await chosenFilter(filters, file, hiding.withoutLists(options))), ...lists };
+    return { ...(await chosenFilter(filters, file, withoutHidingFlags(options))), ...lists };
   }
-  if (!hasFilter(file, options) && options.revision === undefined) {
-    if (status === undefined && hidesFields(lists))
-      return chosenFilter(filters, file, { ...options, where: hiding.EVERY_RECORD });
-    // The same filter again is a change too: it takes the service's present secret.
-    if (present?.beside['hash'] !== undefined) return changedFilter(present, file, options);
-  }
+  // The same filter again is a change too: it takes the service's present secret.
+  if (!hasFilter(file, options) && options.revision === undefined && present?.beside['hash'] !== undefined)
+    return changedFilter(present, file, options);
   return chosenFilter(filters, file, options, present);
 }

@@ -70,7 +70,7 @@ export function definitionLines(
     ['private', view.private && `yes: consumers need Read on ${name}, and no right on ${topic}`],
     ['filter', revision?.filter_text],
     ['faults of', faults_of && `${faults_of}: as they are stored, with nothing hidden`],
-    ...Object.entries(listsIn(revision?.beside)).map(([list, paths]): PrintedMember => [list, paths.join(',')]),
+    ...Object.entries(listsIn(revision?.beside)).map(([option, value]): PrintedMember => [option, String(value)]),
     ['saved as', saved_filter && `${saved_filter}, revision ${revision?.revision}`],
     ['options', options.join(' ')],
     ['state', stateText(view, findings) + (resume === undefined ? '' : `. ${resume}`)],

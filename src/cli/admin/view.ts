@@ -29,7 +29,7 @@ import {
 } from './service-command.js';
 import { grantLines } from './view-access.js';
 import { type DeleteArguments, deleteOptions, deleteView } from './view-delete.js';
-import { chosenFaults, chosenViewFilter, viewChoiceOptions } from './view-filter.js';
+import { chosenFaults, chosenViewFilter, newViewFilter, viewChoiceOptions } from './view-filter.js';
 import { definitionLines, isServed, VIEW_HEADINGS, viewLines, viewRow } from './view-status.js';
 
 const EXAMPLES = `
@@ -43,6 +43,7 @@ Examples:
   winnow view preview eu-orders --where 'region in ["eu", "uk"]'
   winnow view change eu-orders --where 'region in ["eu", "uk"]'
   winnow view change eu-orders --fault-policy drop
+  winnow view change analytics --keep id,total,region --widen
   winnow view skip eu-orders --partition 0 --offset 41`;
 
 const LISTS_HELP = `
@@ -142,11 +143,11 @@ async function create(call: ViewCall): Promise<Result> {
   const faults = chosenFaults(file, options);
   const topic = faults ? await baseOfFaults(call, faults) : options.topic;
   if (topic === undefined) refuse('invalid_request', "Name the view's base with --topic, or give --faults-of.");
-  const filter = faults ? undefined : await chosenViewFilter(winnow.filters, file, options);
-  const privacy = { private: options.private };
-  const target = { view: name, topic, ...privacy };
+  const filter = faults ?? (await newViewFilter(winnow.filters, file, options));
+  const how = { private: options.private, widen: options.widen };
+  const target = { view: name, topic, ...how };
   const created = await checkFirst(call, { target, filter, file }, options, async (check) => ({
-    ...(await view.create(topic, faults ?? filter!, privacy)),
+    ...(await view.create(topic, filter, how)),
     check,
   }));
   const { registry_url } = created.check;
@@ -173,6 +174,7 @@ function whereToRead(status: ViewObject & Partial<ViewStatus>): string {
 
 async function change(call: ViewCall): Promise<Result> {
   const { winnow, view, file, options } = call;
+  const { widen } = options;
   if (options.private) {
     const present = await view.status();
     // The service knows whether a private view could take its place.
@@ -181,7 +183,9 @@ async function change(call: ViewCall): Promise<Result> {
   }
   const faults = chosenFaults(file, options);
   if (faults)
-    return described(call, { ...(await view.change(faults)), check: { findings: [] } }, () => [APPLIES_FROM_NOW]);
+    return described(call, { ...(await view.change(faults, { widen })), check: { findings: [] } }, () => [
+      APPLIES_FROM_NOW,
+    ]);
   const status = await view.status();
   if (status.state === 'deleted')
     refuse('not_found', `View ${call.name} is deleted. Run "winnow view create" instead.`);
@@ -193,10 +197,10 @@ async function change(call: ViewCall): Promise<Result> {
   const isSameFilter = isOwn && !hasFilter(file, options) && !hasOptions(options) && !options.resetOptions;
   const changed = await checkFirst(
     call,
-    { target: { view: call.name }, filter, file, meant: isSameFilter ? 'hash_secret' : undefined },
+    { target: { view: call.name, widen }, filter, file, meant: isSameFilter ? 'hash_secret' : undefined },
     options,
     async (check) => ({
-      ...(await view.change(filter, { ifChangedAt: status.changed_at })),
+      ...(await view.change(filter, { ifChangedAt: status.changed_at, widen })),
       check,
     }),
   );

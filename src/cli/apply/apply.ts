@@ -6,14 +6,14 @@
  */
 import type { Command } from 'commander';
 import { type ServiceArguments, serviceCommand, withService } from '../admin/service-command.js';
-import { checkOptions } from '../check/check-first.js';
+import { checkOptions, widenOption } from '../check/check-first.js';
 import type { ApplyArguments } from './run-apply.js';
 
 /** Adds the commands to the program. */
 export function register(program: Command): void {
   const about = 'make the saved filters, groups and views of a running service equal to a file';
   const yes = "don't ask after a likely mistake, and let --prune delete a group whose namesake has no topic";
-  checkOptions(serviceCommand(program, 'apply', about), yes)
+  widenOption(checkOptions(serviceCommand(program, 'apply', about), yes))
     .argument('<file>', 'TOML file as `winnow export` writes it, - for standard input')
     .option('--dry-run', 'print the difference, and change nothing')
     .option('--prune', "also delete what the file doesn't have")

@@ -41,7 +41,7 @@ const SECTIONS = {
   },
 };
 
-type Table = Omit<ApplyEntry, 'section' | 'names' | 'definition' | 'lists' | 'jsonSchemas'> &
+type Table = Omit<ApplyEntry, 'section' | 'names' | 'definition' | 'lists' | 'lacksFilter' | 'jsonSchemas'> &
   Partial<AppliedFilter> &
   GivenOptions<JsonSchemaName>;
 
@@ -51,6 +51,7 @@ export function entriesIn(text: string): Map<string, ApplyEntry> {
   const read = (section: ApplyEntry['section'], names: string[], value: unknown): void => {
     const heading = headingOf(section, ...names);
     const wanted = SECTIONS[section].names;
+    if (names.at(-1) === 'widen' && !isTable(value)) refuseWiden();
     if (!isTable(value) || (names.length < wanted.length && names.length > 0 && Object.keys(value).length === 0))
       refuse('invalid_request', `${heading}: A heading here has the form ${headingOf(section, ...wanted)}.`);
     if (names.length < wanted.length) {
@@ -66,6 +67,7 @@ export function entriesIn(text: string): Map<string, ApplyEntry> {
     }
   };
   for (const [section, value] of Object.entries(parseToml(text))) {
+    if (section === 'widen') refuseWiden();
     if (!Object.hasOwn(SECTIONS, section))
       refuse('invalid_request', `${headingOf(section)}: The sections are filters, groups and views.`);
     read(section as ApplyEntry['section'], [], value);
@@ -81,11 +83,19 @@ function isTable(value: unknown): value is object {
 function refuseUnknownKey(section: ApplyEntry['section'], [name]: string[], table: object): void {
   for (const [key, value] of Object.entries(table)) {
     if (Object.hasOwn(SECTIONS[section].schema.properties, key)) continue;
+    if (key === 'widen') refuseWiden();
     if (Object.hasOwn(VIEW_MEMBERS, key)) refuse('invalid_request', `Only a view takes ${key}.`);
     const quoted = section === 'groups' ? '[groups.kafka."orders.eu".alerts]' : headingOf(section, `${name}.${key}`);
     const advice = isTable(value) ? `Quote a name that has a dot, as in ${quoted}` : 'Check its spelling, or remove it';
     refuse('invalid_request', `${key} is not a known member. ${advice}.`);
   }
+}
+
+function refuseWiden(): never {
+  const detail =
+    "widen can't stand in the file, where it would also let every later change show more. Remove it, and give " +
+    '--widen to the one run that needs it.';
+  refuse('invalid_request', detail);
 }
 
 function viewEntryOf(name: string, table: Table): ApplyEntry {
@@ -100,7 +110,7 @@ function viewEntryOf(name: string, table: Table): ApplyEntry {
   const lists = listsIn(table);
   if (table.saved !== undefined) checkListsOfSaved(lists);
   const whole = hidesFields(lists) ? { filter: EVERY_RECORD, ...table } : withoutLists(table);
-  return { ...entryOf('views', [name], whole), lists };
+  return { ...entryOf('views', [name], whole), lists, lacksFilter: (table.filter ?? table.saved) === undefined };
 }
 
 function entryOf(section: ApplyEntry['section'], names: string[], table: Table): ApplyEntry {

@@ -2,11 +2,13 @@
  * Checks the filters that a plan gives to consumers, and the deletions that a typo may have caused, before any step
  * runs.
  */
+import { droppedLists, EVERY_RECORD } from '../../catalog/views/hiding.js';
 import type { CheckTarget } from '../../client/filters.js';
+import type { ViewDefinition, ViewLists } from '../../client/view.js';
 import { refuse } from '../../core/error-codes.js';
-import type { Finding } from '../../wire/filter-request.js';
+import type { FilterCheck, Finding } from '../../wire/filter-request.js';
 import type { ServiceAccess } from '../admin/service-command.js';
-import type { CheckArguments } from '../check/check-first.js';
+import { type CheckArguments, refusedByService } from '../check/check-first.js';
 import { figure } from '../terminal-text.js';
 import type { ApplyEntry } from './entry.js';
 import type { ApplyStep } from './plan.js';
@@ -20,36 +22,49 @@ const CHECKS_PER_LINE = 25;
 /** By heading. */
 export type PlanFindings = ReadonlyMap<string, readonly Finding[]>;
 
+export interface PlanCheck {
+  readonly findings: PlanFindings;
+  /** Those for which a service with `views.strict` would refuse a step. */
+  readonly refused: readonly Finding[];
+}
+
 /** Checks the steps, and the topics of the file's groups whose namesakes are about to be deleted. */
 export async function checkPlan(
   { winnow, output }: ServiceAccess,
   steps: readonly ApplyStep[],
   wanted: ReadonlyMap<string, ApplyEntry>,
-): Promise<PlanFindings> {
+  { widen }: CheckArguments,
+): Promise<PlanCheck> {
   const findings = new Map<string, readonly Finding[]>();
-  const known = new Map<string, readonly Finding[]>();
-  const downByStream = new Map<string, readonly Finding[]>();
-  const check = async (heading: string, target: CheckTarget, definition?: ApplyEntry['definition']): Promise<void> => {
+  const refused: Finding[] = [];
+  const known = new Map<string, FilterCheck>();
+  const downByStream = new Map<string, FilterCheck>();
+  const check = async (
+    heading: string,
+    target: CheckTarget,
+    definition?: ViewDefinition | ViewLists,
+  ): Promise<void> => {
     // Groups of one topic and filter share a check, and a broker that is down is waited for once.
     const key = JSON.stringify([{ ...target, group: undefined }, definition]);
     const stream = 'stream' in target ? target.stream : undefined;
     const found =
       known.get(key) ??
       (stream === undefined ? undefined : downByStream.get(stream)) ??
-      (await winnow.filters.check(target, definition)).findings;
+      (await winnow.filters.check('view' in target ? { ...target, widen } : target, definition));
     known.set(key, found);
-    const failures = found.filter(({ reason }) => reason === 'topic_not_checked');
-    if (stream !== undefined && failures.length > 0) downByStream.set(stream, failures);
-    findings.set(heading, found);
+    const failures = found.findings.filter(({ reason }) => reason === 'topic_not_checked');
+    if (stream !== undefined && failures.length > 0) downByStream.set(stream, { findings: failures });
+    findings.set(heading, found.findings);
+    refused.push(...refusedByService(target, found));
   };
   const giving = steps.flatMap(({ after, ...step }) => (after && step.givesFilter ? [{ ...step, after }] : []));
   for (const [done, { heading, before, after }] of giving.entries()) {
     if (giving.length > CHECKS_PER_LINE && done % CHECKS_PER_LINE === 0)
       output.error(`winnow apply: Checking ${figure(done + 1)} of ${figure(giving.length)}. Nothing is changed yet.`);
-    // A view of faults has no filter of its own, but its name is checked.
-    const definition = after.definition?.faults_of === undefined ? after.definition : undefined;
-    const filter = definition && { ...after.lists, ...after.jsonSchemas, ...definition };
-    await check(heading, targetOf(after, before === undefined), filter);
+    const filter = writtenFilterOf(after, before);
+    // The service takes lists without a filter only beside a base, as for a new view.
+    const namesBase = before === undefined || (filter !== undefined && !('filter' in filter));
+    await check(heading, targetOf(after, namesBase), filter);
   }
   // A misspelt group may exist since an earlier run. It has no step then, while the real one is about to be pruned.
   const deleted = deletedByName(steps);
@@ -57,8 +72,39 @@ export async function checkPlan(
     if (entry.section === 'groups' && deleted.has(entry.names.at(-1)!) && !findings.has(heading))
       await check(heading, targetOf(entry, false));
   }
-  for (const [heading, finding] of renamings(steps)) findings.set(heading, [...(findings.get(heading) ?? []), finding]);
-  return findings;
+  for (const [heading, finding] of [...renamings(steps), ...widerSuccessors(steps, widen ? 'note' : 'mistake')])
+    findings.set(heading, [...(findings.get(heading) ?? []), finding]);
+  return { findings, refused };
+}
+
+/** Returns the filter with the gaps that it has in the file, so that the check can tell a lost line from a change. */
+function writtenFilterOf(entry: ApplyEntry, before: ApplyEntry | undefined): ViewDefinition | ViewLists | undefined {
+  const { definition, lists, jsonSchemas } = entry;
+  // A view of faults has no filter of its own, but its name is checked.
+  if (definition === undefined || definition.faults_of !== undefined) return undefined;
+  const { filter, ...options } = { ...lists, ...jsonSchemas, ...definition };
+  return entry.lacksFilter && before?.definition?.filter !== EVERY_RECORD ? options : { ...options, filter };
+}
+
+/**
+ * Finds the new private views that lack the filter or a list of a deleted one of the same base. After a renaming they
+ * get its readers, but the service compares only views of one name.
+ */
+function* widerSuccessors(steps: readonly ApplyStep[], level: Finding['level']): Generator<[heading: string, Finding]> {
+  const deleted = steps.filter(({ before, after }) => after === undefined && before!.private);
+  for (const { heading, before, after } of steps) {
+    if (before !== undefined || !after!.private) continue;
+    for (const old of deleted.filter((step) => step.before!.topic === after!.topic)) {
+      const had = old.before!.definition!;
+      const lacksFilter = after!.lacksFilter && had.filter !== EVERY_RECORD;
+      const lacking = [...(lacksFilter ? ['filter'] : []), ...droppedLists(had, after!.lists!)];
+      if (lacking.length === 0) continue;
+      const hint =
+        `--prune deletes ${old.heading}, a private view of the same base. This new entry lacks its ` +
+        `${lacking.join(' and ')}. If it takes that view's place, its readers may get more. Repeat what it lacks.`;
+      yield [heading, { level, pointer: '', reason: 'shows_more', hint }];
+    }
+  }
 }
 
 /** Finds the new groups and views that have the topic and filter of a deleted one, as after a typo in the name. */
@@ -90,11 +136,11 @@ function selectionOf({ section, names, topic, definition }: ApplyEntry): string 
   ]);
 }
 
-function targetOf({ section, names, topic: base, private: isPrivate }: ApplyEntry, isNew: boolean): CheckTarget {
+function targetOf({ section, names, topic: base, private: isPrivate }: ApplyEntry, namesBase: boolean): CheckTarget {
   const [name = '', topic = '', group = ''] = names;
   if (section === 'groups') return { stream: name, topic, group };
   if (section === 'filters') return { saved: name };
-  return isNew ? { view: name, topic: base, ...(isPrivate && { private: true }) } : { view: name };
+  return namesBase ? { view: name, topic: base, ...(isPrivate && { private: true }) } : { view: name };
 }
 
 /** The headings of the groups and views that the steps delete, by their own name. */

@@ -2,7 +2,7 @@
 import { validationOf } from '../../catalog/selection.js';
 import type { Revision } from '../../client/change.js';
 import { tomlKey } from '../../config/toml.js';
-import type { FieldLists } from '../../core/options/filter-options.js';
+import type { HidingOptions } from '../../core/options/filter-options.js';
 import { planFilterText, writtenOptions } from '../../scan/plan/plan-filter.js';
 import { planSavedFilter } from '../../scan/plan/plan-resolved.js';
 import type { FilterEntryInput } from '../../wire/scan-request.js';
@@ -10,7 +10,7 @@ import type { JsonSchemas } from '../admin/json-schemas.js';
 
 /** A filter with all its options, defaults too. Equal definitions have equal JSON. */
 export type AppliedFilter = Readonly<
-  Pick<FilterEntryInput, 'validate'> & FieldLists & { dialect: string; filter: string; faults_of?: string }
+  Pick<FilterEntryInput, 'validate'> & HidingOptions & { dialect: string; filter: string; faults_of?: string }
 >;
 
 export interface ApplyEntry {
@@ -21,7 +21,9 @@ export interface ApplyEntry {
   readonly topic?: string | undefined;
   readonly private?: boolean | undefined;
   /** The lists that the file gives a view. `definition` lacks the empty ones, which say that the view stops hiding. */
-  readonly lists?: FieldLists;
+  readonly lists?: HidingOptions;
+  /** True if the file gives a view only lists. `definition` then selects every record. */
+  readonly lacksFilter?: boolean;
   /** The source generation of a group. */
   readonly generation?: string | undefined;
   /** Of a saved filter, or of the filter that a group or a view owns. */

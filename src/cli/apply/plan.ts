@@ -12,7 +12,9 @@ import * as hiding from '../../catalog/views/hiding.js';
 import { checkSamePrivacy } from '../../catalog/views/privacy.js';
 import { change, definitionBody, type FilterObject, type GroupObject, type Warned } from '../../client/change.js';
 import { pathNamed } from '../../client/group-address.js';
+import { wideningOf } from '../../client/view.js';
 import { refuse } from '../../core/error-codes.js';
+import { commandText } from '../../core/shell-word.js';
 import type { Warning } from '../../wire/warnings.js';
 import { everyFilter, everyRevision } from '../admin/saved-filter.js';
 import type { ServiceAccess } from '../admin/service-command.js';
@@ -29,7 +31,8 @@ export interface ApplyStep {
   readonly warnings?: readonly Warning[] | undefined;
   /** True if consumers may get other records, or a group is new. */
   readonly givesFilter?: boolean;
-  run(): Promise<{ readonly warnings?: readonly Warning[] } | void>;
+  /** `widen` goes with the filter of a view. */
+  run(widen: boolean): Promise<{ readonly warnings?: readonly Warning[] } | void>;
 }
 
 export interface Plan {
@@ -126,6 +129,7 @@ export class Planner {
     const followed = definition?.faults_of;
     if (held !== undefined) {
       checkSameKind(this.#held.views.get(names[0]!)!, followed);
+      if (held.private && entry.private === undefined) refuseLostPrivacy(names[0]!);
       if (!hiding.namesList(lists)) hiding.checkListsNamed(names[0]!, held.definition!, lists);
     }
     if (followed === undefined) return entry;
@@ -197,12 +201,13 @@ export class Planner {
       : topic
         ? ['', { topic, ...(entry.private && { private: true }) }]
         : ['?create=true', { source_generation }];
-    const run = async (): Promise<void> => {
+    const run = async (widen: boolean): Promise<void> => {
       const own = held?.filter;
       if (!isDescribed && own) await this.#send('PATCH', `/v1/filters/${own.id}`, own.changed_at, { description });
       if (isBound) return;
       const use = isOwn ? bodyOf(definition) : this.#revisions.get(key);
-      const { binding } = await this.#send('PUT', target + query, changedAt, { ...entry.lists, ...use, ...more });
+      const body = { ...entry.lists, ...use, ...more, ...wideningOf({ widen }) };
+      const { binding } = await this.#send('PUT', target + query, changedAt, body);
       if (!isDescribed && !own) await this.#access.winnow.filters.describe(binding!.filter_id, description);
     };
     const endsPause = !isBound && held?.revision?.enabled === false;
@@ -309,6 +314,13 @@ function pathOf({ section, names }: ApplyEntry): string {
   const [name = '', topic = '', group = ''] = names;
   if (names.some((one) => /^\.\.?$/.test(one))) refuse('invalid_request', 'A name cannot be "." or "..".');
   return section === 'views' ? `/v1/views/${name}` : pathNamed({ stream: name, topic }, group);
+}
+
+function refuseLostPrivacy(view: string): never {
+  const detail =
+    'The view is private, but its entry lacks the line private = true. Put that line back. Or, to make it an ordinary ' +
+    `view, give its readers Read on the base, run \`${commandText('winnow view delete', [view])}\` and apply again.`;
+  refuse('conflict', detail);
 }
 
 function refuseArchived(filter: FilterObject | undefined): void {

@@ -1,7 +1,7 @@
 /** The work of `winnow apply` and `winnow export`, and what they print. */
 import type { Warning } from '../../wire/warnings.js';
 import { EXIT_DONE, type ServiceAccess, type ServiceArguments } from '../admin/service-command.js';
-import { besides, type CheckArguments, decide, worthTelling } from '../check/check-first.js';
+import { besides, type CheckArguments, decide, findingsOf, worthTelling } from '../check/check-first.js';
 import { keyboardFor } from '../check/question.js';
 import { readText } from '../command-output.js';
 import { figure } from '../terminal-text.js';
@@ -14,6 +14,9 @@ import { readCatalog } from './read-catalog.js';
 
 /** As in `git diff --exit-code`. */
 const EXIT_DIFFERENT = 1;
+
+/** The findings that a reviewer must see, who may only read standard output. */
+const IN_THE_DIFFERENCE: readonly string[] = ['topic_missing', 'shows_more'];
 
 export interface ApplyArguments extends ServiceArguments, CheckArguments {
   readonly dryRun?: true;
@@ -39,14 +42,14 @@ export async function applyFile(access: ServiceAccess, file: string, options: Ap
   const wanted = entriesIn(readText(file));
   const held = await readCatalog(access);
   const { steps, left } = await new Planner(access, held, wanted, prune).plan();
-  const findings = await checkPlan(access, steps, wanted);
+  const { findings, refused } = await checkPlan(access, steps, wanted, options);
   const keyboard = keyboardFor(file);
   const warn = (heading: string, warnings: readonly Warning[] = []): void => {
     for (const line of warnings.flatMap((one) => warningLines(one, undefined))) output.error(`${heading} ${line}`);
   };
   const mayGoOn = async (): Promise<void> => {
-    if (!options.yes) refuseMisspeltMove(steps, wanted, findings, options);
-    await decide([...findings.values()].flat(), options, dryRun ? undefined : keyboard);
+    if (!options.yes && refused.length === 0) refuseMisspeltMove(steps, wanted, findings, options);
+    await decide([...findings.values()].flat(), options, dryRun ? undefined : keyboard, refused);
   };
   for (const [heading, found] of findings) warn(heading, worthTelling(found, options, keyboard));
   // A new secret is no difference, so no check has told of it for a view that stays as it is.
@@ -59,14 +62,18 @@ export async function applyFile(access: ServiceAccess, file: string, options: Ap
   if (!dryRun) await mayGoOn();
   for (const [done, step] of steps.entries()) {
     const { heading, before, after } = step;
-    const reply = await (dryRun ? undefined : step.run())?.catch((thrown: unknown) => {
+    const found = findings.get(heading) ?? [];
+    // Without its check, nobody has been told what the view would gain.
+    const isChecked = !found.some(({ reason }) => reason === 'filter_not_checked');
+    const widen = options.widen === true && after?.section === 'views' && isChecked;
+    const reply = await (dryRun ? undefined : step.run(widen))?.catch((thrown: unknown) => {
+      warn(heading, besides(found, findingsOf(thrown)));
       const advice = 'Once the cause is gone, the same command does the rest.';
       output.error(`winnow apply: Stopped at ${heading}, after ${done} of ${changesText(steps)}. ${advice}`);
       throw placed(heading, thrown);
     });
-    const found = findings.get(heading) ?? [];
-    const note =
-      [step.note, found.find(({ reason }) => reason === 'topic_missing')?.hint].filter(Boolean).join(' ') || undefined;
+    const hints = found.filter(({ reason }) => IN_THE_DIFFERENCE.includes(reason)).map(({ hint }) => hint);
+    const note = [step.note, ...hints].filter(Boolean).join(' ') || undefined;
     const tables = { before: before && tableOf(before), after: after && tableOf(after) };
     output.out(json ? JSON.stringify({ heading, action: actionOf(step), ...tables, note }) : differenceOf(step, note));
     warn(heading, besides(found, after === undefined ? reply?.warnings : step.warnings));

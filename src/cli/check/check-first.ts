@@ -7,10 +7,13 @@
  * | `mistake`   | refuses    | asks                        | warns     |
  * | `unchecked` | refuses    | warns                       | warns     |
  * | `note`      | warns      | warns                       | warns     |
+ *
+ * What a service with `views.strict` would refuse is refused here, whatever the flags and without a question.
  */
 import type { Command } from 'commander';
+import type { ServiceError } from '../../client/errors.js';
 import type { CheckTarget } from '../../client/filters.js';
-import type { ViewFilter } from '../../client/view.js';
+import type { ViewFaults, ViewFilter, ViewLists } from '../../client/view.js';
 import { refuse } from '../../core/error-codes.js';
 import type { FilterCheck, Finding } from '../../wire/filter-request.js';
 import type { Warning } from '../../wire/warnings.js';
@@ -18,9 +21,15 @@ import type { ServiceAccess } from '../admin/service-command.js';
 import { printWarnings } from '../warnings.js';
 import { confirm, type Keyboard, keyboardFor } from './question.js';
 
+/** The findings that are only notes with `--widen`. */
+const WIDENING: readonly string[] = ['shows_more', 'list_dropped', 'path_dropped'];
+
+const WIDEN_ADVICE = 'If readers are meant to get more, add --widen.';
+
 export interface CheckArguments {
   readonly strict?: true;
   readonly yes?: true;
+  readonly widen?: true;
 }
 
 export function checkOptions(command: Command, yes = "don't ask if a check finds a likely mistake"): Command {
@@ -29,10 +38,14 @@ export function checkOptions(command: Command, yes = "don't ask if a check finds
     .option('-y, --yes', `${yes}; only a terminal is ever asked`);
 }
 
+export function widenOption(command: Command): Command {
+  return command.option('--widen', 'say that readers of a view are meant to get more records, fields or values');
+}
+
 /** A filter that is about to be given. `file` is where the command has read it. */
 export interface Proposal {
   readonly target: CheckTarget;
-  readonly filter: ViewFilter | undefined;
+  readonly filter: ViewFilter | ViewLists | ViewFaults | undefined;
   readonly file: string | undefined;
   /** The reason of a finding that only tells what the command was run for. */
   readonly meant?: string | undefined;
@@ -53,8 +66,11 @@ export async function checkFirst<Reply extends { readonly warnings?: readonly Wa
   const check = await winnow.filters.check(target, filter);
   const findings = check.findings.filter(({ reason }) => reason !== meant);
   printWarnings(output, worthTelling(findings, options, keyboard), text);
-  await decide(findings, options, keyboard);
-  const reply = await change(check);
+  await decide(findings, options, keyboard, refusedByService(target, { ...check, findings }));
+  const reply = await change(check).catch((thrown: unknown) => {
+    printWarnings(output, besides(check.findings, findingsOf(thrown)), text);
+    throw thrown;
+  });
   printWarnings(output, besides(check.findings, reply.warnings), text);
   return reply;
 }
@@ -69,20 +85,48 @@ export function besides(findings: readonly Finding[], warnings: readonly Warning
   return warnings.filter(({ hint }) => !findings.some((finding) => finding.hint === hint));
 }
 
-/** Refuses unless the command may go on. */
+/** The service checks again when it makes a change, and may then find more. */
+export function findingsOf(thrown: unknown): readonly Finding[] {
+  return (thrown as Partial<ServiceError>).findings ?? [];
+}
+
+/** Returns the findings for which the service would refuse the change. */
+export function refusedByService(target: CheckTarget, { findings, is_strict }: FilterCheck): Finding[] {
+  if (is_strict !== true) return [];
+  const showsMore = target.topic !== undefined || findings.some(({ reason }) => reason === 'shows_more');
+  return findings.filter(({ level }) => level === 'mistake' || (level === 'unchecked' && showsMore));
+}
+
+/** Refuses unless the command may go on. `refused` are those of the findings that the service would refuse. */
 export async function decide(
   findings: readonly Finding[],
   { strict, yes }: CheckArguments,
   keyboard: Keyboard | undefined,
+  refused: readonly Finding[] = [],
 ): Promise<void> {
+  if (refused.length > 0) refuse('conflict', serviceRefusalText(refused));
   const has = (level: Finding['level']): boolean => findings.some((finding) => finding.level === level);
-  if (strict && has('mistake'))
-    refuse(
-      'conflict',
-      'Nothing was changed, because a check found a likely mistake. If it is none, leave out --strict.',
-    );
+  if (strict && has('mistake')) {
+    const advice = isOnlyWider(findings) ? WIDEN_ADVICE : 'If it is none, leave out --strict.';
+    refuse('conflict', `Nothing was changed, because a check found a likely mistake. ${advice}`);
+  }
   if (strict && has('unchecked'))
     refuse('conflict', "Nothing was changed, because a check couldn't be made. To do without it, leave out --strict.");
   if (has('mistake') && !yes && keyboard !== undefined && !(await confirm('Go on anyway?', keyboard)))
     refuse('conflict', 'Nothing was changed.');
+}
+
+function serviceRefusalText(refused: readonly Finding[]): string {
+  const reasons = [...new Set(refused.map(({ reason }) => reason))].join(', ');
+  const advice = isOnlyWider(refused)
+    ? WIDEN_ADVICE
+    : refused.some(({ level }) => level === 'mistake')
+      ? 'Correct what the warnings name.'
+      : 'Try again once the check can be made.';
+  return `Nothing was changed, because the service has views.strict and would refuse this (${reasons}). ${advice}`;
+}
+
+/** True if `--widen` is all that the change lacks. */
+function isOnlyWider(findings: readonly Finding[]): boolean {
+  return findings.every(({ level, reason }) => level === 'note' || WIDENING.includes(reason));
 }

@@ -1,0 +1,37 @@
+/** Writes the `winnow view create` that makes a view again as it is, for a POSIX shell. */
+import { FILTER_OPTION_LIST } from '../../core/options/filter-options.js';
+import { commandText, shellWord } from '../../core/shell-word.js';
+import type { Revision } from '../../client/change.js';
+import type { ViewStatus } from '../../wire/views.js';
+import { EXPRESSION_DIALECT } from '../filter-options.js';
+
+/** `revision` is the one that the view runs. */
+export function createCommand(view: ViewStatus, revision: Revision): string {
+  const { name, topic, saved_filter } = view;
+  const { dialect, filter_text, beside } = revision;
+  const create = (names: readonly string[], ...flags: string[]): string =>
+    commandText(
+      'winnow view create',
+      names,
+      `--topic ${shellWord(topic)}`,
+      ...(view.private ? ['--private'] : []),
+      ...flags,
+    );
+  if (saved_filter !== undefined)
+    return create([name], `--saved ${revision.filter_id} --revision ${revision.revision}`);
+  const text = shellWord(filter_text);
+  if (dialect === EXPRESSION_DIALECT) return create([name], `--where ${text}`, ...flagsOf(beside));
+  return `printf %s ${text} | ${create([name, '-'], `--dialect ${dialect}`, ...flagsOf(beside))}`;
+}
+
+/** Returns the flags that give a filter these options. It leaves out a default that all languages share. */
+export function flagsOf(options: Readonly<Record<string, unknown>>): string[] {
+  return FILTER_OPTION_LIST.flatMap(({ name, flag, value: { kind }, default: byDefault }) => {
+    const value = options[name];
+    if (value === undefined || value === byDefault) return [];
+    if (kind === 'switch') return value === true ? [flag] : [];
+    // `String` joins the paths of a list with commas, as its flag takes them.
+    const words = kind === 'integers' ? (value as readonly number[]) : [value];
+    return words.map((word) => `${flag} ${shellWord(String(word))}`);
+  });
+}
