@@ -52,7 +52,6 @@ const REMEMBERED_MAX = 32_768;
 /** What the rules of one part share. When it is full, it forgets all, and rules are made again as they are needed. */
 class RuleMemory {
   readonly rules = new Map<string, FieldRule>();
-  generation = 0;
   private size = 0;
   private forgetters: (() => void)[] = [];
 
@@ -61,7 +60,6 @@ class RuleMemory {
       for (const forgetOne of this.forgetters) forgetOne();
       this.forgetters = [];
       this.size = 0;
-      this.generation += 1;
     }
     this.size += size;
     this.forgetters.push(forget);
@@ -127,11 +125,6 @@ export class FieldRule {
     return this.below([], [], []);
   }
 
-  /** Changes when the rules below were forgotten. Whoever holds many of them should then let go too. */
-  get generation(): number {
-    return this.memory.generation;
-  }
-
   /**
    * Has a bit for each name that a path may match next: the sum of its first byte and its length up to the first dot,
    * modulo 32. Letters of both cases give the same.
@@ -174,6 +167,11 @@ export class FieldRule {
     if (this.action === 'hash' || !this.keepsUnlisted) return HIDDEN;
     if (!mayHoldFields) return KEPT;
     return this.progress.direct.length > 0 ? this : HIDDEN;
+  }
+
+  /** For whoever holds on to `size` rules below this one. It must let go of them when `forget` is called. */
+  remember(size: number, forget: () => void): void {
+    this.memory.add(size, forget);
   }
 
   private get masks(): PathNode[] {
@@ -221,7 +219,7 @@ export class FieldRule {
     const firstBits = masks.some(({ next }) => next.has(EVERY_KEY))
       ? ALL_BITS
       : lowerNames.reduce((bits, name) => bits | (1 << Buffer.from(`${name}.`)[0]!), 0);
-    this.memory.add(entries.length + 1, () => (this.members = undefined));
+    this.remember(entries.length + 1, () => (this.members = undefined));
     return (this.members = { named: new NameTable(entries), unnamed, firstBits });
   }
 }

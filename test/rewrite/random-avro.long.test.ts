@@ -18,7 +18,15 @@ import {
   Place,
   type Steps,
 } from '../support/rewrite/obvious-rewriter.js';
-import { MARKER, MEMBER_NAMES, mutated, Planter, randomJsonPath, randomLists } from '../support/rewrite/planting.js';
+import {
+  MARKER,
+  MEMBER_NAMES,
+  mutated,
+  Planter,
+  randomJsonPath,
+  randomLists,
+  randomName,
+} from '../support/rewrite/planting.js';
 
 const SCHEMAS = fuzzScale(1000, 20_000);
 const DATUMS = 6;
@@ -29,7 +37,21 @@ type Members = Record<string, unknown>;
 const nameOf = (branch: AvroType): string => ('name' in branch ? branch.name : branch.kind);
 const inUnion = (branch: AvroType, value: unknown): unknown => (value === null ? null : { [nameOf(branch)]: value });
 
-function obvious(type: AvroType, value: unknown, place: Place): unknown {
+/** The place of the values of a type, which may not fit it. */
+function fitted(type: AvroType, place: Place): Place {
+  if (!place.isLenient || type.kind === 'null' || type.kind === 'string') return place;
+  if (type.kind === 'array' || type.kind === 'union') {
+    const parts = partsOf(type).filter((part) => type.kind === 'array' || part.kind !== 'null');
+    const places = parts.map((part) => fitted(part, place));
+    return places.every(({ fate }) => fate === 'hide') ? (places[0] ?? place) : place;
+  }
+  const isHashable = type.kind === 'bytes' || (type.kind === 'fixed' && type.size === 16);
+  const fits = place.fate === 'hash' ? isHashable : type.kind === 'record' || type.kind === 'map';
+  return fits ? place : place.ifUnfit(type.kind === 'bytes' || type.kind === 'fixed');
+}
+
+function obvious(type: AvroType, value: unknown, listed: Place): unknown {
+  const place = fitted(type, listed);
   const { fate } = place;
   if (fate === 'hide') return emptyOf(type);
   if (fate === 'keep' || value === null) return value;
@@ -41,7 +63,14 @@ function obvious(type: AvroType, value: unknown, place: Place): unknown {
     return inUnion(branch, obvious(branch, members[nameOf(branch)], place));
   }
   if (type.kind === 'map')
-    return new Map(obviousEntries(Object.entries(members), place, (item, at) => obvious(type.values, item, at)));
+    return new Map(
+      obviousEntries(
+        Object.entries(members),
+        place,
+        (item, at) => obvious(type.values, item, at),
+        (_, at) => fitted(type.values, at),
+      ),
+    );
   if (type.kind === 'record' && fate === 'enter') {
     return new Map(
       type.fields.map(({ name, aliases = [], type: inner }) => [
@@ -139,8 +168,9 @@ function randomPath(random: Seeded, type: AvroType, levels = 8): Steps {
   return type.kind === 'map' ? [random.pick(MEMBER_NAMES), ...rest] : rest;
 }
 
-function planted(planter: Planter, type: AvroType, place: Place, levels = 6): unknown {
+function planted(planter: Planter, type: AvroType, listed: Place, levels = 6): unknown {
   const { random } = planter;
+  const place = fitted(type, listed);
   if (levels === 0) return emptyOf(type);
   const below = (inner: AvroType, at: Place): unknown => planted(planter, inner, at, levels - 1);
   const word = place.fate === 'keep' ? 'plain' : MARKER;
@@ -160,7 +190,10 @@ function planted(planter: Planter, type: AvroType, place: Place, levels = 6): un
       return Array.from({ length: random.below(3) }, () => below(type.items, place));
     case 'map':
       return Object.fromEntries(
-        MEMBER_NAMES.filter(() => random.chance(0.3)).map((key) => [key, below(type.values, place.member(key))]),
+        [...new Set(Array.from({ length: random.below(6) }, () => randomName(random)))].map((key) => [
+          key,
+          below(type.values, place.member(key)),
+        ]),
       );
     case 'string':
       return planter.text(place);

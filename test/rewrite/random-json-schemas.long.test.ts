@@ -9,6 +9,7 @@ import { Seeded } from '../support/random/seeded.js';
 import {
   comparable,
   NotRewritable,
+  obviousElements,
   obviousJson,
   orFault,
   Place,
@@ -49,8 +50,14 @@ function randomPath(random: Seeded, type: Type): Steps {
   return [field.name, ...randomPath(random, field.type)];
 }
 
-function planted(planter: Planter, type: Type, place: Place): unknown {
+/** The place of the values of a type. Texts and lists are judged one by one. */
+function fitted({ kind }: Type, place: Place): Place {
+  return place.fitted({ integer: 0, boolean: true, map: {}, object: {}, string: '', enum: '', array: [] }[kind]);
+}
+
+function planted(planter: Planter, type: Type, listed: Place): unknown {
   const { random } = planter;
+  const place = fitted(type, listed);
   if (type.isNullable && random.chance(0.2)) return null;
   if (type.kind === 'string') return planter.text(place);
   if (type.kind === 'map') return { a: planter.text(place.member('a')) };
@@ -101,15 +108,20 @@ function jsonSchemaOf(random: Seeded, root: Type): string {
   return JSON.stringify({ ...wrapped(root), $defs });
 }
 
-function obviousBySchema(type: Type, value: unknown, place: Place): unknown {
+function obviousBySchema(type: Type, value: unknown, listed: Place): unknown {
+  const place = listed.fitted(value);
   if (place.fate === 'hide') return emptyOf(type);
   if (place.fate !== 'enter' || value === null) return obviousJson(value, place);
-  if (type.kind === 'array') return (value as unknown[]).map((item) => obviousBySchema(type.items, item, place));
+  if (type.kind === 'array')
+    return obviousElements(value as unknown[], place, (item, at) => obviousBySchema(type.items, item, at));
   if (type.kind !== 'object') return obviousJson(value, place);
   const members = value as Record<string, unknown>;
   return new Map(
     type.fields
-      .filter(({ name, isRequired }) => name in members && (isRequired || place.member(name).fate !== 'hide'))
+      .filter(
+        ({ name, isRequired }) =>
+          name in members && (isRequired || place.member(name).fitted(members[name]).fate !== 'hide'),
+      )
       .map(({ name, type: inner }) => [name, obviousBySchema(inner, members[name], place.member(name))]),
   );
 }
@@ -132,22 +144,28 @@ const CONNECT_TYPES = {
 };
 
 /** Returns the schema as it is stored, or as it must be delivered. */
-function connectSchemaOf(type: Type, place: Place, isDelivered: boolean): object {
+function connectSchemaOf(type: Type, listed: Place, isDelivered: boolean, isField = false): object {
+  const place = isDelivered ? fitted(type, listed) : listed;
   const { fate } = place;
   const name = CONNECT_TYPES[type.kind];
   const isChanged = isDelivered && fate !== 'keep';
-  if (isChanged && (name === 'map' || (fate === 'hash' && name !== 'string' && name !== 'array')))
-    throw new NotRewritable();
+  if (isChanged && fate === 'hash' && name !== 'string' && name !== 'array') throw new NotRewritable();
+  // Its schema names no keys or values, so no path can go into it. Named tests have the other maps.
+  if (isChanged && fate === 'enter' && name === 'map') throw new NotRewritable();
+  const mayBeRemoved = isChanged && isField && name === 'string' && place.fitted('{a:').fate === 'hide';
   return {
     type: name,
-    optional: type.isNullable,
+    optional: type.isNullable || mayBeRemoved,
     parameters: { default: 'stays', fields: 'stay' },
-    ...(!isChanged && { default: fate === 'keep' ? 'plain' : MARKER }),
+    ...(!isChanged && { default: fitted(type, place).fate === 'keep' ? 'plain' : MARKER }),
     ...(type.kind === 'array' && { items: connectSchemaOf(type.items, place, isDelivered) }),
     ...(type.kind === 'object' && {
       fields: type.fields
-        .filter((field) => !isDelivered || place.member(field.name).fate !== 'hide')
-        .map((field) => ({ ...connectSchemaOf(field.type, place.member(field.name), isDelivered), field: field.name })),
+        .filter((field) => !isDelivered || fitted(field.type, place.member(field.name)).fate !== 'hide')
+        .map(({ name: field, type: inner }) => ({
+          ...connectSchemaOf(inner, place.member(field), isDelivered, true),
+          field,
+        })),
     }),
   };
 }

@@ -11,7 +11,7 @@ import {
   Place,
   type Steps,
 } from '../support/rewrite/obvious-rewriter.js';
-import { MARKER, MEMBER_NAMES, Planter, randomJsonPath, randomLists } from '../support/rewrite/planting.js';
+import { MARKER, Planter, randomJsonPath, randomLists, randomName } from '../support/rewrite/planting.js';
 import { encoded, isJson, type KafkaRecord, recordRewriting } from '../support/rewrite/record-rewriting.js';
 
 const VIEWS = fuzzScale(1000, 20_000);
@@ -36,7 +36,7 @@ function obvious(stored: KafkaRecord, root: Place): unknown {
   return {
     payload: obviousJson(payload, root.member('payload')),
     headers: headers.flatMap(([name, value]) => {
-      const place = root.member('headers').member(name);
+      const place = root.member('headers').member(name).fitted(value);
       return place.fate === 'hide' ? [] : [[name, place.fate === 'keep' ? value : obviousText(value, place)]];
     }),
     key: key === null || ofKey.fate === 'hide' ? null : { ...key, value: obviousJson(key.value, ofKey) },
@@ -46,7 +46,7 @@ function obvious(stored: KafkaRecord, root: Place): unknown {
 function planted(planter: Planter, root: Place): KafkaRecord {
   const { random } = planter;
   const ofPayload = root.member('payload');
-  const names = Array.from({ length: random.below(4) }, () => random.pick(MEMBER_NAMES));
+  const names = Array.from({ length: random.below(4) }, () => randomName(random));
   return {
     payload: Buffer.from(planter.document(ofPayload.fate === 'hide' ? new Place({ keep: [] }) : ofPayload)),
     headers: names.map((name) => [name, Buffer.from(planter.text(root.member('headers').member(name)))]),

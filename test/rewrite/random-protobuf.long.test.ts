@@ -22,7 +22,7 @@ import {
   Place,
   type Steps,
 } from '../support/rewrite/obvious-rewriter.js';
-import { MARKER, MEMBER_NAMES, mutated, Planter, randomJsonPath, randomLists } from '../support/rewrite/planting.js';
+import { MARKER, mutated, Planter, randomJsonPath, randomLists, randomName } from '../support/rewrite/planting.js';
 
 const SCHEMAS = fuzzScale(1000, 20_000);
 const MESSAGES = 6;
@@ -37,10 +37,20 @@ const valueOf = (field: ProtobufField): ProtobufField =>
   field.shape === 'map' ? field.message!.byNumber.get(2)! : field;
 const isFloat = ({ type }: ProtobufField): boolean => type === 'float' || type === 'double';
 
+function fits({ type, shape }: ProtobufField, { fate }: Place): boolean {
+  if (fate === 'hash') return shape !== 'map' && (type === 'string' || type === 'bytes');
+  return fate !== 'enter' || type === 'string' || type === 'message';
+}
+
+/** The place of a field's values, which may not fit it. */
+function fitted(field: ProtobufField, place: Place): Place {
+  return fits(field, place) ? place : place.ifUnfit(field.type === 'bytes');
+}
+
 function obviousMessage(type: ProtobufMessage, members: Members, place: Place): Members {
   const result: Members = new Map();
   for (const field of type.fields) {
-    const at = place.member(field.name);
+    const at = fitted(field, place.member(field.name));
     if (at.fate === 'hide' && field.presence !== 'explicit') result.set(field.name, emptyOf(field));
     if (at.fate !== 'hide' && members.has(field.name))
       result.set(field.name, obviousField(field, members.get(field.name), at));
@@ -52,7 +62,8 @@ function obviousField(field: ProtobufField, value: unknown, place: Place): unkno
   const one = (item: unknown, at: Place): unknown => obviousValue(valueOf(field), item, at);
   if (field.shape === 'singular') return one(value, place);
   if (field.shape === 'repeated') return (value as unknown[]).map((item) => one(item, place));
-  return (value as Members).size === 0 ? value : new Map(obviousEntries(value as Members, place, one));
+  if ((value as Members).size === 0) return value;
+  return new Map(obviousEntries(value as Members, place, one, (_, at) => fitted(valueOf(field), at)));
 }
 
 function obviousValue(field: ProtobufField, value: unknown, place: Place): unknown {
@@ -94,7 +105,7 @@ function plainOf(value: unknown, type: ProtobufMessage | null, isInteger = false
 }
 
 function randomKey(random: Seeded, { type }: ProtobufField): string {
-  if (type === 'string') return random.pick(MEMBER_NAMES);
+  if (type === 'string') return randomName(random);
   if (type === 'bool') return random.pick(['true', 'false']);
   return random.pick(['0', '300', /^(uint|fixed)/.test(type) ? '4294967295' : '-1']);
 }
@@ -130,13 +141,11 @@ function plantedMessage(planter: Planter, type: ProtobufMessage, place: Place, l
   const count = levels === 0 ? 0 : random.below(2 * type.fields.length);
   const parts = Array.from({ length: count }, () => {
     const field = random.pick(type.fields);
-    const at = place.member(field.name);
+    const at = fitted(field, place.member(field.name));
     const key = field.shape === 'map' ? randomKey(random, keyOf(field)) : undefined;
-    const valueAt = key === undefined ? at : at.member(key);
     const held = valueOf(field);
-    const fitting = { hash: ['string', 'bytes'], enter: ['string', 'message'], keep: [held.type], hide: [held.type] };
-    const fits = fitting[valueAt.fate].includes(held.type) && (key === undefined || at.fate !== 'hash');
-    if (!fits && !planter.wantsMisfit()) return Buffer.alloc(0);
+    const valueAt = key === undefined ? at : fitted(held, at.member(key));
+    if (!(fits(field, at) && fits(held, valueAt)) && !planter.wantsMisfit(valueAt)) return Buffer.alloc(0);
     const value = plantedValue(planter, held, valueAt, levels);
     return key === undefined ? value : sizedField(field.number, wire.joined([scalarField(keyOf(field), key), value]));
   });

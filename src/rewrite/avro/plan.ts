@@ -7,6 +7,7 @@
 import type { AvroType } from '../../codec/avro/schema.js';
 import { onceForEach } from '../../core/once-for-each.js';
 import { type FieldAction, type FieldRule, KEPT } from '../field-rule.js';
+import { fittedToType } from './fit.js';
 
 /** PERF: types come in many shapes, which makes them slow to read. All plans have the same. */
 export class Plan {
@@ -28,16 +29,23 @@ export class Plan {
 
   /** A record's fields or a union's branches. A list has one part for its elements, and a map one for kept values. */
   get parts(): readonly Plan[] {
-    return (this.madeParts ??= partsOf(this));
+    return this.madeParts ?? this.makeParts();
+  }
+
+  private makeParts(): readonly Plan[] {
+    const parts = partsOf(this);
+    if (this.action === 'enter') this.rule.remember(parts.length, () => (this.madeParts = undefined));
+    return (this.madeParts = parts);
   }
 }
 
 const plansOf = onceForEach<FieldRule, WeakMap<AvroType, Plan>>(() => new WeakMap());
 
+/** The plan has another rule if this one is lenient and doesn't fit the type. */
 export function planOf(type: AvroType, rule: FieldRule): Plan {
   const plans = plansOf(rule);
   let plan = plans.get(type);
-  if (plan === undefined) plans.set(type, (plan = new Plan(type, rule)));
+  if (plan === undefined) plans.set(type, (plan = new Plan(type, fittedToType(rule, type))));
   return plan;
 }
 

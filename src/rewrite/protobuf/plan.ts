@@ -7,14 +7,54 @@
 import { TYPES, WIRE_BYTES } from '../../codec/protobuf/kernel-codes.js';
 import { meaningOfMessage } from '../../codec/protobuf/meanings.js';
 import type { ProtobufField, ProtobufMessage } from '../../codec/protobuf/message.js';
-import { cannotEnter, cannotHash } from '../fault.js';
+import { TOO_LARGE } from '../../core/record/verdict.js';
+import { cannotEnter, cannotHash, RewriteFault } from '../fault.js';
 import type { FieldAction, FieldRule } from '../field-rule.js';
+import { inLowerCase } from '../listed-path.js';
 import { Oneof } from './oneofs.js';
 import { tagOf } from './reader.js';
 
 /** These stand for one value, such as a time. Their fields aren't what a path below them means. */
 const VALUE_MESSAGE = /^(google\.protobuf|confluent\.type)\./;
 const HASHED_WRAPPER = /^google\.protobuf\.(String|Bytes)Value$/;
+const TEXT_WRAPPER = /^google\.protobuf\.StringValue$/;
+const MAY_HOLD_FIELDS = /^google\.protobuf\.(Any|Struct|Value|ListValue|BytesValue|StringValue)$/;
+
+/**
+ * The plans for fields that are kept from one record to the next, at about 150 bytes each. Under `*`, a recursive message
+ * has far more ways than that, and records choose among them.
+ */
+const FIELD_PLANS_KEPT_MAX = 65_536;
+/** So one record can always make 200,000, which are 2,000 different places with 100 fields each. */
+const FIELD_PLANS_MAX = 4 * FIELD_PLANS_KEPT_MAX;
+
+/** The plans of one schema. */
+export class PlanTree {
+  private readonly message: ProtobufMessage;
+  private readonly rule: FieldRule;
+  private root: MessagePlan | undefined;
+  private fieldPlans = 0;
+
+  constructor(message: ProtobufMessage, rule: FieldRule) {
+    this.message = message;
+    this.rule = rule;
+  }
+
+  /** Call it once for each record. The tree never starts again within one, because its oneofs have a state. */
+  begin(): MessagePlan {
+    if (this.fieldPlans > FIELD_PLANS_KEPT_MAX) {
+      this.root = undefined;
+      this.fieldPlans = 0;
+    }
+    return (this.root ??= new MessagePlan(this.message, this.rule, this));
+  }
+
+  /** Counts the plan for a member of a value with this rule. Without `*`, the paths alone bound the tree. */
+  count(around: FieldRule): void {
+    if ((around.isLenient || around.hasWildcard) && ++this.fieldPlans > FIELD_PLANS_MAX)
+      throw new RewriteFault(TOO_LARGE, 'the paths with `*` lead to too many places in its Protobuf message');
+  }
+}
 
 export class MessagePlan {
   /** It has holes, and is sparse if the numbers are. */
@@ -23,16 +63,17 @@ export class MessagePlan {
   readonly emptied: ProtobufField[] = [];
 
   /** Throws if the message can't be entered or hashed, as the rule asks. */
-  constructor(message: ProtobufMessage, rule: FieldRule) {
-    const isHashed = rule.action === 'hash';
-    if (isHashed && !(HASHED_WRAPPER.test(message.name) && meaningOfMessage(message)?.kind === 'wrapper'))
-      cannotHash(rule, 'a message');
-    if (!isHashed && VALUE_MESSAGE.test(message.name)) cannotEnter(rule, `a ${message.name}`);
+  constructor(message: ProtobufMessage, rule: FieldRule, tree = new PlanTree(message, rule)) {
+    if (!fitsMessage(rule, message)) {
+      if (rule.action === 'hash') cannotHash(rule, 'a message');
+      cannotEnter(rule, `a ${message.name}`);
+    }
+    const isWrapper = VALUE_MESSAGE.test(message.name);
     const oneofs: Oneof[] = [];
     for (const field of message.fields) {
-      const name = Buffer.from(field.name);
+      tree.count(rule);
       const oneof = field.oneof < 0 ? null : (oneofs[field.oneof] ??= new Oneof());
-      const plan = new FieldPlan(field, isHashed ? rule : rule.memberAt(name, 0, name.length), oneof);
+      const plan = new FieldPlan(field, isWrapper ? rule : rule.member(field.name), oneof, tree);
       this.byNumber[field.number] = plan;
       if (plan.action === 'hide' && field.presence === 'required') this.emptied.push(field);
     }
@@ -51,10 +92,13 @@ export class FieldPlan {
   /** Null unless the field is a map that is entered. */
   readonly entries: EntryPlan | null;
   private readonly messageType: ProtobufMessage | null;
+  private readonly tree: PlanTree;
   private messagePlan: MessagePlan | undefined;
 
-  constructor(field: ProtobufField, rule: FieldRule, oneof: Oneof | null) {
+  /** The plan has another rule if `listed` is lenient and doesn't fit the field. */
+  constructor(field: ProtobufField, listed: FieldRule, oneof: Oneof | null, tree: PlanTree) {
     const { type, shape, number, message } = field;
+    const rule = fittedToField(listed, field);
     this.type = type;
     this.rule = rule;
     this.action = rule.action;
@@ -64,13 +108,14 @@ export class FieldPlan {
     this.packedTag = this.isRepeated ? tagOf(number, WIRE_BYTES) : this.tag;
     // A registry serves a map as a list of its entries.
     const isMap = shape === 'map' || (shape === 'repeated' && message?.isWrittenEntry === true);
-    this.entries = isMap && rule.action === 'enter' ? new EntryPlan(message!, rule) : null;
+    this.entries = isMap && rule.action === 'enter' ? new EntryPlan(message!, rule, tree) : null;
     this.messageType = message;
+    this.tree = tree;
   }
 
   /** Only for a field of the type `message`. */
   get message(): MessagePlan {
-    return (this.messagePlan ??= new MessagePlan(this.messageType!, this.rule));
+    return (this.messagePlan ??= new MessagePlan(this.messageType!, this.rule, this.tree));
   }
 }
 
@@ -86,24 +131,43 @@ export class EntryPlan {
    */
   readonly ambiguous: FieldRule | undefined;
   private readonly value: ProtobufField;
-  private readonly valuePlans = new Map<FieldRule, FieldPlan>();
+  private readonly tree: PlanTree;
+  private readonly valuePlans = new WeakMap<FieldRule, FieldPlan>();
 
-  constructor({ byNumber, fields, isWrittenEntry }: ProtobufMessage, rule: FieldRule) {
+  constructor({ byNumber, fields, isWrittenEntry }: ProtobufMessage, rule: FieldRule, tree: PlanTree) {
     const key = byNumber.get(1)!;
+    this.tree = tree;
     this.rule = rule;
     this.value = byNumber.get(2)!;
     this.keyType = key.type;
     this.keyTag = ownTagOf(key);
     this.valueTag = ownTagOf(this.value);
-    const ofFields = isWrittenEntry === true && rule.keepsUnlisted ? fields.map(({ name }) => rule.member(name)) : [];
-    this.ambiguous = ofFields.find(({ action }) => action !== 'keep');
+    const ofFields = isWrittenEntry === true && rule.keepsUnlisted ? fields.map(({ name }) => name) : [];
+    const listed = ofFields.find((name) => rule.names.includes(inLowerCase(name)));
+    this.ambiguous = listed === undefined ? undefined : rule.member(listed);
   }
 
   valueUnder(rule: FieldRule): FieldPlan {
     let plan = this.valuePlans.get(rule);
-    if (plan === undefined) this.valuePlans.set(rule, (plan = new FieldPlan(this.value, rule, null)));
+    if (plan === undefined) {
+      this.tree.count(this.rule);
+      this.valuePlans.set(rule, (plan = new FieldPlan(this.value, rule, null, this.tree)));
+    }
     return plan;
   }
+}
+
+/** A lenient rule takes a `StringValue` for its text, so that such a field beside the messages is no fault. */
+function fitsMessage({ action, isLenient }: FieldRule, message: ProtobufMessage): boolean {
+  const wraps = (names: RegExp): boolean => names.test(message.name) && meaningOfMessage(message)?.kind === 'wrapper';
+  if (action === 'hash') return wraps(HASHED_WRAPPER);
+  return !VALUE_MESSAGE.test(message.name) || (isLenient && wraps(TEXT_WRAPPER));
+}
+
+function fittedToField(rule: FieldRule, { type, message }: ProtobufField): FieldRule {
+  if (!rule.isLenient || type === 'string') return rule;
+  if (message !== null) return fitsMessage(rule, message) ? rule : rule.ifUnfit(MAY_HOLD_FIELDS.test(message.name));
+  return type === 'bytes' && rule.action === 'hash' ? rule : rule.ifUnfit(type === 'bytes');
 }
 
 export function ownTagOf({ number, type }: ProtobufField): number {

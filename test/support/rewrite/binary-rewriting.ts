@@ -4,14 +4,15 @@ import type { WriterSchema } from '../../../src/codec/codecs.js';
 import { REASON_NAMES } from '../../../src/core/record/verdict.js';
 import { avroRewriter } from '../../../src/rewrite/avro/rewriter.js';
 import { RewriteFault } from '../../../src/rewrite/fault.js';
-import { FieldRule, type ListedPath } from '../../../src/rewrite/field-rule.js';
+import { FieldRule } from '../../../src/rewrite/field-rule.js';
 import { Hasher } from '../../../src/rewrite/hash.js';
 import { JsonEdit } from '../../../src/rewrite/json/edit.js';
+import { EVERY_KEY, type ListedPath } from '../../../src/rewrite/listed-path.js';
 import { protobufRewriter } from '../../../src/rewrite/protobuf/rewriter.js';
 import { Splice } from '../../../src/rewrite/splice.js';
 import type { RewriteTools } from '../../../src/rewrite/value-rewriter.js';
 import { beginWatched, endWatched } from '../watchdog.js';
-import { HASH_SECRET, type Lists, type Steps } from './obvious-rewriter.js';
+import { EVERY, HASH_SECRET, type Lists, type Steps } from './obvious-rewriter.js';
 import { MARKER } from './planting.js';
 
 export const LIMITS = { maxPayloadBytes: 1 << 20, maxDepth: 64 };
@@ -30,7 +31,8 @@ const tools: RewriteTools = {
 export type DottedLists = Partial<Record<keyof Lists, string>>;
 
 export function dotted(lists: DottedLists): Lists {
-  const stepsOf = (path: string): Steps => (path === '' ? [] : path.split('.'));
+  const stepsOf = (path: string): Steps =>
+    path === '' ? [] : path.split('.').map((step) => (step === '*' ? EVERY : step));
   return Object.fromEntries(Object.entries(lists).map(([name, paths]) => [name, paths.split(',').map(stepsOf)]));
 }
 
@@ -44,7 +46,10 @@ export function binaryRewriting(
   { keep, hide = [], hash = [] }: Lists,
   tell = (fault: RewriteFault): string => REASON_NAMES[fault.reason]!,
 ): (stored: Uint8Array) => Buffer | string {
-  const listed = (steps: Steps): ListedPath => ({ text: steps.join('.'), steps });
+  const listed = (steps: Steps): ListedPath => ({
+    text: steps.join('.'),
+    steps: steps.map((step) => (step === EVERY ? EVERY_KEY : step)),
+  });
   const rule = FieldRule.of({ keep: keep?.map(listed) ?? null, hide: hide.map(listed), hash: hash.map(listed) }, true);
   const rewriter = schema.family === 'avro' ? avroRewriter(schema, rule, tools) : protobufRewriter(schema, rule, tools);
   return (stored) => {

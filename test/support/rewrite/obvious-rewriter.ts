@@ -17,36 +17,116 @@ export interface Lists {
 
 export type Fate = 'keep' | 'hide' | 'hash' | 'enter';
 
+/** The step `*`. */
+export const EVERY = '<every key>';
+
+/** One way in which the first `taken` steps of a path match all the names that lead to a value. */
+interface Way {
+  readonly path: Steps;
+  readonly taken: number;
+  readonly isFlattened: boolean;
+}
+
+const fold = (name: string): string => name.replaceAll(/[A-Z]/g, (letter) => letter.toLowerCase());
+const hasEnded = ({ path, taken }: Way): boolean => taken === path.length;
+const isWhole = ({ isFlattened }: Way): boolean => !isFlattened;
+const isPastWildcard = ({ path, taken }: Way): boolean => path.slice(0, taken).includes(EVERY);
+
+/** True if a name with dots spells these steps. After the last step of a path, anything may follow. */
+function spells(name: string, run: Steps, endsPath: boolean): boolean {
+  if (!name.includes('.') || run.some((step) => step.includes('.'))) return false;
+  const indexes = String.raw`(\.\d+)*`;
+  const parts = run.map((step) => (step === EVERY ? '.*' : fold(step).replaceAll(/[$()*+?[\\\]^{|}]/g, '\\$&')));
+  return new RegExp(`^${parts.join(`${indexes}\\.`)}${endsPath ? '(\\..*)?' : indexes}$`, 's').test(fold(name));
+}
+
+/** For `hide` and `hash`. Takes a member's name and its aliases. */
+function waysOn(way: Way, names: Steps): Way[] {
+  if (hasEnded(way)) return [way];
+  const { path, taken } = way;
+  const ways: Way[] = [];
+  if (path[taken] === EVERY || names.map(fold).includes(fold(path[taken]!))) ways.push({ ...way, taken: taken + 1 });
+  for (let end = taken + 1; end <= path.length; end++) {
+    if (names.some((name) => spells(name, path.slice(taken, end), end === path.length)))
+      ways.push({ path, taken: end, isFlattened: true });
+  }
+  return ways;
+}
+
 /** Where a value is. Each step has the member's name, and then its aliases. */
 export class Place {
   readonly lists: Lists;
   readonly steps: readonly Steps[];
+  /** Set at and inside a value that doesn't fit its place. */
+  private readonly forced: Fate | undefined;
+  private verdict: [Fate, Way[]] | undefined;
 
-  constructor(lists: Lists, steps: readonly Steps[] = []) {
+  constructor(lists: Lists, steps: readonly Steps[] = [], forced?: Fate) {
     this.lists = lists;
     this.steps = steps;
+    this.forced = forced;
   }
 
   member(name: string, aliases: Steps = []): Place {
-    return new Place(this.lists, [...this.steps, [name, ...aliases]]);
+    return new Place(this.lists, [...this.steps, [name, ...aliases]], this.forced);
   }
 
   get fate(): Fate {
+    return this.judged[0];
+  }
+
+  /** True if the value is hashed or entered, but only because of `*` or a flattened name. */
+  get isLenient(): boolean {
+    const [fate, ways] = this.judged;
+    return ways.length > 0 && ways.every((way) => way.isFlattened || (fate === 'enter' && isPastWildcard(way)));
+  }
+
+  /** The place of a value that can't be hashed or entered. It is this one if the record is a fault. */
+  ifUnfit(mayHoldFields: boolean): Place {
+    const withFate = (fate: Fate): Place => new Place(this.lists, this.steps, fate);
+    if (!this.isLenient) return this;
+    if (this.fate === 'hash' || !this.kept.some(hasEnded)) return withFate('hide');
+    if (!mayHoldFields) return withFate('keep');
+    return this.judged[1].some(isWhole) ? this : withFate('hide');
+  }
+
+  /** The place of this value of JSON. */
+  fitted(value: unknown): Place {
+    if (value === null || value === '' || Array.isArray(value)) return this;
+    if (typeof value === 'object') return this.fate === 'hash' ? this.ifUnfit(true) : this;
+    if (typeof value !== 'string') return this.ifUnfit(false);
+    return this.fate === 'hash' || jsonIn(value) !== undefined ? this : this.ifUnfit(/\{.*[:=]/s.test(value));
+  }
+
+  private get kept(): Way[] {
     const { lists, steps } = this;
-    const fold = (name: string): string => name.replaceAll(/[A-Z]/g, (letter) => letter.toLowerCase());
-    const fitsExactly = (path: Steps): boolean =>
-      path.slice(0, steps.length).every((step, at) => step === steps[at]![0]);
-    const fitsLoosely = (path: Steps): boolean =>
-      path.slice(0, steps.length).every((step, at) => steps[at]!.map(fold).includes(fold(step)));
-    const hasEnded = (path: Steps): boolean => path.length <= steps.length;
-    const keep = (lists.keep ?? [[]]).filter(fitsExactly);
-    const hide = (lists.hide ?? []).filter(fitsLoosely);
-    const hash = (lists.hash ?? []).filter(fitsLoosely);
-    if (hide.some(hasEnded)) return 'hide';
-    if (hash.some(hasEnded)) return 'hash';
-    if (hash.length > 0) return 'enter';
-    if (keep.some(hasEnded)) return hide.length > 0 ? 'enter' : 'keep';
-    return keep.length > 0 || steps.length === 0 ? 'enter' : 'hide';
+    return (lists.keep ?? [[]])
+      .filter((path) => path.slice(0, steps.length).every((step, at) => step === EVERY || step === steps[at]![0]))
+      .map((path) => ({ path, taken: Math.min(path.length, steps.length), isFlattened: false }));
+  }
+
+  private ways(list: 'hide' | 'hash'): Way[] {
+    const starts = (this.lists[list] ?? []).map((path): Way => ({ path, taken: 0, isFlattened: false }));
+    return this.steps.reduce((ways, names) => ways.flatMap((way) => waysOn(way, names)), starts);
+  }
+
+  /** The fate, and the ways that have the value hashed or entered. */
+  private get judged(): [Fate, Way[]] {
+    return (this.verdict ??= this.forced === undefined ? this.judge() : [this.forced, []]);
+  }
+
+  private judge(): [Fate, Way[]] {
+    const [keep, hide, hash] = [this.kept, this.ways('hide'), this.ways('hash')];
+    const isKept = keep.some(hasEnded);
+    if (hide.some(hasEnded)) return ['hide', []];
+    const hashing = hash.filter(hasEnded);
+    if (hashing.some(isWhole)) return ['hash', hashing];
+    if (hashing.length > 0)
+      return isKept && !hide.some((way) => isWhole(way) && !isPastWildcard(way)) ? ['hash', hashing] : ['hide', []];
+    const entering = isKept ? [...hash, ...hide] : [...hash.filter(isWhole), ...keep];
+    if (entering.length > 0) return ['enter', entering];
+    if (isKept) return ['keep', []];
+    return [this.steps.length === 0 ? 'enter' : 'hide', []];
   }
 }
 
@@ -76,9 +156,11 @@ export function hashOfText(text: string): string {
     .replace(/^(.{8})(.{4})(.{4})(.{4})/, '$1-$2-$3-$4-');
 }
 
-/** For a text that is hashed or entered. */
-export function obviousText(text: string, place: Place): string {
-  if (text === '') return text;
+/** For a text that is hashed or entered. One that is hidden because it doesn't fit becomes empty. */
+export function obviousText(text: string, listed: Place): string {
+  const place = listed.fitted(text);
+  if (text === '' || place.fate === 'keep') return text;
+  if (place !== listed) return '';
   if (place.fate === 'hash') return hashOfText(text);
   const held = jsonIn(text);
   if (held === undefined) throw new NotRewritable();
@@ -88,9 +170,19 @@ export function obviousText(text: string, place: Place): string {
 export function obviousJson(value: unknown, place: Place): unknown {
   if (place.fate === 'keep' || value === null) return value;
   if (typeof value === 'string') return obviousText(value, place);
-  if (Array.isArray(value)) return value.map((item) => obviousJson(item, place));
+  if (Array.isArray(value)) return obviousElements(value, place, obviousJson);
   if (typeof value !== 'object') throw new NotRewritable();
-  return Object.fromEntries(obviousEntries(Object.entries(value), place, obviousJson));
+  return Object.fromEntries(obviousEntries(Object.entries(value), place, obviousJson, (one, at) => at.fitted(one)));
+}
+
+/** For a list of JSON, of which the hidden elements are removed. */
+export function obviousElements(
+  list: readonly unknown[],
+  place: Place,
+  rewrite: (value: unknown, place: Place) => unknown,
+): unknown[] {
+  const staying = place.isLenient ? list.filter((item) => place.fitted(item).fate !== 'hide') : list;
+  return staying.map((item) => rewrite(item, place.fitted(item)));
 }
 
 /** For the members of an object or a map, of which the hidden ones are removed. */
@@ -98,11 +190,13 @@ export function obviousEntries<Value>(
   entries: Iterable<[string, Value]>,
   place: Place,
   rewrite: (value: Value, place: Place) => Value,
+  fitted: (value: Value, place: Place) => Place,
 ): [string, Value][] {
   if (place.fate === 'hash') throw new NotRewritable();
-  return [...entries]
-    .filter(([name]) => place.member(name).fate !== 'hide')
-    .map(([name, value]) => [name, rewrite(value, place.member(name))]);
+  return [...entries].flatMap(([name, value]): [string, Value][] => {
+    const at = fitted(value, place.member(name));
+    return at.fate === 'hide' ? [] : [[name, rewrite(value, at)]];
+  });
 }
 
 /** Returns plain data in which texts that hold the same JSON are equal, however they spell it. */

@@ -1,19 +1,28 @@
 /** Makes random lists, and values that have a marker wherever those lists hide or hash. */
 import { spellString } from '../random/random-json.js';
 import type { Seeded } from '../random/seeded.js';
-import type { Lists, Place, Steps } from './obvious-rewriter.js';
+import { EVERY, type Lists, type Place, type Steps } from './obvious-rewriter.js';
 
 export const MARKER = 'SECRET';
 
 /** The names in JSON, and the keys of maps. They are few, so that paths hit. */
-export const MEMBER_NAMES = ['a', 'A', 'b', 'mode', 'é', 'É', 'k"y', 'a.b', '🛰'];
+export const MEMBER_NAMES = ['a', 'A', 'b', 'mode', 'é', 'É', 'k"y', 'a.b', '🛰', '*', '0'];
 
-/** At least one list has a path. Some are cut short or get other letter case, before `rooted` adds their first steps. */
+/** Names that only records have, or paths that were made for a schema. */
+const FLATTENED_NAMES = ['A.a', 'b.mode', 'a.0', 'a.0.b', 'b.a.é', 'mode.x.a', 'b.', '.a', 'ab.a'];
+
+export function randomName(random: Seeded): string {
+  return random.pick(random.chance(0.25) ? FLATTENED_NAMES : MEMBER_NAMES);
+}
+
+/** At least one list has a path. Some are cut short, or get `*` or other letter case, before `rooted` adds their first steps. */
 export function randomLists(random: Seeded, randomPath: () => Steps, rooted = (path: Steps) => path): Lists {
+  const wildcardChance = random.pick([0, 0.3]);
   const changed = (path: Steps): Steps =>
     path
       .slice(0, random.chance(0.7) ? path.length : 1 + random.below(path.length))
-      .map((step) => (random.chance(0.1) ? step.toUpperCase() : step));
+      .map((step) => (random.chance(0.1) ? step.toUpperCase() : step))
+      .map((step) => (random.chance(wildcardChance) ? EVERY : step));
   const paths = (count: number): Steps[] =>
     Array.from({ length: count }, () => changed(randomPath())).map((path) => rooted(path.length > 0 ? path : ['a']));
   const hash = paths(random.below(2));
@@ -35,18 +44,23 @@ export class Planter {
     this.random = random;
   }
 
-  /** Now and then, tells the caller to write a value that can't be hashed or entered. */
-  wantsMisfit(): boolean {
-    const isWanted = this.random.chance(0.03);
-    this.hasMisfit ||= isWanted;
+  /** Now and then, tells the caller to write a value that can't be hashed or entered. `place` is what it is left with. */
+  wantsMisfit(place: Place): boolean {
+    const isFault = place.fate === 'hash' || place.fate === 'enter';
+    const isWanted = this.random.chance(isFault ? 0.03 : 0.3);
+    this.hasMisfit ||= isWanted && isFault;
     return isWanted;
   }
 
   text(place: Place): string {
     const { random } = this;
     if (random.chance(0.1)) return '';
-    if (place.fate === 'enter')
-      return this.wantsMisfit() ? random.pick([MARKER, '7', '"{}"', '{"a":null', '{} {}']) : this.document(place);
+    if (place.fate === 'enter') {
+      const misfit = random.pick(['WORD', '7', '"{}"', '{"a":"WORD"', '{} {}', '[WORD] x', 'x{a=WORD}']);
+      const left = place.fitted(misfit);
+      if (!this.wantsMisfit(left)) return this.document(place);
+      return misfit.replace('WORD', left.fate === 'keep' ? 'plain' : MARKER);
+    }
     const tail = random.pick(['', '1', ' é🛰', '"\\\n}', 'x'.repeat(random.below(200))]);
     return (place.fate === 'keep' ? 'plain' : MARKER) + tail;
   }
@@ -66,18 +80,20 @@ export class Planter {
     const { fate } = place;
     if (random.chance(0.1)) return 'null';
     if (levels > 0 && random.chance(0.2)) return this.list(place, levels - 1);
-    if (fate === 'hash' || fate === 'enter' ? this.wantsMisfit() : random.chance(0.3))
+    if (fate === 'hash' || fate === 'enter' ? this.wantsMisfit(place.fitted(0)) : random.chance(0.3))
       return random.pick(['true', 'false', '0', '-1.50', '1E+3', '9007199254740993']);
-    if (fate === 'hash' && this.wantsMisfit()) return '{}';
+    if (fate === 'hash' && this.wantsMisfit(place.fitted({}))) return `{"a":"${MARKER}"}`;
     const isObject = fate === 'enter' ? random.chance(0.7) : fate !== 'hash' && levels > 0 && random.chance(0.3);
     return isObject ? this.object(place, levels - 1) : spellString(random, this.text(place));
   }
 
   private object(place: Place, levels: number): string {
-    const members = Array.from({ length: this.random.below(6) }, () => {
-      const name = this.random.pick(MEMBER_NAMES);
-      return `${this.spaced(spellString(this.random, name))}:${this.spaced(this.json(place.member(name), levels))}`;
-    });
+    const names = Array.from({ length: this.random.below(6) }, () => randomName(this.random));
+    // If only the last of a repeated name is removed, a parser reads the one before it.
+    const written = names.filter((name, at) => names.indexOf(name) === at || !place.member(name).isLenient);
+    const members = written.map(
+      (name) => `${this.spaced(spellString(this.random, name))}:${this.spaced(this.json(place.member(name), levels))}`,
+    );
     return `{${this.spaced(members.join(','))}}`;
   }
 

@@ -1,0 +1,63 @@
+/**
+ * Looks at a text or a JSON value before a lenient rule is applied to it. Each function returns that rule if the value
+ * fits it, and otherwise what `FieldRule.ifUnfit` says.
+ */
+import { MALFORMED } from '../../core/record/verdict.js';
+import { isUtf8 } from '../../core/utf8.js';
+import { RewriteFault } from '../fault.js';
+import type { FieldRule } from '../field-rule.js';
+import { spaceEnd } from './grammar.js';
+import { type JsonLimits, JsonTokens, NULL_START, OPEN_LIST, OPEN_OBJECT, QUOTE } from './tokens.js';
+
+const COLON = 0x3a;
+const EQUALS = 0x3d;
+
+/** For the next value, which isn't taken. A list always fits, because its elements are asked one by one. */
+export function fittedToValue(rule: FieldRule, tokens: JsonTokens, limits: JsonLimits): FieldRule {
+  if (!rule.isLenient) return rule;
+  const first = tokens.peek();
+  if (first === NULL_START || first === OPEN_LIST) return rule;
+  if (first === OPEN_OBJECT) return rule.action === 'enter' ? rule : rule.ifUnfit(true);
+  if (first !== QUOTE) return rule.ifUnfit(false);
+  const text = new JsonTokens(tokens.bytes, tokens.at, tokens.end, limits);
+  text.skipText();
+  if (!text.hasEscapes) return fittedToText(rule, text.bytes, text.textStart, text.textEnd, limits);
+  const unescaped = Buffer.from(text.text);
+  return fittedToText(rule, unescaped, 0, unescaped.length, limits);
+}
+
+/** For the bytes of a text, or of a header, which may be no UTF-8. */
+export function fittedToText(
+  rule: FieldRule,
+  bytes: Uint8Array,
+  start: number,
+  end: number,
+  limits: JsonLimits,
+): FieldRule {
+  if (!rule.isLenient || start === end) return rule;
+  if (!isUtf8(bytes, start, end)) return rule.ifUnfit(true);
+  if (rule.action === 'hash' || isObjectOrList(bytes, start, end, limits)) return rule;
+  return rule.ifUnfit(mayHoldFields(bytes, start, end));
+}
+
+function isObjectOrList(bytes: Uint8Array, start: number, end: number, limits: JsonLimits): boolean {
+  const at = spaceEnd(bytes, start, end);
+  if (at === end || (bytes[at] !== OPEN_OBJECT && bytes[at] !== OPEN_LIST)) return false;
+  const tokens = new JsonTokens(bytes, at, end, limits);
+  try {
+    tokens.skipValue(0);
+    tokens.expectEnd();
+    return true;
+  } catch (thrown) {
+    if (thrown instanceof RewriteFault && thrown.reason === MALFORMED) return false;
+    throw thrown;
+  }
+}
+
+/** True for JSON that is cut off or has words around it, and for `User{pin=1}`. False for `[INFO] GET /users/{id}`. */
+function mayHoldFields(bytes: Uint8Array, start: number, end: number): boolean {
+  let at = start;
+  while (at < end && bytes[at] !== OPEN_OBJECT) at++;
+  while (at < end && bytes[at] !== COLON && bytes[at] !== EQUALS) at++;
+  return at < end;
+}
