@@ -46,7 +46,11 @@ beforeAll(async () => {
   const flags = ['--json', '--raw', '--hash', hash, '--schema-registry', registry.url];
   const { out } = await winnow(['grep', 'true', 'ids-0', ...flags], '', folder);
   const rows = Array.from(out.matchAll(/.+/g), ([line]) => JSON.parse(line));
-  printed = rows.map((row) => ({ key: row.key ?? undefined, header: row.headers_text?.h, payload: row.payload_base64 }));
+  printed = rows.map((row) => ({
+    key: row.key ?? undefined,
+    header: row.headers_text?.h,
+    payload: row.payload_base64,
+  }));
 });
 
 afterAll(async () => {

@@ -128,10 +128,7 @@ const MESSAGES: readonly Message[] = [
   },
 ];
 
-function trapIn(
-  { text, binary }: Content & { readonly binary?: BinaryForm | undefined },
-  part: RecordPart,
-): Trap | undefined {
+function trapIn({ text, binary }: Content, part: RecordPart): Trap | undefined {
   return part === 'headers' && /^".*"$/s.test(text ?? '') ? 'quotedHeader' : binary;
 }
 

@@ -209,6 +209,7 @@ it('grep takes a context, says each cause once, and exits with 0', async () => {
   const fields = { id: { type: { ...FIXED, logicalType: 'uuid' } }, name: { type: 'string', ...TAGS } };
   provide('schema', avroOf(fields), Buffer.of(), 'AVRO', RULE);
   const record = prefixed(UUID, sized('ann'));
+  broker.log(topic).append(Array.from({ length: 40 }, () => '{}'));
   broker.log(topic).append([record, record], { each: { headers: [['user', '"ann"']] } });
   const flags = ['--hash', 'id,name,headers.user', '--hash-context', 'team-a', '--schema-registry', registry.url];
   const { code, out, error } = await winnow(['grep', 'true', `kafka://${broker.address}/${topic}`, ...flags]);

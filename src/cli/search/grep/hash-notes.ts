@@ -1,16 +1,23 @@
 /** Tells of the hashes in the first records that no join would match, as the check of a view does. */
+import type { Undecoded } from '../../../scan/describe/record-decoder.js';
 import { pathsOf, rulesOf } from '../../../scan/plan/field-lists.js';
 import { fieldsOf } from '../../../scan/trial/field-tree.js';
 import { type HashTraps, noteHashed, trapFindings } from '../../../scan/trial/hash-traps.js';
 import { recordTree } from '../../../scan/trial/record-tree.js';
 import type { GrepRun } from './shared.js';
 
+/** The causes lie in a schema or a producer, so few records show them. Reading all 1,000 took a fifth of a short run. */
+const RECORDS_OF_A_SCHEMA_MAX = 32;
+
+/** A zero, and the id of a schema. */
+const PREFIX_BYTES = 5;
+
 export async function hashNotes({ question, sample, payloads }: GrepRun): Promise<string[]> {
   const paths = pathsOf(question.filter);
   const rules = rulesOf(paths);
   const hashed = new Set(paths.filter(({ list }) => list === 'hash').map(({ part }) => part));
   const traps: HashTraps = new Map();
-  for (const found of sample.records) {
+  for (const found of firstOfEachSchema(sample.records)) {
     // Plain JSON has neither bytes nor ciphertext, so most inputs cost nothing here.
     const readsPayload = hashed.has('payload') && !payloads.isPlain(found);
     const readsOthers = 'record' in found && (hashed.has('key') || hashed.has('headers'));
@@ -20,7 +27,18 @@ export async function hashNotes({ question, sample, payloads }: GrepRun): Promis
     const reading = await payloads.readingOf(found);
     const [payload, key] = [readsPayload ? reading.datum : null, hashed.has('key') ? reading.keyDatum : null];
     const tree = recordTree('record' in found ? found.record : { timestamp: 0n }, payload, key);
-    noteHashed(traps, fieldsOf(tree, rules), { payload: payload?.encrypted, key: key?.encrypted });
+    noteHashed(traps, fieldsOf(tree, rules), tree.encrypted ?? {});
   }
   return trapFindings(traps).map(({ hint }) => hint);
+}
+
+/** The records without a registry's prefix count as one schema. */
+function firstOfEachSchema<Found extends Undecoded>(records: readonly Found[]): Found[] {
+  const counts = new Map<string, number>();
+  return records.filter(({ payload }) => {
+    const prefix = payload?.[0] === 0 ? payload.subarray(0, PREFIX_BYTES).join() : '';
+    const count = (counts.get(prefix) ?? 0) + 1;
+    counts.set(prefix, count);
+    return count <= RECORDS_OF_A_SCHEMA_MAX;
+  });
 }
