@@ -30,6 +30,7 @@ import { FieldRule, HIDDEN, KEPT, type RecordPart, type RecordRules } from './fi
 import { FIELD_HEAD_BYTES, fieldEnd, FrameWriter, keyEntryStart } from './frame-writer.js';
 import type { Hasher } from './hash.js';
 import { JsonEdit } from './json/edit.js';
+import { fittedToText } from './json/fit.js';
 import { OPEN_LIST, OPEN_OBJECT, QUOTE } from './json/tokens.js';
 import { PartRewriter, type PartSetting } from './part-rewriter.js';
 import { isPlaceholder } from './placeholder.js';
@@ -155,16 +156,20 @@ export class RecordRewriter {
     for (let at = start; at < end;) {
       const valueAt = fieldEnd(bytes, at);
       const valueEnd = fieldEnd(bytes, valueAt);
-      const rule = this.ruleOfHeader(bytes, at + FIELD_HEAD_BYTES, valueAt);
+      const rule = this.ruleOfHeader(bytes, at + FIELD_HEAD_BYTES, valueAt, valueEnd);
       if (rule.action !== 'hide') this.entry(rule, bytes, at, valueEnd);
       at = valueEnd;
     }
   }
 
-  private ruleOfHeader(bytes: Uint8Array, nameStart: number, nameEnd: number): FieldRule {
+  private ruleOfHeader(bytes: Uint8Array, nameStart: number, nameEnd: number, valueEnd: number): FieldRule {
     const { headers } = this.setting.rules;
     if (ALWAYS_KEPT.memberAt(bytes, nameStart, nameEnd).action === 'keep') return KEPT;
-    return headers.action === 'enter' ? headers.memberAt(bytes, nameStart, nameEnd) : HIDDEN;
+    if (headers.action !== 'enter') return HIDDEN;
+    const rule = headers.memberAt(bytes, nameStart, nameEnd);
+    const valueStart = nameEnd + FIELD_HEAD_BYTES;
+    if (valueStart < valueEnd && !isTextOrBytes(bytes[nameEnd]!)) return rule.ifUnfit(false);
+    return fittedToText(rule, bytes, valueStart, valueEnd, this.tools);
   }
 
   private key(bytes: Uint8Array, entryStart: number, end: number): void {
@@ -180,7 +185,7 @@ export class RecordRewriter {
     if (rule.action === 'keep' || start === end || isPlaceholder(bytes, start, end))
       return out.copy(bytes, entryStart, end);
     const kind = bytes[valueAt]!;
-    if (kind !== HEADER_KIND_CODES.raw && kind !== HEADER_KIND_CODES.string) doesNotFit(rule, 'a number or a boolean');
+    if (!isTextOrBytes(kind)) doesNotFit(rule, 'a number or a boolean');
     this.checkSize(start, end);
     out.copy(bytes, entryStart, valueAt);
     const field = writer.beginField(kind);
@@ -237,6 +242,10 @@ function toolsFor(filter: LoweredFilter, { limits, hasher, kernel }: RewriterSet
     enterText: (rule, bytes, start, end) => new JsonEdit(tools, bytes, start, end).wholeText(rule, 0),
   };
   return tools;
+}
+
+function isTextOrBytes(kind: number): boolean {
+  return kind === HEADER_KIND_CODES.raw || kind === HEADER_KIND_CODES.string;
 }
 
 function doesNotFit(rule: FieldRule, found: string): never {

@@ -4,7 +4,6 @@
  * Invariant: every value is checked, also one that is kept or hidden. Avro has no marks between values, so after a
  * wrong length the bytes of a hidden field would pass for those of another.
  */
-import type { AvroType } from '../../codec/avro/schema.js';
 import type { RootedAvro } from '../../codec/schema-roots.js';
 import { NOT_REWRITABLE } from '../../core/record/verdict.js';
 import { fillVarint, writeVarint } from '../binary-cursor.js';
@@ -14,6 +13,7 @@ import { HASH_BYTES } from '../hash.js';
 import { isPlaceholder } from '../placeholder.js';
 import type { RewriteTools, ValueRewriter } from '../value-rewriter.js';
 import { EmptyValues } from './empty-values.js';
+import { misfitOf } from './fit.js';
 import { type Plan, planOf } from './plan.js';
 import { AvroReader, UNSIZED } from './reader.js';
 
@@ -139,12 +139,13 @@ class AvroRewriter implements ValueRewriter {
     const keyStart = reader.skipText();
     const rule = map.rule.memberAt(reader.bytes, keyStart, reader.at);
     const kept = map.parts[0]!;
-    if (rule.action === 'hide') {
+    const plan = rule.action === 'keep' ? kept : planOf(kept.type, rule);
+    if (plan.action === 'hide') {
       reader.skipValue(kept, depth);
       reader.cut(start);
       return false;
     }
-    this.value(rule.action === 'keep' ? kept : planOf(kept.type, rule), depth);
+    this.value(plan, depth);
     return true;
   }
 
@@ -173,25 +174,6 @@ class AvroRewriter implements ValueRewriter {
 
 /** Throws unless a value without parts can be entered or hashed, as its rule asks. */
 function checkScalar({ type, rule }: Plan): void {
-  if (rule.action === 'enter') {
-    if (type.kind !== 'string') cannotEnter(rule, nounOf(type));
-    return;
-  }
-  if (type.kind !== 'string' && type.kind !== 'bytes' && type.kind !== 'fixed') cannotHash(rule, nounOf(type));
-  if (type.meaning?.kind === 'decimal') cannotHash(rule, 'a decimal');
-  if (type.kind === 'fixed' && type.size !== HASH_BYTES) cannotHash(rule, nounOf(type));
-  const { logicalType = 'uuid', javaClass } = type.conversion ?? {};
-  // Avro's only logical type for a text is `uuid`, and its readers must ignore any other.
-  if (type.kind !== 'string' && logicalType !== 'uuid') cannotHash(rule, 'a value with a logical type');
-  if (javaClass !== undefined && (type.kind !== 'string' || CLASSES_THAT_THROW.has(javaClass)))
-    cannotHash(rule, 'a value with a `java-class` that takes no hash');
-}
-
-/** Java's readers make these of a text, and their constructors throw at a hash. Those of `URI` and `File` take it. */
-const CLASSES_THAT_THROW = new Set(['java.math.BigDecimal', 'java.math.BigInteger', 'java.net.URL']);
-
-const NOUNS: Partial<Record<AvroType['kind'], string>> = { boolean: 'a boolean', enum: 'an enum', bytes: 'bytes' };
-
-function nounOf(type: AvroType): string {
-  return type.kind === 'fixed' ? `a \`fixed\` of size ${type.size}` : (NOUNS[type.kind] ?? 'a number');
+  const found = misfitOf(type, rule);
+  if (found !== undefined) (rule.action === 'hash' ? cannotHash : cannotEnter)(rule, found);
 }

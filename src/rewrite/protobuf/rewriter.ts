@@ -12,7 +12,7 @@ import { isPlaceholder } from '../placeholder.js';
 import type { RewriteTools, ValueRewriter } from '../value-rewriter.js';
 import { ruleOfKey } from './map-keys.js';
 import { OverwrittenMembers } from './oneofs.js';
-import { type EntryPlan, type FieldPlan, MessagePlan } from './plan.js';
+import { type EntryPlan, type FieldPlan, type MessagePlan, PlanTree } from './plan.js';
 import { ProtobufReader } from './reader.js';
 import { writeRequired } from './write-required.js';
 
@@ -23,16 +23,13 @@ export function protobufRewriter(schema: ProtobufSchema, rule: FieldRule, tools:
 }
 
 class ProtobufRewriter implements ValueRewriter {
-  private readonly schema: ProtobufSchema;
-  private readonly rule: FieldRule;
+  private readonly plans: PlanTree;
   private readonly tools: RewriteTools;
   private readonly reader: ProtobufReader;
   private readonly overwritten = new OverwrittenMembers();
-  private root: MessagePlan | undefined;
 
   constructor(schema: ProtobufSchema, rule: FieldRule, tools: RewriteTools) {
-    this.schema = schema;
-    this.rule = rule;
+    this.plans = new PlanTree(schema.root, rule);
     this.tools = tools;
     this.reader = new ProtobufReader(tools);
   }
@@ -40,7 +37,7 @@ class ProtobufRewriter implements ValueRewriter {
   rewrite(bytes: Uint8Array, start: number, end: number): void {
     const { reader, overwritten } = this;
     const { out } = this.tools;
-    const root = (this.root ??= new MessagePlan(this.schema.root, this.rule));
+    const root = this.plans.begin();
     const outStart = out.length;
     overwritten.beginRecord();
     try {
@@ -140,12 +137,13 @@ class ProtobufRewriter implements ValueRewriter {
       rule = ruleOfKey(plan, reader.bytes, content, reader.at);
     }
     rule ??= ruleOfKey(plan, reader.bytes, first, first);
-    if (rule.action === 'hide') {
+    const value = plan.valueUnder(rule);
+    if (value.action === 'hide') {
       reader.cut(entryStart);
     } else {
       reader.at = first;
       const lengthPlace = this.cutLength(head);
-      this.entryFields(plan.valueUnder(rule), lastKey, lastValue, depth);
+      this.entryFields(value, lastKey, lastValue, depth);
       this.fillLength(lengthPlace);
     }
     reader.end = outerEnd;
