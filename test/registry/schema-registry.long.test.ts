@@ -158,6 +158,26 @@ describe('the schemas that records name', () => {
     expect(await schemaOf(8)).toEqual({ name: 8, schema: { id: 8, source: null, jsonSchema: '{}', bytes: 2 } });
   });
 
+  it('have the references of a JSON Schema, each once also in a cycle', async () => {
+    mock.add('a', '{"$ref":"b"}', ['b'], 'JSON');
+    mock.add('b', '{"$ref":"a"}', ['a'], 'JSON');
+    mock.add(8, '{}', ['a'], 'JSON');
+    expect((await registry.lookUp(8))?.jsonReferences?.map(({ name }) => name)).toEqual(['b', 'a']);
+  });
+
+  it('do without the references of a JSON Schema if they are forbidden, but not if the registry is down', async () => {
+    const body = JSON.stringify({
+      schemaType: 'JSON',
+      schema: '{}',
+      references: [{ name: 'a', subject: 'a', version: 1 }],
+    });
+    mock.mishaps.push((reply) => reply.end(body), status(403));
+    expect(await registry.lookUp(8)).toEqual({ id: 8, source: null, jsonSchema: '{}', bytes: 2 });
+    mock.mishaps.push((reply) => reply.end(body));
+    mock.isDown = true;
+    await expect(registry.lookUp(9)).rejects.toMatchObject({ code: 'unavailable' });
+  });
+
   it.each([
     [{ domainRules: [{ type: 'CEL' }, { type: 'ENCRYPT' }] }, true],
     [{ encodingRules: [{ type: 'ENCRYPT_PAYLOAD' }] }, true],

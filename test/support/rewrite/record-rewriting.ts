@@ -1,5 +1,6 @@
 /** Runs the record rewriter on Kafka's records, with the kernel and without. The registry has at most one JSON Schema. */
 import { decodeJson } from '../../../src/codec/json/decode.js';
+import type { SchemaReference } from '../../../src/codec/schema-source.js';
 import { deepStrictEqual } from 'node:assert';
 import { MARK_KEY_LAST, MARK_ODD_HEADERS, RECORD_KEY_HEADER } from '../../../src/core/record/record-marks.js';
 import { NO_REASON, REASON_NAMES, UNKNOWN_SCHEMA } from '../../../src/core/record/verdict.js';
@@ -32,9 +33,10 @@ export interface KafkaRecord {
 export function recordRewriting(
   { keep = [], hide = [], hash = [] }: Lists,
   jsonSchema = '{}',
+  references: readonly SchemaReference[] = [],
 ): (stored: KafkaRecord) => KafkaRecord | string {
   const textOf = ([part, ...steps]: Steps): string => part + steps.map((step) => `[${JSON.stringify(step)}]`).join('');
-  const found = { id: SCHEMA_ID, schema: null, jsonSchema: { text: jsonSchema } };
+  const found = { id: SCHEMA_ID, schema: null, jsonSchema: { text: jsonSchema, references } };
   const rewriter = new RecordRewriter({
     rules: rulesOf(pathsOf({ keep: keep.map(textOf), hide: hide.map(textOf), hash: hash.map(textOf) })),
     filter: loweredIn('cel', 'true', { codec: 'auto' }),
