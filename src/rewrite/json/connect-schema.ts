@@ -7,6 +7,7 @@ import type { JsonNode } from '../../core/json/json-node.js';
 import { isUnfitForHash } from '../connect-types.js';
 import { cannotEnter, cannotHash } from '../fault.js';
 import { type FieldRule, KEPT } from '../field-rule.js';
+import { fittedToSchema, mayBeRemoved, ruleOfMapValues } from './connect-fit.js';
 import { memberOf, textIn } from './nodes.js';
 
 /** The values of `type` that the converter knows. */
@@ -56,12 +57,15 @@ export class SchemaNarrower {
     const { document, form } = this;
     if (schema.kind !== 'object' || (rule.action === 'keep' && form !== 'bare')) return document.sourceOf(schema);
     if (form === 'written') checkFit(schema, rule);
+    const becomesOptional = isField && mayBeRemoved(rule, schema);
     const members = schema.members.flatMap(({ key, value }) => {
+      if (becomesOptional && key.value === 'optional') return [];
       if (form === 'bare' && !(value === memberOf(schema, key.value) && isNeeded(schema, key.value, isField)))
         return [];
       const json = this.valueOf(schema, key.value, value, rule);
       return json === undefined ? [] : `${document.sourceOf(key)}:${json}`;
     });
+    if (becomesOptional) members.push('"optional":true');
     return `{${members.join(',')}}`;
   }
 
@@ -74,12 +78,13 @@ export class SchemaNarrower {
       if (name === 'name' || name === 'parameters') return undefined;
     }
     if (name === 'default') return undefined;
-    if (name === 'items') return this.narrowed(value, rule);
-    if (name === 'keys' || name === 'values') return this.narrowed(value, KEPT);
+    if (name === 'items') return this.narrowed(value, fittedToSchema(rule, value));
+    if (name === 'keys') return this.narrowed(value, KEPT);
+    if (name === 'values') return this.narrowed(value, ruleOfMapValues(rule, schema) ?? KEPT);
     if (name === 'parameters' && this.form === 'bare') return JSON.stringify(numberParametersIn(value));
     if (name !== 'fields' || value.kind !== 'array') return this.document.sourceOf(value);
     const fields = value.items.flatMap((field) => {
-      const ofField = rule.action === 'keep' ? rule : rule.member(textIn(field, 'field') ?? '');
+      const ofField = rule.action === 'keep' ? rule : fittedToSchema(rule.member(textIn(field, 'field') ?? ''), field);
       return ofField.action === 'hide' ? [] : this.narrowed(field, ofField, true);
     });
     return `[${fields.join(',')}]`;
@@ -90,8 +95,9 @@ function checkFit(schema: JsonNode, rule: FieldRule): void {
   const type = textIn(schema, 'type');
   if (rule.action === 'hash' && type !== 'string' && type !== 'array')
     cannotHash(rule, "of another type than Connect's string");
-  // A map may be written as a list of pairs, and all its values share one schema.
-  if (type === 'map') cannotEnter(rule, "a map of Connect's");
+  if (rule.action !== 'enter') return;
+  if (type === 'map' && ruleOfMapValues(rule, schema) === undefined) cannotEnter(rule, "a map of Connect's");
+  if (type === 'bytes' && rule.isLenient) cannotEnter(rule, 'bytes');
 }
 
 /** True if the converter needs this member of an accepted schema to read a value. */

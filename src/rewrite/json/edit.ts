@@ -10,6 +10,7 @@ import type { FieldRule } from '../field-rule.js';
 import type { Hasher } from '../hash.js';
 import { isPlaceholder } from '../placeholder.js';
 import type { Splice } from '../splice.js';
+import { fittedToText, fittedToValue } from './fit.js';
 import type { Shape } from './json-schema.js';
 import {
   CLOSE_LIST,
@@ -52,7 +53,7 @@ export class JsonEdit {
     if (first === OPEN_LIST) return this.list(rule, shape?.items, depth);
     if (rule.action === 'hash') cannotHash(rule, kindOf(first));
     if (first !== OPEN_OBJECT) cannotEnter(rule, kindOf(first));
-    this.object(rule, shape, depth);
+    this.parts(CLOSE_OBJECT, rule, shape, depth);
   }
 
   /** Leaves these bytes out. What is written to `out` next takes their place. */
@@ -70,7 +71,9 @@ export class JsonEdit {
   /** Takes the whole of a text that a path enters. See `RewriteTools.enterText`. */
   wholeText(rule: FieldRule, depth: number): void {
     const { tokens } = this;
-    if (tokens.at === tokens.end) return;
+    const { action } = fittedToText(rule, tokens.bytes, tokens.at, tokens.end, this.tools);
+    if (action === 'keep') return this.cut(tokens.end, tokens.end);
+    if (action === 'hide' || tokens.at === tokens.end) return;
     const found = 'a text that is no JSON object or list';
     try {
       if (tokens.peek() !== OPEN_OBJECT && tokens.peek() !== OPEN_LIST) cannotEnter(rule, found);
@@ -85,23 +88,26 @@ export class JsonEdit {
 
   private list(rule: FieldRule, items: Shape | undefined, depth: number): void {
     const { tokens } = this;
+    if (rule.isLenient) return this.parts(CLOSE_LIST, rule, items, depth);
     for (let has = tokens.open(CLOSE_LIST, depth); has; has = tokens.hasMore(CLOSE_LIST))
       this.value(rule, items, depth + 1);
   }
 
-  /** A member that is removed takes the comma before it along, or else the one after it. */
-  private object(rule: FieldRule, shape: Shape | undefined, depth: number): void {
+  /** Takes an object's members or a list's elements. One that is removed takes the comma before or after it along. */
+  private parts(closer: number, rule: FieldRule, shape: Shape | undefined, depth: number): void {
     const { tokens } = this;
     // Members that no path names share one fate, unless a schema may require some that are hidden.
-    const maySkip = rule.keepsUnlisted || shape === undefined;
-    let hasMore = tokens.open(CLOSE_OBJECT, depth);
+    const maySkip = closer === CLOSE_OBJECT && (rule.keepsUnlisted || shape === undefined);
+    let hasMore = tokens.open(closer, depth);
     let start = tokens.at;
     let isFirstToStay = true;
     while (hasMore) {
       const isSkipped = maySkip && tokens.skipMembers(rule.nameBits);
-      const stays = isSkipped ? rule.keepsUnlisted : this.member(rule, shape, depth + 1);
+      let stays = rule.keepsUnlisted;
+      if (closer === CLOSE_LIST) stays = this.element(rule, shape, depth + 1);
+      else if (!isSkipped) stays = this.member(rule, shape, depth + 1);
       let end = tokens.at;
-      hasMore = tokens.hasMore(CLOSE_OBJECT);
+      hasMore = tokens.hasMore(closer);
       if (stays) {
         isFirstToStay = false;
       } else {
@@ -115,14 +121,23 @@ export class JsonEdit {
     }
   }
 
+  /** Returns false if it is to be removed. */
+  private element(ofList: FieldRule, shape: Shape | undefined, depth: number): boolean {
+    const rule = fittedToValue(ofList, this.tokens, this.tools);
+    if (rule.action === 'hide') this.tokens.skipValue(depth);
+    else this.value(rule, shape, depth);
+    return rule.action !== 'hide';
+  }
+
   /** Takes a name and its value. Returns false if both are to be removed. */
   private member(ofObject: FieldRule, shape: Shape | undefined, depth: number): boolean {
     const { tokens } = this;
     tokens.name();
     const name = tokens.hasEscapes ? Buffer.from(tokens.text) : undefined;
-    const rule = name
+    const listed = name
       ? ofObject.memberAt(name, 0, name.length)
       : ofObject.memberAt(tokens.bytes, tokens.textStart, tokens.textEnd);
+    const rule = listed.isLenient ? fittedToValue(listed, tokens, this.tools) : listed;
     if (rule.action !== 'hide') {
       this.value(rule, rule.action === 'enter' ? shape?.member(tokens.text) : undefined, depth);
       return true;

@@ -14,7 +14,7 @@ import { loweredIn } from '../filter/languages.js';
 import { newKernel } from '../kernel.js';
 import { beginWatched, endWatched } from '../watchdog.js';
 import { LIMITS } from './binary-rewriting.js';
-import { HASH_SECRET, type Lists, type Steps } from './obvious-rewriter.js';
+import { EVERY, HASH_SECRET, type Lists, type Steps } from './obvious-rewriter.js';
 
 const SCHEMA_ID = 7;
 
@@ -35,7 +35,8 @@ export function recordRewriting(
   jsonSchema = '{}',
   references: readonly SchemaReference[] = [],
 ): (stored: KafkaRecord) => KafkaRecord | string {
-  const textOf = ([part, ...steps]: Steps): string => part + steps.map((step) => `[${JSON.stringify(step)}]`).join('');
+  const textOf = ([part, ...steps]: Steps): string =>
+    part + steps.map((step) => (step === EVERY ? '.*' : `[${JSON.stringify(step)}]`)).join('');
   const found = { id: SCHEMA_ID, schema: null, jsonSchema: { text: jsonSchema, references } };
   const rewriter = new RecordRewriter({
     rules: rulesOf(pathsOf({ keep: keep.map(textOf), hide: hide.map(textOf), hash: hash.map(textOf) })),
