@@ -18,7 +18,7 @@ import type { GroupMember } from '../wire/group-status.js';
 import type { Assignment, HeartbeatRequest } from '../wire/members.js';
 import type { GroupFault } from '../wire/group-status.js';
 import type { ResolvedGroup, ResolvedRevision } from '../wire/policy.js';
-import type { TopicNotes, ViewName, StoredView, ViewTopics } from './views/view.js';
+import type { LastDelivery, TopicNotes, ViewName, StoredView, ViewTopics } from './views/view.js';
 
 /** The full name of a consumer group. */
 export interface GroupKey {
@@ -114,6 +114,8 @@ export interface ViewUse extends FilterUse {
   readonly private?: true;
   /** The request has `keep`, `hide` or `hash`, if only as an empty list. No request to 0.3.0 had, so its retries still fit. */
   readonly names_list?: true;
+  /** The same for `hash_context`. */
+  readonly names_context?: true;
 }
 
 /** A change to the catalog (docs/contract/catalog.md §2). */
@@ -201,6 +203,11 @@ export interface Operation {
    * have grown.
    */
   readonly located?: StoredOffset | null;
+  /**
+   * For `put_view`: the `mark` of the last delivery against which the change was checked. If the name has another by
+   * now, the operation throws `unavailable` and has no outcome, so a retry is checked afresh.
+   */
+  readonly checked_against?: string;
 }
 
 /** The final outcome of an operation. `result` is the changed object. */
@@ -388,6 +395,7 @@ export interface Catalog {
   groupWithId(topic: Pick<GroupKey, 'stream' | 'topic'>, groupId: number): Promise<GroupObject>;
   /** Returns a view, even a deleted one. Throws `not_found` if there is none. */
   view(stream: string, name: string): Promise<StoredView>;
+  lastDelivery(stream: string, name: string): Promise<LastDelivery>;
   /** Returns the views of a stream by name, deleted ones too. */
   views(stream: string): Promise<readonly StoredView[]>;
   kafkaTopics(stream: string): Promise<StreamTopics>;

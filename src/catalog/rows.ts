@@ -5,7 +5,7 @@
 import { refuse } from '../core/error-codes.js';
 import { isViewKey } from '../core/view-key.js';
 import type { Binding } from '../wire/catalog.js';
-import type { FilterObject, FilterState, GroupIdentity, GroupObject, Revision } from './catalog.js';
+import type { Definition, FilterObject, FilterState, GroupIdentity, GroupObject, Revision } from './catalog.js';
 import type { SqlRow } from './db/database.js';
 
 export const FILTER_STATES: readonly FilterState[] = ['active', 'archived', 'dropped'];
@@ -34,13 +34,19 @@ export function revisionOf(row: SqlRow): Revision {
   return {
     filter_id: integerOf(row, 'filter_id'),
     revision: integerOf(row, 'revision'),
+    ...definitionOfRow(row),
+    created_at_micros: integerOf(row, 'created_at_micros'),
+    enabled: integerOf(row, 'enabled') === 1,
+  };
+}
+
+export function definitionOfRow(row: SqlRow): Definition {
+  return {
     dialect: textOf(row, 'dialect'),
     filter_text: textOf(row, 'filter_text'),
     digest: textOf(row, 'digest'),
     options: textOf(row, 'options'),
-    beside: JSON.parse(textOf(row, 'beside')) as Revision['beside'],
-    created_at_micros: integerOf(row, 'created_at_micros'),
-    enabled: integerOf(row, 'enabled') === 1,
+    beside: JSON.parse(textOf(row, 'beside')) as Definition['beside'],
   };
 }
 

@@ -53,8 +53,9 @@ import { readPolicy } from './groups/policy.js';
 import { resetOffset } from './groups/reset-offset.js';
 import { readRevision } from './revisions.js';
 import { type CatalogSettings, DEFAULT_SETTINGS } from './settings.js';
+import { checkStillLast, readLastDelivery } from './views/last-delivery.js';
 import { sqlTopicNotes } from './views/topic-notes.js';
-import type { TopicNotes, StoredView } from './views/view.js';
+import type { LastDelivery, TopicNotes, StoredView } from './views/view.js';
 import { deleteView, putView, setViewPaused } from './views/view-mutations.js';
 import { readKafkaTopics, readView, readViews } from './views/views.js';
 
@@ -163,6 +164,10 @@ class SqlCatalog implements Catalog {
     return this.#read((sql) => readView(sql, { stream, name }));
   }
 
+  lastDelivery(stream: string, name: string): Promise<LastDelivery> {
+    return this.#read((sql) => readLastDelivery(sql, { stream, name }));
+  }
+
   views(stream: string): Promise<readonly StoredView[]> {
     return this.#read((sql) => readViews(sql, stream));
   }
@@ -234,13 +239,16 @@ class SqlCatalog implements Catalog {
     if (first !== undefined) return { outcome: first };
     // A permission error isn't stored as the outcome, so the caller can retry once it has the permission.
     authorize();
+    const { mutation, checked_against } = operation;
+    if (mutation.kind === 'put_view' && checked_against !== undefined)
+      await checkStillLast(sql, mutation, checked_against);
     const change = await beginChange(sql, this.#settings.limits, this.#nowMicros());
-    const removed = await removedBy(sql, operation.mutation);
+    const removed = await removedBy(sql, mutation);
     const outcome = await outcomeOf(change, operation);
     await change.save();
     await saveOutcome(sql, asked, outcome);
     if (outcome.status !== 'applied' || !change.isMade) return { outcome };
-    return { outcome, line: await changeLine(sql, operation.mutation, outcome, removed) };
+    return { outcome, line: await changeLine(sql, mutation, outcome, removed) };
   }
 }
 

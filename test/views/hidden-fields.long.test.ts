@@ -79,7 +79,7 @@ describe('the lists of a view', () => {
 
   it('go with a warning if a replacement names only another', async () => {
     const { warnings } = await team().change({ ...EU, hide: ['card'] });
-    expect(warnings!.map(({ reason }) => reason)).toEqual(['list_dropped', 'not_private']);
+    expect(warnings!.map(({ reason }) => reason)).toEqual(['shows_more', 'list_dropped', 'not_private']);
   });
 
   it('replace no filter by "every record"', async () => {

@@ -94,6 +94,23 @@ const TOPIC_NOTES: readonly string[] = [
 /** NULL for an ordinary view (`catalog/views/privacy.ts`). */
 const PRIVATE_VIEWS: readonly string[] = ['ALTER TABLE views ADD COLUMN private_seal TEXT'];
 
+/** What deleted views last delivered (`catalog/views/last-delivery.ts`). Backups leave this out. */
+const PAST_VIEWS: readonly string[] = [
+  // "bytes_through" is the size of this row and of all that came before it, so one range has the oldest rows.
+  `CREATE TABLE past_views (
+    identity BIGINT PRIMARY KEY,
+    bytes_through BIGINT NOT NULL,
+    base TEXT NOT NULL,
+    was_private SMALLINT NOT NULL,
+    dialect TEXT NOT NULL,
+    filter_text TEXT NOT NULL,
+    digest TEXT NOT NULL,
+    options TEXT NOT NULL,
+    beside TEXT NOT NULL
+  )`,
+  'CREATE INDEX past_views_by_age ON past_views (bytes_through)',
+];
+
 export interface Migration {
   /** They must work in both databases. */
   readonly statements: readonly string[];
@@ -110,6 +127,7 @@ export const MIGRATIONS: readonly Migration[] = [
   { statements: VIEWS, oldest: 5 },
   { statements: TOPIC_NOTES, oldest: 5 },
   { statements: PRIVATE_VIEWS, oldest: 5 },
+  { statements: PAST_VIEWS, oldest: 5 },
 ];
 
 /** The first schema that has epochs. */

@@ -1,10 +1,16 @@
 /** Keeps a view from losing `keep`, `hide` and `hash` by accident (docs/contract/hidden-fields.md, "The lists"). */
 import { refuse } from '../../core/error-codes.js';
-import { type FieldLists, FILTER_OPTION_LIST, hidesFields } from '../../core/options/filter-options.js';
+import {
+  type FieldLists,
+  FILTER_OPTION_LIST,
+  hidesFields,
+  type HidingOptions,
+} from '../../core/options/filter-options.js';
 import { commandText } from '../../core/shell-word.js';
 import type { Warning } from '../../wire/warnings.js';
 
-type ListName = keyof FieldLists;
+/** The hash context goes wherever the lists go. */
+type ListName = keyof HidingOptions;
 
 const LIST_NAMES = FILTER_OPTION_LIST.flatMap(({ name, heading }) => (heading === 'hiding' ? [name as ListName] : []));
 
@@ -12,7 +18,7 @@ const LIST_NAMES = FILTER_OPTION_LIST.flatMap(({ name, heading }) => (heading ==
 export const EVERY_RECORD = 'true';
 
 /** Returns the lists among a filter's options, empty ones too. */
-export function listsIn(options: object = {}): FieldLists {
+export function listsIn(options: object = {}): HidingOptions {
   return Object.fromEntries(Object.entries(options).filter(([name]) => LIST_NAMES.includes(name as ListName)));
 }
 
@@ -21,19 +27,22 @@ export function withoutLists<Options extends object>(options: Options): Omit<Opt
   return Object.fromEntries(others) as Options;
 }
 
-/** Returns the lists of `before` that `after` neither repeats nor empties. */
-export function droppedLists(before: FieldLists, after: FieldLists): ListName[] {
-  return LIST_NAMES.filter((name) => before[name]?.length && after[name] === undefined);
+/** Returns the lists of `before` that `after` neither repeats nor empties. Without hashes, no context is missed. */
+export function droppedLists(before: HidingOptions, after: HidingOptions): ListName[] {
+  const dropped = LIST_NAMES.filter((name) => before[name]?.length && after[name] === undefined);
+  return after.hash?.length ? dropped : dropped.filter((name) => name !== 'hash_context');
 }
 
-export function namesList(options: FieldLists): boolean {
-  return LIST_NAMES.some((name) => options[name] !== undefined);
+export function namesList({ keep, hide, hash }: FieldLists): boolean {
+  return (keep ?? hide ?? hash) !== undefined;
 }
 
 /** Throws `conflict` if a view's next filter says nothing about a list that it has. */
-export function checkListsNamed(view: string, before: FieldLists, after: FieldLists): void {
-  const dropped = droppedLists(before, after);
-  if (dropped.length === 0) return;
+export function checkListsNamed(view: string, before: HidingOptions, after: HidingOptions): void {
+  const all = droppedLists(before, after);
+  if (all.length === 0) return;
+  const dropped = all.filter((name) => name !== 'hash_context');
+  if (dropped.length === 0) refuseLostContext(view);
   const detail =
     `The view ${view} hides fields with ${dropped.join(' and ')}, and the new filter would deliver them. ` +
     "Repeat the lists, which a saved filter can't have. To stop hiding, give empty ones: " +
@@ -41,10 +50,18 @@ export function checkListsNamed(view: string, before: FieldLists, after: FieldLi
   refuse('conflict', detail);
 }
 
+function refuseLostContext(view: string): never {
+  const detail =
+    `The view ${view} has a hash_context. Without it, all hashes change, and can be joined with those of other ` +
+    `views. Repeat it, or to remove it, give an empty one: hash_context = "" (--hash-context '').`;
+  refuse('conflict', detail);
+}
+
 /** Beside a saved filter, a list can only be empty, which says that the view stops hiding. */
-export function checkListsOfSaved(lists: FieldLists): void {
-  if (!hidesFields(lists)) return;
-  const detail = "Only a view's own filter takes keep, hide and hash. Give the saved filter's text instead.";
+export function checkListsOfSaved(lists: HidingOptions): void {
+  if (!hidesFields(lists) && !lists.hash_context) return;
+  const detail =
+    "Only a view's own filter takes keep, hide, hash and hash_context. Give the saved filter's text instead.";
   refuse('invalid_request', detail);
 }
 

@@ -7,7 +7,7 @@
  * - A view keeps its base while its empty topic exists, because that topic holds the offsets of its groups.
  * - No base is a view.
  * - A view is private or not from its creation to its deletion, and a private one has no `pass` policy.
- * - A view stops hiding fields only by a request that names a list.
+ * - A view stops hiding fields only by a request that names a list, and loses its hash context only by one that names that.
  */
 import { refuse } from '../../core/error-codes.js';
 import { commandText } from '../../core/shell-word.js';
@@ -23,6 +23,7 @@ import { textOf } from '../rows.js';
 import { checkFollowable, checkSameKind, followedIn } from './fault-views.js';
 import { renewFollowers } from './following.js';
 import { checkListsNamed } from './hiding.js';
+import { rememberDelivery } from './last-delivery.js';
 import { checkPrivateFilter, checkSamePrivacy, sealOf } from './privacy.js';
 import { dropTopicNotes } from './topic-notes.js';
 import type { ViewName, StoredView, ViewTopics } from './view.js';
@@ -65,9 +66,14 @@ async function checkFilter(sql: Sql, living: StoredView | undefined, asked: Aske
   if (living !== undefined) checkSameKind(living, followed);
   if (followed !== undefined) checkFollowable(asked, livingOf(await readView(sql, { stream, name: followed })));
   // Without `replace`, other lists are another selection, and refused as that.
-  if (living?.binding === undefined || !asked.replace || asked.names_list) return;
+  if (living?.binding === undefined || !asked.replace) return;
   const bound = await readRevision(sql, living.binding.filter_id, living.binding.revision);
-  checkListsNamed(name, bound.beside, definition.beside);
+  // A definition has no empty lists, so only the request shows that it has emptied one.
+  const emptied = {
+    ...(asked.names_list && { keep: [], hide: [], hash: [] }),
+    ...(asked.names_context && { hash_context: '' }),
+  };
+  checkListsNamed(name, bound.beside, { ...emptied, ...definition.beside });
 }
 
 export async function setViewPaused(change: Change, asked: Asked<'set_view_paused'>): Promise<StoredView> {
@@ -76,11 +82,13 @@ export async function setViewPaused(change: Change, asked: Asked<'set_view_pause
   return view.state === state ? view : saveView(change, { ...view, state });
 }
 
-/** Drops the view's own filter, and returns the view's last state. */
+/** Drops the view's own filter, remembers what it delivered, and returns the view's last state. */
 export async function deleteView(change: Change, asked: Asked<'delete_view'>): Promise<StoredView> {
   let view = await readView(change.sql, asked);
   const group = viewKey(view.stream, view.name);
   if (view.state !== 'deleted') {
+    change.make();
+    await rememberDelivery(change.sql, view);
     await deleteGroupFilter(change, { group });
     view = await saveView(change, { ...view, state: 'deleted' });
   }

@@ -18,6 +18,13 @@ export const CATALOG_LIMITS = {
   revision_bytes: 64 * MIB,
 } as const;
 
+/**
+ * The catalog remembers the definitions of the views that were deleted last, up to this size. Each counts as at least
+ * 4 KiB, so there are at most 4,096 of them, as many as the default tombstones.
+ */
+export const PAST_VIEWS_BYTES_MAX = 16 * MIB;
+export const PAST_VIEW_BYTES_MIN = 4096;
+
 /** Outcomes of operations that are kept in memory, by default; 0 keeps none (docs/contract/catalog.md §2). */
 export const OUTCOMES_CACHED = 256;
 

@@ -1,35 +1,67 @@
-/** Compares a view's next lists with each other, and with what it has now (docs/contract/filter-check.md "Hidden fields"). */
-import type { FieldLists } from '../../core/options/filter-options.js';
+/** Checks a view's next lists by themselves, and for what they lose (docs/contract/filter-check.md "Hidden fields"). */
+import { droppedLists, listsIn, notPrivateWarning } from '../../catalog/views/hiding.js';
+import { type FieldLists, hidesFields, type HidingOptions } from '../../core/options/filter-options.js';
 import { secretProblem } from '../../core/options/secret-mark.js';
 import { commandText, shellWord } from '../../core/shell-word.js';
 import { pathsOf, type RecordPath } from '../../run/definition.js';
 import type { Finding } from '../../wire/filter-request.js';
 import { mistake, note } from './finding.js';
+import type { PlannedView, ViewChange } from './view-change.js';
 
-interface ComparedPath extends RecordPath {
-  /** The same however the path is written. That of a path below it begins with this. */
-  readonly exact: string;
-  /** The same with ASCII letters in lower case, as `hide` and `hash` compare them. */
-  readonly anyCase: string;
+/** `before` has the view's lists until now, and `after` those of the request, empty ones too. */
+export function listFindings(view: PlannedView, before: HidingOptions, after: HidingOptions): Finding[] {
+  const dropped = droppedLists(before, after).map((list) =>
+    mistake(
+      'list_dropped',
+      list === 'hash_context'
+        ? "The new filter lacks the view's hash_context, so all its hashes change."
+        : `The new filter lacks the view's list ${list}, so consumers may get fields that it has hidden.`,
+    ),
+  );
+  const isOpen = hidesFields(after) && !view.private;
+  const ofPrivacy: Finding[] = isOpen ? [{ level: 'note', ...notPrivateWarning(view.name, view.topic) }] : [];
+  return [...dropped, ...emptyKeepFindings(before, after), ...emptyContextFindings(before, after), ...ofPrivacy];
+}
+
+/** An empty `keep` reads as "keep nothing". It is only plain where it takes away what the view has. */
+function emptyKeepFindings(before: FieldLists, after: FieldLists): Finding[] {
+  if (after.keep?.length !== 0 || before.keep?.length) return [];
+  if (!hidesFields(after)) {
+    const hint = 'An empty keep is the same as none, so the view delivers every field. List the fields that stay.';
+    return hidesFields(before) ? [] : [mistake('nothing_hidden', hint)];
+  }
+  const hint =
+    'An empty keep is the same as none, so the view delivers every field that no other list names. List the fields ' +
+    `that stay${after.hash?.length ? ', which may be just the hashed ones' : ''}. If all others are to stay, leave keep out.`;
+  return [mistake('nothing_hidden', hint)];
+}
+
+/** It may come from a variable that isn't set. */
+function emptyContextFindings(before: HidingOptions, after: HidingOptions): Finding[] {
+  if (after.hash_context !== '' || before.hash_context || !after.hash?.length) return [];
+  const hint = 'An empty hash_context is the same as none, so the hashes equal those of every view without one.';
+  return [note('no_context', hint)];
 }
 
 /** Whoever gives `--hide email` to a view that hides `card` may mean both. An empty list leaves no such doubt. */
-export function droppedPathFindings(before: FieldLists, after: FieldLists, mayReadBefore: boolean): Finding[] {
-  const [old, next] = [comparedPaths(before), comparedPaths(after)];
+export function droppedPathFindings({ view, wanted, last, gains, mayRead }: ViewChange): Finding[] {
+  if (last.delivery?.topic !== view.topic) return [];
+  const [old, next] = [pathsOf(listsIn(last.delivery.definition.beside)), pathsOf(wanted)];
   const [kept, masked] = [next.filter(({ list }) => list === 'keep'), next.filter(({ list }) => list !== 'keep')];
-  const isLost = (path: ComparedPath): boolean => {
+  // A path that has moved to another list is no slip, even if that shows more, as from `hide` to `hash`.
+  const isLost = (path: RecordPath): boolean => {
     if (masked.some((one) => covers(one, path))) return false;
-    if (path.list === 'keep') return !kept.some(({ exact }) => path.exact.startsWith(exact));
-    return kept.length === 0 || kept.some((one) => covers(one, path) || covers(path, one));
+    if (path.list === 'keep') return !kept.some((one) => covers(one, path));
+    return gains.length > 0 && (kept.length === 0 || kept.some((one) => covers(one, path) || covers(path, one)));
   };
   return (['keep', 'hide', 'hash'] as const).flatMap((list) => {
-    const given = after[list] ?? [];
+    const given = wanted[list] ?? [];
     const lost = old.filter((path) => path.list === list && isLost(path)).map(({ text }) => text);
     if (given.length === 0 || lost.length === 0) return [];
     const whole = [...lost, ...given];
-    const fact = `The new \`${list}\` replaces the view's whole list, and lacks ${mayReadBefore ? lost.join(', ') : 'some of its paths'}.`;
+    const fact = `The new \`${list}\` replaces the view's whole list, and lacks ${mayRead ? lost.join(', ') : 'some of its paths'}.`;
     const effect = `Consumers will ${list === 'keep' ? 'no longer ' : ''}get those values.`;
-    const advice = mayReadBefore
+    const advice = mayRead
       ? `To have the old paths too, give ${list} = ${JSON.stringify(whole)} (--${list} ${shellWord(whole.join(','))}).`
       : 'Seeing them requires filter:read.';
     return (list === 'keep' ? note : mistake)('path_dropped', `${fact} ${effect} ${advice}`);
@@ -37,7 +69,7 @@ export function droppedPathFindings(before: FieldLists, after: FieldLists, mayRe
 }
 
 export function hiddenHashFindings(lists: FieldLists): Finding[] {
-  const paths = comparedPaths(lists);
+  const paths = pathsOf(lists);
   const hidden = paths.filter(({ list }) => list === 'hide');
   const both = paths.filter((path) => path.list === 'hash' && hidden.some((one) => covers(one, path)));
   if (both.length === 0) return [];
@@ -57,13 +89,14 @@ export function secretFindings(view: string, savedOptions: string, after: FieldL
   return [mistake('hash_secret', hint)];
 }
 
-function comparedPaths(lists: FieldLists): ComparedPath[] {
-  return pathsOf(lists).map((path) => {
-    const exact = [path.part, ...path.steps].map((step) => JSON.stringify(step)).join('');
-    return { ...path, exact, anyCase: exact.replaceAll(/[A-Z]+/g, (letters) => letters.toLowerCase()) };
-  });
-}
-
-function covers(outer: ComparedPath, inner: ComparedPath): boolean {
-  return inner.anyCase.startsWith(outer.anyCase);
+/** True if `inner` is `outer` or lies below it. A step that is no text is `*`. Letter case counts only within `keep`. */
+function covers(outer: RecordPath, inner: RecordPath): boolean {
+  const isExact = outer.list === 'keep' && inner.list === 'keep';
+  const spelt = (step: unknown): unknown =>
+    typeof step === 'string' && !isExact ? step.replaceAll(/[A-Z]+/g, (letters) => letters.toLowerCase()) : step;
+  return (
+    outer.part === inner.part &&
+    outer.steps.length <= inner.steps.length &&
+    outer.steps.every((step, at) => typeof step !== 'string' || spelt(step) === spelt(inner.steps[at]))
+  );
 }

@@ -27,6 +27,8 @@ export interface WantedChange {
   readonly mutation: Mutation | (() => Mutation | Promise<Mutation>);
   /** Finds the target of an offset reset in the log. Skipped on a retry, because the log may have grown since. */
   readonly locate?: () => Promise<StoredOffset | null>;
+  /** Becomes the operation's `checked_against`. */
+  readonly checkedAgainst?: string | undefined;
 }
 
 /** Returns the `headers` and the `reply` of a route that calls {@link applyChange}, with this example outcome. */
@@ -67,7 +69,7 @@ export function callerOf({ trace }: RouteCall): string {
 /** Applies a change and returns its outcome. */
 export async function applyChange(
   call: RouteCall,
-  { operationId: inBody, actions, resource, permitMore, mutation, locate }: WantedChange,
+  { operationId: inBody, actions, resource, permitMore, mutation, locate, checkedAgainst }: WantedChange,
 ): Promise<OperationOutcome> {
   const { request, trace, catalog } = call;
   const operation_id = operationIdOf(request, inBody);
@@ -80,6 +82,7 @@ export async function applyChange(
       caller: callerOf(call),
       mutation: wanted,
       ...(positions === undefined ? {} : { if_changed_at: positions }),
+      ...(checkedAgainst === undefined ? {} : { checked_against: checkedAgainst }),
       ...(isNew ? { located: await locate() } : {}),
     };
     const who = whoOf(call);

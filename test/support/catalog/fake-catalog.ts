@@ -148,6 +148,9 @@ export class FakeCatalog implements Catalog {
   view(): Promise<never> {
     return unasked();
   }
+  lastDelivery(): Promise<never> {
+    return unasked();
+  }
   views(): Promise<never> {
     return unasked();
   }

@@ -1,0 +1,69 @@
+/**
+ * Checks a filter against the topics that its consumers read (docs/contract/filter-check.md).
+ *
+ * Invariants: it changes nothing, and a check that couldn't be made is a finding too.
+ */
+import type { LogPlace } from '../../catalog/catalog.js';
+import { withoutLists } from '../../catalog/views/hiding.js';
+import type { CheckSample, FilterCheck, Finding, ValidateReply, ValidateRequest } from '../../wire/filter-request.js';
+import type { RouteCall } from '../route.js';
+import { visibleEntry } from '../routes/groups.js';
+import type { WantedFilter } from '../routes/view-filter.js';
+import { validated } from '../routes/warnings.js';
+import { unchecked } from './finding.js';
+import { checkRecords } from './record-findings.js';
+import { type CheckedTopic, compactionFindings, findLog, viewFinding } from './topic-findings.js';
+
+/**
+ * The warnings of `validate` that mean a condition can't do what its author wants. The others are about style or cost.
+ */
+const MISTAKES: ReadonlySet<string> = new Set([
+  'path_not_in_schema',
+  'path_never_there',
+  'type_never_compares',
+  'never_true',
+  'unknown_member',
+]);
+
+/** A topic whose records the consumers read. */
+export interface Reading {
+  readonly source: CheckedTopic;
+  readonly group?: string;
+  /** Where the topic is, if that is known. */
+  readonly place?: LogPlace | undefined;
+  readonly sample?: CheckSample | undefined;
+}
+
+/** `wanted` must have proved valid. Without it, only the topics are checked. */
+export async function checkFilter(
+  call: RouteCall,
+  wanted: WantedFilter | undefined,
+  readings: readonly Reading[],
+): Promise<FilterCheck> {
+  const filter = wanted && (await visibleEntry(call, wanted));
+  const checks: FilterCheck[] = [];
+  if (wanted !== undefined && filter === undefined)
+    checks.push({ findings: [unchecked('saved_not_checked', 'the saved filter', 'That needs filter:read on it.')] });
+  if (filter !== undefined && readings.length === 0)
+    checks.push({ findings: mistakesIn(await validated(call, filter, {})) });
+  for (const reading of readings) checks.push(await checkOn(call, filter, reading));
+  const findings = checks.flatMap((one) => one.findings);
+  // Only a view has `records`, and it reads one topic.
+  return { ...checks.at(-1), findings: [...new Map(findings.map((one) => [JSON.stringify(one), one])).values()] };
+}
+
+async function checkOn(call: RouteCall, filter: ValidateRequest | undefined, reading: Reading): Promise<FilterCheck> {
+  const { source, group, place, sample } = reading;
+  const found = await findLog(call, source, place);
+  const log = 'level' in found ? found : ((await viewFinding(call, found)) ?? found);
+  if (filter === undefined) return { findings: 'level' in log ? [log] : [] };
+  const summary = await validated(call, withoutLists(filter), { ...source, ...(group !== undefined && { group }) });
+  if ('level' in log) return { findings: [...mistakesIn(summary), log] };
+  const ofTopic = summary.reads_payload || summary.reads_headers ? await compactionFindings(call, log) : [];
+  const ofRecords = await checkRecords(call, filter, summary, log, sample);
+  return { ...ofRecords, findings: [...mistakesIn(summary), ...ofTopic, ...ofRecords.findings] };
+}
+
+function mistakesIn({ warnings }: ValidateReply): Finding[] {
+  return warnings.filter(({ reason }) => MISTAKES.has(reason)).map((warning) => ({ level: 'mistake', ...warning }));
+}

@@ -1,0 +1,54 @@
+/** Checks that a view can have its name and base, and changes nothing (`POST /v1/views/{name}/check`). */
+import { checkView } from '../../catalog/naming.js';
+import { checkSamePrivacy } from '../../catalog/views/privacy.js';
+import { checkSameTopics } from '../../catalog/views/view-mutations.js';
+import { MANAGE_VIEW } from '../../core/access/caller.js';
+import { refuse } from '../../core/error-codes.js';
+import { checkProvidable } from '../../views/empty-topic.js';
+import { wrongBaseWarnings } from '../../views/lost-view.js';
+import { adoptionWarning, type LockedTopic } from '../../views/other-winnow.js';
+import type { ViewCheck } from '../../wire/views.js';
+import type { Warning } from '../../wire/warnings.js';
+import type { RouteCall } from '../route.js';
+import { checkGuarded, checkSwitchable } from '../routes/private-views.js';
+import { kafkaOf, permit, storedView, viewOf } from '../routes/view-call.js';
+
+export async function checkNewView(call: RouteCall, topic: string, isPrivate: boolean | undefined): Promise<ViewCheck> {
+  const view = viewOf(call);
+  checkView({ ...view, topic });
+  permit(call, MANAGE_VIEW, topic);
+  await checkNames(call, topic);
+  const stored = await storedView(call);
+  const living = stored?.state === 'deleted' ? undefined : stored;
+  const kafka = kafkaOf(call);
+  if (isPrivate) await checkSwitchable(kafka, living);
+  if (living !== undefined && isPrivate !== undefined) checkSamePrivacy(living, isPrivate);
+  const { admin } = kafka;
+  const ofAcls = isPrivate ? await checkGuarded(kafka, view.name, topic) : [];
+  const topics = await checkProvidable(admin, view.name, topic, stored);
+  if (stored !== undefined) checkSameTopics(stored, topics);
+  const hint =
+    `A topic ${view.name} exists already, without records. The view would take it over, and its producers ` +
+    'could no longer write. Choose another name, unless nobody writes to that topic.';
+  const locked = { name: view.name, id: topics.topic_id, isKnown: stored?.topic_id === topics.topic_id };
+  const warnings = ofAcls.concat(topics.isLocked ? await lockedWarnings(call, locked, topic) : []);
+  if (topics.isTakeOver) warnings.push({ pointer: '', reason: 'topic_exists', hint });
+  return { stream: view.stream, ...(warnings.length > 0 && { warnings }) };
+}
+
+async function lockedWarnings(call: RouteCall, locked: LockedTopic, base: string): Promise<Warning[]> {
+  const { admin } = kafkaOf(call);
+  const lookup = admin.offsetLookup();
+  const ofOwner = await adoptionWarning(admin, call.catalog().topicNotes, locked, lookup);
+  const ofBase = locked.isKnown ? [] : await wrongBaseWarnings(admin, locked.name, base, lookup);
+  return ofOwner === undefined ? ofBase : [ofOwner, ...ofBase];
+}
+
+export async function checkNames(call: RouteCall, topic: string): Promise<void> {
+  const { stream, name } = viewOf(call);
+  if (name.startsWith('__') || topic.startsWith('__'))
+    refuse('invalid_request', "Topics that start with __ are Kafka's own. They can't be views or bases.");
+  const other = (await call.catalog().views(stream)).find((view) => view.name === topic || view.topic === name);
+  if (other)
+    refuse('conflict', `${other.name} is a view of ${other.topic}, and no topic can be both a view and a base.`);
+}

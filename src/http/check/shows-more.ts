@@ -1,0 +1,54 @@
+/** Words the finding `shows_more`, and decides its level (docs/contract/filter-check.md "Showing more"). */
+import { hidesFields } from '../../core/options/filter-options.js';
+import { type Gain, gainsText } from '../../core/view-gain.js';
+import type { Finding } from '../../wire/filter-request.js';
+import { namesFilter } from '../routes/view-filter.js';
+import { mistake, note } from './finding.js';
+import type { ViewChange } from './view-change.js';
+
+type Part = NonNullable<Gain['lacks']>;
+
+/** A filter or list that a person wrote fits. The log has the whole of a longer one. */
+const QUOTED_CHARACTERS_MAX = 500;
+
+const WIDEN = 'If that is meant, add --widen ("widen": true).';
+
+/** These findings all say that a view shows more, so `widen` makes them notes. It waives nothing else. */
+export function isWaivable({ reason }: Finding): boolean {
+  return reason === 'shows_more' || reason === 'list_dropped' || reason === 'path_dropped';
+}
+
+export function showsMoreFindings(change: ViewChange): Finding[] {
+  const { view, last, gains, mayRead, isStrict, widen } = change;
+  if (gains.length === 0) return [];
+  const fact =
+    last.state === 'living'
+      ? `The view ${view.name} may show more than before.`
+      : `The view ${view.name} may show more than before it was deleted, and ACLs on its name outlive it.`;
+  const leftOut = last.delivery === undefined ? doubtAbout(change) : omissionsIn(change);
+  const isMistake = !widen && (isStrict || leftOut.length > 0);
+  const hint = [fact, gainsText(gains, mayRead), ...leftOut, ...(isMistake ? [WIDEN] : [])].join(' ');
+  return [(isMistake ? mistake : note)('shows_more', hint)];
+}
+
+/** Returns a sentence for each part that the view shows more without, and that the request says nothing about. */
+function omissionsIn({ given, gains, last, mayRead }: ViewChange): string[] {
+  const { filter_text, beside } = last.delivery!.definition;
+  const isLeftOut = (part: Part): boolean => (part === 'filter' ? !namesFilter(given) : given[part] === undefined);
+  const parts = new Set(gains.flatMap(({ lacks }) => (lacks !== undefined && isLeftOut(lacks) ? [lacks] : [])));
+  return Array.from(parts, (part) => {
+    const earlier = part === 'filter' ? filter_text : JSON.stringify(beside[part]);
+    const isQuoted = mayRead && earlier.length <= QUOTED_CHARACTERS_MAX;
+    const name = part === 'filter' ? 'the filter' : part;
+    return `The request leaves out ${name}${isQuoted ? `, which was \`${earlier}\`` : ''}. Give it again to keep it.`;
+  });
+}
+
+/** If the earlier definition isn't known, a private view may have had whatever the request lacks. */
+function doubtAbout({ view, given, definition }: ViewChange): string[] {
+  if (!view.private) return [];
+  return [
+    ...(namesFilter(given) ? [] : ['If it had a filter, give that again.']),
+    ...(hidesFields(definition.beside) ? [] : ['If it hid fields, give its lists again.']),
+  ];
+}

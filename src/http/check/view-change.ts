@@ -1,0 +1,93 @@
+/**
+ * Compares a view's next definition with what its name last delivered (docs/contract/filter-check.md "Showing more").
+ * The check route and `PUT` both ask here. It reads no record, so it needs no grant and no broker.
+ */
+import { isDeepStrictEqual } from 'node:util';
+import type { Definition } from '../../catalog/catalog.js';
+import { listsIn } from '../../catalog/views/hiding.js';
+import type { Delivery, LastDelivery, ViewName } from '../../catalog/views/view.js';
+import { mayDo } from '../../core/access/caller.js';
+import { asRefusal, Refusal } from '../../core/error-codes.js';
+import { hidesFields } from '../../core/options/filter-options.js';
+import { secretMarkIn } from '../../core/options/secret-mark.js';
+import { type Gain, plainGain } from '../../core/view-gain.js';
+import { viewKey } from '../../core/view-key.js';
+import type { RouteCall } from '../route.js';
+import type { WantedFilter } from '../routes/view-filter.js';
+
+/** A view as a request wants it, but for its filter. */
+export interface PlannedView extends ViewName, Omit<Delivery, 'definition'> {}
+
+export interface ViewRequest {
+  readonly view: PlannedView;
+  /** The filter as it was sent, which shows what the request leaves out. */
+  readonly given: WantedFilter;
+  /** The same with the text that a request may leave out. */
+  readonly wanted: WantedFilter;
+  readonly widen: boolean;
+}
+
+export interface ViewChange extends ViewRequest {
+  readonly definition: Definition;
+  readonly last: LastDelivery;
+  /** Empty if the view shows no more, or if it neither is nor was one that keeps something from its readers. */
+  readonly gains: readonly Gain[];
+  /** True if `views.strict` applies to this change. */
+  readonly isStrict: boolean;
+  /** True if the caller may see the earlier definition. */
+  readonly mayRead: boolean;
+}
+
+export async function compareChange(
+  call: RouteCall,
+  request: ViewRequest,
+  definition: Definition,
+): Promise<ViewChange> {
+  const { stream, name } = request.view;
+  const { caller } = call.trace;
+  const last = await call.catalog().lastDelivery(stream, name);
+  const next = { ...request.view, definition };
+  const isAsked = (isGuarded(next) || wasGuarded(last)) && !repeats(last, next);
+  return {
+    ...request,
+    definition,
+    last,
+    gains: isAsked && last.state !== 'unused' ? await gainsOf(call, last.delivery, next) : [],
+    isStrict: isAsked && call.config.views.strict,
+    mayRead: caller === undefined || mayDo(caller, 'filter:read', viewKey(stream, name)),
+  };
+}
+
+function isGuarded(delivery: Delivery): boolean {
+  return delivery.private || hidesFields(listsIn(delivery.definition.beside));
+}
+
+function wasGuarded({ state, delivery }: LastDelivery): boolean {
+  return state !== 'unused' && (delivery === undefined || isGuarded(delivery));
+}
+
+/** True if a living view gets the definition that it has. The secret may differ, because that is how it takes a new one. */
+function repeats({ state, delivery }: LastDelivery, next: Delivery): boolean {
+  return state === 'living' && delivery !== undefined && isDeepStrictEqual(essenceOf(delivery), essenceOf(next));
+}
+
+/** `validate` is left out, because it never selects another record. */
+function essenceOf({ topic, private: isPrivate, definition }: Delivery): unknown[] {
+  const { dialect, digest, options, beside } = definition;
+  const parts = JSON.parse(options) as unknown[];
+  const withoutSecret = secretMarkIn(options) === undefined ? parts : parts.slice(0, -1);
+  return [topic, isPrivate, dialect, digest, beside['codec'], withoutSecret];
+}
+
+async function gainsOf(call: RouteCall, before: Delivery | undefined, after: Delivery): Promise<Gain[]> {
+  const { runner, trace, config } = call;
+  const ofBase =
+    before === undefined || before.topic === after.topic
+      ? []
+      : [plainGain('records', `Readers get the records of another base, ${after.topic}.`)];
+  const gains = await runner().compare(before?.definition, after.definition, trace, trace.gone).catch(asRefusal);
+  if (!(gains instanceof Refusal)) return [...ofBase, ...gains];
+  // The service is busy. Where the answer decides, the caller should try again, and not be told to widen.
+  if (config.views.strict) throw gains;
+  return [...ofBase, plainGain('unknown', `The definitions couldn't be compared. ${gains.problem.detail}`)];
+}

@@ -1,0 +1,49 @@
+/** Puts together all findings about a view's next filter and lists (docs/contract/filter-check.md). */
+import { listsIn } from '../../catalog/views/hiding.js';
+import { asRefusal, Refusal } from '../../core/error-codes.js';
+import type { CheckSample, FilterCheck, Finding } from '../../wire/filter-request.js';
+import type { RouteCall } from '../route.js';
+import { checkFilter, type Reading } from './filter-findings.js';
+import { unchecked } from './finding.js';
+import { droppedPathFindings, hiddenHashFindings, listFindings, secretFindings } from './list-findings.js';
+import { isWaivable, showsMoreFindings } from './shows-more.js';
+import type { PlannedView, ViewChange } from './view-change.js';
+
+export async function checkViewChange(call: RouteCall, change: ViewChange, sample?: CheckSample): Promise<FilterCheck> {
+  const { view, wanted, definition, last, mayRead } = change;
+  const present = last.state === 'living' ? last.delivery?.definition : undefined;
+  // A view of faults has no filter to try.
+  const filter = wanted.faults_of === undefined ? wanted : undefined;
+  const tried = await checkFilter(call, filter, [readingOf(view, sample)]).catch(asRefusal);
+  const ofBase = tried instanceof Refusal ? { findings: [busyFinding(tried)] } : tried;
+  const findings = [
+    ...changeFindings(change),
+    // Only a view's own revision has lists that the request doesn't name.
+    ...hiddenHashFindings(mayRead ? listsIn(definition.beside) : wanted),
+    ...(present ? secretFindings(view.name, present.options, wanted, call.config.views.hash_secret) : []),
+    ...ofBase.findings,
+  ];
+  return { ...ofBase, findings };
+}
+
+/** Returns the findings that follow from the two definitions alone. `PUT` always has them as warnings. */
+export function changeFindings(change: ViewChange): Finding[] {
+  const { view, wanted, definition, last, widen } = change;
+  const present = last.state === 'living' ? listsIn(last.delivery?.definition.beside) : {};
+  const findings = [
+    ...showsMoreFindings(change),
+    ...droppedPathFindings(change),
+    ...listFindings(view, present, { ...listsIn(wanted), ...listsIn(definition.beside) }),
+  ];
+  return findings.map((finding) => (widen && isWaivable(finding) ? { ...finding, level: 'note' } : finding));
+}
+
+export function readingOf({ stream, topic }: PlannedView, sample?: CheckSample): Reading {
+  return { source: { stream, topic }, place: { broker: stream }, sample };
+}
+
+/** A busy service must not lose the findings that it has, nor keep an owner from showing less. */
+function busyFinding(refusal: Refusal): Finding {
+  if (refusal.code !== 'unavailable' && refusal.code !== 'capacity_exhausted') throw refusal;
+  return unchecked('filter_not_checked', 'the filter', refusal.problem.detail);
+}

@@ -1,0 +1,24 @@
+/** What findings mean, for the service and its clients alike (docs/contract/filter-check.md). */
+import type { Finding } from './filter-request.js';
+import type { Warning } from './warnings.js';
+
+/** The other warnings of a view's check are mistakes. */
+const NAME_LEVELS: Readonly<Record<string, Finding['level']>> = {
+  base_not_checked: 'unchecked',
+  acls_not_checked: 'unchecked',
+  wide_acl: 'note',
+};
+
+/** Gives a warning of `POST /v1/views/{name}/check` its level. */
+export function nameFindingOf(warning: Warning): Finding {
+  return { level: NAME_LEVELS[warning.reason] ?? 'mistake', ...warning };
+}
+
+/**
+ * Returns the findings for which `views.strict` refuses a view. `isLiving` is false for a new or deleted one. A failed
+ * check never keeps an owner from showing less.
+ */
+export function refusedFindings(findings: readonly Finding[], isLiving: boolean): Finding[] {
+  const showsMore = !isLiving || findings.some(({ reason }) => reason === 'shows_more');
+  return findings.filter(({ level }) => level === 'mistake' || (level === 'unchecked' && showsMore));
+}
