@@ -14,6 +14,11 @@ export function nameFindingOf(warning: Warning): Finding {
   return { level: NAME_LEVELS[warning.reason] ?? 'mistake', ...warning };
 }
 
+/** These findings all say that a view shows more, so `widen` makes them notes. It waives nothing else. */
+export function isWaivable({ reason }: Finding): boolean {
+  return reason === 'shows_more' || reason === 'list_dropped' || reason === 'path_dropped';
+}
+
 /**
  * Returns the findings for which `views.strict` refuses a view. `isLiving` is false for a new or deleted one. A failed
  * check never keeps an owner from showing less.

@@ -10,14 +10,13 @@ import { listsIn } from '../../catalog/views/hiding.js';
 import { checkPrivateFilter } from '../../catalog/views/privacy.js';
 import { refuse } from '../../core/error-codes.js';
 import type { Finding } from '../../wire/filter-request.js';
-import { nameFindingOf, refusedFindings } from '../../wire/findings.js';
+import { isWaivable, nameFindingOf, refusedFindings } from '../../wire/findings.js';
 import type { Warning } from '../../wire/warnings.js';
 import type { RouteCall } from '../route.js';
 import { ifThere } from '../routes/catalog-change.js';
 import { definitionIn } from '../routes/groups.js';
 import { listFindings } from './list-findings.js';
 import { checkNewView } from './name-findings.js';
-import { isWaivable } from './shows-more.js';
 import { compareChange, type ViewChange, type ViewRequest } from './view-change.js';
 import { changeFindings, checkViewChange } from './view-findings.js';
 

@@ -13,11 +13,6 @@ const QUOTED_CHARACTERS_MAX = 500;
 
 const WIDEN = 'If that is meant, add --widen ("widen": true).';
 
-/** These findings all say that a view shows more, so `widen` makes them notes. It waives nothing else. */
-export function isWaivable({ reason }: Finding): boolean {
-  return reason === 'shows_more' || reason === 'list_dropped' || reason === 'path_dropped';
-}
-
 export function showsMoreFindings(change: ViewChange): Finding[] {
   const { view, last, gains, mayRead, isStrict, widen } = change;
   if (gains.length === 0) return [];

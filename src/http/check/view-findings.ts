@@ -2,11 +2,12 @@
 import { listsIn } from '../../catalog/views/hiding.js';
 import { asRefusal, Refusal } from '../../core/error-codes.js';
 import type { CheckSample, FilterCheck, Finding } from '../../wire/filter-request.js';
+import { isWaivable } from '../../wire/findings.js';
 import type { RouteCall } from '../route.js';
 import { checkFilter, type Reading } from './filter-findings.js';
 import { unchecked } from './finding.js';
 import { droppedPathFindings, hiddenHashFindings, listFindings, secretFindings } from './list-findings.js';
-import { isWaivable, showsMoreFindings } from './shows-more.js';
+import { showsMoreFindings } from './shows-more.js';
 import type { PlannedView, ViewChange } from './view-change.js';
 
 export async function checkViewChange(call: RouteCall, change: ViewChange, sample?: CheckSample): Promise<FilterCheck> {
@@ -38,8 +39,8 @@ export function changeFindings(change: ViewChange): Finding[] {
   return findings.map((finding) => (widen && isWaivable(finding) ? { ...finding, level: 'note' } : finding));
 }
 
-export function readingOf({ stream, topic }: PlannedView, sample?: CheckSample): Reading {
-  return { source: { stream, topic }, place: { broker: stream }, sample };
+export function readingOf({ stream, topic, private: isPrivate }: PlannedView, sample?: CheckSample): Reading {
+  return { source: { stream, topic }, place: { broker: stream }, sample, isPrivate };
 }
 
 /** A busy service must not lose the findings that it has, nor keep an owner from showing less. */
