@@ -10,6 +10,7 @@ import type {
   ValidateReply,
   ValidateRequest,
 } from '../wire/filter-request.js';
+import { nameFindingOf } from '../wire/findings.js';
 import type { DiffReply, PreviewReply, PreviewRequest, RangeRequest } from '../wire/preview.js';
 import {
   change,
@@ -67,13 +68,6 @@ export type CheckTarget =
   | ({ readonly view: string; readonly topic?: string | undefined } & Pick<CreateViewOptions, 'private' | 'widen'>)
   | { readonly stream: string; readonly topic: string; readonly group: string }
   | { readonly saved: string; readonly topic?: string | undefined };
-
-/** The warnings about a view's name that are no likely mistake. */
-const NAME_LEVELS: Readonly<Record<string, Finding['level']>> = {
-  base_not_checked: 'unchecked',
-  acls_not_checked: 'unchecked',
-  wide_acl: 'note',
-};
 
 export class SavedFilters {
   private readonly connection: Connection;
@@ -178,7 +172,7 @@ export class SavedFilters {
   private async checkName(name: string, topic: string, isPrivate: boolean | undefined): Promise<Finding[]> {
     try {
       const { warnings = [] } = await new View(this.connection, name).check(topic, { private: isPrivate });
-      return warnings.map((warning) => ({ level: NAME_LEVELS[warning.reason] ?? 'mistake', ...warning }));
+      return warnings.map(nameFindingOf);
     } catch (thrown) {
       return [uncheckedOf(thrown, 'name_not_checked', "the view's name")];
     }

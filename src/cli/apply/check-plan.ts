@@ -4,13 +4,13 @@
  */
 import { droppedLists, EVERY_RECORD } from '../../catalog/views/hiding.js';
 import type { CheckTarget } from '../../client/filters.js';
-import type { ViewDefinition, ViewLists } from '../../client/view.js';
+import type { ViewDefinition, ViewFaults, ViewLists } from '../../client/view.js';
 import { refuse } from '../../core/error-codes.js';
 import type { FilterCheck, Finding } from '../../wire/filter-request.js';
 import type { ServiceAccess } from '../admin/service-command.js';
 import { type CheckArguments, refusedByService } from '../check/check-first.js';
 import { figure } from '../terminal-text.js';
-import type { ApplyEntry } from './entry.js';
+import { type ApplyEntry, headingOf } from './entry.js';
 import type { ApplyStep } from './plan.js';
 
 /** After these findings, nobody knows whether the topic exists. */
@@ -18,6 +18,8 @@ const HIDE_THE_TOPIC: readonly string[] = ['topic_not_checked', 'filter_not_chec
 
 /** Each check reads a topic, so more than these take long enough to look like a hang, also in the log of a CI job. */
 const CHECKS_PER_LINE = 25;
+
+type WrittenFilter = ViewDefinition | ViewLists | ViewFaults;
 
 /** By heading. */
 export type PlanFindings = ReadonlyMap<string, readonly Finding[]>;
@@ -42,7 +44,7 @@ export async function checkPlan(
   const check = async (
     heading: string,
     target: CheckTarget,
-    definition?: ViewDefinition | ViewLists,
+    definition?: WrittenFilter,
   ): Promise<void> => {
     // Groups of one topic and filter share a check, and a broker that is down is waited for once.
     const key = JSON.stringify([{ ...target, group: undefined }, definition]);
@@ -61,10 +63,10 @@ export async function checkPlan(
   for (const [done, { heading, before, after }] of giving.entries()) {
     if (giving.length > CHECKS_PER_LINE && done % CHECKS_PER_LINE === 0)
       output.error(`winnow apply: Checking ${figure(done + 1)} of ${figure(giving.length)}. Nothing is changed yet.`);
-    const filter = writtenFilterOf(after, before);
+    const losesFilter = after.lacksFilter === true && before?.definition?.filter !== EVERY_RECORD;
     // The service takes lists without a filter only beside a base, as for a new view.
-    const namesBase = before === undefined || (filter !== undefined && !('filter' in filter));
-    await check(heading, targetOf(after, namesBase), filter);
+    const target = targetOf(after, before === undefined || losesFilter);
+    await check(heading, target, writtenFilterOf(after, losesFilter, steps));
   }
   // A misspelt group may exist since an earlier run. It has no step then, while the real one is about to be pruned.
   const deleted = deletedByName(steps);
@@ -78,12 +80,17 @@ export async function checkPlan(
 }
 
 /** Returns the filter with the gaps that it has in the file, so that the check can tell a lost line from a change. */
-function writtenFilterOf(entry: ApplyEntry, before: ApplyEntry | undefined): ViewDefinition | ViewLists | undefined {
+function writtenFilterOf(entry: ApplyEntry, losesFilter: boolean, steps: readonly ApplyStep[]): WrittenFilter | undefined {
   const { definition, lists, jsonSchemas } = entry;
-  // A view of faults has no filter of its own, but its name is checked.
-  if (definition === undefined || definition.faults_of !== undefined) return undefined;
+  if (definition === undefined) return undefined;
+  const { faults_of } = definition;
+  if (faults_of !== undefined) {
+    // If the view that it follows is yet to be made, only its name can be checked.
+    const followed = steps.find(({ heading }) => heading === headingOf('views', faults_of));
+    return followed !== undefined && followed.before === undefined ? undefined : { faults_of };
+  }
   const { filter, ...options } = { ...lists, ...jsonSchemas, ...definition };
-  return entry.lacksFilter && before?.definition?.filter !== EVERY_RECORD ? options : { ...options, filter };
+  return losesFilter ? options : { ...options, filter };
 }
 
 /**

@@ -16,13 +16,11 @@ import type { CheckTarget } from '../../client/filters.js';
 import type { ViewFaults, ViewFilter, ViewLists } from '../../client/view.js';
 import { refuse } from '../../core/error-codes.js';
 import type { FilterCheck, Finding } from '../../wire/filter-request.js';
+import { isWaivable, refusedFindings } from '../../wire/findings.js';
 import type { Warning } from '../../wire/warnings.js';
 import type { ServiceAccess } from '../admin/service-command.js';
 import { printWarnings } from '../warnings.js';
 import { confirm, type Keyboard, keyboardFor } from './question.js';
-
-/** The findings that are only notes with `--widen`. */
-const WIDENING: readonly string[] = ['shows_more', 'list_dropped', 'path_dropped'];
 
 const WIDEN_ADVICE = 'If readers are meant to get more, add --widen.';
 
@@ -92,9 +90,7 @@ export function findingsOf(thrown: unknown): readonly Finding[] {
 
 /** Returns the findings for which the service would refuse the change. */
 export function refusedByService(target: CheckTarget, { findings, is_strict }: FilterCheck): Finding[] {
-  if (is_strict !== true) return [];
-  const showsMore = target.topic !== undefined || findings.some(({ reason }) => reason === 'shows_more');
-  return findings.filter(({ level }) => level === 'mistake' || (level === 'unchecked' && showsMore));
+  return is_strict === true ? refusedFindings(findings, target.topic === undefined) : [];
 }
 
 /** Refuses unless the command may go on. `refused` are those of the findings that the service would refuse. */
@@ -128,5 +124,5 @@ function serviceRefusalText(refused: readonly Finding[]): string {
 
 /** True if `--widen` is all that the change lacks. */
 function isOnlyWider(findings: readonly Finding[]): boolean {
-  return findings.every(({ level, reason }) => level === 'note' || WIDENING.includes(reason));
+  return findings.every((finding) => finding.level === 'note' || isWaivable(finding));
 }
