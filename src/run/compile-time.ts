@@ -8,6 +8,9 @@ import type { CompareTask, SchemaAnswers, ValidateTask, WorkerTask } from '../sc
 
 const MIB = 1024 * 1024;
 
+/** Parsing a listed path and comparing it takes up to a fifth of this. */
+const COMPARED_PATH_MS = 1;
+
 /** Returns the time allowed for compiling these schemas, in ms. */
 export function schemaCompileMs(schemas: readonly { readonly bytes: number }[]): number {
   const bytes = schemas.reduce((sum, schema) => sum + schema.bytes, 0);
@@ -42,7 +45,10 @@ export function compileMsOf(spec: {
   return (spec.filters.length - 1) * FILTER_COMPILE_MS_MAX + celMs + schemaCompileMs(spec.schemas);
 }
 
-/** Returns the time allowed for compiling both filters of a comparison, in ms. */
+/** Returns the time allowed for compiling both definitions of a comparison, in ms. */
 export function compareCompileMs({ before, after }: CompareTask): number {
-  return before && after ? compileMsOf({ filters: [before.filter, after.filter], schemas: [] }) : 0;
+  if (before === undefined || after === undefined) return 0;
+  const filters = [before.filter, after.filter];
+  const paths = filters.flatMap(({ keep = [], hide = [], hash = [] }) => [...keep, ...hide, ...hash]);
+  return compileMsOf({ filters, schemas: [] }) + paths.length * COMPARED_PATH_MS;
 }

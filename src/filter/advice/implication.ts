@@ -13,7 +13,7 @@ import { forEachLeaf, headerFirst, type Leaf, type Predicate } from '../ir.js';
 import { needsValidPayload } from '../term.js';
 import { casesOf, type Claim, claimOf, type ProofSetting, settles } from './leaf-implication.js';
 
-/** A unit takes up to a microsecond. Two filters of 256 conditions, each compared with each, need a third of this. */
+/** A unit takes about a microsecond. Turning 60 conditions `id == …` into one `in` needs half of this. */
 const PROOF_WORK_MAX = 200_000;
 
 type Formula = (Group | { readonly kind: 'claim'; readonly claim: Claim }) & {

@@ -107,17 +107,17 @@ function holdsForWitnesses(fact: Claim, goal: Claim, { regex, meetsEnums, budget
   const values = leaves.flatMap((leaf) => (leaf.node === 'compare' ? leaf.literals.map(valueOf) : []));
   const texts = values.filter((value) => typeof value === 'string');
   const numbers = values.filter((value) => typeof value === 'number' || typeof value === 'bigint').map(Number);
-  const ofNumbers = numberWitnesses(numbers);
+  const cost = values.length + texts.join('').length / CHARACTERS_PER_UNIT;
+  const ofNumbers = budget.spend(KEY_UNITS + cost) ? numberWitnesses(numbers) : undefined;
   if (ofNumbers === undefined) return false;
   const ofTexts = texts.flatMap((text) => [text, `${text}\0`]);
-  const plain = [...COMMON_WITNESSES, ...ofNumbers, ...ofTexts];
-  const cost = values.length + texts.join('').length / CHARACTERS_PER_UNIT;
-  const holdsFor = (witnesses: readonly Subject[]): boolean =>
-    budget.spend(witnesses.length * cost) && witnesses.every((witness) => !isFact(witness) || isGoal(witness));
   const isFact = testOf(leaves[0]!, fact.truth, regex);
   const isGoal = testOf(leaves[1]!, goal.truth, regex);
-  if (!holdsFor(plain)) return false;
+  const holdsFor = (witnesses: readonly Subject[]): boolean =>
+    witnesses.every((witness) => budget.spend(cost) && (!isFact(witness) || isGoal(witness)));
+  if (!holdsFor([...ofTexts, ...ofNumbers, ...COMMON_WITNESSES])) return false;
   if (!meetsEnums || texts.length === 0) return true;
+  if (!budget.spend(ofTexts.length * texts.length)) return false;
   const meanings = ['', ...ofTexts].map((first) => new Meaning('enum', { names: [first, ...texts] }));
   const integers = [WIDE_INTEGER, ...ofNumbers.filter((value) => typeof value === 'bigint')];
   return integers.every((integer) => holdsFor(meanings.map((meaning) => new Typed(integer, meaning))));

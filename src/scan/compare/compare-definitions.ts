@@ -13,7 +13,8 @@ import { Refusal } from '../../core/error-codes.js';
 import { type Gain, plainGain } from '../../core/view-gain.js';
 import { implies, matchesEverything } from '../../filter/advice/implication.js';
 import { compileFilter } from '../../filter/dialect/dialects.js';
-import type { LoweredFilter } from '../../filter/ir.js';
+import { forEachLeaf, type LoweredFilter } from '../../filter/ir.js';
+import { lookupsOf, readsOf } from '../../filter/term-reads.js';
 import type { RegexEngine } from '../../filter/text/regex.js';
 import { pathsOf, type RecordPath, rulesOf } from '../plan/field-lists.js';
 import type { ComparedDefinition, CompareTask } from '../task.js';
@@ -84,7 +85,7 @@ function recordGains(before: Compiled, after: Compiled, { regex, hasSchemas }: C
   const passing = POLICIES.find(([policy]) => next[policy] === 'pass' && !(isSame && earlier[policy] === 'pass'));
   if (passing !== undefined)
     return [plainGain('records', `With the ${passing[1]} "pass", readers get records that the filter can't judge.`)];
-  const seesAlike = isDeepStrictEqual(earlier.entryLists, next.entryLists);
+  const seesAlike = !hasSchemas || seesMapsAlike(earlier, next);
   const meetsEnums = hasSchemas && next.findsSchemas === true;
   if (seesAlike && (isSame || implies(next.root, earlier.root, { regex, meetsEnums }))) return [];
   return [plainGain('records', "The new filter may select records that the earlier one didn't.")];
@@ -94,6 +95,25 @@ function recordGains(before: Compiled, after: Compiled, { regex, hasSchemas }: C
 function readingOf({ lowered, listedSchemas }: Compiled): string {
   const { codec, findsSchemas, isLenient, heedsHeaders, payloadBytesMax, depthMax } = lowered;
   return JSON.stringify([codec, listedSchemas, findsSchemas, isLenient, heedsHeaders, payloadBytesMax, depthMax]);
+}
+
+/**
+ * A filter such as `tags.exists(t, t.key == "a")` sees the Protobuf map `tags` as a list, in all its conditions. Returns
+ * true if it makes no difference to one of the filters which of the two decides that.
+ */
+function seesMapsAlike(one: LoweredFilter, other: LoweredFilter): boolean {
+  const [ofOne, ofOther] = [one.entryLists ?? [], other.entryLists ?? []];
+  const differing = [...ofOne, ...ofOther].filter((name) => ofOne.includes(name) !== ofOther.includes(name));
+  const names = new Set<unknown>(differing.flatMap((name) => [name, ...name.split('.')]));
+  const isTouched = ({ root }: LoweredFilter): boolean => {
+    let found = false;
+    forEachLeaf(root, (leaf) => {
+      for (const { path, isDeep } of [...readsOf(leaf), ...lookupsOf(leaf)])
+        found ||= (isDeep && leaf.node === 'expression') || path.some((step) => step === null || names.has(step));
+    });
+    return found;
+  };
+  return differing.length === 0 || !isTouched(one) || !isTouched(other);
 }
 
 /** True if the paths of `before` name the same fields in every payload that `after` can read. */

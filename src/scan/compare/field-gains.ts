@@ -5,21 +5,17 @@
  * name, another spelling of it, each flattened name, and a name that no path has. So a path means here what it means to
  * the rewriters.
  */
-import { LISTED_PATH_LENGTH_MAX } from '../../core/limits/rewrite-limits.js';
 import { type Gain, type GainKind, plainGain } from '../../core/view-gain.js';
 import { WorkBudget } from '../../core/work-budget.js';
-import type { FieldRule, RecordPart } from '../../rewrite/field-rule.js';
+import type { FieldRule, RecordPart, RecordRules } from '../../rewrite/field-rule.js';
 import { EVERY_KEY, type ListName, type Step } from '../../rewrite/listed-path.js';
 import { listedText, type RecordPath, rulesOf } from '../plan/field-lists.js';
 
-/** The members that one comparison asks about, in some microseconds each. 3,072 paths of two steps need 30,000. */
-const MEMBERS_MAX = 50_000;
+/** The members that one comparison asks about, at about 25 µs each. A list of 1,024 plain names needs 9,000. */
+const MEMBERS_MAX = 25_000;
 
 /** A message stays readable with so many. */
 const PATHS_NAMED_MAX = 10;
-
-/** Stands for every name that no path has, because it is longer than a path may be. */
-const UNLISTED_NAME = '_'.repeat(LISTED_PATH_LENGTH_MAX + 1);
 
 const PARTS = ['payload', 'key', 'headers'] as const;
 
@@ -42,14 +38,13 @@ export function fieldGains(
   after: readonly RecordPath[],
   hasAliases: Readonly<Record<RecordPart, boolean>>,
 ): Gain[] {
-  if (textOf(before) === textOf(after)) return [];
+  if (onlyTakesAway(before, after)) return [];
   const budget = new WorkBudget(MEMBERS_MAX);
-  const lacking = (list: ListName): ListName | undefined =>
-    after.some((path) => path.list === list) ? undefined : list;
-  const { hide, hash, keep, spelling, unfit } = new RuleWalk(budget).compare(before, after, PARTS);
+  const lacking = (list: ListName): ListName | undefined => (has(after, list) ? undefined : list);
+  const { hide, hash, keep, spelling, unfit } = new RuleWalk(before, after, budget).gains(PARTS);
   // A name that `hide` or `hash` no longer has may be the alias of a field that `keep` lists.
   const aliased = PARTS.filter((part) => hasAliases[part] && isAnyKept(after, part));
-  const unmasked = new RuleWalk(budget).compare(masksOf(before), masksOf(after), aliased);
+  const unmasked = new RuleWalk(masksOf(before), masksOf(after), budget).gains(aliased);
   const renamed = (['hide', 'hash'] as const).map((list) => {
     const paths = unmasked[list].filter((path) => !hide.includes(path) && !hash.includes(path));
     const words = (names: string): string =>
@@ -81,8 +76,20 @@ function spellingWords(names: string): string {
   return `Unlike \`keep\`, \`hash\` ignores letter case, so readers get hashes of other spellings too${names}.`;
 }
 
-function textOf(paths: readonly RecordPath[]): string {
-  return JSON.stringify(paths.map(({ list, text }) => `${list} ${text}`).toSorted());
+/** True if the lists are the same, but for more in `hide` or less in `keep`. Such a change needs no walk, however long they are. */
+function onlyTakesAway(before: readonly RecordPath[], after: readonly RecordPath[]): boolean {
+  const isWithin = (inner: readonly RecordPath[], outer: readonly RecordPath[], list: ListName): boolean => {
+    const texts = new Set(outer.filter((path) => path.list === list).map(({ text }) => text));
+    return inner.every((path) => path.list !== list || texts.has(path.text));
+  };
+  const keepsLess = has(before, 'keep') === has(after, 'keep') && isWithin(after, before, 'keep');
+  return (
+    keepsLess && isWithin(before, after, 'hide') && isWithin(before, after, 'hash') && isWithin(after, before, 'hash')
+  );
+}
+
+function has(paths: readonly RecordPath[], list: ListName): boolean {
+  return paths.some((path) => path.list === list);
 }
 
 function masksOf(paths: readonly RecordPath[]): RecordPath[] {
@@ -91,7 +98,7 @@ function masksOf(paths: readonly RecordPath[]): RecordPath[] {
 
 function isAnyKept(paths: readonly RecordPath[], part: RecordPart): boolean {
   const isListed = paths.some((path) => path.part === part && path.list !== 'hide');
-  return isListed && paths.some(({ list }) => list === 'keep');
+  return isListed && has(paths, 'keep');
 }
 
 function gainOf(kind: GainKind, paths: readonly string[], words: (names: string) => string, lacks?: ListName): Gain[] {
@@ -102,23 +109,30 @@ function gainOf(kind: GainKind, paths: readonly string[], words: (names: string)
 }
 
 class RuleWalk {
+  private readonly before: RecordRules;
+  private readonly after: RecordRules;
+  /** Stands for every name that no path has. */
+  private readonly unlistedName: string;
   private readonly budget: WorkBudget;
   private readonly found: { readonly cause: Cause; readonly path: string }[] = [];
   /** Whether each pair of rules has a gain. Many ways lead to one pair. */
   private readonly seen = new Map<FieldRule, Map<FieldRule, boolean>>();
 
-  constructor(budget: WorkBudget) {
+  constructor(before: readonly RecordPath[], after: readonly RecordPath[], budget: WorkBudget) {
+    const listed = new Set(
+      [...before, ...after].flatMap(({ steps }) => steps.flatMap((step) => step?.split('.') ?? [])),
+    );
+    let name = '_';
+    while (listed.has(name)) name += '_';
+    this.unlistedName = name;
+    this.before = rulesOf(before);
+    this.after = rulesOf(after);
     this.budget = budget;
   }
 
   /** Returns the paths of the gains by their cause. */
-  compare(
-    before: readonly RecordPath[],
-    after: readonly RecordPath[],
-    parts: readonly RecordPart[],
-  ): Record<Cause, string[]> {
-    const [earlier, next] = [rulesOf(before), rulesOf(after)];
-    for (const part of parts) this.value(earlier[part], next[part], { part, steps: [], isAsListed: true });
+  gains(parts: readonly RecordPart[]): Record<Cause, string[]> {
+    for (const part of parts) this.value(this.before[part], this.after[part], { part, steps: [], isAsListed: true });
     const of = (wanted: Cause): string[] => [
       ...new Set(this.found.filter(({ cause }) => cause === wanted).map(({ path }) => path)),
     ];
@@ -160,20 +174,20 @@ class RuleWalk {
     ask(EVERY_KEY, true, (rule) => rule.unnamed);
     // `keep` takes no alias, so an alias stands for every spelling of a name that `keep` lacks.
     for (const name of [...names, ...this.flattenedNames(before, after)])
-      ask(name, false, (rule) => rule.member(UNLISTED_NAME, [name]));
+      ask(name, false, (rule) => rule.member(this.unlistedName, [name]));
     seen.set(after, hasGain);
     return hasGain;
   }
 
   /** Returns the names of two steps or more, such as "user.email". */
   private flattenedNames(before: FieldRule, after: FieldRule, beginning?: string): string[] {
-    const steps = [...namesOf(before, after), UNLISTED_NAME];
+    const steps = [...namesOf(before, after), this.unlistedName];
     if (!this.budget.spend(steps.length)) return [];
     return steps.flatMap((step) => {
       const name = beginning === undefined ? step : `${beginning}.${step}`;
       const [earlier, next] = [before.member(step), after.member(step)];
       const goesOn = [earlier, next].some((rule) => rule.names.length > 0 || rule.hasWildcard);
-      const longer = goesOn ? this.flattenedNames(earlier, next, name) : [`${name}.${UNLISTED_NAME}`];
+      const longer = goesOn ? this.flattenedNames(earlier, next, name) : [`${name}.${this.unlistedName}`];
       return beginning === undefined ? longer : [name, ...longer];
     });
   }

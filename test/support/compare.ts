@@ -1,0 +1,36 @@
+/** Makes the definitions that a catalog would save for views, and compares them. */
+import { schemaHash, type SchemaSource } from '../../src/codec/schema-source.js';
+import type { Definition } from '../../src/catalog/catalog.js';
+import { inView } from '../../src/catalog/selection.js';
+import type { Gain } from '../../src/core/view-gain.js';
+import { definitionOf } from '../../src/run/definition.js';
+import { compareDefinitions } from '../../src/scan/compare/compare-definitions.js';
+import { defineFilter } from '../../src/scan/compile/filter-tasks.js';
+import { planCompare } from '../../src/scan/plan/plan-compare.js';
+import { type DefineRequest, planDefine } from '../../src/scan/plan/plan-filter.js';
+import type { SliceRunner } from '../../src/scan/slice.js';
+import { cachedRegexEngine } from './filter/regex-engine.js';
+import { newRunner } from './scan/scan-harness.js';
+
+/** The members of a request. The filter is the expression `true` by default. */
+export type Wanted = Partial<DefineRequest>;
+
+export const VIEW_SECRET = Buffer.alloc(32, 's');
+
+/** The schemas get the ids 1, 2 and so on. */
+export function viewRunner(sources: readonly SchemaSource[] = [], ofViews = VIEW_SECRET): SliceRunner {
+  const schemas = sources.map((source, at) => ({ id: at + 1, hash: schemaHash(source), source }));
+  return newRunner({ schemas, hashSecrets: { ofViews, ofTrials: Buffer.alloc(32) } });
+}
+
+let usualRunner: SliceRunner | undefined;
+
+export function saved(wanted: Wanted | string, { compiler } = (usualRunner ??= viewRunner())): Definition {
+  const members = typeof wanted === 'string' ? { filter_text: wanted } : wanted;
+  const task = planDefine({ dialect: 'cel', filter_text: 'true', ...members });
+  return inView(definitionOf(task, defineFilter(compiler, task)));
+}
+
+export function gainsOf(before: Definition | undefined, after: Definition, hasSchemas = false): Gain[] {
+  return compareDefinitions(planCompare(before, after), { regex: cachedRegexEngine, hasSchemas });
+}
