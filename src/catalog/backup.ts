@@ -13,7 +13,7 @@
  */
 import { createHash } from 'node:crypto';
 import { existsSync } from 'node:fs';
-import { open, rename, rm } from 'node:fs/promises';
+import { open, rename, rm, stat } from 'node:fs/promises';
 import { WALL_CLOCK } from '../core/clock.js';
 import { Refusal, refuse } from '../core/error-codes.js';
 import { findDamage } from './check.js';
@@ -30,6 +30,8 @@ import {
   VIEWS_SCHEMA,
 } from './db/migrations.js';
 import { type CatalogPlace, openDatabase } from './open-catalog.js';
+import { type SavedView, type TableRow, VIEW_TABLES, viewsAmong } from './views/saved-views.js';
+import type { ViewName } from './views/view.js';
 
 const FORMAT = 'winnow-catalog';
 
@@ -76,35 +78,31 @@ export async function backupCatalog(place: CatalogPlace, file: string): Promise<
   }
 }
 
+/** Gets the views of a backup before anything is changed. Returns those to restore as paused, or throws. */
+export type RestoreApproval = (views: readonly SavedView[]) => Promise<readonly ViewName[]>;
+
 /**
  * Restores a backup into a new or unused catalog and returns the row count. Throws `conflict` if the catalog was used,
  * and `invalid_request` if the backup is incomplete or damaged. On error, no rows are changed.
  */
-export async function restoreCatalog(place: CatalogPlace, file: string): Promise<number> {
+export async function restoreCatalog(place: CatalogPlace, file: string, approve?: RestoreApproval): Promise<number> {
   if (!existsSync(file)) refuse('not_found', `There is no backup at ${file}. Check the path.`);
-  const input = await open(file);
-  const database = await openNamed(place);
+  const linesOfBackup = await rereadable(file);
+  // A new file is made only after the approval, or a service could be started on an empty catalog.
+  let database = place.file !== '' && !existsSync(place.file) ? undefined : await openUnused(place);
   try {
-    await migrate(database);
-    return await database.write(async (sql) => {
-      await refuseUsed(sql);
-      await sql.run('DELETE FROM catalog_state');
-      await sql.run('DELETE FROM catalog_epochs');
-      await sql.run('DELETE FROM taken_topics');
-      const rows = await readBackup(sql, input.readLines());
-      const damage = await findDamage(sql);
-      if (damage.length > 0)
-        refuse(
-          'invalid_request',
-          `The backup contains a damaged catalog: ${damage.join('; ')}. Use an earlier backup.`,
-        );
-      await beginEpoch(sql, WALL_CLOCK.unixMs() * 1000);
-      return rows;
-    });
+    // A person may be asked, which takes too long for a transaction.
+    const paused = (await approve?.(await viewsAmong(rowsOfBackup(linesOfBackup())))) ?? [];
+    database ??= await openUnused(place);
+    return await database.write((sql) => restoreRows(sql, rowsOfBackup(linesOfBackup()), paused));
   } finally {
-    await input.close();
-    await database.close();
+    await database?.close();
   }
+}
+
+/** Returns the views of an existing catalog, deleted ones too. Changes nothing. */
+export function viewsOfCatalog(place: CatalogPlace): Promise<SavedView[]> {
+  return withCatalog(place, (database) => database.read((sql) => viewsAmong(viewRows(sql))));
 }
 
 /** Begins an epoch by hand, for a catalog that went back in a way that leaves no trace, such as a disk snapshot. */
@@ -209,7 +207,63 @@ async function refuseUsed(sql: Sql): Promise<void> {
   }
 }
 
-async function readBackup(sql: Sql, lines: AsyncIterable<string>): Promise<number> {
+async function openUnused(place: CatalogPlace): Promise<Database> {
+  const database = await openNamed(place);
+  try {
+    await migrate(database);
+    await database.read(refuseUsed);
+    return database;
+  } catch (thrown) {
+    await database.close();
+    throw thrown;
+  }
+}
+
+async function restoreRows(sql: Sql, rows: AsyncIterable<TableRow>, paused: readonly ViewName[]): Promise<number> {
+  await refuseUsed(sql);
+  await sql.run('DELETE FROM catalog_state');
+  await sql.run('DELETE FROM catalog_epochs');
+  await sql.run('DELETE FROM taken_topics');
+  let count = 0;
+  for await (const row of rows) {
+    await insert(sql, row);
+    count++;
+  }
+  const damage = await findDamage(sql);
+  if (damage.length > 0)
+    refuse('invalid_request', `The backup contains a damaged catalog: ${damage.join('; ')}. Use an earlier backup.`);
+  for (const { stream, name } of paused)
+    await sql.run("UPDATE views SET state = 'paused' WHERE stream = ? AND name = ?", stream, name);
+  await beginEpoch(sql, WALL_CLOCK.unixMs() * 1000);
+  return count;
+}
+
+async function* viewRows(sql: Sql): AsyncGenerator<TableRow> {
+  if ((await readVersion(sql)) < VIEWS_SCHEMA) return;
+  for (const table of VIEW_TABLES) {
+    for await (const rows of pagesOf(sql, table, TABLES[table]!)) yield* rows.map((row) => [table, row] as const);
+  }
+}
+
+/** A pipe can be read only once, so its lines are kept in memory. */
+async function rereadable(file: string): Promise<() => AsyncIterable<string> | Iterable<string>> {
+  if ((await stat(file)).isFile()) return () => linesOf(file);
+  const lines: string[] = [];
+  for await (const line of linesOf(file)) lines.push(line);
+  return () => lines;
+}
+
+async function* linesOf(file: string): AsyncGenerator<string> {
+  const input = await open(file);
+  try {
+    yield* input.readLines();
+  } finally {
+    await input.close();
+  }
+}
+
+/** Throws after the last row if the backup is incomplete or its digest is wrong. */
+async function* rowsOfBackup(lines: AsyncIterable<string> | Iterable<string>): AsyncGenerator<TableRow> {
   const hash = createHash('sha256');
   let count = -1;
   for await (const saved of lines) {
@@ -218,15 +272,16 @@ async function readBackup(sql: Sql, lines: AsyncIterable<string>): Promise<numbe
       refuse('invalid_request', 'The backup is saved as UTF-16. Save it as UTF-8.');
     const value = parse(line);
     if (count === -1) checkHeader(value);
-    else if (Array.isArray(value)) await insert(sql, value);
+    else if (Array.isArray(value)) yield checkedRow(value);
     else {
       const { rows, sha256 } = value as { rows?: unknown; sha256?: unknown };
-      return rows === count && sha256 === hash.digest('hex') ? count : refuseBroken();
+      if (rows === count && sha256 === hash.digest('hex')) return;
+      break;
     }
     hash.update(`${line}\n`);
     count++;
   }
-  return refuseBroken();
+  refuseBroken();
 }
 
 function checkHeader(value: unknown): void {
@@ -235,15 +290,20 @@ function checkHeader(value: unknown): void {
   checkSchema('backup', Number(schema));
 }
 
-async function insert(sql: Sql, [table, row]: readonly unknown[]): Promise<void> {
+function checkedRow([table, row]: readonly unknown[]): TableRow {
   const isKnown = typeof table === 'string' && Object.hasOwn(TABLES, table) && typeof row === 'object' && row !== null;
   const columns = isKnown ? Object.keys(row) : [];
   if (columns.length === 0 || columns.some((column) => !/^[a-z_]+$/.test(column))) refuseBroken();
+  return [table as string, row as SqlRow];
+}
+
+async function insert(sql: Sql, [table, row]: TableRow): Promise<void> {
+  const columns = Object.keys(row);
   const marks = columns.map(() => '?').join(', ');
   try {
     await sql.run(
-      `INSERT INTO ${String(table)} (${columns.join(', ')}) VALUES (${marks})`,
-      ...(Object.values(row as object) as SqlValue[]),
+      `INSERT INTO ${table} (${columns.join(', ')}) VALUES (${marks})`,
+      ...(Object.values(row) as SqlValue[]),
     );
   } catch (thrown) {
     // The row doesn't fit its table.

@@ -6,9 +6,12 @@
  */
 import type { Command } from 'commander';
 import type { CatalogPlace } from '../../catalog/open-catalog.js';
+import type { Config } from '../../config/load.js';
+import { checkOptions } from '../check/check-first.js';
 import { guarded, STANDARD_OUTPUT } from '../command-output.js';
 import { figure } from '../terminal-text.js';
 import { catalogOption, type ConfigArguments, configOption, readConfig } from './config-options.js';
+import type { RestoreArguments } from './restore.js';
 
 const EXIT_DONE = 0;
 const EXIT_DAMAGED = 1;
@@ -21,9 +24,18 @@ export function register(program: Command): void {
   configured('backup', 'write a consistent snapshot of the catalog to a new file')
     .argument('<file>', 'file to write')
     .action(async (file: string, options: ConfigArguments) => run('backup', options, (place) => backup(place, file)));
-  configured('restore', 'restore a backup (of SQLite or PostgreSQL) into a new, unused catalog')
+  checkOptions(configured('restore', 'restore a backup (of SQLite or PostgreSQL) into a new, unused catalog'))
+    .option('--replaces <place>', 'the old catalog, to compare views with (default with --catalog: the configured one)')
+    .option('--pause', 'restore the views that may show more as paused')
+    .option('--widen', 'say that readers of views may get more records, fields or values')
     .argument('<file>', 'backup to read')
-    .action(async (file: string, options: ConfigArguments) => run('restore', options, (place) => restore(place, file)));
+    .action(async (file: string, options: RestoreArguments) =>
+      run('restore', options, async (place, config) => {
+        const { restore } = await import('./restore.js');
+        await restore(place, file, options, config);
+        return EXIT_DONE;
+      }),
+    );
   configured('check', 'check the catalog for damage').action(async (options: ConfigArguments) =>
     run('check', options, check),
   );
@@ -35,23 +47,17 @@ export function register(program: Command): void {
 async function run(
   name: string,
   options: ConfigArguments,
-  work: (place: CatalogPlace) => Promise<number>,
+  work: (place: CatalogPlace, config: Config) => Promise<number>,
 ): Promise<void> {
   process.exitCode = await guarded(`catalog ${name}`, STANDARD_OUTPUT, async () => {
-    const { catalog } = await readConfig(options);
-    return work({ ...catalog, warn: (message) => STANDARD_OUTPUT.error(`warning: ${message}`) });
+    const config = await readConfig(options);
+    return work({ ...config.catalog, warn: (message) => STANDARD_OUTPUT.error(`warning: ${message}`) }, config);
   });
 }
 
 async function backup(place: CatalogPlace, file: string): Promise<number> {
   const { backupCatalog } = await import('../../catalog/backup.js');
   STANDARD_OUTPUT.out(`${figure(await backupCatalog(place, file))} rows written to ${file}`);
-  return EXIT_DONE;
-}
-
-async function restore(place: CatalogPlace, file: string): Promise<number> {
-  const { restoreCatalog } = await import('../../catalog/backup.js');
-  STANDARD_OUTPUT.out(`${figure(await restoreCatalog(place, file))} rows restored from ${file}`);
   return EXIT_DONE;
 }
 

@@ -1,0 +1,62 @@
+/**
+ * Says what the readers of each view would gain by a restore (docs/contract/catalog.md "Restores"). Nobody has written a
+ * restore's changes out, so each gain is a likely mistake.
+ */
+import type { SavedView } from '../../catalog/views/saved-views.js';
+import { hidesFields } from '../../core/options/filter-options.js';
+import { gainsText } from '../../core/view-gain.js';
+import { type CompareDeps, compareDefinitions } from '../../scan/compare/compare-definitions.js';
+import { planCompare } from '../../scan/plan/plan-compare.js';
+
+/** A view of the backup that is private or hides fields, there or in the catalog that it replaces. */
+export interface BroughtView {
+  readonly view: SavedView;
+  readonly showsMore: boolean;
+  /** Whole sentences. */
+  readonly text: string;
+}
+
+/** Returns each private view of the backup, and each other view with lists that may show more. */
+export function broughtViews(
+  backup: readonly SavedView[],
+  replaced: readonly SavedView[] | undefined,
+  deps: CompareDeps,
+): BroughtView[] {
+  const present = new Map(replaced?.map((view) => [keyOf(view), view]));
+  return backup.flatMap((view) => {
+    const before = present.get(keyOf(view));
+    if (view.revision === undefined || !(isGuarded(view) || (before !== undefined && isGuarded(before)))) return [];
+    const gained = replaced === undefined ? 'There is no catalog to compare it with.' : gainText(before, view, deps);
+    const named = `The ${view.isPrivate ? 'private ' : ''}view ${view.name}`;
+    if (gained !== '') return { view, showsMore: true, text: `${named} may show more after the restore. ${gained}` };
+    return view.isPrivate ? { view, showsMore: false, text: `${named} comes back, and shows no more than now.` } : [];
+  });
+}
+
+/** Returns the empty text if the view shows no more. */
+function gainText(before: SavedView | undefined, after: SavedView, deps: CompareDeps): string {
+  if (before === undefined) return 'The replaced catalog lacks it, so it may have been deleted since the backup.';
+  if (before.revision === undefined) return 'It has been deleted since the backup.';
+  if (before.topic !== after.topic || before.base_id !== after.base_id)
+    return `It reads another base than now, named ${after.topic}.`;
+  const texts = [
+    isPaused(before) && !isPaused(after) ? 'It is paused now, and would deliver again.' : '',
+    after.isPrivate && !before.isPrivate
+      ? "It isn't private now, and would serve readers who can't read its base."
+      : '',
+    gainsText(compareDefinitions(planCompare(before.revision, after.revision!), deps), true),
+  ];
+  return texts.filter((text) => text !== '').join(' ');
+}
+
+function isGuarded({ isPrivate, revision }: SavedView): boolean {
+  return isPrivate || hidesFields(revision?.beside ?? {});
+}
+
+function isPaused({ state, revision }: SavedView): boolean {
+  return state === 'paused' || revision?.enabled === false;
+}
+
+function keyOf({ stream, name }: SavedView): string {
+  return JSON.stringify([stream, name]);
+}
