@@ -28,7 +28,11 @@ export async function warnOf(
 ): Promise<void> {
   const request = { ...filter, ...(topic !== undefined && { topic }) };
   try {
-    const { warnings } = await runner.validate(request, 'cli', clock.nowMs(), new AbortController().signal);
+    const { warnings } = await runner.validate(
+      request,
+      { shard: 'cli', arrivedAtMs: clock.nowMs() },
+      new AbortController().signal,
+    );
     printWarnings(output, warnings, filter.filter_text);
   } catch (thrown) {
     // If the cause matters to the search, the search is refused too.

@@ -47,7 +47,7 @@ import type { SchemaInput } from '../wire/scan-request.js';
 import { notChecked } from '../wire/not-checked.js';
 import { compareCompileMs, taskCompileMs } from './compile-time.js';
 import { definitionOf } from './definition.js';
-import type { FetchedSchemas } from './fetched-schemas.js';
+import { type FetchedSchemas, metSchemas } from './fetched-schemas.js';
 import type { LogCall } from './logs/log.js';
 import { type InPlaceOfStores, Logs } from './logs/logs.js';
 import { type PermitRequest, acquire, refusePermit, refuseClientGone } from './acquire.js';
@@ -57,6 +57,7 @@ import { type RecordForm, RecordDescriber } from './record-describer.js';
 import type { RunMetrics } from './run-metrics.js';
 import { runScan, type ScanOutcome } from './scan-run.js';
 import { ScanWaits } from './scan-waits.js';
+import { checkNamedSchemas } from './schema-rights.js';
 import type { PlainSink, ScanSink } from './sink.js';
 import { inSharedMemory, type ScanDeps, type ScanSignals } from './slice-driver.js';
 import { type Explained, runExplain } from './explain-run.js';
@@ -98,6 +99,9 @@ type OneTask = WorkerTask & (ValidateTask | DefineTask | CompareTask | DescribeT
  * Who asks the registry on behalf of `test`. No topic has this name, so made-up records can't use up a topic's share.
  */
 const TESTED_RECORDS = '';
+
+/** Who asks about one filter. */
+type TaskAsker = Pick<Asker, 'shard' | 'arrivedAtMs' | 'rights'>;
 
 type Success<T> = Extract<WorkerReply<T>, { ok: unknown }>;
 
@@ -312,8 +316,7 @@ export class Runner {
    */
   async validate(
     request: ValidateRequest,
-    shard: string,
-    arrivedAtMs: number,
+    asker: TaskAsker,
     signal: AbortSignal,
     mayReadTopic = true,
     base?: string,
@@ -322,11 +325,11 @@ export class Runner {
     const { topic } = request;
     const task = planValidate(request);
     if (fetched === undefined || topic === undefined || !followsRegistry(task.filter))
-      return this.task(task, shard, arrivedAtMs, signal);
+      return this.task(task, asker, signal);
     const { schema: latest, failure } = mayReadTopic
       ? await fetched.latest(base ?? topic, [signal, this.stopped])
       : { failure: 'Your API key or token does not allow reading this topic from Kafka.' };
-    const reply = await this.task<ValidateReply>({ ...task, latest }, shard, arrivedAtMs, signal);
+    const reply = await this.task<ValidateReply>({ ...task, latest }, asker, signal);
     // The registry's own words can name the base.
     const told = failure && base !== undefined ? "The schema registry didn't give it." : failure;
     const why = latest?.source === null ? 'It is a JSON Schema, and only Avro and Protobuf are checked.' : told;
@@ -340,9 +343,9 @@ export class Runner {
   }
 
   /** Compiles a filter that is to be saved (docs/contract/catalog.md §2). Throws the filter's refusal. */
-  async define(request: DefineRequest, { shard, arrivedAtMs }: Asker, signal: AbortSignal): Promise<Definition> {
+  async define(request: DefineRequest, asker: TaskAsker, signal: AbortSignal): Promise<Definition> {
     const task = planDefine(request);
-    return definitionOf(task, await this.task<DefinedFilter>(task, shard, arrivedAtMs, signal));
+    return definitionOf(task, await this.task<DefinedFilter>(task, asker, signal));
   }
 
   /** Returns what a view's readers gain if `after` replaces `before`, which is undefined if it isn't known. */
@@ -351,8 +354,8 @@ export class Runner {
   }
 
   /** `POST /v1/filters/test` (docs/contract/scan-protocol.md §2). Throws the filter's or the record's refusal. */
-  test(request: TestRequest, shard: string, arrivedAtMs: number, signal: AbortSignal): Promise<TestReply> {
-    return this.task(planTest(withSchemas(request, this.options.inputs?.recentSchemas())), shard, arrivedAtMs, signal);
+  test(request: TestRequest, asker: TaskAsker, signal: AbortSignal): Promise<TestReply> {
+    return this.task(planTest(withSchemas(request, this.options.inputs?.recentSchemas())), asker, signal);
   }
 
   /**
@@ -415,7 +418,10 @@ export class Runner {
     const limited = rights && plan.spec.segments.map((one) => (one.isListed ? one : { ...one, grants: rights.stores }));
     const spec = limited ? { ...plan.spec, segments: limited } : plan.spec;
     const patience = { deadlineAtMs, signals: [gone, this.stopped] };
-    const schemas = await this.options.fetched?.completeScan(spec, more, patience);
+    const { fetched } = this.options;
+    const named = { filters: [...spec.filters, ...more], schemas: spec.schemas, isAllSent: plan.inline.length > 0 };
+    const ownSchemas = await checkNamedSchemas(named, rights?.ownSchemas, fetched, patience);
+    const schemas = await fetched?.completeScan(spec, more, patience);
     const bytes = plan.inline.reduce((sum, view) => sum + view.byteLength, 0);
     const inlinePermit = await this.reserveInline(bytes, shard, deadlineAtMs, gone);
     this.scans += 1;
@@ -426,6 +432,7 @@ export class Runner {
       deadlineAtMs,
       bounds: this.options.bounds,
       shard,
+      ownSchemas,
     };
     return { planned, inlinePermit };
   }
@@ -489,8 +496,7 @@ export class Runner {
   /** Runs a task about one filter. If its record names a schema that the worker lacks, it runs again with that. */
   private async task<T>(
     task: ValidateTask | DefineTask | TestTask,
-    shard: string,
-    arrivedAtMs: number,
+    { shard, arrivedAtMs, rights }: TaskAsker,
     signal: AbortSignal,
   ): Promise<T> {
     const { admission, clock, fetched } = this.options;
@@ -499,8 +505,10 @@ export class Runner {
     const permit = await this.takePermit(admission.tasks, { shard, units: 1, deadlineAtMs }, signal);
     try {
       const patience = { deadlineAtMs: this.defaultDeadlineAtMs(arrivedAtMs), signals: [signal, this.stopped] };
+      const named = { filters: [task.filter], schemas: task.schemas, isAllSent: true };
+      const ownSchemas = await checkNamedSchemas(named, rights?.ownSchemas, fetched, patience);
       const schemas = (await fetched?.complete(task.schemas, [task.filter], patience)) ?? task.schemas;
-      const met = fetched?.metIn(TESTED_RECORDS);
+      const met = metSchemas(fetched, TESTED_RECORDS, ownSchemas);
       for (;;) {
         const told = { ...task, schemas, answers: met?.answers };
         const { ok, wanted } = await this.onTurn<T>(told, shard, deadlineAtMs, signal);

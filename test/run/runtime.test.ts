@@ -43,7 +43,11 @@ function start(calls: string[], schemas: RuntimeOptions['schemas'] = []) {
 test("tasks run on the caller's pool, without loading metrics, HTTP, logging, threads or the catalog", async () => {
   const calls: string[] = [];
   const { runner, close } = await start(calls);
-  const reply = runner.validate({ filter_text: '{}' }, 'default', PROCESS_CLOCK.nowMs(), new AbortController().signal);
+  const reply = runner.validate(
+    { filter_text: '{}' },
+    { shard: 'default', arrivedAtMs: PROCESS_CLOCK.nowMs() },
+    new AbortController().signal,
+  );
   await expect(reply).rejects.toThrow('Refused by the pool.');
   await close();
   expect(calls).toEqual(['validate', 'close']);

@@ -51,11 +51,11 @@ export async function runTest(
   const { converted, note } =
     (await codecOf(filter)) === 'cbor' ? (await import('./cbor-sample.js')).cborSample(record.payload) : {};
   const request = { ...filter, record: wireText({ ...record, payload: converted ?? record.payload }) };
-  const { withLocalEngine } = await import('../local-engine.js');
+  const { cliAsker, withLocalEngine } = await import('../local-engine.js');
   const deps = schemaDepsOf(options);
   const reply = await withLocalEngine(deps, async (engine) => {
     await warnOf(engine, filter, options.topic, output);
-    return engine.runner.test(request, 'cli', engine.clock.nowMs(), new AbortController().signal);
+    return engine.runner.test(request, cliAsker(engine.clock), new AbortController().signal);
   });
   if (note !== undefined) output.error(`note: ${note}`);
   return printTest(

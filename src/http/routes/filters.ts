@@ -78,7 +78,11 @@ export const FILTERS: RouteGroup = {
           ],
         },
       },
-      handle: ({ schemas }) => schemas,
+      handle: async ({ schemas, trace }) => {
+        const own = await trace.rights?.ownSchemas?.();
+        const ids = own && new Set(own.folderIds);
+        return ids === undefined ? schemas : { schemas: schemas.schemas.filter(({ id }) => ids.has(id)) };
+      },
     }),
     route({
       id: 'validateFilter',
@@ -133,7 +137,7 @@ export const FILTERS: RouteGroup = {
       ],
       reply: TEST_REPLY,
       handle: ({ body, trace, runner }) =>
-        withWarnings({ trace, runner }, runner().test(body, trace.shard, trace.arrivedAtMs, trace.gone), body, body),
+        withWarnings({ trace, runner }, runner().test(body, trace, trace.gone), body, body),
     }),
     route({
       id: 'previewFilter',

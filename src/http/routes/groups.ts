@@ -265,7 +265,7 @@ export const GROUPS: RouteGroup = {
       handle: async ({ group, body, trace, runner, catalog }) => {
         const { revision } = await groupFilter(catalog(), group);
         const request = { ...runnableEntryOf(revision), ...body };
-        const reply = await runner().test(request, trace.shard, trace.arrivedAtMs, trace.gone);
+        const reply = await runner().test(request, trace, trace.gone);
         return withWarnings({ trace, runner }, reply, request, group);
       },
     }),

@@ -25,10 +25,10 @@ interface Source {
 export async function validated(call: ViewCall, filter: ValidateRequest, source: Source): Promise<ValidateReply> {
   const { runner, trace } = call;
   const { stream = '', topic, group } = source;
-  if (topic === undefined) return runner().validate(filter, trace.shard, trace.arrivedAtMs, trace.gone);
+  if (topic === undefined) return runner().validate(filter, trace, trace.gone);
   const mayRead = mayReadTopic(trace.caller, { stream, topic, group }, (name) => runner().logs.hasStreams(name));
   const base = await baseForWarnings(call, { stream, topic });
-  return runner().validate({ ...filter, topic }, trace.shard, trace.arrivedAtMs, trace.gone, mayRead, base);
+  return runner().validate({ ...filter, topic }, trace, trace.gone, mayRead, base);
 }
 
 /** Returns undefined if there are no warnings. */
