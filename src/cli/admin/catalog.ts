@@ -7,7 +7,7 @@
 import type { Command } from 'commander';
 import type { CatalogPlace } from '../../catalog/open-catalog.js';
 import type { Config } from '../../config/load.js';
-import { checkOptions } from '../check/check-first.js';
+import { checkOptions, widenOption } from '../check/check-first.js';
 import { guarded, STANDARD_OUTPUT } from '../command-output.js';
 import { figure } from '../terminal-text.js';
 import { catalogOption, type ConfigArguments, configOption, readConfig } from './config-options.js';
@@ -24,10 +24,11 @@ export function register(program: Command): void {
   configured('backup', 'write a consistent snapshot of the catalog to a new file')
     .argument('<file>', 'file to write')
     .action(async (file: string, options: ConfigArguments) => run('backup', options, (place) => backup(place, file)));
-  checkOptions(configured('restore', 'restore a backup (of SQLite or PostgreSQL) into a new, unused catalog'))
+  widenOption(
+    checkOptions(configured('restore', 'restore a backup (of SQLite or PostgreSQL) into a new, unused catalog')),
+  )
     .option('--replaces <place>', 'the old catalog, to compare views with (default with --catalog: the configured one)')
     .option('--pause', 'restore the views that may show more as paused')
-    .option('--widen', 'say that readers of views may get more records, fields or values')
     .argument('<file>', 'backup to read')
     .action(async (file: string, options: RestoreArguments) =>
       run('restore', options, async (place, config) => {

@@ -19,7 +19,6 @@ import { type BroughtView, broughtViews } from './restore-findings.js';
 export interface RestoreArguments extends ConfigArguments, CheckArguments {
   readonly replaces?: string;
   readonly pause?: true;
-  readonly widen?: true;
 }
 
 const PAUSE_ADVICE = 'To restore such views paused, add --pause. If readers are meant to get more, add --widen.';
