@@ -38,6 +38,7 @@ export function formOfBytes(length: number): BinaryForm | undefined {
 }
 
 export function formOfAvro(type: AvroType): BinaryForm | undefined {
+  if (type.kind !== 'bytes' && type.kind !== 'fixed') return undefined;
   if (type.meaning?.kind === 'uuid') return 'fixedUuid';
   if (type.kind === 'fixed') return formOfBytes(type.size);
   return type.conversion?.logicalType === 'uuid' ? 'uuidSized' : undefined;
