@@ -1,7 +1,8 @@
 /** Set-ups in which a private view would be open by accident: what Winnow says, and that its advice works when followed. */
-import { writeFileSync } from 'node:fs';
+import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { isAuthorized, OPERATIONS } from '../../../src/kafka/protocol/operations.js';
 import { winnow } from '../../support/command.js';
 import { writeKafkaTools } from '../../support/kafka/kafka-broker-tools.js';
 import { JAVA } from '../clients/clients.js';
@@ -20,7 +21,7 @@ let stage: Stage;
 /** Gives the tests around it a broker with these settings. */
 function withBroker(...settings: string[]): void {
   beforeAll(async () => {
-    const users = ['admin', 'reader', 'stranger'];
+    const users = ['admin', 'reader', 'stranger', 'shop', 'warehouse'];
     stage = await Stage.start({ users, settings: ['super.users=User:ANONYMOUS;User:admin', ...settings] });
     await stage.write('us', 'eu', 'us');
     await stage.listen();
@@ -53,14 +54,32 @@ function said(code: number, words: string): Said {
 /** Runs each of Kafka's commands in a text as the administrator, and returns their output. */
 async function follow(text: string): Promise<string> {
   const commands = text
-    .replace('READER', 'reader')
-    .replace('GROUP', 'team')
+    .replaceAll('READER', 'reader')
+    .replaceAll('GROUP', 'team')
     .match(/kafka-\w+ --bootstrap-server .*/g);
   expect(commands, text).not.toBeNull();
+  return inShell(commands!.map((command) => `${command} --command-config admin.properties`).join('\n'));
+}
+
+function inShell(lines: string): Promise<string> {
   const { folder } = stage.scene;
   const terminal = new Terminal(folder, { PATH: `${folder}:${process.env['PATH']}` });
-  const lines = commands!.map((command) => `${command} --command-config admin.properties`);
-  return terminal.run(lines.join('\n')).finally(() => terminal.close());
+  return terminal.run(lines).finally(() => terminal.close());
+}
+
+/** Returns the commands with which the guide closes a base on a cluster that is open by default. */
+function stepsForOpenCluster(): string[] {
+  const guide = readFileSync(new URL('../../../docs/guides/private-views.md', import.meta.url), 'utf8');
+  const [, block] = /### If the cluster is open by default[^]*?```sh\n([^]*?)\n```/.exec(guide)!;
+  return block!.split(/(?<!\\)\n/);
+}
+
+/** Asks the broker what a user may do with the base. */
+async function rightsOnBase(user: string): Promise<string[]> {
+  const connection = await stage.connectAs(user, stage.brokerAddress);
+  const asked = { Topics: [{ Name: BASE }], IncludeTopicAuthorizedOperations: true };
+  const { message } = await connection.ask('Metadata', asked, 12);
+  return OPERATIONS.filter((one) => isAuthorized(message['Topics'][0].TopicAuthorizedOperations, one));
 }
 
 async function expectOpen(user: string, name: string): Promise<void> {
@@ -114,6 +133,19 @@ describe('where only an ACL allows', () => {
     await expectOpen('stranger', 'team-wide');
     await stage.grant('stranger', ['Read', 'topic', 'team-wide', 'denied']);
     await expectClosed('stranger', 'team-wide');
+    expect((await run('view', 'show', 'team-wide')).text).not.toContain('wide_acl');
+  });
+
+  it('a reader of the view who may read the base is named, until the printed command has run', async () => {
+    await stage.grant('reader', ['Read', 'topic', 'team-both'], ['Read', 'topic', 'all-*']);
+    const created = await create('team-both');
+    expect(created).toEqual(said(0, 'User:reader on all-*'));
+    await follow(/.*wide_acl.*/.exec(created.text)![0]);
+    await eventually(() => expectClosed('reader', BASE));
+    await expectOpen('reader', 'team-both');
+    expect((await run('view', 'show', 'team-both')).text).not.toContain('wide_acl');
+    await stage.revoke('reader', ['Read', 'topic', BASE, 'denied']);
+    await stage.revoke('reader', ['Read', 'topic', 'all-*']);
   });
 
   it('without API keys, anyone who reaches HTTP gets rejected records', async () => {
@@ -147,7 +179,31 @@ describe('where only an ACL allows', () => {
 
 describe('with allow.everyone.if.no.acl.found', () => {
   withBroker('allow.everyone.if.no.acl.found=true');
-  beforeAll(() => stage.grant('winnow', ['Read', 'topic', BASE], ['DescribeConfigs', 'topic', BASE]));
+
+  it("a base without ACLs is refused, and the guide's steps close it without locking out its clients", async () => {
+    // Once the cluster has an ACL, the login can create a topic only by an ACL on that name.
+    await stage.grant('winnow', ['Describe', 'cluster', 'kafka-cluster']);
+    await follow((await create('first', '--strict')).text);
+    await stage.grant('reader', ['Read', 'topic', 'first']);
+    const asAdmin = `as_admin() { "$@" --bootstrap-server ${stage.brokerAddress} --command-config admin.properties; }`;
+    const steps = stepsForOpenCluster().map((step) => step.replaceAll('--topic orders', `--topic ${BASE}`));
+    for (const step of steps) {
+      expect(await create('first', '--strict'), step).toEqual(said(2, 'open_base'));
+      await inShell(`${asAdmin}\n${step}`);
+      expect(await rightsOnBase('shop'), step).toContain('Write');
+      expect(await rightsOnBase('warehouse'), step).toContain('Read');
+      expect(await rightsOnBase('winnow'), step).toContain('Read');
+    }
+    await eventually(async () => expect(await create('first', '--strict')).toEqual(said(0, 'private')));
+    await expectOpen('reader', 'first');
+    await expectClosed('reader', BASE);
+    const everything = await readAll(await stage.connectAs('warehouse'), await stage.topic(BASE));
+    expect(everything).toEqual(stage.values('us', 'eu'));
+    const login = loginOf('shop');
+    const producer = [`-X sasl.username=${login.user}`, `-X sasl.password=${login.secret}`, '-X sasl.mechanism=PLAIN'];
+    const kcat = `kcat -P -b ${stage.brokerAddress} -t ${BASE} -p 1 -X security.protocol=SASL_PLAINTEXT`;
+    await inShell(`echo '{"region":"us"}' | ${kcat} ${producer.join(' ')}`);
+  });
 
   it('a view without an ACL is open and is reported, until the printed command has run', async () => {
     expect(await create('bare', '--strict')).toEqual(said(2, 'No ACL matches bare'));
@@ -179,6 +235,16 @@ describe('with allow.everyone.if.no.acl.found', () => {
     await view.delete();
     await follow(refusal);
     await eventually(() => expect(stage.scene.official.leaders('shared')).rejects.toThrow('UnknownTopic'));
+  });
+});
+
+describe('where the login is a super user', () => {
+  withBroker('super.users=User:ANONYMOUS;User:admin;User:winnow');
+
+  it('a base without ACLs gets only a note, because the cluster may well be closed', async () => {
+    await stage.grant('reader', ['Read', 'topic', 'above']);
+    expect(await create('above', '--strict')).toEqual(said(0, 'as a super user has'));
+    await expectClosed('reader', BASE);
   });
 });
 
