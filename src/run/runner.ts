@@ -337,9 +337,9 @@ export class Runner {
     return reply;
   }
 
-  /** Returns the latest schema of a topic's payloads, if a registry has one, or else why that isn't known. */
-  async latestSchema(topic: string, gone: AbortSignal): ReturnType<FetchedSchemas['latest']> {
-    return this.options.fetched?.latest(topic, [gone, this.stopped]) ?? {};
+  /** Returns the latest schema of a topic's payloads or keys with its earlier versions, or why that isn't known. */
+  async latestSchema(topic: string, gone: AbortSignal, part = 'value'): ReturnType<FetchedSchemas['versions']> {
+    return this.options.fetched?.versions(`${topic}-${part}`, [gone, this.stopped]) ?? {};
   }
 
   /** Compiles a filter that is to be saved (docs/contract/catalog.md §2). Throws the filter's refusal. */
