@@ -18,7 +18,7 @@ import type { GroupMember } from '../wire/group-status.js';
 import type { Assignment, HeartbeatRequest } from '../wire/members.js';
 import type { GroupFault } from '../wire/group-status.js';
 import type { ResolvedGroup, ResolvedRevision } from '../wire/policy.js';
-import type { LastDelivery, TopicNotes, ViewName, StoredView, ViewTopics } from './views/view.js';
+import type { TopicNotes, ViewName, StoredView, ViewTopics } from './views/view.js';
 
 /** The full name of a consumer group. */
 export interface GroupKey {
@@ -230,6 +230,24 @@ export type GroupPolicy = {
       readonly followed?: Revision;
     }
 );
+
+/** What decides the records and fields that a view's readers get. */
+export interface Delivery {
+  /** The base. */
+  readonly topic: string;
+  readonly private: boolean;
+  readonly definition: Definition;
+}
+
+/** What a name delivers, or delivered until its view was deleted (`views/last-delivery.ts`). */
+export interface LastDelivery {
+  /** `unused` if no view of this catalog ever had the name. `deleted` also if its view is forgotten. */
+  readonly state: 'unused' | 'living' | 'deleted';
+  /** Missing if the name is unused, or if the catalog can't tell. */
+  readonly delivery?: Delivery | undefined;
+  /** It changes with the name's filter or view, but not with a pause. It is never empty. */
+  readonly mark: string;
+}
 
 /** One snapshot of a stream's views, deleted ones too, and of the topics on which a group has a filter. */
 export interface StreamTopics {

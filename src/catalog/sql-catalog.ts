@@ -18,6 +18,7 @@ import type {
   GroupKey,
   GroupObject,
   Heartbeat,
+  LastDelivery,
   ListQuery,
   LogFinding,
   Operation,
@@ -55,7 +56,7 @@ import { readRevision } from './revisions.js';
 import { type CatalogSettings, DEFAULT_SETTINGS } from './settings.js';
 import { checkStillLast, readLastDelivery } from './views/last-delivery.js';
 import { sqlTopicNotes } from './views/topic-notes.js';
-import type { LastDelivery, TopicNotes, StoredView } from './views/view.js';
+import type { TopicNotes, StoredView } from './views/view.js';
 import { deleteView, putView, setViewPaused } from './views/view-mutations.js';
 import { readKafkaTopics, readView, readViews } from './views/views.js';
 

@@ -346,7 +346,7 @@ export const SETTINGS = {
     }),
     strict: flag(false, {
       doc:
-        'Makes the service itself [check](contract/filter-check.md) each view that is private or ' +
+        'Makes the service itself [check](contract/views.md#strict-views) each view that is private or ' +
         'hides fields. It refuses what `--strict` refuses, and a change that shows more unless the request has ' +
         '`widen`. Set it on all replicas.',
     }),

@@ -9,9 +9,10 @@
  */
 import { refuse } from '../../core/error-codes.js';
 import { PAST_VIEW_BYTES_MIN, PAST_VIEWS_BYTES_MAX } from '../../core/limits/catalog-limits.js';
+import type { Delivery, LastDelivery } from '../catalog.js';
 import type { Sql, SqlRow } from '../db/database.js';
 import { definitionOfRow, integerOf, textOf } from '../rows.js';
-import type { Delivery, LastDelivery, StoredView, ViewName } from './view.js';
+import type { StoredView, ViewName } from './view.js';
 import { findView } from './views.js';
 
 const DEFINITION_COLUMNS = 'dialect, filter_text, digest, options, beside';

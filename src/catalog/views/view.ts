@@ -3,7 +3,6 @@
  * for a base topic and a filter. The filter is an ordinary binding under the view's key (`core/view-key.ts`).
  */
 import type { Binding } from '../../wire/catalog.js';
-import type { Definition } from '../catalog.js';
 
 export const VIEW_STATES = ['active', 'paused', 'deleted'] as const;
 
@@ -31,24 +30,6 @@ export interface StoredView extends ViewName, ViewTopics {
   readonly binding?: Binding;
   readonly policy_generation: number;
   readonly changed_at: number;
-}
-
-/** What decides the records and fields that a view's readers get. */
-export interface Delivery {
-  /** The base. */
-  readonly topic: string;
-  readonly private: boolean;
-  readonly definition: Definition;
-}
-
-/** What a name delivers, or delivered until its view was deleted (`last-delivery.ts`). */
-export interface LastDelivery {
-  /** `unused` if no view of this catalog ever had the name. `deleted` also if its view is forgotten. */
-  readonly state: 'unused' | 'living' | 'deleted';
-  /** Missing if the name is unused, or if the catalog can't tell. */
-  readonly delivery?: Delivery | undefined;
-  /** It changes with the name's filter or view, but not with a pause. It is never empty. */
-  readonly mark: string;
 }
 
 export interface TakeOver {

@@ -1,5 +1,5 @@
 /**
- * Decides whether `PUT` may save a view (docs/contract/filter-check.md "A strict service"). Under `views.strict` it runs
+ * Decides whether `PUT` may save a view (docs/contract/views.md "Strict views"). Under `views.strict` it runs
  * the checks that the commands ask for, through the same functions.
  *
  * Invariant: the checks run with the caller's grants, so a refusal tells no more than the check routes would. A missing

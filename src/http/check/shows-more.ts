@@ -1,4 +1,4 @@
-/** Words the finding `shows_more`, and decides its level (docs/contract/filter-check.md "Showing more"). */
+/** Words the finding `shows_more`, and decides its level (docs/contract/views.md "Showing more"). */
 import { hidesFields } from '../../core/options/filter-options.js';
 import { type Gain, gainsText } from '../../core/view-gain.js';
 import type { Finding } from '../../wire/filter-request.js';

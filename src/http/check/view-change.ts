@@ -1,11 +1,11 @@
 /**
- * Compares a view's next definition with what its name last delivered (docs/contract/filter-check.md "Showing more").
+ * Compares a view's next definition with what its name last delivered (docs/contract/views.md "Showing more").
  * The check route and `PUT` both ask here. It reads no record, so it needs no grant and no broker.
  */
 import { isDeepStrictEqual } from 'node:util';
-import type { Definition } from '../../catalog/catalog.js';
+import type { Definition, Delivery, LastDelivery } from '../../catalog/catalog.js';
 import { listsIn } from '../../catalog/views/hiding.js';
-import type { Delivery, LastDelivery, ViewName } from '../../catalog/views/view.js';
+import type { ViewName } from '../../catalog/views/view.js';
 import { mayDo } from '../../core/access/caller.js';
 import { asRefusal, Refusal } from '../../core/error-codes.js';
 import { hidesFields } from '../../core/options/filter-options.js';
