@@ -60,7 +60,7 @@ function routesOf(service: () => TestService, token = 'all') {
 const [lax, firm] = [routesOf(() => stage.service), routesOf(() => strict)];
 const findingOf = ({ findings, warnings }: Reply, reason = 'shows_more') =>
   (findings ?? warnings)?.find((finding) => finding.reason === reason);
-const mistakesOf = ({ findings = [] }: Reply) => findings.flatMap((one) => (one.level === 'note' ? [] : one.reason));
+const mistakesOf = ({ findings }: Reply) => findings?.flatMap((one) => (one.level === 'note' ? [] : one.reason));
 
 function newBase(): string {
   const made = stage.base();
@@ -230,6 +230,13 @@ describe('a strict service', () => {
     expect(await winnow(['view', 'change', name, '--address', replica.address])).toMatchObject({ code: 0 });
     expect(await there.change({ ...NARROWER, widen: true })).toMatchObject(APPLIED);
   });
+});
+
+it('a request that leaves out keep and shortens hash is told of both, and of no list that the view never had', async () => {
+  await lax.create({ ...EU, keep: ['region'], hash: ['email', 'card'] });
+  const reply = await lax.check({ ...EU, hash: ['email'] });
+  expect(mistakesOf(reply)).toEqual(['shows_more', 'path_dropped', 'list_dropped']);
+  expect(findingOf(reply)!.hint.match(/leaves out \w+/g)).toEqual(['leaves out keep']);
 });
 
 describe('an empty keep beside another list', () => {

@@ -29,7 +29,8 @@ export function showsMoreFindings(change: ViewChange): Finding[] {
 /** Returns a sentence for each part that the view shows more without, and that the request says nothing about. */
 function omissionsIn({ given, gains, last, mayRead }: ViewChange): string[] {
   const { filter_text, beside } = last.delivery!.definition;
-  const isLeftOut = (part: Part): boolean => (part === 'filter' ? !namesFilter(given) : given[part] === undefined);
+  const isLeftOut = (part: Part): boolean =>
+    part === 'filter' ? !namesFilter(given) : given[part] === undefined && beside[part] !== undefined;
   const parts = new Set(gains.flatMap(({ lacks }) => (lacks !== undefined && isLeftOut(lacks) ? [lacks] : [])));
   return Array.from(parts, (part) => {
     const earlier = part === 'filter' ? filter_text : JSON.stringify(beside[part]);

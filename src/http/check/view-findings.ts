@@ -18,11 +18,11 @@ export async function checkViewChange(call: RouteCall, change: ViewChange, sampl
   const tried = await checkFilter(call, filter, [readingOf(view, sample)]).catch(asRefusal);
   const ofBase = tried instanceof Refusal ? { findings: [busyFinding(tried)] } : tried;
   const findings = [
-    ...changeFindings(change),
     // Only a view's own revision has lists that the request doesn't name.
     ...hiddenHashFindings(mayRead ? listsIn(definition.beside) : wanted),
     ...(present ? secretFindings(view.name, present.options, wanted, call.config.views.hash_secret) : []),
     ...ofBase.findings,
+    ...changeFindings(change),
   ];
   return { ...ofBase, findings };
 }

@@ -331,9 +331,14 @@ it('takes an empty keep and a forgotten list for mistakes', async () => {
     .create(topic, { hide: ['user'] });
   const filter = { dialect: 'cel', filter: 'true' };
   expect(await clientOf().filters.check({ view }, filter)).toMatchObject({
-    findings: [{ level: 'mistake', reason: 'list_dropped' }],
+    findings: [
+      { level: 'mistake', reason: 'shows_more' },
+      { level: 'mistake', reason: 'list_dropped' },
+    ],
   });
-  expect(await clientOf().filters.check({ view }, { ...filter, hide: [] })).toMatchObject({ findings: [] });
+  expect(await clientOf().filters.check({ view }, { ...filter, hide: [] })).toMatchObject({
+    findings: [{ level: 'note', reason: 'shows_more' }],
+  });
 });
 
 describe('view preview', () => {
