@@ -71,8 +71,8 @@ function recordOf(found: FoundRecord): BytesRecord {
   );
 }
 
-it('has 41 cases', () => {
-  expect(new Set(HIDDEN_CASES.map(({ name }) => name)).size).toBe(41);
+it('has 48 cases', () => {
+  expect(new Set(HIDDEN_CASES.map(({ name }) => name)).size).toBe(48);
 });
 
 it.each(HIDDEN_CASES)('$name: $about', async (one) => {

@@ -1,5 +1,6 @@
 /** Random JSON, keys, headers and lists: `JSON.parse` reads from the rewritten record what the obvious rewriter makes. */
 import { expect, it } from 'vitest';
+import { compressionOf } from '../../src/core/record/compression.js';
 import { FUZZ_SUITE, fuzzScale, fuzzSeed } from '../support/fuzz-mode.js';
 import { breakJson, spellString } from '../support/random/random-json.js';
 import { Seeded } from '../support/random/seeded.js';
@@ -102,8 +103,9 @@ it('damaged JSON is rewritten only if the decoder reads it', FUZZ_SUITE, () => {
       const about = `seed ${seed}, ${JSON.stringify(lists)}, ${payload}`;
       const result = rewrite({ payload, headers: [], key: null });
       if (!isJson(payload)) {
-        // Damage can look like a prefix.
-        expect(['malformed', ...(payload[0]! <= 1 ? ['unknown_schema'] : [])], about).toContain(result);
+        // Damage can look like a prefix, or like a block of Snappy.
+        const reason = compressionOf(payload, 0, payload.length) === undefined ? 'malformed' : 'not_rewritable';
+        expect([reason, ...(payload[0]! <= 1 ? ['unknown_schema'] : [])], about).toContain(result);
         seen.broken++;
       } else if (result !== 'not_rewritable') {
         const expected = comparable(orFault(() => obviousJson(parsed(payload), place)));

@@ -63,7 +63,7 @@ export class MessagePlan {
   readonly emptied: ProtobufField[] = [];
 
   /** Throws if the message can't be entered or hashed, as the rule asks. */
-  constructor(message: ProtobufMessage, rule: FieldRule, tree = new PlanTree(message, rule)) {
+  constructor(message: ProtobufMessage, rule: FieldRule, tree: PlanTree) {
     if (!fitsMessage(rule, message)) {
       if (rule.action === 'hash') cannotHash(rule, 'a message');
       cannotEnter(rule, `a ${message.name}`);
