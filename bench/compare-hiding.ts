@@ -1,0 +1,113 @@
+/**
+ * `node dist/bench/compare-hiding.js OTHER` times the rewriting of payloads in this build and in the built checkout OTHER.
+ *
+ * Both builds run in one process and take turns in every round. Nothing else of a scan is timed, so a view sees less of
+ * a difference. A ratio above 1 means that this build takes more CPU time.
+ */
+import { resolve } from 'node:path';
+import { pathToFileURL } from 'node:url';
+import { parseArgs } from 'node:util';
+import type { FieldLists } from '../src/core/options/filter-options.js';
+import type { JsonTools } from '../src/rewrite/json/edit.js';
+import type { RewriteTools } from '../src/rewrite/value-rewriter.js';
+import { orbitInCodec } from './datasets/orbit-codecs.js';
+import { ORBIT_AVRO, ORBIT_MESSAGE, ORBIT_PROTO } from './datasets/orbit-schemas.js';
+import { type CaseResult, Checksum, measure, type Side, type Sides, toMarkdown } from './harness.js';
+import { type Payloads, payloadsOf } from './micro/payloads.js';
+
+const RECORDS = 30_000;
+const CODECS = ['json', 'avro', 'protobuf'] as const;
+const LISTS: Readonly<Record<string, FieldLists>> = {
+  keep: { keep: ['table', 'op', 'after.id', 'after.mode', 'after.battery.charge'] },
+  hide: { hide: ['before.mode', 'after.mode', 'source.region'] },
+  hash: { hash: ['after.mode', 'source.unit'] },
+};
+
+const { values: options, positionals } = parseArgs({
+  allowPositionals: true,
+  options: { rounds: { type: 'string', default: '21' } },
+});
+if (positionals.length !== 1) throw new Error('give the folder of another built checkout');
+const own = await buildIn(resolve(import.meta.dirname, '..'));
+const other = await buildIn(resolve(positionals[0]!, 'dist'));
+
+const results: CaseResult[] = [];
+for (const codec of CODECS) {
+  const payloads = payloadsOf(orbitInCodec(codec), RECORDS);
+  for (const [name, lists] of Object.entries(LISTS)) {
+    const sides = (): Sides => [
+      sideOf(own, 'this', codec, lists, payloads),
+      sideOf(other, 'other', codec, lists, payloads),
+    ];
+    const size = () => ({ records: RECORDS, bytes: payloads.bytes.length });
+    const one = { name: `${codec}, ${name}`, engine: 'kernel', ratio: 'cost', isOneThread: true, size, sides } as const;
+    results.push(await measure(one, Number(options.rounds), 5));
+  }
+}
+console.log(toMarkdown(results));
+
+type Build = typeof import('../src/codec/avro/schema.js') &
+  typeof import('../src/codec/protobuf/proto-text.js') &
+  typeof import('../src/rewrite/avro/rewriter.js') &
+  typeof import('../src/rewrite/hash.js') &
+  typeof import('../src/rewrite/json/rewriter.js') &
+  typeof import('../src/rewrite/protobuf/rewriter.js') &
+  typeof import('../src/rewrite/splice.js') &
+  typeof import('../src/scan/plan/field-lists.js') &
+  typeof import('./programs.js') &
+  typeof import('./stretches.js');
+
+async function buildIn(dist: string): Promise<Build> {
+  const files = [
+    'src/codec/avro/schema.js',
+    'src/codec/protobuf/proto-text.js',
+    'src/rewrite/avro/rewriter.js',
+    'src/rewrite/hash.js',
+    'src/rewrite/json/rewriter.js',
+    'src/rewrite/protobuf/rewriter.js',
+    'src/rewrite/splice.js',
+    'src/scan/plan/field-lists.js',
+    'bench/programs.js',
+    'bench/stretches.js',
+  ];
+  const modules = await Promise.all(files.map((file) => import(pathToFileURL(resolve(dist, file)).href)));
+  return Object.assign({}, ...modules);
+}
+
+function sideOf(
+  build: Build,
+  name: string,
+  codec: (typeof CODECS)[number],
+  lists: FieldLists,
+  payloads: Payloads,
+): Side {
+  const out = new build.Splice();
+  const tools: RewriteTools & JsonTools = {
+    out,
+    hasher: new build.Hasher(Buffer.alloc(32)),
+    kernel: build.theKernel(),
+    maxDepth: 64,
+    enterText() {
+      throw new Error('no path of this benchmark goes on below a text');
+    },
+  };
+  const rule = build.rulesOf(build.pathsOf(lists)).payload;
+  const rewriter = {
+    json: () => build.jsonRewriter(undefined, rule, tools),
+    avro: () => build.avroRewriter(build.compileAvro(ORBIT_AVRO), rule, tools),
+    protobuf: () => build.protobufRewriter(build.compileProtoText(ORBIT_PROTO, ORBIT_MESSAGE), rule, tools),
+  }[codec]();
+  const bring = build.bringerOf('kernel', payloads);
+  return {
+    name,
+    run() {
+      const checksum = new Checksum();
+      bring((_, bytes, start, end) => {
+        out.begin(2 ** 20);
+        rewriter.rewrite(bytes, start, end);
+        checksum.add(out.length);
+      });
+      return checksum.value;
+    },
+  };
+}
