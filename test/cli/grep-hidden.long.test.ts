@@ -210,3 +210,11 @@ it.each(['good', 'good-0', 'good-0 -m 1'])('tells of a misspelt path, which hide
   expect(error).toBe('winnow grep: --hide lists `user.emial`, but no record has it; did you mean `user.email`?\n');
   expect(code).toBe(0);
 });
+
+it('takes a * in a list with commas, and tells of a file name that a shell may have made of one', async () => {
+  expect(await grep('id == 1', 'good', '--hide', 'region,*.email,lines.gz')).toEqual({
+    code: 0,
+    out: '{"id":1,"user":{}}\n',
+    error: expect.stringMatching(/^[^\n]*`lines.gz`.*a file has that name, so put a path with \* in quotes\n$/),
+  });
+});

@@ -1,4 +1,5 @@
 /** Tells of the paths in `--keep`, `--hide` and `--hash` that the first records lack. A misspelt one hides nothing. */
+import { existsSync } from 'node:fs';
 import { pathsOf, rulesOf } from '../../../scan/plan/field-lists.js';
 import { fieldsOf } from '../../../scan/trial/field-tree.js';
 import { allMissing, seekPaths, SUGGESTIONS_MAX } from '../../../scan/trial/missing-paths.js';
@@ -27,6 +28,9 @@ export async function unknownPathNotes({ question, sample, payloads, status }: G
   const sought = [...missing].filter(([, { tries }]) => tries > 0);
   return sought.slice(0, SUGGESTIONS_MAX).map(([index, { meant }]) => {
     const { list, text } = paths[index]!;
-    return `--${list} lists \`${text}\`, but ${none} has it${meant === undefined ? '' : `; did you mean \`${meant}\`?`}`;
+    const fact = `--${list} lists \`${text}\`, but ${none} has it`;
+    // A shell makes `users.json` of `users.*` if there is such a file.
+    if (text.includes('.') && existsSync(text)) return `${fact}; a file has that name, so put a path with * in quotes`;
+    return meant === undefined ? fact : `${fact}; did you mean \`${meant}\`?`;
   });
 }
