@@ -4,6 +4,9 @@
  * It walks both rules side by side, and asks them about one member of each kind that they can tell apart: each listed
  * name, another spelling of it, each flattened name, and a name that no path has. So a path means here what it means to
  * the rewriters.
+ *
+ * It doesn't ask about a member that two different listed names both match, such as a field `a` with the alias `b`. If
+ * that is a text with JSON, a new hash of `b` covers all of it, although `a.x` was hidden. No value shows by that.
  */
 import { type Gain, type GainKind, plainGain } from '../../core/view-gain.js';
 import { WorkBudget } from '../../core/work-budget.js';
@@ -63,20 +66,20 @@ export function fieldGains(
     ...unkept,
     ...gainOf('fields', keep.length > 0 ? [] : spelling, spellingWords),
     ...gainOf('values', hash, (names) => `Readers get values in place of hashes${names}.`, lacking('hash')),
-    ...gainOf(
-      'fields',
-      unfit,
-      (names) => `With \`*\`, readers get numbers and texts where a path expected fields${names}.`,
-    ),
+    ...gainOf('fields', [...new Set([...unfit, ...unmasked.unfit])], unfitWords),
     ...renamed.flat(),
   ];
+}
+
+function unfitWords(names: string): string {
+  return `With \`*\`, readers get numbers and texts where a path expected fields${names}.`;
 }
 
 function spellingWords(names: string): string {
   return `Unlike \`keep\`, \`hash\` ignores letter case, so readers get hashes of other spellings too${names}.`;
 }
 
-/** True if the lists are the same, but for more in `hide` or less in `keep`. Such a change needs no walk, however long they are. */
+/** True if only `hide` has grown or `keep` has shrunk. Such a change needs no walk, however long the lists are. */
 function onlyTakesAway(before: readonly RecordPath[], after: readonly RecordPath[]): boolean {
   const isWithin = (inner: readonly RecordPath[], outer: readonly RecordPath[], list: ListName): boolean => {
     const texts = new Set(outer.filter((path) => path.list === list).map(({ text }) => text));
@@ -179,16 +182,18 @@ class RuleWalk {
     return hasGain;
   }
 
-  /** Returns the names of two steps or more, such as "user.email". */
-  private flattenedNames(before: FieldRule, after: FieldRule, beginning?: string): string[] {
+  /** Returns the names of two steps or more, such as "user.email", and those with an index, such as "items.0.note". */
+  private flattenedNames(before: FieldRule, after: FieldRule, beginning?: string, hasIndex = false): string[] {
     const steps = [...namesOf(before, after), this.unlistedName];
     if (!this.budget.spend(steps.length)) return [];
     return steps.flatMap((step) => {
       const name = beginning === undefined ? step : `${beginning}.${step}`;
+      const own = beginning === undefined ? [] : [name];
       const [earlier, next] = [before.member(step), after.member(step)];
       const goesOn = [earlier, next].some((rule) => rule.names.length > 0 || rule.hasWildcard);
-      const longer = goesOn ? this.flattenedNames(earlier, next, name) : [`${name}.${this.unlistedName}`];
-      return beginning === undefined ? longer : [name, ...longer];
+      if (!goesOn) return [...own, `${name}.${this.unlistedName}`];
+      const indexed = hasIndex ? [] : [`${name}.0`, ...this.flattenedNames(earlier, next, `${name}.0`, true)];
+      return [...own, ...this.flattenedNames(earlier, next, name, hasIndex), ...indexed];
     });
   }
 

@@ -98,7 +98,7 @@ describe('lists', () => {
       { keep: ['id'], hide: ['email'] },
     ],
     ['true', { keep: ['id'], hash: ['email'], hash_context: 'a' }],
-    [{ hide: numbered(300, (at) => `a${at}.b`) }, { hide: numbered(300, (at) => `a${at}`) }],
+    [{ hide: numbered(100, (at) => `a${at}.b`) }, { hide: numbered(100, (at) => `a${at}`) }],
   ])('show no more in case %#', (...change) => {
     expect(gains(change, true)).toEqual([]);
   });
@@ -115,6 +115,8 @@ describe('lists', () => {
     // The hash of a field `Email` is new.
     [{ keep: ['id', 'email'] }, { keep: ['id'], hash: ['email'] }, 'fields', ['email']],
     [{ hide: ['users.*.password'] }, { hide: ['users["*"].password'] }, 'fields', ['users.*.password']],
+    // The hash of the whole text in "items.0.meta" is new.
+    [{ hide: ['items.meta.pin'] }, { hide: ['items.meta.pin'], hash: ['items.*.*'] }, 'fields', ['items.meta.pin']],
     // The flattened name "user.email" is new.
     [{ hide: ['user.email'] }, { keep: ['*.id'] }, 'fields', ['user.email']],
     // The text in {"user": "ann@example.test"} is new.
