@@ -5,6 +5,7 @@
  * records there are at most, because of compaction and transactions. So each partition is read in windows, from its end
  * backwards. They widen while records are rare, and halve once one has held too many.
  */
+import { PROCESS_CLOCK } from '../core/clock.js';
 import { refuse } from '../core/error-codes.js';
 import { checkLogName } from '../run/logs/logs.js';
 import type { Runner } from '../run/runner.js';
@@ -41,7 +42,9 @@ export function explainRange<Answer extends RangeRead>(
 ): Promise<Answer> {
   const plan = (PLANS[kind] as (request: RangeRequest, input: RangeInput) => ExplainPlan).bind(null, request);
   checkLogName(request);
-  if (request.segments === undefined) return explainTopic(runner, { ...request, view }, plan, asker, gone);
+  // A check takes several samples in one request, and each has its own time.
+  if (request.segments === undefined)
+    return explainTopic(runner, { ...request, view }, plan, { ...asker, arrivedAtMs: PROCESS_CLOCK.nowMs() }, gone);
   // Nothing that waits may refer to the request, whose body can be large.
   return runner
     .prepareExplain(plan, asker, gone)

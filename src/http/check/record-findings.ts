@@ -13,12 +13,15 @@ import {
   readingOptionsOf,
 } from '../../core/options/filter-options.js';
 import { causeOf, faultAdvice, faultText, maySkip, type NamedFault } from '../../core/record/fault-advice.js';
+import { pathsOf } from '../../run/definition.js';
+import type { Runner } from '../../run/runner.js';
 import type { CheckSample, FilterCheck, Finding, ValidateReply, ValidateRequest } from '../../wire/filter-request.js';
-import type { PreviewReply, RangeRead } from '../../wire/preview.js';
+import type { PreviewReply } from '../../wire/preview.js';
 import type { Trial } from '../../wire/trial.js';
 import type { RouteCall } from '../route.js';
 import { explained } from '../routes/filters.js';
 import { mistake, note, unchecked } from './finding.js';
+import { gapOf, RECORDS_MIN, trialGapOf } from './sample-gap.js';
 import type { FoundLog } from './topic-findings.js';
 
 /** As many fields as the hints of a preview follow. */
@@ -28,6 +31,9 @@ const PATHS_MAX = 32;
 const LEADING_NAMES = /^[A-Za-z_][\w-]*(\.[A-Za-z_][\w-]*)*(?=$|\[|\.\d)/;
 
 type Filter = Omit<ValidateRequest, 'stream' | 'topic'> & GivenOptions<keyof FieldLists>;
+
+type SubjectSchemas = Awaited<ReturnType<Runner['latestSchema']>>;
+type TrialSchemas = Record<'latest' | 'ofKeys', SubjectSchemas>;
 
 /** The fields that a filter reads, as its language spells them. */
 type Paths = Pick<ValidateReply, 'paths' | 'optional_paths'>;
@@ -44,6 +50,8 @@ export async function checkRecords(
   const notChecked = (why: string): Finding => unchecked('records_not_checked', what, why);
   const preview = (tried: Filter): Promise<PreviewReply> =>
     explained(call, ['preview', { ...withoutLists(tried), ...log, ...sample, max_records: 0 }]);
+  const tryOn = async (range: CheckSample | undefined): Promise<Trial> =>
+    explained(call, ['trial', { ...filter, ...log, ...range, ...(await schemasFor(call, filter, log)), isPrivate }]);
   try {
     // Only a record that stops the filter comes with the cause, and only a filter that goes on counts them all.
     const hasPolicy = call.dialects.some(
@@ -51,18 +59,22 @@ export async function checkRecords(
     );
     const first = await preview(hasPolicy ? { ...filter, fault_policy: 'stop' } : filter);
     const whole = first.fault && hasPolicy ? await preview({ ...filter, fault_policy: 'drop' }) : first;
-    const trial = hidesFields(filter) || sample ? await trialOf(call, filter, log, isPrivate, sample) : undefined;
+    const trial = hidesFields(filter) || sample ? await tryOn(sample) : undefined;
+    // Notes are no reason to refuse a view, so it doesn't matter how far this one gets.
+    const ofNotes = isPrivate && !trial ? await tryOn({ max_records: 0, max_examined: RECORDS_MIN }).catch(asRefusal) : undefined;
     const presence = filter.dialect === 'cel' ? undefined : presenceTest(filter, paths);
     const { hints = [], optional_hints: optional = [] } =
       presence === undefined ? (trial ?? whole) : await preview(presence);
-    const gap = gapOf(whole) ?? (trial && gapOf(trial));
+    const gap = gapOf(whole) ?? (trial && trialGapOf(trial));
     const findings = [
+      ...(gap === undefined ? [] : [notChecked(gap)]),
       ...hints.map((hint, at) =>
         optional.includes(at) ? note('optional_field_absent', hint) : mistake('no_record_fits', hint),
       ),
       ...faultFindings(first, whole),
-      ...(trial?.findings ?? []),
-      ...(gap === undefined ? [] : [notChecked(gap)]),
+      // Without its records, the trial would cast doubt on paths that are right.
+      ...(trial?.findings ?? []).filter((one) => gap === undefined || !isDoubtAboutPath(one)),
+      ...(ofNotes && 'findings' in ofNotes ? ofNotes.findings.filter(isPrivateNote) : []),
     ];
     if (whole.examined === 0 && whole.fault === undefined && gap === undefined) {
       const hint = `The topic ${log.source.topic} has no records yet, so the filter wasn't tried on any.`;
@@ -78,15 +90,19 @@ export async function checkRecords(
   }
 }
 
-async function trialOf(
-  call: RouteCall,
-  filter: Filter,
-  log: FoundLog,
-  isPrivate: boolean,
-  sample?: CheckSample,
-): Promise<Trial> {
-  const latest = hidesFields(filter) ? await call.runner().latestSchema(log.source.topic, call.trace.gone) : {};
-  return explained(call, ['trial', { ...filter, ...log, ...sample, latest, isPrivate }]);
+async function schemasFor(call: RouteCall, filter: Filter, { source }: FoundLog): Promise<TrialSchemas> {
+  const of = (part: string): Promise<SubjectSchemas> => call.runner().latestSchema(source.topic, call.trace.gone, part);
+  const entersKey = pathsOf(filter).some(({ part, steps }) => part === 'key' && steps.length > 0);
+  const [latest, ofKeys] = await Promise.all([of('value'), entersKey ? of('key') : {}]);
+  return { latest, ofKeys };
+}
+
+function isDoubtAboutPath({ level, reason }: Finding): boolean {
+  return level === 'note' && reason === 'path_not_found';
+}
+
+function isPrivateNote({ reason }: Finding): boolean {
+  return reason === 'before_shows_rejected' || reason === 'null_passes';
 }
 
 /** Only CEL has hints. So for another language, they come from an expression that asks for the same fields. */
@@ -126,18 +142,6 @@ function faultFindings(first: PreviewReply, whole: PreviewReply): Finding[] {
   const isMost = whole.fault === undefined && count > total / 2;
   const isMisread = reason === 'unknown_schema' || (whole.fault !== undefined && !maySkip(fault));
   return [isMost || isMisread ? mistake('records_unreadable', hint) : note('some_records_unreadable', fact)];
-}
-
-/** Says why the sample has less than it should. */
-function gapOf({ sample, stop, fault, examined }: RangeRead): string | undefined {
-  const [problem] = sample?.problems ?? [];
-  if (problem !== undefined) return `Partition ${problem.partition}: ${problem.detail}`;
-  if (fault?.reason === 'schema_pending')
-    return `A schema is missing (${faultText({ ...fault, reason: fault.reason })}).`;
-  if (examined > 0 || stop === 'end_of_visible') return undefined;
-  if (fault !== undefined)
-    return maySkip({ ...fault, reason: fault.reason ?? '' }) ? 'The first one stops it.' : undefined;
-  return 'None was read in time.';
 }
 
 function grantsFor(log: FoundLog): string {

@@ -5,29 +5,28 @@ import type { TrialTask } from '../task.js';
 import { type DefineRequest, planFilterText } from './plan-filter.js';
 import { type ExplainPlan, planRange, type RangeInput } from './plan-preview.js';
 
-/** What the registry has under one subject of the topic. */
-export interface SubjectSchemas {
-  /** The latest one. */
-  readonly schema?: RegistrySchema | undefined;
-  /** Its other versions, newest first, and whether still older ones were left out. */
-  readonly earlier?: { readonly schemas: readonly RegistrySchema[]; readonly isCut: boolean };
-  /** Why some or all of that isn't known. */
-  readonly failure?: string;
-}
+export type { SubjectSchemas } from './subject-schemas.js';
 
 type TrialRequest = DefineRequest &
   RangeRequest &
   Pick<TrialTask, 'latest' | 'ofKeys' | 'isPrivate'> & { readonly max_records?: number };
 
+/**
+ * A record costs several times what it costs a preview, and a view may be refused if too few are read. With the 10 s of
+ * the preview before it, this stays below the 30 s for which a client waits.
+ */
+const TRIAL_MS = 15_000;
+
 export function planTrial(request: TrialRequest, input: RangeInput): ExplainPlan {
-  const { latest, ofKeys = {}, isPrivate = false, max_records: maxRecords = 0 } = request;
+  const { latest, ofKeys, isPrivate, max_records: maxRecords = 0 } = request;
+  const deadlineMs = Math.min(TRIAL_MS, input.caps.deadline_ms);
   return {
-    scan: planRange(request, planFilterText({ ...request, validate: 'all' }, ''), input),
+    scan: planRange(request, planFilterText({ ...request, validate: 'all' }, ''), { deadlineMs, ...input }),
     job: { kind: 'trial', maxRecords, latest, ofKeys, isPrivate, found: null },
   };
 }
 
 /** Returns the schemas that the first slice compiles. */
-export function schemasOf({ latest, ofKeys = {} }: TrialTask): RegistrySchema[] {
+export function schemasOf({ latest, ofKeys }: TrialTask): RegistrySchema[] {
   return [latest, ofKeys].flatMap(({ schema, earlier }) => [...(schema ? [schema] : []), ...(earlier?.schemas ?? [])]);
 }

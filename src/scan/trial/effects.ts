@@ -5,9 +5,9 @@
  */
 import { LISTED_PATH_LENGTH_MAX } from '../../core/limits/rewrite-limits.js';
 import type { NamedFault } from '../../core/record/fault-advice.js';
-import { inLowerCase } from '../../rewrite/field-rule.js';
-import type { RecordPath } from '../plan/field-lists.js';
-import { type Field, type FieldPlace, pathText } from './field-tree.js';
+import { inLowerCase } from '../../rewrite/listed-path.js';
+import { listedText, type RecordPath } from '../plan/field-lists.js';
+import { type Field, type FieldPlace, isAt, isHidden, pathText } from './field-tree.js';
 
 /** A delivered field that gives a hidden or hashed one away. */
 export interface Twin {
@@ -15,6 +15,10 @@ export interface Twin {
   readonly by: 'name' | 'text';
   /** False if it may well be meant, as when `keep` lists it. */
   readonly isLikelyLeak: boolean;
+  /** True if the record only implies the field, as one with a null `before` does. */
+  readonly isImplied: boolean;
+  /** The list that would suit it. */
+  readonly list: 'hide' | 'hash';
 }
 
 /** What the lists do to some records, or to a schema. */
@@ -50,25 +54,40 @@ export function noteEffects(
   after: readonly Field[],
 ): void {
   const hidden = before.filter(isHidden);
-  const texts = new HiddenTexts(hidden, after);
-  const written = ({ part, steps }: FieldPlace): string => {
-    const end = steps.findIndex((step) => step.length > LISTED_PATH_LENGTH_MAX || texts.inName(step) !== undefined);
-    return pathText({ part, steps: end < 0 ? steps : steps.slice(0, end) }).slice(0, LISTED_PATH_LENGTH_MAX);
+  const delivered = [...after, ...before.filter((field) => field.isImplied && !isHidden(field))];
+  const texts = new HiddenTexts(hidden, delivered);
+  // What is hidden can make the values of a map unlike each other, so only the stored record tells its keys.
+  const keyed = new Map(before.flatMap((field) => (field.keySteps.length > 0 ? [[placeKey(field), field.keySteps]] : [])));
+  const written = (field: Field): string => {
+    const { part, steps } = field;
+    const keySteps = keyed.get(placeKey(field)) ?? [];
+    const isData = (step: string, at: number): boolean =>
+      !keySteps.includes(at) && (step.length > LISTED_PATH_LENGTH_MAX || texts.inName(step) !== undefined);
+    const end = steps.findIndex(isData);
+    return pathText({ part, steps: end < 0 ? steps : steps.slice(0, end), keySteps }).slice(0, LISTED_PATH_LENGTH_MAX);
   };
-  const note = (field: Field, source: FieldPlace, by: Twin['by'], isLikelyLeak: boolean): void =>
-    noteTwin(effects.twins, written(field), { hidden: written(source), by, isLikelyLeak });
+  const note = (field: Field, source: Field | RecordPath, by: Twin['by'], isLikelyLeak: boolean): void => {
+    const list = 'list' in source && source.list === 'hash' && mayBeHashed(field) ? 'hash' : 'hide';
+    noteTwin(effects.twins, written(field), {
+      hidden: 'list' in source ? listedText(source.part, source.steps) : written(source),
+      by,
+      isLikelyLeak,
+      isImplied: field.isImplied,
+      list,
+    });
+  };
   const listedNames = byLastName(paths.filter(({ list }) => list !== 'keep'));
   const otherNames = byLastName(hidden.filter(({ within }) => within === undefined));
   const hasKeep = paths.some(({ list }) => list === 'keep');
 
-  for (const field of after) {
+  for (const field of delivered) {
     const { rule, within, part, steps } = field;
     const isEmptied = rule.action === 'hide' && within === undefined && field.isFilled && part !== 'headers';
     if (isEmptied && effects.filled.size < NOTED_MAX) effects.filled.add(written(field));
     if (isHidden(field)) continue;
 
     const name = steps.at(-1) ?? '';
-    const isChosen = hasKeep && rule.action === 'keep' && paths.some((path) => isAt(path, field));
+    const isChosen = hasKeep && rule.action === 'keep' && paths.some((path) => isAt(path, field, true));
     const [listed, other] = [listedNames.get(inLowerCase(name)), otherNames.get(inLowerCase(name))];
     if (listed !== undefined) note(field, listed, 'name', !isChosen);
     else if (other !== undefined && rule.action === 'keep' && !isChosen) note(field, other, 'name', false);
@@ -97,7 +116,9 @@ class HiddenTexts {
   /** Those that are somewhere in what is delivered. Mostly there are none. */
   private readonly contained: readonly string[];
 
-  constructor(hidden: readonly Field[], after: readonly Field[]) {
+  constructor(all: readonly Field[], after: readonly Field[]) {
+    // Who hides all of `before` hides an old state. `after` and the key rightly repeat most of it.
+    const hidden = all.filter((field) => (field.within ?? field).image !== 'before');
     // A key or header that `keep` leaves out mostly repeats a field.
     for (const field of [...hidden.filter(isListed), ...hidden.filter(({ part }) => part === 'payload')]) {
       for (const text of textsOf(field))
@@ -124,26 +145,24 @@ class HiddenTexts {
   }
 }
 
-function isHidden({ rule: { action } }: Field): boolean {
-  return action === 'hide' || action === 'hash';
-}
-
 /** For a hidden field: false if it is hidden only because `keep` lacks it. */
 function isListed({ rule }: Field): boolean {
   return rule.path !== '';
 }
 
-function isAt({ part, steps }: FieldPlace, other: FieldPlace): boolean {
-  return (
-    part === other.part && steps.length === other.steps.length && steps.every((one, at) => one === other.steps[at])
-  );
+function placeKey({ part, steps }: FieldPlace): string {
+  return JSON.stringify([part, steps]);
+}
+
+function mayBeHashed({ contents }: Field): boolean {
+  return contents.some(({ text, mayBeText, isEmpty }) => text !== undefined || mayBeText || isEmpty);
 }
 
 function textsOf({ contents }: Field): string[] {
   return contents.flatMap(({ text }) => text ?? []);
 }
 
-function byLastName(places: readonly FieldPlace[]): Map<string, FieldPlace> {
+function byLastName<Place extends Field | RecordPath>(places: readonly Place[]): Map<string, Place> {
   const named = places.filter(({ steps }) => steps.at(-1));
   return new Map(named.map((place) => [inLowerCase(place.steps.at(-1)!), place]));
 }

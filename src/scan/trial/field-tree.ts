@@ -2,15 +2,29 @@
  * Shows a record and a schema in one form, as the paths of `keep`, `hide` and `hash` see them: a list stands for its
  * elements, and a union for its branches. So each check of a trial is written once.
  */
-import { EXPRESSIONS } from '../../filter/dialect/dialects.js';
+import type { EncryptedFields } from '../../codec/schema-source.js';
 import type { FieldRule, RecordPart, RecordRules } from '../../rewrite/field-rule.js';
-import type { BinaryForm, EncryptedParts } from './hash-traps.js';
+import { EVERY_KEY, inLowerCase, type Step } from '../../rewrite/listed-path.js';
+import { listedText } from '../plan/field-lists.js';
 
-/** A value other than null, or a type. */
+/** Of bytes: `fixedUuid` is Avro's, and `uuidSized` are any other 16 bytes or a type that calls its bytes a UUID. */
+export type BinaryForm = 'fixedUuid' | 'uuidSized' | 'otherBytes';
+
+/** The encrypted fields of each part that has some. */
+export type EncryptedParts = { readonly [Part in RecordPart]?: EncryptedFields | undefined };
+
+/** The row of a change event before the change, or after it. */
+export type Image = 'before' | 'after';
+
+/** A value or a type. */
 export interface Content {
   readonly members?: () => readonly Member[];
   /** Of a value: a text, bytes or an integer, as a text. */
   readonly text?: string;
+  /** Of a value: true for null, and for an empty list or object. Later records may have any fields there. */
+  readonly isEmpty?: boolean;
+  /** True if the record has null here, but shows what belongs there, as `after` does for `before`. */
+  readonly isImplied?: boolean;
   /** Of bytes. */
   readonly binary?: BinaryForm | undefined;
   /** Of a type that may contain itself. */
@@ -19,6 +33,8 @@ export interface Content {
   readonly isOpen?: boolean;
   /** Of a type: true if its values can be texts or bytes. */
   readonly mayBeText?: boolean;
+  /** Of a type: true if its values can carry fields of later versions, as Protobuf's do. */
+  readonly hasUnknownFields?: boolean;
 }
 
 export interface Member {
@@ -27,6 +43,13 @@ export interface Member {
   readonly contents: readonly Content[];
   /** True if it isn't null: in a record as it stands, and in a schema even when it is hidden. */
   readonly isFilled: boolean;
+  /** In a schema: whether a filter can see null here, if that isn't the opposite of `isFilled`. */
+  readonly isNullable?: boolean | undefined;
+  /** True if its name is a map's key, and so is data. In a schema, one member with the empty name stands for all. */
+  readonly isKey?: boolean;
+  /** Of Protobuf: its number and type, which stay when it gets a new name. */
+  readonly slot?: string;
+  readonly image?: Image | undefined;
 }
 
 /** A part is missing if nothing is known of it, as of a payload that doesn't decode. */
@@ -37,9 +60,14 @@ export type FieldTree = { readonly [Part in RecordPart]?: readonly Content[] | u
 export interface FieldPlace {
   readonly part: RecordPart;
   readonly steps: readonly string[];
+  /** The indexes of the steps that are a map's keys. */
+  readonly keySteps?: readonly number[];
 }
 
-export interface Field extends FieldPlace, Pick<Member, 'contents' | 'isFilled'> {
+export interface Field extends FieldPlace, Pick<Member, 'contents' | 'isFilled' | 'isNullable' | 'image'> {
+  readonly keySteps: readonly number[];
+  /** True if it is inside an implied content, so that the record doesn't really have it. */
+  readonly isImplied: boolean;
   readonly rule: FieldRule;
   /** Set if it only shares the fate of a field around it, which is kept, hidden or hashed whole. */
   readonly within?: Field | undefined;
@@ -53,39 +81,78 @@ export const FIELDS_MAX = 10_000;
 /** JSON in a text in JSON has no limit of its own, and each level copies the path. */
 const DEPTH_MAX = 128;
 
-const ROOTS: Readonly<Record<RecordPart, string>> = { key: 'record.key', headers: 'headers', payload: 'payload' };
+const PARTS: readonly RecordPart[] = ['key', 'headers', 'payload'];
 
 /** Lists up to FIELDS_MAX fields, level by level. A type inside itself is entered once more, to show `boss.email`. */
-export function fieldsOf(tree: FieldTree, rules: RecordRules): Field[] {
-  const fields = (Object.keys(ROOTS) as RecordPart[]).map((part): Field => ({
+export function fieldsOf(tree: FieldTree, rules: RecordRules, withImplied: boolean = true): Field[] {
+  const fields = PARTS.map((part): Field => ({
     part,
     steps: [],
+    keySteps: [],
+    isImplied: false,
     contents: tree[part] ?? [],
     isFilled: false,
     rule: rules[part],
     above: [],
   }));
   for (const field of fields) {
-    for (const { members, identity } of field.steps.length < DEPTH_MAX ? field.contents : []) {
+    for (const { members, identity, isImplied = false } of field.steps.length < DEPTH_MAX ? field.contents : []) {
+      if (isImplied && !withImplied) continue;
       if (field.above.indexOf(identity) !== field.above.lastIndexOf(identity)) continue;
       const above = identity === undefined ? field.above : [...field.above, identity];
       for (const member of members?.() ?? []) {
         if (fields.length === FIELDS_MAX) return fields;
-        fields.push(fieldIn(field, member, above));
+        fields.push(fieldIn(field, member, above, field.isImplied || isImplied));
       }
     }
   }
   return fields;
 }
 
-function fieldIn(outer: Field, { name, aliases, contents, isFilled }: Member, above: readonly unknown[]): Field {
-  const field = { part: outer.part, steps: [...outer.steps, name], contents, isFilled, above };
-  if (outer.rule.action !== 'enter') return { ...field, rule: outer.rule, within: outer.within ?? outer };
-  const bytes = Buffer.from(name);
-  return { ...field, rule: aliases ? outer.rule.member(name, aliases) : outer.rule.memberAt(bytes, 0, bytes.length) };
+function fieldIn(outer: Field, member: Member, above: readonly unknown[], isImplied: boolean): Field {
+  const isEntered = outer.rule.action === 'enter';
+  return {
+    part: outer.part,
+    steps: [...outer.steps, member.name],
+    keySteps: member.isKey ? [...outer.keySteps, outer.steps.length] : outer.keySteps,
+    contents: member.contents,
+    isFilled: member.isFilled,
+    isNullable: member.isNullable,
+    image: member.image,
+    isImplied,
+    above,
+    rule: isEntered ? ruleFor(member, outer.rule) : outer.rule,
+    within: isEntered ? undefined : (outer.within ?? outer),
+  };
 }
 
-/** Writes a path as the lists take it. */
-export function pathText({ part, steps }: FieldPlace): string {
-  return EXPRESSIONS.writing!.fieldText(steps, ROOTS[part]);
+function ruleFor({ name, aliases, contents }: Member, outer: FieldRule): FieldRule {
+  const bytes = Buffer.from(name);
+  const rule = aliases ? outer.member(name, aliases) : outer.memberAt(bytes, 0, bytes.length);
+  if (!rule.isLenient) return rule;
+  const fits = ({ members, text, isEmpty, isOpen, mayBeText }: Content): unknown =>
+    isEmpty || (rule.action === 'hash' ? text !== undefined || mayBeText : members || isOpen);
+  return contents.some(fits) ? rule : rule.ifUnfit(false);
+}
+
+export function isHidden({ rule: { action } }: Field): boolean {
+  return action === 'hide' || action === 'hash';
+}
+
+/** True if the path leads to this place, with a whole name for each step. */
+export function isAt(path: { part: RecordPart; steps: readonly Step[] }, place: FieldPlace, isExact: boolean): boolean {
+  const takes = (step: Step, name: string): boolean =>
+    step === EVERY_KEY || step === name || (!isExact && inLowerCase(step) === inLowerCase(name));
+  const { part, steps } = place;
+  return (
+    path.part === part && path.steps.length === steps.length && path.steps.every((step, at) => takes(step, steps[at]!))
+  );
+}
+
+/** Writes a path as the lists take it, with `*` for a map's key. */
+export function pathText({ part, steps, keySteps = [] }: FieldPlace): string {
+  return listedText(
+    part,
+    steps.map((step, at) => (keySteps.includes(at) ? EVERY_KEY : step)),
+  );
 }

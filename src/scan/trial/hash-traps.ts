@@ -12,18 +12,12 @@ import { RecentlyUsed } from '../../core/recently-used.js';
 import { UUID_BYTES } from '../../core/record/uuid.js';
 import type { RecordPart } from '../../rewrite/field-rule.js';
 import type { Finding } from '../../wire/filter-request.js';
-import { type Content, type Field, FIELDS_MAX } from './field-tree.js';
-
-/** Of bytes: `fixedUuid` is Avro's, and `uuidSized` are any other 16 bytes or a type that calls its bytes a UUID. */
-export type BinaryForm = 'fixedUuid' | 'uuidSized' | 'otherBytes';
+import { type BinaryForm, type Content, type EncryptedParts, type Field, FIELDS_MAX } from './field-tree.js';
 
 type Trap = BinaryForm | 'quotedHeader' | 'hashedCipher' | 'emptiedCipher';
 
 /** The paths at which each was seen. It is plain data, because it travels with the slices of a trial. */
 export type HashTraps = Map<Trap, Set<string>>;
-
-/** The encrypted fields of each part that has some. */
-export type EncryptedParts = { readonly [Part in RecordPart]?: EncryptedFields | undefined };
 
 /** A message names so many paths. */
 const NAMED_MAX = 8;

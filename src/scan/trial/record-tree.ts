@@ -8,6 +8,7 @@ import type { Datum } from '../../filter/oracle/decode-by-schema.js';
 import { meantOf } from '../../filter/typed-values.js';
 import { CONNECT_TYPES } from '../../rewrite/json/connect-schema.js';
 import { headersOf, type RecordParts } from '../../segment/record-parts.js';
+import { withImages } from './change-events.js';
 import type { Content, FieldTree, Member } from './field-tree.js';
 import { formOfBytes } from './hash-traps.js';
 
@@ -15,6 +16,11 @@ const IN_TEXT = { maxPayloadBytes: PAYLOAD_BYTES_MAX, maxDepth: EMBEDDED_JSON_DE
 
 /** Smaller numbers are amounts and counts, which are often equal by chance. Larger ones can name a person. */
 const TELLING_INTEGER_MIN = 100_000n;
+
+const EMPTY: Content = { isEmpty: true };
+
+/** Fewer objects that are alike, such as `billing` and `shipping`, are mostly fields. */
+const ALIKE_VALUES_MIN = 3;
 
 export function recordTree(record: RecordParts, payload: Datum | null, key: Datum | null): FieldTree {
   const headers = headersOf(record).map(({ key: name, value: header }) =>
@@ -31,7 +37,9 @@ export function recordTree(record: RecordParts, payload: Datum | null, key: Datu
 function decodedContents(datum: Datum | null): Content[] | undefined {
   if (datum?.decoded.ok !== true) return undefined;
   const { value } = datum.decoded;
-  return contentsOf(isEnvelope(value) ? new Map([['payload', value.get('payload')!]]) : value);
+  if (!isEnvelope(value)) return contentsOf(value);
+  const row = memberOf('payload', value.get('payload')!, value.get('schema'));
+  return [{ members: () => [row] }];
 }
 
 /** The `schema` of Connect's envelope always stays, and its members such as `name` are no fields of the row. */
@@ -41,11 +49,12 @@ function isEnvelope(value: Value): value is Map<string, Value> {
   return schema.has('optional') ? schema.has('type') : CONNECT_TYPES.has(schema.get('type'));
 }
 
-function memberOf(name: string, value: Value | Uint8Array): Member {
-  return { name, contents: contentsOf(value), isFilled: plainOf(unwrapped(value)) !== null };
+function memberOf(name: string, value: Value | Uint8Array, schema?: Value): Member {
+  return { name, contents: contentsOf(value, schema), isFilled: plainOf(unwrapped(value)) !== null };
 }
 
-function contentsOf(whole: Value | Uint8Array): Content[] {
+/** `schema` is Connect's for this value. It tells the fields below a null. */
+function contentsOf(whole: Value | Uint8Array, schema?: Value): Content[] {
   const typed = unwrapped(whole);
   const meant = meantOf(typed);
   if (typed instanceof Typed && typed.meaning.kind === 'uuid') return [{ binary: 'fixedUuid' }];
@@ -54,11 +63,44 @@ function contentsOf(whole: Value | Uint8Array): Content[] {
   const value = plainOf(typed);
   if (value instanceof Uint8Array) return textContents(bufferOf(value).toString());
   if (typeof value === 'string') return textContents(value);
-  if (Array.isArray(value)) return value.flatMap(contentsOf);
+  if (value === null || (Array.isArray(value) && value.length === 0)) return declaredContents(schema);
+  if (Array.isArray(value)) return value.flatMap((item) => contentsOf(item, partOf(schema, 'items')));
   if (typeof value === 'bigint' && value >= TELLING_INTEGER_MIN) return [{ text: String(value) }];
   if (!(value instanceof Map)) return [];
-  let members: Member[] | undefined;
-  return [{ members: () => (members ??= Array.from(value, ([name, inner]) => memberOf(String(name), inner))) }];
+  let members: readonly Member[] | undefined;
+  const find = (): readonly Member[] => {
+    const declared = schema === undefined ? undefined : declaredIn(schema);
+    const own = Array.from(value, ([name, inner]) => memberOf(String(name), inner, declared?.get(String(name))));
+    return isMapByIds(own) ? own.map((member) => ({ ...member, isKey: true })) : withImages(own);
+  };
+  return [{ members: () => (members ??= find()), isEmpty: value.size === 0 }];
+}
+
+/** For a null or an empty list. */
+function declaredContents(schema: Value | undefined): Content[] {
+  const items = partOf(schema, 'items');
+  if (items !== undefined) return declaredContents(items);
+  if (partOf(schema, 'type') !== 'struct') return [EMPTY];
+  const members = (): Member[] => Array.from(declaredIn(schema), ([name, own]) => memberOf(name, null, own));
+  return [{ members, isImplied: true }];
+}
+
+/** Returns the schemas of a struct's fields, by their names. */
+function declaredIn(schema: Value | undefined): Map<string, Value> {
+  const fields = partOf(schema, 'fields');
+  return new Map(Array.isArray(fields) ? fields.map((field) => [String(partOf(field, 'field')), field]) : []);
+}
+
+function partOf(schema: Value | undefined, name: string): Value | undefined {
+  return schema instanceof Map ? schema.get(name) : undefined;
+}
+
+/** JSON doesn't tell a map from an object. It is taken for one if all values are objects, and have ids or are alike. */
+function isMapByIds(members: readonly Member[]): boolean {
+  if (!members.every(({ contents }) => contents.some((content) => content.members !== undefined))) return false;
+  if (members.every(({ name }) => /[^A-Za-z_-]/.test(name))) return true;
+  const shapeOf = ({ contents: [first] }: Member): string => JSON.stringify(first!.members?.().map(({ name }) => name));
+  return members.length >= ALIKE_VALUES_MIN && new Set(members.map(shapeOf)).size === 1;
 }
 
 function textContents(text: string): Content[] {

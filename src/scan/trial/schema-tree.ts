@@ -1,16 +1,17 @@
 /** The fields of a registry's schema (`field-tree.ts`). */
 import type { AvroType } from '../../codec/avro/schema.js';
-import { compileSchema } from '../../codec/codecs.js';
+import { compileSchema, type WriterSchema } from '../../codec/codecs.js';
 import type { ProtobufField, ProtobufMessage, ProtobufSchema } from '../../codec/protobuf/message.js';
 import type { RegistrySchema } from '../../codec/schema-source.js';
 import { jsonSchemaTree, type SchemaTree } from '../../codec/schema-trees.js';
+import type { RecordPart } from '../../rewrite/field-rule.js';
 import type { RecordPath } from '../plan/field-lists.js';
+import { withImages } from './change-events.js';
 import type { Content, FieldTree, Member } from './field-tree.js';
 import { formOfAvro } from './hash-traps.js';
 
 const TEXT: Content = { mayBeText: true, isOpen: true };
 const BYTES: Content = { mayBeText: true };
-const MAP: Content = { isOpen: true };
 const OTHER: Content = {};
 
 /** Throws a `Refusal` if the schema doesn't compile. */
@@ -22,8 +23,26 @@ export function schemaTree(
     const tree = jsonSchemaTree([{ name: '', text: jsonSchema ?? '' }, ...jsonReferences], false);
     return { payload: jsonContents(tree, tree.root) };
   }
-  const schema = compileSchema(source);
-  return { payload: schema.family === 'avro' ? avroContents(schema.root) : [ofMessage(likelyMessage(schema, paths))] };
+  return { payload: schemaContents(likelyType(compileSchema(source), paths, 'payload')) };
+}
+
+export function schemaContents(schema: WriterSchema): Content[] {
+  return schema.family === 'avro' ? avroContents(schema.root) : [ofMessage(schema.root)];
+}
+
+/**
+ * Only a record says which message of a Protobuf file it is. This takes the largest of those that have the most paths.
+ */
+export function likelyType(schema: WriterSchema, paths: readonly RecordPath[], part: RecordPart): WriterSchema {
+  if (schema.family === 'avro') return schema;
+  const names = new Set(paths.filter((path) => path.part === part).map(({ steps }) => steps[0]));
+  const fit = ({ root }: ProtobufSchema): number => root.fields.filter(({ name }) => names.has(name)).length;
+  const all = [schema, ...schema.messages.flatMap((message) => message.schema ?? [])];
+  return all.toSorted((a, b) => fit(b) - fit(a) || b.root.fields.length - a.root.fields.length)[0]!;
+}
+
+function ofMap(values: () => Content[]): Content {
+  return { isOpen: true, members: () => [{ name: '', isKey: true, contents: values(), isFilled: false }] };
 }
 
 function avroContents(type: AvroType): Content[] {
@@ -35,7 +54,7 @@ function avroContents(type: AvroType): Content[] {
     case 'array':
       return avroContents(type.items);
     case 'map':
-      return [MAP];
+      return [ofMap(() => avroContents(type.values))];
     case 'string':
       return [TEXT];
     case 'bytes':
@@ -49,32 +68,32 @@ function avroContents(type: AvroType): Content[] {
           contents: avroContents(own),
           isFilled: (own.kind === 'union' ? own.branches : [own]).every(({ kind }) => kind !== 'null'),
         }));
-      return [{ identity: type, members }];
+      return [{ identity: type, members: () => withImages(members()) }];
     }
     default:
       return [OTHER];
   }
 }
 
-/** Only a record says which message of the file it is. This takes the largest of those that have the most paths. */
-function likelyMessage({ root, messages }: ProtobufSchema, paths: readonly RecordPath[]): ProtobufMessage {
-  const names = new Set(paths.filter(({ part }) => part === 'payload').map(({ steps }) => steps[0]));
-  const fit = ({ fields }: ProtobufMessage): number => fields.filter(({ name }) => names.has(name)).length;
-  const all = [root, ...messages.flatMap(({ schema }) => schema?.root ?? [])];
-  return all.toSorted((a, b) => fit(b) - fit(a) || b.fields.length - a.fields.length)[0]!;
-}
-
 function ofMessage(message: ProtobufMessage): Content {
   if (/^google\.protobuf\.(String|Bytes)Value$/.test(message.name)) return BYTES;
   if (/^(google\.protobuf|confluent\.type)\./.test(message.name)) return OTHER;
-  if (message.isMapEntry || message.isWrittenEntry) return MAP;
-  return { identity: message, members: () => message.fields.map(protobufMember) };
+  if (message.isMapEntry || message.isWrittenEntry)
+    return ofMap(() => [...protobufMember(message.byNumber.get(2)!).contents]);
+  return { identity: message, members: () => withImages(message.fields.map(protobufMember)), hasUnknownFields: true };
 }
 
 /** A reader takes a missing field without presence for zero or empty. */
-function protobufMember({ name, type, message, presence }: ProtobufField): Member {
+function protobufMember({ name, number, type, message, presence }: ProtobufField): Member {
   const scalar = type === 'string' ? TEXT : type === 'bytes' ? BYTES : OTHER;
-  return { name, contents: [message === null ? scalar : ofMessage(message)], isFilled: presence !== 'explicit' };
+  return {
+    name,
+    contents: [message === null ? scalar : ofMessage(message)],
+    isFilled: presence !== 'explicit',
+    isNullable: /^google\.protobuf\.\w*Value$/.test(message?.name ?? ''),
+    // These types can replace each other on the wire.
+    slot: `${number} ${type === 'bytes' ? 'string' : type.replace(/^(u?int(32|64)|enum)$/, 'int')}`,
+  };
 }
 
 type JsonTree = SchemaTree<unknown>;
@@ -90,10 +109,11 @@ function jsonContents(tree: JsonTree, schema: unknown): Content[] {
       name: String(step),
       contents: jsonContents(tree, type),
       isFilled: (required.has(step) || 'connect.index' in Object(type)) && !takesNull(tree, type),
+      isNullable: takesNull(tree, type),
     }));
   const mayBeText = types.length === 0 || types.includes('string');
   const isOpen = named.length === 0 && (mayBeText || types.includes('object'));
-  return [{ identity: schema, members, mayBeText, isOpen }];
+  return [{ identity: schema, members: () => withImages(members()), mayBeText, isOpen }];
 }
 
 function takesNull(tree: JsonTree, schema: unknown): boolean {

@@ -8,7 +8,9 @@ import type { RecordPath } from '../plan/field-lists.js';
 import { type Effects, NOTED_MAX, noteTwin, type Twin } from './effects.js';
 import { FIELDS_MAX } from './field-tree.js';
 import { trapFindings } from './hash-traps.js';
+import { type Addition, listsAdvice } from './list-advice.js';
 import { type MissingPath, SUGGESTIONS_MAX } from './missing-paths.js';
+import { namesakeFindings, namesakeOf } from './part-namesakes.js';
 import { encryptedPayloadFindings } from './schema-traps.js';
 import type { TrialFound, TrialTerms } from './trial-task.js';
 import { typeHeaderFindings } from './type-headers.js';
@@ -18,6 +20,10 @@ const KEY_HIDDEN =
   'key, add record.key to `keep` or `hash`.';
 
 const CUT = `Only the first ${FIELDS_MAX.toLocaleString('en')} fields of a record or schema were compared.`;
+
+const VERSIONS_CUT =
+  "The topic's schema has too many versions or fields to compare all. If a listed field had another name in an old " +
+  'version, list that name too.';
 
 export function trialFindings(found: TrialFound, paths: readonly RecordPath[], { latest }: TrialTerms): Finding[] {
   const { ofSchema, ofMatches, ofRejected, schemaFailure } = found;
@@ -29,7 +35,12 @@ export function trialFindings(found: TrialFound, paths: readonly RecordPath[], {
 
   const findings = [
     ...missingFindings(found, paths, latest.schema !== undefined && schemaFailure === undefined),
-    ...twinFindings(twins),
+    ...namesakeFindings(
+      found.namesakes,
+      paths,
+      paths.filter((_, index) => !found.missing.get(index)?.tries),
+    ),
+    ...leakFindings(twins, found, paths),
     ...faultFindings(ofRecords, ofRecords === ofMatches ? 'matches' : 'records'),
     ...(ofRecords.faults.has('not_rewritable') ? [] : Array.from(found.unhashable, unhashableFinding)),
     ...encryptedPayloadFindings(latest.schema, paths),
@@ -41,21 +52,29 @@ export function trialFindings(found: TrialFound, paths: readonly RecordPath[], {
   if (ofRecords.hasKeys && !listsKey && paths.some(({ list }) => list === 'keep'))
     findings.push(finding('note', 'key_hidden', KEY_HIDDEN));
   if (found.isCut) findings.push(finding('note', 'many_fields', CUT));
+  if (found.versions.isCut && paths.some(({ list }) => list !== 'keep'))
+    findings.push(finding('note', 'many_versions', VERSIONS_CUT));
   if (schemaFailure !== undefined) {
-    const hint = `Couldn't check the paths against the topic's latest schema. ${schemaFailure}`;
+    const hint = `Couldn't check the paths against the topic's schemas. ${schemaFailure}`;
     findings.push(finding('unchecked', 'schema_not_checked', hint));
   }
   return findings;
 }
 
-function missingFindings({ missing }: TrialFound, paths: readonly RecordPath[], hasSchema: boolean): Finding[] {
-  const all = Array.from(missing, ([index, known]) => ({ ...paths[index]!, ...known }));
+type Missing = RecordPath & MissingPath & { readonly isInOtherVersion: boolean };
+
+function missingFindings(found: TrialFound, paths: readonly RecordPath[], hasSchema: boolean): Finding[] {
+  const all = [...found.missing].flatMap(([index, known]): Missing[] => {
+    const [path, history] = [paths[index]!, found.versions.histories.get(index)];
+    // The old name of a field is needed for the old records.
+    if (history?.isRenamed === true) return [];
+    const meant = namesakeOf(found.namesakes, path) ?? known.meant;
+    return [{ ...path, ...known, meant, isInOtherVersion: history !== undefined }];
+  });
   const [tried, untried] = [all.filter(({ tries }) => tries > 0), all.filter(({ tries }) => tries === 0)];
   const findings = tried.slice(0, SUGGESTIONS_MAX).map((path) => {
-    const { list, text, part, meant } = path;
-    const where = hasSchema && part === 'payload' ? 'neither the latest schema nor a' : 'no';
-    const advice = meant === undefined ? 'Such a path does nothing.' : `Did you mean \`${meant}\`?`;
-    const hint = `\`${list}\` lists \`${text}\`, but ${where} recent record has it. ${advice}`;
+    const where = hasSchema && path.part === 'payload' ? 'neither the latest schema nor a' : 'no';
+    const hint = `\`${path.list}\` lists \`${path.text}\`, but ${where} recent record has it. ${adviceFor(path)}`;
     return finding(levelOf([path]), 'path_not_found', hint);
   });
   const rest = tried.slice(SUGGESTIONS_MAX);
@@ -70,8 +89,35 @@ function missingFindings({ missing }: TrialFound, paths: readonly RecordPath[], 
   return findings;
 }
 
-function levelOf(paths: readonly MissingPath[]): Finding['level'] {
-  return paths.every(({ isAllowed, meant }) => isAllowed && meant === undefined) ? 'note' : 'mistake';
+function adviceFor({ meant, isInOtherVersion, isBelowEmpty }: Missing): string {
+  if (meant !== undefined) return `Did you mean \`${meant}\`?`;
+  if (isInOtherVersion) return 'An earlier schema has it. If the field has a new name now, list that too.';
+  if (isBelowEmpty) return "It leads through a field that is null or empty so far, so its spelling can't be checked.";
+  return 'Such a path does nothing.';
+}
+
+function levelOf(paths: readonly Missing[]): Finding['level'] {
+  const mayBeRight = ({ isAllowed, isBelowEmpty, isInOtherVersion, meant }: Missing): boolean | undefined =>
+    meant === undefined && (isAllowed || isBelowEmpty || isInOtherVersion);
+  return paths.every(mayBeRight) ? 'note' : 'mistake';
+}
+
+/** The last mistake also has the lists that mend all of them. */
+function leakFindings(twins: Effects['twins'], { versions }: TrialFound, paths: readonly RecordPath[]): Finding[] {
+  const renamed = [...versions.histories]
+    .filter(([, { delivered }]) => delivered.size > 0)
+    .map(([index, { delivered }]) => ({ ...paths[index]!, names: [...delivered] }));
+  const findings = [...twinFindings(twins), ...renamed.slice(0, NOTED_MAX).map(renameFinding)];
+  // A text inside another field has several remedies, and hiding that field may not be the best.
+  const byName = [...twins].filter(([, { by, isLikelyLeak }]) => by === 'name' && isLikelyLeak);
+  const additions: Addition[] = [
+    ...byName.map(([text, { list }]) => ({ list, text })),
+    ...renamed.flatMap(({ list, names }) => names.map((text) => ({ list, text }))),
+  ];
+  if (additions.length === 0) return findings;
+  const last = findings.findLast(({ level }) => level === 'mistake')!;
+  const hint = `${last.hint} To cover every field of those names, ${listsAdvice(paths, additions)}.`;
+  return findings.map((one) => (one === last ? { ...one, hint } : one));
 }
 
 function twinFindings(twins: Effects['twins']): Finding[] {
@@ -80,13 +126,20 @@ function twinFindings(twins: Effects['twins']): Finding[] {
     const key = JSON.stringify(twin);
     groups.set(key, { ...twin, paths: [...(groups.get(key)?.paths ?? []), path] });
   }
-  return Array.from(groups.values(), ({ hidden, by, isLikelyLeak, paths }) => {
+  const ordered = [...groups.values()].toSorted((a, b) => Number(a.by === 'name') - Number(b.by === 'name'));
+  return ordered.map(({ hidden, by, isLikelyLeak, isImplied, paths }) => {
+    const subject = isImplied ? 'Once a record fills what is null now, consumers get' : 'Consumers still get';
     const fact =
       by === 'name'
-        ? `Consumers still get ${listText(paths)}, with the same name as \`${hidden}\`.`
-        : `Consumers still get a text of \`${hidden}\`, in ${listText(paths)}.`;
+        ? `${subject} ${listText(paths)}, with the same name as \`${hidden}\`.`
+        : `${subject} a text of \`${hidden}\`, in ${listText(paths)}.`;
     return finding(isLikelyLeak ? 'mistake' : 'note', 'still_visible', `${fact} If they must not, hide that too.`);
   });
+}
+
+function renameFinding({ text, names }: RecordPath & { readonly names: readonly string[] }): Finding {
+  const hint = `Another version of the schema calls \`${text}\` ${listText(names)}, and consumers get that field from its records.`;
+  return finding('mistake', 'field_renamed', hint);
 }
 
 function faultFindings({ faults, records: total }: Effects, what: string): Finding[] {

@@ -1,10 +1,12 @@
 /** The task that tries a view's lists on recent records (`trial.ts`), and what it carries from slice to slice. */
 import type { HintState } from '../../filter/advice/hints.js';
 import type { Finding } from '../../wire/filter-request.js';
-import type { SubjectSchemas } from '../plan/plan-trial.js';
+import type { SubjectSchemas } from '../plan/subject-schemas.js';
 import type { Effects } from './effects.js';
+import type { Versions } from './former-names.js';
 import type { HashTraps } from './hash-traps.js';
 import type { MissingPath } from './missing-paths.js';
+import type { Namesakes } from './part-namesakes.js';
 import type { LostTypeHeaders } from './type-headers.js';
 
 export interface TrialTerms {
@@ -14,8 +16,9 @@ export interface TrialTerms {
   /** Of the topic's payloads. */
   readonly latest: SubjectSchemas;
   /** Only asked for if a path leads into the key. */
-  readonly ofKeys?: SubjectSchemas;
-  readonly isPrivate?: boolean;
+  readonly ofKeys: SubjectSchemas;
+  /** A private view gets notes on what its filter lets through. */
+  readonly isPrivate: boolean;
 }
 
 export interface TrialFound {
@@ -27,6 +30,14 @@ export interface TrialFound {
   readonly ofRejected: Effects;
   /** The paths of `hash` at which the schema has no text. */
   readonly unhashable: Set<string>;
+  readonly namesakes: Namesakes;
+  readonly versions: Versions;
+  /** The steps to each object that is a change event, as JSON. */
+  readonly events: Set<string>;
+  /** True once a record or a schema has shown the payload's fields. */
+  knowsPayload: boolean;
+  /** Those that need no record. */
+  privateNotes: readonly Finding[];
   readonly traps: HashTraps;
   readonly lostTypeHeaders: LostTypeHeaders;
   /** What the latest schema means for consumers. */

@@ -6,7 +6,9 @@
  * - No record stops the pass. One that waits for a schema is judged again, and counts only then.
  * - Values leave only in the records that were asked for.
  */
+import { compileSchema, messagesOf, type WriterSchema } from '../../codec/codecs.js';
 import { asRefusal } from '../../core/error-codes.js';
+import { onceForEach } from '../../core/once-for-each.js';
 import { schemaMembers } from '../../core/record/fault-advice.js';
 import { FAULT, NO_REASON, type Outcome, outcome, REASON_NAMES } from '../../core/record/verdict.js';
 import { reasonOf, REJECTED, SCHEMA_PENDING, SELECTED, verdictOf } from '../../core/record/verdict.js';
@@ -15,8 +17,9 @@ import { dialectNamed } from '../../filter/dialect/dialects.js';
 import type { Datum } from '../../filter/oracle/decode-by-schema.js';
 import { Evaluator } from '../../filter/oracle/evaluate.js';
 import type { EvaluatedRecord } from '../../filter/oracle/record-values.js';
-import type { RecordRules } from '../../rewrite/field-rule.js';
+import type { RecordPart, RecordRules } from '../../rewrite/field-rule.js';
 import type { FrameCursor } from '../../source/frame-cursor.js';
+import type { Finding } from '../../wire/filter-request.js';
 import type { Trial } from '../../wire/trial.js';
 import type { CompiledScan, ScanCompiler } from '../compile/compile.js';
 import { pathsOf, type RecordPath, rulesOf } from '../plan/field-lists.js';
@@ -25,6 +28,7 @@ import { type Found, foundOf, frameOf } from '../describe/describe-records.js';
 import { RecordDecoder } from '../describe/record-decoder.js';
 import { faultFacts } from '../fault-detail.js';
 import { type Fate, Output } from '../output.js';
+import type { SubjectSchemas } from '../plan/subject-schemas.js';
 import { planReading } from '../plan/plan-filter.js';
 import { copyOf } from '../preview/explained-record.js';
 import { ExplainingProgram } from '../preview/explaining-program.js';
@@ -32,13 +36,16 @@ import { explainSlice, progressMembers } from '../preview/preview.js';
 import type { SliceRunner } from '../slice.js';
 import type { ExplainReply, ScanState, TrialTask, WorkerReply } from '../task.js';
 import { consumerFindings } from './consumer-findings.js';
-import { type Effects, noEffects, noteEffects } from './effects.js';
+import { type Effects, noEffects, NOTED_MAX, noteEffects } from './effects.js';
 import { type Field, FIELDS_MAX, fieldsOf, type FieldTree } from './field-tree.js';
+import { noVersions, VersionComparer } from './former-names.js';
 import { noteEmptied, noteHashed } from './hash-traps.js';
 import { allMissing, seekPaths } from './missing-paths.js';
+import { noteNamesakes } from './part-namesakes.js';
+import { gapNotes, passingGaps, rejectedRowNotes, unknownFieldNotes } from './private-notes.js';
 import { recordTree } from './record-tree.js';
 import { noteSchemaTraps } from './schema-traps.js';
-import { schemaTree } from './schema-tree.js';
+import { likelyType, schemaTree } from './schema-tree.js';
 import { trialFindings } from './trial-findings.js';
 import type { TrialFound } from './trial-task.js';
 import { noteTypeHeaders } from './type-headers.js';
@@ -50,6 +57,12 @@ const KEY_LOOKUPS_MAX = 16;
 const FORM = { valueBytesMax: 16 * 1024, isText: true, hasRaw: false, isRegistryDown: false };
 
 const PENDING = outcome(FAULT, SCHEMA_PENDING);
+
+/** Reading a long list takes more time than a slice has, and would leave one record for each. */
+const listsOf = onceForEach((scan: CompiledScan): { paths: readonly RecordPath[]; rules: RecordRules } => {
+  const paths = pathsOf(scan.spec.filters[0]!);
+  return { paths, rules: rulesOf(paths) };
+});
 
 /** Runs one slice. Never throws. */
 export function trialSlice(runner: SliceRunner, task: TrialTask): WorkerReply<ExplainReply<TrialFound, Trial>> {
@@ -75,6 +88,7 @@ class TrialProgram extends ExplainingProgram {
   private readonly evaluator: Evaluator;
   private readonly decoder: RecordDecoder;
   private readonly hints: Hints;
+  private readonly comparer: VersionComparer;
 
   constructor(compiler: ScanCompiler, scan: CompiledScan, cursor: FrameCursor, task: TrialTask) {
     super(compiler.limits);
@@ -87,8 +101,7 @@ class TrialProgram extends ExplainingProgram {
     const { codec, schemaRefs } = lowered;
     const { regex } = compiler;
     this.output = new Output(entry, faultFacts(scan.schemas, compiler.limits));
-    this.paths = pathsOf(filter);
-    this.rules = rulesOf(this.paths);
+    ({ paths: this.paths, rules: this.rules } = listsOf(scan));
     this.evaluator = new Evaluator(lowered, sharedDecoders(scan.schemas)(lowered), regex);
     const reading =
       codec === 'headers_only' ? {} : { codec, ...(schemaRefs.length > 0 && { schema_refs: [...schemaRefs] }) };
@@ -96,7 +109,8 @@ class TrialProgram extends ExplainingProgram {
     const suspects = dialectNamed(filter.dialect).suspectsOf?.(lowered, regex) ?? [];
     this.hints = new Hints(suspects, regex, task.found?.hints, { mayQuote: this.paths.length === 0 });
     this.found = { ...(task.found ?? nothingFound(this.paths, task)), hints: this.hints.state };
-    if (task.found === null) this.trySchema();
+    this.comparer = new VersionComparer(this.found.versions, this.paths, this.rules);
+    if (task.found === null) this.tryWithoutRecords();
   }
 
   evaluate(): Outcome {
@@ -128,18 +142,42 @@ class TrialProgram extends ExplainingProgram {
   answer(state: ScanState): Trial {
     return {
       ...progressMembers(this.scan.spec, state),
-      findings: trialFindings(this.found, this.paths, this.task),
+      findings: [...trialFindings(this.found, this.paths, this.task), ...this.privateNotes()],
       hints: this.hints.sentences(),
       optional_hints: this.hints.optionalFields(),
       records: this.found.records.map((text) => JSON.parse(text)),
     };
   }
 
-  private trySchema(): void {
+  private tryWithoutRecords(): void {
+    const { found, paths, scan } = this;
+    const declared = this.trySchemas();
+    if (!this.task.isPrivate) return;
+    found.privateNotes = [
+      ...gapNotes(passingGaps(scan.entries[0]!.lowered.root, declared), scan.spec.filters[0]!.dialect),
+      ...unknownFieldNotes(paths, declared),
+    ];
+  }
+
+  private privateNotes(): Finding[] {
+    if (!this.task.isPrivate) return [];
+    const { events, knowsPayload, privateNotes } = this.found;
+    const isEvent = (steps: readonly string[]): boolean => !knowsPayload || events.has(JSON.stringify(steps));
+    const { root } = this.scan.entries[0]!.lowered;
+    return [...rejectedRowNotes(root, this.rules.payload, this.paths, isEvent), ...privateNotes];
+  }
+
+  /** Returns the fields of the payload's latest schema. */
+  private trySchemas(): Field[] {
     const { found, paths } = this;
     const { schema } = this.task.latest;
-    if (schema === undefined) return;
     try {
+      for (const part of ['payload', 'key'] as const) {
+        const source = this.subjectOf(part).schema?.source;
+        if (source)
+          this.comparer.add(part, 'latest', () => likelyType(compileSchema(source), paths, part), this.subjectOf(part));
+      }
+      if (schema === undefined) return [];
       const fields = this.seekIn(schemaTree(schema, paths));
       noteEffects(found.ofSchema, paths, fields, fields);
       found.ofConsumers = consumerFindings(schema, fields);
@@ -148,16 +186,40 @@ class TrialProgram extends ExplainingProgram {
         const hasNoText = contents.length > 0 && !contents.some(({ mayBeText }) => mayBeText);
         if (rule.action === 'hash' && within === undefined && hasNoText) found.unhashable.add(rule.path);
       }
+      return fields;
     } catch (thrown) {
       found.schemaFailure = asRefusal(thrown).problem.detail.split('\n')[0];
+      return [];
     }
+  }
+
+  private subjectOf(part: RecordPart): SubjectSchemas {
+    return part === 'key' ? this.task.ofKeys : this.task.latest;
+  }
+
+  /** A record's schema may be under another subject, or under none. */
+  private noteSchema(part: RecordPart, datum: Datum | null): void {
+    if (datum?.writer === undefined) return;
+    const { id, typeName } = datum.writer;
+    const find = (): WriterSchema | undefined => {
+      const found = this.scan.schemas.named(datum.name ?? id ?? '');
+      const schema = typeof found === 'object' && found.id === id ? found.schema : null;
+      if (schema?.family !== 'protobuf') return schema ?? undefined;
+      return messagesOf(schema).find((message) => message.family === 'protobuf' && message.root.name === typeName);
+    };
+    this.comparer.add(part, `${datum.name ?? id} ${typeName}`, find, this.subjectOf(part));
   }
 
   /** Looks for the paths that are still missing, and returns the tree's fields. */
   private seekIn(tree: FieldTree): Field[] {
     const fields = fieldsOf(tree, this.rules);
-    this.found.isCut ||= fields.length === FIELDS_MAX;
-    seekPaths(this.found.missing, this.paths, tree, fields);
+    const { found, paths } = this;
+    found.isCut ||= fields.length === FIELDS_MAX;
+    found.knowsPayload ||= tree.payload !== undefined;
+    seekPaths(found.missing, paths, tree, fields);
+    noteNamesakes(found.namesakes, paths, fields);
+    for (const { image, steps } of fields)
+      if (image === 'before' && found.events.size < NOTED_MAX) found.events.add(JSON.stringify(steps.slice(0, -1)));
     return fields;
   }
 
@@ -165,7 +227,7 @@ class TrialProgram extends ExplainingProgram {
     const { found, decoder } = this;
     const rewritten = this.recordIn(this.output);
     const tree = this.treeOf(rewritten) ?? {};
-    const after = fieldsOf(tree, this.rules);
+    const after = fieldsOf(tree, this.rules, false);
     noteEffects(effects, this.paths, before, after);
     noteEmptied(found.traps, after, tree.encrypted ?? {});
     if (effects !== found.ofMatches || found.records.length >= this.task.maxRecords) return;
@@ -193,21 +255,29 @@ class TrialProgram extends ExplainingProgram {
     const reading = this.decoder.readingOf(one).shown;
     const key = this.found.keyLookups < KEY_LOOKUPS_MAX ? reading.keyDatum : null;
     if (isPending(key)) this.found.keyLookups += 1;
-    return isPending(reading.datum) || isPending(key) ? undefined : recordTree(one.record, reading.datum, key);
+    if (isPending(reading.datum) || isPending(key)) return undefined;
+    this.noteSchema('payload', reading.datum);
+    this.noteSchema('key', key);
+    return recordTree(one.record, reading.datum, key);
   }
 }
 
-function nothingFound(paths: readonly RecordPath[], { latest }: TrialTask): TrialFound {
+function nothingFound(paths: readonly RecordPath[], { latest, ofKeys }: TrialTask): TrialFound {
   return {
     missing: allMissing(paths),
     ofSchema: noEffects(),
     ofMatches: noEffects(),
     ofRejected: noEffects(),
     unhashable: new Set(),
+    namesakes: new Map(),
+    versions: { ...noVersions(), isCut: [latest, ofKeys].some(({ earlier }) => earlier?.isCut) },
+    events: new Set(),
+    knowsPayload: false,
+    privateNotes: [],
     traps: new Map(),
     lostTypeHeaders: new Map(),
     ofConsumers: [],
-    schemaFailure: latest.failure,
+    schemaFailure: latest.failure ?? ofKeys.failure,
     isCut: false,
     keyLookups: 0,
     records: [],
