@@ -12,8 +12,6 @@ import { EVERY_KEY, inLowerCase, type ListedPath, type ListedPaths } from './lis
 import { NameTable, type TableName } from './name-table.js';
 import { afterFlattenedName, afterName, endsHere, type PathNode, treeOf } from './path-tree.js';
 
-export { inLowerCase, type ListedPath, type ListedPaths };
-
 /** `enter`: some path goes on below the value, so it is rewritten member by member. */
 export type FieldAction = 'keep' | 'hide' | 'hash' | 'enter';
 

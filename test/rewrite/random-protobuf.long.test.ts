@@ -145,7 +145,8 @@ function plantedMessage(planter: Planter, type: ProtobufMessage, place: Place, l
     const key = field.shape === 'map' ? randomKey(random, keyOf(field)) : undefined;
     const held = valueOf(field);
     const valueAt = key === undefined ? at : fitted(held, at.member(key));
-    if (!(fits(field, at) && fits(held, valueAt)) && !planter.wantsMisfit(fits(field, at) ? valueAt : at)) return Buffer.alloc(0);
+    if (!(fits(field, at) && fits(held, valueAt)) && !planter.wantsMisfit(fits(field, at) ? valueAt : at))
+      return Buffer.alloc(0);
     const value = plantedValue(planter, held, valueAt, levels);
     return key === undefined ? value : sizedField(field.number, wire.joined([scalarField(keyOf(field), key), value]));
   });

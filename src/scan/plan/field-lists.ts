@@ -11,8 +11,6 @@ import { EVERY_KEY, type ListedPath, type ListName, type Step } from '../../rewr
 export interface RecordPath extends ListedPath {
   readonly list: ListName;
   readonly part: RecordPart;
-  /** A step may also be `EVERY_KEY`. */
-  readonly steps: readonly string[];
 }
 
 const { fieldOf, fieldText, meantField } = EXPRESSIONS.writing!;
@@ -63,7 +61,7 @@ function pathOf(list: ListName, text: string): RecordPath {
   const refusePath: (advice: string) => never = (advice) =>
     refuseList(list, `can't take the path \`${text}\`. ${advice}`);
   const { root, path } = fieldOf(text) ?? fieldWithWildcards(text) ?? refusePath(adviceFor(text));
-  const steps = path.filter((step): step is string => typeof step !== 'number');
+  const steps = path.filter((step) => typeof step !== 'number');
   if (steps.length < path.length)
     refusePath(`A path has no indexes, and applies to every element of a list: write ${stepsText(root, steps)}.`);
   if (root === 'payload') {
