@@ -16,7 +16,7 @@ import { TEST_SETTINGS } from '../../support/test-settings.js';
 import { eventually } from '../listener/scene.js';
 import { BASE, fetchOf, rightsToCreate, Stage } from './stage.js';
 
-const RELEASE = '9fc89f6d';
+const RELEASE = 'a770b6be';
 const PLACEHOLDER = '__debezium_unavailable_value';
 
 const STORED = {
