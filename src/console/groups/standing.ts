@@ -76,6 +76,7 @@ export function statesOf(status: GroupOrViewStatus): State[] {
   for (const { code } of view?.problems ?? []) if (code !== 'unknown') add(code.replaceAll('_', ' '), 'bad');
   if (view !== undefined && loginFailureOf(view) !== undefined) add("can't fetch", 'bad');
   if (view?.access?.warnings.some(({ reason }) => reason === 'no_acl')) add('no ACL', 'warn');
+  if (view?.access?.warnings.some(({ reason }) => reason === 'open_base')) add('open base', 'warn');
   if (view?.groups.some(({ fell_to_zero }) => fell_to_zero)) add('a group fell to 0', 'warn');
   if (view?.state === 'paused' || status.revision?.enabled === false) add('paused', 'warn');
   else if (status.waiting !== undefined) add('waits', 'warn');
