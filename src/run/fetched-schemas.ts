@@ -19,13 +19,15 @@ import type { FilterTextSpec, ScanSpec, SchemaSpec } from '../scan/plan/spec.js'
 import type { RegistrySchema, SchemaAnswers, SchemaName } from '../scan/task.js';
 import type { SubjectSchemas } from '../scan/plan/plan-trial.js';
 import { answersCompileMs } from './compile-time.js';
-import type { OwnSchemas } from './schema-rights.js';
 
 /** When a request stops waiting. */
 export interface WaitLimits {
   readonly deadlineAtMs: number;
   readonly signals: readonly AbortSignal[];
 }
+
+/** The schemas that a caller may name. */
+export type OwnSchemas = NonNullable<SchemaAnswers['limit']> & { readonly owns: SubjectTest };
 
 const TOO_SLOW = {
   code: 'unavailable',

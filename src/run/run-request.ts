@@ -7,8 +7,8 @@ import type { PartitionPlace, ScanQuery } from '../scan/plan/query.js';
 import type { ReplyEncoding, ScanSpec, SegmentSpec } from '../scan/plan/spec.js';
 import type { StoreGrants } from '../source/files/links.js';
 import type { FetchedLog } from '../source/remote/log-reading.js';
+import type { OwnSchemas } from './fetched-schemas.js';
 import type { CheckOwner } from './groups/policies.js';
-import type { OwnSchemas } from './schema-rights.js';
 import type { PlannedScan } from './slice-driver.js';
 
 export type { ScanQuery };

@@ -6,17 +6,10 @@
  *
  * Invariant: the answer for another topic's schema doesn't depend on what that schema holds.
  */
-import type { SchemaLimit } from '../codec/schema-source.js';
 import { refuse } from '../core/error-codes.js';
-import type { SubjectTest } from '../registry/schema-subjects.js';
 import { namedSchemaIds } from '../scan/plan/plan-filter.js';
 import type { FilterSpec, SchemaSpec } from '../scan/plan/spec.js';
-import type { FetchedSchemas, WaitLimits } from './fetched-schemas.js';
-
-/** The schemas that a caller may name. */
-export interface OwnSchemas extends SchemaLimit {
-  readonly owns: SubjectTest;
-}
+import type { FetchedSchemas, OwnSchemas, WaitLimits } from './fetched-schemas.js';
 
 interface Naming {
   readonly filters: readonly FilterSpec[];

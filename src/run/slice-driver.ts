@@ -38,9 +38,8 @@ import { packedForThread } from '../wire/msgpack.js';
 import { abortedBy } from './abort.js';
 import { compileMsOf, schemaCompileMs } from './compile-time.js';
 import { acquire } from './acquire.js';
-import { type FetchedSchemas, metSchemas } from './fetched-schemas.js';
+import { type FetchedSchemas, metSchemas, type OwnSchemas } from './fetched-schemas.js';
 import type { RunMetrics } from './run-metrics.js';
-import type { OwnSchemas } from './schema-rights.js';
 
 /** A scan that is ready for its first slice. */
 export interface PlannedScan {

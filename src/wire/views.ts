@@ -137,7 +137,9 @@ const ViewAccessSchema = Type.Object(
     acls: Type.Optional(
       Type.Array(ViewAclSchema, { description: "Those that match the view's name. Absent if they can't be listed." }),
     ),
-    warnings: Type.Array(WarningsSchema.items, { description: '`no_acl`, `wide_acl` or `acls_not_checked`.' }),
+    warnings: Type.Array(WarningsSchema.items, {
+      description: '`no_acl`, `open_base`, `wide_acl` or `acls_not_checked`.',
+    }),
     commands: Type.Array(Type.String(), {
       description:
         "Lines for a shell that give Winnow's login its ACL, and let the user READER read in the group GROUP.",

@@ -15,7 +15,7 @@ import type { Grant } from '../../core/access/caller.js';
 import { type GrantPattern, isGranted, matchesParts } from '../../core/access/grant-pattern.js';
 import { domainDigest } from '../../core/digest.js';
 import { asRefusal, Refusal } from '../../core/error-codes.js';
-import type { OwnSchemas } from '../../run/schema-rights.js';
+import type { OwnSchemas } from '../../run/fetched-schemas.js';
 import type { SchemaList } from '../../wire/schema-list.js';
 
 export interface ListenerTopics {
