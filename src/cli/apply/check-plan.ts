@@ -41,11 +41,7 @@ export async function checkPlan(
   const refused: Finding[] = [];
   const known = new Map<string, FilterCheck>();
   const downByStream = new Map<string, FilterCheck>();
-  const check = async (
-    heading: string,
-    target: CheckTarget,
-    definition?: WrittenFilter,
-  ): Promise<void> => {
+  const check = async (heading: string, target: CheckTarget, definition?: WrittenFilter): Promise<void> => {
     // Groups of one topic and filter share a check, and a broker that is down is waited for once.
     const key = JSON.stringify([{ ...target, group: undefined }, definition]);
     const stream = 'stream' in target ? target.stream : undefined;
@@ -80,7 +76,11 @@ export async function checkPlan(
 }
 
 /** Returns the filter with the gaps that it has in the file, so that the check can tell a lost line from a change. */
-function writtenFilterOf(entry: ApplyEntry, losesFilter: boolean, steps: readonly ApplyStep[]): WrittenFilter | undefined {
+function writtenFilterOf(
+  entry: ApplyEntry,
+  losesFilter: boolean,
+  steps: readonly ApplyStep[],
+): WrittenFilter | undefined {
   const { definition, lists, jsonSchemas } = entry;
   if (definition === undefined) return undefined;
   const { faults_of } = definition;
