@@ -53,7 +53,7 @@ export async function checkPlan(
     const failures = found.findings.filter(({ reason }) => reason === 'topic_not_checked');
     if (stream !== undefined && failures.length > 0) downByStream.set(stream, { findings: failures });
     findings.set(heading, found.findings);
-    refused.push(...refusedByService(target, found));
+    for (const finding of refusedByService(target, found)) refused.push(finding);
   };
   const giving = steps.flatMap(({ after, ...step }) => (after && step.givesFilter ? [{ ...step, after }] : []));
   for (const [done, { heading, before, after }] of giving.entries()) {
