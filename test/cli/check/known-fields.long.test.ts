@@ -5,6 +5,7 @@ import type { ViewDefinition } from '../../../src/client/view.js';
 import { PROCESS_CLOCK } from '../../../src/core/clock.js';
 import type { FilterCheck, Finding } from '../../../src/wire/filter-request.js';
 import { newCatalog } from '../../support/catalog/catalog.js';
+import { fuzzSample } from '../../support/fuzz-mode.js';
 import { serviceWith, stopServices } from '../../support/http-service.js';
 import { LogBroker } from '../../support/kafka/log-broker.js';
 import type { Appending } from '../../support/kafka/model-log.js';
@@ -116,20 +117,25 @@ describe('a change stream', () => {
   const schema = struct('', [struct('before', columns), struct('after', columns)]);
   const insert = { before: null, after: ROW };
 
-  it.each<[string, string, () => void]>([
-    ['inserts', '', () => write([insert])],
-    ['deletes', '', () => write([{ before: ROW, after: null }])],
-    ['events that leave null out', '', () => write([{ after: ROW, op: 'c' }])],
-    ['rows in a text', '', () => write([{ before: null, after: JSON.stringify(ROW) }])],
-    ["Connect's envelope", 'payload.payload.', () => write([{ schema, payload: insert }])],
-    [
-      'an envelope without a row',
-      'payload.payload.',
-      () => write([{ schema, payload: { before: null, after: null } }]),
-    ],
-    ['Avro', '', () => write([encoded(register([AVRO])[0]!, AVRO, insert)])],
-    ['Avro under another subject', '', () => write([encoded(register([AVRO], 'other')[0]!, AVRO, insert)])],
-  ])('has the same fields in both images, with only %s', async (_, prefix, fill) => {
+  it.each(
+    fuzzSample<[string, string, () => void]>(
+      [
+        ['inserts', '', () => write([insert])],
+        ['deletes', '', () => write([{ before: ROW, after: null }])],
+        ['events that leave null out', '', () => write([{ after: ROW, op: 'c' }])],
+        ['rows in a text', '', () => write([{ before: null, after: JSON.stringify(ROW) }])],
+        ["Connect's envelope", 'payload.payload.', () => write([{ schema, payload: insert }])],
+        [
+          'an envelope without a row',
+          'payload.payload.',
+          () => write([{ schema, payload: { before: null, after: null } }]),
+        ],
+        ['Avro', '', () => write([encoded(register([AVRO])[0]!, AVRO, insert)])],
+        ['Avro under another subject', '', () => write([encoded(register([AVRO], 'other')[0]!, AVRO, insert)])],
+      ],
+      4,
+    ),
+  )('has the same fields in both images, with only %s', async (_, prefix, fill) => {
     fill();
     const [before, after] = [`${prefix}before.email`, `${prefix}after.email`];
     await expectAdvice({ hide: [after] }, 'still_visible', { hide: [after, before] });
@@ -177,14 +183,20 @@ describe('a path below nothing', () => {
 describe('* and flattened names', () => {
   const users = { u1: { password: 'a' }, [EMAIL]: { password: 'b' } };
 
-  it.each<[string, () => void]>([
-    ['ids', () => write([{ users }])],
-    ['names', () => write([{ users: { u1: users.u1, ann: users.u1, bob: users.u1 } }])],
-    [
-      'a schema',
-      () => register([record('All', { name: 'users', type: { type: 'map', values: record('U', text('password')) } })]),
-    ],
-  ])('are advised for a map with %s', async (_, fill) => {
+  it.each(
+    fuzzSample<[string, () => void]>(
+      [
+        ['ids', () => write([{ users }])],
+        ['names', () => write([{ users: { u1: users.u1, ann: users.u1, bob: users.u1 } }])],
+        [
+          'a schema',
+          () =>
+            register([record('All', { name: 'users', type: { type: 'map', values: record('U', text('password')) } })]),
+        ],
+      ],
+      3,
+    ),
+  )('are advised for a map with %s', async (_, fill) => {
     fill();
     await expectPassed({ hide: ['users.*.password'] });
     for (const path of ['users.password', 'users.*.pasword']) {
@@ -208,10 +220,15 @@ describe('* and flattened names', () => {
 describe('a field with the name of a part', () => {
   const OUTBOX = { id: 1, email: EMAIL, payload: { id: 2 }, headers: { cookie: `${MARKER}1` }, record: { key: 3 } };
 
-  it.each<[string, () => void]>([
-    ['record', () => write([OUTBOX])],
-    ['schema', () => register([record('Event', text('id'), text('email'), text('payload'), text('headers'))])],
-  ])('is told from that part in a %s', async (_, fill) => {
+  it.each(
+    fuzzSample<[string, () => void]>(
+      [
+        ['record', () => write([OUTBOX])],
+        ['schema', () => register([record('Event', text('id'), text('email'), text('payload'), text('headers'))])],
+      ],
+      2,
+    ),
+  )('is told from that part in a %s', async (_, fill) => {
     fill();
     expect(await expectRefused({ keep: ['id', 'payload'] }, 'path_ambiguous')).toContain('write `payload.payload`');
     await expectRefused({ keep: ['payload'] }, 'path_ambiguous');
@@ -258,23 +275,32 @@ describe('a field with another name in another schema', () => {
   const nested = (outer: string, inner: string): string =>
     `syntax = "proto3"; message Order { User ${outer} = 1; } message User { string ${inner} = 1; }`;
 
-  it.each<[string, (object | string)[], string[]]>([
-    ['an alias', [record('U', text('email')), record('U', text('contact', 'email'))], ['contact', 'email']],
-    [
-      'a chain of aliases',
-      [record('U', text('a')), record('U', text('b', 'a')), record('U', text('c', 'b'))],
-      ['c', 'b'],
-    ],
-    [
-      'nested aliases',
-      [inside('users', [], text('email')), inside('buyers', ['users'], text('contact', 'email'))],
-      ['buyers.contact', 'users.email'],
-    ],
-    ['a text with JSON', [record('U', text('info')), record('U', text('meta', 'info'))], ['meta.ip', 'info.ip']],
-    ['its number', [proto('string email = 2;'), proto('string contact = 2;')], ['contact', 'email']],
-    ['its number, from the old name', [proto('string email = 2;'), proto('string contact = 2;')], ['email', 'contact']],
-    ['nested numbers', [nested('user', 'email'), nested('buyer', 'contact')], ['buyer.contact', 'user.email']],
-  ])('is found without a record, by %s', async (kind, versions, paths) => {
+  it.each(
+    fuzzSample<[string, (object | string)[], string[]]>(
+      [
+        ['an alias', [record('U', text('email')), record('U', text('contact', 'email'))], ['contact', 'email']],
+        [
+          'a chain of aliases',
+          [record('U', text('a')), record('U', text('b', 'a')), record('U', text('c', 'b'))],
+          ['c', 'b'],
+        ],
+        [
+          'nested aliases',
+          [inside('users', [], text('email')), inside('buyers', ['users'], text('contact', 'email'))],
+          ['buyers.contact', 'users.email'],
+        ],
+        ['a text with JSON', [record('U', text('info')), record('U', text('meta', 'info'))], ['meta.ip', 'info.ip']],
+        ['its number', [proto('string email = 2;'), proto('string contact = 2;')], ['contact', 'email']],
+        [
+          'its number, from the old name',
+          [proto('string email = 2;'), proto('string contact = 2;')],
+          ['email', 'contact'],
+        ],
+        ['nested numbers', [nested('user', 'email'), nested('buyer', 'contact')], ['buyer.contact', 'user.email']],
+      ],
+      3,
+    ),
+  )('is found without a record, by %s', async (kind, versions, paths) => {
     register(versions);
     const all = kind === 'a chain of aliases' ? [...paths, 'a'] : paths;
     await expectAdvice({ hide: [paths[0]!] }, 'field_renamed', { hide: all });
@@ -348,39 +374,52 @@ describe('the notes of a private view', () => {
   const notesOf = async (lists: Lists, reason: string, isPrivate = true): Promise<string[]> =>
     (await check(lists, isPrivate)).flatMap((one) => (one.reason === reason ? `${one.level} ${one.hint}` : []));
 
-  it.each<[Lists, boolean]>([
-    [{ filter: 'after.region == "eu"' }, true],
-    [{ filter: 'after.region == "eu" || before.region == "eu"' }, true],
-    [{ filter: 'after.region == "eu" && before.state != after.state' }, true],
-    [{ filter: 'after.region == "eu"', keep: ['after', 'before.state'] }, true],
-    [{ dialect: 'net', filter: { path: 'after.region', value: 'eu' } }, true],
-    [{ filter: 'after.region == "eu"', hide: ['before'] }, false],
-    [{ filter: 'after.region == "eu"', keep: ['after'] }, false],
-    [{ filter: 'after.region == "eu" && (before == null || before.region == "eu")' }, false],
-    [{ filter: 'after.region == "eu" && op in ["c", "r"]' }, false],
-    [{ filter: 'after != null' }, false],
-    [{ filter: 'page.after.id == 1' }, false],
-  ])('say whether before can show a rejected row: %j', async (lists, isNoted) => {
+  it.each(
+    fuzzSample<[Lists, boolean]>(
+      [
+        [{ filter: 'after.region == "eu"' }, true],
+        [{ filter: 'after.region == "eu" || before.region == "eu"' }, true],
+        [{ filter: 'after.region == "eu" && before.state != after.state' }, true],
+        [{ filter: 'after.region == "eu"', keep: ['after', 'before.state'] }, true],
+        [{ dialect: 'net', filter: { path: 'after.region', value: 'eu' } }, true],
+        [{ filter: 'after.region == "eu"', hide: ['before'] }, false],
+        [{ filter: 'after.region == "eu"', keep: ['after'] }, false],
+        [{ filter: 'after.region == "eu" && (before == null || before.region == "eu")' }, false],
+        [{ filter: 'after.region == "eu" && op in ["c", "r"]' }, false],
+        [{ filter: 'after != null' }, false],
+        [{ filter: 'page.after.id == 1' }, false],
+      ],
+      5,
+    ),
+  )('say whether before can show a rejected row: %j', async (lists, isNoted) => {
     write([{ before: null, after: ROW, op: 'c', page: { after: { id: 1 } } }]);
     const notes = isNoted ? [expect.stringMatching(/^note .* list `before` in `hide`/)] : [];
     expect(await notesOf(lists, 'before_shows_rejected')).toEqual(notes);
   });
 
-  it.each<[Lists, boolean]>([
-    [{ filter: 'region != "us"' }, true],
-    [{ filter: '!(region == "us")' }, true],
-    [{ filter: '!(region in ["us", "ca"])' }, true],
-    [{ filter: 'region != tier' }, true],
-    [{ filter: 'has(region) && region != "us"' }, true],
-    [{ dialect: 'net', filter: { $not: { path: 'region', value: 'us' } } }, true],
-    [{ dialect: 'iii', document: 'input', filter: { 'input.region': { $ne: 'us' } } }, true],
-    [{ filter: 'region != "us" && region != null' }, false],
-    [{ filter: '!(region in ["us", null])' }, false],
-    [{ filter: 'region != "us" && type(region) == string' }, false],
-    [{ filter: '!region.startsWith("us")' }, false],
-    [{ filter: 'region == "eu"' }, false],
-    [{ dialect: 'iii', document: 'input', filter: { 'input.region': { $exists: true, $nin: ['us', null] } } }, false],
-  ])('say exactly when null passes a test: %j', async (lists, passes) => {
+  it.each(
+    fuzzSample<[Lists, boolean]>(
+      [
+        [{ filter: 'region != "us"' }, true],
+        [{ filter: '!(region == "us")' }, true],
+        [{ filter: '!(region in ["us", "ca"])' }, true],
+        [{ filter: 'region != tier' }, true],
+        [{ filter: 'has(region) && region != "us"' }, true],
+        [{ dialect: 'net', filter: { $not: { path: 'region', value: 'us' } } }, true],
+        [{ dialect: 'iii', document: 'input', filter: { 'input.region': { $ne: 'us' } } }, true],
+        [{ filter: 'region != "us" && region != null' }, false],
+        [{ filter: '!(region in ["us", null])' }, false],
+        [{ filter: 'region != "us" && type(region) == string' }, false],
+        [{ filter: '!region.startsWith("us")' }, false],
+        [{ filter: 'region == "eu"' }, false],
+        [
+          { dialect: 'iii', document: 'input', filter: { 'input.region': { $exists: true, $nin: ['us', null] } } },
+          false,
+        ],
+      ],
+      4,
+    ),
+  )('say exactly when null passes a test: %j', async (lists, passes) => {
     write([{ ...ROW, region: null }]);
     const { records } = await replyTo({ ...lists, sample: { max_records: 1 } });
     expect(records).toHaveLength(Number(passes));
