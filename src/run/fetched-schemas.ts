@@ -17,7 +17,7 @@ import { namedSchemaIds } from '../scan/plan/plan-filter.js';
 import { distrustsSchemas, isSameSchema } from '../scan/plan/plan-schemas.js';
 import type { FilterTextSpec, ScanSpec, SchemaSpec } from '../scan/plan/spec.js';
 import type { RegistrySchema, SchemaAnswers, SchemaName } from '../scan/task.js';
-import type { SubjectSchemas } from '../scan/plan/plan-trial.js';
+import type { SubjectSchemas } from '../scan/plan/subject-schemas.js';
 import { answersCompileMs } from './compile-time.js';
 
 /** When a request stops waiting. */

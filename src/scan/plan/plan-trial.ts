@@ -5,8 +5,6 @@ import type { TrialTask } from '../task.js';
 import { type DefineRequest, planFilterText } from './plan-filter.js';
 import { type ExplainPlan, planRange, type RangeInput } from './plan-preview.js';
 
-export type { SubjectSchemas } from './subject-schemas.js';
-
 type TrialRequest = DefineRequest &
   RangeRequest &
   Pick<TrialTask, 'latest' | 'ofKeys' | 'isPrivate'> & { readonly max_records?: number };

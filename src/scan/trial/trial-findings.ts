@@ -138,7 +138,7 @@ function twinFindings(twins: Effects['twins']): Finding[] {
 }
 
 function renameFinding({ text, names }: RecordPath & { readonly names: readonly string[] }): Finding {
-  const hint = `Another version of the schema calls \`${text}\` ${listText(names)}, and consumers get that field from its records.`;
+  const hint = `In another version of the schema, \`${text}\` has the name ${listText(names)}. Consumers get it from the records of that version.`;
   return finding('mistake', 'field_renamed', hint);
 }
 

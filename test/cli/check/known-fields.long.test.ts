@@ -20,7 +20,7 @@ const EMAIL = `${MARKER}@example.com`;
 let broker: LogBroker;
 let registry: MockRegistry;
 let removeCatalog: () => Promise<void>;
-let address: string;
+let url: string;
 let [topic, topics, ids] = ['', 0, 0];
 
 beforeAll(async () => {
@@ -28,7 +28,7 @@ beforeAll(async () => {
   const { catalog, remove } = await newCatalog();
   removeCatalog = remove;
   const env = { WINNOW_SCHEMAS_REGISTRY_URL: registry.url, WINNOW_VIEWS_HASH_SECRET: 's'.repeat(32) };
-  ({ address } = await serviceWith({ ...broker.env, ...env }, { catalog }));
+  url = (await serviceWith({ ...broker.env, ...env }, { catalog })).address;
 });
 afterAll(async () => {
   await stopServices();
@@ -69,7 +69,7 @@ async function replyTo({ filter = 'true', ...request }: Lists & Record<string, u
   const filter_text = typeof filter === 'string' ? filter : JSON.stringify(filter);
   const body = JSON.stringify({ view: 'view', topic, dialect: 'cel', filter_text, ...request });
   const headers = { 'content-type': 'application/json' };
-  const reply = await fetch(`${address}/v1/filters/check`, { method: 'POST', headers, body });
+  const reply = await fetch(`${url}/v1/filters/check`, { method: 'POST', headers, body });
   const answer = await reply.json();
   expect(reply.status, answer.detail).toBe(200);
   return answer;

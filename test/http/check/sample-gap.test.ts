@@ -1,3 +1,4 @@
+/** When a check has read too little of its sample to count as one. */
 import { expect, it } from 'vitest';
 import { trialGapOf } from '../../../src/http/check/sample-gap.js';
 import type { RangeRead } from '../../../src/wire/preview.js';
