@@ -30,7 +30,7 @@ export interface Rights {
   /** True if the caller may read the records of this partition only through its groups. */
   readonly isRestricted: (place: PartitionPlace) => boolean;
   /** Finds the schemas that the caller may name. Absent if it may name all. */
-  readonly ownSchemas?: (() => Promise<OwnSchemas>) | undefined;
+  readonly ownSchemas?: (() => Promise<OwnSchemas | undefined>) | undefined;
 }
 
 export interface RunRequest extends Pick<Asker, 'baseOfView'> {

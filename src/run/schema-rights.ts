@@ -21,11 +21,12 @@ interface Naming {
 
 /**
  * Throws `forbidden` if a filter of the caller lists a schema that isn't its own. Returns what workers may use for
- * what the caller has sent, or undefined if they may use all. `findOwn` is absent for a caller without a limit.
+ * what the caller has sent, or undefined if they may use all. For a caller without a limit, `findOwn` is absent
+ * or finds nothing.
  */
 export async function checkNamedSchemas(
   { filters, schemas, isAllSent }: Naming,
-  findOwn: (() => Promise<OwnSchemas>) | undefined,
+  findOwn: (() => Promise<OwnSchemas | undefined>) | undefined,
   fetched: FetchedSchemas | undefined,
   patience: WaitLimits,
 ): Promise<OwnSchemas | undefined> {
@@ -36,6 +37,7 @@ export async function checkNamedSchemas(
   const ids = new Set(listedBy(filters.filter(({ resolved }) => resolved === undefined)));
   if (ids.size === 0 && !isAllSent) return undefined;
   const own = await findOwn();
+  if (own === undefined) return undefined;
   for (const id of ids) {
     if (own.folderIds.includes(id) || (await (fetched?.isOwn(id, own.owns, patience) ?? own.owns([])))) continue;
     refuse(

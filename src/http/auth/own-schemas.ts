@@ -8,6 +8,9 @@
  * | name one of its topics or views   | may use it                 | may use it                                      |
  * | name only other topics            | may not                    | may not                                         |
  * | name no topic, or there are none  | may use it                 | may not, so it can't tell which ids exist       |
+ *
+ * A service without private bases doesn't limit a caller whose grants name no view. Released programs with such keys
+ * list the ids that their topics use, whatever subjects those have.
  */
 import type { KafkaTopics } from '../../catalog/views/views.js';
 import type { ListenerSettings } from '../../config/listener-settings.js';
@@ -30,14 +33,14 @@ const TOPIC_IN_SUBJECT = /^(.+)-[^-]+$/;
 /** Only these two surely name a topic. `shared-types` may be no more than a name. */
 const SUBJECT_OF_TOPIC = /-(?:key|value)$/;
 
-/** Returns what finds a caller's schemas, or undefined if it may name all. */
+/** Returns what finds a caller's schemas. That, or what it finds, is undefined if the caller may name all. */
 export function ownSchemasFinder(
   grant: Grant,
   kafka: ListenerTopics | undefined,
   folder: SchemaList,
-): (() => Promise<OwnSchemas>) | undefined {
+): (() => Promise<OwnSchemas | undefined>) | undefined {
   if (kafka === undefined || !isNarrow(grant, kafka.settings.stream)) return undefined;
-  let found: Promise<OwnSchemas> | undefined;
+  let found: Promise<OwnSchemas | undefined> | undefined;
   return () => (found ??= ownSchemas(grant, kafka, folder));
 }
 
@@ -51,9 +54,10 @@ function isNarrow({ streams, brokers, stores, permissions }: Grant, stream: stri
   );
 }
 
-async function ownSchemas(grant: Grant, kafka: ListenerTopics, folder: SchemaList): Promise<OwnSchemas> {
+async function ownSchemas(grant: Grant, kafka: ListenerTopics, folder: SchemaList): Promise<OwnSchemas | undefined> {
   const isNamed = (topic: string): boolean => namesTopic(grant, kafka.settings.stream, topic);
   const views = await knownViews(kafka);
+  if (kafka.settings.private_bases.length === 0 && !views?.some(({ name }) => isNamed(name))) return undefined;
   const shared = views?.filter((view) => view.private && isNamed(view.name) && !isNamed(view.topic));
   const bases = new Set(shared?.map(({ topic }) => topic));
   // Without the catalog, any of its topics may be a private view.
@@ -76,9 +80,8 @@ function namesTopic({ streams, brokers, permissions }: Grant, stream: string, to
   );
 }
 
-/** Returns undefined if there may be private views, and the catalog has never answered. */
+/** Returns undefined if the catalog has never answered. */
 async function knownViews(kafka: ListenerTopics): Promise<KafkaTopics['views'] | undefined> {
-  if (kafka.settings.private_bases.length === 0) return [];
   const topics = await kafka.topics().catch(asRefusal);
   return (topics instanceof Refusal ? kafka.lastTopics() : topics)?.views;
 }

@@ -61,7 +61,8 @@ export async function checkRecords(
     const whole = first.fault && hasPolicy ? await preview({ ...filter, fault_policy: 'drop' }) : first;
     const trial = hidesFields(filter) || sample ? await tryOn(sample) : undefined;
     // Notes are no reason to refuse a view, so it doesn't matter how far this one gets.
-    const ofNotes = isPrivate && !trial ? await tryOn({ max_records: 0, max_examined: RECORDS_MIN }).catch(asRefusal) : undefined;
+    const ofNotes =
+      isPrivate && !trial ? await tryOn({ max_records: 0, max_examined: RECORDS_MIN }).catch(asRefusal) : undefined;
     const presence = filter.dialect === 'cel' ? undefined : presenceTest(filter, paths);
     const { hints = [], optional_hints: optional = [] } =
       presence === undefined ? (trial ?? whole) : await preview(presence);

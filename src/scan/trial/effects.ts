@@ -57,7 +57,9 @@ export function noteEffects(
   const delivered = [...after, ...before.filter((field) => field.isImplied && !isHidden(field))];
   const texts = new HiddenTexts(hidden, delivered);
   // What is hidden can make the values of a map unlike each other, so only the stored record tells its keys.
-  const keyed = new Map(before.flatMap((field) => (field.keySteps.length > 0 ? [[placeKey(field), field.keySteps]] : [])));
+  const keyed = new Map(
+    before.flatMap((field) => (field.keySteps.length > 0 ? [[placeKey(field), field.keySteps]] : [])),
+  );
   const written = (field: Field): string => {
     const { part, steps } = field;
     const keySteps = keyed.get(placeKey(field)) ?? [];

@@ -157,7 +157,11 @@ function suggestionFor(
 function isUnderAnotherKey({ list, part, steps }: RecordPath, field: Field): boolean {
   const { keySteps } = field;
   if (keySteps.length === 0 || keySteps.includes(steps.length - 1)) return false;
-  return isAt({ part, steps: steps.map((step, at) => (keySteps.includes(at) ? EVERY_KEY : step)) }, field, list === 'keep');
+  return isAt(
+    { part, steps: steps.map((step, at) => (keySteps.includes(at) ? EVERY_KEY : step)) },
+    field,
+    list === 'keep',
+  );
 }
 
 /** Finds `user.email` for `usr.emial`. */

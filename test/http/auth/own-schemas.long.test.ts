@@ -17,6 +17,9 @@ const KEYS = {
   topic: 'scan stream:kafka/orders broker:kafka/orders',
 };
 type Key = keyof typeof KEYS;
+const WINNOW_AUTH_KEYS = Object.entries(KEYS)
+  .map(([key, grants]) => `${key} sha256:${createHash('sha256').update(key).digest('hex')} ${grants}`)
+  .join(',');
 
 const [OWN, FOREIGN, OF_NO_TOPIC, OWN_FILE, OTHER_FILE, UNKNOWN] = [101, 102, 103, 104, 105, 106];
 const FOREIGN_GUID = '00000000-0000-4000-8000-000000000012';
@@ -72,9 +75,6 @@ function requestsFor(topic: string, id: number): [string, object][] {
 }
 
 function stageWith(env: () => Record<string, string>): Stage {
-  const WINNOW_AUTH_KEYS = Object.entries(KEYS)
-    .map(([key, grants]) => `${key} sha256:${createHash('sha256').update(key).digest('hex')} ${grants}`)
-    .join(',');
   const settings = { WINNOW_AUTH_KEYS, WINNOW_SCHEMAS_FOLDER: folder, WINNOW_POOL_WORKERS: '1' };
   const stage = new Stage({ kafka: { private_bases: 'orders' }, env: () => ({ ...settings, ...env() }) });
   beforeAll(async () => {
@@ -163,5 +163,17 @@ describe('with only a folder', () => {
       filter_text: 'true',
     };
     expect(await reply(stage, 'view', 'search', search)).toContain(`"marker_${OTHER_FILE}":1`);
+  });
+});
+
+describe('without private bases', () => {
+  const stage = new Stage({ env: () => ({ WINNOW_AUTH_KEYS, WINNOW_SCHEMAS_REGISTRY_URL: registry.url }) });
+
+  it("a key for a topic names any schema, but a key for a view doesn't", async () => {
+    stage.broker.add('orders', { partitions: 1 });
+    await new Winnow({ address: stage.service.address, token: 'owner' }).view('shared').create('orders', cel`true`);
+    const validate = (key: Key) => reply(stage, key, 'filters/validate', requestsFor('orders', FOREIGN)[0]![1]);
+    expect(await validate('topic')).toContain(`marker_${FOREIGN}`);
+    expect(await validate('view')).toContain('"forbidden"');
   });
 });
