@@ -149,7 +149,8 @@ test.each([
       }
     }
   }
-  expect(counts.noMore / counts.pairs).toBeGreaterThan(0.4);
+  expect(counts.noMore / counts.pairs).toBeGreaterThan(1 / 3);
   expect(counts.compared / counts.noMore).toBeGreaterThan(10);
-  expect(counts.fitOnlyNow / counts.compared).toBeLessThan(0.05);
+  // The exception is checked less closely, so it must stay one.
+  expect(counts.fitOnlyNow / counts.compared).toBeLessThan(0.15);
 });

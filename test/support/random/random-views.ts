@@ -57,12 +57,14 @@ export function randomView(random: Seeded): RandomView {
 export function editedView(random: Seeded, view: RandomView): RandomView {
   const { condition, options } = view;
   const roll = random.next();
-  if (roll < 0.45) return { ...view, condition: condition ? edited(random, condition) : randomCondition(random, 1) };
-  if (roll < 0.48) return { ...view, dialect: view.dialect === 'cel' ? 'laser' : 'cel' };
-  if (roll < 0.5) return { ...view, options: { ...options, codec: random.pick(['json', 'auto'] as const) } };
-  if (roll < 0.52) return { ...view, options: { ...options, hash_context: random.pick(['', 'team']) } };
-  if (roll < 0.54) return { ...view, options: { ...options, mismatch_policy: 'pass' } };
-  const [list, other] = [random.pick(LISTS), random.pick(LISTS)];
+  if (roll < 0.38) return { ...view, condition: condition ? edited(random, condition) : randomCondition(random, 1) };
+  if (roll < 0.41) return { ...view, dialect: view.dialect === 'cel' ? 'laser' : 'cel' };
+  if (roll < 0.43) return { ...view, options: { ...options, codec: random.pick(['json', 'auto'] as const) } };
+  if (roll < 0.45) return { ...view, options: { ...options, hash_context: random.pick(['', 'team']) } };
+  if (roll < 0.47) return { ...view, options: { ...options, mismatch_policy: 'pass' } };
+  const used = LISTS.filter((one) => options[one]?.length);
+  const list = random.pick(used.length > 0 && random.chance(0.8) ? used : LISTS);
+  const other = random.pick(LISTS.filter((one) => one !== list));
   const paths = options[list] ?? [];
   const [path = randomPath(random), ...rest] = shuffled(random, paths);
   const changes = random.pick([
@@ -72,6 +74,8 @@ export function editedView(random: Seeded, view: RandomView): RandomView {
     { [list]: [...rest, path.replace(/(?<=.)\.[abcA*]$/, '')] },
     { [list]: [...rest, path.replace(/\b[abc]\b(?![."]*\w?")/, random.pick(['*', 'A']))] },
     { [list]: rest, [other]: [...(options[other] ?? []), path] },
+    { hash: [...(options.hash ?? []), path] },
+    { [list]: rest, keep: options.keep?.length ? options.keep : [`payload${random.pick(STEPS)}`] },
   ]);
   return { ...view, options: { ...options, ...changes } };
 }
@@ -99,7 +103,7 @@ function shuffled<T>(random: Seeded, items: readonly T[]): T[] {
 function randomPath(random: Seeded): string {
   if (random.chance(0.08)) return random.pick(['record.key', 'headers.a', 'headers.*', 'headers', 'payload']);
   const root = random.pick(['payload', 'payload', 'payload', 'payload', 'record.key', 'headers']);
-  return root + Array.from({ length: random.pick([1, 1, 2, 2, 3]) }, () => random.pick(STEPS)).join('');
+  return root + Array.from({ length: random.pick([1, 1, 1, 2, 2, 3]) }, () => random.pick(STEPS)).join('');
 }
 
 function randomCondition(random: Seeded, depth: number): Condition {
