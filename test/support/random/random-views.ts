@@ -20,6 +20,8 @@ export interface RandomView {
 
 const LISTS = ['keep', 'hide', 'hash'] as const;
 const VALUES: readonly Value[] = [0, 1, 2, 3, 1.5, -1, 'x', 'y', 'xy', '1', true, null];
+/** Records have these too, and no filter names them. */
+const UNNAMED_VALUES: readonly unknown[] = [0.5, 2.5, 4, -2, '', 'xyz', false, [1], {}];
 const FIELDS = ['n', 'n', 's', 's', 'e', 'size(s)', 'headers.h', 'record.key'];
 const RELATIONS: Readonly<Record<string, string>> = { eq: '==', ne: '!=', lt: '<', lte: '<=', gt: '>', gte: '>=' };
 const OPS = [...Object.keys(RELATIONS), 'eq', 'in', 'in', 'has', 'prefix'];
@@ -184,7 +186,7 @@ export interface PlantedRecord extends KafkaRecordInput {
 }
 
 export function plantedRecord(random: Seeded, hasAvro: boolean): PlantedRecord {
-  const texts = VALUES.filter((value) => typeof value === 'string');
+  const texts = [...VALUES, ...UNNAMED_VALUES].filter((value) => typeof value === 'string');
   let count = 10_000;
   const planted = (): number => Number(`77${(count += 1)}77`);
   const noted = (value: string): string => texts[texts.push(value) - 1]!;
@@ -220,5 +222,5 @@ export function plantedRecord(random: Seeded, hasAvro: boolean): PlantedRecord {
 }
 
 function testedValue(random: Seeded): unknown {
-  return random.chance(0.8) ? random.pick(VALUES) : random.pick([0.5, 2.5, 4, -2, '', 'xyz', false, [1], {}]);
+  return random.chance(0.8) ? random.pick(VALUES) : random.pick(UNNAMED_VALUES);
 }
