@@ -8,19 +8,23 @@ import type { Finding } from '../../wire/filter-request.js';
 import { mistake, note } from './finding.js';
 import type { PlannedView, ViewChange } from './view-change.js';
 
+/** A list that is left out is no slip if the others make up for it, as when `email` moves from `hash` to `hide`. */
+export function droppedListFindings(before: HidingOptions, after: HidingOptions, showsMore: boolean): Finding[] {
+  return droppedLists(before, after).map((list) => {
+    if (list === 'hash_context')
+      return mistake('list_dropped', "The new filter lacks the view's hash_context, so all its hashes change.");
+    const fact = `The new filter lacks the view's list ${list}`;
+    return showsMore
+      ? mistake('list_dropped', `${fact}, so consumers may get fields that it has hidden.`)
+      : note('list_dropped', `${fact}. Its other lists hide at least as much.`);
+  });
+}
+
 /** `before` has the view's lists until now, and `after` those of the request, empty ones too. */
 export function listFindings(view: PlannedView, before: HidingOptions, after: HidingOptions): Finding[] {
-  const dropped = droppedLists(before, after).map((list) =>
-    mistake(
-      'list_dropped',
-      list === 'hash_context'
-        ? "The new filter lacks the view's hash_context, so all its hashes change."
-        : `The new filter lacks the view's list ${list}, so consumers may get fields that it has hidden.`,
-    ),
-  );
   const isOpen = hidesFields(after) && !view.private;
   const ofPrivacy: Finding[] = isOpen ? [{ level: 'note', ...notPrivateWarning(view.name, view.topic) }] : [];
-  return [...dropped, ...emptyKeepFindings(before, after), ...emptyContextFindings(before, after), ...ofPrivacy];
+  return [...emptyKeepFindings(before, after), ...emptyContextFindings(before, after), ...ofPrivacy];
 }
 
 /** An empty `keep` reads as "keep nothing". It is only plain where it takes away what the view has. */

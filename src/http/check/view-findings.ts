@@ -6,7 +6,13 @@ import { isWaivable } from '../../wire/findings.js';
 import type { RouteCall } from '../route.js';
 import { checkFilter, type Reading } from './filter-findings.js';
 import { unchecked } from './finding.js';
-import { droppedPathFindings, hiddenHashFindings, listFindings, secretFindings } from './list-findings.js';
+import {
+  droppedListFindings,
+  droppedPathFindings,
+  hiddenHashFindings,
+  listFindings,
+  secretFindings,
+} from './list-findings.js';
 import { showsMoreFindings } from './shows-more.js';
 import type { PlannedView, ViewChange } from './view-change.js';
 
@@ -29,12 +35,14 @@ export async function checkViewChange(call: RouteCall, change: ViewChange, sampl
 
 /** Returns the findings that follow from the two definitions alone. `PUT` always has them as warnings. */
 export function changeFindings(change: ViewChange): Finding[] {
-  const { view, wanted, definition, last, widen } = change;
+  const { view, wanted, definition, last, gains, widen } = change;
   const present = last.state === 'living' ? listsIn(last.delivery?.definition.beside) : {};
+  const next = { ...listsIn(wanted), ...listsIn(definition.beside) };
   const findings = [
     ...showsMoreFindings(change),
     ...droppedPathFindings(change),
-    ...listFindings(view, present, { ...listsIn(wanted), ...listsIn(definition.beside) }),
+    ...droppedListFindings(present, next, gains.length > 0),
+    ...listFindings(view, present, next),
   ];
   return findings.map((finding) => (widen && isWaivable(finding) ? { ...finding, level: 'note' } : finding));
 }
