@@ -245,6 +245,8 @@ export interface LastDelivery {
   readonly state: 'unused' | 'living' | 'deleted';
   /** Missing if the name is unused, or if the catalog can't tell. */
   readonly delivery?: Delivery | undefined;
+  /** If the name's latest view was an ordinary one and is deleted: what it last delivered as a private one, if known. */
+  readonly privateDelivery?: Delivery | undefined;
   /** It changes with the name's filter or view, but not with a pause. It is never empty. */
   readonly mark: string;
 }

@@ -48,6 +48,13 @@ describe.each(testDatabases())('on %s', (_, databases) => {
     expect(await (await open(restored)).last()).toMatchObject(UNKNOWN);
   });
 
+  it("the name's last private definition outlives an ordinary view", async () => {
+    const { scene, last } = await open(databases.createPlace());
+    const { private: _private, ...ordinary } = { ...PUT, use: CHANGE.use };
+    for (const mutation of [PUT, DELETE, ordinary, DELETE]) await scene.done(mutation);
+    expect(await last()).toMatchObject({ delivery: { definition: OPEN }, privateDelivery: { definition: PAID } });
+  });
+
   it('what an earlier release has deleted or changed is unknown, and never stale', async () => {
     const { scene, last, run } = await open(databases.createPlace());
     await scene.done(PUT);

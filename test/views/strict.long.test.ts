@@ -172,7 +172,23 @@ describe('a deleted view that is created again', () => {
   });
 });
 
+it('a name that becomes private again is compared with its last private view, whatever it was in between', async () => {
+  await firm.create(EU);
+  await firm.remove();
+  expect([await firm.create({ ...EU, private: false }), await firm.change(ALL)]).toMatchObject([APPLIED, APPLIED]);
+  await firm.remove('?delete_topic=true');
+  expect(mistakesOf(await firm.create(ALL))).toEqual(['shows_more']);
+  expect(await firm.create(EU)).toMatchObject(APPLIED);
+});
+
 describe('a strict service', () => {
+  it('takes a change that leaves out a list, if the others hide as much', async () => {
+    await firm.create({ ...EU, ...LISTS });
+    const body = { ...EU, hide: ['card', 'email', 'id'] };
+    expect((await firm.check(body)).findings).toMatchObject([{ level: 'note', reason: 'list_dropped' }]);
+    expect(await firm.change(body)).toMatchObject(APPLIED);
+  });
+
   it.each([
     ['path_not_found', { ...EU, hide: ['emial'] }],
     ['no_record_fits', where('regoin == "eu"')],

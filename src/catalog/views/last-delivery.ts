@@ -21,6 +21,10 @@ const SELECT_IDENTITY = `SELECT max(identity) AS identity FROM group_identities
   WHERE stream = ? AND topic = ? AND group_name = ''`;
 const SELECT_BOUND = `SELECT ${DEFINITION_COLUMNS} FROM filter_revisions WHERE filter_id = ? AND revision = ?`;
 const SELECT_PAST = `SELECT base, was_private, ${DEFINITION_COLUMNS} FROM past_views WHERE identity = ?`;
+const SELECT_PAST_PRIVATE = `SELECT base, was_private, ${DEFINITION_COLUMNS} FROM past_views
+  WHERE was_private = 1 AND identity IN (SELECT identity FROM group_identities
+    WHERE stream = ? AND topic = ? AND group_name = '')
+  ORDER BY identity DESC LIMIT 1`;
 const SAVE_PAST = `INSERT INTO past_views (identity, bytes_through, base, was_private, ${DEFINITION_COLUMNS})
   VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?)`;
 
@@ -33,7 +37,9 @@ export async function readLastDelivery(sql: Sql, named: ViewName): Promise<LastD
     return { state: 'living', mark: `${identity} ${filter_id} ${revision}`, delivery: await deliveryOf(sql, view) };
   }
   const [row] = await sql.rows(SELECT_PAST, identity);
-  return { state: 'deleted', mark: `${identity}`, delivery: row && pastDeliveryOf(row) };
+  const delivery = row && pastDeliveryOf(row);
+  const [ofPrivate] = delivery?.private === false ? await sql.rows(SELECT_PAST_PRIVATE, named.stream, named.name) : [];
+  return { state: 'deleted', mark: `${identity}`, delivery, privateDelivery: ofPrivate && pastDeliveryOf(ofPrivate) };
 }
 
 /** Throws a retryable refusal if the name has had another filter or view since `mark` was read. */

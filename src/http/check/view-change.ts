@@ -51,11 +51,25 @@ export async function compareChange(
   return {
     ...request,
     definition,
-    last,
-    gains: isAsked && last.state !== 'unused' ? await gainsOf(call, last.delivery, next) : [],
+    ...(isAsked && last.state !== 'unused' ? await compared(call, last, next) : { last, gains: [] }),
     isStrict: isAsked && call.config.views.strict,
     mayRead: caller === undefined || mayDo(caller, 'filter:read', viewKey(stream, name)),
   };
+}
+
+/**
+ * An ordinary view gives nothing to readers who can't read its base, and its filter can change unasked. So a name that
+ * becomes private again is also compared with what those readers last got.
+ */
+async function compared(
+  call: RouteCall,
+  last: LastDelivery,
+  next: Delivery,
+): Promise<Pick<ViewChange, 'last' | 'gains'>> {
+  const delivery = next.private ? last.privateDelivery : undefined;
+  const gains = delivery === undefined ? [] : await gainsOf(call, delivery, next);
+  if (gains.length > 0) return { last: { ...last, delivery }, gains };
+  return { last, gains: await gainsOf(call, last.delivery, next) };
 }
 
 function isGuarded(delivery: Delivery): boolean {
