@@ -62,8 +62,10 @@ async function isAboveAcls(admin: TopicAdmin, { name, acls }: GuardedTopic): Pro
 function readersOfBoth(admin: TopicAdmin, view: GuardedTopic, base: GuardedTopic): Found[] {
   const byName: string[] = [];
   const asEveryone: string[] = [];
-  for (const principal of principalsIn([...view.acls, ...base.acls])) {
-    if (principal === admin.principal || allowing(view.acls, principal, 'Read').length === 0) continue;
+  const readers = principalsIn([...view.acls, ...base.acls]).filter(
+    (principal) => principal !== admin.principal && allowing(view.acls, principal, 'Read').length > 0,
+  );
+  for (const principal of readers) {
     const onBase = allowing(base.acls, principal, 'Read');
     const own = onBase.find((acl) => acl.principal !== EVERYONE);
     if (own !== undefined) byName.push(`${principal} on ${own.pattern}`);
@@ -71,14 +73,17 @@ function readersOfBoth(admin: TopicAdmin, view: GuardedTopic, base: GuardedTopic
   }
   const advice = admin.advice('acls', base.name, DENY_READER);
   const found: Found[] = [];
+  const closing = `Give the base's own producers and consumers their ACLs, and then remove the one for ${EVERYONE}.`;
   if (asEveryone.length > 0) {
     const hint =
       `An ACL for ${EVERYONE} lets these readers of ${view.name} read all of its base ${base.name}: ` +
-      `${someOf(asEveryone)}. ` +
-      (asEveryone.includes(EVERYONE)
-        ? `Give the base's own producers and consumers their ACLs, and then remove the one for ${EVERYONE}.`
-        : `Give an ACL of its own to each who is meant to. Deny it to each other one, in place of READER. ${advice}`);
+      `${someOf(asEveryone)}. ${closing}` +
+      (asEveryone.includes(EVERYONE) ? '' : ` Or deny it to each reader, in place of READER. ${advice}`);
     found.push({ reason: 'open_base', hint });
+  } else if (allowing(base.acls, EVERYONE, 'Read').length > 0) {
+    // Readers that are all denied the base show that its owner means it to be open to the others.
+    const hint = `An ACL for ${EVERYONE} lets every user who isn't denied read all of the base ${base.name}. ${closing}`;
+    found.push({ reason: readers.length === 0 ? 'open_base' : 'wide_acl', hint });
   }
   if (byName.length > 0) {
     const hint =

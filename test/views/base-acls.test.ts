@@ -38,7 +38,10 @@ describe('a reader of the view', () => {
     [['allow alice All ord*'], ['wide_acl User:alice on ord*']],
     [['allow alice Read * 10.0.0.1'], ['wide_acl User:alice on *']],
     [['allow * Read orders'], ['open_base User:alice']],
-    [['allow * Read orders', 'allow alice Read orders'], ['wide_acl User:alice on orders']],
+    [
+      ['allow * Read orders', 'allow alice Read orders'],
+      ['wide_acl', 'wide_acl User:alice on orders'],
+    ],
     [['allow alice Read orders', 'deny alice Read orders 10.0.0.1'], ['wide_acl User:alice on orders']],
     [['allow alice Read orders', 'deny alice Describe orders'], ['wide_acl User:alice on orders']],
     [['allow alice Read orders', 'deny bob Read orders'], ['wide_acl User:alice on orders']],
@@ -46,7 +49,7 @@ describe('a reader of the view', () => {
     [['allow bob Read orders'], []],
     [['allow alice Read orders', 'deny alice All o*'], []],
     [['allow alice Read orders', 'deny * Read *'], []],
-    [['allow * All orders', 'deny alice Read orders'], []],
+    [['allow * All orders', 'deny alice Read orders'], ['wide_acl']],
     [['allow alice Read orders 10.0.0.1', 'deny alice Read orders 10.0.0.1'], []],
     [['deny bob Read orders'], []],
   ])('with %j on the base gives %j', async (onBase, expected) => {
@@ -58,6 +61,10 @@ describe('a reader of the view', () => {
     const onView = ['allow * Read eu', 'deny bob Read eu'];
     expect(await warningsFor(onView, onBase)).toEqual(['wide_acl User:alice on orders']);
   });
+});
+
+it('a base that everyone may read is open before the view has a reader', async () => {
+  expect(await warningsFor(['allow winnow Read eu'], ['allow * All orders'])).toEqual(['open_base']);
 });
 
 describe('a base without ACLs', () => {

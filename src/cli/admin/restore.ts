@@ -38,7 +38,8 @@ export async function restore(
   if (paused.length === 0) return;
   STANDARD_OUTPUT.out(`paused: ${paused.map(({ name }) => name).join(', ')}`);
   STANDARD_OUTPUT.out(
-    'Start the service. Look at each with "winnow view show", correct it, and run "winnow view resume".',
+    'Start the service, and correct each with "winnow view change". Keep the warnings above, because ' +
+      '"winnow view resume" delivers what they name, and does not warn again.',
   );
 }
 

@@ -10,6 +10,7 @@ import type { FilterCheck, Finding } from '../../wire/filter-request.js';
 import type { ServiceAccess } from '../admin/service-command.js';
 import { type CheckArguments, refusedByService } from '../check/check-first.js';
 import { figure } from '../terminal-text.js';
+import { placed } from './catalog-file.js';
 import { type ApplyEntry, headingOf } from './entry.js';
 import type { ApplyStep } from './plan.js';
 
@@ -48,7 +49,11 @@ export async function checkPlan(
     const found =
       known.get(key) ??
       (stream === undefined ? undefined : downByStream.get(stream)) ??
-      (await winnow.filters.check('view' in target ? { ...target, widen } : target, definition));
+      (await winnow.filters
+        .check('view' in target ? { ...target, widen } : target, definition)
+        .catch((thrown: unknown) => {
+          throw placed(heading, thrown);
+        }));
     known.set(key, found);
     const failures = found.findings.filter(({ reason }) => reason === 'topic_not_checked');
     if (stream !== undefined && failures.length > 0) downByStream.set(stream, { findings: failures });

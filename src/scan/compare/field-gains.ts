@@ -57,12 +57,16 @@ export function fieldGains(
   });
   if (budget.isUsedUp)
     return [plainGain('unknown', "Winnow can't tell whether readers get more, because the lists are too complex.")];
-  const unkept =
-    keep.length > 0 && lacking('keep')
-      ? [plainGain('fields', 'The view no longer has `keep`, so readers get the fields that it left out.', 'keep')]
-      : gainOf('fields', keep, (names) => `Readers get fields that \`keep\` left out${names}.`);
+  const losesKeep = keep.length > 0 && lacking('keep') !== undefined;
+  // `keep` also hid the flattened names of a hashed path. To name that path here would say that its hash goes.
+  const unhidden = hide.filter(
+    (path) => !losesKeep || before.some(({ list, text }) => list === 'hide' && text === path),
+  );
+  const unkept = losesKeep
+    ? [plainGain('fields', 'The view no longer has `keep`, so readers get the fields that it left out.', 'keep')]
+    : gainOf('fields', keep, (names) => `Readers get fields that \`keep\` left out${names}.`);
   return [
-    ...gainOf('fields', hide, (names) => `Readers get fields that were hidden${names}.`, lacking('hide')),
+    ...gainOf('fields', unhidden, (names) => `Readers get fields that were hidden${names}.`, lacking('hide')),
     ...unkept,
     ...gainOf('fields', keep.length > 0 ? [] : spelling, spellingWords),
     ...gainOf('values', hash, (names) => `Readers get values in place of hashes${names}.`, lacking('hash')),

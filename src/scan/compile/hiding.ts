@@ -99,10 +99,7 @@ export class Hiding {
 function checkContext(filter: FilterTextSpec): void {
   const { hashContext = '' } = filter;
   if (hashContext === '') return;
-  if (!hashes(filter))
-    refuseContext(
-      "does nothing without `hash`. List the fields to hash, or give an empty context (--hash-context '').",
-    );
+  if (!hashes(filter)) refuseContext('does nothing without `hash`. List the fields to hash, or leave the context out.');
   const { length } = [...hashContext];
   if (length > HASH_CONTEXT_LENGTH_MAX)
     refuseContext(`has ${length} characters, but the limit is ${HASH_CONTEXT_LENGTH_MAX}. Shorten it.`);

@@ -256,6 +256,7 @@ describe('a hash context', () => {
     const { out } = await run('export');
     expect(out).toContain('hash_context = "billing"');
     expect((await run(applying([out]))).out).toBe('No changes.\n');
+    await expectRefused(applying([out.replace(HASH_LINE, '')]), new RegExp(`views.${name}.*leave the context out`));
     await expectRefused(`${applying([out.replace('hash_context = "billing"', '')])} --strict`, /context/);
     expect(await run(`${applying([out.replace('"billing"', '""')])} --strict`)).toMatchObject({ code: 0 });
     expect(await savedOptions()).not.toHaveProperty('hash_context');

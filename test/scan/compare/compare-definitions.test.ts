@@ -147,6 +147,7 @@ test.each<[...Change, string | undefined]>([
   [EU, 'true', 'filter'],
   [EU, 'paid', undefined],
   [{ keep: ['id'], hide: ['a'] }, { hide: ['a'] }, 'keep'],
+  [{ keep: ['id'], hash: ['a'] }, { hash: ['a'] }, 'keep'],
   [{ hide: ['card'] }, { hash: ['email'] }, 'hide'],
   [{ hide: ['card'] }, { hide: ['email'] }, undefined],
   [{ hash: ['email'] }, { hide: ['card'] }, 'hash'],
