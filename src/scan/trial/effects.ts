@@ -5,9 +5,9 @@
  */
 import { LISTED_PATH_LENGTH_MAX } from '../../core/limits/rewrite-limits.js';
 import type { NamedFault } from '../../core/record/fault-advice.js';
-import { inLowerCase } from '../../rewrite/listed-path.js';
+import { EVERY_KEY } from '../../rewrite/listed-path.js';
 import { listedText, type RecordPath } from '../plan/field-lists.js';
-import { type Field, type FieldPlace, isAt, isHidden, pathText } from './field-tree.js';
+import { type Field, type FieldPlace, isAt, isHidden, lastNameOf, pathText } from './field-tree.js';
 
 /** A delivered field that gives a hidden or hashed one away. */
 export interface Twin {
@@ -64,21 +64,27 @@ export function noteEffects(
     const { part, steps } = field;
     const keySteps = keyed.get(placeKey(field)) ?? [];
     const isData = (step: string, at: number): boolean =>
-      !keySteps.includes(at) && (step.length > LISTED_PATH_LENGTH_MAX || texts.inName(step) !== undefined);
+      !(keySteps.includes(at) && at < steps.length - 1) &&
+      (step.length > LISTED_PATH_LENGTH_MAX || texts.inName(step) !== undefined);
     const end = steps.findIndex(isData);
     return pathText({ part, steps: end < 0 ? steps : steps.slice(0, end), keySteps }).slice(0, LISTED_PATH_LENGTH_MAX);
   };
   const note = (field: Field, source: Field | RecordPath, by: Twin['by'], isLikelyLeak: boolean): void => {
     const list = 'list' in source && source.list === 'hash' && mayBeHashed(field) ? 'hash' : 'hide';
+    // `source.name` is no copy of the column `name`.
+    const isChance = field.isMetadata === true && ('list' in source || !source.isMetadata);
     noteTwin(effects.twins, written(field), {
       hidden: 'list' in source ? listedText(source.part, source.steps) : written(source),
       by,
-      isLikelyLeak,
+      isLikelyLeak: isLikelyLeak && !isChance,
       isImplied: field.isImplied,
       list,
     });
   };
-  const listedNames = byLastName(paths.filter(({ list }) => list !== 'keep'));
+  const metadata = hidden.filter(({ isMetadata }) => isMetadata);
+  const namesMetadata = (path: RecordPath): boolean =>
+    !path.steps.includes(EVERY_KEY) && metadata.some((field) => isAt(path, field, false));
+  const listedNames = byLastName(paths.filter((path) => path.list !== 'keep' && !namesMetadata(path)));
   const otherNames = byLastName(hidden.filter(({ within }) => within === undefined));
   const hasKeep = paths.some(({ list }) => list === 'keep');
 
@@ -90,7 +96,7 @@ export function noteEffects(
 
     const name = steps.at(-1) ?? '';
     const isChosen = hasKeep && rule.action === 'keep' && paths.some((path) => isAt(path, field, true));
-    const [listed, other] = [listedNames.get(inLowerCase(name)), otherNames.get(inLowerCase(name))];
+    const [listed, other] = [listedNames.get(lastNameOf(field)), otherNames.get(lastNameOf(field))];
     if (listed !== undefined) note(field, listed, 'name', !isChosen);
     else if (other !== undefined && rule.action === 'keep' && !isChosen) note(field, other, 'name', false);
 
@@ -119,8 +125,7 @@ class HiddenTexts {
   private readonly contained: readonly string[];
 
   constructor(all: readonly Field[], after: readonly Field[]) {
-    // Who hides all of `before` hides an old state. `after` and the key rightly repeat most of it.
-    const hidden = all.filter((field) => (field.within ?? field).image !== 'before');
+    const hidden = all.filter((field) => !mayBeRepeated(field));
     // A key or header that `keep` leaves out mostly repeats a field.
     for (const field of [...hidden.filter(isListed), ...hidden.filter(({ part }) => part === 'payload')]) {
       for (const text of textsOf(field))
@@ -147,6 +152,15 @@ class HiddenTexts {
   }
 }
 
+/**
+ * Who hides all of `before` or of an update's changes hides no column, so `after` and the key rightly repeat them. And
+ * all of `source` has texts such as "public" or "false", which a row has by chance.
+ */
+function mayBeRepeated(field: Field): boolean {
+  const { image } = field.within ?? field;
+  return image === 'before' || image === 'changes' || (field.isMetadata === true && field.within !== undefined);
+}
+
 /** For a hidden field: false if it is hidden only because `keep` lacks it. */
 function isListed({ rule }: Field): boolean {
   return rule.path !== '';
@@ -165,6 +179,5 @@ function textsOf({ contents }: Field): string[] {
 }
 
 function byLastName<Place extends Field | RecordPath>(places: readonly Place[]): Map<string, Place> {
-  const named = places.filter(({ steps }) => steps.at(-1));
-  return new Map(named.map((place) => [inLowerCase(place.steps.at(-1)!), place]));
+  return new Map(places.filter(lastNameOf).map((place) => [lastNameOf(place), place]));
 }

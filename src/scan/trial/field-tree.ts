@@ -13,8 +13,8 @@ export type BinaryForm = 'fixedUuid' | 'uuidSized' | 'otherBytes';
 /** The encrypted fields of each part that has some. */
 export type EncryptedParts = { readonly [Part in RecordPart]?: EncryptedFields | undefined };
 
-/** The row of a change event before the change, or after it. */
-export type Image = 'before' | 'after';
+/** The row of a change event before the change or after it, or the fields that an update changed. */
+export type Image = 'before' | 'after' | 'changes';
 
 /** A value or a type. */
 export interface Content {
@@ -50,6 +50,8 @@ export interface Member {
   /** Of Protobuf: its number and type, which stay when it gets a new name. */
   readonly slot?: string;
   readonly image?: Image | undefined;
+  /** True if a connector wrote it about a change event, as it does `source.name`. It holds nothing of the row. */
+  readonly isMetadata?: boolean | undefined;
 }
 
 /** A part is missing if nothing is known of it, as of a payload that doesn't decode. */
@@ -64,7 +66,8 @@ export interface FieldPlace {
   readonly keySteps?: readonly number[];
 }
 
-export interface Field extends FieldPlace, Pick<Member, 'contents' | 'isFilled' | 'isNullable' | 'image'> {
+export interface Field
+  extends FieldPlace, Pick<Member, 'contents' | 'isFilled' | 'isNullable' | 'image' | 'isMetadata'> {
   readonly keySteps: readonly number[];
   /** True if it is inside an implied content, so that the record doesn't really have it. */
   readonly isImplied: boolean;
@@ -119,6 +122,7 @@ function fieldIn(outer: Field, member: Member, above: readonly unknown[], isImpl
     isFilled: member.isFilled,
     isNullable: member.isNullable,
     image: member.image,
+    isMetadata: member.isMetadata,
     isImplied,
     above,
     rule: isEntered ? ruleFor(member, outer.rule) : outer.rule,
@@ -147,6 +151,12 @@ export function isAt(path: { part: RecordPart; steps: readonly Step[] }, place: 
   return (
     path.part === part && path.steps.length === steps.length && path.steps.every((step, at) => takes(step, steps[at]!))
   );
+}
+
+/** Returns `email`, in lower case, for the path `user.email` and for the flattened name "user.Email". */
+export function lastNameOf({ steps, keySteps }: { steps: readonly Step[]; keySteps?: readonly number[] }): string {
+  const name = inLowerCase(steps.at(-1) ?? '');
+  return keySteps?.includes(steps.length - 1) ? name : name.slice(name.lastIndexOf('.') + 1);
 }
 
 /** Writes a path as the lists take it, with `*` for a map's key. */

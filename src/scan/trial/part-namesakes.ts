@@ -8,7 +8,7 @@
 import { inLowerCase, type Step } from '../../rewrite/listed-path.js';
 import type { Finding } from '../../wire/filter-request.js';
 import { listedText, type RecordPath } from '../plan/field-lists.js';
-import { type Field, isAt, isHidden } from './field-tree.js';
+import { type Field, isAt, isHidden, lastNameOf } from './field-tree.js';
 import { listsAdvice } from './list-advice.js';
 
 /** By the path that would name it, such as `payload.headers`: true if consumers get that field. */
@@ -96,11 +96,10 @@ function meantAdvice(path: RecordPath, field: string, paths: readonly RecordPath
 
 /** Even without a record, `id` beside `payload` shows that the owner didn't mean the whole. */
 function needlessPathsHint(paths: readonly RecordPath[]): string[] {
-  const lastName = ({ steps }: RecordPath): string => inLowerCase(steps.at(-1) ?? '');
   // To list a field in `keep` is the way to say that it may stay, though another of its name is hidden.
-  const masked = new Set(paths.filter(({ list }) => list !== 'keep').map(lastName));
+  const masked = new Set(paths.filter(({ list }) => list !== 'keep').map(lastNameOf));
   const kept = paths.filter(({ list, part, steps }) => list === 'keep' && part === 'payload' && steps.length > 0);
-  const needless = kept.find((path) => !isPartWord(path.steps[0]!) && !masked.has(lastName(path)));
+  const needless = kept.find((path) => !isPartWord(path.steps[0]!) && !masked.has(lastNameOf(path)));
   if (needless === undefined || kept.some(({ steps }) => steps.length === 1 && steps[0] === 'payload')) return [];
   return [
     `In \`keep\`, \`payload\` means the whole payload, so consumers get all fields, and not only such as \`${needless.text}\`. ` +

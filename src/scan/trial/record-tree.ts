@@ -22,6 +22,9 @@ const EMPTY: Content = { isEmpty: true };
 /** Fewer objects that are alike, such as `billing` and `shipping`, are mostly fields. */
 const ALIKE_VALUES_MIN = 3;
 
+/** A name with a mail address, an IPv4 address, a UUID or a long number in it is a map's key, wherever it stands. */
+const DATA_IN_NAME = /\w@\w|\d\.\d{1,3}\.\d{1,3}\.\d|[\da-f]{8}-[\da-f]{4}-|\d{6}/i;
+
 export function recordTree(record: RecordParts, payload: Datum | null, key: Datum | null): FieldTree {
   const headers = headersOf(record).map(({ key: name, value: header }) =>
     memberOf(typeof name === 'string' ? name : bufferOf(name).toString(), header.kind === 'null' ? null : header.value),
@@ -71,7 +74,9 @@ function contentsOf(whole: Value | Uint8Array, schema?: Value): Content[] {
   const find = (): readonly Member[] => {
     const declared = schema === undefined ? undefined : declaredIn(schema);
     const own = Array.from(value, ([name, inner]) => memberOf(String(name), inner, declared?.get(String(name))));
-    return isMapByIds(own) ? own.map((member) => ({ ...member, isKey: true })) : withImages(own);
+    const isMap = isMapByIds(own);
+    const marked = own.map((member) => (isMap || DATA_IN_NAME.test(member.name) ? { ...member, isKey: true } : member));
+    return isMap ? marked : withImages(marked);
   };
   return [{ members: () => (members ??= find()), isEmpty: value.size === 0 }];
 }

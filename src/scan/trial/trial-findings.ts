@@ -107,7 +107,7 @@ function leakFindings(twins: Effects['twins'], { versions }: TrialFound, paths: 
   const renamed = [...versions.histories]
     .filter(([, { delivered }]) => delivered.size > 0)
     .map(([index, { delivered }]) => ({ ...paths[index]!, names: [...delivered] }));
-  const findings = [...twinFindings(twins), ...renamed.slice(0, NOTED_MAX).map(renameFinding)];
+  const findings = [...twinFindings(twins, paths), ...renamed.slice(0, NOTED_MAX).map(renameFinding)];
   // A text inside another field has several remedies, and hiding that field may not be the best.
   const byName = [...twins].filter(([, { by, isLikelyLeak }]) => by === 'name' && isLikelyLeak);
   const additions: Addition[] = [
@@ -120,7 +120,9 @@ function leakFindings(twins: Effects['twins'], { versions }: TrialFound, paths: 
   return findings.map((one) => (one === last ? { ...one, hint } : one));
 }
 
-function twinFindings(twins: Effects['twins']): Finding[] {
+function twinFindings(twins: Effects['twins'], listed: readonly RecordPath[]): Finding[] {
+  // A new `keep` hides all that it doesn't list.
+  const beside = listed.some(({ list }) => list === 'keep') ? '' : ', beside `payload`, `headers` and `record.key`';
   const groups = new Map<string, Twin & { readonly paths: string[] }>();
   for (const [path, twin] of twins) {
     const key = JSON.stringify(twin);
@@ -133,7 +135,9 @@ function twinFindings(twins: Effects['twins']): Finding[] {
       by === 'name'
         ? `${subject} ${listText(paths)}, with the same name as \`${hidden}\`.`
         : `${subject} a text of \`${hidden}\`, in ${listText(paths)}.`;
-    return finding(isLikelyLeak ? 'mistake' : 'note', 'still_visible', `${fact} If they must not, hide that too.`);
+    const ifMeant = by === 'name' && isLikelyLeak ? ` If they may, list it in \`keep\`${beside}.` : '';
+    const hint = `${fact} If they must not, hide that too.${ifMeant}`;
+    return finding(isLikelyLeak ? 'mistake' : 'note', 'still_visible', hint);
   });
 }
 

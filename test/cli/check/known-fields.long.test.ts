@@ -161,6 +161,72 @@ describe('a change stream', () => {
   });
 });
 
+describe("Debezium's own fields", () => {
+  const source = { connector: 'postgresql', name: 'shop', schema: 'public', table: 'users' };
+  const after = { id: 1, name: 'Ann Smith', email: EMAIL, visibility: 'public' };
+
+  it('are no copies of the columns with their names or texts', async () => {
+    write([{ before: null, after, source, transaction: { id: '5:24' }, op: 'c' }]);
+    for (const column of ['name', 'id', 'visibility']) await expectPassed({ hide: ['before', `after.${column}`] });
+    await expectPassed({ hide: ['source'] });
+    await expectPassed({ hide: ['source.name'] });
+  });
+
+  it('are not seen in a source of another kind', async () => {
+    const images = [
+      { name: 'before', type: record('Row', text('name')) },
+      { name: 'after', type: 'Row' },
+    ];
+    register([record('Event', ...images, text('name'), { name: 'source', type: ['null', 'Event'] })]);
+    const hints = await expectRefused({ hide: ['name', 'before', 'after'] }, 'still_visible');
+    expect(hints).toContain('`source.name`');
+  });
+
+  it("can have the row's values in the statement", async () => {
+    const query = `INSERT INTO users VALUES ('${EMAIL}')`;
+    write([{ before: null, after, source: { ...source, query }, op: 'c' }]);
+    expect(await expectRefused({ hide: ['*.email'] }, 'still_visible')).toContain('`source.query`');
+  });
+
+  it.each([
+    ['inserts', null],
+    ['updates of other fields', { updatedFields: JSON.stringify({ name: after.name }) }],
+  ])("repeat a document's fields in an update of MongoDB, with only %s", async (_, updateDescription) => {
+    write([{ before: null, after: JSON.stringify(after), updateDescription, source, op: 'u' }]);
+    const hide = ['after.email', 'before.email'];
+    await expectAdvice({ hide }, 'still_visible', { hide: [...hide, 'updateDescription.updatedFields.email'] });
+    await expectPassed({ hide: [...hide, 'updateDescription'] });
+    await expectPassed({ keep: ['after.name'] });
+  });
+});
+
+describe('a field with the last name of a hidden one', () => {
+  it('is found in a flattened name', async () => {
+    write([{ 'before.email': null, 'after.email': EMAIL }]);
+    await expectAdvice({ hide: ['after.email'] }, 'still_visible', {
+      hide: ['after.email', 'payload["before.email"]'],
+    });
+  });
+
+  it.each([
+    ['host.name', { user: { name: MARKER }, host: { name: 'web' } }],
+    ['payload["host.name"]', { 'user.name': MARKER, 'host.name': 'web' }],
+  ])('may stay if keep lists it, as the hint says for %s', async (path, line) => {
+    write([line]);
+    const hide = ['user.name'];
+    expect(await expectRefused({ hide }, 'still_visible')).toContain('beside `payload`, `headers` and `record.key`');
+    await expectPassed({ hide, keep: [path, 'payload', 'headers', 'record.key'] });
+  });
+
+  it.each([EMAIL, '10.1.2.3', '3f2b8c1e-9d4a-4c6b-8e7f-0a1b2c3d4e5f', '4915112345678'])(
+    'is named without the key %s, also in a map that has other members',
+    async (key) => {
+      write([{ password: 'a', users: { [key]: { password: 'b' }, count: 1 } }]);
+      await expectAdvice({ hide: ['password'] }, 'still_visible', { hide: ['password', 'users.*.password'] });
+    },
+  );
+});
+
 describe('a path below nothing', () => {
   it.each([[null], [[]], [{}]])('is open below %j, until a record has fields there', async (address) => {
     write([{ id: 1 }, { id: 2, address }, { id: 3 }]);
