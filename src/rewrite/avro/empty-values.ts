@@ -21,15 +21,13 @@ const ZERO_BIG_DECIMAL = Uint8Array.of(2, 0, 0);
 
 /** An empty value is these members in turn. */
 interface EmptyValue {
-  /** Such as the index of a branch or a symbol. None is negative. */
-  readonly integers: readonly number[];
+  /** The index of a branch or a symbol, or a number that isn't negative. */
+  readonly integer: number | null;
   /** Written after its length. */
   readonly bytes: Uint8Array | null;
   readonly zeros: number;
   readonly parts: readonly (AvroType | EmptyValue)[];
 }
-
-const NOTHING: EmptyValue = { integers: [], bytes: null, zeros: 0, parts: [] };
 
 export class EmptyValues {
   private readonly tools: RewriteTools;
@@ -51,8 +49,8 @@ export class EmptyValues {
     if (depth > maxDepth) tooDeep();
     if (++this.written > out.length - this.datumStart + AVRO_FREE_VALUES_MAX)
       throw new RewriteFault(TOO_LARGE, 'rewritten, the Avro datum would have too many values');
-    const { integers, bytes, zeros, parts } = emptyValueOf(type);
-    for (const integer of integers) writeVarint(out, 2 * integer);
+    const { integer, bytes, zeros, parts } = emptyValueOf(type);
+    if (integer !== null) writeVarint(out, 2 * integer);
     if (bytes !== null) {
       writeVarint(out, 2 * bytes.length);
       out.copy(bytes);
@@ -63,8 +61,13 @@ export class EmptyValues {
 }
 
 const emptyValueOf = onceForEach((type: AvroType | EmptyValue): EmptyValue =>
-  'kind' in type ? { ...NOTHING, ...membersOf(type) } : type,
+  'kind' in type ? valueOf(membersOf(type)) : type,
 );
+
+/** PERF: all values get the same shape. */
+function valueOf({ integer = null, bytes = null, zeros = 0, parts = [] }: Partial<EmptyValue>): EmptyValue {
+  return { integer, bytes, zeros, parts };
+}
 
 function membersOf(type: AvroType): Partial<EmptyValue> {
   switch (type.kind) {
@@ -72,12 +75,12 @@ function membersOf(type: AvroType): Partial<EmptyValue> {
       return {};
     case 'union': {
       const index = emptyBranchOf(type);
-      return { integers: [index], parts: [type.branches[index] ?? tooDeep()] };
+      return { integer: index, parts: [type.branches[index] ?? tooDeep()] };
     }
     case 'record':
       return { parts: type.fields.map((field) => typedValueOf(type, field) ?? field.type) };
     case 'enum':
-      return { integers: [Math.max(0, type.symbols.indexOf(type.defaultSymbol ?? ''))] };
+      return { integer: Math.max(0, type.symbols.indexOf(type.defaultSymbol ?? '')) };
     case 'string':
       return type.conversion === undefined ? { zeros: 1 } : { bytes: Buffer.from(convertibleText(type.conversion)) };
     case 'bytes':
@@ -106,8 +109,6 @@ function typedValueOf(record: AvroRecord, { name, type }: AvroField): EmptyValue
   const branches = type.kind === 'union' ? type.branches : [type];
   const index = branches.findIndex(({ kind }) => kind === (typeof value === 'number' ? 'int' : 'bytes'));
   if (index < 0) return undefined;
-  const branch = type.kind === 'union' ? [index] : [];
-  return typeof value === 'number'
-    ? { ...NOTHING, integers: [...branch, value] }
-    : { ...NOTHING, integers: branch, bytes: Buffer.from(value, 'base64') };
+  const content = valueOf(typeof value === 'number' ? { integer: value } : { bytes: Buffer.from(value, 'base64') });
+  return type.kind === 'union' ? valueOf({ integer: index, parts: [content] }) : content;
 }

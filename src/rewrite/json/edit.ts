@@ -96,14 +96,15 @@ export class JsonEdit {
   /** Takes an object's members or a list's elements. One that is removed takes the comma before or after it along. */
   private parts(closer: number, rule: FieldRule, shape: Shape | undefined, depth: number): void {
     const { tokens } = this;
+    const { keepsUnlisted, nameBits } = rule;
     // Members that no path names share one fate, unless a schema may require some that are hidden.
-    const maySkip = closer === CLOSE_OBJECT && (rule.keepsUnlisted || shape === undefined);
+    const maySkip = closer === CLOSE_OBJECT && (keepsUnlisted || shape === undefined);
     let hasMore = tokens.open(closer, depth);
     let start = tokens.at;
     let isFirstToStay = true;
     while (hasMore) {
-      const isSkipped = maySkip && tokens.skipMembers(rule.nameBits);
-      let stays = rule.keepsUnlisted;
+      const isSkipped = maySkip && tokens.skipMembers(nameBits);
+      let stays = keepsUnlisted;
       if (closer === CLOSE_LIST) stays = this.element(rule, shape, depth + 1);
       else if (!isSkipped) stays = this.member(rule, shape, depth + 1);
       let end = tokens.at;
