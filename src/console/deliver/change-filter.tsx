@@ -149,7 +149,7 @@ export function ReviewDialog(props: ReviewProps): VNode {
   const findings = useFindings(checked, check.value ? after : undefined);
   const sample = useLoad(async () => session.winnow.fields(rangeOf(session, place)), []);
   const isBlind = diff.error !== undefined || diff.value?.examined === 0;
-  const isDisabled = !(diff.value ?? diff.error) || !(preview.value ?? preview.error);
+  const isDisabled = [diff, preview, findings].some(({ value, error }) => !(value ?? error));
   const run = (): Promise<void> => apply(after, findings.widen);
   const action = { label: isBlind ? `${label} without a sample` : label, isDisabled, run };
   const editor = { text, place, sample: sample.value, ...(after.dialect !== 'cel' && { isPlainText: true }) };

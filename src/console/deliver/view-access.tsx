@@ -24,7 +24,9 @@ export function Access({ view, told = [] }: { view: ViewStatus; told?: readonly 
       {acls.length > 0 && <Acls acls={acls} />}
       <p class="muted">
         To let a user read it, replace the words in capitals and run these, with an administrator's login in{' '}
-        <code>--command-config FILE</code>. The first is for Winnow's login, so that the view always has an ACL.
+        <code>--command-config FILE</code>. The first and last are for Winnow's login, so that the view always has an
+        ACL and the group's lag stays visible. On a cluster that is open by default, name a group that only this user
+        has.
       </p>
       {commands.map((command) => (
         <Snippet text={command} />

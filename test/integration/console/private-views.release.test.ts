@@ -27,6 +27,7 @@ beforeAll(async () => {
   for (const topic of ['orders', 'refunds']) {
     broker.add(topic, { partitions: 1 });
     broker.log(topic).append(['{"region":"eu"}', '{"region":"us"}']);
+    broker.acls.push({ user: 'winnow', pattern: topic });
   }
 });
 afterEach(() => {
@@ -96,7 +97,7 @@ it('makes a private view without a pass policy, and ends with its commands and a
   await expectAccessible(page);
   await shoot(page, 'private-make');
   await press(dialog, 'Make the private view anyway');
-  await dialog.getByRole('region', { name: 'Who may read it' }).getByRole('button', { name: 'Copy' }).last().click();
+  await dialog.getByRole('region', { name: 'Who may read it' }).getByRole('button', { name: 'Copy' }).nth(1).click();
   const status = await statusOf('eu');
   expect(status).toMatchObject({ private: true, revision: { filter_text: EU } });
   expect(await page.evaluate('navigator.clipboard.readText()')).toBe(status.access!.commands[1]);
@@ -202,6 +203,8 @@ it('warns before a deleted private view comes back as an ordinary one, and can k
   await create('again', true);
   await clientOf().view('again').delete();
   const dialog = await begin('again');
+  const widening = dialog.getByText('may show more than before it was deleted');
+  await widening.waitFor();
   await press(dialog, 'Make the view');
   await dialog.getByText("That view was private, and this one isn't.").waitFor();
   await dialog.getByRole('button', { name: 'Make an ordinary view' }).waitFor();
@@ -209,6 +212,7 @@ it('warns before a deleted private view comes back as an ordinary one, and can k
   await shoot(dialog.page(), 'private-again');
   await press(dialog, 'Keep it private');
   expect(await privacyIn(dialog).isChecked()).toBe(true);
+  await widening.waitFor();
   await press(dialog, 'Make the private view');
   await dialog.getByText('A deleted view had this name.').waitFor();
   await press(dialog, 'Make the private view');
