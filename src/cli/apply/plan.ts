@@ -211,8 +211,12 @@ export class Planner {
       if (!isDescribed && !own) await this.#access.winnow.filters.describe(binding!.filter_id, description);
     };
     const endsPause = !isBound && held?.revision?.enabled === false;
-    const note = endsPause ? 'Its filter is paused. Another filter ends that pause.' : undefined;
-    return { ...step, note, givesFilter: !isBound, run };
+    const dropped = hiding.droppedLists(held?.definition ?? {}, definition);
+    const notes = [
+      ...(endsPause ? ['Its filter is paused. Another filter ends that pause.'] : []),
+      ...dropped.map((list) => `Without ${list}, its consumers may get fields that were hidden.`),
+    ];
+    return { ...step, note: notes.join(' ') || undefined, givesFilter: !isBound, run };
   }
 
   /** Plans a saved filter: first the revisions that its users need, and last the file's text, as the latest. */
