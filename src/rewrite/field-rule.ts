@@ -148,7 +148,7 @@ export class FieldRule {
 
   /** Like `member`, for a name in a record: its UTF-8, without escapes. A name allocates once, unless it is flattened. */
   memberAt(bytes: Uint8Array, start: number, end: number): FieldRule {
-    // PERF: this stays short enough to be inlined, which saves a twentieth of the time to rewrite JSON.
+    // PERF: it runs for each name that a path may match, so the rare cases have methods of their own.
     const members = this.members ?? this.rememberMembers();
     const found = members.named.find(bytes, start, end);
     if (found !== undefined) return found.rule ?? this.rememberRule(found);

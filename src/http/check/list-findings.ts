@@ -3,7 +3,7 @@ import { droppedLists, listsIn, notPrivateWarning } from '../../catalog/views/hi
 import { type FieldLists, hidesFields, type HidingOptions } from '../../core/options/filter-options.js';
 import { secretProblem } from '../../core/options/secret-mark.js';
 import { commandText, shellWord } from '../../core/shell-word.js';
-import { pathsOf, type RecordPath } from '../../run/definition.js';
+import { covers, pathsOf, type RecordPath } from '../../run/definition.js';
 import type { Finding } from '../../wire/filter-request.js';
 import { mistake, note } from './finding.js';
 import type { PlannedView, ViewChange } from './view-change.js';
@@ -91,16 +91,4 @@ export function secretFindings(view: string, savedOptions: string, after: FieldL
     "secret, and all hashes then differ from earlier ones. To keep them, set views.hash_secret to the view's secret. " +
     `To take the new one, run "${commandText('winnow view change', [view])}" with no other option.`;
   return [mistake('hash_secret', hint)];
-}
-
-/** True if `inner` is `outer` or lies below it. A step that is no text is `*`. Letter case counts only within `keep`. */
-function covers(outer: RecordPath, inner: RecordPath): boolean {
-  const isExact = outer.list === 'keep' && inner.list === 'keep';
-  const spelt = (step: unknown): unknown =>
-    typeof step === 'string' && !isExact ? step.replaceAll(/[A-Z]+/g, (letters) => letters.toLowerCase()) : step;
-  return (
-    outer.part === inner.part &&
-    outer.steps.length <= inner.steps.length &&
-    outer.steps.every((step, at) => typeof step !== 'string' || spelt(step) === spelt(inner.steps[at]))
-  );
 }

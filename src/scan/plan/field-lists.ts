@@ -6,7 +6,7 @@ import { RECORD_KEY_HEADER } from '../../core/record/record-marks.js';
 import { OPTION_FIELD } from '../../filter/dialect/compiled-filter.js';
 import { EXPRESSIONS } from '../../filter/dialect/dialects.js';
 import { FieldRule, type RecordPart, type RecordRules } from '../../rewrite/field-rule.js';
-import { EVERY_KEY, type ListedPath, type ListName, type Step } from '../../rewrite/listed-path.js';
+import { EVERY_KEY, inLowerCase, type ListedPath, type ListName, type Step } from '../../rewrite/listed-path.js';
 
 export interface RecordPath extends ListedPath {
   readonly list: ListName;
@@ -33,6 +33,17 @@ export function pathsOf(lists: FieldLists): RecordPath[] {
       refuseList(list, `takes at most ${LISTED_WILDCARDS_MAX} \`*\`. Paths that begin alike share theirs.`);
     return paths;
   });
+}
+
+/** True if `inner` is `outer` or lies below it, as `user.email` does for `*`. Letter case counts only within `keep`. */
+export function covers(outer: RecordPath, inner: RecordPath): boolean {
+  const isExact = outer.list === 'keep' && inner.list === 'keep';
+  const spelt = (step: Step): Step => (step === EVERY_KEY || isExact ? step : inLowerCase(step));
+  return (
+    outer.part === inner.part &&
+    outer.steps.length <= inner.steps.length &&
+    outer.steps.every((step, at) => step === EVERY_KEY || spelt(step) === spelt(inner.steps[at] as Step))
+  );
 }
 
 export function rulesOf(paths: readonly RecordPath[]): RecordRules {
