@@ -24,7 +24,7 @@ import { FetchedSchemas } from './run/fetched-schemas.js';
 import { warmUpTask } from './run/warm-up.js';
 import { Runner, type RunnerOptions } from './run/runner.js';
 import { CACHE_RESULTS_SHARE } from './core/limits/fetch-filter-limits.js';
-import { FetchFilter } from './listener/filtering/fetch-filter.js';
+import { FetchFilter } from './listener/passes/fetch-filter.js';
 import { HASH_SECRET_BYTES_MIN } from './core/limits/rewrite-limits.js';
 import { type HashSecrets, TURNS_AWAITED, TURNS_CELLS, type WorkerModules, type WorkerTask } from './scan/task.js';
 

@@ -40,7 +40,7 @@ import { ColumnIndex } from './column-cache/column-index.js';
 import { ColumnCache } from './column-cache/column-cache.js';
 import { Cluster } from './kafka/client/cluster.js';
 import { KafkaOffsetLookup } from './kafka/client/offset-lookup.js';
-import type { FilteringOptions } from './listener/filtering/options.js';
+import type { FilteringOptions } from './listener/fetch-options.js';
 import type { KafkaListener } from './listener/kafka-listener.js';
 import { type LiveFigures, Metrics } from './metrics/metrics.js';
 import { engineOf, loadModules } from './pool/modules.js';

@@ -14,8 +14,8 @@ import type { ResolvedEntry } from '../../scan/plan/plan-resolved.js';
 import type { LogChunk, RecordFault } from '../../source/remote/log-chunk.js';
 import type { FetchedSchemas, MetSchemas } from '../../run/fetched-schemas.js';
 import { sharedCopyOf } from '../../run/slice-driver.js';
-import { type PlannedFilter, PlannedFilters } from '../filtering/planned-filters.js';
-import { Unjudged } from '../filtering/unjudged.js';
+import { type PlannedFilter, PlannedFilters } from '../passes/planned-filters.js';
+import { Unjudged } from '../passes/unjudged.js';
 
 export interface ViewFilterDeps {
   readonly clock: Clock;

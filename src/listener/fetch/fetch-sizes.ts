@@ -9,8 +9,8 @@ import { REQUEST_ITEMS_MAX } from '../../core/limits/broker-limits.js';
 import { FILTERED_BYTES_MAX } from '../../core/limits/fetch-limits.js';
 import { RecentlyUsed } from '../../core/recently-used.js';
 import type { FetchCall } from '../exchange.js';
-import type { FilteredRecords } from '../filtering/filter-request.js';
-import { type AskedPartition, type FetchRequest, keyOf } from './messages.js';
+import type { FilteredRecords } from '../passes/filter-request.js';
+import { type AskedPartition, type FetchRequest, keyOf } from '../fetch-messages.js';
 import type { TurnEntry } from './partition-turns.js';
 
 type Limits = Pick<FetchRequest, 'bytesMax' | 'partitions'>;

@@ -20,12 +20,12 @@ import { KAFKA_ERRORS } from '../../kafka/protocol/error-codes.js';
 import { isStuck, type SeenWait, STALLED, STOPPED } from '../../run/groups/reader-waits.js';
 import type { PartitionWait } from '../../wire/group-status.js';
 import type { FetchCall } from '../exchange.js';
-import type { FilteringOptions } from '../filtering/options.js';
-import type { ReaderOfTopic } from '../filtering/selections.js';
-import type { Warnings } from '../filtering/warnings.js';
-import type { KeptAnswer, SharedRead } from '../sharing/shared-read.js';
+import type { FilteringOptions } from '../fetch-options.js';
+import type { ReaderOfTopic } from './selections.js';
+import type { Warnings } from './warnings.js';
+import type { KeptAnswer, SharedRead } from '../view-logs/view-read.js';
 import type { LogEnds } from './log-ends.js';
-import type { AskedPartition, FetchedPartition, FetchRequest, PartitionToServe } from './messages.js';
+import type { AskedPartition, FetchedPartition, FetchRequest, PartitionToServe } from '../fetch-messages.js';
 import type { RejectedStretches } from './progress.js';
 import type { FetchRoute } from './routes.js';
 

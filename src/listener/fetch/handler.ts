@@ -1,9 +1,9 @@
 /** Puts messages, policies and the fetch filter together into the one function that connections call for a fetch. */
 import type { FetchHandler } from '../exchange.js';
-import { Warnings } from '../filtering/warnings.js';
-import type { FilteringOptions } from '../filtering/options.js';
-import { Selections } from '../filtering/selections.js';
-import { SharedFetches } from '../sharing/shared-fetches.js';
+import { Warnings } from './warnings.js';
+import type { FilteringOptions } from '../fetch-options.js';
+import { Selections } from './selections.js';
+import { SharedFetches } from '../view-logs/view-logs.js';
 import { Fetches } from './fetches.js';
 import { ShareFetches } from './share-fetches.js';
 import { TimedCall } from './timed-call.js';

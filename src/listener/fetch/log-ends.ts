@@ -8,7 +8,7 @@ import { Refusal } from '../../core/error-codes.js';
 import { LOG_END_REPEAT_MS, LOG_ENDS_KEPT } from '../../core/limits/fetch-limits.js';
 import { RecentlyUsed } from '../../core/recently-used.js';
 import type { TopicRanges } from '../../source/remote/remote-log.js';
-import type { FilteringOptions } from '../filtering/options.js';
+import type { FilteringOptions } from '../fetch-options.js';
 
 /** A topic. `id` is that of a view's base. */
 export interface NamedLog {

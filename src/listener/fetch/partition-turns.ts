@@ -6,7 +6,7 @@
  * share one entry. The others wait for a later request, because a connection may hold only one reply of the broker.
  */
 import { REQUEST_ITEMS_MAX } from '../../core/limits/broker-limits.js';
-import { type AskedPartition, keyOf } from './messages.js';
+import { type AskedPartition, keyOf } from '../fetch-messages.js';
 
 export interface TurnEntry {
   /** Names the partition as the client does. */

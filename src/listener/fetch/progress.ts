@@ -9,9 +9,9 @@ import { REQUEST_ITEMS_MAX } from '../../core/limits/broker-limits.js';
 import { RecentlyUsed } from '../../core/recently-used.js';
 import { FetchedBatches, type Marker } from '../../kafka/client/fetched-batches.js';
 import type { FetchCall } from '../exchange.js';
-import type { FilteredRecords } from '../filtering/filter-request.js';
-import type { FilteredSelection, Selection } from '../filtering/selections.js';
-import { type AskedPartition, type FetchedPartition, type FetchRequest, keyOf } from './messages.js';
+import type { FilteredRecords } from '../passes/filter-request.js';
+import type { FilteredSelection, Selection } from './selections.js';
+import { type AskedPartition, type FetchedPartition, type FetchRequest, keyOf } from '../fetch-messages.js';
 
 /** Java, franz-go, sarama, kafka-python (2.0 gives no name) and `@platformatic/kafka`. */
 const HIDES_MARKERS = /^(?:apache-kafka-java|kgo|sarama|kafka-python|platformatic-kafka)$/;

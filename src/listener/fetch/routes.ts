@@ -11,9 +11,9 @@ import type { StoredView } from '../../catalog/views/view.js';
 import { isListed } from '../../config/name-patterns.js';
 import { FETCH_TOPIC_IDS_FROM } from '../../kafka/protocol/messages.js';
 import type { FetchCall } from '../exchange.js';
-import type { FilteringOptions } from '../filtering/options.js';
-import type { ReaderOfTopic } from '../filtering/selections.js';
-import type { Closed } from '../filtering/warnings.js';
+import type { FilteringOptions } from '../fetch-options.js';
+import type { ReaderOfTopic } from './selections.js';
+import type { Closed } from './warnings.js';
 
 export interface OpenRoute extends ReaderOfTopic {
   /** The name or id that the broker is asked for. */

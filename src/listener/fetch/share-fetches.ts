@@ -22,17 +22,17 @@ import {
 } from '../../core/limits/fetch-limits.js';
 import { RecentlyUsed } from '../../core/recently-used.js';
 import { sharedCopyOf } from '../../run/slice-driver.js';
-import type { FetchFilterRequest } from '../filtering/filter-request.js';
+import type { FetchFilterRequest } from '../passes/filter-request.js';
 import type { FetchCall } from '../exchange.js';
-import { problemWait, schemaWait, type Stop, stopOf } from '../filtering/group-stops.js';
-import type { Warnings } from '../filtering/warnings.js';
-import type { SchemaQuestion } from '../filtering/schema-question.js';
-import type { FilteringOptions } from '../filtering/options.js';
-import type { FilteredSelection, KnownReader, Selection, Selections } from '../filtering/selections.js';
+import { problemWait, schemaWait, type Stop, stopOf } from './group-stops.js';
+import type { Warnings } from './warnings.js';
+import type { SchemaQuestion } from '../passes/schema-question.js';
+import type { FilteringOptions } from '../fetch-options.js';
+import type { FilteredSelection, KnownReader, Selection, Selections } from './selections.js';
 import { advertise } from '../replies.js';
 import { compressionFor } from './compression.js';
-import { keyOf, readShareReply, readShareRequest, writeShareReply, writeShareRequest } from './messages.js';
-import type { AcquiredPartition, AcquiredRange, Answered, FetchedPartitionName, ShareRequest } from './messages.js';
+import { keyOf, readShareReply, readShareRequest, writeShareReply, writeShareRequest } from '../fetch-messages.js';
+import type { AcquiredPartition, AcquiredRange, Answered, FetchedPartitionName, ShareRequest } from '../fetch-messages.js';
 import { viewWithId } from './routes.js';
 import type { TimedCall } from './timed-call.js';
 

@@ -2,7 +2,7 @@
 import { describe, expect, it } from 'vitest';
 import { BrokenMessage } from '../../../src/kafka/protocol/message-reader.js';
 import { REQUEST_ITEMS_MAX } from '../../../src/core/limits/broker-limits.js';
-import { readFetchRequest } from '../../../src/listener/fetch/messages.js';
+import { readFetchRequest } from '../../../src/listener/fetch-messages.js';
 import { REWRITES } from '../../listener/fetch/rewrites.js';
 import { FUZZ_SUITE, fuzzScale, fuzzSeed } from '../../support/fuzz-mode.js';
 import { Seeded } from '../../support/random/seeded.js';

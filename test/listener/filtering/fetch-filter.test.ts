@@ -7,7 +7,7 @@ import {
   FETCH_FILTER_MS_MAX,
   FETCH_FILTER_REST_MS_MIN,
 } from '../../../src/core/limits/fetch-filter-limits.js';
-import { FilterRun } from '../../../src/listener/filtering/filter-run.js';
+import { FilterRun } from '../../../src/listener/passes/filter-run.js';
 import { FetchedSchemas } from '../../../src/run/fetched-schemas.js';
 import { acquire } from '../../../src/run/acquire.js';
 import type { ResolvedEntry } from '../../../src/scan/plan/plan-resolved.js';

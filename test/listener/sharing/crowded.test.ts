@@ -2,8 +2,8 @@
 import { expect, test } from 'vitest';
 import { SHARED_LAG_MS_MAX } from '../../../src/core/limits/fetch-filter-limits.js';
 import { FetchedBatches } from '../../../src/kafka/client/fetched-batches.js';
-import { Unjudged } from '../../../src/listener/filtering/unjudged.js';
-import type { Followers } from '../../../src/listener/sharing/pass.js';
+import { Unjudged } from '../../../src/listener/passes/unjudged.js';
+import type { Followers } from '../../../src/listener/passes/pass.js';
 import { FilterStage } from '../../support/kafka/fetch-filter-stage.js';
 import { kafkaBatch } from '../../support/kafka/kafka-writer.js';
 

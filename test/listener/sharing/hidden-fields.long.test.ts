@@ -3,7 +3,7 @@ import { gzipSync } from 'node:zlib';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { cel, type ViewDefinition, Winnow } from '../../../src/client/client.js';
 import { PAUSE_MS } from '../../../src/core/limits/fetch-limits.js';
-import { SharedProgram } from '../../../src/listener/sharing/shared-program.js';
+import { SharedProgram } from '../../../src/listener/passes/shared-program.js';
 import { winnow } from '../../support/command.js';
 import { ask, serviceWith, stat } from '../../support/http-service.js';
 import type { SeenRecord } from '../../support/kafka/kafkajs-batches.js';

@@ -1,12 +1,12 @@
 /** How a kept log joins the loop's small pieces for a reader's own pass, and how long it keeps them. */
 import { expect, test } from 'vitest';
 import { type AbortedFrom, FetchedBatches, progressBatch } from '../../../src/kafka/client/fetched-batches.js';
-import type { AskedPartition } from '../../../src/listener/fetch/messages.js';
-import type { Base } from '../../../src/listener/sharing/base.js';
-import { BatchMemory } from '../../../src/listener/sharing/batch-memory.js';
-import { KeptLog, type Piece } from '../../../src/listener/sharing/kept-log.js';
-import { BATCHES_KEPT_MS, BLOCK_BYTES_MIN, JOINED_BYTES_MAX } from '../../../src/listener/sharing/limits.js';
-import { Place } from '../../../src/listener/sharing/place.js';
+import type { AskedPartition } from '../../../src/listener/fetch-messages.js';
+import type { Base } from '../../../src/listener/view-logs/base.js';
+import { BatchMemory } from '../../../src/listener/view-logs/batch-memory.js';
+import { KeptLog, type Piece } from '../../../src/listener/view-logs/kept-log.js';
+import { BATCHES_KEPT_MS, BLOCK_BYTES_MIN, JOINED_BYTES_MAX } from '../../../src/listener/view-logs/limits.js';
+import { Place } from '../../../src/listener/view-logs/fetch-position.js';
 import * as layout from '../../../src/segment/kafka/layout.js';
 
 const PRODUCER = 7n;

@@ -1,9 +1,9 @@
 /** Under which leader epoch a reader joins a kept log. */
 import { expect, test } from 'vitest';
-import { Base } from '../../../src/listener/sharing/base.js';
-import type { Login } from '../../../src/listener/sharing/login.js';
-import { checkPlaces } from '../../../src/listener/sharing/place-checks.js';
-import { Place } from '../../../src/listener/sharing/place.js';
+import { Base } from '../../../src/listener/view-logs/base.js';
+import type { Login } from '../../../src/listener/view-logs/login.js';
+import { checkPlaces } from '../../../src/listener/view-logs/position-checks.js';
+import { Place } from '../../../src/listener/view-logs/fetch-position.js';
 
 test.each(['before', 'after'])(
   'a reader without an epoch gets the offsets of its own log, if a leader is elected just %s its Fetch',

@@ -14,8 +14,8 @@ import type {
   FilterResult,
   FilteredRecords,
   FetchFilterRequest,
-} from '../../../src/listener/filtering/filter-request.js';
-import { FetchFilter, type FetchFilterOptions } from '../../../src/listener/filtering/fetch-filter.js';
+} from '../../../src/listener/passes/filter-request.js';
+import { FetchFilter, type FetchFilterOptions } from '../../../src/listener/passes/fetch-filter.js';
 import { defineFilter } from '../../../src/scan/compile/filter-tasks.js';
 import { type DefineRequest, planDefine } from '../../../src/scan/plan/plan-filter.js';
 import type { ResolvedEntry } from '../../../src/scan/plan/plan-resolved.js';

@@ -11,7 +11,7 @@ import {
   VERY_SLOW_PASS_MS,
 } from '../../core/limits/fetch-filter-limits.js';
 import type { FetchPassReply } from '../../scan/fetch/fetch-task.js';
-import type { PlannedFilter, PlannedFilters, FetchProgram } from '../filtering/planned-filters.js';
+import type { PlannedFilter, PlannedFilters, FetchProgram } from './planned-filters.js';
 
 export class SharedProgram {
   private readonly filters: PlannedFilters;

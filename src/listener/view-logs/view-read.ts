@@ -8,16 +8,16 @@
 import type { StoredView } from '../../catalog/views/view.js';
 import { PROGRESS_BATCH_BYTES } from '../../kafka/client/fetched-batches.js';
 import type { FetchCall } from '../exchange.js';
-import type { FetchedPartition, FetchRequest, PartitionToServe } from '../fetch/messages.js';
-import type { HeldBatches, KeptSource } from '../filtering/filter-request.js';
-import type { FilteringOptions } from '../filtering/options.js';
-import type { BaseFetcher } from './base-fetcher.js';
+import type { FetchedPartition, FetchRequest, PartitionToServe } from '../fetch-messages.js';
+import type { HeldBatches, KeptSource } from '../passes/filter-request.js';
+import type { FilteringOptions } from '../fetch-options.js';
+import type { BaseFetcher } from './broker-fetcher.js';
 import type { Base } from './base.js';
 import type { BatchMemory } from './batch-memory.js';
 import type { KeptLog, Piece } from './kept-log.js';
 import { OWED_MS_MAX, SLEEPER_SHARE_MAX } from './limits.js';
 import type { FetchReply } from './login.js';
-import { PIECES_AHEAD, type Place } from './place.js';
+import { PIECES_AHEAD, type Place } from './fetch-position.js';
 
 /** A partition of a view in a Fetch. */
 export interface ViewPartition extends PartitionToServe {

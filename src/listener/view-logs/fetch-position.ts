@@ -1,6 +1,6 @@
 /** Where one connection reads one partition of a view, and what its kept log has there. */
 import type { Compression } from '../../scan/fetch/fetch-task.js';
-import type { AskedPartition, FetchedPartition } from '../fetch/messages.js';
+import type { AskedPartition, FetchedPartition } from '../fetch-messages.js';
 import type { Base } from './base.js';
 import type { KeptLog } from './kept-log.js';
 import { LOG_TRUSTED_MS } from './limits.js';

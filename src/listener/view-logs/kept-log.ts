@@ -10,10 +10,10 @@ import { FetchPace } from '../../kafka/client/fetch-pace.js';
 import { FetchedBatches } from '../../kafka/client/fetched-batches.js';
 import { NO_BYTES } from '../../kafka/protocol/fields.js';
 import type { Compression } from '../../scan/fetch/fetch-task.js';
-import type { FetchedPartition } from '../fetch/messages.js';
+import type { FetchedPartition } from '../fetch-messages.js';
 import type { BatchMemory, Block } from './batch-memory.js';
 import { JOINED_BYTES_MAX } from './limits.js';
-import type { Followers } from './pass.js';
+import type { Followers } from '../passes/pass.js';
 
 /** The readers that a log serves. */
 export type Isolation = 'both' | 'committed' | 'uncommitted';

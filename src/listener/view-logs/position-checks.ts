@@ -6,9 +6,9 @@
  */
 import { KAFKA_ERRORS } from '../../kafka/protocol/error-codes.js';
 import { FETCH_TOPIC_IDS_FROM } from '../../kafka/protocol/messages.js';
-import type { AskedPartition, FetchedPartition } from '../fetch/messages.js';
+import type { AskedPartition, FetchedPartition } from '../fetch-messages.js';
 import type { Base } from './base.js';
-import type { Place } from './place.js';
+import type { Place } from './fetch-position.js';
 
 /** The tagged field with which a broker says that the reader has records that its log has lost. */
 const DIVERGING_EPOCH_TAG = 0;

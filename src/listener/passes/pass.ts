@@ -1,7 +1,7 @@
 /** A pass and the readers that follow it: what `SharedPasses` keeps track of. */
 import type { FetchedBatches } from '../../kafka/client/fetched-batches.js';
-import type { PassResults } from '../filtering/pass-results.js';
-import type { PlannedFilter } from '../filtering/planned-filters.js';
+import type { PassResults } from './pass-results.js';
+import type { PlannedFilter } from './planned-filters.js';
 
 /** One reader of one partition. */
 export class Follower {

@@ -26,11 +26,11 @@ import {
 } from '../../core/limits/fetch-filter-limits.js';
 import type { FetchJob, FetchPassReply } from '../../scan/fetch/fetch-task.js';
 import { discard } from '../discard.js';
-import type { Arrival, FetchFilterRequest } from '../filtering/filter-request.js';
-import type { FilterRun } from '../filtering/filter-run.js';
-import { PassResults } from '../filtering/pass-results.js';
-import type { PlannedFilter, PlannedFilters } from '../filtering/planned-filters.js';
-import type { Unjudged } from '../filtering/unjudged.js';
+import type { Arrival, FetchFilterRequest } from './filter-request.js';
+import type { FilterRun } from './filter-run.js';
+import { PassResults } from './pass-results.js';
+import type { PlannedFilter, PlannedFilters } from './planned-filters.js';
+import type { Unjudged } from './unjudged.js';
 import { Follower, type Followers, type Pass } from './pass.js';
 import { SharedProgram } from './shared-program.js';
 

@@ -3,10 +3,10 @@
  *
  * Invariant: a message names each partition only once, so a partition's key identifies its entry.
  */
-import { TOPIC_NAME_CHARS_MAX } from '../../core/limits/fetch-limits.js';
-import type { Writable, ValueOf } from '../../kafka/protocol/fields.js';
-import { BrokenMessage } from '../../kafka/protocol/message-reader.js';
-import { CONSUMER_ID, FETCH, FETCH_TOPIC_IDS_FROM, SHARE_FETCH } from '../../kafka/protocol/messages.js';
+import { TOPIC_NAME_CHARS_MAX } from '../core/limits/fetch-limits.js';
+import type { Writable, ValueOf } from '../kafka/protocol/fields.js';
+import { BrokenMessage } from '../kafka/protocol/message-reader.js';
+import { CONSUMER_ID, FETCH, FETCH_TOPIC_IDS_FROM, SHARE_FETCH } from '../kafka/protocol/messages.js';
 
 const NO_SESSION = { sessionId: 0, sessionEpoch: -1, forgotten: [] };
 

@@ -3,7 +3,7 @@ import type { AbortedFrom, FetchedBatches, Marker } from '../../kafka/client/fet
 import type { Problem } from '../../core/error-codes.js';
 import type { ResolvedEntry } from '../../scan/plan/plan-resolved.js';
 import type { Compression, OffsetRange, FetchPassEnd } from '../../scan/fetch/fetch-task.js';
-import type { Followers } from '../sharing/pass.js';
+import type { Followers } from './pass.js';
 import type { FilterCounts } from './pass-results.js';
 import type { SchemaQuestion } from './schema-question.js';
 import type { Unjudged } from './unjudged.js';

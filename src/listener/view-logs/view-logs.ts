@@ -12,18 +12,18 @@ import { CACHE_RESULTS_SHARE } from '../../core/limits/fetch-filter-limits.js';
 import { Cluster } from '../../kafka/client/cluster.js';
 import type { FetchCall, ReadRight } from '../exchange.js';
 import { compressionFor } from '../fetch/compression.js';
-import type { FetchRequest } from '../fetch/messages.js';
-import type { FilteringOptions } from '../filtering/options.js';
-import type { Warnings } from '../filtering/warnings.js';
-import { BaseFetcher } from './base-fetcher.js';
+import type { FetchRequest } from '../fetch-messages.js';
+import type { FilteringOptions } from '../fetch-options.js';
+import type { Warnings } from '../fetch/warnings.js';
+import { BaseFetcher } from './broker-fetcher.js';
 import { Base, type BaseOptions } from './base.js';
 import { BatchMemory } from './batch-memory.js';
 import type { KeptLog } from './kept-log.js';
 import { BATCHES_KEPT_MS, SWEEP_MS } from './limits.js';
 import { Login } from './login.js';
-import { checkPlaces } from './place-checks.js';
-import { Place } from './place.js';
-import { guardOf, SharedRead, type ViewPartition } from './shared-read.js';
+import { checkPlaces } from './position-checks.js';
+import { Place } from './fetch-position.js';
+import { guardOf, SharedRead, type ViewPartition } from './view-read.js';
 
 interface Connection {
   /** By the client's name of the partition. */

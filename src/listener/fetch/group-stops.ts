@@ -9,9 +9,9 @@ import { faultText, type NamedFault, schemaMembers } from '../../core/record/fau
 import { isViewKey } from '../../core/view-key.js';
 import { STOPPED } from '../../run/groups/reader-waits.js';
 import type { PartitionWait } from '../../wire/group-status.js';
-import type { FilteredRecords } from './filter-request.js';
-import type { FilteringOptions } from './options.js';
-import type { SchemaQuestion } from './schema-question.js';
+import type { FilteredRecords } from '../passes/filter-request.js';
+import type { FilteringOptions } from '../fetch-options.js';
+import type { SchemaQuestion } from '../passes/schema-question.js';
 
 export interface Stop extends NamedFault {
   readonly offset: number;

@@ -9,7 +9,7 @@ import type { PartitionWait } from '../../wire/group-status.js';
 import type { LeftOut } from '../../wire/page.js';
 import type { FetchCall } from '../exchange.js';
 import type { Stop } from './group-stops.js';
-import type { FilteringOptions } from './options.js';
+import type { FilteringOptions } from '../fetch-options.js';
 import type { KnownReader } from './selections.js';
 
 const NOT_SERVED = {

@@ -1,12 +1,12 @@
 /** What `createFetchHandler(options): FetchHandler` in `../fetch/handler.ts` needs from the service. */
-import type { ListenerSettings } from '../../config/listener-settings.js';
-import type { Clock } from '../../core/clock.js';
-import type { Metrics } from '../../metrics/metrics.js';
-import type { CatalogGrace } from '../../run/groups/catalog-grace.js';
-import type { GroupMonitor } from '../../run/groups/group-monitor.js';
-import type { Policies } from '../../run/groups/policies.js';
-import type { OffsetLookup } from '../../source/remote/remote-log.js';
-import type { FiltersFetches } from './filter-request.js';
+import type { ListenerSettings } from '../config/listener-settings.js';
+import type { Clock } from '../core/clock.js';
+import type { Metrics } from '../metrics/metrics.js';
+import type { CatalogGrace } from '../run/groups/catalog-grace.js';
+import type { GroupMonitor } from '../run/groups/group-monitor.js';
+import type { Policies } from '../run/groups/policies.js';
+import type { OffsetLookup } from '../source/remote/remote-log.js';
+import type { FiltersFetches } from './passes/filter-request.js';
 
 export interface FilteringOptions {
   readonly settings: Pick<

@@ -13,10 +13,10 @@ import { isViewKey } from '../../core/view-key.js';
 import { CATALOG_AWAY, type GraceViews } from '../../run/groups/catalog-grace.js';
 import { keyOfReader } from '../../run/groups/group-monitor.js';
 import type { Confirmation, KafkaGroup } from '../../run/groups/policies.js';
-import type { FetchFilterRequest } from './filter-request.js';
+import type { FetchFilterRequest } from '../passes/filter-request.js';
 import type { Reader } from '../exchange.js';
 import { GroupStops } from './group-stops.js';
-import type { FilteringOptions } from './options.js';
+import type { FilteringOptions } from '../fetch-options.js';
 
 /** Whose filter applies. Every reader of a view counts as the view. */
 export type KnownReader =

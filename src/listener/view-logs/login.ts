@@ -9,7 +9,7 @@ import { KAFKA_ERRORS } from '../../kafka/protocol/error-codes.js';
 import { FETCH, FETCH_TOPIC_IDS_FROM } from '../../kafka/protocol/messages.js';
 import type { ReplyMemory } from '../../source/remote/reply-socket.js';
 import { BrokerFault } from '../../source/remote/retries.js';
-import { type OwnFetch, readFetchReply, writeFetchRequest } from '../fetch/messages.js';
+import { type OwnFetch, readFetchReply, writeFetchRequest } from '../fetch-messages.js';
 import { LOGIN_FETCH_BYTES, THROTTLED_BYTES_MIN } from './limits.js';
 
 export type FetchReply = ReturnType<typeof readFetchReply>;

@@ -1,6 +1,6 @@
 /** Finds the partition of a Fetch that a broker owed records and gave none, as it does if remote storage is too slow. */
-import { KAFKA_ERRORS } from '../../kafka/protocol/error-codes.js';
-import { type AskedPartition, type FetchedPartition, keyOf } from './messages.js';
+import { KAFKA_ERRORS } from '../kafka/protocol/error-codes.js';
+import { type AskedPartition, type FetchedPartition, keyOf } from './fetch-messages.js';
 
 type Asked = Pick<AskedPartition, 'topic' | 'index' | 'offset'>;
 
