@@ -32,13 +32,12 @@ export const SHARED_TOPICS_MAX = 1024;
 export const SHARED_PARTITIONS_MAX = 4096;
 export const SHARED_READERS_MAX = 4096;
 
-/**
- * A reader is expected soon if it was seen in this time, and if what would be kept for it until then is no more than
- * this or two fetches. It is taken to want at least the given share, because its next matches may be more.
- */
+/** A reader is expected soon if it was seen in this time, and is behind by no more than these bytes or two fetches. */
 export const SHARED_LAG_MS_MAX = 2000;
 export const SHARED_LAG_BYTES_MAX = 4 * MIB;
-export const SHARED_SHARE_MIN = 1 / 32;
+
+/** Passes wait while readers take results from a crowded memory. Busy readers take one within this time. */
+export const RESULTS_STILL_MS = 250;
 
 /** The most bytes that one pass writes for all readers that haven't asked yet, also as a share of their memory. */
 export const SHARED_PASS_BYTES_MAX = 8 * MIB;

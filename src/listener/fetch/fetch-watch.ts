@@ -23,14 +23,14 @@ import type { FetchCall } from '../exchange.js';
 import type { FilteringOptions } from '../fetch-options.js';
 import type { ReaderOfTopic } from './selections.js';
 import type { Warnings } from './warnings.js';
-import type { KeptAnswer, SharedRead } from '../view-logs/view-read.js';
+import type { ViewAnswer } from '../view-logs/view-read.js';
 import type { LogEnds } from './log-ends.js';
 import type { AskedPartition, FetchedPartition, FetchRequest, PartitionToServe } from '../fetch-messages.js';
 import type { RejectedStretches } from './progress.js';
-import type { FetchRoute } from './routes.js';
+import type { FetchRoute, Route } from './gate.js';
 
 /** What the broker or a kept log has for a partition. */
-type Answer = PartitionToServe & Pick<KeptAnswer, 'fetched' | 'kept'>;
+type Answer = PartitionToServe & Pick<ViewAnswer, 'fetched'> & Partial<Pick<ViewAnswer, 'ready' | 'answeredAtMs'>>;
 
 /** What all watches share. */
 export interface WatchContext {
@@ -60,7 +60,7 @@ export class FetchWatch {
   readonly #partitions: readonly PartitionToServe[];
   readonly #askedAtMs: number;
   readonly #timer: NodeJS.Timeout;
-  #routes: ReadonlyMap<string, FetchRoute>;
+  #routes: ReadonlyMap<string, FetchRoute | Route>;
   #isConfirmed = false;
   /** In the order in which they are served. Undefined until the broker has answered. */
   #answers: readonly Answer[] | undefined;
@@ -79,7 +79,7 @@ export class FetchWatch {
     call: FetchCall,
     request: FetchRequest,
     partitions: readonly PartitionToServe[],
-    routes: ReadonlyMap<string, FetchRoute>,
+    routes: ReadonlyMap<string, FetchRoute | Route>,
   ) {
     this.#context = context;
     this.#call = call;
@@ -91,16 +91,20 @@ export class FetchWatch {
     this.#timer = setInterval(() => this.#judgeOverdue(), PAUSE_MS).unref();
   }
 
-  noteAnswers(answers: readonly Answer[], read: SharedRead | undefined): void {
+  noteGates(routes: ReadonlyMap<string, FetchRoute>): void {
+    this.#routes = routes;
+  }
+
+  noteAnswers(answers: readonly Answer[]): void {
     const nowMs = this.#context.options.clock.nowMs();
     this.#answers = answers;
     this.#dueAtMs = Math.min(this.#dueAtMs, nowMs);
-    for (const [{ asked }, { log }] of read?.places ?? [])
-      if (log !== undefined && nowMs - log.answeredAtMs >= END_DOUBTED_MS) (this.#doubted ??= new Set()).add(asked);
+    for (const { asked, answeredAtMs = nowMs } of answers)
+      if (nowMs - answeredAtMs >= END_DOUBTED_MS) (this.#doubted ??= new Set()).add(asked);
   }
 
   /** The catalog has confirmed these. Other topics keep their routes. */
-  noteRoutes(routes: ReadonlyMap<string, FetchRoute>): void {
+  noteConfirmed(routes: ReadonlyMap<string, FetchRoute>): void {
     this.#isConfirmed = true;
     this.#routes = routes.size === this.#routes.size ? routes : new Map([...this.#routes, ...routes]);
   }
@@ -178,10 +182,10 @@ export class FetchWatch {
   }
 
   /** Returns whether the log has something for the reader, or undefined if the answer doesn't tell. */
-  #hasMore({ asked, sent, fetched, kept }: Answer): boolean | undefined {
+  #hasMore({ asked, sent, fetched, ready }: Answer): boolean | undefined {
     if (fetched.error !== KAFKA_ERRORS.none) return CLIENTS_ERRORS.includes(fetched.error) ? false : undefined;
     const end = this.#request.isCommitted ? fetched.lastStableOffset : fetched.highWatermark;
-    if (fetched.records.length > 0 || kept !== undefined || sent.offset < end) return true;
+    if (fetched.records.length > 0 || ready !== undefined || sent.offset < end) return true;
     return this.#doubted?.has(asked) ? undefined : false;
   }
 
@@ -243,16 +247,17 @@ export class FetchWatch {
   }
 
   /** Says what can be seen of a wait whose cause nobody has named. */
-  #symptomOf(asked: AskedPartition, { reader, topic }: ReaderOfTopic, answer: Answer | undefined): string {
-    if (!('source' in this.#routes.get(asked.topic)!)) return UNLISTED;
+  #symptomOf(asked: AskedPartition, { topic }: ReaderOfTopic, answer: Answer | undefined): string {
+    const route = this.#routes.get(asked.topic)!;
+    if (!('source' in route)) return UNLISTED;
     if (answer === undefined || this.#doubted?.has(asked)) {
-      const isPrivate = reader.is === 'view' && reader.view.private === true;
+      const needsLogin = 'way' in route && route.way === 'shared only';
       const { fallback } = this.#context.options.groupMonitor.baseReads.of(topic);
-      return isPrivate && fallback !== undefined ? `The login can't fetch the base. ${fallback}` : UNANSWERED;
+      return needsLogin && fallback !== undefined ? `The login can't fetch the base. ${fallback}` : UNANSWERED;
     }
-    const { fetched, kept } = answer;
+    const { fetched, ready } = answer;
     if (fetched.error !== KAFKA_ERRORS.none) return `The broker answers with Kafka's error code ${fetched.error}.`;
-    if (fetched.records.length === 0 && kept === undefined) return UNSENT;
+    if (fetched.records.length === 0 && ready === undefined) return UNSENT;
     return this.#isConfirmed ? UNFILTERED : UNCONFIRMED;
   }
 }

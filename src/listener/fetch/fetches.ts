@@ -9,6 +9,7 @@
  * - A partition that waits gets no error, because clients have no common code for "try again later". kafkajs discards a
  *   whole reply for an error in one partition, and `@platformatic/kafka` ends its stream after a few retries.
  */
+import type { StoredView } from '../../catalog/views/view.js';
 import type { KafkaTopics } from '../../catalog/views/views.js';
 import { type Problem, Refusal } from '../../core/error-codes.js';
 import { KAFKA_ERRORS } from '../../kafka/protocol/error-codes.js';
@@ -20,21 +21,25 @@ import type { FilteringOptions } from '../fetch-options.js';
 import type { Selections } from './selections.js';
 import type { Closed, Warnings } from './warnings.js';
 import { advertise } from '../replies.js';
-import type { SharedFetches } from '../view-logs/view-logs.js';
+import type { ViewLogs } from '../view-logs/view-logs.js';
+import type { ViewAnswer, ViewPartition } from '../view-logs/view-read.js';
+import { compressionFor } from './compression.js';
 import { FetchSizes } from './fetch-sizes.js';
 import { FetchWatch, type WatchContext } from './fetch-watch.js';
-import { type Answer, gather, type Gathered, type Wanted } from './gather.js';
+import { type FetchRoute, isForbidden, type OpenRoute, passGate, type Route, viewOf } from './gate.js';
+import { type ClientAnswer, type ClientPartition, gather, type Gathered, type Sources } from './gather.js';
 import { LogEnds } from './log-ends.js';
 import { keyOf, readFetchRequest, writeFetchReply } from '../fetch-messages.js';
-import type { Answered, FetchedPartition, PartitionToServe } from '../fetch-messages.js';
+import type { Answered, FetchedPartition, FetchRequest, PartitionToServe } from '../fetch-messages.js';
 import { PartitionTurns } from './partition-turns.js';
 import { needsOwnWatermark, RejectedStretches } from './progress.js';
-import { closeForbidden, type FetchRoute, isForbidden, routeOf } from './routes.js';
+import { routeOf } from './routes.js';
 import { type Chunk, type Fetching, FetchServing, type Served } from './serving.js';
 import type { TimedCall } from './timed-call.js';
 
 /** By the client's name or id of the topic. */
-type Routes = Map<string, FetchRoute>;
+type Routes = Map<string, Route | Closed>;
+type Gates = ReadonlyMap<string, FetchRoute>;
 type Connection = Omit<Fetching, 'call' | 'request' | 'confirmed' | 'watch'>;
 
 interface Confirmed {
@@ -42,6 +47,19 @@ interface Confirmed {
   /** Set if the catalog is away, and these views go on without it. */
   readonly graced?: GraceViews | undefined;
 }
+
+/** What one try of a Fetch has come to. */
+interface Outcome extends Pick<Gathered, 'reply'> {
+  readonly served: Served;
+  readonly errors: ReadonlyMap<string, number | undefined>;
+  readonly endpoints: NonNullable<Gathered['reply']>['endpoints'];
+}
+
+/**
+ * A Fetch that would get nothing starts anew if that helps: its log has ended, it has just learnt its filter, or it needs
+ * a pass of its own. All three can come in a row.
+ */
+const TRIES_MAX = 4;
 
 const ERRORS: Partial<Record<Closed['reason'], number>> = {
   group_unclear: KAFKA_ERRORS.invalidGroupId,
@@ -53,16 +71,16 @@ export class Fetches {
   readonly #options: FilteringOptions;
   readonly #warnings: Warnings;
   readonly #serving: FetchServing;
-  readonly #shared: SharedFetches | undefined;
+  readonly #viewLogs: ViewLogs | undefined;
   readonly #watching: WatchContext;
   readonly #connections = new WeakMap<FetchCall['gone'], Connection>();
 
-  /** Without `shared`, ordinary views too are fetched over their clients' connections. */
-  constructor(options: FilteringOptions, selections: Selections, warnings: Warnings, shared?: SharedFetches) {
+  /** Without `viewLogs`, ordinary views too are fetched over their clients' connections. */
+  constructor(options: FilteringOptions, selections: Selections, warnings: Warnings, viewLogs?: ViewLogs) {
     this.#options = options;
     this.#warnings = warnings;
     this.#serving = new FetchServing(options, selections, warnings);
-    this.#shared = shared;
+    this.#viewLogs = viewLogs;
     this.#watching = { options, warnings, ends: new LogEnds(options) };
   }
 
@@ -71,41 +89,11 @@ export class Fetches {
     const request = readFetchRequest(call.body, version);
     // Such a request lists only what changed in a session.
     if (request.sessionEpoch > 0) return writeFetchReply({ error: KAFKA_ERRORS.fetchSessionIdNotFound }, [], version);
-    const { turns, stretches, sizes, filled } = this.#connectionOf(call);
-    const names = request.partitions.map(({ topic }) => topic);
+    const names = [...new Set(request.topics.flatMap(({ id, name, partitions }) => (partitions.length === 0 ? [] : version >= FETCH_TOPIC_IDS_FROM ? id : name)))];
     if (version >= FETCH_TOPIC_IDS_FROM) await call.learnTopics(names);
-    // The catalog isn't asked yet, because the client may not even have logged in.
-    const guessed = this.#route(call, names);
-    const isPaused = this.#serving.pausesOf({ call, request });
-    const awake = request.partitions
-      .map((asked) => ({ key: keyOf(asked), asked, sent: stretches.ahead(asked, request) }))
-      .filter((one) => !isPaused(one));
-    const watch = new FetchWatch(this.#watching, call, request, awake, guessed);
-    const confirmed = this.#options.policies.confirmation();
-    const fetching = { call, request, confirmed, watch, turns, stretches, sizes, filled };
-    let wanted: Wanted[];
-    let gathered: Gathered | undefined;
-    let routes: Routes;
-    let served: Served | undefined;
-    try {
-      await closeForbidden(guessed, call);
-      wanted = routed(awake, guessed);
-      gathered = await gather(fetching, timed, wanted, this.#shared, this.#options.metrics);
-      const answers = turns.inOrder(gathered.answers);
-      watch.noteAnswers(answers, gathered.read);
-      const found = await this.#confirm(fetching, awake, guessed, gathered.reply?.partitions ?? []);
-      routes = found.routes;
-      await closeForbidden(routes, call);
-      watch.noteRoutes(routes);
-      served = await this.#serving.serve(fetching, chunksOf(answers, routes), found.graced);
-    } finally {
-      gathered?.read?.end();
-      watch.end(served, stretches);
-    }
-    const { waitMs, reply, read } = gathered;
-    const errors = this.#reportClosed(call, guessed, routes);
-    const hasOpened = [...routes.values()].some((route) => 'source' in route);
-    if (wanted.length === 0 && names.length > 0 && !hasOpened) await timed.idle(waitMs);
+    let outcome: Outcome | undefined;
+    for (let tries = 1; outcome === undefined; tries++) outcome = await this.#try(call, request, names, timed, tries);
+    const { served, errors, reply, endpoints: told } = outcome;
     const isOwn = needsOwnWatermark(call, request);
     // Java discards a reply that lacks one of the partitions that it asked for.
     const partitions = request.partitions.map((asked): Answered<FetchedPartition> => {
@@ -119,9 +107,96 @@ export class Fetches {
         ? { ...one, highWatermark: offset }
         : one;
     });
-    const told = reply?.endpoints ?? read?.endpoints;
     const endpoints = told && (await advertise(told, call));
     return writeFetchReply({ throttleMs: reply?.throttleMs, error: reply?.error, endpoints }, partitions, version);
+  }
+
+  /** Returns undefined if the Fetch should start anew. */
+  async #try(call: FetchCall, request: FetchRequest, names: readonly string[], timed: TimedCall, tries: number): Promise<Outcome | undefined> {
+    const { policies, settings, metrics } = this.#options;
+    const { turns, stretches, sizes, filled } = this.#connectionOf(call);
+    // The catalog isn't asked yet, because the client may not even have logged in.
+    const guessed = this.#route(call, names);
+    const isPaused = this.#serving.pausesOf({ call, request });
+    const awake = request.partitions
+      .map((asked) => ({ key: keyOf(asked), asked, sent: stretches.ahead(asked, request) }))
+      .filter((one) => !isPaused(one));
+    const watch = new FetchWatch(this.#watching, call, request, awake, guessed);
+    const fetching = { call, request, confirmed: policies.confirmation(), watch, turns, stretches, sizes, filled };
+    let sources: Sources | undefined;
+    let served: Served | undefined;
+    let gathered: Gathered;
+    let [before, after]: Gates[] = [];
+    try {
+      before = await this.#gateBefore(call, guessed);
+      watch.noteGates(before);
+      sources = this.#sourcesOf(call, request, awake, before);
+      gathered = await gather(fetching, timed, sources, metrics, tries === 1);
+      const ofViews = sources.read?.answers() ?? [];
+      const answers = turns.inOrder<ClientAnswer | ViewAnswer>(gathered.answers.length === 0 ? ofViews : [...gathered.answers, ...ofViews]);
+      watch.noteAnswers(answers);
+      const found = await this.#confirm(fetching, awake, before, gathered.reply?.partitions ?? []);
+      const shared = new Set(sources.read === undefined ? [] : Array.from(before.values(), (route) => viewOf(route)?.name));
+      after = (await passGate(found.routes, call, (view) => shared.has(view.name), settings)).routes;
+      watch.noteConfirmed(after);
+      served = await this.#serving.serve(fetching, chunksOf(answers, before, after), found.graced);
+    } finally {
+      sources?.read?.end();
+      watch.end(served, stretches);
+    }
+    const { read, others, hasUnserved } = sources;
+    const { waitMs, reply } = gathered;
+    if (read?.isOutdated === true && tries < TRIES_MAX && !hasNews(served, reply)) return undefined;
+    const errors = this.#reportClosed(call, before, after);
+    const hasAsked = read !== undefined || others.length > 0 || hasUnserved;
+    const hasOpened = [...after.values()].some((route) => 'source' in route);
+    if (!hasAsked && names.length > 0 && !hasOpened) await timed.idle(waitMs);
+    return { served, errors, reply, endpoints: reply?.endpoints ?? read?.endpoints };
+  }
+
+  /** The right on an ordinary view's base is asked for only if the login could serve it. */
+  async #gateBefore(call: FetchCall, guessed: Routes): Promise<Gates> {
+    const { settings } = this.#options;
+    const viewLogs = this.#viewLogs;
+    const mayShare = (view: StoredView): boolean => settings.fetch_once && viewLogs?.standingOf(call, view, false) === 'usable';
+    const { routes, untold } = await passGate(guessed, call, mayShare, settings);
+    call.gone.throwIfAborted();
+    for (const view of untold) viewLogs!.noteUntold(call, view);
+    return routes;
+  }
+
+  /** PERF: here and below, spreads and `flatMap` would take several percent of a small Fetch. */
+  #sourcesOf(call: FetchCall, request: FetchRequest, partitions: readonly PartitionToServe[], gates: Gates): Sources {
+    const sharedViews = new Map<FetchRoute, StoredView>();
+    for (const route of gates.values()) if ('source' in route && this.#isShared(call, route)) sharedViews.set(route, viewOf(route)!);
+    const shared: ViewPartition[] = [];
+    const others: ClientPartition[] = [];
+    let hasUnserved = false;
+    for (const { key, asked, sent } of partitions) {
+      const route = gates.get(asked.topic)!;
+      if (!('source' in route)) continue;
+      const view = sharedViews.get(route);
+      if (view !== undefined) shared.push({ key, asked, sent, view });
+      else if (route.way === 'shared only') hasUnserved = true;
+      else {
+        const { index, leaderEpoch, offset, lastFetchedEpoch, logStart, bytesMax, tags = [] } = sent;
+        const topic = route.source;
+        others.push({ key, asked, sent: { topic, index, leaderEpoch, offset, lastFetchedEpoch, logStart, bytesMax, tags }, way: route.way });
+      }
+    }
+    const compression = compressionFor(call, this.#options.settings);
+    const read = shared.length === 0 ? undefined : this.#viewLogs!.open(call, request, shared, compression);
+    return { others, read, hasUnserved };
+  }
+
+  /** True if view logs are to serve the route. If they can't, and it has no other way, that is reported. */
+  #isShared(call: FetchCall, route: OpenRoute): boolean {
+    if (route.way === 'client') return false;
+    const view = viewOf(route)!;
+    const standing = this.#viewLogs!.standingOf(call, view, route.way === 'shared only');
+    if (standing !== 'usable' && route.way === 'shared only')
+      this.#warnings.closed(call, { reason: standing === 'gone' ? 'base_replaced' : 'base_forbidden', view: view.name });
+    return standing === 'usable';
   }
 
   /**
@@ -132,12 +207,14 @@ export class Fetches {
   async #confirm(
     fetching: Fetching,
     awake: readonly PartitionToServe[],
-    guessed: Routes,
+    guessed: Gates,
     answers: readonly FetchedPartition[],
   ): Promise<Confirmed> {
     const { call, filled, confirmed } = fetching;
     const { policies, grace, settings } = this.#options;
-    const names = awake.map(({ asked }) => asked.topic);
+    const asked = new Set<string>();
+    for (const one of awake) asked.add(one.asked.topic);
+    const names = [...asked];
     // A reader without the right gets its error, also for a partition that is paused.
     for (const [name, route] of guessed) if (isForbidden(route)) names.push(name);
     const routes = this.#route(call, names);
@@ -182,7 +259,7 @@ export class Fetches {
   }
 
   /** Returns the errors of the topics that are forbidden, or weren't asked for and still can't be. Most get none. */
-  #reportClosed(call: FetchCall, guessed: Routes, routes: Routes): Map<string, number | undefined> {
+  #reportClosed(call: FetchCall, guessed: Gates, routes: Gates): Map<string, number | undefined> {
     const errors = new Map<string, number | undefined>();
     for (const [name, route] of routes) {
       if ('source' in route || ('source' in guessed.get(name)! && !isForbidden(route))) continue;
@@ -205,38 +282,29 @@ export class Fetches {
   }
 }
 
-/** PERF: here and below, spreads and `flatMap` would take several percent of a small Fetch. */
-function routed(partitions: readonly PartitionToServe[], routes: Routes): Wanted[] {
-  const wanted: Wanted[] = [];
-  for (const { key, asked, sent } of partitions) {
-    const route = routes.get(asked.topic)!;
-    if (!('source' in route)) continue;
-    const { index, leaderEpoch, offset, lastFetchedEpoch, logStart, bytesMax, tags = [] } = sent;
-    const view = route.reader.is === 'view' ? route.reader.view : undefined;
-    const topic = route.source;
-    wanted.push({
-      key,
-      asked,
-      sent: { topic, index, leaderEpoch, offset, lastFetchedEpoch, logStart, bytesMax, tags },
-      view,
-    });
-  }
-  return wanted;
+function hasNews(served: Served, reply: Gathered['reply']): boolean {
+  if (reply !== undefined && (reply.error !== KAFKA_ERRORS.none || reply.throttleMs > 0)) return true;
+  for (const { error, records, preferredReplica, tags } of served.values())
+    if (error !== KAFKA_ERRORS.none || records.length > 0 || preferredReplica >= 0 || tags?.length) return true;
+  return false;
 }
 
 /**
- * An answer counts only if it is from the topic that the confirmed route names, and under the right that this route needs.
- * A new base can have the old one's name, and a view can be created again as a private or an ordinary one.
+ * An answer counts only if it is from the topic that the confirmed route names, and came by a way that the gate still
+ * allows. A new base can have the old one's name, and a view can be created again as a private or an ordinary one.
  */
-function chunksOf(answers: readonly Answer[], routes: Routes): Chunk[] {
+function chunksOf(answers: readonly (ClientAnswer | ViewAnswer)[], before: Gates, after: Gates): Chunk[] {
   const chunks: Chunk[] = [];
-  for (const { key, asked, sent, view, fetched, leaderEpoch, kept } of answers) {
-    const route = routes.get(asked.topic);
-    if (route === undefined || !('source' in route) || route.source !== sent.topic) continue;
-    const confirmed = route.reader.is === 'view' ? route.reader.view : undefined;
-    if (confirmed?.private !== view?.private) continue;
-    const isOwnBase = confirmed !== undefined && confirmed.base_id === view?.base_id;
-    if (leaderEpoch === undefined || isOwnBase) chunks.push({ key, asked, sent, route, fetched, leaderEpoch, kept });
+  for (const answer of answers) {
+    const { key, asked, sent, fetched } = answer;
+    const route = after.get(asked.topic);
+    if (route === undefined || !('source' in route)) continue;
+    if (!('view' in answer)) {
+      if (route.way !== 'shared only' && route.source === sent.topic)
+        chunks.push({ key, asked, sent, route, fetched, leaderEpoch: undefined, ready: undefined });
+    } else if (route.way === (before.get(asked.topic) as OpenRoute).way && viewOf(route)?.base_id === answer.view.base_id) {
+      chunks.push({ key, asked, sent, route, fetched, leaderEpoch: answer.leaderEpoch, ready: answer.ready });
+    }
   }
   return chunks;
 }

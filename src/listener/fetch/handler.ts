@@ -3,7 +3,7 @@ import type { FetchHandler } from '../exchange.js';
 import { Warnings } from './warnings.js';
 import type { FilteringOptions } from '../fetch-options.js';
 import { Selections } from './selections.js';
-import { SharedFetches } from '../view-logs/view-logs.js';
+import { ViewLogs } from '../view-logs/view-logs.js';
 import { Fetches } from './fetches.js';
 import { ShareFetches } from './share-fetches.js';
 import { TimedCall } from './timed-call.js';
@@ -12,9 +12,9 @@ export function createFetchHandler(options: FilteringOptions): FetchHandler {
   const warnings = new Warnings(options);
   const selections = new Selections(options);
   const { fetch_once, private_bases } = options.settings;
-  const shared = fetch_once || private_bases.length > 0 ? new SharedFetches(options, warnings) : undefined;
+  const viewLogs = fetch_once || private_bases.length > 0 ? new ViewLogs(options) : undefined;
   const kinds = {
-    Fetch: new Fetches(options, selections, warnings, shared),
+    Fetch: new Fetches(options, selections, warnings, viewLogs),
     ShareFetch: new ShareFetches(options, selections, warnings),
   };
   const handle: FetchHandler = async (call) => {
@@ -23,5 +23,5 @@ export function createFetchHandler(options: FilteringOptions): FetchHandler {
     options.metrics.fetches.recordFetch(call.kind, timed.addedMs);
     return reply;
   };
-  return Object.assign(handle, { close: () => shared?.close() });
+  return Object.assign(handle, { close: () => viewLogs?.close() });
 }

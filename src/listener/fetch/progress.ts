@@ -57,6 +57,7 @@ export class RejectedStretches {
 
   /** Returns what to ask the broker for. */
   ahead(asked: AskedPartition, request: FetchRequest): AskedPartition {
+    if (this.#stretches.size === 0) return asked;
     const stretch = this.#stretches.get(keyOf(asked));
     if (stretch?.position !== asked.offset || stretch.terms !== termsOf(asked, request)) {
       this.forget(asked);

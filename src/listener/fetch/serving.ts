@@ -11,19 +11,19 @@
 import type { Problem } from '../../core/error-codes.js';
 import { FILTERED_BYTES_MAX, PAUSE_MS, PAUSE_NAME_CHARS_KEPT, PAUSES_KEPT } from '../../core/limits/fetch-limits.js';
 import { RecentlyUsed } from '../../core/recently-used.js';
-import { FetchedBatches } from '../../kafka/client/fetched-batches.js';
+import { FetchedBatches, type Marker } from '../../kafka/client/fetched-batches.js';
 import { KAFKA_ERRORS } from '../../kafka/protocol/error-codes.js';
 import { NO_BYTES } from '../../kafka/protocol/fields.js';
 import { FETCH_TOPIC_IDS_FROM } from '../../kafka/protocol/messages.js';
 import type { GraceViews } from '../../run/groups/catalog-grace.js';
 import type { Confirmation } from '../../run/groups/policies.js';
 import type { FetchCall } from '../exchange.js';
-import type { FetchFilterRequest, FilteredRecords } from '../passes/filter-request.js';
+import type { FetchFilterRequest, FilteredRecords, FiltersFetches } from '../passes/filter-request.js';
 import { problemWait, schemaWait, stopOf, stopWait } from './group-stops.js';
 import type { FilteringOptions } from '../fetch-options.js';
-import type { FilteredSelection, Selection, Selections } from './selections.js';
+import type { FilteredSelection, ReaderOfTopic, Selection, Selections } from './selections.js';
 import type { Warnings } from './warnings.js';
-import type { KeptAnswer } from '../view-logs/view-read.js';
+import type { ReadyRecords } from '../view-logs/view-read.js';
 import { mayMislead } from '../views/lost-views.js';
 import { compressionFor } from './compression.js';
 import type { FetchSizes } from './fetch-sizes.js';
@@ -31,7 +31,7 @@ import type { FetchWatch } from './fetch-watch.js';
 import type { AskedPartition, FetchedPartition, FetchRequest, PartitionToServe } from '../fetch-messages.js';
 import type { PartitionTurns } from './partition-turns.js';
 import { markerFor, type RejectedStretches } from './progress.js';
-import type { OpenRoute } from './routes.js';
+import type { OpenRoute } from './gate.js';
 
 /** One Fetch, with what its connection keeps from one to the next. */
 export interface Fetching {
@@ -51,9 +51,9 @@ export interface Fetching {
 export interface Chunk extends PartitionToServe {
   readonly route: OpenRoute;
   readonly fetched: FetchedPartition;
-  /** Both are undefined unless the answer is that of a kept log. */
+  /** Both are undefined unless the answer is that of a view log. */
   readonly leaderEpoch: number | undefined;
-  readonly kept: KeptAnswer['kept'];
+  readonly ready: ReadyRecords | undefined;
 }
 
 export type Served = Map<AskedPartition, FetchedPartition>;
@@ -92,12 +92,17 @@ export class FetchServing {
     }
     const routes = chunks.map(({ route }) => route);
     const selections = await this.#selections.ofFetched(routes, fetching.confirmed, graced);
+    const filters = await this.#filtersOf(fetching, chunks, selections);
+    const nowMs = this.#options.clock.nowMs();
     const selected: Selected[] = [];
     for (const chunk of chunks) {
       const { asked, sent, route, fetched } = chunk;
       const selection = selections.get(route)!;
+      const filter = chunk.ready && filters.get(route);
       if (selection.is === 'problem') this.#withhold(fetching, chunk, selection.problem);
+      else if (filter !== undefined && 'problem' in filter) this.#withhold(fetching, chunk, filter.problem);
       else if (isAhead(chunk) && !stretches.confirm(asked, selection, fetched, chunk.leaderEpoch)) continue;
+      else if (chunk.ready !== undefined && !(filter !== undefined && chunk.ready.confirm(filter, nowMs))) continue;
       else if (hasRecords(chunk)) selected.push([chunk, selection]);
       else if (sent.offset >= (request.isCommitted ? fetched.lastStableOffset : fetched.highWatermark)) {
         // Nothing more matches, so the partition ends at the client's position.
@@ -106,6 +111,16 @@ export class FetchServing {
     }
     if (selected.length > 0) await this.#fill(fetching, selected, served);
     return served;
+  }
+
+  /** Returns the filter that ready batches must have been made by, for each route that has some. */
+  async #filtersOf({ call }: Fetching, chunks: readonly Chunk[], selections: ReadonlyMap<ReaderOfTopic, Selection>) {
+    const filters = new Map<OpenRoute, Awaited<ReturnType<FiltersFetches['plan']>>>();
+    for (const { route, ready } of chunks) {
+      const selection = ready === undefined || filters.has(route) ? undefined : selections.get(route);
+      if (selection?.is === 'filtered') filters.set(route, await this.#options.fetchFilter.plan(selection.common.entry, call.gone));
+    }
+    return filters;
   }
 
   /** Leaves a partition out of its reader's requests for a while, as long as those ask for `offset`. */
@@ -136,7 +151,7 @@ export class FetchServing {
     for (const { route, fetched, leaderEpoch } of chunks) {
       const isByName = call.version < FETCH_TOPIC_IDS_FROM && leaderEpoch === undefined;
       const isInDoubt = isByName || fetched.error !== KAFKA_ERRORS.none;
-      if (route.reader.is !== 'view' || route.reader.view.private || !isInDoubt || replaced.has(route)) continue;
+      if (route.reader.is !== 'view' || route.way === 'shared only' || !isInDoubt || replaced.has(route)) continue;
       replaced.set(route, await call.isBaseReplaced(route.reader.view));
       if (replaced.get(route)) this.#warnings.closed(call, { reason: 'base_replaced', view: route.reader.view.name });
     }
@@ -169,9 +184,12 @@ export class FetchServing {
     const room = await roomFor(fetching, selected);
     const shareOf = (chunk: Chunk): number =>
       Math.max(Math.min(Math.floor(room * (weightOf(chunk) / weights)), chunk.asked.bytesMax), 0);
-    const filterRequests = selected.flatMap(([chunk, selection]) =>
-      selection.is === 'filtered' ? [filterRequestOf(fetching, chunk, selection, shareOf(chunk), compression)] : [],
-    );
+    const filterRequests: FetchFilterRequest[] = [];
+    for (const [chunk, selection] of selected) {
+      if (selection.is === 'filtered' && chunk.ready === undefined)
+        filterRequests.push(filterRequestOf(fetching, chunk, selection, shareOf(chunk), compression));
+    }
+    const marker = markerFor(call, request);
     const startedAtMs = clock.nowMs();
     const results = (filterRequests.length === 0 ? [] : await fetchFilter.filter(filterRequests, call.gone)).values();
     const tookMs = clock.nowMs() - startedAtMs;
@@ -192,23 +210,27 @@ export class FetchServing {
         if (add(chunk, { ...fetched, records })) metrics.fetches.recordUnfiltered(records.length);
         continue;
       }
-      const filtered = results.next().value!;
+      const roomLeft = Math.min(asked.bytesMax, room - bytesServed);
+      const filtered = chunk.ready
+        ? chunk.ready.take(roomLeft, bytesServed === 0 || roomLeft === asked.bytesMax, marker)
+        : results.next().value!;
+      if (filtered === undefined) continue;
       if ('problem' in filtered) this.#withhold(fetching, chunk, filtered.problem);
       else if (add(chunk, withRecords(fetched, filtered.records))) {
-        if (chunk.kept === undefined) sizes.note(key, filtered, shareOf(chunk), tookMs);
-        this.#note(fetching, chunk, selection, filtered);
+        if (chunk.leaderEpoch === undefined) sizes.note(key, filtered, shareOf(chunk), tookMs);
+        this.#note(fetching, chunk, selection, filtered, marker);
       }
     }
   }
 
-  #note(fetching: Fetching, chunk: Chunk, selection: FilteredSelection, filtered: FilteredRecords): void {
+  #note(fetching: Fetching, chunk: Chunk, selection: FilteredSelection, filtered: FilteredRecords, marker: Marker | null): void {
     const { call, request, stretches, watch } = fetching;
     const { reader, topic } = chunk.route;
     const { index } = chunk.asked;
     const { stops } = selection;
-    if (markerFor(call, request) === null) stretches.note(chunk.asked, request, selection, filtered, chunk.leaderEpoch);
+    if (marker === null) stretches.note(chunk.asked, request, selection, filtered, chunk.leaderEpoch);
     const { baseReads } = this.#options.groupMonitor;
-    if (chunk.kept !== undefined) baseReads.noteServed(topic, filtered.counts.bytesExamined);
+    if (chunk.leaderEpoch !== undefined) baseReads.noteServed(topic, filtered.counts.bytesExamined);
     else if (reader.is === 'view') baseReads.noteClientRead(topic, `view ${reader.view.name}`);
     else if (reader.is === 'group') baseReads.noteClientRead(topic, `group ${reader.group}`);
     this.#options.metrics.fetches.recordFiltered(stops?.reader.group, index, filtered);
@@ -244,7 +266,7 @@ export class FetchServing {
 /** Returns how many bytes of records the reply may have. Filtered ones need memory of their own, and wait for it. */
 async function roomFor({ call, request }: Fetching, selected: readonly Selected[]): Promise<number> {
   if (selected.every(([, selection]) => selection.is === 'everything')) return request.bytesMax;
-  const bytesAsked = selected.reduce((sum, [{ asked }]) => sum + Math.max(asked.bytesMax, 0), 0);
+  const bytesAsked = selected.reduce((sum, [{ asked, ready }]) => sum + Math.min(Math.max(asked.bytesMax, 0), ready?.bytes ?? Infinity), 0);
   const bytes = Math.min(request.bytesMax, bytesAsked, FILTERED_BYTES_MAX);
   return Math.min(await call.room(bytes), bytes);
 }
@@ -253,8 +275,8 @@ async function roomFor({ call, request }: Fetching, selected: readonly Selected[
  * Records can grow when they lose their compression, so partitions share the room by what the broker has sent. What it
  * sent beyond the client's limit doesn't count, or a partition with few matches would take the room of the others.
  */
-function weightOf({ asked, fetched, kept }: Chunk): number {
-  return Math.min(kept?.bytes ?? fetched.records.length, Math.max(asked.bytesMax, 1));
+function weightOf({ asked, fetched, ready }: Chunk): number {
+  return Math.min(ready?.bytes ?? fetched.records.length, Math.max(asked.bytesMax, 1));
 }
 
 /** The broker may have been asked for more than `bytesMax`. Like a broker, this keeps the first batch in any case. */
@@ -268,7 +290,7 @@ function cutTo(bytesMax: number, records: Uint8Array): Uint8Array {
 
 function filterRequestOf(
   { call, request }: Fetching,
-  { asked, sent, fetched, kept }: Chunk,
+  { asked, sent, fetched }: Chunk,
   { common: { stream, topic, entry }, stops }: FilteredSelection,
   bytesMax: number,
   compression: FetchFilterRequest['compression'],
@@ -276,7 +298,6 @@ function filterRequestOf(
   return {
     partition: asked.index,
     records: fetched.records,
-    kept: kept?.source,
     // An offset beyond 2^53 is rounded here. The broker gets it unchanged, and answers that it is out of range.
     from: Number(sent.offset),
     aborted: request.isCommitted ? fetched.aborted : undefined,
@@ -295,8 +316,8 @@ function readerKeyOf({ call, request }: Pick<Fetching, 'call' | 'request'>): str
   return JSON.stringify([call.reader(), request.isCommitted]);
 }
 
-function hasRecords({ fetched, kept }: Chunk): boolean {
-  return fetched.records.length > 0 || kept !== undefined;
+function hasRecords({ fetched, ready }: Chunk): boolean {
+  return fetched.records.length > 0 || ready !== undefined;
 }
 
 /** True if the broker was asked behind a stretch of rejected records. */

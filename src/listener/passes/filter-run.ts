@@ -1,25 +1,23 @@
 /** One request on its way: it collects results, from its own passes or from shared ones, and ends the reply. */
 import { FetchedBatches, type Marker, PROGRESS_BATCH_BYTES } from '../../kafka/client/fetched-batches.js';
-import { progressBatch } from '../../kafka/client/fetched-batches.js';
 import type { Problem } from '../../core/error-codes.js';
 import type { FetchPassEnd, LeaderTerms } from '../../scan/fetch/fetch-task.js';
 import type { MetSchemas } from '../../run/fetched-schemas.js';
 import { sharedCopyOf } from '../../run/slice-driver.js';
 import type { PlannedFilter } from './planned-filters.js';
-import type { FilterResult, FetchFilterRequest, HeldBatches } from './filter-request.js';
-import type { FilterCounts, Judged, PassResults } from './pass-results.js';
+import type { FilterResult, FetchFilterRequest } from './filter-request.js';
+import type { PassResults } from './pass-results.js';
+import { type Judged, noCounts } from './ready-batches.js';
 import type { SchemaQuestion } from './schema-question.js';
 import { Unjudged } from './unjudged.js';
-
-const NO_BATCHES = new Unjudged(new FetchedBatches(new Uint8Array(0), []), 0);
 
 export class FilterRun {
   readonly request: FetchFilterRequest;
   readonly filter: PlannedFilter;
   /** The next offset to judge. */
   next: number;
-  /** What a pass of its own would read. From a kept log it has batches only after `findBatches`. */
-  unjudged = NO_BATCHES;
+  /** What a pass of its own would read. */
+  readonly unjudged: Unjudged;
   /** Null while there is more to do. */
   end: FetchPassEnd | null = null;
   /** Set after a failure that may have been another's. It then gets tasks of its own. */
@@ -36,26 +34,16 @@ export class FilterRun {
   private lastKept = -1;
   private last: Judged | undefined;
   private readonly parts: Uint8Array[] = [];
-  /** The memory that `parts` and `unjudged` lie in. */
+  /** The memory that `parts` lie in. */
   private readonly heldResults: PassResults[] = [];
-  private heldBatches: HeldBatches | undefined;
-  private readonly counts: FilterCounts = {
-    examined: 0,
-    matched: 0,
-    unevaluated: 0,
-    dropped: 0,
-    leftOut: {},
-    unvalidated: 0,
-    bytesExamined: 0,
-  };
+  private readonly counts = noCounts();
 
   constructor(request: FetchFilterRequest, filter: PlannedFilter) {
-    const { records, aborted = [], from, kept } = request;
+    const { records, aborted = [], from } = request;
     this.request = request;
     this.filter = filter;
     this.next = from;
     this.room = request.bytesMax - (this.marker === null ? 0 : PROGRESS_BATCH_BYTES);
-    if (kept !== undefined) return;
     const shared = records.buffer instanceof SharedArrayBuffer ? records : new Uint8Array(sharedCopyOf(records));
     this.unjudged = new Unjudged(new FetchedBatches(shared, aborted), from);
     this.checkBatches();
@@ -69,12 +57,6 @@ export class FilterRun {
 
   get hasMoved(): boolean {
     return this.next > this.request.from;
-  }
-
-  /** How many bytes it has kept for each one that it has judged. */
-  get share(): number | undefined {
-    const { bytesExamined } = this.counts;
-    return bytesExamined === 0 ? undefined : (this.request.bytesMax - this.room) / bytesExamined;
   }
 
   /**
@@ -95,42 +77,27 @@ export class FilterRun {
   /** Takes the result of its own pass. */
   take(results: PassResults, end: FetchPassEnd | null): void {
     const { unjudged } = this;
-    const judged = results.take(0, this.next, Infinity, Infinity, this.counts);
+    const judged = results.of(0).take(this.next, Infinity, Infinity, this.counts);
     if (judged !== undefined) {
       this.append(judged, results);
       unjudged.pass(judged.lastOffset, unjudged.at + judged.fetchedAt);
     }
-    // In a kept log, more may follow.
-    const goesOn = this.request.kept !== undefined && judged !== undefined && unjudged.bytesLeft === 0;
-    this.end = goesOn && end?.damage === undefined ? null : end;
+    this.end = end;
     this.checkBatches();
   }
 
   /**
    * Takes what fits of another pass's result, and returns false if that is nothing. `batches` are those that the pass
-   * read, unless both read one kept log. The broker must have sent them to this reader too, byte for byte.
+   * read. The broker must have sent them to this reader too, byte for byte.
    */
-  takeShared(results: PassResults, index: number, batches: FetchedBatches | undefined): boolean {
-    const same = batches && this.unjudged.sameAs(batches);
-    const lastMax = same?.lastOffset ?? this.request.kept!.end - 1;
-    const judged = results.take(index, this.next, lastMax, this.room, this.counts);
+  takeShared(results: PassResults, index: number, batches: FetchedBatches): boolean {
+    const same = this.unjudged.sameAs(batches);
+    const judged = results.of(index).take(this.next, same.lastOffset, this.room, this.counts);
     if (judged === undefined) return false;
     this.append(judged, results);
-    if (same === undefined) this.unjudged = NO_BATCHES;
-    else this.unjudged.pass(judged.lastOffset, judged.fetchedAt + same.shift);
+    this.unjudged.pass(judged.lastOffset, judged.fetchedAt + same.shift);
     this.checkBatches();
     return true;
-  }
-
-  /** Gets a kept log's batches at the next offset, or ends. No worker may be reading the ones before. */
-  findBatches(): void {
-    const { kept } = this.request;
-    if (kept === undefined || this.unjudged.bytesLeft > 0) return;
-    this.heldBatches?.release();
-    this.heldBatches = this.next < kept.end && (this.room > 0 || !this.hasMoved) ? kept.hold(this.next) : undefined;
-    this.unjudged = this.heldBatches === undefined ? NO_BATCHES : new Unjudged(this.heldBatches.batches, this.next);
-    if (this.unjudged.bytesLeft === 0) this.end = {};
-    this.checkBatches();
   }
 
   /** Goes on with the registry's answer, or ends without one. */
@@ -153,10 +120,9 @@ export class FilterRun {
   result(): FilterResult {
     const { problem, parts, counts, unanswered, lastKept, last, marker } = this;
     if (last !== undefined && lastKept < last.lastOffset && marker !== null)
-      parts.push(progressBatch(marker, last.lastOffset, last.leaderEpoch, last.timestamp));
+      parts.push(last.marks.markerAfter(last, marker));
     const records = Buffer.concat(parts);
     for (const results of this.heldResults) results.release();
-    this.heldBatches?.release();
     if (problem !== undefined) return { problem };
     return {
       records,
@@ -185,11 +151,11 @@ export class FilterRun {
     this.lastKept = judged.lastKept;
   }
 
-  /** Ends at damage, and behind the last batch of a client's own fetch. */
+  /** Ends at damage, and behind the last batch. */
   private checkBatches(): void {
     const { damage, bytesLeft } = this.unjudged;
     if (damage === 'length') this.end = { damage };
     else if (damage !== undefined) this.end ??= { damage };
-    else if (bytesLeft === 0 && this.request.kept === undefined) this.end ??= {};
+    else if (bytesLeft === 0) this.end ??= {};
   }
 }

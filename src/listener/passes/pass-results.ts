@@ -1,66 +1,29 @@
-/** What the filters of one pass have made of its batches. A reader may take any stretch that begins and ends at a mark. */
-import { REASON_NAMES } from '../../core/record/verdict.js';
+/** What the filters of one pass have made of its batches, in the memory of the worker's reply. */
+import { NO_BYTES } from '../../kafka/protocol/fields.js';
 import {
   type FetchPassReply,
   MARK_CELLS,
-  MARK_EXAMINED,
   MARK_FETCHED_AT,
   MARK_LAST_OFFSET,
-  MARK_LEADER_EPOCH,
-  MARK_STORED_BYTES,
-  MARK_TIMESTAMP,
-  MARK_UNVALIDATED,
   STEP_BYTES_END,
   STEP_CELLS,
-  STEP_DROPPED,
-  STEP_LAST_KEPT,
   STEP_LEFT_OUT_END,
-  STEP_MATCHED,
-  STEP_UNEVALUATED,
 } from '../../scan/fetch/fetch-task.js';
 import { type FilterResults, moveSteps, packResults } from '../../scan/fetch/pass-reply.js';
-import type { LeftOut } from '../../wire/page.js';
 import { discard } from '../discard.js';
+import { PassMarks, ReadyBatches } from './ready-batches.js';
 
-export interface FilterCounts {
-  examined: number;
-  /** Delivered records, with those that the policy `pass` let through. */
-  matched: number;
-  /** Faults that were delivered. */
-  unevaluated: number;
-  /** Faults that were dropped or skipped. */
-  dropped: number;
-  /** The records that were dropped, skipped, or rejected for a reason. */
-  leftOut: LeftOut;
-  /** Rejected records that weren't validated. */
-  unvalidated: number;
-  /** The size of the fetched batches that were read. */
-  bytesExamined: number;
-}
-
-/** One filter's result for some offsets. */
-export interface Judged {
-  readonly bytes: Uint8Array;
-  readonly lastOffset: number;
-  /** The offset of the last record in `bytes`, or −1. */
-  readonly lastKept: number;
-  /** Of the fetched batch that reached `lastOffset`. Its position counts from the start of the pass. */
-  readonly fetchedAt: number;
-  readonly leaderEpoch: number;
-  readonly timestamp: number;
-}
-
-/** Stands for the start of the pass, where all counts are 0. */
-const START = -1;
+const NO_RESULTS: FilterResults = { bytes: NO_BYTES, steps: [], leftOut: [] };
 
 export class PassResults {
   readonly #reply: FetchPassReply;
-  readonly #from: number;
+  readonly #marks: PassMarks;
+  readonly #filters: ReadyBatches[] = [];
   #users = 0;
 
   constructor(reply: FetchPassReply, from: number) {
     this.#reply = reply;
-    this.#from = from;
+    this.#marks = new PassMarks(from, copyOf(reply.cells, 0, reply.starts[0]!));
   }
 
   get bytes(): number {
@@ -70,8 +33,8 @@ export class PassResults {
 
   /** The last offset that the pass reached, and the position of its batch. Undefined if it didn't move. */
   get end(): { readonly lastOffset: number; readonly fetchedAt: number } | undefined {
-    const { cells, starts } = this.#reply;
-    const mark = starts[0]! - MARK_CELLS;
+    const { cells } = this.#marks;
+    const mark = cells.length - MARK_CELLS;
     return mark < 0
       ? undefined
       : { lastOffset: cells[mark + MARK_LAST_OFFSET]!, fetchedAt: cells[mark + MARK_FETCHED_AT]! };
@@ -87,94 +50,44 @@ export class PassResults {
     if (this.#users === 0) discard(this.#reply.bytes);
   }
 
+  /** `index` is the filter's place in the job. Its batches can be read only while these results are held. */
+  of(index: number): ReadyBatches {
+    return (this.#filters[index] ??= new ReadyBatches(this.#marks, this.#resultsOf(index)));
+  }
+
+  /** Returns the result of each filter in memory of its own, so that a slow reader keeps nobody else's alive. */
+  split(): ReadyBatches[] {
+    const { bytes: all, starts } = this.#reply;
+    let isAllKept = false;
+    const parts = starts.slice(1).map((_, index) => {
+      const { bytes, steps, leftOut } = this.#resultsOf(index);
+      const isAll = bytes.length === all.length && bytes.length === bytes.buffer.byteLength;
+      isAllKept ||= isAll;
+      return new ReadyBatches(this.#marks, { bytes: isAll || bytes.length === 0 ? bytes : bytes.slice(), steps, leftOut });
+    });
+    if (!isAllKept) discard(all);
+    return parts;
+  }
+
   /** Returns a copy without the results of any other filters. */
   only(wanted: ReadonlySet<number>): PassResults {
-    const { bytes, cells, starts, leftOut, end, slow } = this.#reply;
-    const results = starts.slice(1).map((stepsEnd, index): FilterResults => {
-      if (!wanted.has(index)) return { bytes: bytes.subarray(0, 0), steps: [], leftOut: [] };
-      const [bytesStart, pairsStart] = [
-        this.#endBefore(starts[index]!, STEP_BYTES_END),
-        this.#endBefore(starts[index]!, STEP_LEFT_OUT_END),
-      ];
-      const steps = cells.slice(starts[index], stepsEnd);
-      moveSteps(steps, -bytesStart, -pairsStart);
-      return {
-        bytes: bytes.subarray(bytesStart, this.#endBefore(stepsEnd, STEP_BYTES_END)),
-        steps,
-        leftOut: leftOut.slice(pairsStart, this.#endBefore(stepsEnd, STEP_LEFT_OUT_END)),
-      };
-    });
-    return new PassResults({ end, slow, ...packResults(cells.subarray(0, starts[0]), results) }, this.#from);
+    const { starts, end, slow } = this.#reply;
+    const results = starts.slice(1).map((_, index) => (wanted.has(index) ? this.of(index) : NO_RESULTS));
+    return new PassResults({ end, slow, ...packResults(this.#marks.cells, results) }, this.#marks.from);
   }
 
-  /** `index` is the filter's place in the job. */
-  lastOffsetOf(index: number): number {
-    const { cells, starts } = this.#reply;
-    const step = starts[index + 1]! - STEP_CELLS;
-    return step < starts[index]! ? this.#from - 1 : cells[step + MARK_LAST_OFFSET]!;
-  }
-
-  bytesOf(index: number): number {
-    const { starts } = this.#reply;
-    return this.#endBefore(starts[index + 1]!, STEP_BYTES_END) - this.#endBefore(starts[index]!, STEP_BYTES_END);
-  }
-
-  /**
-   * Returns a filter's result from `from` on, as far as it fits `room` and doesn't pass `lastMax`, and adds it to
-   * `counts`. Returns undefined if that is nothing, or if `from` is in the middle of a batch.
-   */
-  take(index: number, from: number, lastMax: number, room: number, counts: FilterCounts): Judged | undefined {
-    const { bytes, cells, starts } = this.#reply;
-    const [firstStep, stepsEnd] = [starts[index]!, starts[index + 1]!];
-    let step = firstStep;
-    while (step < stepsEnd && cells[step + MARK_LAST_OFFSET]! < from) step += STEP_CELLS;
-    if (step === stepsEnd) return undefined;
-    const before = step === firstStep ? START : step - STEP_CELLS;
-    const start = this.#lastOffsetAt(before) === from - 1 ? before : this.#markUpTo(from - 1);
-    if (this.#lastOffsetAt(start) !== from - 1) return undefined;
-    const bytesStart = this.#endBefore(step, STEP_BYTES_END);
-    const bytesEndMax = bytesStart + Math.max(room, 0);
-    let last = before;
-    for (; step < stepsEnd; step += STEP_CELLS) {
-      if (cells[step + MARK_LAST_OFFSET]! > lastMax || cells[step + STEP_BYTES_END]! > bytesEndMax) break;
-      this.#countLeftOut(step, counts);
-      last = step;
-    }
-    // The filter rejected all batches between its last step and the one that can't be taken.
-    const mark = step < stepsEnd ? this.#markUpTo(Math.min(lastMax, cells[step + MARK_LAST_OFFSET]! - 1)) : START;
-    const end = this.#lastOffsetAt(mark) > this.#lastOffsetAt(last) ? mark : last;
-    if (this.#lastOffsetAt(end) < from) return undefined;
-    counts.examined += this.#grown(start, end, MARK_EXAMINED);
-    counts.unvalidated += this.#grown(start, end, MARK_UNVALIDATED);
-    counts.bytesExamined += this.#grown(start, end, MARK_STORED_BYTES);
-    counts.matched += this.#grown(before, last, STEP_MATCHED);
-    counts.unevaluated += this.#grown(before, last, STEP_UNEVALUATED);
-    counts.dropped += this.#grown(before, last, STEP_DROPPED);
-    const taken = bytes.subarray(bytesStart, this.#endBefore(step, STEP_BYTES_END));
+  #resultsOf(index: number): FilterResults {
+    const { bytes, cells, starts, leftOut } = this.#reply;
+    const [start, end] = [starts[index]!, starts[index + 1]!];
+    const [bytesStart, bytesEnd] = [this.#endBefore(start, STEP_BYTES_END), this.#endBefore(end, STEP_BYTES_END)];
+    const pairsStart = this.#endBefore(start, STEP_LEFT_OUT_END);
+    const steps = copyOf(cells, start, end);
+    moveSteps(steps, -bytesStart, -pairsStart);
     return {
-      bytes: taken,
-      lastOffset: cells[end + MARK_LAST_OFFSET]!,
-      lastKept: taken.length === 0 ? -1 : cells[last + STEP_LAST_KEPT]!,
-      fetchedAt: cells[end + MARK_FETCHED_AT]!,
-      leaderEpoch: cells[end + MARK_LEADER_EPOCH]!,
-      timestamp: cells[end + MARK_TIMESTAMP]!,
+      bytes: bytesStart === bytesEnd ? NO_BYTES : bytes.subarray(bytesStart, bytesEnd),
+      steps,
+      leftOut: leftOut.length === 0 ? leftOut : leftOut.slice(pairsStart, this.#endBefore(end, STEP_LEFT_OUT_END)),
     };
-  }
-
-  #lastOffsetAt(mark: number): number {
-    return mark === START ? this.#from - 1 : this.#reply.cells[mark + MARK_LAST_OFFSET]!;
-  }
-
-  /** Returns the last mark that isn't behind `offset`. */
-  #markUpTo(offset: number): number {
-    const { cells, starts } = this.#reply;
-    let low = 0;
-    for (let high = starts[0]! / MARK_CELLS; low < high;) {
-      const middle = (low + high) >>> 1;
-      if (cells[middle * MARK_CELLS + MARK_LAST_OFFSET]! <= offset) low = middle + 1;
-      else high = middle;
-    }
-    return low === 0 ? START : (low - 1) * MARK_CELLS;
   }
 
   /** The filters' batches and pairs follow each other, so a step's own begin where those of the step before end. */
@@ -182,19 +95,11 @@ export class PassResults {
     const { cells, starts } = this.#reply;
     return step === starts[0] ? 0 : cells[step - STEP_CELLS + cell]!;
   }
+}
 
-  #grown(start: number, end: number, cell: number): number {
-    const { cells } = this.#reply;
-    return (
-      (end === START ? 0 : Math.round(cells[end + cell]!)) - (start === START ? 0 : Math.round(cells[start + cell]!))
-    );
-  }
-
-  #countLeftOut(step: number, counts: FilterCounts): void {
-    const { cells, leftOut } = this.#reply;
-    for (let at = this.#endBefore(step, STEP_LEFT_OUT_END); at < cells[step + STEP_LEFT_OUT_END]!; at += 2) {
-      const reason = REASON_NAMES[leftOut[at]!]!;
-      counts.leftOut[reason] = (counts.leftOut[reason] ?? 0) + leftOut[at + 1]!;
-    }
-  }
+/** PERF: most copies have a few dozen cells, and a typed array of that size takes ten times as long to make. */
+function copyOf(cells: Float64Array, start: number, end: number): number[] {
+  const copy: number[] = [];
+  for (let at = start; at < end; at++) copy.push(cells[at]!);
+  return copy;
 }

@@ -2,6 +2,7 @@
 import type { FetchedBatches } from '../../kafka/client/fetched-batches.js';
 import type { PassResults } from './pass-results.js';
 import type { PlannedFilter } from './planned-filters.js';
+import type { KeptResult } from './result-memory.js';
 
 /** One reader of one partition. */
 export class Follower {
@@ -9,8 +10,6 @@ export class Follower {
   /** The offset that it will ask for next. */
   next = 0;
   seenAtMs = 0;
-  /** How many bytes its filter keeps of each fetched one. */
-  share = 1;
   /** The passes that run or ran its filter, and that it hasn't got past. Each has the filter's place in the job. */
   readonly passes = new Map<Pass, number>();
   /** The pass that it joined last. */
@@ -30,7 +29,7 @@ export class Follower {
 
   /** The last offset for which the pass has or will have its result. */
   lastOffsetIn(pass: Pass): number {
-    return pass.results?.lastOffsetOf(this.passes.get(pass)!) ?? pass.lastOffset;
+    return pass.results?.of(this.passes.get(pass)!).lastOffset ?? pass.lastOffset;
   }
 
   join(pass: Pass, index: number): void {
@@ -53,7 +52,7 @@ export class Follower {
 /** The readers of one partition that can take each other's results, by any value that tells them apart. */
 export type Followers = Map<unknown, Follower>;
 
-export interface Pass {
+export interface Pass extends KeptResult {
   /** The offsets that it is to judge, or has judged. */
   readonly from: number;
   lastOffset: number;
@@ -62,7 +61,7 @@ export interface Pass {
   readonly ended: Promise<void>;
   /** Undefined while it runs. */
   results: PassResults | undefined;
-  /** A copy of the batches that it read, if they came over a client's connection. */
+  /** A copy of the batches that it read. */
   batches: FetchedBatches | undefined;
   /** The memory that it keeps, and how many followers it had when that was last cut to what they need. */
   bytes: number;

@@ -18,6 +18,8 @@ export interface FetchProgram {
 
 /** Readers that get the same bytes have the same object. Shared programs, passes and results go by it. */
 export interface PlannedFilter {
+  /** Gives the filters of a pass an order that doesn't depend on their readers. */
+  readonly serial: number;
   readonly entry: FilterSpec;
   readonly schemas: readonly SchemaSpec[];
   readonly alone: FetchProgram;
@@ -47,6 +49,7 @@ export class PlannedFilters {
     const entry = planResolvedFilter({ id: '', group: '' }, resolved, '');
     const schemas = (await this.fetched?.complete([], [entry], { deadlineAtMs, signals: [gone] })) ?? [];
     const filter = this.find(resolved) ?? {
+      serial: programs,
       entry,
       schemas,
       alone: this.program([{ entry, schemas }]),

@@ -7,11 +7,30 @@
 import {
   SHARED_FILTERS_BYTES_MAX,
   SHARED_FILTERS_MAX,
+  SHARED_TOPICS_MAX,
   SHARING_PAUSE_MS,
   VERY_SLOW_PASS_MS,
 } from '../../core/limits/fetch-filter-limits.js';
+import { RecentlyUsed } from '../../core/recently-used.js';
 import type { FetchPassReply } from '../../scan/fetch/fetch-task.js';
 import type { PlannedFilter, PlannedFilters, FetchProgram } from './planned-filters.js';
+
+/** One for each topic. */
+export class SharedPrograms {
+  readonly #filters: PlannedFilters;
+  readonly #programs = new RecentlyUsed<SharedProgram>(SHARED_TOPICS_MAX, Infinity);
+
+  constructor(filters: PlannedFilters) {
+    this.#filters = filters;
+  }
+
+  of(stream: string, topic: string): SharedProgram {
+    const key = `${stream} ${topic}`;
+    let program = this.#programs.get(key);
+    if (program === undefined) this.#programs.set(key, (program = new SharedProgram(this.#filters)), 0);
+    return program;
+  }
+}
 
 export class SharedProgram {
   private readonly filters: PlannedFilters;

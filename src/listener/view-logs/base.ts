@@ -12,14 +12,12 @@ import { KAFKA_ERRORS } from '../../kafka/protocol/error-codes.js';
 import { BrokerFault } from '../../source/remote/retries.js';
 import type { Base as BaseName } from '../exchange.js';
 import type { FetchedPartition } from '../fetch-messages.js';
-import type { FiltersFetches } from '../passes/filter-request.js';
-import { type Isolation, KeptLog, wake } from './kept-log.js';
-import { BASE_KEPT_MS, FALLBACK_MS_MAX, FALLBACK_MS_MIN, LOG_KEPT_MS, RETRY_MS_MAX } from './limits.js';
+import { type Isolation, KeptLog } from './kept-log.js';
+import { BASE_KEPT_MS, FALLBACK_MS_MAX, FALLBACK_MS_MIN, LOG_KEPT_MS, RETRY_MS_MAX, UNCLAIMED_MS } from './limits.js';
 import type { Login } from './login.js';
 
 export interface BaseOptions {
   readonly clock: Clock;
-  readonly fetchFilter: Pick<FiltersFetches, 'forget'>;
   /** Says why the views of a topic have fallen back, or with undefined that they no longer do. */
   onFallback(topic: string, detail: string | undefined): void;
   onFetched(topic: string, bytes: number): void;
@@ -75,23 +73,21 @@ export class Base {
     const own = isCommitted ? 'committed' : 'uncommitted';
     const isolation = this.#transactional.has(index) ? own : 'both';
     let log = this.logs.get(keyOf(index, isolation));
-    if (log === undefined) this.logs.set(keyOf(index, isolation), (log = new KeptLog(index, leaderEpoch, isolation)));
+    if (log === undefined) this.logs.set(keyOf(index, isolation), (log = new KeptLog(this.topic, index, leaderEpoch, isolation)));
     log.noteAnswer(answer, 0, nowMs);
-    log.readAtMs = nowMs;
     return log;
   }
 
   /** The first transaction of a partition ends the log that served both isolation levels. */
-  noteTransactions({ index, lastStableOffset, highWatermark }: FetchedPartition, batches: FetchedBatches): void {
+  noteTransactions({ index, lastStableOffset, highWatermark }: FetchedPartition, batches?: FetchedBatches): void {
     const isOpen = lastStableOffset >= 0n && lastStableOffset < highWatermark;
-    if (!isOpen && !batches.hasTransactions) return;
+    if (!isOpen && !batches?.hasTransactions) return;
     this.#transactional.add(index);
     const log = this.logs.get(keyOf(index, 'both'));
     if (log !== undefined) this.end(log);
   }
 
-  noteFetched(answers: readonly FetchedPartition[]): void {
-    const bytes = answers.reduce((sum, { records }) => sum + records.length, 0);
+  noteFetched(bytes: number): void {
     if (bytes > 0) this.#options.onFetched(this.topic, bytes);
   }
 
@@ -103,15 +99,10 @@ export class Base {
     this.#options.onFallback(this.topic, undefined);
   }
 
-  /** Drops what is kept. Its readers ask the broker again, each with its own epoch and offset. */
   end(log: KeptLog): void {
     if (log.hasEnded) return;
-    log.hasEnded = true;
-    log.tail = undefined;
     this.logs.delete(keyOf(log.index, log.isolation));
-    for (const followers of log.followers.values())
-      for (const reader of followers.keys()) this.#options.fetchFilter.forget(followers, reader);
-    wake([log]);
+    log.close();
   }
 
   /** For an error that the login got, and that the readers might not. Without an error, the base's name has another id. */
@@ -144,8 +135,10 @@ export class Base {
 
   /** Ends the logs that nobody reads. Returns true if nobody reads the base either. */
   sweep(nowMs: number): boolean {
-    for (const log of this.logs.values())
-      if (log.waiters.size === 0 && nowMs - log.readAtMs > LOG_KEPT_MS) this.end(log);
+    for (const log of this.logs.values()) {
+      log.sweep(nowMs - LOG_KEPT_MS, nowMs - UNCLAIMED_MS);
+      if (log.readers.size === 0 && nowMs - log.answeredAtMs > LOG_KEPT_MS) this.end(log);
+    }
     const isUnused = this.logs.size === 0 && nowMs - this.#usedAtMs > BASE_KEPT_MS;
     if (isUnused && this.#fallbackMs > 0) this.#options.onFallback(this.topic, undefined);
     return isUnused;

@@ -5,10 +5,10 @@
  * Invariants:
  * - A block that is held keeps its place.
  * - A reply that finds no place gets memory of its own, which is given up as soon as nobody holds it.
- * - No fetch starts while held blocks and fetches under way add up to the ring's size. The loop may go further.
+ * - No fetch starts while held blocks and fetches under way add up to the ring's size. Rounds may go further.
  */
 import { replyMemory } from '../../source/remote/reply-memory.js';
-import { BATCHES_WANTED_MS_MAX, BLOCK_BYTES_MIN, LOOP_EXTRA_SHARE } from './limits.js';
+import { BLOCK_BYTES_MIN, LOOP_EXTRA_SHARE } from './limits.js';
 
 /** The memory of one reply. */
 export interface Block {
@@ -16,9 +16,8 @@ export interface Block {
   /** Where it lies in the ring, or −1. */
   readonly at: number;
   readonly size: number;
-  /** When it was fetched, and when a reader last had its batches ahead of it. */
+  /** When it was fetched. */
   readonly atMs: number;
-  wantedAtMs: number;
   holders: number;
   /** Called when the bytes are no longer there. A block without it is of no use once it is released. */
   onDrop: (() => void) | undefined;
@@ -39,7 +38,7 @@ export class BatchMemory {
     this.bytesMax = bytesMax;
   }
 
-  /** Waits for room for a fetch. Call `unreserve` when it is answered. The loop reserves nothing, and goes first. */
+  /** Waits for room for a fetch. Call `unreserve` when it is answered. A round reserves nothing, and goes first. */
   reserve(bytes: number): Promise<void> {
     return new Promise((resolve) => {
       if (bytes === 0) this.#waiting.unshift({ bytes, resolve });
@@ -59,7 +58,7 @@ export class BatchMemory {
     const at = this.#findPlace(size);
     const bytes =
       at < 0 ? replyMemory(length) : Buffer.from((this.#ring ??= new SharedArrayBuffer(this.bytesMax)), at, length);
-    const block: Block = { bytes, at, size, atMs: nowMs, wantedAtMs: nowMs, holders: 0, onDrop: undefined };
+    const block: Block = { bytes, at, size, atMs: nowMs, holders: 0, onDrop: undefined };
     if (at >= 0) {
       this.#blocks.add(block);
       this.#next = at + size;
@@ -81,12 +80,8 @@ export class BatchMemory {
     this.unreserve(block.size);
   }
 
-  /** A block's age counts from when it was last wanted, or a slow reader would have it fetched again and again. */
   dropOlder(thanMs: number): void {
-    for (const block of this.#blocks) {
-      const sinceMs = Math.min(block.wantedAtMs, block.atMs + BATCHES_WANTED_MS_MAX);
-      if (sinceMs < thanMs && block.holders === 0) this.#drop(block);
-    }
+    for (const block of this.#blocks) if (block.atMs < thanMs && block.holders === 0) this.#drop(block);
   }
 
   /** Drops the blocks that are in the way, and steps over those that are held. Returns −1 after one round without a place. */

@@ -1,94 +1,236 @@
-/** Where one connection reads one partition of a view, and what its kept log has there. */
+/**
+ * Where one connection reads one partition of a view, and what is ready for it there.
+ *
+ *   a Fetch starts, seeks back ──► checking ──► reading ───► outdated    its log has ended, or it stayed away
+ *   or names another epoch            ├───────► refused ───► outdated    the reader has got the broker's error
+ *                                     └───────► outdated                 the login has failed
+ *
+ * The next Fetch replaces a position that is outdated. For example, one that reads at 40 while the stretches 40 to 55
+ * and 55 to 70 are ready has its reach at 70.
+ */
+import type { Marker } from '../../kafka/client/fetched-batches.js';
 import type { Compression } from '../../scan/fetch/fetch-task.js';
 import type { AskedPartition, FetchedPartition } from '../fetch-messages.js';
+import type { FilteredRecords } from '../passes/filter-request.js';
+import type { PlannedFilter } from '../passes/planned-filters.js';
+import type { ResultMemory } from '../passes/result-memory.js';
 import type { Base } from './base.js';
-import type { KeptLog } from './kept-log.js';
-import { LOG_TRUSTED_MS } from './limits.js';
+import type { BrokerLogs } from './broker-logs.js';
+import type { KeptLog, LogReader, Sleeper } from './kept-log.js';
+import { LOG_TRUSTED_MS, READER_ACTIVE_MS } from './limits.js';
 import type { FetchReply } from './login.js';
+import type { ViewLog, ViewLogReader } from './view-log.js';
 
-/** A reader that is behind has this many pieces fetched beyond its results: one to filter, and one on its way. */
-export const PIECES_AHEAD = 2;
+export type PositionState =
+  /** Until the broker has answered the reader's own offset and epoch. */
+  | { readonly is: 'checking' }
+  | { readonly is: 'reading'; readonly log: KeptLog; readonly source: BrokerLogs }
+  | { readonly is: 'refused'; readonly answer: FetchedPartition; readonly endpoints: FetchReply['endpoints'] }
+  | { readonly is: 'outdated' };
 
-export class Place {
+/** The Fetch that named a position last. */
+export interface PositionFetch extends Sleeper {
+  /** Infinity while it lasts. */
+  readonly endedAtMs: number;
+}
+
+/** What the positions of one connection in one view share. `ViewReader` is one. */
+export interface PositionOwner {
+  /** Undefined until a Fetch has looked it up. */
+  readonly filter: PlannedFilter | undefined;
+  readonly compression: Compression;
+  readonly memory: ResultMemory;
+  /** True if so many results wait for it that it should take them before more are made. */
+  readonly isFull: boolean;
+  noteWaiting(bytes: number): void;
+  bytesAhead(nowMs: number): number;
+  sourceOf(base: Base, log: KeptLog): BrokerLogs;
+}
+
+const CHECKING: PositionState = { is: 'checking' };
+const OUTDATED: PositionState = { is: 'outdated' };
+
+export class FetchPosition implements LogReader, ViewLogReader {
   readonly base: Base;
   readonly isCommitted: boolean;
-  readonly compression: Compression;
-  /** As its last Fetch has it. */
-  asked: AskedPartition;
-  offset: number;
-  /** True until the broker has answered the reader's own offset and epoch. */
-  isChecking = true;
-  /** One of these is the answer. With neither, it is worth asking again. */
-  log: KeptLog | undefined;
-  refusal: { readonly answer: FetchedPartition; readonly endpoints: FetchReply['endpoints'] } | undefined;
-  /** The catalog as it was when the reader's filter was last looked up. */
-  catalog: unknown;
-  /** How far results are ready from `offset` on, the bytes of their matches, and the memory of their passes. */
-  reach = 0;
-  matchBytes = 0;
-  passBytes = 0;
-  /** True if there are batches at `reach` that only a pass of its own will filter. */
-  needsPass = false;
-  /** Where the next batches end, and their bytes. `hasGap` is true if more should be fetched from there. */
-  batchesEnd = 0;
-  batchBytes = 0;
-  hasGap = false;
+  readonly owner: PositionOwner;
+  #state = CHECKING;
+  #asked: AskedPartition;
+  #fetch: PositionFetch;
+  #view: ViewLog | undefined;
+  #offset: number;
+  #reach: number;
+  /** The matches from `offset` to `reach`, and the memory of their stretches. */
+  #matchBytes = 0;
+  #waitingBytes = 0;
+  /** True if the stretch at `reach` is unusual. */
+  #isStopped = false;
+  /** The offset at which the ready batches didn't fit the reader's limits, or began before it. */
+  #unfitAt = -1;
 
-  constructor(base: Base, asked: AskedPartition, isCommitted: boolean, compression: Compression) {
+  constructor(owner: PositionOwner, base: Base, asked: AskedPartition, isCommitted: boolean, fetch: PositionFetch) {
     this.base = base;
     this.isCommitted = isCommitted;
-    this.compression = compression;
-    this.asked = asked;
-    this.offset = Number(asked.offset);
+    this.owner = owner;
+    this.#asked = asked;
+    this.#fetch = fetch;
+    this.#reach = this.#offset = Number(asked.offset);
+  }
+
+  get state(): PositionState {
+    return this.#state;
+  }
+
+  /** As its last Fetch has it. */
+  get asked(): AskedPartition {
+    return this.#asked;
+  }
+
+  get sleeper(): Sleeper {
+    return this.#fetch;
+  }
+
+  get view(): ViewLog | undefined {
+    return this.#view;
+  }
+
+  get offset(): number {
+    return this.#offset;
+  }
+
+  get reach(): number {
+    return this.#reach;
+  }
+
+  get matchBytes(): number {
+    return this.#matchBytes;
+  }
+
+  get isStopped(): boolean {
+    return this.#isStopped;
+  }
+
+  get unjudged(): number | undefined {
+    if (this.#view === undefined || this.#isStopped) return undefined;
+    const { isFull, memory } = this.owner;
+    // Whatever waits in other partitions, one that has nothing must get on.
+    if (this.#reach > this.#offset && (isFull || memory.isStalled)) return undefined;
+    return this.#view.firstUnjudged(this.#reach);
+  }
+
+  get ownPassAt(): number | undefined {
+    const needsOwn = (this.#isStopped && this.#reach === this.#offset) || this.#unfitAt === this.#offset;
+    return needsOwn && this.#fetch.endedAtMs === Infinity ? this.#offset : undefined;
+  }
+
+  isActive(nowMs: number): boolean {
+    return !this.isAwaySince(nowMs - READER_ACTIVE_MS);
+  }
+
+  isAwaySince(thanMs: number): boolean {
+    return this.#fetch.endedAtMs < thanMs;
   }
 
   /** True if a Fetch goes on from here, so that the broker would have nothing new to say about its offset and epoch. */
   goesOnWith(base: Base, asked: AskedPartition, isCommitted: boolean, nowMs: number): boolean {
-    const { log } = this;
-    if (base !== this.base || isCommitted !== this.isCommitted) return false;
-    if (this.isChecking || this.refusal !== undefined)
-      return asked.offset === this.asked.offset && asked.leaderEpoch === this.asked.leaderEpoch;
-    if (log === undefined || log.hasEnded || (asked.leaderEpoch >= 0 && asked.leaderEpoch !== log.leaderEpoch))
-      return false;
+    const state = this.#state;
+    if (base !== this.base || isCommitted !== this.isCommitted || state.is === 'outdated') return false;
+    if (state.is !== 'reading')
+      return asked.offset === this.#asked.offset && asked.leaderEpoch === this.#asked.leaderEpoch;
+    const { log } = state;
+    if (asked.leaderEpoch >= 0 && asked.leaderEpoch !== log.leaderEpoch) return false;
     const isRecent = log.tail !== undefined || nowMs - log.answeredAtMs < LOG_TRUSTED_MS || base.login.isThrottled;
     const { logStart, highWatermark } = log.offsets;
-    return isRecent && asked.offset >= this.asked.offset && asked.offset >= logStart && asked.offset <= highWatermark;
+    return isRecent && asked.offset >= this.#asked.offset && asked.offset >= logStart && asked.offset <= highWatermark;
   }
 
-  get canMove(): boolean {
-    return this.needsPass || this.reach > this.offset;
-  }
-
-  /** Call it at the start of each Fetch. */
-  begin(asked: AskedPartition): void {
-    this.asked = asked;
-    this.reach = this.offset = Number(asked.offset);
-    this.matchBytes = this.passBytes = 0;
-  }
-
-  /** Moves `reach` over the results that have come, and looks at the batches behind them, up to `bytesMin` or more. */
-  advance(log: KeptLog, bytesMin: number, nowMs: number): void {
-    const follower = log.followers.get(this.compression)?.get(this);
-    log.readAtMs = nowMs;
-    if (follower !== undefined) {
-      follower.seenAtMs = nowMs;
-      follower.next = this.offset;
-      for (let pass = follower.passAt(this.reach); pass?.results !== undefined; pass = follower.passAt(this.reach)) {
-        this.matchBytes += pass.results.bytesOf(follower.passes.get(pass)!);
-        this.passBytes += pass.bytes;
-        this.reach = follower.lastOffsetIn(pass) + 1;
-      }
+  /** Call it at the start of each Fetch that goes on from here. */
+  begin(asked: AskedPartition, fetch: PositionFetch, nowMs: number): void {
+    const before = this.#offset;
+    this.#asked = asked;
+    this.#fetch = fetch;
+    this.#offset = Number(asked.offset);
+    if (this.#offset !== before) {
+      this.recount();
+      this.#view?.notePassed(before, this.#offset);
     }
-    let piece = log.pieceAt(this.reach);
-    this.needsPass = piece?.isFiltering === false;
-    this.batchesEnd = this.reach;
-    this.batchBytes = 0;
-    for (let count = 1; piece !== undefined; count += 1, piece = log.pieceAt(piece.next)) {
-      piece.block.wantedAtMs = nowMs;
-      this.batchesEnd = piece.next;
-      this.batchBytes += piece.batches.bytes.length;
-      if (count >= PIECES_AHEAD && this.batchBytes >= bytesMin) break;
+    this.askForMore(nowMs);
+  }
+
+  /** Ends its check. Without a log, it is worth asking again. */
+  join(log: KeptLog | undefined, nowMs: number): void {
+    if (this.#state.is !== 'checking') return;
+    if (log === undefined) return this.leave();
+    this.#state = { is: 'reading', log, source: this.owner.sourceOf(this.base, log) };
+    log.addReader(this);
+    this.followFilter(nowMs);
+  }
+
+  /** Ends its check with the broker's own error. */
+  refuse(answer: FetchedPartition, endpoints: FetchReply['endpoints']): void {
+    if (this.#state.is === 'checking') this.#state = { is: 'refused', answer, endpoints };
+  }
+
+  /** Moves to the view log of its owner's filter. */
+  followFilter(nowMs: number): void {
+    const { filter, compression, memory } = this.owner;
+    if (this.#state.is !== 'reading' || filter === undefined) return this.askForMore(nowMs);
+    this.#view?.removeReader(this);
+    this.#view = this.#state.log.viewLogOf(filter, compression, memory);
+    this.#view.addReader(this);
+    this.#unfitAt = -1;
+    this.recount();
+    this.askForMore(nowMs);
+  }
+
+  leave(): void {
+    if (this.#state.is === 'reading') this.#state.log.removeReader(this);
+    this.#state = OUTDATED;
+    this.#view?.removeReader(this);
+    this.#view = undefined;
+    this.recount();
+  }
+
+  askForMore(nowMs: number): void {
+    const state = this.#state;
+    if (state.is !== 'reading' || !this.isActive(nowMs)) return;
+    const { log, source } = state;
+    const { unjudged, ownPassAt } = this;
+    if (ownPassAt !== undefined) source.want(this.base, log, ownPassAt, false, nowMs);
+    if (unjudged !== undefined) source.want(this.base, log, unjudged, true, nowMs);
+    else if (this.#reach >= log.backlogEnd) source.rounds.follow(this.base, log, nowMs);
+  }
+
+  advance(): void {
+    const view = this.#view;
+    let stretch = view?.stretchAt(this.#reach);
+    let bytes = 0;
+    for (; stretch !== undefined && typeof stretch.content !== 'string'; stretch = view!.stretchAt(this.#reach)) {
+      this.#matchBytes += stretch.content.bytes.length;
+      this.#reach = stretch.next;
+      bytes += stretch.bytes;
     }
-    this.hasGap = piece === undefined && this.matchBytes <= Math.max(this.asked.bytesMax, 0);
+    this.#isStopped = stretch?.content === 'unusual';
+    this.#waitingBytes += bytes;
+    this.owner.noteWaiting(bytes);
+  }
+
+  recount(): void {
+    this.owner.noteWaiting(-this.#waitingBytes);
+    this.#reach = this.#offset;
+    this.#matchBytes = this.#waitingBytes = 0;
+    this.advance();
+  }
+
+  /**
+   * Returns the ready batches up to `next`, as far as they fit `room`. If they don't although `room` is all that the
+   * reader can ever offer, it returns `unfit`, and the reader's next try gets a pass of its own.
+   */
+  take(next: number, room: number, isWholeRoom: boolean, marker: Marker | null): FilteredRecords | 'unfit' | undefined {
+    const taken = this.#view?.take(this.#offset, next, room, marker);
+    if (taken !== 'unfit') return taken;
+    if (!isWholeRoom) return undefined;
+    this.#unfitAt = this.#offset;
+    return taken;
   }
 }

@@ -1,5 +1,9 @@
 /**
- * What is known and kept of one partition of a base, as one broker gave it under one leader epoch.
+ * One partition of a base, as one broker gave it under one leader epoch: its offsets, the batches that were fetched
+ * lately, and the view logs that are made of them.
+ *
+ * For example, its pieces may cover 0 to 40 and 80 to 120, and its tail may be at 120. Rounds then fetch from 120 on,
+ * and the backlog fetches from 40 for a reader that has come that far.
  *
  * Invariants:
  * - Its pieces ascend, and don't overlap.
@@ -7,61 +11,127 @@
  * - A log that has ended gets no further batches. So no reader ever takes results from two histories of a partition.
  */
 import { FetchPace } from '../../kafka/client/fetch-pace.js';
-import { FetchedBatches } from '../../kafka/client/fetched-batches.js';
+import type { FetchedBatches } from '../../kafka/client/fetched-batches.js';
 import { NO_BYTES } from '../../kafka/protocol/fields.js';
 import type { Compression } from '../../scan/fetch/fetch-task.js';
 import type { FetchedPartition } from '../fetch-messages.js';
-import type { BatchMemory, Block } from './batch-memory.js';
-import { JOINED_BYTES_MAX } from './limits.js';
-import type { Followers } from '../passes/pass.js';
+import type { PlannedFilter } from '../passes/planned-filters.js';
+import type { ResultMemory } from '../passes/result-memory.js';
+import type { Block } from './batch-memory.js';
+import { PIECES_AHEAD } from './limits.js';
+import { ViewLog } from './view-log.js';
 
 /** The readers that a log serves. */
 export type Isolation = 'both' | 'committed' | 'uncommitted';
 
-/** The batches of one answer or of some small ones, for the offsets from `from` up to `next`. */
+/** The batches of one answer, for the offsets from `from` up to `next`. */
 export interface Piece {
   readonly from: number;
   readonly next: number;
   readonly batches: FetchedBatches;
+  /** The same as the broker sent them, for a reader's own pass. A broken batch is still among them. */
+  readonly answered: Pick<FetchedPartition, 'records' | 'aborted'>;
   readonly block: Block;
-  /** True until the filters of the expected readers have run over it. */
-  isFiltering: boolean;
+}
+
+/** A Fetch that sleeps, or the last one of a reader. */
+export interface Sleeper {
+  /** Call it when a log has changed. */
+  look(): void;
+}
+
+/** What those who fill a log have to know of a reader. `FetchPosition` is one. */
+export interface LogReader {
+  /** Undefined until its filter is known. */
+  readonly view: ViewLog | undefined;
+  readonly sleeper: Sleeper;
+  /** The same for all partitions of its view. It tells the fetched bytes that wait for a pass there. */
+  readonly owner: { bytesAhead(nowMs: number): number };
+  /** The first offset that it wants a pass for. Undefined if it has enough for now, or has met something unusual. */
+  readonly unjudged: number | undefined;
+  /** The offset at which it waits for batches, to run a pass of its own. */
+  readonly ownPassAt: number | undefined;
+  /** False if it has sent no Fetch lately. It then goes along with others, but nothing is done only for it. */
+  isActive(nowMs: number): boolean;
+  /** Has that fetched and filtered which it needs next. */
+  askForMore(nowMs: number): void;
+  /** Called when the log has ended, or the reader has been away for long. */
+  leave(): void;
+  isAwaySince(thanMs: number): boolean;
+}
+
+/** Where rounds began to fetch a log, and what they fetch next. */
+interface Tail {
+  readonly from: number;
+  readonly next: number;
 }
 
 export class KeptLog {
+  readonly topic: string;
   readonly index: number;
   readonly leaderEpoch: number;
   readonly isolation: Isolation;
-  /** The broker's offsets, as a reader gets them. */
-  offsets!: FetchedPartition;
-  /** The first offset that can't be read yet. */
-  end = 0;
-  /** When the broker last answered for it, and when it last had its turn: it got batches, or was the first to get none. */
-  answeredAtMs = -Infinity;
-  turnAtMs = -Infinity;
   readonly pace = new FetchPace();
-  /** When a reader last looked at it, and last came to its end. */
-  readAtMs = -Infinity;
-  awaitedAtMs = -Infinity;
-  /** Where the loop began, and what it fetches next. Undefined while the loop leaves this log out. */
-  tail: { readonly from: number; next: number; isBusy: boolean } | undefined;
-  hasEnded = false;
-  /** The offsets before the end that are to be fetched, or being fetched. */
-  readonly coming = new Set<number>();
-  /** The Fetches that wait for it. They are called whenever it has changed. */
-  readonly waiters = new Set<() => void>();
-  readonly followers = new Map<Compression, Followers>();
+  readonly #readers = new Set<LogReader>();
+  #views: ViewLog[] = [];
   readonly #pieces: Piece[] = [];
+  #offsets!: FetchedPartition;
+  #end = 0;
+  #answeredAtMs = -Infinity;
+  #turnAtMs = -Infinity;
+  #tail: Tail | undefined;
+  #hasEnded = false;
 
-  constructor(index: number, leaderEpoch: number, isolation: Isolation) {
+  constructor(topic: string, index: number, leaderEpoch: number, isolation: Isolation) {
+    this.topic = topic;
     this.index = index;
     this.leaderEpoch = leaderEpoch;
     this.isolation = isolation;
   }
 
+  get readers(): ReadonlySet<LogReader> {
+    return this.#readers;
+  }
+
+  /** The broker's offsets, as a reader gets them. */
+  get offsets(): FetchedPartition {
+    return this.#offsets;
+  }
+
+  /** The first offset that can't be read yet. */
+  get end(): number {
+    return this.#end;
+  }
+
+  /** When the broker last answered for it. */
+  get answeredAtMs(): number {
+    return this.#answeredAtMs;
+  }
+
+  /** When it last had its turn: it got batches, or was the first to get none. */
+  get turnAtMs(): number {
+    return this.#turnAtMs;
+  }
+
+  /** Undefined while rounds leave this log out. */
+  get tail(): Tail | undefined {
+    return this.#tail;
+  }
+
+  /** From here on, only rounds fetch. */
+  get backlogEnd(): number {
+    return this.#tail?.next ?? this.#end;
+  }
+
+  get hasEnded(): boolean {
+    return this.#hasEnded;
+  }
+
   /** Takes the offsets of an answer without an error. Answers on different connections can overtake each other. */
   noteAnswer(answer: FetchedPartition, next: number, nowMs: number): void {
-    const before = this.offsets ?? answer;
+    this.#answeredAtMs = nowMs;
+    if (next <= 0 && this.#offsets !== undefined && hasSameOffsets(answer, this.#offsets)) return;
+    const before = this.#offsets ?? answer;
     // A broker reads its offsets first, so its batches can go further.
     const reached = BigInt(next);
     const highWatermark = highest(answer.highWatermark, before.highWatermark, reached);
@@ -70,7 +140,7 @@ export class KeptLog {
       before.lastStableOffset,
       this.isolation === 'uncommitted' ? -1n : reached,
     );
-    this.offsets = {
+    this.#offsets = {
       topic: answer.topic,
       index: this.index,
       error: answer.error,
@@ -81,14 +151,34 @@ export class KeptLog {
       preferredReplica: -1,
       records: NO_BYTES,
     };
-    this.end = Number(this.isolation === 'committed' ? stable : highWatermark);
-    this.answeredAtMs = nowMs;
+    this.#end = Number(this.isolation === 'committed' ? stable : highWatermark);
   }
 
-  followersOf(compression: Compression): Followers {
-    let followers = this.followers.get(compression);
-    if (followers === undefined) this.followers.set(compression, (followers = new Map()));
-    return followers;
+  noteTurn(nowMs: number): void {
+    this.#turnAtMs = nowMs;
+  }
+
+  /** Rounds fetch it from `next` on. */
+  setTail(next: number): void {
+    if (next !== this.#tail?.next) this.#tail = { from: this.#tail?.from ?? next, next };
+  }
+
+  endTail(): void {
+    this.#tail = undefined;
+  }
+
+  addReader(reader: LogReader): void {
+    this.#readers.add(reader);
+  }
+
+  removeReader(reader: LogReader): void {
+    this.#readers.delete(reader);
+  }
+
+  viewLogOf(filter: PlannedFilter, compression: Compression, memory: ResultMemory): ViewLog {
+    let view = this.#views.find((one) => one.filter === filter && one.compression === compression);
+    if (view === undefined) this.#views.push((view = new ViewLog(filter, compression, memory)));
+    return view;
   }
 
   pieceAt(offset: number): Piece | undefined {
@@ -101,6 +191,17 @@ export class KeptLog {
     return this.#pieces[this.#indexAfter(offset)]?.from ?? Infinity;
   }
 
+  /** Returns the first offset from `offset` on that has no piece, or undefined if that is more than `piecesMax` away. */
+  firstMissing(offset: number, piecesMax: number = PIECES_AHEAD): number | undefined {
+    let next = offset;
+    for (let count = 0; count < piecesMax; count++) {
+      const piece = this.pieceAt(next);
+      if (piece === undefined) return next;
+      next = piece.next;
+    }
+    return next >= this.backlogEnd ? next : undefined;
+  }
+
   /** Guesses the bytes from this offset to the next piece, by the size of that piece's records. A batch can span both. */
   gapBytes(offset: number): number {
     const piece = this.#pieces[this.#indexAfter(offset)];
@@ -110,71 +211,65 @@ export class KeptLog {
   }
 
   add(piece: Piece): void {
-    this.#pieces.splice(this.#indexAfter(piece.from), 0, piece);
+    const index = this.#indexAfter(piece.from);
+    if (index === this.#pieces.length) this.#pieces.push(piece);
+    else this.#pieces.splice(index, 0, piece);
   }
 
   remove(piece: Piece): void {
     const index = this.#indexAfter(piece.from) - 1;
-    if (this.#pieces[index] === piece) this.#pieces.splice(index, 1);
+    if (this.#pieces[index] !== piece) return;
+    if (index === 0) this.#pieces.shift();
+    else this.#pieces.splice(index, 1);
   }
 
-  /**
-   * Returns the piece for a reader's own pass, with its block held. The loop's pieces are small, and with a pass for each
-   * a reader that lags might never catch up. So they are joined first, if that at least doubles the largest.
-   * None is joined that goes past `end`.
-   */
-  hold(first: Piece, end: number, memory: BatchMemory): Piece {
-    const parts = this.#joinable(first, end);
-    const sizes = parts.map(({ batches }) => batches.bytes.length);
-    const bytes = sizes.reduce((sum, size) => sum + size);
-    if (parts.length === 1 || sizes.some((size) => 2 * size > bytes)) {
-      memory.hold(first.block);
-      return first;
-    }
-    for (const part of parts) memory.hold(part.block);
-    const block = memory.allocate(bytes, first.block.atMs);
-    const batches = FetchedBatches.join(
-      parts.map((part) => part.batches),
-      block.bytes,
-    );
-    const joined = { from: first.from, next: parts.at(-1)!.next, batches, block, isFiltering: false };
-    this.#pieces.splice(this.#indexAfter(first.from) - 1, parts.length, joined);
-    block.onDrop = () => this.remove(joined);
-    for (const part of parts) memory.release(part.block);
-    return joined;
+  /** Lets go of the readers that have been away since `readersThanMs`, and of the results that nobody has come to. */
+  sweep(readersThanMs: number, resultsThanMs: number): void {
+    for (const reader of this.#readers) if (reader.isAwaySince(readersThanMs)) reader.leave();
+    this.#views = this.#views.filter((view) => !view.sweep(resultsThanMs));
   }
 
-  /** Returns the piece, and those behind it whose batches simply go on. */
-  #joinable(first: Piece, end: number): Piece[] {
-    const parts = [first];
-    let bytes = first.batches.bytes.length;
-    for (let index = this.#indexAfter(first.from); index < this.#pieces.length; index++) {
-      const [before, piece] = [parts.at(-1)!, this.#pieces[index]!];
-      bytes += piece.batches.bytes.length;
-      if (bytes > JOINED_BYTES_MAX || piece.isFiltering || piece.from !== before.next) break;
-      if (piece.next > end || !piece.batches.follow(before.batches)) break;
-      parts.push(piece);
-    }
-    return parts;
+  /** Drops its results. Its readers ask the broker again, each with its own epoch and offset. */
+  close(): void {
+    this.#hasEnded = true;
+    this.#tail = undefined;
+    const sleepers = sleepersOf([this]);
+    for (const reader of this.#readers) reader.leave();
+    for (const view of this.#views.splice(0)) view.clear();
+    for (const sleeper of sleepers) sleeper.look();
   }
 
   #indexAfter(offset: number): number {
+    const pieces = this.#pieces;
+    // PERF: most questions are about the end.
+    if (pieces.length === 0 || pieces[pieces.length - 1]!.from <= offset) return pieces.length;
     let low = 0;
-    for (let high = this.#pieces.length; low < high;) {
+    for (let high = pieces.length; low < high;) {
       const middle = (low + high) >>> 1;
-      if (this.#pieces[middle]!.from <= offset) low = middle + 1;
+      if (pieces[middle]!.from <= offset) low = middle + 1;
       else high = middle;
     }
     return low;
   }
 }
 
-/** Calls each Fetch that waits for these logs once, and returns how many there are. */
-export function wake(logs: Iterable<KeptLog>): number {
-  const waiters = new Set<() => void>();
-  for (const log of logs) for (const waiter of log.waiters) waiters.add(waiter);
-  for (const waiter of waiters) waiter();
-  return waiters.size;
+/** Calls each Fetch that reads these logs once. */
+export function wake(logs: Iterable<KeptLog>): void {
+  for (const sleeper of sleepersOf(logs)) sleeper.look();
+}
+
+function sleepersOf(logs: Iterable<KeptLog>): Set<Sleeper> {
+  const sleepers = new Set<Sleeper>();
+  for (const log of logs) for (const { sleeper } of log.readers) sleepers.add(sleeper);
+  return sleepers;
+}
+
+function hasSameOffsets(one: FetchedPartition, other: FetchedPartition): boolean {
+  return (
+    one.highWatermark === other.highWatermark &&
+    one.lastStableOffset === other.lastStableOffset &&
+    one.logStart === other.logStart
+  );
 }
 
 function highest(first: bigint, second: bigint, third: bigint): bigint {

@@ -11,8 +11,8 @@ export const LOGIN_FETCH_BYTES = 8 * MIB;
 export const LOGIN_FETCH_SHARE = 0.24;
 
 /**
- * Slow filters on a backlog can hold all the memory for batches, and one more reply, for seconds. The loop may exceed it by this
- * share, so that it doesn't wait for them.
+ * Slow filters on a backlog can hold all the memory for batches, and one more reply, for seconds. Rounds may exceed it by this
+ * share, so that they don't wait for them.
  */
 export const LOOP_EXTRA_SHARE = 2 * LOGIN_FETCH_SHARE;
 
@@ -25,36 +25,36 @@ export const LOGIN_PARTITION_BYTES = MIB;
 /** A gap before batches in memory is asked for with this many times its guessed size, so that one fetch mostly fills it. */
 export const GAP_MARGIN = 2;
 
-/** A backlog with several readers is filtered by several workers at once. Each gets at least this, about a slice. */
-export const AHEAD_PART_BYTES = 768 * KIB;
+/** A reader that is behind has this many pieces fetched beyond its results: one to filter, and one on its way. */
+export const PIECES_AHEAD = 2;
 
-/** Small pieces are joined up to this size for a reader's own pass. It is about a tenth of a second of a busy partition. */
-export const JOINED_BYTES_MAX = 256 * KIB;
+/** A large answer with several readers is filtered by several workers at once. Each gets at least this, about a slice. */
+export const PART_BYTES = 768 * KIB;
 
-/** How long the loop lets the broker wait for records. It is the clients' default. */
-export const LOOP_WAIT_MS = 500;
+/** One task has no more passes. Those of a round have a few records each, so this is about a slice. */
+export const TASK_PASSES_MAX = 512;
 
-/** A reply costs the main thread about a third of this. So with many readers the loop slows down, and they don't fill it. */
-export const LOOP_MS_PER_REPLY = 0.4;
+/** How long a round lets the broker wait for records. It is the clients' default. */
+export const ROUND_WAIT_MS = 500;
+
+/** A reply costs the main thread about a third of this. So with many readers rounds get rarer, and replies don't fill it. */
+export const ROUND_MS_PER_REPLY = 0.4;
 
 /** A wait at the broker can't be cut short. So a partition that joins meanwhile gets a second connection. */
-export const LOOP_LINES = 2;
+export const ROUND_CONNECTIONS = 2;
 
-/** How long the loop goes on for a reader that has sent no new Fetch. A busy consumer sends one within this time. */
-export const LOOP_IDLE_MS = 2000;
+/** How long records are fetched and filtered for a reader that has sent no new Fetch. A busy consumer sends one sooner. */
+export const READER_ACTIVE_MS = 2000;
 
-/** How long the broker's last word on a log holds, outside the loop. The log may be cut or trimmed since. */
+/** How often the rounds ask whether a reader still waits for the end of a log. */
+export const TAIL_IDLE_MS = 1000;
+
+/** How long the broker's last word on a log holds, outside the rounds. The log may be cut or trimmed since. */
 export const LOG_TRUSTED_MS = 1000;
 
 /** How long batches are kept, and a log that nobody reads. Readers that start together come within seconds. */
 export const BATCHES_KEPT_MS = 10_000;
 export const LOG_KEPT_MS = 30_000;
-
-/**
- * How much longer batches are kept while a slow reader works through them. It has an end, because compaction may remove
- * their records from the log.
- */
-export const BATCHES_WANTED_MS_MAX = 110_000;
 
 /** The same for a base. It spans several tries after a fallback, so a reader's pause doesn't have that logged again. */
 export const BASE_KEPT_MS = 300_000;
@@ -65,8 +65,14 @@ export const SWEEP_MS = 1000;
 /** A reply counts as at least this, which bounds the objects that go with the batches. */
 export const BLOCK_BYTES_MIN = 4 * KIB;
 
-/** A Fetch is answered early once the passes that wait for it take this share of `kafka.cache_max`, or they could be lost. */
-export const SLEEPER_SHARE_MAX = 1 / 8;
+/** No more results are made for a reader whose own take this share of their memory, so that it can't crowd the others out. */
+export const READER_SHARE_MAX = 1 / 4;
+
+/** The size of the objects of a stretch. */
+export const STRETCH_BYTES = 320;
+
+/** How long a result is kept that no reader has come to. One whose position is checked again is back by then. */
+export const UNCLAIMED_MS = 2000;
 
 /** How long a Fetch waits for an answer that the broker owes, beyond the client's own wait. Clients allow 30 s or more. */
 export const OWED_MS_MAX = 5000;

@@ -50,9 +50,9 @@ export class Login {
 
   /**
    * Sends a Fetch in this version, or in the broker's newest if a reader has named a later one. One that may take long
-   * names a `line`, which is a connection of its own. A throttled reply may lack partitions. Throws a {@link BrokerFault}.
+   * names a `connection` of its own. A throttled reply may lack partitions. Throws a {@link BrokerFault}.
    */
-  async fetch(request: OwnFetch, newest: number, line?: string, memory?: ReplyMemory): Promise<FetchReply> {
+  async fetch(request: OwnFetch, newest: number, connection?: string, memory?: ReplyMemory): Promise<FetchReply> {
     await this.ready();
     const question = {
       api: { ...FETCH.api, oldest: Math.min(newest, FETCH_TOPIC_IDS_FROM), newest },
@@ -65,7 +65,7 @@ export class Login {
       },
       memory,
     };
-    const reply = await this.#cluster.ask(this.#broker, question, line);
+    const reply = await this.#cluster.ask(this.#broker, question, connection);
     this.#resize(reply);
     if (reply.throttleMs > 0)
       this.#throttledUntilMs = this.#clock.nowMs() + Math.min(reply.throttleMs, BROKER_THROTTLE_MS_MAX);

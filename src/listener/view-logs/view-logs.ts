@@ -2,44 +2,45 @@
  * Fetches the bases of views once for all their readers, with the login in `kafka.broker`
  * (docs/contract/kafka-fetches.md).
  *
- * Invariant: a reader gets a place in a kept log only while the broker says, on the reader's own connection, that it may
- * read the base, or the view if that is private. Any other reader of an ordinary view fetches over that connection, and so
- * gets the broker's own answer.
+ * Invariant: it checks no right. Only `../fetch/gate.ts` lets a partition in here.
  */
 import type { StoredView } from '../../catalog/views/view.js';
 import { REQUEST_ITEMS_MAX } from '../../core/limits/broker-limits.js';
 import { CACHE_RESULTS_SHARE } from '../../core/limits/fetch-filter-limits.js';
 import { Cluster } from '../../kafka/client/cluster.js';
-import type { FetchCall, ReadRight } from '../exchange.js';
-import { compressionFor } from '../fetch/compression.js';
+import type { Compression } from '../../scan/fetch/fetch-task.js';
+import type { FetchCall } from '../exchange.js';
 import type { FetchRequest } from '../fetch-messages.js';
 import type { FilteringOptions } from '../fetch-options.js';
-import type { Warnings } from '../fetch/warnings.js';
-import { BaseFetcher } from './broker-fetcher.js';
 import { Base, type BaseOptions } from './base.js';
 import { BatchMemory } from './batch-memory.js';
+import { BrokerLogs } from './broker-logs.js';
+import { FetchPosition } from './fetch-position.js';
+import { Filling } from './filling.js';
 import type { KeptLog } from './kept-log.js';
 import { BATCHES_KEPT_MS, SWEEP_MS } from './limits.js';
 import { Login } from './login.js';
-import { checkPlaces } from './position-checks.js';
-import { Place } from './fetch-position.js';
-import { guardOf, SharedRead, type ViewPartition } from './view-read.js';
+import { checkPositions } from './position-checks.js';
+import { type ViewPartition, ViewRead } from './view-read.js';
+import { ViewReader } from './view-reader.js';
 
+/** One client's connection. */
 interface Connection {
-  /** By the client's name of the partition. */
-  readonly places: Map<string, Place>;
+  /** By the client's name of the view. */
+  readonly readers: Map<string, ViewReader>;
+  positionCount: number;
   /** The read that is under way. */
-  read: SharedRead | undefined;
+  read: ViewRead | undefined;
 }
 
 const UNTOLD =
   "The broker doesn't tell a client's authorized operations, so Winnow can't check its readers' rights. Set " +
   'kafka.fetch_once = false to end the tries for ordinary views.';
 
-export class SharedFetches {
+export class ViewLogs {
   readonly #memory: BatchMemory;
   readonly #options: FilteringOptions;
-  readonly #warnings: Warnings;
+  readonly #filling: Filling;
   readonly #baseOptions: BaseOptions;
   readonly #cluster: Cluster;
   readonly #stopped = new AbortController();
@@ -48,21 +49,20 @@ export class SharedFetches {
   readonly #logins = new Map<string, Login>();
   readonly #bases = new Map<string, Base>();
   /** For uncommitted and for committed records. */
-  readonly #fetchers = new WeakMap<Base, readonly [BaseFetcher, BaseFetcher]>();
+  readonly #sources = new Map<Login, readonly [BrokerLogs, BrokerLogs]>();
   readonly #connections = new WeakMap<FetchCall['gone'], Connection>();
 
-  constructor(options: FilteringOptions, warnings: Warnings) {
-    const { settings, clock, fetchFilter, metrics, groupMonitor, log, onFault } = options;
+  constructor(options: FilteringOptions) {
+    const { settings, clock, metrics, groupMonitor, log, onFault } = options;
     const { baseReads } = groupMonitor;
     this.#memory = new BatchMemory(Math.floor(settings.cache_max * (1 - CACHE_RESULTS_SHARE)));
     this.#options = options;
-    this.#warnings = warnings;
+    this.#filling = new Filling(this.#memory, options);
     this.#cluster = new Cluster('of the listener', settings.broker);
     this.#cluster.onThrottle = (ms) => metrics.recordThrottle(ms);
     this.#sweeps = setInterval(() => this.#sweep(), SWEEP_MS).unref();
     this.#baseOptions = {
       clock,
-      fetchFilter,
       onFault,
       onFetched(topic, bytes) {
         metrics.fetches.recordFetched('own', bytes);
@@ -80,44 +80,63 @@ export class SharedFetches {
     };
   }
 
-  /** Returns a read of those of the partitions that can come from kept logs, if there are any. End it in any case. */
-  async open(
-    call: FetchCall,
-    request: FetchRequest,
-    wanted: readonly ViewPartition[],
-  ): Promise<SharedRead | undefined> {
-    const { clock, settings } = this.#options;
-    const views = [...new Set(wanted.map(({ view }) => view))];
-    const usable = views.filter(
-      (view) => view.private || (settings.fetch_once && this.#baseOf(call, view)?.use(clock.nowMs()) !== false),
-    );
-    if (usable.length === 0) return undefined;
-    const rights = await call.mayRead(usable.map(guardOf));
-    call.gone.throwIfAborted();
+  /**
+   * Says whether the login can serve a view's base at this client's broker. After a failure it isn't tried for a while.
+   * That is short if the readers have `noOtherWay`.
+   */
+  standingOf(call: FetchCall, view: StoredView, noOtherWay: boolean): 'usable' | 'failing' | 'gone' {
+    const base = this.#knownBase(call, view);
+    if (base?.use(this.#options.clock.nowMs(), noOtherWay) !== false) return 'usable';
+    return base.isGone ? 'gone' : 'failing';
+  }
+
+  /** The broker doesn't say what its clients may read, so no reader can be let in. */
+  noteUntold(call: FetchCall, view: StoredView): void {
+    this.#baseOf(call, view).fallBack(UNTOLD, true);
+  }
+
+  /** Begins to read partitions of views. End the read in any case. */
+  open(call: FetchCall, request: FetchRequest, partitions: readonly ViewPartition[], compression: Compression): ViewRead {
+    const { clock } = this.#options;
+    const { isCommitted } = request;
     const connection = this.#connectionOf(call);
+    const read = (connection.read = new ViewRead(call, request, this.#memory, this.#options));
     const nowMs = clock.nowMs();
-    const places = new Map<ViewPartition, Place>();
-    const unchecked = new Map<Base, Place[]>();
-    const bases = new Map(usable.map((view) => [view, this.#baseFor(call, view, rights.get(guardOf(view)))]));
-    for (const partition of wanted) {
-      const { key, sent, view } = partition;
-      const base = bases.get(view);
-      if (base === undefined) continue;
-      let place = connection.places.get(key);
-      if (place?.goesOnWith(base, sent, request.isCommitted, nowMs) !== true) {
-        const before = place;
-        place = new Place(base, sent, request.isCommitted, compressionFor(call, settings));
-        this.#replace(connection, key, place, before);
-        if (unchecked.get(base)?.push(place) === undefined) unchecked.set(base, [place]);
+    const unchecked = new Map<Base, { positions: FetchPosition[]; replaced: FetchPosition[] }>();
+    // A client can name any number of partitions that don't exist.
+    if (connection.positionCount > REQUEST_ITEMS_MAX) this.#leave(connection);
+    let last: { readonly topic: string; readonly base: Base; readonly reader: ViewReader } | undefined;
+    for (const partition of partitions) {
+      const { asked, sent, view } = partition;
+      if (last?.topic !== asked.topic) {
+        const reader = this.#readerOf(connection, asked.topic, compression);
+        last = { topic: asked.topic, base: this.#baseOf(call, view), reader };
       }
-      place.begin(sent);
-      places.set(partition, place);
+      const { base, reader } = last;
+      const before = reader.positionIn(sent.index);
+      if (before?.goesOnWith(base, sent, isCommitted, nowMs) === true) {
+        before.begin(sent, read, nowMs);
+        read.add(partition, reader, before);
+        continue;
+      }
+      const position = new FetchPosition(reader, base, sent, isCommitted, read);
+      reader.setPosition(sent.index, position);
+      read.add(partition, reader, position);
+      const ofBase = unchecked.get(base) ?? { positions: [], replaced: [] };
+      unchecked.set(base, ofBase);
+      ofBase.positions.push(position);
+      if (before === undefined) connection.positionCount += 1;
+      else ofBase.replaced.push(before);
     }
-    if (places.size === 0) return undefined;
-    for (const [base, ofBase] of unchecked)
-      void checkPlaces(base, ofBase, call.version).then(() => connection.read?.look());
-    const fetcherOf = (base: Base, log: KeptLog) => this.#fetchers.get(base)![Number(log.isolation === 'committed')]!;
-    return (connection.read = new SharedRead(call, request, places, fetcherOf, this.#memory, this.#options));
+    for (const [base, { positions, replaced }] of unchecked) {
+      void checkPositions(base, positions, call.version, clock).then(() => {
+        // The old positions have gone along with the passes so far, so a mere check lets no reader fall behind.
+        for (const position of replaced) position.leave();
+        return connection.read?.look();
+      });
+    }
+    read.start();
+    return read;
   }
 
   close(): void {
@@ -127,58 +146,54 @@ export class SharedFetches {
     void this.#cluster.close();
   }
 
-  /** Returns undefined if the reader must use its own connection, or wait for a private view. */
-  #baseFor(call: FetchCall, view: StoredView, right: ReadRight | undefined): Base | undefined {
-    if (right !== 'granted' && (right !== 'untold' || view.private)) return undefined;
-    const base = this.#baseOf(call, view) ?? this.#addBase(call, view);
-    if (right === 'untold') base.fallBack(UNTOLD, true);
-    if (right === 'granted' && base.use(this.#options.clock.nowMs(), view.private)) return base;
-    const reason = base.isGone ? 'base_replaced' : 'base_forbidden';
-    if (view.private) this.#warnings.closed(call, { reason, view: view.name });
-    return undefined;
-  }
-
-  #baseOf({ broker }: FetchCall, { base_id }: StoredView): Base | undefined {
+  #knownBase({ broker }: FetchCall, { base_id }: StoredView): Base | undefined {
     const address = broker();
     return address && this.#bases.get(`${address.host}:${address.port} ${base_id}`);
   }
 
-  #addBase({ broker }: FetchCall, view: StoredView): Base {
-    const address = broker()!;
+  #baseOf(call: FetchCall, view: StoredView): Base {
+    const known = this.#knownBase(call, view);
+    if (known !== undefined) return known;
+    const address = call.broker()!;
     const key = `${address.host}:${address.port}`;
-    const login = this.#logins.get(key) ?? new Login(this.#cluster, address, this.#options.clock, this.#stopped.signal);
+    let login = this.#logins.get(key);
+    if (login === undefined) {
+      const added = new Login(this.#cluster, address, this.#options.clock, this.#stopped.signal);
+      const sourceOf = (isCommitted: boolean): BrokerLogs =>
+        new BrokerLogs(added, isCommitted, this.#filling, this.#memory, this.#options);
+      this.#logins.set(key, (login = added));
+      this.#sources.set(login, [sourceOf(false), sourceOf(true)]);
+    }
     const base = new Base(view, login, this.#baseOptions);
-    const fetcher = (isCommitted: boolean) => new BaseFetcher(base, isCommitted, this.#memory, this.#options);
-    this.#logins.set(key, login);
     this.#bases.set(`${key} ${view.base_id}`, base);
-    this.#fetchers.set(base, [fetcher(false), fetcher(true)]);
     return base;
+  }
+
+  #readerOf({ readers }: Connection, name: string, compression: Compression): ViewReader {
+    const sourceOf = ({ login }: Base, { isolation }: KeptLog): BrokerLogs =>
+      this.#sources.get(login)![Number(isolation === 'committed')]!;
+    let reader = readers.get(name);
+    if (reader === undefined)
+      readers.set(name, (reader = new ViewReader(compression, this.#options.fetchFilter.memory, sourceOf)));
+    return reader;
   }
 
   #connectionOf({ gone }: FetchCall): Connection {
     const known = this.#connections.get(gone);
     if (known !== undefined) return known;
-    const connection: Connection = { places: new Map(), read: undefined };
+    const connection: Connection = { readers: new Map(), positionCount: 0, read: undefined };
     this.#connections.set(gone, connection);
     gone.addEventListener('abort', () => {
+      this.#leave(connection);
       connection.read?.look();
-      for (const place of connection.places.values()) this.#leave(place);
     });
     return connection;
   }
 
-  #replace({ places }: Connection, key: string, place: Place, before: Place | undefined): void {
-    if (before !== undefined) this.#leave(before);
-    else if (places.size === REQUEST_ITEMS_MAX) {
-      // A client can name any number of partitions that don't exist.
-      for (const old of places.values()) this.#leave(old);
-      places.clear();
-    }
-    places.set(key, place);
-  }
-
-  #leave(place: Place): void {
-    if (place.log !== undefined) this.#options.fetchFilter.forget(place.log.followersOf(place.compression), place);
+  #leave(connection: Connection): void {
+    for (const reader of connection.readers.values()) reader.leave();
+    connection.readers.clear();
+    connection.positionCount = 0;
   }
 
   #sweep(): void {

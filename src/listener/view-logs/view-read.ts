@@ -1,121 +1,177 @@
 /**
- * The part of one Fetch that is answered from kept logs. It asks for what they lack, and sleeps until it has enough.
+ * The part of one Fetch that is answered from view logs. It sleeps until they have enough.
  *
- * Invariants:
- * - A client's wait is for new records. It doesn't cut off an answer that the broker owes.
- * - What the read returns was there when the reader's right was last checked.
+ * | A Fetch is due once no position is being checked, and                        | because                              |
+ * |------------------------------------------------------------------------------|--------------------------------------|
+ * | its matches have `fetch.min.bytes`                                           | the client asked for that            |
+ * | a position is refused or outdated                                            | the client must hear it, or try anew |
+ * | a log has records, and the reader's filter isn't known or may have changed   | only a due Fetch looks it up         |
+ * | a position has come to an unusual stretch, and its batches are there         | it runs a pass of its own            |
+ * | a backlog has moved on, and the client takes any amount                      | its progress should show             |
+ * | so many results wait for it that no more are made                            | it would wait in vain                |
+ *
+ * Otherwise it ends with the client's wait. That wait is for new records, so it doesn't cut off an answer that the
+ * broker or a worker owes.
+ *
+ * Invariant: what the read returns was there before the caller checks the reader's right and filter again.
  */
 import type { StoredView } from '../../catalog/views/view.js';
-import { PROGRESS_BATCH_BYTES } from '../../kafka/client/fetched-batches.js';
+import { type Marker, PROGRESS_BATCH_BYTES } from '../../kafka/client/fetched-batches.js';
 import type { FetchCall } from '../exchange.js';
 import type { FetchedPartition, FetchRequest, PartitionToServe } from '../fetch-messages.js';
-import type { HeldBatches, KeptSource } from '../passes/filter-request.js';
 import type { FilteringOptions } from '../fetch-options.js';
-import type { BaseFetcher } from './broker-fetcher.js';
-import type { Base } from './base.js';
+import type { FilteredRecords } from '../passes/filter-request.js';
+import type { PlannedFilter } from '../passes/planned-filters.js';
 import type { BatchMemory } from './batch-memory.js';
+import type { FetchPosition, PositionFetch } from './fetch-position.js';
 import type { KeptLog, Piece } from './kept-log.js';
-import { OWED_MS_MAX, SLEEPER_SHARE_MAX } from './limits.js';
+import { OWED_MS_MAX } from './limits.js';
 import type { FetchReply } from './login.js';
-import { PIECES_AHEAD, type Place } from './fetch-position.js';
+import type { Rounds } from './rounds.js';
+import type { ViewReader } from './view-reader.js';
 
 /** A partition of a view in a Fetch. */
 export interface ViewPartition extends PartitionToServe {
   readonly view: StoredView;
 }
 
-/** What a kept log has for one partition of a Fetch. */
-export interface KeptAnswer extends ViewPartition {
-  /** It has no records. */
+/** What a view log has for one partition of a Fetch. */
+export interface ViewAnswer extends ViewPartition {
+  /** It has the base's records only if the reader must run a pass of its own over them. */
   readonly fetched: FetchedPartition;
   readonly leaderEpoch: number;
-  /** Present if the reader can move on. `bytes` is about what it will get, at most. */
-  readonly kept: { readonly source: KeptSource; readonly bytes: number } | undefined;
+  /** When the broker last answered for the log. */
+  readonly answeredAtMs: number;
+  /** Present if the reader may be able to move on without a pass of its own. */
+  readonly ready: ReadyRecords | undefined;
 }
 
-/** The topic on which a reader of the view needs Read. */
-export function guardOf(view: StoredView): string {
-  return view.private ? view.name : view.topic;
+interface Member {
+  readonly partition: ViewPartition;
+  readonly reader: ViewReader;
+  readonly position: FetchPosition;
 }
 
-export class SharedRead {
-  readonly places: ReadonlyMap<ViewPartition, Place>;
-  /** True once the Fetch should be answered. */
-  isDue = false;
-  /** True if a log has ended, so that its readers must start anew. */
-  isOutdated = false;
-  endpoints: FetchReply['endpoints'];
+/** The batches that were ready for a position when the wait ended. */
+export class ReadyRecords {
+  /** What they take in a reply, at most. */
+  readonly bytes: number;
+  readonly #read: ViewRead;
+  readonly #member: Member;
+  readonly #filter: PlannedFilter | undefined;
+  readonly #reach: number;
+
+  constructor(read: ViewRead, member: Member) {
+    this.bytes = member.position.matchBytes + PROGRESS_BATCH_BYTES;
+    this.#read = read;
+    this.#member = member;
+    this.#filter = member.position.view?.filter;
+    this.#reach = member.position.reach;
+  }
+
+  /** Takes the filter that the catalog has just confirmed. Returns false, and outdates the read, if they are another's. */
+  confirm(filter: PlannedFilter, nowMs: number): boolean {
+    if (filter === this.#filter) return true;
+    this.#member.reader.confirm(filter, nowMs);
+    this.#read.noteOutdated();
+    return false;
+  }
+
+  /** Call `confirm` first. `isWholeRoom` is true if no later Fetch would have more room for them. */
+  take(room: number, isWholeRoom: boolean, marker: Marker | null): FilteredRecords | undefined {
+    const taken = this.#member.position.take(this.#reach, room, isWholeRoom, marker);
+    if (taken !== 'unfit') return taken;
+    this.#read.noteOutdated();
+    return undefined;
+  }
+}
+
+export class ViewRead implements PositionFetch {
   readonly #call: FetchCall;
   readonly #bytesMin: number;
-  readonly #fetcherOf: (base: Base, log: KeptLog) => BaseFetcher;
   readonly #memory: BatchMemory;
   readonly #options: FilteringOptions;
+  readonly #members: Member[] = [];
+  #phase: 'opening' | 'sleeping' | 'due' | 'answered' = 'opening';
   /** True while the broker or a worker is about to bring the reader something. */
   #isOwed = false;
-  #isOver = false;
+  #isOutdated = false;
+  #endedAtMs = Infinity;
+  #endpoints: FetchReply['endpoints'];
   #resume: (() => void) | undefined;
   readonly #held = new Set<Piece>();
 
-  constructor(
-    call: FetchCall,
-    { bytesMin }: FetchRequest,
-    places: ReadonlyMap<ViewPartition, Place>,
-    fetcherOf: (base: Base, log: KeptLog) => BaseFetcher,
-    memory: BatchMemory,
-    options: FilteringOptions,
-  ) {
-    this.places = places;
+  constructor(call: FetchCall, { bytesMin }: FetchRequest, memory: BatchMemory, options: FilteringOptions) {
     this.#call = call;
     this.#bytesMin = bytesMin;
-    this.#fetcherOf = fetcherOf;
     this.#memory = memory;
     this.#options = options;
+  }
+
+  get isDue(): boolean {
+    return this.#phase === 'due';
+  }
+
+  /** True if the same Fetch would get further if it started anew, as after the end of a log or a change of filter. */
+  get isOutdated(): boolean {
+    return this.#isOutdated;
+  }
+
+  get endedAtMs(): number {
+    return this.#endedAtMs;
+  }
+
+  /** The brokers that a refusal has named. */
+  get endpoints(): FetchReply['endpoints'] {
+    return this.#endpoints;
+  }
+
+  get size(): number {
+    return this.#members.length;
+  }
+
+  add(partition: ViewPartition, reader: ViewReader, position: FetchPosition): void {
+    this.#members.push({ partition, reader, position });
+  }
+
+  /** Call it once all partitions are added. */
+  start(): void {
+    this.#phase = 'sleeping';
     this.look();
   }
 
-  /** Sees what the logs have now, and asks for what they lack. */
-  readonly look = (): void => {
-    if (this.#isOver) return;
-    const { clock, policies, settings } = this.#options;
-    const [nowMs, catalog] = [clock.nowMs(), policies.lastKafkaTopics(settings.stream)];
-    const missing: [BaseFetcher, KeptLog, number][] = [];
-    let [bytes, bytesAhead, passBytes] = [0, 0, 0];
+  noteOutdated(): void {
+    this.#isOutdated = true;
+  }
+
+  /** Sees what the logs have now. */
+  look(): void {
+    if (this.#phase !== 'sleeping' && this.#phase !== 'due') return;
+    const { policies, settings } = this.#options;
+    const catalog = policies.lastKafkaTopics(settings.stream);
+    let bytes = 0;
     let [hasNews, hasMoved, isChecking, isBehind] = [false, false, false, false];
-    for (const place of this.places.values()) {
-      const { log, base, offset } = place;
-      if (place.isChecking) {
-        isChecking = true;
-        continue;
+    for (const { reader, position } of this.#members) {
+      const { state, offset, reach } = position;
+      if (state.is === 'checking') isChecking = true;
+      else if (state.is !== 'reading') hasNews = true;
+      else if (offset < state.log.end) {
+        const { log } = state;
+        const isLive = log.tail !== undefined && offset >= log.tail.from;
+        bytes += position.matchBytes;
+        hasMoved ||= reach > offset;
+        isBehind ||= reach < log.end && !position.base.login.isThrottled;
+        if (position.ownPassAt !== undefined) hasNews = this.#hold(log, offset) || hasNews;
+        else if (position.view === undefined) hasNews = true;
+        else if (reach > offset)
+          hasNews ||= position.isStopped || reader.isFull || reader.isOlderThan(catalog) || (!isLive && this.#bytesMin <= 1);
       }
-      if (log === undefined || log.hasEnded) {
-        hasNews = true;
-        this.isOutdated ||= place.refusal === undefined;
-        continue;
-      }
-      log.waiters.add(this.look);
-      place.advance(log, this.#bytesMin, nowMs);
-      const { batchesEnd, batchBytes, matchBytes, needsPass, canMove } = place;
-      const fetcher = this.#fetcherOf(base, log);
-      const reachesEnd = batchesEnd >= (log.tail?.next ?? log.end);
-      if (reachesEnd) fetcher.wantEnd(log, nowMs);
-      else if (place.hasGap) missing.push([fetcher, log, batchesEnd]);
-      const isLive = reachesEnd && offset >= log.tail!.from;
-      // What a filter will keep of the batches isn't known yet, so they count as they are.
-      bytes += matchBytes + (needsPass ? batchBytes : 0);
-      passBytes += place.passBytes;
-      if (!isLive) bytesAhead += matchBytes + batchBytes;
-      hasMoved ||= canMove;
-      isBehind ||= place.reach < log.end && !base.login.isThrottled;
-      // The results may be those of an old filter. And a backlog's progress shows at once, as its end does.
-      hasNews ||= canMove && (place.catalog !== catalog || (!isLive && (needsPass || this.#bytesMin <= 1)));
     }
-    for (const [fetcher, log, gap] of missing) if (bytesAhead < PIECES_AHEAD * fetcher.bytesMax) fetcher.want(log, gap);
-    hasNews ||= bytes >= Math.max(this.#bytesMin, 1) || passBytes >= settings.cache_max * SLEEPER_SHARE_MAX;
+    hasNews ||= bytes >= Math.max(this.#bytesMin, 1);
     this.#isOwed = isChecking || (isBehind && !hasMoved);
-    this.isDue = (hasNews && !isChecking) || this.#call.gone.aborted;
-    if (this.isDue) this.#holdBatches();
+    this.#phase = (hasNews && !isChecking) || this.#call.gone.aborted ? 'due' : 'sleeping';
     this.#resume?.();
-  };
+  }
 
   /** Resolves when the Fetch is due, or the client's wait has ended at `endsAtMs`. What is owed gets more time. */
   wait(endsAtMs: number, owedMsMax = OWED_MS_MAX): Promise<void> {
@@ -130,73 +186,62 @@ export class SharedRead {
       };
       const onLate = (): void => {
         isLate = true;
-        if (this.#isOwed) timer = setTimeout(end, owedMsMax);
-        else end();
+        // A piece may have come that isn't filtered yet.
+        this.look();
+        if (this.#resume !== undefined) timer = setTimeout(end, owedMsMax);
       };
       let timer = setTimeout(onLate, Math.max(endsAtMs - clock.nowMs(), 0));
       this.#resume = () => void ((this.isDue || (isLate && !this.#isOwed)) && end());
     });
   }
 
-  /** Ends the wait, and checks the reader's rights again. A partition that is left out gets nothing. */
-  async answers(): Promise<KeptAnswer[]> {
-    this.#stopLooking();
-    const answers: KeptAnswer[] = [];
-    let fetcher: BaseFetcher | undefined;
-    for (const [partition, place] of this.places) {
-      const answer = this.#answerOf(partition, place);
-      if (answer !== undefined) answers.push(answer);
-      if (answer?.kept !== undefined) fetcher ??= this.#fetcherOf(place.base, place.log!);
+  /** Ends the wait. A partition that is left out gets nothing. */
+  answers(): ViewAnswer[] {
+    const { policies, settings } = this.#options;
+    const catalog = policies.lastKafkaTopics(settings.stream);
+    const answers: ViewAnswer[] = [];
+    let rounds: Rounds | undefined;
+    this.#phase = 'answered';
+    for (const member of this.#members) {
+      const { key, asked, sent, view } = member.partition;
+      const { state, offset, reach, ownPassAt } = member.position;
+      if (state.is === 'refused') {
+        member.position.leave();
+        this.#endpoints ??= state.endpoints;
+        answers.push({ key, asked, sent, view, fetched: state.answer, leaderEpoch: -1, answeredAtMs: Infinity, ready: undefined });
+      }
+      if (state.is === 'outdated') this.#isOutdated = true;
+      if (state.is !== 'reading') continue;
+      const { log } = state;
+      const { offsets, leaderEpoch, answeredAtMs } = log;
+      const hasOwnPass = ownPassAt !== undefined && this.#hold(log, offset);
+      const fetched = hasOwnPass ? { ...offsets, ...log.pieceAt(offset)!.answered } : offsets;
+      const mayMove = ownPassAt === undefined && (reach > offset || (member.position.view === undefined && offset < log.end));
+      if (mayMove) {
+        member.reader.noteLookup(catalog);
+        rounds ??= state.source.rounds;
+      }
+      const ready = mayMove ? new ReadyRecords(this, member) : undefined;
+      answers.push({ key, asked, sent, view, fetched, leaderEpoch, answeredAtMs, ready });
     }
-    if (fetcher !== undefined) fetcher.replies += 1;
-    const rights = await this.#call.mayRead(answers.map(({ view }) => guardOf(view)));
-    return answers.filter(({ view }) => rights.get(guardOf(view)) === 'granted');
+    rounds?.noteReply();
+    return answers;
   }
 
   /** Call it once the reply is made, or never will be. */
   end(): void {
-    this.#stopLooking();
+    this.#phase = 'answered';
+    this.#endedAtMs = this.#options.clock.nowMs();
     for (const { block } of this.#held) this.#memory.release(block);
     this.#held.clear();
   }
 
-  #answerOf({ key, asked, sent, view }: ViewPartition, place: Place): KeptAnswer | undefined {
-    const { log, refusal, reach, offset } = place;
-    if (refusal !== undefined) {
-      place.refusal = undefined;
-      this.endpoints ??= refusal.endpoints;
-      return { key, asked, sent, view, fetched: refusal.answer, leaderEpoch: -1, kept: undefined };
-    }
-    if (log === undefined || log.hasEnded) return undefined;
-    const { offsets: fetched, leaderEpoch, end } = log;
-    const needsPass = log.pieceAt(reach)?.isFiltering === false;
-    if (!needsPass && reach === offset) return { key, asked, sent, view, fetched, leaderEpoch, kept: undefined };
-    const { policies, settings } = this.#options;
-    place.catalog = policies.lastKafkaTopics(settings.stream);
-    const hold = (at: number): HeldBatches | undefined => {
-      const piece = log.pieceAt(at);
-      // One that has come since may have records that are newer than this answer and the reader's filter.
-      if (piece === undefined || piece.isFiltering || piece.next > end) return undefined;
-      const { batches, block } = log.hold(piece, end, this.#memory);
-      return { batches, release: () => this.#memory.release(block) };
-    };
-    const source = { followers: log.followersOf(place.compression), reader: place, end, hold };
-    const bytes = needsPass ? Infinity : place.matchBytes + PROGRESS_BATCH_BYTES;
-    return { key, asked, sent, view, fetched, leaderEpoch, kept: { source, bytes } };
-  }
-
-  /** Keeps what the reader's own passes will read first. A Fetch that sleeps holds nothing, or it could stop all fetching. */
-  #holdBatches(): void {
-    for (const { log, reach, needsPass } of this.places.values()) {
-      const piece = needsPass ? log?.pieceAt(reach) : undefined;
-      if (piece === undefined || this.#held.has(piece)) continue;
-      this.#held.add(piece);
-      this.#memory.hold(piece.block);
-    }
-  }
-
-  #stopLooking(): void {
-    this.#isOver = true;
-    for (const { log } of this.places.values()) log?.waiters.delete(this.look);
+  /** Keeps the batches for a pass of the reader's own. Returns false if they aren't there. */
+  #hold(log: KeptLog, offset: number): boolean {
+    const piece = log.pieceAt(offset);
+    if (piece === undefined || this.#held.has(piece)) return piece !== undefined;
+    this.#held.add(piece);
+    this.#memory.hold(piece.block);
+    return true;
   }
 }

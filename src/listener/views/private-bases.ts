@@ -1,6 +1,6 @@
 /**
  * Asks about the bases of private views with the login in `kafka.broker` (docs/contract/views.md, "Private views").
- * `../sharing/` fetches their records.
+ * `../view-logs/` fetches their records.
  *
  * Invariants:
  * - The caller has had the reader's right confirmed first.

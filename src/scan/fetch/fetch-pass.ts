@@ -143,8 +143,14 @@ class FetchPass {
       } else {
         end = status === CURSOR_DAMAGED ? { damage: cursor.fault } : {};
       }
-    } while (end === null && !place.isFull && control.check() === CHECK_GO_ON);
+    } while (end === null && !place.isFull && (control.check() === CHECK_GO_ON || this.finishesBatch()));
     return end;
+  }
+
+  /** Readers can join a pass without a leader only between two batches, so it ends there unless it is overdue. */
+  private finishesBatch(): boolean {
+    const { clock, overdueAtMs } = this.turn;
+    return this.leader === undefined && this.cursor.leftInBatch > 0 && clock.nowMs() < overdueAtMs;
   }
 
   /** Adds what only the leader's end needs. The cursor is still at the record that ended it. */

@@ -31,7 +31,7 @@ export function packResults(
 }
 
 /** Makes steps point at batches and pairs that have moved by so much. */
-export function moveSteps(steps: Float64Array, bytes: number, pairCells: number): void {
+export function moveSteps(steps: Float64Array | number[], bytes: number, pairCells: number): void {
   for (let step = 0; step < steps.length; step += STEP_CELLS) {
     steps[step + STEP_BYTES_END]! += bytes;
     steps[step + STEP_LEFT_OUT_END]! += pairCells;

@@ -205,7 +205,7 @@ describe('sharing', () => {
   test('groups that fetch at once need one pass, and equal filters run once', async () => {
     const { stage, read, passes } = await atTheEnd('n == 1', 'n == 2', 'n == 2');
     expect(await Promise.all([0, 1, 2].map((group) => read(group, 1, [batch(1, '120')])))).toEqual([[1], [2], [2]]);
-    expect([passes(), stage.fetchFilter.keptBytes]).toEqual([[2], 0]);
+    expect([passes(), stage.fetchFilter.memory.bytes]).toEqual([[2], 0]);
   });
 
   test('each batch is read once if fetches come apart and are cut differently', async () => {
@@ -217,7 +217,7 @@ describe('sharing', () => {
     expect(await read(1, 1, log.slice(0, 1))).toEqual([2]);
     expect(await read(1, 3, log.slice(1))).toEqual([4, 6, 8]);
     expect(await read(0, 7, log.slice(3))).toEqual([7]);
-    expect([passes(), stage.fetchFilter.keptBytes]).toEqual([[2, 2, 2], 0]);
+    expect([passes(), stage.fetchFilter.memory.bytes]).toEqual([[2, 2, 2], 0]);
   });
 
   test('a group that is one large fetch behind still shares', async () => {
@@ -352,8 +352,8 @@ describe('sharing', () => {
       await stage.filter({ entry: absent, partition, records: batch(0, '0') });
       await stage.filter({ entry, partition, from: 1, records });
     }
-    expect(stage.fetchFilter.keptBytes).toBeGreaterThan(KEPT_BYTES_MAX / 2);
-    expect(stage.fetchFilter.keptBytes).toBeLessThanOrEqual(KEPT_BYTES_MAX);
+    expect(stage.fetchFilter.memory.bytes).toBeGreaterThan(KEPT_BYTES_MAX / 2);
+    expect(stage.fetchFilter.memory.bytes).toBeLessThanOrEqual(KEPT_BYTES_MAX);
   });
 });
 

@@ -1,0 +1,95 @@
+/**
+ * The memory for results that wait for their readers: the stretches of view logs, and the passes that are kept for
+ * readers with their own connections. It is half of `kafka.cache_max`.
+ *
+ * Invariants:
+ * - The results never take more than that. The oldest go first, and their readers have them made again.
+ * - Results are made no faster than readers take them, but readers that take nothing hold nobody up for long.
+ */
+import type { Clock } from '../../core/clock.js';
+import { RESULTS_STILL_MS, SHARED_LAG_MS_MAX } from '../../core/limits/fetch-filter-limits.js';
+
+export interface KeptResult {
+  /** It may change only together with a call of `resize`. */
+  readonly bytes: number;
+  readonly keptAtMs: number;
+  /** Gives the result up. It must call `remove`. */
+  drop(): void;
+}
+
+export class ResultMemory {
+  readonly bytesMax: number;
+  bytes = 0;
+  readonly #clock: Clock;
+  /** Oldest first. */
+  readonly #results = new Set<KeptResult>();
+  #removals = 0;
+  #isStalled = false;
+  readonly #waiting = new Set<() => void>();
+
+  constructor(bytesMax: number, clock: Clock) {
+    this.bytesMax = bytesMax;
+    this.#clock = clock;
+  }
+
+  /** True while it is crowded with results that nobody takes. More are then made only for readers that have none. */
+  get isStalled(): boolean {
+    return this.#isStalled && this.bytes > this.bytesMax / 2;
+  }
+
+  /** True if new results fill half the memory. With more of them, readers that are behind would drop each other's. */
+  get #isCrowded(): boolean {
+    const half = this.bytesMax / 2;
+    if (this.bytes <= half) return false;
+    const sinceMs = this.#clock.nowMs() - SHARED_LAG_MS_MAX;
+    let newBytes = this.bytes;
+    for (const { keptAtMs, bytes } of this.#results) {
+      if (keptAtMs >= sinceMs) break;
+      newBytes -= bytes;
+    }
+    return newBytes > half;
+  }
+
+  /** Call `shrink` after it. */
+  add(result: KeptResult): void {
+    this.#results.add(result);
+    this.bytes += result.bytes;
+  }
+
+  resize(bytes: number): void {
+    this.bytes += bytes;
+  }
+
+  /** Returns false if it wasn't kept. */
+  remove(result: KeptResult): boolean {
+    if (!this.#results.delete(result)) return false;
+    this.bytes -= result.bytes;
+    this.#removals += 1;
+    if (this.#waiting.size > 0 && this.bytes <= this.bytesMax / 2) for (const resume of this.#waiting) resume();
+    return true;
+  }
+
+  /** Drops the oldest results until the others fit. */
+  shrink(): void {
+    while (this.bytes > this.bytesMax) this.#results.values().next().value!.drop();
+  }
+
+  /** Resolves when the memory isn't crowded, or is stalled. */
+  async untilTaken(): Promise<void> {
+    while (this.#isCrowded) {
+      if (this.#isStalled) return;
+      const removals = this.#removals;
+      await new Promise<void>((resolve) => {
+        const resume = (): void => {
+          clearTimeout(timer);
+          this.#waiting.delete(resume);
+          resolve();
+        };
+        const timer = setTimeout(resume, RESULTS_STILL_MS).unref();
+        this.#waiting.add(resume);
+      });
+      this.#isStalled = removals === this.#removals;
+    }
+    this.#isStalled = false;
+  }
+}

@@ -1,0 +1,65 @@
+/**
+ * Runs the listener's tasks on workers. A *turn* is the use of a worker for one task, and is waited for like a slice's.
+ *
+ * Invariant: all fetches are one shard, so scans keep their share however many consumers there are. Passes at the ends
+ * of logs are another, so no backlog delays them.
+ */
+import { FairSemaphore, type Permit } from '../../admission/fair-semaphore.js';
+import { FETCH_FILTER_TURNS_MAX } from '../../core/limits/fetch-filter-limits.js';
+import { DEADLINE_MS_DEFAULT } from '../../core/limits/limits.js';
+import { acquire, refuseClientGone, refusePermit } from '../../run/acquire.js';
+import type { RunnerOptions } from '../../run/runner.js';
+import type { FetchJob, FetchTaskReply } from '../../scan/fetch/fetch-task.js';
+import { CONTROL_CELLS, type WorkerReply } from '../../scan/task.js';
+
+export type TurnOptions = Pick<RunnerOptions, 'pool' | 'admission' | 'clock' | 'bounds'>;
+
+export const SHARD = 'kafka listener';
+export const LIVE_SHARD = 'kafka listener, at the end';
+
+const UNBOUNDED = Number.MAX_SAFE_INTEGER / 2;
+
+export class Turns {
+  readonly #options: TurnOptions;
+  /** Fetches wait here rather than fill the queues that scans need. The listener bounds how many there are. */
+  readonly #queue = new FairSemaphore({
+    units: FETCH_FILTER_TURNS_MAX,
+    queue: UNBOUNDED,
+    holdersPerShard: UNBOUNDED,
+    queuePerShard: 0,
+  });
+  /** Control cells that no task is using. */
+  readonly #spareControls: SharedArrayBuffer[] = [];
+
+  constructor(options: TurnOptions) {
+    this.#options = options;
+  }
+
+  /** Waits for a turn, or throws a `Refusal`. `work` may then `run` one task. */
+  async take<T>(shard: string, gone: AbortSignal, work: () => Promise<T>): Promise<T> {
+    const { admission, clock } = this.#options;
+    const permits: Permit[] = [];
+    try {
+      for (const semaphore of [this.#queue, admission.tasks, admission.turns]) {
+        const ask = { shard, units: 1, deadlineAtMs: clock.nowMs() + DEADLINE_MS_DEFAULT };
+        const entry = (await acquire(semaphore, ask, clock, gone)) ?? refuseClientGone();
+        permits.push('permit' in entry ? entry.permit : refusePermit(entry.refusal));
+      }
+      return await work();
+    } finally {
+      for (const permit of permits) permit.release(clock.nowMs());
+    }
+  }
+
+  async run(passes: readonly { job: FetchJob; compileMs: number }[]): Promise<WorkerReply<FetchTaskReply>> {
+    const { pool, bounds } = this.#options;
+    const control = this.#spareControls.pop() ?? new SharedArrayBuffer(CONTROL_CELLS * Int32Array.BYTES_PER_ELEMENT);
+    // A long compilation ends the turn, so there is only one.
+    const compileMs = passes.reduce((most, pass) => Math.max(most, pass.compileMs), 0);
+    const task = { kind: 'fetch', jobs: passes.map(({ job }) => job), control, bounds } as const;
+    const reply = await pool.run<FetchTaskReply>(task, compileMs);
+    // A lost worker may still write to its cells.
+    if ('ok' in reply) this.#spareControls.push(control);
+    return reply;
+  }
+}

@@ -1,0 +1,34 @@
+/** Decides who brings a reader its next records, among those who fetch from one broker for one isolation level. */
+import type { FilteringOptions } from '../fetch-options.js';
+import { Backlog } from './backlog.js';
+import type { Base } from './base.js';
+import type { BatchMemory } from './batch-memory.js';
+import type { Filling } from './filling.js';
+import type { KeptLog } from './kept-log.js';
+import { LogFetcher } from './log-fetch.js';
+import type { Login } from './login.js';
+import { Rounds } from './rounds.js';
+
+export class BrokerLogs {
+  readonly rounds: Rounds;
+  readonly #local: Backlog;
+  readonly #remote: Backlog;
+  readonly #filling: Filling;
+
+  constructor(login: Login, isCommitted: boolean, filling: Filling, memory: BatchMemory, options: FilteringOptions) {
+    const fetcher = new LogFetcher(login, isCommitted, memory, options.clock);
+    this.rounds = new Rounds(fetcher, filling, memory, options);
+    this.#local = new Backlog(fetcher, 'local', filling, memory, options.clock);
+    this.#remote = new Backlog(fetcher, 'remote', filling, memory, options.clock);
+    this.#filling = filling;
+  }
+
+  /** Sees to it that a log gets its batches from `from` on. With `needsPass`, those that it has are filtered too. */
+  want(base: Base, log: KeptLog, from: number, needsPass: boolean, nowMs: number): void {
+    const missing = log.firstMissing(from);
+    if (needsPass && missing !== from) this.#filling.note(log);
+    if (missing === undefined) return;
+    if (missing >= log.backlogEnd) this.rounds.follow(base, log, nowMs);
+    else (log.pace.isSlowed ? this.#remote : this.#local).note(base, log);
+  }
+}

@@ -1,0 +1,231 @@
+/**
+ * Fills view logs: it decides which passes run over the pieces of kept logs, and gives their results to the view logs.
+ *
+ * A pass runs the filters of all readers whose next offset is in its piece. The slowest go first, so that they meet.
+ * For example, A is at 40, B at 90, and pieces cover 40 to 120. A's filter runs up to B's piece, and then both run.
+ *
+ * Invariants:
+ * - A filter that is new, slow or has failed runs in tasks of its own, so it holds up no other.
+ * - A piece is held while a worker reads it.
+ */
+import { FETCH_TASK_BYTES } from '../../core/limits/fetch-filter-limits.js';
+import type { FilteringOptions } from '../fetch-options.js';
+import type { PlannedFilter } from '../passes/planned-filters.js';
+import type { SharedProgram } from '../passes/shared-program.js';
+import { Unjudged } from '../passes/unjudged.js';
+import type { PassOutcome, ViewPass } from '../passes/view-passes.js';
+import type { BatchMemory } from './batch-memory.js';
+import { type KeptLog, type Piece, wake } from './kept-log.js';
+import { PART_BYTES, TASK_PASSES_MAX } from './limits.js';
+import type { Stretch, ViewLog } from './view-log.js';
+
+/** Which passes one loop of tasks is for. */
+interface Lane {
+  /** True for the pieces that a round has just brought. */
+  readonly isLive: boolean;
+  /** Set for a filter that runs alone. Otherwise the lane is for all filters that may share. */
+  readonly alone?: PlannedFilter;
+}
+
+const LIVE: Lane = { isLive: true };
+const BEHIND: Lane = { isLive: false };
+
+/** The logs that may need passes, each with the lowest offset to look at. */
+type Work = Map<KeptLog, number>;
+
+interface PlannedPass extends ViewPass {
+  readonly log: KeptLog;
+  readonly piece: Piece;
+  /** In the order of the filters. */
+  readonly members: readonly { readonly view: ViewLog; readonly reserved: Stretch }[];
+}
+
+export class Filling {
+  readonly #memory: BatchMemory;
+  readonly #options: FilteringOptions;
+  /** The logs whose readers have found pieces that nobody filters. */
+  #noted: Work = new Map();
+  #isPumping = false;
+  /** What waits for each filter that runs alone. The piece is held, because one that is too large to be kept would go. */
+  readonly #apart = new Map<PlannedFilter, Map<KeptLog, Piece>>();
+  /** By log: the offset behind the run of pieces that had the last pass. Readers beyond it come next. */
+  readonly #turns = new WeakMap<KeptLog, number>();
+
+  constructor(memory: BatchMemory, options: FilteringOptions) {
+    this.#memory = memory;
+    this.#options = options;
+  }
+
+  /** Filters pieces that have just been fetched. It never rejects. */
+  async fill(pieces: ReadonlyMap<KeptLog, Piece>, isLive: boolean): Promise<void> {
+    const parts: Work[] = [];
+    let bytes = Infinity;
+    // PERF: one worker keeps up with a reader that is alone, and a second one would only add CPU time.
+    const isAlone = hasOneReader(pieces.keys());
+    for (const [log, piece] of pieces) {
+      if (parts.length === 0 || (bytes >= PART_BYTES && !isAlone)) {
+        parts.push(new Map());
+        bytes = 0;
+      }
+      parts.at(-1)!.set(log, isLive ? piece.from : 0);
+      bytes += piece.batches.bytes.length;
+    }
+    await Promise.all(parts.map((part) => this.#run(part, isLive ? LIVE : BEHIND)));
+  }
+
+  /** A reader of this log needs a pass over a piece that is there. */
+  note(log: KeptLog): void {
+    this.#noted.set(log, 0);
+    if (!this.#isPumping) void this.#pump();
+  }
+
+  async #pump(): Promise<void> {
+    this.#isPumping = true;
+    // The other partitions of the same Fetch are noted first.
+    await undefined;
+    await this.#run(this.#noted, BEHIND);
+    this.#isPumping = false;
+    if (this.#noted.size > 0) void this.#pump();
+  }
+
+  async #runAlone(alone: PlannedFilter): Promise<void> {
+    for (let held = this.#apart.get(alone)!; held.size > 0; held = this.#apart.get(alone)!) {
+      this.#apart.set(alone, new Map());
+      const all = (): Work => new Map(Array.from(held.keys(), (log) => [log, 0]));
+      await this.#run(all(), { isLive: false, alone });
+      // It may have proved itself by now.
+      await this.#run(all(), BEHIND);
+      for (const { block } of held.values()) this.#memory.release(block);
+    }
+    this.#apart.delete(alone);
+  }
+
+  /** Runs one task after another, until these logs need no more passes in this lane. */
+  async #run(work: Work, lane: Lane): Promise<void> {
+    const { fetchFilter, onFault } = this.#options;
+    while (work.size > 0) {
+      let passes: PlannedPass[] = [];
+      let outcomes: readonly PassOutcome[] = [];
+      try {
+        await fetchFilter.memory.untilTaken();
+        outcomes = await fetchFilter.viewPasses.run(lane.isLive, () => (passes = this.#planTask(work, lane)));
+      } catch (thrown) {
+        onFault(thrown);
+        work.clear();
+      }
+      this.#settle(passes, outcomes, work, lane);
+    }
+  }
+
+  /** Takes the logs that it is done with out of `work`, and puts the one that fills the task last. */
+  #planTask(work: Work, lane: Lane): PlannedPass[] {
+    const nowMs = this.#options.clock.nowMs();
+    const passes: PlannedPass[] = [];
+    let bytes = 0;
+    for (const [log, fromMin] of work) {
+      work.delete(log);
+      const program = this.#options.fetchFilter.viewPasses.programs.of(this.#options.settings.stream, log.topic);
+      let turn = lane.isLive ? fromMin : (this.#turns.get(log) ?? 0);
+      for (;;) {
+        const pass = this.#planPass(log, turn, lane, program, nowMs);
+        if (pass === undefined && turn <= fromMin) break;
+        if (pass === undefined) turn = fromMin;
+        if (pass === undefined || pass === 'unusual') continue;
+        passes.push(pass);
+        bytes += pass.batches.bytes.length - pass.at;
+        if (bytes < FETCH_TASK_BYTES && passes.length < TASK_PASSES_MAX) continue;
+        this.#turns.set(log, log.firstMissing(pass.from, Infinity)!);
+        work.set(log, fromMin);
+        return passes;
+      }
+    }
+    return passes;
+  }
+
+  /** Plans the pass for the slowest reader from `fromMin` on that has a piece to go on with. */
+  #planPass(
+    log: KeptLog,
+    fromMin: number,
+    lane: Lane,
+    program: SharedProgram,
+    nowMs: number,
+  ): PlannedPass | 'unusual' | undefined {
+    let slowest: { readonly from: number; readonly piece: Piece; readonly view: ViewLog } | undefined;
+    for (const reader of log.readers) {
+      const { unjudged: from, view } = reader;
+      if (from === undefined || from < fromMin || from >= (slowest?.from ?? Infinity)) continue;
+      const piece = reader.isActive(nowMs) ? log.pieceAt(from) : undefined;
+      if (piece !== undefined && this.#isInLane(view!, log, piece, lane, program, nowMs))
+        slowest = { from, piece, view: view! };
+    }
+    if (slowest === undefined) return undefined;
+    const { from, piece, view: first } = slowest;
+    const members: PlannedPass['members'][number][] = [];
+    for (const reader of log.readers) {
+      const { unjudged, view } = reader;
+      if (unjudged === undefined || unjudged < from || unjudged >= piece.next) continue;
+      if (view!.compression !== first.compression || members.some((member) => member.view === view)) continue;
+      // Another reader of the first view may come before the slowest one here.
+      if (view === first) members.push({ view, reserved: view.reserve(from, piece.next) });
+      else if (this.#isInLane(view!, log, piece, lane, program, nowMs))
+        members.push({ view: view!, reserved: view!.reserve(unjudged, piece.next) });
+    }
+    const { batches } = piece;
+    const { at, bytesLeft } = new Unjudged(batches, from);
+    if (bytesLeft === 0) {
+      // Only a batch with a wrong length is left.
+      for (const { view, reserved } of members) view.settle(reserved, undefined, true, nowMs);
+      wake([log]);
+      return 'unusual';
+    }
+    this.#memory.hold(piece.block);
+    members.sort((one, other) => one.view.filter.serial - other.view.filter.serial);
+    const filters = members.map(({ view }) => view.filter);
+    const { topic, index: partition } = log;
+    return { log, piece, members, program, topic, partition, compression: first.compression, filters, batches, from, at };
+  }
+
+  /** A filter that may not share is handed to its own lane. */
+  #isInLane({ filter }: ViewLog, log: KeptLog, piece: Piece, lane: Lane, program: SharedProgram, nowMs: number): boolean {
+    if (lane.alone !== undefined) return filter === lane.alone && !program.admit(filter, nowMs);
+    if (program.admit(filter, nowMs)) return true;
+    const isRunning = this.#apart.has(filter);
+    const held = this.#apart.get(filter) ?? new Map<KeptLog, Piece>();
+    if (!held.has(log)) {
+      this.#memory.hold(piece.block);
+      this.#apart.set(filter, held.set(log, piece));
+    }
+    if (!isRunning) queueMicrotask(() => void this.#runAlone(filter));
+    return false;
+  }
+
+  #settle(passes: readonly PlannedPass[], outcomes: readonly PassOutcome[], work: Work, lane: Lane): void {
+    const { clock, fetchFilter } = this.#options;
+    const nowMs = clock.nowMs();
+    const logs = new Set<KeptLog>();
+    for (const [index, { log, piece, members }] of passes.entries()) {
+      const outcome = outcomes[index] ?? { is: 'failed' };
+      for (const [place, { view, reserved }] of members.entries()) {
+        if (outcome.is !== 'judged') view.settle(reserved, undefined, outcome.is === 'failed', nowMs);
+        else {
+          const batches = outcome.results[place]!;
+          view.settle(reserved, batches, batches.lastOffset < outcome.lastOffset, nowMs);
+        }
+      }
+      const isCut = outcome.is === 'undone' || (outcome.is === 'judged' && outcome.lastOffset + 1 < piece.next);
+      if (isCut && !work.has(log)) work.set(log, lane.isLive ? piece.from : 0);
+      logs.add(log);
+    }
+    fetchFilter.memory.shrink();
+    if (!lane.isLive) for (const log of logs) for (const reader of log.readers) reader.askForMore(nowMs);
+    // A reader that needs a pass of its own holds the piece from here on.
+    wake(logs);
+    for (const { piece } of passes) this.#memory.release(piece.block);
+  }
+}
+
+function hasOneReader(logs: Iterable<KeptLog>): boolean {
+  let only: unknown;
+  for (const log of logs) for (const { sleeper } of log.readers) if (sleeper !== (only ??= sleeper)) return false;
+  return true;
+}

@@ -1,0 +1,146 @@
+/** Sends one Fetch for kept logs of any bases of one broker, and turns its batches into pieces of those logs. */
+import type { Clock } from '../../core/clock.js';
+import { REMOTE_WAIT } from '../../kafka/client/fetch-pace.js';
+import { FetchedBatches } from '../../kafka/client/fetched-batches.js';
+import { KAFKA_ERRORS } from '../../kafka/protocol/error-codes.js';
+import { FETCH_TOPIC_IDS_FROM } from '../../kafka/protocol/messages.js';
+import type { FetchedPartition } from '../fetch-messages.js';
+import { firstMissed } from '../missed.js';
+import type { Base } from './base.js';
+import type { BatchMemory, Block } from './batch-memory.js';
+import type { KeptLog, Piece } from './kept-log.js';
+import { GAP_MARGIN, LOGIN_FETCH_BYTES, LOGIN_FETCH_SHARE, LOGIN_PARTITION_BYTES } from './limits.js';
+import type { Login } from './login.js';
+
+export interface WantedLog {
+  readonly base: Base;
+  readonly log: KeptLog;
+  readonly from: number;
+}
+
+/** An answer whose pieces are in their logs. Release its block when they are filtered. */
+export interface Landed {
+  readonly block: Block | undefined;
+  readonly pieces: ReadonlyMap<KeptLog, Piece>;
+}
+
+/** Any reader would get these errors too, and gets them by asking again. */
+const { offsetOutOfRange, leaderNotAvailable, notLeader, olderLeaderEpoch, newerLeaderEpoch } = KAFKA_ERRORS;
+const READERS_ERRORS: readonly number[] = [
+  offsetOutOfRange,
+  leaderNotAvailable,
+  notLeader,
+  olderLeaderEpoch,
+  newerLeaderEpoch,
+];
+
+export class LogFetcher {
+  readonly login: Login;
+  /** The most that one fetch asks for. */
+  readonly bytesMax: number;
+  readonly #isCommitted: boolean;
+  readonly #memory: BatchMemory;
+  readonly #clock: Clock;
+
+  constructor(login: Login, isCommitted: boolean, memory: BatchMemory, clock: Clock) {
+    this.login = login;
+    this.bytesMax = Math.floor(Math.min(LOGIN_FETCH_BYTES, memory.bytesMax * LOGIN_FETCH_SHARE));
+    this.#isCommitted = isCommitted;
+    this.#memory = memory;
+    this.#clock = clock;
+  }
+
+  /**
+   * Asks on the connection of that name. With `waitMs` it is a round, and moves the logs' tails. It never rejects. A
+   * broker fills its reply in the order of `wanted`.
+   */
+  async fetch(wanted: readonly WantedLog[], connection: string, waitMs: number): Promise<Landed> {
+    const [bytesMax, isCommitted] = [this.bytesMax, this.#isCommitted];
+    const share = Math.min(Math.max(Math.floor(bytesMax / wanted.length), LOGIN_PARTITION_BYTES), bytesMax);
+    const partitions = wanted.map(({ base, log, from }) => {
+      const { index, leaderEpoch } = log;
+      // What reaches into the next piece is thrown away.
+      const bytes = Math.min(share, GAP_MARGIN * log.gapBytes(from), log.pace.bytesMax);
+      return { topic: base.id, index, leaderEpoch, offset: BigInt(from), bytesMax: bytes };
+    });
+    const pieces = new Map<KeptLog, Piece>();
+    let block: Block | undefined;
+    try {
+      const isSlowed = wanted.some(({ log, from }) => log.pace.isSlowed && from < log.end);
+      const request = { ...(isSlowed ? REMOTE_WAIT : { waitMs, bytesMin: 1 }), bytesMax, isCommitted, partitions };
+      const memory = (length: number) => (block = this.#memory.allocate(length, this.#clock.nowMs())).bytes;
+      const reply = await this.login.fetch(request, FETCH_TOPIC_IDS_FROM, `${isCommitted} ${connection}`, memory);
+      const nowMs = this.#clock.nowMs();
+      const answers = inOrderOf(partitions, reply.partitions);
+      noteFetched(wanted, answers);
+      const missed = firstMissed(partitions, reply, isCommitted);
+      wanted[missed]?.log.pace.noteEmpty(partitions[missed]!.bytesMax);
+      wanted[missed]?.log.noteTurn(nowMs);
+      for (const [at, one] of wanted.entries()) {
+        const answer = answers[at];
+        const piece = answer && !one.log.hasEnded ? this.#take(one, answer, block!, waitMs > 0, nowMs) : undefined;
+        if (piece !== undefined) pieces.set(one.log, piece);
+      }
+    } catch (thrown) {
+      for (const base of new Set(wanted.map((one) => one.base))) base.fail(thrown);
+    }
+    if (pieces.size > 0) block!.onDrop = () => pieces.forEach((piece, log) => log.remove(piece));
+    return { block, pieces };
+  }
+
+  #take(
+    { base, log, from }: WantedLog,
+    answer: FetchedPartition,
+    block: Block,
+    isRound: boolean,
+    nowMs: number,
+  ): Piece | undefined {
+    if (answer.error !== KAFKA_ERRORS.none) {
+      if (READERS_ERRORS.includes(answer.error)) base.end(log);
+      else base.failWith(answer.error);
+      return undefined;
+    }
+    base.noteSuccess();
+    const limit = Math.min(log.nextFrom(from), (!isRound && log.tail?.next) || Infinity);
+    const aborted = this.#isCommitted ? answer.aborted : [];
+    const batches = answer.records.length === 0 ? undefined : new FetchedBatches(answer.records, aborted, limit);
+    base.noteTransactions(answer, batches);
+    if (log.hasEnded) return undefined;
+    const reached = (batches?.lastOffset ?? -1) + 1;
+    log.noteAnswer(answer, reached, nowMs);
+    const known = log.pieceAt(from);
+    // A reader meets a batch with a wrong length in its own pass, and reports it. No round can get past it.
+    const next = known?.next ?? Math.min(Math.max(reached, batches?.isBroken ? from + 1 : from), limit);
+    if (isRound && log.tail !== undefined) {
+      // A log that one round couldn't empty would make the next ones slow for all.
+      const isBehind = next < Number(this.#isCommitted ? answer.lastStableOffset : answer.highWatermark);
+      if (isBehind || batches?.isBroken) log.endTail();
+      else log.setTail(next);
+    }
+    if (batches === undefined || known !== undefined || next <= from) return undefined;
+    const answered = { records: batches.isBroken ? answer.records : batches.bytes, aborted };
+    const piece = { from, next, batches, answered, block };
+    log.add(piece);
+    log.noteTurn(nowMs);
+    log.pace.noteRecords();
+    return piece;
+  }
+}
+
+type Named = Pick<FetchedPartition, 'topic' | 'index'>;
+
+/** PERF: a broker mostly answers in the order of the request, and that needs no table. */
+function inOrderOf(asked: readonly Named[], answers: readonly FetchedPartition[]): readonly (FetchedPartition | undefined)[] {
+  if (asked.every(({ topic, index }, at) => answers[at]?.index === index && answers[at].topic === topic)) return answers;
+  const byName = new Map(answers.map((answer) => [`${answer.index} ${answer.topic}`, answer]));
+  return asked.map(({ topic, index }) => byName.get(`${index} ${topic}`));
+}
+
+function noteFetched(wanted: readonly WantedLog[], answers: readonly (FetchedPartition | undefined)[]): void {
+  const bytesByBase = new Map<Base, number>();
+  for (const [at, { base }] of wanted.entries()) {
+    const bytes = answers[at]?.records.length ?? 0;
+    if (bytes > 0) bytesByBase.set(base, (bytesByBase.get(base) ?? 0) + bytes);
+  }
+  for (const [base, bytes] of bytesByBase) base.noteFetched(bytes);
+}

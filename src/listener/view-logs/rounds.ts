@@ -1,0 +1,137 @@
+/**
+ * Follows the ends of all bases of one broker, for one isolation level. A *round* is one Fetch for all their tails, at
+ * which the broker may wait, and the passes over what it brings.
+ *
+ * For example, 50 bases of 6 partitions take one Fetch of 300 partitions. If 40 have news, one task has 40 passes.
+ *
+ * Invariants:
+ * - A log is left out once no reader has come to its end for a while, or a round hasn't emptied it. It is then a backlog.
+ * - The number of connections doesn't depend on the bases.
+ */
+import { setTimeout as pause } from 'node:timers/promises';
+import type { FilteringOptions } from '../fetch-options.js';
+import type { Base } from './base.js';
+import type { BatchMemory } from './batch-memory.js';
+import type { Filling } from './filling.js';
+import { type KeptLog, wake } from './kept-log.js';
+import { ROUND_CONNECTIONS, ROUND_MS_PER_REPLY, ROUND_WAIT_MS, TAIL_IDLE_MS } from './limits.js';
+import type { LogFetcher, WantedLog } from './log-fetch.js';
+
+interface Followed {
+  readonly base: Base;
+  /** When a reader last came to the end. */
+  awaitedAtMs: number;
+  /** True while a round has it. */
+  isBusy: boolean;
+}
+
+export class Rounds {
+  readonly #fetcher: LogFetcher;
+  readonly #filling: Filling;
+  readonly #memory: BatchMemory;
+  readonly #options: FilteringOptions;
+  readonly #followed = new Map<KeptLog, Followed>();
+  /** The connections that are free, and how many of the others are resting. */
+  readonly #free = Array.from({ length: ROUND_CONNECTIONS }, (_, at) => ROUND_CONNECTIONS - at);
+  #resting = 0;
+  #dueAtMs = -Infinity;
+  /** The Fetches that were answered from its logs since the last round. */
+  #replies = 0;
+  /** The catalog's views, as the last round saw them. */
+  #topics: unknown;
+
+  constructor(fetcher: LogFetcher, filling: Filling, memory: BatchMemory, options: FilteringOptions) {
+    this.#fetcher = fetcher;
+    this.#filling = filling;
+    this.#memory = memory;
+    this.#options = options;
+  }
+
+  /** Has the rounds fetch the end of a log, for some time from now. */
+  follow(base: Base, log: KeptLog, nowMs: number): void {
+    const followed = this.#followed.get(log);
+    if (followed === undefined) this.#followed.set(log, { base, awaitedAtMs: nowMs, isBusy: false });
+    else followed.awaitedAtMs = nowMs;
+    if (log.tail !== undefined) return;
+    log.setTail(log.end);
+    if (this.#resting === 0 && this.#free.length > 0) void this.#loop(this.#free.pop()!);
+  }
+
+  noteReply(): void {
+    this.#replies += 1;
+  }
+
+  async #loop(connection: number): Promise<void> {
+    const { clock } = this.#options;
+    const { login } = this.#fetcher;
+    for (;;) {
+      this.#resting += 1;
+      const restMs = this.#dueAtMs - clock.nowMs();
+      if (restMs > 0) await pause(restMs);
+      if (login.isThrottled) await login.ready().catch(() => undefined);
+      await this.#memory.reserve(0);
+      this.#resting -= 1;
+      const wanted = this.#takeTails();
+      if (wanted.length === 0) break;
+      await this.#round(wanted, connection);
+    }
+    this.#free.push(connection);
+  }
+
+  async #round(wanted: readonly WantedLog[], connection: number): Promise<void> {
+    const { clock, settings } = this.#options;
+    const repliesMs = settings.tail_interval === 0 ? 0 : Math.min(this.#replies * ROUND_MS_PER_REPLY, ROUND_WAIT_MS);
+    const restMs = Math.max(settings.tail_interval, repliesMs);
+    this.#replies = 0;
+    this.#dueAtMs = clock.nowMs() + restMs;
+    const { block, pieces } = await this.#fetcher.fetch(wanted, `end ${connection}`, ROUND_WAIT_MS);
+    // An empty answer has had its rest at the broker.
+    if (pieces.size > 0) {
+      this.#dueAtMs = clock.nowMs() + restMs;
+      await this.#filling.fill(pieces, true);
+      void this.#watchCatalog();
+    }
+    const behind: KeptLog[] = [];
+    for (const { log } of wanted) {
+      this.#followed.get(log)!.isBusy = false;
+      if (log.tail === undefined) behind.push(log);
+    }
+    askForMore(behind, clock.nowMs());
+    // Those without a filter yet, or with a pass of their own, had no part in the passes.
+    wake(behind.length === 0 ? pieces.keys() : [...pieces.keys(), ...behind]);
+    if (block !== undefined) this.#memory.release(block);
+  }
+
+  /** A reader that sleeps must learn that its filter has changed. If the catalog is down, its own Fetch reports that. */
+  async #watchCatalog(): Promise<void> {
+    const { policies, settings } = this.#options;
+    const topics = await policies.kafkaTopics(settings.stream).catch(() => undefined);
+    if (topics === this.#topics) return;
+    this.#topics = topics;
+    wake(this.#followed.keys());
+  }
+
+  #takeTails(): WantedLog[] {
+    const nowMs = this.#options.clock.nowMs();
+    const wanted: WantedLog[] = [];
+    for (const [log, followed] of this.#followed) {
+      if (followed.isBusy) continue;
+      if (log.tail !== undefined && nowMs - followed.awaitedAtMs > TAIL_IDLE_MS) {
+        // A reader that still waits for the end says so now.
+        askForMore([log], nowMs);
+        if (followed.awaitedAtMs < nowMs) log.endTail();
+      }
+      if (log.tail === undefined) {
+        this.#followed.delete(log);
+        continue;
+      }
+      followed.isBusy = true;
+      wanted.push({ base: followed.base, log, from: log.tail.next });
+    }
+    return wanted;
+  }
+}
+
+function askForMore(logs: readonly KeptLog[], nowMs: number): void {
+  for (const log of logs) for (const reader of log.readers) reader.askForMore(nowMs);
+}

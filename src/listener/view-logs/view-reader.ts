@@ -1,0 +1,82 @@
+/** One connection's reading of one view: its filter, as last looked up, and its position in each partition. */
+import type { Compression } from '../../scan/fetch/fetch-task.js';
+import type { PlannedFilter } from '../passes/planned-filters.js';
+import type { ResultMemory } from '../passes/result-memory.js';
+import type { Base } from './base.js';
+import type { BrokerLogs } from './broker-logs.js';
+import type { FetchPosition, PositionOwner } from './fetch-position.js';
+import type { KeptLog } from './kept-log.js';
+import { PIECES_AHEAD, READER_SHARE_MAX } from './limits.js';
+
+export class ViewReader implements PositionOwner {
+  readonly compression: Compression;
+  readonly memory: ResultMemory;
+  readonly sourceOf: (base: Base, log: KeptLog) => BrokerLogs;
+  /** By partition. */
+  readonly #positions = new Map<number, FetchPosition>();
+  #filter: PlannedFilter | undefined;
+  /** The catalog's views as they were when the filter was last looked up. */
+  #catalog: unknown;
+  #waitingBytes = 0;
+
+  constructor(compression: Compression, memory: ResultMemory, sourceOf: ViewReader['sourceOf']) {
+    this.compression = compression;
+    this.memory = memory;
+    this.sourceOf = sourceOf;
+  }
+
+  get filter(): PlannedFilter | undefined {
+    return this.#filter;
+  }
+
+  get isFull(): boolean {
+    return this.#waitingBytes >= this.memory.bytesMax * READER_SHARE_MAX;
+  }
+
+  positionIn(partition: number): FetchPosition | undefined {
+    return this.#positions.get(partition);
+  }
+
+  /** The caller must let the position that it replaces leave. */
+  setPosition(partition: number, position: FetchPosition): void {
+    this.#positions.set(partition, position);
+  }
+
+  /** True if its filter may have changed since it was looked up. */
+  isOlderThan(catalog: unknown): boolean {
+    return catalog !== this.#catalog;
+  }
+
+  noteLookup(catalog: unknown): void {
+    this.#catalog = catalog;
+  }
+
+  /** Takes the filter that the catalog has just confirmed. Returns false if the ready batches were another's. */
+  confirm(filter: PlannedFilter, nowMs: number): boolean {
+    if (filter === this.#filter) return true;
+    this.#filter = filter;
+    for (const position of this.#positions.values()) position.followFilter(nowMs);
+    return false;
+  }
+
+  noteWaiting(bytes: number): void {
+    this.#waitingBytes += bytes;
+  }
+
+  bytesAhead(nowMs: number): number {
+    let bytes = 0;
+    for (const position of this.#positions.values()) {
+      const { state, unjudged } = position;
+      if (state.is !== 'reading' || unjudged === undefined || !position.isActive(nowMs)) continue;
+      let piece = state.log.pieceAt(unjudged);
+      for (let count = 0; piece !== undefined && count < PIECES_AHEAD; count++, piece = state.log.pieceAt(piece.next))
+        bytes += piece.batches.bytes.length;
+    }
+    return bytes;
+  }
+
+  leave(): void {
+    for (const position of this.#positions.values()) position.leave();
+    this.#positions.clear();
+  }
+}
