@@ -64,7 +64,7 @@ async function run(scene: Scene, side: OpenSide, wishes: readonly Wish[], fromRo
   const firstRow = producer.offsets.findIndex((offset, row) => row >= fromRow && offset !== ABORTED);
   const receipts = new Receipts(scene.receiptsPath, producer, wishes, firstRow, side.hides);
   const [fromOffset, expectedBytes] = [producer.offsets[firstRow]!, receipts.expectedBytes()];
-  const { partitions } = producer;
+  const { partitions } = options;
 
   const endMeter = await startMeter(side, scene.waitingPids);
   const startMs = performance.now();

@@ -107,11 +107,11 @@ async function run(scene: Scene, side: Side, wishes: readonly Wish[]): Promise<R
     user,
     wishes,
     firstReader: 0,
-    partitions: producer.partitions,
+    partitions: options.partitions,
     fromOffset,
     receipts,
   };
-  await producer.fill(Math.ceil(GREETING_RECORDS / producer.partitions), BATCH_RECORDS);
+  await producer.fill(Math.ceil(GREETING_RECORDS / options.partitions), BATCH_RECORDS);
   const readers = await scene.startReaders(plan);
   const stalled = startKcats({ ...plan, wishes: stalledWishes, firstReader: wishes.length });
   const { reading, delayOf, peak } = await measure(scene, open, receipts, readers, stalled)
@@ -119,8 +119,8 @@ async function run(scene: Scene, side: Side, wishes: readonly Wish[]): Promise<R
     .finally(() => Promise.all([readers.stop(), stalled.stop()]));
   await open.close();
   const delaysMs: number[] = [];
-  const unread = receipts.check((reader, row, atMs) => {
-    const delayMs = delayOf(row, atMs);
+  const unread = receipts.check((reader, row, atMs, _valueBytes, partition) => {
+    const delayMs = delayOf(row, partition, atMs);
     if (reader < wishes.length && delayMs !== undefined) delaysMs.push(delayMs);
   });
   receipts.close();
@@ -139,9 +139,15 @@ async function measure(
   await receipts.waitFor(receipts.expectedBytes());
   const [firstRow, startMs] = [producer.rows, performance.now()];
   const rowMs = (1000 * producer.partitions) / options.recordsPerSecond;
-  const dueMs = (row: number): number => startMs + (row - firstRow) * rowMs;
+  const { isInTurns, batchRows } = options;
+  const dueMs = (row: number, partition = 0): number => {
+    const [rows, inBatch] = [row - firstRow, (row - firstRow) % batchRows];
+    return startMs + rowMs * (isInTurns ? rows - inBatch + (batchRows * partition) / producer.partitions : rows);
+  };
   const stop = new AbortController();
-  const writing = producer.keepWriting(dueMs, stop.signal);
+  const writing = isInTurns
+    ? producer.keepWritingInTurns(batchRows, dueMs, stop.signal)
+    : producer.keepWriting(dueMs, stop.signal);
   const wait = (ms: number): Promise<void> => Promise.race([setTimeout(ms), writing]);
 
   await wait(options.warmUpMs);
@@ -157,7 +163,9 @@ async function measure(
   await writing;
   for (const pid of stalled.pids) process.kill(pid, 'SIGCONT');
   await receipts.waitFor(receipts.expectedBytes(), CATCH_UP_MS_MAX);
-  const delayOf = (row: number, atMs: number): number | undefined =>
-    dueMs(row) >= fromMs && dueMs(row) < toMs ? atMs - dueMs(row) : undefined;
+  const delayOf = (row: number, partition: number, atMs: number): number | undefined => {
+    const fromDueMs = dueMs(row, partition);
+    return fromDueMs >= fromMs && fromDueMs < toMs ? atMs - fromDueMs : undefined;
+  };
   return { reading, delayOf };
 }

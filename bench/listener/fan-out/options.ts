@@ -32,6 +32,7 @@ export function readOptions() {
       views: text,
       fleet: flag,
       readers: text,
+      bases: text,
       partitions: text,
       compression: text,
       transactions: flag,
@@ -60,6 +61,12 @@ export function readOptions() {
     throw new Error('For a backlog with --direct, give --readers java.');
   if (isFleet && values.views !== undefined) throw new Error('--fleet has its own four views, so leave out --views.');
 
+  const bases = integer('--bases', values.bases ?? '1', 1);
+  const isInTurns = where === 'live' && values.batch !== undefined;
+  if (bases > 1 && (hasTransactions || hasDirect || values.private || isFleet))
+    throw new Error('--bases goes with none of --transactions, --direct, --private and --fleet.');
+  if (isInTurns && hasTransactions) throw new Error('For live readers, give --batch or --transactions, not both.');
+
   const own = (settings: readonly string[]): ListenerOptions => ({
     settings: Object.fromEntries([...(values.set ?? []), ...settings].map(variableOf)),
   });
@@ -83,6 +90,8 @@ export function readOptions() {
     hasLogins: values.private,
     readers,
     compression,
+    bases,
+    isInTurns,
     partitions: integer('--partitions', values.partitions ?? (isFleet ? '4' : '3'), 1),
     rounds: integer('--rounds', values.rounds ?? '5', 1),
     profileFolder: values.profile,

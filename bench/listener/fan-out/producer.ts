@@ -3,7 +3,7 @@
  * encoded into batches, and speaks old versions of the requests, which have no tagged fields.
  *
  * It writes rows: one record for each partition, at the same offset in all. Record `row × partitions + partition` is the
- * one with that number in the cycle. It remembers each row's offset, so that it can say what a reader must have got.
+ * one with that number in the cycle. The partitions of all bases are numbered through. It remembers each row's offset, so that it can say what a reader must have got.
  */
 import { setTimeout } from 'node:timers/promises';
 import { readAddress } from '../../../src/config/broker-url.js';
@@ -19,10 +19,13 @@ import { CYCLE_RECORDS, type CycleRecord } from './workload.js';
 /** In the order of their numbers in a batch. */
 export const COMPRESSIONS = ['none', 'gzip', 'snappy', 'lz4', 'zstd'] as const;
 export const TOPIC = 'changes';
+export const topicOf = (base: number): string => (base === 0 ? TOPIC : `${TOPIC}-${base}`);
 /** In place of a row's offset. */
 export const ABORTED = -1;
 
 export interface ProducerOptions {
+  readonly bases: number;
+  /** Of each base. */
   readonly partitions: number;
   readonly compression: (typeof COMPRESSIONS)[number];
   readonly hasTransactions: boolean;
@@ -47,9 +50,17 @@ const RECORD_HEAD_BYTES_MAX = 8;
 const PASSING_ERRORS = new Set([3, 6, 14, 15, 16, 51]);
 const RETRY_MS = 2;
 
+interface Batch {
+  readonly partition: number;
+  readonly firstRow: number;
+  readonly rows: number;
+}
+
 export class Producer {
   readonly cycle: readonly CycleRecord[];
+  /** Of all bases together. */
   readonly partitions: number;
+  readonly bases: number;
   /** By row. */
   readonly offsets: number[] = [];
   /** The offset after the last row. */
@@ -71,7 +82,8 @@ export class Producer {
     this.connection = connection;
     this.cycle = cycle;
     this.options = options;
-    this.partitions = options.partitions;
+    this.partitions = options.bases * options.partitions;
+    this.bases = options.bases;
     this.tails = cycle.map(tailOf);
     this.tailBytesMax = Math.max(...this.tails.map(({ length }) => length));
   }
@@ -118,6 +130,33 @@ export class Producer {
     await this.finish();
   }
 
+  /**
+   * Like `keepWriting`, but as Kafka's producers spread records without a key: a batch of `rows` goes to one partition, and
+   * the next to the next. `dueMs` is called with the batch's first row.
+   */
+  async keepWritingInTurns(
+    rows: number,
+    dueMs: (row: number, partition: number) => number,
+    stop: AbortSignal,
+  ): Promise<void> {
+    let [firstRow, next] = [this.rows, 0];
+    while (!stop.aborted || next > 0) {
+      await setTimeout(LINGER_MS);
+      const nowMs = performance.now();
+      const due: Batch[] = [];
+      while (dueMs(firstRow, next) <= nowMs && (!stop.aborted || next > 0)) {
+        if (next === 0) this.addRows(rows);
+        due.push({ partition: next, firstRow, rows });
+        next = (next + 1) % this.partitions;
+        if (next === 0) firstRow += rows;
+        // A request has one batch for each partition.
+        if (due.length === this.partitions) await this.produce(due.splice(0));
+      }
+      if (due.length > 0) await this.produce(due);
+    }
+    await this.finish();
+  }
+
   close(): void {
     this.connection.close();
   }
@@ -129,30 +168,52 @@ export class Producer {
 
   private async send(rows: number): Promise<void> {
     if (this.options.hasTransactions && this.transactionRow === undefined) await this.beginTransaction();
-    if (this.inFlight.length === IN_FLIGHT_MAX) await this.inFlight.shift();
     const firstRow = this.rows;
+    this.addRows(rows);
+    await this.produce(Array.from({ length: this.partitions }, (_, partition) => ({ partition, firstRow, rows })));
+  }
+
+  private addRows(rows: number): void {
+    for (let row = 0; row < rows; row += 1) this.offsets.push(this.endOffset + row);
+    this.endOffset += rows;
+  }
+
+  private async produce(batches: readonly Batch[]): Promise<void> {
+    if (this.inFlight.length === IN_FLIGHT_MAX) await this.inFlight.shift();
+    const { partitions: perBase } = this.options;
+    const byTopic = new Map<string, Map<number, Batch>>();
+    for (const batch of batches) {
+      const topic = topicOf(Math.floor(batch.partition / perBase));
+      byTopic.set(topic, (byTopic.get(topic) ?? new Map<number, Batch>()).set(batch.partition % perBase, batch));
+    }
     const request = new RawWriter();
     if (this.options.hasTransactions) request.text(TRANSACTION_ID);
     else request.int16(-1);
     const allReplicas = -1;
-    request.int16(allReplicas).int32(TIMEOUT_MS).int32(1).text(TOPIC).int32(this.partitions);
-    for (let partition = 0; partition < this.partitions; partition += 1) {
-      const batch = this.batchOf(firstRow, rows, partition);
-      this.bytes += batch.length;
-      request.int32(partition).bytes(batch);
+    request.int16(allReplicas).int32(TIMEOUT_MS).int32(byTopic.size);
+    for (const [topic, ofTopic] of byTopic) {
+      request.text(topic).int32(ofTopic.size);
+      for (const [index, { firstRow, rows, partition }] of ofTopic) {
+        const batch = this.batchOf(firstRow, rows, partition);
+        this.bytes += batch.length;
+        request.int32(index).bytes(batch);
+      }
     }
-    for (let row = 0; row < rows; row += 1) this.offsets.push(this.endOffset + row);
-    const expected = this.endOffset;
-    this.endOffset += rows;
-    this.inFlight.push(this.ask('Produce', 7, request).then((reply) => this.confirm(reply, expected)));
+    this.inFlight.push(this.ask('Produce', 7, request).then((reply) => this.confirm(reply, byTopic)));
   }
 
-  /** The reply has one topic, and for each partition: index, error, base offset, time and start of the log. */
-  private confirm(reply: Buffer, expected: number): void {
-    for (let partition = 0, at = 10 + TOPIC.length; partition < this.partitions; partition += 1, at += 30) {
-      const [error, offset] = [reply.readInt16BE(at + 4), Number(reply.readBigInt64BE(at + 6))];
-      if (error !== 0) throw new Error(`Produce returned Kafka error ${error}`);
-      if (offset !== expected) throw new Error(`The broker stored a batch at ${offset}, not at ${expected}.`);
+  /** The reply has each topic's name, and for each partition: index, error, base offset, time and start of the log. */
+  private confirm(reply: Buffer, sent: ReadonlyMap<string, ReadonlyMap<number, Batch>>): void {
+    for (let topics = reply.readInt32BE(0), at = 4; topics > 0; topics -= 1) {
+      const nameEnd = at + 2 + reply.readInt16BE(at);
+      const batches = sent.get(reply.toString('latin1', at + 2, nameEnd))!;
+      const end = nameEnd + 4 + 30 * reply.readInt32BE(nameEnd);
+      for (at = nameEnd + 4; at < end; at += 30) {
+        const [error, offset] = [reply.readInt16BE(at + 4), Number(reply.readBigInt64BE(at + 6))];
+        const expected = this.offsets[batches.get(reply.readInt32BE(at))!.firstRow];
+        if (error !== 0) throw new Error(`Produce returned Kafka error ${error}`);
+        if (offset !== expected) throw new Error(`The broker stored a batch at ${offset}, not at ${expected}.`);
+      }
     }
   }
 

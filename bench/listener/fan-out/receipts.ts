@@ -18,7 +18,7 @@ const SILENCE_MS_MAX = 30_000;
 const WAIT_STEP_MS = 5;
 
 /** Is called for each record that a reader must get. `atMs` is infinite if it never came. */
-export type OnRecord = (reader: number, row: number, atMs: number, valueBytes: number) => void;
+export type OnRecord = (reader: number, row: number, atMs: number, valueBytes: number, partition: number) => void;
 
 export class Receipts {
   readonly path: string;
@@ -34,7 +34,7 @@ export class Receipts {
   private readonly timesMs = [performance.now()];
   private readonly timer: NodeJS.Timeout;
 
-  /** Reader `n` wants `wishes[n]`, from `firstRow` on. */
+  /** Reader `n` wants `wishes[n]` of base `n`, or of what is left of `n` after a division by the bases, from `firstRow` on. */
   constructor(path: string, producer: Producer, wishes: readonly Wish[], firstRow: number, isRewritten: boolean) {
     this.valueBytes = producer.cycle.map(({ value, rewrittenBytes }) => (isRewritten ? rewrittenBytes : value.length));
     this.path = path;
@@ -70,10 +70,13 @@ export class Receipts {
     const arrived = this.readLines();
     let unread = 0;
     this.forEachWanted((reader, partition, row) => {
-      const [got, line] = [arrived.get(`${reader} ${partition}`)?.pop(), this.lineOf(reader, partition, row)];
+      const [got, line] = [
+        arrived.get(`${reader} ${partition % this.perBase}`)?.pop(),
+        this.lineOf(reader, partition, row),
+      ];
       if (got === undefined) unread += 1;
       else if (got.line !== line) throw new Error(`Expected the receipt "${line}", but found "${got.line}".`);
-      onRecord(reader, row, got?.atMs ?? Infinity, this.valueBytesOf(partition, row));
+      onRecord(reader, row, got?.atMs ?? Infinity, this.valueBytesOf(partition, row), partition);
     });
     const surplus = [...arrived.values()].find(({ length }) => length > 0)?.pop();
     if (surplus !== undefined) throw new Error(`Expected no more receipts, but found "${surplus.line}".`);
@@ -84,6 +87,10 @@ export class Receipts {
     clearInterval(this.timer);
     closeSync(this.file);
     rmSync(this.path);
+  }
+
+  private get perBase(): number {
+    return this.producer.partitions / this.producer.bases;
   }
 
   private sample(): void {
@@ -111,16 +118,17 @@ export class Receipts {
   private forEachWanted(visit: (reader: number, partition: number, row: number) => void): void {
     const { producer } = this;
     for (const [reader, wanted] of this.wanted.entries()) {
+      const first = (reader % producer.bases) * this.perBase;
       for (let row = this.firstRow; row < producer.rows; row += 1) {
         if (producer.offsets[row] === ABORTED) continue;
-        for (let partition = 0; partition < producer.partitions; partition += 1)
+        for (let partition = first; partition < first + this.perBase; partition += 1)
           if (wanted[producer.placeOf(row, partition)]) visit(reader, partition, row);
       }
     }
   }
 
   private lineOf(reader: number, partition: number, row: number): string {
-    return `${reader} ${partition} ${this.producer.offsets[row]} ${this.valueBytesOf(partition, row)}`;
+    return `${reader} ${partition % this.perBase} ${this.producer.offsets[row]} ${this.valueBytesOf(partition, row)}`;
   }
 
   private valueBytesOf(partition: number, row: number): number {

@@ -13,7 +13,7 @@ import { type Listener, startListener } from '../stage.js';
 import { grantRights, guardedBroker, loginUrl, USERS } from './logins.js';
 import { type Metered, socketsAt } from './meter.js';
 import type { Options, Side } from './options.js';
-import { Producer, TOPIC } from './producer.js';
+import { Producer, TOPIC, topicOf } from './producer.js';
 import { type ReadPlan, type Readers, startJavaReaders, startKcats, startNodeReaders } from './readers.js';
 import { cycleOf, FLEET_WISHES, HIDDEN_FIELDS, slotWish, type Wish } from './workload.js';
 
@@ -55,7 +55,10 @@ export async function onScene(options: Options, work: (scene: Scene) => Promise<
     const java = options.readers === 'java' ? new JavaConsumer(address, 'listener/fan-out/Readers.java') : undefined;
     if (java !== undefined) started.add(java);
     const admin = KafkaClient.start(server.address);
-    await admin.createTopic(TOPIC, {}, options.partitions).finally(() => admin.stop());
+    started.add(admin);
+    for (let base = 0; base < options.bases; base++) await admin.createTopic(topicOf(base), {}, options.partitions);
+    started.delete(admin);
+    await admin.stop();
     const registry = options.codec === 'json' ? undefined : await new MockRegistry().start();
     if (registry !== undefined) started.add(registry);
     const subject = `${TOPIC}-value`;
@@ -83,11 +86,11 @@ export async function onScene(options: Options, work: (scene: Scene) => Promise<
         }));
       if (listener !== undefined) started.add(listener.service);
       // The views' empty topics stay on the broker, and the catalogs of the other sides adopt them.
-      for (const { name, cel } of wishes)
+      for (const [number, { name, cel }] of wishes.entries())
         await listener?.winnow
           .view(name)
           .create(
-            TOPIC,
+            topicOf(number % options.bases),
             { dialect: 'cel', filter: cel, ...(side.hides && { hide: HIDDEN_FIELDS }) },
             { private: side.isPrivate },
           );
@@ -157,11 +160,11 @@ export async function inTurns<One, Result>(
 
 /** Says what the topic is like. */
 export function topicText({ options, producer }: Scene): string {
-  const { codec, compression, hasTransactions, hasLogins, partitions } = options;
+  const { codec, compression, hasTransactions, hasLogins, bases, partitions } = options;
   const valueBytes = producer.cycle.reduce((sum, { value }) => sum + value.length, 0) / producer.cycle.length;
   return [
     `${Math.round(valueBytes)} bytes of ${codec} each`,
-    `${partitions} partitions`,
+    `${bases > 1 ? `${bases} bases of ` : ''}${partitions} partitions`,
     ...(compression === 'none' ? [] : [compression]),
     ...(hasTransactions ? ['transactions'] : []),
     ...(hasLogins ? ['SASL and ACLs'] : []),

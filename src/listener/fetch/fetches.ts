@@ -89,7 +89,13 @@ export class Fetches {
     const request = readFetchRequest(call.body, version);
     // Such a request lists only what changed in a session.
     if (request.sessionEpoch > 0) return writeFetchReply({ error: KAFKA_ERRORS.fetchSessionIdNotFound }, [], version);
-    const names = [...new Set(request.topics.flatMap(({ id, name, partitions }) => (partitions.length === 0 ? [] : version >= FETCH_TOPIC_IDS_FROM ? id : name)))];
+    const names = [
+      ...new Set(
+        request.topics.flatMap(({ id, name, partitions }) =>
+          partitions.length === 0 ? [] : version >= FETCH_TOPIC_IDS_FROM ? id : name,
+        ),
+      ),
+    ];
     if (version >= FETCH_TOPIC_IDS_FROM) await call.learnTopics(names);
     let outcome: Outcome | undefined;
     for (let tries = 1; outcome === undefined; tries++) outcome = await this.#try(call, request, names, timed, tries);
@@ -112,7 +118,13 @@ export class Fetches {
   }
 
   /** Returns undefined if the Fetch should start anew. */
-  async #try(call: FetchCall, request: FetchRequest, names: readonly string[], timed: TimedCall, tries: number): Promise<Outcome | undefined> {
+  async #try(
+    call: FetchCall,
+    request: FetchRequest,
+    names: readonly string[],
+    timed: TimedCall,
+    tries: number,
+  ): Promise<Outcome | undefined> {
     const { policies, settings, metrics } = this.#options;
     const { turns, stretches, sizes, filled } = this.#connectionOf(call);
     // The catalog isn't asked yet, because the client may not even have logged in.
@@ -133,10 +145,14 @@ export class Fetches {
       sources = this.#sourcesOf(call, request, awake, before);
       gathered = await gather(fetching, timed, sources, metrics, tries === 1);
       const ofViews = sources.read?.answers() ?? [];
-      const answers = turns.inOrder<ClientAnswer | ViewAnswer>(gathered.answers.length === 0 ? ofViews : [...gathered.answers, ...ofViews]);
+      const answers = turns.inOrder<ClientAnswer | ViewAnswer>(
+        gathered.answers.length === 0 ? ofViews : [...gathered.answers, ...ofViews],
+      );
       watch.noteAnswers(answers);
       const found = await this.#confirm(fetching, awake, before, gathered.reply?.partitions ?? []);
-      const shared = new Set(sources.read === undefined ? [] : Array.from(before.values(), (route) => viewOf(route)?.name));
+      const shared = new Set(
+        sources.read === undefined ? [] : Array.from(before.values(), (route) => viewOf(route)?.name),
+      );
       after = (await passGate(found.routes, call, (view) => shared.has(view.name), settings)).routes;
       watch.noteConfirmed(after);
       served = await this.#serving.serve(fetching, chunksOf(answers, before, after), found.graced);
@@ -158,7 +174,8 @@ export class Fetches {
   async #gateBefore(call: FetchCall, guessed: Routes): Promise<Gates> {
     const { settings } = this.#options;
     const viewLogs = this.#viewLogs;
-    const mayShare = (view: StoredView): boolean => settings.fetch_once && viewLogs?.standingOf(call, view, false) === 'usable';
+    const mayShare = (view: StoredView): boolean =>
+      settings.fetch_once && viewLogs?.standingOf(call, view, false) === 'usable';
     const { routes, untold } = await passGate(guessed, call, mayShare, settings);
     call.gone.throwIfAborted();
     for (const view of untold) viewLogs!.noteUntold(call, view);
@@ -168,7 +185,8 @@ export class Fetches {
   /** PERF: here and below, spreads and `flatMap` would take several percent of a small Fetch. */
   #sourcesOf(call: FetchCall, request: FetchRequest, partitions: readonly PartitionToServe[], gates: Gates): Sources {
     const sharedViews = new Map<FetchRoute, StoredView>();
-    for (const route of gates.values()) if ('source' in route && this.#isShared(call, route)) sharedViews.set(route, viewOf(route)!);
+    for (const route of gates.values())
+      if ('source' in route && this.#isShared(call, route)) sharedViews.set(route, viewOf(route)!);
     const shared: ViewPartition[] = [];
     const others: ClientPartition[] = [];
     let hasUnserved = false;
@@ -181,7 +199,12 @@ export class Fetches {
       else {
         const { index, leaderEpoch, offset, lastFetchedEpoch, logStart, bytesMax, tags = [] } = sent;
         const topic = route.source;
-        others.push({ key, asked, sent: { topic, index, leaderEpoch, offset, lastFetchedEpoch, logStart, bytesMax, tags }, way: route.way });
+        others.push({
+          key,
+          asked,
+          sent: { topic, index, leaderEpoch, offset, lastFetchedEpoch, logStart, bytesMax, tags },
+          way: route.way,
+        });
       }
     }
     const compression = compressionFor(call, this.#options.settings);
@@ -195,7 +218,10 @@ export class Fetches {
     const view = viewOf(route)!;
     const standing = this.#viewLogs!.standingOf(call, view, route.way === 'shared only');
     if (standing !== 'usable' && route.way === 'shared only')
-      this.#warnings.closed(call, { reason: standing === 'gone' ? 'base_replaced' : 'base_forbidden', view: view.name });
+      this.#warnings.closed(call, {
+        reason: standing === 'gone' ? 'base_replaced' : 'base_forbidden',
+        view: view.name,
+      });
     return standing === 'usable';
   }
 
@@ -302,7 +328,10 @@ function chunksOf(answers: readonly (ClientAnswer | ViewAnswer)[], before: Gates
     if (!('view' in answer)) {
       if (route.way !== 'shared only' && route.source === sent.topic)
         chunks.push({ key, asked, sent, route, fetched, leaderEpoch: undefined, ready: undefined });
-    } else if (route.way === (before.get(asked.topic) as OpenRoute).way && viewOf(route)?.base_id === answer.view.base_id) {
+    } else if (
+      route.way === (before.get(asked.topic) as OpenRoute).way &&
+      viewOf(route)?.base_id === answer.view.base_id
+    ) {
       chunks.push({ key, asked, sent, route, fetched, leaderEpoch: answer.leaderEpoch, ready: answer.ready });
     }
   }

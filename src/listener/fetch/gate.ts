@@ -41,7 +41,8 @@ export function gate(route: Route | Closed, right: ReadRight | undefined, settin
   const { reader, topic, source } = route;
   if (reader.is !== 'view') return { reader, topic, source, way: 'client' };
   const { name: view, state, private: isPrivate } = reader.view;
-  if (isPrivate && right !== 'granted') return { reason: right === 'no topic' ? 'view_deleted' : 'view_forbidden', view };
+  if (isPrivate && right !== 'granted')
+    return { reason: right === 'no topic' ? 'view_deleted' : 'view_forbidden', view };
   const marked = { view, ...(isPrivate && { private: isPrivate }) };
   if (state !== 'active') return { reason: `view_${state}`, ...marked };
   if (!isPrivate) return { reader, topic, source, way: right === 'granted' ? 'shared or client' : 'client' };

@@ -22,8 +22,8 @@ export function routeOf(
 ): Route | Closed {
   const hasIds = call.version >= FETCH_TOPIC_IDS_FROM;
   const view = hasIds ? viewWithId(topic, call, topics) : topics?.viewNamed(topic);
-  if (view !== undefined) 
- return { reader: { is: 'view', view }, topic: view.topic, source: hasIds ? view.base_id : view.topic };
+  if (view !== undefined)
+    return { reader: { is: 'view', view }, topic: view.topic, source: hasIds ? view.base_id : view.topic };
   const name = hasIds ? call.topicNamed(topic) : topic;
   if (name === undefined) return { reason: 'topic_unknown' };
   const reader = call.reader();

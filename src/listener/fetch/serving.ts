@@ -118,7 +118,8 @@ export class FetchServing {
     const filters = new Map<OpenRoute, Awaited<ReturnType<FiltersFetches['plan']>>>();
     for (const { route, ready } of chunks) {
       const selection = ready === undefined || filters.has(route) ? undefined : selections.get(route);
-      if (selection?.is === 'filtered') filters.set(route, await this.#options.fetchFilter.plan(selection.common.entry, call.gone));
+      if (selection?.is === 'filtered')
+        filters.set(route, await this.#options.fetchFilter.plan(selection.common.entry, call.gone));
     }
     return filters;
   }
@@ -223,7 +224,13 @@ export class FetchServing {
     }
   }
 
-  #note(fetching: Fetching, chunk: Chunk, selection: FilteredSelection, filtered: FilteredRecords, marker: Marker | null): void {
+  #note(
+    fetching: Fetching,
+    chunk: Chunk,
+    selection: FilteredSelection,
+    filtered: FilteredRecords,
+    marker: Marker | null,
+  ): void {
     const { call, request, stretches, watch } = fetching;
     const { reader, topic } = chunk.route;
     const { index } = chunk.asked;
@@ -266,7 +273,10 @@ export class FetchServing {
 /** Returns how many bytes of records the reply may have. Filtered ones need memory of their own, and wait for it. */
 async function roomFor({ call, request }: Fetching, selected: readonly Selected[]): Promise<number> {
   if (selected.every(([, selection]) => selection.is === 'everything')) return request.bytesMax;
-  const bytesAsked = selected.reduce((sum, [{ asked, ready }]) => sum + Math.min(Math.max(asked.bytesMax, 0), ready?.bytes ?? Infinity), 0);
+  const bytesAsked = selected.reduce(
+    (sum, [{ asked, ready }]) => sum + Math.min(Math.max(asked.bytesMax, 0), ready?.bytes ?? Infinity),
+    0,
+  );
   const bytes = Math.min(request.bytesMax, bytesAsked, FILTERED_BYTES_MAX);
   return Math.min(await call.room(bytes), bytes);
 }

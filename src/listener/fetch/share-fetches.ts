@@ -32,7 +32,13 @@ import type { FilteredSelection, KnownReader, Selection, Selections } from './se
 import { advertise } from '../replies.js';
 import { compressionFor } from './compression.js';
 import { keyOf, readShareReply, readShareRequest, writeShareReply, writeShareRequest } from '../fetch-messages.js';
-import type { AcquiredPartition, AcquiredRange, Answered, FetchedPartitionName, ShareRequest } from '../fetch-messages.js';
+import type {
+  AcquiredPartition,
+  AcquiredRange,
+  Answered,
+  FetchedPartitionName,
+  ShareRequest,
+} from '../fetch-messages.js';
 import { viewWithId } from './routes.js';
 import type { TimedCall } from './timed-call.js';
 

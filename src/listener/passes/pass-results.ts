@@ -63,7 +63,11 @@ export class PassResults {
       const { bytes, steps, leftOut } = this.#resultsOf(index);
       const isAll = bytes.length === all.length && bytes.length === bytes.buffer.byteLength;
       isAllKept ||= isAll;
-      return new ReadyBatches(this.#marks, { bytes: isAll || bytes.length === 0 ? bytes : bytes.slice(), steps, leftOut });
+      return new ReadyBatches(this.#marks, {
+        bytes: isAll || bytes.length === 0 ? bytes : bytes.slice(),
+        steps,
+        leftOut,
+      });
     });
     if (!isAllKept) discard(all);
     return parts;

@@ -180,7 +180,12 @@ export class SharedPasses {
   }
 
   /** Lets those readers follow whose filters may run with the leader's. Returns the filters of the pass. */
-  private join(pass: Pass, leader: PlannedFilter, expected: readonly Follower[], shared: SharedProgram): PlannedFilter[] {
+  private join(
+    pass: Pass,
+    leader: PlannedFilter,
+    expected: readonly Follower[],
+    shared: SharedProgram,
+  ): PlannedFilter[] {
     const nowMs = this.clock.nowMs();
     const places = new Map([[leader, 0]]);
     for (const follower of expected) {

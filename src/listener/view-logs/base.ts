@@ -73,7 +73,8 @@ export class Base {
     const own = isCommitted ? 'committed' : 'uncommitted';
     const isolation = this.#transactional.has(index) ? own : 'both';
     let log = this.logs.get(keyOf(index, isolation));
-    if (log === undefined) this.logs.set(keyOf(index, isolation), (log = new KeptLog(this.topic, index, leaderEpoch, isolation)));
+    if (log === undefined)
+      this.logs.set(keyOf(index, isolation), (log = new KeptLog(this.topic, index, leaderEpoch, isolation)));
     log.noteAnswer(answer, 0, nowMs);
     return log;
   }

@@ -182,11 +182,30 @@ export class Filling {
     members.sort((one, other) => one.view.filter.serial - other.view.filter.serial);
     const filters = members.map(({ view }) => view.filter);
     const { topic, index: partition } = log;
-    return { log, piece, members, program, topic, partition, compression: first.compression, filters, batches, from, at };
+    return {
+      log,
+      piece,
+      members,
+      program,
+      topic,
+      partition,
+      compression: first.compression,
+      filters,
+      batches,
+      from,
+      at,
+    };
   }
 
   /** A filter that may not share is handed to its own lane. */
-  #isInLane({ filter }: ViewLog, log: KeptLog, piece: Piece, lane: Lane, program: SharedProgram, nowMs: number): boolean {
+  #isInLane(
+    { filter }: ViewLog,
+    log: KeptLog,
+    piece: Piece,
+    lane: Lane,
+    program: SharedProgram,
+    nowMs: number,
+  ): boolean {
     if (lane.alone !== undefined) return filter === lane.alone && !program.admit(filter, nowMs);
     if (program.admit(filter, nowMs)) return true;
     const isRunning = this.#apart.has(filter);

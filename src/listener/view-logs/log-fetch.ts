@@ -130,8 +130,12 @@ export class LogFetcher {
 type Named = Pick<FetchedPartition, 'topic' | 'index'>;
 
 /** PERF: a broker mostly answers in the order of the request, and that needs no table. */
-function inOrderOf(asked: readonly Named[], answers: readonly FetchedPartition[]): readonly (FetchedPartition | undefined)[] {
-  if (asked.every(({ topic, index }, at) => answers[at]?.index === index && answers[at].topic === topic)) return answers;
+function inOrderOf(
+  asked: readonly Named[],
+  answers: readonly FetchedPartition[],
+): readonly (FetchedPartition | undefined)[] {
+  if (asked.every(({ topic, index }, at) => answers[at]?.index === index && answers[at].topic === topic))
+    return answers;
   const byName = new Map(answers.map((answer) => [`${answer.index} ${answer.topic}`, answer]));
   return asked.map(({ topic, index }) => byName.get(`${index} ${topic}`));
 }

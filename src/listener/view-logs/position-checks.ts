@@ -18,7 +18,12 @@ const DIVERGING_EPOCH_TAG = 0;
 const AS_CHECK = { bytesMax: 1, tags: [] };
 
 /** The positions have one base and one isolation level. Ends their checks, and never rejects. */
-export async function checkPositions(base: Base, positions: readonly FetchPosition[], version: number, clock: Clock): Promise<void> {
+export async function checkPositions(
+  base: Base,
+  positions: readonly FetchPosition[],
+  version: number,
+  clock: Clock,
+): Promise<void> {
   try {
     let outline = await base.login.topic(base.topic);
     if (outline.error !== KAFKA_ERRORS.none || outline.id !== base.id) return base.failWith(outline.error);

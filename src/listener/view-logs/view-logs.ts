@@ -96,7 +96,12 @@ export class ViewLogs {
   }
 
   /** Begins to read partitions of views. End the read in any case. */
-  open(call: FetchCall, request: FetchRequest, partitions: readonly ViewPartition[], compression: Compression): ViewRead {
+  open(
+    call: FetchCall,
+    request: FetchRequest,
+    partitions: readonly ViewPartition[],
+    compression: Compression,
+  ): ViewRead {
     const { clock } = this.#options;
     const { isCommitted } = request;
     const connection = this.#connectionOf(call);

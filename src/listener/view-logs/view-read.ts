@@ -164,7 +164,8 @@ export class ViewRead implements PositionFetch {
         if (position.ownPassAt !== undefined) hasNews = this.#hold(log, offset) || hasNews;
         else if (position.view === undefined) hasNews = true;
         else if (reach > offset)
-          hasNews ||= position.isStopped || reader.isFull || reader.isOlderThan(catalog) || (!isLive && this.#bytesMin <= 1);
+          hasNews ||=
+            position.isStopped || reader.isFull || reader.isOlderThan(catalog) || (!isLive && this.#bytesMin <= 1);
       }
     }
     hasNews ||= bytes >= Math.max(this.#bytesMin, 1);
@@ -208,7 +209,16 @@ export class ViewRead implements PositionFetch {
       if (state.is === 'refused') {
         member.position.leave();
         this.#endpoints ??= state.endpoints;
-        answers.push({ key, asked, sent, view, fetched: state.answer, leaderEpoch: -1, answeredAtMs: Infinity, ready: undefined });
+        answers.push({
+          key,
+          asked,
+          sent,
+          view,
+          fetched: state.answer,
+          leaderEpoch: -1,
+          answeredAtMs: Infinity,
+          ready: undefined,
+        });
       }
       if (state.is === 'outdated') this.#isOutdated = true;
       if (state.is !== 'reading') continue;
@@ -216,7 +226,8 @@ export class ViewRead implements PositionFetch {
       const { offsets, leaderEpoch, answeredAtMs } = log;
       const hasOwnPass = ownPassAt !== undefined && this.#hold(log, offset);
       const fetched = hasOwnPass ? { ...offsets, ...log.pieceAt(offset)!.answered } : offsets;
-      const mayMove = ownPassAt === undefined && (reach > offset || (member.position.view === undefined && offset < log.end));
+      const mayMove =
+        ownPassAt === undefined && (reach > offset || (member.position.view === undefined && offset < log.end));
       if (mayMove) {
         member.reader.noteLookup(catalog);
         rounds ??= state.source.rounds;

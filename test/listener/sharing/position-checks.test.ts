@@ -2,8 +2,8 @@
 import { expect, test } from 'vitest';
 import { Base } from '../../../src/listener/view-logs/base.js';
 import type { Login } from '../../../src/listener/view-logs/login.js';
-import { checkPlaces } from '../../../src/listener/view-logs/position-checks.js';
-import { Place } from '../../../src/listener/view-logs/fetch-position.js';
+import { checkPositions } from '../../../src/listener/view-logs/position-checks.js';
+import { FetchPosition, type PositionOwner } from '../../../src/listener/view-logs/fetch-position.js';
 
 test.each(['before', 'after'])(
   'a reader without an epoch gets the offsets of its own log, if a leader is elected just %s its Fetch',
@@ -19,8 +19,9 @@ test.each(['before', 'after'])(
         return { throttleMs: 0, partitions: [{ index: 0, error: 0, records: new Uint8Array(0), ...offsets }] };
       },
     } as unknown as Login;
-    const quiet = { fetchFilter: { forget() {} }, onFallback() {}, onFetched() {}, onFault() {} };
-    const base = new Base({ topic: 't', base_id: 'id' }, login, { clock: { nowMs: () => 0 }, ...quiet });
+    const clock = { nowMs: () => 0 };
+    const quiet = { onFallback() {}, onFetched() {}, onFault() {} };
+    const base = new Base({ topic: 't', base_id: 'id' }, login, { clock, ...quiet });
     const asked = {
       topic: 't',
       index: 0,
@@ -30,8 +31,9 @@ test.each(['before', 'after'])(
       logStart: -1n,
       bytesMax: 1,
     };
-    const place = new Place(base, asked, false, 'none');
-    await checkPlaces(base, [place], 4);
-    expect(place.log).toMatchObject({ leaderEpoch: 1, end: 40 });
+    const owner = { sourceOf: () => ({ rounds: { follow() {} } }) } as unknown as PositionOwner;
+    const position = new FetchPosition(owner, base, asked, false, { endedAtMs: Infinity, look() {} });
+    await checkPositions(base, [position], 4, clock);
+    expect(position.state).toMatchObject({ is: 'reading', log: { leaderEpoch: 1, end: 40 } });
   },
 );
