@@ -334,6 +334,20 @@ describe('the import table', () => {
     expect(notBundled.sort()).toEqual(installed.sort());
   });
 
+  it("lets the imports of the listener's fetch path run one way", () => {
+    const layers = ['passes', 'view-logs', 'fetch'].map((name) => `src/listener/${name}/`);
+    const layerOf = (path: string): number => layers.findIndex((layer) => path.startsWith(layer));
+    const faults = source
+      .filter(({ path }) => layerOf(path) >= 0)
+      .flatMap((file) =>
+        file.imports
+          .map((specifier) => localTarget(file, specifier) ?? specifier)
+          .filter((target) => layerOf(target) > layerOf(file.path))
+          .map((target) => `${file.path} → ${target}`),
+      );
+    expect(faults).toEqual([]);
+  });
+
   it('keeps the parts of src/filter apart', () => {
     const prefix = 'src/filter/';
     const partOf = (path: string): string =>
