@@ -86,11 +86,11 @@ export async function onScene(options: Options, work: (scene: Scene) => Promise<
         }));
       if (listener !== undefined) started.add(listener.service);
       // The views' empty topics stay on the broker, and the catalogs of the other sides adopt them.
-      for (const [number, { name, cel }] of wishes.entries())
+      for (const [view, { name, cel }] of wishes.entries())
         await listener?.winnow
           .view(name)
           .create(
-            topicOf(number % options.bases),
+            topicOf(view % options.bases),
             { dialect: 'cel', filter: cel, ...(side.hides && { hide: HIDDEN_FIELDS }) },
             { private: side.isPrivate },
           );
