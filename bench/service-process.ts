@@ -8,6 +8,7 @@ import { once } from 'node:events';
 import { createInterface } from 'node:readline';
 import { fileURLToPath } from 'node:url';
 import { cpuMsOf } from '../src/pool/cpu-time.js';
+import { endingWithUs } from '../test/support/installed.js';
 
 export interface ServiceProcess {
   readonly address: string;
@@ -37,7 +38,8 @@ export async function startService(
   nodeArguments: readonly string[] = [],
   main: string = fileURLToPath(new URL('../src/cli/main.js', import.meta.url)),
 ): Promise<ServiceProcess> {
-  const child = spawn(process.execPath, [...nodeArguments, main, 'serve'], {
+  // A service that a benchmark has frozen would outlive Ctrl-C.
+  const child = spawn(...endingWithUs('KILL', process.execPath, [...nodeArguments, main, 'serve']), {
     env: { ...foreignEnvironment(), WINNOW_HTTP_PORT: '0', WINNOW_LOG_LEVEL: 'warn', ...settings },
     stdio: ['ignore', 'pipe', 'pipe'],
   });

@@ -68,7 +68,6 @@ export async function startListener(broker: string, catalog: string, options: Li
   const ports = await freePorts(2);
   const address = `127.0.0.1:${ports[0]}`;
   const settings = {
-    ...PATIENT_SETTINGS,
     WINNOW_CATALOG_FILE: catalog,
     WINNOW_KAFKA_LISTEN: address,
     WINNOW_KAFKA_BROKER: broker,
@@ -92,7 +91,11 @@ export async function onStage<Result>(records: number, work: (stage: Stage) => P
     writeSegmentFile(orbitDataset(), 'ndjson', records, lines);
     const withNewService = async (dist?: string): Promise<Stage> => {
       const catalog = join(folder, `catalog-${started.length}.db`);
-      const { service, address: listener, winnow } = await startListener(broker.address, catalog, { dist });
+      const {
+        service,
+        address: listener,
+        winnow,
+      } = await startListener(broker.address, catalog, { dist, settings: PATIENT_SETTINGS });
       started.push(service);
       return {
         broker: broker.address,

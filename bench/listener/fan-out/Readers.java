@@ -24,8 +24,8 @@ import org.apache.kafka.common.serialization.ByteArrayDeserializer;
 /**
  * Kafka's official consumers, a thread each, which write receipts (receipts.ts). It answers each command with a line:
  *
- *   start FILE ADDRESS TOPIC|- PARTITIONS OFFSET USER|- WISH...   one consumer for each wish (workload.ts)
- *   stop                                                          the milliseconds of each poll that had records, as JSON
+ *   start FILE ADDRESS,... TOPIC|- PARTITIONS OFFSET USER|- WISH...   one consumer and address for each wish (workload.ts)
+ *   stop                                                              the milliseconds of each poll that had records, as JSON
  *
  * With a topic, each consumer filters for itself with Jackson's streaming parser. With `-`, it reads the view that is named
  * like its wish and keeps all that arrives. It still parses those records, as a program would.
@@ -68,7 +68,7 @@ public final class Readers {
       wish = wishNamed(name);
       keepsAll = command[3].equals("-");
       Map<String, Object> settings = new HashMap<>(loginOf(command[6]));
-      settings.put("bootstrap.servers", command[2]);
+      settings.put("bootstrap.servers", command[2].split(",")[number]);
       settings.put("isolation.level", "read_committed");
       consumer = new KafkaConsumer<>(settings, new ByteArrayDeserializer(), new ByteArrayDeserializer());
       String topic = keepsAll ? name : command[3];

@@ -2,8 +2,6 @@
  * Readers that start together at the beginning of a topic, and read it to its end. Each side keeps its service for all
  * rounds, so the topic should be several times as large as what a service keeps in memory.
  */
-import { execFileSync } from 'node:child_process';
-import { statfsSync } from 'node:fs';
 import { setTimeout } from 'node:timers/promises';
 import { figure } from '../../../src/cli/terminal-text.js';
 import { medianOf, printHead, printRow, rangeOf } from '../table.js';
@@ -17,8 +15,6 @@ import type { Wish } from './workload.js';
 const WARM_UPS = 2;
 /** What all readers of a side get through in one of those. */
 const WARM_UP_RECORDS = 1_200_000;
-/** A record with headers in a batch, with room to spare. */
-const DISK_BYTES_PER_RECORD = 900;
 /** A service compiles and collects garbage in the background, so its time is read this long after the last receipt. */
 const SETTLE_MS = 100;
 
@@ -32,14 +28,8 @@ interface Run extends Reading {
 }
 
 export async function measureBacklog(scene: Scene): Promise<void> {
-  const { producer, options, broker } = scene;
-  const { bavail, bsize } = statfsSync(broker.dataFolder);
-  const neededBytes = options.records * DISK_BYTES_PER_RECORD;
-  if (bavail * bsize < neededBytes)
-    throw new Error(`The topic needs ${figure(neededBytes)} bytes in ${broker.dataFolder}.`);
-  await producer.fill(Math.ceil(options.records / producer.partitions), options.batchRows);
-  // Otherwise the first rounds share the machine with writing to the disk.
-  execFileSync('sync', ['--file-system', broker.dataFolder]);
+  const { producer, options } = scene;
+  await scene.fill(options.records, options.batchRows);
   const records = figure(producer.rows * producer.partitions);
   console.log(`${records} records, ${topicText(scene)}, ${options.batchRows} in a batch. Readers: ${options.readers}.`);
   if (!options.isFleet) printCostHead();
@@ -60,36 +50,24 @@ export async function measureBacklog(scene: Scene): Promise<void> {
 /** Throws unless every reader gets exactly its records. */
 async function run(scene: Scene, side: OpenSide, wishes: readonly Wish[], fromRow: number): Promise<Run> {
   const { producer, broker } = scene;
-  const { address, isDirect, user, listener } = side;
   const firstRow = producer.offsets.findIndex((offset, row) => row >= fromRow && offset !== ABORTED);
-  const receipts = new Receipts(scene.receiptsPath, producer, wishes, firstRow, side.hides);
+  const receipts = new Receipts(scene.receiptsPath, producer, wishes, firstRow, side.receiptForm);
   const [fromOffset, expectedBytes] = [producer.offsets[firstRow]!, receipts.expectedBytes()];
-  const { partitions } = options;
 
   const endMeter = await startMeter(side, scene.waitingPids);
   const startMs = performance.now();
-  const readers = await scene.startReaders({
-    address,
-    isDirect,
-    user,
-    wishes,
-    firstReader: 0,
-    partitions,
-    fromOffset,
-    receipts,
-  });
+  const readers = await scene.startReaders(side.plan(fromOffset, receipts));
   const wallMs = (await receipts.waitFor(expectedBytes)) - startMs;
   await setTimeout(SETTLE_MS);
   const reading = await endMeter(readers.pids);
-  const winnow = listener === undefined ? NaN : peakMiB([listener.service.pid]);
+  const winnow = side.isDirect ? NaN : peakMiB(side.servicePids);
   const peaksMiB = { winnow, broker: peakMiB([broker.pid]), readers: peakMiB(readers.pids) };
   const pollsMs = Float64Array.from(await readers.stop()).sort();
 
   let keptBytes = 0;
   const unread = receipts.check((_reader, _row, _atMs, valueBytes) => (keptBytes += valueBytes));
   receipts.close();
-  if (unread > 0)
-    throw new Error(`${figure(unread)} records never came from ${address}. ${listener?.service.log() ?? ''}`);
+  if (unread > 0) throw new Error(`${figure(unread)} records never came. ${side.log()}`);
   return { ...reading, wallMs, keptBytes, pollsMs, peaksMiB };
 }
 

@@ -1,12 +1,14 @@
 /**
- * Many readers of one topic, each with its own view: at the end of the topic (`live.ts`), or from its beginning
- * (`backlog.ts`). It compares builds, settings, and readers that filter for themselves. bench/README.md has the options.
+ * Many readers of one topic, each with its own view: at the end of the topic (`live.ts`), from its beginning
+ * (`backlog.ts`), or through a freeze of the service (`overload.ts`). It compares builds, settings, and readers that
+ * filter for themselves. bench/README.md has the options.
  */
 import { outputOf } from '../../../test/support/installed.js';
 import { missingForKafka } from '../../java-consumer.js';
 import { measureBacklog } from './backlog.js';
 import { measureLive } from './live.js';
 import { readOptions } from './options.js';
+import { measureOverload } from './overload.js';
 import { onScene } from './scene.js';
 
 const options = readOptions();
@@ -16,4 +18,4 @@ if (outputOf('ss', '-V') === undefined) throw new Error('Counting TCP bytes need
 if ((options.readers === 'kcat' || options.stalled > 0) && outputOf('kcat', '-V') === undefined)
   throw new Error('These readers need kcat.');
 
-await onScene(options, options.where === 'live' ? measureLive : measureBacklog);
+await onScene(options, { live: measureLive, backlog: measureBacklog, overload: measureOverload }[options.where]);

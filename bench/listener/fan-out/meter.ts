@@ -15,7 +15,8 @@ const WRITES_SLACK = { share: 0.03, bytes: 2 << 20 };
 export interface Metered {
   readonly broker: { readonly pid: number; readonly port: number; readonly producerSockets: ReadonlySet<string> };
   readonly producer: Producer;
-  readonly listener: Listener | undefined;
+  /** One for each replica, and none if the readers go to the broker. */
+  readonly listeners: readonly Listener[];
 }
 
 /** Totals so far, or their growth. */
@@ -56,7 +57,7 @@ export async function startMeter(
   metered: Metered,
   pids: readonly number[],
 ): Promise<(pids: readonly number[]) => Promise<Reading>> {
-  const ports = [metered.broker.port, ...(metered.listener?.ports ?? [])];
+  const ports = [metered.broker.port, ...metered.listeners.flatMap((listener) => listener.ports)];
   const socketsBefore = new Map((await socketsAt(ports)).map((socket) => [socket.name, socket]));
   const before = totalsOf(metered, pids);
   return async (pidsAfter) => {
@@ -74,30 +75,36 @@ export async function startMeter(
       fromListenerBytes: grown(false, 'sentBytes'),
       toListenerBytes: grown(false, 'receivedBytes'),
     };
-    warnOfClosedSockets(reading);
-    return reading;
+    return { ...reading, fromBrokerBytes: sentByBroker(reading) };
   };
 }
 
-function totalsOf({ broker, producer, listener }: Metered, pids: readonly number[]) {
-  const winnow = listener && usageOf(listener.service.pid);
+function totalsOf({ broker, producer, listeners }: Metered, pids: readonly number[]) {
+  const usages = listeners.map(({ service }) => usageOf(service.pid)!);
   return {
-    winnowNs: (winnow?.allThreadsMs ?? 0) * 1e6,
-    mainThreadNs: (winnow?.mainThreadMs ?? 0) * 1e6,
+    winnowNs: usages.reduce((sum, { allThreadsMs }) => sum + allThreadsMs * 1e6, 0),
+    mainThreadNs: usages.reduce((sum, { mainThreadMs }) => sum + mainThreadMs * 1e6, 0),
     brokerNs: coarseNanoseconds(broker.pid),
     readersNs: pids.reduce((sum, pid) => sum + coarseNanoseconds(pid), 0),
     benchNs: ownNanoseconds(),
     brokerWritesBytes: Number(/^wchar: (\d+)$/m.exec(readFileSync(`/proc/${broker.pid}/io`, 'utf8'))![1]),
     producedBytes: producer.bytes,
-    records: producer.rows * producer.partitions,
+    records: producer.records,
   };
 }
 
-/** All that the broker has written, less its log, is a second count of what it sent. That one survives a connection. */
-function warnOfClosedSockets({ brokerWritesBytes, producedBytes, fromBrokerBytes }: Reading): void {
+/**
+ * All that the broker has written, less its log, is a second count of what it sent. That one is a little too high, but it
+ * survives a connection. So it is returned if the open connections show much less.
+ */
+function sentByBroker({ brokerWritesBytes, producedBytes, fromBrokerBytes }: Reading): number {
   const sentBytes = brokerWritesBytes - producedBytes;
-  if (sentBytes - fromBrokerBytes <= WRITES_SLACK.share * brokerWritesBytes + WRITES_SLACK.bytes) return;
-  console.warn(`The broker sent about ${sentBytes} bytes, but its open connections show only ${fromBrokerBytes}.`);
+  if (sentBytes - fromBrokerBytes <= WRITES_SLACK.share * brokerWritesBytes + WRITES_SLACK.bytes)
+    return fromBrokerBytes;
+  console.warn(
+    `The broker's open connections show only ${fromBrokerBytes} bytes, so its ${sentBytes} written ones count.`,
+  );
+  return sentBytes;
 }
 
 export function peakMiB(pids: readonly number[]): number {

@@ -5,12 +5,19 @@ import { BATCH_RECORDS, type ListenerOptions } from '../stage.js';
 import { BATCH_ROWS_MAX, COMPRESSIONS, TOPIC } from './producer.js';
 import { FLEET_WISHES } from './workload.js';
 
+const EXTRA_READERS = ['behind', 'seeks', 'list-offsets'] as const;
+export type ExtraReader = (typeof EXTRA_READERS)[number];
+
+/** Up to this rate, the producer's wait of 5 ms gathers no two records, so delays can be timed from the sending. */
+const QUIET_RATE_MAX = 200;
+
 export interface Side {
   readonly name: string;
   /** Undefined if the readers go to the broker, and filter for themselves. */
   readonly listener: ListenerOptions | undefined;
   readonly isPrivate?: boolean;
   readonly hides?: boolean;
+  readonly extraReader?: ExtraReader;
 }
 
 export type Options = ReturnType<typeof readOptions>;
@@ -34,6 +41,8 @@ export function readOptions() {
       readers: text,
       bases: text,
       partitions: text,
+      replicas: text,
+      percent: text,
       compression: text,
       transactions: flag,
       codec: text,
@@ -44,25 +53,37 @@ export function readOptions() {
       'warm-up': text,
       seconds: text,
       stalled: text,
+      'extra-reader': texts,
+      freeze: text,
+      'cpu-limit': text,
       records: text,
       batch: text,
     },
   });
-  const where = oneOf('the benchmark', positionals.join(' '), ['live', 'backlog']);
+  const where = oneOf('the benchmark', positionals.join(' '), ['live', 'backlog', 'overload']);
+  if (where !== 'overload' && (values.freeze ?? values['cpu-limit']) !== undefined)
+    throw new Error('--freeze and --cpu-limit are options of overload.');
+  if (where !== 'live' && values['extra-reader'] !== undefined) throw new Error('--extra-reader is an option of live.');
+  if (where === 'overload' && values.direct) throw new Error('overload freezes a service, so leave out --direct.');
   const { fleet: isFleet, transactions: hasTransactions, direct: hasDirect } = values;
   const codec = oneOf('--codec', values.codec ?? 'json', ['json', 'avro', 'protobuf']);
-  const usualReaders = where === 'live' || codec !== 'json' ? 'kcat' : 'java';
+  const usualReaders = where !== 'backlog' || codec !== 'json' ? 'kcat' : 'java';
   const readers = oneOf('--readers', values.readers ?? usualReaders, ['kcat', 'java', 'node']);
   const compression = oneOf('--compression', values.compression ?? 'none', COMPRESSIONS);
-  if (readers === 'node' && (hasTransactions || hasDirect || compression !== 'none'))
-    throw new Error('With --transactions, --direct or --compression, give --readers kcat or java.');
+  if (readers === 'node' && (hasTransactions || compression !== 'none'))
+    throw new Error('With --transactions or --compression, give --readers kcat or java.');
+  if (readers === 'node' && hasDirect && (isFleet || codec !== 'json'))
+    throw new Error('With --direct and --readers node, leave out --fleet and --codec.');
+  if (values['extra-reader'] !== undefined && compression !== 'none')
+    throw new Error('--extra-reader knows no --compression.');
   if (readers === 'java' && codec !== 'json') throw new Error('With that --codec, give --readers kcat or node.');
   if (readers !== 'java' && hasDirect && where === 'backlog')
     throw new Error('For a backlog with --direct, give --readers java.');
-  if (isFleet && values.views !== undefined) throw new Error('--fleet has its own four views, so leave out --views.');
+  if (isFleet && (values.views ?? values.percent) !== undefined)
+    throw new Error('--fleet has its own four views, so leave out --views and --percent.');
 
   const bases = integer('--bases', values.bases ?? '1', 1);
-  const isInTurns = where === 'live' && values.batch !== undefined;
+  const isInTurns = where !== 'backlog' && values.batch !== undefined;
   if (bases > 1 && (hasTransactions || hasDirect || values.private || isFleet))
     throw new Error('--bases goes with none of --transactions, --direct, --private and --fleet.');
   if (isInTurns && hasTransactions) throw new Error('For live readers, give --batch or --transactions, not both.');
@@ -76,28 +97,42 @@ export function readOptions() {
   for (const name of values.variant ?? []) sides.push({ name, listener: own(name.split(',')) });
   if (values.against !== undefined)
     sides.push({ name: 'other build', listener: { dist: resolve(values.against, 'dist') } });
+  const builds = sides.filter(({ name }) => name.endsWith(' build'));
+  for (const given of values['extra-reader'] ?? []) {
+    const extraReader = oneOf('--extra-reader', given, EXTRA_READERS);
+    sides.push(...builds.map(({ name, listener }) => ({ name: `${name}, ${extraReader}`, listener, extraReader })));
+  }
   if (hasDirect) sides.push({ name: 'direct', listener: undefined });
 
-  const viewCounts = (values.views ?? '10').split(',').map((count) => integer('--views', count, 1));
+  const viewCounts = (values.views ?? (where === 'overload' ? '50' : '10'))
+    .split(',')
+    .map((count) => integer('--views', count, 1));
+  if (bases > Math.min(...viewCounts)) throw new Error(`Each base needs a view, so give --views ${bases} or more.`);
+  const percent = values.percent ?? (values.hide ? '5' : undefined);
+  const recordsPerSecond = integer('--rate', values.rate ?? '10000', 1);
   return {
     where,
     sides,
     viewCounts: isFleet ? [FLEET_WISHES.length] : viewCounts,
     isFleet,
     codec,
-    percent: values.hide ? 5 : undefined,
+    percent: percent === undefined ? undefined : integer('--percent', percent, 1, 100),
     hasTransactions,
     hasLogins: values.private,
     readers,
     compression,
     bases,
+    replicas: integer('--replicas', values.replicas ?? '1', 1),
     isInTurns,
+    isQuiet: where === 'live' && recordsPerSecond <= QUIET_RATE_MAX,
     partitions: integer('--partitions', values.partitions ?? (isFleet ? '4' : '3'), 1),
     rounds: integer('--rounds', values.rounds ?? '5', 1),
     profileFolder: values.profile,
-    recordsPerSecond: integer('--rate', values.rate ?? '10000', 1),
+    recordsPerSecond,
     warmUpMs: 1000 * integer('--warm-up', values['warm-up'] ?? '10', 0),
     measuredMs: 1000 * integer('--seconds', values.seconds ?? '15', 1),
+    freezeMs: 1000 * integer('--freeze', values.freeze ?? '10', 1),
+    cpuLimit: values['cpu-limit'] === undefined ? undefined : multiple('--cpu-limit', values['cpu-limit']),
     stalled: integer('--stalled', values.stalled ?? '0', 0),
     records: integer('--records', values.records ?? '600000', 1000),
     batchRows: integer('--batch', values.batch ?? String(BATCH_RECORDS), 1, BATCH_ROWS_MAX),
@@ -115,6 +150,12 @@ function oneOf<const Choice extends string>(name: string, given: string, choices
   const found = choices.find((choice) => choice === given);
   if (found === undefined) throw new Error(`Expected one of ${choices.join(', ')} for ${name}, given "${given}".`);
   return found;
+}
+
+function multiple(name: string, given: string): number {
+  const value = Number(given);
+  if (value > 0 && value < Infinity) return value;
+  throw new Error(`Expected a number such as 1.3 for ${name}, given "${given}".`);
 }
 
 function integer(name: string, given: string, min: number, max = Infinity): number {

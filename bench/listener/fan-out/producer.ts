@@ -3,7 +3,8 @@
  * encoded into batches, and speaks old versions of the requests, which have no tagged fields.
  *
  * It writes rows: one record for each partition, at the same offset in all. Record `row × partitions + partition` is the
- * one with that number in the cycle. The partitions of all bases are numbered through. It remembers each row's offset, so that it can say what a reader must have got.
+ * one with that number in the cycle. The partitions of all bases are numbered through. It remembers each row's offset, so
+ * that it can say what a reader must have got.
  */
 import { setTimeout } from 'node:timers/promises';
 import { readAddress } from '../../../src/config/broker-url.js';
@@ -29,6 +30,8 @@ export interface ProducerOptions {
   readonly partitions: number;
   readonly compression: (typeof COMPRESSIONS)[number];
   readonly hasTransactions: boolean;
+  /** True if it notes when it sends each record. */
+  readonly isQuiet: boolean;
 }
 
 /** The defaults of Kafka's Java producer: `linger.ms` and `max.in.flight.requests.per.connection`. */
@@ -67,6 +70,10 @@ export class Producer {
   endOffset = 0;
   /** Of the batches, as the broker stores them. */
   bytes = 0;
+  /** Of those batches. When batches take turns, the last rows aren't in all partitions yet. */
+  records = 0;
+  /** By record. */
+  private readonly sentTimesMs = new Map<number, number>();
   private readonly connection: BrokerConnection;
   private readonly options: ProducerOptions;
   /** Of each record in the cycle: its key, value and headers. */
@@ -103,6 +110,11 @@ export class Producer {
   /** Returns a record's place in the cycle. */
   placeOf(row: number, partition: number): number {
     return (row * this.partitions + partition) % CYCLE_RECORDS;
+  }
+
+  /** Is known only on a quiet topic. */
+  sentAtMs(row: number, partition: number): number | undefined {
+    return this.sentTimesMs.get(row * this.partitions + partition);
   }
 
   /** Writes as fast as the broker takes it. The last transaction is committed. */
@@ -196,10 +208,19 @@ export class Producer {
       for (const [index, { firstRow, rows, partition }] of ofTopic) {
         const batch = this.batchOf(firstRow, rows, partition);
         this.bytes += batch.length;
+        this.records += rows;
         request.int32(index).bytes(batch);
       }
     }
+    if (this.options.isQuiet) this.noteSending(batches);
     this.inFlight.push(this.ask('Produce', 7, request).then((reply) => this.confirm(reply, byTopic)));
+  }
+
+  private noteSending(batches: readonly Batch[]): void {
+    const nowMs = performance.now();
+    for (const { firstRow, rows, partition } of batches)
+      for (let row = firstRow; row < firstRow + rows; row += 1)
+        this.sentTimesMs.set(row * this.partitions + partition, nowMs);
   }
 
   /** The reply has each topic's name, and for each partition: index, error, base offset, time and start of the log. */

@@ -1,15 +1,18 @@
 /** Starts readers of three kinds. Each reads all partitions of one topic without a group, and writes receipts. */
 import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
+import { text } from 'node:stream/consumers';
 import { fileURLToPath } from 'node:url';
 import { endingWithUs } from '../../../test/support/installed.js';
 import type { JavaConsumer } from '../../java-consumer.js';
+import type { ExtraReader } from './options.js';
 import { TOPIC } from './producer.js';
 import type { Receipts } from './receipts.js';
 import type { Wish } from './workload.js';
 
 export interface ReadPlan {
-  readonly address: string;
+  /** Where the reader with that number connects. */
+  addressOf(reader: number): string;
   /** True if the readers get the whole topic from the broker. Otherwise each reads the view that is named like its wish. */
   readonly isDirect: boolean;
   /** Who the readers log in as, by SASL PLAIN. It is also the password. */
@@ -29,7 +32,8 @@ export interface Readers {
 }
 
 /** One process for each reader. `kcat` can't filter, so reading directly it discards everything and writes no receipts. */
-export function startKcats({ address, isDirect, user, wishes, firstReader, fromOffset, receipts }: ReadPlan): Readers {
+export function startKcats(plan: ReadPlan): Readers {
+  const { addressOf, isDirect, user, wishes, firstReader, fromOffset, receipts } = plan;
   const sasl = [
     'security.protocol=SASL_PLAINTEXT',
     'sasl.mechanism=PLAIN',
@@ -40,6 +44,7 @@ export function startKcats({ address, isDirect, user, wishes, firstReader, fromO
   return readersOf(
     wishes.map(({ name }, index) => {
       const topic = isDirect ? ['-t', TOPIC, '-f', ''] : ['-t', name, '-f', `${firstReader + index} %p %o %S\n`];
+      const address = addressOf(firstReader + index);
       // With its own -u, kcat writes each field separately, and the lines of several would mix.
       const kcat = ['-oL', 'kcat', '-C', '-q', '-b', address, ...login, '-o', String(fromOffset), ...topic];
       return start('stdbuf', kcat, receipts);
@@ -48,27 +53,40 @@ export function startKcats({ address, isDirect, user, wishes, firstReader, fromO
 }
 
 /** One process for all readers, each with its own connection. */
-export function startNodeReaders({ address, user = '-', wishes, partitions, fromOffset, receipts }: ReadPlan): Readers {
+export function startNodeReaders(plan: ReadPlan): Readers {
   const program = fileURLToPath(new URL('node-readers.js', import.meta.url));
-  const parameters = [
-    program,
-    address,
-    String(partitions),
-    String(fromOffset),
-    user,
-    ...wishes.map(({ name }) => name),
-  ];
-  return readersOf([start(process.execPath, parameters, receipts)]);
+  const mark = plan.receipts.hasChecksums ? 'checksum' : 'length';
+  const parameters = [program, ...wordsOf(plan), mark, ...plan.wishes.map(({ name }) => name)];
+  return readersOf([start(process.execPath, parameters, plan.receipts)]);
 }
 
 /** One thread for each reader, in a process that outlives them, so that its code stays compiled. */
 export async function startJavaReaders(java: JavaConsumer, plan: ReadPlan): Promise<Readers> {
-  const { address, isDirect, user = '-', wishes, partitions, fromOffset, receipts } = plan;
-  const names = wishes.map(({ name }) => name);
-  await java.ask(
-    ['start', receipts.path, address, isDirect ? TOPIC : '-', partitions, fromOffset, user, ...names].join(' '),
-  );
+  await java.ask(['start', plan.receipts.path, ...wordsOf(plan), ...plan.wishes.map(({ name }) => name)].join(' '));
   return { pids: [java.pid], stop: async () => JSON.parse(await java.ask('stop')) as number[] };
+}
+
+/** It reads the first wish's view, before the plan's offset. `stop` returns what it got, and may be called twice. */
+export function startExtraReader(kind: ExtraReader, plan: ReadPlan): { stop(): Promise<string> } {
+  const { addressOf, partitions, fromOffset, user = '-', wishes } = plan;
+  const program = fileURLToPath(new URL('extra-reader.js', import.meta.url));
+  const parameters = [program, kind, addressOf(0), String(partitions), String(fromOffset), user, wishes[0]!.name];
+  const child = spawn(...endingWithUs('KILL', process.execPath, parameters), { stdio: ['ignore', 'pipe', 'inherit'] });
+  const printed = text(child.stdout);
+  return {
+    async stop() {
+      child.kill('SIGTERM');
+      const report = (await printed).trim();
+      if (report === '') throw new Error('The extra reader ended early, so its side has no figures.');
+      return report;
+    },
+  };
+}
+
+/** `ADDRESS,... BASE|- PARTITIONS OFFSET USER|-` */
+function wordsOf({ addressOf, isDirect, user = '-', wishes, partitions, fromOffset }: ReadPlan): string[] {
+  const addresses = wishes.map((_, reader) => addressOf(reader)).join(',');
+  return [addresses, isDirect ? TOPIC : '-', String(partitions), String(fromOffset), user];
 }
 
 function start(command: string, parameters: string[], receipts: Receipts): ChildProcess {

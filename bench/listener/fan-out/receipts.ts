@@ -1,13 +1,16 @@
 /**
  * What the readers got, and when. All of them append a line to one file for each record that they keep:
  *
- *   READER PARTITION OFFSET VALUE_BYTES
+ *   READER PARTITION OFFSET MARK
+ *
+ * The mark is the value's CRC-32C where all readers can tell it, and otherwise its length.
  *
  * During a run only the file's size is noted, every 2 ms. That costs the same for any number of records, and
  * wakes nobody. Afterwards the lines are compared with what was produced, and a line's position tells when it came.
  */
-import { closeSync, fstatSync, openSync, readFileSync, rmSync } from 'node:fs';
+import { closeSync, fstatSync, openSync, readFileSync, readSync, rmSync, watch } from 'node:fs';
 import { setTimeout } from 'node:timers/promises';
+import { crc32c } from '@node-rs/crc32';
 import { ABORTED, type Producer } from './producer.js';
 import type { Wish } from './workload.js';
 
@@ -20,8 +23,17 @@ const WAIT_STEP_MS = 5;
 /** Is called for each record that a reader must get. `atMs` is infinite if it never came. */
 export type OnRecord = (reader: number, row: number, atMs: number, valueBytes: number, partition: number) => void;
 
+export interface ReceiptForm {
+  /** True if the readers get the values without HIDDEN_FIELDS. */
+  readonly isRewritten: boolean;
+  readonly hasChecksums: boolean;
+  /** True if lines are so rare that each can wake this process, which tells their times within a fraction of a ms. */
+  readonly isQuiet: boolean;
+}
+
 export class Receipts {
   readonly path: string;
+  readonly hasChecksums: boolean;
   /** Open for appending. */
   readonly file: number;
   private readonly producer: Producer;
@@ -29,20 +41,29 @@ export class Receipts {
   private readonly wanted: readonly (readonly boolean[])[];
   /** By place in the cycle. */
   private readonly valueBytes: readonly number[];
+  /** By place in the cycle. */
+  private readonly marks: readonly number[];
   private readonly firstRow: number;
   private readonly sizes = [0];
   private readonly timesMs = [performance.now()];
-  private readonly timer: NodeJS.Timeout;
+  private readonly sampler: { close(): void };
+  /** By reader and partition, as far as `hasAllBefore` has read the file. */
+  private readonly lastOffsets = new Map<string, number>();
+  private readBytes = 0;
 
   /** Reader `n` wants `wishes[n]` of base `n`, or of what is left of `n` after a division by the bases, from `firstRow` on. */
-  constructor(path: string, producer: Producer, wishes: readonly Wish[], firstRow: number, isRewritten: boolean) {
+  constructor(path: string, producer: Producer, wishes: readonly Wish[], firstRow: number, form: ReceiptForm) {
+    const { isRewritten, hasChecksums, isQuiet } = form;
     this.valueBytes = producer.cycle.map(({ value, rewrittenBytes }) => (isRewritten ? rewrittenBytes : value.length));
+    this.marks = hasChecksums ? producer.cycle.map(({ value }) => crc32c(value)) : this.valueBytes;
+    this.hasChecksums = hasChecksums;
     this.path = path;
     this.producer = producer;
     this.firstRow = firstRow;
     this.wanted = wishes.map(({ wants }) => producer.cycle.map(({ change, headers }) => wants(change, headers)));
-    this.file = openSync(path, 'ax');
-    this.timer = setInterval(() => this.sample(), SAMPLE_MS).unref();
+    this.file = openSync(path, 'ax+');
+    const sample = (): void => this.sample();
+    this.sampler = (isQuiet ? watch(path, sample) : setInterval(sample, SAMPLE_MS)).unref();
   }
 
   /** The size that the file has once everything that was produced so far has arrived. */
@@ -59,6 +80,25 @@ export class Receipts {
       Math.min(startMs + waitMsMax, Math.max(startMs, this.timesMs.at(-1)!) + SILENCE_MS_MAX);
     while (this.sizes.at(-1)! < bytes && performance.now() < untilMs()) await setTimeout(WAIT_STEP_MS);
     return this.timesMs.at(-1)!;
+  }
+
+  /** True if each reader has its last record before that row, in each of its partitions. It reads only the new lines. */
+  hasAllBefore(endRow: number): boolean {
+    const { producer } = this;
+    this.noteLastOffsets();
+    if (endRow > producer.rows) return false;
+    return this.wanted.every((wanted, reader) => {
+      const first = (reader % producer.bases) * this.perBase;
+      for (let index = 0; index < this.perBase; index += 1) {
+        const lastOffset = this.lastOffsets.get(`${reader} ${index}`) ?? -1;
+        for (let row = endRow - 1; row >= this.firstRow; row -= 1) {
+          if (producer.offsets[row] === ABORTED) continue;
+          if (producer.offsets[row]! <= lastOffset) break;
+          if (wanted[producer.placeOf(row, first + index)]) return false;
+        }
+      }
+      return true;
+    });
   }
 
   /**
@@ -84,7 +124,7 @@ export class Receipts {
   }
 
   close(): void {
-    clearInterval(this.timer);
+    this.sampler.close();
     closeSync(this.file);
     rmSync(this.path);
   }
@@ -98,6 +138,13 @@ export class Receipts {
     if (size === this.sizes.at(-1)) return;
     this.sizes.push(size);
     this.timesMs.push(performance.now());
+  }
+
+  private noteLastOffsets(): void {
+    const added = Buffer.allocUnsafe(this.sizes.at(-1)! - this.readBytes);
+    const text = added.toString('latin1', 0, readSync(this.file, added, 0, added.length, this.readBytes));
+    for (const [, key, offset] of text.matchAll(/(\d+ \d+) (\d+) \d+\n/g)) this.lastOffsets.set(key!, Number(offset));
+    this.readBytes += text.lastIndexOf('\n') + 1;
   }
 
   /** Returns the lines by reader and partition, the last one first. */
@@ -128,7 +175,8 @@ export class Receipts {
   }
 
   private lineOf(reader: number, partition: number, row: number): string {
-    return `${reader} ${partition % this.perBase} ${this.producer.offsets[row]} ${this.valueBytesOf(partition, row)}`;
+    const mark = this.marks[this.producer.placeOf(row, partition)];
+    return `${reader} ${partition % this.perBase} ${this.producer.offsets[row]} ${mark}`;
   }
 
   private valueBytesOf(partition: number, row: number): number {

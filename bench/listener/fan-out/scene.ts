@@ -1,7 +1,9 @@
 /** A real broker with one topic and its producer, on which the sides start their services and readers in turn. */
-import { mkdtempSync, readdirSync, rmSync } from 'node:fs';
+import { execFileSync } from 'node:child_process';
+import { mkdtempSync, readdirSync, rmSync, statfsSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { figure } from '../../../src/cli/terminal-text.js';
 import { KafkaClient } from '../../../test/support/kafka/kafka-broker-client.js';
 import { freePorts } from '../../../test/support/free-ports.js';
 import { startKafkaBroker } from '../../../test/support/kafka/kafka-broker.js';
@@ -15,26 +17,35 @@ import { type Metered, socketsAt } from './meter.js';
 import type { Options, Side } from './options.js';
 import { Producer, TOPIC, topicOf } from './producer.js';
 import { type ReadPlan, type Readers, startJavaReaders, startKcats, startNodeReaders } from './readers.js';
+import type { ReceiptForm, Receipts } from './receipts.js';
 import { cycleOf, FLEET_WISHES, HIDDEN_FIELDS, slotWish, type Wish } from './workload.js';
+
+/** A record with headers in a batch, with room to spare. */
+const DISK_BYTES_PER_RECORD = 900;
 
 export interface Scene {
   readonly options: Options;
   readonly producer: Producer;
-  readonly broker: Metered['broker'] & { readonly address: string; readonly dataFolder: string };
+  readonly broker: Metered['broker'] & { readonly address: string };
   readonly receiptsPath: string;
   /** Those of the process in which Java's consumers will run. */
   readonly waitingPids: readonly number[];
   wishes(count: number): readonly Wish[];
-  /** Starts the side's service, if it has one, with a view for each wish. */
+  /** Writes a backlog of at least that many records. */
+  fill(records: number, batchRows: number): Promise<void>;
+  /** Starts the side's services, if it has any, with a view for each wish. */
   open(side: Side, wishes: readonly Wish[]): Promise<OpenSide>;
   startReaders(plan: ReadPlan): Promise<Readers>;
 }
 
 export interface OpenSide extends Metered {
-  readonly address: string;
   readonly isDirect: boolean;
-  readonly hides: boolean;
-  readonly user: ReadPlan['user'];
+  readonly servicePids: readonly number[];
+  readonly receiptForm: ReceiptForm;
+  /** For one reader of each wish. */
+  plan(fromOffset: number, receipts: Receipts): ReadPlan;
+  /** All that the services have logged since they were ready. */
+  log(): string;
   /** A profile leaves out what came before the first call. */
   endWarmUp(): void;
   close(): Promise<void>;
@@ -68,14 +79,15 @@ export async function onScene(options: Options, work: (scene: Scene) => Promise<
     started.add({ stop: () => producer.close() });
     const port = Number(address.split(':')[1]);
     const producerSockets = new Set((await socketsAt([port])).map(({ name }) => name));
-    const broker = { address, dataFolder, port, pid: server.pid(), producerSockets };
+    const broker = { address, port, pid: server.pid(), producerSockets };
 
     const open = async (side: Side, wishes: readonly Wish[]): Promise<OpenSide> => {
-      const number = options.sides.indexOf(side);
-      const profiles = number === 0 && options.profileFolder && mkdtempSync(join(options.profileFolder, 'profile-'));
-      const listener: Listener | undefined =
-        side.listener &&
-        (await startListener(hasLogins ? loginUrl(address) : address, join(folder, `catalog-${number}.db`), {
+      const isProfiled = side === options.sides[0] && options.profileFolder;
+      const profiles = isProfiled && mkdtempSync(join(isProfiled, 'profile-'));
+      const catalog = join(folder, `catalog-${options.sides.findIndex(({ name }) => name === side.name)}.db`);
+      const listeners: Listener[] = [];
+      while (side.listener !== undefined && listeners.length < options.replicas) {
+        const listener = await startListener(hasLogins ? loginUrl(address) : address, catalog, {
           ...side.listener,
           settings: {
             ...(registry && { WINNOW_SCHEMAS_REGISTRY_URL: registry.url }),
@@ -83,32 +95,41 @@ export async function onScene(options: Options, work: (scene: Scene) => Promise<
             ...side.listener.settings,
           },
           nodeArguments: profiles ? ['--cpu-prof', `--cpu-prof-dir=${profiles}`] : [],
-        }));
-      if (listener !== undefined) started.add(listener.service);
-      // The views' empty topics stay on the broker, and the catalogs of the other sides adopt them.
-      for (const [view, { name, cel }] of wishes.entries())
-        await listener?.winnow
-          .view(name)
-          .create(
-            topicOf(view % options.bases),
-            { dialect: 'cel', filter: cel, ...(side.hides && { hide: HIDDEN_FIELDS }) },
-            { private: side.isPrivate },
-          );
+        });
+        started.add(listener.service);
+        if (listeners.length === 0) await createViews(listener, side, wishes, options.bases);
+        listeners.push(listener);
+      }
+      const isDirect = listeners.length === 0;
+      const isRewritten = side.hides === true;
+      const hasChecksums = options.readers === 'node' && options.stalled === 0 && !isRewritten;
+      const startLogs = listeners.map(({ service }) => service.log());
       let warmAtUs: number | undefined;
       return {
         broker,
         producer,
-        listener,
-        address: listener?.address ?? address,
-        isDirect: listener === undefined,
-        hides: side.hides === true,
-        user: hasLogins ? USERS[side.isPrivate ? 'ofViews' : 'ofBase'] : undefined,
+        listeners,
+        isDirect,
+        servicePids: listeners.map(({ service }) => service.pid),
+        receiptForm: { isRewritten, hasChecksums, isQuiet: options.isQuiet },
+        plan: (fromOffset, receipts) => ({
+          addressOf: (reader) => listeners[replicaOf(reader, options)]?.address ?? address,
+          isDirect,
+          user: hasLogins ? USERS[side.isPrivate ? 'ofViews' : 'ofBase'] : undefined,
+          wishes,
+          firstReader: 0,
+          partitions: options.partitions,
+          fromOffset,
+          receipts,
+        }),
+        log: () => listeners.map(({ service }, replica) => service.log().slice(startLogs[replica]!.length)).join(''),
         endWarmUp: () => void (warmAtUs ??= Number(process.hrtime.bigint() / 1000n)),
         async close() {
-          if (listener === undefined) return;
-          if (hasLogins) await checkNoFallback(listener, wishes[0]!.name);
-          started.delete(listener.service);
-          await listener.service.stop();
+          for (const listener of listeners) {
+            if (hasLogins) await checkNoFallback(listener, wishes[0]!.name);
+            started.delete(listener.service);
+            await listener.service.stop();
+          }
           if (!profiles) return;
           for (const name of readdirSync(profiles))
             console.log(`${profileFileMarkdown(join(profiles, name), warmAtUs)}\n`);
@@ -123,6 +144,7 @@ export async function onScene(options: Options, work: (scene: Scene) => Promise<
       receiptsPath: join(folder, 'receipts'),
       waitingPids: java === undefined ? [] : [java.pid],
       wishes: (count) => wishesOf(options, count),
+      fill: (records, batchRows) => fill(producer, dataFolder, records, batchRows),
       open,
       async startReaders(plan) {
         if (java !== undefined) return startJavaReaders(java, plan);
@@ -134,6 +156,31 @@ export async function onScene(options: Options, work: (scene: Scene) => Promise<
     for (const one of [...started].reverse()) await Promise.resolve(one.stop()).catch(console.error);
     rmSync(folder, { recursive: true });
   }
+}
+
+async function fill(producer: Producer, dataFolder: string, records: number, batchRows: number): Promise<void> {
+  const { bavail, bsize } = statfsSync(dataFolder);
+  const neededBytes = records * DISK_BYTES_PER_RECORD;
+  if (bavail * bsize < neededBytes) throw new Error(`The topic needs ${figure(neededBytes)} bytes in ${dataFolder}.`);
+  await producer.fill(Math.ceil(records / producer.partitions), batchRows);
+  // Otherwise the first rounds share the machine with writing to the disk.
+  execFileSync('sync', ['--file-system', dataFolder]);
+}
+
+/** The views' empty topics stay on the broker, and the catalogs of the other sides adopt them. */
+async function createViews({ winnow }: Listener, side: Side, wishes: readonly Wish[], bases: number): Promise<void> {
+  for (const [view, { name, cel }] of wishes.entries()) {
+    const filter = { dialect: 'cel', filter: cel, ...(side.hides && { hide: HIDDEN_FIELDS }) } as const;
+    await winnow.view(name).create(topicOf(view % bases), filter, { private: side.isPrivate });
+  }
+}
+
+/**
+ * Deals the readers out in turn, as a balancer that knows nothing of Kafka does. Each base's readers begin one replica
+ * further, because otherwise three bases on three replicas would each stay on one by luck.
+ */
+function replicaOf(reader: number, { bases, replicas }: Options): number {
+  return ((reader % bases) + Math.floor(reader / bases)) % replicas;
 }
 
 function wishesOf({ isFleet, percent }: Options, count: number): readonly Wish[] {
@@ -160,11 +207,13 @@ export async function inTurns<One, Result>(
 
 /** Says what the topic is like. */
 export function topicText({ options, producer }: Scene): string {
-  const { codec, compression, hasTransactions, hasLogins, bases, partitions } = options;
+  const { codec, compression, hasTransactions, hasLogins, bases, partitions, isInTurns, batchRows, replicas } = options;
   const valueBytes = producer.cycle.reduce((sum, { value }) => sum + value.length, 0) / producer.cycle.length;
   return [
     `${Math.round(valueBytes)} bytes of ${codec} each`,
     `${bases > 1 ? `${bases} bases of ` : ''}${partitions} partitions`,
+    ...(isInTurns ? [`batches of ${batchRows} in turn`] : []),
+    ...(replicas > 1 ? [`${replicas} replicas`] : []),
     ...(compression === 'none' ? [] : [compression]),
     ...(hasTransactions ? ['transactions'] : []),
     ...(hasLogins ? ['SASL and ACLs'] : []),
