@@ -146,13 +146,13 @@ export class FetchFilter implements FiltersFetches {
     const leaders: FilterRun[] = [];
     let awaited: Promise<void> | undefined;
     for (const run of unfinished) {
-      if (run.asking !== undefined) {
-        awaited ??= run.asking;
+      if (run.state.is === 'asking') {
+        awaited ??= run.state.over;
         continue;
       }
       const followed = this.sharing.follow(run);
       // Even a late run gets one pass, or a slow partition could stall the others for good.
-      if (run.end !== null || (isLate && run.hasMoved)) unfinished.delete(run);
+      if (!run.isRunning || (isLate && run.hasMoved)) unfinished.delete(run);
       else if (followed === undefined || isLate) leaders.push(run);
       else awaited = followed.ended;
     }
@@ -170,7 +170,7 @@ export class FetchFilter implements FiltersFetches {
       for (const run of leaders[0]!.isAlone ? leaders.slice(0, 1) : forOneTask(leaders)) {
         // A run that follows an earlier pass of this task needs none of its own, as with two views of one base.
         const isFollowing = passes.size > 0 && this.sharing.follow(run) !== undefined;
-        if (!isFollowing && run.end === null) passes.set(this.sharing.lead(run, ended), run);
+        if (!isFollowing && run.isRunning) passes.set(this.sharing.lead(run, ended), run);
       }
       const reply = await this.turns.run([...passes.keys()]);
       for (const [index, [pass, leader]] of [...passes].entries()) {
@@ -192,13 +192,10 @@ export class FetchFilter implements FiltersFetches {
   private takeResult(leader: FilterRun, results: PassResults, end: FetchPassEnd | null): void {
     leader.take(results, end);
     results.release();
-    if (end?.wanted === undefined) return;
+    if (end?.wanted === undefined || !leader.isRunning) return;
     // Only a worker that knows of a registry wants schemas.
     const met = leader.met ?? this.options.fetched!.metIn(leader.request.topic);
-    leader.asking = this.questions
-      .ask(leader, end.wanted, met)
-      .then((question) => leader.takeAnswer(question))
-      .catch((thrown: unknown) => leader.fail(this.problemOf(thrown)));
+    leader.waitFor(this.questions.ask(leader, end.wanted, met), (thrown) => this.problemOf(thrown));
   }
 
   /**
@@ -208,7 +205,7 @@ export class FetchFilter implements FiltersFetches {
   private takeFailure(pass: PlannedPass, leader: FilterRun, problem: Problem, passCount: number | undefined): void {
     this.sharing.fail(pass);
     if (pass.filters.length > 1 || (passCount ?? 1) > 1) {
-      leader.isAlone = true;
+      leader.goAlone();
       return;
     }
     if (passCount === undefined) leader.filter.hasFailed = true;

@@ -1,4 +1,17 @@
-/** One request on its way: it collects results, from its own passes or from shared ones, and ends the reply. */
+/**
+ * One request on its way: it collects results, from its own passes or from shared ones, and ends the reply.
+ *
+ *      ┌─ the answer ─┐
+ *      ▼              │
+ *   running ─────► asking ───► unanswered   the schema registry is down or slow
+ *      ├─────────────────────► done         no batches or no room are left
+ *      ├─────────────────────► stopped      the next record is a fault
+ *      ├─────────────────────► damaged      the next bytes can't be read
+ *      └─────────────────────► failed       no worker had time, or its filter can't run; from `asking` too
+ *
+ * For example, a run over 40 to 59 meets a new schema at 45, asks, and runs on. If 52 is a fault, it is stopped, and its
+ * reply has the matches up to 51. A fetch that is late takes the reply of a run that is still running.
+ */
 import { FetchedBatches, type Marker, PROGRESS_BATCH_BYTES } from '../../kafka/client/fetched-batches.js';
 import type { Problem } from '../../core/error-codes.js';
 import type { FetchPassEnd, LeaderTerms } from '../../scan/fetch/fetch-task.js';
@@ -11,42 +24,70 @@ import { type Judged, noCounts } from './ready-batches.js';
 import type { SchemaQuestion } from './schema-question.js';
 import { Unjudged } from './unjudged.js';
 
+export type RunState =
+  | { readonly is: 'running' }
+  /** `over` resolves once the run has left this state. */
+  | { readonly is: 'asking'; readonly over: Promise<void> }
+  | { readonly is: 'unanswered'; readonly problem: Problem }
+  | { readonly is: 'done' }
+  | { readonly is: 'stopped'; readonly fault: NonNullable<FetchPassEnd['fault']> }
+  | { readonly is: 'damaged'; readonly damage: string }
+  | { readonly is: 'failed'; readonly problem: Problem };
+
+const RUNNING: RunState = { is: 'running' };
+const DONE: RunState = { is: 'done' };
+
 export class FilterRun {
   readonly request: FetchFilterRequest;
   readonly filter: PlannedFilter;
-  /** The next offset to judge. */
-  next: number;
   /** What a pass of its own would read. */
   readonly unjudged: Unjudged;
-  /** Null while there is more to do. */
-  end: FetchPassEnd | null = null;
-  /** Set after a failure that may have been another's. It then gets tasks of its own. */
-  isAlone = false;
-  /** What the schema registry has told this run, and the last question to it. */
-  met: MetSchemas | undefined;
-  question: SchemaQuestion | undefined;
-  /** Set while the run waits for an answer. */
-  asking: Promise<void> | undefined;
-  /** Why it has ended without one. */
-  unanswered: Problem | undefined;
-  private problem: Problem | undefined;
-  private room: number;
-  private lastKept = -1;
-  private last: Judged | undefined;
-  private readonly parts: Uint8Array[] = [];
-  /** The memory that `parts` lie in. */
-  private readonly heldResults: PassResults[] = [];
-  private readonly counts = noCounts();
+  #state = RUNNING;
+  #isAlone = false;
+  #question: SchemaQuestion | undefined;
+  #room: number;
+  #lastKept = -1;
+  #last: Judged | undefined;
+  readonly #parts: Uint8Array[] = [];
+  /** The memory that the parts lie in. */
+  readonly #heldResults: PassResults[] = [];
+  readonly #counts = noCounts();
 
   constructor(request: FetchFilterRequest, filter: PlannedFilter) {
     const { records, aborted = [], from } = request;
     this.request = request;
     this.filter = filter;
-    this.next = from;
-    this.room = request.bytesMax - (this.marker === null ? 0 : PROGRESS_BATCH_BYTES);
+    this.#room = request.bytesMax - (this.#marker === null ? 0 : PROGRESS_BATCH_BYTES);
     const shared = records.buffer instanceof SharedArrayBuffer ? records : new Uint8Array(sharedCopyOf(records));
     this.unjudged = new Unjudged(new FetchedBatches(shared, aborted), from);
-    this.checkBatches();
+    this.#checkBatches();
+  }
+
+  get state(): RunState {
+    return this.#state;
+  }
+
+  get isRunning(): boolean {
+    return this.#state.is === 'running';
+  }
+
+  /** The next offset to judge. */
+  get next(): number {
+    return this.unjudged.next;
+  }
+
+  get isAlone(): boolean {
+    return this.#isAlone;
+  }
+
+  /** Its last question to the schema registry. */
+  get question(): SchemaQuestion | undefined {
+    return this.#question;
+  }
+
+  /** What the schema registry has told it. */
+  get met(): MetSchemas | undefined {
+    return this.#question?.met;
   }
 
   /** Equal for the runs of one filter on one partition. */
@@ -71,19 +112,15 @@ export class FilterRun {
   terms(): LeaderTerms {
     const { lastOffset } = this.unjudged.batches;
     const skips = this.request.skips?.filter((offset) => offset >= this.next && offset <= lastOffset) ?? [];
-    return { skips, room: this.room, isFirst: this.parts.length === 0 };
+    return { skips, room: this.#room, isFirst: this.#parts.length === 0 };
   }
 
-  /** Takes the result of its own pass. */
+  /** Takes the result of its own pass. If that wants schemas, the run stays running until `waitFor` is called. */
   take(results: PassResults, end: FetchPassEnd | null): void {
-    const { unjudged } = this;
-    const judged = results.of(0).take(this.next, Infinity, Infinity, this.counts);
-    if (judged !== undefined) {
-      this.append(judged, results);
-      unjudged.pass(judged.lastOffset, unjudged.at + judged.fetchedAt);
-    }
-    this.end = end;
-    this.checkBatches();
+    const judged = results.of(0).take(this.next, Infinity, Infinity, this.#counts);
+    if (judged !== undefined) this.#append(judged, results, this.unjudged.at);
+    this.#state = stateAfter(end);
+    this.#checkBatches();
   }
 
   /**
@@ -92,70 +129,84 @@ export class FilterRun {
    */
   takeShared(results: PassResults, index: number, batches: FetchedBatches): boolean {
     const same = this.unjudged.sameAs(batches);
-    const judged = results.of(index).take(this.next, same.lastOffset, this.room, this.counts);
+    const judged = results.of(index).take(this.next, same.lastOffset, this.#room, this.#counts);
     if (judged === undefined) return false;
-    this.append(judged, results);
-    this.unjudged.pass(judged.lastOffset, judged.fetchedAt + same.shift);
-    this.checkBatches();
+    this.#append(judged, results, same.shift);
+    this.#checkBatches();
     return true;
   }
 
-  /** Goes on with the registry's answer, or ends without one. */
-  takeAnswer(question: SchemaQuestion): void {
-    this.question = question;
-    this.met = question.met;
-    this.asking = undefined;
-    this.unanswered = question.problem;
-    this.end = question.problem === undefined ? null : {};
+  /** Goes on with the registry's answer once that is there, or ends without one. */
+  waitFor(asked: Promise<SchemaQuestion>, problemOf: (thrown: unknown) => Problem): void {
+    const over = asked.then(
+      (question) => {
+        const { problem } = question;
+        this.#question = question;
+        this.#state = problem === undefined ? RUNNING : { is: 'unanswered', problem };
+      },
+      (thrown: unknown) => this.fail(problemOf(thrown)),
+    );
+    this.#state = { is: 'asking', over };
   }
 
-  /** Ends the run. What was judged before is still returned, and the next fetch meets the problem again. */
+  /** Gives it tasks of its own, after a failure that may have been another's. */
+  goAlone(): void {
+    this.#isAlone = true;
+  }
+
+  /** What was judged before is still returned, and the next fetch meets the problem again. */
   fail(problem: Problem): void {
-    this.end = {};
-    this.asking = undefined;
-    if (!this.hasMoved) this.problem = problem;
+    this.#state = { is: 'failed', problem };
   }
 
   /** Call it once. */
   result(): FilterResult {
-    const { problem, parts, counts, unanswered, lastKept, last, marker } = this;
+    const [state, last, lastKept, marker] = [this.#state, this.#last, this.#lastKept, this.#marker];
+    if (state.is === 'failed' && !this.hasMoved) return { problem: state.problem };
     if (last !== undefined && lastKept < last.lastOffset && marker !== null)
-      parts.push(last.marks.markerAfter(last, marker));
-    const records = Buffer.concat(parts);
-    for (const results of this.heldResults) results.release();
-    if (problem !== undefined) return { problem };
+      this.#parts.push(last.marks.markerAfter(last, marker));
+    const records = Buffer.concat(this.#parts);
+    for (const results of this.#heldResults) results.release();
     return {
       records,
       lastOffset: this.next - 1,
       lastKept,
       leaderEpoch: last?.leaderEpoch ?? -1,
-      counts,
-      ...this.end,
-      ...(unanswered && { unanswered }),
+      counts: this.#counts,
+      ...(state.is === 'stopped' && { fault: state.fault }),
+      ...(state.is === 'damaged' && { damage: state.damage }),
+      ...(state.is === 'unanswered' && { unanswered: state.problem }),
     };
   }
 
-  private get marker(): Marker | null {
+  get #marker(): Marker | null {
     const { acquired, marker = 'commit' } = this.request;
     return acquired === undefined ? marker : null;
   }
 
-  private append(judged: Judged, results: PassResults): void {
-    this.last = judged;
-    this.next = judged.lastOffset + 1;
+  /** `passAt` is where the batches of the pass begin among its own. */
+  #append(judged: Judged, results: PassResults, passAt: number): void {
+    this.#last = judged;
+    this.unjudged.pass(judged.lastOffset, passAt + judged.fetchedAt);
     if (judged.bytes.length === 0) return;
     results.hold();
-    this.heldResults.push(results);
-    this.parts.push(judged.bytes);
-    this.room -= judged.bytes.length;
-    this.lastKept = judged.lastKept;
+    this.#heldResults.push(results);
+    this.#parts.push(judged.bytes);
+    this.#room -= judged.bytes.length;
+    this.#lastKept = judged.lastKept;
   }
 
-  /** Ends at damage, and behind the last batch. */
-  private checkBatches(): void {
+  /** Ends at damage, and behind the last batch. No worker sees a batch with a wrong length, so that comes first. */
+  #checkBatches(): void {
     const { damage, bytesLeft } = this.unjudged;
-    if (damage === 'length') this.end = { damage };
-    else if (damage !== undefined) this.end ??= { damage };
-    else if (bytesLeft === 0) this.end ??= {};
+    if (damage !== 'length' && !this.isRunning) return;
+    if (damage !== undefined) this.#state = { is: 'damaged', damage };
+    else if (bytesLeft === 0) this.#state = DONE;
   }
+}
+
+function stateAfter(end: FetchPassEnd | null): RunState {
+  if (end === null || end.wanted !== undefined) return RUNNING;
+  if (end.fault !== undefined) return { is: 'stopped', fault: end.fault };
+  return end.damage === undefined ? DONE : { is: 'damaged', damage: end.damage };
 }

@@ -6,23 +6,32 @@ import type { KeptResult } from './result-memory.js';
 
 /** One reader of one partition. */
 export class Follower {
-  filter: PlannedFilter;
-  /** The offset that it will ask for next. */
-  next = 0;
-  seenAtMs = 0;
+  readonly filter: PlannedFilter;
   /** The passes that run or ran its filter, and that it hasn't got past. Each has the filter's place in the job. */
   readonly passes = new Map<Pass, number>();
-  /** The pass that it joined last. */
-  latest: Pass | undefined;
+  #next = 0;
+  #seenAtMs = 0;
 
   constructor(filter: PlannedFilter) {
     this.filter = filter;
   }
 
+  /** The offset that it will ask for next. */
+  get next(): number {
+    return this.#next;
+  }
+
+  get seenAtMs(): number {
+    return this.#seenAtMs;
+  }
+
+  noteAt(next: number, nowMs: number): void {
+    this.#next = next;
+    this.#seenAtMs = nowMs;
+  }
+
   /** Returns the pass that has or will have its result for this offset. */
   passAt(offset: number): Pass | undefined {
-    const { latest } = this;
-    if (latest !== undefined && this.#isIn(latest, offset)) return latest;
     for (const pass of this.passes.keys()) if (this.#isIn(pass, offset)) return pass;
     return undefined;
   }
@@ -34,13 +43,11 @@ export class Follower {
 
   join(pass: Pass, index: number): void {
     this.passes.set(pass, index);
-    this.latest = pass;
     pass.followers.add(this);
   }
 
   leave(pass: Pass): void {
     this.passes.delete(pass);
-    if (this.latest === pass) this.latest = undefined;
     pass.followers.delete(this);
   }
 
@@ -49,8 +56,11 @@ export class Follower {
   }
 }
 
-/** The readers of one partition that can take each other's results, by any value that tells them apart. */
-export type Followers = Map<unknown, Follower>;
+/** A group's id, or else the filter. */
+export type Reader = number | PlannedFilter;
+
+/** The readers of one partition that can take each other's results. */
+export type Followers = Map<Reader, Follower>;
 
 export interface Pass extends KeptResult {
   /** The offsets that it is to judge, or has judged. */

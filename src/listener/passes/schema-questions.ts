@@ -50,12 +50,13 @@ export class SchemaQuestions {
 
   /** Returns the open question at which a run has ended, if any. Keeps it for the next fetch, and asks again meanwhile. */
   leftBy(run: FilterRun): SchemaQuestion | undefined {
-    const { next, met, end } = run;
+    const { next, met, state } = run;
+    const fault = state.is === 'stopped' ? state.fault : undefined;
     let question = run.question?.offset === next ? run.question : undefined;
     // In a flood, a worker takes a new name for unknown without a question.
-    const name = end?.fault?.schema_id ?? end?.fault?.schema_guid;
+    const name = fault?.schema_id ?? fault?.schema_guid;
     if (name !== undefined && met !== undefined) question ??= new SchemaQuestion(next, [name], met, this.#clock);
-    const isLeft = run.unanswered !== undefined || (end?.fault?.reason === 'unknown_schema' && question?.isOpen);
+    const isLeft = state.is === 'unanswered' || (fault?.reason === 'unknown_schema' && question?.isOpen);
     if (question === undefined || !isLeft) return undefined;
     this.#open.set(keyOf(run), question, 0);
     if (question.isOpen) void question.ask();

@@ -1,5 +1,6 @@
 /**
- * Lets readers that have fetched the same batches share one pass (docs/contract/kafka-fetches.md).
+ * Lets readers that have fetched the same batches over their own connections share one pass
+ * (docs/contract/kafka-fetches.md).
  *
  * No pass waits for readers to arrive. It runs the filters of those that are expected at its offsets, as followers, and
  * their results wait here. A pass begins because a reader needs it, who is then its leader.
@@ -26,7 +27,7 @@ import type { FilterRun } from './filter-run.js';
 import { PassResults } from './pass-results.js';
 import type { PlannedFilter } from './planned-filters.js';
 import type { Unjudged } from './unjudged.js';
-import { Follower, type Followers, type Pass } from './pass.js';
+import { Follower, type Followers, type Pass, type Reader } from './pass.js';
 import type { ResultMemory } from './result-memory.js';
 import type { SharedProgram, SharedPrograms } from './shared-program.js';
 
@@ -64,15 +65,14 @@ export class SharedPasses {
     const followers = this.followersOf(run.request);
     const follower = this.followerOf(run, followers);
     let pass = follower.passAt(run.next);
-    while (run.end === null && pass?.results !== undefined) {
+    while (run.isRunning && pass?.results !== undefined) {
       if (!run.takeShared(pass.results, follower.passes.get(pass)!, pass.batches!)) break;
       pass = follower.passAt(run.next);
     }
     for (const one of follower.passes.keys()) if (follower.lastOffsetIn(one) < run.next) this.leave(follower, one);
-    follower.next = run.next;
-    follower.seenAtMs = this.clock.nowMs();
-    if (run.end?.fault !== undefined) this.forget(followers, readerOf(run));
-    return run.end === null && !run.isAlone && pass?.results === undefined ? pass : undefined;
+    follower.noteAt(run.next, this.clock.nowMs());
+    if (run.state.is === 'stopped') this.forget(followers, readerOf(run));
+    return run.isRunning && !run.isAlone && pass?.results === undefined ? pass : undefined;
   }
 
   /** Plans the next pass of a run that hasn't ended. The caller must call `release` before `ended` resolves. */
@@ -137,7 +137,7 @@ export class SharedPasses {
   }
 
   /** Frees what is kept for a reader. */
-  private forget(followers: Followers, reader: unknown): void {
+  private forget(followers: Followers, reader: Reader): void {
     const follower = followers.get(reader);
     followers.delete(reader);
     for (const pass of follower?.passes.keys() ?? []) this.leave(follower!, pass);
@@ -200,17 +200,16 @@ export class SharedPasses {
   }
 
   /** Returns the readers that will probably ask for these batches, and that no other pass serves. */
-  private expected(followers: Followers, { batches, bytesLeft, next: from }: Unjudged, leader: unknown): Follower[] {
+  private expected(followers: Followers, { batches, bytesLeft, next: from }: Unjudged, leader: Reader): Follower[] {
     const nowMs = this.clock.nowMs();
     const lagBytes = Math.min(Math.max(2 * batches.bytes.length, SHARED_LAG_BYTES_MAX), this.memory.bytesMax / 2);
     const bytesPerOffset = bytesLeft / (batches.lastOffset + 1 - from);
     const expected: Follower[] = [];
     for (const [reader, follower] of followers) {
-      const { next, latest, seenAtMs } = follower;
+      const { next, seenAtMs } = follower;
       if (reader === leader || next > from || (next < from && nowMs - seenAtMs > SHARED_LAG_MS_MAX)) continue;
       const isNear = (from - next) * bytesPerOffset <= lagBytes;
-      const goesOn = latest !== undefined && latest.batches === undefined && follower.lastOffsetIn(latest) + 1 === from;
-      if (goesOn || (isNear && follower.passAt(from) === undefined)) expected.push(follower);
+      if (isNear && follower.passAt(from) === undefined) expected.push(follower);
     }
     return expected;
   }
@@ -220,7 +219,7 @@ export class SharedPasses {
     let follower = followers.get(reader);
     if (follower?.filter === run.filter) return follower;
     this.forget(followers, reader);
-    if (followers.size === SHARED_READERS_MAX) this.forget(followers, followers.keys().next().value);
+    if (followers.size === SHARED_READERS_MAX) this.forget(followers, followers.keys().next().value!);
     followers.set(reader, (follower = new Follower(run.filter)));
     return follower;
   }
@@ -247,6 +246,6 @@ export class SharedPasses {
 }
 
 /** Clients without a group are told apart only by their filter. */
-function readerOf({ request, filter }: FilterRun): unknown {
+function readerOf({ request, filter }: FilterRun): Reader {
   return request.entry.policy.group?.group_id ?? filter;
 }

@@ -37,7 +37,7 @@ export class WorkerLosses {
   apply(run: FilterRun, nowMs: number): void {
     const loss = this.lossAt(run);
     if (loss === undefined) return;
-    run.isAlone = true;
+    run.goAlone();
     if (nowMs < loss.atMs + loss.restMs) run.fail(loss.problem);
   }
 
