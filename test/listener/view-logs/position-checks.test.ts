@@ -16,7 +16,10 @@ test.each(['before', 'after'])(
         if (when === 'before') epoch = 1;
         const offsets = { highWatermark: ends[epoch], lastStableOffset: ends[epoch], logStart: 0n };
         epoch = 1;
-        return { throttleMs: 0, partitions: [{ index: 0, error: 0, records: new Uint8Array(0), ...offsets }] };
+        return {
+          throttleMs: 0,
+          partitions: [{ topic: 't', index: 0, error: 0, records: new Uint8Array(0), ...offsets }],
+        };
       },
     } as unknown as Login;
     const clock = { nowMs: () => 0 };
