@@ -138,7 +138,7 @@ describe('while a reader that is behind waits for its pass', () => {
   const env = () => ({ WINNOW_POOL_WORKERS: '2' });
   const stage = new Stage({ kafka: { cache_max: '1 MiB' }, env, workerUrl: HELD_FILTER_WORKER });
 
-  it("records that are written and fetched meanwhile don't get into its reply, for which the old filter counts", async () => {
+  it('records that are written and fetched meanwhile are never judged by the old filter', async () => {
     const base = stage.base();
     const view = await base.view('a', cel`kind in ["a", "held"]`);
     // The login's first fetch has room only for the first batch.
@@ -157,6 +157,9 @@ describe('while a reader that is behind waits for its pass', () => {
     await until(() => expect(base.bytesSent()).toBeGreaterThan(before));
     await until(async () => expect(await stage.metric('bytes_fetched_total')).toBe(base.bytesSent()));
     release();
-    expect(await answers).toMatchObject([{ highWatermark: 2, next: expect.toBeOneOf([1, 2]) }]);
+    expect(await answers).toMatchObject([{ error: 0, highWatermark: 3 }]);
+    base.write('b');
+    while (reader.place.offset < 4) await reader.poll();
+    expect(reader.got.filter((offset) => offset >= 2)).toEqual([3]);
   });
 });

@@ -243,6 +243,7 @@ describe.each(['true', 'false'])('with kafka.fetch_once %s', (fetch_once) => {
       const faults = await faultsOf(base, reader);
       base.log().append([SOUND, UNHASHABLE, CUT, '{"kind":"b"', SOUND]);
       await readTo(reader, 1);
+      await expectWaiting(reader);
       const view = viewOf(reader);
       const drop = () => view.change({ ...OF_KIND_A, ...HIDING, fault_policy: 'drop' });
       for (const step of [() => view.skip(0, 1), drop, () => view.pause()]) {
