@@ -13,6 +13,10 @@ const DIST = join(ROOT, 'dist');
 const FAN_OUT = join(DIST, 'bench/listener/fan-out/main.js');
 /** All benchmarks start a dozen services, which on a busy machine takes well over a minute. */
 const BENCHMARKS_MS_MAX = 400_000;
+/** On a busy machine, the service's own timer would kill healthy workers. */
+const PATIENTLY = ['--set', 'slice.kill_after=1m', '--set', 'admission.loop_delay_max=0ms'];
+/** An option that is given again replaces its value here. */
+const BRIEFLY = [...'--views 2 --rate 1000 --warm-up 0 --seconds 1 --rounds 1'.split(' '), ...PATIENTLY];
 const folder = mkdtempSync(join(tmpdir(), 'winnow-bench-test-'));
 
 afterAll(() => rmSync(folder, { recursive: true }));
@@ -98,27 +102,44 @@ it('two builds of the listener deliver the same records', { timeout: BENCHMARKS_
 
 it.each([
   ['kcat, with transactions', ['--transactions', '--compression', 'lz4', '--stalled', '1']],
-  ['one Node process, with Avro', ['--readers', 'node', '--codec', 'avro']],
+  ['one Node process, with Avro in batches that take turns', ['--readers', 'node', '--codec', 'avro', '--batch', '5']],
 ])('readers at the end of a topic get their records: %s', { timeout: BENCHMARKS_MS_MAX }, async (_, options) => {
-  const small = ['live', '--views', '2', '--rate', '1000', '--warm-up', '1', '--seconds', '1', '--rounds', '1'];
-  const { out } = await runBuilt([FAN_OUT, ...small, ...options], BENCHMARKS_MS_MAX);
+  const { out } = await runBuilt([FAN_OUT, 'live', ...BRIEFLY, ...options], BENCHMARKS_MS_MAX);
   expect(tablesIn(out)[0]).toEqual([expect.stringMatching(/^\| 2 \| this build \| .* \| exact \|$/)]);
 });
 
+it('readers of two bases on two replicas lose nothing in a freeze', { timeout: BENCHMARKS_MS_MAX }, async () => {
+  const shape = ['--views', '4', '--bases', '2', '--replicas', '2', '--batch', '5', '--warm-up', '1'];
+  const trial = ['overload', ...BRIEFLY, ...shape, '--freeze', '1', '--cpu-limit', '2'];
+  const { out } = await runBuilt([FAN_OUT, ...trial], BENCHMARKS_MS_MAX);
+  expect(out).toMatch(/^\| Records \| exact \|$/m);
+  // Each replica has a reader of each base, so it fetches both.
+  const [, sent] = /^\| Bytes ÷ produced, in all \| ([\d.]+) \|$/m.exec(out)!;
+  expect(Number(sent)).toBeGreaterThan(1.5);
+});
+
+it('a quiet topic is read directly, and beside each kind of extra reader', { timeout: BENCHMARKS_MS_MAX }, async () => {
+  const quiet = ['--readers', 'node', '--rate', '100', '--percent', '50', '--direct', '--records', '5000'];
+  const extras = ['behind', 'seeks', 'list-offsets'].flatMap((kind) => ['--extra-reader', kind]);
+  const { out } = await runBuilt([FAN_OUT, 'live', ...BRIEFLY, ...quiet, ...extras], BENCHMARKS_MS_MAX);
+  expect(tablesIn(out)[0]).toEqual(Array(5).fill(expect.stringMatching(/ exact \|$/)));
+  expect(out.match(/ Added delay in ms: /g)).toHaveLength(4);
+  expect(out.match(/ The extra reader got /g)).toHaveLength(3);
+});
+
 it('four views of a backlog spare their readers 96.9 % of the payload', { timeout: BENCHMARKS_MS_MAX }, async () => {
-  const small = ['backlog', '--fleet', '--direct', '--records', '10000', '--rounds', '1'];
+  const small = ['backlog', '--fleet', '--direct', '--records', '10000', '--rounds', '1', ...PATIENTLY];
   const { out } = await runBuilt([FAN_OUT, ...small], BENCHMARKS_MS_MAX);
   expect(out).toMatch(/^\| Payload to the consumers, MB .*\n\| … % less than direct \| 96\.9 \| 0\.0 \|$/m);
 });
 
 it('readers of private and ordinary views get the same records', { timeout: BENCHMARKS_MS_MAX }, async () => {
-  const small = ['live', '--views', '2', '--rate', '1000', '--warm-up', '1', '--seconds', '1', '--rounds', '1'];
-  const { out } = await runBuilt([FAN_OUT, ...small, '--private'], BENCHMARKS_MS_MAX);
+  const { out } = await runBuilt([FAN_OUT, 'live', ...BRIEFLY, '--private'], BENCHMARKS_MS_MAX);
   expect(tablesIn(out)[0]).toEqual([expect.stringMatching(/ exact \|$/), expect.stringMatching(/private.* exact \|$/)]);
 });
 
 it('readers of views that hide fields get the shorter records', { timeout: BENCHMARKS_MS_MAX }, async () => {
-  const small = ['backlog', '--views', '1', '--records', '10000', '--rounds', '1'];
+  const small = ['backlog', '--views', '1', '--records', '10000', '--rounds', '1', ...PATIENTLY];
   const { out } = await runBuilt([FAN_OUT, ...small, '--hide', '--codec', 'protobuf'], BENCHMARKS_MS_MAX);
   expect(tablesIn(out)[0]).toEqual([expect.stringContaining('this build'), expect.stringContaining('hiding')]);
 });

@@ -46,4 +46,7 @@ process.once('SIGTERM', () => {
   console.log(`The extra reader got ${perSecond(answers)} answers and ${perSecond(records)} records a second.`);
   process.exit();
 });
-for (; ; answers += 1) await REQUESTS[kind as ExtraReader]();
+for (; ; answers += 1) {
+  await REQUESTS[kind as ExtraReader]();
+  if (answers === 0) console.log('started');
+}

@@ -75,7 +75,7 @@ export async function runLive<Result>(
   await producer.fill(Math.ceil(GREETING_RECORDS / options.partitions), BATCH_RECORDS);
   const readers = await scene.startReaders(plan);
   const stalled = startKcats({ ...plan, wishes: stalledWishes, firstReader: wishes.length });
-  const extra = side.extraReader && startExtraReader(side.extraReader, plan);
+  const extra = side.extraReader && (await startExtraReader(side.extraReader, plan));
   let extraNote: string | undefined;
   const { result, schedule } = await whileWriting(scene, open, { receipts, readers, stalled }, async (run) => {
     const measured = await benchmark(run);

@@ -1,7 +1,7 @@
 /** Starts readers of three kinds. Each reads all partitions of one topic without a group, and writes receipts. */
 import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { text } from 'node:stream/consumers';
+import { createInterface } from 'node:readline';
 import { fileURLToPath } from 'node:url';
 import { endingWithUs } from '../../../test/support/installed.js';
 import type { JavaConsumer } from '../../java-consumer.js';
@@ -67,18 +67,21 @@ export async function startJavaReaders(java: JavaConsumer, plan: ReadPlan): Prom
 }
 
 /** It reads the first wish's view, before the plan's offset. `stop` returns what it got, and may be called twice. */
-export function startExtraReader(kind: ExtraReader, plan: ReadPlan): { stop(): Promise<string> } {
+export async function startExtraReader(kind: ExtraReader, plan: ReadPlan): Promise<{ stop(): Promise<string> }> {
   const { addressOf, partitions, fromOffset, user = '-', wishes } = plan;
   const program = fileURLToPath(new URL('extra-reader.js', import.meta.url));
   const parameters = [program, kind, addressOf(0), String(partitions), String(fromOffset), user, wishes[0]!.name];
   const child = spawn(...endingWithUs('KILL', process.execPath, parameters), { stdio: ['ignore', 'pipe', 'inherit'] });
-  const printed = text(child.stdout);
+  const lines = createInterface({ input: child.stdout })[Symbol.asyncIterator]();
+  // The first line says that it has had an answer.
+  await lines.next();
+  const report = lines.next();
   return {
     async stop() {
       child.kill('SIGTERM');
-      const report = (await printed).trim();
-      if (report === '') throw new Error('The extra reader ended early, so its side has no figures.');
-      return report;
+      const { done, value } = await report;
+      if (done) throw new Error('The extra reader ended early, so its side has no figures.');
+      return value;
     },
   };
 }

@@ -141,6 +141,7 @@ export class Receipts {
   }
 
   private noteLastOffsets(): void {
+    this.sample();
     const added = Buffer.allocUnsafe(this.sizes.at(-1)! - this.readBytes);
     const text = added.toString('latin1', 0, readSync(this.file, added, 0, added.length, this.readBytes));
     for (const [, key, offset] of text.matchAll(/(\d+ \d+) (\d+) \d+\n/g)) this.lastOffsets.set(key!, Number(offset));
