@@ -17,7 +17,7 @@ import { previewSlice } from '../src/scan/preview/preview.js';
 import { trialSlice } from '../src/scan/trial/trial.js';
 import { problemFrom, type SliceDeps, SliceRunner } from '../src/scan/slice.js';
 import { TURNS_AWAITED, type WorkerReply, type WorkerSetup, type WorkerTask } from '../src/scan/task.js';
-import { runFetchTask } from '../src/scan/fetch/fetch-pass.js';
+import { runFetchTask, runViewTask } from '../src/scan/fetch/fetch-pass.js';
 import { Stores } from '../src/source/files/store.js';
 
 /** Returns what runs one task. That logs a bug of ours and answers it as `backend`, and throws only if memory runs out. */
@@ -41,6 +41,7 @@ export function newTaskRunner(
     hashSecrets: setup.hashSecrets,
     openSegment: (...segment) => openPlace(stores, ...segment),
     ...(turns === undefined ? {} : { isAwaited: () => Atomics.load(turns, TURNS_AWAITED) > 0 }),
+    cpuMs,
     columns,
     onFault: reportFault,
   });
@@ -64,6 +65,8 @@ function replyTo(task: WorkerTask, runner: SliceRunner, stores: Stores): WorkerR
       return runner.run(task);
     case 'fetch':
       return { ok: runFetchTask(runner, task) };
+    case 'views':
+      return { ok: runViewTask(runner, task) };
     case 'block':
       return { ok: runner.build(task) };
     case 'validate':
@@ -99,6 +102,12 @@ function replyTo(task: WorkerTask, runner: SliceRunner, stores: Stores): WorkerR
       runner.compiler.schemaCache.check(task.id);
       return { ok: null };
   }
+}
+
+/** Node tells a thread's own time from 22.19 on. */
+function cpuMs(): number {
+  const { user, system } = (process as { threadCpuUsage?(): NodeJS.CpuUsage }).threadCpuUsage?.() ?? process.cpuUsage();
+  return (user + system) / 1000;
 }
 
 /** Logs a fault with its stack but without its message, which could contain record or filter content. */

@@ -28,6 +28,7 @@ type Flat<Of> = ValueOf<Of> & { readonly partitions: readonly PartitionOf<Of>[] 
 export type FetchRequest = Flat<typeof FETCH.request>;
 export type AskedPartition = PartitionOf<typeof FETCH.request>;
 export type FetchedPartition = PartitionOf<typeof FETCH.reply>;
+export type ReplyTopic = Topic<Writable<FetchedPartition>>;
 /** A Fetch of the listener's own. What it leaves out has the default. */
 export type OwnFetch = Partial<Omit<FetchRequest, 'partitions'>> & {
   readonly partitions: readonly (Partial<AskedPartition> & FetchedPartitionName)[];
@@ -47,6 +48,17 @@ export interface PartitionToServe {
 
 export function keyOf({ topic, index }: FetchedPartitionName): string {
   return `${index} ${topic}`;
+}
+
+/** Returns the answer to each partition. PERF: a broker mostly answers in the order of the request, and that needs no table. */
+export function inOrderOf(
+  asked: readonly FetchedPartitionName[],
+  answers: readonly FetchedPartition[],
+): readonly (FetchedPartition | undefined)[] {
+  if (asked.every(({ topic, index }, at) => answers[at]?.index === index && answers[at].topic === topic))
+    return answers;
+  const byKey = new Map(answers.map((answer) => [keyOf(answer), answer]));
+  return asked.map((one) => byKey.get(keyOf(one)));
 }
 
 /** Throws for the fetch of a replica, which would store a filtered log as if it were whole. */
@@ -73,11 +85,9 @@ export function readFetchReply(body: Buffer, version: number): Flat<typeof FETCH
 
 /** The offsets of an unasked partition default to −1, so no client believes that it has read it all. */
 export function writeFetchReply(
-  { throttleMs, error, endpoints }: Writable<ValueOf<typeof FETCH.reply>>,
-  partitions: readonly Answered<FetchedPartition>[],
+  { throttleMs, error, topics, endpoints }: Writable<ValueOf<typeof FETCH.reply>>,
   version: number,
 ): Uint8Array[] {
-  const topics = topicsOf(partitions);
   return FETCH.reply.parts(
     { throttleMs, error, topics, endpoints: endpoints?.length ? endpoints : undefined },
     version,
@@ -122,13 +132,32 @@ function flatten<One extends { readonly index: number }>(
   hasIds: boolean,
 ): (One & FetchedPartitionName)[] {
   const all: (One & FetchedPartitionName)[] = [];
+  const highest = new Map<string, number>();
+  let isAscending = true;
   for (const { name, id, partitions } of topics) {
     if (name.length > TOPIC_NAME_CHARS_MAX) throw new BrokenMessage(`a topic name of ${name.length} characters`);
-    const named = { topic: hasIds ? id : name };
-    for (const one of partitions) all.push(Object.assign(one, named));
+    const topic = hasIds ? id : name;
+    let last = highest.get(topic) ?? -Infinity;
+    for (const one of partitions as readonly (One & { topic: string })[]) {
+      one.topic = topic;
+      all.push(one);
+      isAscending &&= one.index > last;
+      last = one.index;
+    }
+    highest.set(topic, last);
   }
-  if (new Set(all.map(keyOf)).size < all.length) throw new BrokenMessage('a partition that is listed twice');
+  if (!isAscending && hasRepeats(all)) throw new BrokenMessage('a partition that is listed twice');
   return all;
+}
+
+function hasRepeats(partitions: readonly FetchedPartitionName[]): boolean {
+  const seen = new Map<string, Set<number>>();
+  for (const { topic, index } of partitions) {
+    let indexes = seen.get(topic);
+    if (indexes === undefined) seen.set(topic, (indexes = new Set()));
+    if (indexes.size === indexes.add(index).size) return true;
+  }
+  return false;
 }
 
 function flattenForgotten(topics: readonly Topic<number>[], hasIds: boolean): FetchedPartitionName[] {

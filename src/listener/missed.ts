@@ -1,6 +1,6 @@
 /** Finds the partition of a Fetch that a broker owed records and gave none, as it does if remote storage is too slow. */
 import { KAFKA_ERRORS } from '../kafka/protocol/error-codes.js';
-import { type AskedPartition, type FetchedPartition, keyOf } from './fetch-messages.js';
+import { type AskedPartition, type FetchedPartition, inOrderOf } from './fetch-messages.js';
 
 type Asked = Pick<AskedPartition, 'topic' | 'index' | 'offset'>;
 
@@ -15,9 +15,9 @@ interface Reply {
  */
 export function firstMissed(asked: readonly Asked[], { throttleMs, partitions }: Reply, isCommitted: boolean): number {
   if (throttleMs > 0 || partitions.every(({ records }) => records.length > 0)) return -1;
-  const answers = new Map(partitions.map((answer) => [keyOf(answer), answer]));
+  const answers = inOrderOf(asked, partitions);
   for (const [at, one] of asked.entries()) {
-    const answer = answers.get(keyOf(one));
+    const answer = answers[at];
     if (answer?.error !== KAFKA_ERRORS.none || answer.preferredReplica >= 0) continue;
     if (answer.records.length > 0) break;
     if (one.offset < (isCommitted ? answer.lastStableOffset : answer.highWatermark)) return at;

@@ -6,6 +6,7 @@
 import { FETCH_TRANSFER_BYTES_MIN } from '../core/limits/fetch-filter-limits.js';
 import type { ScanState, SliceReply, WorkerReply, WorkerTask } from '../scan/task.js';
 import type { FetchTaskReply } from '../scan/fetch/fetch-task.js';
+import type { ViewTaskReply } from '../scan/fetch/view-task.js';
 
 /** Returns a task's buffers: the progress table and the open pages. */
 export function taskBuffers(task: WorkerTask): ArrayBuffer[] {
@@ -15,6 +16,7 @@ export function taskBuffers(task: WorkerTask): ArrayBuffer[] {
 /** Returns a reply's buffers: the finished pages, the progress table and the open pages, or filtered batches. */
 export function replyBuffers(reply: WorkerReply<unknown>): ArrayBuffer[] {
   if ('ok' in reply && isFetchTaskReply(reply.ok)) return fetchBuffers(reply.ok);
+  if ('ok' in reply && isViewTaskReply(reply.ok)) return viewBuffers(reply.ok);
   if (!('ok' in reply) || !isSliceReply(reply.ok)) return [];
   const { pages, state } = reply.ok;
   return [...pages.map(({ bytes }) => bytes.buffer).filter(isMovable), ...stateBuffers(state)];
@@ -31,7 +33,19 @@ function stateBuffers({ table, pages }: ScanState): ArrayBuffer[] {
 
 function fetchBuffers({ passes }: FetchTaskReply): ArrayBuffer[] {
   const buffers = passes.flatMap((pass) => ('bytes' in pass ? [pass.bytes.buffer, pass.cells.buffer] : []));
-  return buffers.filter(({ byteLength }) => byteLength >= FETCH_TRANSFER_BYTES_MIN);
+  return buffers.filter(isWorthMoving);
+}
+
+function viewBuffers({ cells, small, large }: ViewTaskReply): ArrayBuffer[] {
+  return [cells, small, ...large].map(({ buffer }) => buffer).filter(isWorthMoving);
+}
+
+function isWorthMoving({ byteLength }: ArrayBuffer): boolean {
+  return byteLength >= FETCH_TRANSFER_BYTES_MIN;
+}
+
+function isViewTaskReply(value: unknown): value is ViewTaskReply {
+  return typeof value === 'object' && value !== null && 'small' in value && 'large' in value;
 }
 
 function isFetchTaskReply(value: unknown): value is FetchTaskReply {

@@ -97,6 +97,8 @@ export interface SliceDeps {
    * time bound of one slice. Without this callback they are never merged.
    */
   readonly isAwaited?: () => boolean;
+  /** The CPU time used so far, by this thread or by its whole process. Without it, all time counts as work. */
+  readonly cpuMs?: () => number;
   /** Absent if columns are turned off. */
   readonly columns?: ColumnDeps | undefined;
   /** For tests; see `SliceControl`. */

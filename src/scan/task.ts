@@ -35,6 +35,7 @@ import type { ReaderPlace } from '../core/same-log.js';
 import type { CountedRows, CountedRun, DeliveredRecord, PlainPage } from './pages/plain-page.js';
 import type { SchemaSpec, RowField, RowSpec, FilterTextSpec } from './plan/spec.js';
 import type { FetchJob } from './fetch/fetch-task.js';
+import type { ViewJob } from './fetch/view-task.js';
 import type { TrialFound, TrialTerms } from './trial/trial-task.js';
 
 export type { RegistrySchema, SchemaAnswers, SchemaName };
@@ -440,6 +441,12 @@ export interface FetchTask extends Pick<SliceTask, 'control' | 'bounds'> {
   readonly jobs: readonly FetchJob[];
 }
 
+/** One turn of filling the listener's view logs. */
+export interface ViewTask extends Pick<SliceTask, 'control' | 'bounds'> {
+  readonly kind: 'views';
+  readonly jobs: readonly ViewJob[];
+}
+
 /** A record that a search has found. Its frame has a buffer to itself, because a task is cloned with whole buffers. */
 export interface FoundRecord extends DeliveredRecord {
   /** Only in a search of several topics. */
@@ -493,6 +500,7 @@ export type WorkerTask = (
   | TopicTask
   | BlockTask
   | FetchTask
+  | ViewTask
   | DescribeTask
 ) & {
   /** What the schema registry said about the names that earlier tasks wanted. */

@@ -12,12 +12,12 @@ import { decodeMsgpack } from '../../src/wire/msgpack.js';
 import runTask from '../../workers/scan-worker.js';
 
 function meets(task: WorkerTask, filterText: string, recordText: string): boolean {
-  if (task.kind !== 'fetch') return false;
-  return task.jobs.some(({ spec, filters, records }) => {
+  if (task.kind !== 'fetch' && task.kind !== 'views') return false;
+  return task.jobs.some((job) => {
+    const { spec, filters } = job;
+    const records = Buffer.concat(('parts' in job ? job.parts : [job]).map((part) => part.records));
     const all = (decodeMsgpack(new Uint8Array(spec).slice()) as { filters: unknown[] }).filters;
-    return (
-      Buffer.from(records).includes(recordText) && filters.some((at) => JSON.stringify(all[at]).includes(filterText))
-    );
+    return records.includes(recordText) && filters.some((at) => JSON.stringify(all[at]).includes(filterText));
   });
 }
 

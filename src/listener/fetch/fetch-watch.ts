@@ -23,7 +23,7 @@ import type { FetchCall } from '../exchange.js';
 import type { FilteringOptions } from '../fetch-options.js';
 import type { ReaderOfTopic } from './selections.js';
 import type { Warnings } from './warnings.js';
-import type { ViewAnswer } from '../view-logs/view-read.js';
+import type { QuietPartition, ViewAnswer } from '../view-logs/view-read.js';
 import type { LogEnds } from './log-ends.js';
 import type { AskedPartition, FetchedPartition, FetchRequest, PartitionToServe } from '../fetch-messages.js';
 import type { RejectedStretches } from './progress.js';
@@ -64,6 +64,7 @@ export class FetchWatch {
   #isConfirmed = false;
   /** In the order in which they are served. Undefined until the broker has answered. */
   #answers: readonly Answer[] | undefined;
+  #quiet: readonly QuietPartition[] = [];
   /** From then on the client is owed its reply. */
   #dueAtMs: number;
   #reportedAtMs = -Infinity;
@@ -95,9 +96,10 @@ export class FetchWatch {
     this.#routes = routes;
   }
 
-  noteAnswers(answers: readonly Answer[]): void {
+  noteAnswers(answers: readonly Answer[], quiet: readonly QuietPartition[]): void {
     const nowMs = this.#context.options.clock.nowMs();
     this.#answers = answers;
+    this.#quiet = quiet;
     this.#dueAtMs = Math.min(this.#dueAtMs, nowMs);
     for (const { asked, answeredAtMs = nowMs } of answers)
       if (nowMs - answeredAtMs >= END_DOUBTED_MS) (this.#doubted ??= new Set()).add(asked);
@@ -140,6 +142,7 @@ export class FetchWatch {
         this.#judge(answer, answer, reply?.error);
       hasOthersServed ||= hasMoved;
     }
+    this.#releaseQuiet();
     this.#judgeUnanswered();
   }
 
@@ -150,8 +153,9 @@ export class FetchWatch {
   }
 
   #judgeUnanswered(): void {
-    if (this.#answers?.length === this.#partitions.length) return;
+    if (this.#answers !== undefined && this.#answers.length + this.#quiet.length === this.#partitions.length) return;
     const answered = new Set(this.#answers?.map(({ asked }) => asked));
+    for (const { partition } of this.#quiet) answered.add(partition.asked);
     for (const partition of this.#partitions) {
       const { asked } = partition;
       // While the broker answers, its turn will come.
@@ -211,6 +215,23 @@ export class FetchWatch {
     if (!(isHeldUp || isNews) || nowMs - this.#reportedAtMs < STALL_REPORT_MS) return;
     this.#reportedAtMs = nowMs;
     warnings.stalled(this.#call, reader, topic, wait);
+  }
+
+  /** PERF: it asks once for each view whether any of its readers waits. */
+  #releaseQuiet(): void {
+    const { waits } = this.#context.options.groupMonitor.tallies;
+    if (waits.isEmpty) return;
+    let topic: string | undefined;
+    let hasWaits = false;
+    for (const { partition } of this.#quiet) {
+      if (partition.asked.topic !== topic) {
+        const reading = this.#readingOf(partition.asked);
+        const group = reading && this.#groupOf(reading);
+        topic = partition.asked.topic;
+        hasWaits = group !== undefined && waits.has(group);
+      }
+      if (hasWaits) this.#release(partition);
+    }
   }
 
   #release({ asked, sent }: PartitionToServe): void {

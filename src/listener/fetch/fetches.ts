@@ -13,6 +13,7 @@ import type { StoredView } from '../../catalog/views/view.js';
 import type { KafkaTopics } from '../../catalog/views/views.js';
 import { type Problem, Refusal } from '../../core/error-codes.js';
 import { KAFKA_ERRORS } from '../../kafka/protocol/error-codes.js';
+import type { Writable } from '../../kafka/protocol/fields.js';
 import { FETCH_TOPIC_IDS_FROM } from '../../kafka/protocol/messages.js';
 import { CATALOG_AWAY, type GraceViews } from '../../run/groups/catalog-grace.js';
 import type { FetchCall } from '../exchange.js';
@@ -22,7 +23,7 @@ import type { Selections } from './selections.js';
 import type { Closed, Warnings } from './warnings.js';
 import { advertise } from '../replies.js';
 import type { ViewLogs } from '../view-logs/view-logs.js';
-import type { ViewAnswer, ViewPartition } from '../view-logs/view-read.js';
+import type { QuietPartition, ViewAnswer, ViewPartition } from '../view-logs/view-read.js';
 import { compressionFor } from './compression.js';
 import { FetchSizes } from './fetch-sizes.js';
 import { FetchWatch, type WatchContext } from './fetch-watch.js';
@@ -30,7 +31,7 @@ import { type FetchRoute, isForbidden, type OpenRoute, passGate, type Route, vie
 import { type ClientAnswer, type ClientPartition, gather, type Gathered, type Sources } from './gather.js';
 import { LogEnds } from './log-ends.js';
 import { keyOf, readFetchRequest, writeFetchReply } from '../fetch-messages.js';
-import type { Answered, FetchedPartition, FetchRequest, PartitionToServe } from '../fetch-messages.js';
+import type { FetchedPartition, FetchRequest, PartitionToServe, ReplyTopic } from '../fetch-messages.js';
 import { PartitionTurns } from './partition-turns.js';
 import { needsOwnWatermark, RejectedStretches } from './progress.js';
 import { routeOf } from './routes.js';
@@ -51,6 +52,8 @@ interface Confirmed {
 /** What one try of a Fetch has come to. */
 interface Outcome extends Pick<Gathered, 'reply'> {
   readonly served: Served;
+  /** In the order of the request. */
+  readonly quiet: readonly QuietPartition[];
   readonly errors: ReadonlyMap<string, number | undefined>;
   readonly endpoints: NonNullable<Gathered['reply']>['endpoints'];
 }
@@ -88,7 +91,7 @@ export class Fetches {
     const { version } = call;
     const request = readFetchRequest(call.body, version);
     // Such a request lists only what changed in a session.
-    if (request.sessionEpoch > 0) return writeFetchReply({ error: KAFKA_ERRORS.fetchSessionIdNotFound }, [], version);
+    if (request.sessionEpoch > 0) return writeFetchReply({ error: KAFKA_ERRORS.fetchSessionIdNotFound }, version);
     const names = [
       ...new Set(
         request.topics.flatMap(({ id, name, partitions }) =>
@@ -99,22 +102,10 @@ export class Fetches {
     if (version >= FETCH_TOPIC_IDS_FROM) await call.learnTopics(names);
     let outcome: Outcome | undefined;
     for (let tries = 1; outcome === undefined; tries++) outcome = await this.#try(call, request, names, timed, tries);
-    const { served, errors, reply, endpoints: told } = outcome;
-    const isOwn = needsOwnWatermark(call, request);
-    // Java discards a reply that lacks one of the partitions that it asked for.
-    const partitions = request.partitions.map((asked): Answered<FetchedPartition> => {
-      const { topic, index, offset } = asked;
-      // The listener has made the served partition, which only lacks the client's name for its topic.
-      const one = Object.assign(served.get(asked) ?? { error: errors.get(topic), records: undefined }, {
-        topic,
-        index,
-      });
-      return isOwn && !one.records?.length && one.error !== KAFKA_ERRORS.topicForbidden
-        ? { ...one, highWatermark: offset }
-        : one;
-    });
+    const { reply, endpoints: told } = outcome;
+    const topics = topicsOf(request, outcome, needsOwnWatermark(call, request));
     const endpoints = told && (await advertise(told, call));
-    return writeFetchReply({ throttleMs: reply?.throttleMs, error: reply?.error, endpoints }, partitions, version);
+    return writeFetchReply({ throttleMs: reply?.throttleMs, error: reply?.error, topics, endpoints }, version);
   }
 
   /** Returns undefined if the Fetch should start anew. */
@@ -138,23 +129,25 @@ export class Fetches {
     let sources: Sources | undefined;
     let served: Served | undefined;
     let gathered: Gathered;
+    let quiet: readonly QuietPartition[];
     let [before, after]: Gates[] = [];
     try {
       before = await this.#gateBefore(call, guessed);
       watch.noteGates(before);
       sources = this.#sourcesOf(call, request, awake, before);
       gathered = await gather(fetching, timed, sources, metrics, tries === 1);
-      const ofViews = sources.read?.answers() ?? [];
+      const ofViews = sources.read?.answers() ?? { answers: [], quiet: [] };
       const answers = turns.inOrder<ClientAnswer | ViewAnswer>(
-        gathered.answers.length === 0 ? ofViews : [...gathered.answers, ...ofViews],
+        gathered.answers.length === 0 ? ofViews.answers : [...gathered.answers, ...ofViews.answers],
       );
-      watch.noteAnswers(answers);
+      watch.noteAnswers(answers, ofViews.quiet);
       const found = await this.#confirm(fetching, awake, before, gathered.reply?.partitions ?? []);
       const shared = new Set(
         sources.read === undefined ? [] : Array.from(before.values(), (route) => viewOf(route)?.name),
       );
       after = (await passGate(found.routes, call, (view) => shared.has(view.name), settings)).routes;
       watch.noteConfirmed(after);
+      quiet = stillAllowed(ofViews.quiet, before, after);
       served = await this.#serving.serve(fetching, chunksOf(answers, before, after), found.graced);
     } finally {
       sources?.read?.end();
@@ -167,7 +160,7 @@ export class Fetches {
     const hasAsked = read !== undefined || others.length > 0 || hasUnserved;
     const hasOpened = [...after.values()].some((route) => 'source' in route);
     if (!hasAsked && names.length > 0 && !hasOpened) await timed.idle(waitMs);
-    return { served, errors, reply, endpoints: reply?.endpoints ?? read?.endpoints };
+    return { served, quiet, errors, reply, endpoints: reply?.endpoints ?? read?.endpoints };
   }
 
   /** The right on an ordinary view's base is asked for only if the login could serve it. */
@@ -238,9 +231,8 @@ export class Fetches {
   ): Promise<Confirmed> {
     const { call, filled, confirmed } = fetching;
     const { policies, grace, settings } = this.#options;
-    const asked = new Set<string>();
-    for (const one of awake) asked.add(one.asked.topic);
-    const names = [...asked];
+    const names: string[] = [];
+    for (const { asked } of awake) if (asked.topic !== names.at(-1)) names.push(asked.topic);
     // A reader without the right gets its error, also for a partition that is paused.
     for (const [name, route] of guessed) if (isForbidden(route)) names.push(name);
     const routes = this.#route(call, names);
@@ -328,12 +320,44 @@ function chunksOf(answers: readonly (ClientAnswer | ViewAnswer)[], before: Gates
     if (!('view' in answer)) {
       if (route.way !== 'shared only' && route.source === sent.topic)
         chunks.push({ key, asked, sent, route, fetched, leaderEpoch: undefined, ready: undefined });
-    } else if (
-      route.way === (before.get(asked.topic) as OpenRoute).way &&
-      viewOf(route)?.base_id === answer.view.base_id
-    ) {
+    } else if (isStillAllowed(answer, before, after)) {
       chunks.push({ key, asked, sent, route, fetched, leaderEpoch: answer.leaderEpoch, ready: answer.ready });
     }
   }
   return chunks;
+}
+
+function isStillAllowed({ asked, view }: ViewPartition, before: Gates, after: Gates): boolean {
+  const route = after.get(asked.topic);
+  if (route === undefined || !('source' in route)) return false;
+  return route.way === (before.get(asked.topic) as OpenRoute).way && viewOf(route)?.base_id === view.base_id;
+}
+
+/** A log's offsets too are only for those who may read it. */
+function stillAllowed(quiet: readonly QuietPartition[], before: Gates, after: Gates): QuietPartition[] {
+  let topic: string | undefined;
+  let isAllowed = false;
+  return quiet.filter(({ partition }) => {
+    if (partition.asked.topic !== topic) isAllowed = isStillAllowed(partition, before, after);
+    topic = partition.asked.topic;
+    return isAllowed;
+  });
+}
+
+/** Java discards a reply that lacks one of the partitions that it asked for, so this has them all. */
+function topicsOf(request: FetchRequest, { served, quiet, errors }: Outcome, needsOwnEnd: boolean): ReplyTopic[] {
+  let [at, quietAt] = [0, 0];
+  const nextPartition = (): Writable<FetchedPartition> => {
+    const asked = request.partitions[at++]!;
+    const isQuiet = quietAt < quiet.length && quiet[quietAt]!.partition.asked === asked;
+    const one: Writable<FetchedPartition> = isQuiet
+      ? quiet[quietAt++]!.offsets
+      : (served.get(asked) ?? { index: asked.index, error: errors.get(asked.topic) });
+    return needsOwnEnd && !one.records?.length && one.error !== KAFKA_ERRORS.topicForbidden
+      ? { ...one, highWatermark: asked.offset }
+      : one;
+  };
+  return request.topics
+    .filter(({ partitions }) => partitions.length > 0)
+    .map(({ name, id, partitions }) => ({ name, id, partitions: partitions.map(nextPartition) }));
 }

@@ -36,7 +36,11 @@ export class PartitionTurns {
 
   /** Returns the entries in the order in which to ask for them and to serve them. */
   inOrder<One extends Pick<TurnEntry, 'key'>>(entries: readonly One[]): readonly One[] {
-    return entries.toSorted((one, other) => (this.#turns.get(one.key) ?? 0) - (this.#turns.get(other.key) ?? 0));
+    if (entries.length < 2) return entries;
+    return entries
+      .map((entry) => ({ entry, turn: this.#turns.get(entry.key) ?? 0 }))
+      .sort((one, other) => one.turn - other.turn)
+      .map(({ entry }) => entry);
   }
 
   /**

@@ -55,24 +55,6 @@ export class PassResults {
     return (this.#filters[index] ??= new ReadyBatches(this.#marks, this.#resultsOf(index)));
   }
 
-  /** Returns the result of each filter in memory of its own, so that a slow reader keeps nobody else's alive. */
-  split(): ReadyBatches[] {
-    const { bytes: all, starts } = this.#reply;
-    let isAllKept = false;
-    const parts = starts.slice(1).map((_, index) => {
-      const { bytes, steps, leftOut } = this.#resultsOf(index);
-      const isAll = bytes.length === all.length && bytes.length === bytes.buffer.byteLength;
-      isAllKept ||= isAll;
-      return new ReadyBatches(this.#marks, {
-        bytes: isAll || bytes.length === 0 ? bytes : bytes.slice(),
-        steps,
-        leftOut,
-      });
-    });
-    if (!isAllKept) discard(all);
-    return parts;
-  }
-
   /** Returns a copy without the results of any other filters. */
   only(wanted: ReadonlySet<number>): PassResults {
     const { starts, end, slow } = this.#reply;

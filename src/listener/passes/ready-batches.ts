@@ -6,6 +6,7 @@
  */
 import { REASON_NAMES } from '../../core/record/verdict.js';
 import { type Marker, progressBatch } from '../../kafka/client/fetched-batches.js';
+import { NO_BYTES } from '../../kafka/protocol/fields.js';
 import {
   MARK_CELLS,
   MARK_EXAMINED,
@@ -62,6 +63,9 @@ export interface Judged {
 /** Stands for the start of the pass, where all counts are 0. */
 const START = -1;
 
+const EMPTY_STEP = Array.from({ length: STEP_CELLS }, (_, cell): number => (cell === STEP_LAST_KEPT ? -1 : 0));
+const NO_PAIRS: readonly number[] = [];
+
 const CELL_BYTES = Float64Array.BYTES_PER_ELEMENT;
 
 /** The marks of one pass, which all its filters share. */
@@ -107,6 +111,14 @@ export class ReadyBatches implements FilterResults {
     this.bytes = bytes;
     this.steps = steps;
     this.leftOut = leftOut;
+  }
+
+  /** Returns the result of any filter that has rejected all records of a pass. The pass must have a mark. */
+  static rejecting(marks: PassMarks): ReadyBatches {
+    const { cells } = marks;
+    const steps = EMPTY_STEP.slice();
+    for (let cell = 0; cell < MARK_CELLS; cell++) steps[cell] = cells[cells.length - MARK_CELLS + cell]!;
+    return new ReadyBatches(marks, { bytes: NO_BYTES, steps, leftOut: NO_PAIRS });
   }
 
   /** The last offset that the filter has judged. */

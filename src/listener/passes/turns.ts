@@ -10,9 +10,12 @@ import { DEADLINE_MS_DEFAULT } from '../../core/limits/limits.js';
 import { acquire, refuseClientGone, refusePermit } from '../../run/acquire.js';
 import type { RunnerOptions } from '../../run/runner.js';
 import type { FetchJob, FetchTaskReply } from '../../scan/fetch/fetch-task.js';
-import { CONTROL_CELLS, type WorkerReply } from '../../scan/task.js';
+import type { ViewJob, ViewTaskReply } from '../../scan/fetch/view-task.js';
+import { CONTROL_CELLS, type FetchTask, type ViewTask, type WorkerReply } from '../../scan/task.js';
 
 export type TurnOptions = Pick<RunnerOptions, 'pool' | 'admission' | 'clock' | 'bounds'>;
+
+type Work = Pick<FetchTask, 'kind' | 'jobs'> | Pick<ViewTask, 'kind' | 'jobs'>;
 
 export const SHARD = 'kafka listener';
 export const LIVE_SHARD = 'kafka listener, at the end';
@@ -51,13 +54,22 @@ export class Turns {
     }
   }
 
-  async run(passes: readonly { job: FetchJob; compileMs: number }[]): Promise<WorkerReply<FetchTaskReply>> {
+  /** Runs the passes that readers lead. */
+  run(passes: readonly { job: FetchJob; compileMs: number }[]): Promise<WorkerReply<FetchTaskReply>> {
+    return this.#run({ kind: 'fetch', jobs: passes.map(({ job }) => job) }, passes);
+  }
+
+  /** Runs the passes that fill view logs. */
+  runViews(jobs: readonly { job: ViewJob; compileMs: number }[]): Promise<WorkerReply<ViewTaskReply>> {
+    return this.#run({ kind: 'views', jobs: jobs.map(({ job }) => job) }, jobs);
+  }
+
+  async #run<Reply>(work: Work, programs: readonly { compileMs: number }[]): Promise<WorkerReply<Reply>> {
     const { pool, bounds } = this.#options;
     const control = this.#spareControls.pop() ?? new SharedArrayBuffer(CONTROL_CELLS * Int32Array.BYTES_PER_ELEMENT);
     // A long compilation ends the turn, so there is only one.
-    const compileMs = passes.reduce((most, pass) => Math.max(most, pass.compileMs), 0);
-    const task = { kind: 'fetch', jobs: passes.map(({ job }) => job), control, bounds } as const;
-    const reply = await pool.run<FetchTaskReply>(task, compileMs);
+    const compileMs = programs.reduce((most, program) => Math.max(most, program.compileMs), 0);
+    const reply = await pool.run<Reply>({ ...work, control, bounds }, compileMs);
     // A lost worker may still write to its cells.
     if ('ok' in reply) this.#spareControls.push(control);
     return reply;

@@ -6,11 +6,10 @@ import { setMaxListeners } from 'node:events';
 import type { Clock } from '../../core/clock.js';
 import { Refusal } from '../../core/error-codes.js';
 import type { FetchedBatches } from '../../kafka/client/fetched-batches.js';
-import type { Compression, FetchJob, FetchTaskReply } from '../../scan/fetch/fetch-task.js';
-import type { WorkerReply } from '../../scan/task.js';
-import { PassResults } from './pass-results.js';
+import type { Compression } from '../../scan/fetch/fetch-task.js';
+import { readViewReply, type ViewJob, type ViewPassReply } from '../../scan/fetch/view-task.js';
 import type { PlannedFilter } from './planned-filters.js';
-import type { ReadyBatches } from './ready-batches.js';
+import { PassMarks, ReadyBatches } from './ready-batches.js';
 import type { SharedProgram, SharedPrograms } from './shared-program.js';
 import { LIVE_SHARD, SHARD, type Turns } from './turns.js';
 
@@ -28,8 +27,16 @@ export interface ViewPass {
 }
 
 export type PassOutcome =
-  /** `results` are in the order of the filters. One that ends before `lastOffset` has met something unusual. */
-  | { readonly is: 'judged'; readonly results: readonly ReadyBatches[]; readonly lastOffset: number }
+  /**
+   * `results` are in the order of the filters. One that ends before `lastOffset` has met something unusual. Those that
+   * have rejected every record have none, and share `rejected`.
+   */
+  | {
+      readonly is: 'judged';
+      readonly results: readonly (ReadyBatches | undefined)[];
+      readonly rejected: ReadyBatches;
+      readonly lastOffset: number;
+    }
   /** The turn was over before it, or another filter may have made it fail. Its filters may try again. */
   | { readonly is: 'undone' }
   /** The same would happen again. A reader's own pass finds out why, and reports it. */
@@ -65,8 +72,11 @@ export class ViewPasses {
       return await this.#turns.take(isLive ? LIVE_SHARD : SHARD, NOBODY_LEAVES, async () => {
         const passes = plan();
         if (passes.length === 0) return [];
-        const reply = await this.#turns.run(passes.map((pass) => this.#jobOf(pass)));
-        return passes.map((pass, index) => this.#outcomeOf(pass, reply, index, passes.length));
+        const reply = await this.#turns.runViews(this.#jobsOf(passes));
+        if ('problem' in reply) return this.#loseTask(passes);
+        const replies = readViewReply(reply.ok);
+        const nowMs = this.#clock.nowMs();
+        return passes.map((pass, index) => outcomeOf(pass, replies[index], nowMs));
       });
     } catch (thrown) {
       if (!(thrown instanceof Refusal)) throw thrown;
@@ -74,47 +84,63 @@ export class ViewPasses {
     }
   }
 
-  #jobOf(pass: ViewPass): { job: FetchJob; compileMs: number } {
-    const { topic, partition, compression, batches, from, at } = pass;
-    const { program, numbers } = pass.program.programFor(pass.filters);
-    const job = {
-      scanKey: program.scanKey,
-      spec: program.spec,
-      filters: numbers,
-      leader: undefined,
-      followersRoom: this.#room,
-      answers: undefined,
-      topic,
-      partition,
-      records: at === 0 ? batches.bytes : batches.bytes.subarray(at),
-      from,
-      acquired: undefined,
-      aborted: batches.aborted,
-      compression,
-    };
-    return { job, compileMs: program.compileMs };
+  /** Neighbours with the same filters share a job. */
+  #jobsOf(passes: readonly ViewPass[]): { job: ViewJob; compileMs: number }[] {
+    const jobs: { job: ViewJob; compileMs: number }[] = [];
+    let before: ViewPass | undefined;
+    for (const pass of passes) {
+      const { topic, partition, compression, batches, from, at } = pass;
+      if (before === undefined || !haveSameTerms(before, pass)) {
+        const { program, numbers } = pass.program.programFor(pass.filters);
+        const { scanKey, spec, compileMs } = program;
+        jobs.push({
+          job: { scanKey, spec, filters: numbers, topic, compression, room: this.#room, parts: [] },
+          compileMs,
+        });
+      }
+      const { aborted } = batches;
+      const part = { partition, records: at === 0 ? batches.bytes : batches.bytes.subarray(at), from };
+      jobs.at(-1)!.job.parts.push(aborted.length === 0 ? part : { ...part, aborted });
+      before = pass;
+    }
+    return jobs;
   }
 
-  #outcomeOf(pass: ViewPass, reply: WorkerReply<FetchTaskReply>, index: number, passCount: number): PassOutcome {
-    const { program, filters, from, batches } = pass;
+  /** Any filter of the task may have cost its worker, so each must prove itself alone. */
+  #loseTask(passes: readonly ViewPass[]): PassOutcome[] {
     const nowMs = this.#clock.nowMs();
-    if ('problem' in reply) {
-      // Any filter of the task may have cost its worker, so each must prove itself alone.
+    return passes.map(({ program, filters }) => {
       for (const filter of filters) program.noteFailure([filter], nowMs);
-      return passCount === 1 && filters.length === 1 ? FAILED : UNDONE;
-    }
-    const answer = reply.ok.passes[index];
-    if (answer === undefined) return UNDONE;
-    if ('problem' in answer) {
-      program.noteFailure(filters, nowMs);
-      return filters.length === 1 ? FAILED : UNDONE;
-    }
-    program.notePass(filters, answer.slow, nowMs);
-    const results = new PassResults(answer, from);
-    const reached = results.end?.lastOffset;
-    if (reached === undefined) return FAILED;
-    // A pass that ended for good, but before its last batch, has met damage, or all its filters have stopped.
-    const lastOffset = answer.end === null ? reached : Math.max(reached, batches.lastOffset);
-    return { is: 'judged', results: results.split(), lastOffset };
+      return passes.length === 1 && filters.length === 1 ? FAILED : UNDONE;
+    });
   }
+}
+
+function haveSameTerms(one: ViewPass, other: ViewPass): boolean {
+  return (
+    one.topic === other.topic &&
+    one.compression === other.compression &&
+    one.filters.length === other.filters.length &&
+    one.filters.every((filter, at) => filter === other.filters[at])
+  );
+}
+
+function outcomeOf(
+  { program, filters, from, batches }: ViewPass,
+  reply: ViewPassReply | undefined,
+  nowMs: number,
+): PassOutcome {
+  if (reply === undefined) return UNDONE;
+  if ('problem' in reply) {
+    program.noteFailure(filters, nowMs);
+    return filters.length === 1 ? FAILED : UNDONE;
+  }
+  program.notePass(filters, reply.slow, nowMs);
+  if (reply.marks.length === 0) return FAILED;
+  const marks = new PassMarks(from, reply.marks);
+  const rejected = ReadyBatches.rejecting(marks);
+  const results = reply.results.map((result) => result && new ReadyBatches(marks, result));
+  // A pass that ended for good, but before its last batch, has met damage, or all its filters have stopped.
+  const lastOffset = reply.hasEnded ? Math.max(rejected.lastOffset, batches.lastOffset) : rejected.lastOffset;
+  return { is: 'judged', results, rejected, lastOffset };
 }

@@ -67,6 +67,8 @@ export class FetchPosition implements LogReader, ViewLogReader {
   #isStopped = false;
   /** The offset at which the ready batches didn't fit the reader's limits, or began before it. */
   #unfitAt = -1;
+  /** When a reply last moved it on. */
+  #movedAtMs = -Infinity;
 
   constructor(owner: PositionOwner, base: Base, asked: AskedPartition, isCommitted: boolean, fetch: PositionFetch) {
     this.base = base;
@@ -111,16 +113,29 @@ export class FetchPosition implements LogReader, ViewLogReader {
   }
 
   get unjudged(): number | undefined {
-    if (this.#view === undefined || this.#isStopped) return undefined;
-    const { isFull, memory } = this.owner;
-    // Whatever waits in other partitions, one that has nothing must get on.
-    if (this.#reach > this.#offset && (isFull || memory.isStalled)) return undefined;
+    if (this.#view === undefined || this.#isStopped || this.isHeldBack) return undefined;
     return this.#view.firstUnjudged(this.#reach);
+  }
+
+  /** True if it must take its results before more are made. Whatever waits elsewhere, one that has none must get on. */
+  get isHeldBack(): boolean {
+    return this.#reach > this.#offset && (this.owner.isFull || this.owner.memory.isStalled);
+  }
+
+  /** True if the rounds have brought it as far as it is. */
+  get isLive(): boolean {
+    const tail = this.#state.is === 'reading' ? this.#state.log.tail : undefined;
+    return tail !== undefined && this.#offset >= tail.from;
   }
 
   get ownPassAt(): number | undefined {
     const needsOwn = (this.#isStopped && this.#reach === this.#offset) || this.#unfitAt === this.#offset;
     return needsOwn && this.#fetch.endedAtMs === Infinity ? this.#offset : undefined;
+  }
+
+  /** True if all that is ready for it is a marker, which can wait because it has had one since `sinceMs`. */
+  mayDeferMarker(sinceMs: number): boolean {
+    return this.#matchBytes === 0 && this.#movedAtMs > sinceMs && !this.#isStopped && !this.isHeldBack && this.isLive;
   }
 
   isActive(nowMs: number): boolean {
@@ -141,20 +156,25 @@ export class FetchPosition implements LogReader, ViewLogReader {
     if (asked.leaderEpoch >= 0 && asked.leaderEpoch !== log.leaderEpoch) return false;
     const isRecent = log.tail !== undefined || nowMs - log.answeredAtMs < LOG_TRUSTED_MS || base.login.isThrottled;
     const { logStart, highWatermark } = log.offsets;
-    return isRecent && asked.offset >= this.#asked.offset && asked.offset >= logStart && asked.offset <= highWatermark;
+    if (asked.offset === this.#asked.offset) return isRecent && this.#offset >= log.start;
+    return isRecent && asked.offset > this.#asked.offset && asked.offset >= logStart && asked.offset <= highWatermark;
   }
 
   /** Call it at the start of each Fetch that goes on from here. */
   begin(asked: AskedPartition, fetch: PositionFetch, nowMs: number): void {
-    const before = this.#offset;
+    const hasMoved = asked.offset !== this.#asked.offset;
     this.#asked = asked;
     this.#fetch = fetch;
-    this.#offset = Number(asked.offset);
-    if (this.#offset !== before) {
+    if (hasMoved) {
+      const before = this.#offset;
+      this.#offset = Number(asked.offset);
+      this.#movedAtMs = nowMs;
       this.recount();
       this.#view?.notePassed(before, this.#offset);
     }
-    this.askForMore(nowMs);
+    // PERF: the rounds go on by themselves for a reader that has all that they have brought.
+    const tail = this.#state.is === 'reading' ? this.#state.log.tail : undefined;
+    if (tail === undefined || this.#reach < tail.next || this.#unfitAt === this.#offset) this.askForMore(nowMs);
   }
 
   /** Ends its check. Without a log, it is worth asking again. */

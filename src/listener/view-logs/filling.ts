@@ -17,7 +17,7 @@ import type { PassOutcome, ViewPass } from '../passes/view-passes.js';
 import type { BatchMemory } from './batch-memory.js';
 import { type KeptLog, type Piece, wake } from './kept-log.js';
 import { PART_BYTES, TASK_PASSES_MAX } from './limits.js';
-import type { Stretch, ViewLog } from './view-log.js';
+import { Stretch, type ViewLog } from './view-log.js';
 
 /** Which passes one loop of tasks is for. */
 interface Lane {
@@ -161,14 +161,10 @@ export class Filling {
     if (slowest === undefined) return undefined;
     const { from, piece, view: first } = slowest;
     const members: PlannedPass['members'][number][] = [];
-    for (const reader of log.readers) {
-      const { unjudged, view } = reader;
-      if (unjudged === undefined || unjudged < from || unjudged >= piece.next) continue;
-      if (view!.compression !== first.compression || members.some((member) => member.view === view)) continue;
-      // Another reader of the first view may come before the slowest one here.
-      if (view === first) members.push({ view, reserved: view.reserve(from, piece.next) });
-      else if (this.#isInLane(view!, log, piece, lane, program, nowMs))
-        members.push({ view: view!, reserved: view!.reserve(unjudged, piece.next) });
+    for (const view of log.views) {
+      const start = view.compression === first.compression ? view.firstWanted(from, piece.next) : undefined;
+      if (start !== undefined && (view === first || this.#isInLane(view, log, piece, lane, program, nowMs)))
+        members.push({ view, reserved: view.reserve(start, piece.next) });
     }
     const { batches } = piece;
     const { at, bytesLeft } = new Unjudged(batches, from);
@@ -179,7 +175,6 @@ export class Filling {
       return 'unusual';
     }
     this.#memory.hold(piece.block);
-    members.sort((one, other) => one.view.filter.serial - other.view.filter.serial);
     const filters = members.map(({ view }) => view.filter);
     const { topic, index: partition } = log;
     return {
@@ -222,15 +217,11 @@ export class Filling {
     const { clock, fetchFilter } = this.#options;
     const nowMs = clock.nowMs();
     const logs = new Set<KeptLog>();
-    for (const [index, { log, piece, members }] of passes.entries()) {
+    for (const [index, pass] of passes.entries()) {
+      const { log, piece, members } = pass;
       const outcome = outcomes[index] ?? { is: 'failed' };
-      for (const [place, { view, reserved }] of members.entries()) {
-        if (outcome.is !== 'judged') view.settle(reserved, undefined, outcome.is === 'failed', nowMs);
-        else {
-          const batches = outcome.results[place]!;
-          view.settle(reserved, batches, batches.lastOffset < outcome.lastOffset, nowMs);
-        }
-      }
+      if (outcome.is === 'judged') giveResults(pass, outcome, nowMs);
+      else for (const { view, reserved } of members) view.settle(reserved, undefined, outcome.is === 'failed', nowMs);
       const isCut = outcome.is === 'undone' || (outcome.is === 'judged' && outcome.lastOffset + 1 < piece.next);
       if (isCut && !work.has(log)) work.set(log, lane.isLive ? piece.from : 0);
       logs.add(log);
@@ -240,6 +231,32 @@ export class Filling {
     // A reader that needs a pass of its own holds the piece from here on.
     wake(logs);
     for (const { piece } of passes) this.#memory.release(piece.block);
+  }
+}
+
+/** PERF: most views keep nothing of a round's few records, and those share one stretch. */
+function giveResults(pass: PlannedPass, outcome: Extract<PassOutcome, { is: 'judged' }>, nowMs: number): void {
+  const { from, members } = pass;
+  const { results, rejected, lastOffset } = outcome;
+  const next = rejected.lastOffset + 1;
+  let shared: readonly Stretch[] | undefined;
+  for (let place = 0; place < members.length; place++) {
+    const { view, reserved } = members[place]!;
+    const batches = results[place] ?? rejected;
+    if (batches === rejected && reserved.from === from && reserved.next === next) {
+      shared ??= [
+        new Stretch(
+          members.map((member) => member.view),
+          from,
+          next,
+          rejected,
+          nowMs,
+        ),
+      ];
+      view.replace(reserved, shared);
+    } else {
+      view.settle(reserved, batches, batches.lastOffset < lastOffset, nowMs);
+    }
   }
 }
 

@@ -76,6 +76,7 @@ export class KeptLog {
   #views: ViewLog[] = [];
   readonly #pieces: Piece[] = [];
   #offsets!: FetchedPartition;
+  #start = -1;
   #end = 0;
   #answeredAtMs = -Infinity;
   #turnAtMs = -Infinity;
@@ -93,9 +94,19 @@ export class KeptLog {
     return this.#readers;
   }
 
+  /** By their filters' serial numbers, so that passes with the same filters list them alike. */
+  get views(): readonly ViewLog[] {
+    return this.#views;
+  }
+
   /** The broker's offsets, as a reader gets them. */
   get offsets(): FetchedPartition {
     return this.#offsets;
+  }
+
+  /** The first offset that the broker still has, or −1 if it doesn't say. */
+  get start(): number {
+    return this.#start;
   }
 
   /** The first offset that can't be read yet. */
@@ -151,6 +162,7 @@ export class KeptLog {
       preferredReplica: -1,
       records: NO_BYTES,
     };
+    this.#start = Number(this.#offsets.logStart);
     this.#end = Number(this.isolation === 'committed' ? stable : highWatermark);
   }
 
@@ -177,12 +189,15 @@ export class KeptLog {
 
   viewLogOf(filter: PlannedFilter, compression: Compression, memory: ResultMemory): ViewLog {
     let view = this.#views.find((one) => one.filter === filter && one.compression === compression);
-    if (view === undefined) this.#views.push((view = new ViewLog(filter, compression, memory)));
+    if (view !== undefined) return view;
+    view = new ViewLog(filter, compression, memory);
+    this.#views.splice(this.#views.findLastIndex((one) => one.filter.serial <= filter.serial) + 1, 0, view);
     return view;
   }
 
   pieceAt(offset: number): Piece | undefined {
-    const piece = this.#pieces[this.#indexAfter(offset) - 1];
+    const index = this.#indexAfter(offset);
+    const piece = index === 0 ? undefined : this.#pieces[index - 1]!;
     return piece !== undefined && offset < piece.next ? piece : undefined;
   }
 

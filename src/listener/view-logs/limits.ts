@@ -68,8 +68,15 @@ export const BLOCK_BYTES_MIN = 4 * KIB;
 /** No more results are made for a reader whose own take this share of their memory, so that it can't crowd the others out. */
 export const READER_SHARE_MAX = 1 / 4;
 
-/** The size of the objects of a stretch. */
+/** The size of the objects of a stretch, and of the references for each view log that has it. */
 export const STRETCH_BYTES = 320;
+export const HOLDER_BYTES = 16;
+
+/**
+ * A reader that gets matches from some partitions gets a marker in the others at most this often, or once in its own
+ * wait. It is the clients' default wait, so such a partition moves as it does when no other has a match.
+ */
+export const MARKER_MS = 500;
 
 /** How long a result is kept that no reader has come to. One whose position is checked again is back by then. */
 export const UNCLAIMED_MS = 2000;

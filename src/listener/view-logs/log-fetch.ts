@@ -4,7 +4,7 @@ import { REMOTE_WAIT } from '../../kafka/client/fetch-pace.js';
 import { FetchedBatches } from '../../kafka/client/fetched-batches.js';
 import { KAFKA_ERRORS } from '../../kafka/protocol/error-codes.js';
 import { FETCH_TOPIC_IDS_FROM } from '../../kafka/protocol/messages.js';
-import type { FetchedPartition } from '../fetch-messages.js';
+import { type FetchedPartition, inOrderOf } from '../fetch-messages.js';
 import { firstMissed } from '../missed.js';
 import type { Base } from './base.js';
 import type { BatchMemory, Block } from './batch-memory.js';
@@ -125,19 +125,6 @@ export class LogFetcher {
     log.pace.noteRecords();
     return piece;
   }
-}
-
-type Named = Pick<FetchedPartition, 'topic' | 'index'>;
-
-/** PERF: a broker mostly answers in the order of the request, and that needs no table. */
-function inOrderOf(
-  asked: readonly Named[],
-  answers: readonly FetchedPartition[],
-): readonly (FetchedPartition | undefined)[] {
-  if (asked.every(({ topic, index }, at) => answers[at]?.index === index && answers[at].topic === topic))
-    return answers;
-  const byName = new Map(answers.map((answer) => [`${answer.index} ${answer.topic}`, answer]));
-  return asked.map(({ topic, index }) => byName.get(`${index} ${topic}`));
 }
 
 function noteFetched(wanted: readonly WantedLog[], answers: readonly (FetchedPartition | undefined)[]): void {

@@ -16,13 +16,15 @@ import type { FilteredRecords } from '../passes/filter-request.js';
 import type { PlannedFilter } from '../passes/planned-filters.js';
 import { type Judged, noCounts, type ReadyBatches } from '../passes/ready-batches.js';
 import type { KeptResult, ResultMemory } from '../passes/result-memory.js';
-import { STRETCH_BYTES } from './limits.js';
+import { HOLDER_BYTES, STRETCH_BYTES } from './limits.js';
 
 /** What a view log has to know of a reader. */
 export interface ViewLogReader {
   /** The offset of its last Fetch, and the first one after that which isn't ready. */
   readonly offset: number;
   readonly reach: number;
+  /** The first offset that it wants a pass for, if any. */
+  readonly unjudged: number | undefined;
   /** Called when stretches at its reach have become ready. */
   advance(): void;
   /** Called when a stretch before its reach is gone. */
@@ -32,26 +34,36 @@ export interface ViewLogReader {
 /** At an `unusual` stretch, such as a fault or a new schema, each reader runs a pass of its own. */
 export type StretchContent = ReadyBatches | 'filtering' | 'unusual';
 
-/** What a view log has for the offsets from `from` up to `next`. */
+/** What a view log has for the offsets from `from` up to `next`. The views that keep nothing of a pass share one. */
 export class Stretch implements KeptResult {
   readonly from: number;
   readonly next: number;
   readonly content: StretchContent;
   readonly bytes: number;
   readonly keptAtMs: number;
-  readonly #log: ViewLog;
+  /** The logs that it was made for, and how many of them have it. */
+  readonly #logs: readonly ViewLog[];
+  #holders = 0;
 
-  constructor(log: ViewLog, from: number, next: number, content: StretchContent, nowMs: number) {
+  constructor(logs: readonly ViewLog[], from: number, next: number, content: StretchContent, nowMs: number) {
     this.from = from;
     this.next = next;
     this.content = content;
-    this.bytes = STRETCH_BYTES + (typeof content === 'string' ? 0 : content.memoryBytes);
+    this.bytes = STRETCH_BYTES + HOLDER_BYTES * logs.length + (typeof content === 'string' ? 0 : content.memoryBytes);
     this.keptAtMs = nowMs;
-    this.#log = log;
+    this.#logs = logs;
+  }
+
+  hold(memory: ResultMemory): void {
+    if (this.#holders++ === 0) memory.add(this);
+  }
+
+  release(memory: ResultMemory): void {
+    if (this.#holders > 0 && --this.#holders === 0) memory.remove(this);
   }
 
   drop(): void {
-    this.#log.drop(this);
+    for (const log of this.#logs) log.drop(this);
   }
 }
 
@@ -61,6 +73,8 @@ export class ViewLog {
   readonly #readers = new Set<ViewLogReader>();
   readonly #stretches: Stretch[] = [];
   readonly #memory: ResultMemory;
+  /** For the stretches that are its own. */
+  readonly #alone: readonly ViewLog[] = [this];
 
   constructor(filter: PlannedFilter, compression: Compression, memory: ResultMemory) {
     this.filter = filter;
@@ -78,7 +92,8 @@ export class ViewLog {
   }
 
   stretchAt(offset: number): Stretch | undefined {
-    const stretch = this.#stretches[this.#indexAfter(offset) - 1];
+    const index = this.#indexAfter(offset);
+    const stretch = index === 0 ? undefined : this.#stretches[index - 1]!;
     return stretch !== undefined && offset < stretch.next ? stretch : undefined;
   }
 
@@ -92,12 +107,21 @@ export class ViewLog {
     return next;
   }
 
+  /** Returns the lowest offset from `from` up to `next` for which a reader wants a pass. */
+  firstWanted(from: number, next: number): number | undefined {
+    let first = next;
+    for (const { unjudged } of this.#readers)
+      if (unjudged !== undefined && unjudged >= from && unjudged < first) first = unjudged;
+    return first < next ? first : undefined;
+  }
+
   /** Notes that a pass will judge the offsets from `from` on, up to `nextMax` or the next stretch. Call `settle` after it. */
   reserve(from: number, nextMax: number): Stretch {
     const index = this.#indexAfter(from);
-    const next = Math.min(nextMax, this.#stretches[index]?.from ?? Infinity);
-    const stretch = new Stretch(this, from, next, 'filtering', 0);
-    if (index === this.#stretches.length) this.#stretches.push(stretch);
+    const isLast = index === this.#stretches.length;
+    const next = isLast ? nextMax : Math.min(nextMax, this.#stretches[index]!.from);
+    const stretch = new Stretch(this.#alone, from, next, 'filtering', 0);
+    if (isLast) this.#stretches.push(stretch);
     else this.#stretches.splice(index, 0, stretch);
     return stretch;
   }
@@ -105,15 +129,21 @@ export class ViewLog {
   /** Replaces what was reserved by the batches that are ready. With `isStopped`, the rest of it is unusual. */
   settle(reserved: Stretch, batches: ReadyBatches | undefined, isStopped: boolean, nowMs: number): void {
     const { from, next } = reserved;
-    const index = this.#indexAfter(from) - 1;
-    if (this.#stretches[index] !== reserved) return;
     const readyEnd = Math.max(Math.min((batches?.lastOffset ?? -1) + 1, next), from);
     const made: Stretch[] = [];
-    if (readyEnd > from) made.push(new Stretch(this, from, readyEnd, batches!, nowMs));
-    if (isStopped && readyEnd < next) made.push(new Stretch(this, readyEnd, next, 'unusual', nowMs));
+    if (readyEnd > from) made.push(new Stretch(this.#alone, from, readyEnd, batches!, nowMs));
+    if (isStopped && readyEnd < next) made.push(new Stretch(this.#alone, readyEnd, next, 'unusual', nowMs));
+    this.replace(reserved, made);
+  }
+
+  /** Puts these stretches in the place of what was reserved, unless the log was cleared meanwhile. */
+  replace(reserved: Stretch, made: readonly Stretch[]): void {
+    const { from, next } = reserved;
+    const index = this.#indexAfter(from) - 1;
+    if (this.#stretches[index] !== reserved) return;
     if (made.length === 1) this.#stretches[index] = made[0]!;
     else this.#stretches.splice(index, 1, ...made);
-    for (const stretch of made) this.#memory.add(stretch);
+    for (const stretch of made) stretch.hold(this.#memory);
     for (const reader of this.#readers) if (reader.reach >= from && reader.reach < next) reader.advance();
   }
 
@@ -158,7 +188,7 @@ export class ViewLog {
     for (; index < stretches.length && stretches[index]!.next <= to; index++) {
       const stretch = stretches[index]!;
       if (this.#isNeeded(stretch)) stretches[kept++] = stretch;
-      else this.#memory.remove(stretch);
+      else stretch.release(this.#memory);
     }
     if (kept === index) return;
     for (; index < stretches.length; index++) stretches[kept++] = stretches[index]!;
@@ -166,9 +196,9 @@ export class ViewLog {
   }
 
   drop(stretch: Stretch): void {
-    this.#memory.remove(stretch);
     const index = this.#indexAfter(stretch.from) - 1;
     if (this.#stretches[index] !== stretch) return;
+    stretch.release(this.#memory);
     this.#stretches.splice(index, 1);
     for (const reader of this.#readers)
       if (reader.offset < stretch.next && stretch.from < reader.reach) reader.recount();
@@ -183,7 +213,7 @@ export class ViewLog {
 
   /** Call it once its readers have left. */
   clear(): void {
-    for (const stretch of this.#stretches.splice(0)) this.#memory.remove(stretch);
+    for (const stretch of this.#stretches.splice(0)) stretch.release(this.#memory);
   }
 
   #isNeeded({ from, next, content }: Stretch): boolean {
@@ -194,6 +224,8 @@ export class ViewLog {
 
   #indexAfter(offset: number): number {
     const stretches = this.#stretches;
+    // PERF: most questions are about the end.
+    if (stretches.length === 0 || stretches[stretches.length - 1]!.from <= offset) return stretches.length;
     let low = 0;
     for (let high = stretches.length; low < high;) {
       const middle = (low + high) >>> 1;

@@ -13,9 +13,13 @@
  * Otherwise it ends with the client's wait. That wait is for new records, so it doesn't cut off an answer that the
  * broker or a worker owes.
  *
+ * A partition without news is *quiet*: its reply has only the log's offsets, and it skips the rest of the fetch path. So is
+ * one with only a marker, if it has had one lately and the reply goes out for the matches of others.
+ *
  * Invariant: what the read returns was there before the caller checks the reader's right and filter again.
  */
 import type { StoredView } from '../../catalog/views/view.js';
+import { END_DOUBTED_MS } from '../../core/limits/fetch-limits.js';
 import { type Marker, PROGRESS_BATCH_BYTES } from '../../kafka/client/fetched-batches.js';
 import type { FetchCall } from '../exchange.js';
 import type { FetchedPartition, FetchRequest, PartitionToServe } from '../fetch-messages.js';
@@ -25,7 +29,7 @@ import type { PlannedFilter } from '../passes/planned-filters.js';
 import type { BatchMemory } from './batch-memory.js';
 import type { FetchPosition, PositionFetch } from './fetch-position.js';
 import type { KeptLog, Piece } from './kept-log.js';
-import { OWED_MS_MAX } from './limits.js';
+import { MARKER_MS, OWED_MS_MAX } from './limits.js';
 import type { FetchReply } from './login.js';
 import type { Rounds } from './rounds.js';
 import type { ViewReader } from './view-reader.js';
@@ -44,6 +48,11 @@ export interface ViewAnswer extends ViewPartition {
   readonly answeredAtMs: number;
   /** Present if the reader may be able to move on without a pass of its own. */
   readonly ready: ReadyRecords | undefined;
+}
+
+export interface QuietPartition {
+  readonly partition: ViewPartition;
+  readonly offsets: FetchedPartition;
 }
 
 interface Member {
@@ -89,6 +98,7 @@ export class ReadyRecords {
 export class ViewRead implements PositionFetch {
   readonly #call: FetchCall;
   readonly #bytesMin: number;
+  readonly #markerMs: number;
   readonly #memory: BatchMemory;
   readonly #options: FilteringOptions;
   readonly #members: Member[] = [];
@@ -101,9 +111,10 @@ export class ViewRead implements PositionFetch {
   #resume: (() => void) | undefined;
   readonly #held = new Set<Piece>();
 
-  constructor(call: FetchCall, { bytesMin }: FetchRequest, memory: BatchMemory, options: FilteringOptions) {
+  constructor(call: FetchCall, { bytesMin, waitMs }: FetchRequest, memory: BatchMemory, options: FilteringOptions) {
     this.#call = call;
     this.#bytesMin = bytesMin;
+    this.#markerMs = Math.min(waitMs, MARKER_MS);
     this.#memory = memory;
     this.#options = options;
   }
@@ -157,7 +168,6 @@ export class ViewRead implements PositionFetch {
       else if (state.is !== 'reading') hasNews = true;
       else if (offset < state.log.end) {
         const { log } = state;
-        const isLive = log.tail !== undefined && offset >= log.tail.from;
         bytes += position.matchBytes;
         hasMoved ||= reach > offset;
         isBehind ||= reach < log.end && !position.base.login.isThrottled;
@@ -165,7 +175,10 @@ export class ViewRead implements PositionFetch {
         else if (position.view === undefined) hasNews = true;
         else if (reach > offset)
           hasNews ||=
-            position.isStopped || reader.isFull || reader.isOlderThan(catalog) || (!isLive && this.#bytesMin <= 1);
+            position.isStopped ||
+            position.isHeldBack ||
+            reader.isOlderThan(catalog) ||
+            (!position.isLive && this.#bytesMin <= 1);
       }
     }
     hasNews ||= bytes >= Math.max(this.#bytesMin, 1);
@@ -197,10 +210,14 @@ export class ViewRead implements PositionFetch {
   }
 
   /** Ends the wait. A partition that is left out gets nothing. */
-  answers(): ViewAnswer[] {
-    const { policies, settings } = this.#options;
+  answers(): { answers: ViewAnswer[]; quiet: QuietPartition[] } {
+    const { policies, settings, clock } = this.#options;
     const catalog = policies.lastKafkaTopics(settings.stream);
+    const nowMs = clock.nowMs();
+    const hasMatches = this.#members.some(({ position }) => position.matchBytes > 0);
+    const markedSinceMs = hasMatches ? nowMs - this.#markerMs : Infinity;
     const answers: ViewAnswer[] = [];
+    const quiet: QuietPartition[] = [];
     let rounds: Rounds | undefined;
     this.#phase = 'answered';
     for (const member of this.#members) {
@@ -224,6 +241,14 @@ export class ViewRead implements PositionFetch {
       if (state.is !== 'reading') continue;
       const { log } = state;
       const { offsets, leaderEpoch, answeredAtMs } = log;
+      const hasNoNews =
+        offset >= log.end ||
+        (reach > offset && member.position.mayDeferMarker(markedSinceMs) && !member.reader.isOlderThan(catalog));
+      // A log that hasn't heard from the broker proves nothing, and a stretch that the connection remembers needs a check.
+      if (hasNoNews && nowMs - answeredAtMs < END_DOUBTED_MS && sent === asked) {
+        quiet.push({ partition: member.partition, offsets });
+        continue;
+      }
       const hasOwnPass = ownPassAt !== undefined && this.#hold(log, offset);
       const fetched = hasOwnPass ? { ...offsets, ...log.pieceAt(offset)!.answered } : offsets;
       const mayMove =
@@ -236,7 +261,7 @@ export class ViewRead implements PositionFetch {
       answers.push({ key, asked, sent, view, fetched, leaderEpoch, answeredAtMs, ready });
     }
     rounds?.noteReply();
-    return answers;
+    return { answers, quiet };
   }
 
   /** Call it once the reply is made, or never will be. */

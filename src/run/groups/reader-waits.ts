@@ -66,6 +66,10 @@ export class ReaderWaits {
     return this.#groups.size === 0;
   }
 
+  has(group: GroupKey): boolean {
+    return this.#groups.has(keyOf(group));
+  }
+
   /** Notes that a reader waits. Its request began at `askedAtMs`. Returns undefined if too many wait already. */
   note(group: GroupKey, wait: PartitionWait, hasRecords = true, askedAtMs = this.#clock.nowMs()): SeenWait | undefined {
     const nowMs = this.#clock.nowMs();

@@ -42,6 +42,8 @@ import { Hiding } from './hiding.js';
 import { checkOptionSchemas } from './option-schemas.js';
 import { programInputs } from './program-inputs.js';
 import { RecentlyUsed } from '../../core/recently-used.js';
+import { SHARED_TOPICS_MAX } from '../../core/limits/fetch-filter-limits.js';
+import { noCounters } from '../counters.js';
 import { SchemaCache, type SeenSchemas } from './schema-cache.js';
 import type { FilterEntrySpec, FilterSetSpec, FilterSpec, FilterTextSpec, ScanSpec } from '../plan/spec.js';
 import { StageClock } from '../stage-clock.js';
@@ -55,6 +57,12 @@ const SCANS_CACHED_MAX = 64;
  * filter takes about twenty times its text, so this is about a third of a worker's heap.
  */
 const FILTER_TEXTS_CACHED_MAX = 8 * 1024 * 1024;
+
+/**
+ * The same for the listener's programs. They have a cache of their own, with room for one for each topic: a round uses
+ * them all in turn, so a smaller cache would compile each one again in every round.
+ */
+const FETCH_TEXTS_CACHED_MAX = FILTER_TEXTS_CACHED_MAX / 2;
 
 /**
  * The scans whose next page a worker is prepared for, and the total length of their descriptions. That covers 1,024
@@ -106,7 +114,8 @@ interface PreparedEntries extends Pick<CompiledScan, 'entries'> {
 export class ScanCompiler {
   private readonly clock: Clock;
   private readonly patterns: PatternCache;
-  private readonly scans = new RecentlyUsed<CompiledFilterSet>(SCANS_CACHED_MAX, FILTER_TEXTS_CACHED_MAX);
+  private readonly scans = new RecentlyUsed<CompiledScan>(SCANS_CACHED_MAX, FILTER_TEXTS_CACHED_MAX);
+  private readonly fetches = new RecentlyUsed<CompiledFilterSet>(SHARED_TOPICS_MAX, FETCH_TEXTS_CACHED_MAX);
   private readonly filterSets = new RecentlyUsed<CompiledFilters>(SCANS_CACHED_MAX, FILTER_TEXTS_CACHED_MAX);
   private readonly prepared = new RecentlyUsed<PreparedEntries>(PREPARED_SCANS_MAX, PREPARED_TEXTS_MAX);
   /** Shared by all programs of the worker. Only one of them runs at a time. */
@@ -149,19 +158,31 @@ export class ScanCompiler {
    * one.
    */
   compiled(scanKey: string, specBytes: SharedArrayBuffer, counters: SliceCounters): CompiledScan {
-    return this.cached(scanKey, specBytes, counters, (spec: ScanSpec) => this.compileScan(spec, counters));
+    const known = this.scans.get(scanKey);
+    if (known !== undefined) return known;
+    const spec = specOf(specBytes) as ScanSpec;
+    const startedAtMs = this.clock.nowMs();
+    try {
+      const compiled = this.compileScan(spec, counters);
+      this.scans.set(scanKey, compiled, weightOf(spec));
+      return compiled;
+    } finally {
+      counters.compileMs += this.clock.nowMs() - startedAtMs;
+    }
   }
 
   /**
    * Like {@link compiled}, for a `FilterSetSpec`. A fetch has no source, pages or continuations to bind its filters to.
    */
-  compiledFilters(key: string, specBytes: SharedArrayBuffer, counters: SliceCounters): CompiledFilterSet {
-    return this.cached(key, specBytes, counters, (spec: FilterSetSpec) => {
-      const schemas = this.schemaCache.seenBy(spec.schemas);
-      const compiled = this.filterSet(filterSetKey(spec, schemas), spec, schemas, counters);
-      spec.filters.forEach((filter, i) => checkOptions(filter, compiled.filters[i]!));
-      return compiled;
-    });
+  compiledFilters(key: string, specBytes: SharedArrayBuffer): CompiledFilterSet {
+    const known = this.fetches.get(key);
+    if (known !== undefined) return known;
+    const spec = specOf(specBytes) as FilterSetSpec;
+    const schemas = this.schemaCache.seenBy(spec.schemas);
+    const compiled = this.filterSet(filterSetKey(spec, schemas), spec, schemas, noCounters());
+    spec.filters.forEach((filter, i) => checkOptions(filter, compiled.filters[i]!));
+    this.fetches.set(key, compiled, weightOf(spec));
+    return compiled;
   }
 
   /**
@@ -227,27 +248,6 @@ export class ScanCompiler {
   /** The caching regex engine, for evaluators that compile their own patterns. */
   get regex(): RegexEngine {
     return this.patterns;
-  }
-
-  private cached<Spec extends FilterSetSpec, Compiled extends CompiledFilterSet>(
-    key: string,
-    specBytes: SharedArrayBuffer,
-    counters: SliceCounters,
-    compile: (spec: Spec) => Compiled,
-  ): Compiled {
-    // SAFETY: a key names one spec, so it always comes with the same `compile`.
-    const known = this.scans.get(key) as Compiled | undefined;
-    if (known !== undefined) return known;
-    // Copy first: text can't be decoded from shared memory.
-    const spec = decodeFromThread(new Uint8Array(specBytes).slice()) as Spec;
-    const startedAtMs = this.clock.nowMs();
-    try {
-      const compiled = compile(spec);
-      this.scans.set(key, compiled, weightOf(spec));
-      return compiled;
-    } finally {
-      counters.compileMs += this.clock.nowMs() - startedAtMs;
-    }
   }
 
   private compileScan(spec: ScanSpec, counters: SliceCounters): CompiledScan {
@@ -512,6 +512,11 @@ function savedProblem({ pointer }: FilterTextSpec, code: ErrorCode): Problem {
 
 function refuseSaved(filter: FilterTextSpec): never {
   throw new Refusal(savedProblem(filter, 'conflict'));
+}
+
+/** It copies first, because text can't be decoded from shared memory. */
+function specOf(bytes: SharedArrayBuffer): unknown {
+  return decodeFromThread(new Uint8Array(bytes).slice());
 }
 
 /** Returns the cache weight of a scan: the size of its filter texts and of the schemas sent with it. */

@@ -8,6 +8,7 @@
  */
 import type { SchemaName } from '../../codec/schema-source.js';
 import type { Clock } from '../../core/clock.js';
+import type { Problem } from '../../core/error-codes.js';
 import { SLOW_PASS_BYTES_PER_MS, SLOW_PASS_MS } from '../../core/limits/fetch-filter-limits.js';
 import { schemaMembers } from '../../core/record/fault-advice.js';
 import type { Program } from '../../filter/engine/program.js';
@@ -17,61 +18,124 @@ import type { FrameCursor } from '../../source/frame-cursor.js';
 import { inlineSource } from '../../source/inline.js';
 import type { CompiledFilterSet, ScanCompiler } from '../compile/compile.js';
 import { CHECK_GO_ON, SliceControl } from '../control.js';
-import { noCounters } from '../counters.js';
-import { faultFacts } from '../fault-detail.js';
+import { type FactsOfFault, faultFacts } from '../fault-detail.js';
 import { Output } from '../output.js';
 import { problemFrom, type SliceRunner } from '../slice.js';
-import type { FetchTask } from '../task.js';
+import type { FetchTask, ViewTask } from '../task.js';
 import { FilterBatcher } from './filter-batcher.js';
-import type { FetchPassEnd, FetchPassReply, FetchJob, FetchTaskReply } from './fetch-task.js';
+import type { FetchPassEnd, FetchPassReply, FetchJob, FetchTaskReply, LeaderTerms } from './fetch-task.js';
 import { PassPlace } from './pass-place.js';
 import { packResults } from './pass-reply.js';
+import { type ViewPassResult, ViewReplyWriter, type ViewTaskReply } from './view-task.js';
 
 /** Runs the task's jobs in order, until the turn is over. Throws only if memory runs out. */
-export function runFetchTask({ compiler, cursor, deps }: SliceRunner, task: FetchTask): FetchTaskReply {
-  const { clock, isAwaited } = deps;
-  const control = new SliceControl({
-    control: task.control,
-    bounds: task.bounds,
-    clock,
-    deadlineAtMs: Infinity,
-    mayGoOn: () => isAwaited?.() === false,
-  });
-  const overdueAtMs = clock.nowMs() + 2 * task.bounds.timeMaxMs;
+export function runFetchTask(runner: SliceRunner, task: FetchTask): FetchTaskReply {
+  const turn = new Turn(runner, task);
   const passes: FetchTaskReply['passes'][number][] = [];
   for (const job of task.jobs) {
-    try {
-      compiler.schemaCache.learn(job.answers);
-      const compiled = compiler.compiledFilters(job.scanKey, job.spec, noCounters());
-      passes.push(new FetchPass(job, compiler, compiled, cursor, { control, clock, overdueAtMs }).run());
-    } catch (thrown) {
-      passes.push({ problem: problemFrom(thrown, deps) });
-    } finally {
-      compiler.tape.release();
-    }
-    control.skipped();
-    if (control.check() !== CHECK_GO_ON) break;
+    passes.push(turn.run(job, (pass) => pass.reply()));
+    if (turn.isOver()) break;
   }
   return { passes };
 }
 
+/** The same for the passes that fill view logs. */
+export function runViewTask(runner: SliceRunner, task: ViewTask): ViewTaskReply {
+  const turn = new Turn(runner, task);
+  const writer = new ViewReplyWriter();
+  const write = (pass: FetchPass): void => writer.add(pass.viewResult());
+  for (const { scanKey, spec, filters, topic, compression, room, parts } of task.jobs) {
+    for (const { partition, records, from, aborted = [] } of parts) {
+      const job: FetchJob = {
+        scanKey,
+        spec,
+        filters,
+        leader: undefined,
+        followersRoom: room,
+        answers: undefined,
+        topic,
+        partition,
+        records,
+        from,
+        acquired: undefined,
+        aborted,
+        compression,
+      };
+      const failure = turn.run(job, write);
+      if (failure !== undefined) writer.add(failure);
+      if (turn.isOver()) return writer.reply();
+    }
+  }
+  return writer.reply();
+}
+
 /** What the passes of one task share. */
-interface Turn {
+class Turn {
   readonly control: SliceControl;
   readonly clock: Clock;
   /** From then on, followers are left behind even in the middle of a record. */
   readonly overdueAtMs: number;
+  readonly #runner: SliceRunner;
+  readonly #startedAtMs: number;
+  readonly #cpuMsBefore: number;
+
+  constructor(runner: SliceRunner, { control, bounds }: FetchTask | ViewTask) {
+    const { clock, isAwaited, cpuMs } = runner.deps;
+    const mayGoOn = (): boolean => isAwaited?.() === false;
+    this.control = new SliceControl({ control, bounds, clock, deadlineAtMs: Infinity, mayGoOn });
+    this.clock = clock;
+    this.#runner = runner;
+    this.#startedAtMs = clock.nowMs();
+    this.#cpuMsBefore = cpuMs?.() ?? 0;
+    this.overdueAtMs = this.#startedAtMs + 2 * bounds.timeMaxMs;
+  }
+
+  /** Runs one pass. Its batches can be read only while `read` runs. */
+  run<Result>(job: FetchJob, read: (pass: FetchPass) => Result): Result | { readonly problem: Problem } {
+    const { compiler, cursor, deps } = this.#runner;
+    try {
+      compiler.schemaCache.learn(job.answers);
+      const pass = new FetchPass(job, compiler, compiler.compiledFilters(job.scanKey, job.spec), cursor, this);
+      pass.run();
+      const result = read(pass);
+      pass.release();
+      return result;
+    } catch (thrown) {
+      return { problem: problemFrom(thrown, deps) };
+    } finally {
+      compiler.tape.release();
+    }
+  }
+
+  /** Call it after each pass. */
+  isOver(): boolean {
+    this.control.skipped();
+    return this.control.check() !== CHECK_GO_ON;
+  }
+
+  /** The time in which this turn didn't run, as under a limit on CPU time or in a frozen machine. No filter is to blame. */
+  idleMs(): number {
+    const { cpuMs } = this.#runner.deps;
+    if (cpuMs === undefined) return 0;
+    return Math.max(this.clock.nowMs() - this.#startedAtMs - (cpuMs() - this.#cpuMsBefore), 0);
+  }
 }
+
+const NONE_SLOW: FetchPassReply['slow'] = [];
 
 class FetchPass {
   private readonly cursor: FrameCursor;
   private readonly place: PassPlace;
-  /** In the order of the job's filters. */
-  private readonly batchers: readonly FilterBatcher[];
+  /** By the filter's number in the program. PERF: a filter gets one only when it first is a candidate. */
+  private readonly batchers: (FilterBatcher | undefined)[] = [];
   private readonly leader: FilterBatcher | undefined;
   /** How many filters haven't ended. */
   private running: number;
-  private readonly byFilter: FilterBatcher[] = [];
+  private readonly compiled: CompiledFilterSet;
+  private factsOf: FactsOfFault | undefined;
+  /** Both are set by `run`. */
+  private end: FetchPassEnd | null = null;
+  private slow = NONE_SLOW;
   private readonly job: FetchJob;
   private readonly compiler: ScanCompiler;
   private readonly program: Program;
@@ -88,39 +152,65 @@ class FetchPass {
     this.place = new PassPlace(job, cursor);
     this.job = job;
     this.compiler = compiler;
+    this.compiled = compiled;
     this.program = program;
     this.program.topic = job.topic;
     this.program.partition = job.partition;
     this.control = turn.control;
     this.turn = turn;
     for (let filter = 0; filter < program.count; filter += 1) program.setActive(filter, false);
-    const factsOf = faultFacts(compiled.schemas, compiler.limits, turn.control);
-    this.batchers = job.filters.map((filter, index) => {
-      program.setActive(filter, true);
-      const terms = index === 0 ? job.leader : undefined;
-      const output = new Output(compiled.filters[filter]!, factsOf);
-      return (this.byFilter[filter] = new FilterBatcher(output, this.place, terms));
-    });
-    this.leader = job.leader && this.batchers[0];
-    this.running = this.batchers.length;
+    for (const filter of job.filters) program.setActive(filter, true);
+    this.leader = job.leader && this.batcherOf(job.filters[0]!, job.leader);
+    this.running = job.filters.length;
   }
 
-  run(): FetchPassReply {
-    const { control, batchers, place } = this;
+  run(): void {
+    const { control, job } = this;
     const { clock } = this.turn;
     const [startedAtMs, bytesBefore] = [clock.nowMs(), control.bytes];
-    const end = this.walk();
-    place.mark();
-    for (const batcher of batchers) batcher.step(this.cursor.reachedOffset);
-    if (batchers.length === 1) batchers[0]!.tookMs = clock.nowMs() - startedAtMs;
-    const slow: FetchPassReply['slow'][number][] = [];
-    for (const [index, { tookMs, batches }] of batchers.entries()) {
-      const work = control.bytes - bytesBefore + batches.length;
-      if (tookMs > SLOW_PASS_MS + work / SLOW_PASS_BYTES_PER_MS) slow.push({ index, tookMs });
-    }
-    const { bytes, cells, leftOut, starts } = packResults(place.marks, batchers);
-    for (const { batches } of batchers) batches.release();
+    this.end = this.walk();
+    this.place.mark();
+    const passMs = clock.nowMs() - startedAtMs;
+    if (passMs <= SLOW_PASS_MS) return;
+    const idleMs = this.turn.idleMs();
+    this.slow = job.filters.flatMap((filter, index) => {
+      const batcher = this.batchers[filter];
+      const tookMs = (job.filters.length === 1 ? passMs : (batcher?.tookMs ?? 0)) - idleMs;
+      const work = control.bytes - bytesBefore + (batcher?.batches.length ?? 0);
+      return tookMs > SLOW_PASS_MS + work / SLOW_PASS_BYTES_PER_MS ? { index, tookMs } : [];
+    });
+  }
+
+  reply(): FetchPassReply {
+    const { end, slow } = this;
+    const results = this.job.filters.map((filter) => this.ended(this.batcherOf(filter)));
+    const { bytes, cells, leftOut, starts } = packResults(this.place.marks, results);
     return { bytes, cells, leftOut, starts, end: end && this.explained(end), faults: this.leader?.faults, slow };
+  }
+
+  viewResult(): ViewPassResult {
+    const results = this.job.filters.map((filter) => {
+      const batcher = this.batchers[filter];
+      return batcher === undefined || batcher.hasRejectedAll ? undefined : this.ended(batcher);
+    });
+    return { hasEnded: this.end !== null, marks: this.place.marks, results, slow: this.slow };
+  }
+
+  release(): void {
+    for (const batcher of this.batchers) batcher?.batches.release();
+  }
+
+  private batcherOf(filter: number, terms?: LeaderTerms): FilterBatcher {
+    const known = this.batchers[filter];
+    if (known !== undefined) return known;
+    const { schemas, filters } = this.compiled;
+    this.factsOf ??= faultFacts(schemas, this.compiler.limits, this.control);
+    return (this.batchers[filter] = new FilterBatcher(new Output(filters[filter]!, this.factsOf), this.place, terms));
+  }
+
+  private ended(batcher: FilterBatcher): FilterBatcher {
+    batcher.step(this.cursor.reachedOffset);
+    return batcher;
   }
 
   /** Returns null if there is more to do in another turn. It always gets past one record or batch, or ends. */
@@ -209,11 +299,11 @@ class FetchPass {
   private evaluate(count: number, frameBytes: number): void {
     const { program, control } = this;
     const { clock, overdueAtMs } = this.turn;
-    const isShared = this.batchers.length > 1;
+    const isShared = this.job.filters.length > 1;
     let beforeMs = isShared ? clock.nowMs() : 0;
     for (let at = 0; at < count; at += 1) {
       const filter = program.candidates[at]!;
-      const batcher = this.byFilter[filter]!;
+      const batcher = this.batcherOf(filter);
       if (control.isEnded && batcher !== this.leader && beforeMs > overdueAtMs) batcher.stop({});
       else batcher.take(program.evaluate(filter));
       if (batcher.end !== null) {

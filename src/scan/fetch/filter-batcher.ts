@@ -55,6 +55,11 @@ export class FilterBatcher implements FilterResults {
     return this.batches.bytes;
   }
 
+  /** True if it has said no to every record up to the last mark, without a reason that is counted. */
+  get hasRejectedAll(): boolean {
+    return this.end === null && this.steps.length === 0 && !this.isOpen;
+  }
+
   /** Handles the current record. */
   take(outcome: Outcome): void {
     if (verdictOf(outcome) === REJECTED) {

@@ -23,6 +23,11 @@ import { holdsSome, type Probe } from './probes.js';
 const FIRST_RECORDS = 64;
 const AWAKE_RECORDS = 4096;
 const RESTING_RECORDS = 65_536;
+/**
+ * Some of a program's filters may run together only once, as when readers catch up with each other. Learning takes
+ * about as long as judging this many records for each filter, so it begins only after that.
+ */
+const PART_RECORDS_PER_FILTER = 256;
 /** Of the records that the kernel lets through, one in so many is asked for its payload format, unless that was new. */
 const LOOK_EVERY = 128;
 /** A sample ends with either. */
@@ -57,10 +62,12 @@ export class PassPrefilter implements Prefilter {
   private records = 0;
   private ruledOut = 0;
   private readsBefore: number;
-  private reviewAt = FIRST_RECORDS;
+  private reviewAt: number;
   private untilLook = 0;
 
-  constructor(filters: readonly FilterProbes[], record: ProgramRecord, kernel: Kernel) {
+  /** `isWhole` is true if these are all filters of their program. */
+  constructor(filters: readonly FilterProbes[], record: ProgramRecord, kernel: Kernel, isWhole: boolean) {
+    this.reviewAt = isWhole ? FIRST_RECORDS : PART_RECORDS_PER_FILTER * filters.length;
     this.filters = filters;
     this.record = record;
     this.kernel = kernel;

@@ -41,12 +41,13 @@ export class ProgramPrefilters {
     const { kernel, prefilters } = this;
     const count = (running ?? this.filters).length;
     if (kernel === undefined || count === 0 || count > PROBES_MAX) return null;
-    const key = running?.toSorted((one, other) => one - other).join() ?? '';
+    const isWhole = count === this.filters.length;
+    const key = isWhole ? '' : running!.toSorted((one, other) => one - other).join();
     let prefilter = prefilters.get(key);
     if (prefilter !== undefined) return prefilter;
     const probes = (running ?? [...this.filters.keys()]).map(this.probesOf);
     const fits = probes.every((one) => one !== null) && probes.flatMap((one) => one.inHeaders).length <= PROBES_MAX;
-    prefilter = fits ? new PassPrefilter(probes, this.record, kernel) : null;
+    prefilter = fits ? new PassPrefilter(probes, this.record, kernel, isWhole) : null;
     prefilters.set(key, prefilter, 0);
     return prefilter;
   }
