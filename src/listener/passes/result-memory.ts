@@ -4,7 +4,7 @@
  *
  * Invariants:
  * - The results never take more than that. The oldest go first, and their readers have them made again.
- * - Results are made no faster than readers take them, but readers that take nothing hold nobody up for long.
+ * - A backlog's results are made no faster than readers take them, but readers that take nothing hold nobody up for long.
  */
 import type { Clock } from '../../core/clock.js';
 import { RESULTS_STILL_MS, SHARED_LAG_MS_MAX } from '../../core/limits/fetch-filter-limits.js';

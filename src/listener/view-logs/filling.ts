@@ -107,7 +107,8 @@ export class Filling {
       let passes: PlannedPass[] = [];
       let outcomes: readonly PassOutcome[] = [];
       try {
-        await fetchFilter.memory.untilTaken();
+        // Readers that keep up take their results at once, so they don't wait for those of a backlog.
+        if (!lane.isLive) await fetchFilter.memory.untilTaken();
         outcomes = await fetchFilter.viewPasses.run(lane.isLive, () => (passes = this.#planTask(work, lane)));
       } catch (thrown) {
         onFault(thrown);

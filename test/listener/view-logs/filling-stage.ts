@@ -1,16 +1,18 @@
 /** A stage with little memory, on which a test sees and holds back the passes that fill view logs. */
 import { afterEach, beforeEach, expect, onTestFinished, vi } from 'vitest';
 import { ScanPool } from '../../../src/pool/scan-pool.js';
-import type { FetchJob, FetchTaskReply } from '../../../src/scan/fetch/fetch-task.js';
+import { readViewReply, type ViewJob, type ViewTaskReply } from '../../../src/scan/fetch/view-task.js';
 import type { WorkerReply } from '../../../src/scan/task.js';
 import type { SeenFetch } from '../../support/kafka/log-broker.js';
 import type { Consumer } from './consumer.js';
 import { type Base, recordOf, SLEEPING, Stage } from './stage.js';
 
+type Pass = ViewJob & ViewJob['parts'][number];
+
 export class FillingStage extends Stage {
   /** A task waits for what this returns. */
-  beforeTask: (jobs: readonly FetchJob[]) => unknown = () => undefined;
-  readonly #passes: FetchJob[] = [];
+  beforeTask: (jobs: readonly ViewJob[]) => unknown = () => undefined;
+  readonly #passes: Pass[] = [];
 
   /** The login fetches 123 KB at once, and results get 512 KB. */
   constructor() {
@@ -18,13 +20,14 @@ export class FillingStage extends Stage {
     // oxlint-disable-next-line typescript/unbound-method
     const { run } = ScanPool.prototype;
     const watch = async (pool: ScanPool, ...[task, ...more]: Parameters<typeof run>): Promise<WorkerReply<unknown>> => {
-      if (task.kind !== 'fetch') return run.call(pool, task, ...more);
+      if (task.kind !== 'views') return run.call(pool, task, ...more);
       await this.beforeTask(task.jobs);
-      const reply = (await run.call(pool, task, ...more)) as WorkerReply<FetchTaskReply>;
+      const reply = (await run.call(pool, task, ...more)) as WorkerReply<ViewTaskReply>;
       if (!('ok' in reply)) return reply;
-      this.#passes.push(...task.jobs.slice(0, reply.ok.passes.length));
+      const passes = task.jobs.flatMap((job) => job.parts.map((part) => ({ ...job, ...part })));
+      this.#passes.push(...passes.slice(0, readViewReply(reply.ok).length));
       // A busy machine can make any filter look slow, and that one would then run alone.
-      return { ok: { ...reply.ok, passes: reply.ok.passes.map((pass) => ({ ...pass, slow: [] })) } };
+      return { ok: { ...reply.ok, notes: new Map([...reply.ok.notes].filter(([, note]) => 'problem' in note)) } };
     };
     beforeEach(() => {
       this.beforeTask = () => undefined;
@@ -36,7 +39,7 @@ export class FillingStage extends Stage {
   }
 
   /** The passes over partition 0 that workers have finished. */
-  passesAt({ name }: Base): FetchJob[] {
+  passesAt({ name }: Base): Pass[] {
     return this.#passes.filter(({ topic, partition }) => topic === name && partition === 0);
   }
 

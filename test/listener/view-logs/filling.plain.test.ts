@@ -5,7 +5,7 @@ import { Refusal } from '../../../src/core/error-codes.js';
 import { PAUSE_MS } from '../../../src/core/limits/fetch-limits.js';
 import { WAIT_STUCK_MS } from '../../../src/core/limits/status-limits.js';
 import { Turns } from '../../../src/listener/passes/turns.js';
-import type { FetchJob } from '../../../src/scan/fetch/fetch-task.js';
+import type { ViewJob } from '../../../src/scan/fetch/view-task.js';
 import type { SeenFetch } from '../../support/kafka/log-broker.js';
 import { until } from '../relay/stage.js';
 import { everyFifth, fill, FillingStage, gate, isForBacklog, readToEnd } from './filling-stage.js';
@@ -70,7 +70,7 @@ describe('a reader at the end', () => {
     const [quick, slow] = await base.follow('ab');
     await base.costOf([quick!], () => base.write('a'), 1);
     await stage.winnow.view(slow!.place.topic).change(cel`kind in ["b", "slow"]`);
-    const isSlow = ({ spec }: FetchJob): boolean => Buffer.from(spec).includes('slow');
+    const isSlow = ({ spec }: ViewJob): boolean => Buffer.from(spec).includes('slow');
     await new Promise<void>((isHeld) => {
       stage.beforeTask = (jobs) => jobs.some(isSlow) && (isHeld(), opened);
       void slow!.poll();
