@@ -55,13 +55,12 @@ describe('the set-up', () => {
     expect(commandsFor(['postgres', 'maven'], { hasCommand: () => true }).join()).not.toContain('create_main_cluster');
   });
 
-  it('turns off the Prometheus that it has installed, but not one that was there', () => {
-    const missingOnce = (): Machine['missingPrograms'] =>
-      vi.fn().mockReturnValueOnce(['prometheus']).mockReturnValue([]);
+  it.each(['prometheus', 'haproxy'])('turns off the %s that it has installed, but not one that was there', (server) => {
+    const missingOnce = (): Machine['missingPrograms'] => vi.fn().mockReturnValueOnce([server]).mockReturnValue([]);
     expect(commandsFor([], { missingPrograms: missingOnce() }).slice(1)).toEqual([
-      expect.stringMatching(/^env .* prometheus$/),
-      'invoke-rc.d prometheus stop',
-      'update-rc.d prometheus disable',
+      expect.stringMatching(`^env .* ${server}$`),
+      `invoke-rc.d ${server} stop`,
+      `update-rc.d ${server} disable`,
     ]);
     expect(commandsFor([], { missingPrograms: missingOnce(), hasCommand: () => true }).join()).not.toContain('rc.d');
   });

@@ -74,6 +74,7 @@ const PROGRAMS = {
     dnf: 'nss_wrapper',
     macos: undefined,
   },
+  haproxy: { what: 'HAProxy 2.6 or later', apt: 'haproxy', dnf: 'haproxy', macos: undefined },
   systemd: { what: 'systemd-analyze, to check the unit', apt: 'systemd', dnf: 'systemd', macos: undefined },
   helm: {
     what: 'Helm (helm on PATH; see https://helm.sh/docs/intro/install/), or micromamba to fetch it',
@@ -86,6 +87,8 @@ const PROGRAMS = {
 /** Preferred if apt has it, because the default JDK of Ubuntu 22.04 and Debian 11 is too old. */
 const OLDEST_JDK = `openjdk-${JAVA_VERSION_MIN}-jdk-headless`;
 const APT_INSTALL = ['env', 'DEBIAN_FRONTEND=noninteractive', 'apt-get', 'install', '-qq', '--no-install-recommends'];
+/** apt starts these for the whole machine. Each has one name as a package, a command and a service. */
+const SERVERS = ['prometheus', 'haproxy'] as const;
 const CLUSTER_SETTINGS = '/etc/postgresql-common/createcluster.conf';
 
 /** Returns once nothing is missing. Throws a `SetupError` with advice otherwise. */
@@ -109,12 +112,12 @@ export function installPrograms(machine: Machine): void {
     mustRun('sed', '-i', 's/^[# ]*create_main_cluster.*/create_main_cluster = false/', CLUSTER_SETTINGS);
   }
   const packages = aptPackages(machine, missing);
-  const bringsPrometheus = missing.includes('prometheus') && !machine.hasCommand('prometheus');
+  const newServers = SERVERS.filter((server) => missing.includes(server) && !machine.hasCommand(server));
   if (packages.length > 0) mustRun(...APT_INSTALL, ...packages);
-  if (bringsPrometheus) {
-    machine.say('The tests start their own Prometheus, so the one for the whole machine is turned off.');
-    mustRun('invoke-rc.d', 'prometheus', 'stop');
-    mustRun('update-rc.d', 'prometheus', 'disable');
+  for (const server of newServers) {
+    machine.say(`The tests start their own ${server}, so the one for the whole machine is turned off.`);
+    mustRun('invoke-rc.d', server, 'stop');
+    mustRun('update-rc.d', server, 'disable');
   }
   if (missing.includes('go') && !machine.offersNewGo()) throw advice(machine, 'The Go that apt offers is too old.');
   if (missing.includes('helm')) throw advice(machine, 'apt has no package of Helm.');

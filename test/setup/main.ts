@@ -10,6 +10,7 @@ import { join } from 'node:path';
 import { testSuite } from '../support/fuzz-mode.js';
 import {
   findChromium,
+  findHaproxy,
   findOnPath,
   findPgBouncer,
   findPostgres,
@@ -45,6 +46,7 @@ const machine: Machine = {
     if (!['prometheus', 'promtool'].every(machine.hasCommand)) missing.push('prometheus');
     if (process.platform === 'linux' && !machine.hasCommand('systemd-analyze')) missing.push('systemd');
     if (process.platform === 'linux' && testSuite === 'release' && !hasNssWrapper()) missing.push('nssWrapper');
+    if (process.platform === 'linux' && testSuite === 'release' && findHaproxy() === undefined) missing.push('haproxy');
     if (tools.has('micromamba') && !machine.hasCommand('micromamba')) missing.push('helm');
     return missing;
   },

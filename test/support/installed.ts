@@ -64,6 +64,11 @@ export function findPgBouncer(): string | undefined {
   return findOnPath('pgbouncer') ?? ['/usr/sbin/pgbouncer'].find((path) => existsSync(path));
 }
 
+/** Debian keeps HAProxy there too. */
+export function findHaproxy(): string | undefined {
+  return findOnPath('haproxy') ?? ['/usr/sbin/haproxy'].find((path) => existsSync(path));
+}
+
 /** Returns the Helm on `PATH`, or else the place where the set-up puts one. */
 export function helmProgram(): string {
   return findOnPath('helm') ?? join(cacheFolder(`helm-${HELM_VERSION}`), 'bin/helm');
