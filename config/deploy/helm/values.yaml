@@ -42,6 +42,17 @@ listener:
   externalTrafficPolicy: Local
   serviceAnnotations: {}
 
+# Puts HAProxy before the listener, so that the replicas divide the brokers between them. Without it, every replica
+# fetches every record. It makes the replicas a StatefulSet, and hides the consumers' addresses, which the filters of
+# groups need. See docs/operating/deploy.md, "Replicas and balancers".
+haproxy:
+  enabled: false
+  # Version 2.6 or later.
+  image: haproxy:3.2
+  replicas: 2
+  resources:
+    requests: { cpu: 250m, memory: 256Mi }
+
 # A pod starts one worker for each CPU that it requests, rounded up, unless you set `settings.pool.workers`.
 # docs/operating/performance.md says under "Sizing" what takes memory.
 resources:

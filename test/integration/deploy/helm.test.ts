@@ -3,10 +3,9 @@
  * variables.
  */
 import { cpSync, readFileSync, symlinkSync } from 'node:fs';
-import { join } from 'node:path';
 import { stringify } from 'smol-toml';
 import { expect, it, onTestFinished } from 'vitest';
-import { parse, parseAllDocuments } from 'yaml';
+import { parse } from 'yaml';
 import { declared, FIXED, NAMED } from '../../../src/config/given.js';
 import { loadConfig } from '../../../src/config/load.js';
 import { SHUTDOWN_GRACE_MS } from '../../../src/core/limits/service-limits.js';
@@ -16,30 +15,14 @@ import { makeIdentity } from '../../support/certificates.js';
 import { helmProgram } from '../../support/installed.js';
 import { freePorts } from '../../support/free-ports.js';
 import { TEST_SETTINGS } from '../../support/test-settings.js';
-import { DEPLOY, Host, PAGE_BLOCKS, run, serve, statusOf, type Variables } from './host.js';
+import { CHART, find, helm, type Manifest, render, TLS_VALUES, withNames } from './chart.js';
+import { Host, run, serve, statusOf, type Variables } from './host.js';
 
-/** A Kubernetes object, or a part of one. */
-type Manifest = ReturnType<typeof JSON.parse>;
-
-const CHART = join(DEPLOY, 'helm');
-const TLS_VALUES = parse(PAGE_BLOCKS.find(({ file }) => file === 'tls-values.yaml')!.text);
 const NAMES = TLS_VALUES.listener.serverNames;
+const HAPROXY = { haproxy: { enabled: true } };
 const NO_SECRETS = { existing: '', existingKeys: [] };
 /** The chart refuses these in `settings`. */
 const OWN_SETTINGS = /^(http\.(host|port)|kafka\.(listen|ports|server_names|advertised_host)|catalog\.file)$/;
-
-/** Runs Helm with the page's values, and `changes` over them. */
-function helm(command: readonly string[], changes: object = {}, chart = CHART): Promise<string> {
-  const host = new Host();
-  host.write('page.yaml', PAGE_BLOCKS.find(({ file }) => file === 'winnow-values.yaml')!.text);
-  host.write('changes.yaml', JSON.stringify(changes));
-  return run([helmProgram(), ...command, chart, '-f', 'page.yaml', '-f', 'changes.yaml'], { cwd: host.root });
-}
-
-async function render(changes?: object, release = 'winnow'): Promise<Manifest[]> {
-  const text = await helm(['template', release, '--namespace', 'logs'], changes);
-  return parseAllDocuments(text).map((document) => document.toJS());
-}
 
 /** Only `helm install` prints the notes, and it may call a cluster. So a copy of the chart renders them as an object. */
 async function notesOf(changes: object): Promise<string> {
@@ -47,14 +30,6 @@ async function notesOf(changes: object): Promise<string> {
   cpSync(CHART, copy.root, { recursive: true });
   copy.write('templates/notes.yaml', 'notes: {{ include (print .Template.BasePath "/NOTES.txt") . | quote }}');
   return parse(await helm(['template', 'winnow', '--show-only', 'templates/notes.yaml'], changes, copy.root)).notes;
-}
-
-function withNames(serverNames: unknown): object {
-  return { ...TLS_VALUES, listener: { ...TLS_VALUES.listener, serverNames } };
-}
-
-function find(objects: Manifest[], kind: string, name = 'winnow'): Manifest {
-  return objects.find((object) => object.kind === kind && object.metadata.name === name);
 }
 
 function podOf(objects: Manifest[]): Manifest {
@@ -363,7 +338,65 @@ it('leaves the listener out if there is no broker', async () => {
   expect(find(objects, 'ConfigMap').data['winnow.toml']).not.toContain('listen');
 });
 
+it('leads the listener through HAProxy to a Service for each replica, and leaves the pods as they are', async () => {
+  const [plain, objects] = await Promise.all([render(), render({ ...HAPROXY, replicas: 3 })]);
+  expect(JSON.stringify(plain)).not.toMatch(/haproxy|StatefulSet/i);
+  const replicas = find(objects, 'StatefulSet').spec.template;
+  const haproxy = find(objects, 'Deployment', 'winnow-haproxy').spec.template;
+  expect([replicas, find(objects, 'Deployment')]).toEqual([podOf(plain), undefined]);
+
+  const names = ['winnow-0', 'winnow-1', 'winnow-2'];
+  const pods = [
+    { name: 'haproxy', labels: haproxy.metadata.labels, spec: haproxy.spec },
+    ...names.map((name) => ({
+      name,
+      labels: { ...replicas.metadata.labels, 'statefulset.kubernetes.io/pod-name': name },
+      spec: replicas.spec,
+    })),
+  ];
+  const selectedBy = (selector: Variables): Manifest[] =>
+    pods.filter(({ labels }) => Object.entries(selector).every(([key, value]) => labels[key] === value));
+  const targetsOf = (service: string): string[] => {
+    const { selector, ports } = find(objects, 'Service', service).spec;
+    return selectedBy(selector).flatMap(({ name, spec }) =>
+      ports.map(({ port, targetPort }: Manifest) => {
+        expect(spec.containers[0].ports).toContainEqual({ name: targetPort, containerPort: port });
+        return `${name}:${port}`;
+      }),
+    );
+  };
+  const ports = [9192, 9193, 9194, 9195];
+  expect(targetsOf('winnow-kafka')).toEqual(ports.map((port) => `haproxy:${port}`));
+  expect(targetsOf('winnow')).toEqual(names.map((name) => `${name}:7373`));
+  for (const name of names) expect(targetsOf(name)).toEqual([7373, ...ports].map((port) => `${name}:${port}`));
+
+  const guardedBy = (budget: string): string[] =>
+    selectedBy(find(objects, 'PodDisruptionBudget', budget).spec.selector.matchLabels).map(({ name }) => name);
+  expect([guardedBy('winnow'), guardedBy('winnow-haproxy')]).toEqual([names, ['haproxy']]);
+  const [{ port: scraped }] = find(objects, 'ServiceMonitor').spec.endpoints;
+  const monitored = objects.filter(({ spec }) => spec?.ports?.some(({ name }: Manifest) => name === scraped));
+  expect(monitored).toEqual([find(objects, 'Service')]);
+});
+
+it("replaces HAProxy's pods when the number of replicas changes, but not for a setting or an image", async () => {
+  const [before, scaled, upgraded] = await Promise.all(
+    [{}, { replicas: 3 }, { image: { tag: 'next' }, settings: { log: { level: 'debug' } } }].map(
+      async (changes) => find(await render({ ...HAPROXY, ...changes }), 'Deployment', 'winnow-haproxy').spec.template,
+    ),
+  );
+  expect(scaled).not.toEqual(before);
+  expect(upgraded).toEqual(before);
+});
+
+it('renders the values of an older release, which lack haproxy, and refuses a name too long for it', async () => {
+  expect(find(await render({ haproxy: null }), 'Deployment')).toBeDefined();
+  await expect(render(HAPROXY, 'a'.repeat(46))).rejects.toThrow('at most 52 characters');
+});
+
 it.each<[string, object]>([
+  ['haproxy.enabled is set, but no broker', { ...HAPROXY, settings: { kafka: null }, listener: { brokerPorts: null } }],
+  ['Set haproxy.image', { haproxy: { enabled: true, image: null } }],
+  ['replicas', { haproxy: { enabled: true, replicas: 0 } }],
   ['Set image.repository', { image: { repository: '' } }],
   ['Move the tag', { image: { repository: 'registry.example:5000/winnow:0.3.0' } }],
   ['image.tag must be text', { image: { tag: 20_261_227 } }],

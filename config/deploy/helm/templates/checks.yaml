@@ -115,3 +115,16 @@
     {{- end }}
   {{- end }}
 {{- end }}
+
+{{- if include "winnow.hasHaproxy" . }}
+  {{- if not (include "winnow.listenerPorts" . | fromJsonArray) }}
+    {{- fail "haproxy.enabled is set, but no broker. HAProxy only serves the listener, so set settings.kafka.broker, or give the secret kafka_broker." }}
+  {{- end }}
+  {{- if not (and .Values.haproxy.image .Values.haproxy.replicas) }}
+    {{- fail "Set haproxy.image and haproxy.replicas. To get their defaults, upgrade with --reset-then-reuse-values in place of --reuse-values." }}
+  {{- end }}
+  {{- /* Kubernetes labels a StatefulSet's pods with its name and 11 more characters, and a label has at most 63. */}}
+  {{- if gt (len (include "winnow.name" .)) 52 }}
+    {{- fail (printf "With haproxy.enabled, the name %s may have at most 52 characters. Use a shorter name for the release." (include "winnow.name" .)) }}
+  {{- end }}
+{{- end }}

@@ -1,18 +1,27 @@
 {{- $name := include "winnow.name" . }}
 {{- $tag := list .Values.image.tag | join "" | default .Chart.AppVersion }}
 {{- $secretValues := include "winnow.secretValues" . | fromJson }}
+{{- $hasHaproxy := include "winnow.hasHaproxy" . }}
 apiVersion: apps/v1
-kind: Deployment
+kind: {{ if $hasHaproxy }}StatefulSet{{ else }}Deployment{{ end }}
 metadata:
   name: {{ $name }}
   labels: {{- include "winnow.labels" . | nindent 4 }}
 spec:
   replicas: {{ int .Values.replicas }}
+  {{- if $hasHaproxy }}
+  # HAProxy needs replicas that keep their names. They keep no state, so none waits for another to start.
+  serviceName: {{ $name }}
+  podManagementPolicy: Parallel
+  minReadySeconds: 10
+  updateStrategy: { type: RollingUpdate }
+  {{- else }}
   # An old pod stops only when a new one has been ready for a while.
   minReadySeconds: 10
   strategy:
     type: RollingUpdate
     rollingUpdate: { maxUnavailable: 0, maxSurge: 1 }
+  {{- end }}
   selector:
     matchLabels: {{- include "winnow.selector" . | nindent 6 }}
   template:

@@ -21,7 +21,7 @@ spec:
   {{- if eq $.Values.listener.serviceType "LoadBalancer" }}
   externalTrafficPolicy: {{ $.Values.listener.externalTrafficPolicy | default "Local" }}
   {{- end }}
-  selector: {{- include "winnow.selector" $ | nindent 4 }}
+  selector: {{- include (empty (include "winnow.hasHaproxy" $) | ternary "winnow.selector" "winnow.haproxySelector") $ | nindent 4 }}
   ports:
     {{- range . }}
     - { name: kafka-{{ . }}, port: {{ include "winnow.namesPort" $ | default . }}, targetPort: kafka-{{ . }} }
