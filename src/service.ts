@@ -47,7 +47,9 @@ import { engineOf, loadModules } from './pool/modules.js';
 import { usableProcessors } from './pool/processors.js';
 import { ScanPool } from './pool/scan-pool.js';
 import { CatalogGrace } from './run/groups/catalog-grace.js';
+import { STATUS_SHARD } from './run/groups/group-lag.js';
 import { GroupMonitor, logFaultEvent } from './run/groups/group-monitor.js';
+import { MatchLag } from './run/groups/match-lag.js';
 import { Policies } from './run/groups/policies.js';
 import { type Runtime, type RuntimeOptions, startRuntime } from './runtime.js';
 import { optionMembers } from './scan/plan/plan-options.js';
@@ -150,8 +152,12 @@ async function startWithCatalog(config: Config, options: ServiceOptions): Promis
   const policies = options.catalog && policiesOf(options.catalog, config, metrics, log);
   const cache = new ColumnCache({ config, metrics, warn: (fields, message) => log.warn(fields, message) });
   const stopping = new AbortController();
-  const kafkaSide = config.kafka && {
-    ...brokerSideOf(config.kafka, config.views.hash_secret, options.catalog!, policies!, log, stopping.signal),
+  const brokerSide =
+    config.kafka &&
+    brokerSideOf(config.kafka, config.views.hash_secret, options.catalog!, policies!, log, stopping.signal);
+  const kafkaSide = brokerSide && {
+    ...brokerSide,
+    matchLag: matchLagOf(brokerSide, options.catalog!, () => runtime!, metrics, log),
     grace: graceOf(config, options.catalog!, policies!, log),
     isTrial: options.isTrial === true,
     address: () => kafka!.address,
@@ -287,7 +293,7 @@ function brokerSideOf(
   policies: Policies,
   log: Logger,
   stopped: AbortSignal,
-): Omit<KafkaSide, 'grace' | 'isTrial' | 'address' | 'openView'> {
+): Omit<KafkaSide, 'grace' | 'matchLag' | 'isTrial' | 'address' | 'openView'> {
   const cluster = new Cluster('kafka.broker', settings.broker, ADMIN_ANSWER_MS_MAX);
   const admin = new TopicAdmin(cluster, settings.broker, stopped);
   const topics = () => policies.kafkaTopics(settings.stream);
@@ -316,6 +322,31 @@ function graceOf(config: Config, catalog: Catalog, policies: Policies, log: Logg
     clock: PROCESS_CLOCK,
     log,
     onFault: (fault) => log.error({ fault: faultPlace(fault) }, 'catalog fault'),
+  });
+}
+
+/** Without `kafka.fetch_once`, nobody has agreed that Winnow's login reads records and uses up its quota. */
+function matchLagOf(
+  { settings, cluster }: Pick<KafkaSide, 'settings' | 'cluster'>,
+  catalog: Catalog,
+  running: () => Runtime,
+  metrics: Metrics,
+  log: Logger,
+): MatchLag | undefined {
+  if (!settings.fetch_once || settings.match_lag_rate === 0) return undefined;
+  return new MatchLag({
+    catalog,
+    cluster,
+    clock: PROCESS_CLOCK,
+    bytesPerSecond: settings.match_lag_rate,
+    finderOf: async (entry, topic) => {
+      const { ViewFilter } = await import('./listener/by-name/view-filter.js');
+      const { runner, fetched } = running();
+      const runPass = runner.runPass.bind(runner, STATUS_SHARD);
+      return new ViewFilter(entry, topic, { clock: PROCESS_CLOCK, fetched, runPass });
+    },
+    onFetch: (bytes) => metrics.recordMatchLagFetch(bytes),
+    warn: (fields, message) => log.warn(fields, message),
   });
 }
 

@@ -291,6 +291,13 @@ export const SETTINGS = {
         'Most bytes of fetched and filtered batches that are kept for other readers, of all views and groups. The ' +
         'oldest go first, and their readers fetch again.',
     }),
+    match_lag_rate: size('4 MiB', {
+      min: 0,
+      max: '1 GiB',
+      doc:
+        'Most bytes a second that a replica fetches to measure the ' +
+        '[match lag](operating/monitoring.md#scale-consumers-by-lag), which needs `kafka.fetch_once`. 0 turns it off.',
+    }),
     tls_cert: path('file', { doc: 'The PEM certificate that clients see. Empty turns TLS off.' }),
     tls_key: path('file', { doc: 'Its PEM key.' }),
     tls_ca: path('file', { doc: 'A PEM certificate. If it is set, clients need a certificate from this issuer.' }),

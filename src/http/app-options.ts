@@ -13,6 +13,7 @@ import type { Cluster } from '../kafka/client/cluster.js';
 import type { Metrics } from '../metrics/metrics.js';
 import type { CatalogGrace } from '../run/groups/catalog-grace.js';
 import type { GroupMonitor } from '../run/groups/group-monitor.js';
+import type { MatchLag } from '../run/groups/match-lag.js';
 import type { RemoteView } from '../run/logs/logs.js';
 import type { Runner } from '../run/runner.js';
 import type { PrivateProblems } from '../views/private-problems.js';
@@ -62,6 +63,8 @@ export interface KafkaSide {
   lastTopics(): KafkaTopics | undefined;
   /** Present with `catalog.grace`. */
   readonly grace: CatalogGrace | undefined;
+  /** Absent if it is turned off. */
+  readonly matchLag: MatchLag | undefined;
   /** True if a service with another catalog is likely to take these views over. */
   readonly isTrial: boolean;
   /** Returns a view as a log, for one request. Throws `conflict` if it is paused or deleted. */

@@ -19,7 +19,8 @@ import {
   SCRAPE_WAIT_MS,
 } from '../core/limits/status-limits.js';
 import { viewKey } from '../core/view-key.js';
-import { GroupFigures } from '../metrics/group-figures.js';
+import { type GaugeSeries, GroupFigures } from '../metrics/group-figures.js';
+import type { FilteredTopic } from '../run/groups/match-lag.js';
 import { STOPPED } from '../run/groups/reader-waits.js';
 import type { AppOptions } from './app-options.js';
 import { faultPlace } from './log.js';
@@ -46,6 +47,7 @@ export class GroupGauges {
   #dueAtMs = -Infinity;
   /** Those of the last round that succeeded. */
   #figures = new GroupFigures();
+  #matchLags: NonNullable<GaugeSeries['group_match_lag']> = [];
   #measuredAtMs: number | undefined;
   #staleAtMs = -Infinity;
   /** When the round that runs now has taken too long. */
@@ -69,6 +71,7 @@ export class GroupGauges {
     this.#addWaits(figures, isTrusted);
     metrics.replaceGauges({
       ...figures.series(),
+      group_match_lag: isTrusted ? this.#matchLags : [],
       // Only a replica with the listener knows of views. And counts that are all 0 would look like good news.
       ...((kafka === undefined || (!isTrusted && kafka.lastTopics() === undefined)) && { views: [] }),
       ...(!isTrusted && { group_partitions_omitted: [], ...(!figures.hasGroups && { groups: [] }) }),
@@ -111,17 +114,35 @@ export class GroupGauges {
       await groupMonitor?.saved();
       const lags = lagMeasurementOf(this.#options, { gone: stopped, groupMsMax: Infinity });
       const figures = new GroupFigures();
+      const filtered: FilteredTopic[] = [];
       for await (const { group } of progress.groups()) {
         const one = await progress.of(group);
-        if (one !== undefined) figures.add(await lags.measure(one));
+        if (one === undefined) continue;
+        const status = await lags.measure(one);
+        figures.add(status);
+        if (status.offsets_in_kafka && one.revision !== null) {
+          const { stream, topic, identity } = status;
+          const unread = await lags.unreadOf(stream, topic, [status]);
+          filtered.push({
+            key: { stream, topic, group: status.group },
+            generation: identity.source_generation,
+            topic,
+            unread,
+          });
+        }
         if (stopped.aborted) return;
       }
       for (const view of kafka === undefined ? [] : await catalog.views(kafka.settings.stream)) {
         const shown = this.#withState(view);
         if (shown === undefined) continue;
-        figures.addView(shown, await lags.ofView(await progress.of(viewKey(view.stream, view.name)), view));
+        const { stream, name, topic } = view;
+        const key = viewKey(stream, name);
+        const status = await lags.ofView(await progress.of(key), view);
+        figures.addView(shown, status);
+        filtered.push({ key, generation: '', topic, unread: await lags.unreadOf(stream, topic, status.groups) });
         if (stopped.aborted) return;
       }
+      this.#matchLags = (await kafka?.matchLag?.measure(filtered, stopped)) ?? [];
       this.#figures = figures;
       this.#measuredAtMs = startedAtMs;
       this.#lastRoundMs = clock.nowMs() - startedAtMs;

@@ -186,6 +186,10 @@ export class Metrics {
     this.add('broker_throttled_seconds_total', {}, ms / 1000);
   }
 
+  recordMatchLagFetch(bytes: number): void {
+    this.add('match_lag_bytes_total', {}, bytes);
+  }
+
   /** Notes how long an admitted scan waited in queues; 0 when it did not. */
   recordAdmissionWait(ms: number): void {
     this.observe('admission_wait_seconds', {}, ms);

@@ -81,6 +81,7 @@ const READER_METRICS = {
   group_stored_offset: gauge('The last offset that a group has acknowledged', PARTITION_LABELS),
   group_end_offset: gauge('The offset after the last visible record', PARTITION_LABELS),
   group_lag: gauge('Retained offsets that a group has not acknowledged', PARTITION_LABELS),
+  group_match_lag: gauge('Offsets from the first match that waits for a Kafka group; 0 if none waits', GROUP_LABELS),
   group_stuck_offset: gauge('The offset at which reading is stuck', { ...PARTITION_LABELS, reason: [] }),
   group_waiting_offset: gauge('The offset at which reading waits in the Kafka listener', {
     ...PARTITION_LABELS,
@@ -160,6 +161,7 @@ export const METRICS = {
   group_estimated_matches_left: gauge('Records that a group has yet to handle, from a sample', PARTITION_LABELS),
   group_partitions_omitted: gauge('Partitions of groups and views that have no series, because there are too many'),
   group_status_age_seconds: gauge('Time since the groups were measured'),
+  match_lag_bytes_total: counter('Bytes of batches that were fetched to measure the match lag'),
   kafka_fetches_total: counter('Fetches that the Kafka listener answered', { kind: ['Fetch', 'ShareFetch'] }),
   kafka_fetch_added_seconds: histogram('Time of a fetch, without the wait for records', SLICE_BUCKETS),
   kafka_withheld_total: counter('Times that a Kafka client could not be served', { reason: WITHHELD_REASONS }),

@@ -32,6 +32,28 @@ export const SCRAPE_OVERDUE_MS = 300_000;
 /** The partitions of groups that get series. Each has up to five, so they add about 250 KB to a scrape. */
 export const PARTITION_LABELS_MAX = 512;
 
+/** The groups whose match lag is measured, and their partitions. They add 100 KB to a scrape, and take about 20 MB. */
+export const MATCH_GROUPS_MAX = 1024;
+export const MATCH_PARTITIONS_MAX = 32_768;
+
+/** The first fetch of a search for a waiting match. A busy view has one among the first few records. */
+export const MATCH_FIRST_FETCH_BYTES = 16 * 1024;
+
+/** So many partitions are searched at a time. One is filtered while the others wait for their brokers. */
+export const MATCH_FETCHES_AT_ONCE = 4;
+
+/** Unused bytes and time of that search are saved up for this long, which is Prometheus's default between scrapes. */
+export const MATCH_SAVED_MS_MAX = 60_000;
+
+/** The search may always take this long. It is half of what a scrape waits. */
+export const MATCH_SEARCH_MS_MIN = SCRAPE_WAIT_MS / 2;
+
+/** A waiting match, or a partition that failed, is read again after this time. So it costs one batch a minute. */
+export const MATCH_RECHECK_MS = 60_000;
+
+/** How often the log says that a match lag is missing. The cause, such as a missing right, often stays. */
+export const MATCH_WARNING_REPEAT_MS = 600_000;
+
 /** How often a replica looks for faults that groups have passed, and repeats a fault that it still sees. */
 export const FAULT_CHECK_MS = 2000;
 

@@ -1,5 +1,6 @@
 /**
- * Makes a chunk of a view from a chunk of its base, with the pass that filters the fetches of its consumers.
+ * Makes a chunk of a view from a chunk of its base, or finds the first match there, with the pass that filters the
+ * fetches of its consumers.
  *
  * Invariant: the new chunk has nothing of a record that the view doesn't deliver, but the offset and reason of a fault.
  */
@@ -9,10 +10,11 @@ import { BROKER_CHUNK_BYTES, VIEW_FAULTS_MAX } from '../../core/limits/broker-li
 import { DEADLINE_MS_DEFAULT } from '../../core/limits/limits.js';
 import { FetchedBatches, progressBatch } from '../../kafka/client/fetched-batches.js';
 import { type FetchJob, type FetchPassReply, MARK_FETCHED_AT, MARK_LAST_OFFSET } from '../../scan/fetch/fetch-task.js';
-import { STEP_CELLS, STEP_LAST_KEPT } from '../../scan/fetch/fetch-task.js';
+import { type LeaderTerms, STEP_CELLS, STEP_LAST_KEPT } from '../../scan/fetch/fetch-task.js';
 import type { ResolvedEntry } from '../../scan/plan/plan-resolved.js';
 import type { LogChunk, RecordFault } from '../../source/remote/log-chunk.js';
 import type { FetchedSchemas, MetSchemas } from '../../run/fetched-schemas.js';
+import type { FirstMatch, MatchFinder } from '../../run/groups/match-cursor.js';
 import { sharedCopyOf } from '../../run/slice-driver.js';
 import { type PlannedFilter, PlannedFilters } from '../passes/planned-filters.js';
 import { Unjudged } from '../passes/unjudged.js';
@@ -27,7 +29,7 @@ export interface ViewFilterDeps {
 /** Kafka's value for a leader epoch or a time that isn't known. */
 const NONE = -1;
 
-export class ViewFilter {
+export class ViewFilter implements MatchFinder {
   readonly #entry: ResolvedEntry;
   readonly #base: string;
   readonly #deps: ViewFilterDeps;
@@ -45,14 +47,50 @@ export class ViewFilter {
     const firstOffset = Math.max(from, stored.logStart);
     const made = new ViewBatches(stored, firstOffset);
     const met = this.#deps.fetched?.metIn(this.#base);
-    while (made.wantsMore) await this.#pass(made, partition, met, signal);
+    while (made.wantsMore) {
+      const room = BROKER_CHUNK_BYTES - made.length;
+      await this.#pass(
+        made,
+        partition,
+        { skips: [], room, isFirst: made.length === 0, listsFaults: true },
+        met,
+        signal,
+      );
+    }
     const { next: nextOffset } = made.unjudged;
     if (made.damage !== undefined && nextOffset === firstOffset)
       refuse('source_corrupt', `The batch at offset ${firstOffset} of ${this.#base} can't be read (${made.damage}).`);
     return { ...stored, bytes: made.finish(), firstOffset, nextOffset, aborted: [], faults: made.faults };
   }
 
-  async #pass(made: ViewBatches, partition: number, met: MetSchemas | undefined, signal: AbortSignal): Promise<void> {
+  async firstMatch(
+    stored: LogChunk,
+    partition: number,
+    from: number,
+    skips: readonly number[],
+    signal: AbortSignal,
+  ): Promise<FirstMatch> {
+    const made = new ViewBatches(stored, from);
+    const met = this.#deps.fetched?.metIn(this.#base);
+    try {
+      // Without room, a pass ends before the first record that it would deliver.
+      while (made.wantsMore) await this.#pass(made, partition, { skips, room: 0, isFirst: false }, met, signal);
+    } catch (thrown) {
+      // A schema that the plan lacks may be there next time.
+      this.#planned = undefined;
+      throw thrown;
+    }
+    const { next, bytesLeft } = made.unjudged;
+    return { next, isWaiting: bytesLeft > 0 };
+  }
+
+  async #pass(
+    made: ViewBatches,
+    partition: number,
+    leader: LeaderTerms,
+    met: MetSchemas | undefined,
+    signal: AbortSignal,
+  ): Promise<void> {
     const { clock, fetched } = this.#deps;
     this.#planned ??= await new PlannedFilters(fetched).plan(this.#entry, clock.nowMs() + DEADLINE_MS_DEFAULT, signal);
     const { compileMs, ...program } = this.#planned.alone;
@@ -60,7 +98,7 @@ export class ViewFilter {
     const job: FetchJob = {
       ...program,
       filters: [0],
-      leader: { skips: [], room: BROKER_CHUNK_BYTES - made.length, isFirst: made.length === 0, listsFaults: true },
+      leader,
       followersRoom: Infinity,
       answers: met?.answers,
       topic: this.#base,

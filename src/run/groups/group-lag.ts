@@ -8,7 +8,7 @@
 import type { FaultState, LogPlace, Progress, StoredOffset } from '../../catalog/catalog.js';
 import type { StoredView } from '../../catalog/views/view.js';
 import type { Clock } from '../../core/clock.js';
-import { refuse } from '../../core/error-codes.js';
+import { asRefusal, Refusal, refuse } from '../../core/error-codes.js';
 import { SAMPLE_BYTES, SAMPLE_RECORDS, SAMPLE_SCANS_MAX } from '../../core/limits/status-limits.js';
 import { checkStoredOffset } from '../../core/same-log.js';
 import type { Cluster } from '../../kafka/client/cluster.js';
@@ -29,12 +29,12 @@ import type { PlainPage } from '../../scan/pages/plain-page.js';
 import type { Asker, Rights } from '../run-request.js';
 import type { Runner } from '../runner.js';
 import type { GroupTallies } from './group-tallies.js';
-import { committedFigures, type Figures, membershipOf, problemFor, totalsOf } from './kafka-lag.js';
+import { committedFigures, type Figures, membershipOf, problemFor, totalsOf, unreadRange } from './kafka-lag.js';
 import { knownRanges, type KnownRanges } from './known-ranges.js';
 import { SharedRanges } from './shared-ranges.js';
 
 /** Lag measurements have their own shard, so they don't use up the slots of a consumer's. */
-const SHARD = 'group-status';
+export const STATUS_SHARD = 'group-status';
 
 export interface LagOptions {
   readonly runner: Runner;
@@ -62,6 +62,9 @@ interface Measurable {
   readonly place?: LogPlace;
   figuresOf(id: number): Figures | Promise<Figures>;
 }
+
+/** The figures of a Kafka group, with each partition of its topic in order. */
+type KafkaReader = Pick<ViewReader, 'group' | 'partitions'>;
 
 /** The cluster behind the Kafka listener. */
 interface Listener {
@@ -119,6 +122,24 @@ export class LagMeasurement {
     const faults = [...progress.faults].toSorted(([a], [b]) => a - b);
     const partitions = faults.map(([partition_id, met]) => ({ partition_id, ...faultMembers(met) }));
     return this.#completed(progress, { ...faultMembers(worstFault(progress)), partitions, ...readers });
+  }
+
+  /**
+   * Returns, for each Kafka group that has just been measured on `topic`, the offsets of each partition that it has not
+   * committed. Without a commit they begin at the log's start. A group is left out if it has no commit at all, or if a
+   * partition is unknown.
+   */
+  async unreadOf(stream: string, topic: string, readers: readonly KafkaReader[]): Promise<Map<string, Range[]>> {
+    const unread = new Map<string, Range[]>();
+    for (const { group, partitions } of readers) {
+      if (partitions.every(({ lag }) => lag === undefined)) continue;
+      const { rangesOf } = this.#listenerOf(stream);
+      const whole = await rangesOf({ stream, topic, isCommitted: false }, new Map()).catch(asRefusal);
+      if (whole instanceof Refusal) break;
+      const ranges = partitions.map((one) => unreadRange(one, whole.partitions[one.partition_id]));
+      if (ranges.every((range) => range !== undefined)) unread.set(group, ranges);
+    }
+    return unread;
   }
 
   /** Returns the commits of all Kafka groups, from which {@link ofView} takes its figures. */
@@ -238,7 +259,7 @@ export class LagMeasurement {
 
   #asker(): Asker {
     const { clock, rights } = this.#options;
-    return { shard: SHARD, arrivedAtMs: clock.nowMs(), requestId: SHARD, rights };
+    return { shard: STATUS_SHARD, arrivedAtMs: clock.nowMs(), requestId: STATUS_SHARD, rights };
   }
 }
 

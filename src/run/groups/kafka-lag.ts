@@ -29,6 +29,15 @@ export function committedFigures(range: Range | Refusal | undefined, commits: Co
   return { ...known, problem: { code: 'source_changed', detail } };
 }
 
+/** Returns the offsets that a group has yet to commit, or undefined if they aren't known. `whole` is the log's range. */
+export function unreadRange(
+  { lag, end_offset, problem }: Figures,
+  whole: Range | Refusal | undefined,
+): Range | undefined {
+  if (lag !== undefined) return { start: end_offset! - lag, end: end_offset! };
+  return problem === NO_COMMIT && !(whole instanceof Refusal) ? whole : undefined;
+}
+
 /** A sum is left out unless every partition has its figure. */
 export function totalsOf(partitions: readonly Figures[]): Figures {
   const problems = partitions.flatMap(({ problem }) => problem ?? []);

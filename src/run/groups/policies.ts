@@ -377,7 +377,8 @@ async function latestRevision(catalog: Catalog, name: string): Promise<ResolvedR
   }
 }
 
-function entryOfPolicy(key: GroupKey, policy: GroupPolicy, field: string): ResolvedEntry {
+/** Refuses a paused revision. */
+export function entryOfPolicy(key: GroupKey, policy: GroupPolicy, field: string): ResolvedEntry {
   const group = { group_id: policy.identity.group_id, policy_generation: policy.policy_generation };
   if (policy.mode === 'unfiltered') return { policy: { group }, definition: null };
   const { revision, followed } = policy;

@@ -1,0 +1,192 @@
+/**
+ * Measures the lag of Kafka groups from their first waiting match on (docs/operating/monitoring.md). Some clients commit
+ * only behind a match, so their plain lag never returns to 0.
+ *
+ * It reads the log from each commit to the first match, and remembers how far nothing matched. It asks nothing of the
+ * listener, so it works without consumers, and every replica knows all partitions.
+ *
+ * Invariants:
+ * - A group has one figure for all its partitions, or none. A sum over some of them could be 0 while a match waits.
+ * - In the long run it fetches at most `bytesPerSecond`, whatever the number of groups and scrapes.
+ */
+import type { Catalog, GroupKey } from '../../catalog/catalog.js';
+import type { Clock } from '../../core/clock.js';
+import { domainDigest } from '../../core/digest.js';
+import { asRefusal, Refusal } from '../../core/error-codes.js';
+import {
+  LOOKUP_ANSWER_MS_MAX,
+  MATCH_FETCHES_AT_ONCE,
+  MATCH_GROUPS_MAX,
+  MATCH_PARTITIONS_MAX,
+  MATCH_SAVED_MS_MAX,
+  MATCH_SEARCH_MS_MIN,
+  MATCH_WARNING_REPEAT_MS,
+  SCRAPE_REST_FACTOR,
+} from '../../core/limits/status-limits.js';
+import { RecentlyUsed } from '../../core/recently-used.js';
+import { namesOf } from '../../core/view-key.js';
+import type { Cluster } from '../../kafka/client/cluster.js';
+import type { ResolvedEntry } from '../../scan/plan/plan-resolved.js';
+import type { Range } from '../../source/remote/remote-log.js';
+import { abortedBy } from '../abort.js';
+import { MatchCursor, type MatchFinder } from './match-cursor.js';
+import { MatchWalk, type WalkDeps } from './match-walk.js';
+import { entryOfPolicy } from './policies.js';
+
+const TOO_MANY = `Only ${MATCH_GROUPS_MAX} groups with ${MATCH_PARTITIONS_MAX} partitions in all are measured.`;
+
+export interface MatchLagOptions {
+  readonly catalog: Pick<Catalog, 'policy' | 'progress'>;
+  readonly cluster: Cluster;
+  readonly clock: Clock;
+  readonly bytesPerSecond: number;
+  finderOf(entry: ResolvedEntry, topic: string): Promise<MatchFinder>;
+  onFetch(bytes: number): void;
+  warn(fields: object, message: string): void;
+}
+
+/** A view, or a group with a filter, and the Kafka groups that read through it. */
+export interface FilteredTopic {
+  readonly key: GroupKey;
+  readonly generation: string;
+  /** The topic that has the records. */
+  readonly topic: string;
+  /** By Kafka group and then by partition: the offsets that the group has not committed. */
+  readonly unread: ReadonlyMap<string, readonly Range[]>;
+}
+
+type Labels = Readonly<Record<string, string>>;
+
+/** One Kafka group on a {@link FilteredTopic}. */
+interface Reader {
+  readonly labels: Labels;
+  readonly topic: string;
+  /** By partition. */
+  readonly cursors: readonly MatchCursor[];
+}
+
+export class MatchLag {
+  readonly #options: MatchLagOptions;
+  /** They outlast a measurement that lacks their group, so a broker's short absence doesn't undo hours of reading. */
+  readonly #finders = new RecentlyUsed<MatchFinder>(2 * MATCH_GROUPS_MAX, Infinity);
+  readonly #cursors = new RecentlyUsed<readonly MatchCursor[]>(2 * MATCH_GROUPS_MAX, 2 * MATCH_PARTITIONS_MAX);
+  /** Below 0 if the last fetches were larger than what was left. */
+  #bytesLeft = 0;
+  #fetches = 0;
+  #measuredAtMs = -Infinity;
+  #warnedAtMs = -Infinity;
+
+  constructor(options: MatchLagOptions) {
+    this.#options = options;
+  }
+
+  /** Returns a series for each group whose figure is known. Calls must not overlap. */
+  async measure(topics: readonly FilteredTopic[], gone: AbortSignal): Promise<[Labels, number | undefined][]> {
+    const readers: Reader[] = [];
+    let partitions = 0;
+    for (const one of topics) {
+      for (const { length } of one.unread.values()) partitions += length;
+      if (readers.length + one.unread.size > MATCH_GROUPS_MAX || partitions > MATCH_PARTITIONS_MAX) {
+        this.#warn(namesOf(one.key), TOO_MANY);
+        break;
+      }
+      const found = await this.#readersOf(one).catch(asRefusal);
+      if (!(found instanceof Refusal)) readers.push(...found);
+      else if (found.code !== 'revision_disabled') this.#warn(namesOf(one.key), found.problem.detail);
+    }
+    await this.#search(readers, gone);
+    return gone.aborted ? [] : readers.map((reader) => [reader.labels, this.#lagOf(reader)]);
+  }
+
+  /** Moves the cursors to the commits of now. Another filter has other cursors, which begin at the commits. */
+  async #readersOf({ key, generation, topic, unread }: FilteredTopic): Promise<Reader[]> {
+    if (unread.size === 0) return [];
+    const { catalog, clock } = this.#options;
+    const entry = entryOfPolicy(key, await catalog.policy(key, generation), '');
+    const { skips } = await catalog.progress.listenerStops(key);
+    const { digest, options, beside } = entry.definition ?? {};
+    const version = domainDigest('winnow.lag', JSON.stringify([key, topic, entry.policy, digest, options, beside]));
+    const finder = this.#finders.get(version) ?? (await this.#options.finderOf(entry, topic));
+    this.#finders.set(version, finder, 0);
+    return [...unread].map(([group, ranges]) => {
+      const known = this.#cursors.get(version + group);
+      const cursors = ranges.map((range, partition) => {
+        const cursor = known?.[partition] ?? new MatchCursor(finder);
+        cursor.skips = skips.get(partition) ?? [];
+        cursor.moveTo(range, clock.nowMs());
+        return cursor;
+      });
+      this.#cursors.set(version + group, cursors, cursors.length);
+      return { labels: { ...namesOf(key), group }, topic, cursors };
+    });
+  }
+
+  /** Partitions take turns, one fetch each, so one with a long way to go doesn't keep the others from their ends. */
+  async #search(readers: readonly Reader[], gone: AbortSignal): Promise<void> {
+    const { cluster, clock } = this.#options;
+    const searchMs = this.#allow();
+    const endsAtMs = clock.nowMs() + searchMs;
+    const ending = abortedBy([gone], searchMs + LOOKUP_ANSWER_MS_MAX);
+    const deps = { cluster, clock, signal: ending.signal, noteFetch: (bytes: number) => this.#noteFetch(bytes) };
+    try {
+      const walks = walksOf(readers, deps);
+      await Promise.all(walks.map((walk) => walk.open()));
+      const queue = walks.filter(({ due }) => due !== undefined).sort((a, b) => a.due!.turn - b.due!.turn);
+      const work = async (): Promise<void> => {
+        while (queue.length > 0 && this.#bytesLeft > 0 && clock.nowMs() < endsAtMs && !ending.signal.aborted) {
+          const walk = queue.shift()!;
+          for (const next of [await walk.step(), walk]) if (next?.due !== undefined) queue.push(next);
+        }
+      };
+      await Promise.all(Array.from({ length: MATCH_FETCHES_AT_ONCE }, work));
+    } finally {
+      ending.abort();
+    }
+  }
+
+  /** Grants the bytes for the time since the last measurement, and returns how long this one may search. */
+  #allow(): number {
+    const { clock, bytesPerSecond } = this.#options;
+    const bytesFor = (ms: number): number => (bytesPerSecond * ms) / 1000;
+    const passedMs = Math.min(clock.nowMs() - this.#measuredAtMs, MATCH_SAVED_MS_MAX);
+    this.#measuredAtMs = clock.nowMs();
+    this.#bytesLeft = Math.min(this.#bytesLeft + bytesFor(passedMs), bytesFor(MATCH_SAVED_MS_MAX));
+    return Math.max(passedMs / (SCRAPE_REST_FACTOR + 1), MATCH_SEARCH_MS_MIN);
+  }
+
+  #noteFetch(bytes: number): number {
+    this.#options.onFetch(bytes);
+    this.#bytesLeft -= bytes;
+    return ++this.#fetches;
+  }
+
+  #lagOf({ labels, cursors }: Reader): number | undefined {
+    const failure = cursors.find((cursor) => cursor.failure !== undefined)?.failure;
+    if (failure === undefined) return cursors.reduce((sum, { lag }) => sum + lag, 0);
+    this.#warn(labels, failure.problem.detail);
+    return undefined;
+  }
+
+  #warn(names: Labels, detail: string): void {
+    const nowMs = this.#options.clock.nowMs();
+    if (nowMs - this.#warnedAtMs < MATCH_WARNING_REPEAT_MS) return;
+    this.#warnedAtMs = nowMs;
+    this.#options.warn({ ...names, detail }, 'the match lag is not measured');
+  }
+}
+
+/** Returns one walk for each partition in which some group has lag. */
+function walksOf(readers: readonly Reader[], deps: WalkDeps): MatchWalk[] {
+  const byTopic = new Map<string, Map<number, MatchCursor[]>>();
+  for (const { topic, cursors } of readers) {
+    const partitions = byTopic.get(topic) ?? new Map<number, MatchCursor[]>();
+    byTopic.set(topic, partitions);
+    for (const [partition, cursor] of cursors.entries())
+      if (!cursor.isAtEnd) partitions.set(partition, [...(partitions.get(partition) ?? []), cursor]);
+  }
+  return [...byTopic].flatMap(([topic, partitions]) =>
+    [...partitions].map(
+      ([partition, cursors]) => new MatchWalk({ topic, partition, isCommitted: true }, cursors, deps),
+    ),
+  );
+}

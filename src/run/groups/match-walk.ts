@@ -1,0 +1,105 @@
+/**
+ * Reads one partition for the cursors of all its groups, during one measurement. Cursors at the same offsets share a
+ * fetch, so the views of a base that have no match cost one reading of it.
+ *
+ * It reads committed records, so an aborted match doesn't wait for anybody. The cursors that reach an open transaction
+ * go on in a second walk, which reads uncommitted ones. Otherwise a busy transactional topic would never be read to its
+ * end.
+ */
+import type { Clock } from '../../core/clock.js';
+import { Refusal } from '../../core/error-codes.js';
+import { BROKER_CHUNK_GROWTH, VIEW_FETCH_BYTES } from '../../core/limits/broker-limits.js';
+import { MATCH_FIRST_FETCH_BYTES } from '../../core/limits/status-limits.js';
+import type { Cluster } from '../../kafka/client/cluster.js';
+import { PartitionLog } from '../../kafka/client/partition-log.js';
+import type { KafkaPartition } from '../../kafka/client/questions.js';
+import { reuseReplyMemory } from '../../source/remote/reply-memory.js';
+import type { MatchCursor } from './match-cursor.js';
+
+const TOO_LATE = new Refusal({ code: 'unavailable', detail: "The broker or the workers didn't answer in time." });
+
+/** What the walks of one measurement share. */
+export interface WalkDeps {
+  readonly cluster: Cluster;
+  readonly clock: Clock;
+  readonly signal: AbortSignal;
+  /** Counts a fetch, and returns its number. */
+  noteFetch(bytes: number): number;
+}
+
+export class MatchWalk {
+  readonly #name: KafkaPartition;
+  readonly #deps: WalkDeps;
+  #cursors: readonly MatchCursor[];
+  #log: PartitionLog | undefined;
+  #bytesMax = MATCH_FIRST_FETCH_BYTES;
+
+  constructor(name: KafkaPartition, cursors: readonly MatchCursor[], deps: WalkDeps) {
+    this.#name = name;
+    this.#cursors = cursors;
+    this.#deps = deps;
+  }
+
+  /** The cursor that has waited longest for a fetch. Undefined if none wants more. */
+  get due(): MatchCursor | undefined {
+    return this.#cursors.filter(({ wantsMore }) => wantsMore).sort((a, b) => a.turn - b.turn || a.next - b.next)[0];
+  }
+
+  /** Checks what the cursors remember against the log. That costs a request only after a change of leader. */
+  async open(): Promise<void> {
+    const { cluster, signal } = this.#deps;
+    try {
+      const log = await PartitionLog.open(cluster, this.#name, signal, true);
+      const identities = this.#cursors.map(({ identity }) => identity);
+      const state = await log.stateFor([], identities, signal);
+      for (const cursor of this.#cursors) cursor.check(state);
+      this.#log = log;
+    } catch (thrown) {
+      this.#fail(this.#cursors, thrown);
+    }
+  }
+
+  /** Fetches once for the cursor that is due. Returns the second walk if that cursor has met an open transaction. */
+  async step(): Promise<MatchWalk | undefined> {
+    const { due } = this;
+    if (due === undefined) return undefined;
+    const { signal, clock } = this.#deps;
+    const from = due.next;
+    const chunk = await this.#log!.read(from, this.#bytesMax, signal).catch((thrown) => this.#fail([due], thrown));
+    if (chunk === undefined) return undefined;
+    const turn = this.#deps.noteFetch(chunk.bytes.length);
+    if (chunk.bytes.length === 0 && chunk.nextOffset === from) return this.#handOver(from);
+    const log = { topicId: this.#log!.topicId || undefined, epochs: chunk.epochs };
+    const first = Math.min(from, chunk.firstOffset);
+    for (const cursor of this.#cursors) {
+      const { wantsMore, next, finder, skips } = cursor;
+      if (!wantsMore || next < first || next >= chunk.nextOffset) continue;
+      cursor.turn = turn;
+      await finder.firstMatch(chunk, this.#name.partition, Math.max(next, chunk.logStart), skips, signal).then(
+        (found) => cursor.noteJudged(found, log, clock.nowMs()),
+        (thrown) => this.#fail([cursor], thrown),
+      );
+    }
+    reuseReplyMemory(chunk.bytes);
+    if (due.wantsMore) this.#bytesMax = Math.min(this.#bytesMax * BROKER_CHUNK_GROWTH, VIEW_FETCH_BYTES);
+    return undefined;
+  }
+
+  /** Gives up the cursors at `end` or beyond, for which the broker has nothing at this isolation level. */
+  async #handOver(end: number): Promise<MatchWalk | undefined> {
+    const ended = this.#cursors.filter(({ next }) => next >= end);
+    this.#cursors = this.#cursors.filter(({ next }) => next < end);
+    if (!this.#name.isCommitted) return undefined;
+    const uncommitted = new MatchWalk({ ...this.#name, isCommitted: false }, ended, this.#deps);
+    await uncommitted.open();
+    return uncommitted;
+  }
+
+  #fail(cursors: readonly MatchCursor[], thrown: unknown): undefined {
+    const { signal, clock } = this.#deps;
+    const refusal = signal.aborted ? TOO_LATE : thrown;
+    if (!(refusal instanceof Refusal)) throw thrown;
+    for (const cursor of cursors) cursor.noteFailure(refusal, clock.nowMs());
+    return undefined;
+  }
+}

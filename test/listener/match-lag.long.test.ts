@@ -1,0 +1,208 @@
+/** The lag from a group's first waiting match on (docs/operating/monitoring.md), against a mock cluster. */
+import { afterEach, describe, expect, it, onTestFinished } from 'vitest';
+import { MATCH_RECHECK_MS } from '../../src/core/limits/status-limits.js';
+import { ask, serviceWith, type TestService } from '../support/http-service.js';
+import { until } from './relay/stage.js';
+import { LOGIN, only, Stage } from './view-logs/stage.js';
+
+/** Longer than the service rests after a measurement. */
+const SCRAPE_INTERVAL_MS = 20_000;
+
+const stage = new Stage();
+
+afterEach(() => {
+  stage.broker.commits.clear();
+  stage.broker.offsets.clear();
+});
+
+/** `offsets` are by partition. Those beyond them have no commit. */
+function commit(group: string, topic: string, ...offsets: number[]): void {
+  stage.broker.commits.set(group, topic);
+  stage.broker.offsets.set(group, offsets);
+}
+
+/** Returns the text of a scrape whose figures were measured after this call. */
+async function scrape(service: TestService = stage.service): Promise<string> {
+  stage.skipTime(SCRAPE_INTERVAL_MS);
+  let text = '';
+  await until(async () => {
+    ({ text } = await ask(service, { method: 'GET', path: '/metrics' }));
+    expect(Number(/^winnow_group_status_age_seconds (\d+)/m.exec(text)?.[1]) * 1000).toBeLessThan(SCRAPE_INTERVAL_MS);
+  });
+  return text;
+}
+
+/** Returns each group's match lag. */
+async function lags(service?: TestService): Promise<Record<string, number>> {
+  const series = (await scrape(service)).matchAll(/^winnow_\w+_match_lag{.*group="(\w+)".*} (\d+)$/gm);
+  return Object.fromEntries(Array.from(series, ([, group, lag]) => [group, Number(lag)]));
+}
+
+async function replica(env: Record<string, string> = {}): Promise<TestService> {
+  const service = await serviceWith({ ...stage.env, WINNOW_KAFKA_LISTEN: '127.0.0.1:0', ...env });
+  onTestFinished(() => service.close());
+  return service;
+}
+
+describe('the match lag', () => {
+  it('is 0 among rejected records, and counts from a match on until that is committed', async () => {
+    const base = stage.base();
+    const view = await base.view('a');
+    base.write('a...');
+    commit('g', view, 1);
+    expect(await lags()).toEqual({ g: 0 });
+    base.log().append(['{}', null, null], { gap: 2 });
+    expect(await lags()).toEqual({ g: 0 });
+    base.write('.a..');
+    expect(await lags()).toEqual({ g: 3 });
+    base.write('..');
+    expect(await lags()).toEqual({ g: 5 });
+    commit('g', view, 11);
+    const text = await scrape();
+    expect(text).toContain(`winnow_view_match_lag{stream="kafka",view="${view}",group="g"} 0\n`);
+    expect(text).toContain(`winnow_view_lag{stream="kafka",view="${view}",group="g",partition="0"} 4\n`);
+    commit('g', view, 0);
+    expect(await lags()).toEqual({ g: 15 });
+  });
+
+  it('reads a partition without a commit from its start, and is absent for a group without any', async () => {
+    const base = stage.base(2);
+    base.write('a..');
+    base.write('a..', { partition: 1 });
+    const group = stage.winnow.stream('kafka').topic(base.name).consumerGroup('billing');
+    await group.create({ filter: only('a') });
+    expect(await lags()).toEqual({});
+    commit('billing', base.name, 1);
+    expect(await scrape()).toContain(`winnow_group_match_lag{stream="kafka",topic="${base.name}",group="billing"} 3\n`);
+    base.log(1).start = 1;
+    expect(await lags()).toEqual({ billing: 0 });
+  });
+
+  it('reads each record once for all views of a base, and nothing after a match', async () => {
+    const base = stage.base();
+    for (const kind of 'abc') commit(kind, await base.view(kind), 0);
+    for (let round = 0; round < 2; round++) {
+      base.write('....');
+      expect(await lags()).toEqual({ a: 0, b: 0, c: 0 });
+    }
+    base.write('abc');
+    expect(await lags()).toEqual({ a: 3, b: 2, c: 1 });
+    const { bytes } = base.log();
+    base.write('....');
+    expect(await lags()).toEqual({ a: 7, b: 6, c: 5 });
+    expect(base.bytesSent()).toBe(bytes);
+  });
+
+  it('judges the records again for a new filter', async () => {
+    const base = stage.base();
+    const view = await base.view('a');
+    base.write('.b.');
+    commit('g', view, 0);
+    expect(await lags()).toEqual({ g: 0 });
+    await stage.winnow.view(view).change(only('b'));
+    expect(await lags()).toEqual({ g: 2 });
+  });
+
+  it('keeps what it has read when a leader changes, unless the log was cut', async () => {
+    const base = stage.base();
+    commit('g', await base.view('a'), 0);
+    base.write('..');
+    base.write('..');
+    expect(await lags()).toEqual({ g: 0 });
+    base.log().elect();
+    expect([await lags(), base.bytesSent()]).toEqual([{ g: 0 }, base.log().bytes]);
+    base.log().elect(undefined, 2);
+    base.write('a.');
+    expect(await lags()).toEqual({ g: 2 });
+  });
+
+  it('counts a match of an open transaction, but no rejected or aborted record', async () => {
+    const base = stage.base();
+    commit('g', await base.view('a'), 0);
+    base.write('..', { producer: 7 });
+    expect(await lags()).toEqual({ g: 0 });
+    base.write('a', { producer: 7 });
+    expect(await lags()).toEqual({ g: 1 });
+    base.log().endTransaction(7, 'abort');
+    stage.skipTime(MATCH_RECHECK_MS);
+    expect(await lags()).toEqual({ g: 0 });
+    base.write('a', { producer: 7 });
+    base.log().endTransaction(7, 'commit');
+    expect(await lags()).toEqual({ g: 2 });
+  });
+
+  it('counts from a fault that stops the readers until it is skipped, and from damage', async () => {
+    const base = stage.base();
+    const view = await base.view('a');
+    base.write('.!.');
+    commit('g', view, 0);
+    expect(await lags()).toEqual({ g: 2 });
+    const reader = await stage.open({ [view]: 1 });
+    await until(async () => {
+      await reader.poll();
+      await stage.winnow.view(view).skip(0, 1);
+    });
+    stage.skipTime(MATCH_RECHECK_MS);
+    expect(await lags()).toEqual({ g: 0 });
+    base.write('...', { damage: (bytes) => (bytes[bytes.length - 2]! ^= 1) });
+    expect(await lags()).toEqual({ g: 3 });
+  });
+
+  it('counts what a view of faults or a view that hides fields delivers, also while it is paused', async () => {
+    const base = stage.base();
+    const view = await base.view('a', { ...only('a'), fault_policy: 'drop', hide: ['text'] });
+    await stage.winnow.view(`${view}-faults`).create(base.name, { faults_of: view });
+    base.write('.!.a');
+    commit('matches', view, 0);
+    commit('faults', `${view}-faults`, 0);
+    await stage.winnow.view(view).pause();
+    expect(await lags()).toEqual({ matches: 1, faults: 3 });
+  });
+
+  it('is absent while one partition is unknown, and goes on from where it was', async () => {
+    const base = stage.base(2);
+    const view = await base.view('a');
+    base.write('...');
+    commit('g', view, 0, 0);
+    expect(await lags()).toEqual({ g: 0 });
+    commit('g', view, 0, 9);
+    expect(await lags()).toEqual({});
+    commit('g', view, 0, 0);
+    stage.broker.denied.add('ListGroups');
+    expect(await lags()).toEqual({});
+    stage.broker.denied.clear();
+    expect([await lags(), base.bytesSent()]).toEqual([{ g: 0 }, base.log().bytes]);
+  });
+
+  it('is absent while the login may not read the base, and the log says why', async () => {
+    const base = stage.base();
+    commit('g', await base.view('a'), 0);
+    base.write('...');
+    stage.broker.unreadable.add(`${LOGIN} ${base.name}`);
+    expect([await lags(), await lags(), base.bytesSent()]).toEqual([{}, {}, 0]);
+    expect(stage.broker.fetchesOf(base.name)).toHaveLength(1);
+    expect(stage.service.lines.filter(({ message }) => message === 'the match lag is not measured')).toHaveLength(1);
+    stage.broker.unreadable.clear();
+    stage.skipTime(MATCH_RECHECK_MS);
+    expect(await lags()).toEqual({ g: 0 });
+  });
+
+  it('is 1 on a new replica until it has read to the end at its rate, which holds no other base up', async () => {
+    const [long, short] = [stage.base(), stage.base()];
+    commit('long', await long.view('a'), 0);
+    commit('short', await short.view('a'), 0);
+    for (let batch = 0; batch < 20; batch++) long.write('.', { padding: 10_000 });
+    short.write('.');
+    const service = await replica({ WINNOW_KAFKA_MATCH_LAG_RATE: '1 KiB' });
+    expect(await lags(service)).toEqual({ long: 1, short: 0 });
+    expect(long.bytesSent()).toBeLessThan(long.log().bytes / 2);
+    await until(async () => expect(await lags(service)).toEqual({ long: 0, short: 0 }));
+  });
+
+  it('is absent and reads nothing without kafka.fetch_once', async () => {
+    const base = stage.base();
+    commit('g', await base.view('a'), 0);
+    base.write('...');
+    expect([await lags(await replica({ WINNOW_KAFKA_FETCH_ONCE: 'false' })), base.bytesSent()]).toEqual([{}, 0]);
+  });
+});
