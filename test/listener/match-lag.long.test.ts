@@ -2,6 +2,7 @@
 import { afterEach, describe, expect, it, onTestFinished } from 'vitest';
 import { MATCH_RECHECK_MS } from '../../src/core/limits/status-limits.js';
 import { ask, serviceWith, type TestService } from '../support/http-service.js';
+import { releaseTest } from '../support/release-test.js';
 import { until } from './relay/stage.js';
 import { LOGIN, only, Stage } from './view-logs/stage.js';
 
@@ -150,7 +151,8 @@ describe('the match lag', () => {
 
   it('counts what a view of faults or a view that hides fields delivers, also while it is paused', async () => {
     const base = stage.base();
-    const view = await base.view('a', { ...only('a'), fault_policy: 'drop', hide: ['text'] });
+    const view = `${base.name}-hiding`;
+    await stage.winnow.view(view).create(base.name, { ...only('a'), fault_policy: 'drop', hide: ['text'] });
     await stage.winnow.view(`${view}-faults`).create(base.name, { faults_of: view });
     base.write('.!.a');
     commit('matches', view, 0);
@@ -187,7 +189,7 @@ describe('the match lag', () => {
     expect(await lags()).toEqual({ g: 0 });
   });
 
-  it('is 1 on a new replica until it has read to the end at its rate, which holds no other base up', async () => {
+  releaseTest('is 1 on a new replica until it has read to the end at its rate, which holds no other base up', async () => {
     const [long, short] = [stage.base(), stage.base()];
     commit('long', await long.view('a'), 0);
     commit('short', await short.view('a'), 0);
@@ -199,7 +201,7 @@ describe('the match lag', () => {
     await until(async () => expect(await lags(service)).toEqual({ long: 0, short: 0 }));
   });
 
-  it('is absent and reads nothing without kafka.fetch_once', async () => {
+  releaseTest('is absent and reads nothing without kafka.fetch_once', async () => {
     const base = stage.base();
     commit('g', await base.view('a'), 0);
     base.write('...');
