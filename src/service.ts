@@ -40,6 +40,7 @@ import { ColumnIndex } from './column-cache/column-index.js';
 import { ColumnCache } from './column-cache/column-cache.js';
 import { Cluster } from './kafka/client/cluster.js';
 import { KafkaOffsetLookup } from './kafka/client/offset-lookup.js';
+import { PartitionLog } from './kafka/client/partition-log.js';
 import type { FilteringOptions } from './listener/fetch-options.js';
 import type { KafkaListener } from './listener/kafka-listener.js';
 import { type LiveFigures, Metrics } from './metrics/metrics.js';
@@ -49,6 +50,7 @@ import { ScanPool } from './pool/scan-pool.js';
 import { CatalogGrace } from './run/groups/catalog-grace.js';
 import { STATUS_SHARD } from './run/groups/group-lag.js';
 import { GroupMonitor, logFaultEvent } from './run/groups/group-monitor.js';
+import { JointPasses } from './run/groups/joint-passes.js';
 import { MatchLag } from './run/groups/match-lag.js';
 import { Policies } from './run/groups/policies.js';
 import { type Runtime, type RuntimeOptions, startRuntime } from './runtime.js';
@@ -334,16 +336,16 @@ function matchLagOf(
   log: Logger,
 ): MatchLag | undefined {
   if (!settings.fetch_once || settings.match_lag_rate === 0) return undefined;
+  const passes = new JointPasses((...turn) => running().runner.runPasses(STATUS_SHARD, ...turn));
+  const runPass = passes.run.bind(passes);
   return new MatchLag({
     catalog,
-    cluster,
+    open: (name, signal) => PartitionLog.open(cluster, name, signal, true),
     clock: PROCESS_CLOCK,
     bytesPerSecond: settings.match_lag_rate,
     finderOf: async (entry, topic) => {
       const { ViewFilter } = await import('./listener/by-name/view-filter.js');
-      const { runner, fetched } = running();
-      const runPass = runner.runPass.bind(runner, STATUS_SHARD);
-      return new ViewFilter(entry, topic, { clock: PROCESS_CLOCK, fetched, runPass });
+      return new ViewFilter(entry, topic, { clock: PROCESS_CLOCK, fetched: running().fetched, runPass });
     },
     onFetch: (bytes) => metrics.recordMatchLagFetch(bytes),
     warn: (fields, message) => log.warn(fields, message),

@@ -244,14 +244,25 @@ export class Runner {
 
   /** Waits for a turn and filters fetched batches. Its caller holds a scan's slot, and the signal has its deadline. */
   async runPass(shard: string, job: FetchJob, compileMs: number, signal: AbortSignal): Promise<FetchPassReply> {
+    const pass = (await this.runPasses(shard, [job], compileMs, signal)).passes[0]!;
+    if ('problem' in pass) throw new Refusal(pass.problem);
+    return pass;
+  }
+
+  /** Like {@link runPass}, for as many of `jobs` as one turn gets to. Throws only if the whole turn fails. */
+  async runPasses(
+    shard: string,
+    jobs: readonly FetchJob[],
+    compileMs: number,
+    signal: AbortSignal,
+  ): Promise<FetchTaskReply> {
     const { admission, clock, pool, bounds } = this.options;
     const control = new SharedArrayBuffer(CONTROL_CELLS * Int32Array.BYTES_PER_ELEMENT);
     const turn = await this.takePermit(admission.turns, { shard, units: 1, deadlineAtMs: Infinity }, signal);
     try {
-      const reply = await pool.run<FetchTaskReply>({ kind: 'fetch', jobs: [job], control, bounds }, compileMs);
-      const pass = 'ok' in reply ? reply.ok.passes[0]! : reply;
-      if ('problem' in pass) throw new Refusal(pass.problem);
-      return pass;
+      const reply = await pool.run<FetchTaskReply>({ kind: 'fetch', jobs, control, bounds }, compileMs);
+      if ('problem' in reply) throw new Refusal(reply.problem);
+      return reply.ok;
     } finally {
       turn.release(clock.nowMs());
     }

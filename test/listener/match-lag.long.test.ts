@@ -189,17 +189,20 @@ describe('the match lag', () => {
     expect(await lags()).toEqual({ g: 0 });
   });
 
-  releaseTest('is 1 on a new replica until it has read to the end at its rate, which holds no other base up', async () => {
-    const [long, short] = [stage.base(), stage.base()];
-    commit('long', await long.view('a'), 0);
-    commit('short', await short.view('a'), 0);
-    for (let batch = 0; batch < 20; batch++) long.write('.', { padding: 10_000 });
-    short.write('.');
-    const service = await replica({ WINNOW_KAFKA_MATCH_LAG_RATE: '1 KiB' });
-    expect(await lags(service)).toEqual({ long: 1, short: 0 });
-    expect(long.bytesSent()).toBeLessThan(long.log().bytes / 2);
-    await until(async () => expect(await lags(service)).toEqual({ long: 0, short: 0 }));
-  });
+  releaseTest(
+    'is 1 on a new replica until it has read to the end at its rate, which holds no other base up',
+    async () => {
+      const [long, short] = [stage.base(), stage.base()];
+      commit('long', await long.view('a'), 0);
+      commit('short', await short.view('a'), 0);
+      for (let batch = 0; batch < 20; batch++) long.write('.', { padding: 10_000 });
+      short.write('.');
+      const service = await replica({ WINNOW_KAFKA_MATCH_LAG_RATE: '1 KiB' });
+      expect(await lags(service)).toEqual({ long: 1, short: 0 });
+      expect(long.bytesSent()).toBeLessThan(long.log().bytes / 2);
+      await until(async () => expect(await lags(service)).toEqual({ long: 0, short: 0 }));
+    },
+  );
 
   releaseTest('is absent and reads nothing without kafka.fetch_once', async () => {
     const base = stage.base();

@@ -42,6 +42,9 @@ export const MATCH_FIRST_FETCH_BYTES = 16 * 1024;
 /** So many partitions are searched at a time. One is filtered while the others wait for their brokers. */
 export const MATCH_FETCHES_AT_ONCE = 4;
 
+/** The passes that are offered to one turn. It gets through about as many small ones, and the rest is sent again. */
+export const MATCH_PASSES_PER_TURN = 64;
+
 /** Unused bytes and time of that search are saved up for this long, which is Prometheus's default between scrapes. */
 export const MATCH_SAVED_MS_MAX = 60_000;
 

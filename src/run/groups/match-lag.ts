@@ -10,7 +10,6 @@
  * - In the long run it fetches at most `bytesPerSecond`, whatever the number of groups and scrapes.
  */
 import type { Catalog, GroupKey } from '../../catalog/catalog.js';
-import type { Clock } from '../../core/clock.js';
 import { domainDigest } from '../../core/digest.js';
 import { asRefusal, Refusal } from '../../core/error-codes.js';
 import {
@@ -25,7 +24,6 @@ import {
 } from '../../core/limits/status-limits.js';
 import { RecentlyUsed } from '../../core/recently-used.js';
 import { namesOf } from '../../core/view-key.js';
-import type { Cluster } from '../../kafka/client/cluster.js';
 import type { ResolvedEntry } from '../../scan/plan/plan-resolved.js';
 import type { Range } from '../../source/remote/remote-log.js';
 import { abortedBy } from '../abort.js';
@@ -35,10 +33,8 @@ import { entryOfPolicy } from './policies.js';
 
 const TOO_MANY = `Only ${MATCH_GROUPS_MAX} groups with ${MATCH_PARTITIONS_MAX} partitions in all are measured.`;
 
-export interface MatchLagOptions {
+export interface MatchLagOptions extends Pick<WalkDeps, 'open' | 'clock'> {
   readonly catalog: Pick<Catalog, 'policy' | 'progress'>;
-  readonly cluster: Cluster;
-  readonly clock: Clock;
   readonly bytesPerSecond: number;
   finderOf(entry: ResolvedEntry, topic: string): Promise<MatchFinder>;
   onFetch(bytes: number): void;
@@ -91,8 +87,11 @@ export class MatchLag {
         break;
       }
       const found = await this.#readersOf(one).catch(asRefusal);
-      if (!(found instanceof Refusal)) readers.push(...found);
-      else if (found.code !== 'revision_disabled') this.#warn(namesOf(one.key), found.problem.detail);
+      if (found instanceof Refusal) {
+        if (found.code !== 'revision_disabled') this.#warn(namesOf(one.key), found.problem.detail);
+        continue;
+      }
+      for (const reader of found) readers.push(reader);
     }
     await this.#search(readers, gone);
     return gone.aborted ? [] : readers.map((reader) => [reader.labels, this.#lagOf(reader)]);
@@ -123,11 +122,11 @@ export class MatchLag {
 
   /** Partitions take turns, one fetch each, so one with a long way to go doesn't keep the others from their ends. */
   async #search(readers: readonly Reader[], gone: AbortSignal): Promise<void> {
-    const { cluster, clock } = this.#options;
+    const { open, clock } = this.#options;
     const searchMs = this.#allow();
     const endsAtMs = clock.nowMs() + searchMs;
     const ending = abortedBy([gone], searchMs + LOOKUP_ANSWER_MS_MAX);
-    const deps = { cluster, clock, signal: ending.signal, noteFetch: (bytes: number) => this.#noteFetch(bytes) };
+    const deps = { open, clock, signal: ending.signal, noteFetch: (bytes: number) => this.#noteFetch(bytes) };
     try {
       const walks = walksOf(readers, deps);
       await Promise.all(walks.map((walk) => walk.open()));

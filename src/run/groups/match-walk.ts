@@ -10,17 +10,21 @@ import type { Clock } from '../../core/clock.js';
 import { Refusal } from '../../core/error-codes.js';
 import { BROKER_CHUNK_GROWTH, VIEW_FETCH_BYTES } from '../../core/limits/broker-limits.js';
 import { MATCH_FIRST_FETCH_BYTES } from '../../core/limits/status-limits.js';
-import type { Cluster } from '../../kafka/client/cluster.js';
-import { PartitionLog } from '../../kafka/client/partition-log.js';
-import type { KafkaPartition } from '../../kafka/client/questions.js';
+import type { RemotePartition } from '../../source/remote/remote-log.js';
 import { reuseReplyMemory } from '../../source/remote/reply-memory.js';
 import type { MatchCursor } from './match-cursor.js';
 
 const TOO_LATE = new Refusal({ code: 'unavailable', detail: "The broker or the workers didn't answer in time." });
 
+interface PartitionName {
+  readonly topic: string;
+  readonly partition: number;
+  readonly isCommitted: boolean;
+}
+
 /** What the walks of one measurement share. */
 export interface WalkDeps {
-  readonly cluster: Cluster;
+  readonly open: (name: PartitionName, signal: AbortSignal) => Promise<RemotePartition>;
   readonly clock: Clock;
   readonly signal: AbortSignal;
   /** Counts a fetch, and returns its number. */
@@ -28,13 +32,14 @@ export interface WalkDeps {
 }
 
 export class MatchWalk {
-  readonly #name: KafkaPartition;
+  readonly #name: PartitionName;
   readonly #deps: WalkDeps;
   #cursors: readonly MatchCursor[];
-  #log: PartitionLog | undefined;
+  #log: RemotePartition | undefined;
+  #topicId: string | undefined;
   #bytesMax = MATCH_FIRST_FETCH_BYTES;
 
-  constructor(name: KafkaPartition, cursors: readonly MatchCursor[], deps: WalkDeps) {
+  constructor(name: PartitionName, cursors: readonly MatchCursor[], deps: WalkDeps) {
     this.#name = name;
     this.#cursors = cursors;
     this.#deps = deps;
@@ -47,13 +52,14 @@ export class MatchWalk {
 
   /** Checks what the cursors remember against the log. That costs a request only after a change of leader. */
   async open(): Promise<void> {
-    const { cluster, signal } = this.#deps;
+    const { open, signal } = this.#deps;
     try {
-      const log = await PartitionLog.open(cluster, this.#name, signal, true);
+      const log = await open(this.#name, signal);
       const identities = this.#cursors.map(({ identity }) => identity);
       const state = await log.stateFor([], identities, signal);
       for (const cursor of this.#cursors) cursor.check(state);
       this.#log = log;
+      this.#topicId = state.topicId;
     } catch (thrown) {
       this.#fail(this.#cursors, thrown);
     }
@@ -69,17 +75,18 @@ export class MatchWalk {
     if (chunk === undefined) return undefined;
     const turn = this.#deps.noteFetch(chunk.bytes.length);
     if (chunk.bytes.length === 0 && chunk.nextOffset === from) return this.#handOver(from);
-    const log = { topicId: this.#log!.topicId || undefined, epochs: chunk.epochs };
+    const log = { topicId: this.#topicId, epochs: chunk.epochs };
     const first = Math.min(from, chunk.firstOffset);
-    for (const cursor of this.#cursors) {
-      const { wantsMore, next, finder, skips } = cursor;
-      if (!wantsMore || next < first || next >= chunk.nextOffset) continue;
+    const served = this.#cursors.filter(({ wantsMore, next }) => wantsMore && first <= next && next < chunk.nextOffset);
+    const judged = served.map((cursor) => {
+      const { next, finder, skips } = cursor;
       cursor.turn = turn;
-      await finder.firstMatch(chunk, this.#name.partition, Math.max(next, chunk.logStart), skips, signal).then(
+      return finder.firstMatch(chunk, this.#name.partition, Math.max(next, chunk.logStart), skips, signal).then(
         (found) => cursor.noteJudged(found, log, clock.nowMs()),
         (thrown) => this.#fail([cursor], thrown),
       );
-    }
+    });
+    await Promise.all(judged);
     reuseReplyMemory(chunk.bytes);
     if (due.wantsMore) this.#bytesMax = Math.min(this.#bytesMax * BROKER_CHUNK_GROWTH, VIEW_FETCH_BYTES);
     return undefined;

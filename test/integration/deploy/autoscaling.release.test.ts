@@ -10,7 +10,7 @@ import { sharedBroker } from '../../support/kafka/shared-broker.js';
 import { eventually, Scene } from '../listener/scene.js';
 
 const manual = readFileSync('docs/operating/monitoring.md', 'utf8');
-const { query } = parse(/```yaml\n(.*?)```/s.exec(manual)![1]!).spec.triggers[0].metadata;
+const { query } = parse(/```yaml file=scaled-object.yaml\n(.*?)```/s.exec(manual)![1]!).spec.triggers[0].metadata;
 
 async function stop(program: ChildProcess): Promise<void> {
   if (program.exitCode === null && program.kill()) await once(program, 'exit');
