@@ -1,5 +1,6 @@
 /** What the listener's connections hand to the code that filters fetches. */
 import type { BrokerAddress } from '../config/broker-url.js';
+import type { NamedPartition } from './pace.js';
 
 export type { BrokerAddress };
 
@@ -47,6 +48,8 @@ export interface FetchCall {
   learnTopics(ids: readonly string[]): Promise<void>;
   /** What the broker lets this connection read, as of a second ago at most. */
   mayRead(names: readonly string[]): Promise<ReadRights>;
+  /** Counts a start or a seek in these partitions. Resolves at once, unless the client does that without pause. */
+  paceSeeks(partitions: readonly NamedPartition[]): Promise<void>;
   /** The broker that this connection leads to. Undefined until it has been asked something. */
   broker(): BrokerAddress | undefined;
   /** True if the base is gone, or its name is now another topic's. Ask after a fetch by name, whose reply stays valid. */

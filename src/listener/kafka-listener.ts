@@ -13,6 +13,7 @@ import { ConnectionFault } from './connection-fault.js';
 import { Discovery } from './discovery.js';
 import type { FetchHandler } from './exchange.js';
 import { MessageMemory } from './message-memory.js';
+import { Pace } from './pace.js';
 import { type FindRoute, Ports } from './ports.js';
 import { PortRefusal } from './port-refusal.js';
 import { Readers } from './readers.js';
@@ -78,6 +79,7 @@ export class KafkaListener {
       views: options.topics && new ViewRequests(options.topics, settings.stream, options.grace),
       onViewTrouble: (reason, fields) => this.warn('a request for a view was refused', reason, fields),
       readers: new Readers(settings, clock),
+      pace: new Pace(clock),
       dial: dialerOf(settings),
       cluster: {
         advertised: (nodeId, address) => this.ports.advertised(nodeId, address),

@@ -88,6 +88,23 @@ export const PRIVATE_BASE_LIMITS = {
   restMs: 1_000,
 } as const;
 
+/** For clients that seek or ask for offsets without pause. Times are in ms. */
+export const PACE_LIMITS = {
+  /** A connection may ask about a partition this often in a row. A start or a rebalance takes up to five. */
+  burst: 20,
+  /** After that it may ask once in this time, which is the clients' default wait for a Fetch. */
+  refillMs: 500,
+  /** Partitions share this many allowances, of 8 bytes each. So a lag exporter may ask about some 10,000 at once. */
+  slots: 1024,
+  /** How long a request beyond that takes in the line. It is about ten times what it costs the main thread. */
+  turnMs: { offsets: 5, seek: 20 },
+  partitionMs: 0.1,
+  /** The longest wait in the line. It is far below all clients' timeouts. */
+  waitMsMax: 500,
+  /** The closed connections whose allowances are kept: 2 MiB. One that reconnects in a loop is back within a few ms. */
+  leftMax: 256,
+} as const;
+
 /** Groups kept for a connection, and for the closed connections of a client. Two already make it unclear. */
 export const GROUPS_KEPT_MAX = 2;
 

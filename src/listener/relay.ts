@@ -30,6 +30,7 @@ import { discard } from './discard.js';
 import type { BrokerAddress, FetchHandler } from './exchange.js';
 import type { PooledBuffer, MessageMemory } from './message-memory.js';
 import { MessageSocket, type Transfer } from './message-socket.js';
+import type { NamedPartition, Pace, PacedKind } from './pace.js';
 import type { PortRoute } from './ports.js';
 import { Link, type ClientProgram, type Readers } from './readers.js';
 import { askOlderVersion, type ClusterView, readTopics, rewriteReply } from './replies.js';
@@ -41,6 +42,7 @@ import { type Dial, reset } from './transport.js';
 import type { ViewCall } from './views/bases.js';
 import type { FindsLostViews } from './views/lost-views.js';
 import type { PrivateBases } from './views/private-bases.js';
+import { offsetsAskedFor } from './views/offsets.js';
 import { CORRECTIONS, type ViewRequests } from './views/view-requests.js';
 
 /** What all connections share. */
@@ -52,6 +54,7 @@ export interface RelayContext {
   readonly replies: MessageMemory;
   readonly filtered: MessageMemory;
   readonly readers: Readers;
+  readonly pace: Pace;
   readonly cluster: ClusterView;
   readonly topicIds: TopicIds;
   readonly views: ViewRequests | undefined;
@@ -212,6 +215,10 @@ export class Relay {
     if (name === 'SaslAuthenticate' && this.context.settings.private_bases.length > 0)
       return this.authenticate(request);
     if (name === 'Fetch' || name === 'ShareFetch') return this.fetch(name, request);
+    if (name === 'ListOffsets' || name === 'OffsetForLeaderEpoch') {
+      await this.pace('offsets', offsetsAskedFor(request));
+      this.gone.signal.throwIfAborted();
+    }
     const [groups, isAnswered] = [groupsNamed(request), hasReply(request)];
     // The reply to a JoinGroup can take minutes, and the client's other connections may be fetching.
     if (this.link?.isAccepted) this.learn(request, groups);
@@ -254,6 +261,7 @@ export class Relay {
       topicNamed: (id) => topicIds.nameOf(id),
       learnTopics: (ids) => topicIds.learn(ids, ask),
       mayRead: (names) => this.rights.toRead(names, ask),
+      paceSeeks: (partitions) => this.pace('seek', partitions),
       broker: () => this.brokerAddress,
       isBaseReplaced: (view) => topicIds.isReplaced(view, ask),
       lostViews: (names) => lostViews.withheld(names, clientId),
@@ -263,6 +271,10 @@ export class Relay {
       advertised: cluster.advertised,
       forward: (changed) => this.forward(request, changed),
     });
+  }
+
+  private pace(kind: PacedKind, partitions: readonly NamedPartition[]): Promise<void> {
+    return this.context.pace.wait(this.gone.signal, `${this.address} ${this.clientId}`, kind, partitions);
   }
 
   /**

@@ -22,6 +22,13 @@ export const THROTTLED_BYTES_MIN = 64 * KIB;
 /** The least that the login asks for from one partition, which is the clients' default. A broker cuts the last batch, and that part is wasted. */
 export const LOGIN_PARTITION_BYTES = MIB;
 
+/**
+ * The position checks of one step, for each version of Fetch and isolation level. Each Fetch can bring a batch, so a
+ * check that comes later waits for few. Its partitions take the main thread about 3 ms.
+ */
+export const CHECK_FETCHES_MAX = 4;
+export const CHECK_PARTITIONS_MAX = 4096;
+
 /** A gap before batches in memory is asked for with this many times its guessed size, so that one fetch mostly fills it. */
 export const GAP_MARGIN = 2;
 

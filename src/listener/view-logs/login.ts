@@ -2,8 +2,9 @@
 import { setTimeout as pause } from 'node:timers/promises';
 import type { BrokerAddress } from '../../config/broker-url.js';
 import type { Clock } from '../../core/clock.js';
-import { BROKER_THROTTLE_MS_MAX } from '../../core/limits/broker-limits.js';
+import { BROKER_THROTTLE_MS_MAX, JOINT_TOPICS_MAX } from '../../core/limits/broker-limits.js';
 import type { Cluster } from '../../kafka/client/cluster.js';
+import { JointRequests } from '../../kafka/client/joint-requests.js';
 import { METADATA_WITH_IDS, type TopicOutline, topicsNamed } from '../../kafka/client/questions.js';
 import { KAFKA_ERRORS } from '../../kafka/protocol/error-codes.js';
 import { FETCH, FETCH_TOPIC_IDS_FROM } from '../../kafka/protocol/messages.js';
@@ -19,6 +20,7 @@ export class Login {
   readonly #broker: BrokerAddress;
   readonly #clock: Clock;
   readonly #stopped: AbortSignal;
+  readonly #topics = new JointRequests<string, TopicOutline>((names) => names.length < JOINT_TOPICS_MAX);
   #throttledUntilMs = -Infinity;
   /** The most that a Fetch asks for. */
   #bytesMax = LOGIN_FETCH_BYTES;
@@ -42,10 +44,12 @@ export class Login {
     if (signal.aborted) throw new BrokerFault('was disconnected by Winnow');
   }
 
-  /** Throws a {@link BrokerFault}. */
-  async topic(name: string): Promise<TopicOutline> {
-    await this.ready();
-    return (await this.#cluster.ask(this.#broker, topicsNamed([name], METADATA_WITH_IDS)))[0]!;
+  /** Topics that are asked for together share a request. Throws a {@link BrokerFault}. */
+  topic(name: string): Promise<TopicOutline> {
+    return this.#topics.ask('', name, async (names) => {
+      await this.ready();
+      return this.#cluster.ask(this.#broker, topicsNamed(names, METADATA_WITH_IDS));
+    });
   }
 
   /**

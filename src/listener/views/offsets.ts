@@ -8,8 +8,14 @@ import type { ValueOf } from '../../kafka/protocol/fields.js';
 import { CONSUMER_ID, LIST_OFFSETS, OFFSET_FOR_LEADER_EPOCH } from '../../kafka/protocol/messages.js';
 import { isAuthorized } from '../../kafka/protocol/operations.js';
 import type { GraceViews } from '../../run/groups/catalog-grace.js';
+import type { NamedPartition } from '../pace.js';
+import type { Request } from '../request.js';
 import { findBases, forbiddenBase, TRY_AGAIN, type ViewCall } from './bases.js';
 import { mayMislead } from './lost-views.js';
+
+/** In place of a time, these ask for offsets that a broker knows without a search. So does OffsetForLeaderEpoch. */
+const [LOG_END, LOG_START] = [-1n, -2n];
+const KNOWN: ReadonlySet<bigint> = new Set([LOG_END, LOG_START]);
 
 /** A partition in the reply to either request. Version 0 of ListOffsets has a list. */
 interface Answer {
@@ -44,9 +50,8 @@ export async function askBases(
   catalog?: KafkaTopics,
   graced?: GraceViews,
 ): Promise<Uint8Array | undefined> {
-  const { name, version } = call.request;
-  // SAFETY: the two messages have the same names for all that is read here, and the rest is written as it was read.
-  const messages = (name === 'ListOffsets' ? LIST_OFFSETS : OFFSET_FOR_LEADER_EPOCH) as typeof LIST_OFFSETS;
+  const { version } = call.request;
+  const messages = messagesOf(call.request);
   const reply = messages.reply.read(Buffer.from(body), version);
   const views = reply.topics.flatMap((topic) => (catalog ?? graced)?.viewNamed(topic.name) ?? []);
   const doubted = reply.topics.filter(({ partitions }) => mayBeEmpty(partitions)).map((topic) => topic.name);
@@ -78,6 +83,16 @@ export async function askBases(
   return messages.reply.write({ ...reply, topics }, version);
 }
 
+export function offsetsAskedFor(request: Request): NamedPartition[] {
+  const { topics } = messagesOf(request).request.read(request.body, request.version);
+  return topics.flatMap(({ name, partitions }) => partitions.map(({ index }) => ({ topic: name, index })));
+}
+
+function messagesOf({ name }: Request): typeof LIST_OFFSETS {
+  // SAFETY: the two messages have the same names for all that is read here, and the rest is written as it was read.
+  return (name === 'ListOffsets' ? LIST_OFFSETS : OFFSET_FOR_LEADER_EPOCH) as typeof LIST_OFFSETS;
+}
+
 /**
  * Returns the private views that the client may describe, and whose bases the login may read. All readers share the
  * login's connection, so it isn't asked for partitions that don't exist.
@@ -102,7 +117,8 @@ function loginAsker(call: ViewCall, messages: typeof LIST_OFFSETS, request: Offs
     const topics = bases.map((base) => ({ ...base, partitions: base.partitions.map((one) => ({ ...one, tags: [] })) }));
     const asked = { ...request, replicaId: CONSUMER_ID, topics, tags: [] };
     const question = speak(messages, version, version).question(asked, (reply) => reply.topics);
-    const answered = (await call.privateBases.askOffsets(call.broker(), question)) ?? [];
+    const isSearch = bases.some(({ partitions }) => partitions.some(({ timeMs = LOG_END }) => !KNOWN.has(timeMs)));
+    const answered = (await call.privateBases.askOffsets(call.broker(), question, isSearch)) ?? [];
     return answered.filter(({ partitions }) => partitions.every(({ error }) => error !== KAFKA_ERRORS.topicForbidden));
   };
 }

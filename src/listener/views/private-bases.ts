@@ -47,9 +47,13 @@ export class PrivateBases {
     return new Map(found?.map((topic) => [topic.name, topic]));
   }
 
-  /** A search for a time can be slow, so offsets have a connection of their own. */
-  askOffsets<Answer>(broker: BrokerAddress, question: BrokerQuestion<Answer>): Promise<Answer | undefined> {
-    return this.#ask(broker, question, 'offsets', offsetsMsMax);
+  /** A search for a time can be slow, so searches have a connection of their own, and other offsets have another. */
+  askOffsets<Answer>(
+    broker: BrokerAddress,
+    question: BrokerQuestion<Answer>,
+    isSearch: boolean,
+  ): Promise<Answer | undefined> {
+    return this.#ask(broker, question, isSearch ? 'time' : 'offsets', offsetsMsMax);
   }
 
   close(): void {

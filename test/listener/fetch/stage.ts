@@ -250,6 +250,7 @@ export class FetchStage {
       reader: () => this.reader,
       topicNamed: () => this.topicName,
       learnTopics: async () => undefined,
+      paceSeeks: async () => undefined,
       isBaseReplaced: async () => this.isBaseReplaced,
       lostViews: async (names) => {
         this.doubted.push(...names);

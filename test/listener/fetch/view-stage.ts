@@ -173,6 +173,7 @@ export class Consumer {
       software,
       gone: this.#gone,
       topicNamed: (id) => views.nameOf(id),
+      paceSeeks: async () => undefined,
       isBaseReplaced: async ({ topic, base_id }) => views.topics.get(topic)?.id !== base_id,
     };
     const request = { topics, bytesMax: 2 ** 20, ...this.request };
