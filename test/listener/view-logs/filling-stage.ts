@@ -9,6 +9,9 @@ import { type Base, recordOf, SLEEPING, Stage } from './stage.js';
 
 type Pass = ViewJob & ViewJob['parts'][number];
 
+/** A busy machine must not end a turn early, because the filters that it leaves behind go on in passes of their own. */
+const ENV = { WINNOW_POOL_WORKERS: '2', WINNOW_SLICE_TIME_MAX: '1s' };
+
 export class FillingStage extends Stage {
   /** A task waits for what this returns. */
   beforeTask: (jobs: readonly ViewJob[]) => unknown = () => undefined;
@@ -16,7 +19,7 @@ export class FillingStage extends Stage {
 
   /** The login fetches 123 KB at once, and results get 512 KB. */
   constructor() {
-    super({ kafka: { tail_interval: '0ms', cache_max: '1 MiB' }, env: () => ({ WINNOW_POOL_WORKERS: '2' }) });
+    super({ kafka: { tail_interval: '0ms', cache_max: '1 MiB' }, env: () => ENV });
     // oxlint-disable-next-line typescript/unbound-method
     const { run } = ScanPool.prototype;
     const watch = async (pool: ScanPool, ...[task, ...more]: Parameters<typeof run>): Promise<WorkerReply<unknown>> => {

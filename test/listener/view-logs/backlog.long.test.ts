@@ -1,0 +1,37 @@
+/** Backlogs that are larger than the memory for their batches or results (docs/contract/kafka-fetches.md). */
+import { describe, expect, it } from 'vitest';
+import { cel } from '../../../src/client/client.js';
+import { everyFifth, fill, FillingStage, readToEnd } from './filling-stage.js';
+
+const stage = new FillingStage();
+
+it('an aborted transaction that spans several fetches stays hidden, but not the next one of its producer', async () => {
+  const base = stage.base();
+  fill(base, 30, 1);
+  base.log().endTransaction(1, 'abort');
+  fill(base, 1, 1);
+  base.log().endTransaction(1, 'commit');
+  const reader = await stage.open({ [await base.view('a')]: 0 }, { isCommitted: true });
+  expect(await readToEnd(base, reader)).toEqual([151]);
+});
+
+describe('readers that are behind', () => {
+  it('cost the broker each batch about once, although their results are four times their memory', async () => {
+    const [base, starts] = [stage.base(2), {} as Record<string, number>];
+    fill(base, 25);
+    for (let at = 0; at < 8; at++) starts[await base.view(`${at}`, cel`kind in ["e", ${`${at}`}]`)] = 0;
+    const got = await Promise.all((await stage.behind(base, starts)).map((reader) => readToEnd(base, reader)));
+    expect(got).toEqual(Array(8).fill(everyFifth(4, 125)));
+    expect(base.bytesSent() / base.log().bytes).toBeLessThanOrEqual(1.5);
+  });
+
+  it('go on beside others that take nothing, and those lose nothing', async () => {
+    const [base, starts] = [stage.base(2), {} as Record<string, number>];
+    fill(base, 25);
+    for (let at = 0; at < 5; at++) starts[await base.view(`${at}`, cel`kind in ["e", ${`${at}`}]`)] = 0;
+    const [busy, idle] = await stage.behind(base, starts);
+    expect(await readToEnd(base, busy!)).toEqual(everyFifth(4, 125));
+    stage.skipTime(120_000);
+    expect(await readToEnd(base, idle!)).toEqual(busy!.got);
+  });
+});
