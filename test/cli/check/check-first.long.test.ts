@@ -10,6 +10,7 @@ import { newCatalog } from '../../support/catalog/catalog.js';
 import type { Ended } from '../../support/command.js';
 import { serviceWith, stopServices, type TestService } from '../../support/http-service.js';
 import { AdminBroker } from '../../support/kafka/admin-broker.js';
+import { releaseTest } from '../../support/release-test.js';
 import { newFolder, removeFolders, writeUnder } from '../../support/scan/column-store.js';
 import { encodeIggySegment } from '../../support/segment/iggy-frames.js';
 import { runHere } from '../run-here.js';
@@ -262,7 +263,7 @@ describe('--strict', () => {
     await expectFinding(/compaction_not_checked.*DescribeConfigs/, `group create kafka orders ${name} --where a==1`);
   });
 
-  it('refuses if the broker fails, and --prune then keeps the namesake of a new group', async () => {
+  releaseTest('refuses if the broker fails, and --prune then keeps the namesake of a new group', async () => {
     await expectPass(`group create shop orders ${name} --where has(region)`);
     const down = await AdminBroker.start();
     const other = await serviceWith({ ...down.env, WINNOW_STORES_DATA: store }, { catalog });

@@ -3,6 +3,7 @@ import { inflateRawSync } from 'node:zlib';
 import { beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import { cel, type SearchOptions } from '../../../src/client/client.js';
 import { LOGIN } from '../../listener/view-logs/stage.js';
+import { releaseTest } from '../../support/release-test.js';
 import { CLUSTER, reading, type Searched, SearchStage } from './search-stage.js';
 
 const stage = new SearchStage({
@@ -211,7 +212,7 @@ describe('a view in a list', () => {
   });
 });
 
-it('takes the continuation of 1,000 topics with long names and 20,000 partitions', async () => {
+releaseTest('takes the continuation of 1,000 topics with long names and 20,000 partitions', async () => {
   const topics = Array.from({ length: 1000 }, () => Array.from({ length: 6 }, () => crypto.randomUUID()).join('.'));
   for (const topic of topics) stage.broker.add(topic, { partitions: 20 });
   stage.write(topics[0]!, 0, {});

@@ -15,6 +15,7 @@ import { kafkaBatch } from '../../support/kafka/kafka-writer.js';
 import { newFolder, removeFolders, writeUnder } from '../../support/scan/column-store.js';
 import { segmentOf } from '../../support/scan/scan-requests.js';
 import { type UiOptions, UiProcess } from '../../support/console/ui-process.js';
+import { fuzzSample } from '../../support/fuzz-mode.js';
 
 const FIXTURES = join(import.meta.dirname, '../../fixtures');
 
@@ -123,7 +124,7 @@ describe('the current folder', () => {
   });
   afterAll(() => ui.stop());
 
-  it.each(Object.keys(FILES))('has the records of grep in %s, in both orders', async (name) => {
+  it.each(fuzzSample(Object.keys(FILES), 3))('has the records of grep in %s, in both orders', async (name) => {
     const own = (printed: string[]): string[] =>
       printed.flatMap((line) => (line.startsWith(`${name}:`) ? line.slice(name.length + 1) : []));
     const wanted = own(matches);
@@ -206,10 +207,12 @@ it('reads only the named inputs, copies no plain file, and leaves nothing behind
   expect([readdirSync(ui.temporary), ui.error]).toEqual([[], '']);
 });
 
-it.each([
-  ['plain lines', [], ''],
-  ['lines with a prefix', ['--skip-prefix'], 'web-1  | '],
-])('follows a growing file of %s, and tells of its rotation', async (_, words, prefix) => {
+it.each(
+  fuzzSample<[string, string[], string]>([
+    ['plain lines', [], ''],
+    ['lines with a prefix', ['--skip-prefix'], 'web-1  | '],
+  ]),
+)('follows a growing file of %s, and tells of its rotation', async (_, words, prefix) => {
   const cwd = newFolder();
   const file = join(cwd, 'app.log');
   const written = (from: number, end: number): string =>

@@ -4,6 +4,7 @@ import { once } from 'node:events';
 import type { Locator, Page } from 'playwright-core';
 import { beforeAll, expect, it } from 'vitest';
 import { cel, type ConsumerGroup } from '../../../src/client/client.js';
+import { releaseTest } from '../../support/release-test.js';
 import { expectAccessible, expectSoon, retype, shoot, Stage } from './stage.js';
 
 const stage = new Stage();
@@ -116,7 +117,7 @@ it('says what a view needs', async () => {
   await page.getByRole('dialog').getByText('winnow serve --kafka').waitFor();
 });
 
-it('saves a filter, adds a revision, moves a group to it, pauses, archives and deletes it', async () => {
+releaseTest('saves a filter, adds a revision, moves a group to it, pauses, archives and deletes it', async () => {
   const dialog = await begin('Save filter', 'europe', EU);
   const page = dialog.page();
   await press(dialog, 'Save');
@@ -163,7 +164,7 @@ it('says so if it has no sample, and edits a filter in another language', async 
   await page.getByRole('heading', { name: '2 records would go' }).waitFor();
 });
 
-it('lists saved filters in pages, finds them by name, and searches with one', async () => {
+releaseTest('lists saved filters in pages, finds them by name, and searches with one', async () => {
   for (let n = 0; n < 22; n++) await stage.winnow.filters.register({ name: `over-${n}`, ...cel`id > ${n}` });
   const page = await stage.open('filters');
   await page.getByRole('link', { name: 'over-21' }).waitFor();

@@ -3,6 +3,7 @@ import { createHash } from 'node:crypto';
 import type { Locator, Page, Route } from 'playwright-core';
 import { expect, it } from 'vitest';
 import { cel, type ConsumerGroup, Winnow } from '../../../src/client/client.js';
+import { releaseTest } from '../../support/release-test.js';
 import { expectAccessible, expectSoon, shoot, Stage } from './stage.js';
 
 const ALL = ['source:read', 'offset:store', 'filter:read', 'filter:write', 'filter:admin'];
@@ -163,7 +164,7 @@ it('does not release a filter that the confirmation has not shown', async () => 
   expect((await group.info()).binding).toMatchObject({ revision: 2 });
 });
 
-it('offers no Cancel once an action has begun', async () => {
+releaseTest('offers no Cancel once an action has begun', async () => {
   const group = await made('slow', 'post', ['{}']);
   const page = await openGroup('slow', 'post');
   const dialog = page.getByRole('dialog');
@@ -180,7 +181,7 @@ it('offers no Cancel once an action has begun', async () => {
   expect((await group.info()).binding).toBeUndefined();
 });
 
-it("resets to a time in the browser's zone", async () => {
+releaseTest("resets to a time in the browser's zone", async () => {
   stage.write(
     'timed',
     [10, 11, 12].map((hour) => ({ value: '{}', timestamp: Date.UTC(2020, 0, 31, hour) })),
@@ -227,7 +228,7 @@ it('offers a key only what it may do, and calls the rest unavailable', async () 
   await expectSoon(() => kept.getByRole('main').innerText()).toMatch(/payroll\s+unavailable.*source:read/s);
 });
 
-it('shows no old figures after a refresh has failed', async () => {
+releaseTest('shows no old figures after a refresh has failed', async () => {
   const group = await made('gone', 'brief', ['{}']);
   const page = await openGroup('gone', 'brief');
   expect(await lagOn(page)).toBe('1');
@@ -236,7 +237,7 @@ it('shows no old figures after a refresh has failed', async () => {
   expect(await page.getByRole('group', { name: 'Lag' }).count()).toBe(0);
 });
 
-it('shows a hundred of thousands of groups, and why the views are missing', async () => {
+releaseTest('shows a hundred of thousands of groups, and why the views are missing', async () => {
   await made('many', 'model', ['{}']);
   const { value: model } = await owner().groups({ topic: 'many' }).next();
   const groups = Array.from({ length: 5_000 }, (_, lag) => ({ ...model, group: `reader-${lag}`, lag }));

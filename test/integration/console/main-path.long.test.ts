@@ -3,6 +3,7 @@ import kafkajs from 'kafkajs';
 import type { Locator } from 'playwright-core';
 import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest';
 import { MockRegistry } from '../../support/mock-registry.js';
+import { releaseTest } from '../../support/release-test.js';
 import { Scene } from '../listener/scene.js';
 import { expectAccessible, expectSoon, retype, shoot, Tabs } from './stage.js';
 
@@ -124,7 +125,7 @@ it('leads from a search to a view, and gets its consumer exactly the matches', {
   await page.getByText('The view is deleted').waitFor();
 });
 
-it('calls the figures unavailable while the broker is down', { timeout: TIMEOUT_MS }, async () => {
+releaseTest('calls the figures unavailable while the broker is down', { timeout: TIMEOUT_MS }, async () => {
   const topic = await scene.topic();
   const [view, group] = [await scene.view(topic), await scene.group(topic, 'audit')];
   const page = await tabs.open(`${scene.httpAddress}/console/#/group?stream=kafka&topic=${topic.name}&group=${group}`);

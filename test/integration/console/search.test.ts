@@ -1,6 +1,7 @@
 /** The search screen: what it asks, what its status line says, its URL, and a live search. */
 import type { Page } from 'playwright-core';
 import { beforeAll, expect, it } from 'vitest';
+import { releaseTest } from '../../support/release-test.js';
 import { expectAccessible, expectSoon, retype, shoot, Stage } from './stage.js';
 
 const stage = new Stage();
@@ -65,7 +66,7 @@ it('hatches the time that it has not counted, and counts it on request', async (
   await histogram.getByText('Counted all 2,500 matches').waitFor();
 });
 
-it('keeps its whole state in the URL, also for back, forward and a reload', async () => {
+releaseTest('keeps its whole state in the URL, also for back, forward and a reload', async () => {
   const page = await stage.search('orders', { columns: 'n' });
   await row(page, 0).waitFor();
   await page.keyboard.press('/');

@@ -13,6 +13,7 @@ import { serviceWith, stopServices } from '../../support/http-service.js';
 import { KafkaClient } from '../../support/kafka/kafka-broker-client.js';
 import { KAFKA_PASSWORD, KAFKA_USER } from '../../support/kafka/kafka-broker-security.js';
 import { type KafkaBroker, startKafkaBroker } from '../../support/kafka/kafka-broker.js';
+import { releaseTest } from '../../support/release-test.js';
 
 const { AclOperationTypes, AclPermissionTypes, AclResourceTypes, Kafka, Partitioners, ResourcePatternTypes } = kafkajs;
 const EU = cel`region == "eu"`;
@@ -173,7 +174,7 @@ it('an ordinary empty topic is closed and grown, but is open again if the catalo
   expect(await partitionsOf('free-refused')).toBe(1);
 });
 
-it('a topic is given back only with its groups at 0, and the login moves those that it may', async () => {
+releaseTest('a topic is given back only with its groups at 0, and the login moves those that it may', async () => {
   const topic = 'free-retry';
   await createTopic(topic, 1, { configEntries: [{ name: 'max.message.bytes', value: '5000' }] });
   const view = one.view(topic);
@@ -241,7 +242,7 @@ it('the empty topic grows with its base without any request, and a new base take
   expect([await partitionsOf('free-events'), await problemsOf('free-events')]).toEqual([2, []]);
 });
 
-it('apply carries exported views to an empty catalog, and checks their topics first', async () => {
+releaseTest('apply carries exported views to an empty catalog, and checks their topics first', async () => {
   const file = ['free-a', 'free-b']
     .map((name) => `[views.${name}]\ntopic = "orders"\nfilter = 'to == "${name}"'\n`)
     .join('\n');

@@ -4,6 +4,7 @@ import { afterAll, afterEach, beforeAll, expect, it, onTestFinished } from 'vite
 import { winnow } from '../../support/command.js';
 import { LIBRARIES } from '../../support/consumers/driver.js';
 import { sharedBroker } from '../../support/kafka/shared-broker.js';
+import { releaseTest } from '../../support/release-test.js';
 import { eventually, isWanted, Scene, type Topic } from './scene.js';
 
 const TIMEOUT_MS = 300_000;
@@ -33,7 +34,7 @@ function setEnabled({ name }: Topic, group: string, isEnabled: boolean): Promise
   return scene.winnow.stream('kafka').topic(name).consumerGroup(group).filter().setRevisionEnabled(1, isEnabled);
 }
 
-it('every library outlasts a paused filter', { timeout: TIMEOUT_MS }, async () => {
+releaseTest('every library outlasts a paused filter', { timeout: TIMEOUT_MS }, async () => {
   const topic = await scene.topic();
   await scene.write(topic, '.x');
   const groups = await Promise.all(LIBRARIES.map((library) => scene.group(topic, library)));

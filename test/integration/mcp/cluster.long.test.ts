@@ -6,6 +6,7 @@ import { Winnow } from '../../../src/client/client.js';
 import { only, Stage } from '../../listener/view-logs/stage.js';
 import { winnow } from '../../support/command.js';
 import { serviceWith } from '../../support/http-service.js';
+import { releaseTest } from '../../support/release-test.js';
 import { newFolder, removeFolders, writeUnder } from '../../support/scan/column-store.js';
 import { column, Host } from './host.js';
 
@@ -181,7 +182,7 @@ describe('with the key of a private view that hides a field', () => {
   });
 });
 
-it('reads nothing with a key once the service has lost its keys, and does not start then', async () => {
+releaseTest('reads nothing with a key once the service has lost its keys, and does not start then', async () => {
   const guarded = await serviceWith({ WINNOW_AUTH_KEYS: KEYS.join() });
   const words = ['--address', guarded.address, '--token', 'planted-reader'];
   const host = await Host.start(words, { secrets });

@@ -5,6 +5,7 @@ import { cel, type ViewDefinition, Winnow } from '../../../src/client/client.js'
 import { PAUSE_MS } from '../../../src/core/limits/fetch-limits.js';
 import { SharedProgram } from '../../../src/listener/passes/shared-program.js';
 import { winnow } from '../../support/command.js';
+import { fuzzSample } from '../../support/fuzz-mode.js';
 import { ask, serviceWith, stat } from '../../support/http-service.js';
 import type { SeenRecord } from '../../support/kafka/kafkajs-batches.js';
 import { MockRegistry } from '../../support/mock-registry.js';
@@ -32,7 +33,7 @@ const faultOf = (offset: number, value: string, reason: string) => ({
   headers: [['winnow.fault', reason]],
 });
 
-describe.each(['true', 'false'])('with kafka.fetch_once %s', (fetch_once) => {
+describe.each(fuzzSample(['true', 'false']))('with kafka.fetch_once %s', (fetch_once) => {
   const stage = new Stage({ kafka: { fetch_once, tail_interval: '0ms' }, env });
   const viewOf = ({ place }: Consumer) => stage.winnow.view(place.topic);
   const run = (words: string, { address } = stage.service) => winnow([...words.split(' '), '--address', address]);
