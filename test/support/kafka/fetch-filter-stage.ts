@@ -10,11 +10,7 @@ import {
 import { refuse } from '../../../src/core/error-codes.js';
 import { FetchedSchemas } from '../../../src/run/fetched-schemas.js';
 import { definitionOf } from '../../../src/run/definition.js';
-import type {
-  FilterResult,
-  FilteredRecords,
-  FetchFilterRequest,
-} from '../../../src/listener/passes/filter-request.js';
+import type { FilterResult, FilteredRecords, FetchFilterRequest } from '../../../src/listener/passes/filter-request.js';
 import { FetchFilter, type FetchFilterOptions } from '../../../src/listener/passes/fetch-filter.js';
 import { defineFilter } from '../../../src/scan/compile/filter-tasks.js';
 import { type DefineRequest, planDefine } from '../../../src/scan/plan/plan-filter.js';
