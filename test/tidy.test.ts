@@ -169,14 +169,14 @@ const NARROWED: readonly { from: string; to: string; files: RegExp; why: string 
     why: 'to the cache, a block is only bytes',
   },
   { from: 'console', to: 'client', files: /\/client\.ts$/, why: 'a program can do whatever the console does' },
-  { from: 'pool', to: 'scan', files: /\/(fetch-)?task\.ts$/, why: 'the pool carries tasks, it does not scan' },
+  { from: 'pool', to: 'scan', files: /\/(fetch-|view-)?task\.ts$/, why: 'the pool carries tasks, it does not scan' },
   { from: 'listener', to: 'source', files: /\/remote\/[a-z-]+\.ts$/, why: 'it talks to brokers, and reads no records' },
   { from: 'search', to: 'filter', files: /\/nearest-word\.ts$/, why: 'filters are compiled in workers' },
   ...['run', 'search', 'listener'].map((from) => ({
     from,
     to: 'scan',
     files:
-      /\/((fetch-)?task|plan\/[a-z-]+|count\/(counts|fields|limits|row-text)|plain-page|pass-reply|progress|control)\.ts$/,
+      /\/((fetch-|view-)?task|plan\/[a-z-]+|count\/(counts|fields|limits|row-text)|plain-page|pass-reply|progress|control)\.ts$/,
     why: 'the main thread plans, hands out tasks and adds up their counts; scanning happens in workers',
   })),
   {

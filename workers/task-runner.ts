@@ -17,7 +17,7 @@ import { previewSlice } from '../src/scan/preview/preview.js';
 import { trialSlice } from '../src/scan/trial/trial.js';
 import { problemFrom, type SliceDeps, SliceRunner } from '../src/scan/slice.js';
 import { TURNS_AWAITED, type WorkerReply, type WorkerSetup, type WorkerTask } from '../src/scan/task.js';
-import { runFetchTask, runViewTask } from '../src/scan/fetch/fetch-pass.js';
+import { runFetchTask, runViewTask } from '../src/scan/fetch/fetch-turn.js';
 import { Stores } from '../src/source/files/store.js';
 
 /** Returns what runs one task. That logs a bug of ours and answers it as `backend`, and throws only if memory runs out. */

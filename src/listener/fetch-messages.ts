@@ -88,8 +88,9 @@ export function writeFetchReply(
   { throttleMs, error, topics, endpoints }: Writable<ValueOf<typeof FETCH.reply>>,
   version: number,
 ): Uint8Array[] {
+  const named = topics?.filter(({ partitions }) => partitions?.length);
   return FETCH.reply.parts(
-    { throttleMs, error, topics, endpoints: endpoints?.length ? endpoints : undefined },
+    { throttleMs, error, topics: named, endpoints: endpoints?.length ? endpoints : undefined },
     version,
   );
 }

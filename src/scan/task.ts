@@ -445,6 +445,8 @@ export interface FetchTask extends Pick<SliceTask, 'control' | 'bounds'> {
 export interface ViewTask extends Pick<SliceTask, 'control' | 'bounds'> {
   readonly kind: 'views';
   readonly jobs: readonly ViewJob[];
+  /** The task ends once its results have this many bytes. */
+  readonly room: number;
 }
 
 /** A record that a search has found. Its frame has a buffer to itself, because a task is cloned with whole buffers. */

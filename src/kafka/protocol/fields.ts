@@ -269,6 +269,39 @@ export function struct<Of extends MessageFields>(fields: Of): MessageField<Struc
   return { versions: '0+', fallback: {}, compile } as MessageField<unknown> as MessageField<Struct<Of>>;
 }
 
+/** Reads and writes the usual values of a structure. It returns undefined or false for the others. */
+interface Shortcut<Value> {
+  read(this: void, reader: MessageReader): Value | undefined;
+  write(this: void, writer: MessageWriter, value: Partial<Value>): boolean;
+}
+
+/** For a structure that is so frequent that its speed matters. The shortcut is tried from version `from` on. */
+export function withShortcut<Value>(
+  field: MessageField<Value>,
+  from: number,
+  shortcutOf: (isFlexible: boolean) => Shortcut<NoInfer<Value>>,
+): MessageField<Value> {
+  const compile = (encoding: Encoding): Codec<Value> => {
+    const declared = field.compile(encoding);
+    if (encoding.version < from) return declared;
+    const { read, write } = shortcutOf(encoding.isFlexible);
+    return {
+      read(reader) {
+        const start = reader.position;
+        const value = read(reader);
+        if (value !== undefined) return value;
+        reader.position = start;
+        return declared.read(reader);
+      },
+      write(writer, value) {
+        if (!write(writer, value)) declared.write(writer, value);
+      },
+      skip: declared.skip,
+    };
+  };
+  return { ...field, compile };
+}
+
 const NO_TAGS: readonly Tag[] = [];
 
 function absent<Value>(fallback: Value): Codec<Value> {

@@ -28,10 +28,16 @@ export class MessageReader {
   /** How many more items all lists and tagged fields may have together. */
   itemsLeft: number;
   #growthLeft = GROWTH_BYTES_MAX;
+  #view: DataView | undefined;
 
   constructor(buffer: Buffer, itemsMax: number) {
     this.buffer = buffer;
     this.itemsLeft = itemsMax;
+  }
+
+  /** For the bytes at a position that `take` has returned. */
+  get view(): DataView {
+    return (this.#view ??= new DataView(this.buffer.buffer, this.buffer.byteOffset, this.buffer.length));
   }
 
   int8(): number {

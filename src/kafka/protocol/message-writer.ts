@@ -13,6 +13,18 @@ export class MessageWriter {
   /** The span of the buffer that is written, but in no part yet. */
   #start = 0;
   #end = 0;
+  #view: DataView | undefined;
+
+  /** For the bytes at the position that `take` has just returned. */
+  get view(): DataView {
+    return (this.#view ??= new DataView(this.#buffer.buffer, this.#buffer.byteOffset, this.#buffer.length));
+  }
+
+  /** Adds so many bytes, and returns their position in `view`. The caller must write them all. */
+  take(bytes: number): number {
+    this.#room(bytes);
+    return (this.#end += bytes) - bytes;
+  }
 
   int8(value: number): void {
     this.#end = this.#room(1).writeInt8(value, this.#end);
@@ -73,6 +85,7 @@ export class MessageWriter {
     const larger = Buffer.allocUnsafe(2 * (this.#end + bytes));
     this.#end = this.#buffer.copy(larger, 0, this.#start, this.#end);
     this.#start = 0;
+    this.#view = undefined;
     return (this.#buffer = larger);
   }
 }

@@ -6,6 +6,7 @@
  * ends in `rest` where Winnow reads no further. Some structures that the listener changes drop unknown tags, because
  * those could contradict the change or hold a broker's address.
  */
+import { ASKED_PARTITION, FETCHED_PARTITION } from './fetch-partitions.js';
 import { REPLY_ITEMS_MAX, REQUEST_ITEMS_MAX } from '../../core/limits/broker-limits.js';
 import { ADDRESS, api, OUTCOME, topics, UNREAD } from './declare.js';
 import { boolean, bytes, DROPPED, int8, int16, int32, int64, offset, string, uuid } from './fields.js';
@@ -219,24 +220,6 @@ export const OFFSET_FOR_LEADER_EPOCH = api('OffsetForLeaderEpoch', {
 });
 
 export const FETCH_TOPIC_IDS_FROM = 13;
-const ASKED_PARTITION = struct({
-  index: int32(),
-  leaderEpoch: int32('9+', -1),
-  offset: int64(),
-  lastFetchedEpoch: int32('12+', -1),
-  logStart: int64('5+', -1n),
-  bytesMax: int32(),
-});
-const FETCHED_PARTITION = struct({
-  index: int32(),
-  error: int16(),
-  highWatermark: int64('0+', -1n),
-  lastStableOffset: int64('4+', -1n),
-  logStart: int64('5+', -1n),
-  aborted: list(struct({ producerId: int64(), firstOffset: offset(), tags: DROPPED }), '4+'),
-  preferredReplica: int32('11+', -1),
-  records: bytes(),
-});
 /** The request's defaults are those of a consumer without a session. */
 export const FETCH = api('Fetch', {
   request: {

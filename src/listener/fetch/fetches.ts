@@ -357,7 +357,5 @@ function topicsOf(request: FetchRequest, { served, quiet, errors }: Outcome, nee
       ? { ...one, highWatermark: asked.offset }
       : one;
   };
-  return request.topics
-    .filter(({ partitions }) => partitions.length > 0)
-    .map(({ name, id, partitions }) => ({ name, id, partitions: partitions.map(nextPartition) }));
+  return request.topics.map(({ name, id, partitions }) => ({ name, id, partitions: partitions.map(nextPartition) }));
 }

@@ -37,6 +37,11 @@ export class ResultMemory {
     return this.#isStalled && this.bytes > this.bytesMax / 2;
   }
 
+  /** True while `untilTaken` would wait. */
+  get needsRest(): boolean {
+    return !this.#isStalled && this.#isCrowded;
+  }
+
   /** True if new results fill half the memory. With more of them, readers that are behind would drop each other's. */
   get #isCrowded(): boolean {
     const half = this.bytesMax / 2;

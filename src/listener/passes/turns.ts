@@ -15,7 +15,7 @@ import { CONTROL_CELLS, type FetchTask, type ViewTask, type WorkerReply } from '
 
 export type TurnOptions = Pick<RunnerOptions, 'pool' | 'admission' | 'clock' | 'bounds'>;
 
-type Work = Pick<FetchTask, 'kind' | 'jobs'> | Pick<ViewTask, 'kind' | 'jobs'>;
+type Work = Pick<FetchTask, 'kind' | 'jobs'> | Pick<ViewTask, 'kind' | 'jobs' | 'room'>;
 
 export const SHARD = 'kafka listener';
 export const LIVE_SHARD = 'kafka listener, at the end';
@@ -60,8 +60,8 @@ export class Turns {
   }
 
   /** Runs the passes that fill view logs. */
-  runViews(jobs: readonly { job: ViewJob; compileMs: number }[]): Promise<WorkerReply<ViewTaskReply>> {
-    return this.#run({ kind: 'views', jobs: jobs.map(({ job }) => job) }, jobs);
+  runViews(jobs: readonly { job: ViewJob; compileMs: number }[], room: number): Promise<WorkerReply<ViewTaskReply>> {
+    return this.#run({ kind: 'views', jobs: jobs.map(({ job }) => job), room }, jobs);
   }
 
   async #run<Reply>(work: Work, programs: readonly { compileMs: number }[]): Promise<WorkerReply<Reply>> {

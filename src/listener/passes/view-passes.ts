@@ -55,7 +55,7 @@ export class ViewPasses {
   readonly #clock: Clock;
   readonly #room: number;
 
-  /** A pass ends once its results have `room` bytes. */
+  /** A task ends once its results have `room` bytes. */
   constructor(turns: Turns, programs: SharedPrograms, clock: Clock, room: number) {
     this.programs = programs;
     this.#turns = turns;
@@ -72,7 +72,7 @@ export class ViewPasses {
       return await this.#turns.take(isLive ? LIVE_SHARD : SHARD, NOBODY_LEAVES, async () => {
         const passes = plan();
         if (passes.length === 0) return [];
-        const reply = await this.#turns.runViews(this.#jobsOf(passes));
+        const reply = await this.#turns.runViews(this.#jobsOf(passes), this.#room);
         if ('problem' in reply) return this.#loseTask(passes);
         const replies = readViewReply(reply.ok);
         const nowMs = this.#clock.nowMs();
@@ -94,7 +94,7 @@ export class ViewPasses {
         const { program, numbers } = pass.program.programFor(pass.filters);
         const { scanKey, spec, compileMs } = program;
         jobs.push({
-          job: { scanKey, spec, filters: numbers, topic, compression, room: this.#room, parts: [] },
+          job: { scanKey, spec, filters: numbers, topic, compression, parts: [] },
           compileMs,
         });
       }

@@ -67,6 +67,8 @@ export class FetchPosition implements LogReader, ViewLogReader {
   #isStopped = false;
   /** The offset at which the ready batches didn't fit the reader's limits, or began before it. */
   #unfitAt = -1;
+  /** The last match that the reader has got. */
+  #lastKept = -1;
   /** When a reply last moved it on. */
   #movedAtMs = -Infinity;
 
@@ -146,6 +148,11 @@ export class FetchPosition implements LogReader, ViewLogReader {
     return this.#fetch.endedAtMs < thanMs;
   }
 
+  /** True if a Fetch begins before the last one, or asks again for a match that it has got. */
+  isSoughtBack({ offset }: AskedPartition): boolean {
+    return offset < this.#asked.offset || Number(offset) <= this.#lastKept;
+  }
+
   /** True if a Fetch goes on from here, so that the broker would have nothing new to say about its offset and epoch. */
   goesOnWith(base: Base, asked: AskedPartition, isCommitted: boolean, nowMs: number): boolean {
     const state = this.#state;
@@ -155,9 +162,10 @@ export class FetchPosition implements LogReader, ViewLogReader {
     const { log } = state;
     if (asked.leaderEpoch >= 0 && asked.leaderEpoch !== log.leaderEpoch) return false;
     const isRecent = log.tail !== undefined || nowMs - log.answeredAtMs < LOG_TRUSTED_MS || base.login.isThrottled;
+    // PERF: most partitions haven't moved, and to compare bigints by size takes longer than all else here.
+    if (asked.offset === this.#asked.offset) return isRecent && this.#offset >= Math.max(log.start, this.#lastKept + 1);
     const { logStart, highWatermark } = log.offsets;
-    if (asked.offset === this.#asked.offset) return isRecent && this.#offset >= log.start;
-    return isRecent && asked.offset > this.#asked.offset && asked.offset >= logStart && asked.offset <= highWatermark;
+    return isRecent && !this.isSoughtBack(asked) && asked.offset >= logStart && asked.offset <= highWatermark;
   }
 
   /** Call it at the start of each Fetch that goes on from here. */
@@ -248,6 +256,7 @@ export class FetchPosition implements LogReader, ViewLogReader {
    */
   take(next: number, room: number, isWholeRoom: boolean, marker: Marker | null): FilteredRecords | 'unfit' | undefined {
     const taken = this.#view?.take(this.#offset, next, room, marker);
+    if (typeof taken === 'object') this.#lastKept = taken.lastKept;
     if (taken !== 'unfit') return taken;
     if (!isWholeRoom) return undefined;
     this.#unfitAt = this.#offset;

@@ -122,6 +122,8 @@ export class Filling {
   #planTask(work: Work, lane: Lane): PlannedPass[] {
     const nowMs = this.#options.clock.nowMs();
     const passes: PlannedPass[] = [];
+    // Other tasks may have filled the memory during the wait for a worker.
+    if (!lane.isLive && this.#options.fetchFilter.memory.needsRest) return passes;
     let bytes = 0;
     for (const [log, fromMin] of work) {
       work.delete(log);

@@ -35,8 +35,8 @@ export class Rounds {
   readonly #free = Array.from({ length: ROUND_CONNECTIONS }, (_, at) => ROUND_CONNECTIONS - at);
   #resting = 0;
   #dueAtMs = -Infinity;
-  /** The Fetches that were answered from its logs since the last round. */
-  #replies = 0;
+  /** The connections that were answered from its logs since the last round. One that never pauses counts once. */
+  readonly #replied = new Set<object>();
   /** The catalog's views, as the last round saw them. */
   #topics: unknown;
 
@@ -57,8 +57,8 @@ export class Rounds {
     if (this.#resting === 0 && this.#free.length > 0) void this.#loop(this.#free.pop()!);
   }
 
-  noteReply(): void {
-    this.#replies += 1;
+  noteReply(connection: object): void {
+    this.#replied.add(connection);
   }
 
   async #loop(connection: number): Promise<void> {
@@ -80,9 +80,10 @@ export class Rounds {
 
   async #round(wanted: readonly WantedLog[], connection: number): Promise<void> {
     const { clock, settings } = this.#options;
-    const repliesMs = settings.tail_interval === 0 ? 0 : Math.min(this.#replies * ROUND_MS_PER_REPLY, ROUND_WAIT_MS);
+    const repliesMs =
+      settings.tail_interval === 0 ? 0 : Math.min(this.#replied.size * ROUND_MS_PER_REPLY, ROUND_WAIT_MS);
     const restMs = Math.max(settings.tail_interval, repliesMs);
-    this.#replies = 0;
+    this.#replied.clear();
     this.#dueAtMs = clock.nowMs() + restMs;
     const { block, pieces } = await this.#fetcher.fetch(wanted, `end ${connection}`, ROUND_WAIT_MS);
     // An empty answer has had its rest at the broker.

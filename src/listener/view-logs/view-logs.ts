@@ -10,7 +10,7 @@ import { CACHE_RESULTS_SHARE } from '../../core/limits/fetch-filter-limits.js';
 import { Cluster } from '../../kafka/client/cluster.js';
 import type { Compression } from '../../scan/fetch/fetch-task.js';
 import type { FetchCall } from '../exchange.js';
-import type { FetchRequest } from '../fetch-messages.js';
+import type { AskedPartition, FetchRequest } from '../fetch-messages.js';
 import type { FilteringOptions } from '../fetch-options.js';
 import { Base, type BaseOptions } from './base.js';
 import { BatchMemory } from './batch-memory.js';
@@ -108,6 +108,7 @@ export class ViewLogs {
     const read = (connection.read = new ViewRead(call, request, this.#memory, this.#options));
     const nowMs = clock.nowMs();
     const unchecked = new Map<Base, { positions: FetchPosition[]; replaced: FetchPosition[] }>();
+    const sought: AskedPartition[] = [];
     // A client can name any number of partitions that don't exist.
     if (connection.positionCount > REQUEST_ITEMS_MAX) this.#leave(connection);
     let last: { readonly topic: string; readonly base: Base; readonly reader: ViewReader } | undefined;
@@ -132,9 +133,12 @@ export class ViewLogs {
       ofBase.positions.push(position);
       if (before === undefined) connection.positionCount += 1;
       else ofBase.replaced.push(before);
+      if (before === undefined || before.isSoughtBack(sent)) sought.push(asked);
     }
+    const turn = sought.length === 0 ? undefined : call.paceSeeks(sought);
     for (const [base, { positions, replaced }] of unchecked) {
-      void checkPositions(base, positions, call.version, clock).then(() => {
+      void Promise.resolve(turn).then(async () => {
+        await checkPositions(base, positions, call.version, clock);
         // The old positions have gone along with the passes so far, so a mere check lets no reader fall behind.
         for (const position of replaced) position.leave();
         return connection.read?.look();

@@ -260,7 +260,7 @@ export class ViewRead implements PositionFetch {
       const ready = mayMove ? new ReadyRecords(this, member) : undefined;
       answers.push({ key, asked, sent, view, fetched, leaderEpoch, answeredAtMs, ready });
     }
-    rounds?.noteReply();
+    rounds?.noteReply(this.#call.gone);
     return { answers, quiet };
   }
 

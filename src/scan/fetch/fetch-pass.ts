@@ -1,14 +1,10 @@
 /**
- * One turn of filtering fetched Kafka batches, in a worker. It uses the compiler, the cursor and the bounds of a slice.
+ * One pass over the fetched Kafka batches of a partition, in a worker. It uses the program and the cursor of a slice.
  *
- * Invariants:
- * - Every checksum is verified, because the new batches get new ones and would hide the damage.
- * - Nothing is carried to the next turn. That is a new job, which starts at the next offset.
- * - A job's problem is its own. The other jobs still run.
+ * Invariant: every checksum is verified, because the new batches get new ones and would hide the damage.
  */
 import type { SchemaName } from '../../codec/schema-source.js';
 import type { Clock } from '../../core/clock.js';
-import type { Problem } from '../../core/error-codes.js';
 import { SLOW_PASS_BYTES_PER_MS, SLOW_PASS_MS } from '../../core/limits/fetch-filter-limits.js';
 import { schemaMembers } from '../../core/record/fault-advice.js';
 import type { Program } from '../../filter/engine/program.js';
@@ -17,113 +13,28 @@ import { CURSOR_DAMAGED, CURSOR_FRAME, CURSOR_SKIPPED } from '../../source/curso
 import type { FrameCursor } from '../../source/frame-cursor.js';
 import { inlineSource } from '../../source/inline.js';
 import type { CompiledFilterSet, ScanCompiler } from '../compile/compile.js';
-import { CHECK_GO_ON, SliceControl } from '../control.js';
+import { CHECK_GO_ON, type SliceControl } from '../control.js';
 import { type FactsOfFault, faultFacts } from '../fault-detail.js';
 import { Output } from '../output.js';
-import { problemFrom, type SliceRunner } from '../slice.js';
-import type { FetchTask, ViewTask } from '../task.js';
 import { FilterBatcher } from './filter-batcher.js';
-import type { FetchPassEnd, FetchPassReply, FetchJob, FetchTaskReply, LeaderTerms } from './fetch-task.js';
+import type { FetchPassEnd, FetchPassReply, FetchJob, LeaderTerms } from './fetch-task.js';
 import { PassPlace } from './pass-place.js';
 import { packResults } from './pass-reply.js';
-import { type ViewPassResult, ViewReplyWriter, type ViewTaskReply } from './view-task.js';
+import type { ViewPassResult } from './view-task.js';
 
-/** Runs the task's jobs in order, until the turn is over. Throws only if memory runs out. */
-export function runFetchTask(runner: SliceRunner, task: FetchTask): FetchTaskReply {
-  const turn = new Turn(runner, task);
-  const passes: FetchTaskReply['passes'][number][] = [];
-  for (const job of task.jobs) {
-    passes.push(turn.run(job, (pass) => pass.reply()));
-    if (turn.isOver()) break;
-  }
-  return { passes };
-}
-
-/** The same for the passes that fill view logs. */
-export function runViewTask(runner: SliceRunner, task: ViewTask): ViewTaskReply {
-  const turn = new Turn(runner, task);
-  const writer = new ViewReplyWriter();
-  const write = (pass: FetchPass): void => writer.add(pass.viewResult());
-  for (const { scanKey, spec, filters, topic, compression, room, parts } of task.jobs) {
-    for (const { partition, records, from, aborted = [] } of parts) {
-      const job: FetchJob = {
-        scanKey,
-        spec,
-        filters,
-        leader: undefined,
-        followersRoom: room,
-        answers: undefined,
-        topic,
-        partition,
-        records,
-        from,
-        acquired: undefined,
-        aborted,
-        compression,
-      };
-      const failure = turn.run(job, write);
-      if (failure !== undefined) writer.add(failure);
-      if (turn.isOver()) return writer.reply();
-    }
-  }
-  return writer.reply();
-}
-
-/** What the passes of one task share. */
-class Turn {
+/** What the passes of one turn share. */
+export interface PassTurn {
   readonly control: SliceControl;
   readonly clock: Clock;
   /** From then on, followers are left behind even in the middle of a record. */
   readonly overdueAtMs: number;
-  readonly #runner: SliceRunner;
-  readonly #startedAtMs: number;
-  readonly #cpuMsBefore: number;
-
-  constructor(runner: SliceRunner, { control, bounds }: FetchTask | ViewTask) {
-    const { clock, isAwaited, cpuMs } = runner.deps;
-    const mayGoOn = (): boolean => isAwaited?.() === false;
-    this.control = new SliceControl({ control, bounds, clock, deadlineAtMs: Infinity, mayGoOn });
-    this.clock = clock;
-    this.#runner = runner;
-    this.#startedAtMs = clock.nowMs();
-    this.#cpuMsBefore = cpuMs?.() ?? 0;
-    this.overdueAtMs = this.#startedAtMs + 2 * bounds.timeMaxMs;
-  }
-
-  /** Runs one pass. Its batches can be read only while `read` runs. */
-  run<Result>(job: FetchJob, read: (pass: FetchPass) => Result): Result | { readonly problem: Problem } {
-    const { compiler, cursor, deps } = this.#runner;
-    try {
-      compiler.schemaCache.learn(job.answers);
-      const pass = new FetchPass(job, compiler, compiler.compiledFilters(job.scanKey, job.spec), cursor, this);
-      pass.run();
-      const result = read(pass);
-      pass.release();
-      return result;
-    } catch (thrown) {
-      return { problem: problemFrom(thrown, deps) };
-    } finally {
-      compiler.tape.release();
-    }
-  }
-
-  /** Call it after each pass. */
-  isOver(): boolean {
-    this.control.skipped();
-    return this.control.check() !== CHECK_GO_ON;
-  }
-
-  /** The time in which this turn didn't run, as under a limit on CPU time or in a frozen machine. No filter is to blame. */
-  idleMs(): number {
-    const { cpuMs } = this.#runner.deps;
-    if (cpuMs === undefined) return 0;
-    return Math.max(this.clock.nowMs() - this.#startedAtMs - (cpuMs() - this.#cpuMsBefore), 0);
-  }
+  /** The time in which the turn didn't run, as under a limit on CPU time or in a frozen machine. No filter is to blame. */
+  idleMs(): number;
 }
 
 const NONE_SLOW: FetchPassReply['slow'] = [];
 
-class FetchPass {
+export class FetchPass {
   private readonly cursor: FrameCursor;
   private readonly place: PassPlace;
   /** By the filter's number in the program. PERF: a filter gets one only when it first is a candidate. */
@@ -140,13 +51,13 @@ class FetchPass {
   private readonly compiler: ScanCompiler;
   private readonly program: Program;
   private readonly control: SliceControl;
-  private readonly turn: Turn;
+  private readonly turn: PassTurn;
   /** The first acquired range that doesn't end before the current record. */
   private range = 0;
   /** True while no filter is a candidate for the records being read. */
   private isQuiet = false;
 
-  constructor(job: FetchJob, compiler: ScanCompiler, compiled: CompiledFilterSet, cursor: FrameCursor, turn: Turn) {
+  constructor(job: FetchJob, compiler: ScanCompiler, compiled: CompiledFilterSet, cursor: FrameCursor, turn: PassTurn) {
     const { program } = compiled;
     this.cursor = cursor;
     this.place = new PassPlace(job, cursor);

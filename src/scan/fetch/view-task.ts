@@ -15,8 +15,6 @@ import type { FilterResults } from './pass-reply.js';
 
 /** Passes without a leader, which run the same filters over several partitions of a topic. */
 export interface ViewJob extends Pick<FetchJob, 'scanKey' | 'spec' | 'filters' | 'topic' | 'compression'> {
-  /** A pass ends once its results have this many bytes. */
-  readonly room: number;
   /** `aborted` is left out if it is empty. */
   readonly parts: (Pick<FetchJob, 'partition' | 'records' | 'from'> & Partial<Pick<FetchJob, 'aborted'>>)[];
 }
@@ -55,6 +53,8 @@ export class ViewReplyWriter {
   readonly #notes = new Map<number, { readonly problem: Problem } | Pick<FetchPassReply, 'slow'>>();
   #smallBytes = 0;
   #count = 0;
+  /** The size of all batches so far. */
+  bytes = 0;
 
   /** Copies all that it needs. */
   add(pass: ViewPassReply): void {
@@ -76,6 +76,7 @@ export class ViewReplyWriter {
       cells.push(index, steps.length, leftOut.length, bytes.length);
       append(cells, steps);
       append(cells, leftOut);
+      this.bytes += bytes.length;
       this.#addBytes(bytes);
     }
   }

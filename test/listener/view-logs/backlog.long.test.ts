@@ -16,13 +16,16 @@ it('an aborted transaction that spans several fetches stays hidden, but not the 
 });
 
 describe('readers that are behind', () => {
-  it('cost the broker each batch about once, although their results are four times their memory', async () => {
+  it('have each batch fetched and filtered about once, although their results are four times their memory', async () => {
     const [base, starts] = [stage.base(2), {} as Record<string, number>];
     fill(base, 25);
     for (let at = 0; at < 8; at++) starts[await base.view(`${at}`, cel`kind in ["e", ${`${at}`}]`)] = 0;
     const got = await Promise.all((await stage.behind(base, starts)).map((reader) => readToEnd(base, reader)));
     expect(got).toEqual(Array(8).fill(everyFifth(4, 125)));
     expect(base.bytesSent() / base.log().bytes).toBeLessThanOrEqual(1.5);
+    const runs = new Map<number, number>();
+    for (const { from, filters } of stage.passesAt(base)) runs.set(from, (runs.get(from) ?? 0) + filters.length);
+    expect(Math.max(...runs.values()), 'the most filters that began at one offset').toBe(8);
   });
 
   it('go on beside others that take nothing, and those lose nothing', async () => {

@@ -17,7 +17,7 @@ import { type DefineRequest, planDefine } from '../../../src/scan/plan/plan-filt
 import type { ResolvedEntry } from '../../../src/scan/plan/plan-resolved.js';
 import type { FetchTask, WorkerReply, WorkerTask } from '../../../src/scan/task.js';
 import type { SliceRunner } from '../../../src/scan/slice.js';
-import { runFetchTask } from '../../../src/scan/fetch/fetch-pass.js';
+import { runFetchTask } from '../../../src/scan/fetch/fetch-turn.js';
 import { newRunner, SteppingClock, WIDE_BOUNDS } from '../scan/scan-harness.js';
 
 export const STAYS: AbortSignal = new AbortController().signal;

@@ -15,7 +15,7 @@ import { Evaluator } from '../../../src/filter/oracle/evaluate.js';
 import type { CompiledScan } from '../../../src/scan/compile/compile.js';
 import { sharedDecoders } from '../../../src/scan/compile/payload-decoders.js';
 import { noCounters } from '../../../src/scan/counters.js';
-import { runFetchTask } from '../../../src/scan/fetch/fetch-pass.js';
+import { runFetchTask } from '../../../src/scan/fetch/fetch-turn.js';
 import * as fetched from '../../../src/scan/fetch/fetch-task.js';
 import { explainedRecord } from '../../../src/scan/preview/explained-record.js';
 import type { SliceRunner } from '../../../src/scan/slice.js';

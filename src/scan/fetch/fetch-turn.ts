@@ -1,0 +1,111 @@
+/**
+ * One turn of filtering fetched Kafka batches, in a worker. It has the bounds of a slice, and runs one pass after another.
+ *
+ * Invariants:
+ * - Nothing is carried to the next turn. That is a new job, which starts at the next offset.
+ * - A pass's problem is its own. The others still run.
+ */
+import type { Clock } from '../../core/clock.js';
+import type { Problem } from '../../core/error-codes.js';
+import { CHECK_GO_ON, SliceControl } from '../control.js';
+import { problemFrom, type SliceRunner } from '../slice.js';
+import type { FetchTask, ViewTask } from '../task.js';
+import { FetchPass, type PassTurn } from './fetch-pass.js';
+import type { FetchJob, FetchTaskReply } from './fetch-task.js';
+import { type ViewPassResult, ViewReplyWriter, type ViewTaskReply } from './view-task.js';
+
+/** Runs the task's jobs in order, until the turn is over. Throws only if memory runs out. */
+export function runFetchTask(runner: SliceRunner, task: FetchTask): FetchTaskReply {
+  const turn = new Turn(runner, task);
+  const passes: FetchTaskReply['passes'][number][] = [];
+  for (const job of task.jobs) {
+    passes.push(turn.run(job, (pass) => pass.reply()));
+    if (turn.isOver()) break;
+  }
+  return { passes };
+}
+
+/** The same for the passes that fill view logs. */
+export function runViewTask(runner: SliceRunner, task: ViewTask): ViewTaskReply {
+  const turn = new Turn(runner, task);
+  const writer = new ViewReplyWriter();
+  const write = (pass: FetchPass): ViewPassResult => {
+    const result = pass.viewResult();
+    writer.add(result);
+    return result;
+  };
+  for (const { scanKey, spec, filters, topic, compression, parts } of task.jobs) {
+    for (const { partition, records, from, aborted = [] } of parts) {
+      const job: FetchJob = {
+        scanKey,
+        spec,
+        filters,
+        leader: undefined,
+        followersRoom: task.room - writer.bytes,
+        answers: undefined,
+        topic,
+        partition,
+        records,
+        from,
+        acquired: undefined,
+        aborted,
+        compression,
+      };
+      const pass = turn.run(job, write);
+      if ('problem' in pass) writer.add(pass);
+      // The results behind a pass that was cut would lie beyond its readers' reach, and only fill the memory.
+      const isCut = 'hasEnded' in pass && !pass.hasEnded;
+      if (isCut || writer.bytes >= task.room || turn.isOver()) return writer.reply();
+    }
+  }
+  return writer.reply();
+}
+
+class Turn implements PassTurn {
+  readonly control: SliceControl;
+  readonly clock: Clock;
+  readonly overdueAtMs: number;
+  readonly #runner: SliceRunner;
+  readonly #startedAtMs: number;
+  readonly #cpuMsBefore: number;
+
+  constructor(runner: SliceRunner, { control, bounds }: FetchTask | ViewTask) {
+    const { clock, isAwaited, cpuMs } = runner.deps;
+    const mayGoOn = (): boolean => isAwaited?.() === false;
+    this.control = new SliceControl({ control, bounds, clock, deadlineAtMs: Infinity, mayGoOn });
+    this.clock = clock;
+    this.#runner = runner;
+    this.#startedAtMs = clock.nowMs();
+    this.#cpuMsBefore = cpuMs?.() ?? 0;
+    this.overdueAtMs = this.#startedAtMs + 2 * bounds.timeMaxMs;
+  }
+
+  /** Runs one pass. Its batches can be read only while `read` runs. */
+  run<Result>(job: FetchJob, read: (pass: FetchPass) => Result): Result | { readonly problem: Problem } {
+    const { compiler, cursor, deps } = this.#runner;
+    try {
+      compiler.schemaCache.learn(job.answers);
+      const pass = new FetchPass(job, compiler, compiler.compiledFilters(job.scanKey, job.spec), cursor, this);
+      pass.run();
+      const result = read(pass);
+      pass.release();
+      return result;
+    } catch (thrown) {
+      return { problem: problemFrom(thrown, deps) };
+    } finally {
+      compiler.tape.release();
+    }
+  }
+
+  /** Call it after each pass. */
+  isOver(): boolean {
+    this.control.skipped();
+    return this.control.check() !== CHECK_GO_ON;
+  }
+
+  idleMs(): number {
+    const { cpuMs } = this.#runner.deps;
+    if (cpuMs === undefined) return 0;
+    return Math.max(this.clock.nowMs() - this.#startedAtMs - (cpuMs() - this.#cpuMsBefore), 0);
+  }
+}
