@@ -55,10 +55,12 @@ export async function startHaproxy(config: string, variables: Variables, port: n
   child.stdout.resume();
   child.stderr.on('data', (chunk: Buffer) => (log += chunk.toString()));
   await vi.waitFor(async () => {
+    if (child.exitCode !== null) return;
     const socket = connect(port, ADDRESSES.BIND_ADDRESS);
-    await expect(once(socket, 'connect'), log).resolves.toEqual([]);
+    await once(socket, 'connect');
     socket.destroy();
   }, PATIENCE);
+  if (child.exitCode !== null) throw new Error(`HAProxy ended with ${(await closed)[0]}: ${log}`);
   return {
     log: () => log,
     expectReplica: (at, state) =>

@@ -223,6 +223,13 @@ async function fetchedBy({ address }: ServiceProcess): Promise<number> {
   return series.reduce((sum, [, bytes]) => sum + Number(bytes), 0);
 }
 
+/** What the brokers sent to each running replica and to all, as multiples of what was written meanwhile. */
+interface Figures {
+  readonly shares: readonly number[];
+  readonly sent: number;
+  readonly text: string;
+}
+
 async function startTrial(entranceOf: (port: number) => Entrance) {
   const [http, port] = (await freePorts(2)) as [number, number];
   const entrance = entranceOf(port);
@@ -257,8 +264,8 @@ async function startTrial(entranceOf: (port: number) => Entrance) {
   const haproxy = await startHaproxy(config, { ...ports, HTTP_PORT: String(http) }, port);
   const load = await Load.start(new Winnow({ address: running.get(0)!.address }), entrance);
 
-  /** Writes for a while. Returns what the brokers sent each running replica and all, as multiples of what was written. */
-  async function measure(): Promise<{ shares: number[]; sent: number; text: string }> {
+  /** Writes for a while, and expects every record to arrive. */
+  async function measure(): Promise<Figures> {
     const fetched = (): Promise<number[]> => Promise.all([...running.values()].map(fetchedBy));
     const before = { fetched: await fetched(), bytes: load.bytes, records: load.records, atMs: performance.now() };
     await load.during(() => load.expectWritten(MEASURED_RECORDS));
@@ -280,28 +287,31 @@ it.for([
   { timeout: TIMEOUT_MS },
   async ([, entranceOf], { annotate }) => {
     const { haproxy, load, startReplica, killReplica, measure } = await startTrial(entranceOf);
-    const expectDivided = async (when: string): Promise<void> => {
-      const { shares, sent, text } = await measure();
-      await annotate(`${when}: ${text}`);
-      // Whether records are lost matters more, so the trial goes on.
-      expect.soft(sent, `${text}\n${haproxy.log()}`).toBeLessThanOrEqual(SENT_MAX);
-      // Each broker leads a third of the partitions.
-      expect(Math.min(...shares), text).toBeGreaterThan(0.3);
+    const figures: Figures[] = [];
+    const note = async (when: string): Promise<void> => {
+      figures.push(await measure());
+      await annotate(`${when}: ${figures.at(-1)!.text}`);
     };
-    await expectDivided('three replicas');
+    await note('three replicas');
 
     await load.during(async () => {
       await load.expectWritten(1);
       await killReplica(1);
       await haproxy.expectReplica(1, 'DOWN');
     });
-    await expectDivided('one is killed');
+    await note('one is killed');
 
     await load.during(async () => {
       await startReplica(1);
       await haproxy.expectReplica(1, 'UP');
     });
-    await expectDivided('it is back');
+    await note('it is back');
+
+    for (const { shares, sent, text } of figures) {
+      expect(sent, `${text}\n${haproxy.log()}`).toBeLessThanOrEqual(SENT_MAX);
+      // Each broker leads a third of the partitions.
+      expect(Math.min(...shares), text).toBeGreaterThan(0.3);
+    }
   },
 );
 
