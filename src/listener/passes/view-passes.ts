@@ -109,9 +109,10 @@ export class ViewPasses {
   /** Any filter of the task may have cost its worker, so each must prove itself alone. */
   #loseTask(passes: readonly ViewPass[]): PassOutcome[] {
     const nowMs = this.#clock.nowMs();
+    const isOneFilter = new Set(passes.flatMap(({ filters }) => filters)).size === 1;
     return passes.map(({ program, filters }) => {
       for (const filter of filters) program.noteFailure([filter], nowMs);
-      return passes.length === 1 && filters.length === 1 ? FAILED : UNDONE;
+      return isOneFilter ? FAILED : UNDONE;
     });
   }
 }

@@ -26,8 +26,8 @@ import type { ViewPassResult } from './view-task.js';
 export interface PassTurn {
   readonly control: SliceControl;
   readonly clock: Clock;
-  /** From then on, followers are left behind even in the middle of a record. */
-  readonly overdueAtMs: number;
+  /** True once it has worked so long that followers are left behind even in the middle of a record. */
+  isOverdue(nowMs: number): boolean;
   /** The time in which the turn didn't run, as under a limit on CPU time or in a frozen machine. No filter is to blame. */
   idleMs(): number;
 }
@@ -150,8 +150,8 @@ export class FetchPass {
 
   /** Readers can join a pass without a leader only between two batches, so it ends there unless it is overdue. */
   private finishesBatch(): boolean {
-    const { clock, overdueAtMs } = this.turn;
-    return this.leader === undefined && this.cursor.leftInBatch > 0 && clock.nowMs() < overdueAtMs;
+    const { turn } = this;
+    return this.leader === undefined && this.cursor.leftInBatch > 0 && !turn.isOverdue(turn.clock.nowMs());
   }
 
   /** Adds what only the leader's end needs. The cursor is still at the record that ended it. */
@@ -208,14 +208,14 @@ export class FetchPass {
 
   /** Gives the record to the program's candidates. A shared pass times each, to tell which filter is slow. */
   private evaluate(count: number, frameBytes: number): void {
-    const { program, control } = this;
-    const { clock, overdueAtMs } = this.turn;
+    const { program, control, turn } = this;
+    const { clock } = turn;
     const isShared = this.job.filters.length > 1;
     let beforeMs = isShared ? clock.nowMs() : 0;
     for (let at = 0; at < count; at += 1) {
       const filter = program.candidates[at]!;
       const batcher = this.batcherOf(filter);
-      if (control.isEnded && batcher !== this.leader && beforeMs > overdueAtMs) batcher.stop({});
+      if (control.isEnded && batcher !== this.leader && turn.isOverdue(beforeMs)) batcher.stop({});
       else batcher.take(program.evaluate(filter));
       if (batcher.end !== null) {
         program.setActive(filter, false);
@@ -227,7 +227,7 @@ export class FetchPass {
       batcher.tookMs += nowMs - beforeMs;
       beforeMs = nowMs;
       // Neither its size nor `work` tells how long a record takes to rewrite.
-      if (nowMs > overdueAtMs) control.endSlice();
+      if (turn.isOverdue(nowMs)) control.endSlice();
     }
   }
 

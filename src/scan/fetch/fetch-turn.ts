@@ -64,10 +64,11 @@ export function runViewTask(runner: SliceRunner, task: ViewTask): ViewTaskReply 
 class Turn implements PassTurn {
   readonly control: SliceControl;
   readonly clock: Clock;
-  readonly overdueAtMs: number;
   readonly #runner: SliceRunner;
   readonly #startedAtMs: number;
   readonly #cpuMsBefore: number;
+  readonly #workMsMax: number;
+  #overdueAtMs: number;
 
   constructor(runner: SliceRunner, { control, bounds }: FetchTask | ViewTask) {
     const { clock, isAwaited, cpuMs } = runner.deps;
@@ -77,7 +78,8 @@ class Turn implements PassTurn {
     this.#runner = runner;
     this.#startedAtMs = clock.nowMs();
     this.#cpuMsBefore = cpuMs?.() ?? 0;
-    this.overdueAtMs = this.#startedAtMs + 2 * bounds.timeMaxMs;
+    this.#workMsMax = 2 * bounds.timeMaxMs;
+    this.#overdueAtMs = this.#startedAtMs + this.#workMsMax;
   }
 
   /** Runs one pass. Its batches can be read only while `read` runs. */
@@ -101,6 +103,11 @@ class Turn implements PassTurn {
   isOver(): boolean {
     this.control.skipped();
     return this.control.check() !== CHECK_GO_ON;
+  }
+
+  isOverdue(nowMs: number): boolean {
+    if (nowMs > this.#overdueAtMs) this.#overdueAtMs = this.#startedAtMs + this.#workMsMax + this.idleMs();
+    return nowMs > this.#overdueAtMs;
   }
 
   idleMs(): number {

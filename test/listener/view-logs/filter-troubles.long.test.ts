@@ -1,9 +1,10 @@
 /** Filters that need a schema, are slow or fail, among the views that one loop serves (docs/contract/kafka-fetches.md). */
 import { once } from 'node:events';
 import { BroadcastChannel } from 'node:worker_threads';
-import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
+import { afterAll, beforeAll, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { cel } from '../../../src/client/client.js';
 import { PAUSE_MS } from '../../../src/core/limits/fetch-limits.js';
+import { Turns } from '../../../src/listener/passes/turns.js';
 import { MockRegistry } from '../../support/mock-registry.js';
 import { MIB, until } from '../relay/stage.js';
 import type { Consumer } from './consumer.js';
@@ -109,6 +110,17 @@ describe('beside a filter that goes wrong', () => {
     await Promise.all([base.costOf(sound, () => base.write('ab'), 3), deadly.poll()]);
     expect(sound[0]!.got).toEqual([0, 2, 4, 6, 8, 10, 12]);
     expect(deadly.place).toMatchObject({ got: [0, 2, 4], offset: 6 });
+  });
+
+  it('a filter that loses its worker in several partitions at once rests', async () => {
+    const base = stage.base(4);
+    const view = await base.view('deadly', cel`kind in ["a", "deadly"]`);
+    for (const index of [0, 1, 2, 3]) base.log(index).append([JSON.stringify({ kind: 'a', text: 'poison' })]);
+    const tasks = vi.spyOn(Turns.prototype, 'runViews');
+    onTestFinished(() => tasks.mockRestore());
+    const reader = await stage.open(Object.fromEntries([0, 1, 2, 3].map((index) => [`${view}/${index}`, 0])));
+    for (let poll = 0; poll < 2; poll++) await reader.poll();
+    expect(tasks.mock.calls.length, 'the tasks that lost a worker').toBeLessThanOrEqual(12);
   });
 });
 
