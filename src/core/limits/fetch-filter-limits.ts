@@ -51,11 +51,19 @@ export const SHARED_PASS_BYTES = KIB;
 export const SHARED_FOLLOWER_BYTES = 96;
 
 /**
- * A filter is slow if it takes longer than this in a pass, for the bytes that it reads and writes. That is 20 MB/s, and
- * ordinary filters are about ten times as fast. A slow filter runs alone, so that it delays only its own readers.
+ * A filter's pass is slow if it takes longer than this, for the bytes that it reads and writes. That is 20 MB/s, and
+ * ordinary filters are about ten times as fast.
  */
 export const SLOW_PASS_MS = 2;
 export const SLOW_PASS_BYTES_PER_MS = 20_000;
+
+/**
+ * A filter runs alone, so that it delays only its own readers, once its slow passes add up to this. They are forgiven at
+ * this share of the time. A busy machine makes any filter wait some milliseconds now and then, and to take filters apart
+ * for that would make it busier still.
+ */
+export const SLOW_MS_MAX = 50;
+export const SLOW_SHARE_FORGIVEN = 0.05;
 
 /** A busy machine doesn't explain this much. Such a filter may be slow for few records, so a fast pass proves nothing. */
 export const VERY_SLOW_PASS_MS = 250;

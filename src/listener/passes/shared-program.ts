@@ -9,6 +9,8 @@ import {
   SHARED_FILTERS_MAX,
   SHARED_TOPICS_MAX,
   SHARING_PAUSE_MS,
+  SLOW_MS_MAX,
+  SLOW_SHARE_FORGIVEN,
   VERY_SLOW_PASS_MS,
 } from '../../core/limits/fetch-filter-limits.js';
 import { RecentlyUsed } from '../../core/recently-used.js';
@@ -34,9 +36,11 @@ export class SharedPrograms {
 
 export class SharedProgram {
   private readonly filters: PlannedFilters;
-  /** Those whose last pass was fast, and until when each stays apart all the same. */
+  /** Those that are fast enough, and until when each stays apart all the same. */
   private readonly trusted = new WeakSet<PlannedFilter>();
   private readonly apartUntilMs = new WeakMap<PlannedFilter, number>();
+  /** By filter: when its slow passes so far are forgiven. */
+  private readonly forgivenAtMs = new WeakMap<PlannedFilter, number>();
   /** The filters of the program, in its order, and when each was last wanted. */
   private readonly members = new Map<PlannedFilter, number>();
   private compiled:
@@ -69,12 +73,12 @@ export class SharedProgram {
     return { program, numbers: filters.map((filter) => numbers.get(filter)!) };
   }
 
-  /** Sets the slow filters of a pass apart. A busy machine can make any look slow, so one fast pass alone ends that. */
+  /** Sets the filters apart whose slow passes add up. One fast pass alone ends that. */
   notePass(filters: readonly PlannedFilter[], slow: FetchPassReply['slow'], nowMs: number): void {
     const [first] = filters;
     if (filters.length === 1 && nowMs >= (this.apartUntilMs.get(first!) ?? -Infinity)) this.trusted.add(first!);
     for (const { index, tookMs } of slow) {
-      this.trusted.delete(filters[index]!);
+      if (this.isSlowAfter(filters[index]!, tookMs, nowMs)) this.trusted.delete(filters[index]!);
       if (filters.length > 1 && tookMs >= VERY_SLOW_PASS_MS)
         this.apartUntilMs.set(filters[index]!, nowMs + SHARING_PAUSE_MS);
     }
@@ -85,6 +89,13 @@ export class SharedProgram {
     if (filters.length === 1) return void this.trusted.delete(filters[0]!);
     this.pausedUntilMs = nowMs + SHARING_PAUSE_MS;
     this.members.clear();
+  }
+
+  /** Adds a slow pass to those that aren't forgiven yet, and returns true if they are too many. */
+  private isSlowAfter(filter: PlannedFilter, tookMs: number, nowMs: number): boolean {
+    const owedMs = Math.max((this.forgivenAtMs.get(filter) ?? nowMs) - nowMs, 0) * SLOW_SHARE_FORGIVEN + tookMs;
+    this.forgivenAtMs.set(filter, nowMs + Math.min(owedMs, 2 * SLOW_MS_MAX) / SLOW_SHARE_FORGIVEN);
+    return owedMs > SLOW_MS_MAX;
   }
 
   /** Removes the members that nobody wants any more. Returns true if the filter fits then. */

@@ -16,7 +16,7 @@ import { Unjudged } from '../passes/unjudged.js';
 import type { PassOutcome, ViewPass } from '../passes/view-passes.js';
 import type { BatchMemory } from './batch-memory.js';
 import { type KeptLog, type Piece, wake } from './kept-log.js';
-import { PART_BYTES, TASK_PASSES_MAX } from './limits.js';
+import { PART_BYTES, TASK_BYTES_MIN, TASK_PASSES_MAX } from './limits.js';
 import { Stretch, type ViewLog } from './view-log.js';
 
 /** Which passes one loop of tasks is for. */
@@ -25,10 +25,9 @@ interface Lane {
   readonly isLive: boolean;
   /** Set for a filter that runs alone. Otherwise the lane is for all filters that may share. */
   readonly alone?: PlannedFilter;
+  /** The fetched bytes to plan for one task. It follows what a turn gets through, because the rest is planned in vain. */
+  taskBytes: number;
 }
-
-const LIVE: Lane = { isLive: true };
-const BEHIND: Lane = { isLive: false };
 
 /** The logs that may need passes, each with the lowest offset to look at. */
 type Work = Map<KeptLog, number>;
@@ -43,12 +42,14 @@ interface PlannedPass extends ViewPass {
 export class Filling {
   readonly #memory: BatchMemory;
   readonly #options: FilteringOptions;
+  readonly #live: Lane = { isLive: true, taskBytes: PART_BYTES };
+  readonly #behind: Lane = { isLive: false, taskBytes: PART_BYTES };
   /** The logs whose readers have found pieces that nobody filters. */
   #noted: Work = new Map();
   #isPumping = false;
   /** What waits for each filter that runs alone. The piece is held, because one that is too large to be kept would go. */
   readonly #apart = new Map<PlannedFilter, Map<KeptLog, Piece>>();
-  /** By log: the offset behind the run of pieces that had the last pass. Readers beyond it come next. */
+  /** By log: the offset of the pass that last filled a task. Readers beyond the next gap in its pieces come next. */
   readonly #turns = new WeakMap<KeptLog, number>();
 
   constructor(memory: BatchMemory, options: FilteringOptions) {
@@ -70,7 +71,7 @@ export class Filling {
       parts.at(-1)!.set(log, isLive ? piece.from : 0);
       bytes += piece.batches.bytes.length;
     }
-    await Promise.all(parts.map((part) => this.#run(part, isLive ? LIVE : BEHIND)));
+    await Promise.all(parts.map((part) => this.#run(part, isLive ? this.#live : this.#behind)));
   }
 
   /** A reader of this log needs a pass over a piece that is there. */
@@ -83,18 +84,19 @@ export class Filling {
     this.#isPumping = true;
     // The other partitions of the same Fetch are noted first.
     await undefined;
-    await this.#run(this.#noted, BEHIND);
+    await this.#run(this.#noted, this.#behind);
     this.#isPumping = false;
     if (this.#noted.size > 0) void this.#pump();
   }
 
   async #runAlone(alone: PlannedFilter): Promise<void> {
+    const lane = { isLive: false, alone, taskBytes: TASK_BYTES_MIN };
     for (let held = this.#apart.get(alone)!; held.size > 0; held = this.#apart.get(alone)!) {
       this.#apart.set(alone, new Map());
       const all = (): Work => new Map(Array.from(held.keys(), (log) => [log, 0]));
-      await this.#run(all(), { isLive: false, alone });
+      await this.#run(all(), lane);
       // It may have proved itself by now.
-      await this.#run(all(), BEHIND);
+      await this.#run(all(), this.#behind);
       for (const { block } of held.values()) this.#memory.release(block);
     }
     this.#apart.delete(alone);
@@ -114,6 +116,7 @@ export class Filling {
         onFault(thrown);
         work.clear();
       }
+      lane.taskBytes = nextTaskBytes(lane.taskBytes, passes, outcomes);
       this.#settle(passes, outcomes, work, lane);
     }
   }
@@ -128,7 +131,8 @@ export class Filling {
     for (const [log, fromMin] of work) {
       work.delete(log);
       const program = this.#options.fetchFilter.viewPasses.programs.of(this.#options.settings.stream, log.topic);
-      let turn = lane.isLive ? fromMin : (this.#turns.get(log) ?? 0);
+      const last = lane.isLive ? undefined : this.#turns.get(log);
+      let turn = last === undefined ? fromMin : log.firstMissing(last, Infinity)!;
       for (;;) {
         const pass = this.#planPass(log, turn, lane, program, nowMs);
         if (pass === undefined && turn <= fromMin) break;
@@ -136,8 +140,8 @@ export class Filling {
         if (pass === undefined || pass === 'unusual') continue;
         passes.push(pass);
         bytes += pass.batches.bytes.length - pass.at;
-        if (bytes < FETCH_TASK_BYTES && passes.length < TASK_PASSES_MAX) continue;
-        this.#turns.set(log, log.firstMissing(pass.from, Infinity)!);
+        if (bytes < lane.taskBytes && passes.length < TASK_PASSES_MAX) continue;
+        this.#turns.set(log, pass.from);
         work.set(log, fromMin);
         return passes;
       }
@@ -235,6 +239,15 @@ export class Filling {
     wake(logs);
     for (const { piece } of passes) this.#memory.release(piece.block);
   }
+}
+
+function nextTaskBytes(before: number, passes: readonly PlannedPass[], outcomes: readonly PassOutcome[]): number {
+  let bytes = 0;
+  for (const [index, { batches, at }] of passes.entries()) {
+    if (outcomes[index]?.is === 'undone') return Math.max(bytes, TASK_BYTES_MIN);
+    bytes += batches.bytes.length - at;
+  }
+  return Math.min(Math.max(before, 1.5 * bytes), FETCH_TASK_BYTES);
 }
 
 /** PERF: most views keep nothing of a round's few records, and those share one stretch. */

@@ -38,6 +38,9 @@ export const PIECES_AHEAD = 2;
 /** A large answer with several readers is filtered by several workers at once. Each gets at least this, about a slice. */
 export const PART_BYTES = 768 * KIB;
 
+/** A task is planned with at least this, if there is as much. Even code that isn't optimised yet gets through it in a turn. */
+export const TASK_BYTES_MIN = 64 * KIB;
+
 /** One task has no more passes. Those of a round have a few records each, so this is about a slice. */
 export const TASK_PASSES_MAX = 512;
 

@@ -303,11 +303,20 @@ describe('sharing', () => {
     const { stage, read, passes } = await atTheEnd('n == 1', 'n == 2', 'n == 3');
     for (const from of [1, 4, 7, 10, 13]) {
       for (const group of [0, 1, 2]) {
-        stage.onTask = ({ jobs }) => void (stage.clock.stepMs = group === 2 || jobs[0]!.filters.length === 3 ? 5 : 0);
+        stage.onTask = ({ jobs }) => void (stage.clock.stepMs = group === 2 || jobs[0]!.filters.length === 3 ? 60 : 0);
         expect(await read(group, from, [batch(from, '123')])).toEqual([from + group]);
       }
     }
     expect(passes()).toEqual([3, 1, 1, 1, 2, 1, 2, 1, 2, 1]);
+  });
+
+  test('filters that a busy machine holds up for a moment go on sharing', async () => {
+    const { stage, read, passes } = await atTheEnd('n == 1', 'n == 2', 'n == 3');
+    for (const from of [1, 4]) {
+      stage.onTask = () => void (stage.clock.stepMs = from === 1 ? 5 : 0);
+      for (const group of [0, 1, 2]) expect(await read(group, from, [batch(from, '123')])).toEqual([from + group]);
+    }
+    expect(passes()).toEqual([3, 3]);
   });
 
   test('followers that an overdue turn left in the middle of a record lose nothing', async () => {
