@@ -281,8 +281,8 @@ export const SETTINGS = {
       min: 0,
       max: '1s',
       doc:
-        'Shortest time between two fetches at the end of a base, for `kafka.fetch_once` and private views. ' +
-        'A longer one saves CPU time, and adds about half of itself to the median delay.',
+        'Shortest time between two fetches at the ends of bases, for `kafka.fetch_once` and private views. ' +
+        'A longer one saves CPU time, and adds about half of itself to the median delay. Many partitions lengthen it.',
     }),
     cache_max: size('64 MiB', {
       min: '1 MiB',

@@ -8,8 +8,6 @@ import type { Writable, ValueOf } from '../kafka/protocol/fields.js';
 import { BrokenMessage } from '../kafka/protocol/message-reader.js';
 import { CONSUMER_ID, FETCH, FETCH_TOPIC_IDS_FROM, SHARE_FETCH } from '../kafka/protocol/messages.js';
 
-const NO_SESSION = { sessionId: 0, sessionEpoch: -1, forgotten: [] };
-
 /** `topic` is a name, or 32 hex digits in versions that have topic ids. */
 export interface FetchedPartitionName {
   readonly topic: string;
@@ -64,18 +62,21 @@ export function inOrderOf(
 /** Throws for the fetch of a replica, which would store a filtered log as if it were whole. */
 export function readFetchRequest(body: Buffer, version: number): FetchRequest {
   const request = FETCH.request.read(body, version);
-  for (const { replicaId } of [request, request.replica ?? request]) {
-    if (replicaId !== CONSUMER_ID)
-      throw new BrokenMessage(`a fetch of replica ${replicaId}, which must use the broker`);
-  }
+  const replicaId = request.replicaId === CONSUMER_ID ? (request.replica?.replicaId ?? CONSUMER_ID) : request.replicaId;
+  if (replicaId !== CONSUMER_ID) throw new BrokenMessage(`a fetch of replica ${replicaId}, which must use the broker`);
   const hasIds = version >= FETCH_TOPIC_IDS_FROM;
   if (request.forgotten.length > 0) flattenForgotten(request.forgotten, hasIds);
   return Object.assign(request, { partitions: flatten(request.topics, hasIds) });
 }
 
-/** Asks for no session. The client then lists all its offsets in every request. */
-export function writeFetchRequest(request: OwnFetch, version: number): Uint8Array {
-  return FETCH.request.write({ ...request, ...NO_SESSION, topics: topicsOf(request.partitions) }, version);
+/** Asks for no session, and for at most `bytesMax`. The client then lists all its offsets in every request. */
+export function writeFetchRequest(request: OwnFetch, version: number, bytesMax = 2 ** 31 - 1): Uint8Array {
+  const { replicaId, waitMs, bytesMin, isCommitted, rack, replica, tags = [], partitions } = request;
+  const limit = Math.min(request.bytesMax ?? Infinity, bytesMax);
+  return FETCH.request.write(
+    { replicaId, waitMs, bytesMin, bytesMax: limit, isCommitted, topics: topicsOf(partitions), rack, replica, tags },
+    version,
+  );
 }
 
 export function readFetchReply(body: Buffer, version: number): Flat<typeof FETCH.reply> {

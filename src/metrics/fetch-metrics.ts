@@ -37,6 +37,7 @@ export class FetchMetrics {
   readonly #totals = noCounts();
   /** In order of use. */
   readonly #groups = new Map<string, Tally>();
+  #latest: Tally | undefined;
 
   constructor(add: Recorder, observe: Recorder) {
     this.#add = add;
@@ -64,16 +65,17 @@ export class FetchMetrics {
   recordFiltered(group: GroupName | undefined, partition: number, figures: FetchFilterFigures): void {
     const { lastOffset, counts } = figures;
     addTo(this.#totals, figures);
-    for (const outcome of ['unevaluated', 'dropped'] as const)
-      this.#add('kafka_faults_total', { outcome }, counts[outcome]);
-    for (const [reason, count] of Object.entries(counts.leftOut))
-      this.#add('records_left_out_total', { reason }, count);
-    this.#add('records_unvalidated_total', {}, counts.unvalidated);
+    if (counts.unevaluated > 0) this.#add('kafka_faults_total', { outcome: 'unevaluated' }, counts.unevaluated);
+    if (counts.dropped > 0) this.#add('kafka_faults_total', { outcome: 'dropped' }, counts.dropped);
+    for (const reason in counts.leftOut) this.#add('records_left_out_total', { reason }, counts.leftOut[reason]!);
+    if (counts.unvalidated > 0) this.#add('records_unvalidated_total', {}, counts.unvalidated);
     if (group === undefined) return;
     const key = keyOf(group);
     const tally = this.#groups.get(key) ?? { name: namesOf(group), counts: noCounts(), lastOffsets: new Map() };
     addTo(tally.counts, figures);
     if (lastOffset >= 0) tally.lastOffsets.set(partition, lastOffset);
+    if (tally === this.#latest) return;
+    this.#latest = tally;
     this.#groups.delete(key);
     this.#groups.set(key, tally);
     if (this.#groups.size > LISTENER_GROUPS_KEPT) this.#groups.delete(this.#groups.keys().next().value!);

@@ -40,7 +40,7 @@ export class FetchedBatches {
   /** Only the first batch may begin at the offset `limit` or later. */
   constructor(records: Uint8Array, aborted: readonly AbortedFrom[], limit = Infinity) {
     this.view = new DataView(records.buffer, records.byteOffset, records.length);
-    const open = aborted.toSorted((one, other) => one.firstOffset - other.firstOffset);
+    const open = aborted.length === 0 ? [] : aborted.toSorted((one, other) => one.firstOffset - other.firstOffset);
     let at = 0;
     while (at + HEAD_BYTES <= records.length) {
       if (at > 0 && this.firstOffsetOf(at) >= limit) break;

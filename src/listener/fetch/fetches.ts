@@ -31,7 +31,13 @@ import { type FetchRoute, isForbidden, type OpenRoute, passGate, type Route, vie
 import { type ClientAnswer, type ClientPartition, gather, type Gathered, type Sources } from './gather.js';
 import { LogEnds } from './log-ends.js';
 import { keyOf, readFetchRequest, writeFetchReply } from '../fetch-messages.js';
-import type { FetchedPartition, FetchRequest, PartitionToServe, ReplyTopic } from '../fetch-messages.js';
+import type {
+  AskedPartition,
+  FetchedPartition,
+  FetchRequest,
+  PartitionToServe,
+  ReplyTopic,
+} from '../fetch-messages.js';
 import { PartitionTurns } from './partition-turns.js';
 import { needsOwnWatermark, RejectedStretches } from './progress.js';
 import { routeOf } from './routes.js';
@@ -92,13 +98,7 @@ export class Fetches {
     const request = readFetchRequest(call.body, version);
     // Such a request lists only what changed in a session.
     if (request.sessionEpoch > 0) return writeFetchReply({ error: KAFKA_ERRORS.fetchSessionIdNotFound }, version);
-    const names = [
-      ...new Set(
-        request.topics.flatMap(({ id, name, partitions }) =>
-          partitions.length === 0 ? [] : version >= FETCH_TOPIC_IDS_FROM ? id : name,
-        ),
-      ),
-    ];
+    const names = topicsIn(request.partitions);
     if (version >= FETCH_TOPIC_IDS_FROM) await call.learnTopics(names);
     let outcome: Outcome | undefined;
     for (let tries = 1; outcome === undefined; tries++) outcome = await this.#try(call, request, names, timed, tries);
@@ -121,9 +121,12 @@ export class Fetches {
     // The catalog isn't asked yet, because the client may not even have logged in.
     const guessed = this.#route(call, names);
     const isPaused = this.#serving.pausesOf({ call, request });
-    const awake = request.partitions
-      .map((asked) => ({ key: keyOf(asked), asked, sent: stretches.ahead(asked, request) }))
-      .filter((one) => !isPaused(one));
+    const all = request.partitions.map((asked) => ({
+      key: keyOf(asked),
+      asked,
+      sent: stretches.ahead(asked, request),
+    }));
+    const awake = isPaused === undefined ? all : all.filter((one) => !isPaused(one));
     const watch = new FetchWatch(this.#watching, call, request, awake, guessed);
     const fetching = { call, request, confirmed: policies.confirmation(), watch, turns, stretches, sizes, filled };
     let sources: Sources | undefined;
@@ -142,10 +145,8 @@ export class Fetches {
       );
       watch.noteAnswers(answers, ofViews.quiet);
       const found = await this.#confirm(fetching, awake, before, gathered.reply?.partitions ?? []);
-      const shared = new Set(
-        sources.read === undefined ? [] : Array.from(before.values(), (route) => viewOf(route)?.name),
-      );
-      after = (await passGate(found.routes, call, (view) => shared.has(view.name), settings)).routes;
+      const wasShared = ({ name }: StoredView): boolean => sources!.sharedViews.has(name);
+      after = (await passGate(found.routes, call, wasShared, settings)).routes;
       watch.noteConfirmed(after);
       quiet = stillAllowed(ofViews.quiet, before, after);
       served = await this.#serving.serve(fetching, chunksOf(answers, before, after), found.graced);
@@ -158,8 +159,8 @@ export class Fetches {
     if (read?.isOutdated === true && tries < TRIES_MAX && !hasNews(served, reply)) return undefined;
     const errors = this.#reportClosed(call, before, after);
     const hasAsked = read !== undefined || others.length > 0 || hasUnserved;
-    const hasOpened = [...after.values()].some((route) => 'source' in route);
-    if (!hasAsked && names.length > 0 && !hasOpened) await timed.idle(waitMs);
+    if (!hasAsked && names.length > 0 && ![...after.values()].some((route) => 'source' in route))
+      await timed.idle(waitMs);
     return { served, quiet, errors, reply, endpoints: reply?.endpoints ?? read?.endpoints };
   }
 
@@ -177,17 +178,17 @@ export class Fetches {
 
   /** PERF: here and below, spreads and `flatMap` would take several percent of a small Fetch. */
   #sourcesOf(call: FetchCall, request: FetchRequest, partitions: readonly PartitionToServe[], gates: Gates): Sources {
-    const sharedViews = new Map<FetchRoute, StoredView>();
+    const sharedViews = new Set<string>();
     for (const route of gates.values())
-      if ('source' in route && this.#isShared(call, route)) sharedViews.set(route, viewOf(route)!);
+      if ('source' in route && this.#isShared(call, route)) sharedViews.add(viewOf(route)!.name);
     const shared: ViewPartition[] = [];
     const others: ClientPartition[] = [];
     let hasUnserved = false;
     for (const { key, asked, sent } of partitions) {
       const route = gates.get(asked.topic)!;
       if (!('source' in route)) continue;
-      const view = sharedViews.get(route);
-      if (view !== undefined) shared.push({ key, asked, sent, view });
+      const view = viewOf(route);
+      if (view !== undefined && sharedViews.has(view.name)) shared.push({ key, asked, sent, view });
       else if (route.way === 'shared only') hasUnserved = true;
       else {
         const { index, leaderEpoch, offset, lastFetchedEpoch, logStart, bytesMax, tags = [] } = sent;
@@ -202,7 +203,7 @@ export class Fetches {
     }
     const compression = compressionFor(call, this.#options.settings);
     const read = shared.length === 0 ? undefined : this.#viewLogs!.open(call, request, shared, compression);
-    return { others, read, hasUnserved };
+    return { others, read, sharedViews, hasUnserved };
   }
 
   /** True if view logs are to serve the route. If they can't, and it has no other way, that is reported. */
@@ -231,15 +232,15 @@ export class Fetches {
   ): Promise<Confirmed> {
     const { call, filled, confirmed } = fetching;
     const { policies, grace, settings } = this.#options;
-    const names: string[] = [];
-    for (const { asked } of awake) if (asked.topic !== names.at(-1)) names.push(asked.topic);
+    const names = topicsIn(awake.map(({ asked }) => asked));
     // A reader without the right gets its error, also for a partition that is paused.
     for (const [name, route] of guessed) if (isForbidden(route)) names.push(name);
     const routes = this.#route(call, names);
-    const { is } = call.reader();
+    // Without an answer of the broker nothing is sure, whoever the reader is.
+    const isKnown = filled.size + answers.length > 0 && ['group', 'named'].includes(call.reader().is);
     const isSure = (name: string, proofs: ReadonlySet<string>): boolean => {
       const route = routes.get(name)!;
-      return (is === 'group' || is === 'named') && 'source' in route && route.source === name && proofs.has(name);
+      return 'source' in route && route.source === name && proofs.has(name) && isKnown;
     };
     const proofs = new Set<string>();
     for (const { topic, records, highWatermark } of answers)
@@ -273,7 +274,9 @@ export class Fetches {
   #route(call: FetchCall, names: readonly string[], confirmed?: KafkaTopics): Routes {
     const { policies, settings } = this.#options;
     const topics = confirmed ?? policies.lastKafkaTopics(settings.stream);
-    return new Map([...new Set(names)].map((name) => [name, routeOf(name, call, topics, settings)]));
+    const routes: Routes = new Map();
+    for (const name of names) routes.set(name, routeOf(name, call, topics, settings));
+    return routes;
   }
 
   /** Returns the errors of the topics that are forbidden, or weren't asked for and still can't be. Most get none. */
@@ -288,8 +291,9 @@ export class Fetches {
   }
 
   #connectionOf({ gone }: FetchCall): Connection {
-    let connection = this.#connections.get(gone);
-    connection ??= {
+    const known = this.#connections.get(gone);
+    if (known !== undefined) return known;
+    const connection: Connection = {
       turns: new PartitionTurns(),
       stretches: new RejectedStretches(),
       sizes: new FetchSizes(),
@@ -298,6 +302,13 @@ export class Fetches {
     this.#connections.set(gone, connection);
     return connection;
   }
+}
+
+/** Names each topic once. PERF: the partitions of one topic mostly come together. */
+function topicsIn(partitions: readonly AskedPartition[]): string[] {
+  const names: string[] = [];
+  for (const { topic } of partitions) if (names.length === 0 || topic !== names[names.length - 1]) names.push(topic);
+  return names.length < 2 ? names : [...new Set(names)];
 }
 
 function hasNews(served: Served, reply: Gathered['reply']): boolean {

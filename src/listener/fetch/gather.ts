@@ -35,6 +35,8 @@ export interface ClientAnswer extends PartitionToServe {
 export interface Sources {
   readonly others: readonly ClientPartition[];
   readonly read: ViewRead | undefined;
+  /** The names of the views that `read` serves. */
+  readonly sharedViews: ReadonlySet<string>;
   /** True if some partition is open, but neither source can have it now. */
   readonly hasUnserved: boolean;
 }

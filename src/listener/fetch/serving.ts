@@ -23,6 +23,7 @@ import { problemWait, schemaWait, stopOf, stopWait } from './group-stops.js';
 import type { FilteringOptions } from '../fetch-options.js';
 import type { FilteredSelection, ReaderOfTopic, Selection, Selections } from './selections.js';
 import type { Warnings } from './warnings.js';
+import { NONE_ABORTED } from '../view-logs/kept-log.js';
 import type { ReadyRecords } from '../view-logs/view-read.js';
 import { mayMislead } from '../views/lost-views.js';
 import { compressionFor } from './compression.js';
@@ -59,6 +60,8 @@ export interface Chunk extends PartitionToServe {
 export type Served = Map<AskedPartition, FetchedPartition>;
 type Selected = readonly [Chunk, Selection];
 
+const NO_TAGS: readonly never[] = [];
+
 export class FetchServing {
   readonly #options: FilteringOptions;
   readonly #selections: Selections;
@@ -81,7 +84,14 @@ export class FetchServing {
     if (answered.some(({ fetched }) => fetched.records.length > 0)) turns.noteRecords();
     const served: Served = new Map();
     const chunks: Chunk[] = [];
-    for (const chunk of await this.#withoutLost(fetching, await this.#withoutReplaced(fetching, answered))) {
+    // A kept log has its base's id, so only its errors can come from another topic.
+    const areSure = answered.every(
+      ({ leaderEpoch, fetched }) => leaderEpoch !== undefined && fetched.error === KAFKA_ERRORS.none,
+    );
+    const sure = areSure
+      ? answered
+      : await this.#withoutLost(fetching, await this.#withoutReplaced(fetching, answered));
+    for (const chunk of sure) {
       const { asked, fetched } = chunk;
       const hasFailed = fetched.error !== KAFKA_ERRORS.none;
       if (hasFailed) stretches.forget(asked);
@@ -133,13 +143,14 @@ export class FetchServing {
     this.#pauses.set(name, pauses, name.length + pauses.size * key.length);
   }
 
-  /** Returns a test of whether a partition is paused now. */
-  pausesOf(fetching: Pick<Fetching, 'call' | 'request'>): (wanted: PartitionToServe) => boolean {
+  /** Returns a test of whether a partition is paused now, or undefined if none is. */
+  pausesOf(fetching: Pick<Fetching, 'call' | 'request'>): ((wanted: PartitionToServe) => boolean) | undefined {
     const pauses = this.#pauses.size === 0 ? undefined : this.#pauses.get(readerKeyOf(fetching));
+    if (pauses === undefined) return undefined;
     const nowMs = this.#options.clock.nowMs();
-    for (const [key, endsAtMs] of pauses ?? []) if (endsAtMs <= nowMs) pauses!.delete(key);
-    if (pauses?.size === 0) this.#pauses.delete(readerKeyOf(fetching));
-    return ({ key, sent }) => pauses?.has(`${sent.offset} ${key}`) === true;
+    for (const [key, endsAtMs] of pauses) if (endsAtMs <= nowMs) pauses.delete(key);
+    if (pauses.size === 0) this.#pauses.delete(readerKeyOf(fetching));
+    return ({ key, sent }) => pauses.has(`${sent.offset} ${key}`);
   }
 
   /**
@@ -337,7 +348,7 @@ function isAhead({ asked, sent }: PartitionToServe): boolean {
 
 /** PERF: a spread here takes a few percent of a small Fetch. */
 function withRecords(fetched: FetchedPartition, records: Uint8Array): FetchedPartition {
-  const { topic, index, error, highWatermark, lastStableOffset, logStart, preferredReplica, tags = [] } = fetched;
+  const { topic, index, error, highWatermark, lastStableOffset, logStart, preferredReplica, tags = NO_TAGS } = fetched;
   return {
     topic,
     index,
@@ -345,7 +356,7 @@ function withRecords(fetched: FetchedPartition, records: Uint8Array): FetchedPar
     highWatermark,
     lastStableOffset,
     logStart,
-    aborted: [],
+    aborted: NONE_ABORTED,
     preferredReplica,
     records,
     tags,

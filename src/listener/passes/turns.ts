@@ -15,7 +15,7 @@ import { CONTROL_CELLS, type FetchTask, type ViewTask, type WorkerReply } from '
 
 export type TurnOptions = Pick<RunnerOptions, 'pool' | 'admission' | 'clock' | 'bounds'>;
 
-type Work = Pick<FetchTask, 'kind' | 'jobs'> | Pick<ViewTask, 'kind' | 'jobs' | 'room'>;
+type TaskMaker = (control: SharedArrayBuffer, bounds: TurnOptions['bounds']) => FetchTask | ViewTask;
 
 export const SHARD = 'kafka listener';
 export const LIVE_SHARD = 'kafka listener, at the end';
@@ -56,20 +56,22 @@ export class Turns {
 
   /** Runs the passes that readers lead. */
   run(passes: readonly { job: FetchJob; compileMs: number }[]): Promise<WorkerReply<FetchTaskReply>> {
-    return this.#run({ kind: 'fetch', jobs: passes.map(({ job }) => job) }, passes);
+    const jobs = passes.map(({ job }) => job);
+    return this.#run(passes, (control, bounds) => ({ kind: 'fetch', jobs, control, bounds }));
   }
 
   /** Runs the passes that fill view logs. */
-  runViews(jobs: readonly { job: ViewJob; compileMs: number }[], room: number): Promise<WorkerReply<ViewTaskReply>> {
-    return this.#run({ kind: 'views', jobs: jobs.map(({ job }) => job), room }, jobs);
+  runViews(all: readonly { job: ViewJob; compileMs: number }[], room: number): Promise<WorkerReply<ViewTaskReply>> {
+    const jobs = all.map(({ job }) => job);
+    return this.#run(all, (control, bounds) => ({ kind: 'views', jobs, room, control, bounds }));
   }
 
-  async #run<Reply>(work: Work, programs: readonly { compileMs: number }[]): Promise<WorkerReply<Reply>> {
+  async #run<Reply>(programs: readonly { compileMs: number }[], taskOf: TaskMaker): Promise<WorkerReply<Reply>> {
     const { pool, bounds } = this.#options;
     const control = this.#spareControls.pop() ?? new SharedArrayBuffer(CONTROL_CELLS * Int32Array.BYTES_PER_ELEMENT);
     // A long compilation ends the turn, so there is only one.
     const compileMs = programs.reduce((most, program) => Math.max(most, program.compileMs), 0);
-    const reply = await pool.run<Reply>({ ...work, control, bounds }, compileMs);
+    const reply = await pool.run<Reply>(taskOf(control, bounds), compileMs);
     // A lost worker may still write to its cells.
     if ('ok' in reply) this.#spareControls.push(control);
     return reply;

@@ -44,7 +44,7 @@ export interface PositionOwner {
   readonly isFull: boolean;
   noteWaiting(bytes: number): void;
   bytesAhead(nowMs: number): number;
-  sourceOf(base: Base, log: KeptLog): BrokerLogs;
+  sourceOf(log: KeptLog): BrokerLogs;
 }
 
 const CHECKING: PositionState = { is: 'checking' };
@@ -189,7 +189,7 @@ export class FetchPosition implements LogReader, ViewLogReader {
   join(log: KeptLog | undefined, nowMs: number): void {
     if (this.#state.is !== 'checking') return;
     if (log === undefined) return this.leave();
-    this.#state = { is: 'reading', log, source: this.owner.sourceOf(this.base, log) };
+    this.#state = { is: 'reading', log, source: this.owner.sourceOf(log) };
     log.addReader(this);
     this.followFilter(nowMs);
   }

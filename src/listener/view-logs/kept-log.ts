@@ -30,7 +30,8 @@ export interface Piece {
   readonly next: number;
   readonly batches: FetchedBatches;
   /** The same as the broker sent them, for a reader's own pass. A broken batch is still among them. */
-  readonly answered: Pick<FetchedPartition, 'records' | 'aborted'>;
+  readonly records: FetchedPartition['records'];
+  readonly aborted: FetchedPartition['aborted'];
   readonly block: Block;
 }
 
@@ -65,6 +66,8 @@ interface Tail {
   readonly from: number;
   readonly next: number;
 }
+
+export const NONE_ABORTED: FetchedPartition['aborted'] = [];
 
 export class KeptLog {
   readonly topic: string;
@@ -158,7 +161,7 @@ export class KeptLog {
       highWatermark,
       lastStableOffset: stable,
       logStart: highest(answer.logStart, before.logStart, -1n),
-      aborted: [],
+      aborted: NONE_ABORTED,
       preferredReplica: -1,
       records: NO_BYTES,
     };

@@ -50,6 +50,12 @@ export const ROUND_WAIT_MS = 500;
 /** A reply costs the main thread about a third of this. So with many readers rounds get rarer, and replies don't fill it. */
 export const ROUND_MS_PER_REPLY = 0.4;
 
+/**
+ * `kafka.tail_interval` is for a round whose Fetch and replies list up to this many partitions, which then cost about as
+ * much as the rest of it. Beyond that, the rest grows with their square root, so that CPU time and delay share the load.
+ */
+export const ROUND_PARTITIONS = 100;
+
 /** A wait at the broker can't be cut short. So a partition that joins meanwhile gets a second connection. */
 export const ROUND_CONNECTIONS = 2;
 

@@ -8,7 +8,7 @@ import { type FetchedPartition, inOrderOf } from '../fetch-messages.js';
 import { firstMissed } from '../missed.js';
 import type { Base } from './base.js';
 import type { BatchMemory, Block } from './batch-memory.js';
-import type { KeptLog, Piece } from './kept-log.js';
+import { type KeptLog, NONE_ABORTED, type Piece } from './kept-log.js';
 import { GAP_MARGIN, LOGIN_FETCH_BYTES, LOGIN_FETCH_SHARE, LOGIN_PARTITION_BYTES } from './limits.js';
 import type { Login } from './login.js';
 
@@ -67,7 +67,8 @@ export class LogFetcher {
     let block: Block | undefined;
     try {
       const isSlowed = wanted.some(({ log, from }) => log.pace.isSlowed && from < log.end);
-      const request = { ...(isSlowed ? REMOTE_WAIT : { waitMs, bytesMin: 1 }), bytesMax, isCommitted, partitions };
+      const wait = isSlowed ? REMOTE_WAIT : { waitMs, bytesMin: 1 };
+      const request = { waitMs: wait.waitMs, bytesMin: wait.bytesMin, bytesMax, isCommitted, partitions };
       const memory = (length: number) => (block = this.#memory.allocate(length, this.#clock.nowMs())).bytes;
       const reply = await this.login.fetch(request, FETCH_TOPIC_IDS_FROM, `${isCommitted} ${connection}`, memory);
       const nowMs = this.#clock.nowMs();
@@ -102,7 +103,7 @@ export class LogFetcher {
     }
     base.noteSuccess();
     const limit = Math.min(log.nextFrom(from), (!isRound && log.tail?.next) || Infinity);
-    const aborted = this.#isCommitted ? answer.aborted : [];
+    const aborted = this.#isCommitted ? answer.aborted : NONE_ABORTED;
     const batches = answer.records.length === 0 ? undefined : new FetchedBatches(answer.records, aborted, limit);
     base.noteTransactions(answer, batches);
     if (log.hasEnded) return undefined;
@@ -113,13 +114,12 @@ export class LogFetcher {
     const next = known?.next ?? Math.min(Math.max(reached, batches?.isBroken ? from + 1 : from), limit);
     if (isRound && log.tail !== undefined) {
       // A log that one round couldn't empty would make the next ones slow for all.
-      const isBehind = next < Number(this.#isCommitted ? answer.lastStableOffset : answer.highWatermark);
+      const isBehind = next < log.end && next < (this.#isCommitted ? answer.lastStableOffset : answer.highWatermark);
       if (isBehind || batches?.isBroken) log.endTail();
       else log.setTail(next);
     }
     if (batches === undefined || known !== undefined || next <= from) return undefined;
-    const answered = { records: batches.isBroken ? answer.records : batches.bytes, aborted };
-    const piece = { from, next, batches, answered, block };
+    const piece = { from, next, batches, records: batches.isBroken ? answer.records : batches.bytes, aborted, block };
     log.add(piece);
     log.noteTurn(nowMs);
     log.pace.noteRecords();

@@ -15,6 +15,9 @@ import { LOGIN_FETCH_BYTES, THROTTLED_BYTES_MIN } from './limits.js';
 
 export type FetchReply = ReturnType<typeof readFetchReply>;
 
+/** By the newest version that may be used. */
+const FETCH_APIS: (typeof FETCH.api)[] = [];
+
 export class Login {
   readonly #cluster: Cluster;
   readonly #broker: BrokerAddress;
@@ -59,9 +62,8 @@ export class Login {
   async fetch(request: OwnFetch, newest: number, connection?: string, memory?: ReplyMemory): Promise<FetchReply> {
     await this.ready();
     const question = {
-      api: { ...FETCH.api, oldest: Math.min(newest, FETCH_TOPIC_IDS_FROM), newest },
-      write: (version: number) =>
-        writeFetchRequest({ ...request, bytesMax: Math.min(request.bytesMax ?? Infinity, this.#bytesMax) }, version),
+      api: (FETCH_APIS[newest] ??= { ...FETCH.api, oldest: Math.min(newest, FETCH_TOPIC_IDS_FROM), newest }),
+      write: (version: number) => writeFetchRequest(request, version, this.#bytesMax),
       read: (body: Buffer, version: number, onThrottle?: (ms: number) => void) => {
         const reply = readFetchReply(body, version);
         if (reply.throttleMs > 0) onThrottle?.(reply.throttleMs);

@@ -14,7 +14,7 @@ import type { Base } from './base.js';
 import type { BatchMemory } from './batch-memory.js';
 import type { Filling } from './filling.js';
 import { type KeptLog, wake } from './kept-log.js';
-import { ROUND_CONNECTIONS, ROUND_MS_PER_REPLY, ROUND_WAIT_MS, TAIL_IDLE_MS } from './limits.js';
+import { ROUND_CONNECTIONS, ROUND_MS_PER_REPLY, ROUND_PARTITIONS, ROUND_WAIT_MS, TAIL_IDLE_MS } from './limits.js';
 import type { LogFetcher, WantedLog } from './log-fetch.js';
 
 interface Followed {
@@ -35,8 +35,8 @@ export class Rounds {
   readonly #free = Array.from({ length: ROUND_CONNECTIONS }, (_, at) => ROUND_CONNECTIONS - at);
   #resting = 0;
   #dueAtMs = -Infinity;
-  /** The connections that were answered from its logs since the last round. One that never pauses counts once. */
-  readonly #replied = new Set<object>();
+  /** The partitions of each connection that was answered since the last round. One that never pauses counts once. */
+  readonly #replied = new Map<object, number>();
   /** The catalog's views, as the last round saw them. */
   #topics: unknown;
 
@@ -57,8 +57,8 @@ export class Rounds {
     if (this.#resting === 0 && this.#free.length > 0) void this.#loop(this.#free.pop()!);
   }
 
-  noteReply(connection: object): void {
-    this.#replied.add(connection);
+  noteReply(connection: object, partitions: number): void {
+    this.#replied.set(connection, partitions);
   }
 
   async #loop(connection: number): Promise<void> {
@@ -79,11 +79,8 @@ export class Rounds {
   }
 
   async #round(wanted: readonly WantedLog[], connection: number): Promise<void> {
-    const { clock, settings } = this.#options;
-    const repliesMs =
-      settings.tail_interval === 0 ? 0 : Math.min(this.#replied.size * ROUND_MS_PER_REPLY, ROUND_WAIT_MS);
-    const restMs = Math.max(settings.tail_interval, repliesMs);
-    this.#replied.clear();
+    const { clock } = this.#options;
+    const restMs = this.#restAfter(wanted.length);
     this.#dueAtMs = clock.nowMs() + restMs;
     const { block, pieces } = await this.#fetcher.fetch(wanted, `end ${connection}`, ROUND_WAIT_MS);
     // An empty answer has had its rest at the broker.
@@ -101,6 +98,18 @@ export class Rounds {
     // Those without a filter yet, or with a pass of their own, had no part in the passes.
     wake(behind.length === 0 ? pieces.keys() : [...pieces.keys(), ...behind]);
     if (block !== undefined) this.#memory.release(block);
+  }
+
+  /** Larger rounds get rarer. For example, ten readers of 96 partitions make 20 ms into 65. */
+  #restAfter(fetched: number): number {
+    const intervalMs = this.#options.settings.tail_interval;
+    const replies = this.#replied.size;
+    let partitions = fetched;
+    for (const count of this.#replied.values()) partitions += count;
+    this.#replied.clear();
+    if (intervalMs === 0) return 0;
+    const forSizeMs = Math.max(replies * ROUND_MS_PER_REPLY, intervalMs * Math.sqrt(partitions / ROUND_PARTITIONS));
+    return Math.max(intervalMs, Math.min(forSizeMs, ROUND_WAIT_MS));
   }
 
   /** A reader that sleeps must learn that its filter has changed. If the catalog is down, its own Fetch reports that. */

@@ -12,6 +12,7 @@
  */
 import { type Marker, PROGRESS_BATCH_BYTES } from '../../kafka/client/fetched-batches.js';
 import type { Compression } from '../../scan/fetch/fetch-task.js';
+import { SMALL_MESSAGE_BYTES } from '../limits.js';
 import type { FilteredRecords } from '../passes/filter-request.js';
 import type { PlannedFilter } from '../passes/planned-filters.js';
 import { type Judged, noCounts, type ReadyBatches } from '../passes/ready-batches.js';
@@ -174,8 +175,8 @@ export class ViewLog {
     const { lastOffset, leaderEpoch } = last;
     const progress = marker !== null && lastKept < lastOffset ? last.marks.markerAfter(last, marker) : undefined;
     if (progress !== undefined) parts.push(progress);
-    // A large part of a reply is freed once it is sent, so only a marker may be shared.
-    const records = parts.length === 1 && progress !== undefined ? progress : Buffer.concat(parts);
+    // A large part of a reply is freed once it is sent, so only a small one may be shared.
+    const records = parts.length === 1 && parts[0]!.length <= SMALL_MESSAGE_BYTES ? parts[0]! : Buffer.concat(parts);
     return { records, lastOffset, lastKept, leaderEpoch, counts };
   }
 

@@ -7,9 +7,10 @@
 import type { StoredView } from '../../catalog/views/view.js';
 import { REQUEST_ITEMS_MAX } from '../../core/limits/broker-limits.js';
 import { CACHE_RESULTS_SHARE } from '../../core/limits/fetch-filter-limits.js';
+import { onceForEach } from '../../core/once-for-each.js';
 import { Cluster } from '../../kafka/client/cluster.js';
 import type { Compression } from '../../scan/fetch/fetch-task.js';
-import type { FetchCall } from '../exchange.js';
+import type { BrokerAddress, FetchCall } from '../exchange.js';
 import type { AskedPartition, FetchRequest } from '../fetch-messages.js';
 import type { FilteringOptions } from '../fetch-options.js';
 import { Base, type BaseOptions } from './base.js';
@@ -17,12 +18,21 @@ import { BatchMemory } from './batch-memory.js';
 import { BrokerLogs } from './broker-logs.js';
 import { FetchPosition } from './fetch-position.js';
 import { Filling } from './filling.js';
-import type { KeptLog } from './kept-log.js';
 import { BATCHES_KEPT_MS, SWEEP_MS } from './limits.js';
 import { Login } from './login.js';
 import { checkPositions } from './position-checks.js';
 import { type ViewPartition, ViewRead } from './view-read.js';
 import { ViewReader } from './view-reader.js';
+
+interface Broker {
+  readonly login: Login;
+  /** By their ids. */
+  readonly bases: Map<string, Base>;
+  /** For uncommitted and for committed records. */
+  readonly sources: readonly [BrokerLogs, BrokerLogs];
+}
+
+const keyOfAddress = onceForEach(({ host, port }: BrokerAddress) => `${host}:${port}`);
 
 /** One client's connection. */
 interface Connection {
@@ -45,11 +55,8 @@ export class ViewLogs {
   readonly #cluster: Cluster;
   readonly #stopped = new AbortController();
   readonly #sweeps: NodeJS.Timeout;
-  /** By broker, and by broker and base. */
-  readonly #logins = new Map<string, Login>();
-  readonly #bases = new Map<string, Base>();
-  /** For uncommitted and for committed records. */
-  readonly #sources = new Map<Login, readonly [BrokerLogs, BrokerLogs]>();
+  /** By `HOST:PORT`. */
+  readonly #brokers = new Map<string, Broker>();
   readonly #connections = new WeakMap<FetchCall['gone'], Connection>();
 
   constructor(options: FilteringOptions) {
@@ -115,7 +122,7 @@ export class ViewLogs {
     for (const partition of partitions) {
       const { asked, sent, view } = partition;
       if (last?.topic !== asked.topic) {
-        const reader = this.#readerOf(connection, asked.topic, compression);
+        const reader = this.#readerOf(call, connection, asked.topic, compression);
         last = { topic: asked.topic, base: this.#baseOf(call, view), reader };
       }
       const { base, reader } = last;
@@ -151,39 +158,41 @@ export class ViewLogs {
   close(): void {
     clearInterval(this.#sweeps);
     this.#stopped.abort();
-    for (const base of this.#bases.values()) base.fallBack(undefined, true);
+    for (const { bases } of this.#brokers.values()) for (const base of bases.values()) base.fallBack(undefined, true);
     void this.#cluster.close();
   }
 
   #knownBase({ broker }: FetchCall, { base_id }: StoredView): Base | undefined {
     const address = broker();
-    return address && this.#bases.get(`${address.host}:${address.port} ${base_id}`);
+    return address && this.#brokers.get(keyOfAddress(address))?.bases.get(base_id);
   }
 
   #baseOf(call: FetchCall, view: StoredView): Base {
     const known = this.#knownBase(call, view);
     if (known !== undefined) return known;
-    const address = call.broker()!;
-    const key = `${address.host}:${address.port}`;
-    let login = this.#logins.get(key);
-    if (login === undefined) {
-      const added = new Login(this.#cluster, address, this.#options.clock, this.#stopped.signal);
-      const sourceOf = (isCommitted: boolean): BrokerLogs =>
-        new BrokerLogs(added, isCommitted, this.#filling, this.#memory, this.#options);
-      this.#logins.set(key, (login = added));
-      this.#sources.set(login, [sourceOf(false), sourceOf(true)]);
-    }
+    const { login, bases } = this.#brokerOf(call);
     const base = new Base(view, login, this.#baseOptions);
-    this.#bases.set(`${key} ${view.base_id}`, base);
+    bases.set(view.base_id, base);
     return base;
   }
 
-  #readerOf({ readers }: Connection, name: string, compression: Compression): ViewReader {
-    const sourceOf = ({ login }: Base, { isolation }: KeptLog): BrokerLogs =>
-      this.#sources.get(login)![Number(isolation === 'committed')]!;
-    let reader = readers.get(name);
-    if (reader === undefined)
-      readers.set(name, (reader = new ViewReader(compression, this.#options.fetchFilter.memory, sourceOf)));
+  #brokerOf(call: FetchCall): Broker {
+    const address = call.broker()!;
+    const known = this.#brokers.get(keyOfAddress(address));
+    if (known !== undefined) return known;
+    const login = new Login(this.#cluster, address, this.#options.clock, this.#stopped.signal);
+    const sourceOf = (isCommitted: boolean): BrokerLogs =>
+      new BrokerLogs(login, isCommitted, this.#filling, this.#memory, this.#options);
+    const broker: Broker = { login, bases: new Map(), sources: [sourceOf(false), sourceOf(true)] };
+    this.#brokers.set(keyOfAddress(address), broker);
+    return broker;
+  }
+
+  #readerOf(call: FetchCall, { readers }: Connection, name: string, compression: Compression): ViewReader {
+    const known = readers.get(name);
+    if (known !== undefined) return known;
+    const reader = new ViewReader(compression, this.#options.fetchFilter.memory, this.#brokerOf(call).sources);
+    readers.set(name, reader);
     return reader;
   }
 
@@ -208,6 +217,7 @@ export class ViewLogs {
   #sweep(): void {
     const nowMs = this.#options.clock.nowMs();
     this.#memory.dropOlder(nowMs - BATCHES_KEPT_MS);
-    for (const [key, base] of this.#bases) if (base.sweep(nowMs)) this.#bases.delete(key);
+    for (const { bases } of this.#brokers.values())
+      for (const [id, base] of bases) if (base.sweep(nowMs)) bases.delete(id);
   }
 }

@@ -250,7 +250,8 @@ export class ViewRead implements PositionFetch {
         continue;
       }
       const hasOwnPass = ownPassAt !== undefined && this.#hold(log, offset);
-      const fetched = hasOwnPass ? { ...offsets, ...log.pieceAt(offset)!.answered } : offsets;
+      const own = hasOwnPass ? log.pieceAt(offset) : undefined;
+      const fetched = own === undefined ? offsets : { ...offsets, records: own.records, aborted: own.aborted };
       const mayMove =
         ownPassAt === undefined && (reach > offset || (member.position.view === undefined && offset < log.end));
       if (mayMove) {
@@ -260,7 +261,7 @@ export class ViewRead implements PositionFetch {
       const ready = mayMove ? new ReadyRecords(this, member) : undefined;
       answers.push({ key, asked, sent, view, fetched, leaderEpoch, answeredAtMs, ready });
     }
-    rounds?.noteReply(this.#call.gone);
+    rounds?.noteReply(this.#call.gone, this.#members.length);
     return { answers, quiet };
   }
 

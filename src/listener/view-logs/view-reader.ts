@@ -2,7 +2,6 @@
 import type { Compression } from '../../scan/fetch/fetch-task.js';
 import type { PlannedFilter } from '../passes/planned-filters.js';
 import type { ResultMemory } from '../passes/result-memory.js';
-import type { Base } from './base.js';
 import type { BrokerLogs } from './broker-logs.js';
 import type { FetchPosition, PositionOwner } from './fetch-position.js';
 import type { KeptLog } from './kept-log.js';
@@ -11,7 +10,8 @@ import { PIECES_AHEAD, READER_SHARE_MAX } from './limits.js';
 export class ViewReader implements PositionOwner {
   readonly compression: Compression;
   readonly memory: ResultMemory;
-  readonly sourceOf: (base: Base, log: KeptLog) => BrokerLogs;
+  /** Those of its broker, for uncommitted and for committed records. */
+  readonly #sources: readonly [BrokerLogs, BrokerLogs];
   /** By partition. */
   readonly #positions = new Map<number, FetchPosition>();
   #filter: PlannedFilter | undefined;
@@ -19,10 +19,10 @@ export class ViewReader implements PositionOwner {
   #catalog: unknown;
   #waitingBytes = 0;
 
-  constructor(compression: Compression, memory: ResultMemory, sourceOf: ViewReader['sourceOf']) {
+  constructor(compression: Compression, memory: ResultMemory, sources: readonly [BrokerLogs, BrokerLogs]) {
     this.compression = compression;
     this.memory = memory;
-    this.sourceOf = sourceOf;
+    this.#sources = sources;
   }
 
   get filter(): PlannedFilter | undefined {
@@ -31,6 +31,10 @@ export class ViewReader implements PositionOwner {
 
   get isFull(): boolean {
     return this.#waitingBytes >= this.memory.bytesMax * READER_SHARE_MAX;
+  }
+
+  sourceOf({ isolation }: KeptLog): BrokerLogs {
+    return this.#sources[isolation === 'committed' ? 1 : 0];
   }
 
   positionIn(partition: number): FetchPosition | undefined {

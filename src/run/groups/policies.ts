@@ -37,6 +37,7 @@ import { checkStoredOffset, identityAt, type LogState } from '../../core/same-lo
 import { isViewKey, viewKey } from '../../core/view-key.js';
 import type { ResolvedRevision } from '../../wire/policy.js';
 import { CatalogReads, type CatalogReadsOptions, checkPosition } from './catalog-reads.js';
+import { onceForEach } from '../../core/once-for-each.js';
 import { type Answer, PolicyCache, type PolicyCacheBounds } from './policy-cache.js';
 
 export interface PoliciesOptions extends CatalogReadsOptions {
@@ -78,6 +79,10 @@ export function resolveWithoutCatalog(query: ScanQuery): ResolvedEntries {
 function alreadyResolved({ filters }: ScanQuery): Map<number, ResolvedEntry> {
   return new Map(filters.flatMap(({ resolved }, index) => (resolved ? [[index, resolved]] : [])));
 }
+
+/** PERF: every Fetch of a view looks its filter up. */
+const keyOfView = onceForEach(({ stream, name }: StoredView) => viewKey(stream, name));
+const nameOfKey = onceForEach(({ stream, topic, group }: GroupKey) => JSON.stringify([stream, topic, group]));
 
 export class Policies {
   private readonly clock: Clock;
@@ -181,8 +186,7 @@ export class Policies {
    * The key of a view always resolves to a filter. A missing or deleted view is `not_found`.
    */
   async ofKafkaGroup(key: GroupKey, confirmed = this.confirmation()): Promise<KafkaGroup | undefined> {
-    const name = JSON.stringify([key.stream, key.topic, key.group]);
-    const { entry, reader } = await this.answer(name, confirmed, () => this.kafkaGroup(key, confirmed));
+    const { entry, reader } = await this.answer(nameOfKey(key), confirmed, () => this.kafkaGroup(key, confirmed));
     return reader && { entry, reader };
   }
 
@@ -191,11 +195,11 @@ export class Policies {
    * if the view is paused or deleted, or is a view of faults with nothing to follow.
    */
   async ofView(view: StoredView, confirmed = this.confirmation()): Promise<KafkaGroup> {
-    const { stream, name, state, binding } = view;
+    const { name, state, binding } = view;
     if (state === 'deleted') refuse('conflict', `The view ${name} is deleted.`);
     if (state === 'paused')
       refuse('conflict', `The view ${name} is paused. To resume it: ${commandText('winnow view resume', [name])}`);
-    const found = (await this.ofKafkaGroup(viewKey(stream, name), confirmed))!;
+    const found = (await this.ofKafkaGroup(keyOfView(view), confirmed))!;
     const { policy, definition } = found.entry;
     const isNewer = policy.revision!.filter_id !== binding?.filter_id || policy.revision!.revision !== binding.revision;
     // A filter is looked up after its view. A newer one may be that of a view that isn't private, or has another base.

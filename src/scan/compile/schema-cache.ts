@@ -125,8 +125,9 @@ export class SchemaCache {
 
   /** Begins a task with the registry's answers. Of earlier answers, only the schemas that were found still count. */
   learn(told: SchemaAnswers | undefined): void {
-    this.pinned.clear();
-    this.wanted.clear();
+    // PERF: it is called for each pass, and `clear` makes a new table.
+    if (this.pinned.size > 0) this.pinned.clear();
+    if (this.wanted.size > 0) this.wanted.clear();
     this.limit = told?.limit;
     const ids = this.limit && new Set(this.limit.folderIds);
     this.registered = ids ? new Map([...this.folder].filter(([id]) => ids.has(id))) : this.folder;

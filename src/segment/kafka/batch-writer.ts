@@ -52,7 +52,10 @@ export class BatchWriter implements ReplyBatches {
 
   begin(into: Uint8Array, at: number, frames: Uint8Array, frameStart: number): number {
     const view = this.#views.of(into);
-    into.fill(0, at, at + RECORDS_AT);
+    // PERF: `fill` would take longer than all the rest. `add` writes the length and the last offset.
+    view.setInt32(at + BATCH_CRC_AT, 0);
+    view.setInt16(at + BATCH_ATTRIBUTES_AT, 0);
+    view.setInt32(at + RECORD_COUNT_AT, 0);
     writeLong(view, at, offsetOf(frames, frameStart));
     view.setInt32(at + LEADER_EPOCH_AT, -1);
     view.setInt8(at + MAGIC_AT, 2);
@@ -60,7 +63,8 @@ export class BatchWriter implements ReplyBatches {
     writeLong(view, at + MAX_TIMESTAMP_AT, NO_TIMESTAMP);
     writeLong(view, at + PRODUCER_ID_AT, -1);
     // Epoch and base sequence.
-    into.fill(0xff, at + PRODUCER_EPOCH_AT, at + RECORD_COUNT_AT);
+    view.setInt16(at + PRODUCER_EPOCH_AT, -1);
+    view.setInt32(at + PRODUCER_EPOCH_AT + 2, -1);
     return at + RECORDS_AT;
   }
 
