@@ -5,7 +5,8 @@ export const REWRITES: Record<string, (body: Buffer, version: number) => Uint8Ar
   FetchRequest: (body, version) => [fetches.writeFetchRequest(fetches.readFetchRequest(body, version), version)],
   FetchResponse(body, version) {
     const reply = fetches.readFetchReply(body, version);
-    return fetches.writeFetchReply(reply, version);
+    const topics = reply.topics.map(({ name, id, partitions }) => ({ name, id, partitions }));
+    return fetches.writeFetchReply({ ...reply, topics }, version);
   },
   ShareFetchRequest(body, version) {
     const request = fetches.readShareRequest(body, version);
