@@ -23,6 +23,11 @@ interface Behind {
   from: number;
 }
 
+interface Gap {
+  readonly from: number;
+  readonly windowBytes: number;
+}
+
 export class Backlog {
   readonly #fetcher: LogFetcher;
   /** `remote` is for the logs that wait for remote storage, so that they hold up no other. */
@@ -67,8 +72,9 @@ export class Backlog {
 
   async #filter(wanted: readonly WantedLog[], { block, pieces }: Landed): Promise<void> {
     const logs = wanted.map(({ log }) => log);
+    const filled = this.#filling.fill(pieces, false);
     wake(logs);
-    await this.#filling.fill(pieces, false);
+    await filled;
     const nowMs = this.#clock.nowMs();
     for (const log of logs) for (const reader of log.readers) reader.askForMore(nowMs);
     wake(logs);
@@ -87,24 +93,25 @@ export class Backlog {
     for (const [log, behind] of this.#behind) {
       const gaps = log.pace.isSlowed === (this.#kind === 'remote') ? gapsOf(log, nowMs, hasEnough) : [];
       // A broker answers only one entry for a partition, so its gaps take turns. The last one has only moved on.
-      const isOwnTurn = (gap: number): boolean => gap <= (log.firstMissing(behind.from, Infinity) ?? Infinity);
-      const from = gaps.find((gap) => !isOwnTurn(gap)) ?? gaps[0];
-      if (from === undefined) this.#behind.delete(log);
-      else wanted.push({ base: behind.base, log, from: (behind.from = from) });
+      const isOwnTurn = ({ from }: Gap): boolean => from <= (log.firstMissing(behind.from, Infinity) ?? Infinity);
+      const gap = gaps.find((one) => !isOwnTurn(one)) ?? gaps[0];
+      if (gap === undefined) this.#behind.delete(log);
+      else wanted.push({ base: behind.base, log, from: (behind.from = gap.from), windowBytes: gap.windowBytes });
     }
     return wanted.sort((one, other) => one.log.turnAtMs - other.log.turnAtMs || 0);
   }
 }
 
-/** Returns the offsets at which readers lack batches, in ascending order. */
-function gapsOf(log: KeptLog, nowMs: number, hasEnough: (reader: LogReader) => boolean): number[] {
-  const gaps: number[] = [];
+/** Returns the offsets at which readers lack batches, in ascending order. The widest window comes first. */
+function gapsOf(log: KeptLog, nowMs: number, hasEnough: (reader: LogReader) => boolean): Gap[] {
+  const gaps: Gap[] = [];
   for (const reader of log.readers) {
-    const { ownPassAt, unjudged } = reader;
-    let gap: number | undefined;
-    if (ownPassAt !== undefined && log.pieceAt(ownPassAt) === undefined) gap = ownPassAt;
-    else if (unjudged !== undefined && reader.isActive(nowMs) && !hasEnough(reader)) gap = log.firstMissing(unjudged);
-    if (gap !== undefined && gap < log.backlogEnd) gaps.push(gap);
+    const { ownPassAt, unjudged, windowBytes } = reader;
+    if (windowBytes === 0) continue;
+    let from: number | undefined;
+    if (ownPassAt !== undefined && log.pieceAt(ownPassAt) === undefined) from = ownPassAt;
+    else if (unjudged !== undefined && reader.isActive(nowMs) && !hasEnough(reader)) from = log.firstMissing(unjudged);
+    if (from !== undefined && from < log.backlogEnd) gaps.push({ from, windowBytes });
   }
-  return gaps.sort((one, other) => one - other);
+  return gaps.sort((one, other) => one.from - other.from || other.windowBytes - one.windowBytes);
 }

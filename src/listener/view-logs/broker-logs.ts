@@ -26,7 +26,7 @@ export class BrokerLogs {
   /** Sees to it that a log gets its batches from `from` on. With `needsPass`, those that it has are filtered too. */
   want(base: Base, log: KeptLog, from: number, needsPass: boolean, nowMs: number): void {
     const missing = log.firstMissing(from);
-    if (needsPass && missing !== from) this.#filling.note(log);
+    if (needsPass && missing !== from) this.#filling.note(log, from >= (log.tail?.from ?? Infinity));
     if (missing === undefined) return;
     if (missing >= log.backlogEnd) this.rounds.follow(base, log, nowMs);
     else (log.pace.isSlowed ? this.#remote : this.#local).note(base, log);

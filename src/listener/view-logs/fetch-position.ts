@@ -17,7 +17,7 @@ import type { ResultMemory } from '../passes/result-memory.js';
 import type { Base } from './base.js';
 import type { BrokerLogs } from './broker-logs.js';
 import type { KeptLog, LogReader, Sleeper } from './kept-log.js';
-import { LOG_TRUSTED_MS, READER_ACTIVE_MS } from './limits.js';
+import { FIRST_WINDOW_BYTES, LOG_TRUSTED_MS, LOGIN_FETCH_BYTES, READER_ACTIVE_MS, WINDOW_GROWTH } from './limits.js';
 import type { FetchReply } from './login.js';
 import type { ViewLog, ViewLogReader } from './view-log.js';
 
@@ -69,8 +69,9 @@ export class FetchPosition implements LogReader, ViewLogReader {
   #unfitAt = -1;
   /** The last match that the reader has got. */
   #lastKept = -1;
-  /** When a reply last moved it on. */
+  /** When a reply last moved it on, since it started or sought. */
   #movedAtMs = -Infinity;
+  #windowBytes = FIRST_WINDOW_BYTES;
 
   constructor(owner: PositionOwner, base: Base, asked: AskedPartition, isCommitted: boolean, fetch: PositionFetch) {
     this.base = base;
@@ -130,6 +131,10 @@ export class FetchPosition implements LogReader, ViewLogReader {
     return tail !== undefined && this.#offset >= tail.from;
   }
 
+  get windowBytes(): number {
+    return this.#movedAtMs === -Infinity && this.#fetch.endedAtMs < Infinity ? 0 : this.#windowBytes;
+  }
+
   get ownPassAt(): number | undefined {
     const needsOwn = (this.#isStopped && this.#reach === this.#offset) || this.#unfitAt === this.#offset;
     return needsOwn && this.#fetch.endedAtMs === Infinity ? this.#offset : undefined;
@@ -170,18 +175,22 @@ export class FetchPosition implements LogReader, ViewLogReader {
 
   /** Call it at the start of each Fetch that goes on from here. */
   begin(asked: AskedPartition, fetch: PositionFetch, nowMs: number): void {
+    const log = this.#state.is === 'reading' ? this.#state.log : undefined;
     const hasMoved = asked.offset !== this.#asked.offset;
     this.#asked = asked;
     this.#fetch = fetch;
     if (hasMoved) {
       const before = this.#offset;
       this.#offset = Number(asked.offset);
-      this.#movedAtMs = nowMs;
+      // No reply can have taken it beyond its reach, or beyond the piece of a pass of its own.
+      const isSeek = this.#offset > this.#reach && this.#offset > (log?.pieceAt(before)?.next ?? 0);
+      this.#movedAtMs = isSeek ? -Infinity : nowMs;
+      this.#windowBytes = isSeek ? FIRST_WINDOW_BYTES : Math.min(this.#windowBytes * WINDOW_GROWTH, LOGIN_FETCH_BYTES);
       this.recount();
       this.#view?.notePassed(before, this.#offset);
     }
     // PERF: the rounds go on by themselves for a reader that has all that they have brought.
-    const tail = this.#state.is === 'reading' ? this.#state.log.tail : undefined;
+    const tail = log?.tail;
     if (tail === undefined || this.#reach < tail.next || this.#unfitAt === this.#offset) this.askForMore(nowMs);
   }
 

@@ -47,6 +47,8 @@ export class Filling {
   /** The logs whose readers have found pieces that nobody filters. */
   #noted: Work = new Map();
   #isPumping = false;
+  /** The logs whose backlog is being filtered. Their readers ask again after that. */
+  readonly #busy = new Set<KeptLog>();
   /** What waits for each filter that runs alone. The piece is held, because one that is too large to be kept would go. */
   readonly #apart = new Map<PlannedFilter, Map<KeptLog, Piece>>();
   /** By log: the offset of the pass that last filled a task. Readers beyond the next gap in its pieces come next. */
@@ -71,11 +73,15 @@ export class Filling {
       parts.at(-1)!.set(log, isLive ? piece.from : 0);
       bytes += piece.batches.bytes.length;
     }
+    if (!isLive) for (const log of pieces.keys()) this.#busy.add(log);
     await Promise.all(parts.map((part) => this.#run(part, isLive ? this.#live : this.#behind)));
+    if (!isLive) for (const log of pieces.keys()) this.#busy.delete(log);
   }
 
   /** A reader of this log needs a pass over a piece that is there. */
-  note(log: KeptLog): void {
+  note(log: KeptLog, isLive: boolean): void {
+    // A reader at the end may have missed a round, and must not wait for the backlog.
+    if (this.#busy.has(log) && !isLive) return;
     this.#noted.set(log, 0);
     if (!this.#isPumping) void this.#pump();
   }

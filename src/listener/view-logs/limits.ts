@@ -29,6 +29,13 @@ export const LOGIN_PARTITION_BYTES = MIB;
 export const CHECK_FETCHES_MAX = 4;
 export const CHECK_PARTITIONS_MAX = 4096;
 
+/**
+ * A reader that starts or seeks has this much fetched at once from each partition, and so many times more after each of
+ * its moves. One that only looks at a record and seeks again then costs little, and any other is soon at full speed.
+ */
+export const FIRST_WINDOW_BYTES = 128 * KIB;
+export const WINDOW_GROWTH = 4;
+
 /** A gap before batches in memory is asked for with this many times its guessed size, so that one fetch mostly fills it. */
 export const GAP_MARGIN = 2;
 

@@ -16,6 +16,8 @@ export interface WantedLog {
   readonly base: Base;
   readonly log: KeptLog;
   readonly from: number;
+  /** The most that its readers have use for, if that is known. */
+  readonly windowBytes?: number;
 }
 
 /** An answer whose pieces are in their logs. Release its block when they are filtered. */
@@ -57,10 +59,10 @@ export class LogFetcher {
   async fetch(wanted: readonly WantedLog[], connection: string, waitMs: number): Promise<Landed> {
     const [bytesMax, isCommitted] = [this.bytesMax, this.#isCommitted];
     const share = Math.min(Math.max(Math.floor(bytesMax / wanted.length), LOGIN_PARTITION_BYTES), bytesMax);
-    const partitions = wanted.map(({ base, log, from }) => {
+    const partitions = wanted.map(({ base, log, from, windowBytes = Infinity }) => {
       const { index, leaderEpoch } = log;
       // What reaches into the next piece is thrown away.
-      const bytes = Math.min(share, GAP_MARGIN * log.gapBytes(from), log.pace.bytesMax);
+      const bytes = Math.min(share, windowBytes, GAP_MARGIN * log.gapBytes(from), log.pace.bytesMax);
       return { topic: base.id, index, leaderEpoch, offset: BigInt(from), bytesMax: bytes };
     });
     const pieces = new Map<KeptLog, Piece>();

@@ -139,8 +139,11 @@ export class ViewLogs {
       unchecked.set(base, ofBase);
       ofBase.positions.push(position);
       if (before === undefined) connection.positionCount += 1;
-      else ofBase.replaced.push(before);
-      if (before === undefined || before.isSoughtBack(sent)) sought.push(asked);
+      if (before !== undefined && !before.isSoughtBack(sent)) ofBase.replaced.push(before);
+      else {
+        before?.leave();
+        sought.push(asked);
+      }
     }
     const turn = sought.length === 0 ? undefined : call.paceSeeks(sought);
     for (const [base, { positions, replaced }] of unchecked) {

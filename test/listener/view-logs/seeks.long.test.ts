@@ -31,3 +31,12 @@ test.each(['seeks', 'reconnects'])('a reader that %s in a loop waits alone, and 
   expect(await other.read(2)).toEqual([0, 0]);
   expect(charge.mock.results.map(({ value }): unknown => value)).toEqual([0]);
 });
+
+test('a reader that looks at one record costs the broker little of a long backlog', async () => {
+  const base = stage.base();
+  for (let batch = 0; batch < 300; batch++) base.write('a', { padding: 10_000 });
+  const reader = await stage.open({ [await base.view('a')]: 0 });
+  await reader.read(1);
+  expect(base.bytesSent() / base.log().bytes).toBeLessThan(0.2);
+  expect(await reader.read(300)).toHaveLength(300);
+});
