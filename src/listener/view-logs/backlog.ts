@@ -64,15 +64,16 @@ export class Backlog {
       this.#memory.unreserve(bytesMax);
       if (landed === undefined) continue;
       if (landed.pieces.size === 0) await pause(EMPTY_PAUSE_MS);
-      await filtered;
-      filtered = this.#filter(wanted, landed);
+      const before = filtered;
+      filtered = this.#filter(wanted, landed, before);
+      await before;
     }
     this.#isRunning = false;
   }
 
-  async #filter(wanted: readonly WantedLog[], { block, pieces }: Landed): Promise<void> {
+  async #filter(wanted: readonly WantedLog[], { block, pieces }: Landed, before?: Promise<void>): Promise<void> {
     const logs = wanted.map(({ log }) => log);
-    const filled = this.#filling.fill(pieces, false);
+    const filled = this.#filling.fillBacklog(pieces, before);
     wake(logs);
     await filled;
     const nowMs = this.#clock.nowMs();

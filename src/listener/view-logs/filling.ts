@@ -47,8 +47,8 @@ export class Filling {
   /** The logs whose readers have found pieces that nobody filters. */
   #noted: Work = new Map();
   #isPumping = false;
-  /** The logs whose backlog is being filtered. Their readers ask again after that. */
-  readonly #busy = new Set<KeptLog>();
+  /** By log: the latest piece of its backlog, until that is filtered. Its readers ask again then. */
+  readonly #filling = new Map<KeptLog, Piece>();
   /** What waits for each filter that runs alone. The piece is held, because one that is too large to be kept would go. */
   readonly #apart = new Map<PlannedFilter, Map<KeptLog, Piece>>();
   /** By log: the offset of the pass that last filled a task. Readers beyond the next gap in its pieces come next. */
@@ -59,8 +59,20 @@ export class Filling {
     this.#options = options;
   }
 
-  /** Filters pieces that have just been fetched. It never rejects. */
-  async fill(pieces: ReadonlyMap<KeptLog, Piece>, isLive: boolean): Promise<void> {
+  /** Filters the pieces of a round. It never rejects. */
+  fillRound(pieces: ReadonlyMap<KeptLog, Piece>): Promise<void> {
+    return this.#fill(pieces, this.#live);
+  }
+
+  /** The same for a backlog. It begins once the pieces `before` these are done. */
+  async fillBacklog(pieces: ReadonlyMap<KeptLog, Piece>, before: Promise<void> | undefined): Promise<void> {
+    for (const [log, piece] of pieces) this.#filling.set(log, piece);
+    await before;
+    await this.#fill(pieces, this.#behind);
+    for (const [log, piece] of pieces) if (this.#filling.get(log) === piece) this.#filling.delete(log);
+  }
+
+  async #fill(pieces: ReadonlyMap<KeptLog, Piece>, lane: Lane): Promise<void> {
     const parts: Work[] = [];
     let bytes = Infinity;
     // PERF: one worker keeps up with a reader that is alone, and a second one would only add CPU time.
@@ -70,18 +82,16 @@ export class Filling {
         parts.push(new Map());
         bytes = 0;
       }
-      parts.at(-1)!.set(log, isLive ? piece.from : 0);
+      parts.at(-1)!.set(log, lane.isLive ? piece.from : 0);
       bytes += piece.batches.bytes.length;
     }
-    if (!isLive) for (const log of pieces.keys()) this.#busy.add(log);
-    await Promise.all(parts.map((part) => this.#run(part, isLive ? this.#live : this.#behind)));
-    if (!isLive) for (const log of pieces.keys()) this.#busy.delete(log);
+    await Promise.all(parts.map((part) => this.#run(part, lane)));
   }
 
   /** A reader of this log needs a pass over a piece that is there. */
   note(log: KeptLog, isLive: boolean): void {
     // A reader at the end may have missed a round, and must not wait for the backlog.
-    if (this.#busy.has(log) && !isLive) return;
+    if (this.#filling.has(log) && !isLive) return;
     this.#noted.set(log, 0);
     if (!this.#isPumping) void this.#pump();
   }

@@ -86,7 +86,7 @@ export class Rounds {
     // An empty answer has had its rest at the broker.
     if (pieces.size > 0) {
       this.#dueAtMs = clock.nowMs() + restMs;
-      await this.#filling.fill(pieces, true);
+      await this.#filling.fillRound(pieces);
       void this.#watchCatalog();
     }
     const behind: KeptLog[] = [];

@@ -22,7 +22,7 @@ export interface ViewJob extends Pick<FetchJob, 'scanKey' | 'spec' | 'filters' |
 export interface ViewPassResult extends Pick<FetchPassReply, 'slow'> {
   /** False if only its turn or its room was used up. */
   readonly hasEnded: boolean;
-  readonly marks: readonly number[];
+  readonly marks: ArrayLike<number>;
   /** By the filter's place in the job. */
   readonly results: readonly (FilterResults | undefined)[];
 }
@@ -40,63 +40,77 @@ export interface ViewTaskReply {
   readonly notes: ReadonlyMap<number, { readonly problem: Problem } | Pick<FetchPassReply, 'slow'>>;
 }
 
+/** PERF: a typed array of so few cells takes longer to make than a plain one to fill. */
+const FEW_CELLS = 256;
+
 const NO_CELLS: readonly never[] = [];
 const NO_BYTES = new Uint8Array(0);
 
-/** The small results of the reply that is being written. A worker writes one at a time, and keeps enough for a round. */
-let scratch = NO_BYTES;
-const SCRATCH_BYTES_MAX = 1024 * 1024;
+/** What a worker keeps of the memory that it writes a reply in. It is enough for a round. */
+const KEPT_BYTES_MAX = 1024 * 1024;
+
+/** A worker writes one reply at a time. */
+let [cellMemory, smallMemory] = [new Float64Array(0), NO_BYTES];
 
 export class ViewReplyWriter {
-  readonly #cells: number[] = [];
-  readonly #large: Uint8Array<ArrayBuffer>[] = [];
-  readonly #notes = new Map<number, { readonly problem: Problem } | Pick<FetchPassReply, 'slow'>>();
-  #smallBytes = 0;
-  #count = 0;
   /** The size of all batches so far. */
   bytes = 0;
+  readonly #large: Uint8Array<ArrayBuffer>[] = [];
+  readonly #notes = new Map<number, { readonly problem: Problem } | Pick<FetchPassReply, 'slow'>>();
+  #cellCount = 0;
+  #smallBytes = 0;
+  #passCount = 0;
 
   /** Copies all that it needs. */
   add(pass: ViewPassReply): void {
-    const cells = this.#cells;
-    const number = this.#count++;
+    const number = this.#passCount++;
     if ('problem' in pass) {
       this.#notes.set(number, pass);
-      cells.push(0, 0, 0);
-      return;
+      return this.#addCells([0, 0, 0]);
     }
     const { hasEnded, marks, results, slow } = pass;
     if (slow.length > 0) this.#notes.set(number, { slow });
-    const countAt = cells.push(Number(hasEnded), marks.length, 0) - 1;
-    append(cells, marks);
+    this.#addCells([Number(hasEnded), marks.length, 0]);
+    const countAt = this.#cellCount - 1;
+    this.#addCells(marks);
     for (let index = 0; index < results.length; index++) {
       if (results[index] === undefined) continue;
       const { bytes, steps, leftOut } = results[index]!;
-      cells[countAt]! += 1;
-      cells.push(index, steps.length, leftOut.length, bytes.length);
-      append(cells, steps);
-      append(cells, leftOut);
-      this.bytes += bytes.length;
+      cellMemory[countAt]! += 1;
+      this.#addCells([index, steps.length, leftOut.length, bytes.length]);
+      this.#addCells(steps);
+      if (leftOut.length > 0) this.#addCells(leftOut);
       this.#addBytes(bytes);
     }
   }
 
   reply(): ViewTaskReply {
-    const small = scratch.slice(0, this.#smallBytes);
-    if (scratch.length > SCRATCH_BYTES_MAX) scratch = NO_BYTES;
-    return { cells: new Float64Array(this.#cells), small, large: this.#large, notes: this.#notes };
+    const [cells, small] = [cellMemory.slice(0, this.#cellCount), smallMemory.slice(0, this.#smallBytes)];
+    if (cellMemory.byteLength > KEPT_BYTES_MAX) cellMemory = new Float64Array(0);
+    if (smallMemory.length > KEPT_BYTES_MAX) smallMemory = NO_BYTES;
+    return { cells, small, large: this.#large, notes: this.#notes };
+  }
+
+  #addCells(cells: ArrayLike<number>): void {
+    const at = this.#cellCount;
+    this.#cellCount += cells.length;
+    if (this.#cellCount > cellMemory.length) {
+      const before = cellMemory;
+      (cellMemory = new Float64Array(2 * this.#cellCount)).set(before);
+    }
+    cellMemory.set(cells, at);
   }
 
   #addBytes(bytes: Uint8Array): void {
+    this.bytes += bytes.length;
     if (bytes.length >= FETCH_TRANSFER_BYTES_MIN) return void this.#large.push(bytes.slice());
     const at = this.#smallBytes;
     this.#smallBytes += bytes.length;
-    if (this.#smallBytes > scratch.length) {
-      const before = scratch;
-      scratch = new Uint8Array(2 * this.#smallBytes);
-      scratch.set(before);
+    if (this.#smallBytes > smallMemory.length) {
+      const before = smallMemory;
+      (smallMemory = new Uint8Array(2 * this.#smallBytes)).set(before);
     }
-    scratch.set(bytes, at);
+    smallMemory.set(bytes, at);
   }
 }
 
@@ -104,8 +118,9 @@ export class ViewReplyWriter {
 export function readViewReply({ cells, small, large, notes }: ViewTaskReply): ViewPassReply[] {
   const passes: ViewPassReply[] = [];
   let [at, smallAt, largeAt] = [0, 0, 0];
-  // PERF: most have a few dozen cells, and a typed array of that size takes ten times as long to make.
-  const take = (count: number): readonly number[] => {
+  const take = (count: number): ArrayLike<number> =>
+    count > FEW_CELLS ? cells.slice(at, (at += count)) : takeFew(count);
+  const takeFew = (count: number): readonly number[] => {
     if (count === 0) return NO_CELLS;
     const copy: number[] = [];
     for (const end = at + count; at < end; at++) copy.push(cells[at]!);
@@ -128,15 +143,11 @@ export function readViewReply({ cells, small, large, notes }: ViewTaskReply): Vi
       results[index] = {
         bytes: takeBytes(cells[at++]!),
         steps: take(stepCells),
-        leftOut: take(pairCells),
+        leftOut: takeFew(pairCells),
       };
     }
     const note = notes.get(passes.length);
     passes.push(note !== undefined && 'problem' in note ? note : { hasEnded, marks, results, slow: note?.slow ?? [] });
   }
   return passes;
-}
-
-function append(cells: number[], more: ArrayLike<number>): void {
-  for (let at = 0; at < more.length; at++) cells.push(more[at]!);
 }
