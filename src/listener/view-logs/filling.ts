@@ -8,7 +8,6 @@
  * - A filter that is new, slow or has failed runs in tasks of its own, so it holds up no other.
  * - A piece is held while a worker reads it.
  */
-import { FETCH_TASK_BYTES } from '../../core/limits/fetch-filter-limits.js';
 import type { FilteringOptions } from '../fetch-options.js';
 import type { PlannedFilter } from '../passes/planned-filters.js';
 import type { SharedProgram } from '../passes/shared-program.js';
@@ -16,7 +15,7 @@ import { Unjudged } from '../passes/unjudged.js';
 import type { PassOutcome, ViewPass } from '../passes/view-passes.js';
 import type { BatchMemory } from './batch-memory.js';
 import { type KeptLog, type Piece, wake } from './kept-log.js';
-import { PART_BYTES, TASK_BYTES_MIN, TASK_PASSES_MAX } from './limits.js';
+import { LOGIN_FETCH_BYTES, PART_BYTES, TASK_BYTES_MIN, TASK_PASSES_MAX } from './limits.js';
 import { Stretch, type ViewLog } from './view-log.js';
 
 /** Which passes one loop of tasks is for. */
@@ -263,7 +262,7 @@ function nextTaskBytes(before: number, passes: readonly PlannedPass[], outcomes:
     if (outcomes[index]?.is === 'undone') return Math.max(bytes, TASK_BYTES_MIN);
     bytes += batches.bytes.length - at;
   }
-  return Math.min(Math.max(before, 1.5 * bytes), FETCH_TASK_BYTES);
+  return Math.min(Math.max(before, 1.5 * bytes), LOGIN_FETCH_BYTES);
 }
 
 /** PERF: most views keep nothing of a round's few records, and those share one stretch. */

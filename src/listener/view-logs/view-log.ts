@@ -12,6 +12,7 @@
  */
 import { type Marker, PROGRESS_BATCH_BYTES } from '../../kafka/client/fetched-batches.js';
 import type { Compression } from '../../scan/fetch/fetch-task.js';
+import { discard } from '../discard.js';
 import { SMALL_MESSAGE_BYTES } from '../limits.js';
 import type { FilteredRecords } from '../passes/filter-request.js';
 import type { PlannedFilter } from '../passes/planned-filters.js';
@@ -60,7 +61,9 @@ export class Stretch implements KeptResult {
   }
 
   release(memory: ResultMemory): void {
-    if (this.#holders > 0 && --this.#holders === 0) memory.remove(this);
+    if (this.#holders === 0 || --this.#holders > 0) return;
+    memory.remove(this);
+    if (typeof this.content !== 'string') discard(this.content.bytes);
   }
 
   drop(): void {
@@ -175,8 +178,9 @@ export class ViewLog {
     const { lastOffset, leaderEpoch } = last;
     const progress = marker !== null && lastKept < lastOffset ? last.marks.markerAfter(last, marker) : undefined;
     if (progress !== undefined) parts.push(progress);
-    // A large part of a reply is freed once it is sent, so only a small one may be shared.
-    const records = parts.length === 1 && parts[0]!.length <= SMALL_MESSAGE_BYTES ? parts[0]! : Buffer.concat(parts);
+    // Large bytes are freed with their stretch, and those of a reply once it is sent. So only small ones may be shared.
+    const records =
+      parts.length === 1 && parts[0]!.buffer.byteLength <= SMALL_MESSAGE_BYTES ? parts[0]! : Buffer.concat(parts);
     return { records, lastOffset, lastKept, leaderEpoch, counts };
   }
 
