@@ -5,6 +5,7 @@ import type { KafkaTopics } from '../../catalog/views/views.js';
 import { speak } from '../../kafka/client/questions.js';
 import { KAFKA_ERRORS } from '../../kafka/protocol/error-codes.js';
 import type { ValueOf } from '../../kafka/protocol/fields.js';
+import { BrokenMessage } from '../../kafka/protocol/message-reader.js';
 import { CONSUMER_ID, LIST_OFFSETS, OFFSET_FOR_LEADER_EPOCH } from '../../kafka/protocol/messages.js';
 import { isAuthorized } from '../../kafka/protocol/operations.js';
 import type { GraceViews } from '../../run/groups/catalog-grace.js';
@@ -83,9 +84,15 @@ export async function askBases(
   return messages.reply.write({ ...reply, topics }, version);
 }
 
+/** A request that can't be read names none, and is left to the broker. */
 export function offsetsAskedFor(request: Request): NamedPartition[] {
-  const { topics } = messagesOf(request).request.read(request.body, request.version);
-  return topics.flatMap(({ name, partitions }) => partitions.map(({ index }) => ({ topic: name, index })));
+  try {
+    const { topics } = messagesOf(request).request.read(request.body, request.version);
+    return topics.flatMap(({ name, partitions }) => partitions.map(({ index }) => ({ topic: name, index })));
+  } catch (thrown) {
+    if (thrown instanceof BrokenMessage) return [];
+    throw thrown;
+  }
 }
 
 function messagesOf({ name }: Request): typeof LIST_OFFSETS {

@@ -36,7 +36,7 @@ test('a reader that looks at one record costs the broker little of a long backlo
   const base = stage.base();
   for (let batch = 0; batch < 300; batch++) base.write('a', { padding: 10_000 });
   const reader = await stage.open({ [await base.view('a')]: 0 });
-  await reader.read(1);
+  while (reader.got.length === 0) await reader.poll();
   expect(base.bytesSent() / base.log().bytes).toBeLessThan(0.2);
   expect(await reader.read(300)).toHaveLength(300);
 });
