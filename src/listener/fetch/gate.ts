@@ -11,6 +11,11 @@
  * | any other topic   |                                     | `client`                                               |
  *
  * `shared` is what Winnow's own login has fetched, and `client` is the reader's own connection to the broker.
+ * A closed topic gets no records and no offsets. Unlisted means that the base isn't in `kafka.private_bases`.
+ *
+ * The broker's word on a right is at most a second old. It is asked about an ordinary view's base only if the view
+ * `mayShare`: before the wait, if `kafka.fetch_once` is on and the login can fetch the base; after it, if view logs were
+ * read for the view. The first pass has the views as the catalog last gave them, and the second has them confirmed.
  */
 import type { StoredView } from '../../catalog/views/view.js';
 import type { ListenerSettings } from '../../config/listener-settings.js';

@@ -2,6 +2,9 @@
  * The memory for results that wait for their readers: the stretches of view logs, and the passes that are kept for
  * readers with their own connections. It is half of `kafka.cache_max`.
  *
+ * A stretch (../view-logs/view-log.ts) is held by the view logs that have it, and counts once until the last lets go. A
+ * kept pass (shared-passes.ts) is held for its followers. No reader can pin either: `shrink` drops them all the same.
+ *
  * Invariants:
  * - The results never take more than that. The oldest go first, and their readers have them made again.
  * - A backlog's results are made no faster than readers take them, but readers that take nothing hold nobody up for long.

@@ -1,6 +1,17 @@
 /**
  * The memory for the batches that the login fetches: one ring of shared memory, which sockets write to and workers read
- * from. A new reply takes the place of the oldest ones, so nothing is left to the garbage collector.
+ * from. A new reply takes the place of the oldest ones, so nothing is left to the garbage collector. It is half of
+ * `kafka.cache_max`. The other half is for results (../passes/result-memory.ts), and the messages of clients' connections
+ * have a bound of their own (../message-memory.ts).
+ *
+ * | A block is held by                                    | until                                 |
+ * |-------------------------------------------------------|---------------------------------------|
+ * | the round or backlog that fetched it                  | its pieces have been filtered         |
+ * | each pass over one of its pieces (filling.ts)         | the pass is settled                   |
+ * | a filter that waits to run alone (filling.ts)         | it has had its turn                   |
+ * | a Fetch that needs a pass of its own (view-read.ts)   | its reply is made, or never will be   |
+ *
+ * A kept log doesn't hold its pieces. It loses them when their place is needed, or after `BATCHES_KEPT_MS`.
  *
  * Invariants:
  * - A block that is held keeps its place.
