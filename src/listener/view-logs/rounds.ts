@@ -58,7 +58,8 @@ export class Rounds {
   }
 
   noteReply(connection: object, partitions: number): void {
-    this.#replied.set(connection, partitions);
+    // Only a round empties the list, and none runs while all readers are behind.
+    if (this.#followed.size > 0) this.#replied.set(connection, partitions);
   }
 
   async #loop(connection: number): Promise<void> {
