@@ -69,6 +69,8 @@ export class FetchPosition implements LogReader, ViewLogReader {
   #unfitAt = -1;
   /** The last match that the reader has got. */
   #lastKept = -1;
+  /** The offset behind the ready batches that it has got. Its reach no longer tells that once they are dropped. */
+  #takenNext = 0;
   /** When a reply last moved it on, since it started or sought. */
   #movedAtMs = -Infinity;
   #windowBytes = FIRST_WINDOW_BYTES;
@@ -181,17 +183,22 @@ export class FetchPosition implements LogReader, ViewLogReader {
     this.#fetch = fetch;
     if (hasMoved) {
       const before = this.#offset;
-      this.#offset = Number(asked.offset);
-      // No reply can have taken it beyond its reach, or beyond the piece of a pass of its own.
-      const isSeek = this.#offset > this.#reach && this.#offset > (log?.pieceAt(before)?.next ?? 0);
-      this.#movedAtMs = isSeek ? -Infinity : nowMs;
-      this.#windowBytes = isSeek ? FIRST_WINDOW_BYTES : Math.min(this.#windowBytes * WINDOW_GROWTH, LOGIN_FETCH_BYTES);
+      const offset = Number(asked.offset);
+      this.#noteMove(this.#isSeekTo(offset), nowMs);
+      this.#offset = offset;
       this.recount();
       this.#view?.notePassed(before, this.#offset);
     }
     // PERF: the rounds go on by themselves for a reader that has all that they have brought.
     const tail = log?.tail;
     if (tail === undefined || this.#reach < tail.next || this.#unfitAt === this.#offset) this.askForMore(nowMs);
+  }
+
+  /** Goes on with the window of a position that only has to be checked again, as after a pause of its reader. */
+  takeOver(before: FetchPosition, nowMs: number): void {
+    this.#movedAtMs = before.#movedAtMs;
+    this.#windowBytes = before.#windowBytes;
+    if (this.#offset !== before.#offset) this.#noteMove(before.#isSeekTo(this.#offset), nowMs);
   }
 
   /** Ends its check. Without a log, it is worth asking again. */
@@ -265,10 +272,24 @@ export class FetchPosition implements LogReader, ViewLogReader {
    */
   take(next: number, room: number, isWholeRoom: boolean, marker: Marker | null): FilteredRecords | 'unfit' | undefined {
     const taken = this.#view?.take(this.#offset, next, room, marker);
-    if (typeof taken === 'object') this.#lastKept = taken.lastKept;
+    if (typeof taken === 'object') {
+      this.#lastKept = taken.lastKept;
+      this.#takenNext = taken.lastOffset + 1;
+    }
     if (taken !== 'unfit') return taken;
     if (!isWholeRoom) return undefined;
     this.#unfitAt = this.#offset;
     return taken;
+  }
+
+  /** No reply can have taken it beyond what was ready, or beyond the piece of a pass of its own. */
+  #isSeekTo(offset: number): boolean {
+    if (offset <= this.#reach || offset <= this.#takenNext) return false;
+    return this.#state.is !== 'reading' || offset > (this.#state.log.pieceAt(this.#offset)?.next ?? 0);
+  }
+
+  #noteMove(isSeek: boolean, nowMs: number): void {
+    this.#movedAtMs = isSeek ? -Infinity : nowMs;
+    this.#windowBytes = isSeek ? FIRST_WINDOW_BYTES : Math.min(this.#windowBytes * WINDOW_GROWTH, LOGIN_FETCH_BYTES);
   }
 }

@@ -175,7 +175,10 @@ export class Filling {
     let slowest: { readonly from: number; readonly piece: Piece; readonly view: ViewLog } | undefined;
     for (const reader of log.readers) {
       const { unjudged: from, view } = reader;
-      if (from === undefined || from < fromMin || from >= (slowest?.from ?? Infinity)) continue;
+      if (from === undefined) continue;
+      // It has missed a round or lost its results. If it sleeps, all further rounds would pass it by.
+      if (from < fromMin && lane.isLive && reader.isLive) reader.askForMore(nowMs);
+      if (from < fromMin || from >= (slowest?.from ?? Infinity)) continue;
       const piece = reader.isActive(nowMs) ? log.pieceAt(from) : undefined;
       if (piece !== undefined && this.#isInLane(view!, log, piece, lane, program, nowMs))
         slowest = { from, piece, view: view! };

@@ -54,6 +54,8 @@ export interface LogReader {
   readonly ownPassAt: number | undefined;
   /** The most to fetch for it at once while it is behind. It is 0 until a reader that has just come asks again. */
   readonly windowBytes: number;
+  /** True if the rounds have brought it as far as it is. */
+  readonly isLive: boolean;
   /** False if it has sent no Fetch lately. It then goes along with others, but nothing is done only for it. */
   isActive(nowMs: number): boolean;
   /** Has that fetched and filtered which it needs next. */

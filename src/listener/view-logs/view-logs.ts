@@ -139,8 +139,10 @@ export class ViewLogs {
       unchecked.set(base, ofBase);
       ofBase.positions.push(position);
       if (before === undefined) connection.positionCount += 1;
-      if (before !== undefined && !before.isSoughtBack(sent)) ofBase.replaced.push(before);
-      else {
+      if (before !== undefined && !before.isSoughtBack(sent)) {
+        position.takeOver(before, nowMs);
+        ofBase.replaced.push(before);
+      } else {
         before?.leave();
         sought.push(asked);
       }

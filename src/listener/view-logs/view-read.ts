@@ -69,19 +69,22 @@ export class ReadyRecords {
   readonly #member: Member;
   readonly #filter: PlannedFilter | undefined;
   readonly #reach: number;
+  /** The catalog's views as they were before the filter was looked up. */
+  readonly #catalog: unknown;
 
-  constructor(read: ViewRead, member: Member) {
+  constructor(read: ViewRead, member: Member, catalog: unknown) {
     this.bytes = member.position.matchBytes + PROGRESS_BATCH_BYTES;
     this.#read = read;
     this.#member = member;
     this.#filter = member.position.view?.filter;
     this.#reach = member.position.reach;
+    this.#catalog = catalog;
   }
 
   /** Takes the filter that the catalog has just confirmed. Returns false, and outdates the read, if they are another's. */
   confirm(filter: PlannedFilter, nowMs: number): boolean {
+    this.#member.reader.confirm(filter, this.#catalog, nowMs);
     if (filter === this.#filter) return true;
-    this.#member.reader.confirm(filter, nowMs);
     this.#read.noteOutdated();
     return false;
   }
@@ -254,11 +257,8 @@ export class ViewRead implements PositionFetch {
       const fetched = own === undefined ? offsets : { ...offsets, records: own.records, aborted: own.aborted };
       const mayMove =
         ownPassAt === undefined && (reach > offset || (member.position.view === undefined && offset < log.end));
-      if (mayMove) {
-        member.reader.noteLookup(catalog);
-        rounds ??= state.source.rounds;
-      }
-      const ready = mayMove ? new ReadyRecords(this, member) : undefined;
+      if (mayMove) rounds ??= state.source.rounds;
+      const ready = mayMove ? new ReadyRecords(this, member, catalog) : undefined;
       answers.push({ key, asked, sent, view, fetched, leaderEpoch, answeredAtMs, ready });
     }
     rounds?.noteReply(this.#call.gone, this.#members.length);

@@ -51,16 +51,12 @@ export class ViewReader implements PositionOwner {
     return catalog !== this.#catalog;
   }
 
-  noteLookup(catalog: unknown): void {
+  /** Takes the filter that the catalog has just confirmed. It is at least as new as `catalog`. */
+  confirm(filter: PlannedFilter, catalog: unknown, nowMs: number): void {
     this.#catalog = catalog;
-  }
-
-  /** Takes the filter that the catalog has just confirmed. Returns false if the ready batches were another's. */
-  confirm(filter: PlannedFilter, nowMs: number): boolean {
-    if (filter === this.#filter) return true;
+    if (filter === this.#filter) return;
     this.#filter = filter;
     for (const position of this.#positions.values()) position.followFilter(nowMs);
-    return false;
   }
 
   noteWaiting(bytes: number): void {

@@ -1,0 +1,64 @@
+/** Readers that pause between their fetches, or sleep while something changes (docs/contract/kafka-fetches.md). */
+import { expect, it, onTestFinished, vi } from 'vitest';
+import { PROCESS_CLOCK } from '../../../src/core/clock.js';
+import { ResultMemory } from '../../../src/listener/passes/result-memory.js';
+import { FIRST_WINDOW_BYTES } from '../../../src/listener/view-logs/limits.js';
+import { ViewRead } from '../../../src/listener/view-logs/view-read.js';
+import { until } from '../relay/stage.js';
+import { type Answer, type Consumer, LIBRARIES } from './consumer.js';
+import { isForBacklog } from './filling-stage.js';
+import { only, SLEEPING, Stage } from './stage.js';
+
+const stage = new Stage({ kafka: { tail_interval: '0ms' } });
+
+/** Resolves once the listener has the Fetch. */
+async function sleep(reader: Consumer): Promise<{ readonly reply: Promise<Answer[]> }> {
+  const wait = vi.spyOn(ViewRead.prototype, 'wait');
+  const reply = reader.poll(SLEEPING);
+  await until(() => expect(wait).toHaveBeenCalled());
+  wait.mockRestore();
+  return { reply };
+}
+
+it('the window of a reader that is behind grows, also if it pauses after each Fetch', async () => {
+  const base = stage.base();
+  for (let batch = 0; batch < 40; batch++) base.write('a', { padding: 10_000 });
+  const reader = await stage.open({ [await base.view('a')]: 0 });
+  while (reader.got.length < 40) {
+    await reader.poll(SLEEPING);
+    // An answer of the broker after the pause would spare the position its next check.
+    await stage.winnow.view(reader.place.topic).status();
+    await until(() => expect(stage.broker.waitingFor(base.name).filter(isForBacklog)).toEqual([]));
+    stage.skipTime(5000);
+  }
+  const fetches = stage.broker.fetchesOf(base.name).filter(isForBacklog);
+  const windows = fetches.map(({ partitions }) => partitions[0]!.bytesMax);
+  expect(Math.max(...windows)).toBeGreaterThan(FIRST_WINDOW_BYTES);
+});
+
+it("a reader without markers doesn't sleep on a match of its new filter", async () => {
+  const base = stage.base();
+  const [reader] = await base.follow('a', { library: LIBRARIES.unknown });
+  await base.costOf([reader!], () => base.write('ab'), 1);
+  await stage.winnow.view(reader!.place.topic).change(only('b'));
+  base.write('c');
+  expect(await reader!.read(2, SLEEPING)).toEqual([0, 1]);
+});
+
+it('a Fetch that sleeps gets the next match, although its earlier results had to make room', async () => {
+  // Otherwise the rounds would ask after a second whether it still waits.
+  const stopped = vi.spyOn(PROCESS_CLOCK, 'nowMs').mockReturnValue(PROCESS_CLOCK.nowMs());
+  onTestFinished(() => stopped.mockRestore());
+  const base = stage.base();
+  const [reader] = await base.follow('a');
+  await base.costOf([reader!], () => base.write('a'), 1);
+  const { reply } = await sleep(reader!);
+  const add = vi.spyOn(ResultMemory.prototype, 'add');
+  onTestFinished(() => add.mockRestore());
+  base.write('b');
+  await until(() => expect(add).toHaveBeenCalled());
+  await base.untilAwaited();
+  for (const [result] of add.mock.calls) result.drop();
+  base.write('a');
+  expect(await reply).toMatchObject([{ records: [{ offset: 2 }] }]);
+});
