@@ -1,7 +1,7 @@
 /** Readers that pause between their fetches, or sleep while something changes (docs/contract/kafka-fetches.md). */
-import { expect, it, onTestFinished, vi } from 'vitest';
+import { afterEach, describe, expect, it, vi } from 'vitest';
 import { PROCESS_CLOCK } from '../../../src/core/clock.js';
-import { ResultMemory } from '../../../src/listener/passes/result-memory.js';
+import { type KeptResult, ResultMemory } from '../../../src/listener/passes/result-memory.js';
 import { FIRST_WINDOW_BYTES } from '../../../src/listener/view-logs/limits.js';
 import { ViewRead } from '../../../src/listener/view-logs/view-read.js';
 import { until } from '../relay/stage.js';
@@ -10,6 +10,21 @@ import { isForBacklog } from './filling-stage.js';
 import { only, SLEEPING, Stage } from './stage.js';
 
 const stage = new Stage({ kafka: { tail_interval: '0ms' } });
+
+afterEach(() => void vi.restoreAllMocks());
+
+function stopClock(): void {
+  const nowMs = PROCESS_CLOCK.nowMs();
+  vi.spyOn(PROCESS_CLOCK, 'nowMs').mockReturnValue(nowMs);
+}
+
+/** Resolves once what was written is filtered. */
+async function resultsOf(write: () => void): Promise<KeptResult[]> {
+  const add = vi.spyOn(ResultMemory.prototype, 'add');
+  write();
+  await until(() => expect(add).toHaveBeenCalled());
+  return add.mock.calls.map(([result]) => result);
+}
 
 /** Resolves once the listener has the Fetch. */
 async function sleep(reader: Consumer): Promise<{ readonly reply: Promise<Answer[]> }> {
@@ -47,18 +62,45 @@ it("a reader without markers doesn't sleep on a match of its new filter", async 
 
 it('a Fetch that sleeps gets the next match, although its earlier results had to make room', async () => {
   // Otherwise the rounds would ask after a second whether it still waits.
-  const stopped = vi.spyOn(PROCESS_CLOCK, 'nowMs').mockReturnValue(PROCESS_CLOCK.nowMs());
-  onTestFinished(() => stopped.mockRestore());
+  stopClock();
   const base = stage.base();
   const [reader] = await base.follow('a');
   await base.costOf([reader!], () => base.write('a'), 1);
   const { reply } = await sleep(reader!);
-  const add = vi.spyOn(ResultMemory.prototype, 'add');
-  onTestFinished(() => add.mockRestore());
-  base.write('b');
-  await until(() => expect(add).toHaveBeenCalled());
+  const results = await resultsOf(() => base.write('b'));
   await base.untilAwaited();
-  for (const [result] of add.mock.calls) result.drop();
+  for (const result of results) result.drop();
   base.write('a');
   expect(await reply).toMatchObject([{ records: [{ offset: 2 }] }]);
+});
+
+describe('a partition whose marker is deferred', () => {
+  async function deferred() {
+    stopClock();
+    const base = stage.base(2);
+    const view = await base.view('a');
+    const reader = await stage.open({ [view]: 0, [`${view}/1`]: 0 }, { user: 'reader' });
+    await reader.poll();
+    for (const partition of [0, 1]) base.write('a', { partition });
+    await reader.read(2, SLEEPING);
+    await resultsOf(() => base.write('b', { partition: 1 }));
+    base.write('a');
+    expect(await reader.poll(SLEEPING)).toMatchObject([{ next: 2 }, { next: 1, highWatermark: 2 }]);
+    return { base, view, reader };
+  }
+
+  it('is judged again by a new filter', async () => {
+    const { view, reader } = await deferred();
+    await stage.winnow.view(view).change(only('b'));
+    expect(await reader.read(4, SLEEPING)).toEqual([0, 1, 0, 1]);
+  });
+
+  it('shows no offsets to a reader that has lost its right', async () => {
+    const { base, reader } = await deferred();
+    stage.broker.unreadable.add(`reader ${base.name}`);
+    vi.restoreAllMocks();
+    stage.skipTime(1500);
+    const nothing = { bytes: 0, highWatermark: -1 };
+    expect(await reader.poll()).toMatchObject([nothing, nothing]);
+  });
 });
