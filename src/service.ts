@@ -159,7 +159,7 @@ async function startWithCatalog(config: Config, options: ServiceOptions): Promis
     brokerSideOf(config.kafka, config.views.hash_secret, options.catalog!, policies!, log, stopping.signal);
   const kafkaSide = brokerSide && {
     ...brokerSide,
-    matchLag: matchLagOf(brokerSide, options.catalog!, () => runtime!, metrics, log),
+    matchLag: matchLagOf(brokerSide, options.catalog!, groupMonitor!, () => runtime!, metrics, log),
     grace: graceOf(config, options.catalog!, policies!, log),
     isTrial: options.isTrial === true,
     address: () => kafka!.address,
@@ -331,6 +331,7 @@ function graceOf(config: Config, catalog: Catalog, policies: Policies, log: Logg
 function matchLagOf(
   { settings, cluster }: Pick<KafkaSide, 'settings' | 'cluster'>,
   catalog: Catalog,
+  { rejectedRuns }: GroupMonitor,
   running: () => Runtime,
   metrics: Metrics,
   log: Logger,
@@ -340,6 +341,7 @@ function matchLagOf(
   const runPass = passes.run.bind(passes);
   return new MatchLag({
     catalog,
+    rejectedRuns,
     open: (name, signal) => PartitionLog.open(cluster, name, signal, true),
     clock: PROCESS_CLOCK,
     bytesPerSecond: settings.match_lag_rate,

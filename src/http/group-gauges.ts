@@ -11,6 +11,7 @@ import type { Catalog } from '../catalog/catalog.js';
 import type { StoredView } from '../catalog/views/view.js';
 import { Refusal } from '../core/error-codes.js';
 import {
+  MATCH_SEARCH_MS_MIN,
   ROUND_GROWTH,
   ROUND_LATE_MS,
   ROUND_MS_MIN,
@@ -110,6 +111,8 @@ export class GroupGauges {
     const startedAtMs = clock.nowMs();
     this.#dueAtMs = Infinity;
     this.#lateAtMs = startedAtMs + 2 * this.#lastRoundMs + ROUND_LATE_MS;
+    // A longer search for matches is paid for by the time before it. A rest for it would make the next one longer still.
+    let paidMs = 0;
     try {
       await groupMonitor?.saved();
       const lags = lagMeasurementOf(this.#options, { gone: stopped, groupMsMax: Infinity });
@@ -142,7 +145,9 @@ export class GroupGauges {
         filtered.push({ key, generation: '', topic, unread: await lags.unreadOf(stream, topic, status.groups) });
         if (stopped.aborted) return;
       }
+      const searchedAtMs = clock.nowMs();
       this.#matchLags = (await kafka?.matchLag?.measure(filtered, stopped)) ?? [];
+      paidMs = Math.max(clock.nowMs() - searchedAtMs - MATCH_SEARCH_MS_MIN, 0);
       this.#figures = figures;
       this.#measuredAtMs = startedAtMs;
       this.#lastRoundMs = clock.nowMs() - startedAtMs;
@@ -154,7 +159,8 @@ export class GroupGauges {
       if (!(thrown instanceof Refusal) && !stopped.aborted) log.error({ fault: faultPlace(thrown) }, 'internal fault');
     } finally {
       this.#lateAtMs = Infinity;
-      this.#dueAtMs = clock.nowMs() + Math.min(clock.nowMs() - startedAtMs, this.#usualRoundMs) * SCRAPE_REST_FACTOR;
+      const unpaidMs = clock.nowMs() - startedAtMs - paidMs;
+      this.#dueAtMs = clock.nowMs() + Math.min(unpaidMs, this.#usualRoundMs) * SCRAPE_REST_FACTOR;
     }
   }
 }

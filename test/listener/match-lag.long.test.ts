@@ -1,10 +1,11 @@
 /** The lag from a group's first waiting match on (docs/operating/monitoring.md), against a mock cluster. */
 import { afterEach, describe, expect, it, onTestFinished } from 'vitest';
 import { MATCH_RECHECK_MS } from '../../src/core/limits/status-limits.js';
-import { ask, serviceWith, type TestService } from '../support/http-service.js';
+import { ask, serviceWith, stat, type TestService } from '../support/http-service.js';
 import { releaseTest } from '../support/release-test.js';
 import { until } from './relay/stage.js';
-import { LOGIN, only, Stage } from './view-logs/stage.js';
+import { type Consumer, LIBRARIES } from './view-logs/consumer.js';
+import { type Base, LOGIN, only, Stage } from './view-logs/stage.js';
 
 /** Longer than the service rests after a measurement. */
 const SCRAPE_INTERVAL_MS = 20_000;
@@ -25,6 +26,10 @@ function commit(group: string, topic: string, ...offsets: number[]): void {
 /** Returns the text of a scrape whose figures were measured after this call. */
 async function scrape(service: TestService = stage.service): Promise<string> {
   stage.skipTime(SCRAPE_INTERVAL_MS);
+  return newFigures(service);
+}
+
+async function newFigures(service: TestService): Promise<string> {
   let text = '';
   await until(async () => {
     ({ text } = await ask(service, { method: 'GET', path: '/metrics' }));
@@ -37,6 +42,10 @@ async function scrape(service: TestService = stage.service): Promise<string> {
 async function lags(service?: TestService): Promise<Record<string, number>> {
   const series = (await scrape(service)).matchAll(/^winnow_\w+_match_lag{.*group="(\w+)".*} (\d+)$/gm);
   return Object.fromEntries(Array.from(series, ([, group, lag]) => [group, Number(lag)]));
+}
+
+async function readToEnd(reader: Consumer, base: Base): Promise<void> {
+  while (reader.place.offset < base.log().end) await reader.poll();
 }
 
 async function replica(env: Record<string, string> = {}): Promise<TestService> {
@@ -92,6 +101,62 @@ describe('the match lag', () => {
     base.write('....');
     expect(await lags()).toEqual({ a: 7, b: 6, c: 5 });
     expect(base.bytesSent()).toBe(bytes);
+  });
+
+  it('reads nothing that the listener has rejected for the view, and still finds the matches around that', async () => {
+    const base = stage.base();
+    const view = await base.view('a');
+    base.write('a.a..');
+    const reader = await stage.open({ [view]: 0 }, { library: LIBRARIES.librdkafka });
+    await readToEnd(reader, base);
+    base.write('...');
+    await readToEnd(reader, base);
+    const before = await stat(stage.service, 'winnow_match_lag_bytes_total', {});
+    commit('g', view, 3);
+    expect(await lags()).toEqual({ g: 0 });
+    expect(await stat(stage.service, 'winnow_match_lag_bytes_total', {})).toBe(before);
+    commit('early', view, 1);
+    base.write('.a');
+    expect(await lags()).toEqual({ g: 1, early: 8 });
+    base.write('..');
+    await readToEnd(reader, base);
+    stage.skipTime(MATCH_RECHECK_MS);
+    expect(await lags()).toEqual({ g: 3, early: 10 });
+  });
+
+  it.each(['seeks past it', 'had another filter', 'read a log that is cut since'])(
+    'counts a match although a reader of the view %s',
+    async (how) => {
+      const base = stage.base();
+      const view = await base.view('a', only(how === 'had another filter' ? 'b' : 'a'));
+      base.write('..');
+      const reader = await stage.open({ [view]: 0 });
+      await readToEnd(reader, base);
+      base.write(how === 'read a log that is cut since' ? '.' : 'a');
+      base.write('.');
+      if (how === 'seeks past it') reader.place.offset = 3;
+      await readToEnd(reader, base);
+      if (how === 'had another filter') await stage.winnow.view(view).change(only('a'));
+      if (how === 'read a log that is cut since') {
+        base.log().elect(undefined, 2);
+        base.write('a.');
+      }
+      commit('g', view, 0);
+      expect(await lags()).toEqual({ g: 2 });
+    },
+  );
+
+  it('lets every scrape get new figures although each search takes all its time', async () => {
+    const base = stage.base();
+    commit('g', await base.view('a'), 0);
+    stage.broker.beforeFetch = () => stage.skipTime(SCRAPE_INTERVAL_MS / 4);
+    for (let round = 0; round < 18; round++) {
+      base.write('.');
+      stage.skipTime(SCRAPE_INTERVAL_MS);
+      await ask(stage.service, { method: 'GET', path: '/metrics' });
+      await until(() => expect(base.bytesSent()).toBe(base.log().bytes));
+      await newFigures(stage.service);
+    }
   });
 
   it('judges the records again for a new filter', async () => {

@@ -247,15 +247,21 @@ export class FetchServing {
     const { index } = chunk.asked;
     const { stops } = selection;
     if (marker === null) stretches.note(chunk.asked, request, selection, filtered, chunk.leaderEpoch);
-    const { baseReads } = this.#options.groupMonitor;
+    const { baseReads, rejectedRuns } = this.#options.groupMonitor;
     if (chunk.leaderEpoch !== undefined) baseReads.noteServed(topic, filtered.counts.bytesExamined);
     else if (reader.is === 'view') baseReads.noteClientRead(topic, `view ${reader.view.name}`);
     else if (reader.is === 'group') baseReads.noteClientRead(topic, `group ${reader.group}`);
     this.#options.metrics.fetches.recordFiltered(stops?.reader.group, index, filtered);
     const from = Number(chunk.sent.offset);
+    const { lastKept, lastOffset, leaderEpoch: epoch } = filtered;
+    // Only a view log is sure of its topic. Files from another cluster may have epochs that no leader can vouch for.
+    if (chunk.leaderEpoch !== undefined && epoch >= 0 && epoch <= chunk.leaderEpoch && lastOffset >= from) {
+      const run = { from: Math.max(from, lastKept + 1), next: lastOffset + 1, epoch };
+      rejectedRuns.note(selection.common.entry, topic, index, run);
+    }
     const wait = filtered.unanswered && schemaWait(index, filtered.question!, filtered.unanswered);
     stops?.noteServed(filtered);
-    stops?.noteProgress(index, filtered.lastOffset, from);
+    stops?.noteProgress(index, lastOffset, from);
     if (stops === undefined) this.#warnings.leftOut(call, reader, topic, filtered.counts.leftOut);
     const stop = stopOf(filtered);
     if (stop !== undefined) {
@@ -268,7 +274,7 @@ export class FetchServing {
     } else {
       return;
     }
-    this.pause(fetching, chunk, filtered.lastOffset + 1);
+    this.pause(fetching, chunk, lastOffset + 1);
   }
 
   #withhold(fetching: Fetching, chunk: Chunk, problem: Problem): void {

@@ -20,6 +20,7 @@ import type { PreparedScan, Rights } from '../run-request.js';
 import { BaseReads } from './base-reads.js';
 import { GroupTallies, type Warn } from './group-tallies.js';
 import { NamedReads } from './named-reads.js';
+import { RejectedRuns } from './rejected-runs.js';
 import { SentIdentities } from './sent-identities.js';
 import { WaitingClients } from './waiting-clients.js';
 
@@ -50,6 +51,7 @@ export function logFaultEvent(log: Record<'info' | 'warn', Warn>, { group, fault
 export class GroupMonitor {
   readonly sent = new SentIdentities();
   readonly namedReads = new NamedReads();
+  readonly rejectedRuns = new RejectedRuns();
   readonly tallies: GroupTallies;
   readonly baseReads: BaseReads;
   /** The listener's clients that wait because their group is unknown. */

@@ -8,9 +8,11 @@
  */
 import type { Refusal } from '../../core/error-codes.js';
 import { MATCH_RECHECK_MS } from '../../core/limits/status-limits.js';
+import { identityOfTopic } from '../../core/log-identity.js';
 import { changeOf, kafkaIdentityAt, type LogState } from '../../core/same-log.js';
 import type { LogChunk } from '../../source/remote/log-chunk.js';
 import type { Range } from '../../source/remote/remote-log.js';
+import type { RejectedRun } from './rejected-runs.js';
 
 /** Nothing before `next` is delivered. With `isWaiting` the record there is, or stops its reader. */
 export interface FirstMatch {
@@ -40,6 +42,7 @@ export class MatchCursor {
   #from = 0;
   #next = 0;
   #identity: string | undefined;
+  #run: Readonly<RejectedRun> | undefined;
   #state: 'unread' | 'searching' | 'waiting' = 'unread';
   #foundAtMs = -Infinity;
   #failure: { readonly refusal: Refusal; readonly atMs: number } | undefined;
@@ -52,8 +55,9 @@ export class MatchCursor {
     return this.#next;
   }
 
-  get identity(): string | undefined {
-    return this.#identity;
+  /** What {@link check} must know about. */
+  get identities(): (string | undefined)[] {
+    return [this.#identity, this.#run && identityOf(this.#run)];
   }
 
   /** True if the commit alone says that nothing waits. */
@@ -81,8 +85,9 @@ export class MatchCursor {
   }
 
   /** Begins a measurement. `unread` goes from the group's commit, or else the log's start, to the log's end. */
-  moveTo(unread: Range, nowMs: number): void {
+  moveTo(unread: Range, nowMs: number, run: Readonly<RejectedRun> | undefined): void {
     this.#unread = unread;
+    this.#run = run;
     if (unread.start < this.#from || unread.start > this.#next || unread.end < this.#next) this.#forget();
     // A match can go without a commit: it is compacted away, its transaction is aborted, or a fault is skipped.
     if (this.#state === 'waiting' && nowMs - this.#foundAtMs >= MATCH_RECHECK_MS) this.#state = 'unread';
@@ -92,6 +97,17 @@ export class MatchCursor {
   /** Forgets what was judged if a new leader has cut it off, or the topic was created again. */
   check(log: LogState): void {
     if (changeOf(log, { offset: this.#next - 1, log_identity: this.#identity ?? null }) !== undefined) this.#forget();
+    const run = this.#run;
+    if (run && changeOf(log, { offset: run.next - 1, log_identity: identityOf(run) })) this.#run = undefined;
+  }
+
+  /** Passes over what the listener has rejected, if that begins no later than `next`. Call {@link check} first. */
+  catchUp(topicId: string | undefined): void {
+    const run = this.#run;
+    if (run === undefined || this.#next < run.from || this.#next >= run.next) return;
+    this.#next = run.next;
+    this.#identity = identityOf(run, topicId);
+    this.#state = 'searching';
   }
 
   noteJudged({ next, isWaiting }: FirstMatch, log: LogState, nowMs: number): void {
@@ -110,4 +126,8 @@ export class MatchCursor {
     this.#identity = undefined;
     this.#state = 'unread';
   }
+}
+
+function identityOf({ epoch, next }: RejectedRun, topicId = ''): string {
+  return identityOfTopic(topicId, { epoch, first: next - 1, last: next - 1 });
 }

@@ -2,15 +2,14 @@
  * Measures the lag of Kafka groups from their first waiting match on (docs/operating/monitoring.md). Some clients commit
  * only behind a match, so their plain lag never returns to 0.
  *
- * It reads the log from each commit to the first match, and remembers how far nothing matched. It asks nothing of the
- * listener, so it works without consumers, and every replica knows all partitions.
+ * It reads the log from each commit to the first match, and remembers how far nothing matched. It passes over what this
+ * replica's listener has rejected, but needs no listener: it works without consumers, and knows all partitions.
  *
  * Invariants:
  * - A group has one figure for all its partitions, or none. A sum over some of them could be 0 while a match waits.
  * - In the long run it fetches at most `bytesPerSecond`, whatever the number of groups and scrapes.
  */
 import type { Catalog, GroupKey } from '../../catalog/catalog.js';
-import { domainDigest } from '../../core/digest.js';
 import { asRefusal, Refusal } from '../../core/error-codes.js';
 import {
   LOOKUP_ANSWER_MS_MAX,
@@ -30,11 +29,13 @@ import { abortedBy } from '../abort.js';
 import { MatchCursor, type MatchFinder } from './match-cursor.js';
 import { MatchWalk, type WalkDeps } from './match-walk.js';
 import { entryOfPolicy } from './policies.js';
+import { type RejectedRuns, versionOf } from './rejected-runs.js';
 
 const TOO_MANY = `Only ${MATCH_GROUPS_MAX} groups with ${MATCH_PARTITIONS_MAX} partitions in all are measured.`;
 
 export interface MatchLagOptions extends Pick<WalkDeps, 'open' | 'clock'> {
   readonly catalog: Pick<Catalog, 'policy' | 'progress'>;
+  readonly rejectedRuns: Pick<RejectedRuns, 'of'>;
   readonly bytesPerSecond: number;
   finderOf(entry: ResolvedEntry, topic: string): Promise<MatchFinder>;
   onFetch(bytes: number): void;
@@ -100,11 +101,10 @@ export class MatchLag {
   /** Moves the cursors to the commits of now. Another filter has other cursors, which begin at the commits. */
   async #readersOf({ key, generation, topic, unread }: FilteredTopic): Promise<Reader[]> {
     if (unread.size === 0) return [];
-    const { catalog, clock } = this.#options;
+    const { catalog, rejectedRuns, clock } = this.#options;
     const entry = entryOfPolicy(key, await catalog.policy(key, generation), '');
     const { skips } = await catalog.progress.listenerStops(key);
-    const { digest, options, beside } = entry.definition ?? {};
-    const version = domainDigest('winnow.lag', JSON.stringify([key, topic, entry.policy, digest, options, beside]));
+    const version = JSON.stringify([key, topic, versionOf(entry)]);
     const finder = this.#finders.get(version) ?? (await this.#options.finderOf(entry, topic));
     this.#finders.set(version, finder, 0);
     return [...unread].map(([group, ranges]) => {
@@ -112,7 +112,7 @@ export class MatchLag {
       const cursors = ranges.map((range, partition) => {
         const cursor = known?.[partition] ?? new MatchCursor(finder);
         cursor.skips = skips.get(partition) ?? [];
-        cursor.moveTo(range, clock.nowMs());
+        cursor.moveTo(range, clock.nowMs(), rejectedRuns.of(entry, topic, partition));
         return cursor;
       });
       this.#cursors.set(version + group, cursors, cursors.length);
@@ -138,6 +138,7 @@ export class MatchLag {
         }
       };
       await Promise.all(Array.from({ length: MATCH_FETCHES_AT_ONCE }, work));
+      for (const walk of walks) walk.catchUp();
     } finally {
       ending.abort();
     }

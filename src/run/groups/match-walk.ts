@@ -55,18 +55,25 @@ export class MatchWalk {
     const { open, signal } = this.#deps;
     try {
       const log = await open(this.#name, signal);
-      const identities = this.#cursors.map(({ identity }) => identity);
+      const identities = this.#cursors.flatMap(({ identities }) => identities);
       const state = await log.stateFor([], identities, signal);
       for (const cursor of this.#cursors) cursor.check(state);
       this.#log = log;
       this.#topicId = state.topicId;
+      this.catchUp();
     } catch (thrown) {
       this.#fail(this.#cursors, thrown);
     }
   }
 
+  /** Moves the cursors past what the listener has rejected by now. It may reach the end only during the search. */
+  catchUp(): void {
+    if (this.#log !== undefined) for (const cursor of this.#cursors) cursor.catchUp(this.#topicId);
+  }
+
   /** Fetches once for the cursor that is due. Returns the second walk if that cursor has met an open transaction. */
   async step(): Promise<MatchWalk | undefined> {
+    this.catchUp();
     const { due } = this;
     if (due === undefined) return undefined;
     const { signal, clock } = this.#deps;
