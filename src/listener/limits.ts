@@ -90,10 +90,13 @@ export const PRIVATE_BASE_LIMITS = {
 
 /** For clients that seek or ask for offsets without pause. Times are in ms. */
 export const PACE_LIMITS = {
-  /** A connection may ask about a partition this often in a row. A start or a rebalance takes up to five. */
-  burst: 20,
-  /** After that it may ask once in this time, which is the clients' default wait for a Fetch. */
-  refillMs: 500,
+  /**
+   * A connection may ask about a partition once in this time. For a seek it is the clients' default wait for a Fetch.
+   * Offsets cost a quarter of that, and `winnow grep --follow` asks for them every 200 ms.
+   */
+  refillMs: { offsets: 125, seek: 500 },
+  /** It saves up this much, which is 20 seeks in a row. A start or a rebalance takes up to five requests. */
+  savedMsMax: 10_000,
   /** Partitions share this many allowances, of 8 bytes each. So a lag exporter may ask about some 10,000 at once. */
   slots: 1024,
   /** How long a request beyond that takes in the line. It is about ten times what it costs the main thread. */

@@ -15,7 +15,7 @@ import type { Clock } from '../core/clock.js';
 import { RecentlyUsed } from '../core/recently-used.js';
 import { PACE_LIMITS } from './limits.js';
 
-const { burst, refillMs, slots, turnMs, partitionMs, waitMsMax, leftMax } = PACE_LIMITS;
+const { refillMs, savedMsMax, slots, turnMs, partitionMs, waitMsMax, leftMax } = PACE_LIMITS;
 
 /** Kafka's limit. */
 const TOPIC_NAME_LENGTH_MAX = 249;
@@ -55,8 +55,8 @@ export class Pace {
     let isBeyond = false;
     for (const { topic, index } of partitions) {
       const slot = ((hashOf(topic) + index) >>> 0) % slots;
-      const wholeAtMs = Math.max(allowances[slot]!, nowMs) + refillMs;
-      if (wholeAtMs > nowMs + burst * refillMs) isBeyond = true;
+      const wholeAtMs = Math.max(allowances[slot]!, nowMs) + refillMs[kind];
+      if (wholeAtMs > nowMs + savedMsMax) isBeyond = true;
       else allowances[slot] = wholeAtMs;
     }
     if (!isBeyond) return 0;

@@ -1,6 +1,7 @@
 /** Who waits when clients seek or ask for offsets without pause, and for how long. */
 import { expect, test } from 'vitest';
 import { type NamedPartition, Pace, type PacedKind } from '../../../src/listener/pace.js';
+import { POLL_MS } from '../../../src/search/limits.js';
 
 const ONE = [{ topic: 'view', index: 0 }];
 
@@ -25,7 +26,7 @@ function partitionsOf(views: number, count: number): NamedPartition[] {
   }));
 }
 
-test('a connection may ask about a partition 20 times in a row, and then twice a second for ever', () => {
+test('a connection may seek in a partition 20 times in a row, and then twice a second for ever', () => {
   const { clock, connect } = scene();
   const { ask, flood } = connect();
   expect(new Set(flood())).toEqual(new Set([0]));
@@ -35,6 +36,12 @@ test('a connection may ask about a partition 20 times in a row, and then twice a
     expect(ask()).toBe(0);
   }
   expect(ask('offsets')).toBe(5);
+});
+
+test('a live search never waits, however long it looks for new records', () => {
+  const { clock, connect } = scene();
+  const { ask } = connect();
+  for (let poll = 0; poll < 1000; poll++, clock.atMs += POLL_MS) expect(ask('offsets')).toBe(0);
 });
 
 test('connections that flood share one line, and none waits over 500 ms', () => {
@@ -77,5 +84,5 @@ test('a lag exporter that asks for both ends of 3,000 partitions one by one neve
 test('a request for many partitions takes longer in the line', () => {
   const { ask } = scene().connect();
   const partitions = partitionsOf(1, 1000);
-  expect(Array.from({ length: 21 }, () => ask('offsets', partitions)).slice(-2)).toEqual([0, 105]);
+  expect(Array.from({ length: 81 }, () => ask('offsets', partitions)).slice(-2)).toEqual([0, 105]);
 });

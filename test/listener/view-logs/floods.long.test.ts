@@ -119,7 +119,7 @@ describe('a reader that asks for offsets without pause', () => {
     const view = await base.view('a');
     const [flooder, other] = [await stage.open({ [view]: 0 }), await stage.open({ [view]: 0 })];
     const waits = watchWaits();
-    for (let count = 0; count < 22; count++) expect(await offsetOf(flooder, LOG_END)).toBe(2);
+    for (let count = 0; count < 82; count++) expect(await offsetOf(flooder, LOG_END)).toBe(2);
     expect([await offsetOf(other, LOG_END), await other.read(2)]).toEqual([2, [0, 1]]);
     expect(waits()).toHaveLength(2);
   });
