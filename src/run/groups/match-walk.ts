@@ -55,7 +55,7 @@ export class MatchWalk {
     const { open, signal } = this.#deps;
     try {
       const log = await open(this.#name, signal);
-      const identities = this.#cursors.flatMap(({ identities }) => identities);
+      const identities = this.#cursors.flatMap((cursor) => cursor.identities);
       const state = await log.stateFor([], identities, signal);
       for (const cursor of this.#cursors) cursor.check(state);
       this.#log = log;
