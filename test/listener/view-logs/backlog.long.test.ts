@@ -1,6 +1,7 @@
 /** Backlogs that are larger than the memory for their batches or results (docs/contract/kafka-fetches.md). */
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, vi } from 'vitest';
 import { cel } from '../../../src/client/client.js';
+import { PROCESS_CLOCK } from '../../../src/core/clock.js';
 import { everyFifth, fill, FillingStage, readToEnd } from './filling-stage.js';
 
 const stage = new FillingStage();
@@ -17,6 +18,8 @@ it('an aborted transaction that spans several fetches stays hidden, but not the 
 
 describe('readers that are behind', () => {
   it('have each batch fetched and filtered about once, although their results are four times their memory', async () => {
+    // Results that have waited for 2 s make way for new ones, and on a slow machine these readers could take that long.
+    vi.spyOn(PROCESS_CLOCK, 'nowMs').mockReturnValue(PROCESS_CLOCK.nowMs());
     const [base, starts] = [stage.base(2), {} as Record<string, number>];
     fill(base, 25);
     for (let at = 0; at < 8; at++) starts[await base.view(`${at}`, cel`kind in ["e", ${`${at}`}]`)] = 0;
