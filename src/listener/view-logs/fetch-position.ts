@@ -133,6 +133,12 @@ export class FetchPosition implements LogReader, ViewLogReader {
     return tail !== undefined && this.#offset >= tail.from;
   }
 
+  /** True while a worker has yet to finish the piece in which its reply begins. */
+  get isInFirstPiece(): boolean {
+    if (this.#state.is !== 'reading' || this.#view === undefined || this.#isStopped || this.isHeldBack) return false;
+    return this.#reach < (this.#state.log.pieceAt(this.#offset)?.next ?? 0);
+  }
+
   get windowBytes(): number {
     return this.#movedAtMs === -Infinity && this.#fetch.endedAtMs < Infinity ? 0 : this.#windowBytes;
   }

@@ -31,9 +31,10 @@ export class Rounds {
   readonly #memory: BatchMemory;
   readonly #options: FilteringOptions;
   readonly #followed = new Map<KeptLog, Followed>();
-  /** The connections that are free, and how many of the others are resting. */
+  /** The connections that are free, and how many of the others are resting, or have their answer filtered. */
   readonly #free = Array.from({ length: ROUND_CONNECTIONS }, (_, at) => ROUND_CONNECTIONS - at);
   #resting = 0;
+  #filtering = 0;
   #dueAtMs = -Infinity;
   /** The partitions of each connection that was answered since the last round. One that never pauses counts once. */
   readonly #replied = new Map<object, number>();
@@ -75,6 +76,8 @@ export class Rounds {
       const wanted = this.#takeTails();
       if (wanted.length === 0) break;
       await this.#round(wanted, connection);
+      // The other connection is about to ask again, and takes these logs along.
+      if (this.#resting + this.#filtering > 0) break;
     }
     this.#free.push(connection);
   }
@@ -87,7 +90,9 @@ export class Rounds {
     // An empty answer has had its rest at the broker.
     if (pieces.size > 0) {
       this.#dueAtMs = clock.nowMs() + restMs;
+      this.#filtering += 1;
       await this.#filling.fillRound(pieces);
+      this.#filtering -= 1;
       void this.#watchCatalog();
     }
     const behind: KeptLog[] = [];

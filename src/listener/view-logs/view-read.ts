@@ -10,6 +10,9 @@
  * | a backlog has moved on, and the client takes any amount                      | its progress should show             |
  * | so many results wait for it that no more are made                            | it would wait in vain                |
  *
+ * For its first 2 s, it also waits for a worker to finish the first fetched piece of each partition, unless results have to
+ * be taken first. So a busy worker's short turns don't cut a small log into many replies.
+ *
  * Otherwise it ends with the client's wait. That wait is for new records, so it doesn't cut off an answer that the
  * broker or a worker owes, for up to `OWED_MS_MAX` more. One is owed while a position is being *checked* (the broker has
  * yet to accept its offset and epoch, and a client that seeks without pause waits for its turn), or while a log has
@@ -25,6 +28,7 @@
  * Invariant: what the read returns was there before the caller checks the reader's right and filter again.
  */
 import type { StoredView } from '../../catalog/views/view.js';
+import { FETCH_FILTER_MS_MAX } from '../../core/limits/fetch-filter-limits.js';
 import { END_DOUBTED_MS } from '../../core/limits/fetch-limits.js';
 import { type Marker, PROGRESS_BATCH_BYTES } from '../../kafka/client/fetched-batches.js';
 import type { FetchCall } from '../exchange.js';
@@ -115,6 +119,7 @@ export class ViewRead implements PositionFetch {
   /** True while the broker or a worker is about to bring the reader something. */
   #isOwed = false;
   #isOutdated = false;
+  readonly #startedAtMs: number;
   #endedAtMs = Infinity;
   #endpoints: FetchReply['endpoints'];
   #resume: (() => void) | undefined;
@@ -126,6 +131,7 @@ export class ViewRead implements PositionFetch {
     this.#markerMs = Math.min(waitMs, MARKER_MS);
     this.#memory = memory;
     this.#options = options;
+    this.#startedAtMs = options.clock.nowMs();
   }
 
   get isDue(): boolean {
@@ -170,7 +176,7 @@ export class ViewRead implements PositionFetch {
     const { policies, settings } = this.#options;
     const catalog = policies.lastKafkaTopics(settings.stream);
     let bytes = 0;
-    let [hasNews, hasMoved, isChecking, isBehind] = [false, false, false, false];
+    let [hasNews, hasMoved, isChecking, isBehind, isFiltering] = [false, false, false, false, false];
     for (const { reader, position } of this.#members) {
       const { state, offset, reach } = position;
       if (state.is === 'checking') isChecking = true;
@@ -179,6 +185,7 @@ export class ViewRead implements PositionFetch {
         const { log } = state;
         bytes += position.matchBytes;
         hasMoved ||= reach > offset;
+        isFiltering ||= reach < log.end && position.isInFirstPiece;
         isBehind ||= reach < log.end && !position.base.login.isThrottled;
         if (position.ownPassAt !== undefined) hasNews = this.#hold(log, offset) || hasNews;
         else if (position.view === undefined) hasNews = true;
@@ -191,8 +198,9 @@ export class ViewRead implements PositionFetch {
       }
     }
     hasNews ||= bytes >= Math.max(this.#bytesMin, 1);
-    this.#isOwed = isChecking || (isBehind && !hasMoved);
-    this.#phase = (hasNews && !isChecking) || this.#call.gone.aborted ? 'due' : 'sleeping';
+    const isHeld = isChecking || (isFiltering && this.#mayWaitForWorker());
+    this.#isOwed = isHeld || (isBehind && !hasMoved);
+    this.#phase = (hasNews && !isHeld) || this.#call.gone.aborted ? 'due' : 'sleeping';
     this.#resume?.();
   }
 
@@ -277,6 +285,11 @@ export class ViewRead implements PositionFetch {
     this.#endedAtMs = this.#options.clock.nowMs();
     for (const { block } of this.#held) this.#memory.release(block);
     this.#held.clear();
+  }
+
+  #mayWaitForWorker(): boolean {
+    const { clock, fetchFilter } = this.#options;
+    return clock.nowMs() - this.#startedAtMs < FETCH_FILTER_MS_MAX && !fetchFilter.memory.needsRest;
   }
 
   /** Keeps the batches for a pass of the reader's own. Returns false if they aren't there. */

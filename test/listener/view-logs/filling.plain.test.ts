@@ -27,6 +27,16 @@ describe('a view log', () => {
     expect(starts.filter((from) => from % 2 === 0)).toEqual([0, 2, 4, 6]);
   });
 
+  it('is answered in one reply for a small log, also if each turn gets through one partition only', async () => {
+    const base = stage.base(3);
+    for (const partition of [0, 1, 2]) base.write('aba', { partition });
+    const view = await base.view('a');
+    stage.beforeTask = (jobs) => jobs[0]!.parts.splice(1);
+    const reader = await stage.open({ [`${view}/0`]: 0, [`${view}/1`]: 0, [`${view}/2`]: 0 });
+    await reader.poll(SLEEPING);
+    expect(reader.places.map(({ got }) => got)).toEqual(Array(3).fill([0, 2]));
+  });
+
   it('serves a reader that starts inside a batch, and one whose limit is smaller than a batch', async () => {
     const base = stage.base();
     const [first] = await base.follow('a');
@@ -91,7 +101,7 @@ describe('a reader at the end', () => {
       for (const base of bases) base.write('a');
       await Promise.all(readers.map((reader) => reader.read(reader.got.length + 1)));
     };
-    // Partitions that join during a round are on a second connection, until both rounds end together.
+    // Partitions that join during a round are on a second connection, until both rounds get an answer together.
     await until(async () => {
       await writeAndRead();
       expect(stage.broker.waitingFor(bases[0]!.name, 'own').filter(isForAll)).toHaveLength(1);
