@@ -34,7 +34,7 @@ describe('a view log', () => {
     stage.beforeTask = (jobs) => jobs[0]!.parts.splice(1);
     const reader = await stage.open({ [`${view}/0`]: 0, [`${view}/1`]: 0, [`${view}/2`]: 0 });
     await reader.poll(SLEEPING);
-    expect(reader.places.map(({ got }) => got)).toEqual(Array(3).fill([0, 2]));
+    expect(reader.places.map(({ got }) => got)).toEqual([0, 1, 2].map(() => [0, 2]));
   });
 
   it('serves a reader that starts inside a batch, and one whose limit is smaller than a batch', async () => {
