@@ -2,8 +2,11 @@
  * Opens and reads files by name in one folder of a store. It is used for segments and for the indexes and checkpoints
  * that a broker keeps next to them.
  */
-import { refuse } from '../../core/error-codes.js';
+import { Refusal, refuse } from '../../core/error-codes.js';
 import { isNotFound, openIn, type StoredSource } from './stored-file.js';
+
+/** Opening takes microseconds, so a file that is replaced during so many tries in a row is no checkpoint. */
+const OPEN_TRIES_MAX = 3;
 
 export class FileFolder {
   /** Absolute, without links. */
@@ -30,7 +33,7 @@ export class FileFolder {
 
   /** Reads a whole file, or returns undefined if it doesn't exist. Refuses a file larger than `bytesMax`. */
   read(name: string, bytesMax: number): Uint8Array | undefined {
-    const source = this.open(name);
+    const source = this.#openLatest(name);
     if (source === undefined) return undefined;
     try {
       if (source.length > bytesMax) this.refuseFile(name, `has ${source.length} bytes, more than ${bytesMax}`);
@@ -59,5 +62,16 @@ export class FileFolder {
     refuse('unavailable', `The file ${name} of ${this.#name} was deleted while it was being read. Try again.`, {
       field: this.#field,
     });
+  }
+
+  /** Kafka replaces its checkpoints every few seconds. If that happens while one is opened, the new one will do. */
+  #openLatest(name: string): StoredSource | undefined {
+    for (let tries = 1; ; tries++) {
+      try {
+        return this.open(name);
+      } catch (thrown) {
+        if (tries === OPEN_TRIES_MAX || !(thrown instanceof Refusal && thrown.code === 'unavailable')) throw thrown;
+      }
+    }
   }
 }
