@@ -37,9 +37,10 @@ async function sleep(reader: Consumer): Promise<{ readonly reply: Promise<Answer
 
 it('the window of a reader that is behind grows, also if it pauses after each Fetch', async () => {
   const base = stage.base();
-  for (let batch = 0; batch < 40; batch++) base.write('a', { padding: 10_000 });
+  // Much more than what is read ahead during the first Fetch.
+  for (let batch = 0; batch < 200; batch++) base.write('a', { padding: 10_000 });
   const reader = await stage.open({ [await base.view('a')]: 0 });
-  while (reader.got.length < 40) {
+  while (reader.got.length < 200) {
     await reader.poll(SLEEPING);
     // An answer of the broker after the pause would spare the position its next check.
     await stage.winnow.view(reader.place.topic).status();
