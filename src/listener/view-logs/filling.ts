@@ -188,7 +188,8 @@ export class Filling {
     const members: PlannedPass['members'][number][] = [];
     for (const view of log.views) {
       const start = view.compression === first.compression ? view.firstWanted(from, piece.next) : undefined;
-      if (start !== undefined && (view === first || this.#isInLane(view, log, piece, lane, program, nowMs)))
+      if (start === undefined || (start > from && isInsideBatch(piece, start))) continue;
+      if (view === first || this.#isInLane(view, log, piece, lane, program, nowMs))
         members.push({ view, reserved: view.reserve(start, piece.next) });
     }
     const { batches } = piece;
@@ -257,6 +258,12 @@ export class Filling {
     wake(logs);
     for (const { piece } of passes) this.#memory.release(piece.block);
   }
+}
+
+/** A pass sets no mark there. So a reader at such an offset can use only a pass that begins at it. */
+function isInsideBatch({ batches }: Piece, offset: number): boolean {
+  const { at, bytesLeft } = new Unjudged(batches, offset);
+  return bytesLeft > 0 && batches.firstOffsetOf(at) < offset;
 }
 
 function nextTaskBytes(before: number, passes: readonly PlannedPass[], outcomes: readonly PassOutcome[]): number {

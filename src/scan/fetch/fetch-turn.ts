@@ -67,12 +67,17 @@ class Turn implements PassTurn {
   readonly #runner: SliceRunner;
   readonly #startedAtMs: number;
   readonly #cpuMsBefore: number;
-  readonly #workMsMax: number;
+  #workMsMax: number;
   #overdueAtMs: number;
 
   constructor(runner: SliceRunner, { control, bounds }: FetchTask | ViewTask) {
     const { clock, isAwaited, cpuMs } = runner.deps;
-    const mayGoOn = (): boolean => isAwaited?.() === false;
+    const mayGoOn = (): boolean => {
+      if (isAwaited?.() !== false) return false;
+      // A turn that may go on isn't overdue. It still has the time of a slice to finish its batch.
+      this.#workMsMax = Math.max(this.#workMsMax, clock.nowMs() - this.#startedAtMs + bounds.timeMaxMs);
+      return true;
+    };
     this.control = new SliceControl({ control, bounds, clock, deadlineAtMs: Infinity, mayGoOn });
     this.clock = clock;
     this.#runner = runner;
