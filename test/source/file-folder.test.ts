@@ -1,3 +1,4 @@
+/** Reading the files of a folder that a broker changes meanwhile. */
 import { mkdtempSync, realpathSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
