@@ -260,7 +260,7 @@ export class Filling {
   }
 }
 
-/** A pass sets no mark there. So a reader at such an offset can use only a pass that begins at it. */
+/** A pass marks only the ends of batches. So a reader at 12, in the batch 10–14, can use only a pass that begins at 12. */
 function isInsideBatch({ batches }: Piece, offset: number): boolean {
   const { at, bytesLeft } = new Unjudged(batches, offset);
   return bytesLeft > 0 && batches.firstOffsetOf(at) < offset;
