@@ -6,5 +6,8 @@ import { ROOT } from './paths.js';
 
 for (const [path, update] of Object.entries(GENERATED_FILES)) {
   const file = join(ROOT, path);
-  writeFileSync(file, update(readFileSync(file, 'utf8')));
+  const present = readFileSync(file, 'utf8');
+  const wanted = update(present);
+  // The tests and cargo go by the times of files, and would take an unchanged source for a new one.
+  if (wanted !== present) writeFileSync(file, wanted);
 }

@@ -6,6 +6,7 @@ import { metricTable } from './metric-reference.js';
 import { optionTable } from './option-reference.js';
 import { routeTables } from './route-reference.js';
 import { defaultToml, withSettingsTable } from './settings-reference.js';
+import { versionFiles } from './version-files.js';
 
 /** By path from the repository's root: returns what the file should hold, given what it holds now. */
 export const GENERATED_FILES: Readonly<Record<string, (present: string) => string>> = {
@@ -17,4 +18,5 @@ export const GENERATED_FILES: Readonly<Record<string, (present: string) => strin
   'docs/reference/filters.md': (page) => withGenerated(page, optionTable()),
   'docs/reference/metrics.md': (page) => withGenerated(page, metricTable()),
   'docs/reference/routes.md': (page) => withGenerated(page, routeTables()),
+  ...versionFiles(),
 };

@@ -1,4 +1,2 @@
-/**
- * The version that `build_info`, OpenAPI and the command line show. A test checks that it matches `package.json`.
- */
-export const VERSION = '0.4.0';
+/** The version that `build_info`, OpenAPI and the command line show. `npm version` sets it. */
+export const VERSION = '0.5.0';
