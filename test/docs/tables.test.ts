@@ -18,7 +18,7 @@ import { read, sectionOf } from './pages.js';
 
 const FILTERS = 'docs/reference/filters.md';
 const HTTP = 'docs/reference/http.md';
-const LIMITS = sectionOf(HTTP, 'Budgets') + sectionOf(FILTERS, 'Limits');
+const LIMITS = sectionOf(HTTP, 'Budgets') + sectionOf('docs/contract/laser-filter.md', 'Limits');
 
 /** Returns the code spans in the first column of a section's table, without its header. */
 function namesIn(page: string, heading: string): string[] {
@@ -56,7 +56,7 @@ describe('the documentation', () => {
   });
 
   it('gives previews their limits', () => {
-    const line = read('docs/guides/why-nothing-matched.md')
+    const line = read('docs/contract/previews.md')
       .split('\n')
       .find((text) => text.startsWith('A preview examines at most'))!;
     expect([...line.matchAll(/\d[\d,]*/g)].map(([number]) => Number(number.replaceAll(',', '')))).toEqual([
