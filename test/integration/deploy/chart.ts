@@ -1,4 +1,4 @@
-/** Renders the Helm chart with the values of docs/operating/deploy.md. */
+/** Renders the Helm chart with the values of docs/operating/kubernetes.md. */
 import { join } from 'node:path';
 import { parse, parseAllDocuments } from 'yaml';
 import { helmProgram } from '../../support/installed.js';

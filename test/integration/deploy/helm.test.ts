@@ -1,5 +1,5 @@
 /**
- * The Helm chart, with the values of docs/operating/deploy.md. No cluster runs: a pod is a process with its files and
+ * The Helm chart, with the values of docs/operating/kubernetes.md. No cluster runs: a pod is a process with its files and
  * variables.
  */
 import { cpSync, readFileSync, symlinkSync } from 'node:fs';

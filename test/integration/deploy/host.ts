@@ -11,7 +11,9 @@ import { blocksOf, ROOT } from '../../docs/pages.js';
 import { MAIN } from '../../support/command.js';
 
 export const DEPLOY = join(ROOT, 'config/deploy');
-export const PAGE_BLOCKS = blocksOf('docs/operating/deploy.md');
+export const PAGE_BLOCKS = ['deploy', 'kubernetes', 'monitoring'].flatMap((page) =>
+  blocksOf(`docs/operating/${page}.md`),
+);
 
 export type Variables = Readonly<Record<string, string>>;
 export type Command = readonly string[];
