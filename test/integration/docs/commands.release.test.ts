@@ -34,6 +34,8 @@ const IGGY_ADDRESS = 'localhost:8090';
 /** This example runs where a page quotes it, against the page's service. */
 const FLEET_EXAMPLE = 'examples/fleet-groups.ts';
 const REGISTRY_URL = 'http://localhost:8081';
+/** A hashed text is a UUID of version 8. */
+const HASH = /[\da-f]{8}-[\da-f]{4}-8[\da-f]{3}-[89ab][\da-f]{3}-[\da-f]{12}/g;
 const FILES = GUIDES.flatMap(blocksOf).filter(({ file }) => file !== undefined);
 const { bin } = JSON.parse(read('package.json')) as { bin: { winnow: string } };
 
@@ -69,6 +71,7 @@ async function startKafka(): Promise<Replacement[]> {
   // Pages write to these. Kafka's default would create them, but the tests' brokers don't.
   for (const topic of ['fleet', 'shop.orders', 'shop.payments', 'shop.logs', 'shop.customers'])
     await client.createTopic(topic);
+  for (const topic of ['purchases', 'refunds']) await client.createTopic(topic);
   await client.produce({ topic: 'changes', records: values.map((value) => ({ value })) });
   // Records become visible in the broker's folder when the checkpoint includes them.
   const checkpoint = join(broker.dataFolder, 'replication-offset-checkpoint');
@@ -139,6 +142,12 @@ async function startRegistry(folder: string): Promise<Replacement[]> {
       RECORDED_RECORDS.filter(({ topic }) => topic === name),
     );
   return [[REGISTRY_URL, registry.url]];
+}
+
+/** Hashes depend on a random secret. Numbering them in order lets a page show which of them are equal. */
+function numberHashes(text: string): string {
+  const hashes = [...new Set(text.match(HASH))];
+  return text.replace(HASH, (hash) => `hash-${hashes.indexOf(hash)}`);
 }
 
 const PAGES = GUIDES.filter((page) => stepsOf(page).length > 0);
@@ -213,6 +222,6 @@ it.each(PAGES)('the commands in %s work as shown', { timeout: 300_000 }, async (
     const output = await terminal.run(localize(commands));
     if (shown === undefined) continue;
     if (shown.startsWith('{')) expect(JSON.parse(output), commands + output).toMatchObject(JSON.parse(shown) as object);
-    else expect(output, commands).toBe(localize(shown));
+    else expect(numberHashes(output), commands).toBe(numberHashes(localize(shown)));
   }
 });

@@ -69,8 +69,8 @@ function inShell(lines: string): Promise<string> {
 
 /** Returns the commands with which the guide closes a base on a cluster that is open by default. */
 function stepsForOpenCluster(): string[] {
-  const guide = readFileSync(new URL('../../../docs/guides/private-views.md', import.meta.url), 'utf8');
-  const [, block] = /### If the cluster is open by default[^]*?```sh\n([^]*?)\n```/.exec(guide)!;
+  const guide = readFileSync(new URL('../../../docs/operating/kafka-rights.md', import.meta.url), 'utf8');
+  const [, block] = /## If the cluster is open by default[^]*?```\n([^]*?)\n```/.exec(guide)!;
   return block!.split(/(?<!\\)\n/);
 }
 

@@ -20,7 +20,7 @@ def settings_of(options):
         "group.id": options.get("group", "unused"),
         "group.protocol": options["protocol"],
         "enable.auto.commit": "group" in options,
-        # As docs/guides/views.md advises, so that the group commits past rejected records.
+        # As docs/reference/kafka-clients.md advises, so that the group commits past rejected records.
         "enable.auto.offset.store": False,
         "enable.partition.eof": True,
         "auto.commit.interval.ms": options["commitMs"],
