@@ -90,11 +90,16 @@ it('a pipe that nobody reads hands back each line that it has not taken whole', 
   expect(failed).toBeLessThanOrEqual(count);
 });
 
-it('on a full disk, lines go to the log, with one warning', async () => {
+it('if writes to the file fail, lines go to the log, with one warning', async () => {
   const path = newPath();
   const log = openLog('warn', opened(path));
   const failed: string[] = [];
-  const audit = openAudit({ ...SETTINGS, file: '/dev/full' }, log, { onFailed: (output) => failed.push(output) })!;
+  // A pipe whose reader has left refuses each write, as a full disk does. macOS has no /dev/full.
+  const file = newPath();
+  execFileSync('mkfifo', [file]);
+  const reader = fs.openSync(file, fs.constants.O_RDONLY | fs.constants.O_NONBLOCK);
+  const audit = openAudit({ ...SETTINGS, file }, log, { onFailed: (output) => failed.push(output) })!;
+  fs.closeSync(reader);
   for (const topic of ['orders', 'invoices']) audit.note({ ...READ, topic }, 1);
   await audit.close();
   await expect
@@ -109,7 +114,7 @@ it('on a full disk, lines go to the log, with one warning', async () => {
 
 it('a line that the log does not take is counted', async () => {
   const failed: string[] = [];
-  const log = openLog('info', opened('/dev/full'));
+  const log = openLog('info', opened('/dev/null', 'r'));
   const warnings: string[] = [];
   const warn = (_fields: object, message: string): void => void warnings.push(message);
   const audit = openAudit(SETTINGS, { ...log, warn }, { onFailed: (output) => failed.push(output) })!;

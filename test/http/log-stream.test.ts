@@ -16,7 +16,7 @@ afterEach(() => {
   rmSync(folder, { recursive: true, force: true });
 });
 
-it('lines leave in order, what is too much at once is dropped, and a full disk loses lines and nothing else', async () => {
+it('lines leave in order, what is too much at once is dropped, and a failed write loses lines and nothing else', async () => {
   const log = new LogStream(fd);
   const lines = Array.from({ length: 1_000 }, (_, at) => `line ${at}\n`);
   for (const line of lines) log.write(line);
@@ -26,10 +26,11 @@ it('lines leave in order, what is too much at once is dropped, and a full disk l
   await log.flush(FLUSH_MS_MAX);
   closeSync(fd);
 
-  fd = openSync('/dev/full', 'w');
-  const full = new LogStream(fd);
+  // It is open only for reading, so each write fails.
+  fd = openSync(file, 'r');
+  const failing = new LogStream(fd);
   for (let round = 0; round < 3; round += 1) {
-    for (const line of lines) full.write(line);
-    await full.flush(FLUSH_MS_MAX);
+    for (const line of lines) failing.write(line);
+    await failing.flush(FLUSH_MS_MAX);
   }
 });

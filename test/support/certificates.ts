@@ -1,5 +1,5 @@
-/** Certificates from openssl. */
-import { execFileSync } from 'node:child_process';
+/** Certificates from OpenSSL 3 or later. The `openssl` of macOS lacks some of these options. */
+import { execFileSync, spawnSync } from 'node:child_process';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { isIP } from 'node:net';
 import { join } from 'node:path';
@@ -22,7 +22,7 @@ export function makeIdentity(
   const listed = alternativeNames(hosts);
   const subject = `-subj /CN=${name}${listed === '' ? '' : ` -addext subjectAltName=${listed}`}`;
   openssl(`req -new -nodes -newkey ec -pkeyopt ec_paramgen_curve:P-256 ${subject} -keyout ${name}.key -out request`);
-  openssl(`x509 -req -in request -copy_extensions copy -key ${name}.key -days ${days} -out ${name}.crt`);
+  openssl(`x509 -req -in request -copy_extensions copy -key ${name}.key ${validityOf(days)} -out ${name}.crt`);
   const [cert, key, both] = [join(folder, `${name}.crt`), join(folder, `${name}.key`), join(folder, `${name}.pem`)];
   writeFileSync(both, Buffer.concat([readFileSync(key), readFileSync(cert)]));
   return { cert, key, both };
@@ -43,6 +43,12 @@ export function issueIdentity(
   execFileSync('openssl', [...words, ...files, ...names], { stdio: 'pipe' });
   writeFileSync(both, Buffer.concat([readFileSync(key), readFileSync(cert)]));
   return { cert, key, both };
+}
+
+/** A newer OpenSSL refuses negative days, and takes dates instead. */
+function validityOf(days: number): string {
+  const needsDates = days < 0 && spawnSync('openssl', ['x509', '-help']).output.join().includes('-not_after');
+  return needsDates ? '-not_before 20200101000000Z -not_after 20200102000000Z' : `-days ${days}`;
 }
 
 function alternativeNames(hosts: readonly string[]): string {
