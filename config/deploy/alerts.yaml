@@ -1,4 +1,4 @@
-# Prometheus alerts for Winnow (docs/operating/deploy.md). The name of the scrape job must contain "winnow".
+# Prometheus alerts for Winnow (docs/operating/monitoring.md). The name of the scrape job must contain "winnow".
 #
 # Every replica reports all views and groups, so the rules drop "instance" and "pod" and fire once for all replicas.
 groups:

@@ -1,4 +1,4 @@
-# The Prometheus of compose.yaml. A service with keys also needs `authorization` here (see docs/operating/deploy.md).
+# The Prometheus of compose.yaml. A service with keys also needs `authorization` here (see docs/operating/monitoring.md).
 global:
   scrape_interval: 15s
   evaluation_interval: 15s

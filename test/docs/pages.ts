@@ -21,7 +21,9 @@ export const GUIDES: readonly string[] = [
   'bench/README.md',
   ...pagesIn('docs').filter((page) => !page.startsWith('docs/contract/')),
 ];
-export const PAGES: readonly string[] = [...GUIDES, 'CHANGELOG.md', ...pagesIn('docs/contract')];
+/** The pages that a forge shows to contributors. */
+export const FORGE_PAGES: readonly string[] = pagesIn('.github');
+export const PAGES: readonly string[] = [...GUIDES, ...FORGE_PAGES, 'CHANGELOG.md', ...pagesIn('docs/contract')];
 
 function pagesIn(folder: string): string[] {
   return readdirSync(join(ROOT, folder), { recursive: true, encoding: 'utf8' })

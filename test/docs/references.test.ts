@@ -5,7 +5,7 @@ import { describe, expect, it } from 'vitest';
 import { entriesIn } from '../../src/cli/apply/catalog-file.js';
 import { loadConfig } from '../../src/config/load.js';
 import { readLoginsFile } from '../../src/config/logins-file.js';
-import { blocksOf, GUIDES, PAGES, proseOf, read, ROOT } from './pages.js';
+import { blocksOf, FORGE_PAGES, GUIDES, PAGES, proseOf, read, ROOT } from './pages.js';
 
 const { scripts } = JSON.parse(read('package.json')) as { scripts: Record<string, string> };
 
@@ -65,10 +65,10 @@ it('the index links to every page, and that of the contracts to every contract',
   ).toEqual([]);
 });
 
-it('settings and deployment files point to pages and headings that exist', () => {
-  const files = readdirSync(join(ROOT, 'config'), { recursive: true, withFileTypes: true }).filter((one) =>
-    one.isFile(),
-  );
+it("settings, deployment files and the forge's files point to pages and headings that exist", () => {
+  const files = ['config', '.github']
+    .flatMap((folder) => readdirSync(join(ROOT, folder), { recursive: true, withFileTypes: true }))
+    .filter((one) => one.isFile());
   const text = files.map(({ parentPath, name }) => readFileSync(join(parentPath, name), 'utf8')).join('\n');
   const targets = captures(text, /(docs\/[\w/-]+\.md(?:#[\w-]+)?)/g).map((target) => target.split('#'));
   expect(targets.length).toBeGreaterThan(10);
@@ -79,9 +79,9 @@ it('the README has at most 120 lines', () => {
   expect(read('README.md').trimEnd().split('\n').length).toBeLessThanOrEqual(120);
 });
 
-describe.each(GUIDES)('%s', (page) => {
+describe.each([...GUIDES, ...FORGE_PAGES])('%s', (page) => {
   it('names files and npm scripts that exist', () => {
-    const paths = captures(proseOf(page), /`((?:src|test|bench|workers|examples|\.ci)\/[a-z0-9./-]*)`/g);
+    const paths = captures(proseOf(page), /`((?:src|test|bench|workers|examples|\.ci|\.github)\/[a-z0-9./-]*)`/g);
     expect(paths.filter((path) => !existsSync(join(ROOT, path)))).toEqual([]);
     expect(captures(read(page), /npm run ([\w:]+)/g).filter((name) => !(name in scripts))).toEqual([]);
   });

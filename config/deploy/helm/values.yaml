@@ -1,4 +1,4 @@
-# docs/operating/deploy.md has an example of these values.
+# docs/operating/kubernetes.md has an example of these values.
 
 image:
   # Required. Winnow has no public image, so build config/deploy/Dockerfile and push it to your registry.
@@ -44,7 +44,7 @@ listener:
 
 # Puts HAProxy before the listener, so that the replicas divide the brokers between them. Without it, every replica
 # fetches every record. It makes the replicas a StatefulSet, and hides the consumers' addresses, which the filters of
-# groups need. See docs/operating/deploy.md, "Replicas and balancers".
+# groups need. See docs/operating/replicas.md.
 haproxy:
   enabled: false
   # Version 2.6 or later.

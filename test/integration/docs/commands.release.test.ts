@@ -1,6 +1,6 @@
 /**
  * Runs the shell blocks of each page against the built program, and compares the output with what the page shows.
- * The conventions are in docs/internals/development.md "Examples in the documentation".
+ * The conventions are in docs/internals/tests.md "Examples in the documentation".
  *
  * Commands run as written, except that addresses and folders are replaced with the test's own.
  */

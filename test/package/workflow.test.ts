@@ -1,0 +1,42 @@
+/** The forge's workflow and Dependabot's settings stay in step with the repository. */
+import { existsSync } from 'node:fs';
+import { join } from 'node:path';
+import { expect, it } from 'vitest';
+import { parse } from 'yaml';
+import { read, ROOT } from '../docs/pages.js';
+import { SUPPORTED_NODES } from '../setup/nodes.js';
+
+const WORKFLOW = parse(read('.github/workflows/ci.yml'));
+const NODES: string[] = WORKFLOW.jobs.quick.strategy.matrix.node;
+
+const MANIFESTS: Record<string, string> = {
+  npm: 'package.json',
+  cargo: 'Cargo.toml',
+  pip: 'pyproject.toml',
+  gomod: 'go.mod',
+  'docker-compose': 'compose.yaml',
+  'github-actions': '.github/workflows',
+};
+
+it('runs npm test on the same versions of Node as the release suite', () => {
+  expect(NODES).toEqual(SUPPORTED_NODES);
+});
+
+it('tries each range of engines, and no Node that is older', () => {
+  const ranges: string[] = JSON.parse(read('package.json')).engines.node.split(' || ');
+  // `^22.13.0` asks for exactly its oldest release, and `>=24.0.0` for the newest of 24.
+  const oldest = ranges.map((range) => range.replace(/^(\^|>=)|\.0\.0$/g, ''));
+  expect(NODES).toEqual(expect.arrayContaining(oldest));
+  expect(NODES[0]).toBe(oldest[0]);
+});
+
+it('lets no job do more than read the repository', () => {
+  expect(WORKFLOW.permissions).toEqual({ contents: 'read' });
+  expect(Object.values<object>(WORKFLOW.jobs).filter((job) => 'permissions' in job)).toEqual([]);
+});
+
+it('sends Dependabot to folders that have a manifest', () => {
+  const updates: Record<string, string>[] = parse(read('.github/dependabot.yml')).updates;
+  const files = updates.map((update) => join(ROOT, update['directory']!, MANIFESTS[update['package-ecosystem']!]!));
+  expect(files.filter((file) => !existsSync(file))).toEqual([]);
+});
