@@ -5,10 +5,12 @@
 import { hidesFields } from '../core/options/filter-options.js';
 import {
   causeOf,
+  explainsMismatch,
   faultAdvice,
   groupAdvice,
   leftOutText,
   type NamedFault,
+  OTHER_TYPE_ADVICE,
   UNPACK_ADVICE,
 } from '../core/record/fault-advice.js';
 import type { LeftOut, PageFault } from '../wire/page.js';
@@ -31,6 +33,9 @@ export const TOO_LARGE_DECODED = 'the record matches, but is too large to show o
 /** Finds a field of the key, or the decoded key, in an expression. A method such as `record.key.size()` is neither. */
 const DECODES_KEY = /\brecord\.key(\[|\.\w+\b(?!\())|\bdecoded\(record\.key/;
 
+/** Finds a call in an expression. `has` takes any value. */
+const CALL = /\b(?!has\()\w+\(/;
+
 /** Advises the options that a command without a service lacks. Only CEL can do without a codec and a list of ids. */
 export function localAdviser(filter: GivenFilter, deps: LocalDeps): Adviser {
   return (fault) => {
@@ -52,10 +57,12 @@ export function localAdviser(filter: GivenFilter, deps: LocalDeps): Adviser {
         // The detail names the codec that would fit.
         if (hidesFields(filter) && /use the codec (text|cbor|msgpack)/.test(fault.detail ?? '')) return HIDING_CODECS;
         return namesSchema && changes !== '' ? `For Avro or Protobuf, ${changes}.` : '';
-      case 'type_mismatch':
+      case 'type_mismatch': {
+        const advice = CALL.test(filter.filter_text) ? SERVICE_ADVISER(fault) : OTHER_TYPE_ADVICE;
         return deps.registry === undefined && DECODES_KEY.test(filter.filter_text)
-          ? `If the keys name a schema, give --schema-registry URL. ${SERVICE_ADVISER(fault)}`
-          : SERVICE_ADVISER(fault);
+          ? `If the keys name a schema, give --schema-registry URL. ${advice}`
+          : advice;
+      }
       case 'packed':
         // Commands that pass such records report each one, so they need no word about policies or previews.
         if (filter.foreign_policy !== 'pass') return SERVICE_ADVISER(fault);
@@ -117,6 +124,18 @@ export function leftOutLines(leftOut: LeftOut | undefined, advise: Adviser): str
     `left out ${figure(total)} ${total === 1 ? 'record' : 'records'}: ${leftOutText(leftOut).counts}`,
     ...Array.from(advice, (sentences) => `  ${sentences}`),
   ];
+}
+
+/** Drops the advice that a sample has ruled out: a hint names the exact field, or the codec reads most records. */
+export function adviserAfter(
+  advise: Adviser,
+  { malformed = 0 }: LeftOut = {},
+  examined: number,
+  hints: readonly string[] = [],
+): Adviser {
+  const isNeedless = ({ reason }: NamedFault): boolean =>
+    reason === 'type_mismatch' ? explainsMismatch(hints) : reason === 'malformed' && malformed < examined / 2;
+  return (fault) => (isNeedless(fault) ? '' : advise(fault));
 }
 
 /** Describes the `torn_bytes` of a scan or search. */

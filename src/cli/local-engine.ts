@@ -9,6 +9,7 @@ import { loadConfig } from '../config/load.js';
 import type { RemoteSettings } from '../config/remote-url.js';
 import { type Clock, PROCESS_CLOCK } from '../core/clock.js';
 import { slowEngineWarning } from '../core/engine.js';
+import { refuse } from '../core/error-codes.js';
 import { PAYLOAD_BYTES_MAX } from '../core/limits/limits.js';
 import type { StoreRoot } from '../core/store-root.js';
 import { loadModules } from '../pool/modules.js';
@@ -75,6 +76,10 @@ export function cliAsker(clock: Clock): Asker {
 
 const SECRET_VARIABLES = ['WINNOW_VIEWS_HASH_SECRET', 'WINNOW_VIEWS_HASH_SECRET_FILE'];
 
+const NO_SECRET =
+  '--hash needs a secret. Keep it, because another secret gives other hashes. To make one, run:\n' +
+  '  export WINNOW_VIEWS_HASH_SECRET=$(openssl rand -hex 32)';
+
 /** No other user waits for a command's workers, so a slice ends only in time to show progress. */
 const LONG_SLICES = { records_max: 2 ** 20, bytes_max: 2 ** 26, time_max: 100 };
 
@@ -90,6 +95,7 @@ export async function withLocalEngine<T>(deps: LocalDeps, use: (engine: Compilin
     '',
     Object.fromEntries(Object.entries(process.env).filter(([name]) => names.includes(name))),
   );
+  if (hashes && config.views.hash_secret === '') refuse('invalid_request', NO_SECRET);
   const modules = await loadModules(config.pool.engine);
   if (modules.kernel === null) process.stderr.write(`winnow: ${slowEngineWarning(config.pool.engine)}\n`);
   // The bounds on a record's work and memory grow with the payload limit, and only a worker's heap has a limit.

@@ -7,6 +7,7 @@ import { Command, CommanderError } from 'commander';
 import { VERSION } from '../core/version.js';
 import { EXIT_TROUBLE, STANDARD_OUTPUT } from './command-output.js';
 import { HELP_LAYOUT } from './help.js';
+import { withWordMeant } from './other-words.js';
 
 const ABOUT = `Winnow finds and filters records in event logs: Kafka and Iggy topics, JSON
 lines and other files. It searches them from here, and gives Kafka consumers
@@ -18,15 +19,12 @@ Examples:
   winnow view create eu-orders --topic orders --where 'region == "eu"'`;
 
 const WHICH_COMMAND = `
-Which command?
-  To find records, take grep. It skips and counts those that it can't read.
-  To judge them as a view or group would, with exact counts, take scan.
-  If a filter matches too little or too much, take preview.
-  To see why one record matches or not, take test.
-  To check a filter without any records, take validate.
-  Before you replace a filter, take diff.
+Where to start:
+  To find records, use grep, or ui for the same in your browser.
+  To give consumers only the matches, start serve, and then run view create.
+  If a filter matches too little or too much, use preview.
 
-winnow COMMAND --help shows a command's options. Views need winnow serve.`;
+winnow COMMAND --help shows a command's options and examples.`;
 
 type LoadCommand = () => Promise<{ register(program: Command): void }>;
 
@@ -35,11 +33,14 @@ const COMMANDS_BY_TASK: Readonly<Record<string, Readonly<Record<string, LoadComm
   'Find records:': {
     grep: () => import('./search/grep/grep.js'),
     ui: () => import('./ui/ui.js'),
-    mcp: () => import('./mcp/mcp.js'),
     topics: () => import('./browse/topics.js'),
     fields: () => import('./browse/fields.js'),
-    scan: () => import('./search/scan/scan.js'),
-    inspect: () => import('./inspect/inspect.js'),
+    mcp: () => import('./mcp/mcp.js'),
+  },
+  'Give Kafka consumers a view:': {
+    serve: () => import('./admin/serve.js'),
+    view: () => import('./admin/view.js'),
+    apply: () => import('./apply/apply.js'),
   },
   'Write a filter:': {
     preview: () => import('./explain/preview.js'),
@@ -48,19 +49,18 @@ const COMMANDS_BY_TASK: Readonly<Record<string, Readonly<Record<string, LoadComm
     diff: () => import('./explain/diff.js'),
     convert: () => import('./explain/convert.js'),
   },
-  'Filter for consumers:': {
-    view: () => import('./admin/view.js'),
-    group: () => import('./admin/group.js'),
-    filter: () => import('./admin/filter.js'),
-    apply: () => import('./apply/apply.js'),
-  },
   'Run the service:': {
-    serve: () => import('./admin/serve.js'),
     config: () => import('./admin/config.js'),
     kafka: () => import('./admin/kafka.js'),
     catalog: () => import('./admin/catalog.js'),
     schema: () => import('./admin/schema.js'),
     index: () => import('./admin/column-index.js'),
+  },
+  'Less often needed:': {
+    scan: () => import('./search/scan/scan.js'),
+    inspect: () => import('./inspect/inspect.js'),
+    group: () => import('./admin/group.js'),
+    filter: () => import('./admin/filter.js'),
   },
   'Get help:': {
     completion: () => import('./completion.js'),
@@ -82,7 +82,10 @@ export async function newProgram(first = ''): Promise<Command> {
   program
     .exitOverride()
     .configureHelp(HELP_LAYOUT)
-    .configureOutput({ writeErr: (text) => STANDARD_OUTPUT.error(text.replace(/\n$/, '')) });
+    .configureOutput({
+      writeErr: (text) => STANDARD_OUTPUT.error(text.replace(/\n$/, '')),
+      outputError: (text, write) => write(withWordMeant(text, first)),
+    });
   for (const [heading, commands] of Object.entries(COMMANDS_BY_TASK)) {
     program.commandsGroup(heading);
     for (const [name, load] of Object.entries(commands)) if (needs(first, name)) (await load()).register(program);

@@ -9,6 +9,7 @@ import { followLoginsFile, type LoginTable } from '../config/logins-file.js';
 import type { Renewals } from '../config/renewals.js';
 import { BROKER_REPLY_BYTES_MAX } from '../core/limits/broker-limits.js';
 import type { Clock } from '../core/clock.js';
+import { portTrouble } from '../core/port-trouble.js';
 import { RecentlyUsed } from '../core/recently-used.js';
 import type { CatalogGrace } from '../run/groups/catalog-grace.js';
 import { RELAY_DRAIN_MS_MAX, TRANSFER_STEP_MS_MAX, WARNING_PAUSE_MS, WARNINGS_KEPT_MAX } from './limits.js';
@@ -134,7 +135,8 @@ export class KafkaListener {
       await listener.ports.open();
     } catch (thrown) {
       await listener.close(0);
-      const detail = `The Kafka listener can't start: ${(thrown as Error).message}.`;
+      const why = portTrouble(thrown, 'kafka.listen (WINNOW_KAFKA_LISTEN)') ?? `${(thrown as Error).message}.`;
+      const detail = `The Kafka listener can't start: ${why}`;
       throw new PortRefusal({ code: 'invalid_request', detail });
     }
     const periodMs = Math.min(options.settings.transfer_timeout, TRANSFER_STEP_MS_MAX) / CHECKS_PER_LIMIT;

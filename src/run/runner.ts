@@ -363,9 +363,10 @@ export class Runner {
     return reply;
   }
 
-  /** Returns the latest schema of a topic's payloads or keys with its earlier versions, or why that isn't known. */
-  async latestSchema(topic: string, gone: AbortSignal, part = 'value'): ReturnType<FetchedSchemas['versions']> {
-    return this.options.fetched?.versions(`${topic}-${part}`, [gone, this.stopped]) ?? {};
+  /** Returns a topic's latest schema, or why that isn't known. With the `part` that it is for, also its earlier versions. */
+  async latestSchema(topic: string, gone: AbortSignal, part?: string): ReturnType<FetchedSchemas['versions']> {
+    const [{ fetched }, signals] = [this.options, [gone, this.stopped]];
+    return (part ? fetched?.versions(`${topic}-${part}`, signals) : fetched?.latest(topic, signals)) ?? {};
   }
 
   /** Compiles a filter that is to be saved (docs/contract/catalog.md §2). Throws the filter's refusal. */

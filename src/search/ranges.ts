@@ -8,6 +8,7 @@ import { identityAt } from '../core/same-log.js';
 import { nearestWord } from '../filter/dialect/nearest-word.js';
 import { refuseClientGone } from '../run/acquire.js';
 import { type Log, type LogCall, type MeasuredTopic, MissingTopic } from '../run/logs/log.js';
+import type { FoundTopic } from '../run/logs/logs.js';
 import type { Asker } from '../run/run-request.js';
 import type { Runner } from '../run/runner.js';
 import type { TopicPlace } from '../scan/plan/query.js';
@@ -101,6 +102,17 @@ function wantedOf({ source, partitions }: SearchedLog, ids: readonly number[]): 
   return refuse('not_found', `Topic ${source.topic} has no partition ${given}: ${has}.`, { given });
 }
 
+/** Returns nothing if the asker may not know all topics, or if they can't be listed. */
+async function topicsToSuggest(runner: Runner, { source: _, ...name }: SearchedLog, asker: Asker, signal: AbortSignal): Promise<FoundTopic[]> {
+  return asker.mayList?.() ? runner.logs.topics(name, {}, { ...asker, signal }).catch(() => []) : [];
+}
+
+/** Returns the name that a missing topic of a Kafka cluster may have meant. It is none of `unfit`. */
+export async function similarTopic(runner: Runner, log: SearchedLog, asker: Asker, signal: AbortSignal, unfit: ReadonlySet<string>): Promise<string | undefined> {
+  const names = (await topicsToSuggest(runner, log, asker, signal)).map(({ topic }) => topic);
+  return nearestWord(log.source.topic, names.filter((name) => name !== log.source.topic && !unfit.has(name)));
+}
+
 /** Throws `not_found` for a topic, and names a similar one. */
 export async function refuseMissing(
   runner: Runner,
@@ -110,7 +122,7 @@ export async function refuseMissing(
 ): Promise<never> {
   const { source, ...name } = log;
   const { title, hasOneStream } = runner.logs.of(name);
-  const all = asker.mayList?.() ? await runner.logs.topics(name, {}, { ...asker, signal }).catch(() => []) : [];
+  const all = await topicsToSuggest(runner, log, asker, signal);
   const inStream = all.filter(({ stream }) => stream === source.stream);
   const isStreamMissing = hasOneStream === false && all.length > 0 && inStream.length === 0;
   const near = isStreamMissing

@@ -155,6 +155,12 @@ export const FilterCheckSchema = Type.Object(
     registry_url: Type.Optional(
       Type.String({ description: "For a view: the service's schema registry, without its credentials." }),
     ),
+    has_subject: Type.Optional(
+      Type.Boolean({
+        description:
+          "With `registry_url`: whether it has the subject `TOPIC-value` of the view's base. Absent if it didn't say.",
+      }),
+    ),
   },
   { $id: 'FilterCheck' },
 );

@@ -218,6 +218,7 @@ describe('the line on a terminal', () => {
 
   it('says how many records were not validated', () => {
     expect(shownBy(true, 2000, { unvalidated: 4000 }).at(-1)).toContain('(50%), 4,000 not validated, reached');
+    expect(shownBy(true, 2000, { unvalidated: 4000, showsUnvalidated: false }).at(-1)).not.toContain('validated');
   });
 
   it('fits the width, is only written if it changes, and gives way to a last line', () => {

@@ -22,6 +22,12 @@ test('the help opens with what Winnow is for, and three examples', () => {
   expect(examples!.match(/^ {2}winnow /gm)).toHaveLength(3);
 });
 
+test('search and views come first, and groups and saved filters after all that most people need', () => {
+  const names = program.commands.map((command) => command.name());
+  expect(names.slice(0, 7)).toEqual(['grep', 'ui', 'topics', 'fields', 'mcp', 'serve', 'view']);
+  expect(names.slice(-3)).toEqual(['group', 'filter', 'completion']);
+});
+
 test('every command stands under the heading of a task', () => {
   const headings = new Set(program.commands.map((command) => command.helpGroup()));
   expect(headings).not.toContain('');

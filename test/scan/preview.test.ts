@@ -231,7 +231,7 @@ describe('fault policies', () => {
     expect(reply.fault).toEqual({
       offset: 1,
       reason: 'malformed',
-      detail: 'byte 6: expected a value, but the payload ends',
+      detail: 'byte 6: expected a value, but the JSON is cut off',
     });
     expect(reply.records.map(({ offset, verdict, fault }) => [offset, verdict, fault])).toEqual([
       [0, 'selected', undefined],

@@ -53,7 +53,7 @@ export function livingOf(view: StoredView): StoredView {
 }
 
 export function refuseMissingView(name: string): never {
-  refuse('not_found', `There is no view ${JSON.stringify(name)}. Check the name, or run \`winnow view create\` first.`);
+  refuse('not_found', `There is no view ${JSON.stringify(name)}. Check the name.`);
 }
 
 export async function readKafkaTopics(sql: Sql, stream: string): Promise<StreamTopics> {

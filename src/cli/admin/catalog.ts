@@ -18,7 +18,9 @@ const EXIT_DAMAGED = 1;
 
 /** Adds the command to the program. */
 export function register(program: Command): void {
-  const catalog = program.command('catalog').description('back up, restore or check the catalog of filters and groups');
+  const catalog = program
+    .command('catalog')
+    .description('back up, restore or check the catalog of views, filters and groups');
   const configured = (name: string, description: string): Command =>
     catalog.command(name).description(description).addOption(configOption()).addOption(catalogOption());
   configured('backup', 'write a consistent snapshot of the catalog to a new file')

@@ -12,7 +12,7 @@ import type { ViewList, ViewStatus } from '../../wire/views.js';
 import { EXIT_TROUBLE } from '../command-output.js';
 import { shown } from '../terminal-text.js';
 import { groupSubject, lagText, statusMembers } from './group-status.js';
-import { EXIT_DONE, memberLines, serviceCommand, unless, withService } from './service-command.js';
+import { allOf, EXIT_DONE, memberLines, serviceCommand, unless, withService } from './service-command.js';
 import type { ServiceAccess, ServiceArguments } from './service-command.js';
 import { readerLines } from './view-status.js';
 
@@ -83,10 +83,4 @@ function notFoundText(name: string, views: readonly ViewStatus[]): string {
   return near === undefined
     ? `${missing} A view knows a group from its first commit, if Winnow's Kafka user may describe that group.`
     : `${missing} Did you mean ${near}?`;
-}
-
-async function allOf<Item>(items: AsyncIterable<Item>): Promise<Item[]> {
-  const all: Item[] = [];
-  for await (const item of items) all.push(item);
-  return all;
 }

@@ -11,6 +11,7 @@ import type { GivenSettings } from '../../config/given.js';
 import type { Config } from '../../config/load.js';
 import { refuse } from '../../core/error-codes.js';
 import { SHUTDOWN_GRACE_MS } from '../../core/limits/service-limits.js';
+import { portTrouble } from '../../core/port-trouble.js';
 import type { Logger } from '../../http/log.js';
 import { messageOf, STANDARD_OUTPUT } from '../command-output.js';
 import {
@@ -125,7 +126,8 @@ function queueRenewals(): (renew: Renew) => void {
 
 async function notStarted(log: Logger & { flush(): Promise<void> }, thrown: unknown): Promise<void> {
   const cause = thrown instanceof Error && thrown.cause !== undefined ? `: ${messageOf(thrown.cause)}` : '';
-  log.error({ fault: `${messageOf(thrown)}${cause}` }, 'the service could not start');
+  const fault = portTrouble(thrown, 'http.port (WINNOW_HTTP_PORT)') ?? `${messageOf(thrown)}${cause}`;
+  log.error({ fault }, 'the service could not start');
   await log.flush();
   process.exitCode = EXIT_NOT_STARTED;
 }

@@ -65,7 +65,11 @@ export async function withService(
     const { ServiceError, WinnowError } = await import('../../client/errors.js');
     const credentials = (await import('./token-file.js')).tokenOption(given);
     try {
-      const onRetry = ({ message }: Error): void => output.error(`winnow ${command}: ${message} Trying again.`);
+      const told = new Set<string>();
+      const onRetry = ({ message }: Error): void => {
+        if (!told.has(message)) output.error(`winnow ${command}: ${message} Trying again.`);
+        told.add(message);
+      };
       // Each command prints the warnings of its changes in its own way.
       const onWarning = (): void => {};
       const options = { address: given.address, onRetry, onWarning, patience: new Patience(), ...credentials };
@@ -79,6 +83,8 @@ export async function withService(
         lines[0] = 'Authentication is required. Set WINNOW_TOKEN to an API key or token.';
       if (/^(Unknown (path|query parameter)|\S+ is not a known member)/.test(error.message))
         lines.push('If --address is right, the service is older than this command. Upgrade it.');
+      if (error.message.includes('the connection was refused'))
+        lines.push('"winnow serve" starts a service. If yours runs elsewhere, give --address or set WINNOW_ADDRESS.');
       for (const line of lines) output.error(`winnow ${command}: ${shown(line)}`);
       return EXIT_TROUBLE;
     }
@@ -94,6 +100,13 @@ export async function unless<Reply>(reply: Promise<Reply>, ...codes: readonly st
     if (error instanceof WinnowError && (codes.length === 0 || codes.includes(error.code))) return undefined;
     throw error;
   }
+}
+
+/** Reads a list to its last page. */
+export async function allOf<Item>(items: AsyncIterable<Item>): Promise<Item[]> {
+  const all: Item[] = [];
+  for await (const item of items) all.push(item);
+  return all;
 }
 
 /** A name and its value. A member without a value isn't printed. */

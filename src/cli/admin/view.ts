@@ -32,6 +32,7 @@ import {
 import { grantLines } from './view-access.js';
 import { type DeleteArguments, deleteOptions, deleteView } from './view-delete.js';
 import { chosenFaults, chosenViewFilter, newViewFilter, viewChoiceOptions } from './view-filter.js';
+import { rethrowWithViews } from './view-slips.js';
 import { definitionLines, isServed, VIEW_HEADINGS, viewLines, viewRow } from './view-status.js';
 
 const EXAMPLES = `
@@ -74,7 +75,9 @@ type Result = readonly [reply: object, lines: readonly string[]];
 export function register(program: Command): void {
   const parent = program
     .command('view')
-    .description('manage views: names that Kafka clients read like a topic, and that stand for a topic and a filter')
+    .description(
+      'create and manage views: Kafka clients read one like a topic, and get only the records that match its filter',
+    )
     .addHelpText('afterAll', EXAMPLES);
   const command = (verb: string, description: string, work: (call: ViewCall) => Promise<Result>): Command =>
     serviceCommand(parent, verb, description)
@@ -88,7 +91,9 @@ export function register(program: Command): void {
             view: access.winnow.view(name),
             file: this.args[1],
             options,
-          });
+          }).catch((thrown: unknown) =>
+            verb === 'create' ? Promise.reject(thrown) : rethrowWithViews(thrown, access, name),
+          );
           for (const line of options.json === true ? [JSON.stringify(reply)] : lines) access.output.out(line);
           return EXIT_DONE;
         });
@@ -110,7 +115,9 @@ export function register(program: Command): void {
     .addOption(resetOption())
     .addHelpText('after', LISTS_HELP)
     .action((name: string, names: string[], options: PreviewArguments) =>
-      withService('view preview', options, (access) => previewView(access, name, names, options)),
+      withService('view preview', options, (access) =>
+        previewView(access, name, names, options).catch((thrown: unknown) => rethrowWithViews(thrown, access, name)),
+      ),
     );
   serviceCommand(parent, 'list', 'list views with their filters and what stops them').action(list);
   command('show', 'show a view with its filter, counts, problems, and the lag of its groups', show);
@@ -152,8 +159,9 @@ async function create(call: ViewCall): Promise<Result> {
     ...(await view.create(topic, filter, how)),
     check,
   }));
-  const { registry_url } = created.check;
-  const alias = registry_url === undefined ? [] : [...aliasLines(registry_url, name, topic), ''];
+  const { registry_url, has_subject } = created.check;
+  const alias =
+    registry_url === undefined || has_subject === false ? [] : [...aliasLines(registry_url, name, topic), ''];
   return described(call, created, (status) => [
     ...alias,
     ...(status.access ? [...grantLines(status.access), ''] : []),

@@ -11,7 +11,7 @@ import type { ApplyArguments } from './run-apply.js';
 
 /** Adds the commands to the program. */
 export function register(program: Command): void {
-  const about = 'make the saved filters, groups and views of a running service equal to a file';
+  const about = 'make the views of a running service equal to a file, and its groups and saved filters too';
   const yes = "don't ask after a likely mistake, and let --prune delete a group whose namesake has no topic";
   widenOption(checkOptions(serviceCommand(program, 'apply', about), yes))
     .argument('<file>', 'TOML file as `winnow export` writes it, - for standard input')
@@ -23,7 +23,7 @@ export function register(program: Command): void {
         (await import('./run-apply.js')).applyFile(access, file, options),
       ),
     );
-  serviceCommand(program, 'export', 'print the saved filters, groups and views of a running service as TOML').action(
+  serviceCommand(program, 'export', 'print the views, groups and saved filters of a running service as TOML').action(
     (options: ServiceArguments) =>
       withService('export', options, async (access) => (await import('./run-apply.js')).exportCatalog(access, options)),
   );

@@ -24,6 +24,9 @@ import { confirm, type Keyboard, keyboardFor } from './question.js';
 
 const WIDEN_ADVICE = 'If readers are meant to get more, add --widen.';
 
+/** The findings that stand for a whole request that was refused or failed. */
+const NEVER_RAN: readonly string[] = ['name_not_checked', 'filter_not_checked'];
+
 export interface CheckArguments {
   readonly strict?: true;
   readonly yes?: true;
@@ -63,12 +66,18 @@ export async function checkFirst<Reply extends { readonly warnings?: readonly Wa
   const keyboard = keyboardFor(file);
   const check = await winnow.filters.check(target, filter);
   const findings = check.findings.filter(({ reason }) => reason !== meant);
-  printWarnings(output, worthTelling(findings, options, keyboard), text);
+  // Whoever may not ask for the checks seldom may make the change, and only its refusal names the role that is needed.
+  const canWait =
+    !options.strict && check.is_strict !== true && findings.every(({ reason }) => NEVER_RAN.includes(reason));
+  const tell = (): void => printWarnings(output, worthTelling(findings, options, keyboard), text);
+  if (!canWait) tell();
   await decide(findings, options, keyboard, refusedByService(target, { ...check, findings }));
   const reply = await change(check).catch((thrown: unknown) => {
+    if (canWait && (thrown as Partial<ServiceError>).code !== 'forbidden') tell();
     printWarnings(output, besides(check.findings, findingsOf(thrown)), text);
     throw thrown;
   });
+  if (canWait) tell();
   printWarnings(output, besides(check.findings, reply.warnings), text);
   return reply;
 }

@@ -9,7 +9,7 @@ import type { Command } from 'commander';
 import { refuse } from '../../core/error-codes.js';
 import type { DiffReply } from '../../wire/preview.js';
 import { type CommandOutput, EXIT_TROUBLE, guarded, STANDARD_OUTPUT } from '../command-output.js';
-import { type Adviser, leftOutLines, localAdviser, withAdvice } from '../faults.js';
+import { type Adviser, adviserAfter, leftOutLines, localAdviser, withAdvice } from '../faults.js';
 import { filterOptions, filterPairOf, type GivenFilter, type PairArguments } from '../filter-options.js';
 import {
   boundsOf,
@@ -91,7 +91,9 @@ export function printDiff(
   for (const side of SIDES) printWarnings(about(titles[side], output), reply.warnings?.[side]);
   for (const line of json === true ? [JSON.stringify(reply)] : replyLines(reply, unit, titles)) output.out(line);
   for (const side of SIDES) {
-    for (const line of leftOutLines(reply.left_out?.[side], adviserOf(side))) about(titles[side], output).error(line);
+    const leftOut = reply.left_out?.[side];
+    const advise = adviserAfter(adviserOf(side), leftOut, reply.examined);
+    for (const line of leftOutLines(leftOut, advise)) about(titles[side], output).error(line);
   }
   const differs = reply.only_a.count + reply.only_b.count > 0;
   const troubles = [...problemLines(reply), ...lateLines(reply, differs)];

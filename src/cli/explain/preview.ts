@@ -11,7 +11,7 @@ import { PREVIEW_HINT } from '../../core/record/fault-advice.js';
 import type { PreviewRecord, PreviewReply } from '../../wire/preview.js';
 import { type CommandOutput, countOf, EXIT_TROUBLE, guarded, STANDARD_OUTPUT } from '../command-output.js';
 import { explanationLines } from './explanation-text.js';
-import { type Adviser, leftOutLines, localAdviser, schemaText, withAdvice } from '../faults.js';
+import { type Adviser, adviserAfter, leftOutLines, localAdviser, schemaText, withAdvice } from '../faults.js';
 import { type FilterArguments, filterOf, filterOptions, type GivenFilter } from '../filter-options.js';
 import { funnelLines } from './funnel-text.js';
 import {
@@ -110,7 +110,8 @@ export function printPreview(
   const caveat = reply.examined === 0 ? NONE_EXAMINED : NOT_ALL;
   const lines = [...replyLines(reply, unit), ...(!delivers && reply.sample?.is_whole === false ? ['', caveat] : [])];
   for (const line of json === true ? [jsonText(reply)] : lines) output.out(line);
-  for (const line of leftOutLines(reply.left_out, advise)) output.error(line.replace(PREVIEW_HINT, FUNNEL_HINT));
+  const ofLeftOut = adviserAfter(advise, reply.left_out, reply.examined, reply.hints);
+  for (const line of leftOutLines(reply.left_out, ofLeftOut)) output.error(line.replace(PREVIEW_HINT, FUNNEL_HINT));
   const trouble = troubleOf(reply);
   const troubles = [...problemLines(reply), ...lateLines(reply, delivers)];
   if (trouble !== undefined) troubles.push(withAdvice(trouble, reply.fault, advise), ...notes);

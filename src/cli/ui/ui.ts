@@ -29,7 +29,7 @@ export function servedInputOptions(command: Command): Command {
 export function register(program: Command): void {
   const command = program
     .command('ui')
-    .description('search files, pipes and topics in your browser, and make views and groups')
+    .description('search files, pipes and topics in your browser, and make views')
     .argument('[inputs...]', 'what winnow grep takes, or a kafka:// or iggy:// address without a topic')
     .option('--port <number>', 'port of the page, on 127.0.0.1; default: a free one')
     .option(

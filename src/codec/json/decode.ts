@@ -8,6 +8,7 @@
  * Invariants: the depth check runs before parsing and bounds recursion. Faults are returned, never thrown.
  */
 import { isUtf8 } from 'node:buffer';
+import { CUT_OFF_WORDS } from '../../core/record/fault-advice.js';
 import { MALFORMED, TOO_DEEP, TOO_LARGE } from '../../core/record/verdict.js';
 import { HeapBudget } from '../heap-budget.js';
 import type { Decoded, Value } from '../value.js';
@@ -259,10 +260,22 @@ const LOOK_ALIKES: readonly (readonly [RegExp, string])[] = [
   [/^\/[/*]/, 'JSON has no comments'],
 ];
 
+/** The start of an object or a list. Plain text seldom has one, and then fails long before its end. */
+const OPENS_JSON = /^\s*[{[]/;
+
+/** The last characters of a text that ends inside a word, a number or an escape, by what the parser expected there. */
+const UNFINISHED: readonly (readonly [what: RegExp, rest: RegExp])[] = [
+  [/^expected a value/, /^(t|tr|tru|f|fa|fal|fals|n|nu|nul|-)$/],
+  [/^expected , or/, /^(\.|[eE][+-]?)$/],
+  [/^expected four hex/, /^[\da-fA-F]{1,3}$/],
+];
+
 /** Describes a mistake at the UTF-16 index `at`. It runs only after the parser has failed, and quotes no data. */
 function mistakeAt(text: string, at: number, what: string): string {
   const rest = text.slice(at);
-  const found = rest === '' ? 'the payload ends' : LOOK_ALIKES.find(([start]) => start.test(rest))?.[1];
+  const isAtEnd = rest === '' || UNFINISHED.some(([expected, start]) => expected.test(what) && start.test(rest));
+  const otherwise = rest === '' ? 'the payload ends' : LOOK_ALIKES.find(([start]) => start.test(rest))?.[1];
+  const found = isAtEnd && OPENS_JSON.test(text) ? CUT_OFF_WORDS : otherwise;
   return `byte ${Buffer.byteLength(text.slice(0, at)) + 1}: ${what}${found === undefined ? '' : `, but ${found}`}`;
 }
 
@@ -274,5 +287,7 @@ function encodingMistake(payload: Uint8Array, text: string): string {
   while (payload[at] === repaired[at]) at += 1;
   // A broken character may begin with the same bytes as U+FFFD.
   while ((repaired[at]! & 0xc0) === 0x80) at -= 1;
-  return `byte ${at + 1}: invalid UTF-8`;
+  // The decoder puts a single U+FFFD in place of a character that lacks its last bytes.
+  const endsInCharacter = at === repaired.length - 3 && payload[at]! >= 0xc2 && payload[at]! <= 0xf4;
+  return `byte ${at + 1}: invalid UTF-8${endsInCharacter && OPENS_JSON.test(text) ? `, because ${CUT_OFF_WORDS}` : ''}`;
 }

@@ -20,6 +20,9 @@ export interface NamedFault {
 /** How to find the field behind a `type_mismatch`. */
 export const PREVIEW_HINT = '"winnow preview" shows which one differs.';
 
+/** The usual cause of a `type_mismatch`. A filter that calls a function has a second one. */
+export const OTHER_TYPE_ADVICE = `A field probably has another type than its test needs, such as a number that is stored as text. ${PREVIEW_HINT}`;
+
 /** A group or a view. Without `names`, its commands have placeholders. */
 export interface Advised {
   readonly kind: 'group' | 'view';
@@ -38,7 +41,7 @@ const REMEDIES: Readonly<Record<string, string>> = {
     'Use a cel filter that has the codec of these records, and their schema as the only one in schema_refs.',
   schema_not_allowed: "Add the id in the header agdx.sid to the filter's schema_refs.",
   schema_mismatch: "Give the filter the codec of these records' schema, or auto if it is in cel.",
-  type_mismatch: `Either a field has another type than its test needs, or a function can't take a value, such as an index past the end of a text. Compare each field with a value of its own type, and guard such a call, as in size(id) >= 3 && id.substring(0, 3) == "ORD". ${PREVIEW_HINT}`,
+  type_mismatch: `${OTHER_TYPE_ADVICE} If a function can't take some values, guard its call, as in size(id) >= 3 && id.substring(0, 3) == "ORD".`,
   malformed:
     "Check that the filter's codec is the one that the producer writes. Avro and Protobuf also need schemas.registry_url or a schema folder.",
   too_large:
@@ -75,6 +78,12 @@ export const MISREAD_WORDS = {
   binary: 'if the payload is Avro or Protobuf',
   otherFormat: 'the payload seems to be in another format',
 } as const;
+
+/** The words with which the detail of a `malformed` says that the payload is JSON, but only its start. */
+export const CUT_OFF_WORDS = 'the JSON is cut off';
+
+/** What the JSON decoder says of the habits of lax encoders, such as `NaN` or an unescaped line break. */
+const LAX_JSON = /JSON (has no|writes|needs)|unknown escape|must be escaped|half of a surrogate pair/;
 
 /** A serializer that names a schema writes sound records, so `otherSchema` needs no words. */
 type Cause = keyof typeof CAUSE_WORDS | keyof typeof MISREAD_WORDS | 'otherSchema';
@@ -156,8 +165,22 @@ export function faultAdvice(fault: NamedFault, skipHint?: string): string {
   const { reason } = fault;
   if (!Object.hasOwn(REMEDIES, reason)) return '';
   const cause = causeOf(fault);
-  const remedy = cause === undefined ? REMEDIES[reason]! : CAUSE_REMEDIES[cause];
+  const remedy = cause === undefined ? (brokenJsonRemedy(fault) ?? REMEDIES[reason]!) : CAUSE_REMEDIES[cause];
   return skipHint !== undefined && maySkip(fault) ? `${remedy} ${IF_BROKEN} ${skipHint}` : remedy;
+}
+
+/** Returns the advice for a payload that is surely meant as JSON. No codec and no schema would help with it. */
+function brokenJsonRemedy({ reason, detail = '' }: NamedFault): string | undefined {
+  // Such a detail has found that the payload may be something else.
+  if (reason !== 'malformed' || detail.includes('codec') || foundIn(detail, MISREAD_WORDS)) return undefined;
+  if (detail.includes(CUT_OFF_WORDS))
+    return 'The record is incomplete. Check whether its producer, or a tool on its way, cuts long records.';
+  return LAX_JSON.test(detail) ? 'The record is not valid JSON, so its producer needs a fix.' : undefined;
+}
+
+/** True if one of the hints about a filter names a field of the wrong type. General advice then adds nothing. */
+export function explainsMismatch(hints: readonly string[]): boolean {
+  return hints.some((hint) => /, but is (compared with|used as) /.test(hint));
 }
 
 /** True if the record seems broken, so that no setting and no other filter would make it readable. */
@@ -166,13 +189,16 @@ export function maySkip(fault: NamedFault): boolean {
 }
 
 /** Returns why a schema is unknown or a record seems malformed, if the fault tells. */
-export function causeOf({ reason, detail = '', schema_id, schema_guid }: NamedFault): Cause | undefined {
-  const foundIn = <Name extends Cause>(words: Readonly<Record<Name, string>>): Name | undefined =>
-    (Object.keys(words) as Name[]).find((cause) => detail.includes(words[cause]));
-  if (reason === 'unknown_schema') return foundIn(CAUSE_WORDS);
+export function causeOf(fault: NamedFault): Cause | undefined {
+  const { reason, detail = '', schema_id, schema_guid } = fault;
+  if (reason === 'unknown_schema') return foundIn(detail, CAUSE_WORDS);
   if (reason === 'missing_schema' && detail.includes(MISREAD_WORDS.glue)) return 'glue';
-  if (reason !== 'malformed') return undefined;
-  return foundIn(MISREAD_WORDS) ?? ((schema_id ?? schema_guid) === undefined ? undefined : 'otherSchema');
+  if (reason !== 'malformed' || brokenJsonRemedy(fault) !== undefined) return undefined;
+  return foundIn(detail, MISREAD_WORDS) ?? ((schema_id ?? schema_guid) === undefined ? undefined : 'otherSchema');
+}
+
+function foundIn<Name extends Cause>(detail: string, words: Readonly<Record<Name, string>>): Name | undefined {
+  return (Object.keys(words) as Name[]).find((cause) => detail.includes(words[cause]));
 }
 
 /** Like {@link faultAdvice}, for the faults of a group or a view. It also says how that gets another filter. */
@@ -185,7 +211,7 @@ export function groupAdvice(
   const change = (...options: string[]): string =>
     `"${commandText(`winnow ${verb}`, faultsOf === undefined ? names : [faultsOf], ...flags, ...options)}"`;
   const advice = faults.map((fault) => faultAdvice(fault)).filter((text) => text !== '');
-  if (faults.some((fault) => NEEDS_OTHER_FILTER.has(causeOf(fault) ?? fault.reason)))
+  if (faults.some((fault) => NEEDS_OTHER_FILTER.has(causeOf(fault) ?? fault.reason) && !brokenJsonRemedy(fault)))
     advice.push(`To change the filter or its options, run ${change()} with the new ones. The offsets stay.`);
   if (skipHint === undefined) return advice;
   const drop = `To leave out all such records, run ${change('--fault-policy drop')}.`;

@@ -90,7 +90,7 @@ export class Guard {
     const lack = request.routeOptions.config.route?.needsNoRights ? undefined : whyNoRights(caller);
     if (lack === undefined && (access === 'known' || asked.some((one) => has(caller, one)))) return;
     reply.header('www-authenticate', `${REALM}, error="insufficient_scope", scope="${asked.join(' ')}"`);
-    const why = lack ?? `This route requires the scope ${asked.join(' or ')}.`;
+    const why = lack ?? `Your API key or token needs the scope ${asked.join(' or ')}.`;
     if (asked.length === 0) refuse('forbidden', why);
     refuse('forbidden', `${why} ${askForRoute(asked, request.params, request.trace.listenersBroker)}`);
   }

@@ -94,8 +94,11 @@ export function whyNoRights(caller: Caller): string | undefined {
   if (grant.scopes.length > 0 || grant.permissions.some(({ isDenied }) => !isDenied)) return undefined;
   const named = groups.slice(0, GROUPS_NAMED_MAX).map((group) => JSON.stringify(group));
   const more = groups.length > named.length ? ` and ${groups.length - named.length} more` : '';
-  const has = groups.length === 0 ? 'You are in no group.' : `Your groups are ${named.join(', ')}${more}.`;
-  const why = whyNoGroups ?? `${has} Ask to join a group that has a role, or for a role for yours in auth.groups.`;
+  const has =
+    groups.length === 0
+      ? 'You are in no group. Ask to join one that has a role in auth.groups.'
+      : `Your groups are ${named.join(', ')}${more}. One of them needs a role in auth.groups, such as searcher:STREAM/TOPIC.`;
+  const why = whyNoGroups ?? has;
   return `You are signed in, but have no rights here. ${why}`;
 }
 

@@ -5,6 +5,7 @@
  */
 import type { LogPlace } from '../../catalog/catalog.js';
 import { withoutLists } from '../../catalog/views/hiding.js';
+import { askForAction } from '../../core/access/advice.js';
 import type { CheckSample, FilterCheck, Finding, ValidateReply, ValidateRequest } from '../../wire/filter-request.js';
 import type { RouteCall } from '../route.js';
 import { visibleEntry } from '../routes/groups.js';
@@ -45,7 +46,15 @@ export async function checkFilter(
   const filter = wanted && (await visibleEntry(call, wanted));
   const checks: FilterCheck[] = [];
   if (wanted !== undefined && filter === undefined)
-    checks.push({ findings: [unchecked('saved_not_checked', 'the saved filter', 'That needs filter:read on it.')] });
+    checks.push({
+      findings: [
+        unchecked(
+          'saved_not_checked',
+          'the saved filter',
+          `That needs filter:read on it. ${askForAction(['filter:read'], undefined)}`,
+        ),
+      ],
+    });
   if (filter !== undefined && readings.length === 0)
     checks.push({ findings: mistakesIn(await validated(call, filter, {})) });
   for (const reading of readings) checks.push(await checkOn(call, filter, reading));

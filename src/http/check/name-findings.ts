@@ -3,7 +3,8 @@ import { checkView } from '../../catalog/naming.js';
 import { checkSamePrivacy } from '../../catalog/views/privacy.js';
 import { checkSameTopics } from '../../catalog/views/view-mutations.js';
 import { MANAGE_VIEW } from '../../core/access/caller.js';
-import { refuse } from '../../core/error-codes.js';
+import { problemOf, refuse } from '../../core/error-codes.js';
+import { similarTopic } from '../../search/ranges.js';
 import { checkProvidable } from '../../views/empty-topic.js';
 import { wrongBaseWarnings } from '../../views/lost-view.js';
 import { adoptionWarning, type LockedTopic } from '../../views/other-winnow.js';
@@ -25,7 +26,9 @@ export async function checkNewView(call: RouteCall, topic: string, isPrivate: bo
   if (living !== undefined && isPrivate !== undefined) checkSamePrivacy(living, isPrivate);
   const { admin } = kafka;
   const { warnings: ofAcls = [], notes } = isPrivate ? await checkGuarded(kafka, view.name, topic) : {};
-  const topics = await checkProvidable(admin, view.name, topic, stored);
+  const topics = await checkProvidable(admin, view.name, topic, stored).catch((thrown: unknown) =>
+    rethrowWithNearTopic(thrown, call, topic),
+  );
   if (stored !== undefined) checkSameTopics(stored, topics);
   const hint =
     `A topic ${view.name} exists already, without records. The view would take it over, and its producers ` +
@@ -34,6 +37,18 @@ export async function checkNewView(call: RouteCall, topic: string, isPrivate: bo
   const warnings = ofAcls.concat(topics.isLocked ? await lockedWarnings(call, locked, topic) : []);
   if (topics.isTakeOver) warnings.push({ pointer: '', reason: 'topic_exists', hint });
   return { stream: view.stream, ...(warnings.length > 0 && { warnings }), ...(notes && { notes }) };
+}
+
+/** Adds a similar name to the refusal of a missing base, if the caller may know all topics. */
+async function rethrowWithNearTopic(thrown: unknown, call: RouteCall, base: string): Promise<never> {
+  const { code, field } = problemOf(thrown);
+  if (code !== 'not_found' || field !== '/topic') throw thrown;
+  const { stream } = viewOf(call);
+  const views = new Set((await call.catalog().views(stream)).map(({ name }) => name));
+  const log = { broker: stream, source: { stream, topic: base } };
+  const near = await similarTopic(call.runner(), log, call.trace, call.trace.gone, views);
+  if (near === undefined) throw thrown;
+  refuse('not_found', `The broker has no topic ${base}. Did you mean ${near}?`, { field });
 }
 
 async function lockedWarnings(call: RouteCall, locked: LockedTopic, base: string): Promise<Warning[]> {

@@ -105,15 +105,21 @@ async function checkOfView(call: RouteCall, name: string, request: CheckRequest)
       { field: '/sample' },
     );
   const view = await namedIn(call, name, request);
-  const { registry } = call.config.schemas;
-  // The URL serves the advice to give the view's subject an alias, and Glue has none.
-  const about = registry === undefined || registry.glue !== undefined ? {} : { registry_url: registry.url };
   if (given === undefined || wanted === undefined)
-    return { ...(await checkFilter(call, undefined, [readingOf(view)])), ...about };
+    return { ...(await checkFilter(call, undefined, [readingOf(view)])), ...(await aboutRegistry(call, view)) };
   const definition = await definitionIn(call, (await viewUseOf(call, wanted)).use);
   if (view.private) checkPrivateFilter(definition);
   const change = await compareChange(call, { view, given, wanted, widen }, definition);
-  return { ...(await checkViewChange(call, change, sample)), ...(change.isStrict && { is_strict: true }), ...about };
+  const [check, about] = await Promise.all([checkViewChange(call, change, sample), aboutRegistry(call, view)]);
+  return { ...check, ...(change.isStrict && { is_strict: true }), ...about };
+}
+
+/** Returns what the advice to give the view's subject an alias needs. Glue has no aliases. */
+async function aboutRegistry(call: RouteCall, { topic }: PlannedView): Promise<Omit<FilterCheck, 'findings'>> {
+  const { registry } = call.config.schemas;
+  if (registry === undefined || registry.glue !== undefined) return {};
+  const { schema, failure } = await call.runner().latestSchema(topic, call.trace.gone);
+  return { registry_url: registry.url, ...(failure === undefined && { has_subject: schema !== undefined }) };
 }
 
 /** Returns the view as it is to be, if the caller may ask about it. */

@@ -35,7 +35,8 @@ export const KAFKA_ROUTE = route({
   handle: ({ kafka, config, groupMonitor, trace }): KafkaSummary => {
     // The reply names clients of any topic.
     trace.permit(['filter:read'], undefined);
-    if (kafka === undefined) return refuse('unsupported', 'This service has no Kafka listener. Start it with --kafka.');
+    if (kafka === undefined)
+      return refuse('unsupported', 'This service has no Kafka listener. Start it with winnow serve --kafka HOST:PORT.');
     const { tls, server_names, stream, require_filter, clients, fetch_once, private_bases } = kafka.settings;
     const bases = groupMonitor?.baseReads.list() ?? [];
     const certificate_rights = certificateRights(kafka.settings);

@@ -64,7 +64,7 @@ export class Hiding {
     if (hashes(filter) && this.secrets.ofViews === undefined)
       refuseList(
         'hash',
-        `needs a secret of at least ${HASH_SECRET_BYTES_MIN} bytes. Set ${SETTING} where the filter runs, and restart a service.`,
+        `needs a secret of at least ${HASH_SECRET_BYTES_MIN} bytes, and the service has none. Make one with "openssl rand -hex 32", put it in ${SETTING}, and restart the service.`,
       );
   }
 

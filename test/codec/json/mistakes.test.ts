@@ -4,7 +4,15 @@ import { decodeJson } from '../../../src/codec/json/decode.js';
 
 it.each<[string | number[], string]>([
   ['{"é":1 "b":2}', 'byte 9: expected , or }'],
-  ['[1', 'byte 3: expected , or ], but the payload ends'],
+  ['[1', 'byte 3: expected , or ], but the JSON is cut off'],
+  ['{"a":"b', 'byte 8: expected a closing quote, but the JSON is cut off'],
+  ['{"a":tru', 'byte 6: expected a value, but the JSON is cut off'],
+  ['{"a":1.', 'byte 7: expected , or }, but the JSON is cut off'],
+  ['["\\u00', 'byte 5: expected four hex digits, but the JSON is cut off'],
+  [[0x5b, 0x22, 0xe2, 0x82], 'byte 3: invalid UTF-8, because the JSON is cut off'],
+  [[0x5b, 0x22, 0xe2, 0x22], 'byte 3: invalid UTF-8'],
+  ['{"a":trx', 'byte 6: expected a value'],
+  ['', 'byte 1: expected a value, but the payload ends'],
   ['"ab', 'byte 4: expected a closing quote, but the payload ends'],
   ['{"a":1,}', 'byte 8: expected a key'],
   ["{'a':1}", 'byte 2: expected a key, but JSON needs double quotes'],

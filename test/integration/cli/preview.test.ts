@@ -137,8 +137,8 @@ describe('winnow diff', () => {
     expect(code).toBe(2);
     expect(error.split('\n')).toEqual([
       'stopped: malformed at offset 2, where filter B stops',
-      '  byte 6: expected a value, but the payload ends',
-      "  Check that the filter's codec is the one that the producer writes. Avro and Protobuf also need schemas.registry_url or a schema folder.",
+      '  byte 6: expected a value, but the JSON is cut off',
+      '  The record is incomplete. Check whether its producer, or a tool on its way, cuts long records.',
       '',
     ]);
     expect((await winnow('diff', 'broken.ndjson', '--filter', '-', '--with', '-')).code).toBe(2);

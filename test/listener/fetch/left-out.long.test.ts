@@ -25,7 +25,7 @@ it('counts by reason in the status, the metrics and one line of the log', async 
       examined: 8,
       left_out: { type_mismatch: 1, malformed: 3 },
       advice: expect.stringMatching(
-        /^Check that the filter's codec.* Compare each field.*winnow group configure STREAM TOPIC GROUP --replace/,
+        /^Check that the filter's codec.* has another type.*winnow group configure STREAM TOPIC GROUP --replace/,
       ),
     },
   ]);

@@ -5,6 +5,7 @@
  * Invariant: if fields are hidden, every hint that is printed comes from rewritten records.
  */
 import { hidesFields } from '../../../core/options/filter-options.js';
+import { explainsMismatch } from '../../../core/record/fault-advice.js';
 import { readsPayload } from '../../../filter/ir.js';
 import { figure } from '../../terminal-text.js';
 import type { GrepRun } from './shared.js';
@@ -19,6 +20,12 @@ const NOTHING_READ =
   "this expression reads no payload, so it finds no broken one. To check each, search for 'payload != null'.";
 
 export async function notesOf(run: GrepRun): Promise<string[]> {
+  const notes = await exactNotes(run);
+  const needsAdvice = run.outcome.hasMismatch && run.options.messages && !explainsMismatch(notes);
+  return needsAdvice ? [...notes, run.advise({ reason: 'type_mismatch' })] : notes;
+}
+
+async function exactNotes(run: GrepRun): Promise<string[]> {
   const { options, question, columns, tally, sample, rewrittenSample, payloads, status, outcome, limit } = run;
   const notes = columns?.unseenLines() ?? [];
   if (tally !== undefined && tally.error > 0) {
@@ -59,6 +66,8 @@ async function hintsOf(
     ? sample.storedTextHint(payloads, examined, hidesFields(question.filter))
     : (missingExpression(question.filter.filter_text, options) ?? textOffer(question));
   const hints = await sample.hints(payloads, examined, hasSelected);
+  const otherCase = question.isText && !hasSelected ? await sample.letterCaseHint(payloads) : undefined;
+  if (otherCase !== undefined) return [otherCase];
   const undecoded =
     question.isText && !hasSelected ? await sample.undecodedHint(payloads, question.wideWords.length > 0) : undefined;
   if (undecoded !== undefined) hints.push(undecoded);

@@ -82,18 +82,31 @@ export function textOffer({ filter: { filter_text: text } }: GrepQuestion): stri
 }
 
 /** Throws the refusal of an expression again, with the offer of `-F` if it is about the text. */
-export function refuseExpression(thrown: unknown, question: GrepQuestion, options: GrepArguments): never {
+export function refuseExpression(
+  thrown: unknown,
+  question: GrepQuestion,
+  options: GrepArguments,
+  isAlone = false,
+): never {
   const { filter, isText } = question;
   if (!(thrown instanceof Refusal) || thrown.problem.position === undefined || isText) throw thrown;
-  const slip = missingExpression(filter.filter_text, options);
+  const slip = missingExpression(filter.filter_text, options, isAlone);
   if (slip !== undefined) refuse('invalid_request', slip);
   const lines = thrown.problem.detail.split('\n');
   const text = filter.filter_text;
   // What has no mark of a condition is most likely text, unless it is a condition of another tool.
   const meant = /Did you mean `(.*)`\?/.exec(lines[0]!)?.[1] ?? '';
+  // Why an id is no valid expression would only distract.
+  if (/^\d+$/.test(text) || meant === `search(${literalText(text)})`)
+    refuse('invalid_request', `${offerOf(text)}\n${fieldTestOffer(text)}`);
   if (!CEL_MARK.test(text)) lines.splice(CEL_MARK.test(meant) ? 1 : 0, 0, offerOf(text));
   else if (!lines[0]!.includes('Did you mean `')) lines.splice(1, 0, offerOf(text));
   throw new Refusal({ ...thrown.problem, detail: lines.join('\n') });
+}
+
+function fieldTestOffer(value: string): string {
+  const literal = /^[1-9]\d{0,14}$/.test(value) ? value : literalText(value);
+  return `To test one field, write a condition such as ${shellWord(`id == ${literal}`)}`;
 }
 
 function offerOf(text: string): string {

@@ -58,7 +58,10 @@ export class InputReport {
   async sumUp(): Promise<string[]> {
     if (this.bad > this.listed && this.otherKind === undefined && this.firstBad === undefined)
       await this.say(`and ${figure(this.bad - this.listed)} more that can't be read`);
-    const advise: Adviser = (fault) => this.run.advise(this.examples.get(fault.reason) ?? fault);
+    // The advice on a mismatch waits for the hints at the end, which may name the field (`notes.ts`).
+    this.run.outcome.hasMismatch ||= 'type_mismatch' in this.leftOut;
+    const advise: Adviser = (fault) =>
+      fault.reason === 'type_mismatch' ? '' : this.run.advise(this.examples.get(fault.reason) ?? fault);
     const [counts, ...advice] = leftOutLines(this.leftOut, advise);
     if (counts !== undefined)
       await this.say(this.firstBad === undefined ? counts : `${counts}; the first is at ${this.firstBad}`);

@@ -3,6 +3,7 @@
  *
  * Invariant: exit code 1 means that every record of every input was judged. Anything skipped or cut off makes it 2.
  */
+import { schemeOf } from '../../../config/remote-url.js';
 import { usableProcessors } from '../../../pool/processors.js';
 import { PATIENCE_MS } from '../../../pool/worker-demand.js';
 import { countOf, EXIT_TROUBLE, STANDARD_OUTPUT } from '../../command-output.js';
@@ -21,7 +22,7 @@ import { GrepPrinter } from './print.js';
 import { isQuick, isRewritten, questionOf, refuseExpression } from './question.js';
 import { GrepSearch } from './search.js';
 import type { GrepRun } from './shared.js';
-import { missingExpression } from './slips.js';
+import { missingExpression, refuseSwapped } from './slips.js';
 import { GrepStatus } from './status.js';
 import { Tally } from './tally.js';
 import { WhySample } from './why.js';
@@ -35,6 +36,7 @@ const WARNINGS_OUTPUT = { ...STANDARD_OUTPUT, error: (line: string) => STANDARD_
 export async function runGrep(argument: string, files: readonly string[], options: GrepArguments): Promise<number> {
   const { quiet = false, filesWithMatches = false } = options;
   const question = questionOf(argument, options);
+  if (!question.isText) refuseSwapped(argument, files);
   const { filter } = question;
   for (const note of timeNotes(options)) WARNINGS_OUTPUT.error(note);
   const columns = columnsOf(options);
@@ -50,18 +52,21 @@ export async function runGrep(argument: string, files: readonly string[], option
   const deps = schemaDepsOf(options);
   const hashes = (filter.hash ?? []).length > 0;
   let status: GrepStatus | undefined;
+  // With a pipe, `winnow grep src/a.ts` is more likely a search for that name.
+  const hasNoInput = files.length === 0 && (process.stdin.isTTY || schemeOf(argument) !== undefined);
   const outlook = hasTopic ? { patienceMs: PATIENCE_MS.measured, shareRead: () => status?.reached?.share } : undefined;
   return withLocalEngine({ stores, brokers, ...deps, workers, outlook, hashes }, async (engine) => {
     const payloads = await Payloads.of(engine, filter, deps.schemas).catch((thrown: unknown) =>
-      refuseExpression(thrown, question, options),
+      refuseExpression(thrown, question, options, hasNoInput),
     );
     const inputs = await Promise.all(given.map((input) => withTopics(engine, input)));
     const topic = inputs.some((input) => 'topics' in input) ? undefined : topicOf(list.inputs.map(({ name }) => name));
     await warnOf(engine, filter, topic, WARNINGS_OUTPUT);
     // A name such as `a.json` is a valid expression, so the command would wait for the keyboard without a word.
-    const slip = files.length === 0 ? missingExpression(filter.filter_text, options) : undefined;
-    if (slip !== undefined && process.stdin.isTTY) WARNINGS_OUTPUT.error(slip);
+    const slip = hasNoInput ? missingExpression(filter.filter_text, options, true) : undefined;
+    if (slip !== undefined) WARNINGS_OUTPUT.error(slip);
     status = new GrepStatus(process.stderr, !quiet, options.follow === true ? [] : inputs);
+    status.showsUnvalidated = options.validate !== undefined;
     const run: GrepRun = {
       options,
       question,
@@ -81,6 +86,7 @@ export async function runGrep(argument: string, files: readonly string[], option
         isCutShort: false,
         isHeldBack: false,
         hasMetLimit: false,
+        hasMismatch: false,
         hasToldOfRegistry: false,
       },
       lastNotes: new Set(),

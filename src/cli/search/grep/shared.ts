@@ -18,7 +18,10 @@ export interface GrepRun extends SpanRun {
   /** The same records as they would be printed. Only set if they are rewritten. */
   readonly rewrittenSample: WhySample | undefined;
   readonly advise: Adviser;
-  readonly outcome: Record<'hasTrouble' | 'isCutShort' | 'isHeldBack' | 'hasMetLimit' | 'hasToldOfRegistry', boolean>;
+  readonly outcome: Record<
+    'hasTrouble' | 'isCutShort' | 'isHeldBack' | 'hasMetLimit' | 'hasMismatch' | 'hasToldOfRegistry',
+    boolean
+  >;
   /** What to say once the result is printed. */
   readonly lastNotes: Set<string>;
   readonly hasOneInput: boolean;

@@ -1,20 +1,36 @@
-/** Advice for arguments that have slipped into the wrong place beside `--count-by` or `--select`. */
+/** Advice for arguments that have slipped into the wrong place. */
 import { existsSync } from 'node:fs';
 import { schemeOf } from '../../../config/remote-url.js';
+import { refuse } from '../../../core/error-codes.js';
+import { CEL_MARK } from '../../../core/filter-mark.js';
 import { pathsIn } from '../../option-flags.js';
 import type { GrepArguments } from './arguments.js';
 
 const FIELD_PATH = /^[a-z_]\w*(\.\w+|\[\d+\])*$/i;
 const FILE_ENDING = /\.(\w*json\w*|log|txt|csv|avro|gz|zst|\d+)$/i;
 
-/** Returns advice if an input stands in the expression's place. It quotes no address, which may have a password. */
-export function missingExpression(text: string, options: GrepArguments): string | undefined {
+/**
+ * Returns advice if an input stands in the expression's place. It quotes no address, which may have a password.
+ * Beside other inputs, a file's name may be meant as text, so it must be `isAlone` or come with a flag for a table.
+ */
+export function missingExpression(text: string, options: GrepArguments, isAlone = false): string | undefined {
   const flag = flagOf(options);
   const rest = [options.latest && '--latest', flag && `${flag} PATHS`, options.every && '--every INTERVAL'].filter(
     Boolean,
   );
-  if (rest.length === 0 || (schemeOf(text) === undefined && !existsSync(text))) return undefined;
-  return `An input stands where the expression belongs. For all records, write: winnow grep true INPUT ${rest.join(' ')}`;
+  if ((rest.length === 0 && !isAlone) || !isInput(text)) return undefined;
+  const command = ['winnow grep true INPUT', ...rest].join(' ');
+  return `An input stands where the expression belongs. For all records, write: ${command}`;
+}
+
+/** Refuses `winnow grep app.log 'level == "error"'`, whose expression would be reported as a missing file. */
+export function refuseSwapped(first: string, files: readonly string[]): void {
+  if (files.some((file) => CEL_MARK.test(file) && !isInput(file) && !file.includes('/')) && isInput(first))
+    refuse('invalid_request', 'The expression comes first, and then the inputs: winnow grep EXPRESSION INPUT');
+}
+
+function isInput(text: string): boolean {
+  return schemeOf(text) !== undefined || existsSync(text);
 }
 
 /** Returns advice if the input `name` doesn't exist, and looks like a field. */

@@ -29,6 +29,8 @@ export class GrepStatus {
   selected = 0;
   bad = 0;
   unvalidated = 0;
+  /** False if the user didn't choose what is validated. A search for text skips most records, and loses no match. */
+  showsUnvalidated = true;
   unprinted: Unprinted | undefined;
   /** Set while `--latest` reads only keys. */
   keysRead: number | undefined;
@@ -168,7 +170,7 @@ export class GrepStatus {
     const parts = [outlook.length === 0 ? counts : `${counts} (${outlook.join(', ')})`];
     const time = timeOf(BigInt(reached?.timeUs ?? 0))?.replace(/\.\d+/, '');
     if (bad > 0) parts.push(`${figure(bad)} bad`);
-    if (unvalidated > 0) parts.push(`${figure(unvalidated)} not validated`);
+    if (unvalidated > 0 && this.showsUnvalidated) parts.push(`${figure(unvalidated)} not validated`);
     if (time !== undefined) parts.push(`reached ${time}`);
     return parts;
   }

@@ -76,6 +76,21 @@ export class WhySample {
     return `-F looks within each value. To test the field, search for ${shellWord(test)} without -F or -i.`;
   }
 
+  /** For a `-F` that found nothing. Offers `-i` if that finds one of the records. */
+  async letterCaseHint(payloads: Payloads): Promise<string | undefined> {
+    const [source] = payloads.sources;
+    if (source?.from !== 'search' || source.ignoresCase) return undefined;
+    const anyCase = { ...source, ignoresCase: true };
+    const sought = new SoughtText(anyCase);
+    // A record in which only a field's name has the text passes this test too, so each is then searched in full.
+    const mayHaveIt = ({ payload }: GrepMatch): boolean => payload !== null && sought.isIn(payload);
+    for await (const { reading } of this.readings(payloads, mayHaveIt)) {
+      const found = reading.findInput(anyCase);
+      if ('subject' in found && found.subject === true) return 'a record has this text in other letter case; add -i';
+    }
+    return undefined;
+  }
+
   /**
    * For a `-F` that found nothing. Nothing marks Brotli or bare deflate, so they look like any other binary payload.
    * Text in another encoding matters only if the search `isWide`: it goes beyond ASCII.

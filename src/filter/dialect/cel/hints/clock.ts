@@ -8,8 +8,8 @@ const AGO = /\bnow(?:\(\))?\s*-\s*(?:duration\(["'])?((?:\d{1,6}[smhdw]){1,4})\b
 export function clockAdvice(text = ''): string {
   const ago = AGO.exec(text)?.[1] ?? '1h';
   return (
-    `A filter never depends on the clock. To search the recent records of a topic, leave this test out and give a range such as ` +
-    `--since ${ago}, or --until ${ago} for the older ones. Otherwise compare with a time, such as \`timestamp("2026-01-31T08:00:00Z")\`.`
+    `A filter never depends on the clock. To search the recent records of a topic, leave this test out and choose a time range ` +
+    `(--since ${ago}, or --until ${ago} for the older ones). Otherwise compare with a time, such as \`timestamp("2026-01-31T08:00:00Z")\`.`
   );
 }
 

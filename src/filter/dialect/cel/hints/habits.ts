@@ -78,7 +78,11 @@ const MAPPINGS: readonly (readonly [Mapping, string])[] = [
 ];
 
 const KIBANA_USE = 'Compare with `==`, as in `level == "ERROR"`, and join tests with `&&` or `||`.';
-const STORED_TEXT = '`string(payload)` is compact JSON. For the text as it is stored, add --codec text.';
+const STORED_TEXT =
+  '`string(payload)` is compact JSON. For the text as it is stored, use the codec text (--codec text).';
+
+/** An id such as `ORD-1042`, a UUID or an e-mail address. It would be read as a subtraction, or not at all. */
+const BARE_VALUE = /^(?:(?=.*\d)\w+(?:-\w+)+|[\w.+-]+@[\w-]+(?:\.[\w-]+)+)$/;
 
 /** Returns the CEL for a text, or undefined if it is refused. */
 type Offer = (text: string | undefined) => string | undefined;
@@ -91,6 +95,9 @@ export function withHabitsAdvice(detail: string, text: string, codec: CodecName)
   };
   const [mistake = '', ...ownAdvice] = detail.replace(clockAdvice(), clockAdvice(text)).split(/(?<=\.) (?=[A-Z])/);
   const isShort = text.length <= FIX_LENGTH_MAX;
+  const search = isShort && BARE_VALUE.test(text) ? offer(`search("${text}")`) : undefined;
+  if (search !== undefined)
+    return `A filter needs a condition such as \`mode == "safe"\`, but this is only a value. Did you mean \`${search}\`?`;
   const bare = text.slice(0, CEL_LIMITS.source_bytes_max).replaceAll(QUOTED, '""');
   const meant = isShort ? offer(withoutHabits(text)) : undefined;
   const isKibana = isShort && meant === undefined && looksLikeKibana(text);
@@ -98,7 +105,7 @@ export function withHabitsAdvice(detail: string, text: string, codec: CodecName)
   const words = isShort && joinsWords(text) ? offer(fromKibana(text)) : undefined;
   if (words !== undefined) advice.push(`To search for the words, write \`${words}\`.`);
   const each = meant === undefined ? undefined : JQ_LIST.exec(text)?.[1];
-  if (each !== undefined) advice.push(`To test each element in a file, add --each ${shellWord(each)}`);
+  if (each !== undefined) advice.push(`To test each element in a file, use winnow grep --each ${shellWord(each)}`);
   const lacksClock = /(?<![\w.])now\b/.test(isKibana ? text : bare) && !advice.join().includes('--since');
   return [mistake, ...advice, ...(lacksClock ? [clockAdvice(text)] : [])].join(' ');
 }

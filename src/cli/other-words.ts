@@ -1,0 +1,32 @@
+/**
+ * Leads from the words that other tools use to ours. A guess by spelling would answer `winnow search` with "serve".
+ */
+
+/** For each answer, the words that get it. A word of a subcommand follows its command. */
+const ANSWERS: readonly (readonly [answer: string, words: readonly string[]])[] = [
+  ['Did you mean grep?', ['search', 'find', 'query', 'cat', 'consume']],
+  ['Did you mean grep --follow?', ['tail']],
+  ['Did you mean serve?', ['start', 'run']],
+  ['Did you mean ui?', ['console', 'web']],
+  ['Did you mean topics, or view list?', ['list', 'ls']],
+  ['Did you mean view create?', ['create']],
+  ['Did you mean view list, or kafka check?', ['status']],
+  ['Did you mean --version?', ['version']],
+  ['Did you mean create?', ['view add', 'view new']],
+  ['Did you mean show?', ['view get', 'view describe', 'view status']],
+  ['Did you mean change?', ['view update', 'view edit', 'view alter']],
+  ['Did you mean delete?', ['view remove', 'view rm', 'view drop']],
+  ['The expression needs no flag: winnow grep EXPRESSION INPUT', ['grep --where', 'grep --filter', 'grep -e']],
+  [
+    'A topic is an input: winnow grep EXPRESSION kafka://HOST:PORT/TOPIC',
+    ['grep --topic', 'grep --kafka', 'grep -b', 'grep -t'],
+  ],
+];
+
+/** Replaces the guess in the parser's `error`, if we know better. `first` is the first word of the command line. */
+export function withWordMeant(error: string, first: string): string {
+  const [line, word] = /^error: unknown (?:command|option) '([^'=]*).*/.exec(error) ?? [];
+  const given = word === first ? word : `${first} ${word}`;
+  const [answer] = ANSWERS.find(([, words]) => words.includes(given)) ?? [];
+  return answer === undefined ? error : `${line}\n(${answer})\n`;
+}

@@ -1,0 +1,32 @@
+/** The advice on a record fits what is wrong with it. */
+import { expect, it } from 'vitest';
+import { decodeJson } from '../../src/codec/json/decode.js';
+import { faultAdvice, groupAdvice, maySkip, type NamedFault } from '../../src/core/record/fault-advice.js';
+
+function faultOf(payload: string): NamedFault {
+  const decoded = decodeJson(Buffer.from(payload), { maxPayloadBytes: 99, maxDepth: 9 });
+  return { reason: 'malformed', detail: decoded.ok ? undefined : decoded.detail };
+}
+
+it.each([
+  ['{"a":"b', /^The record is incomplete/],
+  ['{"a":NaN}', /^The record is not valid JSON/],
+  ["{'a':1}", /^The record is not valid JSON/],
+  ['{"a":True}', /^The record is not valid JSON/],
+  ['{"a":"C:\\dir"}', /^The record is not valid JSON/],
+  ['{"a":"\n"}', /^The record is not valid JSON/],
+  ['{"a":"\\ud83d"}', /^The record is not valid JSON/],
+])('blames no codec, schema or filter for %j, and lets it be skipped', (payload, first) => {
+  for (const fault of [faultOf(payload), { ...faultOf(payload), schema_id: 7 }]) {
+    const advice = groupAdvice([fault], 'Skip it.', { kind: 'view' }).join(' ');
+    expect(advice).toMatch(first);
+    expect(advice).not.toMatch(/codec|schema|To change the filter/);
+    expect([maySkip(fault), advice.endsWith('Skip it.')]).toEqual([true, true]);
+  }
+});
+
+it('still names the codec if the payload may be something else', () => {
+  expect(faultAdvice(faultOf('[INFO] started'))).toContain('codec');
+  const detail = `${faultOf("'a").detail}; if all payloads are plain text, use the codec text`;
+  expect(faultAdvice({ reason: 'malformed', detail })).toContain('codec');
+});
