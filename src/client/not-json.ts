@@ -1,5 +1,5 @@
 /**
- * Says what a payload looks like if it isn't JSON, and what to do (docs/reference/client.md). The other clients have
+ * Says what a payload looks like if it isn't JSON, and what to do (docs/contract/clients.md). The other clients have
  * the same rule, and test/fixtures/not-json.json holds all of them to it. No message quotes the payload.
  */
 import { GLUE_HEAD_BYTES, GLUE_UUID_AT, isGlueFrame } from '../core/record/glue-frame.js';

@@ -103,14 +103,28 @@ function wantedOf({ source, partitions }: SearchedLog, ids: readonly number[]): 
 }
 
 /** Returns nothing if the asker may not know all topics, or if they can't be listed. */
-async function topicsToSuggest(runner: Runner, { source: _, ...name }: SearchedLog, asker: Asker, signal: AbortSignal): Promise<FoundTopic[]> {
+async function topicsToSuggest(
+  runner: Runner,
+  { source: _, ...name }: SearchedLog,
+  asker: Asker,
+  signal: AbortSignal,
+): Promise<FoundTopic[]> {
   return asker.mayList?.() ? runner.logs.topics(name, {}, { ...asker, signal }).catch(() => []) : [];
 }
 
 /** Returns the name that a missing topic of a Kafka cluster may have meant. It is none of `unfit`. */
-export async function similarTopic(runner: Runner, log: SearchedLog, asker: Asker, signal: AbortSignal, unfit: ReadonlySet<string>): Promise<string | undefined> {
+export async function similarTopic(
+  runner: Runner,
+  log: SearchedLog,
+  asker: Asker,
+  signal: AbortSignal,
+  unfit: ReadonlySet<string>,
+): Promise<string | undefined> {
   const names = (await topicsToSuggest(runner, log, asker, signal)).map(({ topic }) => topic);
-  return nearestWord(log.source.topic, names.filter((name) => name !== log.source.topic && !unfit.has(name)));
+  return nearestWord(
+    log.source.topic,
+    names.filter((name) => name !== log.source.topic && !unfit.has(name)),
+  );
 }
 
 /** Throws `not_found` for a topic, and names a similar one. */

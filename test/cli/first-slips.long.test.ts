@@ -74,7 +74,10 @@ it.each([
 
 it('says how to make a secret for --hash, and names no service', async () => {
   const { code, error } = await run('grep', 'true', 'a.json', '--hash', 'id');
-  expect([code, error]).toEqual([2, expect.stringContaining('export WINNOW_VIEWS_HASH_SECRET=$(openssl rand -hex 32)')]);
+  expect([code, error]).toEqual([
+    2,
+    expect.stringContaining('export WINNOW_VIEWS_HASH_SECRET=$(openssl rand -hex 32)'),
+  ]);
   expect(error).not.toContain('service');
 });
 

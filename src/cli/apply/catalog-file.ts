@@ -1,5 +1,5 @@
 /**
- * Reads and writes entries as TOML (docs/guides/filters-in-git.md). The names are in the headings, so TOML itself
+ * Reads and writes entries as TOML (docs/contract/apply.md). The names are in the headings, so TOML itself
  * refuses a duplicate.
  *
  * Invariant: equal entries are written as equal text.

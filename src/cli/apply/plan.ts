@@ -1,5 +1,5 @@
 /**
- * Plans the steps that make a catalog equal to a file (docs/guides/filters-in-git.md). Planning only reads, and refuses
+ * Plans the steps that make a catalog equal to a file (docs/contract/apply.md). Planning only reads, and refuses
  * all that it can tell would fail.
  *
  * Invariants:

@@ -1,5 +1,5 @@
 /**
- * The three roles (docs/operating/access-control.md). A role is only a name for grants: `searcher:kafka/orders*` is
+ * The three roles (docs/contract/access.md). A role is only a name for grants: `searcher:kafka/orders*` is
  * replaced by the words of {@link grantsOfRole} when it is read. No check asks for a role, but `scan-access.ts`
  * keeps a role's `store:` and `broker:` grants to its topics.
  */

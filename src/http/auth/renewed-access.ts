@@ -1,6 +1,6 @@
 /**
  * Keeps `auth.keys`, `auth.groups` and `auth.jwt_key` current while the service runs
- * (docs/operating/deploy.md).
+ * (docs/contract/logins.md).
  *
  * Invariants:
  * - Each of the three is replaced whole or not at all, and a faulty one doesn't hold back the others.

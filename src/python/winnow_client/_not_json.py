@@ -1,4 +1,4 @@
-"""Says what a payload looks like if it isn't JSON, and what to do (docs/reference/client.md).
+"""Says what a payload looks like if it isn't JSON, and what to do (docs/contract/clients.md).
 
 The other clients have the same rule, and test/fixtures/not-json.json holds all of them to it. No message quotes the
 payload.

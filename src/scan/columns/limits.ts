@@ -1,5 +1,5 @@
 /**
- * The limits of columns (docs/operating/columns.md), each with its reason. Past any of them, scans read the records
+ * The limits of columns (docs/contract/columns.md), each with its reason. Past any of them, scans read the records
  * themselves.
  */
 
