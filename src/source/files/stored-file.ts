@@ -66,11 +66,17 @@ export function isNotFound(thrown: unknown): boolean {
   return thrown instanceof Refusal && thrown.code === 'not_found';
 }
 
+/**
+ * macOS has no `/proc` that tells which file was opened, but its `O_NOFOLLOW_ANY` refuses a link anywhere in the path.
+ * Node has no name for that flag, and macOS refuses it together with `O_NOFOLLOW`.
+ */
+const NO_LINKS = process.platform === 'darwin' ? 0x2000_0000 : constants.O_NOFOLLOW;
+
 /** Opens the file at `wanted`, a path without links, and makes sure that it is still the one it was checked to be. */
 function openReal(wanted: string, field: string, mayOpen: (real: string) => boolean): StoredSource {
   if (!mayOpen(wanted)) leaves(field);
   // Don't follow a link that was put there since the check, and don't block on a pipe.
-  const flags = constants.O_RDONLY | constants.O_NOFOLLOW | constants.O_NONBLOCK;
+  const flags = constants.O_RDONLY | NO_LINKS | constants.O_NONBLOCK;
   const descriptor = attempt(field, () => openSync(wanted, flags));
   try {
     const opened = fstatSync(descriptor, { bigint: true });
