@@ -10,6 +10,7 @@ import { KAFKA_TOOLS } from '../support/kafka/kafka-broker-tools.js';
 import { fetchKafkaCommand, KAFKA_VERSION, kafkaFolder, testedKafkaVersions } from '../support/kafka/kafka-broker.js';
 import { NEWEST_NODES, nodeDownload, RELEASE_NODES } from './nodes.js';
 import { type Download, pipDownload } from './download.js';
+import { DUCKDB } from './duckdb.js';
 import { PYTHON_TOOLS } from './python-tools.js';
 
 export function downloads(): Download[] {
@@ -38,7 +39,7 @@ export function downloads(): Download[] {
       ],
     },
     ...(testSuite === 'release' ? RELEASE_NODES : NEWEST_NODES).map(nodeDownload),
-    ...(testSuite === 'release' ? [KAFKA_TOOLS, INSTALLS.iam.download!, ...GLUE_DOWNLOADS] : []),
+    ...(testSuite === 'release' ? [KAFKA_TOOLS, DUCKDB, INSTALLS.iam.download!, ...GLUE_DOWNLOADS] : []),
     ...(findOnPath('helm') === undefined ? [helmDownload()] : []),
   ];
 }

@@ -68,6 +68,12 @@ const PROGRAMS = {
     dnf: 'golang-github-prometheus',
     macos: 'brew install prometheus',
   },
+  'prometheus-node-exporter': {
+    what: "Prometheus's node exporter, for the alert on a view's matches",
+    apt: 'prometheus-node-exporter',
+    dnf: 'node-exporter',
+    macos: 'brew install node_exporter',
+  },
   nssWrapper: {
     what: 'nss_wrapper, which gives Kafka clients a hosts file of their own',
     apt: 'libnss-wrapper',
@@ -88,7 +94,7 @@ const PROGRAMS = {
 const OLDEST_JDK = `openjdk-${JAVA_VERSION_MIN}-jdk-headless`;
 const APT_INSTALL = ['env', 'DEBIAN_FRONTEND=noninteractive', 'apt-get', 'install', '-qq', '--no-install-recommends'];
 /** apt starts these for the whole machine. Each has one name as a package, a command and a service. */
-const SERVERS = ['prometheus', 'haproxy'] as const;
+const SERVERS = ['prometheus', 'prometheus-node-exporter', 'haproxy'] as const;
 const CLUSTER_SETTINGS = '/etc/postgresql-common/createcluster.conf';
 
 /** Returns once nothing is missing. Throws a `SetupError` with advice otherwise. */

@@ -1,7 +1,7 @@
 /**
  * `npm run test:setup`: gets everything that the suites other than `npm test` need and `npm ci` doesn't bring.
  * It prints every command before it runs it, and does nothing if all is there. With `TEST_SUITE=release` it also
- * gets the heavy Kafka clients, Kafka's commands and the older broker.
+ * gets the heavy Kafka clients, Kafka's commands, the older broker, DuckDB and Prometheus's node exporter.
  */
 import { spawnSync } from 'node:child_process';
 import { createHash } from 'node:crypto';
@@ -11,6 +11,7 @@ import { testSuite } from '../support/fuzz-mode.js';
 import {
   findChromium,
   findHaproxy,
+  findNodeExporter,
   findOnPath,
   findPgBouncer,
   findPostgres,
@@ -44,6 +45,7 @@ const machine: Machine = {
     if (!machine.hasCommand('kcat')) missing.push('kcat');
     if (!['curl', 'jq', 'openssl'].every(machine.hasCommand)) missing.push('tools');
     if (!['prometheus', 'promtool'].every(machine.hasCommand)) missing.push('prometheus');
+    if (testSuite === 'release' && findNodeExporter() === undefined) missing.push('prometheus-node-exporter');
     if (process.platform === 'linux' && !machine.hasCommand('systemd-analyze')) missing.push('systemd');
     if (process.platform === 'linux' && testSuite === 'release' && !hasNssWrapper()) missing.push('nssWrapper');
     if (process.platform === 'linux' && testSuite === 'release' && findHaproxy() === undefined) missing.push('haproxy');

@@ -69,6 +69,11 @@ export function findHaproxy(): string | undefined {
   return findOnPath('haproxy') ?? ['/usr/sbin/haproxy'].find((path) => existsSync(path));
 }
 
+/** Debian has its own name for Prometheus's node exporter. */
+export function findNodeExporter(): string | undefined {
+  return findOnPath('prometheus-node-exporter') ?? findOnPath('node_exporter');
+}
+
 /** Returns the Helm on `PATH`, or else the place where the set-up puts one. */
 export function helmProgram(): string {
   return findOnPath('helm') ?? join(cacheFolder(`helm-${HELM_VERSION}`), 'bin/helm');
