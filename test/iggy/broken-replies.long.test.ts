@@ -42,12 +42,15 @@ describe.each(IGGY_VERSIONS)('a broken reply of Iggy %s', FUZZ_SUITE, (version) 
     };
     const right = outcomeOf(body);
     expect(right).toMatchObject([{ payload: 'b' }, { payload: 'r0' }, { payload: 'r1' }]);
+    // A higher base offset in the second batch looks like a gap. The reply ends there, and the next poll gets the rest.
+    const baseOffsetAt = version === '0.8' ? undefined : stored.poll(1, 1).length + 8;
     for (const at of fuzzSample(body.keys(), 7)) {
+      const records = at === baseOffsetAt ? [expect.objectContaining({ payload: 'b' })] : right;
       expect(outcomeOf(body.subarray(0, at))).toMatch(/partition 0 of topic fleet\/changes from offset 1: at byte \d+/);
       for (const mask of [1, 2, 128, 255]) {
         const outcome = outcomeOf(changed(body, at, mask));
         expect(outcome, `byte ${at} ^ ${mask}`).toEqual(
-          typeof outcome === 'string' ? expect.stringMatching(/at byte \d+/) : right,
+          typeof outcome === 'string' ? expect.stringMatching(/at byte \d+/) : records,
         );
       }
     }

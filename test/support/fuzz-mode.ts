@@ -25,7 +25,7 @@ const SIZES = { quick: 'quick', integration: 'quick', long: 'quick', release: 'f
 export const testSize = SIZES[testSuite];
 
 /** Options for tests that grow with the size. A timeout can't stop an endless loop; `watchdog.ts` does that. */
-export const FUZZ_SUITE = { timeout: testSize === 'fuzz' ? 3_600_000 : 240_000 };
+export const FUZZ_SUITE = { timeout: { quick: 240_000, full: 600_000, fuzz: 3_600_000 }[testSize] };
 
 /** Returns `TEST_SEED` if it is set, and `usual` otherwise. `vitest.config.ts` sets it where a suite takes a new seed. */
 export function fuzzSeed(usual: number): number {

@@ -41,12 +41,14 @@ export interface Sent {
    * The same for the connection's first Fetch of this partition, or the last that went back behind the one before. Later
    * answers may be outdated, but never older than that.
    */
-  readonly first: Omit<Sent, 'first' | 'firstEnd'>;
+  readonly first: Omit<Sent, 'first' | 'firstEnd' | 'firstEpoch'>;
   /**
    * The lowest end since the reader began to ask for this offset. If the broker refuses it only after that Fetch has been
    * answered, the next one brings the error, although the log may have grown since.
    */
   readonly firstEnd: number;
+  /** The epoch in which the reader began to ask for this offset. "Not the leader" can come late in the same way. */
+  readonly firstEpoch: number;
 }
 
 export function valueOf(n: number, kind: string, text: string): string {
@@ -103,7 +105,8 @@ export function sizeObjection(answers: readonly Answer[], { bytesMax, partitionB
 function isErrorDue({ error, asked }: Answer, log: ModelLog, sent: Sent): boolean {
   const since = log.epochs.slice(sent.epoch);
   if (error === KAFKA_ERRORS.olderLeaderEpoch) return asked.leaderEpoch >= 0 && asked.leaderEpoch < log.now.epoch;
-  if (error === KAFKA_ERRORS.notLeader) return since.some(({ leader }) => leader !== asked.node);
+  if (error === KAFKA_ERRORS.notLeader) 
+    return log.epochs.slice(sent.firstEpoch).some(({ leader }) => leader !== asked.node);
   const cuts = since.slice(1).map((one) => one.epochEnd(one.epoch - 1).end);
   const isOutside =
     asked.offset < Math.max(sent.start, log.start) || asked.offset > Math.min(sent.firstEnd, sent.end, ...cuts);

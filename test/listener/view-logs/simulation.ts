@@ -38,7 +38,7 @@ interface Reader {
   /** The chance that it fetches in a step. */
   pace: number;
   /** With the offset of its last Fetch. */
-  readonly firsts: Map<Place, { first: Sent['first']; offset: number; firstEnd: number }>;
+  readonly firsts: Map<Place, Pick<Sent, 'first' | 'firstEnd' | 'firstEpoch'> & { offset: number }>;
   polling?: Promise<void> | undefined;
   hasLeft?: boolean;
 }
@@ -271,8 +271,9 @@ export class Simulation {
       const before = firsts.get(place);
       const first = before !== undefined && before.offset <= place.offset ? before.first : state;
       const firstEnd = before?.offset === place.offset ? Math.min(before.firstEnd, now.end) : now.end;
-      firsts.set(place, { first, offset: place.offset, firstEnd });
-      sent.set(place, { ...state, first, firstEnd });
+      const firstEpoch = before?.offset === place.offset ? before.firstEpoch : now.epoch;
+      firsts.set(place, { first, offset: place.offset, firstEnd, firstEpoch });
+      sent.set(place, { ...state, first, firstEnd, firstEpoch });
     }
     const answers = await consumer.fetchFrom(node, more).catch((thrown: Error) => this.#excuse(reader, thrown));
     for (const answer of answers) {

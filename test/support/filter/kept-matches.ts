@@ -38,8 +38,8 @@ export function keptMatches(
     if (writer.length > COLUMN_VALUE_BYTES_MAX) return null;
     conditions.begin(writer.bytes, 0, writer.length, 0, 0);
     const truth = conditions.truthOf(0);
-    // A column doesn't keep the order of members, so it leaves an object's text or list of keys to the record.
-    return truth === FAULTED && /\b(?:string|format|join|filter|map)\(/.test(labelOf(filter.root))
+    // A column doesn't keep the order of members, so it leaves an object's text, type or keys to the record.
+    return truth === FAULTED && /\b(?:string|format|join|filter|map|type)\(/.test(labelOf(filter.root))
       ? null
       : truth === MATCH;
   });
