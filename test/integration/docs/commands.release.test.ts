@@ -10,6 +10,7 @@ import { join } from 'node:path';
 import { afterAll, expect, it, onTestFinished, vi } from 'vitest';
 import { followFleet } from '../../../examples/fleet-groups.js';
 import { Winnow } from '../../../src/client/client.js';
+import { writeDuckdb } from '../../setup/duckdb.js';
 import { IggyStandIn } from '../../support/iggy/stand-in.js';
 import { KafkaClient } from '../../support/kafka/kafka-broker-client.js';
 import { writeKafkaTools } from '../../support/kafka/kafka-broker-tools.js';
@@ -164,6 +165,7 @@ it.each(PAGES)('the commands in %s work as shown', { timeout: 300_000 }, async (
   else if (uses(KAFKA_ADDRESS)) kafka = await (sharedKafka ??= startKafka());
   const registry = uses(REGISTRY_URL) ? await startRegistry(folder) : [];
   const iggy = uses(IGGY_ADDRESS) ? await startIggy() : [];
+  if (uses('duckdb')) writeDuckdb(folder);
   const [port, listenerPort, nodePort] = await freePorts(3);
   const replacements: readonly Replacement[] = [
     ['127.0.0.1:7373', `127.0.0.1:${port}`],
