@@ -21,7 +21,8 @@ const NOTHING_READ =
 
 export async function notesOf(run: GrepRun): Promise<string[]> {
   const notes = await exactNotes(run);
-  const needsAdvice = run.outcome.hasMismatch && run.options.messages && !explainsMismatch(notes);
+  const isExplained = explainsMismatch(notes) || notes.includes(HINT_WITHHELD);
+  const needsAdvice = run.outcome.hasMismatch && run.options.messages && !isExplained;
   return needsAdvice ? [...notes, run.advise({ reason: 'type_mismatch' })] : notes;
 }
 
