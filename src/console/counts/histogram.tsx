@@ -31,6 +31,11 @@ const LABEL_REACH = 26;
 
 const COMPACT = new Intl.NumberFormat('en', { notation: 'compact' });
 
+/** False while the matches all have the same time, as a single one does. A chart of them would be one bar. */
+export function isSpread({ counts: { intervals }, job }: ShownCounts): boolean {
+  return job !== undefined || intervals.some(({ startMs }) => startMs !== intervals[0]!.startMs);
+}
+
 export function Histogram({ shown, question, split, splits, onSplit, onRange }: HistogramProps): VNode {
   const box = useRef<HTMLDivElement>(null);
   const width = useWidth(box);

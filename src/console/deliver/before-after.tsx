@@ -13,14 +13,10 @@ const LENGTH_SHOWN = 2000;
 
 export function BeforeAndAfter({ check: { value, error } }: { check: Load<FilterCheck> }): VNode | null {
   const [turn, setTurn] = useState(0);
-  if (value === undefined)
-    return error ? null : <p class="muted before-after-pending">Rewriting the newest matches…</p>;
-  const { records = [], findings, has_random_secret } = value;
+  if (value === undefined) return error ? null : <p class="loading">Rewriting the newest matches…</p>;
+  const { records = [], has_random_secret } = value;
   const shown = records[turn % records.length];
-  if (shown === undefined) {
-    const failure = findings.find(({ reason }) => reason === 'records_not_checked');
-    return <p class="muted">{failure?.hint ?? 'There is no recent match to show before and after.'}</p>;
-  }
+  if (shown === undefined) return <p class="muted">There is no recent match to show before and after.</p>;
   return (
     <div>
       <div key={recordText(shown.before)} class="before-after">
@@ -30,7 +26,7 @@ export function BeforeAndAfter({ check: { value, error } }: { check: Load<Filter
       <p class="row muted">
         <span class="grow">
           Record {recordText(shown.before)}.
-          {has_random_secret && ' These hashes are made with a random secret. Consumers get other ones.'}
+          {has_random_secret && ' These hashes use a random secret, so consumers get others.'}
         </span>
         {records.length > 1 && (
           <button type="button" class="quiet" onClick={() => setTurn(turn + 1)}>

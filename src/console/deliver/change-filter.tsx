@@ -4,6 +4,7 @@ import { useState } from 'preact/hooks';
 import { type FilterDefinition, ServiceError, type ViewFilter } from '../../client/client.js';
 import { hidesFields } from '../../core/options/filter-options.js';
 import { FilterEditor } from '../editor/filter-editor.js';
+import { Fold } from '../parts/controls.js';
 import { Dialog } from '../parts/dialog.js';
 import type { ShownPlace } from '../parts/place.js';
 import { useSession } from '../parts/session.js';
@@ -162,8 +163,18 @@ export function ReviewDialog(props: ReviewProps): VNode {
         <FilterEditor {...editor} label="New filter" onChange={(filter) => setAfter({ ...after, filter })} />
       )}
       {text !== '' && <TextChange before={before} after={after} />}
-      {check.value && hidesFields(listsOf(after)) && <BeforeAndAfter check={findings} />}
       <ShownFindings findings={findings} />
+      {!isReady && (
+        <p class="muted">{isSame && 'This is the present filter. '}Edit it to see which records would come and go.</p>
+      )}
+      {check.error && !isInEditor && <Problem error={check.error} retry={check.reload} />}
+      {isReady && !check.error && <ShownDiff {...{ place, before, after, diff }} />}
+      {check.value && hidesFields(listsOf(after)) && (
+        <Fold title="A record before and after hiding">
+          <BeforeAndAfter check={findings} />
+        </Fold>
+      )}
+      {children}
       <Outlook
         told={toldBy(findings)}
         filter={after}
@@ -172,12 +183,6 @@ export function ReviewDialog(props: ReviewProps): VNode {
         preview={check.value && !diff.error ? preview : undefined}
         onPolicy={isFixed ? undefined : (fault_policy) => setAfter({ ...after, fault_policy })}
       />
-      {!isReady && (
-        <p class="muted">{isSame && 'This is the present filter. '}Edit it to see which records would come and go.</p>
-      )}
-      {check.error && !isInEditor && <Problem error={check.error} retry={check.reload} />}
-      {isReady && !check.error && <ShownDiff {...{ place, before, after, diff }} />}
-      {children}
     </Dialog>
   );
 }

@@ -1,7 +1,7 @@
 /** The lines that a consumer of a view or a group needs, for each kind of client that can read it. */
 import type { VNode } from 'preact';
 import { useState } from 'preact/hooks';
-import { Tabs } from '../parts/controls.js';
+import { Fold, Tabs } from '../parts/controls.js';
 import { Snippet } from '../parts/copy.js';
 import type { ShownPlace } from '../parts/place.js';
 import { UI_KEY_NAME, useSession } from '../parts/session.js';
@@ -10,16 +10,17 @@ import { useLoad } from '../parts/use-load.js';
 import { clientLines, kcatLine, propertyLines } from './lines.js';
 import { groupOf, type DeliveryTarget, targetHref } from './target.js';
 
-type Choice = readonly [name: string, lines: string, note: string];
+/** `more` is folded. */
+type Choice = readonly [name: string, lines: string, note: string, more?: string];
 
 const ONLY_WINNOW = "List only this address: a consumer that reaches the broker doesn't get the filter.";
 const EMPTY_AT_BROKER = "List only this address: on the broker, the view's topic is empty.";
-const ONLY_NOW =
-  'This address works only while `winnow ui` runs. Its terminal shows the `winnow serve` command that serves for good.';
+const ONLY_NOW = 'This address works only while `winnow ui` runs. Its terminal says how to serve for good.';
 const TLS = ' A private certificate authority, a client certificate or SASL needs its usual settings too.';
 const TLS_WITH_SASL = ' A private certificate authority or a client certificate needs its usual settings too.';
 const CERTIFICATE = " Add the consumer's certificate and key, which the listener requires, and any private authority.";
-const SASL = " Fill in the consumer's own Kafka login, and its mechanism if that differs from Winnow's.";
+const SASL = " Fill in the consumer's own Kafka login.";
+const MECHANISM = " Change the mechanism if the consumer's differs from Winnow's.";
 const FOR_JAVA = " The login's settings are Java's. Clients built on librdkafka take those of kcat.";
 const IAM = ' The consumer logs in with its own AWS keys.';
 const IAM_FOR_JAVA = " These settings are Java's. Other languages use AWS's signer for MSK. kcat can't sign.";
@@ -55,10 +56,16 @@ export function ConsumerLines({ target, place, isPrivate }: ConsumerLinesProps):
     const reading = { address: kafka.address, tls, sasl, iamRegion, topic, group: own?.group, isPrivate };
     const ofSasl = iamRegion === undefined ? ([SASL, FOR_JAVA] as const) : ([IAM, IAM_FOR_JAVA] as const);
     const [ofLogin, ofJava, ofTls] = sasl ? [...ofSasl, TLS_WITH_SASL] : ['', '', TLS];
-    const more = ofLogin + (kafka.needs_certificate ? CERTIFICATE : tls ? ofTls : '');
+    const needed = ofLogin + (kafka.needs_certificate ? CERTIFICATE : '');
+    const more = (ofLogin === SASL ? MECHANISM : '') + (tls && !kafka.needs_certificate ? ofTls : '');
     const effect = own ? 'It joins the group, so it takes records from the other members.' : 'It moves no offset.';
-    choices.push(['Kafka properties', propertyLines(reading), (own ? ONLY_WINNOW : EMPTY_AT_BROKER) + more + ofJava]);
-    if (iamRegion === undefined) choices.push(['kcat', kcatLine(reading), effect + more + kcatNeeds(sasl)]);
+    choices.push([
+      'Kafka properties',
+      propertyLines(reading),
+      (own ? ONLY_WINNOW : EMPTY_AT_BROKER) + needed,
+      more + ofJava,
+    ]);
+    if (iamRegion === undefined) choices.push(['kcat', kcatLine(reading), effect + needed, more + kcatNeeds(sasl)]);
   }
   if (own && place) {
     const needsKey = me.info.grants !== undefined;
@@ -75,6 +82,7 @@ export function ConsumerLines({ target, place, isPrivate }: ConsumerLinesProps):
       )}
       <Snippet text={shown[1]} />
       <p class="muted">{shown[2]}</p>
+      {shown[3] && <Fold title="Other clients and logins">{shown[3]}</Fold>}
       <Notes texts={[me.info.name === UI_KEY_NAME && ONLY_NOW]} />
     </section>
   );

@@ -2,8 +2,9 @@
 import type { VNode } from 'preact';
 import { useId, useLayoutEffect, useMemo, useRef, useState } from 'preact/hooks';
 import type { FilterDefinition, Warned } from '../../client/client.js';
-import { hrefOf } from '../parts/address.js';
+import { currentAddress, hrefOf } from '../parts/address.js';
 import { Offers } from '../parts/controls.js';
+import { Snippet } from '../parts/copy.js';
 import { Dialog } from '../parts/dialog.js';
 import { paramsOf, type ShownPlace } from '../parts/place.js';
 import { type Session, useSession } from '../parts/session.js';
@@ -16,9 +17,9 @@ import { ConsumerLines } from './consumer-lines.js';
 import { EVERY_RECORD, suggestedName } from './definition.js';
 import { type FieldChoice, listsOfChoice, NOTHING_TICKED } from './field-choice.js';
 import { FieldPicker } from './field-picker.js';
-import { afterChecks, ShownFindings, toldBy, useFindings } from './findings.js';
+import { afterChecks, hintOf, ShownFindings, toldBy, useFindings } from './findings.js';
 import { freeViewName } from './free-name.js';
-import { MakeAgainDialog, PrivacyChoice } from './privacy.js';
+import { MakeAgainDialog, PrivacyChoice, whyNotPrivate } from './privacy.js';
 import { TextChange } from './revisions.js';
 import { Outlook, readPreview } from './sample.js';
 import { checkTargetOf, readPresent, setFilter, type DeliveryTarget, targetHref, targetText } from './target.js';
@@ -28,29 +29,31 @@ const KINDS = {
   view: {
     title: 'Make a view',
     label: 'Make the view',
-    about:
-      'Kafka clients read a view like a topic of this name. Winnow creates an empty topic of that name on the cluster, for their offsets.',
+    about: 'Kafka clients read the view like a topic of this name.',
   },
   group: { title: 'Give to a group', label: 'Give the filter', about: 'A new group, or one that reads this topic.' },
   saved: { title: 'Save filter', label: 'Save', about: 'Several groups and views can run a saved filter.' },
 } as const;
-type Kind = keyof typeof KINDS;
+export type DeliveryKind = keyof typeof KINDS;
 
 const ABOUT_KAFKA_GROUP =
-  'For Kafka consumers, this is their group.id. Those that run get the filter from their position on, and readers without a group, such as kcat -C, wait on this topic.';
+  'For Kafka consumers, this is their group.id. Those that run get the filter from their position on. Readers without a group then wait on this topic.';
+
+/** The parts of a search that narrow it, but are no part of its filter. */
+const BESIDE_FILTER = ['since', 'until', 'partitions', 'from', 'to', 'latest'];
+const ONLY_FILTER = `Only the filter applies, and not this search's time range, partitions, offsets or "Latest per key".`;
 
 interface Props {
   readonly place: ShownPlace;
   readonly filter: FilterDefinition;
 }
 
-export function DeliverActions({ place, filter }: Props): VNode {
+export function DeliverActions({ kinds, place, filter }: Props & { kinds: readonly DeliveryKind[] }): VNode {
   const session = useSession();
-  const [open, setOpen] = useState<Props & { kind: Kind }>();
+  const [open, setOpen] = useState<Props & { kind: DeliveryKind }>();
   // A view of every record can still hide fields.
-  const lacksFilter = (kind: Kind): boolean =>
+  const lacksFilter = (kind: DeliveryKind): boolean =>
     filter.filter === EVERY_RECORD.filter && (kind !== 'view' || whyNoView(session, place) !== undefined);
-  const kinds = (['saved', 'group', 'view'] as const).filter((kind) => isOffered(session, kind, place));
   return (
     <>
       {kinds.map((kind) => (
@@ -72,7 +75,7 @@ export function DeliverActions({ place, filter }: Props): VNode {
 /**
  * A grant can be for one name, so this asks whether the caller may use any of the names in its grants, or a new one.
  */
-function isOffered(session: Session, kind: Kind, place: ShownPlace): boolean {
+export function isOffered(session: Session, kind: DeliveryKind, place: ShownPlace): boolean {
   const { grants } = session.me.info;
   if (kind === 'view' && grants === undefined) return true;
   const names = grants?.permissions.flatMap((text) => text.split('/').slice(1).map(decodeURIComponent)) ?? [];
@@ -82,17 +85,28 @@ function isOffered(session: Session, kind: Kind, place: ShownPlace): boolean {
   );
 }
 
-function mayUse({ me }: Session, kind: Kind, { stream, topic }: ShownPlace, name: string): boolean {
+function mayUse({ me }: Session, kind: DeliveryKind, { stream, topic }: ShownPlace, name: string): boolean {
   if (kind === 'saved') return me.may('filter:write');
   return (kind === 'view' ? me.onView(name, topic) : me.onGroup({ stream, topic, group: name })).change;
 }
 
-function whyNoView({ me }: Session, { kind, name }: ShownPlace): string | undefined {
+function whyNoView({ me }: Session, { kind, name }: ShownPlace): VNode | undefined {
   const { kafka, has_catalog } = me.info;
+  const otherwise = 'For any other topic, press "Advanced" and "Give to a group".';
   if (kafka === undefined || !has_catalog)
-    return 'Views are only for Kafka topics. For any other topic, make a group. A view needs the listener and a catalog, so start Winnow with: winnow serve --kafka HOST:PORT --catalog catalog.db';
+    return (
+      <>
+        <p>Views are only for Kafka topics. {otherwise}</p>
+        <p>For views, start Winnow with a broker and a catalog:</p>
+        <Snippet text="winnow serve --kafka HOST:PORT --catalog catalog.db" />
+      </>
+    );
   if (kind === 'broker' && name === kafka.stream) return undefined;
-  return `A view needs a topic on the listener's broker. Choose one from the source ${kafka.stream}, or make a group for this one.`;
+  return (
+    <p>
+      Views are only for the topics of the source {kafka.stream}. {otherwise}
+    </p>
+  );
 }
 
 function otherPrivacyText(name: string, isPrivate: boolean): string {
@@ -101,7 +115,12 @@ function otherPrivacyText(name: string, isPrivate: boolean): string {
     : `The view ${name} exists, and isn't private. Choose another name, or delete that view first.`;
 }
 
-function DeliverDialog({ kind, place, filter: searched, onClose }: Props & { kind: Kind; onClose: () => void }): VNode {
+function DeliverDialog({
+  kind,
+  place,
+  filter: searched,
+  onClose,
+}: Props & { kind: DeliveryKind; onClose: () => void }): VNode {
   const session = useSession();
   const { winnow, me } = session;
   const { stream, topic } = place;
@@ -153,7 +172,7 @@ function DeliverDialog({ kind, place, filter: searched, onClose }: Props & { kin
     if (chosen) endPassing();
   };
   const finish = (href: string, what: string, { warnings = [] }: Warned<object>): void => {
-    const hints = warnings.map(({ hint }) => hint);
+    const hints = warnings.map(hintOf);
     setNext(
       <Dialog title={`The ${isPrivate ? 'private ' : ''}${what} is ready`} isWide={kind !== 'saved'} onClose={onClose}>
         <Notes texts={hints} />
@@ -203,21 +222,22 @@ function DeliverDialog({ kind, place, filter: searched, onClose }: Props & { kin
   return (
     <Dialog title={title} isWide onClose={onClose} action={afterChecks(action, findings)}>
       <TextChange after={searched} />
-      <label class="labelled">
-        Name
-        <input
-          ref={nameField}
-          value={name}
-          list={listId}
-          autofocus
-          onInput={(event) => setName(event.currentTarget.value)}
-        />
-      </label>
-      <Offers id={listId} values={groups.value?.map(({ group }) => group)} />
-      <p class="muted">
-        {isKafka ? ABOUT_KAFKA_GROUP : about}{' '}
-        {!isUnseen && 'If Winnow has the name already, you first see what would change.'}
-      </p>
+      <Notes texts={[BESIDE_FILTER.some((part) => currentAddress().params[part]) && ONLY_FILTER]} />
+      <div>
+        <label class="row">
+          Name
+          <input
+            ref={nameField}
+            class="grow"
+            value={name}
+            list={listId}
+            autofocus
+            onInput={(event) => setName(event.currentTarget.value)}
+          />
+        </label>
+        <Offers id={listId} values={groups.value?.map(({ group }) => group)} />
+        <p class="muted">{isKafka ? ABOUT_KAFKA_GROUP : about}</p>
+      </div>
       <Notes
         texts={[
           !isAllowed &&
@@ -234,11 +254,16 @@ function DeliverDialog({ kind, place, filter: searched, onClose }: Props & { kin
             disabled={mustHide}
             onChange={() => chooseFields(choice ? undefined : NOTHING_TICKED)}
           />{' '}
-          Hide fields {mustHide && <span class="muted">(without a filter, that is all a view does)</span>}
+          Hide fields {mustHide && <span class="muted aside">Without a filter, that is all a view does.</span>}
         </label>
       )}
-      {choice && <FieldPicker place={place} codec={searched.codec} choice={choice} onChoose={chooseFields} />}
-      {lists && isAllowed && name !== '' && <BeforeAndAfter check={findings} />}
+      {choice && (
+        <div class="hiding">
+          <FieldPicker place={place} codec={searched.codec} choice={choice} onChoose={chooseFields} />
+          {lists === undefined && <b>Tick at least one field.</b>}
+          {lists && isAllowed && name !== '' && <BeforeAndAfter check={findings} />}
+        </div>
+      )}
       <ShownFindings findings={findings} />
       <Outlook
         told={toldBy(findings)}
@@ -247,8 +272,16 @@ function DeliverDialog({ kind, place, filter: searched, onClose }: Props & { kin
         filter={filter}
         preview={preview}
         onPolicy={(fault_policy) => setJudging({ ...judging, fault_policy })}
-      />
-      <p class="muted">A search's time range, partitions, offsets and "Latest per key" are not part of the filter.</p>
+      >
+        {!isUnseen && <p>If Winnow has the name already, you first see what would change.</p>}
+        {kind === 'view' && (
+          <p>
+            Winnow creates an empty topic of that name on the cluster, for the consumers' offsets.{' '}
+            {whyNotPrivate(session, place)}
+          </p>
+        )}
+        {choice && <p>A hash hides a text, but equal texts stay equal, so consumers can count and join by it.</p>}
+      </Outlook>
     </Dialog>
   );
 }

@@ -7,15 +7,11 @@ import { useSession } from '../parts/session.js';
 import { Loaded } from '../parts/states.js';
 import { useLoad } from '../parts/use-load.js';
 import { Visible } from '../records/value-text.js';
-import { type FieldChoice, isInside, listsOfChoice, NOTHING_TICKED, offeredPaths } from './field-choice.js';
+import { type FieldChoice, isInside, NOTHING_TICKED, offeredPaths } from './field-choice.js';
 
 const LISTS = [
-  [
-    'keep',
-    'Keep only the ticked fields',
-    'This is safer: it also hides a field that the producer adds later, or that the schema lacks.',
-  ],
-  ['hide', 'Hide the ticked fields', 'A field that is added or renamed later is delivered.'],
+  ['keep', 'Keep only the ticked fields', 'Safer: it also hides what the producer adds later.'],
+  ['hide', 'Hide the ticked fields', 'New or renamed fields are delivered.'],
 ] as const;
 
 interface PickerProps {
@@ -57,8 +53,8 @@ export function FieldPicker({ place, codec, choice, onChoose }: PickerProps): VN
                 onChange={() => onChoose({ ...NOTHING_TICKED, list })}
               />{' '}
               {label}
-            </label>
-            . <span class="muted">{about}</span>
+            </label>{' '}
+            <span class="muted aside">{about}</span>
           </p>
         ))}
       </div>
@@ -76,10 +72,6 @@ export function FieldPicker({ place, codec, choice, onChoose }: PickerProps): VN
         onKeyDown={addOnEnter}
         onBlur={(event) => add(event.currentTarget)}
       />
-      <p class="muted">
-        {listsOfChoice(choice) === undefined && <b>Tick at least one field. </b>}A hash hides a text, but equal texts
-        stay equal, so consumers can count and join by it.
-      </p>
     </div>
   );
 }

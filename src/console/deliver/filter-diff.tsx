@@ -35,7 +35,7 @@ export function FilterDiff(props: FilterDiffProps): VNode {
 
 export function ShownDiff({ place, before, after, diff }: FilterDiffProps & { diff: Load<Diff> }): VNode {
   if (diff.error) return <Notes texts={[`It is unknown which records would come and go. ${diff.error.message}`]} />;
-  if (!diff.value || !place) return <p class="muted">Comparing the newest records…</p>;
+  if (!diff.value || !place) return <p class="loading">Comparing the newest records…</p>;
   const { examined, only_a, only_b, both } = diff.value;
   const gaps = gapsOf(diff.value);
   if (examined === 0) return <Notes texts={['The sample has no record to compare the filters on.', ...gaps]} />;

@@ -3,9 +3,11 @@ import type { VNode } from 'preact';
 import { useMemo, useState } from 'preact/hooks';
 import type { FilterCheck, SavedFilters, ViewFilter } from '../../client/client.js';
 import { hidesFields } from '../../core/options/filter-options.js';
+import { Fold } from '../parts/controls.js';
 import type { DialogAction } from '../parts/dialog.js';
+import { counted } from '../parts/format.js';
 import { useSession } from '../parts/session.js';
-import { Message, Notes } from '../parts/states.js';
+import { Note, Notes } from '../parts/states.js';
 import { type Load, useLoad } from '../parts/use-load.js';
 
 export type FindingsTarget = Parameters<SavedFilters['check']>[0];
@@ -17,6 +19,20 @@ const TOLD_BY_SAMPLE: ReadonlySet<string> = new Set([
   'some_records_unreadable',
   'records_not_checked',
 ]);
+
+/** These notes say how hidden fields look to a consumer. None is about a leak or a lost record, so they are folded. */
+const FOR_CONSUMERS: ReadonlySet<string> = new Set([
+  'two_hashes',
+  'not_null',
+  'type_header',
+  'schema_constraint',
+  'null_is_default',
+  'hash_misfit',
+  'key_hidden',
+]);
+
+/** The service's hint names commands. */
+const NOT_PRIVATE = "The view isn't private, so its consumers can still read the hidden fields in the original topic.";
 
 /** These say that consumers would get more than they do now. */
 const WIDENING: ReadonlySet<string> = new Set(['shows_more', 'list_dropped', 'path_dropped']);
@@ -30,6 +46,8 @@ export const TYPING_MS = 300;
 export interface Checking extends Load<FilterCheck> {
   /** Asks without the pause for typing. Without a target or a filter, it never ends. */
   readonly askNow: () => Promise<FilterCheck>;
+  /** True if the filter hides fields. Only the check can find their leaks, so it matters if that read too little. */
+  readonly isHiding: boolean;
   /** True if the user has agreed that this very filter shows more. Another filter or name takes that back. */
   readonly widen: boolean;
   readonly setWiden: (widen: boolean) => void;
@@ -64,7 +82,8 @@ export function useFindings(
     },
     [question, widen],
   );
-  return { ...load, askNow, widen, setWiden: (isAgreed) => setAgreed(isAgreed ? question : undefined) };
+  const isHiding = filter !== undefined && hidesFields(filter);
+  return { ...load, askNow, isHiding, widen, setWiden: (isAgreed) => setAgreed(isAgreed ? question : undefined) };
 }
 
 /**
@@ -72,13 +91,14 @@ export function useFindings(
  * pressed before the checks are done, it waits for them. It then goes on only if they find no mistake, and nothing that
  * gives a view more readers or its readers more than the user may expect.
  */
-export function afterChecks(action: DialogAction, { value, error, askNow, widen }: Checking): DialogAction {
+export function afterChecks(action: DialogAction, { value, error, askNow, isHiding, widen }: Checking): DialogAction {
   if (value !== undefined && isRefused(value)) return { ...action, isDisabled: true };
   const isRisky = value !== undefined && hasMistake(value);
   const mustBeSeen = (check: FilterCheck): boolean =>
     hasMistake(check) ||
     has(check, 'wide_acl') ||
     has(check, 'roles_not_checked') ||
+    (isHiding && has(check, 'records_not_checked')) ||
     (has(check, 'shows_more') && !widen);
   const run = async (): Promise<unknown> => {
     const isStopped = (value ?? error) === undefined && (await askNow().then(mustBeSeen, () => true));
@@ -104,17 +124,27 @@ export function toldBy({ value }: Load<FilterCheck>): string[] {
   return (value?.findings ?? []).filter(({ level }) => level === 'mistake').map(({ hint }) => hint);
 }
 
+export function hintOf({ reason, hint }: { reason: string; hint: string }): string {
+  return reason === 'not_private' ? NOT_PRIVATE : hint;
+}
+
 export function ShownFindings({ findings }: { findings: Checking }): VNode {
-  const { value: check, error, widen, setWiden } = findings;
-  const notes = check?.findings.filter(({ level, reason }) => level !== 'mistake' && !TOLD_BY_SAMPLE.has(reason));
+  const { value: check, error, isHiding, widen, setWiden } = findings;
+  const isUntold = (reason: string): boolean =>
+    !TOLD_BY_SAMPLE.has(reason) || (isHiding && reason === 'records_not_checked');
+  const notes = (check?.findings ?? []).filter(({ level, reason }) => level !== 'mistake' && isUntold(reason));
+  const folded = notes.filter(({ reason }) => FOR_CONSUMERS.has(reason));
   return (
     <>
       {toldBy(findings).map((hint) => (
-        <p class="note bad" role="alert">
-          <Message text={hint} />
-        </p>
+        <Note text={hint} isMistake />
       ))}
-      <Notes texts={[...(notes ?? []).map(({ hint }) => hint), error?.message]} />
+      <Notes texts={[...notes.filter((note) => !folded.includes(note)).map(hintOf), error?.message]} />
+      {folded.length > 0 && (
+        <Fold title={`${counted(folded.length, 'note')} for consumers`}>
+          <Notes texts={folded.map(hintOf)} />
+        </Fold>
+      )}
       {(widen || (check?.is_strict && has(check, 'shows_more'))) && (
         <label>
           <input type="checkbox" checked={widen} onChange={() => setWiden(!widen)} /> Let consumers get more.{' '}

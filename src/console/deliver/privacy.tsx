@@ -16,7 +16,7 @@ export function whyNotPrivate({ me }: Session, { topic }: ShownPlace): string | 
   const { sasl, has_logins_file, has_private_bases } = me.info.kafka ?? {};
   if (has_private_bases) return undefined;
   const login = sasl || has_logins_file ? '' : ', and a SASL login in kafka.broker';
-  return `For that, start Winnow with ${topic} in kafka.private_bases${login}.`;
+  return `For a private view, start Winnow with ${topic} in kafka.private_bases${login}.`;
 }
 
 interface ChoiceProps {
@@ -26,25 +26,26 @@ interface ChoiceProps {
 }
 
 export function PrivacyChoice({ place, isPrivate, onChoose }: ChoiceProps): VNode {
-  const obstacle = whyNotPrivate(useSession(), place);
+  const isOffered = whyNotPrivate(useSession(), place) === undefined;
   const aboutId = useId();
   return (
-    <div>
+    <p>
       <label>
         <input
           type="checkbox"
           checked={isPrivate}
-          disabled={obstacle !== undefined}
+          disabled={!isOffered}
           aria-describedby={aboutId}
           onChange={() => onChoose(!isPrivate)}
         />{' '}
         Private
-      </label>
-      <p id={aboutId} class="muted">
-        The consumers of a private view need a right on the view, and no right on {place.topic}.{' '}
-        {obstacle ?? `Those of an ordinary view need Read on ${place.topic}, which lets them read all of it.`}
-      </p>
-    </div>
+      </label>{' '}
+      <span id={aboutId} class="muted aside">
+        {isPrivate
+          ? `Consumers need a right on the view, and none on ${place.topic}.`
+          : `${isOffered ? 'Without it, consumers' : 'Not set up here. Consumers'} need Read on ${place.topic}, and can read all of it.`}
+      </span>
+    </p>
   );
 }
 
@@ -67,7 +68,9 @@ export function MakeAgainDialog(props: MakeAgainProps): VNode {
   const label = losesPrivacy ? 'Make an ordinary view' : isPrivate ? 'Make the private view' : 'Make the view';
   return (
     <Dialog title={`Make ${name} again?`} action={{ label, run, isRisky: losesPrivacy }} onClose={onClose}>
-      A deleted view had this name. Its groups get this filter's matches from their offsets on, and none before them.
+      <p>
+        A deleted view had this name. Its groups get this filter's matches from their offsets on, and none before them.
+      </p>
       <TextChange after={filter} />
       {losesPrivacy && (
         <div class="note warn">

@@ -1,9 +1,9 @@
 /** What a filter would deliver of a topic's newest records, and what happens to those that it can't judge. */
 import './deliver.css';
-import type { VNode } from 'preact';
+import type { ComponentChildren, VNode } from 'preact';
 import type { FilterDefinition, SavedFilters } from '../../client/client.js';
 import { hidesFields } from '../../core/options/filter-options.js';
-import { Select } from '../parts/controls.js';
+import { Fold, Select } from '../parts/controls.js';
 import { countText, counted, heldBackText, reasonsText, shareText, sumOf, tornText } from '../parts/format.js';
 import { membersOf, type ShownPlace } from '../parts/place.js';
 import { type Session, useSession } from '../parts/session.js';
@@ -22,7 +22,7 @@ const POLICY_CHOICES = Object.entries({
   pass: 'Deliver it',
 });
 const ONLY_CANDIDATES =
-  "This holds only for records that may match. If a record's bytes show that it can't, it is rejected unparsed, even if it is broken.";
+  "A broken record counts only if it may match. If its bytes show that it can't, it is rejected unparsed.";
 const FATES = { stop: 'would stop a partition', drop: 'would be left out', pass: 'would be delivered' };
 
 export function rangeOf({ me }: Session, place: ShownPlace | undefined): ReturnType<typeof membersOf> {
@@ -66,25 +66,33 @@ interface OutlookProps {
   readonly told: readonly string[];
   /** Without it, the policy can't be chosen. */
   readonly onPolicy: ((policy: FaultPolicyName) => void) | undefined;
+  /** More to read, which is folded. */
+  readonly children?: ComponentChildren;
 }
 
-export function Outlook({ filter, isView, isPrivate, preview, told, onPolicy }: OutlookProps): VNode {
+export function Outlook({ filter, isView, isPrivate, preview, told, onPolicy, children }: OutlookProps): VNode {
   const { value, error } = preview ?? {};
   const policy = policyOf(useSession(), filter);
   const choices = POLICY_CHOICES.filter(([name]) => name !== 'pass' || !(isPrivate || hidesFields(listsOf(filter))));
   const parsesAll = hasPassPolicy(filter) || (filter.validate ?? (isView ? 'candidates' : 'all')) === 'all';
   return (
     <>
+      {error && <Notes texts={[`The filter wasn't tried on records. ${error.message}`]} />}
+      {value && <Delivered preview={value} policy={policy ?? 'drop'} parsesAll={parsesAll} told={told} />}
+      {preview && !value && !error && <p class="loading">Trying the filter on the newest records…</p>}
       {policy && onPolicy && (
-        <label class="labelled">
-          If the filter can't judge a record, such as broken JSON
+        <label class="row">
+          If the filter can't judge a record
           <Select value={policy} choices={choices} onChoose={onPolicy} />
         </label>
       )}
-      {policy && !parsesAll && <p class="muted">{ONLY_CANDIDATES}</p>}
-      {error && <Notes texts={[`The filter wasn't tried on records. ${error.message}`]} />}
-      {value && <Delivered preview={value} policy={policy ?? 'drop'} parsesAll={parsesAll} told={told} />}
-      {preview && !value && !error && <p class="muted">Trying the filter on the newest records…</p>}
+      <Fold title="Details">
+        {children}
+        <p>
+          A filter can't judge a record that it can't read, such as broken JSON.{' '}
+          {policy && !parsesAll && ONLY_CANDIDATES}
+        </p>
+      </Fold>
     </>
   );
 }
@@ -115,7 +123,7 @@ function Delivered({ preview, policy, parsesAll, told }: DeliveredProps): VNode 
       ) : (
         <p>
           It delivers <b>{shareText(matched + passed, examined)}</b> of the sample: {countText(matched + passed)} of{' '}
-          {sampleText(preview)}.{!unjudged && !preview.fault && ' It can judge them all.'}
+          {sampleText(preview)}.
         </p>
       )}
       <Notes texts={[unjudged, ...gapsOf(preview), ...untold]} />

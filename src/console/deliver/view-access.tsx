@@ -1,7 +1,8 @@
 /** Shows who may read a private view, and the commands that let someone. */
 import type { VNode } from 'preact';
 import type { ViewAcl, ViewStatus } from '../../client/client.js';
-import { Snippet } from '../parts/copy.js';
+import { Fold } from '../parts/controls.js';
+import { KafkaCommands, Snippet } from '../parts/copy.js';
 import { UNAVAILABLE } from '../parts/format.js';
 import { useSession } from '../parts/session.js';
 import { Loaded, Notes } from '../parts/states.js';
@@ -10,21 +11,28 @@ import { Visible } from '../records/value-text.js';
 
 export const ACCESS_TITLE = 'Who may read it';
 
-/** `told` has the warnings that the page shows elsewhere. */
-export function Access({ view, told = [] }: { view: ViewStatus; told?: readonly string[] }): VNode {
+interface AccessProps {
+  readonly view: ViewStatus;
+  /** The warnings that the page shows elsewhere. */
+  readonly told?: readonly string[];
+  /** A new view has no readers yet, so the way to let one in isn't folded. */
+  readonly isNew?: boolean;
+}
+
+export function Access({ view, told = [], isNew = false }: AccessProps): VNode {
   const { name, topic, access } = view;
   const readRight = access?.policies === undefined ? 'Read' : 'kafka-cluster:ReadData';
   const about = `Consumers need ${readRight} on ${name}, and no right on ${topic}.`;
   if (view.problems.some(({ code }) => code === 'no_authorizer')) return <p>Every user, until the broker has ACLs.</p>;
   if (access === undefined) return <p>{`${about} The ACLs are ${UNAVAILABLE}. Your key lacks filter:read.`}</p>;
   const { acls = [], warnings, notes = [], commands, policies } = access;
+  const grant = policies ? <Policies {...policies} /> : commands.length > 0 && <Commands commands={commands} />;
   return (
     <>
       <p>{about}</p>
       <Notes texts={[...warnings, ...notes].map(({ hint }) => hint).filter((hint) => !told.includes(hint))} />
       {acls.length > 0 && <Acls acls={acls} />}
-      {commands.length > 0 && <Commands commands={commands} />}
-      {policies && <Policies {...policies} />}
+      {grant && (isNew ? grant : <Fold title="Let someone read it">{grant}</Fold>)}
     </>
   );
 }
@@ -37,8 +45,9 @@ function Policies({ login, reader }: { login: string; reader: string }): VNode {
         GROUP.
       </p>
       <Snippet text={reader} />
-      <p class="muted">Winnow's own role needs this one:</p>
-      <Snippet text={login} />
+      <Fold title="The policy for Winnow's own role">
+        <Snippet text={login} />
+      </Fold>
     </>
   );
 }
@@ -46,15 +55,14 @@ function Policies({ login, reader }: { login: string; reader: string }): VNode {
 function Commands({ commands }: { commands: readonly string[] }): VNode {
   return (
     <>
-      <p class="muted">
-        To let a user read it, replace the words in capitals and run these, with an administrator's login in{' '}
-        <code>--command-config FILE</code>. The first and last are for Winnow's login, so that the view always has an
-        ACL and the group's lag stays visible. On a cluster that is open by default, name a group that only this user
-        has.
-      </p>
-      {commands.map((command) => (
-        <Snippet text={command} />
-      ))}
+      <p class="muted">To let a user read it, replace the words in capitals and run these:</p>
+      <KafkaCommands commands={commands} />
+      <Fold title="What the commands do">
+        <p>
+          The second lets the user read. The others are for Winnow's login, so that the view always has an ACL and the
+          group's lag stays visible. On a cluster that is open by default, name a group that only this user has.
+        </p>
+      </Fold>
     </>
   );
 }
@@ -65,7 +73,7 @@ export function LoadedAccess({ name, told }: { name: string; told: readonly stri
   const load = useLoad(() => winnow.view(name).status(), [name]);
   return (
     <section class="stack" aria-label={ACCESS_TITLE}>
-      <Loaded load={load}>{(view) => <Access view={view} told={told} />}</Loaded>
+      <Loaded load={load}>{(view) => <Access view={view} told={told} isNew />}</Loaded>
     </section>
   );
 }

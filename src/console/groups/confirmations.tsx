@@ -20,7 +20,7 @@ import { go } from '../parts/address.js';
 import { type DialogAction, Dialog, type DialogProps } from '../parts/dialog.js';
 import { counted } from '../parts/format.js';
 import { useSession } from '../parts/session.js';
-import { Loaded, Notes } from '../parts/states.js';
+import { Loaded, Note, Notes } from '../parts/states.js';
 import { listOf, useLoad } from '../parts/use-load.js';
 import { isView, nameOf, type GroupOrViewStatus } from './standing.js';
 import { groupAt, placeOfStatus } from './watched.js';
@@ -160,7 +160,7 @@ export function DeleteDialog(asked: ConfirmationProps<ViewStatus>): VNode {
   const run = async (): Promise<string> => {
     const options = { deleteTopic: fate === 'delete', giveBack: fate === 'give back', ifChangedAt: changed_at };
     const { warnings = [] } = await winnow.view(name).delete(options);
-    if (fate !== undefined || warnings.some(({ reason }) => reason === 'topic_given_back')) go('groups');
+    if (fate !== undefined || warnings.some(({ reason }) => reason === 'topic_given_back')) go('views');
     return ['Deleted.', ...warnings.map(({ hint }) => hint)].join(' ');
   };
   const choice = (own: typeof fate, label: string): VNode => (
@@ -185,16 +185,12 @@ export function DeleteDialog(asked: ConfirmationProps<ViewStatus>): VNode {
       done="Deleted."
     >
       <p>
-        Its consumers receive nothing more, and its own filter is deleted with all revisions. The records stay in{' '}
-        <b>{topic}</b>.{isPrivate && ' Its ACLs stay on the broker, and apply to any later view or topic of this name.'}
+        Its consumers receive nothing more, and its own filter is deleted. The records stay in <b>{topic}</b>.
+        {isPrivate && ' Its ACLs stay on the broker, and apply to any later view or topic of this name.'}
       </p>
       {choice('delete', 'Also delete its empty topic')}
       {choice('give back', 'Make its empty topic an ordinary one')}
-      {fate && topic_warning && (
-        <p class="note bad" role="alert">
-          {topic_warning.hint}
-        </p>
-      )}
+      {fate && topic_warning && <Note text={topic_warning.hint} isMistake />}
       <p class={fate ? 'note warn' : 'note'}>{fate ? notes[fate] : taken_over ? taken : kept}</p>
     </Confirm>
   );

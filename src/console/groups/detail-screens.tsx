@@ -1,6 +1,7 @@
 /** Shows one view or group: what stops it, its figures, filter and partitions, and what the caller can do about it. */
 import type { ComponentChildren, VNode } from 'preact';
 import { useState } from 'preact/hooks';
+import type { ViewReader, ViewStatus } from '../../client/client.js';
 import { hidesFields } from '../../core/options/filter-options.js';
 import { ChangeFilterDialog } from '../deliver/change-filter.js';
 import { ConsumerLines } from '../deliver/consumer-lines.js';
@@ -9,11 +10,13 @@ import { Revisions } from '../deliver/revisions.js';
 import { type DeliveryTarget, targetHref } from '../deliver/target.js';
 import { Access, ACCESS_TITLE } from '../deliver/view-access.js';
 import { hrefOf, type Params } from '../parts/address.js';
-import { Snippet } from '../parts/copy.js';
+import { Fold } from '../parts/controls.js';
+import { KafkaCommands, Snippet } from '../parts/copy.js';
 import { agoText, UNAVAILABLE } from '../parts/format.js';
+import { withoutSentences } from '../parts/own-words.js';
 import { membersOf, searchHref } from '../parts/place.js';
 import { useSession } from '../parts/session.js';
-import { Loaded } from '../parts/states.js';
+import { Loaded, Message, Note } from '../parts/states.js';
 import { useLoad } from '../parts/use-load.js';
 import { Visible } from '../records/value-text.js';
 import { DeleteDialog, PauseDialog, ReleaseDialog, type Watched } from './confirmations.js';
@@ -25,6 +28,9 @@ import { FaultsOf, HiddenFields, RecordsLink } from './view-content.js';
 import { placeOfStatus, NO_FILTER_READ, rightsOn, statusOf, targetOf } from './watched.js';
 
 const REFRESH_MS = 2_000;
+
+/** Up to here, the tables of a view's consumer groups fit the screen, and are open. */
+const [OPEN_GROUPS_MAX, OPEN_PARTITIONS_MAX] = [2, 6];
 
 export function ViewScreen({ params: { name = '' } }: { params: Params }): VNode {
   return <Screen key={name} target={{ kind: 'view', name }} />;
@@ -50,13 +56,13 @@ function Screen({ target }: { target: DeliveryTarget }): VNode {
     <div class="page stack watched">
       <header>
         <div class="row muted">
-          <a href={hrefOf('groups')}>Views and groups</a>/
+          {target.kind === 'view' ? <a href={hrefOf('views')}>Views</a> : <a href={hrefOf('groups')}>Groups</a>}/
           <span class="grow">
             {target.kind === 'view'
               ? `View of ${status?.topic ?? 'a topic'}`
               : `Group on ${target.stream}/${target.topic}`}
           </span>
-          <span role="status">{outcome}</span>
+          <span role="status">{outcome && <Message text={outcome} />}</span>
         </div>
         <div class="row">
           <h1>
@@ -114,7 +120,7 @@ function Actions({ ask, ...asked }: Watched): VNode {
 
 function Body(watched: Watched): VNode {
   const { me } = useSession();
-  const { status, ask, onEnd } = watched;
+  const { status } = watched;
   const { binding, saved_filter } = status;
   const followed = binding && faultsOf(status);
   const revision = followed === undefined ? status.revision : undefined;
@@ -128,92 +134,111 @@ function Body(watched: Watched): VNode {
     <>
       <Troubles {...watched} />
       <Tiles status={status} />
-      <Section title="Filter">
-        {revision ? (
-          <Snippet text={revision.filter_text} />
-        ) : (
-          <p>{followed ? <FaultsOf name={followed} /> : noFilterText(status)}</p>
-        )}
-        {revision && (
-          <p class="row muted">
-            <span class="grow">
-              {saved_filter && maySeeAll && (
-                <a href={hrefOf('filter', { id: String(revision.filter_id) })}>{saved_filter}, </a>
-              )}
-              {!maySeeAll && `${saved_filter}, `}
-              revision {revision.revision}, set {agoText(binding!.bound_at_micros)}
-              {options && ` · ${options}`}
-            </span>
-            {place && search && me.maySearch(membersOf(place)) && (
-              <a href={searchHref(place, search)}>
-                Search {hidesFields(hiding) && 'the stored records '}with this filter
-              </a>
+      <div class="halves">
+        <div class="stack">
+          <Section title="Filter">
+            {revision ? (
+              <Snippet text={revision.filter_text} />
+            ) : (
+              <p>{followed ? <FaultsOf name={followed} /> : noFilterText(status)}</p>
             )}
-          </p>
-        )}
-      </Section>
-      {isView(status) && hidesFields(hiding) && (
-        <Section title="Hidden fields">
-          <HiddenFields view={status} hiding={hiding} />
-        </Section>
-      )}
-      {isPrivateView(status) && status.state !== 'deleted' && (
-        <Section title={ACCESS_TITLE}>
-          <Access view={status} />
-        </Section>
-      )}
-      {isView(status) ? (
-        <Section title="Consumer groups">
-          {status.groups_problem && <p class="note warn">Groups may be missing. {status.groups_problem.detail}</p>}
-          {status.groups.length === 0 && !status.groups_problem && (
-            <p class="muted">None has committed an offset yet.</p>
+            {revision && (
+              <p class="row muted">
+                <span class="grow">
+                  {saved_filter && maySeeAll && (
+                    <a href={hrefOf('filter', { id: String(revision.filter_id) })}>{saved_filter}, </a>
+                  )}
+                  {!maySeeAll && `${saved_filter}, `}
+                  revision {revision.revision}, set {agoText(binding!.bound_at_micros)}
+                  {options && ` · ${options}`}
+                </span>
+                {place && search && me.maySearch(membersOf(place)) && (
+                  <a href={searchHref(place, search)}>
+                    Search {hidesFields(hiding) && 'the stored records '}with this filter
+                  </a>
+                )}
+              </p>
+            )}
+          </Section>
+          {isView(status) && hidesFields(hiding) && (
+            <Section title="Hidden fields">
+              <HiddenFields view={status} hiding={hiding} />
+            </Section>
           )}
-          {status.groups.map((reader) => {
-            const ids = reader.partitions.map(({ partition_id }) => partition_id);
-            const reset = <ResetDialog status={status} onEnd={onEnd} group={reader.group} ids={ids} />;
-            return (
-              <details
-                key={reader.group}
-                class="reader"
-                open={status.groups.length <= 3 || reader.fell_to_zero !== undefined}
-              >
-                <summary>
-                  <b>{reader.group}</b> · lag {lagText(lagOfGroup(reader))}
-                </summary>
-                {reader.reads_base && <p class="muted">It also has offsets on {status.topic}.</p>}
-                {reader.fell_to_zero && <p class="note warn">{reader.fell_to_zero.detail}</p>}
-                {reader.fell_to_zero && <Snippet text={reader.fell_to_zero.command} />}
-                <Partitions of={reader} isInKafka />
-                <div class="row">
-                  <Members of={reader} />
-                  <button onClick={() => ask(reset)}>Reset</button>
-                </div>
-              </details>
-            );
-          })}
-        </Section>
-      ) : (
-        <Section title="Partitions">
-          <Partitions of={status} isInKafka={status.offsets_in_kafka === true} />
-          <Members of={status} />
-        </Section>
-      )}
-      {(binding || !isView(status)) && (
-        <Section title="Read it">
-          <ConsumerLines target={targetOf(status)} place={place} isPrivate={isPrivateView(status)} />
-        </Section>
-      )}
+          {(binding || !isView(status)) && (
+            <Section title="Read it">
+              <ConsumerLines target={targetOf(status)} place={place} isPrivate={isPrivateView(status)} />
+            </Section>
+          )}
+        </div>
+        <div class="stack">
+          {isPrivateView(status) && status.state !== 'deleted' && (
+            <Section title={ACCESS_TITLE}>
+              <Access view={status} />
+            </Section>
+          )}
+          {isView(status) ? (
+            <Section title="Consumer groups">
+              <Readers {...watched} status={status} />
+            </Section>
+          ) : (
+            <Section title="Partitions">
+              <Partitions of={status} isInKafka={status.offsets_in_kafka === true} />
+              <Members of={status} />
+            </Section>
+          )}
+        </div>
+      </div>
       {revision && maySeeAll && (
-        <Section title="Revisions">
-          <Revisions
-            key={`${status.changed_at} ${revision.enabled}`}
-            filterId={revision.filter_id}
-            running={revision.revision}
-            place={place}
-          />
-        </Section>
+        <section aria-label="Revisions">
+          <Fold title="Revisions">
+            <Revisions
+              key={`${status.changed_at} ${revision.enabled}`}
+              filterId={revision.filter_id}
+              running={revision.revision}
+              place={place}
+            />
+          </Fold>
+        </section>
       )}
     </>
+  );
+}
+
+function Readers({ status, ask, onEnd }: Watched & { status: ViewStatus }): VNode {
+  const { groups, groups_problem: problem } = status;
+  if (groups.length === 0 && !problem) return <p class="muted">None has committed an offset yet.</p>;
+  const areFew =
+    groups.length <= OPEN_GROUPS_MAX && groups.flatMap(({ partitions }) => partitions).length <= OPEN_PARTITIONS_MAX;
+  const reset = ({ group, partitions }: ViewReader): void =>
+    ask(<ResetDialog {...{ status, onEnd, group }} ids={partitions.map(({ partition_id }) => partition_id)} />);
+  return (
+    <>
+      {problem && <Note text={`Groups may be missing. ${problem.detail}`} />}
+      {groups.map((reader) => (
+        <details key={reader.group} class="reader" open={areFew || reader.fell_to_zero !== undefined}>
+          <summary>
+            <b>{reader.group}</b> · lag {lagText(lagOfGroup(reader))}
+          </summary>
+          {reader.reads_base && <p class="muted">It also has offsets on {status.topic}.</p>}
+          {reader.fell_to_zero && <FallToZero {...reader.fell_to_zero} />}
+          <Partitions of={reader} isInKafka />
+          <div class="row">
+            <Members of={reader} />
+            <button onClick={() => reset(reader)}>Reset</button>
+          </div>
+        </details>
+      ))}
+    </>
+  );
+}
+
+function FallToZero({ detail, command }: { detail: string; command: string }): VNode {
+  return (
+    <div class="stack">
+      <Note text={withoutSentences(detail, '--command-config')} />
+      <KafkaCommands commands={[command]} />
+    </div>
   );
 }
 

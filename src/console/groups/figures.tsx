@@ -2,7 +2,8 @@
 import './groups.css';
 import type { ComponentChildren, VNode } from 'preact';
 import { useMemo, useRef } from 'preact/hooks';
-import type { Membership, PartitionStatus, ViewStatus } from '../../client/client.js';
+import type { Membership, PartitionStatus, ViewFetching, ViewStatus } from '../../client/client.js';
+import { Fold } from '../parts/controls.js';
 import { bytesText, counted, countText, reasonsText, shareText, UNAVAILABLE } from '../parts/format.js';
 import { isPrivateView, isView, lagOf, lagText, leftOutOf, statesOf, type GroupOrViewStatus } from './standing.js';
 
@@ -10,9 +11,6 @@ import { isPrivateView, isView, lagOf, lagText, leftOutOf, statesOf, type GroupO
 const LAGS_KEPT = 60;
 
 export const NOT_SERVED = 'No Kafka client has read it from this Winnow server.';
-
-const ABOUT_LAG = 'It counts all records, not only matches.';
-const ABOUT_COMMITS = ' Some clients, such as kcat, commit only up to their last match, so some lag stays.';
 
 export function Badges({ status }: { status: GroupOrViewStatus }): VNode {
   return (
@@ -26,50 +24,72 @@ export function Badges({ status }: { status: GroupOrViewStatus }): VNode {
 }
 
 export function Tiles({ status }: { status: GroupOrViewStatus }): VNode {
-  const { listener, examined = 0, unvalidated } = status;
+  const { listener } = status;
   const lag = lagOf(status);
-  const isInKafka = isView(status) || status.offsets_in_kafka;
+  const isInKafka = isView(status) || status.offsets_in_kafka === true;
   const matches = isView(status) ? undefined : status.estimated_matches_left;
-  const reasons = reasonsText(status.left_out ?? {});
   return (
-    <div class="tiles">
-      <Tile title={isView(status) ? 'Highest lag' : 'Lag'} figure={lagText(lag)}>
-        <LagLine status={status} />
-        {lag.missing ?? (matches === undefined ? ABOUT_LAG : `Matches among them: about ${countText(matches)}.`)}
-        {isInKafka && Boolean(lag.count) && ABOUT_COMMITS}
-      </Tile>
-      {(isInKafka || listener) && (
-        <Tile title="Bytes saved" figure={bytesText(listener?.bytes_avoided)}>
-          {listener === undefined
-            ? NOT_SERVED
-            : `${shareText(listener.bytes_avoided, listener.bytes_examined)} of ${bytesText(listener.bytes_examined)}. ` +
-              `${countText(listener.records_matched)} of ${counted(listener.records_examined, 'record')} matched. Counted since this Winnow server started.`}
+    <section class="stack" aria-label="Figures">
+      <div class="tiles">
+        <Tile title={isView(status) ? 'Highest lag' : 'Lag'} figure={lagText(lag)}>
+          <LagLine status={status} />
+          {lag.missing ??
+            (matches === undefined
+              ? 'All records, not only matches'
+              : `Matches among them: about ${countText(matches)}`)}
         </Tile>
-      )}
-      {isView(status) && <SparedTile view={status} />}
-      <Tile title="Left out" figure={countText(leftOutOf(status))}>
-        {reasons || "Records that the filter couldn't judge"}.{' '}
-        {unvalidated !== undefined &&
-          `Another ${countText(unvalidated)} of ${countText(examined)} couldn't match and were rejected unparsed, broken or not. `}
-        Counted since this Winnow server started, or the filter changed.
-      </Tile>
-    </div>
+        {(isInKafka || listener) && (
+          <Tile title="Bytes saved" figure={bytesText(listener?.bytes_avoided)}>
+            {listener === undefined
+              ? NOT_SERVED
+              : `${shareText(listener.bytes_avoided, listener.bytes_examined)} of ${bytesText(listener.bytes_examined)}. ` +
+                `${countText(listener.records_matched)} of ${counted(listener.records_examined, 'record')} matched.`}
+          </Tile>
+        )}
+        {isView(status) && status.fetching && <SparedTile view={status} fetching={status.fetching} />}
+        <Tile title="Left out" figure={countText(leftOutOf(status))}>
+          {reasonsText(status.left_out ?? {}) || "Records that the filter couldn't judge"}
+        </Tile>
+      </div>
+      <AboutFigures status={status} isInKafka={isInKafka} />
+    </section>
   );
 }
 
-function SparedTile({ view: { topic, fetching, private: isPrivate } }: { view: ViewStatus }): VNode | null {
-  if (fetching === undefined) return null;
-  const { mode, bytes_fetched: fetched, bytes_spared: spared } = fetching;
+function AboutFigures({ status, isInKafka }: { status: GroupOrViewStatus; isInKafka: boolean }): VNode {
+  const { examined = 0, unvalidated } = status;
+  const fetching = isView(status) ? status.fetching : undefined;
+  return (
+    <Fold title="About these figures">
+      <p>
+        All but the lag count since this Winnow server started, and a new filter starts "Left out" anew. A record counts
+        each time that a consumer fetches it.
+      </p>
+      {isInKafka && <p>Some clients, such as kcat, commit only up to their last match, so some lag stays.</p>}
+      {fetching && fetching.mode !== 'off' && (
+        <p>
+          {fetching.bytes_fetched === undefined
+            ? `Your key may not see the bytes of ${status.topic}.`
+            : `Winnow's login has fetched ${bytesText(fetching.bytes_fetched)} of ${status.topic}.`}
+        </p>
+      )}
+      {unvalidated !== undefined && (
+        <p>
+          {countText(unvalidated)} of {counted(examined, 'record')} couldn't match, and were rejected unparsed. "Left
+          out" lacks the broken ones among them.
+        </p>
+      )}
+    </Fold>
+  );
+}
+
+function SparedTile({ view, fetching }: { view: ViewStatus; fetching: ViewFetching }): VNode {
+  const { mode, bytes_spared: spared } = fetching;
   return (
     <Tile title="Broker spared" figure={bytesText(mode === 'off' ? 0 : spared)}>
       {mode === 'once'
-        ? `Winnow fetches ${topic} once for all its ${isPrivate ? 'private ' : ''}views`
-        : `Each consumer fetches ${topic} for itself`}
-      {mode === 'off'
-        ? ', because kafka.fetch_once is off.'
-        : fetched === undefined
-          ? '. Your key may not see the bytes of that topic.'
-          : `. Winnow's login has fetched ${bytesText(fetched)}. Counted since this Winnow server started.`}
+        ? `Winnow fetches ${view.topic} once for all its ${view.private ? 'private ' : ''}views.`
+        : `Each consumer fetches ${view.topic} for itself${mode === 'off' ? ', because kafka.fetch_once is off' : ''}.`}
     </Tile>
   );
 }
@@ -104,7 +124,12 @@ function LagLine({ status }: { status: GroupOrViewStatus }): VNode {
 
 export function Members({ of: { members, members_problem, kafka_state } }: { of: Membership }): VNode {
   if (members === undefined) return <p class="muted">{`Members: ${UNAVAILABLE}. ${members_problem?.detail ?? ''}`}</p>;
-  if (members.length === 0) return <p class="muted">No members. A consumer that picks its own partitions isn't one.</p>;
+  if (members.length === 0)
+    return (
+      <p class="muted" title="A consumer that picks its own partitions is no member.">
+        No members
+      </p>
+    );
   return (
     <details>
       <summary>{counted(members.length, 'member') + (kafka_state === undefined ? '' : ` (${kafka_state})`)}</summary>

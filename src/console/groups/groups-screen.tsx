@@ -1,4 +1,7 @@
-/** Lists views and groups, the worst first. The rows keep their order while the pointer or the focus is on them. */
+/**
+ * Lists the views, alone or with the groups. The worst come first. The rows keep their order while the pointer or the
+ * focus is on them.
+ */
 import type { VNode } from 'preact';
 import { useMemo, useState } from 'preact/hooks';
 import { targetHref } from '../deliver/target.js';
@@ -33,18 +36,38 @@ const ROWS_STEP = 100;
 /** The view's own screen has them all. */
 const READERS_NAMED = 2;
 
-export function GroupsScreen({ params: { narrow = '' } }: { params: Params }): VNode {
+export function ViewsScreen({ params }: { params: Params }): VNode {
+  return <List screen="views" narrow={params['narrow'] ?? ''} />;
+}
+
+/** It has the views too, because a consumer group's name may lead to either. */
+export function GroupsScreen({ params }: { params: Params }): VNode {
+  return <List screen="groups" narrow={params['narrow'] ?? ''} />;
+}
+
+function List({ screen, narrow }: { screen: 'views' | 'groups'; narrow: string }): VNode {
   const { winnow, me } = useSession();
   const { has_catalog: hasCatalog, kafka } = me.info;
+  const hasGroups = screen === 'groups';
+  const title = hasGroups ? 'Groups and views' : 'Views';
   const views = useList(hasCatalog && kafka !== undefined, () => winnow.views());
-  const groups = useList(hasCatalog, () => winnow.groups({ estimate: false, page_size: 200 }));
+  const groups = useList(hasCatalog && hasGroups, () => winnow.groups({ estimate: false, page_size: 200 }));
   const all = useMemo(() => worstFirst([...(views.value ?? []), ...(groups.value ?? [])]), [views.value, groups.value]);
   const wanted = narrow.trim().toLowerCase();
   const found = useMemo(() => all.filter((status) => wordsOf(status).includes(wanted)), [all, wanted]);
   if (!hasCatalog)
     return (
-      <Empty title="Views and groups need a catalog">
+      <Empty title={`${title} need a catalog`}>
         <p>The catalog is the file or database that keeps them. Start the service with one:</p>
+        <Snippet text="winnow serve --kafka HOST:PORT --catalog catalog.db" />
+      </Empty>
+    );
+  if (!hasGroups && kafka === undefined)
+    return (
+      <Empty title="Views need a Kafka broker">
+        <p>
+          For other sources, use <a href={hrefOf('groups')}>groups</a>. For Kafka, start Winnow like this:
+        </p>
         <Snippet text="winnow serve --kafka HOST:PORT --catalog catalog.db" />
       </Empty>
     );
@@ -53,36 +76,37 @@ export function GroupsScreen({ params: { narrow = '' } }: { params: Params }): V
   return (
     <div class="page stack">
       <div class="row">
-        <h1 class="grow">Views and groups</h1>
+        <h1 class="grow">{title}</h1>
         <input
           type="search"
           aria-label="Narrow the list"
-          placeholder="View, group, topic, state or filter"
+          placeholder="Name, group, topic, state or filter"
           size={32}
           value={narrow}
-          onInput={(event) => go('groups', { narrow: event.currentTarget.value || undefined }, 'replace')}
+          onInput={(event) => go(screen, { narrow: event.currentTarget.value || undefined }, 'replace')}
         />
       </div>
       <Missing what="views" load={views} />
-      <Missing what="groups" load={groups} />
+      {hasGroups && <Missing what="groups" load={groups} />}
       {wanted !== '' && groupsProblem && (
         <p class="note warn">A group's name may not find its view. {groupsProblem.detail}</p>
       )}
-      {found.length > 0 && <Rows key={narrow} all={found} wanted={wanted} hasListener={kafka !== undefined} />}
+      {found.length > 0 && (
+        <Rows key={narrow} title={title} all={found} wanted={wanted} hasListener={kafka !== undefined} />
+      )}
       {found.length === 0 && all.length > 0 && (
         <Empty title={`None of ${countText(all.length)} fits "${narrow}"`}>
           {kafka && <p>A consumer group's name finds a view once the group has committed an offset on it.</p>}
+          {!hasGroups && <a href={hrefOf('groups', { narrow })}>Look among the groups too</a>}
         </Empty>
       )}
       {all.length === 0 && isComplete && (
-        <Empty title={me.info.grants ? 'No views or groups that you may see' : 'No views or groups yet'}>
+        <Empty title={`No ${hasGroups ? 'groups or views' : 'views'} ${me.info.grants ? 'that you may see' : 'yet'}`}>
           <p>
-            They give consumers only the records that match a filter. <a href={hrefOf('topics')}>Search a topic</a>,
-            then make a view of the search or give its filter to a group.
+            A {hasGroups ? 'group' : 'view'} gives consumers only the records that match a filter.{' '}
+            <a href={hrefOf('topics')}>Search a topic</a>, and then press{' '}
+            {hasGroups ? '"Advanced" and "Give to a group"' : '"Make a view"'}.
           </p>
-          {kafka === undefined && (
-            <p>Views need a broker: winnow serve --kafka HOST:PORT, or winnow ui kafka://HOST:PORT.</p>
-          )}
         </Empty>
       )}
     </div>
@@ -135,7 +159,12 @@ interface ListProps {
   readonly hasListener: boolean;
 }
 
-function Rows({ all, wanted, hasListener }: ListProps & { all: readonly GroupOrViewStatus[] }): VNode {
+function Rows({
+  title,
+  all,
+  wanted,
+  hasListener,
+}: ListProps & { title: string; all: readonly GroupOrViewStatus[] }): VNode {
   const [rowsMax, setRowsMax] = useState(ROWS_STEP);
   const [held, setHeld] = useState<readonly string[]>();
   const shown = (held === undefined ? all : inHeldOrder(all, held)).slice(0, rowsMax);
@@ -145,7 +174,7 @@ function Rows({ all, wanted, hasListener }: ListProps & { all: readonly GroupOrV
     <>
       <table
         class="readers cards"
-        aria-label="Views and groups"
+        aria-label={title}
         onPointerEnter={hold}
         onFocusIn={hold}
         onPointerLeave={({ currentTarget }) => currentTarget.matches(':focus-within') || letGo()}
@@ -170,8 +199,7 @@ function Rows({ all, wanted, hasListener }: ListProps & { all: readonly GroupOrV
       <div class="row">
         <p class="muted grow">
           {shown.length < all.length && `The first ${countText(shown.length)} of ${counted(all.length, 'row')}. `}
-          Lag counts all records, not only matches. {hasListener ? 'Bytes saved and records' : 'Records'} left out are
-          counted since this Winnow server started. A new filter counts those left out anew.
+          Lag counts all records, not only matches. The other figures count since this Winnow server started.
         </p>
         {shown.length < all.length && <button onClick={() => setRowsMax(rowsMax + ROWS_STEP)}>Show more</button>}
       </div>

@@ -6,7 +6,7 @@ import { useRef, useState } from 'preact/hooks';
 import type { ResetTo } from '../../client/client.js';
 import { shellWord } from '../../core/shell-word.js';
 import { Select } from '../parts/controls.js';
-import { Snippet } from '../parts/copy.js';
+import { KafkaCommands } from '../parts/copy.js';
 import { Dialog } from '../parts/dialog.js';
 import { useSession } from '../parts/session.js';
 import { errorOf } from '../parts/use-load.js';
@@ -86,9 +86,9 @@ export function ResetDialog({
       <p class="muted">
         {own
           ? "Running consumers that don't rejoin by themselves get an error."
-          : "Kafka has this group's offsets, and Winnow doesn't change them. Stop its consumers, and run this. With a login, add --command-config."}
+          : "Kafka has this group's offsets. To move them, stop its consumers and run this:"}
       </p>
-      {!own && to !== undefined && <Snippet text={kafkaCommand(address, group, topic, to)} />}
+      {!own && to !== undefined && <KafkaCommands commands={[kafkaCommand(address, group, topic, to)]} />}
     </Dialog>
   );
 }

@@ -7,7 +7,7 @@ import { go, type Params } from '../parts/address.js';
 import { agoText } from '../parts/format.js';
 import { membersOf, paramsOf } from '../parts/place.js';
 import { useSession } from '../parts/session.js';
-import { Notes } from '../parts/states.js';
+import { Message, Notes } from '../parts/states.js';
 import { RecordPanel } from '../records/record-panel.js';
 import { SkipDialog, type Watched } from './confirmations.js';
 import { faultsOf, isView, loginFailureOf, type GroupOrViewStatus } from './standing.js';
@@ -70,7 +70,7 @@ function Stuck({ ask, fault, isFirst, ...asked }: Watched & { fault: GroupFault;
         <pre>{faultText(fault)}</pre>
         <p>
           Its consumers first stopped here {agoText(fault.at_micros)}.{' '}
-          {isRecord && faultAdvice(fault, 'Change filter can also leave out all such records.')}
+          {isRecord && <Message text={faultAdvice(fault, '"Change filter" can also leave out all such records.')} />}
           {isDamage && 'The log is damaged or was replaced. Reset the offset to go on.'}
         </p>
         {isRecord && !mayLook && <p class="muted">The record is unavailable. {whyHidden}</p>}

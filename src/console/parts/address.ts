@@ -4,7 +4,7 @@
  */
 import { useEffect, useState } from 'preact/hooks';
 
-export type Screen = 'topics' | 'search' | 'groups' | 'view' | 'group' | 'filters' | 'filter';
+export type Screen = 'topics' | 'search' | 'views' | 'groups' | 'view' | 'group' | 'filters' | 'filter';
 
 /** A parameter that is `undefined` is left out of the URL. */
 export type Params = Readonly<Record<string, string | undefined>>;

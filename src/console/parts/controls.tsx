@@ -1,5 +1,5 @@
 /** The small controls that several screens have. */
-import type { VNode } from 'preact';
+import type { ComponentChildren, VNode } from 'preact';
 
 interface ChoosingProps<T> {
   /** The accessible name. Leave it out inside a `<label>`. */
@@ -33,6 +33,16 @@ export function Tabs({ label, value, names, onChoose }: ChoosingProps<string> & 
         </button>
       ))}
     </div>
+  );
+}
+
+/** Holds what few readers need. A warning about a leak or lost records never belongs in it. */
+export function Fold({ title, children }: { title: string; children: ComponentChildren }): VNode {
+  return (
+    <details class="fold">
+      <summary>{title}</summary>
+      <div class="stack">{children}</div>
+    </details>
   );
 }
 

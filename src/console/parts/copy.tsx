@@ -1,6 +1,7 @@
 /** Copies text to the clipboard. */
 import type { VNode } from 'preact';
 import { useState } from 'preact/hooks';
+import { Fold } from './controls.js';
 
 export function CopyButton({ text, label = 'Copy' }: { text: string; label?: string }): VNode {
   const [outcome, setOutcome] = useState<string>();
@@ -18,6 +19,22 @@ export function CopyButton({ text, label = 'Copy' }: { text: string; label?: str
     <button type="button" class="quiet" onClick={copy} onBlur={() => setOutcome(undefined)}>
       {outcome ?? label}
     </button>
+  );
+}
+
+/** Commands of Kafka's own tools. */
+export function KafkaCommands({ commands }: { commands: readonly string[] }): VNode {
+  return (
+    <>
+      {commands.map((command) => (
+        <Snippet text={command} />
+      ))}
+      <Fold title="If the broker needs a login">
+        <p>
+          Put an administrator's login into a file, and add <code>--command-config FILE</code>.
+        </p>
+      </Fold>
+    </>
   );
 }
 

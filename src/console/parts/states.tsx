@@ -1,11 +1,14 @@
 /** What a screen says besides its content: that it loads, is empty or has failed, and what to beware of. */
 import type { ComponentChildren, VNode } from 'preact';
+import { Fold } from './controls.js';
+import { Snippet } from './copy.js';
+import { inOwnWords, splitCommand } from './own-words.js';
 import type { Load } from './use-load.js';
 
 export function Problem({ error, retry }: { error: Error; retry?: () => void }): VNode {
   return (
     <div class="note bad" role="alert">
-      <Message text={error.message} />
+      <Advice text={error.message} />
       {retry && (
         <button type="button" onClick={retry}>
           Try again
@@ -37,21 +40,34 @@ export function Loaded<T>({
 
 /** Shows each text once, as a warning. */
 export function Notes({ texts }: { texts: readonly (string | false | undefined)[] }): VNode {
+  return <>{[...new Set(texts)].map((text) => text && <Note text={text} />)}</>;
+}
+
+export function Note({ text, isMistake = false }: { text: string; isMistake?: boolean }): VNode {
   return (
-    <>
-      {[...new Set(texts)].map(
-        (text) =>
-          text && (
-            <p class="note warn">
-              <Message text={text} />
-            </p>
-          ),
-      )}
-    </>
+    <div class={isMistake ? 'note bad' : 'note warn'} role={isMistake ? 'alert' : undefined}>
+      <Advice text={text} />
+    </div>
+  );
+}
+
+/** A message, with the command at its end folded away. */
+function Advice({ text: whole }: { text: string }): VNode {
+  const { text, tool } = splitCommand(whole);
+  if (tool === undefined) return <Message text={text} />;
+  return (
+    <div class="grow">
+      <Message text={text} />
+      <Fold title="Show the command">
+        <p>{tool.about}</p>
+        <Snippet text={tool.command} />
+      </Fold>
+    </div>
   );
 }
 
 /** A message from the service, which puts code in backticks. */
 export function Message({ text }: { text: string }): VNode {
-  return <span>{text.split(/`([^`]+)`/).map((piece, at) => (at % 2 === 1 ? <code>{piece}</code> : piece))}</span>;
+  const pieces = inOwnWords(text).split(/`([^`]+)`/);
+  return <span>{pieces.map((piece, at) => (at % 2 === 1 ? <code>{piece}</code> : piece))}</span>;
 }

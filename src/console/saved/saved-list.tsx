@@ -103,7 +103,10 @@ function SavedList({ params: { q = '', before }, onParams, name }: ListProps): V
       </Loaded>
       {rows?.length === 0 && (
         <Empty title={q === '' ? 'No saved filters' : 'No saved filter has such a name'}>
-          <p>Search a topic, and choose "Save filter". Several groups and views can then run the same filter.</p>
+          <p>
+            Search a topic, and press "Advanced" and "Save filter". Several groups and views can then run the same
+            filter.
+          </p>
         </Empty>
       )}
       <div class="row">

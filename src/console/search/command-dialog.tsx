@@ -1,7 +1,7 @@
 /** Shows a search as a `winnow grep` line, or as a request to the service. */
 import type { VNode } from 'preact';
 import { useState } from 'preact/hooks';
-import { Tabs } from '../parts/controls.js';
+import { Fold, Tabs } from '../parts/controls.js';
 import { Snippet } from '../parts/copy.js';
 import { Dialog } from '../parts/dialog.js';
 import { type Session, UI_KEY_NAME, useSession } from '../parts/session.js';
@@ -85,9 +85,14 @@ function CurlLine({ question }: { question: SearchQuestion }): VNode {
         </p>
       )}
       <p class="muted">
-        It prints one line for each match, and reads for up to 10 seconds. It has read everything only if its last line
-        has <code>"is_complete":true</code>. Otherwise add that line's <code>continuation</code> to the request.
+        It prints one line for each match, and reads for up to 10 seconds, so it may not find them all.
       </p>
+      <Fold title="How to get all matches">
+        <p>
+          It has read everything only if its last line has <code>"is_complete":true</code>. Otherwise add that line's{' '}
+          <code>continuation</code> to the request.
+        </p>
+      </Fold>
     </>
   );
 }

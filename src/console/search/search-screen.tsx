@@ -8,13 +8,14 @@ import './search.css';
 import type { VNode } from 'preact';
 import { useEffect, useLayoutEffect, useMemo, useReducer, useRef, useState } from 'preact/hooks';
 import type { TopicEntry } from '../../client/client.js';
+import { grantsToSearch, roleToSearch } from '../../core/access/advice.js';
 import { ConditionRows } from '../conditions/condition-rows.js';
 import { FieldList } from '../counts/field-list.js';
-import { Histogram } from '../counts/histogram.js';
+import { Histogram, isSpread } from '../counts/histogram.js';
 import { pathsToCount, splitPaths } from '../counts/listed-fields.js';
 import { useCounts } from '../counts/use-counts.js';
 import { useSample } from '../counts/use-sample.js';
-import { DeliverActions } from '../deliver/deliver-actions.js';
+import { DeliverActions, type DeliveryKind, isOffered } from '../deliver/deliver-actions.js';
 import { FilterEditor } from '../editor/filter-editor.js';
 import { rememberFilter } from '../editor/recent-filters.js';
 import { FilterReport } from '../explain/filter-report.js';
@@ -67,15 +68,20 @@ export function SearchScreen({ params }: { params: Params }): VNode {
     return <ScopeSearch key={named} scope={scope} params={params} />;
   return (
     <Empty title={scope === undefined ? 'This link names no topic' : `You may not search ${namesOf(scope).join(', ')}`}>
-      {scope && (
-        <p>
-          A search can show every record. So you need the role <code>searcher</code> for it, or the scope{' '}
-          <code>scan</code>, the permission to read this topic without a group, and a grant on the {scope.kind}{' '}
-          <code>{scope.name}</code>. Ask whoever runs Winnow.
-        </p>
-      )}
+      {scope && <Needed scope={scope} />}
       <a href={hrefOf('topics')}>Show the topics</a>
     </Empty>
+  );
+}
+
+function Needed({ scope }: { scope: SearchScope }): VNode {
+  const source = { stream: scope.stream, ...('topic' in scope && { topic: scope.topic }) };
+  const place = { source, [scope.kind]: scope.name };
+  return (
+    <p>
+      A search can show every record. So you need the role <code>{roleToSearch(place)}</code>, or the grants{' '}
+      <code>{grantsToSearch(place).join(' ')}</code>. Ask whoever runs Winnow.
+    </p>
   );
 }
 
@@ -84,10 +90,12 @@ function change(changes: Params): void {
 }
 
 function ScopeSearch({ scope, params }: { scope: SearchScope; params: Params }): VNode {
+  const session = useSession();
   const { q = '', as, codec, split } = params;
   const place = 'topic' in scope ? scope : undefined;
   const [draft, setDraft] = useState<FilterBoxText>({ q, as });
   const [isFolded, setFolded] = useState(true);
+  const [isAdvanced, setAdvanced] = useState(false);
   const { run, error, submit } = useRun(scope, params);
   useLayoutEffect(() => setDraft({ q, as }), [run, error]);
   useEffect(() => place && rememberFilter(place, q), [q]);
@@ -131,6 +139,12 @@ function ScopeSearch({ scope, params }: { scope: SearchScope; params: Params }):
       {label}
     </button>
   );
+  const mayDeliver = place !== undefined && !isView && !isMistake((run?.live ?? run?.past)?.error);
+  const deliveries = (...wanted: DeliveryKind[]): VNode | false => {
+    const kinds = mayDeliver ? wanted.filter((kind) => isOffered(session, kind, place)) : [];
+    return kinds.length > 0 && <DeliverActions kinds={kinds} place={place!} filter={filter} />;
+  };
+  const advanced = deliveries('saved', 'group');
   const hasNothing = run === undefined || (run.rows.length === 0 && ['ended', 'failed'].includes(run.past.phase));
   const hasNoMatch = hasFilter && (status?.nothing === 'no match' || status?.nothing === 'unjudged');
   return (
@@ -147,13 +161,21 @@ function ScopeSearch({ scope, params }: { scope: SearchScope; params: Params }):
             {isFolded ? 'More' : 'Less'}
           </button>
           <div class="row search-actions optional">
-            <SavedPicker onPick={(picked) => submit(draft, picked)} />
             {run && <TakeAway question={run.question} columns={columns} isLive={isLive(params)} />}
-            {place && !isView && !isMistake((run?.live ?? run?.past)?.error) && (
-              <DeliverActions place={place} filter={filter} />
+            {(advanced || session.me.may('filter:read')) && (
+              <button class="quiet" aria-pressed={isAdvanced} onClick={() => setAdvanced(!isAdvanced)}>
+                Advanced
+              </button>
             )}
+            {deliveries('view')}
           </div>
         </div>
+        {isAdvanced && (
+          <div class="row search-advanced optional">
+            <SavedPicker onPick={(picked) => submit(draft, picked)} />
+            {advanced}
+          </div>
+        )}
         <div class="search-box">
           <div class="grow">
             <FilterEditor
@@ -224,7 +246,7 @@ function ScopeSearch({ scope, params }: { scope: SearchScope; params: Params }):
         )}
         <div class="search-results">
           {error && <Problem error={error} />}
-          {!hasNothing && shown && !isTimeless.current && (
+          {!hasNothing && shown && !isTimeless.current && (split !== undefined || isSpread(shown)) && (
             <Histogram
               shown={shown}
               question={run.question}

@@ -1,5 +1,6 @@
 /** The line that says how far a search has read, and the list of what it couldn't read or judge. */
 import type { VNode } from 'preact';
+import { brokenOf } from '../../core/record/fault-advice.js';
 import { currentAddress, hrefOf } from '../parts/address.js';
 import { counted } from '../parts/format.js';
 import { recordText } from '../parts/place.js';
@@ -23,16 +24,12 @@ export function StatusLine({
   const isBusy = phase === 'new' || phase === 'reading';
   const canGoOn = phase !== 'ended' && !isMistake(error) && (live !== undefined || !run.isFull);
   const isLost = readings.some((reading) => isPlaceLost(reading.error));
-  const unvalidated = past.unvalidated + (live?.unvalidated ?? 0);
   return (
     <div class={`search-status ${status.tone}`}>
       <div class="row">
         <p role="status" aria-busy={isBusy} class="grow" tabIndex={-1}>
           <Message text={status.text} />
           <span class="unseen"> {gapsOf(readings).join(', ')}</span>
-          {unvalidated > 0 && (
-            <span class="muted"> {counted(unvalidated, 'record')} without the text, not checked for damage.</span>
-          )}
         </p>
         {(isBusy || canGoOn) && (
           <button onClick={() => (isBusy ? run.stop() : isLost ? onAgain() : run.resume())}>
@@ -75,6 +72,11 @@ export function Gaps({
           <li>
             Left-out records have a value of another type than the filter expects, or can't be read with this codec. The
             service only counts them. "Explain" shows those of a sample.
+          </li>
+        )}
+        {readings.some(({ unvalidated, broken, leftOut }) => unvalidated > 0 && broken + brokenOf(leftOut) > 0) && (
+          <li>
+            More records may be broken, but none of those can match. Winnow doesn't parse most records that can't.
           </li>
         )}
         {readings.some(({ tornBytes }) => tornBytes > 0) && (

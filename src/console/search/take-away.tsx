@@ -72,7 +72,7 @@ function ExportDialog({ question, columns, onClose }: TakeAwayProps & { onClose:
   const isBusy = reading.phase === 'reading';
   const { text } = statusOfReading(
     reading,
-    isFull ? 'The file is full. Export shorter time ranges, or use winnow grep.' : undefined,
+    isFull ? 'The file is full. Export shorter time ranges, or use "Copy as command".' : undefined,
   );
   return (
     <Dialog title="Export" onClose={onClose}>

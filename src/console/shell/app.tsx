@@ -4,7 +4,7 @@ import type { VNode } from 'preact';
 import { useEffect, useErrorBoundary } from 'preact/hooks';
 import { WinnowError } from '../../client/client.js';
 import { GroupScreen, ViewScreen } from '../groups/detail-screens.js';
-import { GroupsScreen } from '../groups/groups-screen.js';
+import { GroupsScreen, ViewsScreen } from '../groups/groups-screen.js';
 import { type Address, hrefOf, type Params, type Screen, useAddress } from '../parts/address.js';
 import { SessionContext, UI_KEY_NAME } from '../parts/session.js';
 import { Empty, Loaded, Problem } from '../parts/states.js';
@@ -19,16 +19,18 @@ import { NoRights } from './no-rights.js';
 import { SignIn } from './sign-in.js';
 import { takeKey } from './stored-key.js';
 
-const SECTIONS = { topics: 'Topics', groups: 'Views and groups', filters: 'Saved filters' } as const;
+/** Each is also the screen that its link opens. Most people need only the first two. */
+const SECTIONS = { topics: 'Search', views: 'Views', groups: 'Advanced' } as const;
 
 const SCREENS: Record<Screen, { section: keyof typeof SECTIONS; Shown: (props: { params: Params }) => VNode }> = {
   topics: { section: 'topics', Shown: TopicsScreen },
   search: { section: 'topics', Shown: SearchScreen },
+  views: { section: 'views', Shown: ViewsScreen },
+  view: { section: 'views', Shown: ViewScreen },
   groups: { section: 'groups', Shown: GroupsScreen },
-  view: { section: 'groups', Shown: ViewScreen },
   group: { section: 'groups', Shown: GroupScreen },
-  filters: { section: 'filters', Shown: FiltersScreen },
-  filter: { section: 'filters', Shown: FilterScreen },
+  filters: { section: 'groups', Shown: FiltersScreen },
+  filter: { section: 'groups', Shown: FilterScreen },
 };
 
 export function App(): VNode {
@@ -48,16 +50,15 @@ export function App(): VNode {
   const isUnchecked = login?.key !== undefined && error instanceof WinnowError && error.code === 'unavailable';
   const maySignOut = isUnchecked || (!isRefused && caller !== undefined && caller !== UI_KEY_NAME);
   const hidesFilters = value?.me.info.has_catalog && !value.me.may('filter:read');
-  const sections = Object.entries(SECTIONS).filter(([name]) => name !== 'filters' || !hidesFilters);
+  const isConnected = value !== undefined && 'winnow' in value;
   return (
     <>
       <header class="top row">
         <img src="icon.svg" alt="" width="16" height="16" />
         <b>Winnow</b>
         <nav class="row grow" aria-label="Sections">
-          {value &&
-            'winnow' in value &&
-            sections.map(([name, title]) => (
+          {isConnected &&
+            Object.entries(SECTIONS).map(([name, title]) => (
               <a
                 key={name}
                 href={hrefOf(name as Screen, name === 'topics' && screen === 'search' ? carriedToTopics(params) : {})}
@@ -74,6 +75,7 @@ export function App(): VNode {
           </button>
         )}
       </header>
+      {isConnected && section === 'groups' && !hidesFilters && <AdvancedLinks screen={screen} />}
       <main>
         {isRefused ? (
           <SignIn refusal={refusalOf(login!, error)} onKey={signIn} />
@@ -92,6 +94,20 @@ export function App(): VNode {
         )}
       </main>
     </>
+  );
+}
+
+function AdvancedLinks({ screen }: { screen: string }): VNode {
+  const isFilters = screen.startsWith('filter');
+  return (
+    <nav class="top row" aria-label="Advanced">
+      <a href={hrefOf('groups')} aria-current={isFilters ? undefined : 'page'}>
+        Groups
+      </a>
+      <a href={hrefOf('filters')} aria-current={isFilters ? 'page' : undefined}>
+        Saved filters
+      </a>
+    </nav>
   );
 }
 

@@ -1,7 +1,7 @@
 /** A search offers only those ways to deliver its filter that the key allows. */
 import { createHash } from 'node:crypto';
 import { expect, it } from 'vitest';
-import { Stage } from './stage.js';
+import { pressAdvanced, Stage } from './stage.js';
 
 const KEY = 'billing-key'.padEnd(32, '0');
 const GRANTS = 'scan stream:*/* store:*/* filter:admin:shop/orders/billing';
@@ -14,7 +14,7 @@ stage.write('orders', [{ value: '{"id":1}' }]);
 
 it('lets the owner of one group give a filter only to that group', async () => {
   const page = await stage.search('orders', { q: 'id == 1', secret: KEY });
-  await page.getByRole('button', { name: 'Give to a group' }).click();
+  await pressAdvanced(page, 'Give to a group');
   expect(await page.getByRole('button', { name: /Make a view|Save filter|Saved filters/ }).count()).toBe(0);
   const dialog = page.getByRole('dialog');
   await dialog.getByText('You may not give filtered-orders a filter.').waitFor();
@@ -27,7 +27,7 @@ it('lets the owner of one group give a filter only to that group', async () => {
 
 it('saves a filter for a key that may write filters but not read them', async () => {
   const page = await stage.search('orders', { q: 'id == 1', secret: 'writer' });
-  await page.getByRole('button', { name: 'Save filter' }).click();
+  await pressAdvanced(page, 'Save filter');
   const dialog = page.getByRole('dialog');
   await dialog.getByRole('button', { name: 'Save' }).click();
   await dialog.getByText('The saved filter filtered-orders is ready').waitFor();

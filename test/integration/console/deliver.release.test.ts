@@ -6,7 +6,7 @@ import { promisify } from 'node:util';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { sharedBroker } from '../../support/kafka/shared-broker.js';
 import { Scene, type Topic } from '../listener/scene.js';
-import { expectSoon, shoot, Tabs } from './stage.js';
+import { expectBrief, expectSoon, pressAdvanced, Tabs } from './stage.js';
 
 const run = promisify(execFile);
 const tabs = new Tabs();
@@ -32,7 +32,7 @@ it.each([
 ])('gives lines that read the matches: $button', async ({ button, name }) => {
   const params = new URLSearchParams({ broker: 'kafka', stream: 'kafka', topic: topic.name, q: 'level == "alarm"' });
   const page = await tabs.open(`${scene.httpAddress}/console/#/search?${params}`);
-  await page.getByRole('button', { name: button }).click();
+  await (name === undefined ? page.getByRole('button', { name: button }).click() : pressAdvanced(page, button));
   const dialog = page.getByRole('dialog');
   await dialog.getByText('2 of all 5 records').waitFor();
   for (const text of ['creates an empty topic', 'it is rejected unparsed'])
@@ -41,7 +41,7 @@ it.each([
   await dialog.getByLabel('Name').press('Enter');
   const lines = dialog.getByRole('region', { name: 'Lines for a consumer' });
   const properties = await lines.locator('pre').innerText();
-  await shoot(page, `deliver-kafka-${name === undefined ? 'view' : 'group'}`);
+  await expectBrief(page, `deliver-kafka-${name === undefined ? 'view' : 'group'}`);
   await lines.getByRole('button', { name: 'kcat' }).click();
   expect(await offsetsOf(await lines.getByText(/^kcat -b/).innerText())).toBe('1 4 ');
   if (name !== undefined) {
@@ -78,7 +78,7 @@ it("asks before it uses a deleted view's name again, and deletes a view with its
   await page.getByRole('button', { name: 'Delete' }).click();
   await dialog.getByLabel('Also delete its empty topic').check();
   await dialog.getByRole('button', { name: 'Delete' }).click();
-  await page.getByRole('heading', { name: 'Views and groups' }).waitFor();
+  await page.getByRole('heading', { name: 'Views', exact: true }).waitFor();
   await expect(view.status()).rejects.toMatchObject({ code: 'not_found' });
 });
 
@@ -94,8 +94,9 @@ it("leads from a view's topic to its screen, which shows what kcat has committed
     .click();
   const partitions = page.getByRole('table', { name: 'Partitions' });
   await expectSoon(() => partitions.innerText()).toMatch(/Committed\s+End\s+Lag\s+Notes\s+0\s+2\s+5\s+3/);
+  await expectBrief(page, 'view-of-kcat');
+  await page.getByText('About these figures').click();
   await page.getByText('commit only up to their last match').waitFor();
-  await shoot(page, 'view-of-kcat');
   await page.goto(`${scene.httpAddress}/console/#/search?broker=kafka&stream=kafka&topic=${name}`);
   await page.getByText('as its consumers get it').waitFor();
 });
@@ -127,7 +128,8 @@ it("doesn't promise that a view stops at a broken record which can't match, and 
   await dialog.getByRole('button', { name: 'Make the view' }).click();
   await dialog.getByRole('link', { name: `Open the view alarm-${name}` }).click();
   expect(await offsetsOf(`kcat -C -b ${scene.address} -t alarm-${name}`)).toBe('2001 ');
-  await expectSoon(() => page.getByRole('group', { name: 'Left out' }).innerText()).toMatch(
-    /Another [\d,]+ of 2,002 couldn't match/,
+  await page.getByText('About these figures').click();
+  await expectSoon(() => page.getByRole('region', { name: 'Figures' }).innerText()).toMatch(
+    /[\d,]+ of 2,002 records couldn't match/,
   );
 });

@@ -5,7 +5,7 @@ import type { Locator, Page } from 'playwright-core';
 import { beforeAll, expect, it } from 'vitest';
 import { cel, type ConsumerGroup } from '../../../src/client/client.js';
 import { releaseTest } from '../../support/release-test.js';
-import { expectAccessible, expectSoon, retype, shoot, Stage } from './stage.js';
+import { expectAccessible, expectBrief, expectSoon, pressAdvanced, retype, shoot, Stage } from './stage.js';
 
 const stage = new Stage();
 const EU = 'region == "eu"';
@@ -38,7 +38,7 @@ function press(within: Page | Locator, name: string): Promise<void> {
 
 async function begin(button: string, name: string, q: string, topic = 'orders'): Promise<Locator> {
   const page = await stage.search(topic, { q });
-  await press(page, button);
+  await pressAdvanced(page, button);
   await page.getByRole('dialog').getByLabel('Name').fill(name);
   return page.getByRole('dialog');
 }
@@ -54,12 +54,12 @@ it('gives the filter to a new group, and ends with lines that run', async () => 
   await dialog.getByText('It delivers 40% of the sample: 2 of all 5 records.').waitFor();
   await dialog.getByText('(1 malformed): 1 would stop a partition').waitFor();
   await expectAccessible(dialog.page());
-  await shoot(dialog.page(), 'deliver-group');
+  await expectBrief(dialog.page(), 'deliver-group');
   await dialog.getByLabel("If the filter can't judge").selectOption('drop');
   await dialog.getByText('1 would be left out').waitFor();
   await press(dialog, 'Give the filter');
   const lines = await dialog.getByRole('region', { name: 'Lines for a consumer' }).locator('pre').innerText();
-  await shoot(dialog.page(), 'deliver-lines');
+  await expectBrief(dialog.page(), 'deliver-lines');
   expect(await filterOf(name, 'torn')).toMatchObject({ filter_text: EU, fault_policy: 'drop' });
 
   const consumer = spawn(process.execPath, ['--input-type=module', '--eval', lines]);
@@ -85,7 +85,7 @@ it('shows what would come and go before it replaces a filter, and keeps its opti
   await dialog.getByText('{"id":2252587866922698251').waitFor();
   expect(await dialog.getByRole('link', { name: '0:2' }).getAttribute('href')).toContain('record=0%3A2');
   await expectAccessible(dialog.page());
-  await shoot(dialog.page(), 'deliver-change');
+  await expectBrief(dialog.page(), 'deliver-change');
   expect(await filterOf('billing')).toMatchObject({ filter_text: EU, ...options });
 
   await retype(dialog.getByRole('textbox', { name: 'New filter' }), 'region ==');
@@ -111,10 +111,50 @@ it("doesn't overwrite a change that someone else has made meanwhile", async () =
   expect(await filterOf('audit')).toMatchObject({ filter_text: EU });
 });
 
+it("warns that a search's range is no part of its filter, and only if it has one", async () => {
+  const whole = await begin('Give to a group', 'ranged', EU);
+  expect(await whole.getByText('Only the filter applies').count()).toBe(0);
+  const page = await stage.search('orders', { q: EU, from: '2' });
+  await pressAdvanced(page, 'Give to a group');
+  await page.getByRole('dialog').getByText('Only the filter applies').waitFor();
+});
+
+it('keeps groups and saved filters under Advanced', async () => {
+  const page = await stage.search('orders', { q: EU });
+  await page.getByRole('button', { name: 'Advanced' }).waitFor();
+  const sections = page.getByRole('navigation', { name: 'Sections' }).getByRole('link');
+  expect(await sections.allInnerTexts()).toEqual(['Search', 'Views', 'Advanced']);
+  expect(await page.getByText(/group|save/i).count()).toBe(0);
+  await press(page, 'Advanced');
+  await shoot(page, 'search-advanced');
+  await sections.getByText('Views').click();
+  await page.getByRole('heading', { name: 'Views need a Kafka broker' }).waitFor();
+  await shoot(page, 'views-without-broker');
+  await sections.getByText('Advanced').click();
+  await page.getByRole('heading', { name: 'Groups and views' }).waitFor();
+  await page.getByRole('link', { name: 'Saved filters' }).click();
+  await page.getByRole('heading', { name: 'Saved filters', exact: true }).waitFor();
+});
+
+it('draws no histogram for one match', async () => {
+  stage.write(
+    'timed',
+    [1, 2].map((id) => ({ value: `{"id":${id}}`, timestamp: Date.UTC(2026, 0, id) })),
+  );
+  const page = await stage.search('timed', { q: 'id > 0' });
+  const histogram = page.getByRole('region', { name: 'Histogram' });
+  await histogram.getByText('Counted all 2 matches').waitFor();
+  await page.goto(page.url().replace(/0$/, '1'));
+  await page.getByText('1 match in all 2 records.').waitFor();
+  expect(await histogram.count()).toBe(0);
+  await shoot(page, 'search-one-match');
+});
+
 it('says what a view needs', async () => {
   const page = await stage.search('orders', { q: EU });
   await press(page, 'Make a view');
   await page.getByRole('dialog').getByText('winnow serve --kafka').waitFor();
+  await expectBrief(page, 'view-unavailable');
 });
 
 releaseTest('saves a filter, adds a revision, moves a group to it, pauses, archives and deletes it', async () => {
@@ -162,6 +202,7 @@ it('says so if it has no sample, and edits a filter in another language', async 
   await page.getByLabel('Search and compare on').selectOption({ label: 'shop / orders' });
   await press(page, 'Compare on records');
   await page.getByRole('heading', { name: '2 records would go' }).waitFor();
+  await expectBrief(page, 'revision-compared');
 });
 
 releaseTest('lists saved filters in pages, finds them by name, and searches with one', async () => {
@@ -176,6 +217,7 @@ releaseTest('lists saved filters in pages, finds them by name, and searches with
   await page.getByRole('link', { name: 'over-1' }).click();
   await page.getByLabel('Search and compare on').selectOption({ label: 'shop / orders' });
   await page.getByRole('link', { name: 'Search with it' }).click();
+  await press(page, 'Advanced');
   await page.getByRole('button', { name: 'Save filter', exact: true }).waitFor();
   expect(new URLSearchParams(new URL(page.url()).hash).get('q')).toBe('id > 1');
 
@@ -191,7 +233,7 @@ it('shows a misspelt field before a group gets the filter, even if Enter comes f
   expect(await dialog.getByText('did you mean').count()).toBe(1);
   await expect(group('hasty').info()).rejects.toMatchObject({ code: 'not_found' });
   await expectAccessible(dialog.page());
-  await shoot(dialog.page(), 'deliver-mistake');
+  await expectBrief(dialog.page(), 'deliver-mistake');
   await press(dialog, 'Give the filter anyway');
   await dialog.getByText('The group hasty is ready').waitFor();
 });

@@ -35,7 +35,7 @@ it('has views whose consumers follow new records, and one that is stuck', { time
     expect(await winnow.view('burns').status()).toMatchObject({ stuck: true, last_fault: { offset: 2 } });
   });
   const page = await tabs.open(url);
-  await page.getByRole('link', { name: 'Views and groups' }).click();
+  await page.getByRole('link', { name: 'Views', exact: true }).click();
   await page.getByRole('link', { name: 'safe-mode' }).waitFor();
   await expectAccessible(page);
   await shoot(page, 'demo-views');

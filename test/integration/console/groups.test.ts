@@ -4,7 +4,7 @@ import type { Locator, Page, Route } from 'playwright-core';
 import { expect, it } from 'vitest';
 import { cel, type ConsumerGroup, Winnow } from '../../../src/client/client.js';
 import { releaseTest } from '../../support/release-test.js';
-import { expectAccessible, expectSoon, shoot, Stage } from './stage.js';
+import { expectAccessible, expectBrief, expectSoon, shoot, Stage } from './stage.js';
 
 const ALL = ['source:read', 'offset:store', 'filter:read', 'filter:write', 'filter:admin'];
 const GRANTS = {
@@ -65,7 +65,7 @@ async function confirm(page: Page, action: string, effect: string): Promise<void
 
 it('lists stuck groups first, keeps names as text, and holds the order under the pointer', async () => {
   const page = await open('groups', {});
-  await page.getByText('No views or groups that you may see').waitFor();
+  await page.getByText('No groups or views that you may see').waitFor();
   const hostile = '<img src=x onerror=alert(1)> & ?#';
   await getStuck(await made('listed', hostile, ORDERS));
   const behind = await made('listed', 'behind');
@@ -104,9 +104,9 @@ it('shows the blocking record, and skips it', async () => {
   const stuck = page.getByRole('region', { name: 'Stuck at offset 2 of partition 0' });
   await expectSoon(() => stuck.innerText()).toMatch(/malformed.*<b>cut/s);
   await expectAccessible(page);
-  await shoot(page, 'group-stuck');
+  await expectBrief(page, 'group-stuck');
   await button(stuck, 'Skip').click();
-  await shoot(page, 'group-skip');
+  await expectBrief(page, 'group-skip');
   await confirm(page, 'Skip', "won't receive this record");
   await stuck.waitFor({ state: 'detached' });
   await page.getByRole('status').getByText('Skipped offset 2 of partition 0.').waitFor();
@@ -127,7 +127,7 @@ it('resets all partitions, or one', async () => {
   expect(await button(page.getByRole('dialog'), 'Reset').isDisabled()).toBe(true);
   await page.getByRole('spinbutton').fill('2');
   await expectAccessible(page);
-  await shoot(page, 'group-reset');
+  await expectBrief(page, 'group-reset');
   await confirm(page, 'Reset', 'reads that offset next');
   expect(Object.fromEntries(await group.offsets())).toEqual({ 0: 1, 1: 0 });
 });
@@ -147,7 +147,7 @@ it('names the groups that a pause also stops, then resumes and releases', async 
   await confirm(page, 'Resume', 'also resumes');
   expect((await group.filter().get()).revision.enabled).toBe(true);
   await button(page, 'Release').click();
-  await shoot(page, 'group-release');
+  await expectBrief(page, 'group-release');
   await confirm(page, 'Release', 'receives every record from now on');
   await page.getByText('No filter: the group receives every record.').waitFor();
   expect((await group.info()).binding).toBeUndefined();
@@ -219,8 +219,8 @@ it('offers a key only what it may do, and calls the rest unavailable', async () 
   const watched = await openGroup('secret', 'payroll', 'watcher');
   await watched.getByText('The filter is unavailable. Your key lacks filter:read.').waitFor();
   expect(await actions(watched)).toEqual([]);
-  await shoot(watched, 'group-few-grants');
-  await watched.getByRole('main').getByRole('link', { name: 'Views and groups' }).click();
+  await expectBrief(watched, 'group-few-grants');
+  await watched.getByRole('main').getByRole('link', { name: 'Groups' }).click();
   await expectSoon(() => watched.locator('tbody tr').allInnerTexts()).toEqual([
     expect.stringMatching(/^payroll.*not (stuck|measured)\s+unavailable/s),
   ]);
@@ -246,7 +246,7 @@ releaseTest('shows a hundred of thousands of groups, and why the views are missi
   await page.route('**/v1/groups?*', (route) => route.fulfill({ json: { groups } }));
   // The service has no listener, so it refuses the list that this makes the page ask for.
   await page.route('**/v1/me', (route) => route.fulfill({ json: { ...info, kafka: { stream: 'kafka' } } }));
-  await page.getByRole('link', { name: 'Views and groups' }).click();
+  await page.getByRole('link', { name: 'Advanced' }).click();
   await page.reload();
   await page.getByText('The views are unavailable. Views need the Kafka listener.').waitFor();
   const names = (): Promise<string[]> => page.locator('tbody a').allInnerTexts();

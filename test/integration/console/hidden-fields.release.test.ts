@@ -5,7 +5,7 @@ import { afterAll, beforeAll, expect, it } from 'vitest';
 import { Winnow } from '../../../src/client/client.js';
 import { ACTIONS } from '../../../src/core/access/permission.js';
 import { AclBroker } from './acl-broker.js';
-import { expectAccessible, expectSoon, retype, shoot, Stage } from './stage.js';
+import { expectAccessible, expectBrief, expectSoon, retype, shoot, Stage } from './stage.js';
 
 const EU = 'region == "eu"';
 const EMAIL = 'ann@example.com';
@@ -63,14 +63,17 @@ it('offers keep first, and shows a record before and after with the findings', a
   await expectSoon(() => afterIn(dialog).innerText()).toMatch(/t-1[^]*"id": 0[^]*"email": "[\da-f-]{36}"[^]*a-1/);
   expect(await afterIn(dialog).innerText()).not.toMatch(/ann|region/i);
   expect(await dialog.getByRole('region', { name: 'As it is stored' }).innerText()).toContain(EMAIL);
-  expect(await dialog.innerText()).toMatch(/random secret[^]*lists nothing of the key[^]*isn't private/);
+  expect(await dialog.innerText()).toMatch(/random secret[^]*isn't private[^]*notes? for consumers/);
   expect(await dialog.getByRole('option', { name: 'Deliver it' }).count()).toBe(0);
   await expectAccessible(dialog.page());
-  await shoot(dialog.page(), 'hiding-ticks');
+  await expectBrief(dialog.page(), 'hiding-ticks');
   await button(dialog, 'Another record').click();
   await expectSoon(() => afterIn(dialog).innerText()).toContain('"id": 2');
-  await shoot(dialog.page(), 'hiding-before-after');
+  await expectBrief(dialog.page(), 'hiding-before-after');
+  await dialog.getByText(/notes? for consumers/).click();
+  await dialog.getByText('lists nothing of the key').waitFor();
   await make(dialog);
+  await expectBrief(dialog.page(), 'hiding-ready');
   expect(await savedOf('kept')).toMatchObject({
     keep: ['id', 'items.sku', 'headers.trace', 'user.email'],
     hash: ['user.email'],
@@ -98,9 +101,22 @@ it('takes a typed path, and warns until nothing is misspelt or still visible', a
   await tick(dialog, 'Hide user');
   await dialog.getByRole('alert').getByText('a text of user, in record.key').waitFor();
   await button(dialog, 'Make the view anyway').waitFor();
+  await expectBrief(dialog.page(), 'hiding-leak');
   await tick(dialog, 'Hide record.key');
   await make(dialog);
   expect(await savedOf('typed')).toMatchObject({ hide: ['user', 'record.key'] });
+});
+
+it('warns in plain sight if the check for leaks read too little, even if it has records to show', async () => {
+  const dialog = await begin('unchecked', EU);
+  const finding = { pointer: '', level: 'unchecked', reason: 'records_not_checked', hint: 'The time ran out.' };
+  await dialog.page().route('**/v1/filters/check', async (route) => {
+    await route.fulfill({ json: { ...(await (await route.fetch()).json()), findings: [finding] } });
+  });
+  await tick(dialog, 'Hide fields');
+  await tick(dialog, 'Keep id');
+  await afterIn(dialog).waitFor();
+  await dialog.getByText(finding.hint).waitFor();
 });
 
 it("shows and copies a view's lists, and keeps them when its filter changes", async () => {
@@ -114,11 +130,14 @@ it("shows and copies a view's lists, and keeps them when its filter changes", as
   await button(page, 'Copy as flags').click();
   await expectSoon(() => page.evaluate('navigator.clipboard.readText()')).toBe("--keep 'id,region' --hash user.email");
   await expectAccessible(page);
-  await shoot(page, 'hiding-view');
+  await expectBrief(page, 'hiding-view');
 
   await button(page, 'Change filter').click();
   const dialog = page.getByRole('dialog');
   await retype(dialog.getByRole('textbox', { name: 'New filter' }), 'id == 1');
+  await dialog.getByRole('heading', { name: '1 record would come' }).waitFor();
+  await expectBrief(page, 'hiding-change');
+  await dialog.getByText('A record before and after hiding').click();
   await expectSoon(() => afterIn(dialog).innerText()).toContain('"us"');
   await button(dialog, 'Change the filter').click();
   await page.getByText('The filter has changed.').waitFor();
@@ -162,7 +181,7 @@ it('shows whose faults a view has, and its records, and offers no filter for it'
   await page.getByRole('row', { name: 'faults of broken' }).getByRole('link', { name: 'dead' }).click();
   await page.getByRole('region', { name: 'Filter' }).getByRole('link', { name: 'broken' }).waitFor();
   expect(await button(page, 'Change filter').count()).toBe(0);
-  await shoot(page, 'view-of-faults');
+  await expectBrief(page, 'view-of-faults');
   await page.getByRole('link', { name: 'Show its records' }).click();
   await page.getByText('winnow.fault"]').first().waitFor();
   await page.getByText('as its consumers get it').waitFor();

@@ -1,7 +1,7 @@
 /** From the list of an Iggy server's topics to a search and a new group. */
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { IggyStandIn } from '../../support/iggy/stand-in.js';
-import { expectSoon, Stage } from './stage.js';
+import { expectSoon, pressAdvanced, Stage } from './stage.js';
 
 let iggy: IggyStandIn;
 
@@ -25,7 +25,7 @@ it('tells two topics of one name apart, searches one, and gives the filter to a 
   await page.getByText('in us shop on main').waitFor();
 
   await page.goto(`${page.url()}&${new URLSearchParams({ q: 'item == "corn"' })}`);
-  await page.getByRole('button', { name: 'Give to a group' }).click();
+  await pressAdvanced(page, 'Give to a group');
   const dialog = page.getByRole('dialog');
   await dialog.getByText('2 of all 3 records').waitFor();
   await dialog.getByLabel('Name').fill('mill');

@@ -115,7 +115,7 @@ it('follows a pasted id through all topics, and keeps it when the topics change'
   await page.getByText('3 matches in all 5 records of 2 topics.').waitFor();
   expect(statesIn(await outputOfCommand(page))).toEqual(['held', 'declined', 'placed']);
 
-  await page.getByRole('link', { name: 'Topics', exact: true }).click();
+  await page.getByRole('link', { name: 'Search', exact: true }).click();
   await page.getByRole('link', { name: `${PREFIX}payments` }).click();
   await expectSoon(() => shownStates(page)).toEqual(['declined']);
 });

@@ -4,7 +4,8 @@ import { afterAll, beforeAll, expect, it } from 'vitest';
 import { cel } from '../../../src/client/client.js';
 import { LogBroker } from '../../support/kafka/log-broker.js';
 import { layoutFaults } from './layout-faults.js';
-import { expectSoon, expectTidy, PHONE, Stage } from './stage.js';
+import { wordiness } from './wordiness.js';
+import { expectBrief, expectSoon, expectTidy, PHONE, Stage } from './stage.js';
 
 const LONG = 'production.eu_central_1.commerce.fulfilment_and_returns';
 const [LOGS, ORDERS, VIEW, GROUP, SAVED] = ['logs', 'orders', 'failed', 'alerting', 'errors'].map(
@@ -66,6 +67,7 @@ async function check(page: Page, name: string, text: string | RegExp): Promise<v
   await page.getByText(text).filter({ visible: true }).first().waitFor();
   await expectSoon(() => page.locator('.loading').count()).toBe(0);
   await expectTidy(page, name);
+  if ((await page.locator('dialog, .watched').count()) > 0) await expectBrief(page, name);
 }
 
 async function checkDialogs(page: Page, screen: string, buttons: readonly string[]): Promise<void> {
@@ -89,6 +91,22 @@ it('notices each kind of fault', async () => {
     '"squeezed" has a few letters on each line',
     '"beyond" is off the screen',
     '"above" overlaps "below"',
+  ]);
+});
+
+it('notices many words, a flag and a dialog that scrolls, but nothing that is folded or to be copied', async () => {
+  const page = await stage.tabs.open('about:blank');
+  const long = 'word '.repeat(91);
+  const show = async (html: string): Promise<string[]> => {
+    await page.setContent(`<dialog>${html}</dialog><script>document.querySelector('dialog').showModal()</script>`);
+    return page.evaluate(wordiness);
+  };
+  expect(await show(`<details><summary>More</summary>${long}<p>--private</p></details><pre>a --b</pre>`)).toEqual([]);
+  expect(await show(`<p style="height: 200vh">${long} --private</p><p class="note warn">${long}</p>`)).toEqual([
+    expect.stringContaining('has 92 words'),
+    'names the flag --private',
+    expect.stringContaining('has 91 words'),
+    expect.stringContaining('too high for the screen'),
   ]);
 });
 
@@ -150,7 +168,8 @@ it('lays out the dialogs of a search', async () => {
     ON_PHONE,
   );
   await press(page, 'More');
-  await check(page, 'search-more', /^Counted/);
+  await press(page, 'Advanced');
+  await check(page, 'search-more', '1 match in all');
   await page.getByRole('combobox', { name: 'Time range' }).selectOption('exact');
   await check(page, 'search-time-range', 'Cancel');
   await press(page, 'Cancel');
@@ -174,6 +193,8 @@ it('lays out the dialogs of a search', async () => {
 it('lays out the views and groups, and a view with its dialogs', async () => {
   const page = await stage.open('groups', {}, ON_PHONE);
   await check(page, 'groups', 'stuck');
+  await page.getByRole('link', { name: 'Views', exact: true }).click();
+  await check(page, 'views', 'read by');
   await page.getByRole('link', { name: VIEW, exact: true }).click();
   await check(page, 'view', 'Consumer groups');
   await checkDialogs(page, 'view', ['Change filter', 'Pause', 'Delete', 'Reset']);
@@ -192,5 +213,5 @@ it('lays out the saved filters, and one with its dialogs', async () => {
   await check(page, 'filters', SAVED);
   await page.getByRole('link', { name: SAVED }).click();
   await check(page, 'filter', 'Move to revision 2');
-  await checkDialogs(page, 'filter', ['Add a revision', 'Move to revision 2', 'Archive']);
+  await checkDialogs(page, 'filter', ['Add a revision', 'Move to revision 2', 'Archive', 'Delete', 'Pause']);
 });

@@ -5,7 +5,7 @@ import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest';
 import { MockRegistry } from '../../support/mock-registry.js';
 import { releaseTest } from '../../support/release-test.js';
 import { Scene } from '../listener/scene.js';
-import { expectAccessible, expectSoon, retype, shoot, Tabs } from './stage.js';
+import { expectAccessible, expectBrief, expectSoon, retype, shoot, Tabs } from './stage.js';
 
 const TIMEOUT_MS = 300_000;
 const SCHEMA_ID = 7;
@@ -63,10 +63,10 @@ it('leads from a search to a view, and gets its consumer exactly the matches', {
 
   await button('Make a view').click();
   await dialog.getByLabel('Name').fill('eu-orders');
-  await shoot(page, 'path-2-make');
+  await expectBrief(page, 'path-2-make');
   await button('Make the view', dialog).click();
   await dialog.getByText(scene.address).first().waitFor();
-  await shoot(page, 'path-3-made');
+  await expectBrief(page, 'path-3-made');
   await dialog.getByRole('link', { name: 'Open the view eu-orders' }).click();
   await expectSoon(lag).toBe('no commits');
 
@@ -80,12 +80,12 @@ it('leads from a search to a view, and gets its consumer exactly the matches', {
   await expectSoon(lag).toBe('0');
   await page.getByText('1 member').click();
   await expectAccessible(page);
-  await shoot(page, 'path-4-view');
+  await expectBrief(page, 'path-4-view');
 
   await button('Change filter').click();
   await retype(dialog.getByRole('textbox', { name: 'New filter' }), 'region in ["eu", "uk"]');
   await expectSoon(() => dialog.innerText()).toMatch(/\b5 records would come/);
-  await shoot(page, 'path-5-change');
+  await expectBrief(page, 'path-5-change');
   await button('Change the filter', dialog).click();
   await dialog.waitFor({ state: 'detached' });
 
@@ -97,7 +97,7 @@ it('leads from a search to a view, and gets its consumer exactly the matches', {
   const at = (...offsets: number[]): typeof records => offsets.map((offset) => records[offset]!);
   await scene.expectReceived([second], at(12, 16, 20, 22));
   await expectAccessible(page);
-  await shoot(page, 'path-6-stuck');
+  await expectBrief(page, 'path-6-stuck');
   await page.goto(`${scene.httpAddress}/console/#/groups`);
   await expectSoon(() => page.getByRole('row', { name: 'eu-orders' }).innerText()).toMatch(/stuck/);
   await shoot(page, 'path-7-list');
@@ -113,12 +113,12 @@ it('leads from a search to a view, and gets its consumer exactly the matches', {
   expect(await dialog.locator('pre').innerText()).toBe(
     `kafka-consumer-groups --bootstrap-server ${scene.address} --group billing --topic eu-orders --reset-offsets --to-earliest --execute`,
   );
-  await shoot(page, 'path-8-reset');
+  await expectBrief(page, 'path-8-reset');
   await button('Close', dialog).click();
   await scene.closeConsumers();
   for (const [action, state] of Object.entries({ Pause: 'paused', Resume: 'ok', Delete: 'deleted' })) {
     await button(action).click();
-    await shoot(page, `path-9-${action}`);
+    await expectBrief(page, `path-9-${action}`);
     await button(action, dialog).click();
     await page.locator('header').getByText(state, { exact: true }).waitFor();
   }
@@ -136,13 +136,13 @@ releaseTest('calls the figures unavailable while the broker is down', { timeout:
   await scene.broker.kill();
   await page.getByText('Partitions: unavailable').waitFor();
   await page.getByText('Members: unavailable').waitFor();
-  await shoot(page, 'down-group');
-  await page.getByRole('main').getByRole('link', { name: 'Views and groups' }).click();
+  await expectBrief(page, 'down-group');
+  await page.getByRole('main').getByRole('link', { name: 'Groups' }).click();
   const row = (name: string): Promise<string> => page.getByRole('row', { name }).innerText();
   await expectSoon(() => row(group)).toMatch(/not measured\s+level == "alarm"\s+unavailable/);
   await expectSoon(() => row(view.name)).toMatch(/broker unavailable\s+level == "alarm"\s+unavailable/);
   await shoot(page, 'down-list');
   await page.getByRole('link', { name: view.name }).click();
   await page.getByText('Groups may be missing').waitFor();
-  await shoot(page, 'down-view');
+  await expectBrief(page, 'down-view');
 });

@@ -7,7 +7,7 @@ import { afterAll, afterEach, beforeAll, expect, it } from 'vitest';
 import { cel, type ViewFilter, type ViewStatus, Winnow } from '../../../src/client/client.js';
 import { KAFKA_ERRORS } from '../../../src/kafka/protocol/error-codes.js';
 import { AclBroker } from './acl-broker.js';
-import { expectAccessible, expectSoon, shoot, Stage } from './stage.js';
+import { expectAccessible, expectBrief, expectSoon, shoot, Stage } from './stage.js';
 
 const [EU, US] = ['region == "eu"', 'region == "us"'];
 const POLICY = "If the filter can't judge";
@@ -95,7 +95,7 @@ it('makes a private view without a pass policy, and ends with its commands and a
   await dialog.getByRole('alert').getByText('No ACL matches eu.').waitFor();
   expect(await policiesIn(dialog)).toEqual(['Stop its partition until someone skips it', 'Leave it out, and count it']);
   await expectAccessible(page);
-  await shoot(page, 'private-make');
+  await expectBrief(page, 'private-make');
   await press(dialog, 'Make the private view anyway');
   await dialog.getByRole('region', { name: 'Who may read it' }).getByRole('button', { name: 'Copy' }).nth(1).click();
   const status = await statusOf('eu');
@@ -105,7 +105,7 @@ it('makes a private view without a pass policy, and ends with its commands and a
   const lines = dialog.getByRole('region', { name: 'Lines for a consumer' }).locator('pre');
   expect(await lines.innerText()).toMatch(/username="READER".*\ngroup.id=GROUP/);
   await expectAccessible(page);
-  await shoot(page, 'private-ready');
+  await expectBrief(page, 'private-ready');
 
   await press(dialog, 'kcat');
   broker.unreadable.add('READER orders');
@@ -140,7 +140,7 @@ it('shows a wide ACL before it makes the view, even if the button is pressed bef
     'User:interns\tallow\tRead\tteam-*\tany',
   ]);
   await expectAccessible(page);
-  await shoot(page, 'private-view');
+  await expectBrief(page, 'private-view');
 });
 
 it("says before and after making a view that its ACLs can't be listed", async () => {
@@ -181,7 +181,7 @@ it('changes a private view only once Private is ticked, and offers no pass polic
   await press(dialog, 'Make the private view');
   await dialog.getByRole('heading', { name: '1 record would come' }).waitFor();
   expect(await policiesIn(dialog)).toHaveLength(2);
-  await shoot(dialog.page(), 'private-change');
+  await expectBrief(dialog.page(), 'private-change');
   await press(dialog, 'Change the filter');
   await dialog.getByRole('table', { name: 'ACLs' }).waitFor();
   expect(await statusOf('closed')).toMatchObject({ private: true, revision: { filter_text: EU } });
@@ -209,7 +209,7 @@ it('warns before a deleted private view comes back as an ordinary one, and can k
   await dialog.getByText("That view was private, and this one isn't.").waitFor();
   await dialog.getByRole('button', { name: 'Make an ordinary view' }).waitFor();
   await expectAccessible(dialog.page());
-  await shoot(dialog.page(), 'private-again');
+  await expectBrief(dialog.page(), 'private-again');
   await press(dialog, 'Keep it private');
   expect(await privacyIn(dialog).isChecked()).toBe(true);
   await widening.waitFor();
@@ -223,7 +223,7 @@ it('warns before a deleted private view comes back as an ordinary one, and can k
 it('marks private views in the list, and finds them by that word', async () => {
   await create('listed-closed', true);
   await create('listed-open', false);
-  const page = await stage.open('groups', { secret: 'owner' });
+  const page = await stage.open('views', { secret: 'owner' });
   const rows = page.getByRole('row', { name: /^listed-/ });
   await expectSoon(() => rows.locator('.badge').allInnerTexts()).toEqual(['ok', 'private', 'ok']);
   await shoot(page, 'private-list');
@@ -239,7 +239,7 @@ it('shows a forbidden base and a missing authorizer', async () => {
   await page.getByText('Its consumers wait. The login in kafka.broker may not read orders').waitFor();
   await page.getByText('so every user can read every topic').waitFor();
   expect(await page.locator('header .badge').allInnerTexts()).toEqual(['base forbidden', 'no authorizer', 'private']);
-  await shoot(page, 'private-problems');
+  await expectBrief(page, 'private-problems');
 });
 
 it("says that consumers wait while the login can't fetch, and not that they fetch for themselves", async () => {

@@ -31,7 +31,7 @@ async function changeTokens(page: Page, change: (form: URLSearchParams) => objec
 const nearEnd = (page: Page): Promise<void> => page.clock.setSystemTime(Date.now() + 3_570_000);
 
 async function showTopics(page: Page): Promise<void> {
-  await page.getByRole('link', { name: 'Topics' }).click();
+  await page.getByRole('link', { name: 'Search', exact: true }).click();
   await page.getByRole('rowheader', { name: 'orders' }).waitFor();
 }
 

@@ -3,7 +3,7 @@ import { expect, it } from 'vitest';
 import { cel, Winnow } from '../../../src/client/client.js';
 import { AUDIENCE } from '../../support/identity-provider.js';
 import { expectLinkShown, KEY, leave, ORDERS, SignOnStage, type Visit } from './sign-on-stage.js';
-import { expectSoon } from './stage.js';
+import { expectSoon, pressAdvanced } from './stage.js';
 
 const scene = new SignOnStage();
 
@@ -36,11 +36,11 @@ it('brings a searcher to a shared link that the provider never sees, offers no c
   const history = await (await page.context().newCDPSession(page)).send('Page.getNavigationHistory');
   expect(history.entries.map(({ url }) => url).join()).not.toContain('code=');
 
-  expect(await page.getByRole('button', { name: /Make a view|Give to a group|Save filter/ }).count()).toBe(0);
+  expect(await page.getByRole('button', { name: /Make a view|Advanced/ }).count()).toBe(0);
   await expect(groupOf(tokens[0]!.access_token, 'mine').create({ filter: cel`true` })).rejects.toMatchObject({
     code: 'forbidden',
   });
-  await page.getByRole('link', { name: 'Topics' }).click();
+  await page.getByRole('link', { name: 'Search', exact: true }).click();
   await page.reload();
   await expectSoon(() => page.getByRole('rowheader').allTextContents()).toEqual(['orders']);
   await scene.expectNoLeak(visit);
@@ -58,7 +58,7 @@ it('brings a searcher to a shared link that the provider never sees, offers no c
 it("lets an owner give a filter to a group, but not read another topic or the service's metrics", async () => {
   const visit = await scene.signedIn('owner');
   const { page } = visit;
-  await page.getByRole('button', { name: 'Give to a group' }).click();
+  await pressAdvanced(page, 'Give to a group');
   await page.getByRole('dialog').getByRole('button', { name: 'Give the filter' }).click();
   await page.getByRole('dialog').getByText('token: process.env.WINNOW_TOKEN').waitFor();
   await page.goto(`${scene.console}#/topics`);

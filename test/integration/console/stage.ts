@@ -15,6 +15,7 @@ import { Winnow } from '../../../src/client/client.js';
 import { kafkaBatch, type KafkaRecordInput } from '../../support/kafka/kafka-writer.js';
 import { TEST_SETTINGS } from '../../support/test-settings.js';
 import { layoutFaults } from './layout-faults.js';
+import { wordiness } from './wordiness.js';
 
 export const DESKTOP = { width: 1440, height: 900 };
 export const PHONE = { width: 390, height: 844 };
@@ -160,6 +161,22 @@ async function resize(page: Page, size: ViewportSize): Promise<void> {
   await page.evaluate(async () => {
     for (let frame = 0; frame < 3; frame += 1) await new Promise(requestAnimationFrame);
   });
+}
+
+/** Fails if the open dialog, or else the page, has many words, names a flag, or doesn't fit a desktop's screen. */
+export async function expectBrief(page: Page, name: string): Promise<void> {
+  await expectSoon(() => page.locator('.loading:visible').count()).toBe(0);
+  const before = page.viewportSize()!;
+  await resize(page, DESKTOP);
+  expect.soft(await page.evaluate(wordiness), name).toEqual([]);
+  await resize(page, before);
+  await shoot(page, name);
+}
+
+/** Presses a button of a search that only shows after "Advanced". */
+export async function pressAdvanced(page: Page, name: string): Promise<void> {
+  await page.getByRole('button', { name: 'Advanced' }).click();
+  await page.getByRole('button', { name, exact: true }).click();
 }
 
 /** Fails if text overlaps or is clipped, or the page scrolls sideways. The test goes on, and so reports every screen. */

@@ -3,7 +3,7 @@ import type { Locator, Page } from 'playwright-core';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { Winnow } from '../../../src/client/client.js';
 import { AclBroker } from './acl-broker.js';
-import { expectAccessible, expectSoon, retype, shoot, Stage } from './stage.js';
+import { expectAccessible, expectBrief, expectSoon, retype, Stage } from './stage.js';
 
 const EU = 'region == "eu"';
 const HIDING = { keep: ['id'], hash: ['email'], hash_context: 'analytics' };
@@ -44,7 +44,7 @@ it('widens a filter only after a tick, which the next edit takes back', async ()
   await dialog.getByText('views.strict, so it refuses').waitFor();
   expect(await button(dialog, 'Change the filter').isDisabled()).toBe(true);
   await expectAccessible(page);
-  await shoot(page, 'strict-shows-more');
+  await expectBrief(page, 'strict-shows-more');
   await widenBox(dialog).check();
   await retype(filter, 'id >= 0');
   await dialog.getByText('views.strict, so it refuses').waitFor();

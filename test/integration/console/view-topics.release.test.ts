@@ -2,7 +2,7 @@
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { cel, type ViewFetching } from '../../../src/client/client.js';
 import { AdminBroker } from '../../support/kafka/admin-broker.js';
-import { expectAccessible, expectSoon, shoot, Stage } from './stage.js';
+import { expectAccessible, expectBrief, expectSoon, shoot, Stage } from './stage.js';
 
 let broker: AdminBroker;
 beforeAll(async () => {
@@ -28,15 +28,15 @@ it('keeps a topic that has offsets, says so, and gives it back when asked again'
   await dialog.getByRole('button', { name: 'Delete' }).click();
   await page.getByRole('status').getByText('it holds the offsets of the group billing').waitFor();
   await page.getByText('deleted', { exact: true }).waitFor();
-  await shoot(page, 'view-topic-kept');
+  await expectBrief(page, 'view-topic-kept');
   expect(broker.topics.get('retry')).toMatchObject({ limit: '1' });
 
   await page.getByRole('button', { name: 'Delete' }).click();
   await dialog.getByText('Its groups are moved to offset 0').waitFor();
   await expectAccessible(page);
-  await shoot(page, 'view-give-back');
+  await expectBrief(page, 'view-give-back');
   await dialog.getByRole('button', { name: 'Delete' }).click();
-  await page.getByRole('heading', { name: 'Views and groups' }).waitFor();
+  await page.getByRole('heading', { name: 'Views', exact: true }).waitFor();
   expect([broker.topics.get('retry')!.limit, broker.offsets.get('billing')]).toEqual(['5000', [0, 0, 0]]);
 });
 
@@ -49,7 +49,7 @@ it('shows a group that fell to 0 with the command that restores it', async () =>
   expect(await page.getByRole('region', { name: 'Consumer groups' }).innerText()).toMatch(
     /from 50 in partition 2\.[^]*--topic eu:2 --to-offset 50 --execute/,
   );
-  await shoot(page, 'view-fell-to-zero');
+  await expectBrief(page, 'view-fell-to-zero');
 });
 
 it("doesn't show a search of a paused view as one without matches", async () => {
@@ -64,9 +64,10 @@ it("doesn't show a search of a paused view as one without matches", async () => 
 it('says what a private view needs where the service has none', async () => {
   const page = await stage.open('search', { broker: 'kafka', stream: 'kafka', topic: 'orders', q: 'id == 1' });
   await page.getByRole('button', { name: 'Make a view' }).click();
-  await page.getByText('start Winnow with orders in kafka.private_bases, and a SASL login in kafka.broker.').waitFor();
   expect(await page.getByRole('checkbox', { name: 'Private' }).isDisabled()).toBe(true);
-  await shoot(page, 'private-unavailable');
+  await expectBrief(page, 'private-unavailable');
+  await page.getByRole('dialog').getByText('Details').click();
+  await page.getByText('start Winnow with orders in kafka.private_bases, and a SASL login in kafka.broker.').waitFor();
 });
 
 it('says how the base is fetched, what the broker was spared, and why a view has fallen back', async () => {
@@ -82,21 +83,24 @@ it('says how the base is fetched, what the broker was spared, and why a view has
     await page.reload();
   };
   await answer({ mode: 'once', bytes_fetched: 2e9, bytes_spared: 18e9 });
-  await expectSoon(tile).toMatch(/18 GB\s+Winnow fetches .* has fetched 2 GB/);
-  await shoot(page, 'view-fetched-once');
+  await expectSoon(tile).toMatch(/18 GB\s+Winnow fetches/);
+  await expectBrief(page, 'view-fetched-once');
+  await page.getByText('About these figures').click();
+  await page.getByText('has fetched 2 GB').waitFor();
   await answer({ mode: 'off' });
   await expectSoon(tile).toContain('Each consumer fetches orders for itself, because kafka.fetch_once is off.');
   await answer({ mode: 'fallback', detail: 'The login in kafka.broker may not read orders.' });
   await page.getByText('to each consumer separately. The login in kafka.broker may not read orders.').waitFor();
-  expect(await tile()).toContain('Your key may not see the bytes of that topic.');
   await expectAccessible(page);
-  await shoot(page, 'view-fallback');
+  await expectBrief(page, 'view-fallback');
+  await page.getByText('About these figures').click();
+  await page.getByText('Your key may not see the bytes of orders.').waitFor();
 });
 
 it("finds a view by the name of a consumer group, and says if it can't list the groups", async () => {
   await stage.winnow.view('asia').create('orders', cel`region == "asia"`);
   for (const group of ['audit', 'mail', 'Shipping-Labels']) broker.commits.set(group, 'asia');
-  const page = await stage.open('groups', { narrow: 'shipping-labels ' });
+  const page = await stage.open('views', { narrow: 'shipping-labels ' });
   await expectSoon(() => page.getByRole('rowheader').allInnerTexts()).toEqual([
     'asia\nview of orders\nread by Shipping-Labels and 2 more',
   ]);
@@ -127,7 +131,7 @@ it("suggests no name of another Winnow's view, lists that as one, and warns befo
   await page.getByLabel('Also delete its empty topic').check();
   await page.getByRole('dialog').getByRole('alert').getByText('the offsets of the group payroll').waitFor();
   await page.getByRole('button', { name: 'Delete anyway' }).waitFor();
-  await shoot(page, 'view-delete-other-winnow');
+  await expectBrief(page, 'view-delete-other-winnow');
 });
 
 it('lists the size, retention and compaction of topics', async () => {
