@@ -9,7 +9,7 @@ import { type Load, useLoad } from '../parts/use-load.js';
 import { TopicReader } from '../records/topic-reader.js';
 import { Visible } from '../records/value-text.js';
 import { EVERY_RECORD, forSample, searchParamsOf } from './definition.js';
-import { gapsOf, rangeOf, sampleText } from './sample.js';
+import { gapsOf, rangeOf, readSample, sampleText } from './sample.js';
 
 type Diff = Awaited<ReturnType<SavedFilters['diff']>>;
 
@@ -25,7 +25,8 @@ interface FilterDiffProps {
 }
 
 export async function readDiff(session: Session, { place, before, after }: FilterDiffProps): Promise<Diff> {
-  return session.winnow.filters.diff(forSample(session, before), forSample(session, after), rangeOf(session, place));
+  const range = rangeOf(session, place);
+  return readSample(() => session.winnow.filters.diff(forSample(session, before), forSample(session, after), range));
 }
 
 export function FilterDiff(props: FilterDiffProps): VNode {

@@ -36,7 +36,19 @@ export async function readPreview(
   place: ShownPlace | undefined,
   of: FilterDefinition,
 ): Promise<Preview> {
-  return session.winnow.filters.preview(forSample(session, of), { ...rangeOf(session, place), max_records: 0 });
+  const range = { ...rangeOf(session, place), max_records: 0 };
+  return readSample(() => session.winnow.filters.preview(forSample(session, of), range));
+}
+
+/**
+ * Reads a sample once more if its time ran out, because it then lacks the very newest records. On a busy machine, the
+ * first try shares its 10 s with the search, the list of fields and the checks that the page has just started.
+ */
+export async function readSample<Sample extends Read>(read: () => Promise<Sample>): Promise<Sample> {
+  const first = await read();
+  if (first.stop !== 'deadline') return first;
+  const second = await read().catch(() => first);
+  return second.examined < first.examined ? first : second;
 }
 
 export function sampleText({ examined, sample }: Read): string {
@@ -50,7 +62,7 @@ export function gapsOf({ stop, fault, sample, torn_bytes: torn }: Read): (string
   const [problem, ...more] = sample?.problems ?? [];
   return [
     fault && `The sample ends early, because record ${at} stops the filter (${fault.detail ?? fault.reason}).`,
-    stop === 'deadline' && 'The sample ends early, because its time ran out.',
+    stop === 'deadline' && 'The sample ends early, because its time ran out. It may lack the newest records.',
     problem && `The sample lacks ${counted(1 + more.length, 'partition')}: ${problem.detail}`,
     sample?.held_back && heldBackText(sample.held_back.length),
     torn !== undefined && tornText(torn),

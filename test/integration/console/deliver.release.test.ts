@@ -124,7 +124,8 @@ it("doesn't promise that a view stops at a broken record which can't match, and 
   const page = await tabs.open(`${scene.httpAddress}/console/#/search?${params}`);
   await page.getByRole('button', { name: 'Make a view' }).click();
   const dialog = page.getByRole('dialog');
-  await dialog.getByText('at most 1 would stop a partition').waitFor();
+  // On a busy machine the sample takes two tries, each with a deadline of 10 s.
+  await dialog.getByText('at most 1 would stop a partition').waitFor({ timeout: 60_000 });
   await dialog.getByRole('button', { name: 'Make the view' }).click();
   await dialog.getByRole('link', { name: `Open the view alarm-${name}` }).click();
   expect(await offsetsOf(`kcat -C -b ${scene.address} -t alarm-${name}`)).toBe('2001 ');

@@ -1,7 +1,7 @@
 /** From a search to a group's filter or a saved filter, and the screens of saved filters. */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import type { Locator, Page } from 'playwright-core';
+import type { Locator, Page, Route } from 'playwright-core';
 import { beforeAll, expect, it } from 'vitest';
 import { cel, type ConsumerGroup } from '../../../src/client/client.js';
 import { releaseTest } from '../../support/release-test.js';
@@ -117,6 +117,19 @@ it("warns that a search's range is no part of its filter, and only if it has one
   const page = await stage.search('orders', { q: EU, from: '2' });
   await pressAdvanced(page, 'Give to a group');
   await page.getByRole('dialog').getByText('Only the filter applies').waitFor();
+});
+
+it.each([
+  { times: 1, shown: 'It delivers 50% of the sample: 2 of all 4 records.' },
+  { times: 2, shown: 'its time ran out. It may lack the newest records.' },
+])('takes a sample once more if its time ran out, which happens $times times', async ({ times, shown }) => {
+  const page = await stage.search('orders', { q: EU });
+  const cut = { stop: 'deadline', examined: 1, matched: 0 };
+  const answer = async (route: Route): Promise<void> =>
+    route.fulfill({ json: { ...(await (await route.fetch()).json()), ...cut } });
+  await page.route('**/v1/filters/preview', answer, { times });
+  await pressAdvanced(page, 'Give to a group');
+  await page.getByRole('dialog').getByText(shown).waitFor();
 });
 
 it('keeps groups and saved filters under Advanced', async () => {
