@@ -26,7 +26,7 @@ export function BeforeAndAfter({ check: { value, error } }: { check: Load<Filter
       <p class="row muted">
         <span class="grow">
           Record {recordText(shown.before)}.
-          {has_random_secret && ' These hashes use a random secret, so consumers get others.'}
+          {has_random_secret && ' Hashes here use a random secret.'}
         </span>
         {records.length > 1 && (
           <button type="button" class="quiet" onClick={() => setTurn(turn + 1)}>

@@ -165,18 +165,23 @@ function Body(watched: Watched): VNode {
               <HiddenFields view={status} hiding={hiding} />
             </Section>
           )}
-          {(binding || !isView(status)) && (
-            <Section title="Read it">
-              <ConsumerLines target={targetOf(status)} place={place} isPrivate={isPrivateView(status)} />
-            </Section>
-          )}
-        </div>
-        <div class="stack">
           {isPrivateView(status) && status.state !== 'deleted' && (
             <Section title={ACCESS_TITLE}>
               <Access view={status} />
             </Section>
           )}
+      {revision && maySeeAll && (
+        <Section title="Revisions" isFolded>
+            <Revisions
+              key={`${status.changed_at} ${revision.enabled}`}
+              filterId={revision.filter_id}
+              running={revision.revision}
+              place={place}
+            />
+          </Section>
+      )}
+        </div>
+        <div class="stack">
           {isView(status) ? (
             <Section title="Consumer groups">
               <Readers {...watched} status={status} />
@@ -187,20 +192,13 @@ function Body(watched: Watched): VNode {
               <Members of={status} />
             </Section>
           )}
+          {(binding || !isView(status)) && (
+            <Section title="Read it" isFolded={hasReaders(status)}>
+              <ConsumerLines target={targetOf(status)} place={place} isPrivate={isPrivateView(status)} />
+            </Section>
+          )}
         </div>
       </div>
-      {revision && maySeeAll && (
-        <section aria-label="Revisions">
-          <Fold title="Revisions">
-            <Revisions
-              key={`${status.changed_at} ${revision.enabled}`}
-              filterId={revision.filter_id}
-              running={revision.revision}
-              place={place}
-            />
-          </Fold>
-        </section>
-      )}
     </>
   );
 }
@@ -249,11 +247,14 @@ function noFilterText(status: GroupOrViewStatus): string {
     : 'No filter: the group receives every record.';
 }
 
-function Section({ title, children }: { title: string; children: ComponentChildren }): VNode {
+function hasReaders(status: GroupOrViewStatus): boolean {
+  return isView(status) ? status.groups.length > 0 : status.partitions.some((one) => one.stored_offset !== undefined);
+}
+
+function Section({ title, isFolded, children }: { title: string; isFolded?: boolean; children: ComponentChildren }): VNode {
   return (
     <section class="stack" aria-label={title}>
-      <h2>{title}</h2>
-      {children}
+      {isFolded ? <Fold title={title}>{children}</Fold> : [<h2>{title}</h2>, children]}
     </section>
   );
 }

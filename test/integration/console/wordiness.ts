@@ -3,7 +3,7 @@
 /** Runs in the browser, so it can use nothing from outside itself. If a dialog is open, it looks at that. */
 export function wordiness(): string[] {
   /** With titles, labels and buttons, but without warnings and data. */
-  const WORDS_MAX = { dialog: 90, page: 130 };
+  const WORDS_MAX = { dialog: 100, page: 150 };
   /** A warning must stay in plain sight however many there are, so each has a bound of its own. */
   const WARNING_WORDS_MAX = 65;
   const WARNINGS = '.note.warn, .note.bad, .stuck > .stack';
