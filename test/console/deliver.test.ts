@@ -48,7 +48,7 @@ it.each([
   [{ has_logins_file: true }, '.'],
 ])('advises a SASL login for private views only where it is needed: %j', (kafka, end) => {
   const advice = whyNotPrivate({ me: { info: { kafka } } } as never, { topic: 'orders' } as never);
-  expect(advice).toBe(`For that, start Winnow with orders in kafka.private_bases${end}`);
+  expect(advice).toBe(`For a private view, start Winnow with orders in kafka.private_bases${end}`);
 });
 
 it('tells of the unfinished writes that a sample has skipped', () => {

@@ -25,8 +25,7 @@ export function BeforeAndAfter({ check: { value, error } }: { check: Load<Filter
       </div>
       <p class="row muted">
         <span class="grow">
-          Record {recordText(shown.before)}.
-          {has_random_secret && ' Hashes here use a random secret.'}
+          Record {recordText(shown.before)}.{has_random_secret && ' Hashes here use a random secret.'}
         </span>
         {records.length > 1 && (
           <button type="button" class="quiet" onClick={() => setTurn(turn + 1)}>

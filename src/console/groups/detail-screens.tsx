@@ -170,16 +170,16 @@ function Body(watched: Watched): VNode {
               <Access view={status} />
             </Section>
           )}
-      {revision && maySeeAll && (
-        <Section title="Revisions" isFolded>
-            <Revisions
-              key={`${status.changed_at} ${revision.enabled}`}
-              filterId={revision.filter_id}
-              running={revision.revision}
-              place={place}
-            />
-          </Section>
-      )}
+          {revision && maySeeAll && (
+            <Section title="Revisions" isFolded>
+              <Revisions
+                key={`${status.changed_at} ${revision.enabled}`}
+                filterId={revision.filter_id}
+                running={revision.revision}
+                place={place}
+              />
+            </Section>
+          )}
         </div>
         <div class="stack">
           {isView(status) ? (
@@ -251,7 +251,15 @@ function hasReaders(status: GroupOrViewStatus): boolean {
   return isView(status) ? status.groups.length > 0 : status.partitions.some((one) => one.stored_offset !== undefined);
 }
 
-function Section({ title, isFolded, children }: { title: string; isFolded?: boolean; children: ComponentChildren }): VNode {
+function Section({
+  title,
+  isFolded,
+  children,
+}: {
+  title: string;
+  isFolded?: boolean;
+  children: ComponentChildren;
+}): VNode {
   return (
     <section class="stack" aria-label={title}>
       {isFolded ? <Fold title={title}>{children}</Fold> : [<h2>{title}</h2>, children]}
