@@ -11,7 +11,7 @@ import { type Log, type LogCall, type MeasuredTopic, MissingTopic } from '../run
 import type { FoundTopic } from '../run/logs/logs.js';
 import type { Asker } from '../run/run-request.js';
 import type { Runner } from '../run/runner.js';
-import type { TopicPlace } from '../scan/plan/query.js';
+import type { LogName, TopicPlace } from '../scan/plan/query.js';
 import type { Range, WantedRanges } from '../source/remote/remote-log.js';
 
 export interface SearchedLog extends TopicPlace {
@@ -105,7 +105,7 @@ function wantedOf({ source, partitions }: SearchedLog, ids: readonly number[]): 
 /** Returns nothing if the asker may not know all topics, or if they can't be listed. */
 async function topicsToSuggest(
   runner: Runner,
-  { source: _, ...name }: SearchedLog,
+  name: LogName,
   asker: Asker,
   signal: AbortSignal,
 ): Promise<FoundTopic[]> {
@@ -120,10 +120,11 @@ export async function similarTopic(
   signal: AbortSignal,
   unfit: ReadonlySet<string>,
 ): Promise<string | undefined> {
-  const names = (await topicsToSuggest(runner, log, asker, signal)).map(({ topic }) => topic);
+  const { source, ...place } = log;
+  const names = (await topicsToSuggest(runner, place, asker, signal)).map(({ topic }) => topic);
   return nearestWord(
-    log.source.topic,
-    names.filter((name) => name !== log.source.topic && !unfit.has(name)),
+    source.topic,
+    names.filter((name) => name !== source.topic && !unfit.has(name)),
   );
 }
 
@@ -136,7 +137,7 @@ export async function refuseMissing(
 ): Promise<never> {
   const { source, ...name } = log;
   const { title, hasOneStream } = runner.logs.of(name);
-  const all = await topicsToSuggest(runner, log, asker, signal);
+  const all = await topicsToSuggest(runner, name, asker, signal);
   const inStream = all.filter(({ stream }) => stream === source.stream);
   const isStreamMissing = hasOneStream === false && all.length > 0 && inStream.length === 0;
   const near = isStreamMissing

@@ -88,7 +88,7 @@ describe('winnow preview', () => {
     expect(code).toBe(2);
     expect(out).toContain('examined 2 = 2 matched');
     expect(error).toMatch(
-      /^stopped: malformed at offset 2\n {2}byte \d+: expected .*\n {2}Check that the filter's codec .*\n$/,
+      /^stopped: malformed at offset 2\n {2}byte \d+: expected .*\n {2}The record is incomplete\. .*\n$/,
     );
   });
 
