@@ -105,7 +105,7 @@ export function sizeObjection(answers: readonly Answer[], { bytesMax, partitionB
 function isErrorDue({ error, asked }: Answer, log: ModelLog, sent: Sent): boolean {
   const since = log.epochs.slice(sent.epoch);
   if (error === KAFKA_ERRORS.olderLeaderEpoch) return asked.leaderEpoch >= 0 && asked.leaderEpoch < log.now.epoch;
-  if (error === KAFKA_ERRORS.notLeader) 
+  if (error === KAFKA_ERRORS.notLeader)
     return log.epochs.slice(sent.firstEpoch).some(({ leader }) => leader !== asked.node);
   const cuts = since.slice(1).map((one) => one.epochEnd(one.epoch - 1).end);
   const isOutside =

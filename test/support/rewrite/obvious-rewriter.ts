@@ -57,7 +57,7 @@ function waysOn(way: Way, names: Steps): Way[] {
 export class Place {
   readonly lists: Lists;
   readonly steps: readonly Steps[];
-  /** Set at and inside a value that doesn't fit its place. */
+  /** Set inside a hidden value, and at and inside one that doesn't fit its place. */
   private readonly forced: Fate | undefined;
   private verdict: [Fate, Way[]] | undefined;
 
@@ -67,8 +67,9 @@ export class Place {
     this.forced = forced;
   }
 
+  /** All that is inside a hidden value is hidden too, whatever another path says of it. */
   member(name: string, aliases: Steps = []): Place {
-    return new Place(this.lists, [...this.steps, [name, ...aliases]], this.forced);
+    return new Place(this.lists, [...this.steps, [name, ...aliases]], this.fate === 'hide' ? 'hide' : this.forced);
   }
 
   get fate(): Fate {
