@@ -94,3 +94,13 @@ it.each([
   const { code, error } = await run('serve', ...listener);
   expect([code, error]).toEqual([2, expect.stringMatching(`Port ${port} of 127.0.0.1 is in use.*${variable}`)]);
 });
+
+it('says once that it tries again, and then how to start a service', async () => {
+  const gone = createServer();
+  await once(gone.listen(0, '127.0.0.1'), 'listening');
+  const { port } = gone.address() as AddressInfo;
+  await once(gone.close(), 'close');
+  const { code, error } = await run('view', 'list', '--address', `http://127.0.0.1:${port}`);
+  expect([code, error.match(/Trying again/g)]).toEqual([2, ['Trying again']]);
+  expect(error).toMatch(/"winnow serve" starts a service\..*--address.*\n$/);
+});
