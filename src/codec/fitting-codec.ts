@@ -26,9 +26,11 @@ export function fittingCodec(payload: Uint8Array, codec: CodecName): string | un
     const fitting = other === 'json' && takesSchemas(codec) ? 'auto' : other;
     if (decoded.ok && decoded.value instanceof Map) return `the payload is ${title}: use the codec ${fitting}`;
   }
-  if (payload.length === 0 || /^\s*[{["]/.test(Buffer.from(payload.subarray(0, 64)).toString('latin1')))
-    return undefined;
+  const start = Buffer.from(payload.subarray(0, 64)).toString('latin1');
+  if (payload.length === 0 || /^\s*[{[]/.test(start)) return undefined;
   const hasControls = payload.some((byte) => byte < 0x09 || (byte > 0x0d && byte < 0x1b));
+  // A quote is also how Avro begins a text of 17 bytes, and Protobuf its field 4.
+  if (!hasControls && /^\s*"/.test(start)) return undefined;
   if (!hasControls && isUtf8(payload, 0, payload.length)) return 'if all payloads are plain text, use the codec text';
   return own === 'json'
     ? 'if the payload is Avro or Protobuf, use that codec and list its one schema in schema_refs'

@@ -1,5 +1,6 @@
 /** The advice on a record fits what is wrong with it. */
 import { expect, it } from 'vitest';
+import { fittingCodec } from '../../src/codec/fitting-codec.js';
 import { decodeJson } from '../../src/codec/json/decode.js';
 import { faultAdvice, groupAdvice, maySkip, type NamedFault } from '../../src/core/record/fault-advice.js';
 
@@ -17,12 +18,27 @@ it.each([
   ['{"a":"\n"}', /^The record is not valid JSON/],
   ['{"a":"\\ud83d"}', /^The record is not valid JSON/],
 ])('blames no codec, schema or filter for %j, and lets it be skipped', (payload, first) => {
-  for (const fault of [faultOf(payload), { ...faultOf(payload), schema_id: 7 }]) {
-    const advice = groupAdvice([fault], 'Skip it.', { kind: 'view' }).join(' ');
-    expect(advice).toMatch(first);
-    expect(advice).not.toMatch(/codec|schema|To change the filter/);
-    expect([maySkip(fault), advice.endsWith('Skip it.')]).toEqual([true, true]);
-  }
+  const fault = faultOf(payload);
+  const advice = groupAdvice([fault], 'Skip it.', { kind: 'view' }).join(' ');
+  expect(advice).toMatch(first);
+  expect(advice).not.toMatch(/codec|schema|To change the filter/);
+  expect([maySkip(fault), advice.endsWith('Skip it.')]).toEqual([true, true]);
+});
+
+it.each(['{"a":"b', '{"a":NaN}', '{"a":"\\ud83d"}'])('lets %j be skipped also if it names a schema', (payload) => {
+  const fault = { ...faultOf(payload), schema_id: 7 };
+  expect([maySkip(fault), faultAdvice(fault)]).toEqual([true, faultAdvice(faultOf(payload))]);
+});
+
+it.each([
+  ['Avro that begins with a text of 17 bytes', '"WVWZZZ1JZXW000001\x02'],
+  ['Avro that begins with -20', "'\x02a"],
+  ['Protobuf that begins with a text of 34 bytes', `\n"${'x'.repeat(34)}\x10\x01`],
+])("doesn't take %s for broken JSON", (_, payload) => {
+  const fault = faultOf(payload);
+  const withGuess = { ...fault, detail: `${fault.detail}; ${fittingCodec(Buffer.from(payload), 'json')}` };
+  for (const one of [withGuess, { ...fault, schema_id: 7 }, { ...fault, schema_guid: 'a' }])
+    expect([maySkip(one), faultAdvice(one)]).toEqual([false, expect.not.stringContaining('not valid JSON')]);
 });
 
 it('still names the codec if the payload may be something else', () => {

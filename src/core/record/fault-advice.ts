@@ -85,6 +85,12 @@ export const CUT_OFF_WORDS = 'the JSON is cut off';
 /** What the JSON decoder says of the habits of lax encoders, such as `NaN` or an unescaped line break. */
 const LAX_JSON = /JSON (has no|writes|needs)|unknown escape|must be escaped|half of a surrogate pair/;
 
+/**
+ * Those that a serializer with a schema can have too. The others then point to a wrong registry: read as JSON, sound
+ * Avro that begins with a text of 17 bytes is a string with a control character.
+ */
+const LAX_SERIALIZER = /JSON has no NaN|half of a surrogate pair/;
+
 /** A serializer that names a schema writes sound records, so `otherSchema` needs no words. */
 type Cause = keyof typeof CAUSE_WORDS | keyof typeof MISREAD_WORDS | 'otherSchema';
 
@@ -170,12 +176,13 @@ export function faultAdvice(fault: NamedFault, skipHint?: string): string {
 }
 
 /** Returns the advice for a payload that is surely meant as JSON. No codec and no schema would help with it. */
-function brokenJsonRemedy({ reason, detail = '' }: NamedFault): string | undefined {
+function brokenJsonRemedy({ reason, detail = '', schema_id, schema_guid }: NamedFault): string | undefined {
   // Such a detail has found that the payload may be something else.
   if (reason !== 'malformed' || detail.includes('codec') || foundIn(detail, MISREAD_WORDS)) return undefined;
   if (detail.includes(CUT_OFF_WORDS))
     return 'The record is incomplete. Check whether its producer, or a tool on its way, cuts long records.';
-  return LAX_JSON.test(detail) ? 'The record is not valid JSON, so its producer needs a fix.' : undefined;
+  const habits = (schema_id ?? schema_guid) === undefined ? LAX_JSON : LAX_SERIALIZER;
+  return habits.test(detail) ? 'The record is not valid JSON, so its producer needs a fix.' : undefined;
 }
 
 /** True if one of the hints about a filter names a field of the wrong type. General advice then adds nothing. */
