@@ -47,6 +47,18 @@ it.each(['ORD-1042', '1042'])('offers two searches for the bare id %s, and nothi
   ]);
 });
 
+it.each(['9007199254740993', '"9007199254740993"'])('offers a condition that finds the long id %s', async (id) => {
+  const [, condition] = /such as '(.*)'/.exec((await run('grep', '9007199254740993', 'a.json')).error)!;
+  expect(await winnow(['grep', '-c', condition!], `{"id":${id}}\n`)).toMatchObject({ code: 0, out: '1\n' });
+});
+
+it('still searches the other inputs if a missing one looks like an expression, and a file has its name', async () => {
+  writeUnder(folder, 'true', '');
+  const { code, out, error } = await run('grep', 'true', 'day=1.json', 'a.json');
+  expect([code, out.match(/"id"/g)?.length]).toEqual([2, 3]);
+  expect(error).toContain('day=1.json: no such file');
+});
+
 it.each(['ORD-1042', '3f2b8c1e-aaaa-4bbb-8ccc-123456789012', 'ann@example.org'])(
   'offers a search for %s as a filter',
   async (id) => {
@@ -63,6 +75,8 @@ it('offers -i only if that finds a record', async () => {
 
 it.each([
   [['grep', 'a.json', 'id == "x"'], /^winnow grep: The expression comes first[^\n]*\n$/],
+  [['grep', 'a.json', 'id == "/x"'], /^winnow grep: The expression comes first[^\n]*\n$/],
+  [['grep', 'a.json', 'cut.json', 'id == "x"'], /^winnow grep: The expression comes first/],
   [['grep', 'kafka://broker.invalid/orders'], /^[^\n]*winnow grep true INPUT\n$/],
   [['grep', '--where', 'true'], /\n\(The expression needs no flag/],
   [['search', 'x'], /^error: unknown command 'search'\n\(Did you mean grep\?\)\n$/],

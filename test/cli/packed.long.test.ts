@@ -122,6 +122,12 @@ describe('winnow grep', () => {
     expect((await winnow(['grep', '-F', 'cust-42', bare])).error).toContain('searched as they are stored');
     expect((await winnow(['grep', '-F', 'cust-42', topic('words', [{ value: 'up' }])])).error).toBe('');
   });
+
+  it('says so also if it offers -i', async () => {
+    const bare = deflateRawSync(`{"id":"cust-42","note":"${'again '.repeat(30)}"}`);
+    const mixed = topic('bare-and-upper', [{ value: '{"id":"CUST-42"}' }, { value: bare }]);
+    expect((await winnow(['grep', '-F', 'cust-42', mixed])).error).toMatch(/add -i\n.*searched as they are stored/);
+  });
 });
 
 it('winnow fields offers a windowed key as its text', async () => {

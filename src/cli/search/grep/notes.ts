@@ -68,9 +68,10 @@ async function hintsOf(
     : (missingExpression(question.filter.filter_text, options) ?? textOffer(question));
   const hints = await sample.hints(payloads, examined, hasSelected);
   const otherCase = question.isText && !hasSelected ? await sample.letterCaseHint(payloads) : undefined;
-  if (otherCase !== undefined) return [otherCase];
   const undecoded =
     question.isText && !hasSelected ? await sample.undecodedHint(payloads, question.wideWords.length > 0) : undefined;
+  // `-i` makes the guesses needless, but not the warning that some records were never decoded.
+  if (otherCase !== undefined) return undecoded === undefined ? [otherCase] : [otherCase, undecoded];
   if (undecoded !== undefined) hints.push(undecoded);
   if (options.each === undefined) {
     const each =

@@ -105,8 +105,10 @@ export function refuseExpression(
 }
 
 function fieldTestOffer(value: string): string {
-  const literal = /^[1-9]\d{0,14}$/.test(value) ? value : literalText(value);
-  return `To test one field, write a condition such as ${shellWord(`id == ${literal}`)}`;
+  const literal = /^(0|[1-9]\d{0,14})$/.test(value) ? value : literalText(value);
+  // Some producers write a long id as a number, and others as text. `string` finds both.
+  const field = /^[1-9]\d{15,}$/.test(value) ? 'string(id)' : 'id';
+  return `To test one field, write a condition such as ${shellWord(`${field} == ${literal}`)}`;
 }
 
 function offerOf(text: string): string {

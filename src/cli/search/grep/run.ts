@@ -22,7 +22,7 @@ import { GrepPrinter } from './print.js';
 import { isQuick, isRewritten, questionOf, refuseExpression } from './question.js';
 import { GrepSearch } from './search.js';
 import type { GrepRun } from './shared.js';
-import { missingExpression, refuseSwapped } from './slips.js';
+import { missingExpression, swappedAdvice } from './slips.js';
 import { GrepStatus } from './status.js';
 import { Tally } from './tally.js';
 import { WhySample } from './why.js';
@@ -36,7 +36,8 @@ const WARNINGS_OUTPUT = { ...STANDARD_OUTPUT, error: (line: string) => STANDARD_
 export async function runGrep(argument: string, files: readonly string[], options: GrepArguments): Promise<number> {
   const { quiet = false, filesWithMatches = false } = options;
   const question = questionOf(argument, options);
-  if (!question.isText) refuseSwapped(argument, files);
+  const swapped = question.isText ? undefined : swappedAdvice(argument, files);
+  if (swapped !== undefined && options.messages) WARNINGS_OUTPUT.error(swapped);
   const { filter } = question;
   for (const note of timeNotes(options)) WARNINGS_OUTPUT.error(note);
   const columns = columnsOf(options);

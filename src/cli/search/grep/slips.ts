@@ -23,10 +23,19 @@ export function missingExpression(text: string, options: GrepArguments, isAlone 
   return `An input stands where the expression belongs. For all records, write: ${command}`;
 }
 
-/** Refuses `winnow grep app.log 'level == "error"'`, whose expression would be reported as a missing file. */
-export function refuseSwapped(first: string, files: readonly string[]): void {
-  if (files.some((file) => CEL_MARK.test(file) && !isInput(file) && !file.includes('/')) && isInput(first))
-    refuse('invalid_request', 'The expression comes first, and then the inputs: winnow grep EXPRESSION INPUT');
+/**
+ * Returns advice for `winnow grep app.log 'level == "error"'`, whose expression would be reported as a missing file.
+ * It is only a guess, because a file may have a field's name. So it refuses only if there is no input to search.
+ */
+export function swappedAdvice(first: string, files: readonly string[]): string | undefined {
+  if (!files.some((file) => seemsCondition(file) && !isInput(file)) || !isInput(first)) return undefined;
+  const advice = 'The expression comes first, and then the inputs: winnow grep EXPRESSION INPUT';
+  return files.some((file) => file === '-' || isInput(file)) ? advice : refuse('invalid_request', advice);
+}
+
+/** True for `path == "/health"`, but not for `logs/day=1/a.json`. */
+function seemsCondition(text: string): boolean {
+  return CEL_MARK.test(text) && (!text.includes('/') || /["']/.test(text));
 }
 
 function isInput(text: string): boolean {
