@@ -252,7 +252,7 @@ describe('a view', () => {
     // A search must not make the empty topic pass for one that has records.
     await view.search();
     const { detail } = await view.post('scan', { v: 1, partition_id: 0, filters: [{ id: 'f', ...where('true') }] });
-    expect(detail).toContain('POST /v1/search read it by its name');
+    expect(detail).toContain('by its name, in the console of its service or with POST /v1/search');
     expect(detail).not.toContain(view.base.name);
   });
 });

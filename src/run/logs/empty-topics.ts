@@ -80,7 +80,7 @@ function refuseView(topic: string, base: string | null, Kind: typeof EmptyViewTo
       ? "Read the view at the address of Winnow's Kafka listener, or read its base with its filter."
       : `Read its base ${base} with the filter that GET /v1/views/${topic} shows.`;
   const byName =
-    "Its service's console and POST /v1/search read it by its name, on the broker that kafka.stream names.";
+    'You can also search the view by its name, in the console of its service or with POST /v1/search. There, choose the broker that the setting kafka.stream names.';
   const detail = `Topic ${topic} is a view's empty topic. ${advice} ${byName}`;
   throw new Kind({ code: 'invalid_request', detail, field: '/source/topic' });
 }
