@@ -12,10 +12,9 @@ export interface ToolCommand {
 
 /** A command of `winnow view` with its name and flags, and the "run" before it. */
 const VIEW_COMMAND =
-  /(\b[Rr]un:? )?[`"]?winnow view (delete|resume|create)(?: '?[\w.-]*[\w-]'?(?=[ `".,]|$))??( --delete-topic| --give-back)?(?:[`"]|(?=\.?$))/g;
+  /(\b[Rr]un:? )?[`"]?winnow view (delete|resume)(?: '?[\w.-]*[\w-]'?(?=[ `".,]|$))??( --delete-topic| --give-back)?(?:[`"]|(?=\.?$))/g;
 
 const PRESSES: Readonly<Record<string, string>> = {
-  create: 'press "Make a view" in a search',
   resume: `press "Resume" on the view's page`,
   delete: `press "Delete" on the view's page`,
   'delete --delete-topic': `press "Delete" on the view's page and tick "Also delete its empty topic"`,
