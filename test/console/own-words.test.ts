@@ -29,7 +29,7 @@ it.each([
   },
   {
     message: recordsProblem(ADMIN, { ...VIEW, state: 'deleted' }, true).detail,
-    control: /press "Delete" on the view's page and tick "Make its empty topic an ordinary one"/,
+    control: /press "Delete" on the view's page and tick "Make its empty topic an ordinary one"\.$/,
   },
   { message: refusalOf(() => checkSamePrivacy(VIEW, false)), control: /press "Delete" on the view's page/ },
   {

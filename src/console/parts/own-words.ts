@@ -35,8 +35,9 @@ export function inOwnWords(message: string): string {
     .replaceAll(NEW_LIST, (_, list: string, paths: string) => `${list} ${paths.replaceAll('","', '", "')}`)
     .replaceAll('with --private', 'with "Private" ticked')
     .replaceAll('`winnow view show` prints', "the view's page shows")
-    .replaceAll(VIEW_COMMAND, (_, run: string | undefined, verb: string, flag: string | undefined) => {
-      const press = PRESSES[verb + (flag ?? '')] ?? PRESSES[verb]!;
+    .replaceAll(VIEW_COMMAND, (command, run: string | undefined, verb: string, flag: string | undefined) => {
+      // A message that ends with a command has no full stop.
+      const press = (PRESSES[verb + (flag ?? '')] ?? PRESSES[verb]!) + (message.endsWith(command) ? '.' : '');
       return run?.startsWith('R') ? `P${press.slice(1)}` : press;
     });
   // The dialog has a tick or a button for that.
