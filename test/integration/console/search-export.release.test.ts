@@ -115,6 +115,6 @@ it('offers no export and no search that the caller may not use', async () => {
     grants: { scopes: ['scan'], streams: [], stores: [], brokers: [], permissions: [] },
   });
   await expectSoon(() => page.getByRole('main').innerText()).toMatch(
-    /You may not search ids[^]*a grant on the store shop/,
+    /You may not search ids[^]*the role searcher:shop\/ids, or the grants scan stream:shop\/ids store:shop\/shop\/ids\/\*/,
   );
 });
