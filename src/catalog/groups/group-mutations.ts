@@ -238,7 +238,7 @@ async function refuseOtherSelection(
     'conflict',
     isViewKey(group)
       ? `The view ${group.topic} already runs ${difference}. To swap it, run ` +
-          `\`${commandText('winnow view change', [group.topic])}\` with the new filter.`
+          `\`${commandText('winnow view change', [group.topic])}\` with the new filter or options.`
       : `This group has already used ${difference}, and its offsets are only valid for that selection. To go on from ` +
           'them with the new filter, run `winnow group configure --replace` (`?replace=true`). Or create another group.',
   );

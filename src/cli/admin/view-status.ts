@@ -46,7 +46,7 @@ function stateText(view: ViewObject & Partial<ViewStatus>, findings: readonly Fi
     view.mostly_left_out && 'leaves out nearly all records',
     findings.some(({ reason }) => UNJUDGED.includes(reason)) && "can't judge some recent records",
     view.groups?.some(({ fell_to_zero }) => fell_to_zero) && 'a group fell to 0',
-    ...(view.problems ?? []).map(({ code }) => code),
+    ...new Set(view.problems?.map(({ code }) => code)),
   ];
   return notes.filter(Boolean).join(', ') || 'ok';
 }

@@ -66,7 +66,7 @@ export function printDelivery(
     const lines = ['', 'Some matches, as consumers get them:', ...delivered.flatMap(recordLines)];
     const random =
       'These hashes are made with a random secret. Consumers get other ones. To see those, preview the running view ' +
-      `as it is saved, with the grants scan stream:${stream}/${name} broker:${stream}/${name}.`;
+      `as it is saved. That needs the role searcher:${stream}/${name}.`;
     for (const line of has_random_secret ? [...lines, random] : lines) output.out(line);
   }
   printWarnings(
