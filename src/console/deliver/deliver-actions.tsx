@@ -2,6 +2,7 @@
 import type { VNode } from 'preact';
 import { useId, useLayoutEffect, useMemo, useRef, useState } from 'preact/hooks';
 import type { FilterDefinition, Warned } from '../../client/client.js';
+import { roleFor } from '../../core/access/role.js';
 import { currentAddress, hrefOf } from '../parts/address.js';
 import { Offers } from '../parts/controls.js';
 import { Snippet } from '../parts/copy.js';
@@ -213,6 +214,7 @@ function DeliverDialog({
     if (present.isPrivate !== isPrivate) throw new Error(otherPrivacyText(name, present.isPrivate));
     setNext(<ChangeFilterDialog {...{ target, place, isPrivate, onClose }} proposed={filter} onChanged={done} />);
   };
+  const role = roleFor('owner', kind === 'saved' ? {} : { stream, topic: kind === 'view' ? name : topic });
   const isKafka = kind === 'group' && !whyNoView(session, place);
   const action = {
     label: isPrivate ? 'Make the private view' : label,
@@ -242,7 +244,7 @@ function DeliverDialog({
         texts={[
           !isAllowed &&
             name !== '' &&
-            `You may not give ${name} a filter. That needs the role owner, or filter:admin, for this name.`,
+            `You may not give ${name} a filter. Choose a name that your grants cover, or ask for the role \`${role}\`.`,
         ]}
       />
       {kind === 'view' && <PrivacyChoice place={place} isPrivate={isPrivate} onChoose={choosePrivacy} />}

@@ -3,7 +3,8 @@ import './topics.css';
 import type { VNode } from 'preact';
 import { useEffect, useRef, useState } from 'preact/hooks';
 import type { Source, TopicEntry } from '../../client/client.js';
-import { currentAddress, go, type Params } from '../parts/address.js';
+import { currentAddress, go, hrefOf, type Params } from '../parts/address.js';
+import { Fold } from '../parts/controls.js';
 import { Snippet } from '../parts/copy.js';
 import { agoText, bytesText, counted, countText, durationText, UNAVAILABLE } from '../parts/format.js';
 import { searchHref } from '../parts/place.js';
@@ -72,10 +73,20 @@ function NoSources(): VNode {
   ) : (
     <Empty title="There is no topic for you to read">
       <p>
-        Ask for the role <code>searcher</code>. A key needs the scope <code>scan</code>, a <code>stream:</code> grant,
-        and a <code>broker:</code> or <code>store:</code> grant if it has no role. If you have either, the service lacks
-        an entry in <code>[brokers]</code> or <code>[stores]</code>.
+        To search, ask for the role <code>searcher</code>.{' '}
+        {me.info.has_catalog && me.may('filter:read') && (
+          <>
+            You can already watch the <a href={hrefOf('views')}>views</a>.
+          </>
+        )}
       </p>
+      <Fold title="For whoever runs Winnow">
+        <p>
+          Without a role, a key needs the scope <code>scan</code>, a <code>stream:</code> grant, and a{' '}
+          <code>broker:</code> or <code>store:</code> grant. If the role or those grants are there, the service lacks an
+          entry in <code>[brokers]</code> or <code>[stores]</code>.
+        </p>
+      </Fold>
     </Empty>
   );
 }

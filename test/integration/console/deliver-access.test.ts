@@ -18,6 +18,7 @@ it('lets the owner of one group give a filter only to that group', async () => {
   expect(await page.getByRole('button', { name: /Make a view|Save filter|Saved filters/ }).count()).toBe(0);
   const dialog = page.getByRole('dialog');
   await dialog.getByText('You may not give filtered-orders a filter.').waitFor();
+  await dialog.getByText('ask for the role owner:shop/orders.').waitFor();
   expect(await dialog.getByRole('button', { name: 'Give the filter' }).isDisabled()).toBe(true);
   await dialog.getByLabel('Name').fill('billing');
   await dialog.getByRole('button', { name: 'Give the filter' }).click();

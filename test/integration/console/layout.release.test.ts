@@ -96,16 +96,16 @@ it('notices each kind of fault', async () => {
 
 it('notices many words, a flag and a dialog that scrolls, but nothing that is folded or to be copied', async () => {
   const page = await stage.tabs.open('about:blank');
-  const long = 'word '.repeat(91);
+  const long = 'word '.repeat(101);
   const show = async (html: string): Promise<string[]> => {
     await page.setContent(`<dialog>${html}</dialog><script>document.querySelector('dialog').showModal()</script>`);
     return page.evaluate(wordiness);
   };
   expect(await show(`<details><summary>More</summary>${long}<p>--private</p></details><pre>a --b</pre>`)).toEqual([]);
   expect(await show(`<p style="height: 200vh">${long} --private</p><p class="note warn">${long}</p>`)).toEqual([
-    expect.stringContaining('has 92 words'),
+    expect.stringContaining('has 102 words'),
     'names the flag --private',
-    expect.stringContaining('has 91 words'),
+    expect.stringContaining('has 101 words'),
     expect.stringContaining('too high for the screen'),
   ]);
 });
@@ -198,6 +198,18 @@ it('lays out the views and groups, and a view with its dialogs', async () => {
   await page.getByRole('link', { name: VIEW, exact: true }).click();
   await check(page, 'view', 'Consumer groups');
   await checkDialogs(page, 'view', ['Change filter', 'Pause', 'Delete', 'Reset']);
+});
+
+it("lines a link's label up with those of the buttons beside it on a touch screen", async () => {
+  const page = await stage.open('view', { name: VIEW }, { ...ON_PHONE, hasTouch: true, isMobile: true });
+  const topOf = (label: string): Promise<number> =>
+    page.getByText(label, { exact: true }).evaluate((element) => {
+      const range = document.createRange();
+      range.selectNodeContents(element);
+      return range.getBoundingClientRect().top;
+    });
+  expect(Math.abs((await topOf('Show its records')) - (await topOf('Change filter')))).toBeLessThan(1);
+  await check(page, 'view-touch', 'Consumer groups');
 });
 
 it('lays out a stuck group with its record and its dialogs', async () => {

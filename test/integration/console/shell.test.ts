@@ -89,7 +89,10 @@ describe('the list of topics', () => {
 
   it('tells a key that may read nothing which grants it lacks', async () => {
     const page = await openAs('watcher');
-    await page.getByText('A key needs the scope scan').waitFor();
+    await page.getByText('To search, ask for the role searcher.').waitFor();
+    await shoot(page, 'topics-none');
+    await page.getByText('For whoever runs Winnow').click();
+    await page.getByText('a key needs the scope scan').waitFor();
   });
 });
 

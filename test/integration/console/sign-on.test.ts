@@ -77,5 +77,7 @@ it('lets an operator see saved filters and metrics, but no record', async () => 
   await page.goto(`${scene.console}#/search?${new URLSearchParams(ORDERS)}`);
   await page.getByText('you need the role searcher').waitFor();
   expect(await page.getByText('c-4711').count()).toBe(0);
+  await page.getByRole('link', { name: 'Show the topics' }).click();
+  await page.getByText('You can already watch the views.').waitFor();
   expect(await statusOf(visit, '/metrics')).toBe(200);
 });
