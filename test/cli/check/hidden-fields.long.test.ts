@@ -363,7 +363,7 @@ describe('view preview', () => {
     const changed = await preview('--keep region,regoin');
     expect(changed).toMatchObject({ code: 0, error: expect.stringContaining('path_not_found') });
     expect(changed.out).toMatch(/\{"region":"eu","user"[^]*random secret/);
-    expect(changed.out).toContain(`scan stream:kafka/${view} broker:kafka/${view}`);
+    expect(changed.out).toContain(`the role searcher:kafka/${view}`);
     expect(HASH.exec(changed.out)![0]).not.toBe(HASH.exec(saved.out)![0]);
     await clientOf().view(view).pause();
     expect((await preview()).out).toMatch(/\{"id":1,[^]*random secret/);
