@@ -83,7 +83,9 @@ export async function runLive<Result>(
     return measured;
   }).finally(() => Promise.all([readers.stop(), stalled.stop(), extra?.stop()]));
   const peak = peakMiB(servicePids);
-  const notes = [extraNote ?? '', open.log().trim()].filter((note) => note !== '');
+  // The audit writes a line for each reader, which would bury the warnings.
+  const warnings = open.log().replaceAll(/^.*"msg":"read"\}$\n?/gm, '');
+  const notes = [extraNote ?? '', warnings.trim()].filter((note) => note !== '');
   await open.close();
 
   const arrivals: { dueMs: number; atMs: number }[] = [];
