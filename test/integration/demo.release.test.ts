@@ -20,7 +20,7 @@ it('prints what the README shows, and three commands that work when pasted', asy
   const terminal = new Terminal(ROOT, { PATH: process.env['PATH']!, WINNOW_HTTP_PORT: '0', WINNOW_POOL_WORKERS: '1' });
   onTestFinished(() => terminal.close());
   const out = await terminal.run(`node dist/bench/demo/main.js --folder "${join(folders, "a user's folder")}"`);
-  const shown = blocksOf('README.md').find(({ language }) => language === 'text')!;
+  const shown = blocksOf('README.md').findLast(({ language }) => language === 'text')!;
   expect(out.split('\n')).toEqual(expect.arrayContaining(shown.text.split('\n')));
 
   const commands = out.split('Try next:')[1]!.match(/^ +[^ #].*$/gm)!;
