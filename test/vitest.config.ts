@@ -16,7 +16,8 @@ import { statSync } from 'node:fs';
 import { availableParallelism } from 'node:os';
 import { dirname, join, relative, resolve } from 'node:path';
 import { defineConfig, type Plugin, type TestProjectInlineConfiguration } from 'vitest/config';
-import { contains, filesIn, filesOf, filesThatReadViews, ROOT } from './suites.js';
+import { BaseSequencer, type TestSpecification } from 'vitest/node';
+import { contains, filesIn, filesOf, filesThatReadViews, homeOf, ROOT } from './suites.js';
 import { replaceAwsVariables } from './support/aws-variables.js';
 import { testSuite } from './support/fuzz-mode.js';
 
@@ -112,6 +113,18 @@ const projects = [
   ...projectsOf('per-client', perClient, { ...SHARING_BROKER, env: { TEST_FETCH_ONCE: 'false' } }),
 ];
 
+/**
+ * Starts with the files that only the release suite runs. CI never sees them, so they are the likeliest to fail, and
+ * a run of two hours should show that early.
+ */
+class ReleaseFilesFirst extends BaseSequencer {
+  override async sort(files: TestSpecification[]): Promise<TestSpecification[]> {
+    const rankOf = ({ moduleId }: TestSpecification): number =>
+      homeOf(relative(ROOT, moduleId)) === 'release' ? 0 : 1;
+    return (await super.sort(files)).toSorted((a, b) => rankOf(a) - rankOf(b));
+  }
+}
+
 // The command keeps a code cache. The commands that tests start keep theirs inside the checkout.
 process.env['XDG_CACHE_HOME'] = join(ROOT, 'node_modules/.cache');
 
@@ -131,6 +144,7 @@ export default defineConfig({
   test: {
     // The report lists every slow test. With the default of 300 ms, hundreds of such lines bury the failures.
     slowTestThreshold: 10_000,
+    sequence: { sequencer: ReleaseFilesFirst },
     projects,
   },
 });
