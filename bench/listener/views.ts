@@ -7,6 +7,7 @@ import { figure } from '../../src/cli/terminal-text.js';
 import { readAddress } from '../../src/config/broker-url.js';
 import { BrokerConnection } from '../../src/kafka/client/connection.js';
 import { batchesFrom, topicsNamed } from '../../src/kafka/client/questions.js';
+import { BATCH_ATTRIBUTES_AT, CONTROL_BIT, readLong } from '../../src/segment/kafka/layout.js';
 import { spreadOf } from '../harness.js';
 import { processNanoseconds } from '../macro/process-usage.js';
 import { BATCH_RECORDS, type Stage } from './stage.js';
@@ -17,8 +18,10 @@ const PERCENT = 5;
 const FEW_VIEWS = 10;
 /** Compiling counts in a process's CPU time, so these rounds aren't measured. */
 const WARMUPS = 3;
-/** Room for one batch, but not for two. */
-const FETCH_BYTES = 20_000;
+/** A reply then has one match at most. With more room, its length depends on what the listener has filtered so far. */
+const FETCH_BYTES = 1;
+/** Every batch has a match, so a view that needs more Fetches than this to reach one is stuck. */
+const FETCHES_MAX = 2 * BATCH_RECORDS;
 
 /** Does one side's work on this stage, and returns a checksum of what arrived. */
 type Side = readonly [stage: Stage, work: (stage: Stage) => Promise<number>];
@@ -65,8 +68,8 @@ export async function compareViews(few: Stage, records: number, rounds: number, 
   const requests = Math.floor(records / BATCH_RECORDS);
   const metadata = (stage: Stage): Promise<number> => askMetadata(stage, requests);
   await compare(`Metadata of a view: ${among}`, requests, [ten, metadata], [many, metadata]);
-  const fetch = (stage: Stage): Promise<number> => fetchBatches(stage, requests);
-  await compare(`Fetch of one batch: ${among}`, requests, [ten, fetch], [many, fetch]);
+  const fetch = (stage: Stage): Promise<number> => fetchMatches(stage, requests);
+  await compare(`Fetch of one match: ${among}`, requests, [ten, fetch], [many, fetch]);
 }
 
 function askMetadata(stage: Stage, count: number): Promise<number> {
@@ -77,14 +80,25 @@ function askMetadata(stage: Stage, count: number): Promise<number> {
   });
 }
 
-function fetchBatches(stage: Stage, count: number): Promise<number> {
+function fetchMatches(stage: Stage, count: number): Promise<number> {
+  // Backwards, because the listener asks the broker for more batches once a client reads on.
+  return repeat(stage, count, (connection, batch) => nextMatch(connection, (count - 1 - batch) * BATCH_RECORDS));
+}
+
+/** A pass that runs out of time before the match gives only a marker. Like a consumer, this then reads on. */
+async function nextMatch(connection: BrokerConnection, from: number): Promise<Uint8Array> {
   const view = { topic: 'view-0', topicId: '', partition: 0, isCommitted: false };
-  return repeat(stage, count, async (connection, batch) => {
-    // Backwards, because the listener asks the broker for more batches once a client reads on.
-    const reply = await connection.ask(batchesFrom(view, (count - 1 - batch) * BATCH_RECORDS, FETCH_BYTES));
+  let offset = from;
+  for (let fetches = 0; fetches < FETCHES_MAX; fetches += 1) {
+    const reply = await connection.ask(batchesFrom(view, offset, FETCH_BYTES));
     if (!('records' in reply) || reply.error !== 0) throw new Error(`A fetch returned Kafka error ${reply.error}`);
-    return reply.records;
-  });
+    const { records } = reply;
+    if (records.length === 0) continue;
+    const batch = new DataView(records.buffer, records.byteOffset, records.length);
+    if ((batch.getInt16(BATCH_ATTRIBUTES_AT) & CONTROL_BIT) === 0) return records;
+    offset = readLong(batch, 0) + 1;
+  }
+  throw new Error(`${FETCHES_MAX} fetches from offset ${from} brought no match.`);
 }
 
 /** Asks one question at a time on a new connection, and returns a checksum of the answers. */
