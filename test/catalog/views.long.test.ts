@@ -107,6 +107,8 @@ describe('a view', () => {
     expect(await scene.catalog.listFilters({ page_size: 9 })).toEqual([]);
     expect(await scene.rejected(PAUSE)).toMatchObject({ code: 'not_found' });
     expect(await scene.rejected({ ...PUT, name: 'more' })).toMatchObject({ code: 'capacity_exhausted' });
+    const missing = { filter_id: 99, revision: 1 };
+    expect(await scene.rejected({ ...PUT, name: 'more', use: missing })).toMatchObject({ code: 'not_found' });
     expect(await scene.done({ ...PUT, use: CHANGE.use })).toMatchObject({ state: 'active' });
     await scene.done({ ...DELETE, forget: true });
     expect(await refusalOf(scene.catalog.view('shop', 'paid'))).toMatchObject({ code: 'not_found' });

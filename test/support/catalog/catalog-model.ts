@@ -297,6 +297,8 @@ export class CatalogModel {
     if (hasOffsets && (before!.topic !== topic || before!.base_id !== base_id)) reject('conflict');
     if (isLiving && before.topic_id !== topic_id) reject('conflict');
     if (this.views.has(topic) || [...this.views.values()].some((view) => view.topic === name)) reject('conflict');
+    // A missing filter is named before a full catalog, because more room would not help.
+    this.#definitionOf(mutation.use);
     const group = keyOf(mutation);
     if (!isLiving) {
       this.groups.delete(nameOf(group));
@@ -339,9 +341,13 @@ export class CatalogModel {
     return groupObject(group);
   }
 
+  #definitionOf(use: FilterUse['use']): Definition {
+    if ('definition' in use) return use.definition;
+    return this.filters.get(use.filter_id)?.revisions[use.revision - 1]?.definition ?? reject('not_found');
+  }
+
   #configure(group: ModelGroup, { use, replace }: FilterUse, isBind = false): object {
-    const saved = 'definition' in use ? undefined : this.filters.get(use.filter_id)?.revisions[use.revision - 1];
-    const definition = 'definition' in use ? use.definition : (saved?.definition ?? reject('not_found'));
+    const definition = this.#definitionOf(use);
     const { binding } = group;
     const isBound = !('definition' in use) && binding?.filter_id === use.filter_id && binding.revision === use.revision;
     const isAlike = group.ran === undefined || selectAlike(group.ran, definition);
