@@ -7,7 +7,7 @@ import { parseArgs } from 'node:util';
 import kafkajs, { type AclEntry, type Admin } from 'kafkajs';
 import { afterAll, beforeAll, expect, it, vi } from 'vitest';
 import { cel, Winnow } from '../../../src/client/client.js';
-import { testDatabases } from '../../support/catalog/databases.js';
+import { postgresDatabases } from '../../support/catalog/databases.js';
 import { winnow } from '../../support/command.js';
 import { serviceWith, stopServices } from '../../support/http-service.js';
 import { KafkaClient } from '../../support/kafka/kafka-broker-client.js';
@@ -19,7 +19,7 @@ const { AclOperationTypes, AclPermissionTypes, AclResourceTypes, Kafka, Partitio
 const EU = cel`region == "eu"`;
 const PATIENT = { timeout: 60_000, interval: 100 };
 
-const [[, databases]] = testDatabases();
+const databases = postgresDatabases();
 let broker: KafkaBroker;
 let kafka: kafkajs.Kafka;
 let admin: Admin;

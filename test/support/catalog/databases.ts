@@ -1,6 +1,6 @@
 /**
- * The databases that a test of the catalog loops over: PostgreSQL in the integration suite, and SQLite in the others.
- * `vitest.config.ts` adds each file that calls `testDatabases` to the integration suite.
+ * The databases that a test of the catalog loops over: PostgreSQL in the integration suite, both in the release suite,
+ * and SQLite in the others. `suites.ts` adds each file that calls `testDatabases` to the integration suite.
  */
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -44,7 +44,8 @@ export function sqliteDatabases(): TestDatabase {
   return { create, createPlace: () => ({ file: create(), url: '' }), open: openSqlite };
 }
 
-function postgresDatabases(): TestDatabase {
+/** For a test that needs PostgreSQL in every suite. */
+export function postgresDatabases(): TestDatabase {
   let server: PostgresServer;
   beforeAll(async () => {
     server = await startPostgres();
