@@ -173,16 +173,20 @@ export function itWorksIn(project: Project): void {
   });
 }
 
-/** Declares the test of the installed types. It takes about ten seconds. */
+/** Declares the test of the installed types. It takes ten seconds alone, and ten times that beside the release suite. */
 export function itHasTypesIn(project: Project): void {
-  it("passes tsc --strict on the client's examples and on the guard, with no other setting", async () => {
-    cpSync(project.path('node_modules/winnow/examples'), project.folder, { recursive: true });
-    project.write('guard.ts', "export * from 'winnow/guard';");
-    // The log server uses nothing of the package, and needs Node's types.
-    const files = readdirSync(project.folder).filter((name) => name.endsWith('.ts') && name !== 'log-server.ts');
-    expect(files.length).toBeGreaterThan(1);
-    await succeeds(project.run(join(ROOT, 'node_modules/typescript/bin/tsc'), ['--strict', ...files]));
-  });
+  it(
+    "passes tsc --strict on the client's examples and on the guard, with no other setting",
+    { timeout: 600_000 },
+    async () => {
+      cpSync(project.path('node_modules/winnow/examples'), project.folder, { recursive: true });
+      project.write('guard.ts', "export * from 'winnow/guard';");
+      // The log server uses nothing of the package, and needs Node's types.
+      const files = readdirSync(project.folder).filter((name) => name.endsWith('.ts') && name !== 'log-server.ts');
+      expect(files.length).toBeGreaterThan(1);
+      await succeeds(project.run(join(ROOT, 'node_modules/typescript/bin/tsc'), ['--strict', ...files]));
+    },
+  );
 }
 
 /** Declares the test of an installation without optional dependencies. */
