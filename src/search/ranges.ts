@@ -13,6 +13,7 @@ import type { Asker } from '../run/run-request.js';
 import type { Runner } from '../run/runner.js';
 import type { LogName, TopicPlace } from '../scan/plan/query.js';
 import type { Range, WantedRanges } from '../source/remote/remote-log.js';
+import { nameHint } from './topic-hint.js';
 
 export interface SearchedLog extends TopicPlace {
   /** Default: all. */
@@ -150,7 +151,9 @@ export async function refuseMissing(
         inStream.map(({ topic }) => topic),
       );
   const where = hasOneStream === false ? ` in stream ${source.stream}` : '';
-  const similar = near === undefined ? '' : ` Did you mean ${isStreamMissing ? 'the stream ' : ''}${near}?`;
-  const hint = source.topic.includes('*') ? ' A pattern works only in the `topics` of a search.' : similar;
-  return refuse('not_found', `${title} has no topic ${source.topic}${where}.${hint}`, { field: '/source/topic' });
+  const meant =
+    isStreamMissing && near !== undefined ? `Did you mean the stream ${near}?` : nameHint(source.topic, near);
+  const hint = source.topic.includes('*') ? 'A pattern works only in the `topics` of a search.' : (meant ?? '');
+  const detail = `${title} has no topic ${source.topic}${where}. ${hint}`.trimEnd();
+  return refuse('not_found', detail, { field: '/source/topic' });
 }

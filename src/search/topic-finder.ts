@@ -12,6 +12,7 @@ import { CONTINUATION_FIELD } from './continuation.js';
 import type { TopicChoice } from './query.js';
 import type { SearchedLog } from './ranges.js';
 import { SearchedTopic } from './searched-topic.js';
+import { nameHint, regexHint } from './topic-hint.js';
 
 const ANY_TEXT = '*';
 
@@ -97,8 +98,8 @@ export class TopicFinder {
   checkPatterns(topics: readonly SearchedTopic[]): void {
     for (const [text, parts] of this.#patterns) {
       if (topics.some(({ name }) => this.#fits(parts, name))) continue;
-      const hint = this.#log.hasOneStream === true ? " A pattern leaves out views and Kafka's own topics." : '';
-      this.#refuse(text, `that fits ${text}`, hint);
+      const hint = this.#log.hasOneStream === true ? "A pattern leaves out views and Kafka's own topics." : undefined;
+      this.#refuse(text, `that fits ${text}`, regexHint(text) ?? hint);
     }
   }
 
@@ -123,14 +124,13 @@ export class TopicFinder {
   async #refuseMissing(name: string, listed: readonly string[]): Promise<never> {
     const others: string[] = [];
     for (const other of listed) if ((await this.#choice.isView?.(other)) !== true) others.push(other);
-    const near = nearestWord(name, others);
-    return this.#refuse(name, name, near === undefined ? '' : ` Did you mean ${near}?`);
+    return this.#refuse(name, name, nameHint(name, nearestWord(name, others)));
   }
 
-  #refuse(text: string, which: string, hint: string): never {
+  #refuse(text: string, which: string, hint = ''): never {
     const { title, hasOneStream } = this.#log;
     const where = hasOneStream === true ? '' : ` in stream ${this.#place.source.stream}`;
     const field = `/topics/${this.#choice.names.indexOf(text)}`;
-    return refuse('not_found', `${title} has no topic ${which}${where}.${hint}`, { field });
+    return refuse('not_found', `${title} has no topic ${which}${where}. ${hint}`.trimEnd(), { field });
   }
 }

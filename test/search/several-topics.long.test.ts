@@ -49,6 +49,7 @@ describe('the choice of topics', () => {
   it.each([
     ['sec*', 'not_found'],
     ['secrets', 'not_found'],
+    ['secret$', 'not_found'],
     ['secret', 'forbidden'],
   ])('refuses %s in the same way whether or not a forbidden topic exists', async (text, code) => {
     const without = await refusalOf(queryOf(stage.cluster({ a: topicAt(1) }), ['a', text], ['secret']));
@@ -60,6 +61,22 @@ describe('the choice of topics', () => {
   it('takes a text as a name if a topic has exactly that name', async () => {
     const log = stage.cluster({ 'a*': topicAt(1), ab: topicAt(1) });
     expect(topicsIn(await stage.search(queryOf(log, ['a*'])))).toEqual(['a*']);
+  });
+
+  it.each(['shop.+', '^shop.*', 'shop\\..*', 'shop.eu$', 'shop.(eu|us)', 'shop.[a-z]*'])(
+    'says that %s is a regular expression, and gives no other advice',
+    async (text) => {
+      const log = stage.cluster({ 'shop.eu': topicAt(1) });
+      await expect(stage.search(queryOf(log, [text]))).rejects.toThrow(
+        `${text}. A regular expression can't choose topics. A search takes names, and patterns in which * stands for any text.`,
+      );
+    },
+  );
+
+  it('takes a name with the signs of a regular expression as a name', async () => {
+    const log = stage.cluster({ 'orders[eu]': topicAt(1) });
+    expect(topicsIn(await stage.search(queryOf(log, ['orders[*'])))).toEqual(['orders[eu]']);
+    await expect(stage.search(queryOf(log, ['ordres[eu]']))).rejects.toThrow('ordres[eu]. Did you mean orders[eu]?');
   });
 
   it("doesn't backtrack over many wildcards", async () => {
@@ -189,4 +206,11 @@ it('says where a pattern belongs if it is given as the one topic', async () => {
   const log = stage.cluster({ 'team-1': { partitions: [new ModelPartition()] } });
   const searching = stage.search({ log: { ...log, source: { ...log.source, topic: 'team-1*' } }, filter: cel('true') });
   await expect(searching).rejects.toThrow('has no topic team-1*. A pattern works only in the `topics` of a search.');
+});
+
+it('says that the one topic is a regular expression, though a topic has a similar name', async () => {
+  const log = stage.cluster({ payments: { partitions: [new ModelPartition()] } });
+  const source = { ...log.source, topic: 'payments.+' };
+  const searching = stage.search({ log: { ...log, source }, filter: cel('true') });
+  await expect(searching).rejects.toThrow("has no topic payments.+. A regular expression can't choose topics.");
 });

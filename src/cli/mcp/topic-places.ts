@@ -6,6 +6,7 @@
 import type { Winnow } from '../../client/winnow.js';
 import { matchesParts } from '../../core/access/grant-pattern.js';
 import { refuse } from '../../core/error-codes.js';
+import { regexHint } from '../../search/topic-hint.js';
 import type { Source, TopicEntry } from '../../wire/browse/topics.js';
 import { messageOf } from '../command-output.js';
 
@@ -106,7 +107,8 @@ async function find(winnow: Winnow, patterns: readonly string[], label: string |
   const missing = patterns.find((_, at) => found[at]!.length === 0);
   if (missing !== undefined) {
     const where = label === undefined ? '' : ` in the source ${JSON.stringify(label)}`;
-    refuse('not_found', `You have no topic ${JSON.stringify(missing)}${where}. The tool topics lists yours.`);
+    const advice = `${regexHint(missing) ?? ''} The tool topics lists yours.`.trimStart();
+    refuse('not_found', `You have no topic ${JSON.stringify(missing)}${where}. ${advice}`);
   }
   const labels = [...new Set(found.flat().map((topic) => topic.label))];
   if (labels.length > 1)

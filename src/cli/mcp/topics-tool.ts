@@ -1,6 +1,7 @@
 /** The tool `topics`. It passes on no address, and nothing about the base of a view. */
 import * as z from 'zod';
 import type { Winnow } from '../../client/winnow.js';
+import { regexHint } from '../../search/topic-hint.js';
 import type { Tool } from './tool.js';
 import { fitting, listTopics, type PlacedTopic } from './topic-places.js';
 
@@ -30,7 +31,9 @@ export const TOPICS: Tool<typeof INPUT> = {
       const figures = is_view || listed.length > MEASURED_TOPICS_MAX ? {} : await figuresOf(winnow, one);
       items.push(JSON.stringify({ topic, source: label, partition_count, is_view, ...figures }));
     }
-    return { items, isComplete: problems.length === 0, totals: { topics: listed.length }, notes: problems };
+    const hint = listed.length === 0 ? regexHint(pattern) : undefined;
+    const notes = hint === undefined ? problems : [...problems, hint];
+    return { items, isComplete: problems.length === 0, totals: { topics: listed.length }, notes };
   },
 };
 

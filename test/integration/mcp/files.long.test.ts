@@ -184,6 +184,12 @@ describe('the tools', () => {
     expect(await host.refusal('search', { topics: ['orders'], [name]: 'other' })).toContain(name);
   });
 
+  it('say why a regular expression finds no topic', async () => {
+    const hint = "A regular expression can't choose topics.";
+    expect(await host.refusal('search', { topics: ['ord.+'] })).toContain(hint);
+    expect(JSON.stringify(await host.call('topics', { pattern: '^ord.*' }))).toContain(hint);
+  });
+
   it('read no file that the command was not given', async () => {
     for (const topic of ['other', './other', `${cwd}/other`])
       expect(await host.refusal('fields', { topic })).toContain('You have no topic');
