@@ -6,7 +6,13 @@ import { Cluster } from '../../src/kafka/client/cluster.js';
 import { PartitionLog } from '../../src/kafka/client/partition-log.js';
 import { LOG_START } from '../../src/kafka/client/questions.js';
 import { KafkaOffsetLookup } from '../../src/kafka/client/offset-lookup.js';
-import { COMMITS, FIND_COORDINATOR, LIST_GROUPS } from '../../src/kafka/protocol/group-messages.js';
+import {
+  COMMITS,
+  CONSUMER_GROUP_DESCRIBE,
+  DESCRIBE_GROUPS,
+  FIND_COORDINATOR,
+  LIST_GROUPS,
+} from '../../src/kafka/protocol/group-messages.js';
 import { LIST_OFFSETS, METADATA } from '../../src/kafka/protocol/messages.js';
 import { knownRanges } from '../../src/run/groups/known-ranges.js';
 import { BrokerFault } from '../../src/source/remote/retries.js';
@@ -15,7 +21,7 @@ const { signal } = new AbortController();
 const NONE = new Map<number, number>();
 const named = (topic: string, isCommitted = false) => ({ stream: 'main', topic, isCommitted });
 
-/** A broker's port is its node id. Each coordinates 150 groups, which have committed 3 on the topic `eu`. */
+/** A broker's port is its node id. Each coordinates 150 groups, which have committed 3 on the topic `eu`. Two run. */
 class FakeCluster {
   readonly cluster = new Cluster('main', readBrokerUrl('kafka://broker.invalid:1') as BrokerSettings);
   readonly lookup = new KafkaOffsetLookup(this.cluster, signal);
@@ -28,6 +34,8 @@ class FakeCluster {
   /** The offset at each time, in every partition. */
   times = new Map<number, number>();
   down: number | undefined;
+  /** The request that no broker answers. */
+  failing: string | undefined;
   /** The errors of the next replies to FindCoordinator. */
   errors: number[] = [];
 
@@ -35,7 +43,7 @@ class FakeCluster {
     vi.spyOn(this.cluster, 'ask').mockImplementation(async (address, { api, write, read }) => {
       const node = address?.port ?? 1;
       this.asked.push(`${api.name} ${node}`);
-      if (node === this.down) throw new BrokerFault("can't be reached", true);
+      if (node === this.down || api.name === this.failing) throw new BrokerFault("can't be reached", true);
       return read(Buffer.from(this.answer(api.name, node, Buffer.from(write(api.newest)), api.newest)), api.newest);
     });
   }
@@ -62,12 +70,24 @@ class FakeCluster {
       );
     if (name === 'ListGroups') {
       return LIST_GROUPS.reply.write(
-        { groups: Array.from({ length: 150 }, (_, n) => ({ group: `${node}-${n}` })) },
+        {
+          groups: Array.from({ length: 150 }, (_, n) => ({ group: `${node}-${n}`, state: n < 2 ? 'Stable' : 'Empty' })),
+        },
         version,
       );
     }
-    const offsets = [3n, -1n, 2n ** 63n - 1n];
-    const topics = [{ name: 'eu', partitions: { decode: () => offsets.map((offset, index) => ({ index, offset })) } }];
+    if (name === 'DescribeGroups') {
+      const groups = DESCRIBE_GROUPS.request.read(body, version).groups.map((group) => ({ group }));
+      return DESCRIBE_GROUPS.reply.write({ groups }, version);
+    }
+    if (name === 'ConsumerGroupDescribe') {
+      const members = [[0, 1], [3]].map((partitions) => ({ assignment: { topics: [{ name: 'us', partitions }] } }));
+      const groups = CONSUMER_GROUP_DESCRIBE.request.read(body, version).groups.map((group) => ({ group, members }));
+      return CONSUMER_GROUP_DESCRIBE.reply.write({ groups }, version);
+    }
+    // A client may commit the metadata that it was told, so a real commit can have a floor's.
+    const stored = [3n, -1n, 2n ** 63n - 1n].map((offset, index) => ({ index, offset, metadata: 'winnow:7' }));
+    const topics = [{ name: 'eu', partitions: { decode: () => [...stored, { index: 3, offset: -1n }] } }];
     const groups = COMMITS.request.read(body, version).groups.map(({ group }) => ({ group, topics }));
     return COMMITS.reply.write({ groups }, version);
   }
@@ -143,12 +163,12 @@ describe('a part of a topic', () => {
 describe("a group's commits", () => {
   it('are asked for again while a new cluster makes its coordinators', async () => {
     const { lookup } = Object.assign(new FakeCluster(), { errors: [15] });
-    expect((await lookup.commits('billing', 'eu')).get(0)).toBe(3);
+    expect((await lookup.places('billing', 'eu')).commits.get(0)).toBe(3);
   });
 
   it('are refused at once if the login may not see them', async () => {
     const { lookup } = Object.assign(new FakeCluster(), { errors: [30] });
-    await expect(lookup.commits('billing', 'eu')).rejects.toThrow('Describe on the group');
+    await expect(lookup.places('billing', 'eu')).rejects.toThrow('Describe on the group');
   });
 });
 
@@ -167,6 +187,33 @@ describe('the readers of topics', () => {
       [0, 3],
       [2, Number.MAX_SAFE_INTEGER],
     ]);
+  });
+
+  it('have their floors apart from their commits', async () => {
+    const { lookup } = new FakeCluster();
+    expect([...(await lookup.readers()).floors.get('eu')!.get('2-149')!()]).toEqual([[1, 7]]);
+    expect([...(await lookup.places('billing', 'eu')).floors]).toEqual([[1, 7]]);
+  });
+
+  it('are found by their assignments too, from one list and without describing empty groups', async () => {
+    const { lookup, asked } = new FakeCluster();
+    await lookup.readers();
+    const before = asked.length;
+    const { assigned, refusal } = await lookup.assignments();
+    expect([[...assigned.get('us')!.keys()].toSorted(), refusal]).toEqual([['1-0', '1-1', '2-0', '2-1'], undefined]);
+    expect([...assigned.get('us')!.get('2-1')!]).toEqual([0, 1, 3]);
+    expect(asked.slice(before).toSorted()).toEqual([
+      'ConsumerGroupDescribe 1',
+      'ConsumerGroupDescribe 2',
+      'DescribeGroups 1',
+      'DescribeGroups 2',
+    ]);
+  });
+
+  it("keep their lag when their members can't be described", async () => {
+    const { lookup } = Object.assign(new FakeCluster(), { failing: 'DescribeGroups' });
+    expect((await lookup.assignments()).refusal?.code).toBe('unavailable');
+    expect((await lookup.ranges(named('orders'))).partitions[1]).toEqual({ start: 1, end: 10 });
   });
 
   it('say that some are missing when a coordinator is down', async () => {

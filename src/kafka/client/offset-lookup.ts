@@ -27,7 +27,9 @@ import {
   type Commits,
   commitsOf,
   coordinatorOf,
-  GROUP_NAMES,
+  type Floors,
+  GROUP_LIST,
+  type ListedGroup,
   LOG_END,
   LOG_START,
   offsetsAt,
@@ -62,9 +64,27 @@ const HIDDEN = new BrokerFault(
 export interface TopicReaders {
   /** By topic, then by group. */
   readonly commits: Map<string, Map<string, () => Commits>>;
+  /** In the same way. */
+  readonly floors: Map<string, Map<string, () => Floors>>;
   /** Why some groups may be missing. */
   refusal?: Refusal;
 }
+
+/** What Kafka stores for one group on one topic. */
+export interface GroupPlaces {
+  readonly commits: Commits;
+  readonly floors: Floors;
+}
+
+export interface Assignments {
+  /** By topic, then by group: the partitions that its members have now. */
+  readonly assigned: Map<string, Map<string, Set<number>>>;
+  /** Why some groups may be missing. */
+  refusal?: Refusal;
+}
+
+/** What each broker says of the groups that it coordinates. */
+type GroupLists = ReadonlyMap<BrokerAddress, Promise<readonly ListedGroup[]>>;
 
 type Topic = Omit<RemoteTopic, 'stream'>;
 
@@ -74,7 +94,9 @@ export class KafkaOffsetLookup implements OffsetLookup {
   readonly #outlines = new Map<string, TopicOutline & { readonly staleAtMs: number }>();
   readonly #offsetRequests = new JointRequests<TopicPartitions, ListedOffsets>(hasRoomFor);
   readonly #timeRequests = new JointRequests<TopicPartitions, ListedOffsets>(hasRoomForTimes);
+  #groupLists: Promise<GroupLists> | undefined;
   #readers: Promise<TopicReaders> | undefined;
+  #assignments: Promise<Assignments> | undefined;
   readonly #coordinators = new Map<string, BrokerAddress | Refusal>();
   #pausedMs = 0;
   /** The brokers that didn't answer, by address. */
@@ -119,21 +141,33 @@ export class KafkaOffsetLookup implements OffsetLookup {
     return ends;
   }
 
-  /** Returns a group's commits on one topic. An unknown group has none, and so has a share group. */
-  async commits(group: string, topic: string): Promise<Commits> {
+  /** Returns a group's commits and floors on one topic. An unknown group has none, and so has a share group. */
+  async places(group: string, topic: string): Promise<GroupPlaces> {
     const coordinator = await this.#ask(undefined, coordinatorOf(group));
     this.#coordinators.set(group, coordinator.error ? this.#refusal(coordinator.error) : coordinator);
     const [answer] = coordinator.error ? [] : await this.#ask(coordinator, commitsOf([group]));
     const error = coordinator.error || (answer?.error ?? KAFKA_ERRORS.unknownServerError);
-    if (error === KAFKA_ERRORS.none) return answer!.topics.get(topic)?.() ?? new Map();
+    if (error === KAFKA_ERRORS.none)
+      return {
+        commits: answer!.topics.get(topic)?.() ?? new Map(),
+        floors: answer!.floors.get(topic)?.() ?? new Map(),
+      };
     // A new cluster makes its coordinators only when it is first asked for one.
     if (faultOf(error).isFinal || (this.#pausedMs += PAUSE_MS) > LOOKUP_RETRY_MS_MAX) throw this.#refusal(error);
-    return pause(PAUSE_MS).then(() => this.commits(group, topic));
+    return pause(PAUSE_MS).then(() => this.places(group, topic));
   }
 
   /** Returns the commits of all groups. Kafka can't be asked for the groups of one topic. */
   readers(): Promise<TopicReaders> {
     return (this.#readers ??= this.#findReaders());
+  }
+
+  /**
+   * Returns what all running groups are assigned, with two requests for a hundred of them. Share groups and streams
+   * groups are missing, and so is a classic group while it rebalances.
+   */
+  assignments(): Promise<Assignments> {
+    return (this.#assignments ??= this.#findAssignments());
   }
 
   /** Describes groups whose commits this lookup has asked for, in their order. */
@@ -143,10 +177,11 @@ export class KafkaOffsetLookup implements OffsetLookup {
       if (node instanceof Refusal) throw node;
       const ask: AskBroker = (question) => this.#ask(node, question);
       const names = groups.filter((name) => this.#coordinators.get(name) === node);
-      let listed: readonly string[] | undefined;
+      let listed: readonly ListedGroup[] | undefined;
       for (let at = 0; at < names.length; at += GROUPS_PER_QUESTION) {
         for (const one of await askGroups(ask, names.slice(at, at + GROUPS_PER_QUESTION))) {
-          const isHidden = one.state === 'Dead' && (listed ??= await ask(GROUP_NAMES)).includes(one.group);
+          const isHidden =
+            one.state === 'Dead' && (listed ??= await ask(GROUP_LIST)).some(({ group }) => group === one.group);
           found.set(one.group, one.error ? this.#refusal(one.error) : isHidden ? this.#cluster.refusalOf(HIDDEN) : one);
         }
       }
@@ -250,35 +285,64 @@ export class KafkaOffsetLookup implements OffsetLookup {
     };
   }
 
-  /** Each broker lists the groups that it coordinates. */
   async #findReaders(): Promise<TopicReaders> {
-    const readers: TopicReaders = { commits: new Map() };
-    const { commits } = readers;
-    const askNode = async (node: BrokerAddress): Promise<void> => {
-      const names = await this.#ask(node, GROUP_NAMES);
-      for (const name of names) this.#coordinators.set(name, node);
-      for (let at = 0; at < names.length; at += GROUPS_PER_QUESTION) {
-        const answers = await this.#ask(node, commitsOf(names.slice(at, at + GROUPS_PER_QUESTION)));
-        for (const { group, error, topics } of answers) {
-          if (error !== KAFKA_ERRORS.none) readers.refusal ??= this.#refusal(error);
-          for (const [topic, read] of topics) commits.set(topic, (commits.get(topic) ?? new Map()).set(group, read));
+    const readers: TopicReaders = { commits: new Map(), floors: new Map() };
+    const askFor = async (node: BrokerAddress, names: readonly string[]): Promise<void> => {
+      for (const { group, error, topics, floors } of await this.#ask(node, commitsOf(names))) {
+        if (error !== KAFKA_ERRORS.none) readers.refusal ??= this.#refusal(error);
+        for (const [topic, read] of topics) groupsOn(readers.commits, topic).set(group, read);
+        for (const [topic, read] of floors) groupsOn(readers.floors, topic).set(group, read);
+      }
+    };
+    const refusal = await this.#forGroups(() => true, askFor);
+    return { ...readers, ...(refusal && { refusal }) };
+  }
+
+  async #findAssignments(): Promise<Assignments> {
+    const found: Assignments = { assigned: new Map() };
+    const askFor = async (node: BrokerAddress, names: readonly string[]): Promise<void> => {
+      // Clients choose the size of what is described. A reply that is too large must not cost the lag too.
+      const ask: AskBroker = (question) => this.#ask(node, question, 'members');
+      for (const { group, error, members } of await askGroups(ask, names)) {
+        if (error !== KAFKA_ERRORS.none) found.refusal ??= this.#refusal(error);
+        for (const { name, partitions } of members.flatMap(({ assigned = [] }) => assigned)) {
+          const groups = groupsOn(found.assigned, name);
+          for (const id of partitions) groups.set(group, (groups.get(group) ?? new Set<number>()).add(id));
         }
       }
     };
+    const refusal = await this.#forGroups(({ state }) => state !== 'Empty', askFor);
+    return { ...found, ...(refusal && { refusal }) };
+  }
+
+  /** Calls `askFor` with each coordinator, and a hundred of its groups at a time. Returns why some were left out. */
+  async #forGroups(
+    isWanted: (group: ListedGroup) => boolean,
+    askFor: (node: BrokerAddress, names: readonly string[]) => Promise<void>,
+  ): Promise<Refusal | undefined> {
+    const askNode = async (node: BrokerAddress, list: Promise<readonly ListedGroup[]>): Promise<undefined> => {
+      const names = (await list).filter(isWanted).map(({ group }) => group);
+      for (const name of names) this.#coordinators.set(name, node);
+      for (let at = 0; at < names.length; at += GROUPS_PER_QUESTION)
+        await askFor(node, names.slice(at, at + GROUPS_PER_QUESTION));
+    };
+    const lists = await (this.#groupLists ??= this.#listGroups());
+    const refusals = await Promise.all(Array.from(lists, ([node, list]) => askNode(node, list).catch(asRefusal)));
+    return refusals.find((refusal) => refusal !== undefined);
+  }
+
+  async #listGroups(): Promise<GroupLists> {
     const { nodes } = await this.#ask(undefined, OUTLINE);
-    await Promise.all(
-      [...nodes.values()].map((node) => askNode(node).catch((thrown) => (readers.refusal = asRefusal(thrown)))),
-    );
-    return readers;
+    return new Map(Array.from(nodes.values(), (node) => [node, this.#ask(node, GROUP_LIST)]));
   }
 
-  #ask<Answer>(address: BrokerAddress | undefined, question: BrokerQuestion<Answer>): Promise<Answer> {
-    return this.#reach(address, () => this.#cluster.ask(address, question));
+  #ask<Answer>(address: BrokerAddress | undefined, question: BrokerQuestion<Answer>, line?: string): Promise<Answer> {
+    return this.#reach(address, () => this.#cluster.ask(address, question, line), line);
   }
 
-  /** Retries only a broker that doesn't answer. */
-  async #reach<Answer>(address: BrokerAddress | undefined, ask: () => Promise<Answer>): Promise<Answer> {
-    const key = address === undefined ? '' : addressText(address);
+  /** Retries only a broker that doesn't answer. A failure on a `line` of its own leaves the broker up for the others. */
+  async #reach<Answer>(address: BrokerAddress | undefined, ask: () => Promise<Answer>, line = ''): Promise<Answer> {
+    const key = `${address === undefined ? '' : addressText(address)} ${line}`;
     if (this.#down.has(key)) throw this.#down.get(key)!;
     const tried = address === undefined ? this.#cluster.addresses : [address];
     let late: AbortSignal | undefined;
@@ -301,6 +365,11 @@ export class KafkaOffsetLookup implements OffsetLookup {
   #refusal(error: number): Refusal {
     return this.#cluster.refusalOf(faultOf(error));
   }
+}
+
+function groupsOn<Value>(topics: Map<string, Map<string, Value>>, topic: string): Map<string, Value> {
+  if (!topics.has(topic)) topics.set(topic, new Map());
+  return topics.get(topic)!;
 }
 
 /** Kafka refuses a request that names a partition twice. */

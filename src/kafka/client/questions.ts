@@ -4,6 +4,7 @@ import { TIME_LOOKUP_MS_MAX } from '../../core/limits/broker-limits.js';
 import type { EpochEnd } from '../../core/same-log.js';
 import type { ReplyMemory } from '../../source/remote/reply-socket.js';
 import { BrokerFault } from '../../source/remote/retries.js';
+import { floorOf } from '../floor.js';
 import type { Api } from '../protocol/apis.js';
 import type { Messages } from '../protocol/declare.js';
 import { KAFKA_ERRORS } from '../protocol/error-codes.js';
@@ -62,7 +63,7 @@ const FETCH = speak(messages.FETCH, 5, 13);
 const FIND_COORDINATOR = speak(groupMessages.FIND_COORDINATOR, 1, 2);
 const COMMITS = speak(groupMessages.COMMITS, 8, 8);
 const COMMITS_OF_ONE = speak(groupMessages.COMMITS, 3, 7);
-const LIST_GROUPS = speak(groupMessages.LIST_GROUPS, 1, 2);
+const LIST_GROUPS = speak(groupMessages.LIST_GROUPS, 1, 4);
 export const SASL_HANDSHAKE = speak(messages.SASL_HANDSHAKE, 1, 1);
 export const SASL_AUTHENTICATE = speak(messages.SASL_AUTHENTICATE, 0, 1);
 
@@ -330,10 +331,16 @@ export function batchesFrom(
 /** Connect's workers form groups too, but those read no topic. A group that only commits has no type. */
 const READING_PROTOCOLS: readonly string[] = ['consumer', 'share', 'streams', ''];
 
+export interface ListedGroup {
+  readonly group: string;
+  /** Such as `Stable` or `Empty`. A broker before Kafka 2.6 leaves it blank. */
+  readonly state: string;
+}
+
 /** The groups that a broker coordinates, as far as the user may see them. */
-export const GROUP_NAMES: BrokerQuestion<readonly string[]> = LIST_GROUPS.question({}, ({ error, groups }) => {
+export const GROUP_LIST: BrokerQuestion<readonly ListedGroup[]> = LIST_GROUPS.question({}, ({ error, groups }) => {
   if (error !== KAFKA_ERRORS.none) throw new BrokerFault(`doesn't list its groups (Kafka error ${error})`);
-  return groups.filter(({ protocolType }) => READING_PROTOCOLS.includes(protocolType)).map(({ group }) => group);
+  return groups.filter(({ protocolType }) => READING_PROTOCOLS.includes(protocolType));
 });
 
 export function coordinatorOf(group: string): BrokerQuestion<{ readonly error: number } & BrokerAddress> {
@@ -343,11 +350,16 @@ export function coordinatorOf(group: string): BrokerQuestion<{ readonly error: n
 /** By partition: the offset at which a group goes on. */
 export type Commits = ReadonlyMap<number, number>;
 
+/** By partition: where a group began that has no commit there (../floor.ts). */
+export type Floors = ReadonlyMap<number, number>;
+
 export interface GroupCommits {
   readonly group: string;
   readonly error: number;
   /** By name. Most topics are of no interest, so each is decoded only on demand. */
   readonly topics: ReadonlyMap<string, () => Commits>;
+  /** For the same topics. A floor is never among the commits. */
+  readonly floors: ReadonlyMap<string, () => Floors>;
 }
 
 /**
@@ -366,6 +378,7 @@ function groupCommits({ group, error, topics }: ValueOf<typeof groupMessages.COM
     group,
     error: error === KAFKA_ERRORS.groupNotFound ? KAFKA_ERRORS.none : error,
     topics: new Map(topics.map(({ name, partitions }) => [name, () => commitsIn(partitions.decode())])),
+    floors: new Map(topics.map(({ name, partitions }) => [name, () => floorsIn(partitions.decode())])),
   };
 }
 
@@ -373,4 +386,13 @@ function groupCommits({ group, error, topics }: ValueOf<typeof groupMessages.COM
 function commitsIn(partitions: readonly { index: number; offset: bigint }[]): Commits {
   const valid = partitions.filter(({ offset }) => offset >= 0n);
   return new Map(valid.map(({ index, offset }) => [index, Math.min(Number(offset), Number.MAX_SAFE_INTEGER)]));
+}
+
+function floorsIn(partitions: readonly { index: number; offset: bigint; metadata: string | null }[]): Floors {
+  const floors = new Map<number, number>();
+  for (const commit of partitions) {
+    const floor = floorOf(commit);
+    if (floor !== undefined) floors.set(commit.index, floor);
+  }
+  return floors;
 }

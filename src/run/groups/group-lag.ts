@@ -183,7 +183,7 @@ export class LagMeasurement {
   /** Like Kafka's own tools, this counts up to the high watermark: the broker doesn't know a group's isolation. */
   async #inKafka({ group: { stream, topic, group } }: Progress): Promise<Measurable> {
     const { lookup, rangesOf } = this.#listenerOf(stream);
-    const commits = await lookup.commits(group, topic);
+    const { commits } = await lookup.places(group, topic);
     const { partitions } = await rangesOf({ stream, topic, isCommitted: false }, commits);
     return { ids: partitions.keys(), figuresOf: (id) => committedFigures(partitions[id], commits, id) };
   }
