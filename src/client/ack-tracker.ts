@@ -76,9 +76,11 @@ export class AckTracker {
     this.advance();
   }
 
-  /** Marks a returned record as finished. Repeating it has no effect. */
-  finish(offset: number): void {
-    if (this.pages[this.pageOf(offset)]?.unfinished.delete(offset) === true) this.advance();
+  /** Marks a returned record as finished. Repeating it has no effect, and returns false. */
+  finish(offset: number): boolean {
+    const wasUnfinished = this.pages[this.pageOf(offset)]?.unfinished.delete(offset) === true;
+    if (wasUnfinished) this.advance();
+    return wasUnfinished;
   }
 
   /** Marks every returned record up to and including `offset` as finished. */

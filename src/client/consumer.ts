@@ -1,8 +1,8 @@
 /**
  * Reads a group and stores its progress automatically (docs/contract/catalog.md §7).
  *
- * A record counts as handled when the application asks for the next one, or when its handler returns. If an error or a
- * `break` interrupts the handling, the record is delivered again, even by the same consumer.
+ * A record counts as handled when the application has got it and asks for more, or when its handler returns. If an
+ * error or a `break` interrupts the handling, the record is delivered again, even by the same consumer.
  *
  * Invariant: no record is stored as done before the application has handled it.
  */
@@ -18,8 +18,10 @@ import { type GiveUpHandler, giveUpWarningFor, type PollLimit } from './poll-lim
 import { integer, type ReaderBuilder, refuseOption, type Start } from './reader-builder.js';
 import type { GroupReader } from './reader.js';
 import type { WinnowRecord } from './record.js';
+import { withRepeatedReads } from './repeated-reads.js';
 import { type PartitionErrorHandler, StuckPartitions, warningFor } from './stuck-partitions.js';
 import type { Timer } from './timer.js';
+import { type OptionNames, warnOfUnknownOptions } from './unknown-options.js';
 
 /** When handled records are stored as done. All but `disabled` also store when the consumer is closed. */
 export type CommitPolicy =
@@ -73,10 +75,36 @@ export interface ConsumerOptions {
   readonly requireFilter?: boolean;
   /** A {@link Commit} policy, or the name of one without arguments, such as `'each'`. Default `polling`. */
   readonly commit?: CommitPolicy | 'polling' | 'each' | 'all' | 'disabled';
+  /** `false` means `commit: 'disabled'`, as in other clients. If both are given, `commit` counts. */
+  readonly autoCommit?: boolean;
   /** Default `next`. Any other start needs `partitions`. */
   readonly start?: Start | 'next' | 'first' | 'last';
   /** Checks every record against the filter again, in this process. */
   readonly localGuard?: LocalGuard;
+}
+
+const OPTIONS: OptionNames<ConsumerOptions> = {
+  partitions: true,
+  leaseMs: true,
+  maxPollIntervalMs: true,
+  onGiveUp: true,
+  batchLength: true,
+  maxExamined: true,
+  maxReplyBytes: true,
+  largeRecords: true,
+  onPartitionError: true,
+  autoRejoin: true,
+  requireFilter: true,
+  commit: true,
+  autoCommit: true,
+  start: true,
+  localGuard: true,
+};
+
+/** A record that a loop has yielded, and that doesn't count as handled yet. */
+interface Yielded {
+  readonly record: WinnowRecord;
+  readonly endsBatch: boolean;
 }
 
 const BATCH_LENGTH_DEFAULT = 100;
@@ -103,6 +131,19 @@ function policyOf(commit: NonNullable<ConsumerOptions['commit']>): CommitPolicy 
         commit,
       );
   }
+}
+
+/** Returns the policy that `commit` and `autoCommit` ask for. Warns if `autoCommit` has no effect. */
+function chosenPolicy({ commit, autoCommit }: ConsumerOptions): CommitPolicy {
+  const implied = autoCommit === false ? Commit.disabled : Commit.polling;
+  const policy = commit === undefined ? implied : policyOf(commit);
+  if (autoCommit !== undefined && autoCommit !== (policy.when !== 'disabled')) {
+    console.warn(
+      `winnow: consumer() ignores autoCommit, and uses the commit mode '${policy.when}'. ` +
+        'Give either commit, or autoCommit as true or false.',
+    );
+  }
+  return policy;
 }
 
 function pollLimitOf({ maxPollIntervalMs, onGiveUp }: ConsumerOptions, group: GroupAddress): PollLimit | undefined {
@@ -135,13 +176,13 @@ export class Consumer implements AsyncIterable<WinnowRecord> {
   private readonly closing = new AbortController();
 
   constructor(reading: ReaderBuilder, timer: Timer, options: ConsumerOptions) {
+    warnOfUnknownOptions('consumer()', options, OPTIONS);
     const {
       partitions,
       batchLength = BATCH_LENGTH_DEFAULT,
       maxExamined = options.batchLength,
       onPartitionError = partitions === undefined ? warningFor(reading.group) : undefined,
       autoRejoin = false,
-      commit = Commit.polling,
       start = { kind: 'next' },
     } = options;
     if (options.localGuard !== undefined) reading.localGuard(options.localGuard);
@@ -165,26 +206,16 @@ export class Consumer implements AsyncIterable<WinnowRecord> {
       this.reader = reading.build();
     }
     this.timer = timer;
-    this.policy = policyOf(commit);
+    this.policy = chosenPolicy(options);
     this.stuck = new StuckPartitions(timer, onPartitionError);
   }
 
-  /** Every record, until the consumer is closed. A member is in its group only while a loop runs. */
-  async *[Symbol.asyncIterator](): AsyncGenerator<WinnowRecord, void, void> {
-    if (this.isClosed) return;
-    this.loops++;
-    let stay = this.enter();
-    const over = new AbortController();
-    try {
-      while (!this.isClosed) {
-        if (stay?.givingUp === undefined) yield* this.handOut(await this.nextBatch(over.signal));
-        else stay = await this.comeBack(stay);
-      }
-    } finally {
-      over.abort();
-      if (--this.loops === 0 && this.isClosed) this.ended.abort();
-      if (stay !== undefined && --stay.loops === 0) await stay.leave();
-    }
+  /**
+   * Every record, until the consumer is closed. A member is in its group only while a loop runs. After a `next()` that
+   * lost a race with a timeout, the following call gets its record.
+   */
+  [Symbol.asyncIterator](): AsyncGenerator<WinnowRecord, void, void> {
+    return withRepeatedReads(this.loop());
   }
 
   /**
@@ -234,6 +265,25 @@ export class Consumer implements AsyncIterable<WinnowRecord> {
     return this.close();
   }
 
+  private async *loop(): AsyncGenerator<WinnowRecord, void, number> {
+    if (this.isClosed) return;
+    this.loops++;
+    let stay = this.enter();
+    const over = new AbortController();
+    const yielded: Yielded[] = [];
+    try {
+      while (!this.isClosed) {
+        if (stay?.givingUp === undefined) yield* this.handOut(await this.nextBatch(over.signal), yielded);
+        else stay = await this.comeBack(stay);
+      }
+    } finally {
+      this.left = [...this.stillToHandle(yielded.map(({ record }) => record)), ...this.left];
+      over.abort();
+      if (--this.loops === 0 && this.isClosed) this.ended.abort();
+      if (stay !== undefined && --stay.loops === 0) await stay.leave();
+    }
+  }
+
   /** Adds a loop to the member's stay in its group, which begins with the first. */
   private enter(): Membership | undefined {
     if (this.membership?.isOver !== false) this.membership = this.join?.();
@@ -257,9 +307,12 @@ export class Consumer implements AsyncIterable<WinnowRecord> {
   }
 
   /** Yields a batch for as long as its partition is ours. After a rejoin or a move, the rest is read again. */
-  private async *handOut(batch: readonly WinnowRecord[]): AsyncGenerator<WinnowRecord, void, void> {
+  private async *handOut(
+    batch: readonly WinnowRecord[],
+    yielded: Yielded[],
+  ): AsyncGenerator<WinnowRecord, void, number> {
     const { reader, membership } = this;
-    let handled = 0;
+    let passed = 0;
     try {
       for (const record of batch) {
         if (this.isClosed || !reader.holds(record)) return;
@@ -267,17 +320,24 @@ export class Consumer implements AsyncIterable<WinnowRecord> {
           return await this.timer.sleep(CHECK_MS, this.closing.signal);
         }
         try {
-          yield record;
+          const onTheirWay = yield record;
           membership?.noteReturn(record);
-          if (reader.holds(record)) await this.handled(record, ++handled === batch.length);
+          yielded.push({ record, endsBatch: ++passed === batch.length });
+          // A program that asks for several records at once has handled none of them when its second call arrives.
+          while (yielded.length > onTheirWay) await this.handled(yielded.shift()!);
         } finally {
           membership?.end(record);
         }
       }
     } finally {
-      const rest = batch.slice(handled).filter((record) => reader.holds(record) && !reader.hasStored(record));
-      if (rest.length > 0) this.left.push(rest);
+      this.left = [...this.left, ...this.stillToHandle(batch.slice(passed))];
     }
+  }
+
+  /** Returns those of the records that this consumer must hand out again, as one batch or none. */
+  private stillToHandle(records: readonly WinnowRecord[]): WinnowRecord[][] {
+    const rest = records.filter((record) => this.reader.holds(record) && !this.reader.hasStored(record));
+    return rest.length > 0 ? [rest] : [];
   }
 
   /** Returns no records if none came in time, so that a failure in the background is soon noticed. */
@@ -287,7 +347,7 @@ export class Consumer implements AsyncIterable<WinnowRecord> {
     const left = this.left.shift();
     if (left !== undefined) return left;
     try {
-      const page: ScanPage | undefined = await this.reader.nextPage({ timeoutMs: CHECK_MS });
+      const page: ScanPage | undefined = await this.reader.takePage(CHECK_MS);
       if (page === undefined) this.reader.awaitRecords(loopEnded);
       return page?.records ?? [];
     } catch (error) {
@@ -302,10 +362,11 @@ export class Consumer implements AsyncIterable<WinnowRecord> {
     }
   }
 
-  private async handled(record: WinnowRecord, isLast: boolean): Promise<void> {
+  private async handled({ record, endsBatch }: Yielded): Promise<void> {
     const { policy } = this;
+    if (!this.reader.holds(record)) return;
     if (policy.when === 'disabled') {
-      if (isLast && this.reader.isPausedAt(record))
+      if (endsBatch && this.reader.isPausedAt(record))
         console.warn(`winnow: Partition ${record.partitionId} pauses until you call commit(). Call it more often.`);
       return;
     }
@@ -315,7 +376,7 @@ export class Consumer implements AsyncIterable<WinnowRecord> {
     const isDue =
       policy.when === 'each' ||
       (policy.when === 'every' && this.unstored >= policy.records) ||
-      (policy.when === 'all' && isLast);
+      (policy.when === 'all' && endsBatch);
     if (isDue || this.isClosed) await this.store();
   }
 

@@ -18,6 +18,7 @@ import { ServiceError, WinnowError } from './errors.js';
 import { type GroupAddress, groupPath, type StoredOffsets } from './group-address.js';
 import { GroupFilter } from './group-filter.js';
 import { ReaderBuilder } from './reader-builder.js';
+import { type OptionNames, warnOfUnknownOptions } from './unknown-options.js';
 
 /** The group was there already, and the filter was refused. Unless the group has another one, it reads unfiltered. */
 export class ConsumerGroupSetupError extends WinnowError {
@@ -41,6 +42,8 @@ export interface CreateGroupOptions extends Pick<ChangeOptions, 'operationId'> {
   readonly filter?: CheckedDefinition;
 }
 
+const CREATE_OPTIONS: OptionNames<CreateGroupOptions> = { filter: true, operationId: true };
+
 export class ConsumerGroup {
   private readonly connection: Connection;
   private readonly address: GroupAddress;
@@ -55,7 +58,9 @@ export class ConsumerGroup {
    * filter creates no group. Repeating the call has no effect. Throws `ConsumerGroupSetupError` if the group was there
    * already and the filter is refused.
    */
-  async create({ filter, operationId = newOperationId() }: CreateGroupOptions = {}): Promise<Warned<GroupObject>> {
+  async create(options: CreateGroupOptions = {}): Promise<Warned<GroupObject>> {
+    warnOfUnknownOptions("A group's create()", options, CREATE_OPTIONS);
+    const { filter, operationId = newOperationId() } = options;
     if (filter === undefined) {
       const body = { source_generation: this.address.generation };
       const path = await groupPath(this.connection, this.address);
@@ -126,8 +131,10 @@ export class ConsumerGroup {
     return new GroupFilter(this.connection, this.address);
   }
 
-  /** Reads with acknowledgments record by record. */
-  reader(): ReaderBuilder {
+  /** Reads with acknowledgments record by record. Its options are the builder's methods. */
+  reader(): ReaderBuilder;
+  reader(options?: object): ReaderBuilder {
+    warnOfUnknownOptions('reader()', options, {});
     return new ReaderBuilder(this.connection, this.address);
   }
 

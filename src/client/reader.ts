@@ -7,6 +7,9 @@
  * Invariants: a partition's records arrive in order, and at most `maxUnackedPages` of its pages are unfinished. Records
  * from another reader, or from before `rejoin()`, can't be acknowledged. If the reader has rejoined by itself,
  * acknowledging an earlier record does nothing.
+ *
+ * A read that still waits when a later one is made may have lost a race with a timeout. So it leaves its records for
+ * the later one too, unless the program is known to read in several tasks.
  */
 import { AutoRejoin, type PolicyChangeHandler } from './auto-rejoin.js';
 import type { Connection } from './connection.js';
@@ -15,6 +18,8 @@ import type { GroupAddress } from './group-address.js';
 import type { ScanPage } from './page.js';
 import { type GroupStart, type JoinedPolicy, type PageBudgets, PartitionReading } from './partition-reading.js';
 import type { WinnowRecord } from './record.js';
+import { CallRounds, withRepeatedReads } from './repeated-reads.js';
+import { type OptionNames, warnOfUnknownOptions } from './unknown-options.js';
 
 export interface ReaderPlan extends PageBudgets {
   /** Partitions, each once. */
@@ -31,6 +36,8 @@ export interface Waiting {
   readonly timeoutMs?: number;
 }
 
+const WAITING: OptionNames<Waiting> = { timeoutMs: true };
+
 export class GroupReader implements AsyncIterable<WinnowRecord> {
   private readonly connection: Connection;
   private readonly group: GroupAddress;
@@ -42,9 +49,16 @@ export class GroupReader implements AsyncIterable<WinnowRecord> {
   private readonly origins = new WeakMap<object, PartitionReading>();
   /** Concurrent reads are queued after this promise. */
   private lastRead: Promise<unknown> = Promise.resolve();
+  private readonly rounds = new CallRounds();
+  /**
+   * How many tasks read, once the program has shown it. Several make their reads together, or finish a record twice.
+   * `ackThrough` shows that there is one, since it would pass the records of any other.
+   */
+  private tasks: 'one' | 'several' | undefined;
+  private hasCheckedOptions = false;
   /** The partition that is asked first. */
   private turn = 0;
-  /** The page that `nextRecord` goes through, and the place of its next record. */
+  /** The page of which a read has left records, and the place of the first of them. */
   private begun: { readonly page: ScanPage; readonly next: number } | undefined;
   private readonly closing = new AbortController();
   private waking = new AbortController();
@@ -73,37 +87,31 @@ export class GroupReader implements AsyncIterable<WinnowRecord> {
    * throws after its earlier records, and the next call continues with the others. A timeout also throws if some
    * partition couldn't be read.
    */
-  nextPage({ timeoutMs = Number.POSITIVE_INFINITY }: Waiting = {}): Promise<ScanPage | undefined> {
-    const endAtMs = this.connection.timer.nowMs() + timeoutMs;
-    return this.inTurn(() => this.takeRest() ?? this.awaitPage(endAtMs));
+  nextPage(waiting: Waiting = {}): Promise<ScanPage | undefined> {
+    return this.readPage(this.endOf(waiting), this.noteRead());
   }
 
   /** Asks each partition that is not resting once, and does not wait. */
   tryNextPage(): Promise<ScanPage | undefined> {
-    return this.inTurn(() => this.takeRest() ?? this.awaitPage(Number.NEGATIVE_INFINITY));
+    return this.readPage(Number.NEGATIVE_INFINITY, this.noteRead());
   }
 
   /** Like {@link nextPage}, but returns one record. */
-  nextRecord({ timeoutMs = Number.POSITIVE_INFINITY }: Waiting = {}): Promise<WinnowRecord | undefined> {
-    const endAtMs = this.connection.timer.nowMs() + timeoutMs;
+  nextRecord(waiting: Waiting = {}): Promise<WinnowRecord | undefined> {
+    const endAtMs = this.endOf(waiting);
+    const mayBeAbandoned = this.noteRead();
     return this.inTurn(async () => {
       const page = this.begun?.page ?? (await this.awaitPage(endAtMs));
       if (page === undefined) return undefined;
       const next = this.begun?.next ?? 0;
-      // Drop the rest of a page that was read before a rejoin. Acknowledging this record will be refused.
-      const isOver = next + 1 === page.records.length || !this.holds(page);
-      this.begun = isOver ? undefined : { page, next: next + 1 };
+      this.keepRest(page, mayBeAbandoned() ? next : next + 1);
       return page.records[next];
     });
   }
 
   /** Every record, until the reader is closed. Leaving the loop does not close it. */
-  async *[Symbol.asyncIterator](): AsyncGenerator<WinnowRecord, void, void> {
-    try {
-      for (;;) yield (await this.nextRecord())!;
-    } catch (error) {
-      if (!(error instanceof ClosedError)) throw error;
-    }
+  [Symbol.asyncIterator](): AsyncGenerator<WinnowRecord, void, void> {
+    return withRepeatedReads(this.records(), () => this.tasks !== 'several');
   }
 
   /**
@@ -118,7 +126,7 @@ export class GroupReader implements AsyncIterable<WinnowRecord> {
   /** {@link ack} for every record of a page. */
   async ackPage(page: ScanPage): Promise<void> {
     const { acks } = this.partitionOf(page);
-    for (const offset of page.offsets) acks.finish(offset);
+    for (const offset of page.offsets) if (!acks.finish(offset)) this.tasks ??= 'several';
     this.wake();
     await this.store(page.partitionId);
   }
@@ -126,13 +134,14 @@ export class GroupReader implements AsyncIterable<WinnowRecord> {
   /** {@link ack} for this record and every one before it in its partition, of earlier pages too. */
   async ackThrough(record: WinnowRecord): Promise<void> {
     this.partitionOf(record).acks.finishThrough(record.offset);
+    this.tasks = 'one';
     this.wake();
     await this.store(record.partitionId);
   }
 
   /** Marks a record as handled without storing it. {@link store} or any later acknowledgment stores it. */
   finish(record: WinnowRecord): void {
-    this.partitionOf(record).acks.finish(record.offset);
+    if (!this.partitionOf(record).acks.finish(record.offset)) this.tasks ??= 'several';
     this.wake();
   }
 
@@ -171,6 +180,11 @@ export class GroupReader implements AsyncIterable<WinnowRecord> {
   /** @internal The partitions that are being read. */
   get partitions(): PartitionReading[] {
     return [...this.readings.values()];
+  }
+
+  /** @internal {@link nextPage} for a caller that never abandons a read. */
+  takePage(timeoutMs: number): Promise<ScanPage | undefined> {
+    return this.readPage(this.connection.timer.nowMs() + timeoutMs, () => false);
   }
 
   /** @internal Starts to read a partition. */
@@ -257,6 +271,41 @@ export class GroupReader implements AsyncIterable<WinnowRecord> {
     return !partition.isLost && this.readings.get(partition.partitionId) === partition;
   }
 
+  private async *records(): AsyncGenerator<WinnowRecord, void, unknown> {
+    try {
+      for (;;) yield (await this.nextRecord())!;
+    } catch (error) {
+      if (!(error instanceof ClosedError)) throw error;
+    }
+  }
+
+  /** Returns when a read's wait ends. Only the first read's options are checked, so that a loop warns once. */
+  private endOf(waiting: Waiting): number {
+    if (!this.hasCheckedOptions) warnOfUnknownOptions("A reader's read", waiting, WAITING);
+    this.hasCheckedOptions = true;
+    return this.connection.timer.nowMs() + (waiting.timeoutMs ?? Number.POSITIVE_INFINITY);
+  }
+
+  /** Notes a read of the program. The result tells whether the program may have given up on it since. */
+  private noteRead(): () => boolean {
+    if (this.rounds.noteCall() > 0) this.tasks ??= 'several';
+    const round = this.rounds.latest;
+    return () => this.tasks !== 'several' && this.rounds.latest !== round;
+  }
+
+  private readPage(endAtMs: number, mayBeAbandoned: () => boolean): Promise<ScanPage | undefined> {
+    return this.inTurn(async () => {
+      const page = this.takeRest() ?? (await this.awaitPage(endAtMs));
+      if (page !== undefined && mayBeAbandoned()) this.keepRest(page, 0);
+      return page;
+    });
+  }
+
+  /** Keeps a page's records from `next` on for the next read. Those from before a rejoin couldn't be acknowledged. */
+  private keepRest(page: ScanPage, next: number): void {
+    this.begun = next < page.records.length && this.holds(page) ? { page, next } : undefined;
+  }
+
   private inTurn<T>(read: () => Promise<T> | T): Promise<T> {
     const result = this.lastRead.then(() => {
       this.closing.signal.throwIfAborted();
@@ -266,7 +315,7 @@ export class GroupReader implements AsyncIterable<WinnowRecord> {
     return result;
   }
 
-  /** Returns the records that `nextRecord` hasn't returned yet, as a page. */
+  /** Returns the records that an earlier read has left, as a page. */
   private takeRest(): ScanPage | undefined {
     const { begun } = this;
     this.begun = undefined;

@@ -31,7 +31,7 @@ export async function* scanPages(
   connection: Connection,
   request: ScanRequest,
   signal?: AbortSignal,
-): AsyncGenerator<ScanPage, ScanEnd, void> {
+): AsyncGenerator<ScanPage, ScanEnd, unknown> {
   const wanted = {
     partitionId: request.partition_id,
     generation: request.source.generation ?? '',

@@ -14,6 +14,7 @@ import type { Warning } from '../wire/warnings.js';
 import { definitionBody, type FilterDefinition } from './change.js';
 import type { Connection } from './connection.js';
 import { ConnectionError, WinnowError } from './errors.js';
+import { withRepeatedReads } from './repeated-reads.js';
 import { framesOf } from './scan.js';
 import { type SearchProgress, sumOfProgress } from './search-progress.js';
 
@@ -91,7 +92,7 @@ export class Search implements AsyncIterable<SearchRecord> {
     // A second loop would be empty, as if nothing had matched.
     if (this.isStarted) throw new WinnowError('invalid_request', 'A search can be read only once. Start another.');
     this.isStarted = true;
-    return this.replies();
+    return withRepeatedReads(this.replies());
   }
 
   /** Reads to the end, for a search that counts. It throws as the loop does, and keeps no records. */
@@ -101,7 +102,7 @@ export class Search implements AsyncIterable<SearchRecord> {
     return this.summary!;
   }
 
-  private async *replies(): AsyncGenerator<SearchRecord, void, void> {
+  private async *replies(): AsyncGenerator<SearchRecord, void, unknown> {
     const { filter, since, until, after, signal: _, onProgress: _a, onProblem: _b, ...given } = this.options;
     const body = {
       max_value_bytes: Number.MAX_SAFE_INTEGER,
@@ -132,7 +133,7 @@ export class Search implements AsyncIterable<SearchRecord> {
     }
   }
 
-  private async *reply(body: object): AsyncGenerator<SearchRecord, SearchFrame<'end' | 'error'>, void> {
+  private async *reply(body: object): AsyncGenerator<SearchRecord, SearchFrame<'end' | 'error'>, unknown> {
     const { signal, follow, onProgress, onProblem } = this.options;
     const before = this.progress;
     const ask = { method: 'POST', path: '/v1/search', body, signal } as const;

@@ -6,6 +6,7 @@ import type { FieldLists, HidingOptions } from '../core/options/filter-options.j
 import type { ViewCheck, ViewObject, ViewStatus } from '../wire/views.js';
 import { change, type ChangeOptions, definitionBody, type CheckedDefinition, type Warned } from './change.js';
 import type { Connection } from './connection.js';
+import { type OptionNames, warnOfUnknownOptions } from './unknown-options.js';
 
 /** A filter of the view's own. Its `keep`, `hide` and `hash` are lists of paths, such as `user.email`. */
 export interface ViewDefinition extends CheckedDefinition, HidingOptions {}
@@ -42,6 +43,13 @@ export interface DeleteViewOptions extends ChangeOptions {
   readonly giveBack?: boolean;
 }
 
+const CREATE_OPTIONS: OptionNames<CreateViewOptions> = {
+  private: true,
+  widen: true,
+  operationId: true,
+  ifChangedAt: true,
+};
+
 export class View {
   private readonly connection: Connection;
   private readonly path: string;
@@ -71,6 +79,7 @@ export class View {
     filter: ViewFilter | ViewLists | ViewFaults,
     options?: CreateViewOptions,
   ): Promise<Warned<ViewObject>> {
+    warnOfUnknownOptions("A view's create()", options, CREATE_OPTIONS);
     const body = { topic, ...privacyOf(options), ...wideningOf(options), ...bodyOf(filter) };
     return change(this.connection, { method: 'PUT', path: this.path, body }, options);
   }

@@ -17,9 +17,25 @@ import { ConsumerGroup } from './group.js';
 import { Me } from './me.js';
 import type { ScanPage } from './page.js';
 import { integer } from './reader-builder.js';
+import { withRepeatedReads } from './repeated-reads.js';
 import { type ScanEnd, scanPages } from './scan.js';
 import { Search, type SearchOptions } from './search.js';
+import { type OptionNames, warnOfUnknownOptions } from './unknown-options.js';
 import { View } from './view.js';
+
+const OPTIONS: OptionNames<WinnowOptions> = {
+  address: true,
+  token: true,
+  shard: true,
+  onRetry: true,
+  onWarning: true,
+  onSkipped: true,
+  onLeftOut: true,
+  silenceMs: true,
+  fetch: true,
+  timer: true,
+};
+const TOPIC_OPTIONS: OptionNames<TopicOptions> = { generation: true, store: true, broker: true, isolation: true };
 
 export class Winnow {
   /** Filters that are saved for any group. */
@@ -28,6 +44,8 @@ export class Winnow {
 
   /** Throws `invalid_request` if the address isn't an HTTP URL. */
   constructor(options: WinnowOptions) {
+    // `patience` is the command line's own.
+    warnOfUnknownOptions('new Winnow()', { ...options, patience: undefined }, OPTIONS);
     this.connection = new Connection(options);
     this.filters = new SavedFilters(this.connection);
   }
@@ -52,7 +70,7 @@ export class Winnow {
    * ended. A broken scan throws and isn't retried, because the application already has some of its pages.
    */
   scan(request: ScanRequest, signal?: AbortSignal): AsyncGenerator<ScanPage, ScanEnd, void> {
-    return scanPages(this.connection, request, signal);
+    return withRepeatedReads(scanPages(this.connection, request, signal));
   }
 
   /** Returns the brokers and stores that this caller may read. */
@@ -61,19 +79,16 @@ export class Winnow {
   }
 
   /** Yields the topics of a source that this caller may read, by name. `offsets: false` leaves out the figures. */
-  async *topics(
+  topics(
     source: string | Source,
     options: { stream?: string; topic?: string; offsets?: boolean; internal?: boolean } = {},
   ): AsyncGenerator<TopicEntry> {
     const named = typeof source === 'string' ? { source } : { source: source.name, kind: source.kind };
-    let after: string | undefined;
-    do {
-      const page: TopicList = await this.connection.askAgain({
-        path: `/v1/topics${queryText({ ...named, ...options, after })}`,
-      });
-      yield* page.topics;
-      after = page.next_after;
-    } while (after !== undefined);
+    return listed(async (after?: string) => {
+      const path = `/v1/topics${queryText({ ...named, ...options, after })}`;
+      const page = await this.connection.askAgain<TopicList>({ path });
+      return [page.topics, page.next_after];
+    });
   }
 
   /** Searches one topic or several (docs/contract/search.md). Nothing is sent until you iterate the result. */
@@ -92,31 +107,27 @@ export class Winnow {
   }
 
   /** Yields the groups that this caller may read, newest first, with their lag and faults. */
-  async *groups(
+  groups(
     only: Partial<Record<'stream' | 'topic' | 'group', string | undefined>> & {
       page_size?: number;
       /** False saves the scans behind `estimated_matches_left` where it can. */
       estimate?: boolean;
     } = {},
   ): AsyncGenerator<GroupStatus> {
-    let before_id: number | undefined;
-    do {
-      const page: GroupList = await this.connection.askAgain({
+    return listed(async (before_id?: number) => {
+      const page = await this.connection.askAgain<GroupList>({
         path: `/v1/groups${queryText({ ...only, before_id })}`,
       });
-      yield* page.groups;
-      before_id = page.next_before_id;
-    } while (before_id !== undefined);
+      return [page.groups, page.next_before_id];
+    });
   }
 
   /** Yields the views that this caller may see, by name. A deleted view is listed while its empty topic exists. */
-  async *views(): AsyncGenerator<ViewStatus> {
-    let after: string | undefined;
-    do {
-      const page: ViewList = await this.connection.askAgain({ path: `/v1/views${queryText({ after })}` });
-      yield* page.views;
-      after = page.next_after;
-    } while (after !== undefined);
+  views(): AsyncGenerator<ViewStatus> {
+    return listed(async (after?: string) => {
+      const page = await this.connection.askAgain<ViewList>({ path: `/v1/views${queryText({ after })}` });
+      return [page.views, page.next_after];
+    });
   }
 
   view(name: string): View {
@@ -126,6 +137,21 @@ export class Winnow {
   stream(stream: string): Stream {
     return new Stream(this.connection, stream);
   }
+}
+
+/** Yields the entries of a list. `pageAt` returns one page of them, and the cursor of the next if there is one. */
+function listed<T, Cursor>(
+  pageAt: (cursor?: Cursor) => Promise<[readonly T[], Cursor | undefined]>,
+): AsyncGenerator<T> {
+  async function* entries(): AsyncGenerator<T> {
+    let cursor: Cursor | undefined;
+    do {
+      const [page, next] = await pageAt(cursor);
+      yield* page;
+      cursor = next;
+    } while (cursor !== undefined);
+  }
+  return withRepeatedReads(entries());
 }
 
 export interface TopicOptions {
@@ -148,7 +174,9 @@ export class Stream {
     this.stream = stream;
   }
 
-  topic(topic: string, { generation = '', store, broker, isolation }: TopicOptions = {}): Topic {
+  topic(topic: string, options: TopicOptions = {}): Topic {
+    warnOfUnknownOptions('topic()', options, TOPIC_OPTIONS);
+    const { generation = '', store, broker, isolation } = options;
     return new Topic(this.connection, { stream: this.stream, topic, generation, store, broker, isolation });
   }
 }
