@@ -84,7 +84,7 @@ const MAY_IMPORT: Record<string, readonly string[]> = {
   filter: ['codec'],
   rewrite: ['segment', 'codec', 'filter'],
   scan: ['wire', 'segment', 'codec', 'filter', 'rewrite', 'source'],
-  catalog: ['wire', 'segment', 'codec', 'filter', 'source'],
+  catalog: ['wire', 'segment', 'codec', 'filter', 'admission', 'source'],
   pool: ['wire', 'segment', 'codec', 'filter', 'scan'],
   run: ['wire', 'source', 'kafka', 'registry', 'admission', 'pool', 'metrics', 'catalog', 'scan'],
   search: ['wire', 'source', 'filter', 'scan', 'run'],

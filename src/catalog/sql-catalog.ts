@@ -80,12 +80,13 @@ class SqlCatalog implements Catalog {
   readonly #epochs: EpochGuard;
   readonly #settings: CatalogSettings;
   readonly #nowMicros: () => number;
-  readonly #limiter = new MutationLimiter();
+  readonly #limiter: MutationLimiter;
   readonly #outcomes: OutcomeCache;
   readonly #leases: Leases;
 
   constructor(database: Database, settings: CatalogSettings, nowMicros: () => number, clock: Clock) {
     this.#leases = new Leases(clock);
+    this.#limiter = new MutationLimiter(clock);
     this.#database = database;
     this.#epochs = new EpochGuard(database, nowMicros, (begun, reached) => settings.warn?.(epochText(begun, reached)));
     this.#settings = settings;

@@ -43,9 +43,9 @@ it('who is not permitted when it is applied changes nothing, and may try again',
 });
 
 it.each([
-  ['of one caller', 8, () => 'ann'],
-  ['in all', 32, (index: number) => `caller ${index % 5}`],
-])('the mutation past those that may run at once %s is refused, and goes through later', async (_, limit, caller) => {
+  ['of one caller', 256, () => 'ann'],
+  ['in all', 1024, (index: number) => `caller ${index % 5}`],
+])('the mutation past those that may be under way %s is refused, and goes through later', async (_, limit, caller) => {
   const scene = await openScene();
   const ask = (index: number) =>
     scene.apply(

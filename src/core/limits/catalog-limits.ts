@@ -35,9 +35,16 @@ export const OUTCOMES_CACHED = 256;
 export const ID_GAP_MIN = 2 ** 14;
 export const ID_GAP_MAX = 2 ** 20;
 
-/** The most concurrent catalog mutations, in total and per caller (docs/contract/catalog.md §2). */
-export const MUTATIONS_MAX = 32;
-export const MUTATIONS_PER_CALLER_MAX = 8;
+/** The most catalog mutations that run at once, in total and per caller (docs/contract/catalog.md §2). */
+export const RUNNING_MUTATIONS_MAX = 32;
+export const RUNNING_MUTATIONS_PER_CALLER_MAX = 8;
+
+/** The most that run or wait. Each takes milliseconds, so these are a few seconds of work. */
+export const MUTATIONS_MAX = 1024;
+export const MUTATIONS_PER_CALLER_MAX = 256;
+
+/** A mutation that has waited this long doesn't start, because its client gives up after 30 s. */
+export const MUTATION_WAIT_MS_MAX = 10_000;
 
 /**
  * PostgreSQL's time limits unless `catalog.url` sets them. Transactions take milliseconds, so only trouble reaches
