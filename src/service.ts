@@ -421,8 +421,8 @@ async function openKafka(
     filtering.groupMonitor.lostViewReaders.note(clientId, view);
   };
   // A lookup remembers the brokers that have failed, so each question gets its own.
-  const rangesOf: FilteringOptions['rangesOf'] = (topic) =>
-    new KafkaOffsetLookup(broker.cluster, broker.stopped).ranges(topic);
+  const rangesOf: FilteringOptions['rangesOf'] = (...asked) =>
+    new KafkaOffsetLookup(broker.cluster, broker.stopped).ranges(...asked);
   return KafkaListener.open({
     ...shared,
     ...parts,
@@ -430,6 +430,7 @@ async function openKafka(
     lostViews: new LostViews({ ...shared, ...broker, onWithheld }),
     topics: filtering.policies,
     grace: filtering.grace,
+    places: { policies: filtering.policies, rangesOf, onLost: (why) => filtering.metrics.fetches.recordLostPlace(why) },
     handleFetch: createFetchHandler({ ...filtering, ...shared, settings, rangesOf, log }),
   });
 }

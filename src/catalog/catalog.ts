@@ -18,6 +18,7 @@ import type { GroupMember } from '../wire/group-status.js';
 import type { Assignment, HeartbeatRequest } from '../wire/members.js';
 import type { GroupFault } from '../wire/group-status.js';
 import type { ResolvedGroup, ResolvedRevision } from '../wire/policy.js';
+import type { GroupStarts } from './groups/start-note.js';
 import type { TopicNotes, ViewName, StoredView, ViewTopics } from './views/view.js';
 
 /** The full name of a consumer group. */
@@ -383,6 +384,8 @@ export interface Catalog {
   readonly progress: GroupProgress;
   /** Keeps what the broker forgets about the empty topics of views. */
   readonly topicNotes: TopicNotes;
+  /** Keeps where Kafka groups start in partitions without a commit. */
+  readonly starts: GroupStarts;
   /** Returns a number that grows with every change and epoch. This is cheap, and validates cached policies. */
   position(): Promise<number>;
   /** Returns the highest position that this process has seen, in any read or change. It doesn't ask the database. */

@@ -38,6 +38,7 @@ import * as filters from './filter-mutations.js';
 import { withGroups } from './filter-use.js';
 import * as bindings from './groups/group-mutations.js';
 import { SqlGroupProgress } from './groups/group-progress.js';
+import { SqlGroupStarts } from './groups/group-starts.js';
 import { createGroup, groupRow, groupWithId } from './groups/groups.js';
 import { listFilters, listRevisions } from './lists.js';
 import { Leases, removeMember } from './groups/members.js';
@@ -76,6 +77,7 @@ export function sqlCatalog(
 class SqlCatalog implements Catalog {
   readonly progress: SqlGroupProgress;
   readonly topicNotes: TopicNotes;
+  readonly starts: SqlGroupStarts;
   readonly #database: Database;
   readonly #epochs: EpochGuard;
   readonly #settings: CatalogSettings;
@@ -97,6 +99,7 @@ class SqlCatalog implements Catalog {
     };
     this.progress = new SqlGroupProgress(guarded, nowMicros);
     this.topicNotes = sqlTopicNotes(guarded);
+    this.starts = new SqlGroupStarts(guarded, nowMicros);
     this.#outcomes = new OutcomeCache(settings.outcomes_cached);
   }
 

@@ -290,6 +290,11 @@ export const SETTINGS = {
     }),
     ready_needs_broker: flag(false, { doc: "Makes `/readyz` fail while `kafka.broker` doesn't answer." }),
     require_filter: flag(false, { doc: 'Makes a group without a filter wait, instead of getting every record.' }),
+    keep_place: flag(true, {
+      doc:
+        'Keeps a group on a view, or with a filter, from skipping matches at a restart, a rebalance or retention. ' +
+        'Winnow then writes [floors](contract/kafka-progress.md) for partitions without a commit.',
+    }),
     compression: text('auto', {
       range: '`auto`, `keep`, `none`',
       doc:

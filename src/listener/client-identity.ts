@@ -1,5 +1,5 @@
 /**
- * Who is on one connection, for the audit and for `kafka.user_connections_max`.
+ * Who is on one connection, for the audit, for `kafka.user_connections_max` and for hints (`floors/`).
  *
  * Invariant: the name in a SASL request counts only once the broker has accepted every step of that login. Anyone can
  * claim a name, and a broker without SASL answers a login with an error but keeps the connection.
@@ -7,7 +7,7 @@
 import type { Reader } from '../audit/read.js';
 import { KAFKA_ERRORS } from '../kafka/protocol/error-codes.js';
 import { SASL_HANDSHAKE } from '../kafka/protocol/messages.js';
-import { type Request, userNamed } from './request.js';
+import { type Request, tokenOwner, userNamed } from './request.js';
 
 /** A login that the broker has let begin. */
 interface Attempt {
@@ -21,9 +21,13 @@ export class ClientIdentity {
   #reader: Reader;
   #attempt: Attempt | undefined;
   #mechanism: string | undefined;
+  readonly #subject: string | undefined;
+  /** The user of an accepted SASL login, or its token's issuer and subject. */
+  #user: string | readonly string[] | undefined;
 
   /** `subject` is that of the client's certificate, if the listener has verified one. */
   constructor(address: string, subject: string | undefined) {
+    this.#subject = subject;
     this.#reader = { caller: subject ?? null, login: subject === undefined ? 'none' : 'certificate', address };
   }
 
@@ -34,6 +38,15 @@ export class ClientIdentity {
   /** What the client has last asked to log in with, whatever the broker said. */
   get mechanism(): string | undefined {
     return this.#mechanism;
+  }
+
+  /**
+   * A text that differs between any two of the broker's principals. It is undefined if the login doesn't show who that
+   * is, as with Kerberos or an opaque token. Trust it only once the broker has answered a request after the login.
+   */
+  get principal(): string | undefined {
+    const isUntold = this.#mechanism !== undefined && this.#user === undefined;
+    return isUntold ? undefined : JSON.stringify([this.#subject, this.#user]);
   }
 
   /** Follows a login by the broker's reply to one of its requests. Returns false if the broker has refused it. */
@@ -59,7 +72,9 @@ export class ClientIdentity {
     if (attempt.steps === 1) attempt.user = userNamed(request, attempt.mechanism);
     // SCRAM names the user in its first step, and proves the password in its second.
     const isComplete = attempt.steps === (attempt.mechanism === 'PLAIN' ? 1 : 2);
-    if (isComplete && attempt.user !== undefined)
-      this.#reader = { ...this.#reader, caller: attempt.user, login: 'sasl' };
+    if (attempt.steps === 1 && attempt.mechanism === 'OAUTHBEARER') this.#user ??= tokenOwner(request);
+    if (!isComplete || attempt.user === undefined) return;
+    this.#reader = { ...this.#reader, caller: attempt.user, login: 'sasl' };
+    this.#user = attempt.user;
   }
 }

@@ -1,6 +1,7 @@
 /** What the listener's connections hand to the code that filters fetches. */
 import type { BrokerAddress } from '../config/broker-url.js';
 import type { ConnectionAudit } from './connection-audit.js';
+import type { FetchRequest, ReplyTopic } from './fetch-messages.js';
 import type { NamedPartition } from './pace.js';
 
 export type { BrokerAddress };
@@ -28,6 +29,14 @@ export type Reader =
   | { readonly is: 'unknown'; readonly otherwise?: string | null }
   | { readonly is: 'unclear'; readonly groups: readonly string[]; readonly otherwise?: string | null };
 
+/** Sees a connection's fetches, to keep its group's place (`floors/`). */
+export interface FollowsFetches {
+  /** Call it before the Fetch is served. */
+  noteFetch(call: FetchCall, request: FetchRequest): Promise<void> | undefined;
+  /** Call it before the reply is sent. That has the partitions in the order of the request. */
+  noteReply(call: FetchCall, request: FetchRequest, reply: readonly ReplyTopic[]): Promise<void> | undefined;
+}
+
 /**
  * One Fetch or ShareFetch request. Bodies have neither the length prefix nor the header. `learnTopics`, `mayRead`,
  * `isBaseReplaced` and `forward` use the client's connection to the broker, so only one of them may run at a time.
@@ -43,6 +52,8 @@ export interface FetchCall {
   readonly gone: AbortSignal;
   /** Absent if it is turned off. */
   readonly audit: Pick<ConnectionAudit, 'noteRead' | 'noteForbidden'> | undefined;
+  /** Absent without `kafka.keep_place`. */
+  readonly places?: FollowsFetches | undefined;
   /** The answer can change while the broker waits for records. A ShareFetch names its group itself. */
   reader(): Reader;
   /** `id` is 32 hex digits. */

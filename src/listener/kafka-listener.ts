@@ -16,6 +16,7 @@ import { RELAY_DRAIN_MS_MAX, TRANSFER_STEP_MS_MAX, WARNING_PAUSE_MS, WARNINGS_KE
 import { ConnectionFault } from './connection-fault.js';
 import { Discovery } from './discovery.js';
 import type { FetchHandler } from './exchange.js';
+import { Floors, type FloorsOptions } from './floors/floors.js';
 import { NO_SASL } from './logins/refuse-sasl.js';
 import { MessageMemory } from './message-memory.js';
 import { Pace } from './pace.js';
@@ -44,6 +45,8 @@ export interface ListenerOptions {
   /** Without it, no topic is a view. */
   readonly topics?: TopicSource;
   readonly grace?: CatalogGrace | undefined;
+  /** What `kafka.keep_place` needs. Without it, that is off. */
+  readonly places?: Pick<FloorsOptions, 'policies' | 'rangesOf' | 'onLost'>;
   readonly lostViews: FindsLostViews;
   readonly audit?: Pick<Audit, 'note'> | undefined;
   readonly renewals: Renewals;
@@ -75,6 +78,7 @@ export class KafkaListener {
   private constructor(options: ListenerOptions) {
     const { settings, clock, handleFetch, renewals } = options;
     const topicIds = new TopicIds(clock);
+    const places = settings.keep_place ? options.places : undefined;
     this.options = options;
     this.ports = new Ports(settings, {
       onConnection: (socket, findRoute) => this.accept(socket, findRoute),
@@ -94,6 +98,7 @@ export class KafkaListener {
       lostViews: options.lostViews,
       privateBases: new PrivateBases(settings, clock, (reason) => this.warn('readers of private views wait', reason)),
       views: options.topics && new ViewRequests(options.topics, settings.stream, options.grace),
+      floors: places && new Floors({ ...options, ...places, warn: (...line) => this.warn(...line) }),
       onViewTrouble: (reason, fields) => this.warn('a request for a view was refused', reason, fields),
       readers: new Readers(settings, clock),
       users: new UserConnections(settings.user_connections_max),
@@ -177,6 +182,7 @@ export class KafkaListener {
     clearTimeout(timer);
     for (const relay of this.relays.keys()) relay.end();
     this.context.privateBases.close();
+    this.context.floors?.notes.close();
     this.options.handleFetch.close?.();
   }
 

@@ -29,11 +29,14 @@ import {
 import { tlsTrouble } from '../core/tls/diagnosis.js';
 import { BROKER_TLS_ADVICE } from '../kafka/client/connection.js';
 import { KAFKA_ERRORS } from '../kafka/protocol/error-codes.js';
+import { BrokerSocket } from './broker-socket.js';
 import { ClientIdentity } from './client-identity.js';
 import { ConnectionAudit } from './connection-audit.js';
 import { ConnectionFault } from './connection-fault.js';
 import { discard } from './discard.js';
 import type { BrokerAddress, FetchHandler } from './exchange.js';
+import type { Floors } from './floors/floors.js';
+import { PlaceKeeper } from './floors/place-keeper.js';
 import { ClientLogin, LoginRefusal, MAPPED_TLS_ADVICE } from './logins/client-login.js';
 import { refuseSasl } from './logins/refuse-sasl.js';
 import type { PooledBuffer, MessageMemory } from './message-memory.js';
@@ -69,6 +72,8 @@ export interface RelayContext {
   readonly cluster: ClusterView;
   readonly topicIds: TopicIds;
   readonly views: ViewRequests | undefined;
+  /** Absent without `kafka.keep_place`. */
+  readonly floors: Floors | undefined;
   readonly lostViews: FindsLostViews;
   readonly privateBases: PrivateBases;
   readonly dial: Dial;
@@ -107,13 +112,14 @@ export class Relay {
   private readonly audit: ConnectionAudit | undefined;
   private readonly subject: string | undefined;
   private login: ClientLogin | undefined;
-  private broker: MessageSocket | undefined;
+  private broker: BrokerSocket | undefined;
   private brokerAddress: BrokerAddress | undefined;
   private readonly program: ClientProgram = {};
   /** That of the last request. Java's admin client logs in under another id than it then uses. */
   private clientId: string | undefined;
   /** Made at the first request after the login. */
   private link: Link | undefined;
+  private keeper: PlaceKeeper | undefined;
   /** The request in flight, and the memory of the broker's reply to it. */
   private request: Request | undefined;
   private reply: PooledBuffer | undefined;
@@ -272,6 +278,7 @@ export class Relay {
     else if (this.isLoggingIn && !LOGIN_APIS.has(name)) await this.endLogin(request);
     if (name === 'SaslAuthenticate' && this.context.settings.private_bases.length > 0)
       return this.authenticate(request);
+    if (!LOGIN_APIS.has(name)) this.keeper ??= this.newKeeper();
     if (name === 'Fetch' || name === 'ShareFetch') return this.fetch(name, request);
     if (name === 'ListOffsets' || name === 'OffsetForLeaderEpoch') {
       await this.pace('offsets', offsetsAskedFor(request));
@@ -295,14 +302,31 @@ export class Relay {
     if (refused !== undefined && refused.rest === undefined) return isAnswered ? [refused.complete()] : undefined;
     if (name === 'ApiVersions' && this.broker === undefined && this.route.addresses.length > 1)
       return rewriteReply(request, await this.greetAny(request, body), cluster);
-    const broker = await this.pass(request, refused?.rest ?? body);
+    const sent = refused?.rest ?? (await this.keeper?.beforeRequest(call)) ?? body;
+    const broker = await this.pass(request, sent, isAnswered);
     // Another connection may get this memory at once, so a request that is read again with its reply keeps it.
     if (!CORRECTIONS.has(name) && !LOGIN_APIS.has(name)) message.release();
     if (!isAnswered) return undefined;
     const reply = await this.receive(broker, request, groups);
     const changed = refused?.complete(reply) ?? (await views?.corrected(call, reply));
     if (name === 'Metadata') this.noteForbiddenTopics(request, reply);
-    return rewriteReply(request, changed === undefined ? reply : Buffer.from(changed), cluster);
+    const corrected = changed === undefined ? reply : Buffer.from(changed);
+    return rewriteReply(request, (await this.keeper?.beforeReply(call, corrected)) ?? corrected, cluster);
+  }
+
+  private newKeeper(): PlaceKeeper | undefined {
+    const { floors, views, topicIds, clock } = this.context;
+    if (floors === undefined || views === undefined) return undefined;
+    const link = this.link!;
+    return new PlaceKeeper({
+      floors,
+      views,
+      topicIds,
+      clock,
+      client: { clientId: link.clientId, software: this.program.software?.name, principal: this.identity.principal },
+      confirmLogin: async () => void (link.isAccepted || (await this.askTopics(this.request!, [], 4))),
+      ask: (name, version, body) => this.ask(questionAfter(this.request!, name, version, Buffer.from(body))),
+    });
   }
 
   /** A client that may not see a topic learns that from Metadata, and never sends a Fetch. */
@@ -328,6 +352,7 @@ export class Relay {
       body,
       gone: this.gone.signal,
       audit: this.audit,
+      places: this.keeper?.reads,
       reader: () => readers.readerOf(this.link!),
       topicNamed: (id) => topicIds.nameOf(id),
       learnTopics: (ids) => topicIds.learn(ids, ask),
@@ -374,14 +399,18 @@ export class Relay {
     (await broker.read())?.release();
   }
 
-  /** The reply to the client's request stays where it is. */
   private async askTopics(request: Request, ...asked: Parameters<AskTopics>): ReturnType<AskTopics> {
     const question = topicsQuestion(request, ...asked);
-    const broker = await this.brokerFor(request);
+    return readTopics(await this.ask(question), question.version, this.context.cluster);
+  }
+
+  /** Sends a request of the listener's own. The reply to the client's request stays where it is. */
+  private async ask(question: Request): Promise<Buffer> {
+    const broker = await this.brokerFor(question);
     await broker.write([question.header, question.body]);
     const reply = await this.readReply(broker, question);
     try {
-      return readTopics(Buffer.from(replyBody(question, reply.bytes)), question.version, this.context.cluster);
+      return Buffer.from(replyBody(question, reply.bytes));
     } finally {
       reply.release();
     }
@@ -391,15 +420,15 @@ export class Relay {
     return this.receive(await this.pass(request, body), request, []);
   }
 
-  private async pass(request: Request, body: Uint8Array): Promise<MessageSocket> {
+  private async pass(request: Request, body: Uint8Array, isAnswered = true): Promise<BrokerSocket> {
     this.reply?.release();
     this.reply = undefined;
     const broker = await this.brokerFor(request);
-    await broker.write([request.header, body]);
+    await (isAnswered ? broker.write([request.header, body]) : broker.writeUnanswered([request.header, body]));
     return broker;
   }
 
-  private async receive(broker: MessageSocket, request: Request, groups: readonly string[]): Promise<Buffer> {
+  private async receive(broker: BrokerSocket, request: Request, groups: readonly string[]): Promise<Buffer> {
     this.isOnlyReplyLeft = true;
     this.endIfAbandoned();
     this.reply = await this.readReply(broker, request);
@@ -417,7 +446,7 @@ export class Relay {
       this.context.onMskIamRefused({ address: this.address, client_id: this.clientId });
   }
 
-  private async readReply(broker: MessageSocket, { name }: Request): Promise<PooledBuffer> {
+  private async readReply(broker: BrokerSocket, { name }: Request): Promise<PooledBuffer> {
     // Waiting for memory while holding some could block all connections for good.
     const reply = await broker.read(this.reply === undefined && this.room === undefined);
     if (reply !== undefined) return reply;
@@ -463,7 +492,7 @@ export class Relay {
   }
 
   /** Returns the broker's connection, ready for this request. */
-  private async brokerFor(request: Request): Promise<MessageSocket> {
+  private async brokerFor(request: Request): Promise<BrokerSocket> {
     const { broker } = this;
     if (broker === undefined) return this.reach(request, async (reached) => reached);
     if (this.login?.isDue !== true || (await this.logIn(broker, request, true))) return broker;
@@ -471,7 +500,7 @@ export class Relay {
   }
 
   /** Returns false if the broker doesn't answer. It gets little time unless it `isLast` among those that could. */
-  private async logIn(broker: MessageSocket, next: Request, isLast: boolean): Promise<boolean> {
+  private async logIn(broker: BrokerSocket, next: Request, isLast: boolean): Promise<boolean> {
     if (this.login === undefined) return true;
     const { clock, settings } = this.context;
     const startMs = clock.nowMs();
@@ -493,7 +522,7 @@ export class Relay {
   /** Tries the route's addresses in turn, until one takes the connection and `begin` gets a result from it. */
   private async reach<Result>(
     request: Request,
-    begin: (broker: MessageSocket, isLast: boolean) => Promise<Result | undefined>,
+    begin: (broker: BrokerSocket, isLast: boolean) => Promise<Result | undefined>,
   ): Promise<Result> {
     const { addresses } = this.route;
     const faults = new Set<string>();
@@ -522,12 +551,12 @@ export class Relay {
   }
 
   /** The socket is destroyed if the broker can't be reached. */
-  private async dial(address: BrokerAddress): Promise<MessageSocket> {
+  private async dial(address: BrokerAddress): Promise<BrokerSocket> {
     const { dial, replies } = this.context;
     this.gone.signal.throwIfAborted();
     let settle: () => void;
     const settled = new Promise<void>((resolve) => (settle = resolve));
-    const broker = new MessageSocket({
+    const broker = new BrokerSocket({
       peer: 'broker',
       memory: replies,
       open: (onread) => dial(address, onread, settle, this.login?.certificate).once('close', settle),
@@ -540,7 +569,7 @@ export class Relay {
   }
 
   /** Says what went wrong with TLS, or else `what` and the error's code. */
-  private failureOf({ error }: MessageSocket, what: string, usualCode?: string): string {
+  private failureOf({ error }: BrokerSocket, what: string, usualCode?: string): string {
     const code = error?.code ?? error?.message ?? usualCode;
     const advice = this.login === undefined ? BROKER_TLS_ADVICE : MAPPED_TLS_ADVICE;
     return tlsTrouble(error, advice)?.text ?? (code === undefined ? what : `${what} (${code})`);

@@ -7,7 +7,7 @@ import { PARTITION_LABELS_MAX } from '../core/limits/status-limits.js';
 import { onceForEach } from '../core/once-for-each.js';
 import { namesOf } from '../core/view-key.js';
 import type { GaugeSeries } from './group-figures.js';
-import { FETCH_COUNTS, type MetricName, type WithheldReason } from './table.js';
+import { FETCH_COUNTS, type LostPlaceReason, type MetricName, type WithheldReason } from './table.js';
 
 type Recorder = (name: MetricName, labels: Record<string, string>, amount: number) => void;
 type GroupName = Readonly<Record<'stream' | 'topic' | 'group', string>>;
@@ -51,6 +51,10 @@ export class FetchMetrics {
 
   recordWithheld(reason: WithheldReason): void {
     this.#add('kafka_withheld_total', { reason }, 1);
+  }
+
+  recordLostPlace(reason: LostPlaceReason): void {
+    this.#add('kafka_place_lost_total', { reason }, 1);
   }
 
   /** Counts the record bytes of a broker's reply, by whose connection it came. */

@@ -55,6 +55,10 @@ const WITHHELD_REASONS = [
 ] as const;
 export type WithheldReason = (typeof WITHHELD_REASONS)[number];
 
+/** Why the listener couldn't keep a Kafka group's place. */
+const LOST_PLACE_REASONS = ['no_floor', 'catalog_unavailable', 'started_at_end'] as const;
+export type LostPlaceReason = (typeof LOST_PLACE_REASONS)[number];
+
 /** Why a block of columns was built, and why one was removed. */
 const BLOCK_MAKERS = ['scan', 'background', 'request'] as const;
 const BLOCK_REMOVALS = ['displaced', 'gone', 'stale', 'dropped', 'unwritten'] as const;
@@ -167,6 +171,9 @@ export const METRICS = {
   kafka_fetches_total: counter('Fetches that the Kafka listener answered', { kind: ['Fetch', 'ShareFetch'] }),
   kafka_fetch_added_seconds: histogram('Time of a fetch, without the wait for records', SLICE_BUCKETS),
   kafka_withheld_total: counter('Times that a Kafka client could not be served', { reason: WITHHELD_REASONS }),
+  kafka_place_lost_total: counter('Times that a Kafka group may have skipped matches, or may skip them at a restart', {
+    reason: LOST_PLACE_REASONS,
+  }),
   kafka_faults_total: counter('Fetched records that a filter could not judge and went past', {
     outcome: ['unevaluated', 'dropped'],
   }),

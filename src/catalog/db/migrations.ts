@@ -111,6 +111,26 @@ const PAST_VIEWS: readonly string[] = [
   'CREATE INDEX past_views_by_age ON past_views (bytes_through)',
 ];
 
+/** Where Kafka groups start in partitions without a commit (`catalog/groups/group-starts.ts`). Backups leave this out. */
+const GROUP_STARTS: readonly string[] = [
+  `CREATE TABLE group_starts (
+    owner TEXT NOT NULL,
+    topic TEXT NOT NULL,
+    partition_id BIGINT NOT NULL,
+    id TEXT NOT NULL,
+    client TEXT NOT NULL,
+    software TEXT NOT NULL,
+    state TEXT NOT NULL,
+    floor_offset BIGINT NOT NULL,
+    end_offset BIGINT NOT NULL,
+    is_hint SMALLINT NOT NULL,
+    until_ms BIGINT NOT NULL,
+    PRIMARY KEY (owner, topic, partition_id)
+  )`,
+  'CREATE INDEX group_starts_by_client ON group_starts (client, topic)',
+  'CREATE INDEX group_starts_by_age ON group_starts (until_ms)',
+];
+
 export interface Migration {
   /** They must work in both databases. */
   readonly statements: readonly string[];
@@ -128,6 +148,7 @@ export const MIGRATIONS: readonly Migration[] = [
   { statements: TOPIC_NOTES, oldest: 5 },
   { statements: PRIVATE_VIEWS, oldest: 5 },
   { statements: PAST_VIEWS, oldest: 5 },
+  { statements: GROUP_STARTS, oldest: 5 },
 ];
 
 /** The first schema that has epochs. */

@@ -8,8 +8,11 @@ export const KAFKA_ERRORS = {
   notLeader: 6,
   timedOut: 7,
   invalidTopic: 17,
+  illegalGeneration: 22,
   /** No client expects this from a fetch, so each hands it to the application. */
   invalidGroupId: 24,
+  unknownMember: 25,
+  rebalancing: 27,
   topicForbidden: 29,
   groupForbidden: 30,
   clusterForbidden: 31,
@@ -29,8 +32,11 @@ export const KAFKA_ERRORS = {
   olderLeaderEpoch: 74,
   newerLeaderEpoch: 75,
   unsupportedCompression: 76,
+  /** A transaction's commit is pending. */
+  unstableCommit: 88,
   /** The client then asks for metadata, which tells the listener the topic's name. */
   unknownTopicId: 100,
+  staleMemberEpoch: 113,
   /** The client then opens a new session. */
   shareSessionNotFound: 122,
 } as const;

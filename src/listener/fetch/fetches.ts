@@ -101,10 +101,12 @@ export class Fetches {
     if (request.sessionEpoch > 0) return writeFetchReply({ error: KAFKA_ERRORS.fetchSessionIdNotFound }, version);
     const names = topicsIn(request.partitions);
     if (version >= FETCH_TOPIC_IDS_FROM) await call.learnTopics(names);
+    await call.places?.noteFetch(call, request);
     let outcome: Outcome | undefined;
     for (let tries = 1; outcome === undefined; tries++) outcome = await this.#try(call, request, names, timed, tries);
     const { reply, endpoints: told } = outcome;
     const topics = topicsOf(request, outcome, needsOwnWatermark(call, request));
+    await call.places?.noteReply(call, request, topics);
     const endpoints = told && (await advertise(told, call));
     return writeFetchReply({ throttleMs: reply?.throttleMs, error: reply?.error, topics, endpoints }, version);
   }

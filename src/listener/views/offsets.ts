@@ -15,7 +15,7 @@ import { findBases, forbiddenBase, TRY_AGAIN, type ViewCall } from './bases.js';
 import { mayMislead } from './lost-views.js';
 
 /** In place of a time, these ask for offsets that a broker knows without a search. So does OffsetForLeaderEpoch. */
-const [LOG_END, LOG_START] = [-1n, -2n];
+export const [LOG_END, LOG_START] = [-1n, -2n];
 const KNOWN: ReadonlySet<bigint> = new Set([LOG_END, LOG_START]);
 
 /** A partition in the reply to either request. Version 0 of ListOffsets has a list. */

@@ -88,7 +88,8 @@ export class ViewRequests {
     }
   }
 
-  private async recent(): Promise<KafkaTopics | undefined> {
+  /** The catalog's answer if that comes soon, or else the last one. */
+  async recent(): Promise<KafkaTopics | undefined> {
     if (this.grace?.isServing === true) return this.source.lastKafkaTopics(this.stream);
     let timer: NodeJS.Timeout | undefined;
     const isLate = new Promise<undefined>((resolve) => (timer = setTimeout(resolve, VIEWS_CONFIRM_MS_MAX, undefined)));

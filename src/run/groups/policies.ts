@@ -257,6 +257,11 @@ export class Policies {
     return this.reads.lookUp('', ({ progress }) => progress.listenerStops(key));
   }
 
+  /** Gives work on the notes of groups' starts the timeout of a lookup. Throws nothing but refusals. */
+  withStarts<Result>(work: (starts: Catalog['starts']) => Promise<Result>): Promise<Result> {
+    return this.reads.lookUp('', ({ starts }) => work(starts));
+  }
+
   private async ofRevision(
     revision: ResolvedRevision,
     field: string,

@@ -5,6 +5,7 @@ import type { Api } from '../../../src/kafka/protocol/apis.js';
 import * as commitMessages from '../../../src/kafka/protocol/commit-messages.js';
 import type { Lazy, Message } from '../../../src/kafka/protocol/fields.js';
 import * as groupMessages from '../../../src/kafka/protocol/group-messages.js';
+import * as memberMessages from '../../../src/kafka/protocol/member-messages.js';
 import * as messages from '../../../src/kafka/protocol/messages.js';
 import { covers, readDefinitions } from '../../support/kafka/kafka-definitions.js';
 import { fuzzSeed } from '../../support/fuzz-mode.js';
@@ -13,7 +14,7 @@ import { Definition } from '../listener/definitions.js';
 
 const DEFINITIONS = readDefinitions();
 const DECLARED = [
-  ...[messages, adminMessages, commitMessages, groupMessages].flatMap(Object.values),
+  ...[messages, adminMessages, commitMessages, groupMessages, memberMessages].flatMap(Object.values),
   ...groupMessages.MEMBER_APIS.values(),
 ]
   .filter((one) => typeof one === 'object' && 'api' in one)

@@ -15,6 +15,7 @@ import type {
 } from '../../../src/catalog/catalog.js';
 import { sqlTopicNotes } from '../../../src/catalog/views/topic-notes.js';
 import { SqlGroupProgress } from '../../../src/catalog/groups/group-progress.js';
+import { SqlGroupStarts } from '../../../src/catalog/groups/group-starts.js';
 import { type ErrorCode, refuse } from '../../../src/core/error-codes.js';
 import { SliceRunner } from '../../../src/scan/slice.js';
 import { newRunner } from '../scan/scan-harness.js';
@@ -45,6 +46,7 @@ export function revisionOf(more: Partial<Revision> = {}, entry: object = { filte
 export class FakeCatalog implements Catalog {
   readonly progress = new SqlGroupProgress({ read: unasked, write: unasked }, unasked);
   readonly topicNotes = sqlTopicNotes({ read: unasked, write: unasked });
+  readonly starts = new SqlGroupStarts({ read: unasked, write: unasked }, unasked);
   /** Where it stands; every change by a test raises it. */
   at = 1;
   /** Questions so far, by method. */

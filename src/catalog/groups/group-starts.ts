@@ -1,0 +1,140 @@
+/**
+ * Keeps the notes of `start-rules.ts`, so that one replica can answer for an assignment that passed another.
+ *
+ * Invariant: notes are no changes. They have no operation id, and don't move the catalog's position.
+ */
+import { START_NOTES_COUNTED_MS, START_NOTES_MAX } from '../../core/limits/start-limits.js';
+import type { Database, Sql, SqlRow } from '../db/database.js';
+import { integerOf, textOf } from '../rows.js';
+import { type GroupStarts, type NotedAssignment, type NotedClient, START_STATES } from './start-note.js';
+import type { Start, StartNote } from './start-note.js';
+import { afterStart, hasSkipped, isLiveHint, isOpen, mayBeOf, notesOf } from './start-rules.js';
+
+const COLUMNS = 'owner, topic, partition_id, id, client, software, state, floor_offset, end_offset, is_hint, until_ms';
+const SELECT_OF_OWNER = `SELECT ${COLUMNS} FROM group_starts WHERE owner = ? AND topic = ?`;
+const SELECT_OF_CLIENT = `SELECT ${COLUMNS} FROM group_starts
+  WHERE client = ? AND topic = ? AND (until_ms > ? OR state IN ('new', 'due'))`;
+const REMOVE = 'DELETE FROM group_starts WHERE owner = ? AND topic = ? AND partition_id = ?';
+const REMOVE_OLDEST = `DELETE FROM group_starts
+  WHERE until_ms < (SELECT until_ms FROM group_starts ORDER BY until_ms DESC LIMIT 1 OFFSET ?)`;
+
+export class SqlGroupStarts implements GroupStarts {
+  readonly #database: Pick<Database, 'read' | 'write'>;
+  readonly #nowMs: () => number;
+  readonly #notesMax: number;
+  #countedAtMs = -Infinity;
+
+  constructor(database: Pick<Database, 'read' | 'write'>, nowMicros: () => number, notesMax = START_NOTES_MAX) {
+    this.#database = database;
+    this.#nowMs = () => Math.floor(nowMicros() / 1000);
+    this.#notesMax = notesMax;
+  }
+
+  assign(assignment: NotedAssignment): Promise<{ notes: StartNote[]; isShared: boolean }> {
+    const { uncommitted, committed, ...assignee } = assignment;
+    const { owner, topic } = assignee;
+    return this.#database.write(async (sql) => {
+      const nowMs = this.#nowMs();
+      const before = (await sql.rows(SELECT_OF_OWNER, owner, topic)).map(noteOf);
+      const notes = notesOf(assignee, uncommitted, new Map(before.map((note) => [note.partition, note])), nowMs);
+      const ofClient = await notesByPartition(sql, assignee, topic, nowMs);
+      let isShared = false;
+      for (const partition of [...committed, ...notes.map((note) => note.partition)]) {
+        const others = ofClient.get(partition)?.filter((note) => note.owner !== owner && nowMs < note.untilMs) ?? [];
+        // The only group that could have used this hint has done so, and this member needs the true end.
+        if (others.length === 1 && others[0]!.state === 'led') await save(sql, { ...others[0]!, untilMs: nowMs });
+        else isShared ||= others.some((note) => note.isHint);
+      }
+      const needless = new Set(committed);
+      for (const { partition } of before) if (needless.has(partition)) await sql.run(REMOVE, owner, topic, partition);
+      await this.#add(sql, notes);
+      return { notes, isShared };
+    });
+  }
+
+  async start(client: NotedClient, starts: readonly Start[]): Promise<{ met: StartNote[]; skipped: StartNote[] }> {
+    const meet = async (sql: Sql, saves: boolean): Promise<{ met: StartNote[]; skipped: StartNote[] }> => {
+      const nowMs = this.#nowMs();
+      const byTopic = new Map<string, ReadonlyMap<number, readonly StartNote[]>>();
+      const [met, skipped]: [StartNote[], StartNote[]] = [[], []];
+      for (const start of starts) {
+        if (!byTopic.has(start.topic))
+          byTopic.set(start.topic, await notesByPartition(sql, client, start.topic, nowMs));
+        const notes = byTopic.get(start.topic)!.get(start.partition) ?? [];
+        const hints = notes.filter((note) => isLiveHint(note, nowMs));
+        const open = notes.filter((note) => isOpen(note, nowMs));
+        met.push(...open);
+        // With several notes, the start may be another group's.
+        if (notes.length === 1) skipped.push(...open.filter((note) => hasSkipped(note, start, nowMs)));
+        if (saves) for (const note of open) await save(sql, afterStart(note, start, hints, nowMs));
+      }
+      return { met, skipped };
+    };
+    // Most readers have a commit or no group, and their starts need no write.
+    const found = await this.#database.read((sql) => meet(sql, false));
+    return found.met.length === 0 ? found : this.#database.write((sql) => meet(sql, true));
+  }
+
+  hints(client: NotedClient, topics: readonly string[]): Promise<StartNote[]> {
+    return this.#database.read(async (sql) => {
+      const nowMs = this.#nowMs();
+      const found = await Promise.all(topics.map((topic) => notesOfClient(sql, client, topic, nowMs)));
+      return found.flat().filter((note) => isLiveHint(note, nowMs));
+    });
+  }
+
+  add(notes: readonly StartNote[]): Promise<void> {
+    return this.#database.write((sql) => this.#add(sql, notes));
+  }
+
+  remove(notes: readonly StartNote[]): Promise<void> {
+    return this.#database.write(async (sql) => {
+      for (const { owner, topic, partition } of notes) await sql.run(REMOVE, owner, topic, partition);
+    });
+  }
+
+  async #add(sql: Sql, notes: readonly StartNote[]): Promise<void> {
+    for (const note of notes) await save(sql, note);
+    if (Math.abs(this.#nowMs() - this.#countedAtMs) < START_NOTES_COUNTED_MS) return;
+    this.#countedAtMs = this.#nowMs();
+    await sql.run(REMOVE_OLDEST, this.#notesMax - 1);
+  }
+}
+
+async function notesOfClient(sql: Sql, client: NotedClient, topic: string, nowMs: number): Promise<StartNote[]> {
+  const rows = await sql.rows(SELECT_OF_CLIENT, client.client, topic, nowMs);
+  return rows.map(noteOf).filter((note) => mayBeOf(note, client.software));
+}
+
+async function notesByPartition(...asked: Parameters<typeof notesOfClient>): Promise<Map<number, StartNote[]>> {
+  const byPartition = new Map<number, StartNote[]>();
+  for (const note of await notesOfClient(...asked)) {
+    if (!byPartition.has(note.partition)) byPartition.set(note.partition, []);
+    byPartition.get(note.partition)!.push(note);
+  }
+  return byPartition;
+}
+
+async function save(sql: Sql, note: StartNote): Promise<void> {
+  const { owner, topic, partition, id, client, software, state, floor, end, isHint, untilMs } = note;
+  const values = [owner, topic, partition, id, client, software, state, floor, end, Number(isHint), untilMs];
+  await sql.run(REMOVE, owner, topic, partition);
+  await sql.run(`INSERT INTO group_starts (${COLUMNS}) VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?)`, ...values);
+}
+
+function noteOf(row: SqlRow): StartNote {
+  return {
+    owner: textOf(row, 'owner'),
+    topic: textOf(row, 'topic'),
+    partition: integerOf(row, 'partition_id'),
+    id: textOf(row, 'id'),
+    client: textOf(row, 'client'),
+    software: textOf(row, 'software'),
+    // A refusal would hold up all notes behind this one.
+    state: START_STATES.find((known) => known === row['state']) ?? 'new',
+    floor: integerOf(row, 'floor_offset'),
+    end: integerOf(row, 'end_offset'),
+    isHint: integerOf(row, 'is_hint') === 1,
+    untilMs: integerOf(row, 'until_ms'),
+  };
+}

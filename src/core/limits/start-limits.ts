@@ -1,0 +1,33 @@
+/** Limits on how the Kafka listener keeps a group's place (docs/contract/kafka-progress.md), each with its reason. */
+
+/**
+ * How long a hint waits for its member's first Fetch, in ms. A member asks for the end within a second, unless its
+ * program is slow to take the assignment. Until the hint ends, other programs with the same client id get it too.
+ */
+export const HINT_MS_MAX = 60_000;
+
+/** How long a hint outlasts a first Fetch, in ms. That Fetch may have been another program's, with the same client id. */
+export const HINT_AFTER_START_MS = 15_000;
+
+/** How long a connection gets the same answer after a hint has ended, in ms. sarama asks twice, and trusts both. */
+export const HINT_REPEATED_MS = 2000;
+
+/**
+ * The longest time that an assignment is held for the catalog and the leaders, in ms. Clients wait 30 s for a reply. A
+ * classic member sends no heartbeat meanwhile, so it is held for half of its session timeout at most.
+ */
+export const ASSIGNMENT_HELD_MS_MAX = 10_000;
+
+/**
+ * The notes in the catalog, at about 300 bytes each. That is 2,000 groups on 100 partitions without a commit. The oldest
+ * go first, and they are counted at most once in this time.
+ */
+export const START_NOTES_MAX = 200_000;
+export const START_NOTES_COUNTED_MS = 60_000;
+
+/**
+ * The partitions whose notes wait in memory while the catalog is away, and the pause between two tries, in ms. Clients
+ * ask again for offsets every 100 ms to 1 s, and another replica can give a hint only once it is written.
+ */
+export const UNWRITTEN_NOTES_MAX = 100_000;
+export const UNWRITTEN_NOTES_PAUSE_MS = 100;

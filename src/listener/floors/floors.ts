@@ -1,0 +1,85 @@
+/**
+ * Keeps a group's place in filtered partitions (docs/contract/kafka-progress.md). This file has what all connections
+ * share, and `place-keeper.ts` what each does.
+ */
+import { createHash } from 'node:crypto';
+import type { NotedClient } from '../../catalog/groups/start-note.js';
+import type { ListenerSettings } from '../../config/listener-settings.js';
+import { clientEntry } from '../../config/name-patterns.js';
+import { asRefusal, Refusal } from '../../core/error-codes.js';
+import type { LostPlaceReason } from '../../metrics/table.js';
+import type { Policies } from '../../run/groups/policies.js';
+import type { FilteringOptions } from '../fetch-options.js';
+import { StartNotes, type StartNotesOptions } from './start-notes.js';
+
+export interface FloorsOptions extends StartNotesOptions, Pick<FilteringOptions, 'rangesOf'> {
+  readonly settings: Pick<ListenerSettings, 'stream' | 'clients'>;
+  readonly policies: Pick<Policies, 'withStarts' | 'lastKafkaTopics' | 'ofKafkaGroup'>;
+  onLost(reason: LostPlaceReason): void;
+  /** The same reason is logged only now and then. */
+  warn(message: string, reason: string, fields: object): void;
+}
+
+/** A connection's client, as far as the listener knows it. */
+export interface ClientOfConnection {
+  readonly clientId: string;
+  readonly software: string | undefined;
+  /** Undefined if its login doesn't show it. */
+  readonly principal: string | undefined;
+}
+
+/** What a broker allows. A name goes into the catalog, which can't store every text. */
+const TOPIC_NAME = /^[\w.-]{1,249}$/;
+
+const ADVICE = 'With auto.offset.reset=earliest, a group skips nothing';
+
+export class Floors {
+  readonly options: FloorsOptions;
+  readonly notes: StartNotes;
+
+  constructor(options: FloorsOptions) {
+    this.options = options;
+    this.notes = new StartNotes(options);
+  }
+
+  /** Returns undefined if the principal isn't known. A hint could then reach another user. */
+  noted({ clientId, software, principal }: ClientOfConnection): NotedClient | undefined {
+    if (principal === undefined) return undefined;
+    return { client: this.digest(principal, clientId), software: software === undefined ? '' : this.digest(software) };
+  }
+
+  /** Clients choose these texts, which can be longer than a database's keys. */
+  digest(...texts: readonly string[]): string {
+    const hash = createHash('sha256').update(JSON.stringify([this.options.settings.stream, ...texts]));
+    return hash.digest('base64url').slice(0, 22);
+  }
+
+  /** True if `kafka.clients` gives the client a filter. */
+  hasNamedFilter(clientId: string): boolean {
+    return typeof clientEntry(this.options.settings.clients, clientId)?.[1] === 'string';
+  }
+
+  /** False if the topic is surely whole for this client. It goes by the catalog's last answer. */
+  mayBeFiltered(topic: string, hasNamedFilter: boolean): boolean {
+    const topics = this.options.policies.lastKafkaTopics(this.options.settings.stream);
+    if (topics?.viewNamed(topic) !== undefined) return true;
+    return (hasNamedFilter || topics?.hasGroupFilter(topic) === true) && TOPIC_NAME.test(topic);
+  }
+
+  /** A group whose filter can't be looked up counts as filtered. */
+  async isFiltered(topic: string, group: string | undefined, hasNamedFilter: boolean): Promise<boolean> {
+    const { policies, settings, grace } = this.options;
+    const { stream } = settings;
+    if (!this.mayBeFiltered(topic, hasNamedFilter)) return false;
+    if (hasNamedFilter || policies.lastKafkaTopics(stream)?.viewNamed(topic) !== undefined) return true;
+    if (!group) return false;
+    if (grace?.isServing === true) return true;
+    const found = await policies.ofKafkaGroup({ stream, topic, group }).catch(asRefusal);
+    return found instanceof Refusal || (found !== undefined && found.entry.definition !== null);
+  }
+
+  reportLost(reason: LostPlaceReason, why: string, fields: object): void {
+    this.options.onLost(reason);
+    this.options.warn('a group may skip matches', `${why}. ${ADVICE}`, fields);
+  }
+}

@@ -1,0 +1,167 @@
+/**
+ * Follows one connection's reads of filtered partitions (docs/contract/kafka-progress.md). It tells the catalog where the
+ * connection starts, makes a hint of a Fetch that is out of range, and knows which hints no longer apply.
+ *
+ * Invariant: a connection that has fetched a partition under a hint is told that partition's true end.
+ */
+import { randomUUID } from 'node:crypto';
+import type { NotedClient, Start, StartNote } from '../../catalog/groups/start-note.js';
+import { type Clock, WALL_CLOCK } from '../../core/clock.js';
+import { REQUEST_ITEMS_MAX } from '../../core/limits/broker-limits.js';
+import { HINT_MS_MAX, HINT_REPEATED_MS } from '../../core/limits/start-limits.js';
+import { KAFKA_ERRORS } from '../../kafka/protocol/error-codes.js';
+import { FETCH_TOPIC_IDS_FROM } from '../../kafka/protocol/messages.js';
+import type { FetchCall, FollowsFetches } from '../exchange.js';
+import type { FetchRequest, ReplyTopic } from '../fetch-messages.js';
+import type { Floors } from './floors.js';
+
+/** What a connection has done in one partition. */
+interface Reading {
+  hasFetched: boolean;
+  /** The ids of the hints that it has fetched under. */
+  passed: readonly string[];
+  /** The hints that have lowered its last answer, if it hasn't fetched since. */
+  told?: { readonly hints: readonly StartNote[]; readonly offset: number; readonly untilMs: number } | undefined;
+  /** The hint that it has made, until it fetches from elsewhere. */
+  overtaken?: StartNote | undefined;
+}
+
+export interface ReadsOptions {
+  readonly floors: Floors;
+  readonly clock: Clock;
+  readonly client: NotedClient;
+  readonly clientId: string;
+  /** Resolves once the broker has answered the client's connection, so that its login counts. */
+  confirmLogin(): Promise<void>;
+}
+
+export class HintedReads implements FollowsFetches {
+  readonly #options: ReadsOptions;
+  readonly #hasNamedFilter: boolean;
+  readonly #owner = randomUUID();
+  /** By topic and partition. */
+  readonly #readings = new Map<string, Map<number, Reading>>();
+  #count = 0;
+
+  constructor(options: ReadsOptions) {
+    this.#options = options;
+    this.#hasNamedFilter = options.floors.hasNamedFilter(options.clientId);
+  }
+
+  mayBeFiltered(topic: string): boolean {
+    return this.#options.floors.mayBeFiltered(topic, this.#hasNamedFilter);
+  }
+
+  /** PERF: a Fetch that only goes on costs one lookup for each partition. */
+  noteFetch(call: FetchCall, request: FetchRequest): Promise<void> | undefined {
+    const starts: Start[] = [];
+    const ended: StartNote[] = [];
+    for (const named of request.topics) {
+      const topic = nameOf(call, named);
+      if (!this.mayBeFiltered(topic)) continue;
+      for (const asked of named.partitions) {
+        const reading = this.#readingOf(topic, asked.index);
+        const { hasFetched, told, overtaken } = reading;
+        if (hasFetched && told === undefined && overtaken === undefined) continue;
+        const offset = Number(asked.offset);
+        if (overtaken?.floor === offset) continue;
+        const isLed = told?.offset === offset;
+        if (!hasFetched || isLed) starts.push({ topic, partition: asked.index, offset, isLed });
+        if (overtaken !== undefined) ended.push(overtaken);
+        if (told !== undefined) reading.passed = told.hints.map(({ id }) => id);
+        reading.hasFetched = true;
+        reading.told = reading.overtaken = undefined;
+      }
+    }
+    return starts.length + ended.length === 0 ? undefined : this.#write(starts, ended);
+  }
+
+  /** A client that is out of range asks for the end next, if that is its policy. */
+  noteReply(call: FetchCall, request: FetchRequest, reply: readonly ReplyTopic[]): Promise<void> | undefined {
+    const isOut = ({ error }: ReplyTopic['partitions'][number]): boolean => error === KAFKA_ERRORS.offsetOutOfRange;
+    if (!reply.some(({ partitions }) => partitions.some(isOut))) return undefined;
+    const refused = request.topics.map((named, at) => ({
+      topic: nameOf(call, named),
+      partitions: named.partitions.filter((_, index) => isOut(reply[at]!.partitions[index]!)),
+    }));
+    return this.#noteOvertaken(call, refused);
+  }
+
+  /** Returns those of the client's hints for a partition that apply to this connection. */
+  applying(topic: string, partition: number, hints: readonly StartNote[]): readonly StartNote[] {
+    const { passed = [], told } = this.#readings.get(topic)?.get(partition) ?? {};
+    const applying = hints.filter(({ id }) => !passed.includes(id));
+    return applying.length === 0 && told !== undefined && this.#options.clock.nowMs() < told.untilMs
+      ? told.hints
+      : applying;
+  }
+
+  /** `hints` are from {@link applying}. */
+  noteTold(topic: string, partition: number, hints: readonly StartNote[], offset: number): void {
+    const reading = this.#readingOf(topic, partition);
+    const untilMs =
+      hints === reading.told?.hints ? reading.told.untilMs : this.#options.clock.nowMs() + HINT_REPEATED_MS;
+    reading.told = { hints, offset, untilMs };
+  }
+
+  async #write(starts: readonly Start[], ended: readonly StartNote[]): Promise<void> {
+    const { floors, client, clientId, confirmLogin } = this.#options;
+    await confirmLogin();
+    if (ended.length > 0) await floors.notes.write({ size: ended.length, run: (notes) => notes.remove(ended) });
+    if (starts.length === 0) return;
+    await floors.notes.write({
+      size: starts.length,
+      run: async (notes) => {
+        const { met, skipped } = await notes.start(client, starts);
+        for (const { topic, partition, id } of met) {
+          const reading = this.#readingOf(topic, partition);
+          if (!reading.passed.includes(id)) reading.passed = [...reading.passed, id];
+        }
+        for (const { topic, partition, floor } of skipped) {
+          const why =
+            'it has started at the end of a partition, and not at its floor. Matches between the two were skipped';
+          floors.reportLost('started_at_end', why, { topic, partition, floor, client_id: clientId });
+        }
+      },
+    });
+  }
+
+  async #noteOvertaken(
+    call: FetchCall,
+    refused: readonly { topic: string; partitions: FetchRequest['topics'][number]['partitions'] }[],
+  ): Promise<void> {
+    const { floors, client } = this.#options;
+    const reader = call.reader();
+    const group = reader.is === 'group' ? reader.group : undefined;
+    const common = { ...client, owner: this.#owner, id: randomUUID(), state: 'overtaken', isHint: true } as const;
+    const notes: StartNote[] = [];
+    for (const { topic, partitions } of refused) {
+      if (partitions.length === 0 || !(await floors.isFiltered(topic, group, this.#hasNamedFilter))) continue;
+      for (const { index: partition, offset } of partitions) {
+        const [floor, reading, nowMs] = [Number(offset), this.#readingOf(topic, partition), WALL_CLOCK.unixMs()];
+        // A client that repeats its Fetch must not cost a write each time.
+        if (floor < 0 || !Number.isSafeInteger(floor) || nowMs < (reading.overtaken?.untilMs ?? 0)) continue;
+        reading.overtaken = { ...common, topic, partition, floor, end: floor, untilMs: nowMs + HINT_MS_MAX };
+        notes.push(reading.overtaken);
+      }
+    }
+    if (notes.length > 0) await floors.notes.write({ size: notes.length, notes, run: (starts) => starts.add(notes) });
+  }
+
+  #readingOf(topic: string, partition: number): Reading {
+    const known = this.#readings.get(topic)?.get(partition);
+    if (known !== undefined) return known;
+    // Every partition of one request fits, so only a client that invents partitions gets here.
+    if (++this.#count > REQUEST_ITEMS_MAX) {
+      this.#readings.clear();
+      this.#count = 1;
+    }
+    const reading: Reading = { hasFetched: false, passed: [] };
+    this.#readings.set(topic, (this.#readings.get(topic) ?? new Map<number, Reading>()).set(partition, reading));
+    return reading;
+  }
+}
+
+function nameOf(call: FetchCall, { name, id }: { readonly name: string; readonly id: string }): string {
+  return call.version >= FETCH_TOPIC_IDS_FROM ? (call.topicNamed(id) ?? '') : name;
+}

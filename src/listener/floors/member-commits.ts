@@ -1,0 +1,67 @@
+/** Reads and writes a group's commits on its member's own connection, and so with that member's rights. */
+import { type AskBroker, speak } from '../../kafka/client/questions.js';
+import { OFFSET_COMMIT } from '../../kafka/protocol/commit-messages.js';
+import { KAFKA_ERRORS } from '../../kafka/protocol/error-codes.js';
+import { COMMITS } from '../../kafka/protocol/group-messages.js';
+import type { Member } from './membership.js';
+
+/** Version 7 is the first that tells of pending transactions, and the last with one group. */
+const COMMITS_OF_ONE = speak(COMMITS, 1, 7);
+/** KIP-848 needs version 9, and version 10 has ids in place of names. */
+const COMMIT = speak(OFFSET_COMMIT, 2, 9);
+
+export interface PartitionCommit {
+  readonly index: number;
+  readonly offset: bigint;
+  readonly metadata: string | null;
+}
+
+export interface FoundCommit extends PartitionCommit {
+  /** True if a transaction is about to replace it, so that it must not be written to. */
+  readonly isPending: boolean;
+}
+
+/** By topic. Leaves out a partition for which the broker has an error. */
+export async function readCommits(
+  ask: AskBroker,
+  { group }: Member,
+  partitions: ReadonlyMap<string, readonly number[]>,
+): Promise<Map<string, FoundCommit[]>> {
+  const topics = Array.from(partitions, ([name, indexes]) => ({ name, partitions: indexes }));
+  const askFor = (isStable: boolean): Promise<Map<string, readonly (PartitionCommit & { error: number })[]>> =>
+    ask(
+      COMMITS_OF_ONE.question({ group, topics, isStable }, (reply) => {
+        const answered = reply.error === KAFKA_ERRORS.none ? reply.topics : [];
+        return new Map(answered.map((topic) => [topic.name, topic.partitions.decode()]));
+      }),
+    );
+  const stable = await askFor(true);
+  const pending = new Set<string>();
+  for (const [topic, commits] of stable)
+    for (const { index, error } of commits) if (error === KAFKA_ERRORS.unstableCommit) pending.add(`${index} ${topic}`);
+  const found = new Map<string, FoundCommit[]>();
+  for (const [topic, commits] of pending.size > 0 ? await askFor(false) : stable) {
+    const answered = commits.filter(({ error }) => error === KAFKA_ERRORS.none);
+    found.set(
+      topic,
+      answered.map((commit) => ({ ...commit, isPending: pending.has(`${commit.index} ${topic}`) })),
+    );
+  }
+  return found;
+}
+
+/** Returns the first error of each topic that has one. */
+export function writeCommits(
+  ask: AskBroker,
+  member: Member,
+  topics: readonly { readonly name: string; readonly partitions: readonly PartitionCommit[] }[],
+): Promise<{ topic: string; error: number }[]> {
+  return ask(
+    COMMIT.question({ ...member, topics }, (reply) =>
+      reply.topics.flatMap(({ name, partitions }) => {
+        const failed = partitions.find(({ error }) => error !== KAFKA_ERRORS.none);
+        return failed === undefined ? [] : { topic: name, error: failed.error };
+      }),
+    ),
+  );
+}

@@ -1,0 +1,107 @@
+/**
+ * Follows the group requests of one connection, to tell which partitions a reply newly assigns.
+ *
+ * Invariant: a partition that the member goes on reading is never among them. Its own commits could race with ours.
+ */
+import { ASSIGNMENT_HELD_MS_MAX } from '../../core/limits/start-limits.js';
+import { KAFKA_ERRORS } from '../../kafka/protocol/error-codes.js';
+import { CLASSIC_ASSIGNMENT } from '../../kafka/protocol/group-messages.js';
+import * as messages from '../../kafka/protocol/member-messages.js';
+import type { Request } from '../request.js';
+
+/** Who commits. With KIP-848, `generation` is the member's epoch. */
+export interface Member {
+  readonly group: string;
+  readonly generation: number;
+  readonly member: string;
+  readonly instanceId: string | null;
+}
+
+/** By topic. */
+type Partitions = ReadonlyMap<string, readonly number[]>;
+
+export interface Assigned {
+  readonly member: Member;
+  readonly partitions: Partitions;
+  /** True if the topics are ids, and not names. */
+  readonly hasIds: boolean;
+  readonly heldMsMax: number;
+}
+
+/** Reads a reply. Returns undefined if it assigns nothing. */
+export type ReadsAssignment = (reply: Buffer) => Assigned | undefined;
+
+const NONE: Partitions = new Map();
+
+export class Membership {
+  /** Undefined for a classic group whose members are no consumers, such as Connect's workers. */
+  #owned: Partitions | undefined = NONE;
+  #heldMsMax = ASSIGNMENT_HELD_MS_MAX;
+
+  /** Call it before the request's memory is given back. It and its result throw `BrokenMessage`. */
+  follow({ name, version, body }: Request): ReadsAssignment | undefined {
+    if (name === 'JoinGroup') this.#join(body, version);
+    else if (name === 'SyncGroup') return this.#sync(body, version);
+    return name === 'ConsumerGroupHeartbeat' ? this.#heartbeat(body, version) : undefined;
+  }
+
+  #join(body: Buffer, version: number): void {
+    const { sessionMs, protocolType, protocols } = messages.JOIN_GROUP.request.read(body, version);
+    this.#heldMsMax = Math.min(Math.max(sessionMs >> 1, 0), ASSIGNMENT_HELD_MS_MAX);
+    this.#owned = undefined;
+    if (protocolType !== 'consumer' || protocols.length === 0) return;
+    // Every protocol lists the same partitions. The subscription's own version says whether it has them.
+    const subscription = Buffer.from(protocols[0]!.metadata);
+    const hasOwned = messages.OWNING_SUBSCRIPTION.read(subscription, 0).version > 0;
+    const { owned } = messages.OWNING_SUBSCRIPTION.read(subscription, Number(hasOwned));
+    this.#owned = new Map(owned.map(({ name, partitions }) => [name, partitions]));
+  }
+
+  #sync(body: Buffer, version: number): ReadsAssignment {
+    const { group, generation, member, instanceId } = messages.SYNC_GROUP.request.read(body, version);
+    return (reply) => {
+      const { error, assignment } = messages.SYNC_GROUP.reply.read(reply, version);
+      if (error !== KAFKA_ERRORS.none || assignment.length === 0 || this.#owned === undefined) return undefined;
+      const { topics } = CLASSIC_ASSIGNMENT.read(Buffer.from(assignment), 0);
+      const partitions = this.#take(new Map(topics.map((topic) => [topic.name, topic.partitions])));
+      return {
+        member: { group, generation, member, instanceId },
+        partitions,
+        hasIds: false,
+        heldMsMax: this.#heldMsMax,
+      };
+    };
+  }
+
+  #heartbeat(body: Buffer, version: number): ReadsAssignment {
+    const { group, member, epoch, instanceId, owned } = messages.CONSUMER_GROUP_HEARTBEAT.request.read(body, version);
+    if (epoch <= 0 || owned !== null) this.#owned = byId(epoch <= 0 ? [] : owned!);
+    return (reply) => {
+      const answer = messages.CONSUMER_GROUP_HEARTBEAT.reply.read(reply, version);
+      if (answer.error !== KAFKA_ERRORS.none || answer.hasAssignment !== 1) return undefined;
+      const { topics } = messages.HEARTBEAT_ASSIGNMENT.read(Buffer.from(answer.rest), 0);
+      return {
+        member: { group, generation: answer.epoch, member: answer.member ?? member, instanceId },
+        partitions: this.#take(byId(topics)),
+        hasIds: true,
+        heldMsMax: ASSIGNMENT_HELD_MS_MAX,
+      };
+    };
+  }
+
+  /** Returns the partitions that the member didn't own. */
+  #take(assigned: Partitions): Partitions {
+    const added = new Map<string, number[]>();
+    for (const [topic, partitions] of assigned) {
+      const owned = new Set(this.#owned?.get(topic));
+      const fresh = [...new Set(partitions)].filter((index) => index >= 0 && !owned.has(index));
+      if (fresh.length > 0) added.set(topic, fresh);
+    }
+    this.#owned = assigned;
+    return added;
+  }
+}
+
+function byId(topics: readonly { readonly id: string; readonly partitions: readonly number[] }[]): Partitions {
+  return new Map(topics.map(({ id, partitions }) => [id, partitions]));
+}

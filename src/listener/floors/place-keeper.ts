@@ -1,0 +1,137 @@
+/**
+ * Keeps groups' places on one connection (docs/contract/kafka-progress.md): it sees each request, and acts on
+ * assignments, on questions for the end, and on commits that would erase a place.
+ *
+ * Invariant: a message that can't be read here passes unchanged. What is wrong with it is for the broker to say.
+ */
+import type { NotedClient, StartNote } from '../../catalog/groups/start-note.js';
+import type { Clock } from '../../core/clock.js';
+import { type AskBroker, VERSIONS, type Versions } from '../../kafka/client/questions.js';
+import { floorCommit, NO_OFFSET } from '../../kafka/floor.js';
+import type { ApiName } from '../../kafka/protocol/apis.js';
+import { OFFSET_COMMIT } from '../../kafka/protocol/commit-messages.js';
+import { BrokenMessage } from '../../kafka/protocol/message-reader.js';
+import type { TopicIds } from '../topic-ids.js';
+import type { ViewCall } from '../views/bases.js';
+import { offsetsAskedFor } from '../views/offsets.js';
+import type { ViewRequests } from '../views/view-requests.js';
+import { prepareAssignment } from './assignment.js';
+import type { ClientOfConnection, Floors } from './floors.js';
+import { HintedReads } from './hinted-reads.js';
+import { keyOf, lowerEnds } from './lowered-ends.js';
+import { type Assigned, Membership, type ReadsAssignment } from './membership.js';
+
+export interface KeeperOptions {
+  readonly floors: Floors;
+  readonly views: ViewRequests;
+  readonly topicIds: TopicIds;
+  readonly clock: Clock;
+  readonly client: ClientOfConnection;
+  /** Resolves once the broker has answered the client's connection, so that its login counts. */
+  confirmLogin(): Promise<void>;
+  /** Sends a request in the client's name, and returns the reply's body. The reply to the client's request stays. */
+  ask(name: ApiName, version: number, body: Uint8Array): Promise<Buffer>;
+}
+
+export class PlaceKeeper {
+  /** Undefined for a client whose principal isn't known. */
+  readonly reads: HintedReads | undefined;
+  readonly #options: KeeperOptions;
+  readonly #noted: NotedClient | undefined;
+  readonly #membership = new Membership();
+  #readsAssignment: ReadsAssignment | undefined;
+  #versions: Versions | undefined;
+
+  constructor(options: KeeperOptions) {
+    const { floors, client } = options;
+    this.#options = options;
+    this.#noted = floors.noted(client);
+    this.reads = this.#noted && new HintedReads({ ...options, client: this.#noted, clientId: client.clientId });
+  }
+
+  /** Returns another body for the broker, or undefined if the client's is right. */
+  async beforeRequest(call: ViewCall): Promise<Uint8Array | undefined> {
+    this.#readsAssignment = undefined;
+    if (this.reads === undefined) return undefined;
+    this.#readsAssignment = ifReadable(() => this.#membership.follow(call.request));
+    return call.request.name === 'OffsetCommit' ? this.#keepFloors(call, this.reads) : undefined;
+  }
+
+  /** Returns another reply for the client, or undefined if this one is right. An assignment is held until then. */
+  async beforeReply(call: ViewCall, reply: Buffer): Promise<Buffer | undefined> {
+    const { request } = call;
+    const { reads } = this;
+    if (reads === undefined) return undefined;
+    const assigned = ifReadable(() => this.#readsAssignment?.(reply));
+    if (assigned !== undefined && assigned.partitions.size > 0) await this.#prepare(call, reads, assigned);
+    if (request.name !== 'ListOffsets' || !offsetsAskedFor(request).some(({ topic }) => reads.mayBeFiltered(topic)))
+      return undefined;
+    const answer = async (body: Buffer): Promise<Buffer> => {
+      const forwarded = await call.forward(body);
+      const corrected = await this.#options.views.corrected({ ...call, request: { ...request, body } }, forwarded);
+      return Buffer.from(corrected ?? forwarded);
+    };
+    return lowerEnds({ request, reads, answer, hintsOf: (topics) => this.#hintsOf(topics) }, reply);
+  }
+
+  async #prepare(call: ViewCall, reads: HintedReads, assigned: Assigned): Promise<void> {
+    const { floors, views, topicIds, client } = this.#options;
+    await views.recent();
+    if (assigned.hasIds) await topicIds.learn([...assigned.partitions.keys()], call.ask);
+    const partitions = new Map<string, readonly number[]>();
+    for (const [named, indexes] of assigned.partitions) {
+      const topic = assigned.hasIds ? topicIds.nameOf(named) : named;
+      if (topic !== undefined && reads.mayBeFiltered(topic)) partitions.set(topic, indexes);
+    }
+    await prepareAssignment({ floors, call, client, ask: this.#ask }, { ...assigned, partitions });
+  }
+
+  /** kafkajs commits −1 when it is out of range. Without a floor in that commit, its next restart would skip matches. */
+  async #keepFloors({ request }: ViewCall, reads: HintedReads): Promise<Uint8Array | undefined> {
+    const commit = ifReadable(() => OFFSET_COMMIT.request.read(request.body, request.version));
+    const erases = (one: { offset: bigint; metadata: string | null }): boolean =>
+      one.offset === NO_OFFSET && !one.metadata;
+    const erased = commit?.topics.filter(
+      ({ name, partitions }) => partitions.some(erases) && reads.mayBeFiltered(name),
+    );
+    if (!erased?.length) return undefined;
+    await this.#options.confirmLogin();
+    const hints = await this.#hintsOf([...new Set(erased.map(({ name }) => name))]);
+    const topics = commit!.topics.map((topic) => ({
+      ...topic,
+      partitions: topic.partitions.map((one) => {
+        const hint = hints?.get(keyOf(topic.name, one.index))?.find(({ state }) => state === 'overtaken');
+        return hint !== undefined && erases(one) ? { ...one, ...floorCommit(hint.floor) } : one;
+      }),
+    }));
+    return OFFSET_COMMIT.request.write({ ...commit, topics }, request.version);
+  }
+
+  async #hintsOf(topics: readonly string[]): Promise<Map<string, StartNote[]> | undefined> {
+    const hints = await this.#options.floors.notes.hints(this.#noted!, topics);
+    if (hints === undefined) return undefined;
+    const byPartition = new Map<string, StartNote[]>();
+    for (const hint of hints) {
+      const key = keyOf(hint.topic, hint.partition);
+      byPartition.set(key, [...(byPartition.get(key) ?? []), hint]);
+    }
+    return byPartition;
+  }
+
+  /** Every broker that the listener can serve speaks a version of each question that is asked here. */
+  readonly #ask: AskBroker = async ({ api, write, read }) => {
+    const { ask } = this.#options;
+    this.#versions ??= VERSIONS.read(await ask('ApiVersions', 0, VERSIONS.write(0)), 0);
+    const version = Math.min(api.newest, this.#versions.get(api.key)?.newest ?? api.oldest);
+    return read(await ask(api.name, version, write(version)), version);
+  };
+}
+
+function ifReadable<Value>(read: () => Value): Value | undefined {
+  try {
+    return read();
+  } catch (thrown) {
+    if (thrown instanceof BrokenMessage) return undefined;
+    throw thrown;
+  }
+}
