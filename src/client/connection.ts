@@ -257,9 +257,11 @@ export class Connection {
   }
 }
 
-/** A POST may also be a question, such as a scan. Skips and acknowledgments can be repeated without an operation id. */
+/** A POST may also be a question, such as a scan. Skips, acknowledgments and copies need no operation id. */
 function isChange({ method = 'GET', path, headers = {} }: Ask): boolean {
-  return method === 'POST' ? 'idempotency-key' in headers || /\/(?:skip|acks)$/.test(path) : method !== 'GET';
+  return method === 'POST'
+    ? 'idempotency-key' in headers || /\/(?:skip|acks|copy-offsets)$/.test(path)
+    : method !== 'GET';
 }
 
 interface ExchangeParts {

@@ -68,9 +68,9 @@ export function topicRight(kind: RightsKind, operation: TopicOperation): string 
   return kind === 'iam' ? TOPIC_ACTIONS[operation] : operation;
 }
 
-/** Names what to grant for a look at a group. */
-export function groupRight(kind: RightsKind): string {
-  return kind === 'iam' ? GROUP_ACTIONS.Describe : topicRight(kind, 'Describe');
+/** Names what to grant for an operation on a group. A look needs Describe, and a commit Read. */
+export function groupRight(kind: RightsKind, operation: keyof typeof GROUP_ACTIONS = 'Describe'): string {
+  return kind === 'iam' ? GROUP_ACTIONS[operation] : topicRight(kind, operation);
 }
 
 function azureRole(operation: TopicOperation): string {

@@ -32,7 +32,10 @@ const PARTS_AHEAD = 16;
 const PARTITION_MS = 10;
 const DEADLINE_MS_MAX = 20_000;
 
-export type SampleAsker = Asker & Pick<RunRequest, 'mayRead'>;
+export interface SampleAsker extends Asker, Pick<RunRequest, 'mayRead'> {
+  /** Hears the answer of each part of a partition that counts. */
+  readonly onPart?: ((origin: Origin, answer: RangeRead) => void) | undefined;
+}
 
 export interface SamplePart {
   readonly place: PartitionPlace;
@@ -250,6 +253,7 @@ export class Sample<Answer extends RangeRead> {
     this.tornBytes += answer.torn_bytes ?? 0;
     this.cutBy ??= answer.budget;
     if (answer.examined > 0) this.examinedIn.add(part.origin);
+    if (part.origin !== undefined) this.asker.onPart?.(part.origin, answer);
     const fault = this.fetchedFaults.get(part);
     if (fault !== undefined && fault.offset < (answer.next_scan_offset ?? 0)) {
       const detail = `The view can't deliver the record at offset ${fault.offset} (${fault.reason}). A search lists all such records.`;

@@ -101,8 +101,9 @@ async function groupsPastZero(lookup: KafkaOffsetLookup, { name }: StoredView): 
 }
 
 async function moveToZero(admin: TopicAdmin, name: string, group: string, commits: Commits): Promise<void> {
-  const error = await admin.commitZero(group, name, [...commits.keys()]);
-  if (error === KAFKA_ERRORS.none) return;
+  const zeros = Array.from(commits.keys(), (index) => ({ index, offset: 0n, metadata: '' }));
+  const [error] = (await admin.offsetsOf(group).write(name, zeros)).values();
+  if (error === undefined) return;
   const isForbidden = error === KAFKA_ERRORS.groupForbidden || error === KAFKA_ERRORS.topicForbidden;
   const why = isForbidden ? "Winnow's login in kafka.broker may not move" : `Kafka error ${error} came from moving`;
   const advice = admin.advice(

@@ -7,13 +7,13 @@ import { addressText, type BrokerSettings } from '../config/broker-url.js';
 import { Refusal } from '../core/error-codes.js';
 import { shellWord } from '../core/shell-word.js';
 import type { Cluster } from '../kafka/client/cluster.js';
-import { coordinatorOf, METADATA_WITH_IDS, OUTLINE, speak, topicsNamed, VERSIONS } from '../kafka/client/questions.js';
+import { GroupOffsets } from '../kafka/client/group-offsets.js';
+import { METADATA_WITH_IDS, OUTLINE, speak, topicsNamed, VERSIONS } from '../kafka/client/questions.js';
 import type { BrokerQuestion, TopicOutline } from '../kafka/client/questions.js';
 import { KafkaOffsetLookup } from '../kafka/client/offset-lookup.js';
 import { answersOf, TOPIC_RESOURCE, WRITE_LIMIT, WRITE_LOCK } from '../kafka/client/view-topics.js';
 import { type WriteLimit, writeLimitsOf, writtenTopics } from '../kafka/client/view-topics.js';
 import * as admin from '../kafka/protocol/admin-messages.js';
-import { OFFSET_COMMIT } from '../kafka/protocol/commit-messages.js';
 import { KAFKA_ERRORS } from '../kafka/protocol/error-codes.js';
 import type { ValueOf } from '../kafka/protocol/fields.js';
 import { FETCH, FETCH_TOPIC_IDS_FROM } from '../kafka/protocol/messages.js';
@@ -28,7 +28,6 @@ export const GROW = speak(admin.CREATE_PARTITIONS, 3, 3);
 const DELETE = speak(admin.DELETE_TOPICS, 6, 6);
 const ALTER = speak(admin.ALTER_CONFIGS, 1, 1);
 const ACLS = speak(admin.DESCRIBE_ACLS, 1, 2);
-const COMMIT = speak(OFFSET_COMMIT, 8, 8);
 
 /** The controller's time for a change: less than ADMIN_ANSWER_MS_MAX, so that its refusal still arrives. */
 const timeoutMs = 10_000;
@@ -93,17 +92,19 @@ export class TopicAdmin {
   }
 
   /** Tells the user to make a change with one of Kafka's tools. The command comes last, so that it can be pasted. */
-  advice(tool: Tool, name: string, options: string): string {
+  advice(tool: Tool, name: string | undefined, options: string): string {
     const { login, tls } = this.broker;
     const who = (login ?? tls) ? ", with an administrator's login in --command-config FILE" : '';
     return `Run this${who}: ${this.command(tool, name, options)}`;
   }
 
-  command(tool: Tool, name: string, options: string): string {
-    const word = shellWord(addressText(this.broker.addresses[0]!));
+  /** `name` is the topic, if the command is about one. */
+  command(tool: Tool, name: string | undefined, options: string): string {
+    const start = `kafka-${tool} --bootstrap-server ${shellWord(addressText(this.broker.addresses[0]!))}`;
+    if (name === undefined) return `${start} ${options}`;
     // To change or delete topics, kafka-topics takes a pattern: `eu.x` would also delete `eu-x`.
     const topic = tool === 'topics' && !options.startsWith('--create') ? name.replaceAll('.', '[.]') : name;
-    return `kafka-${tool} --bootstrap-server ${word} --topic ${shellWord(topic)} ${options}`;
+    return `${start} --topic ${shellWord(topic)} ${options}`;
   }
 
   /**
@@ -221,17 +222,8 @@ export class TopicAdmin {
     return new KafkaOffsetLookup(this.#cluster, this.#signal);
   }
 
-  /**
-   * Moves a group to offset 0 in some partitions, and returns Kafka's error code. It fails if the group has members.
-   */
-  commitZero(group: string, name: string, indexes: readonly number[]): Promise<number> {
-    const topics = [{ name, partitions: indexes.map((index) => ({ index, offset: 0n, metadata: '' })) }];
-    const commit = COMMIT.question({ group, topics }, (reply) => reply.topics.flatMap(({ partitions }) => partitions));
-    return this.#cluster.settled(this.#signal, async () => {
-      const coordinator = await this.#cluster.ask(undefined, coordinatorOf(group));
-      const answers = coordinator.error ? [coordinator] : await this.#cluster.ask(coordinator, commit);
-      return answers.find(({ error }) => error)?.error ?? KAFKA_ERRORS.none;
-    });
+  offsetsOf(group: string): GroupOffsets {
+    return new GroupOffsets(this.#cluster, group, this.#signal);
   }
 
   /** Says for each topic whether it has ever held a record. A topic is missing if one of its leaders doesn't answer. */

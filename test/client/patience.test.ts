@@ -108,6 +108,7 @@ it.each<Ask>([
   { method: 'POST', path: '/v1/filters', headers: { 'idempotency-key': '1' } },
   { method: 'DELETE', path: '/v1/index' },
   { method: 'POST', path: '/v1/views/v/skip' },
+  { method: 'POST', path: '/v1/views/v/copy-offsets' },
   { method: 'POST', path: '/v1/groups/s/t/g/acks' },
 ])('$method $path says that its outcome is unknown, unless it was never sent', async (ask) => {
   expect(await stage(hung).call(ask)).toContain(UNKNOWN);

@@ -30,6 +30,7 @@ import {
   withService,
 } from './service-command.js';
 import { grantLines } from './view-access.js';
+import { type CopyArguments, copyOffsets, copyOptions } from './view-copy.js';
 import { type DeleteArguments, deleteOptions, deleteView } from './view-delete.js';
 import { chosenFaults, chosenViewFilter, newViewFilter, viewChoiceOptions } from './view-filter.js';
 import { rethrowWithViews } from './view-slips.js';
@@ -39,6 +40,7 @@ const EXAMPLES = `
 Examples:
   winnow view create eu-orders --topic orders --where 'region == "eu"'
   kcat -C -b 127.0.0.1:9192 -t eu-orders
+  winnow view copy-offsets eu-orders --group billing
   winnow view create billing-orders --topic orders --where 'paid' --private
   winnow view create analytics --topic orders --keep id,total --hash user.email --private
   winnow view create analytics-faults --faults-of analytics
@@ -54,7 +56,7 @@ Each of --keep, --hide and --hash replaces its whole list, so repeat the paths
 that stay. A list that you leave out is kept, and --hide '' removes one.`;
 
 /** The options of all these commands. Each has only those that it declares. */
-interface ViewArguments extends ServiceArguments, ChoiceArguments, DeleteArguments {
+interface ViewArguments extends ServiceArguments, ChoiceArguments, CopyArguments, DeleteArguments {
   readonly topic?: string;
   readonly private?: true;
   readonly partition: string;
@@ -132,6 +134,7 @@ export function register(program: Command): void {
   command('skip', 'drop the one record at which a view is stuck, for all its consumers', skip)
     .requiredOption('--partition <id>', 'the partition')
     .requiredOption('--offset <offset>', 'the record to skip');
+  copyOptions(command('copy-offsets', "copy a group's offsets from the base to a view, or back", copyOffsets));
   deleteOptions(command('delete', 'delete a view; its consumers wait', deleteView));
 }
 

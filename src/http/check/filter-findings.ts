@@ -33,8 +33,8 @@ export interface Reading {
   /** Where the topic is, if that is known. */
   readonly place?: LogPlace | undefined;
   readonly sample?: CheckSample | undefined;
-  /** True if they read it through a private view. */
-  readonly isPrivate?: boolean;
+  /** Present if they read it through a view. */
+  readonly view?: { readonly isPrivate: boolean };
 }
 
 /** `wanted` must have proved valid. Without it, only the topics are checked. */
@@ -64,14 +64,14 @@ export async function checkFilter(
 }
 
 async function checkOn(call: RouteCall, filter: ValidateRequest | undefined, reading: Reading): Promise<FilterCheck> {
-  const { source, group, place, sample, isPrivate } = reading;
+  const { source, group, place, sample, view } = reading;
   const found = await findLog(call, source, place);
   const log = 'level' in found ? found : ((await viewFinding(call, found)) ?? found);
   if (filter === undefined) return { findings: 'level' in log ? [log] : [] };
   const summary = await validated(call, withoutLists(filter), { ...source, ...(group !== undefined && { group }) });
   if ('level' in log) return { findings: [...mistakesIn(summary), log] };
   const ofTopic = summary.reads_payload || summary.reads_headers ? await compactionFindings(call, log) : [];
-  const ofRecords = await checkRecords(call, filter, summary, log, sample, isPrivate);
+  const ofRecords = await checkRecords(call, filter, summary, log, sample, view);
   return { ...ofRecords, findings: [...mistakesIn(summary), ...ofTopic, ...ofRecords.findings] };
 }
 

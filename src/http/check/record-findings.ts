@@ -21,6 +21,7 @@ import type { Trial } from '../../wire/trial.js';
 import type { RouteCall } from '../route.js';
 import { explained } from '../routes/filters.js';
 import { mistake, note, unchecked } from './finding.js';
+import { PartitionCounts } from './idle-partitions.js';
 import { gapOf, RECORDS_MIN, trialGapOf } from './sample-gap.js';
 import type { FoundLog } from './topic-findings.js';
 
@@ -44,12 +45,16 @@ export async function checkRecords(
   paths: Paths,
   log: FoundLog,
   sample: CheckSample | undefined,
-  isPrivate: boolean = false,
+  view: { readonly isPrivate: boolean } | undefined,
 ): Promise<FilterCheck> {
+  const isPrivate = view?.isPrivate === true;
   const what = `the filter against recent records of ${log.source.topic}`;
   const notChecked = (why: string): Finding => unchecked('records_not_checked', what, why);
-  const preview = (tried: Filter): Promise<PreviewReply> =>
-    explained(call, ['preview', { ...withoutLists(tried), ...log, ...sample, max_records: 0 }]);
+  const preview = async (tried: Filter): Promise<PreviewReply & { counts: PartitionCounts }> => {
+    const counts = new PartitionCounts();
+    const request = { ...withoutLists(tried), ...log, ...sample, max_records: 0 };
+    return { ...(await explained<PreviewReply>({ ...call, onPart: counts.add }, ['preview', request])), counts };
+  };
   const tryOn = async (range: CheckSample | undefined): Promise<Trial> =>
     explained(call, ['trial', { ...filter, ...log, ...range, ...(await schemasFor(call, filter, log)), isPrivate }]);
   try {
@@ -73,6 +78,7 @@ export async function checkRecords(
         optional.includes(at) ? note('optional_field_absent', hint) : mistake('no_record_fits', hint),
       ),
       ...faultFindings(first, whole),
+      ...(view ? whole.counts.idleFindings() : []),
       // Without its records, the trial would cast doubt on paths that are right.
       ...(trial?.findings ?? []).filter((one) => gap === undefined || !isDoubtAboutPath(one)),
       ...(ofNotes && 'findings' in ofNotes ? ofNotes.findings.filter(isPrivateNote) : []),

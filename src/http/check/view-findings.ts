@@ -48,7 +48,7 @@ export function changeFindings(change: ViewChange): Finding[] {
 }
 
 export function readingOf({ stream, topic, private: isPrivate }: PlannedView, sample?: CheckSample): Reading {
-  return { source: { stream, topic }, place: { broker: stream }, sample, isPrivate };
+  return { source: { stream, topic }, place: { broker: stream }, sample, view: { isPrivate } };
 }
 
 /** A busy service must not lose the findings that it has, nor keep an owner from showing less. */

@@ -13,8 +13,10 @@ import {
   type FilterCheck,
   FilterCheckSchema,
 } from '../../wire/filter-request.js';
+import { baseGroupNotes } from '../check/base-groups.js';
 import { consumersOfGroup, consumersOfSaved, listenersStream, PLANS_BINDING } from '../check/consumers.js';
 import { checkFilter } from '../check/filter-findings.js';
+import { note } from '../check/finding.js';
 import { compareChange, type PlannedView } from '../check/view-change.js';
 import { checkViewChange, readingOf } from '../check/view-findings.js';
 import { type RouteCall, type RouteGroup, route } from '../route.js';
@@ -110,8 +112,14 @@ async function checkOfView(call: RouteCall, name: string, request: CheckRequest)
   const definition = await definitionIn(call, (await viewUseOf(call, wanted)).use);
   if (view.private) checkPrivateFilter(definition);
   const change = await compareChange(call, { view, given, wanted, widen }, definition);
-  const [check, about] = await Promise.all([checkViewChange(call, change, sample), aboutRegistry(call, view)]);
-  return { ...check, ...(change.isStrict && { is_strict: true }), ...about };
+  const mayGetGroups = change.last.state !== 'living' && faults_of === undefined;
+  const [check, about, ofGroups] = await Promise.all([
+    checkViewChange(call, change, sample),
+    aboutRegistry(call, view),
+    mayGetGroups ? baseGroupNotes(call, name, view.topic) : [],
+  ]);
+  const findings = [...check.findings, ...ofGroups.map(({ reason, hint }) => note(reason, hint))];
+  return { ...check, findings, ...(change.isStrict && { is_strict: true }), ...about };
 }
 
 /** Returns what the advice to give the view's subject an alias needs. Glue has no aliases. */

@@ -9,6 +9,7 @@ import {
   ValidateRequestSchema,
 } from '../../wire/filter-request.js';
 import { explainRange, type SampleRequest } from '../../search/newest-records.js';
+import type { SampleAsker } from '../../search/sample.js';
 import type { DiffReply, PreviewReply, RangeRead, RangeRequest } from '../../wire/preview.js';
 import { DiffReplySchema, DiffRequestSchema, PreviewReplySchema, PreviewRequestSchema } from '../../wire/preview.js';
 import { SchemaListSchema } from '../../wire/schema-list.js';
@@ -196,7 +197,7 @@ export const FILTERS: RouteGroup = {
  * grants for reading it with any filter.
  */
 export function explained<Answer extends RangeRead>(
-  { trace, runner }: Pick<RouteCall, 'trace' | 'runner'>,
+  { trace, runner, onPart }: Pick<RouteCall, 'trace' | 'runner'> & Pick<SampleAsker, 'onPart'>,
   question: SampleRequest,
   request: RangeRequest = question[1],
   view?: NamedView,
@@ -208,7 +209,7 @@ export function explained<Answer extends RangeRead>(
   const mayRead = mayScan && ((): boolean => mayScan() && view?.mayRead() !== false);
   const { shard, callerId, arrivedAtMs, requestId, mayList, baseOfView, rights, gone } = trace;
   const asker = { shard, callerId, arrivedAtMs, requestId, mayList, baseOfView, rights, ...(mayRead && { mayRead }) };
-  return explainRange<Answer>(runner(), question, asker, gone, view?.log).then(noted);
+  return explainRange<Answer>(runner(), question, { ...asker, onPart }, gone, view?.log).then(noted);
 }
 
 /** Like {@link explained}, but the topic may be a view. */

@@ -19,6 +19,7 @@ import { provideTopic } from '../../views/empty-topic.js';
 import { adoptionWarning } from '../../views/other-winnow.js';
 import type { PutViewRequest } from '../../wire/views.js';
 import type { Warning } from '../../wire/warnings.js';
+import { baseGroupNotes } from '../check/base-groups.js';
 import { checkNames } from '../check/name-findings.js';
 import { clearanceOf, clearanceOfRetry } from '../check/clearance.js';
 import type { RouteCall } from '../route.js';
@@ -79,7 +80,8 @@ export async function putView(call: RouteCall, body: PutViewRequest, isReplacing
     changeView(call, operationId, ADMIN, { kind: 'put_view', ...view, topic, base_id, topic_id, ...use }, guards);
   const outcome = await (living ? save(living) : createView(call, topic, use, save));
   const entry = faults_of === undefined ? await ifThere(() => visibleEntry(call, wanted)) : undefined;
-  const reply = withMoreWarnings(outcome, clearance.warnings);
+  const ofGroups = living || faults_of !== undefined ? [] : await baseGroupNotes(call, view.name, topic);
+  const reply = withMoreWarnings(outcome, [...clearance.warnings, ...ofGroups]);
   const source = viewKey(view.stream, topic);
   return withoutRepeats(entry === undefined ? reply : await withWarnings(call, reply, withoutLists(entry), source));
 }

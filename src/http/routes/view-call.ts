@@ -16,6 +16,7 @@ import { applyChange, ifThere, type WantedChange } from './catalog-change.js';
 
 export const ADMIN: readonly Action[] = ['filter:admin'];
 export const DELETE: readonly Action[] = ['filter:delete'];
+export const MOVE: readonly Action[] = ['offset:store'];
 
 export function changeView(
   call: RouteCall,

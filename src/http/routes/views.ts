@@ -5,20 +5,20 @@ import type { Action } from '../../core/access/permission.js';
 import { viewKey } from '../../core/view-key.js';
 import { LIST_QUERY } from '../../wire/catalog.js';
 import { AcknowledgeReplySchema } from '../../wire/groups.js';
+import { CopyOffsetsRequestSchema, OffsetCopySchema } from '../../wire/offset-copy.js';
 import * as wire from '../../wire/views.js';
 import { checkNewView } from '../check/name-findings.js';
 import { type RouteCall, type RouteGroup, route } from '../route.js';
 import { change, whoOf } from './catalog-change.js';
 import { PAST_VIEW, VIEW, VIEW_STATUS } from './catalog-examples.js';
 import { flagOf, listQueryOf } from './catalog-request.js';
+import { copyViewOffsets } from './copy-offsets.js';
 import { deleteView, fateOf } from './delete-view.js';
 import { KAFKA_ROUTE } from './kafka.js';
 import { SATELLITES } from './openapi-examples.js';
 import { putView } from './put-view.js';
-import { ADMIN, changeView, DELETE, kafkaOf, livingView, permit, storedView, viewOf } from './view-call.js';
+import { ADMIN, changeView, DELETE, kafkaOf, livingView, MOVE, permit, storedView, viewOf } from './view-call.js';
 import { statusesOf } from './view-status.js';
-
-const SKIP: readonly Action[] = ['offset:store'];
 
 /** What the routes of one view share. They check the permission on it before they read the body. */
 function ofView(access: readonly Action[]) {
@@ -100,7 +100,7 @@ export const VIEWS: RouteGroup = {
         changeView(call, operation_id, ADMIN, { kind: 'set_view_paused', ...viewOf(call), paused }),
     }),
     route({
-      ...ofView(SKIP),
+      ...ofView(MOVE),
       id: 'skipViewRecord',
       method: 'POST',
       url: '/v1/views/:name/skip',
@@ -112,10 +112,31 @@ export const VIEWS: RouteGroup = {
         const { stream, name } = await livingView(call);
         await call.groupMonitor?.saved();
         const { progress } = call.catalog();
-        const isNew = await progress.skipInListener(viewKey(stream, name), body, () => permit(call, SKIP, name));
+        const isNew = await progress.skipInListener(viewKey(stream, name), body, () => permit(call, MOVE, name));
         if (isNew) call.log.info({ ...whoOf(call), stream, view: name, ...body }, 'record skipped');
         return { offset: body.offset };
       },
+    }),
+    route({
+      ...ofView(MOVE),
+      id: 'copyViewOffsets',
+      method: 'POST',
+      url: '/v1/views/:name/copy-offsets',
+      summary: "Copy a Kafka group's offsets from the base to the view, or back",
+      body: CopyOffsetsRequestSchema,
+      examples: [{ group: 'billing', dry_run: true }],
+      reply: {
+        description: 'Where the group goes on in each partition.',
+        schema: OffsetCopySchema,
+        example: {
+          from: { topic: VIEW.topic, group: 'billing' },
+          to: { topic: VIEW.name, group: 'billing' },
+          partitions: [0, 1, 2].map((partition_id) => ({ partition_id, offset: 1, basis: 'commit' })),
+          warnings: [],
+          obstacles: [],
+        },
+      },
+      handle: ({ body, ...call }) => copyViewOffsets(call, body),
     }),
     route({
       ...ofView(DELETE),

@@ -4,7 +4,7 @@ import { KAFKA_ERRORS } from '../protocol/error-codes.js';
 import { groupRight, type RightsKind, topicRight } from '../rights-kind.js';
 
 /** The coordinator is loading, missing or has moved. A new cluster says so until somebody has asked for a group. */
-const COORDINATOR_ERRORS: readonly number[] = [14, 15, 16];
+export const COORDINATOR_ERRORS: readonly number[] = [14, 15, 16];
 
 const { leaderNotAvailable, notLeader, olderLeaderEpoch, newerLeaderEpoch } = KAFKA_ERRORS;
 const LEADER_ERRORS: readonly number[] = [notLeader, olderLeaderEpoch, newerLeaderEpoch];

@@ -104,7 +104,7 @@ const BROWSING = `${TRIALS} listSources listTopics listSchemas listGroups`;
 const SEARCHING = 'scan search listFields previewFilter diffFilters getGroup getGroupById getOffsets getView';
 const WATCHING =
   'getGroup getGroupById getGroupFilter testGroupFilter getFilter listRevisions getView checkView checkFilter ' +
-  'getOffsets resetOffset acknowledge heartbeat leaveGroup skipViewRecord';
+  'getOffsets resetOffset acknowledge heartbeat leaveGroup skipViewRecord copyViewOffsets';
 const CHANGING =
   'createGroup deleteGroup configureGroup removeGroupFilter reviseGroupFilter previewGroupFilter skipRecord ' +
   'changeFilter dropFilter reviseFilter setRevisionState putView changeView deleteView';

@@ -7,6 +7,7 @@ import { parseArgs } from 'node:util';
 import kafkajs, { type AclEntry, type Admin } from 'kafkajs';
 import { afterAll, beforeAll, expect, it, vi } from 'vitest';
 import { cel, Winnow } from '../../../src/client/client.js';
+import { runHere } from '../../cli/run-here.js';
 import { postgresDatabases } from '../../support/catalog/databases.js';
 import { winnow } from '../../support/command.js';
 import { serviceWith, stopServices } from '../../support/http-service.js';
@@ -24,6 +25,7 @@ let broker: KafkaBroker;
 let kafka: kafkajs.Kafka;
 let admin: Admin;
 let env: Record<string, string>;
+let oneAddress: string;
 let one: Winnow;
 let other: Winnow;
 
@@ -72,7 +74,8 @@ beforeAll(async () => {
     WINNOW_KAFKA_BROKER: `kafkas://${KAFKA_USER}:${encodeURIComponent(KAFKA_PASSWORD)}@${address}?sasl=plain&ca=${ca}`,
     WINNOW_CATALOG_URL: databases.create(),
   };
-  one = new Winnow({ address: (await serviceWith(env)).address });
+  oneAddress = (await serviceWith(env)).address;
+  one = new Winnow({ address: oneAddress });
   other = new Winnow({ address: (await serviceWith(env)).address });
 }, 120_000);
 afterAll(async () => {
@@ -193,6 +196,27 @@ releaseTest('a topic is given back only with its groups at 0, and the login move
   await write(topic);
   const [found] = await admin.fetchOffsets({ groupId: 'free-billing', topics: [topic] });
   expect(found!.partitions).toContainEqual(expect.objectContaining({ partition: 1, offset: '0' }));
+});
+
+it("a copy of a group's offsets names just the rights that the login lacks, also in a dry run", async () => {
+  await createTopic('refunds', 1);
+  await one.view('free-moved').create('refunds', EU);
+  await admin.setOffsets({ groupId: 'billing', topic: 'refunds', partitions: [{ partition: 0, offset: '0' }] });
+  const copy = (...words: string[]) =>
+    runHere(['view', 'copy-offsets', 'free-moved', '--address', oneAddress, ...words]);
+  const refusal = (rights: string, resource: string) => ({
+    code: 2,
+    error: expect.stringMatching(
+      `needs ${rights}\\. .*: kafka-acls \\S+ \\S+ ${resource} --add --allow-principal User:${KAFKA_USER} --operation Read\\n`,
+    ),
+  });
+  expect(await copy('--group', 'billing', '--dry-run')).toMatchObject(
+    refusal('Read on the group billing', '--group=billing'),
+  );
+  expect(await copy('--group', 'billing', '--to-group', 'free-moved')).toMatchObject({ code: 0 });
+  expect(await copy('--group', 'free-moved', '--to-base')).toMatchObject(
+    refusal('Read on the topic refunds', '--topic refunds'),
+  );
 });
 
 it('a topic whose records were all deleted is not adopted', async () => {

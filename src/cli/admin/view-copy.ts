@@ -1,0 +1,76 @@
+/** `winnow view copy-offsets`: moves a Kafka group from a base to its view, or back, at the same place. */
+import { type Command, Option } from 'commander';
+import { refuse } from '../../core/error-codes.js';
+import type { CopiedPartition, CopyOffsetsRequest, OffsetCopy } from '../../wire/offset-copy.js';
+import { aligned, shown } from '../terminal-text.js';
+import { printWarnings } from '../warnings.js';
+import type { ServiceAccess, ServiceArguments } from './service-command.js';
+
+export interface CopyArguments extends ServiceArguments {
+  readonly group: string;
+  readonly toGroup?: string;
+  readonly toBase?: true;
+  readonly autoOffsetReset?: CopyOffsetsRequest['auto_offset_reset'];
+  readonly overwrite?: true;
+  readonly dryRun?: true;
+}
+
+interface CopyCall extends ServiceAccess {
+  readonly name: string;
+  readonly options: CopyArguments;
+}
+
+const BASIS_TEXTS: Readonly<Record<CopiedPartition['basis'], string>> = {
+  commit: 'its commit',
+  floor: 'its floor',
+  log_start: 'the log start',
+  log_end: 'the log end',
+  kept: 'left as it is',
+  none: 'no commit',
+};
+
+export function copyOptions(command: Command): Command {
+  const reset = "the consumers' setting; with it, partitions without a commit get an offset too";
+  return command
+    .requiredOption('--group <id>', 'the Kafka group whose offsets are copied')
+    .option('--to-base', 'copy from the view back to its base')
+    .option('--to-group <id>', 'give the offsets to this group instead')
+    .addOption(new Option('--auto-offset-reset <policy>', reset).choices(['earliest', 'latest']))
+    .option('--overwrite', 'replace the commits that the group has there already')
+    .option('--dry-run', 'print the offsets and what would stop the copy, and change nothing');
+}
+
+/** Returns what `--json` prints, and the lines for a person. A dry run that finds an obstacle fails as the copy would. */
+export async function copyOffsets(call: CopyCall): Promise<[reply: object, lines: string[]]> {
+  const { connection, output, name, options } = call;
+  const { group, toGroup, toBase, autoOffsetReset, overwrite, dryRun } = options;
+  const body = {
+    group,
+    to_group: toGroup,
+    to_base: toBase,
+    auto_offset_reset: autoOffsetReset,
+    overwrite,
+    dry_run: dryRun,
+  };
+  const path = `/v1/views/${encodeURIComponent(name)}/copy-offsets`;
+  const copy = await connection.askAgain<OffsetCopy>({ method: 'POST', path, body });
+  printWarnings(output, copy.warnings);
+  if (copy.obstacles.length === 0) return [copy, [...tableOf(copy), '', shown(outcomeOf(copy, dryRun === true))]];
+  for (const line of options.json === true ? [JSON.stringify(copy)] : tableOf(copy)) output.out(line);
+  refuse('conflict', `The copy would be refused. ${copy.obstacles.join(' ')}`);
+}
+
+function tableOf({ partitions }: OffsetCopy): string[] {
+  const rows = partitions.map(({ partition_id, before = '-', offset = '-', basis }) =>
+    [partition_id, before, offset, BASIS_TEXTS[basis]].map(String),
+  );
+  return aligned([['partition', 'before', 'after', 'from'], ...rows], [3]);
+}
+
+function outcomeOf({ to, partitions }: OffsetCopy, isDryRun: boolean): string {
+  if (partitions.every(({ offset, before }) => offset === before))
+    return `Nothing to copy: the group ${to.group} has these offsets on ${to.topic} already.`;
+  return isDryRun
+    ? `The group ${to.group} would get these offsets on ${to.topic}. Nothing was changed.`
+    : `The group ${to.group} now has these offsets on ${to.topic}. Start its consumers with that topic.`;
+}

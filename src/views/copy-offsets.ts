@@ -1,0 +1,204 @@
+/**
+ * Copies a Kafka group's offsets between a base and its view, with Winnow's own login (docs/contract/views.md "Copying
+ * a group's offsets"). `offset-plan.ts` chooses the offsets.
+ *
+ * Invariants:
+ * - Everything that can be checked is checked before the one request that writes.
+ * - The source never changes, and a partition that is right already isn't written. So the same request finishes what a
+ *   failure has left.
+ */
+import type { StoredView } from '../catalog/views/view.js';
+import { Refusal, refuse } from '../core/error-codes.js';
+import { listedPartitions } from '../core/partition-list.js';
+import { shellWord } from '../core/shell-word.js';
+import { KAFKA_ERRORS } from '../kafka/protocol/error-codes.js';
+import { groupRight, hasAcls } from '../kafka/rights-kind.js';
+import type { CopiedPartition, CopyOffsetsRequest, OffsetCopy } from '../wire/offset-copy.js';
+import type { Warning } from '../wire/warnings.js';
+import { check } from './empty-topic.js';
+import { hasPlace, planOffset, type PlannedOffset } from './offset-plan.js';
+import type { TopicAdmin } from './topic-admin.js';
+import { mismatchesOf } from './view-problems.js';
+
+/** What a tool's commit gets from a group with members: ILLEGAL_GENERATION, UNKNOWN_MEMBER_ID, REBALANCE_IN_PROGRESS. */
+const MEMBER_ERRORS: readonly number[] = [22, 25, 27];
+
+type Side = OffsetCopy['to'];
+type Planned = PlannedOffset & Pick<CopiedPartition, 'partition_id'>;
+
+export function sidesOf(view: StoredView, request: CopyOffsetsRequest): Pick<OffsetCopy, 'from' | 'to'> {
+  const { group, to_group = group, to_base } = request;
+  const [from, to] = to_base ? [view.name, view.topic] : [view.topic, view.name];
+  return { from: { topic: from, group }, to: { topic: to, group: to_group } };
+}
+
+/** `onWritten` hears of the partitions that have changed, even if others then fail. */
+export async function copyOffsets(
+  admin: TopicAdmin,
+  view: StoredView,
+  request: CopyOffsetsRequest,
+  onWritten: (partitions: readonly CopiedPartition[]) => void,
+): Promise<OffsetCopy> {
+  const { from, to } = sidesOf(view, request);
+  await checkTopics(admin, view, to);
+  const plan = await planOf(admin, view, request);
+  const changes = plan.filter(({ offset, before }) => offset !== before);
+  const obstacles = await obstaclesTo(admin, to, changes, request.overwrite === true);
+  const sourceRuns = from.group !== to.group && (await admin.offsetsOf(from.group).hasMembers());
+  if (request.dry_run !== true) {
+    if (obstacles.length > 0) refuse('conflict', `Nothing was copied. ${obstacles.join(' ')}`);
+    if (changes.length > 0) await write(admin, to, changes, onWritten);
+  }
+  return { from, to, partitions: plan.map(inReply), warnings: warningsOf(plan, from, sourceRuns), obstacles };
+}
+
+/** An offset counts the records of one log, so both topics must be those that the view was created with. */
+async function checkTopics(admin: TopicAdmin, view: StoredView, to: Side): Promise<void> {
+  const [own, base] = await admin.topics([view.name, view.topic], [view.topic_id, view.base_id]);
+  const advice = `Allow it ${admin.right('Describe')} there.`;
+  for (const [name, topic] of [
+    [view.name, own!],
+    [view.topic, base!],
+  ] as const)
+    if (topic.error === KAFKA_ERRORS.topicForbidden) check(topic, 'describe', name, advice);
+  const problems = [...mismatchesOf(admin, { view, own: own!, base: base! })];
+  const problem = problems.find(({ code }) => code !== 'topic_too_large');
+  if (problem !== undefined) refuse('conflict', `Nothing was copied. ${problem.detail}`);
+  if (to.topic === view.name && own!.leaders.length < base!.leaders.length)
+    refuse(
+      'conflict',
+      `Nothing was copied, because the view has fewer partitions than ${view.topic}. Try again in a few seconds. If ` +
+        'that lasts, "winnow view show" says what to do.',
+    );
+}
+
+async function planOf(admin: TopicAdmin, view: StoredView, request: CopyOffsetsRequest): Promise<Planned[]> {
+  const { from, to } = sidesOf(view, request);
+  const read = ({ group, topic }: Side) => admin.offsetsOf(group).read(topic);
+  const [source, destination] = await Promise.all([read(from), read(to)]);
+  if (![...source.values()].some(hasPlace))
+    refuse('not_found', `The group ${from.group} has no offsets on ${from.topic}. Check its name and the direction.`, {
+      field: '/group',
+    });
+  // The last stable offset is the end that no consumer is past, whatever its isolation level.
+  const { partitions } = await admin.offsetLookup().ranges({ topic: view.topic, isCommitted: true }, {});
+  return partitions.map((range, partition_id) => {
+    if (range instanceof Refusal) throw range;
+    const facts = { source: source.get(partition_id), destination: destination.get(partition_id), range };
+    return { partition_id, ...planOffset(facts, request.auto_offset_reset) };
+  });
+}
+
+/** The advice on rights comes last, because it ends in a command. */
+async function obstaclesTo(
+  admin: TopicAdmin,
+  to: Side,
+  changes: readonly Planned[],
+  mayOverwrite: boolean,
+): Promise<string[]> {
+  const offsets = admin.offsetsOf(to.group);
+  const [hasMembers, mayUseGroup, readable] = await Promise.all([
+    offsets.hasMembers(),
+    offsets.isWritable(),
+    admin.readable([to.topic]),
+  ]);
+  const obstacles = hasMembers ? [membersText(to)] : [];
+  const replaced = changes.filter(({ before }) => before !== undefined);
+  if (replaced.length > 0 && !mayOverwrite)
+    obstacles.push(
+      `The group ${to.group} already has other commits on ${to.topic}, in ${listed(replaced)}. A dry run shows ` +
+        'them. To replace them, add --overwrite, or "overwrite": true in the request.',
+    );
+  const lacks = { group: mayUseGroup === false, topic: readable.get(to.topic) === false };
+  if (lacks.group || lacks.topic) obstacles.push(rightsText(admin, to, lacks));
+  return obstacles;
+}
+
+async function write(
+  admin: TopicAdmin,
+  to: Side,
+  changes: readonly Planned[],
+  onWritten: (partitions: readonly CopiedPartition[]) => void,
+): Promise<void> {
+  const commits = changes.map(({ partition_id: index, offset, metadata = '' }) => ({
+    index,
+    offset: BigInt(offset!),
+    metadata,
+  }));
+  const errors = await admin.offsetsOf(to.group).write(to.topic, commits);
+  const written = changes.filter(({ partition_id }) => !errors.has(partition_id));
+  if (written.length > 0) onWritten(written.map(inReply));
+  const [error] = errors.values();
+  if (error === undefined) return;
+  const failed = listed(changes.filter(({ partition_id }) => errors.has(partition_id)));
+  const outcome =
+    written.length === 0
+      ? 'Nothing was copied.'
+      : `The copy failed for ${failed}. Don't start the consumers before a second run has copied the rest.`;
+  refuse('conflict', `${outcome} ${causeOf(error, admin, to)}`);
+}
+
+function causeOf(error: number, admin: TopicAdmin, to: Side): string {
+  if (MEMBER_ERRORS.includes(error)) return membersText(to);
+  const lacks = { group: error === KAFKA_ERRORS.groupForbidden, topic: error === KAFKA_ERRORS.topicForbidden };
+  if (lacks.group || lacks.topic) return rightsText(admin, to, lacks);
+  if (error === KAFKA_ERRORS.groupNotFound) return `The group ${to.group} is no consumer group. Choose another id.`;
+  return `The broker refused the commit with Kafka error ${error}.`;
+}
+
+function membersText({ group }: Side): string {
+  return `The group ${group} has members. Stop its consumers, or copy to a new group id. A consumer that was killed stays a member until its session times out.`;
+}
+
+/** Names only what is missing: on a cluster that is open by default, a first ACL would lock the consumers out. */
+function rightsText(admin: TopicAdmin, { topic, group }: Side, lacks: { group: boolean; topic: boolean }): string {
+  const { rightsKind, principal } = admin;
+  const rights = [
+    ...(lacks.group ? [`${groupRight(rightsKind, 'Read')} on the group ${group}`] : []),
+    ...(lacks.topic ? [`${admin.right('Read')} on the topic ${topic}`] : []),
+  ];
+  const fact = `To commit, Winnow's login in kafka.broker needs ${rights.join(' and ')}.`;
+  const onGroup = lacks.group ? `--group=${shellWord(group)} ` : '';
+  const grant = `${onGroup}--add --allow-principal ${shellWord(principal)} --operation Read`;
+  return hasAcls(rightsKind) ? `${fact} ${admin.advice('acls', lacks.topic ? topic : undefined, grant)}` : fact;
+}
+
+function warningsOf(plan: readonly Planned[], from: Side, sourceRuns: boolean): Warning[] {
+  const warnings: Warning[] = [];
+  const warn = (reason: string, hint: string): void => void warnings.push({ pointer: '', reason, hint });
+  const unplaced = plan.filter(({ basis }) => basis === 'none');
+  if (unplaced.length > 0)
+    warn(
+      'no_commit',
+      `The group has no commit in ${listed(unplaced)}, so auto.offset.reset decides there. With latest, it misses ` +
+        'what arrives before it starts. To prevent that, copy with --auto-offset-reset latest.',
+    );
+  const floored = plan.filter(({ basis }) => basis === 'floor');
+  if (floored.length > 0)
+    warn(
+      'only_floor',
+      `The group has no commit in ${listed(floored)}, so it goes on where the log ended when it first got them. If ` +
+        'its consumers start at earliest and may not have caught up, copy with --auto-offset-reset earliest.',
+    );
+  const raised = plan.filter(({ isRaised }) => isRaised);
+  if (raised.length > 0)
+    warn(
+      'below_log_start',
+      `The log no longer has the group's offset in ${listed(raised)}, so it goes on at the oldest record. Any ` +
+        'records that it had yet to read before that are deleted.',
+    );
+  if (sourceRuns)
+    warn(
+      'source_runs',
+      `The group ${from.group} still has members. Both groups get the records from these offsets on.`,
+    );
+  return warnings;
+}
+
+function inReply({ metadata: _metadata, isRaised: _isRaised, ...partition }: Planned): CopiedPartition {
+  return partition;
+}
+
+function listed(partitions: readonly Planned[]): string {
+  return listedPartitions(partitions.map(({ partition_id }) => partition_id));
+}

@@ -1,0 +1,65 @@
+/**
+ * Works out where a group goes on after it moves between a base and its view. An offset means the same record in both.
+ *
+ * Invariants:
+ * - No planned offset lies below the log start, where a `latest` consumer would jump to the end.
+ * - The end is planned only where nothing is known of the group, so a second copy never moves it past records.
+ */
+import type { StoredOffset } from '../kafka/client/group-offsets.js';
+import { floorOf, NO_OFFSET } from '../kafka/floor.js';
+import type { Range } from '../source/remote/remote-log.js';
+import type { CopiedPartition, CopyOffsetsRequest } from '../wire/offset-copy.js';
+
+export interface PartitionFacts {
+  readonly source: StoredOffset | undefined;
+  readonly destination: StoredOffset | undefined;
+  readonly range: Pick<Range, 'start' | 'end'>;
+}
+
+export interface PlannedOffset extends Omit<CopiedPartition, 'partition_id'> {
+  /** What the consumer stored with this very commit. Kafka Streams keeps its stream time there. */
+  readonly metadata?: string | null;
+  /** True if retention has passed the group's place, so that `offset` is the log start instead. */
+  readonly isRaised?: true;
+}
+
+type ResetPolicy = CopyOffsetsRequest['auto_offset_reset'];
+
+export function planOffset(facts: PartitionFacts, policy: ResetPolicy): PlannedOffset {
+  const before = commitIn(facts.destination);
+  const place = placeOf(facts, policy);
+  const { start } = facts.range;
+  const isRaised = place.offset !== undefined && place.offset < start;
+  return {
+    ...(isRaised ? { offset: start, basis: 'log_start', isRaised } : place),
+    ...(before !== undefined && { before }),
+  };
+}
+
+/** True if the group has a commit or a floor there. */
+export function hasPlace(stored: StoredOffset): boolean {
+  return (commitIn(stored) ?? floorOf(stored)) !== undefined;
+}
+
+function placeOf({ source, destination, range }: PartitionFacts, policy: ResetPolicy): PlannedOffset {
+  const commit = commitIn(source);
+  if (commit !== undefined) {
+    // A client may commit the metadata that it was told, which can be a floor's.
+    const isFloors = floorOf({ ...source!, offset: NO_OFFSET }) !== undefined;
+    return { offset: commit, basis: 'commit', metadata: isFloors ? '' : source!.metadata };
+  }
+  // An `earliest` group began below its floor, and may not have got there.
+  const floor = policy === 'earliest' ? undefined : source && floorOf(source);
+  if (floor !== undefined) return { offset: floor, basis: 'floor' };
+  const kept = commitIn(destination);
+  if (kept !== undefined) return { offset: kept, basis: 'kept' };
+  if (policy === undefined) return { basis: 'none' };
+  if (policy === 'earliest') return { offset: range.start, basis: 'log_start' };
+  const ownFloor = destination && floorOf(destination);
+  return ownFloor === undefined ? { offset: range.end, basis: 'log_end' } : { offset: ownFloor, basis: 'floor' };
+}
+
+/** Kafka stores whatever number a client commits. */
+function commitIn(stored: StoredOffset | undefined): number | undefined {
+  return stored && stored.offset >= 0n ? Math.min(Number(stored.offset), Number.MAX_SAFE_INTEGER) : undefined;
+}

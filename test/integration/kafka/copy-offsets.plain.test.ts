@@ -1,0 +1,153 @@
+/** A group moves from a base to a view and back, on a real broker. Its consumers start at `latest`, as by default. */
+import { randomUUID } from 'node:crypto';
+import { join } from 'node:path';
+import kafkajs, { type Admin, type Producer } from 'kafkajs';
+import { afterAll, beforeAll, beforeEach, expect, it, onTestFinished, vi } from 'vitest';
+import { runHere } from '../../cli/run-here.js';
+import { serviceWith, stopServices, type TestService } from '../../support/http-service.js';
+import { sharedBroker } from '../../support/kafka/shared-broker.js';
+import { newFolder, removeFolders } from '../../support/scan/column-store.js';
+import { Connection } from '../private-views/connection.js';
+
+const PATIENT = { timeout: 60_000, interval: 50 };
+
+const broker = sharedBroker();
+let service: TestService;
+let admin: Admin;
+let producer: Producer;
+let base: string;
+let view: string;
+let group: string;
+
+const kafkaAt = (address: string) => new kafkajs.Kafka({ brokers: [address], clientId: group, logLevel: 0 });
+const command = (...words: string[]) => runHere(['view', ...words, '--address', service.address]);
+const create = () => command('create', view, '--topic', base, '--where', 'region == "eu"', '--strict');
+const copy = (...words: string[]) => command('copy-offsets', view, '--group', group, ...words);
+const ended = (code: number, error: string | RegExp) => ({ code, error: expect.stringMatching(error) });
+
+beforeAll(async () => {
+  service = await serviceWith({
+    WINNOW_KAFKA_LISTEN: '127.0.0.1:0',
+    WINNOW_KAFKA_BROKER: broker.address,
+    WINNOW_KAFKA_SETTLE_TIME: '0ms',
+    WINNOW_CATALOG_FILE: join(newFolder(), 'catalog.db'),
+  });
+  admin = kafkaAt(broker.address).admin();
+  producer = kafkaAt(broker.address).producer({ createPartitioner: kafkajs.Partitioners.DefaultPartitioner });
+  await Promise.all([admin.connect(), producer.connect()]);
+});
+afterAll(async () => {
+  await Promise.all([admin.disconnect(), producer.disconnect(), stopServices()]);
+  removeFolders();
+});
+beforeEach(async () => {
+  const id = randomUUID();
+  [base, view, group] = [`orders-${id}`, `eu-${id}`, `billing-${id}`];
+  await admin.createTopics({ topics: [{ topic: base, numPartitions: 2 }], waitForLeaders: false });
+  await vi.waitFor(() => admin.fetchTopicOffsets(base), PATIENT);
+  await vi.waitFor(() => storedOn(base), PATIENT);
+});
+
+/** Appends one record for each character: `x` is a match, and `.` is none. */
+async function write(partition: number, pattern: string): Promise<void> {
+  const values = pattern.split('').map((mark) => JSON.stringify({ region: mark === 'x' ? 'eu' : 'us' }));
+  await producer.send({ topic: base, messages: values.map((value) => ({ partition, value })) });
+}
+
+/** Each partition's offset, with its metadata if it has any. */
+async function storedOn(topic: string, groupId = group): Promise<string[]> {
+  const [found] = await admin.fetchOffsets({ groupId, topics: [topic] });
+  const partitions = found!.partitions.toSorted((a, b) => a.partition - b.partition);
+  return partitions.map(({ offset, metadata }) => `${offset} ${metadata ?? ''}`.trim());
+}
+
+/** Starts a member of the group, and waits for its first fetch. `got` has `PARTITION:OFFSET` for each record. */
+async function startConsumer(address: string, topic: string) {
+  const consumer = kafkaAt(address).consumer({ groupId: group, maxWaitTimeInMs: 100 });
+  onTestFinished(() => consumer.disconnect());
+  const got: string[] = [];
+  const fetched = new Promise((resolve) => consumer.on(consumer.events.FETCH, resolve));
+  await consumer.subscribe({ topic });
+  await consumer.run({
+    eachMessage: async ({ partition, message }) => void got.push(`${partition}:${message.offset}`),
+  });
+  await fetched;
+  const stopAfter = async (...records: string[]): Promise<void> => {
+    await vi.waitFor(() => expect(got.length).toBeGreaterThanOrEqual(records.length), PATIENT);
+    await consumer.disconnect();
+    expect(got.toSorted()).toEqual(records);
+  };
+  return { consumer, stopAfter };
+}
+
+/** Commits for the partitions in their order. The library would refuse a floor's offset. */
+async function commit(Name: string, ...commits: (readonly [offset: number, metadata?: string])[]): Promise<void> {
+  const Partitions = commits.map(([CommittedOffset, CommittedMetadata = ''], PartitionIndex) => ({
+    PartitionIndex,
+    CommittedOffset,
+    CommittedMetadata,
+  }));
+  const connection = new Connection(broker.address);
+  onTestFinished(() => connection.close());
+  const { errors } = await connection.ask('OffsetCommit', { GroupId: group, Topics: [{ Name, Partitions }] }, 8);
+  expect(errors).toEqual([]);
+}
+
+it('a group gets each match once, although records arrive while it moves to a view and back', async () => {
+  const onBase = await startConsumer(broker.address, base);
+  await write(0, 'x.');
+  await vi.waitFor(async () => expect(await storedOn(base)).toEqual(['2', '-1']), PATIENT);
+  const advice = `base_has_groups.*${group}.*run: winnow view copy-offsets ${view} --group=${group}\n$`;
+  const created = await create();
+  expect(created).toMatchObject(ended(0, advice));
+  expect(created.error.split('\n')).toHaveLength(2);
+  expect(await copy()).toMatchObject(ended(2, 'Nothing was copied. The group .* has members'));
+  expect(await copy('--to-group', `${group}-2`)).toMatchObject(ended(0, 'source_runs'));
+  expect(await storedOn(view, `${group}-2`)).toEqual(['2', '-1']);
+  await onBase.stopAfter('0:0', '0:1');
+
+  await write(0, '.x');
+  expect(await copy('--dry-run')).toMatchObject(ended(0, 'no_commit.* partition 1,'));
+  expect(await storedOn(view)).toEqual(['-1', '-1']);
+  expect(await copy('--auto-offset-reset', 'latest')).toMatchObject({ code: 0, error: '' });
+  await write(1, '.x');
+  expect((await copy('--auto-offset-reset', 'latest')).out).toContain('Nothing to copy');
+  await (await startConsumer(service.kafkaAddress!, view)).stopAfter('0:3', '1:1');
+
+  await write(0, 'x');
+  await write(1, '.');
+  expect(await copy('--to-base')).toMatchObject(ended(2, 'other commits .* partition 0\\..*--overwrite'));
+  expect(await copy('--to-base', '--dry-run')).toMatchObject({ code: 2, out: expect.stringMatching(/0 +2 +4 /) });
+  expect(await storedOn(base)).toEqual(['2', '-1']);
+  expect(await copy('--to-base', '--overwrite')).toMatchObject({ code: 0, error: '' });
+  await (await startConsumer(broker.address, base)).stopAfter('0:4', '1:2');
+});
+
+it('back on the base, a group goes on at its floor, and at the log start if retention has passed its commit', async () => {
+  await write(0, 'x...x');
+  await write(1, '..x');
+  await create();
+  await commit(view, [1, 'mine'], [-1, 'winnow:2']);
+  await admin.deleteTopicRecords({ topic: base, partitions: [{ partition: 0, offset: '3' }] });
+  expect(await copy('--to-base')).toMatchObject(
+    ended(0, /only_floor.* partition 1,.*\n.*below_log_start.* partition 0,/),
+  );
+  expect(await storedOn(base)).toEqual(['3', '2']);
+  await (await startConsumer(broker.address, base)).stopAfter('0:3', '0:4', '1:2');
+});
+
+it('a commit takes its metadata along, and replaces a floor without --overwrite', async () => {
+  await write(0, 'x.x');
+  await create();
+  await commit(base, [1, 'mine'], [0]);
+  await commit(view, [-1, 'winnow:3']);
+  expect(await copy()).toMatchObject({ code: 0, error: '' });
+  expect(await storedOn(view)).toEqual(['1 mine', '0']);
+  expect(await command('copy-offsets', view, '--group', 'misspelt')).toMatchObject(ended(2, 'misspelt has no offsets'));
+});
+
+it('a view whose matches are all in one partition gets a note on watermarks, which --strict lets pass', async () => {
+  await write(0, '.'.repeat(60));
+  await write(1, 'x.'.repeat(30));
+  expect(await create()).toMatchObject(ended(0, /idle_partitions\. None of the 30 .* partition 0\..*withIdleness/));
+});
