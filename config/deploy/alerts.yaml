@@ -70,6 +70,15 @@ groups:
           summary: Records for {{ or $labels.view $labels.group }} are left out ({{ $labels.reason }})
           description: The filter didn't say no to them, and the log has advice. A record that you skip counts too. This ends 15 minutes after the last one.
 
+      # A new member gets its floors at once, and most clients that commit by themselves do so within a minute.
+      - alert: WinnowGroupMayMissMatches
+        expr: max without (instance, pod) (winnow_view_partitions_at_risk or winnow_group_partitions_at_risk) > 0
+        for: 15m
+        labels: { severity: warning }
+        annotations:
+          summary: The group {{ $labels.group }} may miss matches of {{ or $labels.view $labels.topic }} at its next restart or rebalance
+          description: Before you restart it, run "winnow group find {{ $labels.group }}", which says what to do. A group with auto.offset.reset=earliest loses nothing this way, so silence this for it.
+
       - alert: WinnowLagGrows
         expr: |
           max without (instance, pod) (

@@ -27,6 +27,7 @@ interface Figures extends Pick<PartitionFigures, 'stuck' | 'lag'> {
   readonly partitions: readonly PartitionFigures[];
   readonly waiting?: readonly Wait[];
   readonly left_out?: Readonly<Record<string, number>>;
+  readonly may_miss?: readonly { readonly reason: string; readonly partitions: readonly number[] }[];
 }
 
 interface OneGroup extends Figures {
@@ -34,6 +35,7 @@ interface OneGroup extends Figures {
   readonly topic: string;
   readonly group: string;
   readonly offsets_in_kafka?: true;
+  readonly binding?: object;
 }
 
 interface OneView extends Figures {
@@ -63,6 +65,7 @@ export class GroupFigures {
   /** By `keyOf` their names and partition. */
   #waiting = new Map<string, [Labels, number]>();
   #leftOut: [Labels, number][] = [];
+  #atRisk: [Labels, number][] = [];
 
   get hasGroups(): boolean {
     return this.#groups.size > 0;
@@ -73,6 +76,7 @@ export class GroupFigures {
     const isMeasured = offsets_in_kafka ? isAnswered(status) : lag !== undefined;
     this.#groups.set(keyOf(namesOf(status)), stuck ? 'stuck' : isMeasured ? 'ok' : 'unmeasured');
     this.#addSeries(namesOf(status), status);
+    if (offsets_in_kafka && status.binding) this.#addRisks(namesOf(status), status);
   }
 
   addView({ stream, name: view, state }: ViewState, figures: OneView): void {
@@ -81,7 +85,11 @@ export class GroupFigures {
     const measured = stuck ? 'stuck' : isMeasured ? 'ok' : 'unmeasured';
     this.#views.set(keyOf({ stream, view }), state === 'paused' || state === 'broken' ? state : measured);
     this.#addSeries({ stream, view }, figures);
-    for (const reader of groups) this.#addSeries({ stream, view, group: reader.group }, reader);
+    for (const reader of groups) {
+      const names = { stream, view, group: reader.group };
+      this.#addSeries(names, reader);
+      this.#addRisks(names, reader);
+    }
   }
 
   /** Adds what has happened since a group or view was measured. With `stall`, the wait makes it stuck. */
@@ -109,6 +117,7 @@ export class GroupFigures {
     copy.#omitted = this.#omitted;
     copy.#waiting = new Map(this.#waiting);
     copy.#leftOut = this.#leftOut;
+    copy.#atRisk = this.#atRisk;
     return copy;
   }
 
@@ -141,6 +150,13 @@ export class GroupFigures {
     for (const [reason, count] of Object.entries(left_out)) this.#leftOut.push([{ ...names, reason }, count]);
   }
 
+  /** A partition that nobody is assigned doesn't count, or each abandoned group would alert until its offsets expire. */
+  #addRisks(names: Labels, figures: Figures): void {
+    const risks = figures.may_miss?.filter(({ reason }) => reason !== 'no_commit_unassigned') ?? [];
+    const count = risks.reduce((sum, { partitions }) => sum + partitions.length, 0);
+    if (count > 0 || isMeasuredHere(figures)) this.#atRisk.push([names, count]);
+  }
+
   #addPartitions(partitions: readonly Partition[]): void {
     for (const partition of partitions) this.#worst.push(partition);
     if (this.#worst.length > 2 * PARTITION_LABELS_MAX) this.#keepWorst();
@@ -166,9 +182,14 @@ export class GroupFigures {
         .filter(({ stuck }) => stuck)
         .map(({ labels, last_fault }) => [{ ...labels, reason: last_fault!.reason }, last_fault!.offset]),
       group_waiting_offset: [...this.#waiting.values()].slice(0, PARTITION_LABELS_MAX),
-      group_records_left_out_total: this.#leftOut.toSorted(([, a], [, b]) => b - a).slice(0, PARTITION_LABELS_MAX),
+      group_records_left_out_total: highestOf(this.#leftOut),
+      group_partitions_at_risk: highestOf(this.#atRisk),
     };
   }
+}
+
+function highestOf(series: readonly [Labels, number][]): [Labels, number][] {
+  return series.toSorted(([, a], [, b]) => b - a).slice(0, PARTITION_LABELS_MAX);
 }
 
 function countsOf(states: readonly State[], all: ReadonlyMap<string, State>): [Labels, number][] {
@@ -182,6 +203,10 @@ function keyOf({ stream, topic, view, group }: Labels): string {
 }
 
 /** A Kafka group without a commit is no reason for an alert, and neither is one that another replica measures. */
-function isAnswered({ problem }: Figures): boolean {
-  return problem === undefined || problem.code === 'no_commit' || problem.code === 'unsupported';
+function isAnswered(figures: Figures): boolean {
+  return isMeasuredHere(figures) || figures.problem?.code === 'unsupported';
+}
+
+function isMeasuredHere({ problem }: Figures): boolean {
+  return problem === undefined || problem.code === 'no_commit';
 }

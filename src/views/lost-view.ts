@@ -41,7 +41,7 @@ async function misfitOf(
   // The ends are asked for second, so that no commit is newer than they are.
   const { partitions } = await lookup.ranges({ topic: base, isCommitted: false });
   let { refusal } = readers;
-  for (const [group, read] of readers.commits.get(name) ?? []) {
+  for (const [group, read] of [...(readers.commits.get(name) ?? []), ...(readers.floors.get(name) ?? [])]) {
     for (const [partition, offset] of read()) {
       const range = partitions[partition];
       if (range instanceof Refusal) refusal ??= range;

@@ -4,7 +4,7 @@
 import * as Type from 'typebox';
 import { GroupObjectSchema, RevisionSchema } from './catalog.js';
 import { FAULT_SCHEMA_MEMBERS, LeftOutSchema, UNVALIDATED_MEMBER } from './page.js';
-import { Uint53 } from './primitives.js';
+import { Uint53, words } from './primitives.js';
 
 const Figure = (description: string) => Type.Optional(Type.Integer({ minimum: 0, description }));
 
@@ -50,6 +50,7 @@ const SHARED_MEMBERS = {
 const OFFSET_MEMBERS = {
   partition_id: Uint53,
   stored_offset: Figure('The last acknowledged offset. A commit in Kafka is one higher.'),
+  floor: Figure('Where a Kafka group began that has no commit here. The lag then counts from this offset.'),
   end_offset: Figure('The offset after the last visible record.'),
 } as const;
 
@@ -98,6 +99,30 @@ const MembershipSchema = Type.Object({
   kafka_state: Type.Optional(Type.String({ description: "Kafka's word, such as `Stable` or `Empty`." })),
 });
 
+const PLACE_MEMBERS = { partitions: Type.Array(Uint53), detail: Type.String() } as const;
+
+const PlaceRiskSchema = Type.Object({
+  reason: words(
+    ['no_commit', 'no_commit_unassigned', 'commit_below_start'],
+    '`no_commit`: a member has these partitions. `no_commit_unassigned`: none is known to have them.',
+  ),
+  ...PLACE_MEMBERS,
+});
+
+/** Only for a Kafka group that reads a view or has a filter. */
+const PlaceRisksSchema = Type.Object({
+  may_miss: Type.Optional(
+    Type.Array(PlaceRiskSchema, {
+      description: 'Where the group can skip matches at its next start or rebalance, unless it resets to `earliest`.',
+    }),
+  ),
+  overtaken: Type.Optional(
+    Type.Object(PLACE_MEMBERS, {
+      description: "Where retention has passed the commit, and the group will go on at the log's start.",
+    }),
+  ),
+});
+
 /** The filter that a group or view runs. */
 export const RUNNING_MEMBERS = {
   revision: Type.Optional(Type.Object(RevisionSchema.properties, { description: 'Requires `filter:read`.' })),
@@ -124,6 +149,7 @@ const GroupStatusSchema = Type.Object({
   offsets_in_kafka: Type.Optional(
     Type.Literal(true, { description: 'The group reads through the Kafka listener, so its offsets are its commits.' }),
   ),
+  ...PlaceRisksSchema.properties,
   ...MembershipSchema.properties,
   ...REPLICA_MEMBERS,
 });
@@ -136,6 +162,7 @@ const ViewReaderSchema = Type.Object({
   lag,
   problem,
   partitions: Type.Array(Type.Object({ ...OFFSET_MEMBERS, lag, problem })),
+  ...PlaceRisksSchema.properties,
   ...MembershipSchema.properties,
 });
 
@@ -146,7 +173,9 @@ export const ViewFiguresSchema = Type.Object({
   partitions: Type.Array(Type.Object({ partition_id: Uint53, stuck, last_fault }), {
     description: 'The partitions in which the filter has met a fault.',
   }),
-  groups: Type.Array(ViewReaderSchema, { description: 'The Kafka groups that have commits on the view, by name.' }),
+  groups: Type.Array(ViewReaderSchema, {
+    description: 'The Kafka groups that have commits, floors or assigned partitions on the view, by name.',
+  }),
   groups_problem: Type.Optional(
     Type.Object(LagProblemSchema.properties, { description: 'Why groups may be missing.' }),
   ),
@@ -167,6 +196,8 @@ export type PartitionWait = Type.Static<typeof PartitionWaitSchema>;
 export type PartitionStatus = Type.Static<typeof PartitionStatusSchema>;
 export type GroupMember = Type.Static<typeof GroupMemberSchema>;
 export type Membership = Type.Static<typeof MembershipSchema>;
+export type PlaceRisk = Type.Static<typeof PlaceRiskSchema>;
+export type PlaceRisks = Type.Static<typeof PlaceRisksSchema>;
 export type GroupStatus = Type.Static<typeof GroupStatusSchema>;
 export type ViewReader = Type.Static<typeof ViewReaderSchema>;
 export type ViewFigures = Type.Static<typeof ViewFiguresSchema>;

@@ -142,6 +142,7 @@ describe('views', () => {
         ],
       },
       { group: 'idle', partitions: [{ partition_id: 0, lag: 0 }] },
+      { group: 'unmatched', partitions: [{ partition_id: 0, floor: 3, lag: 5 }] },
     ];
     expect((await check({ views: [{ groups }] })).warnings).toEqual([
       expect.stringMatching(/^Group direct .*bootstrap\.servers/),

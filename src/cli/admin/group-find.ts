@@ -1,6 +1,6 @@
 /**
  * `winnow group find GROUP` says what a consumer group reads: its views, and the topics on which the catalog has it.
- * A view knows its groups by their commits in Kafka, so this needs no running consumer, and outlasts a restart.
+ * A view knows its groups by what Kafka stores of them, so this needs no running consumer, and outlasts a restart.
  *
  * Exit codes: 0 found, 1 not found, 2 the service or the broker didn't tell everything.
  */
@@ -11,7 +11,7 @@ import type { GroupStatus } from '../../wire/group-status.js';
 import type { ViewList, ViewStatus } from '../../wire/views.js';
 import { EXIT_TROUBLE } from '../command-output.js';
 import { shown } from '../terminal-text.js';
-import { groupSubject, lagText, statusMembers } from './group-status.js';
+import { groupSubject, lagText, riskLines, statusMembers } from './group-status.js';
 import { allOf, EXIT_DONE, memberLines, serviceCommand, unless, withService } from './service-command.js';
 import type { ServiceAccess, ServiceArguments } from './service-command.js';
 import { readerLines } from './view-status.js';
@@ -70,6 +70,7 @@ function groupLines(status: GroupStatus): string[] {
   return memberLines([
     ['topic', `${status.stream}/${status.topic}`],
     ['group', `${status.group}, lag ${lagText(status)}`],
+    ...riskLines(status),
     ...statusMembers(status, subject),
     ['see', commandText('winnow group show', subject.names)],
   ]);
@@ -81,6 +82,6 @@ function notFoundText(name: string, views: readonly ViewStatus[]): string {
   const known = views.flatMap(({ groups }) => groups.map(({ group }) => group));
   const near = nearestWord(name, known);
   return near === undefined
-    ? `${missing} A view knows a group from its first commit, if Winnow's Kafka user may describe that group.`
+    ? `${missing} A view knows a group while it runs or has offsets, if Winnow's Kafka user may describe that group.`
     : `${missing} Did you mean ${near}?`;
 }

@@ -1,6 +1,7 @@
 /** Formats the status of a group, and what that of a view has in common with it (docs/contract/catalog.md §8). */
 import type { GroupObject } from '../../client/change.js';
 import { refuse } from '../../core/error-codes.js';
+import { listedPartitions } from '../../core/partition-list.js';
 import { faultAdvice, faultText, groupAdvice, leftOutText, PREVIEW_HINT } from '../../core/record/fault-advice.js';
 import type { Advised, NamedFault } from '../../core/record/fault-advice.js';
 import { commandText } from '../../core/shell-word.js';
@@ -9,6 +10,7 @@ import type {
   GroupStatus,
   Membership,
   PartitionStatus,
+  PlaceRisks,
   ViewFigures,
   ViewReader,
 } from '../../wire/group-status.js';
@@ -40,7 +42,16 @@ export function listRows(status: GroupStatus): string[][] {
 }
 
 function listRow(status: GroupStatus, partition: Partial<PartitionStatus>): string[] {
-  const { partition_id, stored_offset, end_offset, lag, estimated_matches_left, stuck, last_fault: fault } = partition;
+  const {
+    partition_id,
+    stored_offset,
+    floor,
+    end_offset,
+    lag,
+    estimated_matches_left,
+    stuck,
+    last_fault: fault,
+  } = partition;
   const problem = partition.problem ?? (lag === undefined ? status.problem : undefined);
   const wait = status.waiting?.find((one) => one.partition_id === partition_id);
   const notes: string[] = [];
@@ -50,6 +61,9 @@ function listRow(status: GroupStatus, partition: Partial<PartitionStatus>): stri
   }
   if (wait !== undefined) notes.push(`waits at ${wait.offset}: ${faultText(wait)}`);
   if (status.mostly_left_out === true) notes.push('the group leaves out nearly all records');
+  if (status.may_miss?.some(({ partitions }) => partitions.includes(partition_id!)))
+    notes.push('may miss matches: see "winnow group show"');
+  if (floor !== undefined) notes.push(`no commit yet; began at ${floor}`);
   if (status.offsets_in_kafka === true) notes.push('offsets are in Kafka');
   if (problem !== undefined) notes.push(problem.detail);
   return [
@@ -90,7 +104,25 @@ export function lagText(reader: Omit<ViewReader, 'group'>): string {
   const lag = knownLag(reader);
   const ids = reader.partitions.flatMap(({ partition_id, problem }) => (problem ? partition_id : []));
   if (lag === undefined) return `unknown: ${reader.problem?.detail}`;
-  return ids.length === 0 ? String(lag) : `${lag}; no commit yet on partition ${ids.join(', ')}`;
+  const floored = reader.partitions.flatMap(({ partition_id, floor }) => (floor === undefined ? [] : partition_id));
+  const notes = [
+    ids.length > 0 && `no commit yet on partition ${ids.join(', ')}`,
+    floored.length > 0 && `counted from where it began on ${listedPartitions(floored)}`,
+  ];
+  return [lag, ...notes.filter(Boolean)].join('; ');
+}
+
+/** The lines that follow a Kafka group's lag. */
+export function riskLines({ may_miss = [], overtaken }: PlaceRisks): PrintedMember[] {
+  return [
+    ...may_miss.map(({ detail }): PrintedMember => ['warning', `The group may miss matches. ${detail}`]),
+    ['note', overtaken?.detail],
+  ];
+}
+
+/** The same warnings for `winnow kafka check`. */
+export function riskWarnings({ group, may_miss = [] }: GroupStatus | ViewReader, source: string): string[] {
+  return may_miss.map(({ detail }) => `Group ${group} may miss matches of ${source}. ${detail}`);
 }
 
 /** The lines about a group's members. A service that doesn't tell them gets none. */

@@ -41,6 +41,7 @@ import {
   LIST_HEADINGS,
   listRows,
   membershipLines,
+  riskLines,
   statusMembers,
   statusOf,
 } from './group-status.js';
@@ -205,13 +206,17 @@ async function show(access: ServiceAccess, names: Names, { json }: ServiceArgume
             left_out: status?.left_out,
             unvalidated: status?.unvalidated,
             lag: status?.offsets_in_kafka && status.lag,
+            may_miss: status?.may_miss,
+            overtaken: status?.overtaken,
           }),
         ]
       : groupLines(group, [
           ['validate', validate],
           ['offsets', status?.offsets_in_kafka && 'in Kafka: it reads through the listener'],
           ['lag', status && (status.offsets_in_kafka || status.lag === undefined) ? lagText(status) : status?.lag],
-          ...(status ? [...statusMembers(status, groupSubject(group)), ...membershipLines(status)] : []),
+          ...(status
+            ? [...riskLines(status), ...statusMembers(status, groupSubject(group)), ...membershipLines(status)]
+            : []),
         ]);
   for (const line of lines) access.output.out(line);
   return EXIT_DONE;

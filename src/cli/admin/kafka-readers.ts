@@ -18,7 +18,7 @@ import { hidesFields } from '../../core/options/filter-options.js';
 import { BASE_POINTER } from '../../views/base-acls.js';
 import type { KafkaSummary } from '../../wire/capabilities.js';
 import type { GroupStatus } from '../../wire/group-status.js';
-import { groupSubject, readerProblems } from './group-status.js';
+import { groupSubject, readerProblems, riskWarnings } from './group-status.js';
 import { fallbackWarning, repeatedFetches } from './kafka-fetching.js';
 import type { Delivery, KafkaFindings, ReaderDelivery } from './kafka-report.js';
 import { everyFilter } from './saved-filter.js';
@@ -99,7 +99,7 @@ function waitingIfUnfiltered(reader: ReaderDelivery): ReaderDelivery {
   return reader.kind === 'group' && reader.receives === 'everything' ? { ...reader, receives: 'nothing' } : reader;
 }
 
-/** Returns each view, followed by the groups that read it. A deleted view counts while groups have commits on it. */
+/** Returns each view, followed by the groups that read it. A deleted view counts while it has groups. */
 async function viewReaders(
   winnow: Winnow,
   { problems, warnings }: KafkaFindings,
@@ -125,7 +125,9 @@ async function viewReaders(
       ? { receives: 'matches', ...(revision && { filter_text: revision.filter_text }) }
       : { receives: 'nothing' };
     readers.push({ kind: 'view', name: view, topic, view, ...delivery });
-    for (const { group: name, reads_base, partitions, fell_to_zero: fall } of groups) {
+    for (const reader of groups) {
+      const { group: name, reads_base, partitions, fell_to_zero: fall } = reader;
+      for (const warning of riskWarnings(reader, `the view ${view}`)) warnings.push(warning);
       readers.push({ kind: 'group', name, topic, view, ...delivery, ...(reads_base && { reads_base }) });
       if (reads_base)
         warnings.push(
@@ -133,7 +135,7 @@ async function viewReaders(
         );
       const isAtZero =
         partitions.every(({ stored_offset }) => stored_offset === undefined) &&
-        partitions.some(({ lag = 0 }) => lag > 0);
+        partitions.some(({ lag = 0, floor }) => lag > 0 && floor === undefined);
       if (fall !== undefined)
         warnings.push(`Group ${name} on the view ${view}: ${fall.detail} The command: ${fall.command}`);
       else if (isAtZero && delivery.receives === 'matches' && !status.stuck)
@@ -192,6 +194,7 @@ async function groupDelivery(status: GroupStatus, revisionOf: RevisionOf, findin
   const { group, binding } = status;
   if (binding === undefined) return { receives: 'everything' };
   for (const problem of readerProblems(status, groupSubject(status))) findings.problems.push(problem);
+  for (const warning of riskWarnings(status, status.topic)) findings.warnings.push(warning);
   return revisionDelivery(`Group ${group}`, binding, await revisionOf(binding), findings);
 }
 

@@ -6,7 +6,15 @@ import { TOPIC_ACTIONS } from '../../kafka/rights-kind.js';
 import type { Finding } from '../../wire/filter-request.js';
 import type { ViewObject, ViewStatus } from '../../wire/views.js';
 import { cut, shown } from '../terminal-text.js';
-import { knownLag, lagText, membershipLines, readerProblems, statusMembers, type GroupOrView } from './group-status.js';
+import {
+  knownLag,
+  lagText,
+  membershipLines,
+  readerProblems,
+  riskLines,
+  statusMembers,
+  type GroupOrView,
+} from './group-status.js';
 import { type PrintedMember, memberLines } from './service-command.js';
 import { aclMembers, grantLines } from './view-access.js';
 
@@ -46,6 +54,7 @@ function stateText(view: ViewObject & Partial<ViewStatus>, findings: readonly Fi
     view.mostly_left_out && 'leaves out nearly all records',
     findings.some(({ reason }) => UNJUDGED.includes(reason)) && "can't judge some recent records",
     view.groups?.some(({ fell_to_zero }) => fell_to_zero) && 'a group fell to 0',
+    view.groups?.some(({ may_miss }) => may_miss) && 'a group may miss matches',
     ...new Set(view.problems?.map(({ code }) => code)),
   ];
   return notes.filter(Boolean).join(', ') || 'ok';
@@ -100,7 +109,7 @@ export function viewLines(status: ViewStatus): string[] {
       status.groups_problem
         ? `some may be missing: ${status.groups_problem.detail}`
         : groups.length === 0
-          ? 'none has committed an offset'
+          ? 'none runs or has committed an offset'
           : undefined,
     ],
   ]);
@@ -120,6 +129,7 @@ export function readerLines(status: ViewStatus): string[] {
 function groupMembers(status: ViewStatus): PrintedMember[] {
   return status.groups.flatMap((reader): PrintedMember[] => [
     ['group', `${reader.group}, lag ${lagText(reader)}`],
+    ...riskLines(reader),
     ['warning', reader.fell_to_zero?.detail],
     ['command', reader.fell_to_zero?.command],
     ...membershipLines(reader),

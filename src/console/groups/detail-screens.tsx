@@ -20,7 +20,7 @@ import { Loaded, Message, Note } from '../parts/states.js';
 import { useLoad } from '../parts/use-load.js';
 import { Visible } from '../records/value-text.js';
 import { DeleteDialog, PauseDialog, ReleaseDialog, type Watched } from './confirmations.js';
-import { Badges, Members, Partitions, Tiles } from './figures.js';
+import { Badges, Members, Partitions, Risks, Tiles } from './figures.js';
 import { ResetDialog } from './reset-dialog.js';
 import { faultsOf, isPrivateView, isView, lagOfGroup, lagText, type GroupOrViewStatus } from './standing.js';
 import { Troubles } from './troubles.js';
@@ -188,6 +188,7 @@ function Body(watched: Watched): VNode {
             </Section>
           ) : (
             <Section title="Partitions">
+              <Risks of={status} />
               <Partitions of={status} isInKafka={status.offsets_in_kafka === true} />
               <Members of={status} />
             </Section>
@@ -205,7 +206,7 @@ function Body(watched: Watched): VNode {
 
 function Readers({ status, ask, onEnd }: Watched & { status: ViewStatus }): VNode {
   const { groups, groups_problem: problem } = status;
-  if (groups.length === 0 && !problem) return <p class="muted">None has committed an offset yet.</p>;
+  if (groups.length === 0 && !problem) return <p class="muted">None runs or has committed an offset.</p>;
   const areFew =
     groups.length <= OPEN_GROUPS_MAX && groups.flatMap(({ partitions }) => partitions).length <= OPEN_PARTITIONS_MAX;
   const reset = ({ group, partitions }: ViewReader): void =>
@@ -214,12 +215,17 @@ function Readers({ status, ask, onEnd }: Watched & { status: ViewStatus }): VNod
     <>
       {problem && <Note text={`Groups may be missing. ${problem.detail}`} />}
       {groups.map((reader) => (
-        <details key={reader.group} class="reader" open={areFew || reader.fell_to_zero !== undefined}>
+        <details
+          key={reader.group}
+          class="reader"
+          open={areFew || (reader.fell_to_zero ?? reader.may_miss) !== undefined}
+        >
           <summary>
             <b>{reader.group}</b> · lag {lagText(lagOfGroup(reader))}
           </summary>
           {reader.reads_base && <p class="muted">It also has offsets on {status.topic}.</p>}
           {reader.fell_to_zero && <FallToZero {...reader.fell_to_zero} />}
+          <Risks of={reader} />
           <Partitions of={reader} isInKafka />
           <div class="row">
             <Members of={reader} />

@@ -2,9 +2,10 @@
 import './groups.css';
 import type { ComponentChildren, VNode } from 'preact';
 import { useMemo, useRef } from 'preact/hooks';
-import type { Membership, PartitionStatus, ViewFetching, ViewStatus } from '../../client/client.js';
+import type { Membership, PartitionStatus, ViewFetching, ViewReader, ViewStatus } from '../../client/client.js';
 import { Fold } from '../parts/controls.js';
 import { bytesText, counted, countText, reasonsText, shareText, UNAVAILABLE } from '../parts/format.js';
+import { Notes } from '../parts/states.js';
 import { isPrivateView, isView, lagOf, lagText, leftOutOf, statesOf, type GroupOrViewStatus } from './standing.js';
 
 /** About two minutes of refreshes. */
@@ -145,6 +146,15 @@ export function Members({ of: { members, members_problem, kafka_state } }: { of:
   );
 }
 
+export function Risks({ of: { may_miss = [], overtaken } }: { of: Pick<ViewReader, 'may_miss' | 'overtaken'> }): VNode {
+  return (
+    <>
+      <Notes texts={may_miss.map(({ detail }) => `The group may miss matches. ${detail}`)} />
+      {overtaken && <p class="muted">{overtaken.detail}</p>}
+    </>
+  );
+}
+
 type Partition = Partial<PartitionStatus>;
 
 interface PartitionsProps {
@@ -168,30 +178,33 @@ export function Partitions({ of, isInKafka }: PartitionsProps): VNode {
         </tr>
       </thead>
       <tbody>
-        {of.partitions.map(({ partition_id, stored_offset, end_offset, lag, problem, stuck, last_fault: fault }) => (
-          <tr key={partition_id}>
-            <th scope="row" class="figure" data-label="Partition">
-              {partition_id}
-            </th>
-            <td class="figure" data-label={stored}>
-              {stored_offset !== undefined
-                ? stored_offset + Number(isInKafka)
-                : end_offset === undefined
-                  ? UNAVAILABLE
-                  : 'nothing'}
-            </td>
-            <td class="figure" data-label="End">
-              {end_offset ?? UNAVAILABLE}
-            </td>
-            <td class="figure" data-label="Lag">
-              {countText(lag)}
-            </td>
-            <td class="muted">
-              {fault && `${stuck ? 'Stuck' : 'Last fault'} at ${fault.offset}: ${fault.reason}. `}
-              {(problem ?? (lag === undefined ? of.problem : undefined))?.detail}
-            </td>
-          </tr>
-        ))}
+        {of.partitions.map(
+          ({ partition_id, stored_offset, floor, end_offset, lag, problem, stuck, last_fault: fault }) => (
+            <tr key={partition_id}>
+              <th scope="row" class="figure" data-label="Partition">
+                {partition_id}
+              </th>
+              <td class="figure" data-label={stored}>
+                {stored_offset !== undefined
+                  ? stored_offset + Number(isInKafka)
+                  : end_offset === undefined
+                    ? UNAVAILABLE
+                    : 'nothing'}
+              </td>
+              <td class="figure" data-label="End">
+                {end_offset ?? UNAVAILABLE}
+              </td>
+              <td class="figure" data-label="Lag">
+                {countText(lag)}
+              </td>
+              <td class="muted">
+                {fault && `${stuck ? 'Stuck' : 'Last fault'} at ${fault.offset}: ${fault.reason}. `}
+                {floor !== undefined && `Began at ${floor}. `}
+                {(problem ?? (lag === undefined ? of.problem : undefined))?.detail}
+              </td>
+            </tr>
+          ),
+        )}
       </tbody>
     </table>
   );

@@ -96,7 +96,7 @@ function List({ screen, narrow }: { screen: 'views' | 'groups'; narrow: string }
       )}
       {found.length === 0 && all.length > 0 && (
         <Empty title={`None of ${countText(all.length)} fits "${narrow}"`}>
-          {kafka && <p>A consumer group's name finds a view once the group has committed an offset on it.</p>}
+          {kafka && <p>A consumer group's name finds a view while the group reads it or has offsets on it.</p>}
           {!hasGroups && <a href={hrefOf('groups', { narrow })}>Look among the groups too</a>}
         </Empty>
       )}

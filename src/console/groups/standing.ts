@@ -64,10 +64,10 @@ export function loginFailureOf(view: ViewStatus): string | undefined {
   return view.private && !isTold ? view.fetching?.detail : undefined;
 }
 
-/** The worst comes first. A group that has yet to commit has no problem. */
+/** The worst comes first. A missing commit is no failure to measure. */
 export function statesOf(status: GroupOrViewStatus): State[] {
   const view = isView(status) ? status : undefined;
-  const readers: readonly Pick<ViewReader, 'problem'>[] = isView(status) ? status.groups : [status];
+  const readers: readonly Pick<ViewReader, 'problem' | 'may_miss'>[] = isView(status) ? status.groups : [status];
   const problems = [view?.groups_problem, ...readers.map(({ problem }) => problem)];
   const states: State[] = [];
   const add = (label: string, tone: State['tone']): number => states.push({ label, tone });
@@ -78,6 +78,7 @@ export function statesOf(status: GroupOrViewStatus): State[] {
   if (view?.access?.warnings.some(({ reason }) => reason === 'no_acl')) add('no ACL', 'warn');
   if (view?.access?.warnings.some(({ reason }) => reason === 'open_base')) add('open base', 'warn');
   if (view?.groups.some(({ fell_to_zero }) => fell_to_zero)) add('a group fell to 0', 'warn');
+  if (readers.some(({ may_miss }) => may_miss)) add(view ? 'a group may miss matches' : 'may miss matches', 'warn');
   if (view?.state === 'paused' || status.revision?.enabled === false) add('paused', 'warn');
   else if (status.waiting !== undefined) add('waits', 'warn');
   if (view?.problems.some(({ code }) => code === 'unknown')) add('broker unavailable', 'warn');

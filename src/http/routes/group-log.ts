@@ -80,7 +80,7 @@ export function lagMeasurementOf(
   return new LagMeasurement({
     runner: runner(),
     clock,
-    kafka: kafka && { cluster: kafka.cluster, stream: kafka.settings.stream },
+    kafka: kafka && { cluster: kafka.cluster, stream: kafka.settings.stream, keepsPlace: false },
     tallies: groupMonitor?.tallies,
     fetches: metrics.fetches,
     isInKafka: (progress) => isInKafka(progress, { config }),

@@ -12,8 +12,7 @@ import { asRefusal, Refusal, refuse } from '../../core/error-codes.js';
 import { SAMPLE_BYTES, SAMPLE_RECORDS, SAMPLE_SCANS_MAX } from '../../core/limits/status-limits.js';
 import { checkStoredOffset } from '../../core/same-log.js';
 import type { Cluster } from '../../kafka/client/cluster.js';
-import type { Commits } from '../../kafka/client/questions.js';
-import { KafkaOffsetLookup, type TopicReaders } from '../../kafka/client/offset-lookup.js';
+import { type GroupPlaces, KafkaOffsetLookup, type TopicReaders } from '../../kafka/client/offset-lookup.js';
 import type { FetchMetrics } from '../../metrics/fetch-metrics.js';
 import type { ResolvedEntry } from '../../scan/plan/plan-resolved.js';
 import {
@@ -23,14 +22,23 @@ import {
   type QueryFilter,
   type ScanQuery,
 } from '../../scan/plan/query.js';
-import type { Range } from '../../source/remote/remote-log.js';
-import type { GroupStatus, Membership, ViewFigures, ViewReader } from '../../wire/group-status.js';
+import type { Range, TopicRanges } from '../../source/remote/remote-log.js';
+import type { GroupStatus, Membership, PlaceRisks, ViewFigures, ViewReader } from '../../wire/group-status.js';
 import type { PlainPage } from '../../scan/pages/plain-page.js';
 import type { Asker, Rights } from '../run-request.js';
 import type { Runner } from '../runner.js';
 import type { GroupTallies } from './group-tallies.js';
-import { committedFigures, type Figures, membershipOf, problemFor, totalsOf, unreadRange } from './kafka-lag.js';
+import {
+  committedFigures,
+  type Figures,
+  membershipOf,
+  placeFactsOf,
+  problemFor,
+  totalsOf,
+  unreadRange,
+} from './kafka-lag.js';
 import { knownRanges, type KnownRanges } from './known-ranges.js';
+import { lacksPlace, risksOf } from './place-risks.js';
 import { SharedRanges } from './shared-ranges.js';
 
 /** Lag measurements have their own shard, so they don't use up the slots of a consumer's. */
@@ -44,8 +52,8 @@ export interface LagOptions {
   readonly groupMsMax: number;
   /** If false, records are sampled only where nothing else can vouch for a stored offset. */
   readonly isEstimating?: boolean;
-  /** The cluster behind this replica's Kafka listener, and the stream of its groups. */
-  readonly kafka: { readonly cluster: Cluster; readonly stream: string } | undefined;
+  /** The cluster behind this replica's Kafka listener, the stream of its groups, and `kafka.keep_place`. */
+  readonly kafka: { readonly cluster: Cluster; readonly stream: string; readonly keepsPlace: boolean } | undefined;
   readonly tallies: GroupTallies | undefined;
   readonly fetches: Pick<FetchMetrics, 'ofGroup'>;
   isInKafka(progress: Progress): boolean;
@@ -61,6 +69,7 @@ export interface LagOptions {
 interface Measurable {
   readonly ids: Iterable<number>;
   readonly place?: LogPlace;
+  readonly risks?: PlaceRisks;
   figuresOf(id: number): Figures | Promise<Figures>;
 }
 
@@ -71,7 +80,10 @@ type KafkaReader = Pick<ViewReader, 'group' | 'partitions'>;
 interface Listener {
   readonly lookup: KafkaOffsetLookup;
   readonly rangesOf: KnownRanges;
+  readonly keepsPlace: boolean;
 }
+
+const NONE: ReadonlyMap<number, number> = new Map();
 
 export class LagMeasurement {
   readonly #options: LagOptions;
@@ -107,6 +119,7 @@ export class LagMeasurement {
       ...('ids' in topic ? totalsOf(partitions) : topic),
       ...('place' in topic && { place: topic.place }),
       ...(isInKafka ? { offsets_in_kafka: true as const } : {}),
+      ...('risks' in topic && topic.risks),
       ...faultMembers(worstFault(progress)),
       partitions,
     });
@@ -133,7 +146,7 @@ export class LagMeasurement {
   async unreadOf(stream: string, topic: string, readers: readonly KafkaReader[]): Promise<Map<string, Range[]>> {
     const unread = new Map<string, Range[]>();
     for (const { group, partitions } of readers) {
-      if (partitions.every(({ lag }) => lag === undefined)) continue;
+      if (partitions.every(({ lag, floor }) => lag === undefined || floor !== undefined)) continue;
       const { rangesOf } = this.#listenerOf(stream);
       const whole = await rangesOf({ stream, topic, isCommitted: false }, new Map()).catch(asRefusal);
       if (whole instanceof Refusal) break;
@@ -165,27 +178,40 @@ export class LagMeasurement {
   }
 
   async #readersOf(view: StoredView): Promise<Pick<ViewFigures, 'groups' | 'groups_problem'>> {
-    const { lookup, rangesOf } = this.#listenerOf(view.stream);
-    const { commits, refusal } = await lookup.readers();
+    const listener = this.#listenerOf(view.stream);
+    const [readers, running] = await Promise.all([listener.lookup.readers(), listener.lookup.assignments()]);
+    const commits = readers.commits.get(view.name);
+    const floors = listener.keepsPlace ? readers.floors.get(view.name) : undefined;
+    const assigned = running.assigned.get(view.name);
     const groups: ViewReader[] = [];
-    for (const [group, read] of [...(commits.get(view.name) ?? [])].toSorted(([a], [b]) => (a < b ? -1 : 1))) {
-      const committed = read();
-      if (committed.size === 0) continue;
-      const partitions = await baseFigures(rangesOf, view, committed).catch(problemFor);
-      const figures = Array.isArray(partitions)
-        ? { ...totalsOf(partitions), partitions }
-        : { ...partitions, partitions: [] };
-      groups.push({ group, ...(commits.get(view.topic)?.has(group) === true ? { reads_base: true } : {}), ...figures });
+    for (const group of [...new Set([...(commits?.keys() ?? []), ...(assigned?.keys() ?? [])])].toSorted()) {
+      const places = { commits: commits?.get(group)?.() ?? NONE, floors: floors?.get(group)?.() ?? NONE };
+      if (places.commits.size + places.floors.size === 0 && !assigned?.has(group)) continue;
+      const figures = await baseFigures(listener, view, places, assigned?.get(group)).catch((thrown: unknown) => ({
+        ...problemFor(thrown),
+        partitions: [],
+      }));
+      const readsBase = (readers.commits.get(view.topic)?.get(group)?.().size ?? 0) > 0;
+      groups.push({ group, ...(readsBase && { reads_base: true }), ...figures });
     }
+    const refusal = readers.refusal ?? running.refusal;
     return { groups, ...(refusal && { groups_problem: problemFor(refusal).problem }) };
   }
 
   /** Like Kafka's own tools, this counts up to the high watermark: the broker doesn't know a group's isolation. */
-  async #inKafka({ group: { stream, topic, group } }: Progress): Promise<Measurable> {
-    const { lookup, rangesOf } = this.#listenerOf(stream);
-    const { commits } = await lookup.places(group, topic);
-    const { partitions } = await rangesOf({ stream, topic, isCommitted: false }, commits);
-    return { ids: partitions.keys(), figuresOf: (id) => committedFigures(partitions[id], commits, id) };
+  async #inKafka({ group: { stream, topic, group }, revision }: Progress): Promise<Measurable> {
+    const { lookup, rangesOf, keepsPlace } = this.#listenerOf(stream);
+    const { commits, floors } = await lookup.places(group, topic);
+    const places = { commits, floors: keepsPlace && revision !== null ? floors : NONE };
+    const { partitions } = await rangesPast(rangesOf, stream, topic, places);
+    const measurable: Measurable = {
+      ids: partitions.keys(),
+      figuresOf: (id) => committedFigures(partitions[id], places, id),
+    };
+    if (revision === null) return measurable;
+    const hasGap = placeFactsOf(partitions, places, undefined).some(lacksPlace);
+    const assigned = hasGap ? (await lookup.assignments()).assigned.get(topic)?.get(group) : undefined;
+    return { ...measurable, risks: risksOf(placeFactsOf(partitions, places, assigned), keepsPlace) };
   }
 
   async #inLog(progress: Progress): Promise<Measurable> {
@@ -229,7 +255,7 @@ export class LagMeasurement {
     if (kafka?.stream !== stream)
       refuse('unsupported', 'Kafka has these offsets. Ask a replica that runs the Kafka listener for this stream.');
     const lookup = this.#listener?.lookup ?? new KafkaOffsetLookup(kafka.cluster, gone);
-    return (this.#listener ??= { lookup, rangesOf: knownRanges(lookup) });
+    return (this.#listener ??= { lookup, rangesOf: knownRanges(lookup), keepsPlace: kafka.keepsPlace });
   }
 
   /** Runs the group's filter on its next records. The scan also checks that the stored offset fits the log. */
@@ -273,14 +299,21 @@ function entryOf({ revision: definition }: Progress, stored: StoredOffset | null
 
 /** A group commits on the view, at the offsets of the base. */
 async function baseFigures(
-  rangesOf: KnownRanges,
+  { rangesOf, keepsPlace }: Listener,
   view: StoredView,
-  commits: Commits,
-): Promise<ViewReader['partitions']> {
-  const { id, partitions } = await rangesOf({ stream: view.stream, topic: view.topic, isCommitted: false }, commits);
+  places: GroupPlaces,
+  assigned: ReadonlySet<number> | undefined,
+): Promise<Omit<ViewReader, 'group'>> {
+  const { id, partitions: ranges } = await rangesPast(rangesOf, view.stream, view.topic, places);
   if (id !== view.base_id)
     refuse('source_changed', `A broker says that the topic ${view.topic} was deleted and created again.`);
-  return partitions.map((range, partition_id) => ({ partition_id, ...committedFigures(range, commits, partition_id) }));
+  const partitions = ranges.map((range, at) => ({ partition_id: at, ...committedFigures(range, places, at) }));
+  return { ...totalsOf(partitions), partitions, ...risksOf(placeFactsOf(ranges, places, assigned), keepsPlace) };
+}
+
+/** Returns ranges that are no older than the group's commits and floors. */
+function rangesPast(rangesOf: KnownRanges, stream: string, topic: string, places: GroupPlaces): Promise<TopicRanges> {
+  return rangesOf({ stream, topic, isCommitted: false }, new Map([...places.floors, ...places.commits]));
 }
 
 /** Returns the latest fault. One that still stops the reader comes first. */

@@ -1,9 +1,10 @@
 /** Turns a Kafka group's commits and members, and the ranges of its topic, into its status (docs/contract/catalog.md §8). */
 import { Refusal } from '../../core/error-codes.js';
 import type { KafkaGroup } from '../../kafka/client/group-members.js';
-import type { Commits } from '../../kafka/client/questions.js';
+import type { GroupPlaces } from '../../kafka/client/offset-lookup.js';
 import type { Range } from '../../source/remote/remote-log.js';
 import type { GroupMember, LagProblem, Membership, PartitionStatus } from '../../wire/group-status.js';
+import type { PlaceFacts } from './place-risks.js';
 
 export type Figures = Omit<PartitionStatus, 'partition_id' | 'stuck' | 'last_fault'>;
 
@@ -13,7 +14,8 @@ const NO_COMMIT: LagProblem = {
 };
 
 /** `range` is undefined if the topic lacks the partition. */
-export function committedFigures(range: Range | Refusal | undefined, commits: Commits, partition: number): Figures {
+export function committedFigures(range: Range | Refusal | undefined, places: GroupPlaces, partition: number): Figures {
+  const { commits } = places;
   const next = commits.get(partition);
   const stored = next === undefined || next === 0 ? {} : { stored_offset: next - 1 };
   if (range === undefined)
@@ -21,6 +23,8 @@ export function committedFigures(range: Range | Refusal | undefined, commits: Co
   if (range instanceof Refusal) return { ...stored, ...problemFor(range) };
   const { start, end } = range;
   const known = { ...stored, end_offset: end };
+  const floor = floorIn(range, places, partition);
+  if (floor !== undefined) return { ...known, floor, lag: end - Math.max(start, floor) };
   // Most clients commit nothing for an empty partition, which must not hide the sum of the others.
   if (next === undefined)
     return commits.size > 0 && start === end ? { ...known, lag: 0 } : { ...known, problem: NO_COMMIT };
@@ -29,13 +33,35 @@ export function committedFigures(range: Range | Refusal | undefined, commits: Co
   return { ...known, problem: { code: 'source_changed', detail } };
 }
 
-/** Returns the offsets that a group has yet to commit, or undefined if they aren't known. `whole` is the log's range. */
+/** `ranges` has each partition of the topic, and `assigned` those that the group's members have. */
+export function placeFactsOf(
+  ranges: readonly (Range | Refusal)[],
+  places: GroupPlaces,
+  assigned: ReadonlySet<number> | undefined,
+): PlaceFacts[] {
+  return ranges.map((found, id) => {
+    const range = found instanceof Refusal ? undefined : found;
+    const hasFloor = floorIn(range, places, id) !== undefined;
+    return { id, range, commit: places.commits.get(id), hasFloor, isAssigned: assigned?.has(id) === true };
+  });
+}
+
+/** A floor beyond the end is left from another log, and holds nobody back. */
+function floorIn(range: Range | undefined, { floors }: GroupPlaces, partition: number): number | undefined {
+  const floor = floors.get(partition);
+  return floor !== undefined && floor <= (range?.end ?? Infinity) ? floor : undefined;
+}
+
+/**
+ * Returns the offsets that a group has yet to commit, or undefined if they aren't known. `whole` is the log's range.
+ * A floor doesn't count, because a group that resets to `earliest` has yet to read what lies below it.
+ */
 export function unreadRange(
-  { lag, end_offset, problem }: Figures,
+  { lag, floor, end_offset, problem }: Figures,
   whole: Range | Refusal | undefined,
 ): Range | undefined {
-  if (lag !== undefined) return { start: end_offset! - lag, end: end_offset! };
-  return problem === NO_COMMIT && !(whole instanceof Refusal) ? whole : undefined;
+  if (problem === NO_COMMIT || floor !== undefined) return whole instanceof Refusal ? undefined : whole;
+  return lag === undefined ? undefined : { start: end_offset! - lag, end: end_offset! };
 }
 
 /** A sum is left out unless every partition has its figure. */

@@ -180,6 +180,20 @@ tests:
         eval_time: 20m
         exp_samples: [{ labels: '{alertname="WinnowRenewalFails"}', value: 1 }]
 
+  - name: a group that may miss matches fires once, but not while it is new
+    interval: 1m
+    input_series:
+      - { series: 'up{job="winnow", instance="a"}', values: 1x30 }
+      - { series: 'winnow_view_partitions_at_risk{instance="a", view="eu", group="new"}', values: 3x9 0x20 }
+      - { series: 'winnow_view_partitions_at_risk{instance="a", view="eu", group="audit"}', values: 3x9 2x20 }
+      - { series: 'winnow_view_partitions_at_risk{instance="b", view="eu", group="audit"}', values: 3x9 2x20 }
+      - { series: 'winnow_group_partitions_at_risk{instance="a", topic="orders", group="billing"}', values: 1x30 }
+    promql_expr_test:
+      - { expr: 'count_over_time(ALERTS{alertstate="firing"}[14m])', eval_time: 14m, exp_samples: [] }
+      - expr: *firing
+        eval_time: 20m
+        exp_samples: [{ labels: '{alertname="WinnowGroupMayMissMatches"}', value: 2 }]
+
   - name: a line of the audit that can't be written fires
     interval: 1m
     input_series:

@@ -1,11 +1,12 @@
 /** The lag of listener groups, views and wide topics, from a real broker (docs/contract/catalog.md §8). */
 import kafkajs from 'kafkajs';
-import { afterAll, afterEach, beforeAll, describe, expect, it, vi } from 'vitest';
+import { afterAll, afterEach, beforeAll, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { cel, Winnow } from '../../../src/client/client.js';
 import { type BrokerSettings, readBrokerUrl } from '../../../src/config/broker-url.js';
 import { Cluster } from '../../../src/kafka/client/cluster.js';
 import { type ApiName, APIS } from '../../../src/kafka/protocol/apis.js';
 import type { GroupStatus, PartitionStatus } from '../../../src/wire/group-status.js';
+import { runHere } from '../../cli/run-here.js';
 import { newCatalog } from '../../support/catalog/catalog.js';
 import { ask, serviceWith, stat, stopServices, type TestService } from '../../support/http-service.js';
 import { type KafkaBroker, startKafkaBroker } from '../../support/kafka/kafka-broker.js';
@@ -15,6 +16,7 @@ import { Definition } from '../listener/definitions.js';
 const FILTER = cel`n % 2 == 0`;
 let broker: KafkaBroker;
 let cluster: Cluster;
+let kafka: kafkajs.Kafka;
 let admin: kafkajs.Admin;
 let producer: kafkajs.Producer;
 let service: TestService;
@@ -33,7 +35,7 @@ beforeAll(async () => {
     ],
   });
   cluster = new Cluster('test', readBrokerUrl(`kafka://${broker.address}`) as BrokerSettings);
-  const kafka = new kafkajs.Kafka({
+  kafka = new kafkajs.Kafka({
     brokers: [broker.address],
     logLevel: kafkajs.logLevel.NOTHING,
     connectionTimeout: 30_000,
@@ -230,8 +232,7 @@ it('views list the groups that have commits on them, with the same requests for 
     { groups: [all] },
     { groups: [all] },
   ]);
-  expect([count('ListGroups'), count('OffsetFetch')]).toEqual([1, 1]);
-  expect(count('DescribeGroups')).toBe(0);
+  expect([count('ListGroups'), count('OffsetFetch'), count('DescribeGroups')]).toEqual([1, 1, 1]);
 });
 
 it('a scrape has the lag of groups and views, and counts a missing commit as no failure', async () => {
@@ -240,6 +241,31 @@ it('a scrape has the lag of groups and views, and counts a missing commit as no 
   expect(await stat(service, 'winnow_group_lag', { group: 'classic' })).toBe(12);
   // That is the group whose commit is beyond the log.
   expect(await stat(service, 'winnow_groups', { state: 'unmeasured' })).toBe(1);
+});
+
+it('a running group without any commit is named wherever its view or its filter is shown', async () => {
+  await winnow.view('sparse').create('orders', FILTER);
+  await newGroup('runs');
+  // It connects to the broker, so the listener gives it no floors.
+  const consumer = kafka.consumer({ groupId: 'runs', maxWaitTimeInMs: 100 });
+  onTestFinished(() => consumer.disconnect());
+  await consumer.subscribe({ topics: ['sparse', 'orders'] });
+  await consumer.run({ autoCommit: false, eachMessage: async () => {} });
+  const may_miss = [{ reason: 'no_commit', partitions: [0, 1, 2] }];
+  await eventually(async () => {
+    expect((await winnow.view('sparse').status()).groups).toMatchObject([{ group: 'runs', may_miss }]);
+    expect(await statusOf('runs')).toMatchObject({ may_miss });
+    expect(await stat(service, 'winnow_view_partitions_at_risk', { view: 'sparse', group: 'runs' })).toBe(3);
+    expect(await stat(service, 'winnow_group_partitions_at_risk', { group: 'runs' })).toBe(3);
+  });
+  const run = (command: string) => runHere([...command.split(' '), '--address', service.address]);
+  for (const command of ['view show sparse', 'group show kafka orders runs', 'group find runs'])
+    expect((await run(command)).out).toMatch(/^warning +The group may miss matches\. It reads partitions 0, 1, 2/m);
+  for (const command of ['view list', 'group list']) expect((await run(command)).out).toContain('may miss matches');
+  const { code, out } = await run('kafka check');
+  expect(code, out).toBe(0);
+  for (const source of ['the view sparse', 'orders'])
+    expect(out).toContain(`warning: Group runs may miss matches of ${source}.`);
 });
 
 it('a group that reads over HTTP has no lag in a topic that was created again, even at the same offset', async () => {

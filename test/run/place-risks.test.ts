@@ -1,0 +1,71 @@
+/** Where a Kafka group could miss matches, and what its floors mean for its lag (docs/contract/lag.md). */
+import { describe, expect, it } from 'vitest';
+import { Refusal } from '../../src/core/error-codes.js';
+import { committedFigures, placeFactsOf, unreadRange } from '../../src/run/groups/kafka-lag.js';
+import { risksOf } from '../../src/run/groups/place-risks.js';
+
+const LOG = { start: 5, end: 20 };
+const RANGES = [LOG, LOG, { start: 0, end: 0 }];
+
+interface Group {
+  readonly commits?: Readonly<Record<number, number>>;
+  readonly floors?: Readonly<Record<number, number>>;
+  readonly assigned?: readonly number[];
+}
+
+const byId = (offsets: Group['commits'] = {}) => new Map(Object.entries(offsets).map(([id, at]) => [Number(id), at]));
+const placesOf = ({ commits, floors }: Group) => ({ commits: byId(commits), floors: byId(floors) });
+const risks = (group: Group, keepsPlace = true) =>
+  risksOf(placeFactsOf(RANGES, placesOf(group), new Set(group.assigned)), keepsPlace);
+
+describe('a group may miss matches', () => {
+  it.each<[string, Group, object | undefined]>([
+    ['that runs without any commit', { assigned: [0, 1, 2] }, { no_commit: [0, 1, 2] }],
+    ['that runs with one commit', { commits: { 0: 20 }, assigned: [0, 1, 2] }, { no_commit: [1, 2] }],
+    ['that stopped with one commit', { commits: { 0: 20 } }, { no_commit_unassigned: [1] }],
+    ['whose floor is from a longer log', { floors: { 0: 21, 1: 20, 2: 0 }, assigned: [0, 1, 2] }, { no_commit: [0] }],
+    ['but not with floors', { commits: { 0: 5 }, floors: { 1: 2, 2: 0 }, assigned: [0, 1, 2] }, undefined],
+    ['but not if it has never run', {}, undefined],
+  ])('%s', (_, group, expected) => {
+    const found = risks(group).may_miss?.map(({ reason, partitions }) => [reason, partitions]);
+    expect(found && Object.fromEntries(found)).toEqual(expected);
+  });
+
+  it("in a partition whose leader doesn't answer", () => {
+    const ranges = [new Refusal({ code: 'unavailable', detail: 'No answer.' })];
+    expect(risksOf(placeFactsOf(ranges, placesOf({}), new Set([0])), true).may_miss).toHaveLength(1);
+  });
+
+  it('and is promised floors only if the listener writes them', () => {
+    const [on, off] = [true, false].map((keepsPlace) => risks({ assigned: [1] }, keepsPlace).may_miss![0]!.detail);
+    expect(on).toMatch(/partition 1 .*earliest loses nothing.*that one restart can still skip.*kafka-progress\.md/);
+    expect(off).toMatch(/partition 1 .*earliest loses nothing.*kafka-progress\.md/);
+    expect(off).not.toMatch(/floor|saves/);
+  });
+});
+
+it('a commit below the log start is a warning only if the listener keeps no place', () => {
+  const group = { commits: { 0: 4, 1: 5, 2: 0 } };
+  const where = { partitions: [0], detail: expect.stringContaining('passed its commit on partition 0') };
+  expect(risks(group, true)).toEqual({ overtaken: where });
+  expect(risks(group, false)).toEqual({ may_miss: [{ reason: 'commit_below_start', ...where }] });
+});
+
+describe('a floor', () => {
+  const figuresAt = (floor: number) => committedFigures(LOG, placesOf({ floors: { 0: floor } }), 0);
+
+  it('gives a lag, but no stored offset', () => {
+    expect([figuresAt(12), figuresAt(2)]).toEqual([
+      { floor: 12, end_offset: 20, lag: 8 },
+      { floor: 2, end_offset: 20, lag: 15 },
+    ]);
+  });
+
+  it('gives no lag if it is beyond the end', () => {
+    expect(figuresAt(21)).toEqual({ end_offset: 20, problem: expect.objectContaining({ code: 'no_commit' }) });
+  });
+
+  it("doesn't hide from the match lag what an `earliest` group has yet to read", () => {
+    expect(unreadRange(figuresAt(12), LOG)).toEqual(LOG);
+  });
+});
