@@ -2,6 +2,7 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
+import { LEAKS } from './leaks.js';
 import { plant } from './mutant.js';
 import { MUTANTS } from './mutants.js';
 
@@ -22,10 +23,10 @@ it.each([
   ['uses another variable', '(depth, width) => stop(width > MAX);'],
   ['occurs twice', 'stop(depth > MAX); stop(depth > MAX);'],
 ])('a mistake is not planted in code that %s', (_, source) => {
-  expect(() => plant(source, MUTANT)).toThrow('update the entry "the limit is exact" in test/mutants/mutants.ts');
+  expect(() => plant(source, MUTANT)).toThrow('update the entry "the limit is exact" in test/mutants/');
 });
 
-it.each(Object.values(MUTANTS).flat())('the mistake against $rule has a place in $file', (mutant) => {
+it.each(Object.values({ ...MUTANTS, ...LEAKS }).flat())('the mistake against $rule has a place in $file', (mutant) => {
   const source = readFileSync(join(import.meta.dirname, '../..', mutant.file), 'utf8');
   expect(plant(source, mutant)).not.toBe(source);
 });

@@ -42,7 +42,7 @@ export function plant(source: string, { rule, file, from, to }: Mutant): string 
   if (best.length !== 1) {
     throw new Error(
       `Expected \`${from}\` once in ${file}, but found it ${best.length} times. ` +
-        `If that code has changed, update the entry "${rule}" in test/mutants/mutants.ts.`,
+        `If that code has changed, update the entry "${rule}" in test/mutants/.`,
     );
   }
   const { first, last, renamed } = best[0]!;

@@ -50,6 +50,10 @@ describe('JSON', () => {
     expect(payloadOf({ hide }, '{ "a": 1e2, "b": 1.50, "c": "\\u00e9" }')).toBe(wanted);
   });
 
+  test('hides a name that is written with an escape', () => {
+    expect(payloadOf({ hide: 'email' }, '{"a":1,"e\\u006dail":"x"}')).toBe('{"a":1}');
+  });
+
   test('hide wins over hash, and hash over keep', () => {
     const lists = { keep: 'u', hash: 'u.a,u.b,v', hide: 'u.b' };
     expect(payloadOf(lists, '{"u":{"a":"x","b":"y","new":1},"v":"x","w":2}')).toBe(

@@ -1,6 +1,6 @@
 /**
  * Plants each mistake in a copy of the build and runs its check there. A mistake that goes unnoticed shows a gap in the
- * corpora or in the random inputs. `npm run mutants` runs only this folder.
+ * tests or in their inputs. CI tries the leaks, and `npm run mutants` all mistakes.
  */
 import { execFile } from 'node:child_process';
 import { cpSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
@@ -9,6 +9,9 @@ import { join } from 'node:path';
 import { promisify } from 'node:util';
 import ts from 'typescript';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
+import type { JsonTestResults } from 'vitest/reporters';
+import { testSize } from '../support/fuzz-mode.js';
+import { LEAKS } from './leaks.js';
 import { type Mutant, plant } from './mutant.js';
 import { MUTANTS } from './mutants.js';
 
@@ -18,16 +21,22 @@ const KERNEL_BINARY = 'workers/kernel.wasm';
 /** A check takes up to ten seconds on an idle core. */
 const CHECK_TIMEOUT_MS = 120_000;
 
+/** Vitest transforms only the test file. Node loads the rest, which is built. */
+const VITEST_CONFIG = String.raw`export default {
+  test: { pool: 'threads', cache: false, bail: 1, testTimeout: 0, server: { deps: { external: [/\.js$/] } } },
+};`;
+
 const copy = mkdtempSync(join(tmpdir(), 'winnow-mutants-'));
 
 beforeAll(() => {
   for (const folder of ['src', 'workers', 'test/support', 'test/mutants']) {
     cpSync(join(ROOT, 'dist', folder), join(copy, folder), { recursive: true });
   }
-  for (const folder of ['test/conformance', KERNEL])
-    cpSync(join(ROOT, folder), join(copy, folder), { recursive: true });
+  for (const path of ['test/conformance', KERNEL, ...Object.keys(LEAKS)])
+    cpSync(join(ROOT, path), join(copy, path), { recursive: true });
   symlinkSync(join(ROOT, 'node_modules'), join(copy, 'node_modules'));
   writeFileSync(join(copy, 'package.json'), '{"type":"module"}');
+  writeFileSync(join(copy, 'vitest.config.js'), VITEST_CONFIG);
 });
 
 afterAll(() => rmSync(copy, { recursive: true }));
@@ -62,29 +71,48 @@ async function buildWith(mutant: Mutant): Promise<void> {
   }
 }
 
-/** Returns what the check prints: `agree`, or the first difference. Rejects if it runs out of time. */
-function runCheck(check: string): Promise<string> {
+/** Runs Node in the copy. Rejects if it runs out of time. */
+function runNode(...words: string[]): Promise<{ hasFailed: boolean; out: string; error: string }> {
   return new Promise((resolve, reject) => {
-    const options = { cwd: copy, timeout: CHECK_TIMEOUT_MS };
-    execFile(process.execPath, [`test/mutants/${check}.js`], options, (fault, out, error) => {
-      if (fault?.killed) reject(new Error(`${check} did not end within ${CHECK_TIMEOUT_MS} ms.`));
-      else resolve(fault === null ? out.trim() : error);
+    execFile(process.execPath, words, { cwd: copy, timeout: CHECK_TIMEOUT_MS }, (fault, out, error) => {
+      if (fault?.killed) reject(new Error(`${words.join(' ')} did not end within ${CHECK_TIMEOUT_MS} ms.`));
+      else resolve({ hasFailed: fault !== null, out, error });
     });
   });
 }
 
-describe.each(Object.entries(MUTANTS))('%s', { timeout: 2 * CHECK_TIMEOUT_MS }, (check, mutants) => {
+/** Returns what a script of this folder prints: `agree`, or the first difference. */
+async function runScript(name: string): Promise<string> {
+  const { hasFailed, out, error } = await runNode(`test/mutants/${name}.js`);
+  return hasFailed ? error : out.trim();
+}
+
+/** Returns `agree`, or the failure of a test. A file that fails to load has noticed nothing, so that rejects. */
+async function runTests(file: string): Promise<string> {
+  const { out, error } = await runNode('node_modules/vitest/vitest.mjs', 'run', '--reporter=json', file);
+  expect(out, error).toMatch(/^\{/);
+  const { success, testResults } = JSON.parse(out) as JsonTestResults;
+  if (success) return 'agree';
+  const failures = testResults.flatMap((one) => one.assertionResults).flatMap((test) => test.failureMessages ?? []);
+  expect(failures, out).not.toEqual([]);
+  return failures.join('\n');
+}
+
+const CHECKS = [
+  ...Object.entries(LEAKS).map(([name, mutants]) => ({ name, mutants, run: runTests })),
+  ...Object.entries(testSize === 'quick' ? {} : MUTANTS).map(([name, mutants]) => ({ name, mutants, run: runScript })),
+];
+
+describe.each(CHECKS)('$name', { timeout: 2 * CHECK_TIMEOUT_MS }, ({ name, mutants, run }) => {
   it('passes without a mistake', async () => {
-    expect(await runCheck(check)).toBe('agree');
+    expect(await run(name)).toBe('agree');
   });
 
   it.each(mutants.map((mutant) => [mutant.rule, mutant] as const))('guards the rule: %s', async (_, mutant) => {
     await buildWith(mutant);
-    const printed = await runCheck(check);
+    const printed = await run(name);
     const change = `\`${mutant.to}\` in place of \`${mutant.from}\` in ${mutant.file}`;
-    expect(printed, `No input noticed ${change}. Add one to test/mutants/${check}.ts`).not.toBe('agree');
-    expect(printed, `${change} is not valid code. Update test/mutants/mutants.ts`).not.toMatch(
-      /^(Reference|Syntax)Error/m,
-    );
+    expect(printed, `No input noticed ${change}. Add one to ${name}`).not.toBe('agree');
+    expect(printed, `${change} is not valid code. Update its entry`).not.toMatch(/^(Reference|Syntax)Error/m);
   });
 });
