@@ -2,7 +2,7 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
-import { contains, filesIn, filesOf, filesThatReadViews, ROOT } from './suites.js';
+import { contains, filesIn, filesOf, filesRepeatedForReleaseTests, filesThatReadViews, ROOT } from './suites.js';
 
 const SCRIPTS = { quick: 'test', integration: 'test:integration', long: 'test:long', release: 'test:release' } as const;
 const SUITES = Object.keys(SCRIPTS) as (keyof typeof SCRIPTS)[];
@@ -26,7 +26,7 @@ it('runs every file that keeps some of its tests for a release before a release'
 });
 
 it('repeats the tests of clients and clusters without kafka.fetch_once', () => {
-  const names = ['clients/defaults.long', 'clients/traps.long', 'listener/cluster.release', 'listener/restart.long'];
+  const names = ['clients/defaults.long', 'clients/traps.long', 'listener/cluster.long', 'listener/restart.long'];
   expect(filesThatReadViews()).toEqual(expect.arrayContaining(names.map((name) => `test/integration/${name}.test.ts`)));
 });
 
@@ -36,9 +36,9 @@ it.each(SUITES)('has a script that runs all of the %s suite', (suite) => {
   expect(script.split(' && ').at(-1)).toBe(`${choice}vitest run --config test/vitest.config.ts`);
 });
 
-it('runs all suites but the last in CI, and the real Kafka clients with them', () => {
-  const scripts = [...read('.ci/run').matchAll(/^npm (?:run )?(test\S*)$/gm)].map(([, script]) => script);
-  expect(scripts).toEqual([SCRIPTS.quick, 'test:rust', SCRIPTS.integration, SCRIPTS.long]);
-  expect(filesOf('long')).toContain('test/integration/clients/defaults.long.test.ts');
-  expect(filesOf('long')).toContain('test/integration/listener/consumers.long.test.ts');
+it('repeats only the release tests of a file, unless its other tests differ at a release', () => {
+  const files = filesRepeatedForReleaseTests();
+  expect(files).toContain('test/core/value-tape.test.ts');
+  expect(files).not.toContain('test/integration/listener/cluster.long.test.ts');
+  expect(files.filter((file) => !contains(file, /\breleaseTests?\(/))).toEqual([]);
 });

@@ -17,7 +17,16 @@ import { availableParallelism } from 'node:os';
 import { dirname, join, relative, resolve } from 'node:path';
 import { defineConfig, type Plugin, type TestProjectInlineConfiguration } from 'vitest/config';
 import { BaseSequencer, type TestSpecification } from 'vitest/node';
-import { contains, filesIn, filesOf, filesThatReadViews, homeOf, ROOT } from './suites.js';
+import { fileTimes } from './setup/file-times.js';
+import {
+  contains,
+  filesIn,
+  filesOf,
+  filesRepeatedForReleaseTests,
+  filesThatReadViews,
+  homeOf,
+  ROOT,
+} from './suites.js';
 import { replaceAwsVariables } from './support/aws-variables.js';
 import { testSuite } from './support/fuzz-mode.js';
 
@@ -34,14 +43,18 @@ const IS_LONG = /\.(long|release)\.test\.ts$/;
 const RUNS_FOR_MINUTES = /\.release\.test\.ts$|^test\/integration\/.*\.long\.test\.ts$/;
 const SCAN_TESTS = /^test\/scan\/(pages\/)?(continuation|flush|many-filters|pages\.property|preview|slice)\.test\.ts$/;
 
+const onlyReleaseTestsOf =
+  testSuite === 'release' ? filesRepeatedForReleaseTests().map((file) => join(ROOT, file)) : [];
+
 const PLAIN: Options = {
   pool: 'forks',
-  // Tests with real servers often wait, so one more process keeps the cores busy.
-  maxWorkers: availableParallelism() + (testSuite === 'quick' || testSuite === 'fuzz' ? 0 : 1),
   execArgv: ['--expose-gc'],
   testTimeout: testSuite === 'fuzz' ? 3_600_000 : 120_000,
   hookTimeout: 60_000,
   server: { deps: { external: [/\/dist\/(src|workers)\//] } },
+  provide: { onlyReleaseTestsOf },
+  // `releaseTest` needs this. tidy.test.ts forbids `only` in the tests themselves.
+  allowOnly: true,
 };
 const NO_EVAL: Options = { ...PLAIN, execArgv: ['--expose-gc', '--disallow-code-generation-from-strings'] };
 
@@ -104,23 +117,31 @@ const scans = isRandom ? filesOf('quick').filter((file) => SCAN_TESTS.test(file)
 const perClient = testSuite === 'release' ? filesThatReadViews() : [];
 const SHARING_BROKER: Options = { ...PLAIN, globalSetup: 'test/setup/shared-broker.ts' };
 
+/** For a project that repeats whole files with other variables. */
+function repeatedWith(env: Record<string, string>): Options {
+  return { env, provide: { onlyReleaseTestsOf: [] } };
+}
+
 const projects = [
   ...projectsOf('no-eval', noEval, NO_EVAL),
   ...projectsOf('plain', plain, PLAIN),
-  ...projectsOf('walker', scans, { ...NO_EVAL, env: { TEST_ENGINE: 'walker' } }),
+  ...projectsOf('walker', scans, { ...NO_EVAL, ...repeatedWith({ TEST_ENGINE: 'walker' }) }),
   ...projectsOf('long', long, PLAIN),
   ...projectsOf('kafka', onSharedBroker, SHARING_BROKER),
-  ...projectsOf('per-client', perClient, { ...SHARING_BROKER, env: { TEST_FETCH_ONCE: 'false' } }),
+  ...projectsOf('per-client', perClient, { ...SHARING_BROKER, ...repeatedWith({ TEST_FETCH_ONCE: 'false' }) }),
 ];
 
 /**
  * Starts with the files that only the release suite runs. CI never sees them, so they are the likeliest to fail, and
- * a run of two hours should show that early.
+ * a run of two hours should show that early. Next come the files that run for minutes, because one of them at the end
+ * would leave the other cores idle.
  */
-class ReleaseFilesFirst extends BaseSequencer {
+class RiskyAndSlowFirst extends BaseSequencer {
   override async sort(files: TestSpecification[]): Promise<TestSpecification[]> {
-    const rankOf = ({ moduleId }: TestSpecification): number =>
-      homeOf(relative(ROOT, moduleId)) === 'release' ? 0 : 1;
+    const rankOf = ({ moduleId }: TestSpecification): number => {
+      const file = relative(ROOT, moduleId);
+      return homeOf(file) === 'release' ? 0 : RUNS_FOR_MINUTES.test(file) ? 1 : 2;
+    };
     return (await super.sort(files)).toSorted((a, b) => rankOf(a) - rankOf(b));
   }
 }
@@ -139,12 +160,17 @@ if (isRandom) {
   console.log(`To repeat this run, set TEST_SEED=${process.env['TEST_SEED']}`);
 }
 
+const timesFile = process.env['TEST_TIMES_FILE'];
+
 export default defineConfig({
   root: ROOT,
   test: {
+    // Tests with real servers often wait, so one more process keeps the cores busy. `--maxWorkers` overrides it.
+    maxWorkers: availableParallelism() + (testSuite === 'quick' || testSuite === 'fuzz' ? 0 : 1),
     // The report lists every slow test. With the default of 300 ms, hundreds of such lines bury the failures.
     slowTestThreshold: 10_000,
-    sequence: { sequencer: ReleaseFilesFirst },
+    ...(timesFile !== undefined && { reporters: ['default', fileTimes(timesFile)] }),
+    sequence: { sequencer: RiskyAndSlowFirst },
     projects,
   },
 });

@@ -6,6 +6,8 @@ on:
     branches: [main]
   pull_request:
   workflow_dispatch:
+  schedule:
+    - cron: '17 2 * * *'
 
 permissions:
   contents: read
@@ -21,10 +23,18 @@ defaults:
 
 jobs:
   # The runner brings Java, Maven, Python, PostgreSQL, Helm and Chrome. The tests' set-up installs the rest with sudo.
-  full:
-    name: .ci/run
+  checks:
+    name: .ci/run ${{ matrix.steps }}
     runs-on: ubuntu-24.04
-    timeout-minutes: 120
+    timeout-minutes: 60
+    strategy:
+      fail-fast: false
+      matrix:
+        # A test checks that these and the job "quick" leave out no step of a plain .ci/run.
+        steps:
+          - build lint rust
+          - build setup python integration
+          - build setup long
     env:
       CHROMIUM: /usr/bin/google-chrome
       # A newer clippy may have new warnings, which would fail the lint without a commit.
@@ -44,7 +54,30 @@ jobs:
           go-version-file: test/integration/clients/programs/go.mod
           cache-dependency-path: test/integration/clients/programs/go.sum
       - run: rustup toolchain install "$RUSTUP_TOOLCHAIN" --profile minimal --component clippy,rustfmt --no-self-update
-      - run: .ci/run
+      - run: .ci/run install ${{ matrix.steps }}
+
+  release:
+    name: The release suite
+    if: github.event_name == 'schedule' || github.event_name == 'workflow_dispatch'
+    runs-on: ubuntu-24.04
+    timeout-minutes: 300
+    env:
+      CHROMIUM: /usr/bin/google-chrome
+    steps:
+      - uses: actions/checkout@v7
+        with:
+          persist-credentials: false
+          # It builds earlier releases from the history.
+          fetch-depth: 0
+      - uses: actions/setup-node@v7
+        with:
+          node-version: '20'
+          cache: npm
+      - uses: actions/setup-go@v7
+        with:
+          go-version-file: test/integration/clients/programs/go.mod
+          cache-dependency-path: test/integration/clients/programs/go.sum
+      - run: .ci/run install release
 
   quick:
     name: npm test, Node ${{ matrix.node }}, ${{ matrix.os }}

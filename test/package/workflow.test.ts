@@ -1,4 +1,4 @@
-/** The forge's workflow and Dependabot's settings stay in step with the repository. */
+/** `.ci/run`, the forge's workflow and Dependabot's settings stay in step with the repository. */
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
@@ -17,6 +17,26 @@ const MANIFESTS: Record<string, string> = {
   'docker-compose': 'compose.yaml',
   'github-actions': '.github/workflows',
 };
+
+const SCRIPT = read('.ci/run');
+
+/** The steps of a plain `.ci/run`. */
+const STEPS = [...SCRIPT.matchAll(/^  run ([a-z ]+)/gm)].flatMap(([, steps]) => steps!.trim().split(' '));
+
+it.each([
+  ['quick', 'npm test'],
+  ['integration', 'TEST_SUITE=integration npx vitest run --config test/vitest.config.ts'],
+  ['long', 'TEST_SUITE=long npx vitest run --config test/vitest.config.ts'],
+])('runs all of the %s suite in .ci/run', (step, command) => {
+  expect(STEPS).toContain(step);
+  expect(SCRIPT).toContain(`step_${step}() { ${command}; }`);
+});
+
+it('has a job for each step of .ci/run', () => {
+  const inMatrix: string[] = WORKFLOW.jobs.checks.strategy.matrix.steps.join(' ').split(' ');
+  expect(['install', 'quick', ...inMatrix]).toEqual(expect.arrayContaining(STEPS));
+  expect(inMatrix.filter((step) => !SCRIPT.includes(`step_${step}()`))).toEqual([]);
+});
 
 it('runs npm test on the same versions of Node as the release suite', () => {
   expect(NODES).toEqual(SUPPORTED_NODES);
