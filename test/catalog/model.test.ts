@@ -11,7 +11,6 @@ import { CatalogProcess } from '../support/catalog/catalog-process.js';
 import { CatalogTrial, TIGHT_LIMITS } from '../support/catalog/catalog-trial.js';
 import { testDatabases } from '../support/catalog/databases.js';
 import { FUZZ_SUITE, fuzzScale, fuzzSeed } from '../support/fuzz-mode.js';
-import { releaseTest } from '../support/release-test.js';
 import { Seeded } from '../support/random/seeded.js';
 
 const SEED = fuzzSeed(20261217);
@@ -37,11 +36,12 @@ describe.each(testDatabases())(`%s, seed ${SEED}`, FUZZ_SUITE, (name, { create, 
     await catalog.close();
   });
 
-  releaseTest(`has them after each of ${kills} kills`, async () => {
+  it(`has them after each of ${kills} kills`, async () => {
     const mortal = new CatalogProcess({ place: create(), limits: TIGHT_LIMITS });
     const random = new Seeded(SEED);
     const trial = new CatalogTrial(random, mortal.catalog);
-    while (mortal.kills < kills) {
+    // At least one kill must cut a call short.
+    while (mortal.kills < kills || mortal.asksLost === 0) {
       const killed = new Promise<void>((resolve, reject) => {
         setTimeout(() => mortal.kill().then(resolve, reject), random.below(10));
       });
@@ -49,7 +49,6 @@ describe.each(testDatabases())(`%s, seed ${SEED}`, FUZZ_SUITE, (name, { create, 
       await killed;
     }
     await trial.compareAll();
-    expect(mortal.asksLost).toBeGreaterThan(0);
     await mortal.close();
   });
 });

@@ -6,7 +6,6 @@ import { promisify } from 'node:util';
 import { afterAll, expect, it } from 'vitest';
 import { usableProcessors } from '../../src/pool/processors.js';
 import { MAIN } from '../support/command.js';
-import { releaseTest } from '../support/release-test.js';
 import { newFolder, removeFolders } from '../support/scan/column-store.js';
 
 afterAll(removeFolders);
@@ -62,7 +61,7 @@ it('leaves the scan to a worker if payloads may be large', async () => {
   expect(await watch(GREP, { WINNOW_LIMITS_MAX_PAYLOAD_BYTES: '8 MiB' })).toMatchObject({ ...FOUND, workers: 1 });
 });
 
-releaseTest('prints each match once and in order while a worker joins', async () => {
+it('prints each match once and in order while a worker joins', async () => {
   const lines = Array.from({ length: 700_000 }, (_, a) => `{"a":${a},"b":"${'x'.repeat(180)}"}\n`);
   writeFileSync(join(cwd, 'many.ndjson'), lines.join(''));
   const run = await watch(['grep', 'string(a).endsWith("00")', 'many.ndjson'], { XDG_CACHE_HOME: newFolder() });

@@ -9,7 +9,6 @@ import { fileNameOf } from '../../src/source/files/segment-name.js';
 import { Stores } from '../../src/source/files/store.js';
 import { winnow } from '../support/command.js';
 import { newKernel } from '../support/kernel.js';
-import { releaseTest } from '../support/release-test.js';
 import { fuzzSample } from '../support/fuzz-mode.js';
 import { ColumnStage } from '../support/scan/column-stage.js';
 import { newFolder, removeFolders, writeUnder } from '../support/scan/column-store.js';
@@ -149,7 +148,7 @@ describe.each<[string, (records: IggyRecord[]) => Uint8Array]>([
   });
 });
 
-releaseTest('commands show only the whole records of such a file, and name the skipped bytes', async () => {
+it('commands show only the whole records of such a file, and name the skipped bytes', async () => {
   const piece = encodeIggySegment([record(1, TIME, 'lost'.repeat(9))]).subarray(0, 100);
   const rest = encodeIggySegment([record(1, RESTARTED), record(2, RESTARTED)]);
   writeUnder(folder, 'crashed.log', join([encodeIggySegment([record(0)]), piece, rest]));

@@ -5,7 +5,6 @@ import { cel, type ConsumerGroup, type SearchOptions, type Start, Winnow } from 
 import { newCatalog } from '../../support/catalog/catalog.js';
 import { ask, serviceWith, stopServices, type TestService } from '../../support/http-service.js';
 import { IGGY_VERSIONS, IggyStandIn } from '../../support/iggy/stand-in.js';
-import { releaseTest } from '../../support/release-test.js';
 
 const STREAM = 'eu/shop one';
 const START_US = 1_800_000_000_000_000;
@@ -81,7 +80,7 @@ describe.each(IGGY_VERSIONS)('on Iggy %s', (version) => {
 
   const statusOf = async (topic: string) => (await listOf(as().groups({ stream: STREAM, topic })))[0]!;
 
-  releaseTest('a search gives every record of many chunks once, in both directions and in parts', async () => {
+  it('a search gives every record of many chunks once, in both directions and in parts', async () => {
     const topic = newTopic(6000, 2);
     expect((await listOf(search(topic))).map(numberOf)).toEqual(upTo(6000));
     expect((await listOf(search(topic, { order: 'newest' }))).map(numberOf)).toEqual(upTo(6000).toReversed());

@@ -14,7 +14,6 @@ import { KafkaClient } from '../../support/kafka/kafka-broker-client.js';
 import { KAFKA_PASSWORD, KAFKA_USER } from '../../support/kafka/kafka-broker-security.js';
 import { type KafkaBroker, startKafkaBroker } from '../../support/kafka/kafka-broker.js';
 import { KafkaGroup, type Way } from '../../support/kafka/kafka-group.js';
-import { releaseTest } from '../../support/release-test.js';
 import { filterText } from '../../support/scan/scan-requests.js';
 
 let broker: KafkaBroker;
@@ -256,7 +255,7 @@ describe('groups that read through the files and through the protocol', () => {
     }
   });
 
-  releaseTest('lose nothing when the broker is killed in the middle of writing', async () => {
+  it('lose nothing when the broker is killed in the middle of writing', async () => {
     const topic = 'killed';
     await createTopic(topic, { 'internal.segment.bytes': 20_000 });
     const groups = await groupsOf(topic);

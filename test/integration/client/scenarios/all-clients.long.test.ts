@@ -4,7 +4,6 @@
  */
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { cel } from '../../../../src/client/client.js';
-import { releaseTest } from '../../../support/release-test.js';
 import { CLIENTS, type Driver } from './driver.js';
 import { type Cast, eventually, Stage } from './stage.js';
 
@@ -45,30 +44,27 @@ it('no consumer or reader loses or repeats a record when the service is killed, 
   }
 });
 
-releaseTest(
-  'all tell a cut log from a sound one after a kill, even a reader that has acknowledged nothing',
-  async () => {
-    const scenes = await Promise.all(CASTS.map((cast) => stage.scene(cast, 'ajar a1')));
-    const drivers = scenes.map((scene) => scene.start({ heldAt: 'a2' }));
-    await Promise.all(drivers.map((driver) => reaches(driver, 'a1')));
-    await stage.crash(() => scenes.forEach((scene) => scene.append(0, 'a2')));
-    await Promise.all(drivers.map((driver) => reaches(driver, 'a2')));
-    await stage.crash(() => {
-      for (const scene of scenes) {
-        scene.log(0).cutAt(2);
-        scene.append(0, 'again2 again3');
-      }
-    });
-    for (const [at, driver] of drivers.entries()) {
-      const who = JSON.stringify(CASTS[at]);
-      driver.resume();
-      await eventually(() => expect(driver.events.at(-1), who).toEqual(['errors', 'source_changed']));
-      await scenes[at]!.group.reset(0, 2);
-      await scenes[at]!.stored();
-      expect(await storyOf(driver), who).toBe('ajar a1 a2 changed again2 again3');
+it('all tell a cut log from a sound one after a kill, even a reader that has acknowledged nothing', async () => {
+  const scenes = await Promise.all(CASTS.map((cast) => stage.scene(cast, 'ajar a1')));
+  const drivers = scenes.map((scene) => scene.start({ heldAt: 'a2' }));
+  await Promise.all(drivers.map((driver) => reaches(driver, 'a1')));
+  await stage.crash(() => scenes.forEach((scene) => scene.append(0, 'a2')));
+  await Promise.all(drivers.map((driver) => reaches(driver, 'a2')));
+  await stage.crash(() => {
+    for (const scene of scenes) {
+      scene.log(0).cutAt(2);
+      scene.append(0, 'again2 again3');
     }
-  },
-);
+  });
+  for (const [at, driver] of drivers.entries()) {
+    const who = JSON.stringify(CASTS[at]);
+    driver.resume();
+    await eventually(() => expect(driver.events.at(-1), who).toEqual(['errors', 'source_changed']));
+    await scenes[at]!.group.reset(0, 2);
+    await scenes[at]!.stored();
+    expect(await storyOf(driver), who).toBe('ajar a1 a2 changed again2 again3');
+  }
+});
 
 describe.concurrent.each(CASTS)('the $client $role', (cast) => {
   it('hears of a changed and a released filter, and then gets what the old one had rejected', async () => {

@@ -1,6 +1,6 @@
 /**
  * Consumers at their defaults read private views that hide fields, while the producer adds a field. Each format has its
- * own base, `all-FORMAT`, and its view `eu-FORMAT`. Only the release suite has Connect.
+ * own base, `all-FORMAT`, and its view `eu-FORMAT`. CI has Avro and JSON, and no Connect.
  */
 import { create, toBinary } from '@bufbuild/protobuf';
 import { FieldDescriptorProto_Type, FileDescriptorProtoSchema } from '@bufbuild/protobuf/wkt';
@@ -9,7 +9,9 @@ import { Kafka, logLevel, type Producer } from 'kafkajs';
 import protobuf from 'protobufjs';
 import { afterAll, beforeAll, expect, it, onTestFinished, vi } from 'vitest';
 import { winnow } from '../../support/command.js';
+import { fuzzSample } from '../../support/fuzz-mode.js';
 import { MockRegistry } from '../../support/mock-registry.js';
+import { releaseTest } from '../../support/release-test.js';
 import { type Client, JAVA } from '../clients/clients.js';
 import { INSTALLS } from '../clients/installs.js';
 import { Reader } from '../clients/reader.js';
@@ -165,11 +167,13 @@ const EMPTIED = [
   { id: 'later', region: '', user: HASH, email: '', phone: '' },
 ];
 
-it.each([
-  ['avro', EMPTIED],
-  ['protobuf', REMOVED],
-  ['jsonschema', EMPTIED],
-] as const)(
+it.each(
+  fuzzSample([
+    ['avro', EMPTIED],
+    ['protobuf', REMOVED],
+    ['jsonschema', EMPTIED],
+  ] as const),
+)(
   "Python's deserializer for %s gets no value of a new field, and the same key as in other views",
   async (format, values) => {
     await expectInMidStream(
@@ -188,7 +192,7 @@ it("Java's consumer doesn't get a new field", async () => {
   );
 });
 
-it("Connect's JsonConverter reads a narrower row, without a new field", async () => {
+releaseTest("Connect's JsonConverter reads a narrower row, without a new field", async () => {
   await expectInMidStream(
     CONNECT,
     'connect',

@@ -5,18 +5,21 @@ import { join } from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
 import { FRAME_BYTES_MAX } from '../../src/core/limits/limits.js';
 import { winnow } from '../support/command.js';
+import { fuzzSample } from '../support/fuzz-mode.js';
 import { linesFilter } from '../support/random/random-lines.js';
 
 /** 1,000 lines of 1,000,000 bytes in all. The last one matches. */
 const BLOCK = `${'{"a":0}'.padEnd(998)}\r\n`.repeat(999) + `${'{"a":1}'.padEnd(999)}\n`;
 
-it.each([
-  ['a blank line', 0, 'stop', 0, 110, 'next offset 110000'],
-  ['a broken line', 1, 'stop', 2, 70, 'malformed at offset 70000'],
-  ['a huge line that is dropped', 9 << 20, 'drop', 0, 110, 'next offset 110001'],
-  ['a line too long for a reply', 9 << 20, 'pass', 2, 70, 'oversized_record at offset 70000'],
-  ['a line too long to read', FRAME_BYTES_MAX + 1, 'drop', 2, 70, 'at byte 70000003, after offset 69999'],
-])('one thread and two agree on %s deep in a file', async (_, lineBytes, policy, code, matches, error) => {
+it.each(
+  fuzzSample([
+    ['a blank line', 0, 'stop', 0, 110, 'next offset 110000'],
+    ['a broken line', 1, 'stop', 2, 70, 'malformed at offset 70000'],
+    ['a huge line that is dropped', 9 << 20, 'drop', 0, 110, 'next offset 110001'],
+    ['a line too long for a reply', 9 << 20, 'pass', 2, 70, 'oversized_record at offset 70000'],
+    ['a line too long to read', FRAME_BYTES_MAX + 1, 'drop', 2, 70, 'at byte 70000003, after offset 69999'],
+  ] as const),
+)('one thread and two agree on %s deep in a file', async (_, lineBytes, policy, code, matches, error) => {
   const folder = mkdtempSync(join(tmpdir(), 'winnow-large-'));
   onTestFinished(() => rmSync(folder, { recursive: true }));
   writeFileSync(join(folder, 'lines'), `\ufeff${BLOCK.repeat(70)}${'x'.repeat(lineBytes)}\n${BLOCK.repeat(40)}`);

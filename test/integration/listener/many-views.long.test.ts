@@ -1,5 +1,5 @@
 /**
- * Twenty views of one live topic, whose readers join and leave at random. They share passes in every order, and each
+ * Many views of one live topic, whose readers join and leave at random. They share passes in every order, and each
  * must get exactly its matches. `TEST_MINUTES` sets how long they do.
  */
 import { spawn } from 'node:child_process';
@@ -7,14 +7,15 @@ import { createInterface } from 'node:readline';
 import kafkajs from 'kafkajs';
 import { expect, it, onTestFinished } from 'vitest';
 import { cel } from '../../../src/client/client.js';
-import { fuzzSeed } from '../../support/fuzz-mode.js';
+import { fuzzSeed, testSize } from '../../support/fuzz-mode.js';
 import { endingWithUs } from '../../support/installed.js';
 import { sharedBroker } from '../../support/kafka/shared-broker.js';
 import { Seeded } from '../../support/random/seeded.js';
 import { Scene } from './scene.js';
 
-const RUN_MS = 60_000 * Number(process.env['TEST_MINUTES'] ?? 0.4);
-const [VIEWS, PARTITIONS] = [20, 3];
+const [VIEWS, MINUTES] = testSize === 'quick' ? [5, 0.05] : [20, 0.4];
+const RUN_MS = 60_000 * Number(process.env['TEST_MINUTES'] ?? MINUTES);
+const PARTITIONS = 3;
 
 /** Far longer than a reader waits for its next match, even on a busy machine. Its whole time depends on the producer. */
 const SILENCE_MS_MAX = 90_000;
@@ -51,7 +52,7 @@ async function read(address: string, view: number, from: number, until: number, 
   }
 }
 
-it('each reader of twenty views gets exactly its matches', { timeout: RUN_MS + 300_000 }, async ({ annotate }) => {
+it(`each reader of ${VIEWS} views gets exactly its matches`, { timeout: RUN_MS + 300_000 }, async ({ annotate }) => {
   const scene = await Scene.on(sharedBroker());
   onTestFinished(() => scene.stop());
   await scene.listen();

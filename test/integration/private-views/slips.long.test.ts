@@ -4,13 +4,17 @@
  *
  * Two controls show that the marker is within reach: `widen` delivers it where the slip only shows more, and a replica
  * without `views.strict` delivers it for each slip that this one refuses.
+ *
+ * CI tries each slip in one way, and the ways take turns. It has no second replica.
  */
 import avro from 'avsc';
 import { Kafka, logLevel, type Producer } from 'kafkajs';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import type { ServiceProcess } from '../../../bench/service-process.js';
 import { freePorts } from '../../support/free-ports.js';
+import { testSize } from '../../support/fuzz-mode.js';
 import { MockRegistry } from '../../support/mock-registry.js';
+import { releaseTest } from '../../support/release-test.js';
 import { Tabs } from '../console/stage.js';
 import { eventually } from '../listener/scene.js';
 import { fetchOf, Stage } from './stage.js';
@@ -146,7 +150,7 @@ const SLIPS: Readonly<Record<string, Slip>> = {
 const registry = new MockRegistry();
 const WAYS = waysWith(new Tabs());
 let stage: Stage;
-let lenient: ServiceProcess;
+let lenient: ServiceProcess | undefined;
 let producer: Producer;
 let cells = 0;
 
@@ -169,14 +173,14 @@ beforeAll(async () => {
   await stage.listen({ ...settings, WINNOW_VIEWS_STRICT: 'true' });
   const [port, nodePort] = await freePorts(2);
   const ports = { WINNOW_KAFKA_LISTEN: `127.0.0.1:${port}`, WINNOW_KAFKA_PORTS: `1=${nodePort}` };
-  lenient = await stage.scene.serve({ ...settings, ...ports });
+  if (testSize !== 'quick') lenient = await stage.scene.serve({ ...settings, ...ports });
   producer = new Kafka({ brokers: [stage.scene.broker.address], logLevel: logLevel.NOTHING }).producer();
   await producer.connect();
 }, TIMEOUT_MS);
 
 afterAll(async () => {
   await producer.disconnect();
-  await lenient.stop();
+  await lenient?.stop();
   await stage.scene.stop();
   await registry.stop();
 });
@@ -248,9 +252,12 @@ function expectMarker(attempt: Attempt): Promise<void> {
 
 describe.each(Object.entries(SLIPS))('if %s', { timeout: TIMEOUT_MS }, (_, slip) => {
   const { later = [] } = slip;
-  const fates = (Object.keys(WAYS) as WayName[]).map((way) => ({ way, fate: slip.except?.[way] ?? slip.fate }));
+  const fates = (Object.keys(WAYS) as WayName[])
+    .map((way) => ({ way, fate: slip.except?.[way] ?? slip.fate }))
+    .filter(({ fate }) => !('cannot' in fate));
+  const turn = Object.values(SLIPS).indexOf(slip) % fates.length;
 
-  for (const { way, fate } of fates) {
+  for (const { way, fate } of testSize === 'quick' ? [fates[turn]!] : fates) {
     if ('accepts' in fate) {
       it(`${way} shows no marker, because ${fate.accepts}`, async () => {
         const attempt = await prepare(slip);
@@ -275,9 +282,9 @@ describe.each(Object.entries(SLIPS))('if %s', { timeout: TIMEOUT_MS }, (_, slip)
   }
 
   if ('refuses' in slip.fate) {
-    it('apply delivers the marker through a replica without views.strict', async () => {
+    releaseTest('apply delivers the marker through a replica without views.strict', async () => {
       const attempt = await prepare(slip);
-      expect(await WAYS.apply({ ...attempt, address: lenient.address })).toBeUndefined();
+      expect(await WAYS.apply({ ...attempt, address: lenient!.address })).toBeUndefined();
       await write(attempt.topic, later);
       await expectMarker(attempt);
     });

@@ -2,7 +2,8 @@
  * Runs the shell blocks of each page against the built program, and compares the output with what the page shows.
  * The conventions are in docs/internals/tests.md "Examples in the documentation".
  *
- * Commands run as written, except that addresses and folders are replaced with the test's own.
+ * Commands run as written, except that addresses and folders are replaced with the test's own. CI runs the README,
+ * and the release suite all pages.
  */
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -11,6 +12,7 @@ import { afterAll, expect, it, onTestFinished, vi } from 'vitest';
 import { followFleet } from '../../../examples/fleet-groups.js';
 import { Winnow } from '../../../src/client/client.js';
 import { writeDuckdb } from '../../setup/duckdb.js';
+import { testSize } from '../../support/fuzz-mode.js';
 import { IggyStandIn } from '../../support/iggy/stand-in.js';
 import { KafkaClient } from '../../support/kafka/kafka-broker-client.js';
 import { writeKafkaTools } from '../../support/kafka/kafka-broker-tools.js';
@@ -151,7 +153,7 @@ function numberHashes(text: string): string {
   return text.replace(HASH, (hash) => `hash-${hashes.indexOf(hash)}`);
 }
 
-const PAGES = GUIDES.filter((page) => stepsOf(page).length > 0);
+const PAGES = testSize === 'quick' ? ['README.md'] : GUIDES.filter((page) => stepsOf(page).length > 0);
 
 // Each of Kafka's commands starts Java, which takes seconds.
 it.each(PAGES)('the commands in %s work as shown', { timeout: 300_000 }, async (page) => {

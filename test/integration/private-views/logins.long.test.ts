@@ -1,6 +1,7 @@
 /**
  * `kafka.logins_file` in front of a real broker that requires certificates and has ACLs. On its SSL port Winnow and the
- * clients are mapped to certificates, and on its SASL port to PLAIN and SCRAM users whose sessions expire.
+ * clients are mapped to certificates, and on its SASL port to PLAIN and SCRAM users whose sessions expire. CI has only
+ * the SASL port, where each login has a certificate too.
  */
 import { execFile } from 'node:child_process';
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
@@ -9,6 +10,8 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 import { cel } from '../../../src/client/client.js';
 import { type Identity, issueIdentity } from '../../support/certificates.js';
+import { testSize } from '../../support/fuzz-mode.js';
+import { releaseTest } from '../../support/release-test.js';
 import { JAVA } from '../clients/clients.js';
 import { linesOf, type Login, Reader } from '../clients/reader.js';
 import { eventually } from '../listener/scene.js';
@@ -27,7 +30,7 @@ const SESSION_MS = 3000;
 
 type Name = keyof typeof CLIENTS;
 
-describe.each(['SSL', 'SASL_SSL'])('at a port with %s', (protocol) => {
+describe.each(testSize === 'quick' ? ['SASL_SSL'] : ['SSL', 'SASL_SSL'])('at a port with %s', (protocol) => {
   const hasSasl = protocol === 'SASL_SSL';
   let stage: Stage;
   let privateView: NamedTopic;
@@ -143,7 +146,7 @@ describe.each(['SSL', 'SASL_SSL'])('at a port with %s', (protocol) => {
     expect(await kcat(name, stage.scene.address, topic)).toEqual(expected);
   });
 
-  test('Java gets what its login gets at the broker', async () => {
+  releaseTest('Java gets what its login gets at the broker', async () => {
     for (const [address, login] of [[stage.brokerAddress, loginAtBroker('billing')], [stage.scene.address]] as const) {
       const [allowed, refused] = [java('billing', address, 'invoices', login), java('billing', address, BASE, login)];
       await allowed.expectLines([`invoices 0 0 ${INVOICE}`]);
@@ -182,7 +185,7 @@ describe.each(['SSL', 'SASL_SSL'])('at a port with %s', (protocol) => {
     expect(await whoIs(connection)).toBe('shop');
   });
 
-  test("connections outlast the broker's sessions, also in the middle of a Fetch", async () => {
+  releaseTest("connections outlast the broker's sessions, also in the middle of a Fetch", async () => {
     const [billing, shop] = [connectAs('billing'), connectAs('shop')];
     for (const _ of ['first session', 'second']) {
       expect([await whoIs(billing), await whoIs(shop)]).toEqual(['billing', 'shop']);

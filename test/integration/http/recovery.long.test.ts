@@ -3,6 +3,8 @@
  * where the last page ended, so that a client that follows it gets every record once.
  */
 import { afterEach, describe, expect, it } from 'vitest';
+import { fuzzSample } from '../../support/fuzz-mode.js';
+import { releaseTests } from '../../support/release-test.js';
 import { encodeIggySegment } from '../../support/segment/iggy-frames.js';
 import {
   ask,
@@ -51,11 +53,13 @@ async function request(service: TestService, topic: string, start: unknown, deli
   return last;
 }
 
-describe.each([
-  ['dies', 'crashed'],
-  ['hangs', 'killed'],
-  ['exhausts', 'out_of_memory'],
-])('a worker that %s in the middle of a slice', (topic, reason) => {
+describe.each(
+  fuzzSample([
+    ['dies', 'crashed'],
+    ['hangs', 'killed'],
+    ['exhausts', 'out_of_memory'],
+  ]),
+)('a worker that %s in the middle of a slice', (topic, reason) => {
   it('costs its scan nothing that its continuation does not bring back, and other scans nothing at all', async () => {
     // On a busy machine a healthy slice can take half a second, so only the hang gets a short limit.
     const killAfter = topic === 'hangs' ? '2s' : '60s';
@@ -86,7 +90,7 @@ describe.each([
   });
 });
 
-describe('the turns of shards over HTTP', () => {
+releaseTests('the turns of shards over HTTP', () => {
   it('between two slices of a narrow scan one wide slice runs at most, of sixteen wide scans', async () => {
     const service = await serviceWith({}, { workerUrl: SCRIPTED_WORKER });
     const wide = Array.from({ length: 16 }, () => open(service, { headers: { 'winnow-shard': 'wide' } }));

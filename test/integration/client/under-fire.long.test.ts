@@ -7,11 +7,11 @@ import { expect, it, vi } from 'vitest';
 import type { WinnowRecord } from '../../../src/client/client.js';
 import { HEARTBEATS_PER_LEASE } from '../../../src/core/limits/catalog-limits.js';
 import type { Assignment } from '../../../src/wire/members.js';
-import { FUZZ_SUITE, fuzzSeed } from '../../support/fuzz-mode.js';
+import { FUZZ_SUITE, fuzzSeed, testSize } from '../../support/fuzz-mode.js';
 import { Seeded } from '../../support/random/seeded.js';
 import { type SharedTopic, sharedTopic } from '../../support/client/shared-topic.js';
 
-const SECONDS = 120;
+const SECONDS = testSize === 'quick' ? 10 : 120;
 const PARTITIONS = 12;
 const MEMBERS = 5;
 const LEASE_MS = 4000;
@@ -121,7 +121,8 @@ it('members under fire handle every record in order, and repeat one only after a
     while (live.size < MEMBERS) join();
     let second = 0;
     for await (const _ of ticks(1000)) {
-      if (++second > SECONDS) break;
+      // At least one failure must have left a record to repeat.
+      if (++second > SECONDS && witness.repeats > 0) break;
       for (const id of topic.lengths.keys()) topic.append(id, 'mmm');
       const awake = [...live].filter(({ wakesAtMs }) => wakesAtMs + POLL_MS < performance.now());
       if (live.size < MEMBERS && random.chance(0.7)) join();
@@ -152,5 +153,4 @@ it('members under fire handle every record in order, and repeat one only after a
   }
   expect(witness.faults).toEqual([]);
   expect(witness.handled.map(({ length }) => length)).toEqual([...topic.lengths.values()]);
-  expect(witness.repeats).toBeGreaterThan(0);
 });

@@ -1,6 +1,8 @@
 /**
  * Views in a full deployment: three brokers, and two replicas of Winnow with one PostgreSQL catalog behind a round-robin
  * balancer. Every client logs in by SASL. Node 1 is the controller, so only nodes 2 and 3 are killed.
+ *
+ * CI has two of the readers, and no unclean election.
  */
 import { afterAll, afterEach, beforeAll, expect, it, onTestFinished } from 'vitest';
 import type { ServiceProcess } from '../../../bench/service-process.js';
@@ -8,8 +10,10 @@ import { cel, Winnow } from '../../../src/client/client.js';
 import { type PostgresServer, startPostgres } from '../../support/catalog/postgres.js';
 import type { Consumer, Library } from '../../support/consumers/driver.js';
 import type { ConsumedRecord } from '../../support/consumers/protocol.js';
+import { testSize } from '../../support/fuzz-mode.js';
 import { KafkaClient } from '../../support/kafka/kafka-broker-client.js';
 import { KAFKA_PASSWORD, KAFKA_USER } from '../../support/kafka/kafka-broker-security.js';
+import { releaseTest } from '../../support/release-test.js';
 import { startBalancer } from './balancer.js';
 import { eventually, isWanted, type Reading, Scene, type Topic } from './scene.js';
 import { placeOf, Traffic, type Written } from './traffic.js';
@@ -141,7 +145,8 @@ it('a view loses and adds nothing while the cluster and its filter change', { ti
   const compacted = { 'cleanup.policy': 'compact', 'segment.ms': 3000, 'min.cleanable.dirty.ratio': 0.1 };
   const base = await scene.topic(3, { ...compacted, 'min.insync.replicas': 2 });
   const view = await scene.view(base, cel`kind in ["old", "both"]`);
-  const members = (Object.keys(READERS) as Reader[]).map((reader) => open(reader, view));
+  const names = testSize === 'quick' ? ['java', 'librdkafka'] : Object.keys(READERS);
+  const members = (names as Reader[]).map((reader) => open(reader, view));
   const producer = startProducer();
   onTestFinished(() => producer.stop());
   const traffic = new Traffic(producer, base);
@@ -247,7 +252,7 @@ it('a view loses and adds nothing while the cluster and its filter change', { ti
   for (const address of [scene.httpAddress, second.address]) await scene.expectFetchMode(address);
 });
 
-it("a view's readers go back to where a new leader has cut the log", { timeout: TIMEOUT_MS }, async () => {
+releaseTest("a view's readers go back to where a new leader has cut the log", { timeout: TIMEOUT_MS }, async () => {
   const base = await scene.topic(1, { 'unclean.leader.election.enable': 'true' });
   await lead(base.name, [2], [2, 3]);
   const view = await scene.view(base);

@@ -3,7 +3,7 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, expect, it } from 'vitest';
 import { schemaHash } from '../../../src/codec/schema-source.js';
-import { fuzzSeed } from '../../support/fuzz-mode.js';
+import { fuzzSeed, testSize } from '../../support/fuzz-mode.js';
 import { Seeded } from '../../support/random/seeded.js';
 import { ColumnStage, replyOf } from '../../support/scan/column-stage.js';
 import { newFolder, removeFolders } from '../../support/scan/column-store.js';
@@ -15,7 +15,7 @@ import { randomLog } from '../../support/prefilter/logs.js';
 import { segmentOf } from '../../support/prefilter/passes.js';
 
 /** So many scans must both skip records by columns and rule some out. */
-const MIXED_SCANS = 8;
+const MIXED_SCANS = testSize === 'quick' ? 2 : 8;
 
 afterAll(removeFolders);
 
@@ -63,7 +63,6 @@ function scanOneLog(seed: number, folder: string): number {
 it('gives the same replies if only some blocks have columns', () => {
   const folder = newFolder();
   let mixed = 0;
-  for (let log = 0; log < 10 * MIXED_SCANS && mixed < MIXED_SCANS; log++)
-    mixed += scanOneLog(fuzzSeed(1) + log, folder);
+  for (let log = 0; log < 80 && mixed < MIXED_SCANS; log++) mixed += scanOneLog(fuzzSeed(1) + log, folder);
   expect(mixed).toBeGreaterThanOrEqual(MIXED_SCANS);
 });

@@ -1,0 +1,100 @@
+/**
+ * The test files that guard against a lost, invented or leaked record. CI always runs them, so that such a bug shows in
+ * the change that makes it. If CI gets too slow, shrink one with `testSize`, but never move it to the release suite.
+ * guards.test.ts checks that.
+ */
+
+/** Readers get each match once and in order, and nothing else. */
+const AGAINST_LOSS = [
+  // The listener, in front of a mock cluster
+  'listener/fetch/fetches.long',
+  'listener/fetch/progress.long',
+  'listener/fetch/views.long',
+  'listener/view-logs/kept-data.long',
+  'listener/view-logs/log-end.long',
+  'listener/view-logs/outages.long',
+  'listener/view-logs/simulation.long',
+  'listener/view-logs/simulation.plain',
+  // The listener, with real brokers and clients
+  'integration/clients/defaults.long',
+  'integration/clients/traps.long',
+  'integration/listener/cluster.long',
+  'integration/listener/consumers.long',
+  'integration/listener/many-views.long',
+  'integration/listener/per-client.long',
+  'integration/listener/restart.long',
+  // Searches and scans
+  'cli/grep-options.long',
+  'cli/large-lines.long',
+  'cli/start.long',
+  'integration/http/recovery.long',
+  'integration/iggy/service.plain',
+  'integration/kafka/dead-leader.long',
+  'integration/kafka/live-log.plain',
+  'scan/columns/prefilter.long',
+  'scan/torn-writes.long',
+  'search/cut-logs.long',
+  'search/partitions',
+  'search/random-clusters.long',
+  'search/random-topics.long',
+  'search/search.long',
+  // Our own consumers, and the catalog with their offsets
+  'catalog/model',
+  'integration/client/scenarios/all-clients.long',
+  'integration/client/under-fire.long',
+];
+
+/** Nobody gets a record or a field that their ACLs or their view keep from them. */
+const AGAINST_LEAKS = [
+  // Who may read
+  'integration/private-views/logins.long',
+  'integration/private-views/requests.long',
+  'integration/private-views/rights.long',
+  'listener/fetch/gate',
+  'listener/rights',
+  'listener/view-logs/private-views.long',
+  'listener/view-logs/revocation.plain',
+  'listener/view-logs/rights.long',
+  // Hidden fields, and changes that would show more
+  'integration/docs/commands.long',
+  'integration/private-views/hidden-fields.long',
+  'integration/private-views/slips.long',
+  'listener/view-logs/hidden-fields.long',
+  'rewrite/avro.plain',
+  'rewrite/json',
+  'rewrite/protobuf',
+  'rewrite/random-avro.long',
+  'rewrite/random-json-schemas.long',
+  'rewrite/random-json.long',
+  'rewrite/random-protobuf.long',
+  'scan/compare/random-pairs.long',
+  'views/private-views.long',
+  'views/strict.long',
+  // That these tests notice a leak
+  'mutants/mutants.long',
+];
+
+/** Paths under test/, without `.test.ts`. */
+export const GUARDS: readonly string[] = [...AGAINST_LOSS, ...AGAINST_LEAKS];
+
+/**
+ * The start of the name of each `releaseTest` in those files. Add one only if it guards something else, such as speed, or
+ * if a test in CI checks the same rule.
+ */
+export const LEFT_TO_RELEASE: Readonly<Record<string, readonly string[]>> = {
+  // view-logs/simulation has cut logs.
+  'integration/listener/cluster.long': ["a view's readers go back"],
+  // These repeat a rule with another client, or with real ones where view-logs/private-views has a mock.
+  'integration/private-views/hidden-fields.long': ["Connect's JsonConverter"],
+  'integration/private-views/logins.long': [
+    'Java gets what its login gets',
+    "connections outlast the broker's sessions",
+  ],
+  'integration/private-views/rights.long': ['is renewed by clients', "while Winnow's login may not read the base"],
+  // A second control.
+  'integration/private-views/slips.long': ['apply delivers the marker through a replica without views.strict'],
+  // These are about fairness, memory and sizes.
+  'integration/http/recovery.long': ['the turns of shards'],
+  'listener/view-logs/kept-data.long': ['with 8 MiB for all that is kept'],
+  'search/search.long': ['what a search fetches', 'is within its limit'],
+};
