@@ -70,7 +70,7 @@ groups:
           summary: Records for {{ or $labels.view $labels.group }} are left out ({{ $labels.reason }})
           description: The filter didn't say no to them, and the log has advice. A record that you skip counts too. This ends 15 minutes after the last one.
 
-      # A new member gets its floors at once, and most clients that commit by themselves do so within a minute.
+      # A new group has no commits yet. The wait gives it time for its floors, or without them for its first matches.
       - alert: WinnowGroupMayMissMatches
         expr: max without (instance, pod) (winnow_view_partitions_at_risk or winnow_group_partitions_at_risk) > 0
         for: 15m
@@ -78,6 +78,13 @@ groups:
         annotations:
           summary: The group {{ $labels.group }} may miss matches of {{ or $labels.view $labels.topic }} at its next restart or rebalance
           description: Before you restart it, run "winnow group find {{ $labels.group }}", which says what to do. A group with auto.offset.reset=earliest loses nothing this way, so silence this for it.
+
+      - alert: WinnowPlaceLost
+        expr: sum without (instance, pod) (increase(winnow_kafka_place_lost_total[15m])) > 0
+        labels: { severity: warning }
+        annotations:
+          summary: The Kafka listener couldn't keep a group's place ({{ $labels.reason }})
+          description: Unless it has auto.offset.reset=earliest, the group may have skipped matches, or may at its next restart. Look for "a group may skip matches" in the log. This ends 15 minutes after the last case.
 
       - alert: WinnowLagGrows
         expr: |

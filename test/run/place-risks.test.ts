@@ -40,7 +40,7 @@ describe('a group may miss matches', () => {
     const [on, off] = [true, false].map((keepsPlace) => risks({ assigned: [1] }, keepsPlace).may_miss![0]!.detail);
     expect(on).toMatch(/partition 1 .*earliest loses nothing.*that one restart can still skip.*kafka-progress\.md/);
     expect(off).toMatch(/partition 1 .*earliest loses nothing.*kafka-progress\.md/);
-    expect(off).not.toMatch(/floor|saves/);
+    expect(off).not.toMatch(/floor/);
   });
 });
 

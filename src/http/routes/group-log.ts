@@ -80,7 +80,7 @@ export function lagMeasurementOf(
   return new LagMeasurement({
     runner: runner(),
     clock,
-    kafka: kafka && { cluster: kafka.cluster, stream: kafka.settings.stream, keepsPlace: false },
+    kafka: kafka && { cluster: kafka.cluster, stream: kafka.settings.stream, keepsPlace: kafka.settings.keep_place },
     tallies: groupMonitor?.tallies,
     fetches: metrics.fetches,
     isInKafka: (progress) => isInKafka(progress, { config }),

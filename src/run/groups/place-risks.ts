@@ -20,9 +20,8 @@ const ADVICE =
   'A group with auto.offset.reset=earliest loses nothing this way. To be safe, stop all its consumers and start them ' +
   'with that setting.';
 const OLDER = 'It then gets the older matches there too.';
-const FLOORS_LATER =
-  'Or just restart them. Winnow then saves their place, unless its log says why not, but that one restart can still ' +
-  'skip matches.';
+const UNKNOWN_LOGINS = 'unless it logs in with Kerberos, IAM or an opaque token';
+const FLOORS_LATER = `A plain restart gives it floors, ${UNKNOWN_LOGINS}, but that one restart can still skip matches.`;
 const PAGE = 'See docs/contract/kafka-progress.md.';
 
 /** `keepsPlace` is the setting `kafka.keep_place`. */
@@ -55,7 +54,7 @@ export function risksOf(places: readonly PlaceFacts[], keepsPlace: boolean): Pla
   const partitions = keepsPlace ? overtaken.map(({ id }) => id) : [];
   const detail =
     `Retention has passed its commit on ${listedPartitions(partitions)}, which is usual when matches are rare. It ` +
-    "goes on at the log's start. Any match that it hadn't read by then is gone.";
+    `goes on at the log's start, ${UNKNOWN_LOGINS}. Any match that retention removed unread is gone. ${PAGE}`;
   return {
     ...(risks.length > 0 && { may_miss: risks }),
     ...(partitions.length > 0 && { overtaken: { partitions, detail } }),

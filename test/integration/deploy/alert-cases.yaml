@@ -194,6 +194,19 @@ tests:
         eval_time: 20m
         exp_samples: [{ labels: '{alertname="WinnowGroupMayMissMatches"}', value: 2 }]
 
+  - name: a place that the listener couldn't keep fires at once, and not for ever
+    interval: 1m
+    input_series:
+      - { series: 'up{job="winnow", instance="a"}', values: 1x40 }
+      - { series: 'winnow_kafka_place_lost_total{instance="a", reason="no_floor"}', values: 0x15 1x25 }
+      - { series: 'winnow_kafka_place_lost_total{instance="b", reason="no_floor"}', values: 4x15 6x25 }
+    promql_expr_test:
+      - { expr: *firing, eval_time: 10m, exp_samples: [] }
+      - expr: *firing
+        eval_time: 17m
+        exp_samples: [{ labels: '{alertname="WinnowPlaceLost"}', value: 1 }]
+      - { expr: *firing, eval_time: 35m, exp_samples: [] }
+
   - name: a line of the audit that can't be written fires
     interval: 1m
     input_series:

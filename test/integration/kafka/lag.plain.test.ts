@@ -1,6 +1,7 @@
 /** The lag of listener groups, views and wide topics, from a real broker (docs/contract/catalog.md §8). */
 import kafkajs from 'kafkajs';
 import { afterAll, afterEach, beforeAll, describe, expect, it, onTestFinished, vi } from 'vitest';
+import type { Catalog } from '../../../src/catalog/catalog.js';
 import { cel, Winnow } from '../../../src/client/client.js';
 import { type BrokerSettings, readBrokerUrl } from '../../../src/config/broker-url.js';
 import { Cluster } from '../../../src/kafka/client/cluster.js';
@@ -19,6 +20,8 @@ let cluster: Cluster;
 let kafka: kafkajs.Kafka;
 let admin: kafkajs.Admin;
 let producer: kafkajs.Producer;
+let catalog: Catalog;
+let settings: Record<string, string>;
 let service: TestService;
 let winnow: Winnow;
 let removeCatalog: () => Promise<void>;
@@ -44,9 +47,8 @@ beforeAll(async () => {
   admin = kafka.admin();
   producer = kafka.producer({ createPartitioner: kafkajs.Partitioners.DefaultPartitioner });
   await producer.connect();
-  const { catalog, remove } = await newCatalog();
-  removeCatalog = remove;
-  const settings = { WINNOW_KAFKA_LISTEN: '127.0.0.1:0', WINNOW_KAFKA_BROKER: broker.address };
+  ({ catalog, remove: removeCatalog } = await newCatalog());
+  settings = { WINNOW_KAFKA_LISTEN: '127.0.0.1:0', WINNOW_KAFKA_BROKER: broker.address };
   service = await serviceWith({ ...settings, WINNOW_BROKERS_MAIN: `kafka://${broker.address}` }, { catalog });
   winnow = new Winnow({ address: service.address });
   await createTopic('orders', [10, 6, 0]);
@@ -80,9 +82,18 @@ function send(name: ApiName, version: number, body: Uint8Array): Promise<Buffer>
   return cluster.ask(undefined, { api, write: () => body, read: (reply) => reply });
 }
 
-/** Commits an offset for each partition, from 0 on. */
-async function commit(GroupId: string, Name: string, offsets: readonly number[], member = {}): Promise<void> {
-  const Partitions = offsets.map((CommittedOffset, PartitionIndex) => ({ PartitionIndex, CommittedOffset }));
+interface Floor {
+  readonly floor: number;
+}
+
+/** Commits an offset or a floor for each partition, from 0 on. */
+async function commit(GroupId: string, Name: string, offsets: readonly (number | Floor)[], member = {}): Promise<void> {
+  const Partitions = offsets.map((at, PartitionIndex) => ({
+    PartitionIndex,
+    ...(typeof at === 'number'
+      ? { CommittedOffset: at }
+      : { CommittedOffset: -1, CommittedMetadata: `winnow:${at.floor}` }),
+  }));
   const body = new Definition('OffsetCommitRequest', 9).encode({ GroupId, ...member, Topics: [{ Name, Partitions }] });
   await send('OffsetCommit', 9, body);
 }
@@ -190,7 +201,11 @@ describe('a group of the listener', () => {
     await admin.deleteTopicRecords({ topic: 'trimmed', partitions: [{ partition: 0, offset: '7' }] });
     await newGroup('late', 'kafka', 'trimmed');
     await commit('late', 'trimmed', [2]);
-    expect(await statusOf('late')).toMatchObject({ lag: 3, partitions: [{ stored_offset: 1 }] });
+    expect(await statusOf('late')).toMatchObject({
+      lag: 3,
+      partitions: [{ stored_offset: 1 }],
+      overtaken: { partitions: [0] },
+    });
   });
 
   it('names the right that Winnow lacks', async () => {
@@ -266,6 +281,37 @@ it('a running group without any commit is named wherever its view or its filter 
   expect(code, out).toBe(0);
   for (const source of ['the view sparse', 'orders'])
     expect(out).toContain(`warning: Group runs may miss matches of ${source}.`);
+});
+
+describe('a group with floors', () => {
+  beforeAll(async () => {
+    await winnow.view('rare').create('trimmed', FILTER);
+    await newGroup('floored');
+    await commit('floored', 'orders', [10, { floor: 4 }, { floor: 0 }]);
+    await eventually(async () => {
+      await Promise.all([commit('floored', 'rare', [{ floor: 8 }]), commit('passed', 'rare', [2])]);
+      expect((await winnow.view('rare').status()).groups).toHaveLength(2);
+    });
+  });
+
+  it('reads its view, has its lag from them, and gets no warning', async () => {
+    const [floored, passed] = (await winnow.view('rare').status()).groups;
+    expect(floored).toMatchObject({ group: 'floored', lag: 2, partitions: [{ floor: 8 }] });
+    const filtered = await statusOf('floored');
+    expect([filtered.lag, passed!.overtaken?.partitions]).toEqual([2, [0]]);
+    expect([floored, passed, filtered].flatMap((one) => one!.may_miss ?? [])).toEqual([]);
+  });
+
+  it('has no protection if kafka.keep_place is off', async () => {
+    const off = await serviceWith({ ...settings, WINNOW_KAFKA_KEEP_PLACE: 'false' }, { catalog });
+    const client = new Winnow({ address: off.address });
+    expect((await client.view('rare').status()).groups).toMatchObject([
+      { group: 'passed', may_miss: [{ reason: 'commit_below_start', partitions: [0] }] },
+    ]);
+    expect((await client.groups({ group: 'floored' }).next()).value).toMatchObject({
+      may_miss: [{ reason: 'no_commit_unassigned', partitions: [1] }],
+    });
+  });
 });
 
 it('a group that reads over HTTP has no lag in a topic that was created again, even at the same offset', async () => {
