@@ -60,6 +60,7 @@ export async function provideTopic<Saved>(
     if (made === undefined) await checkEmpty(admin, name, OTHER_NAME);
     // Other replicas look for a view's topic as soon as it is saved, and must not find it missing.
     else await admin.spread(name, (one) => one.id === id);
+    if (undo !== undefined) await checkLocked(admin, name);
     saved = await saving.save({ topic, base_id: base.id, topic_id: id }, provision);
   } catch (thrown) {
     if (undo !== undefined) await saving.abandon(id, undo);
@@ -133,6 +134,18 @@ async function adopt(admin: TopicAdmin, size: TopicSize, saving: Saving<unknown>
   const advice = admin.advice('configs', name, `--alter --add-config ${LOCK}`);
   check(await admin.setWriteLimit(name, WRITE_LOCK), 'stop writes to', name, advice);
   return { id, undo: () => admin.setWriteLimit(name, limit) };
+}
+
+/** Some Kafka-compatible brokers accept a setting that they don't support, and ignore it. */
+async function checkLocked(admin: TopicAdmin, name: string): Promise<void> {
+  const { error, limit } = await admin.writeLimit(name);
+  // A login may create views without the right to read their settings.
+  if (error !== KAFKA_ERRORS.none || isWriteLock(limit)) return;
+  refuse(
+    'unsupported',
+    `The broker accepted ${LOCK} for the topic ${name}, but doesn't show that setting. The topic would take writes ` +
+      "that no reader of the view gets, so this cluster can't have views. Give the consumer group a filter instead.",
+  );
 }
 
 /** Returns the topic's id and its own limit. */

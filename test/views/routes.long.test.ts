@@ -208,6 +208,12 @@ describe('creating a view', () => {
   });
 });
 
+it('refuses a view, and deletes its new topic, if the broker ignores the lock', async () => {
+  broker.unlockable.add(name);
+  await expect(view.create(base, EU)).rejects.toThrow("but doesn't show that setting");
+  expect(broker.topics.has(name)).toBe(false);
+});
+
 describe('a topic that has the name already', () => {
   it('is closed and grown, with a warning, if a consumer has created it', async () => {
     broker.add(name, { partitions: 1 });

@@ -76,6 +76,8 @@ export class AdminBroker {
   readonly withoutAcl = new Set<string>();
   /** The error or the further ACLs for DescribeAcls. It answers with those that match the name. */
   aclReply: Writable<ValueOf<typeof admin.DESCRIBE_ACLS.reply>> = {};
+  /** The topics for which it accepts `max.message.bytes`, and ignores it. */
+  readonly unlockable = new Set<string>();
   readonly asked: ApiName[] = [];
   /** Runs before each answer. */
   onRequest: (name: ApiName, node: number) => void = () => {};
@@ -279,7 +281,12 @@ export class AdminBroker {
         const limit = settings.find((setting) => setting.name === 'max.message.bytes')?.value ?? null;
         if (limit === '0') return { name, error: INVALID_SETTING };
         if (isTrial) return { name };
-        this.add(name, { partitions, replicas, limit, ...(this.nextId && { id: this.nextId }) });
+        this.add(name, {
+          partitions,
+          replicas,
+          ...(!this.unlockable.has(name) && { limit }),
+          ...(this.nextId && { id: this.nextId }),
+        });
         this.nextId = undefined;
         return { name, id: this.topics.get(name)!.id };
       }),
@@ -304,7 +311,8 @@ export class AdminBroker {
     this.on(admin.ALTER_CONFIGS, ({ resources, isTrial }, node) => ({
       results: resources.map(({ name, settings: [setting] }) => {
         const error = refusal('IncrementalAlterConfigs', node) || (setting!.value === '0' ? INVALID_SETTING : 0);
-        if (!error && !isTrial) this.alter(name, { limit: setting!.operation === 0 ? setting!.value : null });
+        if (!error && !isTrial && !this.unlockable.has(name))
+          this.alter(name, { limit: setting!.operation === 0 ? setting!.value : null });
         return { name, error };
       }),
     }));
