@@ -11,7 +11,7 @@ const [BATCHES, BATCH_BYTES, PARTITIONS] = [30, 10_000, [0, 1, 2]];
 const MATCHES = Array.from({ length: BATCHES }, (_, batch) => 2 * batch);
 
 const STORES: [string, Omit<RemoteStorage, 'localStart'>][] = [
-  ["the fetch's own wait as its limit", { readMs: () => 100 }],
+  ["the fetch's own wait as its limit", { readMs: () => 1000 }],
   ['time for only two batches', { readMs: (bytes) => bytes / 50, waitMsMax: 500 }],
 ];
 
@@ -63,9 +63,9 @@ it("gives remote storage the client's whole wait for a topic that is read beside
   expect(consumer.got).toEqual(MATCHES.flatMap((offset) => [offset, offset + 1]));
 });
 
-it('asks for records on the disk without a wait', async () => {
+it("doesn't wait for new records in a search", async () => {
   const base = tiered({ readMs: () => Infinity });
   stage.broker.remote.delete(base.name);
   await search(base.name);
-  expect(stage.broker.fetchesOf(base.name).filter(({ waitMs }) => waitMs > 0)).toEqual([]);
+  expect(stage.broker.fetchesOf(base.name).filter(({ bytesMin }) => bytesMin > 0)).toEqual([]);
 });

@@ -11,6 +11,7 @@ import type { BrokerAddress } from '../../config/broker-url.js';
 import { BrokerFault, unlessAborted } from '../../source/remote/retries.js';
 import { KAFKA_ERRORS } from '../protocol/error-codes.js';
 import type { Cluster } from './cluster.js';
+import { readableEnd } from './fetch-ends.js';
 import { FETCH_BY_NAME, type KafkaPartition } from './questions.js';
 
 /** How long one Fetch waits, as with Kafka's own consumer. A new wait joins the next one. */
@@ -93,9 +94,9 @@ export class Arrivals {
     const reply = await this.cluster.ask(leader, question, line);
     const reached = new Map<string, number>();
     for (const { name, partitions } of reply.topics) {
-      for (const { index, error, lastStableOffset, highWatermark } of partitions) {
-        const end = Number(isCommitted ? lastStableOffset : highWatermark);
-        reached.set(`${index} ${name}`, error === KAFKA_ERRORS.none ? end : Infinity);
+      for (const one of partitions) {
+        const end = one.error === KAFKA_ERRORS.none ? Number(readableEnd(one, isCommitted)) : Infinity;
+        reached.set(`${one.index} ${name}`, end);
       }
     }
     const woken = asking.filter(({ topic, ends }) =>

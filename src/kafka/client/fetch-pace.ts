@@ -3,7 +3,7 @@
  *
  * A broker cancels a remote read that takes too long, and answers with neither records nor an error. In Kafka 3.6 and
  * 3.7 the limit is the fetch's own wait, and from 3.8 on it is `remote.fetch.max.wait.ms`. So the same fetch would stay
- * empty for ever. After such an answer, fetches get a wait and ask for less. They grow again while records come.
+ * empty for ever. After such an answer, fetches get a longer wait and ask for less. They grow again while records come.
  *
  * Invariant: a partition that never gave such an answer is fetched as if this class didn't exist.
  */
@@ -21,9 +21,12 @@ const BYTES_MAX = 8192 * KIB;
 const ANSWERS_PER_STEP = 4;
 
 /**
- * Gives remote storage ten times a consumer's wait. A broker never waits for no bytes, so it answers at once if the
- * records are on its disk, or if there are none.
+ * For a fetch of the records that exist now. A broker never waits for no bytes, so it answers at once if they are on its
+ * disk, or if there are none. But AutoMQ reads object storage only within the wait, so it gets a consumer's default.
  */
+export const STORAGE_WAIT = { waitMs: 500, bytesMin: 0 } as const;
+
+/** The same with ten times the wait, after the broker has sent nothing of a log that goes on. */
 export const REMOTE_WAIT = { waitMs: 5000, bytesMin: 0 } as const;
 
 export class FetchPace {

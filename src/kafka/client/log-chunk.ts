@@ -3,6 +3,7 @@ import { BROKER_FIRST_CHUNK_BYTES } from '../../core/limits/broker-limits.js';
 import type { LogChunk } from '../../source/remote/log-chunk.js';
 import type { RemotePartition } from '../../source/remote/remote-log.js';
 import { BrokerFault } from '../../source/remote/retries.js';
+import { readableEnd } from './fetch-ends.js';
 import { FetchedBatches } from './fetched-batches.js';
 import type { Fetched } from './questions.js';
 
@@ -11,7 +12,8 @@ const LOOK_BACK_GROWTH = 16;
 
 /** Builds the chunk for a fetch from `fromOffset`. Throws a `BrokerFault` if the batches are invalid. */
 export function chunkOf(fetched: Fetched, fromOffset: number, isCommitted: boolean): LogChunk {
-  const { records, logStart, highWatermark, lastStableOffset } = fetched;
+  const { records, logStart, highWatermark } = fetched;
+  const end = readableEnd(fetched, isCommitted);
   const batches = new FetchedBatches(records, fetched.aborted);
   const { bytes, isBroken, lastOffset, aborted } = batches;
   if (isBroken) throw new BrokerFault('sent a batch with an invalid length');
@@ -24,8 +26,8 @@ export function chunkOf(fetched: Fetched, fromOffset: number, isCommitted: boole
     mayOverlap: true,
     nextOffset: Math.max(fromOffset, lastOffset + 1),
     logStart,
-    end: isCommitted ? lastStableOffset : highWatermark,
-    ...(isCommitted && lastStableOffset < highWatermark && { heldBack: highWatermark - lastStableOffset }),
+    end,
+    ...(end < highWatermark && { heldBack: highWatermark - end }),
     aborted,
     epochs: batches.epochs,
   };

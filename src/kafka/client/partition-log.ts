@@ -23,6 +23,7 @@ import { BrokerFault, unlessAborted } from '../../source/remote/retries.js';
 import { KAFKA_ERRORS } from '../protocol/error-codes.js';
 import { faultOf, HELD_BACK } from './broker-fault.js';
 import type { Cluster } from './cluster.js';
+import { isBlank } from './fetch-ends.js';
 import { FetchPace } from './fetch-pace.js';
 import { chunkOf, placeOfLast } from './log-chunk.js';
 import {
@@ -37,6 +38,7 @@ import {
   type KafkaPartition,
   printedId,
   type TopicOutline,
+  topicsNamed,
 } from './questions.js';
 
 /** The latest leader epochs that are remembered. They travel with every slice, and a chunk rarely has more than two. */
@@ -44,6 +46,8 @@ const EPOCHS_KEPT = 256;
 
 const REMOTE_TOO_SLOW =
   "doesn't get even one batch from its remote storage in time. From Kafka 3.8 on, remote.fetch.max.wait.ms sets that time";
+
+const BLANK = `answers with neither records nor offsets. Its storage may be too slow, or it ${HELD_BACK}`;
 
 interface Leader {
   readonly address: BrokerAddress;
@@ -65,6 +69,8 @@ export class PartitionLog implements RemotePartition {
   private leader: Leader | undefined;
   private epochs: readonly EpochRun[] = [];
   private readonly pace = new FetchPace();
+  /** True once a leader has named a preferred replica. Only the leader is sure to know where the log ends. */
+  private insistsOnLeader = false;
 
   private constructor(cluster: Cluster, name: KafkaPartition, topicId: string, leader: Leader) {
     this.cluster = cluster;
@@ -177,12 +183,13 @@ export class PartitionLog implements RemotePartition {
   /** It is tried once, and counts only while its leader does. Whatever goes wrong is left for `read` to meet. */
   prefetch(fromOffset: number, bytesMax: number): Prefetch {
     const { cluster, name, topicId, leader } = this;
-    if (leader === undefined || this.pace.isSlowed) return { tookMs: Promise.resolve(0), take: async () => undefined };
+    if (leader === undefined || this.pace.isSlowed || this.insistsOnLeader)
+      return { tookMs: Promise.resolve(0), take: async () => undefined };
     const startedAtMs = PROCESS_CLOCK.nowMs();
     const fetch = { topicId, fromOffset, bytesMax, leaderEpoch: leader.epoch, ...name };
     const outcome = cluster.jointFetches
       .fetch(leader.address, fetch)
-      .then((answer) => this.outcomeOf(answer, leader, fromOffset))
+      .then((answer) => (namesReplica(answer) ? undefined : this.outcomeOf(answer, leader, fromOffset)))
       .catch(() => undefined);
     return {
       tookMs: outcome.then(() => PROCESS_CLOCK.nowMs() - startedAtMs),
@@ -232,10 +239,26 @@ export class PartitionLog implements RemotePartition {
   }
 
   private async fetchOnce(leader: Leader, fromOffset: number, bytesMax: number): Promise<FetchOutcome> {
-    const { cluster, name, topicId } = this;
+    const { cluster, name, topicId, insistsOnLeader } = this;
     const { isSlowed } = this.pace;
-    const question = batchesFrom({ ...name, topicId }, fromOffset, bytesMax, leader.epoch, isSlowed);
-    return this.outcomeOf(await cluster.askForBatches(leader.address, question, isSlowed), leader, fromOffset);
+    const manner = { isSlowed, insistsOnLeader };
+    const question = batchesFrom({ ...name, topicId }, fromOffset, bytesMax, leader.epoch, manner);
+    const answer = await cluster.askForBatches(leader.address, question, isSlowed);
+    if (namesReplica(answer)) {
+      this.insistsOnLeader = true;
+      return this.fetchOnce(leader, fromOffset, bytesMax);
+    }
+    if (insistsOnLeader) this.checkSameTopic(printedId(await this.idAt(leader)));
+    // The next try gives the broker more time.
+    if ('records' in answer && isBlank(answer) && !isSlowed) this.pace.noteEmpty(bytesMax);
+    return this.outcomeOf(answer, leader, fromOffset);
+  }
+
+  /** Another broker may not have heard yet that the topic was created again. */
+  private async idAt({ address }: Leader): Promise<string> {
+    const [outline] = await this.cluster.ask(address, topicsNamed([this.name.topic]));
+    if (outline!.error !== KAFKA_ERRORS.none) throw faultOf(outline!.error);
+    return outline!.id;
   }
 
   private outcomeOf(fetched: FetchAnswer, leader: Leader, fromOffset: number): FetchOutcome {
@@ -243,8 +266,8 @@ export class PartitionLog implements RemotePartition {
     const isEmpty = !('records' in fetched) || (fetched.error === KAFKA_ERRORS.none && fetched.records.length === 0);
     if (fetched.throttleMs > 0 && isEmpty) return { throttleMs: fetched.throttleMs };
     if (fetched.error !== KAFKA_ERRORS.none || !('records' in fetched)) throw faultOf(fetched.error);
-    // A broker always tells the log's end. Taken for an empty log, this answer would mean "no match".
-    if (fetched.highWatermark < 0) throw new BrokerFault(HELD_BACK);
+    // Taken for an empty log, this answer would mean "no match".
+    if (isBlank(fetched)) throw new BrokerFault(BLANK);
     const chunk = chunkOf(fetched, fromOffset, this.name.isCommitted);
     // Files that were copied from another cluster may have epochs that this leader has never reached.
     return { ...chunk, epochs: (chunk.epochs ?? []).filter(({ epoch }) => epoch <= leader.epoch) };
@@ -315,12 +338,21 @@ export class PartitionLog implements RemotePartition {
 
   private async findLeader(): Promise<Leader> {
     const { topicId, leader } = await placeOf(this.cluster, this.name);
-    if (topicId === this.topicId) return leader;
-    return refuse(
+    this.checkSameTopic(topicId);
+    return leader;
+  }
+
+  private checkSameTopic(topicId: string): void {
+    if (topicId === this.topicId) return;
+    refuse(
       'source_changed',
       `Topic ${this.name.topic} was deleted and recreated while it was being read. Start a new scan.`,
     );
   }
+}
+
+function namesReplica(answer: FetchAnswer): boolean {
+  return 'records' in answer && answer.preferredReplica >= 0;
 }
 
 function leaderIn({ leaders, leaderEpochs }: TopicOutline, partition: number): Leader | undefined {

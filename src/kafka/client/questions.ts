@@ -12,7 +12,7 @@ import { type Writable, NO_UUID, offsetOf, type ValueOf } from '../protocol/fiel
 import * as groupMessages from '../protocol/group-messages.js';
 import * as messages from '../protocol/messages.js';
 import { faultOf } from './broker-fault.js';
-import { REMOTE_WAIT } from './fetch-pace.js';
+import { REMOTE_WAIT, STORAGE_WAIT } from './fetch-pace.js';
 
 export interface BrokerQuestion<Answer> {
   /** With the versions in which the question may be asked. */
@@ -60,6 +60,8 @@ const EPOCH_ENDS = speak(messages.OFFSET_FOR_LEADER_EPOCH, 2, 3);
 export const FETCH_BY_NAME = speak(messages.FETCH, 5, 12);
 /** Version 13 has the topic's id instead of its name, so that it can't read another topic of the same name. */
 const FETCH = speak(messages.FETCH, 5, 13);
+/** From version 11 on, a leader may name a preferred replica in place of records, even for a client without a rack. */
+export const FETCH_FROM_LEADER = speak(messages.FETCH, 5, 10);
 const FIND_COORDINATOR = speak(groupMessages.FIND_COORDINATOR, 1, 2);
 const COMMITS = speak(groupMessages.COMMITS, 8, 8);
 const COMMITS_OF_ONE = speak(groupMessages.COMMITS, 3, 7);
@@ -203,7 +205,12 @@ export function offsetsOfEach(
   const question = api.question({ isCommitted, topics }, (reply) =>
     asked.map(({ topic }): ListedOffsets => {
       const found = byIndexIn(reply.topics.filter(({ name }) => asked.length === 1 || name === topic));
-      return (index) => found.get(index) ?? { error: KAFKA_ERRORS.unknownTopic, offset: -1 };
+      return (index) => {
+        const listed = found.get(index) ?? { error: KAFKA_ERRORS.unknownTopic, offset: -1 };
+        // Every log has an end. Taken for one, −1 would mean "no match".
+        const isUntold = timeMs === LOG_END && listed.error === KAFKA_ERRORS.none && listed.offset < 0;
+        return isUntold ? { error: KAFKA_ERRORS.leaderNotAvailable, offset: -1 } : listed;
+      };
     }),
   );
   return {
@@ -257,6 +264,8 @@ export interface Fetched {
   readonly highWatermark: number;
   readonly lastStableOffset: number;
   readonly logStart: number;
+  /** The node that the leader would rather have asked, or −1. With one, there are no records. */
+  readonly preferredReplica: number;
   /** Transactions that were aborted; the broker doesn't say where they end. */
   readonly aborted: readonly { readonly producerId: bigint; readonly firstOffset: number }[];
   /** Batches as they are stored; the last one may be cut. */
@@ -276,11 +285,21 @@ export interface PartitionFetch extends FetchedTopic {
   readonly leaderEpoch: number;
 }
 
+export interface FetchManner {
+  /** Waits longer for remote storage. */
+  readonly isSlowed?: boolean;
+  /** Lets the leader name no preferred replica. The topic then goes by its name, so check its id afterwards. */
+  readonly insistsOnLeader?: boolean;
+}
+
 /**
  * Answers in the order of `fetches`, which must agree on the isolation and on having ids. It never waits for new records,
- * because a scan wants only those that exist now. With `isSlowed` it waits for remote storage.
+ * because a scan wants only those that exist now.
  */
-export function batchesOfEach(fetches: readonly PartitionFetch[], isSlowed = false): BrokerQuestion<FetchAnswer[]> {
+export function batchesOfEach(
+  fetches: readonly PartitionFetch[],
+  { isSlowed, insistsOnLeader }: FetchManner = {},
+): BrokerQuestion<FetchAnswer[]> {
   const ids = new Map(fetches.map(({ topic, topicId }) => [topic, topicId]));
   const asked = [...ids].map(([name, topicId]) => ({
     name,
@@ -296,8 +315,8 @@ export function batchesOfEach(fetches: readonly PartitionFetch[], isSlowed = fal
   }));
   const bytesMax = fetches.reduce((sum, fetch) => sum + fetch.bytesMax, 0);
   const { topicId, isCommitted } = fetches[0]!;
-  const api = topicId === '' ? FETCH_BY_NAME : FETCH;
-  const request = { bytesMax, isCommitted, topics: asked, ...(isSlowed && REMOTE_WAIT) };
+  const api = insistsOnLeader ? FETCH_FROM_LEADER : topicId === '' ? FETCH_BY_NAME : FETCH;
+  const request = { bytesMax, isCommitted, topics: asked, ...(isSlowed ? REMOTE_WAIT : STORAGE_WAIT) };
   return api.question(request, ({ throttleMs, error, topics }) => {
     // A reply has either names or ids.
     const entriesOf = (name: string, id: string): typeof topics =>
@@ -323,9 +342,9 @@ export function batchesFrom(
   fromOffset: number,
   bytesMax: number,
   leaderEpoch = -1,
-  isSlowed = false,
+  manner: FetchManner = {},
 ): BrokerQuestion<FetchAnswer> {
-  return forOne(batchesOfEach([{ ...partition, fromOffset, bytesMax, leaderEpoch }], isSlowed));
+  return forOne(batchesOfEach([{ ...partition, fromOffset, bytesMax, leaderEpoch }], manner));
 }
 
 /** Connect's workers form groups too, but those read no topic. A group that only commits has no type. */

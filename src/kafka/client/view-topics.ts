@@ -116,7 +116,7 @@ export async function writtenTopics(
   const replies = await answersOf([...leaders].map((leader) => cluster.ask(leader, endsAt(leader, names, topics))));
   const ends = new Map(names.map((name): [string, number[]] => [name, []]));
   for (const { name, partitions } of replies.flat())
-    for (const { error, offset } of partitions) if (!error) ends.get(name)?.push(offset);
+    for (const { error, offset } of partitions) if (!error && offset >= 0) ends.get(name)?.push(offset);
   for (const [at, name] of names.entries()) {
     if (ends.get(name)!.some((end) => end > 0)) written.set(name, true);
     else if (!topics[at]!.error && ends.get(name)!.length === topics[at]!.leaders.length) written.set(name, false);

@@ -16,6 +16,7 @@ import type { GroupKey } from '../../catalog/catalog.js';
 import { END_DOUBTED_MS, PAUSE_MS, STALL_REPORT_MS } from '../../core/limits/fetch-limits.js';
 import { SOURCE_NAME_BYTES_MAX } from '../../core/limits/limits.js';
 import { isViewKey, viewKey } from '../../core/view-key.js';
+import { isBlank, readableEnd } from '../../kafka/client/fetch-ends.js';
 import { KAFKA_ERRORS } from '../../kafka/protocol/error-codes.js';
 import { isStuck, type SeenWait, STALLED, STOPPED } from '../../run/groups/reader-waits.js';
 import type { PartitionWait } from '../../wire/group-status.js';
@@ -188,9 +189,9 @@ export class FetchWatch {
   /** Returns whether the log has something for the reader, or undefined if the answer doesn't tell. */
   #hasMore({ asked, sent, fetched, ready }: Answer): boolean | undefined {
     if (fetched.error !== KAFKA_ERRORS.none) return CLIENTS_ERRORS.includes(fetched.error) ? false : undefined;
-    const end = this.#request.isCommitted ? fetched.lastStableOffset : fetched.highWatermark;
+    const end = readableEnd(fetched, this.#request.isCommitted);
     if (fetched.records.length > 0 || ready !== undefined || sent.offset < end) return true;
-    return this.#doubted?.has(asked) ? undefined : false;
+    return isBlank(fetched) || this.#doubted?.has(asked) ? undefined : false;
   }
 
   /**

@@ -8,7 +8,6 @@
  *   gate's way `shared only` makes none.
  */
 import { PAUSE_MS } from '../../core/limits/fetch-limits.js';
-import { REMOTE_WAIT } from '../../kafka/client/fetch-pace.js';
 import { KAFKA_ERRORS } from '../../kafka/protocol/error-codes.js';
 import { BrokenMessage } from '../../kafka/protocol/message-reader.js';
 import type { Metrics } from '../../metrics/metrics.js';
@@ -49,6 +48,9 @@ export interface Gathered {
   readonly reply: FetchReply | undefined;
 }
 
+/** The broker doesn't wait for new records then, but its remote storage still has the client's whole wait. */
+const AT_ONCE = { bytesMin: 0 } as const;
+
 /** Waits until a source has something, or the client's wait is over. `isFirst` is false for a Fetch that starts anew. */
 export async function gather(
   fetching: Fetching,
@@ -74,12 +76,12 @@ export async function gather(
     const ask = async (changes: Partial<FetchRequest>): Promise<FetchReply> =>
       readFetchReply(await timed.forward(writeFetchRequest({ ...request, ...changes }, call.version)), call.version);
     const forward = async (brokerWaitMs: number): Promise<FetchReply> => {
-      const first = await ask({ waitMs: brokerWaitMs, ...limits });
+      const first = await ask({ ...(brokerWaitMs > 0 ? { waitMs: brokerWaitMs } : AT_ONCE), ...limits });
       if (firstMissed(limits.partitions, first, request.isCommitted) < 0) return first;
       sizes.noteMissed();
       // Remote storage gets the client's own sizes and its whole wait, as it would without Winnow.
-      if (brokerWaitMs === request.waitMs) return first;
-      return ask({ bytesMin: REMOTE_WAIT.bytesMin, ...sizes.toAsk(call, request, taken) });
+      if (brokerWaitMs <= 0 || brokerWaitMs === request.waitMs) return first;
+      return ask({ ...AT_ONCE, ...sizes.toAsk(call, request, taken) });
     };
     // A Fetch that starts anew has used some of its wait.
     const leftMs = isFirst ? waitMs : timed.leftOf(waitMs);

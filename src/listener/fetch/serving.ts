@@ -11,6 +11,7 @@
 import type { Problem } from '../../core/error-codes.js';
 import { FILTERED_BYTES_MAX, PAUSE_MS, PAUSE_NAME_CHARS_KEPT, PAUSES_KEPT } from '../../core/limits/fetch-limits.js';
 import { RecentlyUsed } from '../../core/recently-used.js';
+import { isBlank, readableEnd } from '../../kafka/client/fetch-ends.js';
 import { FetchedBatches, type Marker } from '../../kafka/client/fetched-batches.js';
 import { KAFKA_ERRORS } from '../../kafka/protocol/error-codes.js';
 import { NO_BYTES } from '../../kafka/protocol/fields.js';
@@ -116,7 +117,7 @@ export class FetchServing {
       else if (isAhead(chunk) && !stretches.confirm(asked, selection, fetched, chunk.leaderEpoch)) continue;
       else if (chunk.ready !== undefined && !(filter !== undefined && chunk.ready.confirm(filter, nowMs))) continue;
       else if (hasRecords(chunk)) selected.push([chunk, selection]);
-      else if (sent.offset >= (request.isCommitted ? fetched.lastStableOffset : fetched.highWatermark)) {
+      else if (!isBlank(fetched) && sent.offset >= readableEnd(fetched, request.isCommitted)) {
         // Nothing more matches, so the partition ends at the client's position.
         served.set(asked, { ...served.get(asked)!, highWatermark: asked.offset, lastStableOffset: asked.offset });
       }

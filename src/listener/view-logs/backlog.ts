@@ -60,7 +60,7 @@ export class Backlog {
       await login.ready().catch(() => undefined);
       await this.#memory.reserve(bytesMax);
       const wanted = this.#takeMissing();
-      const landed = wanted.length === 0 ? undefined : await this.#fetcher.fetch(wanted, this.#kind, 0);
+      const landed = wanted.length === 0 ? undefined : await this.#fetcher.fetch(wanted, this.#kind, false);
       this.#memory.unreserve(bytesMax);
       if (landed === undefined) continue;
       if (landed.pieces.size === 0) await pause(EMPTY_PAUSE_MS);

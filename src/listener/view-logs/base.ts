@@ -8,6 +8,7 @@
  */
 import type { Clock } from '../../core/clock.js';
 import { FetchedBatches } from '../../kafka/client/fetched-batches.js';
+import type { TopicOutline } from '../../kafka/client/questions.js';
 import { KAFKA_ERRORS } from '../../kafka/protocol/error-codes.js';
 import { BrokerFault } from '../../source/remote/retries.js';
 import type { Base as BaseName } from '../exchange.js';
@@ -59,6 +60,18 @@ export class Base {
   use(nowMs: number, isPrivate = false): boolean {
     this.#usedAtMs = nowMs;
     return nowMs >= (isPrivate ? this.#retryAtMs : this.#fallbackUntilMs);
+  }
+
+  /** Asks whether the base's name still has its id. If not, or if the login fails, it falls back and returns undefined. */
+  async confirm(): Promise<TopicOutline | undefined> {
+    try {
+      const outline = await this.login.topic(this.topic);
+      if (outline.error === KAFKA_ERRORS.none && outline.id === this.id) return outline;
+      this.failWith(outline.error);
+    } catch (thrown) {
+      this.fail(thrown);
+    }
+    return undefined;
   }
 
   /** Returns the log for a reader that the broker has just answered without an error, unless that answer is outdated. */

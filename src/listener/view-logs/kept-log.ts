@@ -10,6 +10,7 @@
  * - A log that serves both isolation levels has shown no transaction.
  * - A log that has ended gets no further batches. So no reader ever takes results from two histories of a partition.
  */
+import { readableEnd } from '../../kafka/client/fetch-ends.js';
 import { FetchPace } from '../../kafka/client/fetch-pace.js';
 import type { FetchedBatches } from '../../kafka/client/fetched-batches.js';
 import { NO_BYTES } from '../../kafka/protocol/fields.js';
@@ -145,7 +146,7 @@ export class KeptLog {
     return this.#hasEnded;
   }
 
-  /** Takes the offsets of an answer without an error. Answers on different connections can overtake each other. */
+  /** Takes the offsets of an answer that is neither an error nor blank. Answers on two connections can overtake each other. */
   noteAnswer(answer: FetchedPartition, next: number, nowMs: number): void {
     this.#answeredAtMs = nowMs;
     if (next <= 0 && this.#offsets !== undefined && hasSameOffsets(answer, this.#offsets)) return;
@@ -154,8 +155,8 @@ export class KeptLog {
     const reached = BigInt(next);
     const highWatermark = highest(answer.highWatermark, before.highWatermark, reached);
     const stable = highest(
-      answer.lastStableOffset,
-      before.lastStableOffset,
+      readableEnd(answer, true),
+      readableEnd(before, true),
       this.isolation === 'uncommitted' ? -1n : reached,
     );
     this.#offsets = {

@@ -52,7 +52,7 @@ export const TASK_BYTES_MIN = 64 * KIB;
 export const TASK_PASSES_MAX = 512;
 
 /** How long a round lets the broker wait for records. It is the clients' default. */
-export const ROUND_WAIT_MS = 500;
+export const ROUND_WAIT = { waitMs: 500, bytesMin: 1 } as const;
 
 /** A reply costs the main thread about a third of this. So with many readers rounds get rarer, and replies don't fill it. */
 export const ROUND_MS_PER_REPLY = 0.4;

@@ -1,7 +1,9 @@
 /** Sends one Fetch for kept logs of any bases of one broker, and turns its batches into pieces of those logs. */
 import type { Clock } from '../../core/clock.js';
-import { REMOTE_WAIT } from '../../kafka/client/fetch-pace.js';
+import { isBlank, readableEnd } from '../../kafka/client/fetch-ends.js';
+import { REMOTE_WAIT, STORAGE_WAIT } from '../../kafka/client/fetch-pace.js';
 import { FetchedBatches } from '../../kafka/client/fetched-batches.js';
+import { FETCH_FROM_LEADER } from '../../kafka/client/questions.js';
 import { KAFKA_ERRORS } from '../../kafka/protocol/error-codes.js';
 import { FETCH_TOPIC_IDS_FROM } from '../../kafka/protocol/messages.js';
 import { type FetchedPartition, inOrderOf } from '../fetch-messages.js';
@@ -9,7 +11,7 @@ import { firstMissed } from '../missed.js';
 import type { Base } from './base.js';
 import type { BatchMemory, Block } from './batch-memory.js';
 import { type KeptLog, NONE_ABORTED, type Piece } from './kept-log.js';
-import { GAP_MARGIN, LOGIN_FETCH_BYTES, LOGIN_FETCH_SHARE, LOGIN_PARTITION_BYTES } from './limits.js';
+import { GAP_MARGIN, LOGIN_FETCH_BYTES, LOGIN_FETCH_SHARE, LOGIN_PARTITION_BYTES, ROUND_WAIT } from './limits.js';
 import type { Login } from './login.js';
 
 export interface WantedLog {
@@ -53,26 +55,31 @@ export class LogFetcher {
   }
 
   /**
-   * Asks on the connection of that name. With `waitMs` it is a round, and moves the logs' tails. It never rejects. A
+   * Asks on the connection of that name. A round waits for new records, and moves the logs' tails. It never rejects. A
    * broker fills its reply in the order of `wanted`.
    */
-  async fetch(wanted: readonly WantedLog[], connection: string, waitMs: number): Promise<Landed> {
+  async fetch(wanted: readonly WantedLog[], connection: string, isRound: boolean): Promise<Landed> {
     const [bytesMax, isCommitted] = [this.bytesMax, this.#isCommitted];
     const share = Math.min(Math.max(Math.floor(bytesMax / wanted.length), LOGIN_PARTITION_BYTES), bytesMax);
+    // A log is its leader's. The versions in which that can't name another replica have no topic ids.
+    const isByName = this.login.namesReplicas;
     const partitions = wanted.map(({ base, log, from, windowBytes = Infinity }) => {
       const { index, leaderEpoch } = log;
       // What reaches into the next piece is thrown away.
       const bytes = Math.min(share, windowBytes, GAP_MARGIN * log.gapBytes(from), log.pace.bytesMax);
-      return { topic: base.id, index, leaderEpoch, offset: BigInt(from), bytesMax: bytes };
+      return { topic: isByName ? base.topic : base.id, index, leaderEpoch, offset: BigInt(from), bytesMax: bytes };
     });
     const pieces = new Map<KeptLog, Piece>();
     let block: Block | undefined;
     try {
       const isSlowed = wanted.some(({ log, from }) => log.pace.isSlowed && from < log.end);
-      const wait = isSlowed ? REMOTE_WAIT : { waitMs, bytesMin: 1 };
+      const wait = isSlowed ? REMOTE_WAIT : isRound ? ROUND_WAIT : STORAGE_WAIT;
       const request = { waitMs: wait.waitMs, bytesMin: wait.bytesMin, bytesMax, isCommitted, partitions };
       const memory = (length: number) => (block = this.#memory.allocate(length, this.#clock.nowMs())).bytes;
-      const reply = await this.login.fetch(request, FETCH_TOPIC_IDS_FROM, `${isCommitted} ${connection}`, memory);
+      const version = isByName ? FETCH_FROM_LEADER.api.newest : FETCH_TOPIC_IDS_FROM;
+      const reply = await this.login.fetch(request, version, `${isCommitted} ${connection}`, memory);
+      // This ends the logs of a base whose name is now another topic's.
+      if (isByName) await Promise.all(basesOf(wanted).map((base) => base.confirm()));
       const nowMs = this.#clock.nowMs();
       const answers = inOrderOf(partitions, reply.partitions);
       noteFetched(wanted, answers);
@@ -81,11 +88,11 @@ export class LogFetcher {
       wanted[missed]?.log.noteTurn(nowMs);
       for (const [at, one] of wanted.entries()) {
         const answer = answers[at];
-        const piece = answer && !one.log.hasEnded ? this.#take(one, answer, block!, waitMs > 0, nowMs) : undefined;
+        const piece = answer && !one.log.hasEnded ? this.#take(one, answer, block!, isRound, nowMs) : undefined;
         if (piece !== undefined) pieces.set(one.log, piece);
       }
     } catch (thrown) {
-      for (const base of new Set(wanted.map((one) => one.base))) base.fail(thrown);
+      for (const base of basesOf(wanted)) base.fail(thrown);
     }
     if (pieces.size > 0) block!.onDrop = () => pieces.forEach((piece, log) => log.remove(piece));
     return { block, pieces };
@@ -103,6 +110,7 @@ export class LogFetcher {
       else base.failWith(answer.error);
       return undefined;
     }
+    if (isBlank(answer) || answer.preferredReplica >= 0) return undefined;
     base.noteSuccess();
     const limit = Math.min(log.nextFrom(from), (!isRound && log.tail?.next) || Infinity);
     const aborted = this.#isCommitted ? answer.aborted : NONE_ABORTED;
@@ -116,7 +124,7 @@ export class LogFetcher {
     const next = known?.next ?? Math.min(Math.max(reached, batches?.isBroken ? from + 1 : from), limit);
     if (isRound && log.tail !== undefined) {
       // A log that one round couldn't empty would make the next ones slow for all.
-      const isBehind = next < log.end && next < (this.#isCommitted ? answer.lastStableOffset : answer.highWatermark);
+      const isBehind = next < log.end && next < readableEnd(answer, this.#isCommitted);
       if (isBehind || batches?.isBroken) log.endTail();
       else log.setTail(next);
     }
@@ -127,6 +135,10 @@ export class LogFetcher {
     log.pace.noteRecords();
     return piece;
   }
+}
+
+function basesOf(wanted: readonly WantedLog[]): Base[] {
+  return [...new Set(wanted.map(({ base }) => base))];
 }
 
 function noteFetched(wanted: readonly WantedLog[], answers: readonly (FetchedPartition | undefined)[]): void {

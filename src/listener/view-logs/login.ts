@@ -4,6 +4,7 @@ import type { BrokerAddress } from '../../config/broker-url.js';
 import type { Clock } from '../../core/clock.js';
 import { BROKER_THROTTLE_MS_MAX, JOINT_TOPICS_MAX } from '../../core/limits/broker-limits.js';
 import type { Cluster } from '../../kafka/client/cluster.js';
+import { isBlank } from '../../kafka/client/fetch-ends.js';
 import { JointRequests } from '../../kafka/client/joint-requests.js';
 import { METADATA_WITH_IDS, type TopicOutline, topicsNamed } from '../../kafka/client/questions.js';
 import { KAFKA_ERRORS } from '../../kafka/protocol/error-codes.js';
@@ -11,7 +12,7 @@ import { FETCH, FETCH_TOPIC_IDS_FROM } from '../../kafka/protocol/messages.js';
 import type { ReplyMemory } from '../../source/remote/reply-socket.js';
 import { BrokerFault } from '../../source/remote/retries.js';
 import { type OwnFetch, readFetchReply, writeFetchRequest } from '../fetch-messages.js';
-import { LOGIN_FETCH_BYTES, THROTTLED_BYTES_MIN } from './limits.js';
+import { EMPTY_PAUSE_MS, LOGIN_FETCH_BYTES, THROTTLED_BYTES_MIN } from './limits.js';
 
 export type FetchReply = ReturnType<typeof readFetchReply>;
 
@@ -27,6 +28,7 @@ export class Login {
   #throttledUntilMs = -Infinity;
   /** The most that a Fetch asks for. */
   #bytesMax = LOGIN_FETCH_BYTES;
+  #namesReplicas = false;
 
   constructor(cluster: Cluster, broker: BrokerAddress, clock: Clock, stopped: AbortSignal) {
     this.#cluster = cluster;
@@ -37,6 +39,11 @@ export class Login {
 
   get isThrottled(): boolean {
     return this.#clock.nowMs() < this.#throttledUntilMs;
+  }
+
+  /** True once the broker has named a preferred replica in place of records. */
+  get namesReplicas(): boolean {
+    return this.#namesReplicas;
   }
 
   /** Resolves when the broker may be asked again. Throws a {@link BrokerFault} if the listener has stopped. */
@@ -73,10 +80,12 @@ export class Login {
     };
     const reply = await this.#cluster.ask(this.#broker, question, connection);
     this.#resize(reply);
+    this.#namesReplicas ||= reply.partitions.some(({ preferredReplica }) => preferredReplica >= 0);
     if (reply.throttleMs > 0)
       this.#throttledUntilMs = this.#clock.nowMs() + Math.min(reply.throttleMs, BROKER_THROTTLE_MS_MAX);
     else if (reply.error !== KAFKA_ERRORS.none || reply.partitions.length !== request.partitions.length)
       throw new BrokerFault(`doesn't answer a Fetch for all its partitions (error ${reply.error})`);
+    if (reply.partitions.length > 0 && reply.partitions.every(isBlank)) await pause(EMPTY_PAUSE_MS);
     return reply;
   }
 

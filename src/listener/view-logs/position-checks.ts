@@ -7,9 +7,13 @@
  * The checks at one broker go in *steps*: Metadata, and then a few Fetches for all that wait. For example, 200 bases
  * that start while a step is under way share one Fetch in the next.
  *
- * Invariant: a check takes no answer to a request that was sent before it began.
+ * Invariants:
+ * - A check takes no answer to a request that was sent before it began.
+ * - A blank answer decides nothing. The check is repeated with a longer wait.
  */
 import type { Clock } from '../../core/clock.js';
+import { isBlank } from '../../kafka/client/fetch-ends.js';
+import { REMOTE_WAIT, STORAGE_WAIT } from '../../kafka/client/fetch-pace.js';
 import type { TopicOutline } from '../../kafka/client/questions.js';
 import { KAFKA_ERRORS } from '../../kafka/protocol/error-codes.js';
 import { FETCH_TOPIC_IDS_FROM } from '../../kafka/protocol/messages.js';
@@ -30,6 +34,7 @@ interface Check {
   readonly version: number;
   /** True once the answer for the log's end has said nothing about the reader's offset. */
   needsOwnOffset: boolean;
+  wasBlank: boolean;
   readonly onEnd: () => void;
 }
 
@@ -55,7 +60,8 @@ export async function checkPositions(
 ): Promise<void> {
   const open = OPEN_CHECKS.get(login) ?? new Set();
   const ends = positions.map(
-    (position) => new Promise<void>((onEnd) => open.add({ position, version, needsOwnOffset: false, onEnd })),
+    (position) =>
+      new Promise<void>((onEnd) => open.add({ position, version, needsOwnOffset: false, wasBlank: false, onEnd })),
   );
   if (!OPEN_CHECKS.has(login)) void runSteps(login, open, clock);
   await Promise.all(ends);
@@ -87,11 +93,10 @@ function isOpen({ position }: Check): boolean {
 async function outlinesFor(checks: readonly Check[], clock: Clock): Promise<Outlines> {
   const outlines = new Map<Base, TopicOutline>();
   const askFor = async (base: Base): Promise<void> => {
-    const outline = await base.login.topic(base.topic);
-    if (outline.error === KAFKA_ERRORS.none && outline.id === base.id) outlines.set(base, outline);
-    else base.failWith(outline.error);
+    const outline = await base.confirm();
+    if (outline !== undefined) outlines.set(base, outline);
   };
-  await Promise.all(basesOf(checks).map((base) => askFor(base).catch((thrown: unknown) => base.fail(thrown))));
+  await Promise.all(basesOf(checks).map(askFor));
   for (const { position } of checks) if (!outlines.has(position.base)) position.join(undefined, clock.nowMs());
   return outlines;
 }
@@ -136,7 +141,8 @@ async function ask(login: Login, joint: JointCheck, before: Outlines, clock: Clo
   const all = entries.flatMap(({ checks }) => checks);
   try {
     const partitions = entries.map(({ question }) => question);
-    const request = { waitMs: 0, bytesMin: 0, bytesMax: 1, isCommitted: joint.isCommitted, partitions };
+    const wait = all.some(({ wasBlank }) => wasBlank) ? REMOTE_WAIT : STORAGE_WAIT;
+    const request = { ...wait, bytesMax: 1, isCommitted: joint.isCommitted, partitions };
     const reply = await login.fetch(request, joint.version);
     const answers = new Map(reply.partitions.map((answer) => [keyOf(answer), answer]));
     const withoutEpoch = all.filter(({ position }) => position.asked.leaderEpoch < 0);
@@ -152,7 +158,8 @@ async function ask(login: Login, joint: JointCheck, before: Outlines, clock: Clo
         if (answer === undefined || answer.error === KAFKA_ERRORS.topicForbidden) {
           base.failWith(answer?.error ?? -1);
           position.join(undefined, clock.nowMs());
-        } else if (question.offset !== asked.offset && (answer.error !== KAFKA_ERRORS.none || !isWithin(asked, answer)))
+        } else if (isBlank(answer) && !isRefusal(answer)) check.wasBlank = true;
+        else if (question.offset !== asked.offset && (answer.error !== KAFKA_ERRORS.none || !isWithin(asked, answer)))
           check.needsOwnOffset = true;
         else if (leaderEpoch === undefined) continue;
         else if (isRefusal(answer)) position.refuse({ ...answer, records: new Uint8Array(0) }, reply.endpoints);

@@ -14,7 +14,7 @@ import type { Base } from './base.js';
 import type { BatchMemory } from './batch-memory.js';
 import type { Filling } from './filling.js';
 import { type KeptLog, wake } from './kept-log.js';
-import { ROUND_CONNECTIONS, ROUND_MS_PER_REPLY, ROUND_PARTITIONS, ROUND_WAIT_MS, TAIL_IDLE_MS } from './limits.js';
+import { ROUND_CONNECTIONS, ROUND_MS_PER_REPLY, ROUND_PARTITIONS, ROUND_WAIT, TAIL_IDLE_MS } from './limits.js';
 import type { LogFetcher, WantedLog } from './log-fetch.js';
 
 interface Followed {
@@ -86,7 +86,7 @@ export class Rounds {
     const { clock } = this.#options;
     const restMs = this.#restAfter(wanted.length);
     this.#dueAtMs = clock.nowMs() + restMs;
-    const { block, pieces } = await this.#fetcher.fetch(wanted, `end ${connection}`, ROUND_WAIT_MS);
+    const { block, pieces } = await this.#fetcher.fetch(wanted, `end ${connection}`, true);
     // An empty answer has had its rest at the broker.
     if (pieces.size > 0) {
       this.#dueAtMs = clock.nowMs() + restMs;
@@ -115,7 +115,7 @@ export class Rounds {
     this.#replied.clear();
     if (intervalMs === 0) return 0;
     const forSizeMs = Math.max(replies * ROUND_MS_PER_REPLY, intervalMs * Math.sqrt(partitions / ROUND_PARTITIONS));
-    return Math.max(intervalMs, Math.min(forSizeMs, ROUND_WAIT_MS));
+    return Math.max(intervalMs, Math.min(forSizeMs, ROUND_WAIT.waitMs));
   }
 
   /** A reader that sleeps must learn that its filter has changed. If the catalog is down, its own Fetch reports that. */

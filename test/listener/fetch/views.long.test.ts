@@ -260,7 +260,8 @@ describe('a view that hides fields', () => {
 });
 
 describe('a base and its views in one Fetch', () => {
-  const waits = ({ stage }: ViewStage): number[] => stage.forwarded.map(({ waitMs }) => waitMs);
+  const waits = ({ stage }: ViewStage): number[] =>
+    stage.forwarded.map(({ waitMs, bytesMin }) => (bytesMin > 0 ? waitMs : 0));
 
   it('are asked for once at the same offset', async () => {
     const views = await open(['.x']);
@@ -285,7 +286,7 @@ describe('a base and its views in one Fetch', () => {
     const views = await open(['x', 'x', 'x']);
     views.batchesMax = 1;
     const consumer = views.consumer(JAVA, { zeros: 3, ones: 0 });
-    consumer.request = { waitMs: 500 };
+    consumer.request = { waitMs: 500, bytesMin: 1 };
     expect(await consumer.polls(7)).toEqual({ zeros: [], ones: [0, 1, 2] });
     // A turn of `ones` may wait, because the broker has records for it and answers at once.
     expect(waits(views)).toEqual([0, 500, 0, 500, 0, 500, 500]);
@@ -296,7 +297,7 @@ describe('a base and its views in one Fetch', () => {
     // An open transaction holds all records back.
     views.stage.more = { lastStableOffset: 0n, records: Buffer.alloc(0) };
     const consumer = views.consumer(JAVA, { ones: 0, zeros: 2 });
-    consumer.request = { waitMs: 500, isCommitted: true };
+    consumer.request = { waitMs: 500, bytesMin: 1, isCommitted: true };
     await consumer.polls(4);
     expect(waits(views)).toEqual([0, 500, 500, 500]);
   });

@@ -84,9 +84,9 @@ export function everyFifth(first: number, end: number): number[] {
   return Array.from({ length: Math.ceil((end - first) / 5) }, (_, at) => first + 5 * at);
 }
 
-/** A round may wait at the broker, and the check of a position asks for one byte. */
-export function isForBacklog({ isOwn, waitMs, bytesMax }: SeenFetch): boolean {
-  return isOwn && waitMs === 0 && bytesMax > 1;
+/** A round waits for new records, and the check of a position asks for one byte. */
+export function isForBacklog({ isOwn, bytesMin, bytesMax }: SeenFetch): boolean {
+  return isOwn && bytesMin === 0 && bytesMax > 1;
 }
 
 export async function readToEnd(base: Base, reader: Consumer): Promise<number[]> {

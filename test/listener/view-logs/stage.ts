@@ -87,10 +87,10 @@ export class Base {
     return this.#stage.broker.bytesSent(this.name, login);
   }
 
-  /** From now on, the broker answers no Fetch that may wait. The one that waits now ends with the next change. */
+  /** From now on, the broker answers no Fetch that waits for new records. The one that waits now ends with the next change. */
   hangLoop(): void {
     const isOver = new Promise((resolve) => onTestFinished(() => resolve(undefined)));
-    this.#stage.broker.beforeFetch = ({ waitMs, isOwn }) => (isOwn && waitMs > 0 ? isOver : undefined);
+    this.#stage.broker.beforeFetch = ({ bytesMin, isOwn }) => (isOwn && bytesMin > 0 ? isOver : undefined);
   }
 
   /** Resolves when a Fetch of Winnow's login waits at the broker for more records. */

@@ -18,7 +18,7 @@ type Asked = Request['topics'][number]['partitions'][number];
 type Answered = Writable<ValueOf<typeof messages.FETCH.reply>['topics'][number]['partitions'][number]>;
 
 const [ALL_OPERATIONS, READ] = [0xfff, 1 << 3];
-const [LOG_START, LOCAL_START, DIVERGING_EPOCH_TAG, ZSTD_FROM] = [-2n, -4n, 0, 10];
+const [LOG_START, LOCAL_START, DIVERGING_EPOCH_TAG, ZSTD_FROM, REPLICAS_FROM] = [-2n, -4n, 0, 10, 11];
 
 /** One Fetch that a broker has got. */
 export interface SeenFetch extends Pick<Request, 'waitMs' | 'bytesMin' | 'bytesMax' | 'rack'> {
@@ -65,6 +65,10 @@ export class LogBroker extends AdminBroker {
   beforeFetch: (fetch: SeenFetch) => Promise<unknown> | number | undefined = () => undefined;
   /** By topic. */
   readonly remote = new Map<string, RemoteStorage>();
+  /** By topic. As in AutoMQ, a Fetch for an offset below `end` gets a blank reply unless it waits at least `waitMs`. */
+  readonly cold = new Map<string, { readonly end: number; readonly waitMs: number }>();
+  /** The topics for which a replica selector names a follower to every client that can be told. */
+  readonly redirected = new Set<string>();
   /** Runs before any request is answered. It may close the connection, or hold the answer back. */
   beforeAnswer: (name: string, call: BrokerCall, request: unknown) => unknown = () => undefined;
   /** By the topic's id and the partition. */
@@ -183,8 +187,13 @@ export class LogBroker extends AdminBroker {
     const forbidden = partitions.filter(({ topic }) =>
       [this.unreadable, this.hidden].some((list) => list.has(`${session.user} ${topic}`)),
     );
-    let answers: Answered[] = [];
+    const isBlank = partitions.some(({ topic = '', offset }) => {
+      const cold = this.cold.get(topic);
+      return cold !== undefined && offset < cold.end && waitMs < cold.waitMs;
+    });
+    let answers: Answered[] = partitions.map(({ index }) => ({ index }));
     await this.#waitUntil(waitMs, call, () => {
+      if (isBlank) return true;
       let [bytes, remoteReads] = [0, 0];
       answers = partitions.map((asked) => {
         const { index, name, id } = asked;
@@ -202,7 +211,11 @@ export class LogBroker extends AdminBroker {
         return { index, ...answer };
       });
       if (remoteReads > 0) return true;
-      return answers.length === 0 || bytes >= bytesMin || answers.some(({ error, tags }) => error ?? tags);
+      return (
+        answers.length === 0 ||
+        bytes >= bytesMin ||
+        answers.some((one) => one.error ?? one.tags ?? one.preferredReplica)
+      );
     });
     fetch.endedAtMs = PROCESS_CLOCK.nowMs();
     for (const [at, one] of partitions.entries()) one.bytesSent = answers[at]!.records?.length ?? 0;
@@ -240,6 +253,7 @@ export class LogBroker extends AdminBroker {
       lastStableOffset: BigInt(now.endFor(true)),
       logStart: BigInt(start),
     };
+    if (call.version >= REPLICAS_FROM && this.redirected.has(topic)) return { ...ends, preferredReplica: 7 };
     const diverged = now.divergence(offset, asked.lastFetchedEpoch);
     if (diverged !== undefined) {
       const bytes = new RawWriter().int32(diverged.epoch).int64(diverged.end).noTags().finish();
