@@ -78,9 +78,11 @@ export interface FetchCall {
    * reply to a later `forward` can't wait for memory, so ask for no more than the room there.
    */
   room(bytes: number): Promise<number>;
+  /** Gives back the room and the broker's last reply, so that the next `forward` and `room` wait for memory as the first did. */
+  release(): void;
   /**
    * Returns how many of these bytes the next `forward` may ask for although the client hasn't. It never waits, and is 0
-   * when others need the memory. Call it at most once.
+   * when others need the memory. Call it at most once for each `forward`.
    */
   spare(bytes: number): number;
   /** Returns the address under which clients reach that broker through the listener. */

@@ -231,10 +231,9 @@ export class Relay {
       this.isReplyLost = !this.client.socket.writable;
     } finally {
       message.release();
-      this.reply?.release();
-      this.room?.giveBack();
+      this.releaseReply();
       this.endSpare();
-      this.request = this.reply = this.room = undefined;
+      this.request = undefined;
       this.isOnlyReplyLeft = false;
     }
   }
@@ -364,6 +363,7 @@ export class Relay {
       lostViews: (names) => lostViews.withheld(names, clientId),
       // A share group loses a delivery of each acquired record that doesn't fit.
       room: (bytes) => this.reserve(kind === 'Fetch' ? Math.min(bytes, settings.buffer_max * ROOM_SHARE_MAX) : bytes),
+      release: () => this.releaseReply(),
       spare: (bytes) => (this.spare = replies.expect(bytes)),
       advertised: cluster.advertised,
       forward: (changed) => this.forward(request, changed),
@@ -465,6 +465,12 @@ export class Relay {
     const bytes = Math.max(Math.floor(wanted), ROOM_BYTES_MIN);
     this.room ??= { bytes, giveBack: await this.context.filtered.reserve(bytes, this.gone.signal) };
     return this.room.bytes;
+  }
+
+  private releaseReply(): void {
+    this.reply?.release();
+    this.room?.giveBack();
+    this.reply = this.room = undefined;
   }
 
   private endSpare(): void {

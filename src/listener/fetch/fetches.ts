@@ -41,6 +41,7 @@ import type {
 } from '../fetch-messages.js';
 import { PartitionTurns } from './partition-turns.js';
 import { needsOwnWatermark, RejectedStretches } from './progress.js';
+import { hasNotice, ReadOn } from './read-on.js';
 import { routeOf } from './routes.js';
 import { type Chunk, type Fetching, FetchServing, type Served } from './serving.js';
 import type { TimedCall } from './timed-call.js';
@@ -48,7 +49,7 @@ import type { TimedCall } from './timed-call.js';
 /** By the client's name or id of the topic. */
 type Routes = Map<string, Route | Closed>;
 type Gates = ReadonlyMap<string, FetchRoute>;
-type Connection = Omit<Fetching, 'call' | 'request' | 'confirmed' | 'watch'>;
+type Connection = Omit<Fetching, 'call' | 'request' | 'confirmed' | 'watch' | 'readOn'>;
 
 interface Confirmed {
   readonly routes: Routes;
@@ -102,24 +103,37 @@ export class Fetches {
     const names = topicsIn(request.partitions);
     if (version >= FETCH_TOPIC_IDS_FROM) await call.learnTopics(names);
     await call.places?.noteFetch(call, request);
-    let outcome: Outcome | undefined;
-    for (let tries = 1; outcome === undefined; tries++) outcome = await this.#try(call, request, names, timed, tries);
+    const readOn = new ReadOn(request);
+    let outcome = await this.#step(call, readOn, names, timed);
+    const mayGoOn = ({ reply, errors }: Outcome): boolean =>
+      timed.leftOf(request.waitMs) > 0 && !isRefused(reply) && !hasErrors(errors) && !call.hasLoginEnded();
+    while (mayGoOn(outcome) && readOn.goesOn(outcome.served)) {
+      call.release();
+      outcome = await this.#step(call, readOn, names, timed);
+    }
     const { reply, endpoints: told } = outcome;
-    const topics = topicsOf(request, outcome, needsOwnWatermark(call, request));
+    const topics = topicsOf(readOn, outcome, needsOwnWatermark(call, request));
     await call.places?.noteReply(call, request, topics);
     const endpoints = told && (await advertise(told, call));
     return writeFetchReply({ throttleMs: reply?.throttleMs, error: reply?.error, topics, endpoints }, version);
   }
 
-  /** Returns undefined if the Fetch should start anew. */
+  async #step(call: FetchCall, readOn: ReadOn, names: readonly string[], timed: TimedCall): Promise<Outcome> {
+    let outcome: Outcome | undefined;
+    for (let tries = 1; outcome === undefined; tries++) outcome = await this.#try(call, readOn, names, timed, tries);
+    return outcome;
+  }
+
+  /** Returns undefined if the step should start anew. */
   async #try(
     call: FetchCall,
-    request: FetchRequest,
+    readOn: ReadOn,
     names: readonly string[],
     timed: TimedCall,
     tries: number,
   ): Promise<Outcome | undefined> {
     const { policies, settings, metrics } = this.#options;
+    const { request } = readOn;
     const { turns, stretches, sizes, filled } = this.#connectionOf(call);
     // The catalog isn't asked yet, because the client may not even have logged in.
     const guessed = this.#route(call, names);
@@ -131,7 +145,8 @@ export class Fetches {
     }));
     const awake = isPaused === undefined ? all : all.filter((one) => !isPaused(one));
     const watch = new FetchWatch(this.#watching, call, request, awake, guessed);
-    const fetching = { call, request, confirmed: policies.confirmation(), watch, turns, stretches, sizes, filled };
+    const confirmed = policies.confirmation();
+    const fetching = { call, request, confirmed, watch, readOn, turns, stretches, sizes, filled };
     let sources: Sources | undefined;
     let served: Served | undefined;
     let gathered: Gathered;
@@ -142,7 +157,7 @@ export class Fetches {
       before = await this.#gateBefore(call, guessed);
       watch.noteGates(before);
       sources = this.#sourcesOf(call, request, awake, before);
-      gathered = await gather(fetching, timed, sources, metrics, tries === 1);
+      gathered = await gather(fetching, timed, sources, metrics, tries === 1 && readOn.isFirstStep);
       const ofViews = sources.read?.answers() ?? { answers: [], quiet: [] };
       const answers = turns.inOrder<ClientAnswer | ViewAnswer>(
         gathered.answers.length === 0 ? ofViews.answers : [...gathered.answers, ...ofViews.answers],
@@ -321,9 +336,17 @@ function topicsIn(partitions: readonly AskedPartition[]): string[] {
 }
 
 function hasNews(served: Served, reply: Gathered['reply']): boolean {
-  if (reply !== undefined && (reply.error !== KAFKA_ERRORS.none || reply.throttleMs > 0)) return true;
-  for (const { error, records, preferredReplica, tags } of served.values())
-    if (error !== KAFKA_ERRORS.none || records.length > 0 || preferredReplica >= 0 || tags?.length) return true;
+  if (isRefused(reply)) return true;
+  for (const one of served.values()) if (one.records.length > 0 || hasNotice(one)) return true;
+  return false;
+}
+
+function isRefused(reply: Gathered['reply']): boolean {
+  return reply !== undefined && (reply.error !== KAFKA_ERRORS.none || reply.throttleMs > 0);
+}
+
+function hasErrors(errors: Outcome['errors']): boolean {
+  for (const error of errors.values()) if (error !== undefined) return true;
   return false;
 }
 
@@ -365,7 +388,9 @@ function stillAllowed(quiet: readonly QuietPartition[], before: Gates, after: Ga
 }
 
 /** Java discards a reply that lacks one of the partitions that it asked for, so this has them all. */
-function topicsOf(request: FetchRequest, { served, quiet, errors }: Outcome, needsOwnEnd: boolean): ReplyTopic[] {
+function topicsOf(readOn: ReadOn, { served, quiet, errors }: Outcome, needsOwnEnd: boolean): ReplyTopic[] {
+  const { request } = readOn;
+  const markers = readOn.markersBeside(served);
   let [at, quietAt] = [0, 0];
   const nextPartition = (): Writable<FetchedPartition> => {
     const asked = request.partitions[at++]!;
@@ -373,9 +398,9 @@ function topicsOf(request: FetchRequest, { served, quiet, errors }: Outcome, nee
     const one: Writable<FetchedPartition> = isQuiet
       ? quiet[quietAt++]!.offsets
       : (served.get(asked) ?? { index: asked.index, error: errors.get(asked.topic) });
-    return needsOwnEnd && !one.records?.length && one.error !== KAFKA_ERRORS.topicForbidden
-      ? { ...one, highWatermark: asked.offset }
-      : one;
+    if (one.records?.length || one.error === KAFKA_ERRORS.topicForbidden) return one;
+    // Any other error is about the offset behind the marker. The client gets it once it is there.
+    return markers.get(asked) ?? (needsOwnEnd ? { ...one, highWatermark: asked.offset } : one);
   };
   return request.topics.map(({ name, id, partitions }) => ({ name, id, partitions: partitions.map(nextPartition) }));
 }

@@ -51,7 +51,7 @@ export interface Gathered {
 /** The broker doesn't wait for new records then, but its remote storage still has the client's whole wait. */
 const AT_ONCE = { bytesMin: 0 } as const;
 
-/** Waits until a source has something, or the client's wait is over. `isFirst` is false for a Fetch that starts anew. */
+/** Waits until a source has something, or the client's wait is over. `isFirst` is false for a Fetch that starts anew or reads on. */
 export async function gather(
   fetching: Fetching,
   timed: TimedCall,
@@ -63,7 +63,10 @@ export async function gather(
   const { taken, mayWait } = others.length === 0 ? { taken: [], mayWait: true } : turns.toAsk(others);
   if (taken.length < others.length) {
     const isTaken = new Set(taken);
-    for (const one of others) if (!isTaken.has(one)) fetching.watch.defer(one.asked);
+    for (const { key, asked } of others.filter((one) => !isTaken.has(one))) {
+      fetching.watch.defer(asked);
+      fetching.readOn.noteDeferred(key);
+    }
   }
   const isWhole = taken.length + (read?.size ?? 0) === request.partitions.length;
   const waitMs = isWhole ? request.waitMs : Math.min(request.waitMs, PAUSE_MS);
@@ -83,7 +86,6 @@ export async function gather(
       if (brokerWaitMs <= 0 || brokerWaitMs === request.waitMs) return first;
       return ask({ ...AT_ONCE, ...sizes.toAsk(call, request, taken) });
     };
-    // A Fetch that starts anew has used some of its wait.
     const leftMs = isFirst ? waitMs : timed.leftOf(waitMs);
     reply = await (read === undefined ? forward(mayWait ? leftMs : 0) : inSteps(forward, read, timed, ownWaitMs));
     answers = answersIn(reply, taken);

@@ -34,6 +34,7 @@ import type { AskedPartition, FetchedPartition, FetchRequest, PartitionToServe }
 import { noteDelivered, noteForbidden, recordsIn } from './audited.js';
 import type { PartitionTurns } from './partition-turns.js';
 import { markerFor, type RejectedStretches } from './progress.js';
+import type { ReadOn } from './read-on.js';
 import type { OpenRoute } from './gate.js';
 
 /** One Fetch, with what its connection keeps from one to the next. */
@@ -43,6 +44,7 @@ export interface Fetching {
   /** Routes and filters share it, so it must not be called before the broker has answered. */
   readonly confirmed: Confirmation;
   readonly watch: FetchWatch;
+  readonly readOn: ReadOn;
   readonly turns: PartitionTurns;
   readonly stretches: RejectedStretches;
   readonly sizes: FetchSizes;
@@ -142,6 +144,7 @@ export class FetchServing {
   /** Leaves a partition out of its reader's requests for a while, as long as those ask for `offset`. */
   pause(fetching: Fetching, { key, sent }: PartitionToServe, offset: number | bigint = sent.offset): void {
     fetching.turns.noteTurn(key);
+    fetching.readOn.noteStopped(key);
     const name = readerKeyOf(fetching);
     const pauses = this.#pauses.get(name) ?? new Map<string, number>();
     pauses.set(`${offset} ${key}`, this.#options.clock.nowMs() + PAUSE_MS);
@@ -267,6 +270,7 @@ export class FetchServing {
     this.#options.metrics.fetches.recordFiltered(stops?.reader.group, index, filtered);
     const from = Number(chunk.sent.offset);
     const { lastKept, lastOffset, leaderEpoch: epoch } = filtered;
+    if (lastKept < 0 && lastOffset >= from) fetching.readOn.notePassed(chunk.asked, filtered);
     // Only a view log is sure of its topic. Files from another cluster may have epochs that no leader can vouch for.
     if (chunk.leaderEpoch !== undefined && epoch >= 0 && epoch <= chunk.leaderEpoch && lastOffset >= from) {
       const run = { from: Math.max(from, lastKept + 1), next: lastOffset + 1, epoch };

@@ -52,7 +52,10 @@ describe('the broker is asked', () => {
     async (library) => {
       const { stage, consumer, polls } = await open({ ones: 0 }, [times(42, NONE)], library);
       consumer.request = { bytesMax: LIMIT, bytesMin: 7, waitMs: 300 };
-      expect(await polls(5)).toEqual([1, 4, 16, 64, 1]);
+      // A Fetch without a match reads on, so these take five requests.
+      await polls(3);
+      const asked = stage.forwarded.flatMap(partitionsOf);
+      expect(asked.map(({ bytesMax }) => bytesMax / LIMIT)).toEqual([1, 4, 16, 64, 1]);
       expect(stage.forwarded.map(({ bytesMax }) => bytesMax / LIMIT)).toEqual([1, 4, 16, 64, 1]);
       for (const request of stage.forwarded) expect(request).toMatchObject({ bytesMin: 7, waitMs: 300 });
     },
