@@ -423,7 +423,7 @@ async function openKafka(
   // A lookup remembers the brokers that have failed, so each question gets its own.
   const rangesOf: FilteringOptions['rangesOf'] = (...asked) =>
     new KafkaOffsetLookup(broker.cluster, broker.stopped).ranges(...asked);
-  return KafkaListener.open({
+  const listener = await KafkaListener.open({
     ...shared,
     ...parts,
     settings,
@@ -433,6 +433,9 @@ async function openKafka(
     places: { policies: filtering.policies, rangesOf, onLost: (why) => filtering.metrics.fetches.recordLostPlace(why) },
     handleFetch: createFetchHandler({ ...filtering, ...shared, settings, rangesOf, log }),
   });
+  for (const pool of ['requests', 'replies', 'filtered'] as const)
+    filtering.metrics.fetches.watchPool(pool, listener.pools[pool]);
+  return listener;
 }
 
 async function openView(

@@ -78,6 +78,8 @@ export interface FetchCall {
    * reply to a later `forward` can't wait for memory, so ask for no more than the room there.
    */
   room(bytes: number): Promise<number>;
+  /** True while a reply of the broker waits for `kafka.buffer_max`. */
+  isWaitingForMemory(): boolean;
   /** Gives back the room and the broker's last reply, so that the next `forward` and `room` wait for memory as the first did. */
   release(): void;
   /**

@@ -163,6 +163,11 @@ export class KafkaListener {
     return this.arriving.size + this.relays.size;
   }
 
+  /** Each is bounded by `kafka.buffer_max`. */
+  get pools(): Pick<RelayContext, 'requests' | 'replies' | 'filtered'> {
+    return this.context;
+  }
+
   /** The memory of large messages in flight. */
   get heldBytes(): number {
     const { requests, replies, filtered } = this.context;

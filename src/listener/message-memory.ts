@@ -9,6 +9,7 @@
  * - Whoever holds memory here never waits for more here, so no two wait for each other.
  * - Small messages never wait and aren't counted. A connection has at most two of them here.
  */
+import type { PoolFigures } from '../metrics/fetch-metrics.js';
 import { SMALL_MESSAGE_BYTES, SPARE_PART, SPARE_SHARE } from './limits.js';
 
 /** The memory of one message. */
@@ -44,6 +45,10 @@ export class MessageMemory {
 
   get heldBytes(): number {
     return this.counted;
+  }
+
+  get figures(): PoolFigures {
+    return { usedBytes: this.counted - this.reserved, heldBytes: this.counted, bytesMax: this.bytesMax };
   }
 
   /** True if messages are in the way. A wait that is mostly for reserved room ends soon, however slow the peers are. */

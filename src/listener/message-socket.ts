@@ -79,6 +79,10 @@ export class MessageSocket {
     return this.unread.length > 0;
   }
 
+  get isWaitingForMemory(): boolean {
+    return this.reading !== undefined && this.reading.target === undefined;
+  }
+
   /** The message that the peer is in the middle of. Waiting for a message or for memory is no transfer. */
   get transfer(): Transfer | undefined {
     const { reading } = this;

@@ -363,6 +363,7 @@ export class Relay {
       lostViews: (names) => lostViews.withheld(names, clientId),
       // A share group loses a delivery of each acquired record that doesn't fit.
       room: (bytes) => this.reserve(kind === 'Fetch' ? Math.min(bytes, settings.buffer_max * ROOM_SHARE_MAX) : bytes),
+      isWaitingForMemory: () => this.broker?.isWaitingForMemory === true,
       release: () => this.releaseReply(),
       spare: (bytes) => (this.spare = replies.expect(bytes)),
       advertised: cluster.advertised,

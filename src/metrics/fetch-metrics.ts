@@ -7,7 +7,7 @@ import { PARTITION_LABELS_MAX } from '../core/limits/status-limits.js';
 import { onceForEach } from '../core/once-for-each.js';
 import { namesOf } from '../core/view-key.js';
 import type { GaugeSeries } from './group-figures.js';
-import { FETCH_COUNTS, type LostPlaceReason, type MetricName, type WithheldReason } from './table.js';
+import { FETCH_COUNTS, type LostPlaceReason, type MemoryPool, type MetricName, type WithheldReason } from './table.js';
 
 type Recorder = (name: MetricName, labels: Record<string, string>, amount: number) => void;
 type GroupName = Readonly<Record<'stream' | 'topic' | 'group', string>>;
@@ -21,6 +21,14 @@ interface FetchFilterFigures {
     readonly unvalidated: number;
     readonly leftOut: Readonly<Record<string, number>>;
   };
+}
+
+export interface PoolFigures {
+  /** With the bytes that are only cached. */
+  readonly usedBytes: number;
+  /** What new work has to wait for. It includes room that is reserved for bytes to come. */
+  readonly heldBytes: number;
+  readonly bytesMax: number;
 }
 
 interface Tally {
@@ -38,10 +46,16 @@ export class FetchMetrics {
   /** In order of use. */
   readonly #groups = new Map<string, Tally>();
   #latest: Tally | undefined;
+  readonly #pools = new Map<MemoryPool, { readonly figures: PoolFigures }>();
 
   constructor(add: Recorder, observe: Recorder) {
     this.#add = add;
     this.#observe = observe;
+  }
+
+  /** Its figures are read at each scrape. */
+  watchPool(name: MemoryPool, pool: { readonly figures: PoolFigures }): void {
+    this.#pools.set(name, pool);
   }
 
   recordFetch(kind: 'Fetch' | 'ShareFetch', addedMs: number): void {
@@ -100,7 +114,14 @@ export class FetchMetrics {
     const offsets = busiest.flatMap(({ name, lastOffsets }) =>
       [...lastOffsets].map(([partition, offset]) => [{ ...name, partition: String(partition) }, offset] as const),
     );
-    const series: GaugeSeries = { kafka_group_last_offset: offsets.slice(0, PARTITION_LABELS_MAX) };
+    const ofPools = (figure: keyof PoolFigures) =>
+      Array.from(this.#pools, ([pool, { figures }]) => [{ pool }, figures[figure]] as const);
+    const series: GaugeSeries = {
+      kafka_group_last_offset: offsets.slice(0, PARTITION_LABELS_MAX),
+      kafka_memory_used_bytes: ofPools('usedBytes'),
+      kafka_memory_held_bytes: ofPools('heldBytes'),
+      kafka_memory_max_bytes: ofPools('bytesMax'),
+    };
     for (const count of FETCH_COUNTS) {
       series[`kafka_${count}_total`] = [[{}, this.#totals[count]]];
       series[`kafka_group_${count}_total`] = busiest.map(({ name, counts }) => [name, counts[count]]);

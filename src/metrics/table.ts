@@ -59,6 +59,10 @@ export type WithheldReason = (typeof WITHHELD_REASONS)[number];
 const LOST_PLACE_REASONS = ['no_floor', 'catalog_unavailable', 'started_at_end'] as const;
 export type LostPlaceReason = (typeof LOST_PLACE_REASONS)[number];
 
+/** The Kafka listener's memory. The first two share `kafka.cache_max`, and each of the others has `kafka.buffer_max`. */
+const MEMORY_POOLS = ['batches', 'results', 'requests', 'replies', 'filtered'] as const;
+export type MemoryPool = (typeof MEMORY_POOLS)[number];
+
 /** Why a block of columns was built, and why one was removed. */
 const BLOCK_MAKERS = ['scan', 'background', 'request'] as const;
 const BLOCK_REMOVALS = ['displaced', 'gone', 'stale', 'dropped', 'unwritten'] as const;
@@ -182,6 +186,11 @@ export const METRICS = {
     login: ['own', 'client'],
   }),
   kafka_bytes_unfiltered_total: counter('Bytes of batches for Kafka clients without a filter'),
+  kafka_memory_used_bytes: gauge('Bytes in a memory pool of the Kafka listener', { pool: MEMORY_POOLS }),
+  kafka_memory_held_bytes: gauge("Bytes of that pool that are in use or reserved, and can't make way for new work", {
+    pool: MEMORY_POOLS,
+  }),
+  kafka_memory_max_bytes: gauge('The size of that pool', { pool: MEMORY_POOLS }),
   kafka_reads_total: counter('Partitions of fetches that were filtered'),
   kafka_records_examined_total: counter('Fetched records that were judged'),
   kafka_records_matched_total: counter('Fetched records that a filter delivered'),

@@ -22,9 +22,10 @@ import { isStuck, type SeenWait, STALLED, STOPPED } from '../../run/groups/reade
 import type { PartitionWait } from '../../wire/group-status.js';
 import type { FetchCall } from '../exchange.js';
 import type { FilteringOptions } from '../fetch-options.js';
+import { STALL_CAUSES, type StallCause } from '../stall-causes.js';
 import type { ReaderOfTopic } from './selections.js';
 import type { Warnings } from './warnings.js';
-import type { QuietPartition, ViewAnswer } from '../view-logs/view-read.js';
+import type { QuietPartition, ViewAnswer, ViewRead } from '../view-logs/view-read.js';
 import type { LogEnds } from './log-ends.js';
 import type { AskedPartition, FetchedPartition, FetchRequest, PartitionToServe } from '../fetch-messages.js';
 import type { RejectedStretches } from './progress.js';
@@ -43,17 +44,6 @@ export interface WatchContext {
 /** These are about the client's own request, and it gets them to act on. */
 const CLIENTS_ERRORS: readonly number[] = [KAFKA_ERRORS.offsetOutOfRange, KAFKA_ERRORS.topicForbidden];
 
-const UNANSWERED =
-  'A fetch of this partition gets no answer. The broker may be slow or throttle Winnow, or kafka.buffer_max or ' +
-  'kafka.cache_max may be used up.';
-const UNSENT =
-  'The broker has records here, but its answers bring none. Its tiered storage may be slow, or a quota used up.';
-const UNCONFIRMED = "The broker has sent the records, but the catalog hasn't confirmed their filter yet.";
-const UNFILTERED =
-  'The broker has sent the records, but they are not filtered yet. The workers may be overloaded, or ' +
-  'kafka.buffer_max used up. If neither is so, restart the service and report this.';
-const UNLISTED = "kafka.private_bases lacks this private view's base.";
-
 export class FetchWatch {
   readonly #context: WatchContext;
   readonly #call: FetchCall;
@@ -62,7 +52,10 @@ export class FetchWatch {
   readonly #askedAtMs: number;
   readonly #timer: NodeJS.Timeout;
   #routes: ReadonlyMap<string, FetchRoute | Route>;
-  #isConfirmed = false;
+  /** What the Fetch is waiting for. Undefined once it has ended. */
+  #step: StallCause | undefined = 'checking rights';
+  #read: ViewRead | undefined;
+  #isThrottled = false;
   /** In the order in which they are served. Undefined until the broker has answered. */
   #answers: readonly Answer[] | undefined;
   #quiet: readonly QuietPartition[] = [];
@@ -97,10 +90,21 @@ export class FetchWatch {
     this.#routes = routes;
   }
 
-  noteAnswers(answers: readonly Answer[], quiet: readonly QuietPartition[]): void {
+  /** The Fetch now waits for this. */
+  noteStep(step: StallCause): void {
+    this.#step = step;
+  }
+
+  /** It knows why its own partitions wait. */
+  noteRead(read: ViewRead | undefined): void {
+    this.#read = read;
+  }
+
+  noteAnswers(answers: readonly Answer[], quiet: readonly QuietPartition[], throttleMs = 0): void {
     const nowMs = this.#context.options.clock.nowMs();
     this.#answers = answers;
     this.#quiet = quiet;
+    this.#isThrottled = throttleMs > 0;
     this.#dueAtMs = Math.min(this.#dueAtMs, nowMs);
     for (const { asked, answeredAtMs = nowMs } of answers)
       if (nowMs - answeredAtMs >= END_DOUBTED_MS) (this.#doubted ??= new Set()).add(asked);
@@ -108,7 +112,6 @@ export class FetchWatch {
 
   /** The catalog has confirmed these. Other topics keep their routes. */
   noteConfirmed(routes: ReadonlyMap<string, FetchRoute>): void {
-    this.#isConfirmed = true;
     this.#routes = routes.size === this.#routes.size ? routes : new Map([...this.#routes, ...routes]);
   }
 
@@ -130,6 +133,7 @@ export class FetchWatch {
   /** `served` is undefined if the Fetch has failed. */
   end(served: ReadonlyMap<AskedPartition, FetchedPartition> | undefined, stretches: RejectedStretches): void {
     clearInterval(this.#timer);
+    this.#step = undefined;
     // A client that the broker hasn't answered may not even have logged in.
     if (this.#answers === undefined || this.#call.gone.aborted) return;
     let hasOthersServed = false;
@@ -177,7 +181,7 @@ export class FetchWatch {
       partition_id: sent.index,
       offset: Number(sent.offset),
       reason: STALLED,
-      detail: this.#symptomOf(asked, reading, answer),
+      detail: this.#detailOf(asked, reading, answer),
     };
     const group = this.#groupOf(reading);
     const seen =
@@ -248,16 +252,17 @@ export class FetchWatch {
   #readingOf({ topic }: AskedPartition): ReaderOfTopic | undefined {
     const { policies, settings } = this.#context.options;
     const route = this.#routes.get(topic)!;
-    if ('source' in route) return route;
-    if (route.view === undefined || route.reason === 'view_forbidden') return undefined;
-    const view = policies.lastKafkaTopics(settings.stream)?.viewNamed(route.view);
+    if (route.is === 'open') return route;
+    const { view: name, reason } = route.why;
+    if (name === undefined || reason === 'view_forbidden') return undefined;
+    const view = policies.lastKafkaTopics(settings.stream)?.viewNamed(name);
     return view && { reader: { is: 'view', view }, topic: view.topic };
   }
 
   /** True for a view that somebody has paused or deleted. */
   #isClosed({ topic }: AskedPartition): boolean {
     const route = this.#routes.get(topic)!;
-    return 'reason' in route && (route.reason === 'view_paused' || route.reason === 'view_deleted');
+    return route.is === 'closed' && (route.why.reason === 'view_paused' || route.why.reason === 'view_deleted');
   }
 
   /** Returns the view or group whose status shows the reader. One that the catalog doesn't have is never shown. */
@@ -268,18 +273,29 @@ export class FetchWatch {
     return { stream, topic, group: reader.group };
   }
 
-  /** Says what can be seen of a wait whose cause nobody has named. */
-  #symptomOf(asked: AskedPartition, { topic }: ReaderOfTopic, answer: Answer | undefined): string {
+  /** For a wait that no fault or problem explains. */
+  #detailOf(asked: AskedPartition, { topic }: ReaderOfTopic, answer: Answer | undefined): string {
+    const error = answer?.fetched.error ?? KAFKA_ERRORS.none;
+    if (error !== KAFKA_ERRORS.none) return `The broker answers with Kafka's error code ${error}.`;
     const route = this.#routes.get(asked.topic)!;
-    if (!('source' in route)) return UNLISTED;
-    if (answer === undefined || this.#doubted?.has(asked)) {
-      const needsLogin = 'way' in route && route.way === 'shared only';
-      const { fallback } = this.#context.options.groupMonitor.baseReads.of(topic);
-      return needsLogin && fallback !== undefined ? `The login can't fetch the base. ${fallback}` : UNANSWERED;
-    }
-    const { fetched, ready } = answer;
-    if (fetched.error !== KAFKA_ERRORS.none) return `The broker answers with Kafka's error code ${fetched.error}.`;
-    if (fetched.records.length === 0 && ready === undefined) return UNSENT;
-    return this.#isConfirmed ? UNFILTERED : UNCONFIRMED;
+    if (route.is === 'closed') return STALL_CAUSES.unlisted;
+    const needsLogin = 'way' in route && route.way === 'shared only';
+    const { fallback } = this.#context.options.groupMonitor.baseReads.of(topic);
+    if (needsLogin && fallback !== undefined && (answer === undefined || this.#doubted?.has(asked)))
+      return `The login can't fetch the base. ${fallback}`;
+    return STALL_CAUSES[this.#causeOf(asked, answer, needsLogin)];
+  }
+
+  /** While the Fetch is under way, its step holds up all its partitions. Afterwards each has its own cause. */
+  #causeOf(asked: AskedPartition, answer: Answer | undefined, needsLogin: boolean): StallCause {
+    const step = this.#step;
+    if (step === 'forwarding' && this.#call.isWaitingForMemory()) return 'reply memory';
+    if (step !== undefined) return (step === 'fetching' ? this.#read?.causeOf(asked) : undefined) ?? step;
+    if (answer !== undefined && (answer.fetched.records.length > 0 || answer.ready !== undefined)) return 'unknown';
+    const ofLog = this.#read?.causeOf(asked);
+    if (ofLog !== undefined) return ofLog;
+    if (needsLogin) return 'login failed';
+    if (this.#isThrottled) return 'reader throttled';
+    return answer === undefined ? 'forwarding' : 'storage';
   }
 }

@@ -28,7 +28,15 @@ import { noteForbidden } from './audited.js';
 import { compressionFor } from './compression.js';
 import { FetchSizes } from './fetch-sizes.js';
 import { FetchWatch, type WatchContext } from './fetch-watch.js';
-import { type FetchRoute, isForbidden, type OpenRoute, passGate, type Route, viewOf } from './gate.js';
+import {
+  type ClosedRoute,
+  type FetchRoute,
+  isForbidden,
+  type OpenRoute,
+  passGate,
+  type Route,
+  viewOf,
+} from './gate.js';
 import { type ClientAnswer, type ClientPartition, gather, type Gathered, type Sources } from './gather.js';
 import { LogEnds } from './log-ends.js';
 import { keyOf, readFetchRequest, writeFetchReply } from '../fetch-messages.js';
@@ -47,7 +55,7 @@ import { type Chunk, type Fetching, FetchServing, type Served } from './serving.
 import type { TimedCall } from './timed-call.js';
 
 /** By the client's name or id of the topic. */
-type Routes = Map<string, Route | Closed>;
+type Routes = Map<string, Route | ClosedRoute>;
 type Gates = ReadonlyMap<string, FetchRoute>;
 type Connection = Omit<Fetching, 'call' | 'request' | 'confirmed' | 'watch' | 'readOn'>;
 
@@ -157,21 +165,24 @@ export class Fetches {
       before = await this.#gateBefore(call, guessed);
       watch.noteGates(before);
       sources = this.#sourcesOf(call, request, awake, before);
+      watch.noteRead(sources.read);
       gathered = await gather(fetching, timed, sources, metrics, tries === 1 && readOn.isFirstStep);
       const ofViews = sources.read?.answers() ?? { answers: [], quiet: [] };
       const answers = turns.inOrder<ClientAnswer | ViewAnswer>(
         gathered.answers.length === 0 ? ofViews.answers : [...gathered.answers, ...ofViews.answers],
       );
-      watch.noteAnswers(answers, ofViews.quiet);
+      watch.noteAnswers(answers, ofViews.quiet, gathered.reply?.throttleMs);
+      watch.noteStep('catalog');
       const found = await this.#confirm(fetching, awake, before, gathered.reply?.partitions ?? []);
       // If the login has expired during the wait, a question about its rights would end the connection. So the reply
       // is empty, and the client can log in again.
       if (wasLoggedIn && call.hasLoginEnded()) found.routes.clear();
       const wasShared = ({ name }: StoredView): boolean => sources!.sharedViews.has(name);
+      watch.noteStep('checking rights');
       after = (await passGate(found.routes, call, wasShared, settings)).routes;
       watch.noteConfirmed(after);
       for (const [name, route] of found.routes)
-        if ('source' in route && isForbidden(after.get(name)!)) noteForbidden(call, route);
+        if (route.is === 'open' && isForbidden(after.get(name)!)) noteForbidden(call, route);
       quiet = stillAllowed(ofViews.quiet, before, after);
       served = await this.#serving.serve(fetching, chunksOf(answers, before, after), found.graced);
     } finally {
@@ -183,7 +194,7 @@ export class Fetches {
     if (read?.isOutdated === true && tries < TRIES_MAX && !hasNews(served, reply)) return undefined;
     const errors = this.#reportClosed(call, before, after);
     const hasAsked = read !== undefined || others.length > 0 || hasUnserved;
-    if (!hasAsked && names.length > 0 && ![...after.values()].some((route) => 'source' in route))
+    if (!hasAsked && names.length > 0 && ![...after.values()].some((route) => route.is === 'open'))
       await timed.idle(waitMs);
     return { served, quiet, errors, reply, endpoints: reply?.endpoints ?? read?.endpoints };
   }
@@ -204,13 +215,13 @@ export class Fetches {
   #sourcesOf(call: FetchCall, request: FetchRequest, partitions: readonly PartitionToServe[], gates: Gates): Sources {
     const sharedViews = new Set<string>();
     for (const route of gates.values())
-      if ('source' in route && this.#isShared(call, route)) sharedViews.add(viewOf(route)!.name);
+      if (route.is === 'open' && this.#isShared(call, route)) sharedViews.add(viewOf(route)!.name);
     const shared: ViewPartition[] = [];
     const others: ClientPartition[] = [];
     let hasUnserved = false;
     for (const { key, asked, sent } of partitions) {
       const route = gates.get(asked.topic)!;
-      if (!('source' in route)) continue;
+      if (route.is === 'closed') continue;
       const view = viewOf(route);
       if (view !== undefined && sharedViews.has(view.name)) shared.push({ key, asked, sent, view });
       else if (route.way === 'shared only') hasUnserved = true;
@@ -264,7 +275,7 @@ export class Fetches {
     const isKnown = filled.size + answers.length > 0 && ['group', 'named'].includes(call.reader().is);
     const isSure = (name: string, proofs: ReadonlySet<string>): boolean => {
       const route = routes.get(name)!;
-      return 'source' in route && route.source === name && proofs.has(name) && isKnown;
+      return route.is === 'open' && route.source === name && proofs.has(name) && isKnown;
     };
     const proofs = new Set<string>();
     for (const { topic, records, highWatermark } of answers)
@@ -281,11 +292,11 @@ export class Fetches {
       problem = thrown.problem;
     }
     for (const [name, route] of routes) {
-      const reader = 'reader' in route ? route.reader : undefined;
+      const reader = route.is === 'open' ? route.reader : undefined;
       // An error such as a change of leader proves nothing, so earlier replies count too.
       if (isSure(name, filled) || (reader?.is === 'view' && graced?.filterOf(reader.view) !== undefined)) continue;
       routes.delete(name);
-      this.#warnings.problem(call, reader, route.topic ?? name, problem);
+      this.#warnings.problem(call, reader, (route.is === 'open' ? route.topic : route.why.topic) ?? name, problem);
     }
     for (const one of awake) {
       if (routes.has(one.asked.topic)) continue;
@@ -307,9 +318,9 @@ export class Fetches {
   #reportClosed(call: FetchCall, guessed: Gates, routes: Gates): Map<string, number | undefined> {
     const errors = new Map<string, number | undefined>();
     for (const [name, route] of routes) {
-      if ('source' in route || ('source' in guessed.get(name)! && !isForbidden(route))) continue;
-      this.#warnings.closed(call, route);
-      errors.set(name, ERRORS[route.reason]);
+      if (route.is === 'open' || (guessed.get(name)!.is === 'open' && !isForbidden(route))) continue;
+      this.#warnings.closed(call, route.why);
+      errors.set(name, ERRORS[route.why.reason]);
     }
     return errors;
   }
@@ -359,7 +370,7 @@ function chunksOf(answers: readonly (ClientAnswer | ViewAnswer)[], before: Gates
   for (const answer of answers) {
     const { key, asked, sent, fetched } = answer;
     const route = after.get(asked.topic);
-    if (route === undefined || !('source' in route)) continue;
+    if (route?.is !== 'open') continue;
     if (!('view' in answer)) {
       if (route.way !== 'shared only' && route.source === sent.topic)
         chunks.push({ key, asked, sent, route, fetched, leaderEpoch: undefined, ready: undefined });
@@ -372,7 +383,7 @@ function chunksOf(answers: readonly (ClientAnswer | ViewAnswer)[], before: Gates
 
 function isStillAllowed({ asked, view }: ViewPartition, before: Gates, after: Gates): boolean {
   const route = after.get(asked.topic);
-  if (route === undefined || !('source' in route)) return false;
+  if (route?.is !== 'open') return false;
   return route.way === (before.get(asked.topic) as OpenRoute).way && viewOf(route)?.base_id === view.base_id;
 }
 

@@ -28,6 +28,7 @@ export type Way = 'client' | 'shared or client' | 'shared only';
 
 /** What a topic in a Fetch stands for. */
 export interface Route extends ReaderOfTopic {
+  readonly is: 'open';
   /** The name or id that the broker is asked for. */
   readonly source: string;
 }
@@ -36,23 +37,28 @@ export interface OpenRoute extends Route {
   readonly way: Way;
 }
 
-export type FetchRoute = OpenRoute | Closed;
+export interface ClosedRoute {
+  readonly is: 'closed';
+  readonly why: Closed;
+}
+
+export type FetchRoute = OpenRoute | ClosedRoute;
 
 type GateSettings = Pick<ListenerSettings, 'private_bases'>;
 
 /** `right` is the reader's on the topic that {@link guardOf} names, or undefined if nobody has asked. */
-export function gate(route: Route | Closed, right: ReadRight | undefined, settings: GateSettings): FetchRoute {
-  if (!('source' in route)) return route;
-  const { reader, topic, source } = route;
-  if (reader.is !== 'view') return { reader, topic, source, way: 'client' };
+export function gate(route: Route | ClosedRoute, right: ReadRight | undefined, settings: GateSettings): FetchRoute {
+  if (route.is === 'closed') return route;
+  const { is, reader, topic, source } = route;
+  if (reader.is !== 'view') return { is, reader, topic, source, way: 'client' };
   const { name: view, state, private: isPrivate } = reader.view;
   if (isPrivate && right !== 'granted')
-    return { reason: right === 'no topic' ? 'view_deleted' : 'view_forbidden', view };
+    return closed({ reason: right === 'no topic' ? 'view_deleted' : 'view_forbidden', view });
   const marked = { view, ...(isPrivate && { private: isPrivate }) };
-  if (state !== 'active') return { reason: `view_${state}`, ...marked };
-  if (!isPrivate) return { reader, topic, source, way: right === 'granted' ? 'shared or client' : 'client' };
-  if (!isListed(settings.private_bases, topic)) return { reason: 'base_forbidden', ...marked };
-  return { reader, topic, source, way: 'shared only' };
+  if (state !== 'active') return closed({ reason: `view_${state}`, ...marked });
+  if (!isPrivate) return { is, reader, topic, source, way: right === 'granted' ? 'shared or client' : 'client' };
+  if (!isListed(settings.private_bases, topic)) return closed({ reason: 'base_forbidden', ...marked });
+  return { is, reader, topic, source, way: 'shared only' };
 }
 
 /** Returns the topic on which a reader needs Read to get shared records. An ordinary view has one only if it `mayShare`. */
@@ -70,12 +76,12 @@ export interface Gated {
 
 /** Asks the broker for the rights that these routes need, on the reader's own connection, and lets each pass the gate. */
 export async function passGate(
-  routes: ReadonlyMap<string, Route | Closed>,
+  routes: ReadonlyMap<string, Route | ClosedRoute>,
   call: Pick<FetchCall, 'mayRead'>,
   mayShare: (view: StoredView) => boolean,
   settings: GateSettings,
 ): Promise<Gated> {
-  const guards = new Map<Route | Closed, string>();
+  const guards = new Map<Route | ClosedRoute, string>();
   for (const route of routes.values()) {
     const view = viewOf(route);
     const guard = view && guardOf(view, mayShare);
@@ -92,10 +98,14 @@ export async function passGate(
   return { routes: gated, untold };
 }
 
-export function viewOf(route: Route | Closed): StoredView | undefined {
-  return 'source' in route && route.reader.is === 'view' ? route.reader.view : undefined;
+export function closed(why: Closed): ClosedRoute {
+  return { is: 'closed', why };
+}
+
+export function viewOf(route: Route | ClosedRoute): StoredView | undefined {
+  return route.is === 'open' && route.reader.is === 'view' ? route.reader.view : undefined;
 }
 
 export function isForbidden(route: FetchRoute): boolean {
-  return 'reason' in route && route.reason === 'view_forbidden';
+  return route.is === 'closed' && route.why.reason === 'view_forbidden';
 }

@@ -59,13 +59,13 @@ export async function gather(
   metrics: Metrics,
   isFirst: boolean,
 ): Promise<Gathered> {
-  const { call, request, turns, sizes } = fetching;
+  const { call, request, turns, sizes, watch, readOn } = fetching;
   const { taken, mayWait } = others.length === 0 ? { taken: [], mayWait: true } : turns.toAsk(others);
   if (taken.length < others.length) {
     const isTaken = new Set(taken);
     for (const { key, asked } of others.filter((one) => !isTaken.has(one))) {
-      fetching.watch.defer(asked);
-      fetching.readOn.noteDeferred(key);
+      watch.defer(asked);
+      readOn.noteDeferred(key);
     }
   }
   const isWhole = taken.length + (read?.size ?? 0) === request.partitions.length;
@@ -76,8 +76,12 @@ export async function gather(
   let reply: FetchReply | undefined;
   if (read === undefined || taken.length > 0) {
     const limits = sizes.toAsk(call, request, taken);
-    const ask = async (changes: Partial<FetchRequest>): Promise<FetchReply> =>
-      readFetchReply(await timed.forward(writeFetchRequest({ ...request, ...changes }, call.version)), call.version);
+    const ask = async (changes: Partial<FetchRequest>): Promise<FetchReply> => {
+      watch.noteStep('forwarding');
+      const body = await timed.forward(writeFetchRequest({ ...request, ...changes }, call.version));
+      watch.noteStep('fetching');
+      return readFetchReply(body, call.version);
+    };
     const forward = async (brokerWaitMs: number): Promise<FetchReply> => {
       const first = await ask({ ...(brokerWaitMs > 0 ? { waitMs: brokerWaitMs } : AT_ONCE), ...limits });
       if (firstMissed(limits.partitions, first, request.isCommitted) < 0) return first;
@@ -92,6 +96,7 @@ export async function gather(
     for (const { records } of reply.partitions) metrics.fetches.recordFetched('client', records.length);
     if (others.length === 0 && hasUnserved) await timed.idle(waitMs);
   } else {
+    watch.noteStep('fetching');
     await timed.waiting(read.wait(timed.endOf(ownWaitMs)));
   }
   call.gone.throwIfAborted();

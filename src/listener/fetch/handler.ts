@@ -13,6 +13,7 @@ export function createFetchHandler(options: FilteringOptions): FetchHandler {
   const selections = new Selections(options);
   const { fetch_once, private_bases } = options.settings;
   const viewLogs = fetch_once || private_bases.length > 0 ? new ViewLogs(options) : undefined;
+  options.metrics.fetches.watchPool('results', options.fetchFilter.memory);
   const kinds = {
     Fetch: new Fetches(options, selections, warnings, viewLogs),
     ShareFetch: new ShareFetches(options, selections, warnings),

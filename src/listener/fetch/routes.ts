@@ -10,8 +10,7 @@ import type { StoredView } from '../../catalog/views/view.js';
 import { FETCH_TOPIC_IDS_FROM } from '../../kafka/protocol/messages.js';
 import type { FetchCall } from '../exchange.js';
 import type { FilteringOptions } from '../fetch-options.js';
-import type { Route } from './gate.js';
-import type { Closed } from './warnings.js';
+import { closed, type ClosedRoute, type Route } from './gate.js';
 
 /** `topic` is a name or an id, as the client sent it. `topics` is undefined until the catalog has answered once. */
 export function routeOf(
@@ -19,19 +18,23 @@ export function routeOf(
   call: FetchCall,
   topics: KafkaTopics | undefined,
   settings: FilteringOptions['settings'],
-): Route | Closed {
+): Route | ClosedRoute {
   const hasIds = call.version >= FETCH_TOPIC_IDS_FROM;
   const view = hasIds ? viewWithId(topic, call, topics) : topics?.viewNamed(topic);
   if (view !== undefined)
-    return { reader: { is: 'view', view }, topic: view.topic, source: hasIds ? view.base_id : view.topic };
+    return { is: 'open', reader: { is: 'view', view }, topic: view.topic, source: hasIds ? view.base_id : view.topic };
   const name = hasIds ? call.topicNamed(topic) : topic;
-  if (name === undefined) return { reason: 'topic_unknown' };
+  if (name === undefined) return closed({ reason: 'topic_unknown' });
   const reader = call.reader();
-  if (reader.is === 'group' || reader.is === 'named') return { reader, topic: name, source: topic };
+  if (reader.is === 'group' || reader.is === 'named') return { is: 'open', reader, topic: name, source: topic };
   const { otherwise } = reader;
   if (topics?.hasGroupFilter(name) === false && (otherwise !== undefined || !settings.require_filter))
-    return { reader: { is: 'named', filter: otherwise ?? null }, topic: name, source: topic };
-  return { reason: `group_${reader.is}`, topic: name, ...(reader.is === 'unclear' && { groups: reader.groups }) };
+    return { is: 'open', reader: { is: 'named', filter: otherwise ?? null }, topic: name, source: topic };
+  return closed({
+    reason: `group_${reader.is}`,
+    topic: name,
+    ...(reader.is === 'unclear' && { groups: reader.groups }),
+  });
 }
 
 /** A broker may create a view's empty topic anew after someone has deleted it. It is still the view, under a new id. */

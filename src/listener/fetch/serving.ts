@@ -84,7 +84,8 @@ export class FetchServing {
    * stands in for a catalog that is away.
    */
   async serve(fetching: Fetching, answered: readonly Chunk[], graced?: GraceViews): Promise<Served> {
-    const { request, turns, stretches } = fetching;
+    const { request, turns, stretches, watch } = fetching;
+    watch.noteStep('checking topic');
     if (answered.some(({ fetched }) => fetched.records.length > 0)) turns.noteRecords();
     const served: Served = new Map();
     const chunks: Chunk[] = [];
@@ -106,7 +107,9 @@ export class FetchServing {
       if (!hasFailed && (hasRecords(chunk) || isAhead(chunk))) chunks.push(chunk);
     }
     const routes = chunks.map(({ route }) => route);
+    watch.noteStep('catalog');
     const selections = await this.#selections.ofFetched(routes, fetching.confirmed, graced);
+    watch.noteStep('filtering');
     const filters = await this.#filtersOf(fetching, chunks, selections);
     const nowMs = this.#options.clock.nowMs();
     const selected: Selected[] = [];
@@ -198,11 +201,13 @@ export class FetchServing {
 
   /** Puts records into `served`, and returns how many each topic has got. */
   async #fill(fetching: Fetching, selected: readonly Selected[], served: Served): Promise<Map<OpenRoute, number>> {
-    const { call, request, turns, sizes } = fetching;
+    const { call, request, turns, sizes, watch } = fetching;
     const { fetchFilter, metrics, clock, settings } = this.#options;
     const compression = compressionFor(call, settings);
     const weights = selected.reduce((sum, [chunk]) => sum + weightOf(chunk), 0);
+    watch.noteStep('filtered memory');
     const room = await roomFor(fetching, selected);
+    watch.noteStep('filtering');
     const shareOf = (chunk: Chunk): number =>
       Math.max(Math.min(Math.floor(room * (weightOf(chunk) / weights)), chunk.asked.bytesMax), 0);
     const filterRequests: FetchFilterRequest[] = [];

@@ -11,6 +11,7 @@
  */
 import type { Clock } from '../../core/clock.js';
 import { RESULTS_STILL_MS, SHARED_LAG_MS_MAX } from '../../core/limits/fetch-filter-limits.js';
+import type { PoolFigures } from '../../metrics/fetch-metrics.js';
 
 export interface KeptResult {
   /** It may change only together with a call of `resize`. */
@@ -35,6 +36,10 @@ export class ResultMemory {
     this.#clock = clock;
   }
 
+  get figures(): PoolFigures {
+    return { usedBytes: this.bytes, heldBytes: this.#newBytes, bytesMax: this.bytesMax };
+  }
+
   /** True while it is crowded with results that nobody takes. More are then made only for readers that have none. */
   get isStalled(): boolean {
     return this.#isStalled && this.bytes > this.bytesMax / 2;
@@ -48,14 +53,18 @@ export class ResultMemory {
   /** True if new results fill half the memory. With more of them, readers that are behind would drop each other's. */
   get #isCrowded(): boolean {
     const half = this.bytesMax / 2;
-    if (this.bytes <= half) return false;
+    return this.bytes > half && this.#newBytes > half;
+  }
+
+  /** Those of the results whose readers are still expected. */
+  get #newBytes(): number {
     const sinceMs = this.#clock.nowMs() - SHARED_LAG_MS_MAX;
     let newBytes = this.bytes;
     for (const { keptAtMs, bytes } of this.#results) {
       if (keptAtMs >= sinceMs) break;
       newBytes -= bytes;
     }
-    return newBytes > half;
+    return newBytes;
   }
 
   /** Call `shrink` after it. */

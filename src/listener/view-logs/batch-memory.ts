@@ -18,6 +18,7 @@
  * - A reply that finds no place gets memory of its own, which is given up as soon as nobody holds it.
  * - No fetch starts while held blocks and fetches under way add up to the ring's size. Rounds may go further.
  */
+import type { PoolFigures } from '../../metrics/fetch-metrics.js';
 import { replyMemory } from '../../source/remote/reply-memory.js';
 import { BLOCK_BYTES_MIN, LOOP_EXTRA_SHARE } from './limits.js';
 
@@ -47,6 +48,15 @@ export class BatchMemory {
 
   constructor(bytesMax: number) {
     this.bytesMax = bytesMax;
+  }
+
+  get figures(): PoolFigures {
+    return { usedBytes: this.bytes, heldBytes: this.#busyBytes, bytesMax: this.bytesMax };
+  }
+
+  /** True while a fetch waits for room. */
+  get isFull(): boolean {
+    return this.#waiting.length > 0;
   }
 
   /** Waits for room for a fetch. Call `unreserve` when it is answered. A round reserves nothing, and goes first. */

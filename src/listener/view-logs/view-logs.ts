@@ -63,6 +63,7 @@ export class ViewLogs {
     const { settings, clock, metrics, groupMonitor, log, onFault } = options;
     const { baseReads } = groupMonitor;
     this.#memory = new BatchMemory(Math.floor(settings.cache_max * (1 - CACHE_RESULTS_SHARE)));
+    metrics.fetches.watchPool('batches', this.#memory);
     this.#options = options;
     this.#filling = new Filling(this.#memory, options);
     this.#cluster = new Cluster('of the listener', settings.broker);

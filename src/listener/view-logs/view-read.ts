@@ -32,10 +32,11 @@ import { FETCH_FILTER_MS_MAX } from '../../core/limits/fetch-filter-limits.js';
 import { END_DOUBTED_MS } from '../../core/limits/fetch-limits.js';
 import { type Marker, PROGRESS_BATCH_BYTES } from '../../kafka/client/fetched-batches.js';
 import type { FetchCall } from '../exchange.js';
-import type { FetchedPartition, FetchRequest, PartitionToServe } from '../fetch-messages.js';
+import type { AskedPartition, FetchedPartition, FetchRequest, PartitionToServe } from '../fetch-messages.js';
 import type { FilteringOptions } from '../fetch-options.js';
 import type { FilteredRecords } from '../passes/filter-request.js';
 import type { PlannedFilter } from '../passes/planned-filters.js';
+import type { StallCause } from '../stall-causes.js';
 import type { BatchMemory } from './batch-memory.js';
 import type { FetchPosition, PositionFetch } from './fetch-position.js';
 import type { KeptLog, Piece } from './kept-log.js';
@@ -115,6 +116,8 @@ export class ViewRead implements PositionFetch {
   readonly #memory: BatchMemory;
   readonly #options: FilteringOptions;
   readonly #members: Member[] = [];
+  /** The same by partition. Only a read that stalls needs it. */
+  #positions: Map<AskedPartition, FetchPosition> | undefined;
   #phase: 'opening' | 'sleeping' | 'due' | 'answered' = 'opening';
   /** True while the broker or a worker is about to bring the reader something. */
   #isOwed = false;
@@ -202,6 +205,21 @@ export class ViewRead implements PositionFetch {
     this.#isOwed = isHeld || (isBehind && !hasMoved);
     this.#phase = (hasNews && !isHeld) || this.#call.gone.aborted ? 'due' : 'sleeping';
     this.#resume?.();
+  }
+
+  /** Says what a partition's next records are waiting for. Returns undefined if it isn't one of this read. */
+  causeOf(asked: AskedPartition): StallCause | undefined {
+    this.#positions ??= new Map(this.#members.map(({ partition, position }) => [partition.asked, position]));
+    const position = this.#positions.get(asked);
+    if (position === undefined) return undefined;
+    const { state, reach, base } = position;
+    const log = state.is === 'reading' ? state.log : undefined;
+    if (log?.pieceAt(reach) !== undefined)
+      return this.#options.fetchFilter.memory.needsRest ? 'result memory' : 'filtering';
+    if (base.login.isThrottled) return 'login throttled';
+    if (log === undefined) return state.is === 'checking' ? 'checking offset' : 'login failed';
+    if (this.#memory.isFull) return 'batch memory';
+    return log.pace.isSlowed ? 'storage' : 'fetching';
   }
 
   /** Resolves when the Fetch is due, or the client's wait has ended at `endsAtMs`. What is owed gets more time. */

@@ -9,11 +9,13 @@ const SETTINGS = { private_bases: ['orders'] };
 
 function routeOf(more: Partial<StoredView>, topic = 'orders'): Route {
   const view = { name: 'eu', topic, state: 'active', ...more } as StoredView;
-  return { reader: { is: 'view', view }, topic, source: topic };
+  return { is: 'open', reader: { is: 'view', view }, topic, source: topic };
 }
 
 function outcomesOf(route: Route): string[] {
-  return RIGHTS.map((right) => gate(route, right, SETTINGS)).map((one) => ('way' in one ? one.way : one.reason));
+  return RIGHTS.map((right) => gate(route, right, SETTINGS)).map((one) =>
+    one.is === 'open' ? one.way : one.why.reason,
+  );
 }
 
 const WITHOUT_RIGHT = ['view_forbidden', 'view_forbidden', 'view_deleted', 'view_forbidden'];
@@ -26,7 +28,11 @@ test.each<[string, Route, string[]]>([
   ['an ordinary view', routeOf({}), ['shared or client', ...Array(4).fill('client')]],
   ['a paused view', routeOf({ state: 'paused' }), Array(5).fill('view_paused')],
   ['a deleted view', routeOf({ state: 'deleted' }), Array(5).fill('view_deleted')],
-  ['another topic', { reader: { is: 'group', group: 'g' }, topic: 't', source: 't' }, Array(5).fill('client')],
+  [
+    'another topic',
+    { is: 'open', reader: { is: 'group', group: 'g' }, topic: 't', source: 't' },
+    Array(5).fill('client'),
+  ],
 ])('for %s, each right gives its way', (_, route, outcomes) => {
   expect(outcomesOf(route)).toEqual(outcomes);
 });

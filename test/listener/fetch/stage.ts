@@ -264,6 +264,7 @@ export class FetchStage {
         return new Set(names.filter((name) => this.lostViews.has(name)));
       },
       room: async (bytes) => Math.min(bytes, this.roomBytes),
+      isWaitingForMemory: () => false,
       release: () => undefined,
       spare: (bytes) => Math.min(bytes, this.spareBytes),
       advertised: async (nodeId) => ({ host: 'listener', port: 9193 + nodeId }),

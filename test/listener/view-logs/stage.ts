@@ -5,6 +5,7 @@ import { join } from 'node:path';
 import { afterAll, afterEach, beforeAll, expect, onTestFinished } from 'vitest';
 import { cel, type FilterDefinition, Winnow } from '../../../src/client/client.js';
 import { PROCESS_CLOCK } from '../../../src/core/clock.js';
+import { SHARED_LAG_MS_MAX } from '../../../src/core/limits/fetch-filter-limits.js';
 import { type LogLine, serviceWith, stat, type TestService } from '../../support/http-service.js';
 import { LogBroker } from '../../support/kafka/log-broker.js';
 import type { Appending, ModelLog } from '../../support/kafka/model-log.js';
@@ -113,7 +114,7 @@ export class Stage {
   #skippedMs = 0;
   #bases = 0;
 
-  /** Runs for the tests of the enclosing `describe`. A test fails if the service logs a fault of its own. */
+  /** Runs for the tests of the enclosing `describe`. They fail if the service logs a fault of its own, or holds memory at the end. */
   constructor({ kafka = {}, env, isAnonymous, nodes = 1, workerUrl }: StageOptions = {}) {
     // oxlint-disable-next-line typescript/unbound-method
     const { nowMs } = PROCESS_CLOCK;
@@ -139,10 +140,14 @@ export class Stage {
       expect(this.service.lines.splice(0).filter(isOwnFault)).toEqual([]);
     });
     afterAll(async () => {
-      await this.service.close();
-      this.broker.stop();
-      PROCESS_CLOCK.nowMs = nowMs;
-      rmSync(folder, { recursive: true });
+      try {
+        await this.#untilNothingIsHeld();
+      } finally {
+        await this.service.close();
+        this.broker.stop();
+        PROCESS_CLOCK.nowMs = nowMs;
+        rmSync(folder, { recursive: true });
+      }
     });
   }
 
@@ -164,6 +169,14 @@ export class Stage {
   /** Returns the sum of the series of `winnow_kafka_NAME` that have these labels. */
   metric(name: string, labels: Record<string, string> = {}): Promise<number> {
     return stat(this.service, `winnow_kafka_${name}`, labels);
+  }
+
+  /** A missing `release` shows here, long before it would stall a reader. Results count as held only while they are new. */
+  #untilNothingIsHeld(): Promise<void> {
+    return until(async () => {
+      this.skipTime(SHARED_LAG_MS_MAX);
+      expect(await this.metric('memory_held_bytes'), 'the bytes that the listener still holds').toBe(0);
+    });
   }
 }
 
