@@ -17,7 +17,7 @@ import { showListener } from './listener.js';
 import { showNextCommands, tellStory } from './story.js';
 
 const WITHOUT_BROKER = `
-A view gives a filter a topic's name, which any Kafka client can read. That needs a broker: with Java and Maven,
+A view gives a filter a topic's name, so Kafka consumers can read it. That needs a broker: with Java and Maven,
 "npm run demo -- --broker 20000" starts one and shows a view.`;
 
 try {
