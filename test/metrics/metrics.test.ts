@@ -58,6 +58,7 @@ const CONTRACT_NAMES = [
   'kafka_fetches_total',
   'kafka_fetch_added_seconds',
   'kafka_withheld_total',
+  'kafka_place_lost_total',
   'kafka_faults_total',
   'kafka_bytes_fetched_total',
   'kafka_bytes_unfiltered_total',
