@@ -75,7 +75,8 @@ describe.each(testDatabases())('on %s', (name, databases) => {
     writeOrders(root, { segments: 1, records: 100 });
     const settings = { WINNOW_STORES_DATA: root, WINNOW_CATALOG_FILE: place.file, WINNOW_CATALOG_URL: place.url };
     let service = await serviceWith(settings);
-    const groupNamed = (group: string) => new Winnow(service).stream('shop').topic('orders').consumerGroup(group);
+    const groupNamed = (group: string) =>
+      new Winnow({ address: service.address }).stream('shop').topic('orders').consumerGroup(group);
     const read = async (group: string): Promise<unknown> => {
       const request = { v: 1, source: { stream: 'shop', topic: 'orders' }, partition_id: 0, store: 'data' };
       const body = JSON.stringify({ ...request, reply: 'offsets', filters: [{ id: 'f', group }] });

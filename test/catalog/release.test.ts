@@ -143,7 +143,7 @@ it(`a backup of release 0.2.0 is restored into ${kind} whole`, async () => {
   await catalog.close();
 });
 
-it.each(['0.3.0', '0.4.0'])('a catalog of release %s is backed up as it is', async (release) => {
+it.each(['0.3.0', '0.4.0', '0.5.0'])('a catalog of release %s is backed up as it is', async (release) => {
   const [folder, place, file] = [resolve(RELEASE, `../release-${release}`), inFile(), newFile()];
   copyFileSync(join(folder, 'catalog.db'), place.file);
   expect(await checkCatalog(place)).toEqual([]);
@@ -184,39 +184,47 @@ describe('release 0.3.0, with an active, a paused and a deleted view', () => {
   });
 });
 
-describe('release 0.4.0, with every kind of view, a group and notes of topics', () => {
-  const backup = resolve(RELEASE, '../release-0.4.0/catalog-backup.jsonl');
-  const commits = [{ group: 'shipping', offsets: [{ partition: 0, offset: 3 }] }];
+const VIEWS = [
+  ['analytics', 'active', true, undefined],
+  ['eu', 'active', undefined, undefined],
+  ['team', 'active', true, undefined],
+  ['unfit', 'active', undefined, 'analytics'],
+];
+
+/** Backups leave these out. */
+const NO_NOTES = { groups: [], origin: undefined, onceKept: undefined };
+const COMMITS = [{ group: 'shipping', offsets: [{ partition: 0, offset: 3 }] }];
+
+describe.each([
+  { release: '0.4.0', views: VIEWS, notes: { ...NO_NOTES, groups: COMMITS } },
+  {
+    release: '0.5.0',
+    views: [...VIEWS, ['gone', 'deleted', true, undefined], ['partner', 'active', true, undefined]].toSorted(),
+    notes: { groups: COMMITS, origin: 'made', onceKept: ['region'] },
+  },
+])('release $release, with every kind of view, a group and notes of topics', ({ release, views, notes }) => {
+  const backup = resolve(RELEASE, `../release-${release}/catalog-backup.jsonl`);
 
   it.each([
-    [
-      'its catalog',
-      inFile,
-      (place: CatalogPlace) => copyFileSync(resolve(backup, '../catalog.db'), place.file),
-      commits,
-    ],
+    ['its catalog', inFile, (place: CatalogPlace) => copyFileSync(resolve(backup, '../catalog.db'), place.file), notes],
     [
       `its backup in ${kind}`,
       () => databases.createPlace(),
       (place: CatalogPlace) => restoreCatalog(place, backup),
-      [],
+      NO_NOTES,
     ],
-  ])('has %s opened whole', async (_, newPlace, fill, groups) => {
+  ])('has %s opened whole', async (_, newPlace, fill, { groups, origin, onceKept }) => {
     const place = newPlace();
     await fill(place);
     expect(await checkCatalog(place)).toEqual([]);
     const catalog = (await openCatalog({ ...place, ...DEFAULT_SETTINGS }))!;
-    const views = await catalog.views('kafka');
-    expect(views.map((view) => [view.name, view.state, view.private, view.faults_of])).toEqual([
-      ['analytics', 'active', true, undefined],
-      ['eu', 'active', undefined, undefined],
-      ['team', 'active', true, undefined],
-      ['unfit', 'active', undefined, 'analytics'],
-    ]);
-    const { topic_id } = views[1]!;
+    const found = await catalog.views('kafka');
+    expect(found.map((view) => [view.name, view.state, view.private, view.faults_of])).toEqual(views);
+    const { topic_id } = found[1]!;
     expect(await catalog.topicNotes.takeOverOf(topic_id)).toEqual({ formerLimit: '5000' });
     expect(await catalog.topicNotes.groupsOf([topic_id])).toMatchObject(groups);
-    expect(await catalog.topicNotes.originOf(topic_id)).toBeUndefined();
+    expect(await catalog.topicNotes.originOf(topic_id)).toBe(origin);
+    expect((await catalog.lastDelivery('kafka', 'gone')).delivery?.definition.beside.keep).toEqual(onceKept);
     expect(await catalog.policy(BILLING, '')).toMatchObject({ revision: { filter_text: 'kind == 7' } });
     expect(await catalog.offset(BILLING, 0)).toEqual({ offset: 7, log_identity: 'iggy@7=00000000-0/693' });
     await catalog.close();

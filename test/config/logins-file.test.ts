@@ -1,6 +1,6 @@
 /** The file of logins: how subjects are written, what an entry may hold, and what a slip is told. */
 import { X509Certificate } from 'node:crypto';
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { cpSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, describe, expect, test } from 'vitest';
@@ -29,6 +29,21 @@ function read(content: string | Buffer, broker = BY_CERTIFICATE): LoginTable {
   writeFileSync(FILE, content);
   return readLoginsFile(settingsOf({ broker }));
 }
+
+test('the file of release 0.5.0 gives each subject the same login', () => {
+  cpSync(join(import.meta.dirname, '../fixtures/release-0.5.0/logins'), folder, { recursive: true });
+  const table = readLoginsFile(settingsOf({}));
+  expect([...table].map(([subject, { user, sasl, tls }]) => [subject, user, sasl, tls?.cert])).toEqual([
+    [
+      'CN=billing,O=Example',
+      'billing',
+      { mechanism: 'scram-sha-512', user: 'billing', password: 'from a file' },
+      undefined,
+    ],
+    ['CN=Jürgen', 'juergen', { mechanism: 'plain', user: 'juergen', password: 'only-for-tests' }, undefined],
+    [String.raw`CN=shop\,north,O=Example`, 'CN=shop', undefined, readFileSync(join(folder, 'shop.crt'))],
+  ]);
+});
 
 describe('subjects', () => {
   // The right side is what X500Principal.getName() of Java 17 gives.

@@ -1,7 +1,7 @@
 /** What releases since 0.3.0 wrote still works: continuations of searches, the file of `winnow export`, and a block of columns. */
 import { cpSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { afterAll, beforeAll, expect, it } from 'vitest';
+import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { fileNameOf } from '../../src/source/files/segment-name.js';
 import { runHere } from '../cli/run-here.js';
 import { ask, serviceWith, stopServices, type TestService } from '../support/http-service.js';
@@ -25,7 +25,7 @@ function continuationOf(release: string, name: string): string {
 
 beforeAll(async () => {
   const root = newFolder();
-  for (const release of ['0.3.0', '0.4.0'])
+  for (const release of ['0.3.0', '0.4.0', '0.5.0'])
     cpSync(fileOf(release, 'columns'), join(root, 'columns'), { recursive: true });
   writeOrders(root, { segments: 2, records: 100 });
   const late = [1, 2, 3, 90, 4, 91].map((us, offset) => ({
@@ -45,7 +45,7 @@ beforeAll(async () => {
     WINNOW_STORES_KAFKA: join(root, 'kafka'),
     WINNOW_CATALOG_FILE: join(root, 'catalog.db'),
     WINNOW_COLUMNS_FOLDER: join(root, 'columns'),
-    WINNOW_CONTINUATION_KEYS: 'a key of the third release,a key of the fourth release',
+    WINNOW_CONTINUATION_KEYS: 'a key of the third release,a key of the fourth release,a key of the fifth release',
   });
 });
 
@@ -71,6 +71,8 @@ it.each([
   ['0.3.0', 'newest', [107, 57, 7]],
   ['0.4.0', 'oldest', [57, 107, 157]],
   ['0.4.0', 'newest', [107, 57, 7]],
+  ['0.5.0', 'oldest', [57, 107, 157]],
+  ['0.5.0', 'newest', [107, 57, 7]],
 ])('goes on with a search of %s from the %s record', async (release, order, offsets) => {
   const continuation = continuationOf(release, order);
   const found = await search('orders', { filter_text: 'kind == 7', order, continuation });
@@ -82,6 +84,8 @@ it.each([
   ['0.3.0', 'newest', [1, 0], { is_complete: false, partitions: [{ unread: { start: 3, end: 6 } }] }],
   ['0.4.0', 'oldest', [1, 2, 4], { is_complete: true }],
   ['0.4.0', 'newest', [2, 1, 0], { is_complete: true }],
+  ['0.5.0', 'oldest', [1, 2, 4], { is_complete: true }],
+  ['0.5.0', 'newest', [2, 1, 0], { is_complete: true }],
 ])('looks past the `until` of a search of %s from the %s record', async (release, order, offsets, last) => {
   const [until, continuation] = [{ timestamp: START_US + 50 }, continuationOf(release, `${order} with until`)];
   expect(await search('late', { filter_text: 'true', order, until, continuation })).toMatchObject({ offsets, last });
@@ -92,19 +96,21 @@ const BOTH = { source: { stream: 'kafka' }, topics: ['users', 'teams'] };
 /** 0.4.0 didn't compare the keys of partitions, so its continuations don't tell that `b` is in two. */
 const SPLIT_KEY = { warnings: [{ reason: 'key_in_several_partitions' }] };
 
-it.each([
-  ['latest', { ...ONE, latest: true }, 'users-0:2 users-1:2 users-0:3 users-0:4', SPLIT_KEY],
-  ['topics', { ...BOTH, limit: 4 }, 'users-0:0 users-1:0 teams-0:1 users-0:1', { stop: 'limit' }],
-  [
-    'latest of topics',
-    { ...BOTH, latest: true },
-    'users-1:1 teams-0:2 users-0:2 users-1:2 users-0:3 users-0:4',
-    SPLIT_KEY,
-  ],
-])('goes on with a search of 0.4.0 for %s', async (name, members, places, last) => {
-  const continuation = continuationOf('0.4.0', name);
-  const found = await search('users', { store: 'kafka', filter_text: 'true', continuation, ...members });
-  expect(found).toMatchObject({ places: places.split(' '), last });
+describe.each(['0.4.0', '0.5.0'])('release %s', (release) => {
+  it.each([
+    ['latest', { ...ONE, latest: true }, 'users-0:2 users-1:2 users-0:3 users-0:4', SPLIT_KEY],
+    ['topics', { ...BOTH, limit: 4 }, 'users-0:0 users-1:0 teams-0:1 users-0:1', { stop: 'limit' }],
+    [
+      'latest of topics',
+      { ...BOTH, latest: true },
+      'users-1:1 teams-0:2 users-0:2 users-1:2 users-0:3 users-0:4',
+      SPLIT_KEY,
+    ],
+  ])('goes on with its search for %s', async (name, members, places, last) => {
+    const continuation = continuationOf(release, name);
+    const found = await search('users', { store: 'kafka', filter_text: 'true', continuation, ...members });
+    expect(found).toMatchObject({ places: places.split(' '), last });
+  });
 });
 
 it('applies the exported file, and exports the same again', async () => {

@@ -1,7 +1,7 @@
-/** Consumers have stored the hashes of release 0.4.0. Its `winnow grep --json --raw` made the records in `hashes.json`. */
+/** Consumers have stored the hashes of each release. Its `winnow grep --json --raw` made the records in its `hashes.json`. */
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { afterAll, beforeAll, expect, it, vi } from 'vitest';
+import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
 import { fileNameOf } from '../../src/source/files/segment-name.js';
 import { winnow } from '../support/command.js';
 import { kafkaBatch, type KafkaRecordInput } from '../support/kafka/kafka-writer.js';
@@ -18,16 +18,10 @@ interface Parts {
 interface Recorded {
   readonly secret: string;
   readonly hash: string;
+  readonly context?: string;
   readonly schemas: { id: number; schema: string; schemaType?: string }[];
   readonly records: { name: string; stored: Parts; delivered: Parts }[];
 }
-
-const { secret, hash, schemas, records }: Recorded = JSON.parse(
-  readFileSync(join(import.meta.dirname, '../fixtures/release-0.4.0/hashes.json'), 'utf8'),
-);
-
-let registry: MockRegistry;
-let printed: Parts[];
 
 function recordOf({ key, header, payload }: Parts): KafkaRecordInput {
   return {
@@ -37,29 +31,42 @@ function recordOf({ key, header, payload }: Parts): KafkaRecordInput {
   };
 }
 
-beforeAll(async () => {
-  registry = await new MockRegistry().start();
-  for (const { id, schema, schemaType } of schemas) registry.add(id, schema, [], schemaType);
-  const folder = newFolder();
-  writeUnder(folder, `ids-0/${fileNameOf(0)}`, kafkaBatch({ records: records.map(({ stored }) => recordOf(stored)) }));
-  vi.stubEnv('WINNOW_VIEWS_HASH_SECRET', secret);
-  const flags = ['--json', '--raw', '--hash', hash, '--schema-registry', registry.url];
-  const { out } = await winnow(['grep', 'true', 'ids-0', ...flags], '', folder);
-  const rows = Array.from(out.matchAll(/.+/g), ([line]) => JSON.parse(line));
-  printed = rows.map((row) => ({
-    key: row.key ?? undefined,
-    header: row.headers_text?.h,
-    payload: row.payload_base64,
-  }));
-});
+describe.each(['0.4.0', '0.5.0'])('release %s', (release) => {
+  const { secret, hash, context, schemas, records }: Recorded = JSON.parse(
+    readFileSync(join(import.meta.dirname, `../fixtures/release-${release}/hashes.json`), 'utf8'),
+  );
+  let registry: MockRegistry;
+  let printed: Parts[];
 
-afterAll(async () => {
-  vi.unstubAllEnvs();
-  await registry.stop();
-  removeFolders();
-});
+  beforeAll(async () => {
+    registry = await new MockRegistry().start();
+    for (const { id, schema, schemaType } of schemas) registry.add(id, schema, [], schemaType);
+    const folder = newFolder();
+    writeUnder(
+      folder,
+      `ids-0/${fileNameOf(0)}`,
+      kafkaBatch({ records: records.map(({ stored }) => recordOf(stored)) }),
+    );
+    vi.stubEnv('WINNOW_VIEWS_HASH_SECRET', secret);
+    const flags = ['--json', '--raw', '--hash', hash, '--schema-registry', registry.url];
+    if (context !== undefined) flags.push('--hash-context', context);
+    const { out } = await winnow(['grep', 'true', 'ids-0', ...flags], '', folder);
+    const rows = Array.from(out.matchAll(/.+/g), ([line]) => JSON.parse(line));
+    printed = rows.map((row) => ({
+      key: row.key ?? undefined,
+      header: row.headers_text?.h,
+      payload: row.payload_base64,
+    }));
+  });
 
-it.for(records.map((record, at) => ({ ...record, at })))('$name has the same hash', ({ stored, delivered, at }) => {
-  expect(delivered).not.toEqual(stored);
-  expect(printed[at]).toEqual(delivered);
+  afterAll(async () => {
+    vi.unstubAllEnvs();
+    await registry.stop();
+    removeFolders();
+  });
+
+  it.for(records.map((record, at) => ({ ...record, at })))('$name has the same hash', ({ stored, delivered, at }) => {
+    expect(delivered).not.toEqual(stored);
+    expect(printed[at]).toEqual(delivered);
+  });
 });

@@ -1,13 +1,12 @@
-/** The views in a catalog of release 0.4.0 deliver what they delivered then, with the same hashes. */
+/** The views in a catalog of an earlier release deliver what they delivered then, with the same hashes. */
 import { copyFileSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { afterAll, beforeAll, expect, it } from 'vitest';
+import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { runHere } from '../cli/run-here.js';
 import { ask, framesOfText, serviceWith, stopServices, type TestService } from '../support/http-service.js';
 import { LogBroker } from '../support/kafka/log-broker.js';
 import { newFolder, removeFolders } from '../support/scan/column-store.js';
 
-const RELEASE = join(import.meta.dirname, '../fixtures/release-0.4.0');
 const ORDERS = [
   { region: 'eu', email: 'a@example.com', card: '4111' },
   { region: 'us', email: 'b@example.com', card: '5555' },
@@ -18,64 +17,81 @@ const HASHED = [
   { region: 'eu', email: 'e93628de-35b1-8265-8dc1-ecca1695b6a8' },
   { region: 'eu', email: '26af6fee-41b5-8e72-bc52-b890afdb0533' },
 ];
-let broker: LogBroker;
-let service: TestService;
-
-function textOf(name: string): string {
-  return readFileSync(join(RELEASE, name), 'utf8');
-}
-
-beforeAll(async () => {
-  broker = await LogBroker.start();
-  for (const line of textOf('catalog-backup.jsonl').match(/^\["views",.*/gm)!) {
-    const { name, topic_id, base, base_id } = JSON.parse(line)[1];
-    broker.add(name, { id: topic_id, partitions: 1, limit: '1' });
-    broker.add(base, { id: base_id, partitions: 1 });
-  }
-  broker.log('orders').append(ORDERS.map((order) => JSON.stringify(order)));
-  const catalog = join(newFolder(), 'catalog.db');
-  copyFileSync(join(RELEASE, 'catalog.db'), catalog);
-  service = await serviceWith({
-    ...broker.env,
-    WINNOW_KAFKA_BROKER: `kafka://service:secret@${broker.address}?sasl=plain`,
-    WINNOW_KAFKA_PRIVATE_BASES: 'orders',
-    WINNOW_CATALOG_FILE: catalog,
-    WINNOW_VIEWS_HASH_SECRET: 'only-for-tests-0123456789abcdefghijklmnop',
-    WINNOW_CONTINUATION_KEYS: 'a key of the fourth release',
-  });
-});
-
-afterAll(async () => {
-  await stopServices();
-  broker.stop();
-  removeFolders();
-});
-
-async function payloadsOf(topic: string, continuation?: string): Promise<unknown[]> {
-  const place = { broker: 'kafka', source: { stream: 'kafka', topic } };
-  const body = JSON.stringify({ ...place, dialect: 'cel', filter_text: 'true', continuation });
-  const frames = framesOfText((await ask(service, { path: '/v1/search', body })).text);
-  expect(frames.at(-1)).toMatchObject({ stop: 'end_of_range' });
-  return frames.filter(({ frame }) => frame === 'record').map(({ payload }) => payload);
-}
-
-it.each([
-  ['an ordinary view', 'eu', [ORDERS[0], ORDERS[2], ORDERS[3]]],
-  ['a private view', 'team', [ORDERS[1]]],
+const HASHED_IN_CONTEXT = [
+  { region: 'eu', email: '39ba023e-1a41-8f23-93b2-afd1ce96bcf6' },
+  { region: 'eu', email: '9065c83a-2f85-8723-bfdc-9800996383bd' },
+];
+const VIEWS: [kind: string, name: string, payloads: object[]][] = [
+  ['an ordinary view', 'eu', [ORDERS[0]!, ORDERS[2]!, ORDERS[3]!]],
+  ['a private view', 'team', [ORDERS[1]!]],
   ['a view that hides and hashes', 'analytics', HASHED],
-  ['a view of faults', 'unfit', [ORDERS[2]]],
-])('%s has the same records', async (_, name, payloads) => {
-  expect(await payloadsOf(name)).toEqual(payloads);
-});
+  ['a view of faults', 'unfit', [ORDERS[2]!]],
+];
+const RELEASES: { release: string; key: string; views: typeof VIEWS }[] = [
+  { release: '0.4.0', key: 'a key of the fourth release', views: VIEWS },
+  {
+    release: '0.5.0',
+    key: 'a key of the fifth release',
+    views: [...VIEWS, ['a view with a hash context', 'partner', HASHED_IN_CONTEXT]],
+  },
+];
 
-it('a search of a view goes on after its first match', async () => {
-  const { view } = JSON.parse(textOf('search-continuations.json'));
-  expect(await payloadsOf('analytics', view)).toEqual([HASHED[1]]);
-});
+describe.each(RELEASES)('release $release', ({ release, key, views }) => {
+  const folder = join(import.meta.dirname, `../fixtures/release-${release}`);
+  let broker: LogBroker;
+  let service: TestService;
 
-it('the exported file shows no difference, and is exported again', async () => {
-  const address = ['--address', service.address];
-  const apply = ['apply', join(RELEASE, 'views.toml'), '--prune', '--dry-run', '--exit-code'];
-  expect(await runHere([...apply, ...address])).toMatchObject({ code: 0 });
-  expect((await runHere(['export', ...address])).out).toBe(textOf('views.toml'));
+  function textOf(name: string): string {
+    return readFileSync(join(folder, name), 'utf8');
+  }
+
+  beforeAll(async () => {
+    broker = await LogBroker.start();
+    for (const line of textOf('catalog-backup.jsonl').match(/^\["views",.*/gm)!) {
+      const { name, topic_id, base, base_id } = JSON.parse(line)[1];
+      broker.add(name, { id: topic_id, partitions: 1, limit: '1' });
+      broker.add(base, { id: base_id, partitions: 1 });
+    }
+    broker.log('orders').append(ORDERS.map((order) => JSON.stringify(order)));
+    const catalog = join(newFolder(), 'catalog.db');
+    copyFileSync(join(folder, 'catalog.db'), catalog);
+    service = await serviceWith({
+      ...broker.env,
+      WINNOW_KAFKA_BROKER: `kafka://service:secret@${broker.address}?sasl=plain`,
+      WINNOW_KAFKA_PRIVATE_BASES: 'orders',
+      WINNOW_CATALOG_FILE: catalog,
+      WINNOW_VIEWS_HASH_SECRET: 'only-for-tests-0123456789abcdefghijklmnop',
+      WINNOW_CONTINUATION_KEYS: key,
+    });
+  });
+
+  afterAll(async () => {
+    await stopServices();
+    broker.stop();
+    removeFolders();
+  });
+
+  async function payloadsOf(topic: string, continuation?: string): Promise<unknown[]> {
+    const place = { broker: 'kafka', source: { stream: 'kafka', topic } };
+    const body = JSON.stringify({ ...place, dialect: 'cel', filter_text: 'true', continuation });
+    const frames = framesOfText((await ask(service, { path: '/v1/search', body })).text);
+    expect(frames.at(-1)).toMatchObject({ stop: 'end_of_range' });
+    return frames.filter(({ frame }) => frame === 'record').map(({ payload }) => payload);
+  }
+
+  it.each(views)('%s has the same records', async (_, name, payloads) => {
+    expect(await payloadsOf(name)).toEqual(payloads);
+  });
+
+  it('a search of a view goes on after its first match', async () => {
+    const { view } = JSON.parse(textOf('search-continuations.json'));
+    expect(await payloadsOf('analytics', view)).toEqual([HASHED[1]]);
+  });
+
+  it('the exported file shows no difference, and is exported again', async () => {
+    const address = ['--address', service.address];
+    const apply = ['apply', join(folder, 'views.toml'), '--prune', '--dry-run', '--exit-code'];
+    expect(await runHere([...apply, ...address])).toMatchObject({ code: 0 });
+    expect((await runHere(['export', ...address])).out).toBe(textOf('views.toml'));
+  });
 });
