@@ -1,12 +1,11 @@
 /** A replica of 0.3.0, built from git's history, shares a catalog with today's. It knows nothing of private views or lists. */
-import { execFile } from 'node:child_process';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { promisify } from 'node:util';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { type ServiceProcess, startService } from '../../../bench/service-process.js';
 import { cel, Winnow } from '../../../src/client/client.js';
+import { buildRelease } from '../../support/build-release.js';
 import { freePorts } from '../../support/free-ports.js';
 import { TEST_SETTINGS } from '../../support/test-settings.js';
 import type { Connection } from './connection.js';
@@ -14,17 +13,15 @@ import { BASE, expectRefused, fetchOf, type NamedTopic, ordersIn, readAll, right
 
 const RELEASE = '33f4fbed';
 
-const run = promisify(execFile);
 const folder = mkdtempSync(join(tmpdir(), 'winnow-release-'));
+let oldCommand: string;
 let stage: Stage;
 let old: ServiceProcess;
 let oldAddress: string;
 let view: NamedTopic;
 
 beforeAll(async () => {
-  await run('git', ['archive', '--output', join(folder, 'source.tar'), RELEASE]);
-  await run('tar', ['-xf', 'source.tar'], { cwd: folder });
-  await run('npm', ['ci', '--no-audit'], { cwd: folder });
+  oldCommand = await buildRelease(RELEASE, folder);
   stage = await Stage.start({ users: ['reader', 'owner'] });
   await stage.write('us', 'eu', 'us');
   // As in an upgrade, the old replica makes the catalog, and runs while the new one migrates it.
@@ -50,7 +47,7 @@ async function startOld(): Promise<void> {
     WINNOW_KAFKA_LISTEN: oldAddress,
     WINNOW_KAFKA_PORTS: `1=${nodePort}`,
   };
-  old = await startService({ ...TEST_SETTINGS, ...settings }, [], join(folder, 'dist/src/cli/main.js'));
+  old = await startService({ ...TEST_SETTINGS, ...settings }, [], oldCommand);
 }
 
 function oldView(): ReturnType<Winnow['view']> {

@@ -10,6 +10,7 @@ import { promisify } from 'node:util';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { type ServiceProcess, startService } from '../../../bench/service-process.js';
 import { cel, Winnow } from '../../../src/client/client.js';
+import { buildRelease } from '../../support/build-release.js';
 import { freePorts } from '../../support/free-ports.js';
 import { HASH_SECRET, hashOfText } from '../../support/rewrite/obvious-rewriter.js';
 import { TEST_SETTINGS } from '../../support/test-settings.js';
@@ -34,7 +35,7 @@ const NEW_VIEWS = [
 
 const run = promisify(execFile);
 const folder = mkdtempSync(join(tmpdir(), 'winnow-release-'));
-const oldCommand = join(folder, 'dist/src/cli/main.js');
+let oldCommand: string;
 let stage: Stage;
 let old: ServiceProcess;
 let oldAddress: string;
@@ -42,9 +43,7 @@ let next: ServiceProcess;
 let nextAddress: string;
 
 beforeAll(async () => {
-  await run('git', ['archive', '--output', join(folder, 'source.tar'), RELEASE]);
-  await run('tar', ['-xf', 'source.tar'], { cwd: folder });
-  await run('npm', ['ci', '--no-audit'], { cwd: folder });
+  oldCommand = await buildRelease(RELEASE, folder);
   stage = await Stage.start({ users: ['reader'] });
   await stage.scene.official.produce({ topic: BASE, partition: 0, records: [{ value: JSON.stringify(STORED) }] });
   await stage.grant('winnow', ['Read', 'topic', BASE], ...rightsToCreate('view-*'));
