@@ -2,10 +2,11 @@
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { afterAll, afterEach, beforeAll, expect, onTestFinished } from 'vitest';
+import { afterAll, afterEach, beforeAll, expect, onTestFinished, vi } from 'vitest';
 import { cel, type FilterDefinition, Winnow } from '../../../src/client/client.js';
 import { PROCESS_CLOCK } from '../../../src/core/clock.js';
 import { SHARED_LAG_MS_MAX } from '../../../src/core/limits/fetch-filter-limits.js';
+import { FetchMetrics } from '../../../src/metrics/fetch-metrics.js';
 import { type LogLine, serviceWith, stat, type TestService } from '../../support/http-service.js';
 import { LogBroker } from '../../support/kafka/log-broker.js';
 import type { Appending, ModelLog } from '../../support/kafka/model-log.js';
@@ -113,6 +114,8 @@ export class Stage {
   env!: Record<string, string>;
   #skippedMs = 0;
   #bases = 0;
+  /** The listener's memory. A service with keys wouldn't show its gauges to this class. */
+  #pools: Parameters<FetchMetrics['watchPool']>[] = [];
 
   /** Runs for the tests of the enclosing `describe`. They fail if the service logs a fault of its own, or holds memory at the end. */
   constructor({ kafka = {}, env, isAnonymous, nodes = 1, workerUrl }: StageOptions = {}) {
@@ -132,7 +135,10 @@ export class Stage {
         WINNOW_CATALOG_FILE: join(folder, 'catalog.db'),
         ...env?.(),
       };
+      const watching = vi.spyOn(FetchMetrics.prototype, 'watchPool');
       this.service = await serviceWith(this.env, workerUrl && { workerUrl });
+      this.#pools = [...watching.mock.calls];
+      watching.mockRestore();
       this.winnow = new Winnow({ address: this.service.address });
     });
     afterEach(() => {
@@ -172,10 +178,11 @@ export class Stage {
   }
 
   /** A missing `release` shows here, long before it would stall a reader. Results count as held only while they are new. */
-  #untilNothingIsHeld(): Promise<void> {
-    return until(async () => {
+  async #untilNothingIsHeld(): Promise<void> {
+    expect(this.#pools).not.toEqual([]);
+    await until(() => {
       this.skipTime(SHARED_LAG_MS_MAX);
-      expect(await this.metric('memory_held_bytes'), 'the bytes that the listener still holds').toBe(0);
+      for (const [name, { figures }] of this.#pools) expect(figures.heldBytes, `held in the pool ${name}`).toBe(0);
     });
   }
 }
