@@ -76,6 +76,17 @@ describe('a connection', () => {
     expect(broker.requests.map(({ body }) => digest(body))).toEqual(bodies.map(digest));
   });
 
+  it('drops the replies of a broker that answers acks=0, however many, and goes on', async () => {
+    broker.answers.Produce = () => LARGE.subarray(0, 20_000);
+    const client = new RawClient((await listenTo(broker)).port);
+    for (const count of [1, 1000]) {
+      const sent = Array.from({ length: count }, (_, at) => requestOf('Produce', 7, int32(0), 'app', 5000 + at));
+      client.socket.write(Buffer.concat(sent.map(framed)));
+      expect(await client.ask('ListGroups', 0, HELLO)).toEqual(Buffer.from(HELLO));
+    }
+    expect(broker.requests.filter(({ name }) => name === 'Produce')).toHaveLength(1001);
+  });
+
   it('drops the requests behind a reply that found the client gone, unless they need no reply', async () => {
     const { socket } = new RawClient((await listenTo(broker)).port);
     broker.answers.OffsetCommit = (request, own) => {

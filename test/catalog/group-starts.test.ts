@@ -1,0 +1,52 @@
+/** The notes of where Kafka groups start, on both databases. `test/listener/floors/` tests what clients are told. */
+import { describe, expect, it, onTestFinished } from 'vitest';
+import { migrate } from '../../src/catalog/db/migrations.js';
+import { SqlGroupStarts } from '../../src/catalog/groups/group-starts.js';
+import { START_NOTES_COUNTED_MS } from '../../src/core/limits/start-limits.js';
+import { testDatabases } from '../support/catalog/databases.js';
+
+const CLIENT = { client: 'c', software: '' };
+
+describe.each(testDatabases())('on %s', (_, databases) => {
+  async function open(notesMax?: number) {
+    const database = databases.open(databases.create());
+    onTestFinished(() => database.close());
+    await migrate(database);
+    const clock = { ms: 1_800_000_000_000 };
+    const starts = new SqlGroupStarts(database, () => clock.ms * 1000, notesMax);
+    const assign = (owner: string, floor?: number, committed: number[] = []) => {
+      const uncommitted = committed.length > 0 ? [] : [{ partition: 0, floor, start: 0, end: 2 ** 40 }];
+      return starts.assign({ ...CLIENT, owner, topic: 't', id: `${clock.ms++}`, uncommitted, committed });
+    };
+    const start = (offset: number) => starts.start(CLIENT, [{ topic: 't', partition: 0, offset, isLed: false }]);
+    const owners = async () =>
+      (await database.read((sql) => sql.rows('SELECT owner FROM group_starts ORDER BY owner'))).map((row) => row.owner);
+    return { starts, clock, assign, start, owners };
+  }
+
+  it('a group that has started at the end gets a hint when it returns, until it has a commit', async () => {
+    const { starts, assign, start, owners } = await open();
+    await assign('g');
+    await start(2 ** 40);
+    expect(await starts.hints(CLIENT, ['t'])).toEqual([]);
+    const { notes } = await assign('g', 7);
+    expect(notes).toMatchObject([{ floor: 7, end: 2 ** 40, isHint: true }]);
+    expect([await starts.hints(CLIENT, ['t', 'u']), await starts.hints(CLIENT, ['u'])]).toEqual([notes, []]);
+    await assign('g', undefined, [0]);
+    expect(await owners()).toEqual([]);
+  });
+
+  it("an assignment says if it meets another group's unused hint", async () => {
+    const { assign } = await open();
+    expect([(await assign('g', 7)).isShared, (await assign('g', 7)).isShared]).toEqual([false, false]);
+    expect((await assign('other', undefined, [0])).isShared).toBe(true);
+  });
+
+  it('one note more than the limit costs the oldest', async () => {
+    const { clock, assign, owners } = await open(3);
+    for (const owner of 'abc') await assign(owner);
+    clock.ms += START_NOTES_COUNTED_MS;
+    await assign('d');
+    expect(await owners()).toEqual(['b', 'c', 'd']);
+  });
+});

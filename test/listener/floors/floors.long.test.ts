@@ -1,0 +1,396 @@
+/** What a returning group is told, request by request, through the whole service (docs/contract/kafka-progress.md). */
+import { beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
+import { EpochGuard } from '../../../src/catalog/epochs.js';
+import { WALL_CLOCK } from '../../../src/core/clock.js';
+import { Refusal } from '../../../src/core/error-codes.js';
+import { HINT_AFTER_START_MS, HINT_MS_MAX, HINT_REPEATED_MS } from '../../../src/core/limits/start-limits.js';
+import { KAFKA_ERRORS } from '../../../src/kafka/protocol/error-codes.js';
+import { serviceWith, stat } from '../../support/http-service.js';
+import { until } from '../relay/stage.js';
+import { type Base, only, Stage, type StageOptions } from '../view-logs/stage.js';
+import { Coordinator } from './coordinator.js';
+import { Program, type Who } from './program.js';
+
+let stage: Stage;
+let coordinator: Coordinator;
+let base: Base;
+let view: string;
+
+/** Each test gets a view of two partitions, with ten rejected records in the first. */
+function useStage(options: StageOptions): void {
+  const own = new Stage(options);
+  beforeEach(async () => {
+    stage = own;
+    coordinator = new Coordinator(stage.broker);
+    base = stage.base(2);
+    base.write('..........');
+    view = await base.view('a');
+  });
+}
+
+const run = (who: Who = {}, topic = view) => new Program(stage.service.kafkaAddress!, coordinator, topic, who);
+const commitOf = (partition = 0, topic = view, group = 'g') =>
+  coordinator.commits.get(`${group} ${topic} ${partition}`);
+const floor = (offset: number) => ({ offset: -1n, metadata: `winnow:${offset}` });
+const lost = (reason: string) => stage.metric('place_lost_total', { reason });
+const plain = (user: string): Who => ({ login: ['PLAIN', `\0${user}\0secret`] });
+const bearer = (token: string): Who => ({ login: ['OAUTHBEARER', `n,,\x01auth=Bearer ${token}\x01\x01`] });
+const jwt = (claims: object) => bearer(`e30.${Buffer.from(JSON.stringify(claims)).toString('base64url')}.c2ln`);
+
+/** A `latest` group starts at 10 and stops. The log then grows to 15. */
+async function startAndStop(who: Who = {}, topic = view): Promise<void> {
+  expect(await (await run(who, topic).join()).resetToLatest()).toBe(10);
+  base.write('..a..');
+}
+
+function skipTime(ms: number): void {
+  const atMs = WALL_CLOCK.unixMs() + ms;
+  const spy = vi.spyOn(WALL_CLOCK, 'unixMs').mockImplementation(() => atMs);
+  onTestFinished(() => spy.mockRestore());
+  stage.skipTime(ms);
+}
+
+/** Returns what ends the outage. */
+function breakCatalog(): () => void {
+  const down = () => Promise.reject(new Refusal({ code: 'catalog_unavailable', detail: 'It is down.' }));
+  const spies = (['run', 'position'] as const).map((name) => vi.spyOn(EpochGuard.prototype, name));
+  for (const spy of spies) spy.mockImplementation(down);
+  const mend = () => spies.forEach((spy) => spy.mockRestore());
+  onTestFinished(mend);
+  return mend;
+}
+
+async function secondReplica() {
+  const service = await serviceWith(stage.env);
+  onTestFinished(() => service.close());
+  return service.kafkaAddress!;
+}
+
+describe('at default settings', () => {
+  useStage({ isAnonymous: true });
+
+  describe('a floor', () => {
+    it('is written at the last stable offset of each partition without a commit, with either protocol', async () => {
+      base.write('a', { producer: 5 });
+      await run().join([0, 1]);
+      await run({ group: 'new' }).heartbeat(0, [0, 1]);
+      for (const group of ['g', 'new'])
+        expect([commitOf(0, view, group), commitOf(1, view, group)]).toEqual([floor(10), floor(0)]);
+    });
+
+    it.each([
+      ['a commit', { offset: 4n, metadata: 'own' }],
+      ['a commit of the earliest offset', { offset: -2n, metadata: '' }],
+      ["a program's own metadata", { offset: -1n, metadata: 'own' }],
+    ])('never replaces %s', async (_, commit) => {
+      coordinator.commits.set(`g ${view} 0`, commit);
+      await run().join();
+      expect(commitOf()).toBe(commit);
+    });
+
+    it("isn't written under a transaction's pending commit", async () => {
+      coordinator.pending.add(`g ${view} 0`);
+      await run().join([0, 1]);
+      expect([commitOf(0), commitOf(1)]).toEqual([undefined, floor(0)]);
+    });
+
+    it("isn't written for a partition that the member goes on reading", async () => {
+      await run().join([0, 1], [0]);
+      expect([commitOf(0), commitOf(1)]).toEqual([undefined, floor(0)]);
+      const member = await run({ group: 'new' }).heartbeat(0, [0]);
+      coordinator.commits.clear();
+      await member.heartbeat(7, [0, 1]);
+      expect([commitOf(0, view, 'new'), commitOf(1, view, 'new')]).toEqual([undefined, floor(0)]);
+    });
+
+    it('is written only for consumers, and on a topic only for a group with a filter', async () => {
+      await stage.winnow
+        .stream('kafka')
+        .topic(base.name)
+        .consumerGroup('filtered')
+        .create({ filter: only('a') });
+      await run().join([0], [], 'connect');
+      await run({ group: 'whole' }, base.name).join();
+      await run({ group: 'filtered' }, base.name).join();
+      expect([...coordinator.commits]).toEqual([[`filtered ${base.name} 0`, floor(10)]]);
+    });
+
+    it("doesn't show the end of a base that the user may not see", async () => {
+      stage.broker.hidden.add(`ann ${base.name}`);
+      await run(plain('ann')).join();
+      expect(commitOf()).toBeUndefined();
+    });
+
+    it('that the broker refuses is reported, and the assignment goes on', async () => {
+      const before = await lost('no_floor');
+      coordinator.commitError = KAFKA_ERRORS.topicForbidden;
+      await run().join();
+      expect(await lost('no_floor')).toBe(before + 1);
+      expect(stage.service.lines).toContainEqual(
+        expect.objectContaining({ message: 'a group may skip matches', group: 'g' }),
+      );
+    });
+  });
+
+  describe('a group that starts at the end', () => {
+    it('goes on at its floor after each restart, and is told the true end once it has fetched', async () => {
+      await startAndStop();
+      for (let restarts = 0; restarts < 2; restarts++) {
+        const again = await run().join();
+        expect([await again.resetToLatest(), await again.end()]).toEqual([10, 15]);
+      }
+    });
+
+    it('goes on at its floor after a rebalance on the same connections', async () => {
+      const member = await run().join();
+      await member.resetToLatest();
+      for (const end of [15, 20]) {
+        base.write('.....');
+        await member.join();
+        expect([await member.resetToLatest(), await member.end()]).toEqual([10, end]);
+      }
+    });
+
+    it('keeps its floor through a run that ends before its first Fetch', async () => {
+      await startAndStop();
+      await (await run().join()).end();
+      expect(await (await run().join()).resetToLatest()).toBe(10);
+    });
+
+    it('is told its floor by another replica', async () => {
+      const leader = await secondReplica();
+      await startAndStop({ leader });
+      expect(await (await run({ leader }).join()).resetToLatest()).toBe(10);
+    });
+
+    it("gets a commit at the log's start once retention has passed its floor", async () => {
+      await startAndStop();
+      base.log().start = 11;
+      const again = await run().join();
+      expect([commitOf(), await again.end()]).toEqual([{ offset: 11n, metadata: '' }, 15]);
+    });
+
+    it("is never told less than the log's start", async () => {
+      await startAndStop();
+      const again = await run().join();
+      base.log().start = 12;
+      expect(await again.end()).toBe(12);
+    });
+
+    it('starts at the true end after it was deleted', async () => {
+      await startAndStop();
+      coordinator.commits.clear();
+      expect([await (await run().join()).resetToLatest(), commitOf()]).toEqual([15, floor(15)]);
+    });
+
+    it('is reported if it asks after its hint has ended', async () => {
+      await startAndStop();
+      const [before, slow] = [await lost('started_at_end'), await run().join()];
+      skipTime(HINT_MS_MAX);
+      expect([await slow.resetToLatest(), await lost('started_at_end')]).toEqual([15, before + 1]);
+    });
+
+    it('gets the same answer twice, though its hint ends in between', async () => {
+      await startAndStop();
+      const again = await run().join();
+      skipTime(HINT_MS_MAX - 1000);
+      expect(await again.end()).toBe(10);
+      skipTime(1000);
+      expect(await again.end()).toBe(10);
+      skipTime(HINT_REPEATED_MS);
+      expect(await again.end()).toBe(15);
+    });
+  });
+
+  describe('a job that asks for the end to know where to stop', () => {
+    it('is told the true end in every run, also if it once starts there', async () => {
+      for (const [start, end] of [
+        [0, 10],
+        [0, 15],
+        [20, 20],
+        [20, 25],
+      ]) {
+        const job = await run().join();
+        expect(await job.end()).toBe(end);
+        await job.fetch(start!);
+        await job.fetch(end!);
+        base.write('.....');
+      }
+    });
+
+    it('is told the true end if its first run fetched nothing', async () => {
+      await run().join();
+      base.write('a');
+      expect(await (await run().join()).end()).toBe(11);
+    });
+
+    it.each([[[0, 1]], [[1]]])('is told the true end of a partition that was empty at first (%j)', async (assigned) => {
+      const first = await run().join(assigned);
+      for (const partition of assigned) await first.fetch(0, partition);
+      base.write('a', { partition: 1 });
+      expect(await (await run().join(assigned)).end(1)).toBe(1);
+    });
+
+    it('is told the true end though retention has passed its commit', async () => {
+      coordinator.commits.set(`g ${view} 0`, { offset: 2n, metadata: '' });
+      base.log().start = 5;
+      for (let runs = 0; runs < 2; runs++) {
+        const job = await run().join();
+        expect([await job.end(), await job.fetch(2), await job.fetch(5), await job.end()]).toEqual([10, 1, 0, 10]);
+      }
+    });
+
+    it('is told the true end after another group with its client id has used its hint', async () => {
+      await startAndStop();
+      await (await run().join()).resetToLatest();
+      expect(await (await run({ group: 'job' }).join()).end()).toBe(15);
+    });
+
+    it('is reported if it later starts at the end, past its floor', async () => {
+      await (await run().join()).fetch(0);
+      base.write('a');
+      const before = await lost('started_at_end');
+      expect([await (await run().join()).resetToLatest(), await lost('started_at_end')]).toEqual([11, before + 1]);
+    });
+  });
+
+  describe('a hint', () => {
+    it.each([
+      ['user', plain('ann'), plain('bob')],
+      ['user, or anybody', plain('ann'), {}],
+      ["token's subject", jwt({ sub: 'ann', jti: 1 }), jwt({ sub: 'bob', jti: 1 })],
+      ["token's issuer", jwt({ sub: 'ann', iss: 'a' }), jwt({ sub: 'ann', iss: 'b' })],
+      ['client id', {}, { clientId: 'other' }],
+      ['library', {}, { software: 'confluent-kafka-python' }],
+    ])("isn't told to another %s", async (_, owner, other) => {
+      await startAndStop(owner);
+      const again = await run(owner).join();
+      expect([await run(other).end(), await again.end()]).toEqual([15, 10]);
+    });
+
+    it('holds for a renewed token', async () => {
+      await startAndStop(jwt({ sub: 'ann', jti: 1 }));
+      await run(jwt({ sub: 'ann', jti: 2 })).join();
+      expect(await run(jwt({ sub: 'ann', jti: 3 })).end()).toBe(10);
+    });
+
+    it.each([[bearer('opaque')], [jwt({ client: 'ann' })], [{ login: ['GSSAPI', 'ticket'] }]])(
+      "isn't made for a login that doesn't show its principal (%j)",
+      async (who) => {
+        await startAndStop(who);
+        expect([commitOf(), await (await run(who).join()).end()]).toEqual([undefined, 15]);
+      },
+    );
+
+    it("outlasts the fetches of other programs with the client's id, and then ends", async () => {
+      await startAndStop();
+      const slow = await run().join();
+      await run().fetch(0);
+      await run().resetToLatest();
+      expect(await slow.resetToLatest()).toBe(10);
+      skipTime(HINT_AFTER_START_MS);
+      expect(await run().end()).toBe(15);
+    });
+
+    it.each([[[0, 10]], [[10, 0]]])(
+      'is made though an earliest group shares the id, and they start at %j',
+      async (starts) => {
+        await run().join();
+        await run({ group: 'other' }).join();
+        for (const start of starts) await run().fetch(start);
+        base.write('a');
+        const again = await run().join();
+        await (await run({ group: 'other' }).join()).fetch(0);
+        expect(await again.resetToLatest()).toBe(10);
+      },
+    );
+  });
+
+  describe('a commit that retention has passed', () => {
+    beforeEach(() => {
+      coordinator.commits.set(`g ${view} 0`, { offset: 2n, metadata: 'own' });
+      base.log().start = 5;
+    });
+
+    it("gets its error, and then the log's start as the end, on any connection", async () => {
+      const member = await run().join();
+      expect(await member.fetch(2)).toBe(KAFKA_ERRORS.offsetOutOfRange);
+      expect([await run().end(), await member.resetToLatest(), await run().end()]).toEqual([5, 5, 10]);
+      expect(commitOf()).toEqual({ offset: 2n, metadata: 'own' });
+    });
+
+    it('makes no hint for a reader without a filter', async () => {
+      await stage.winnow
+        .stream('kafka')
+        .topic(base.name)
+        .consumerGroup('filtered')
+        .create({ filter: only('a') });
+      const member = await run({ group: 'whole' }, base.name).join();
+      expect([await member.fetch(2), await member.end()]).toEqual([KAFKA_ERRORS.offsetOutOfRange, 10]);
+    });
+
+    it('becomes a floor if the client then commits -1, but not if it does so at another time', async () => {
+      const member = await run().join();
+      await member.commit(-1);
+      expect(commitOf()).toEqual({ offset: -1n, metadata: null });
+      await member.fetch(2);
+      await member.commit(-1);
+      expect(commitOf()).toEqual(floor(2));
+      await run().join();
+      expect(commitOf()!.offset).toBe(5n);
+    });
+
+    it("is raised to the log's start for sarama, with its metadata and a line in the log", async () => {
+      await run({ software: 'sarama' }).join();
+      expect(commitOf()).toEqual({ offset: 5n, metadata: 'own' });
+      expect(stage.service.lines).toContainEqual(expect.objectContaining({ committed: 2, log_start: 5 }));
+    });
+  });
+
+  describe('while the catalog is down', () => {
+    it('an assignment goes on and gets its floor', async () => {
+      await run().end();
+      breakCatalog();
+      await run().join();
+      expect(commitOf()).toEqual(floor(10));
+    });
+
+    it('a returning member must ask again, and is told its floor once the catalog is back', async () => {
+      await startAndStop();
+      const mend = breakCatalog();
+      const again = await run().join();
+      expect(await again.end()).toBe(`error ${KAFKA_ERRORS.leaderNotAvailable}`);
+      skipTime(2 * HINT_MS_MAX);
+      mend();
+      expect([await again.resetToLatest(), await lost('catalog_unavailable')]).toEqual([10, 1]);
+    });
+  });
+});
+
+describe('with catalog.grace and a login', () => {
+  useStage({ env: () => ({ WINNOW_CATALOG_GRACE: '5m' }) });
+
+  it('a returning member is told its floor during an outage', async () => {
+    await startAndStop();
+    // One renewal runs at a time, so the views are loaded when the second begins.
+    const renewals = () => stat(stage.service, 'winnow_catalog_reads_total', { kind: 'confirmation' });
+    const before = await renewals();
+    await until(async () => expect(await renewals()).toBeGreaterThan(before + 1));
+    breakCatalog();
+    const again = await run().join();
+    expect([await again.resetToLatest(), await again.end()]).toEqual([10, 15]);
+  });
+});
+
+describe('with kafka.keep_place off', () => {
+  useStage({ kafka: { keep_place: 'false' } });
+
+  it('nothing is committed, and the end is always the true one', async () => {
+    await startAndStop();
+    expect(commitOf()).toBeUndefined();
+    coordinator.commits.set(`g ${view} 0`, floor(10));
+    base.log().start = 5;
+    const again = await run().join();
+    expect([await again.end(), await again.fetch(2), await again.end()]).toEqual([15, 1, 15]);
+  });
+});
