@@ -16,7 +16,12 @@ describe.each(testDatabases())('on %s', (_, databases) => {
     const starts = new SqlGroupStarts(database, () => clock.ms * 1000, notesMax);
     const assign = (owner: string, floor?: number, committed: number[] = []) => {
       const uncommitted = committed.length > 0 ? [] : [{ partition: 0, floor, start: 0, end: 2 ** 40 }];
-      return starts.assign({ ...CLIENT, owner, topic: 't', id: `${clock.ms++}`, uncommitted, committed });
+      return starts.assign({
+        assignee: { ...CLIENT, owner, topic: 't', id: `${clock.ms++}` },
+        isNewcomer: true,
+        uncommitted,
+        committed,
+      });
     };
     const start = (offset: number) => starts.start(CLIENT, [{ topic: 't', partition: 0, offset, isLed: false }]);
     const owners = async () =>

@@ -125,9 +125,10 @@ const GROUP_STARTS: readonly string[] = [
     end_offset BIGINT NOT NULL,
     is_hint SMALLINT NOT NULL,
     until_ms BIGINT NOT NULL,
+    open_ms BIGINT NOT NULL,
     PRIMARY KEY (owner, topic, partition_id)
   )`,
-  'CREATE INDEX group_starts_by_client ON group_starts (client, topic)',
+  'CREATE INDEX group_starts_by_client ON group_starts (client, topic, open_ms)',
   'CREATE INDEX group_starts_by_age ON group_starts (until_ms)',
 ];
 

@@ -7,13 +7,13 @@ import { START_NOTES_COUNTED_MS, START_NOTES_MAX } from '../../core/limits/start
 import type { Database, Sql, SqlRow } from '../db/database.js';
 import { integerOf, textOf } from '../rows.js';
 import { type GroupStarts, type NotedAssignment, type NotedClient, START_STATES } from './start-note.js';
-import type { Start, StartNote } from './start-note.js';
-import { afterStart, hasSkipped, isLiveHint, isOpen, mayBeOf, notesOf } from './start-rules.js';
+import type { MetNotes, Start, StartNote } from './start-note.js';
+import { afterStart, hasSkipped, isLiveHint, mayBeOf, notesOf, openUntilMs } from './start-rules.js';
 
 const COLUMNS = 'owner, topic, partition_id, id, client, software, state, floor_offset, end_offset, is_hint, until_ms';
 const SELECT_OF_OWNER = `SELECT ${COLUMNS} FROM group_starts WHERE owner = ? AND topic = ?`;
-const SELECT_OF_CLIENT = `SELECT ${COLUMNS} FROM group_starts
-  WHERE client = ? AND topic = ? AND (until_ms > ? OR state IN ('new', 'due'))`;
+const SELECT_OPEN = `SELECT ${COLUMNS} FROM group_starts WHERE client = ? AND topic = ? AND open_ms > ?`;
+const INSERT = `INSERT INTO group_starts (${COLUMNS}, open_ms) VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?)`;
 const REMOVE = 'DELETE FROM group_starts WHERE owner = ? AND topic = ? AND partition_id = ?';
 const REMOVE_OLDEST = `DELETE FROM group_starts
   WHERE until_ms < (SELECT until_ms FROM group_starts ORDER BY until_ms DESC LIMIT 1 OFFSET ?)`;
@@ -31,12 +31,12 @@ export class SqlGroupStarts implements GroupStarts {
   }
 
   assign(assignment: NotedAssignment): Promise<{ notes: StartNote[]; isShared: boolean }> {
-    const { uncommitted, committed, ...assignee } = assignment;
+    const { assignee, committed } = assignment;
     const { owner, topic } = assignee;
     return this.#database.write(async (sql) => {
       const nowMs = this.#nowMs();
       const before = (await sql.rows(SELECT_OF_OWNER, owner, topic)).map(noteOf);
-      const notes = notesOf(assignee, uncommitted, new Map(before.map((note) => [note.partition, note])), nowMs);
+      const notes = notesOf(assignment, new Map(before.map((note) => [note.partition, note])), nowMs);
       const ofClient = await notesByPartition(sql, assignee, topic, nowMs);
       let isShared = false;
       for (const partition of [...committed, ...notes.map((note) => note.partition)]) {
@@ -52,33 +52,21 @@ export class SqlGroupStarts implements GroupStarts {
     });
   }
 
-  async start(client: NotedClient, starts: readonly Start[]): Promise<{ met: StartNote[]; skipped: StartNote[] }> {
-    const meet = async (sql: Sql, saves: boolean): Promise<{ met: StartNote[]; skipped: StartNote[] }> => {
-      const nowMs = this.#nowMs();
-      const byTopic = new Map<string, ReadonlyMap<number, readonly StartNote[]>>();
-      const [met, skipped]: [StartNote[], StartNote[]] = [[], []];
-      for (const start of starts) {
-        if (!byTopic.has(start.topic))
-          byTopic.set(start.topic, await notesByPartition(sql, client, start.topic, nowMs));
-        const notes = byTopic.get(start.topic)!.get(start.partition) ?? [];
-        const hints = notes.filter((note) => isLiveHint(note, nowMs));
-        const open = notes.filter((note) => isOpen(note, nowMs));
-        met.push(...open);
-        // With several notes, the start may be another group's.
-        if (notes.length === 1) skipped.push(...open.filter((note) => hasSkipped(note, start, nowMs)));
-        if (saves) for (const note of open) await save(sql, afterStart(note, start, hints, nowMs));
-      }
-      return { met, skipped };
-    };
+  async start(client: NotedClient, starts: readonly Start[]): Promise<MetNotes> {
     // Most readers have a commit or no group, and their starts need no write.
-    const found = await this.#database.read((sql) => meet(sql, false));
-    return found.met.length === 0 ? found : this.#database.write((sql) => meet(sql, true));
+    const found = await this.#database.read((sql) => meet(sql, client, starts, this.#nowMs()));
+    if (found.changed.length === 0) return found;
+    return this.#database.write(async (sql) => {
+      const latest = await meet(sql, client, starts, this.#nowMs());
+      for (const note of latest.changed) await save(sql, note);
+      return latest;
+    });
   }
 
   hints(client: NotedClient, topics: readonly string[]): Promise<StartNote[]> {
     return this.#database.read(async (sql) => {
       const nowMs = this.#nowMs();
-      const found = await Promise.all(topics.map((topic) => notesOfClient(sql, client, topic, nowMs)));
+      const found = await Promise.all(topics.map((topic) => openNotes(sql, client, topic, nowMs)));
       return found.flat().filter((note) => isLiveHint(note, nowMs));
     });
   }
@@ -101,14 +89,37 @@ export class SqlGroupStarts implements GroupStarts {
   }
 }
 
-async function notesOfClient(sql: Sql, client: NotedClient, topic: string, nowMs: number): Promise<StartNote[]> {
-  const rows = await sql.rows(SELECT_OF_CLIENT, client.client, topic, nowMs);
+async function meet(
+  sql: Sql,
+  client: NotedClient,
+  starts: readonly Start[],
+  nowMs: number,
+): Promise<MetNotes & { changed: StartNote[] }> {
+  const byTopic = new Map<string, ReadonlyMap<number, readonly StartNote[]>>();
+  const [met, skipped, changed]: [StartNote[], StartNote[], StartNote[]] = [[], [], []];
+  for (const start of starts) {
+    if (!byTopic.has(start.topic)) byTopic.set(start.topic, await notesByPartition(sql, client, start.topic, nowMs));
+    const notes = byTopic.get(start.topic)!.get(start.partition) ?? [];
+    const lowest = notes.reduce((low, note) => (isLiveHint(note, nowMs) ? Math.min(low, note.floor) : low), Infinity);
+    for (const note of notes) {
+      const after = afterStart(note, start, lowest, nowMs);
+      if (note.state !== 'overtaken') met.push(note);
+      // With several notes, the start may be another group's.
+      if (notes.length === 1 && hasSkipped(note, start, nowMs)) skipped.push(note);
+      if (after.state !== note.state || after.untilMs !== note.untilMs) changed.push(after);
+    }
+  }
+  return { met, skipped, changed };
+}
+
+async function openNotes(sql: Sql, client: NotedClient, topic: string, nowMs: number): Promise<StartNote[]> {
+  const rows = await sql.rows(SELECT_OPEN, client.client, topic, nowMs);
   return rows.map(noteOf).filter((note) => mayBeOf(note, client.software));
 }
 
-async function notesByPartition(...asked: Parameters<typeof notesOfClient>): Promise<Map<number, StartNote[]>> {
+async function notesByPartition(...asked: Parameters<typeof openNotes>): Promise<Map<number, StartNote[]>> {
   const byPartition = new Map<number, StartNote[]>();
-  for (const note of await notesOfClient(...asked)) {
+  for (const note of await openNotes(...asked)) {
     if (!byPartition.has(note.partition)) byPartition.set(note.partition, []);
     byPartition.get(note.partition)!.push(note);
   }
@@ -119,7 +130,7 @@ async function save(sql: Sql, note: StartNote): Promise<void> {
   const { owner, topic, partition, id, client, software, state, floor, end, isHint, untilMs } = note;
   const values = [owner, topic, partition, id, client, software, state, floor, end, Number(isHint), untilMs];
   await sql.run(REMOVE, owner, topic, partition);
-  await sql.run(`INSERT INTO group_starts (${COLUMNS}) VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?)`, ...values);
+  await sql.run(INSERT, ...values, openUntilMs(note));
 }
 
 function noteOf(row: SqlRow): StartNote {

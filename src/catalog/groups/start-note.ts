@@ -1,6 +1,6 @@
 /** What the catalog notes of where Kafka groups start. `start-rules.ts` explains the states. */
 
-export const START_STATES = ['new', 'due', 'at end', 'led', 'below', 'earlier', 'overtaken'] as const;
+export const START_STATES = ['new', 'due', 'running', 'at end', 'led', 'below', 'earlier', 'overtaken'] as const;
 
 export interface StartNote {
   /** A digest of the group. For `overtaken`, it stands for the connection whose Fetch was out of range. */
@@ -44,17 +44,26 @@ export interface Start {
 export type NotedClient = Pick<StartNote, 'client' | 'software'>;
 
 /** The newly assigned partitions of one topic. */
-export interface NotedAssignment extends NotedClient, Pick<StartNote, 'owner' | 'topic' | 'id'> {
+export interface NotedAssignment {
+  readonly assignee: NotedClient & Pick<StartNote, 'owner' | 'topic' | 'id'>;
+  /** True if the member has had no partitions yet. */
+  readonly isNewcomer: boolean;
   readonly uncommitted: readonly Uncommitted[];
   /** Those that need no note. */
   readonly committed: readonly number[];
 }
 
+export interface MetNotes {
+  /** The notes of the assignments that a client's starts may belong to. */
+  readonly met: readonly StartNote[];
+  /** Those whose groups have skipped records. */
+  readonly skipped: readonly StartNote[];
+}
+
 export interface GroupStarts {
   /** Returns the group's new notes, and whether its client will get the hint of another group. */
   assign(assignment: NotedAssignment): Promise<{ notes: StartNote[]; isShared: boolean }>;
-  /** Returns the notes that the starts have met, and those whose groups have skipped records. */
-  start(client: NotedClient, starts: readonly Start[]): Promise<{ met: StartNote[]; skipped: StartNote[] }>;
+  start(client: NotedClient, starts: readonly Start[]): Promise<MetNotes>;
   /** Returns the client's live hints. */
   hints(client: NotedClient, topics: readonly string[]): Promise<StartNote[]>;
   add(notes: readonly StartNote[]): Promise<void>;

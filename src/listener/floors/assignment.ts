@@ -13,7 +13,7 @@
  */
 import { randomUUID } from 'node:crypto';
 import type { NotedClient, StartNote, Uncommitted } from '../../catalog/groups/start-note.js';
-import { notesOf } from '../../catalog/groups/start-rules.js';
+import { notesOf, startsAtEnd } from '../../catalog/groups/start-rules.js';
 import { WALL_CLOCK } from '../../core/clock.js';
 import { asRefusal, Refusal } from '../../core/error-codes.js';
 import type { AskBroker } from '../../kafka/client/questions.js';
@@ -24,7 +24,7 @@ import { ifTold } from '../../source/remote/retries.js';
 import { findBases, type ViewCall } from '../views/bases.js';
 import type { ClientOfConnection, Floors } from './floors.js';
 import { type FoundCommit, type PartitionCommit, readCommits, writeCommits } from './member-commits.js';
-import type { Assigned, Member } from './membership.js';
+import type { Assigned } from './membership.js';
 
 /** The group has moved on, and the member's next assignment gets another try. */
 const SUPERSEDED: ReadonlySet<number> = new Set([
@@ -42,8 +42,7 @@ export interface Assigning {
 }
 
 /** One topic of an assignment. */
-interface Preparing extends Pick<Assigning, 'floors' | 'client'> {
-  readonly member: Member;
+interface Preparing extends Pick<Assigning, 'floors' | 'client'>, Pick<Assigned, 'member' | 'isNewcomer'> {
   readonly noted: NotedClient;
   readonly topic: string;
   /** Aborts when the assignment can be held no longer. */
@@ -52,7 +51,7 @@ interface Preparing extends Pick<Assigning, 'floors' | 'client'> {
 
 /** `assigned` has names, and only topics that may be filtered. */
 export async function prepareAssignment({ floors, call, ask, client }: Assigning, assigned: Assigned): Promise<void> {
-  const { member } = assigned;
+  const { member, isNewcomer } = assigned;
   const late = AbortSignal.timeout(assigned.heldMsMax);
   const noted = floors.noted(client);
   const partitions = await filteredOf(floors, client, assigned, late);
@@ -60,7 +59,7 @@ export async function prepareAssignment({ floors, call, ask, client }: Assigning
   const bases = await basesOf(floors, call, [...partitions.keys()]);
   const found = await readCommits(ask, member, partitions);
   const prepared = Array.from(bases, async ([topic, base]) => {
-    const preparing = { floors, client, member, noted, topic, late };
+    const preparing = { floors, client, member, isNewcomer, noted, topic, late };
     const commits = found.get(topic) ?? [];
     if (commits.length < partitions.get(topic)!.length) reportNoFloor(preparing, "its commits couldn't be read");
     return { name: topic, partitions: await prepareTopic(preparing, base, commits) };
@@ -134,7 +133,7 @@ async function prepareTopic(
     if (isPending || range === undefined) return [];
     if (note === undefined) return isSarama ? raised(preparing, commit, range) : [];
     if (floorOf(commit) === undefined) return [{ index, ...floorCommit(range.end) }];
-    return note.state === 'due' && !note.isHint ? [{ index, offset: BigInt(range.start), metadata: '' }] : [];
+    return startsAtEnd(note.state) && !note.isHint ? [{ index, offset: BigInt(range.start), metadata: '' }] : [];
   });
 }
 
@@ -162,13 +161,14 @@ async function noteAssignment(
   uncommitted: readonly Uncommitted[],
   committed: readonly number[],
 ): Promise<readonly StartNote[]> {
-  const { floors, member, noted, topic, late } = preparing;
+  const { floors, member, isNewcomer, noted, topic, late } = preparing;
   const assignee = { ...noted, owner: floors.digest(member.group), topic, id: randomUUID() };
-  const expected = notesOf(assignee, uncommitted, new Map(), WALL_CLOCK.unixMs());
+  const assignment = { assignee, isNewcomer, uncommitted, committed };
+  const expected = notesOf(assignment, new Map(), WALL_CLOCK.unixMs());
   const writing = floors.notes.write({
     size: uncommitted.length + committed.length,
     notes: expected,
-    run: (starts) => starts.assign({ ...assignee, uncommitted, committed }),
+    run: (starts) => starts.assign(assignment),
   });
   const written = await ifTold(late, () => writing);
   if (written === undefined && expected.some(({ isHint }) => isHint)) {

@@ -26,6 +26,8 @@ export interface Assigned {
   /** True if the topics are ids, and not names. */
   readonly hasIds: boolean;
   readonly heldMsMax: number;
+  /** True if the member has had no partitions yet. */
+  readonly isNewcomer: boolean;
 }
 
 /** Reads a reply. Returns undefined if it assigns nothing. */
@@ -37,16 +39,20 @@ export class Membership {
   /** Undefined for a classic group whose members are no consumers, such as Connect's workers. */
   #owned: Partitions | undefined = NONE;
   #heldMsMax = ASSIGNMENT_HELD_MS_MAX;
+  /** The first group request tells. */
+  #isNewcomer: boolean | undefined;
 
   /** Call it before the request's memory is given back. It and its result throw `BrokenMessage`. */
   follow({ name, version, body }: Request): ReadsAssignment | undefined {
-    if (name === 'JoinGroup') this.#join(body, version);
+    if (name === 'Heartbeat') this.#isNewcomer ??= false;
+    else if (name === 'JoinGroup') this.#join(body, version);
     else if (name === 'SyncGroup') return this.#sync(body, version);
     return name === 'ConsumerGroupHeartbeat' ? this.#heartbeat(body, version) : undefined;
   }
 
   #join(body: Buffer, version: number): void {
-    const { sessionMs, protocolType, protocols } = messages.JOIN_GROUP.request.read(body, version);
+    const { sessionMs, member, protocolType, protocols } = messages.JOIN_GROUP.request.read(body, version);
+    this.#isNewcomer ??= member === '';
     this.#heldMsMax = Math.min(Math.max(sessionMs >> 1, 0), ASSIGNMENT_HELD_MS_MAX);
     this.#owned = undefined;
     if (protocolType !== 'consumer' || protocols.length === 0) return;
@@ -63,42 +69,36 @@ export class Membership {
       const { error, assignment } = messages.SYNC_GROUP.reply.read(reply, version);
       if (error !== KAFKA_ERRORS.none || assignment.length === 0 || this.#owned === undefined) return undefined;
       const { topics } = CLASSIC_ASSIGNMENT.read(Buffer.from(assignment), 0);
-      const partitions = this.#take(new Map(topics.map((topic) => [topic.name, topic.partitions])));
-      return {
-        member: { group, generation, member, instanceId },
-        partitions,
-        hasIds: false,
-        heldMsMax: this.#heldMsMax,
-      };
+      const partitions = new Map(topics.map((topic) => [topic.name, topic.partitions]));
+      return this.#take({ group, generation, member, instanceId }, partitions, false);
     };
   }
 
   #heartbeat(body: Buffer, version: number): ReadsAssignment {
     const { group, member, epoch, instanceId, owned } = messages.CONSUMER_GROUP_HEARTBEAT.request.read(body, version);
+    this.#isNewcomer ??= epoch === 0;
     if (epoch <= 0 || owned !== null) this.#owned = byId(epoch <= 0 ? [] : owned!);
     return (reply) => {
       const answer = messages.CONSUMER_GROUP_HEARTBEAT.reply.read(reply, version);
       if (answer.error !== KAFKA_ERRORS.none || answer.hasAssignment !== 1) return undefined;
       const { topics } = messages.HEARTBEAT_ASSIGNMENT.read(Buffer.from(answer.rest), 0);
-      return {
-        member: { group, generation: answer.epoch, member: answer.member ?? member, instanceId },
-        partitions: this.#take(byId(topics)),
-        hasIds: true,
-        heldMsMax: ASSIGNMENT_HELD_MS_MAX,
-      };
+      const named = { group, generation: answer.epoch, member: answer.member ?? member, instanceId };
+      return this.#take(named, byId(topics), true);
     };
   }
 
-  /** Returns the partitions that the member didn't own. */
-  #take(assigned: Partitions): Partitions {
+  /** Leaves out the partitions that the member owns. */
+  #take(member: Member, assigned: Partitions, hasIds: boolean): Assigned {
     const added = new Map<string, number[]>();
     for (const [topic, partitions] of assigned) {
       const owned = new Set(this.#owned?.get(topic));
       const fresh = [...new Set(partitions)].filter((index) => index >= 0 && !owned.has(index));
       if (fresh.length > 0) added.set(topic, fresh);
     }
+    const isNewcomer = this.#isNewcomer === true;
     this.#owned = assigned;
-    return added;
+    if (added.size > 0) this.#isNewcomer = false;
+    return { member, partitions: added, hasIds, heldMsMax: this.#heldMsMax, isNewcomer };
   }
 }
 

@@ -151,6 +151,27 @@ describe('at default settings', () => {
       }
     });
 
+    it('gets hints though it was reading before it had a floor', async () => {
+      const member = await run().join([1]);
+      await member.fetch(10);
+      await member.join();
+      await member.resetToLatest();
+      base.write('a');
+      expect(await (await run().join()).resetToLatest()).toBe(10);
+    });
+
+    it("isn't taken for another reader with its client id, where its own start can't show", async () => {
+      const member = await run().join();
+      await member.resetToLatest();
+      await member.join();
+      await run().fetch(0);
+      await run().join();
+      skipTime(HINT_MS_MAX);
+      await run().fetch(0);
+      base.write('a');
+      expect(await (await run().join()).resetToLatest()).toBe(10);
+    });
+
     it('keeps its floor through a run that ends before its first Fetch', async () => {
       await startAndStop();
       await (await run().join()).end();
