@@ -7,7 +7,8 @@
 import type { Reader } from '../audit/read.js';
 import { KAFKA_ERRORS } from '../kafka/protocol/error-codes.js';
 import { SASL_HANDSHAKE } from '../kafka/protocol/messages.js';
-import { type Request, tokenOwner, userNamed } from './request.js';
+import { type Request, userNamed } from './request.js';
+import { tokenOwner } from './token-owner.js';
 
 /** A login that the broker has let begin. */
 interface Attempt {
@@ -22,7 +23,7 @@ export class ClientIdentity {
   #attempt: Attempt | undefined;
   #mechanism: string | undefined;
   readonly #subject: string | undefined;
-  /** The user of an accepted SASL login, or its token's issuer and subject. */
+  /** The user of an accepted SASL login, or the owner of its token. */
   #user: string | readonly string[] | undefined;
 
   /** `subject` is that of the client's certificate, if the listener has verified one. */

@@ -32,9 +32,6 @@ const STRING_LENGTH_MAX = 0x7fff;
 /** `n,as,[m=reserved,]n=user,r=nonce[,name=value…]` and `as NUL user NUL password`, where `as` is mostly empty. */
 const SCRAM_START = /^[ny],[^,]*,(?:m=[^,]*,)?n=([^,]+),r=/;
 const PLAIN_PARTS = 3;
-/** `n,as, SOH auth=Bearer header.claims.signature SOH`. */
-// oxlint-disable-next-line no-control-regex -- SOH separates the parts.
-const BEARER_CLAIMS = /^n,[^,]*,\x01auth=Bearer +[\w-]+\.([\w-]+)\./i;
 
 /** Throws if the request is broken, or isn't in the table of APIs. */
 export function readRequest(message: Buffer): Request {
@@ -108,20 +105,6 @@ export function userNamed({ name, version, body }: Request, mechanism?: string):
   const isScram = mechanism?.startsWith('SCRAM-') ?? true;
   const user = isPlain ? plainUser(message) : isScram ? scramUser(message) : undefined;
   return user ? shortened(user) : undefined;
-}
-
-/**
- * The issuer and subject of the JWT in an OAUTHBEARER login. The broker has checked the token, so this doesn't. Returns
- * undefined for any other token.
- */
-export function tokenOwner({ version, body }: Request): readonly string[] | undefined {
-  const message = Buffer.from(SASL_AUTHENTICATE.request.read(body, version).bytes).toString();
-  try {
-    const { iss = '', sub } = JSON.parse(Buffer.from(BEARER_CLAIMS.exec(message)![1]!, 'base64url').toString());
-    return typeof sub === 'string' && typeof iss === 'string' ? [shortened(iss), shortened(sub)] : undefined;
-  } catch {
-    return undefined;
-  }
 }
 
 /** A Kerberos token can have two zero bytes too, but it is no UTF-8. */

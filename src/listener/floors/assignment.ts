@@ -39,23 +39,23 @@ export interface Assigning {
   readonly call: ViewCall;
   readonly ask: AskBroker;
   readonly client: ClientOfConnection;
+  readonly noted: NotedClient;
 }
 
 /** One topic of an assignment. */
-interface Preparing extends Pick<Assigning, 'floors' | 'client'>, Pick<Assigned, 'member' | 'isNewcomer'> {
-  readonly noted: NotedClient;
+interface Preparing extends Pick<Assigning, 'floors' | 'client' | 'noted'>, Pick<Assigned, 'member' | 'isNewcomer'> {
   readonly topic: string;
   /** Aborts when the assignment can be held no longer. */
   readonly late: AbortSignal;
 }
 
 /** `assigned` has names, and only topics that may be filtered. */
-export async function prepareAssignment({ floors, call, ask, client }: Assigning, assigned: Assigned): Promise<void> {
+export async function prepareAssignment(assigning: Assigning, assigned: Assigned): Promise<void> {
+  const { floors, call, ask, client, noted } = assigning;
   const { member, isNewcomer } = assigned;
   const late = AbortSignal.timeout(assigned.heldMsMax);
-  const noted = floors.noted(client);
   const partitions = await filteredOf(floors, client, assigned, late);
-  if (partitions.size === 0 || noted === undefined) return;
+  if (partitions.size === 0) return;
   const bases = await basesOf(floors, call, [...partitions.keys()]);
   const found = await readCommits(ask, member, partitions);
   const prepared = Array.from(bases, async ([topic, base]) => {
@@ -118,8 +118,11 @@ async function prepareTopic(
   const ranges = base !== undefined && (lacking.length > 0 || isSarama) ? await rangesOf(preparing, base) : [];
   const uncommitted = lacking.flatMap((commit): Uncommitted[] => {
     const [partition, floor, range] = [commit.index, floorOf(commit), ranges[commit.index]];
-    if (range !== undefined) return [{ partition, floor, start: range.start, end: range.end }];
-    return floor === undefined ? [] : [{ partition, floor, start: -1, end: floor }];
+    if (range === undefined) return floor === undefined ? [] : [{ partition, floor, start: -1, end: floor }];
+    // A floor beyond the end is from a log that was cut or replaced.
+    return [
+      { partition, floor: (floor ?? Infinity) > range.end ? undefined : floor, start: range.start, end: range.end },
+    ];
   });
   if (uncommitted.length < lacking.length)
     reportNoFloor(preparing, "the login in kafka.broker wasn't told the log's end");
@@ -132,7 +135,7 @@ async function prepareTopic(
     const [note, range] = [notes.get(index), ranges[index]];
     if (isPending || range === undefined) return [];
     if (note === undefined) return isSarama ? raised(preparing, commit, range) : [];
-    if (floorOf(commit) === undefined) return [{ index, ...floorCommit(range.end) }];
+    if ((floorOf(commit) ?? Infinity) > range.end) return [{ index, ...floorCommit(range.end) }];
     return startsAtEnd(note.state) && !note.isHint ? [{ index, offset: BigInt(range.start), metadata: '' }] : [];
   });
 }

@@ -2,7 +2,7 @@
  * Keeps a group's place in filtered partitions (docs/contract/kafka-progress.md). This file has what all connections
  * share, and `place-keeper.ts` what each does.
  */
-import { createHash } from 'node:crypto';
+import { createHash, randomUUID } from 'node:crypto';
 import type { NotedClient } from '../../catalog/groups/start-note.js';
 import type { ListenerSettings } from '../../config/listener-settings.js';
 import { clientEntry } from '../../config/name-patterns.js';
@@ -42,9 +42,8 @@ export class Floors {
     this.notes = new StartNotes(options);
   }
 
-  /** Returns undefined if the principal isn't known. A hint could then reach another user. */
-  noted({ clientId, software, principal }: ClientOfConnection): NotedClient | undefined {
-    if (principal === undefined) return undefined;
+  /** Call it once for a connection. One whose principal isn't known is a client of its own, so no hint leaves it. */
+  noted({ clientId, software, principal = randomUUID() }: ClientOfConnection): NotedClient {
     return { client: this.digest(principal, clientId), software: software === undefined ? '' : this.digest(software) };
   }
 

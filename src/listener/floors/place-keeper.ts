@@ -34,11 +34,11 @@ export interface KeeperOptions {
 }
 
 export class PlaceKeeper {
-  /** Undefined for a client whose principal isn't known. */
-  readonly reads: HintedReads | undefined;
+  readonly reads: HintedReads;
   readonly #options: KeeperOptions;
-  readonly #noted: NotedClient | undefined;
-  readonly #membership = new Membership();
+  readonly #noted: NotedClient;
+  /** Absent if the principal isn't known. A floor would be of no use then, and would end the status's warning. */
+  readonly #membership: Membership | undefined;
   #readsAssignment: ReadsAssignment | undefined;
   #versions: Versions | undefined;
 
@@ -46,24 +46,22 @@ export class PlaceKeeper {
     const { floors, client } = options;
     this.#options = options;
     this.#noted = floors.noted(client);
-    this.reads = this.#noted && new HintedReads({ ...options, client: this.#noted, clientId: client.clientId });
+    this.#membership = client.principal === undefined ? undefined : new Membership();
+    this.reads = new HintedReads({ ...options, client: this.#noted, clientId: client.clientId });
   }
 
   /** Returns another body for the broker, or undefined if the client's is right. */
   async beforeRequest(call: ViewCall): Promise<Uint8Array | undefined> {
-    this.#readsAssignment = undefined;
-    if (this.reads === undefined) return undefined;
-    this.#readsAssignment = ifReadable(() => this.#membership.follow(call.request));
-    return call.request.name === 'OffsetCommit' ? this.#keepFloors(call, this.reads) : undefined;
+    this.#readsAssignment = ifReadable(() => this.#membership?.follow(call.request));
+    return call.request.name === 'OffsetCommit' ? this.#keepFloors(call) : undefined;
   }
 
   /** Returns another reply for the client, or undefined if this one is right. An assignment is held until then. */
   async beforeReply(call: ViewCall, reply: Buffer): Promise<Buffer | undefined> {
     const { request } = call;
     const { reads } = this;
-    if (reads === undefined) return undefined;
     const assigned = ifReadable(() => this.#readsAssignment?.(reply));
-    if (assigned !== undefined && assigned.partitions.size > 0) await this.#prepare(call, reads, assigned);
+    if (assigned !== undefined && assigned.partitions.size > 0) await this.#prepare(call, assigned);
     if (request.name !== 'ListOffsets' || !offsetsAskedFor(request).some(({ topic }) => reads.mayBeFiltered(topic)))
       return undefined;
     const answer = async (body: Buffer): Promise<Buffer> => {
@@ -74,25 +72,25 @@ export class PlaceKeeper {
     return lowerEnds({ request, reads, answer, hintsOf: (topics) => this.#hintsOf(topics) }, reply);
   }
 
-  async #prepare(call: ViewCall, reads: HintedReads, assigned: Assigned): Promise<void> {
+  async #prepare(call: ViewCall, assigned: Assigned): Promise<void> {
     const { floors, views, topicIds, client } = this.#options;
     await views.recent();
     if (assigned.hasIds) await topicIds.learn([...assigned.partitions.keys()], call.ask);
     const partitions = new Map<string, readonly number[]>();
     for (const [named, indexes] of assigned.partitions) {
       const topic = assigned.hasIds ? topicIds.nameOf(named) : named;
-      if (topic !== undefined && reads.mayBeFiltered(topic)) partitions.set(topic, indexes);
+      if (topic !== undefined && this.reads.mayBeFiltered(topic)) partitions.set(topic, indexes);
     }
-    await prepareAssignment({ floors, call, client, ask: this.#ask }, { ...assigned, partitions });
+    await prepareAssignment({ floors, call, client, noted: this.#noted, ask: this.#ask }, { ...assigned, partitions });
   }
 
   /** kafkajs commits −1 when it is out of range. Without a floor in that commit, its next restart would skip matches. */
-  async #keepFloors({ request }: ViewCall, reads: HintedReads): Promise<Uint8Array | undefined> {
+  async #keepFloors({ request }: ViewCall): Promise<Uint8Array | undefined> {
     const commit = ifReadable(() => OFFSET_COMMIT.request.read(request.body, request.version));
     const erases = (one: { offset: bigint; metadata: string | null }): boolean =>
       one.offset === NO_OFFSET && !one.metadata;
     const erased = commit?.topics.filter(
-      ({ name, partitions }) => partitions.some(erases) && reads.mayBeFiltered(name),
+      ({ name, partitions }) => partitions.some(erases) && this.reads.mayBeFiltered(name),
     );
     if (!erased?.length) return undefined;
     await this.#options.confirmLogin();
@@ -108,7 +106,7 @@ export class PlaceKeeper {
   }
 
   async #hintsOf(topics: readonly string[]): Promise<Map<string, StartNote[]> | undefined> {
-    const hints = await this.#options.floors.notes.hints(this.#noted!, topics);
+    const hints = await this.#options.floors.notes.hints(this.#noted, topics);
     if (hints === undefined) return undefined;
     const byPartition = new Map<string, StartNote[]>();
     for (const hint of hints) {

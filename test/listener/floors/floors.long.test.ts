@@ -37,6 +37,13 @@ const plain = (user: string): Who => ({ login: ['PLAIN', `\0${user}\0secret`] })
 const bearer = (token: string): Who => ({ login: ['OAUTHBEARER', `n,,\x01auth=Bearer ${token}\x01\x01`] });
 const jwt = (claims: object) => bearer(`e30.${Buffer.from(JSON.stringify(claims)).toString('base64url')}.c2ln`);
 
+const iam = (key: string, time = 1) =>
+  bearer(
+    Buffer.from(`https://kafka.example/?X-Amz-Date=${time}&X-Amz-Credential=${key}%2F${time}%2Feu`).toString(
+      'base64url',
+    ),
+  );
+
 /** A `latest` group starts at 10 and stops. The log then grows to 15. */
 async function startAndStop(who: Who = {}, topic = view): Promise<void> {
   expect(await (await run(who, topic).join()).resetToLatest()).toBe(10);
@@ -86,6 +93,12 @@ describe('at default settings', () => {
       coordinator.commits.set(`g ${view} 0`, commit);
       await run().join();
       expect(commitOf()).toBe(commit);
+    });
+
+    it("beyond the log's end is replaced", async () => {
+      coordinator.commits.set(`g ${view} 0`, floor(99));
+      await run().join();
+      expect(commitOf()).toEqual(floor(10));
     });
 
     it("isn't written under a transaction's pending commit", async () => {
@@ -281,6 +294,7 @@ describe('at default settings', () => {
       ['user, or anybody', plain('ann'), {}],
       ["token's subject", jwt({ sub: 'ann', jti: 1 }), jwt({ sub: 'bob', jti: 1 })],
       ["token's issuer", jwt({ sub: 'ann', iss: 'a' }), jwt({ sub: 'ann', iss: 'b' })],
+      ['access key', iam('A'), iam('B')],
       ['client id', {}, { clientId: 'other' }],
       ['library', {}, { software: 'confluent-kafka-python' }],
     ])("isn't told to another %s", async (_, owner, other) => {
@@ -289,10 +303,13 @@ describe('at default settings', () => {
       expect([await run(other).end(), await again.end()]).toEqual([15, 10]);
     });
 
-    it('holds for a renewed token', async () => {
-      await startAndStop(jwt({ sub: 'ann', jti: 1 }));
-      await run(jwt({ sub: 'ann', jti: 2 })).join();
-      expect(await run(jwt({ sub: 'ann', jti: 3 })).end()).toBe(10);
+    it.each([
+      ['JWT', (time: number) => jwt({ sub: 'ann', jti: time })],
+      ['IAM token', (time: number) => iam('A', time)],
+    ])('holds for a renewed %s', async (_, tokenAt) => {
+      await startAndStop(tokenAt(1));
+      await run(tokenAt(2)).join();
+      expect(await run(tokenAt(3)).end()).toBe(10);
     });
 
     it.each([[bearer('opaque')], [jwt({ client: 'ann' })], [{ login: ['GSSAPI', 'ticket'] }]])(
@@ -338,6 +355,12 @@ describe('at default settings', () => {
       expect(await member.fetch(2)).toBe(KAFKA_ERRORS.offsetOutOfRange);
       expect([await run().end(), await member.resetToLatest(), await run().end()]).toEqual([5, 5, 10]);
       expect(commitOf()).toEqual({ offset: 2n, metadata: 'own' });
+    });
+
+    it("makes a hint only for the same connection, if the login doesn't show its principal", async () => {
+      const member = await run(bearer('opaque')).join();
+      await member.fetch(2);
+      expect([await run(bearer('opaque')).end(), await member.end()]).toEqual([10, 5]);
     });
 
     it('makes no hint for a reader without a filter', async () => {
