@@ -10,6 +10,7 @@ const AGAINST_LOSS = [
   'listener/fetch/fetches.long',
   'listener/fetch/progress.long',
   'listener/fetch/views.long',
+  'listener/floors/floors.long',
   'listener/view-logs/kept-data.long',
   'listener/view-logs/log-end.long',
   'listener/view-logs/outages.long',
@@ -20,6 +21,7 @@ const AGAINST_LOSS = [
   'integration/clients/traps.long',
   'integration/listener/cluster.long',
   'integration/listener/consumers.long',
+  'integration/listener/floors.long',
   'integration/listener/many-views.long',
   'integration/listener/per-client.long',
   'integration/listener/restart.long',
@@ -84,6 +86,8 @@ export const GUARDS: readonly string[] = [...AGAINST_LOSS, ...AGAINST_LEAKS];
 export const LEFT_TO_RELEASE: Readonly<Record<string, readonly string[]>> = {
   // view-logs/simulation has cut logs.
   'integration/listener/cluster.long': ["a view's readers go back"],
+  // listener/floors has a deleted group. This needs Kafka's commands.
+  'integration/listener/floors.long': ['kafka-consumer-groups takes a floor'],
   // These repeat a rule with another client, or with real ones where view-logs/private-views has a mock.
   'integration/private-views/hidden-fields.long': ["Connect's JsonConverter"],
   'integration/private-views/logins.long': [
