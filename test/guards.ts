@@ -16,8 +16,10 @@ const AGAINST_LOSS = [
   'listener/view-logs/outages.long',
   'listener/view-logs/simulation.long',
   'listener/view-logs/simulation.plain',
+  'views/copy-offsets.long',
   // The listener, with real brokers and clients
   'integration/clients/defaults.long',
+  'integration/clients/position.long',
   'integration/clients/traps.long',
   'integration/listener/cluster.long',
   'integration/listener/consumers.long',
@@ -42,6 +44,7 @@ const AGAINST_LOSS = [
   'search/search.long',
   // Our own consumers, and the catalog with their offsets
   'catalog/model',
+  'client/abandoned-reads',
   'integration/client/scenarios/all-clients.long',
   'integration/client/under-fire.long',
 ];
