@@ -32,6 +32,7 @@ const AGAINST_LOSS = [
   'cli/large-lines.long',
   'cli/start.long',
   'integration/http/recovery.long',
+  'integration/http/shutdown.plain',
   'integration/iggy/service.plain',
   'integration/kafka/dead-leader.long',
   'integration/kafka/live-log.plain',

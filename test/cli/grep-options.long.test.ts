@@ -10,6 +10,7 @@ import { encodeIggySegment } from '../support/segment/iggy-frames.js';
 import { fileNameOf } from '../../src/source/files/segment-name.js';
 import { removeFolders, writeUnder } from '../support/scan/column-store.js';
 import { MAIN, winnow } from '../support/command.js';
+import { fuzzSample } from '../support/fuzz-mode.js';
 import { grepFolder, IDLE, SAFE } from '../support/grep-files.js';
 import { encodeBatch } from '../support/segment/iggy-writer.js';
 import { segmentOf } from '../support/scan/scan-requests.js';
@@ -82,17 +83,22 @@ it('loses nothing between responses, or after a record too large for a page', as
 
 const MANY = `\uFEFF${`${IDLE}\n\n${SAFE}\r\n`.repeat(5000)}`.repeat(4);
 
-it.each([
-  ['-n', WHERE],
-  ['-n', '--fast', WHERE],
-  ['-c', WHERE],
-  ['-vc', WHERE],
-  ['-cm15000', WHERE],
-  ['-n', '--strict', WHERE],
-  ['-nF', 'safe'],
-  ['--select=record.offset', WHERE],
-  ['-n', 'record.offset > 39990'],
-])('gives for a long file what it gives for a pipe: %s %s', async (...words) => {
+it.each(
+  fuzzSample(
+    [
+      ['-n', WHERE],
+      ['-n', '--fast', WHERE],
+      ['-c', WHERE],
+      ['-vc', WHERE],
+      ['-cm15000', WHERE],
+      ['-n', '--strict', WHERE],
+      ['-nF', 'safe'],
+      ['--select=record.offset', WHERE],
+      ['-n', 'record.offset > 39990'],
+    ],
+    4,
+  ),
+)('gives for a long file what it gives for a pipe: %s %s', async (...words) => {
   const text = `${MANY}{"mode":"safe" 1}\n${SAFE}\n\n${SAFE}`;
   writeUnder(folder, 'many', text);
   const piped = await winnow(['grep', ...words], text);

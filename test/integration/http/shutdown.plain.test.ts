@@ -13,7 +13,6 @@ import { join } from 'node:path';
 import { afterEach, expect, it } from 'vitest';
 import { encodeNdjson } from '../../support/segment/ndjson-lines.js';
 import { ask, eventually, open, replyTo, scanBody, stat } from '../../support/http-service.js';
-import { releaseTest } from '../../support/release-test.js';
 import { TEST_SETTINGS } from '../../support/test-settings.js';
 
 const MAIN = new URL('../../../dist/src/cli/main.js', import.meta.url).pathname;
@@ -107,42 +106,39 @@ it('SIGTERM during a streamed scan ends it with a valid page, an end frame and c
   expect(totals['examined']).toBe(filter!['next_scan_offset']);
 });
 
-releaseTest(
-  'what was read before SIGTERM is continued by another process with the same key, without loss or repeat',
-  async () => {
-    const records = 400_000;
-    const hit = new TextEncoder().encode('{"a":1}');
-    const miss = new TextEncoder().encode('{"b":1,"c":"some more text that has to be looked through"}');
-    const folder = folderWith(Array.from({ length: records }, (_, at) => (at % 100 === 0 ? hit : miss)));
-    const env = {
-      WINNOW_STORES_DATA: folder,
-      WINNOW_SLICE_RECORDS_MAX: '100',
-      WINNOW_CONTINUATION_KEYS: 'a key of at least sixteen bytes',
-    };
-    const first = serve(env);
-    const { port } = await listening(first);
-    const request = open({ port }, { headers: { accept: 'application/x-ndjson' } });
-    request.end(longScan({ reply: 'offsets' }));
-    const [response] = (await once(request, 'response')) as [IncomingMessage];
-    const offsets: number[] = [];
-    let next = '';
-    for await (const frame of framesOf(response)) {
-      if (frame['frame'] === 'page') offsets.push(...(frame['offsets'] as number[]));
-      if (offsets.length === 3) first.kill('SIGTERM');
-      if (frame['frame'] === 'end') next = (frame['filters'] as { continuation: string }[])[0]!.continuation;
-    }
-    const second = await listening(serve({ ...env, WINNOW_SLICE_RECORDS_MAX: '4096' }));
-    const rest = await ask(second, {
-      body: longScan({ reply: 'offsets', start: { continue: next }, count: 1000 }),
-      headers: { accept: 'application/x-ndjson' },
-    });
-    for (const line of rest.text.trimEnd().split('\n')) {
-      const frame = JSON.parse(line) as { frame: string; offsets?: number[] };
-      if (frame.frame === 'page') offsets.push(...frame.offsets!);
-    }
-    expect(offsets).toEqual(Array.from({ length: records / 100 }, (_, at) => at * 100));
-  },
-);
+it('what was read before SIGTERM is continued by another process with the same key, without loss or repeat', async () => {
+  const records = 400_000;
+  const hit = new TextEncoder().encode('{"a":1}');
+  const miss = new TextEncoder().encode('{"b":1,"c":"some more text that has to be looked through"}');
+  const folder = folderWith(Array.from({ length: records }, (_, at) => (at % 100 === 0 ? hit : miss)));
+  const env = {
+    WINNOW_STORES_DATA: folder,
+    WINNOW_SLICE_RECORDS_MAX: '100',
+    WINNOW_CONTINUATION_KEYS: 'a key of at least sixteen bytes',
+  };
+  const first = serve(env);
+  const { port } = await listening(first);
+  const request = open({ port }, { headers: { accept: 'application/x-ndjson' } });
+  request.end(longScan({ reply: 'offsets' }));
+  const [response] = (await once(request, 'response')) as [IncomingMessage];
+  const offsets: number[] = [];
+  let next = '';
+  for await (const frame of framesOf(response)) {
+    if (frame['frame'] === 'page') offsets.push(...(frame['offsets'] as number[]));
+    if (offsets.length === 3) first.kill('SIGTERM');
+    if (frame['frame'] === 'end') next = (frame['filters'] as { continuation: string }[])[0]!.continuation;
+  }
+  const second = await listening(serve({ ...env, WINNOW_SLICE_RECORDS_MAX: '4096' }));
+  const rest = await ask(second, {
+    body: longScan({ reply: 'offsets', start: { continue: next }, count: 1000 }),
+    headers: { accept: 'application/x-ndjson' },
+  });
+  for (const line of rest.text.trimEnd().split('\n')) {
+    const frame = JSON.parse(line) as { frame: string; offsets?: number[] };
+    if (frame.frame === 'page') offsets.push(...frame.offsets!);
+  }
+  expect(offsets).toEqual(Array.from({ length: records / 100 }, (_, at) => at * 100));
+});
 
 it('SIGTERM refuses the body that is still arriving and exits 0', async () => {
   const child = serve({});
