@@ -43,8 +43,10 @@ const IS_LONG = /\.(long|release)\.test\.ts$/;
 const RUNS_FOR_MINUTES = /\.release\.test\.ts$|^test\/integration\/.*\.long\.test\.ts$/;
 const SCAN_TESTS = /^test\/scan\/(pages\/)?(continuation|flush|many-filters|pages\.property|preview|slice)\.test\.ts$/;
 
-const onlyReleaseTestsOf =
-  testSuite === 'release' ? filesRepeatedForReleaseTests().map((file) => join(ROOT, file)) : [];
+/** A file that measures memory runs whole, because its other tests warm the process up. */
+const onlyReleaseTestsOf = (testSuite === 'release' ? filesRepeatedForReleaseTests() : [])
+  .filter((file) => !contains(file, MEASURES_MEMORY))
+  .map((file) => join(ROOT, file));
 
 const PLAIN: Options = {
   pool: 'forks',
