@@ -6,8 +6,10 @@
 
 export const NO_OFFSET = -1n;
 
+export const FLOOR_PREFIX = 'winnow:';
+
 /** 15 digits are always a safe integer. */
-const FLOOR = /^winnow:(\d{1,15})$/;
+const FLOOR = new RegExp(`^${FLOOR_PREFIX}(\\d{1,15})$`);
 
 interface Commit {
   readonly offset: bigint;
@@ -21,5 +23,5 @@ export function floorOf({ offset, metadata }: Commit): number | undefined {
 }
 
 export function floorCommit(floor: number): Commit {
-  return { offset: NO_OFFSET, metadata: `winnow:${floor}` };
+  return { offset: NO_OFFSET, metadata: `${FLOOR_PREFIX}${floor}` };
 }

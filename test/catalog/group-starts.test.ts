@@ -14,14 +14,16 @@ describe.each(testDatabases())('on %s', (_, databases) => {
     await migrate(database);
     const clock = { ms: 1_800_000_000_000 };
     const starts = new SqlGroupStarts(database, () => clock.ms * 1000, notesMax);
-    const assign = (owner: string, floor?: number, committed: number[] = []) => {
+    const assign = async (owner: string, floor?: number, committed: number[] = []) => {
       const uncommitted = committed.length > 0 ? [] : [{ partition: 0, floor, start: 0, end: 2 ** 40 }];
-      return starts.assign({
+      const assigned = await starts.assign({
         assignee: { ...CLIENT, owner, topic: 't', id: `${clock.ms++}` },
         isNewcomer: true,
         uncommitted,
         committed,
       });
+      await starts.ask(CLIENT, owner, 't', [0]);
+      return assigned;
     };
     const start = (offset: number) => starts.start(CLIENT, [{ topic: 't', partition: 0, offset, isLed: false }]);
     const owners = async () =>
@@ -34,9 +36,9 @@ describe.each(testDatabases())('on %s', (_, databases) => {
     await assign('g');
     await start(2 ** 40);
     expect(await starts.hints(CLIENT, ['t'])).toEqual([]);
-    const { notes } = await assign('g', 7);
-    expect(notes).toMatchObject([{ floor: 7, end: 2 ** 40, isHint: true }]);
-    expect([await starts.hints(CLIENT, ['t', 'u']), await starts.hints(CLIENT, ['u'])]).toEqual([notes, []]);
+    await assign('g', 7);
+    expect(await starts.hints(CLIENT, ['t', 'u'])).toMatchObject([{ floor: 7, end: 2 ** 40 }]);
+    expect(await starts.hints(CLIENT, ['u'])).toEqual([]);
     await assign('g', undefined, [0]);
     expect(await owners()).toEqual([]);
   });

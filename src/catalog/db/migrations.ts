@@ -124,6 +124,7 @@ const GROUP_STARTS: readonly string[] = [
     floor_offset BIGINT NOT NULL,
     end_offset BIGINT NOT NULL,
     is_hint SMALLINT NOT NULL,
+    is_asked SMALLINT NOT NULL,
     until_ms BIGINT NOT NULL,
     open_ms BIGINT NOT NULL,
     PRIMARY KEY (owner, topic, partition_id)

@@ -8,12 +8,13 @@ import type { Database, Sql, SqlRow } from '../db/database.js';
 import { integerOf, textOf } from '../rows.js';
 import { type GroupStarts, type NotedAssignment, type NotedClient, START_STATES } from './start-note.js';
 import type { MetNotes, Start, StartNote } from './start-note.js';
-import { afterStart, hasSkipped, isLiveHint, mayBeOf, notesOf, openUntilMs } from './start-rules.js';
+import { afterAsking, afterStart, hasSkipped, isLiveHint, mayBeOf, notesOf, openUntilMs } from './start-rules.js';
 
-const COLUMNS = 'owner, topic, partition_id, id, client, software, state, floor_offset, end_offset, is_hint, until_ms';
+const COLUMNS =
+  'owner, topic, partition_id, id, client, software, state, floor_offset, end_offset, is_hint, is_asked, until_ms';
 const SELECT_OF_OWNER = `SELECT ${COLUMNS} FROM group_starts WHERE owner = ? AND topic = ?`;
 const SELECT_OPEN = `SELECT ${COLUMNS} FROM group_starts WHERE client = ? AND topic = ? AND open_ms > ?`;
-const INSERT = `INSERT INTO group_starts (${COLUMNS}, open_ms) VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?)`;
+const INSERT = `INSERT INTO group_starts (${COLUMNS}, open_ms) VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?)`;
 const REMOVE = 'DELETE FROM group_starts WHERE owner = ? AND topic = ? AND partition_id = ?';
 const REMOVE_OLDEST = `DELETE FROM group_starts
   WHERE until_ms < (SELECT until_ms FROM group_starts ORDER BY until_ms DESC LIMIT 1 OFFSET ?)`;
@@ -38,17 +39,26 @@ export class SqlGroupStarts implements GroupStarts {
       const before = (await sql.rows(SELECT_OF_OWNER, owner, topic)).map(noteOf);
       const notes = notesOf(assignment, new Map(before.map((note) => [note.partition, note])), nowMs);
       const ofClient = await notesByPartition(sql, assignee, topic, nowMs);
-      let isShared = false;
-      for (const partition of [...committed, ...notes.map((note) => note.partition)]) {
-        const others = ofClient.get(partition)?.filter((note) => note.owner !== owner && nowMs < note.untilMs) ?? [];
-        // The only group that could have used this hint has done so, and this member needs the true end.
-        if (others.length === 1 && others[0]!.state === 'led') await save(sql, { ...others[0]!, untilMs: nowMs });
-        else isShared ||= others.some((note) => note.isHint);
-      }
+      const isOthers = (note: StartNote): boolean => note.owner !== owner && isLiveHint(note, nowMs);
+      const assigned = [...committed, ...notes.map((note) => note.partition)];
+      const isShared = assigned.some((partition) => ofClient.get(partition)?.some(isOthers));
       const needless = new Set(committed);
       for (const { partition } of before) if (needless.has(partition)) await sql.run(REMOVE, owner, topic, partition);
       await this.#add(sql, notes);
       return { notes, isShared };
+    });
+  }
+
+  async ask({ client }: NotedClient, owner: string, topic: string, partitions: readonly number[]): Promise<void> {
+    const asked = new Set(partitions);
+    const waiting = async (sql: Sql): Promise<StartNote[]> =>
+      (await sql.rows(SELECT_OF_OWNER, owner, topic))
+        .map(noteOf)
+        .filter((note) => !note.isAsked && note.client === client && asked.has(note.partition));
+    // Tools that watch the lag ask all the time, and need no write.
+    if ((await this.#database.read(waiting)).length === 0) return;
+    await this.#database.write(async (sql) => {
+      for (const note of await waiting(sql)) await save(sql, afterAsking(note, this.#nowMs()));
     });
   }
 
@@ -100,9 +110,12 @@ async function meet(
   for (const start of starts) {
     if (!byTopic.has(start.topic)) byTopic.set(start.topic, await notesByPartition(sql, client, start.topic, nowMs));
     const notes = byTopic.get(start.topic)!.get(start.partition) ?? [];
-    const lowest = notes.reduce((low, note) => (isLiveHint(note, nowMs) ? Math.min(low, note.floor) : low), Infinity);
+    const lowestHint = notes.reduce(
+      (low, note) => (isLiveHint(note, nowMs) ? Math.min(low, note.floor) : low),
+      Infinity,
+    );
     for (const note of notes) {
-      const after = afterStart(note, start, lowest, nowMs);
+      const after = afterStart(note, start, { count: notes.length, lowestHint }, nowMs);
       if (note.state !== 'overtaken') met.push(note);
       // With several notes, the start may be another group's.
       if (notes.length === 1 && hasSkipped(note, start, nowMs)) skipped.push(note);
@@ -127,8 +140,21 @@ async function notesByPartition(...asked: Parameters<typeof openNotes>): Promise
 }
 
 async function save(sql: Sql, note: StartNote): Promise<void> {
-  const { owner, topic, partition, id, client, software, state, floor, end, isHint, untilMs } = note;
-  const values = [owner, topic, partition, id, client, software, state, floor, end, Number(isHint), untilMs];
+  const { owner, topic, partition, id, client, software, state, floor, end, isHint, isAsked, untilMs } = note;
+  const values = [
+    owner,
+    topic,
+    partition,
+    id,
+    client,
+    software,
+    state,
+    floor,
+    end,
+    Number(isHint),
+    Number(isAsked),
+    untilMs,
+  ];
   await sql.run(REMOVE, owner, topic, partition);
   await sql.run(INSERT, ...values, openUntilMs(note));
 }
@@ -146,6 +172,7 @@ function noteOf(row: SqlRow): StartNote {
     floor: integerOf(row, 'floor_offset'),
     end: integerOf(row, 'end_offset'),
     isHint: integerOf(row, 'is_hint') === 1,
+    isAsked: integerOf(row, 'is_asked') === 1,
     untilMs: integerOf(row, 'until_ms'),
   };
 }

@@ -1,6 +1,6 @@
 /** What the catalog notes of where Kafka groups start. `start-rules.ts` explains the states. */
 
-export const START_STATES = ['new', 'due', 'running', 'at end', 'led', 'below', 'earlier', 'overtaken'] as const;
+export const START_STATES = ['new', 'due', 'running', 'at end', 'below', 'earlier', 'overtaken'] as const;
 
 export interface StartNote {
   /** A digest of the group. For `overtaken`, it stands for the connection whose Fetch was out of range. */
@@ -20,6 +20,8 @@ export interface StartNote {
   readonly end: number;
   /** True if the client is told `floor` in place of the end, up to `untilMs`. */
   readonly isHint: boolean;
+  /** False until the member has asked for its commit here. Before that it applies no reset policy, so nothing counts. */
+  readonly isAsked: boolean;
   /** By the wall clock. */
   readonly untilMs: number;
 }
@@ -37,7 +39,7 @@ export interface Start {
   readonly topic: string;
   readonly partition: number;
   readonly offset: number;
-  /** True if the connection was told this very offset in place of the end. */
+  /** True if the connection was told this very offset in place of the end, at its only question. */
   readonly isLed: boolean;
 }
 
@@ -63,6 +65,8 @@ export interface MetNotes {
 export interface GroupStarts {
   /** Returns the group's new notes, and whether its client will get the hint of another group. */
   assign(assignment: NotedAssignment): Promise<{ notes: StartNote[]; isShared: boolean }>;
+  /** The group's member has asked for its commits, and has found only floors in these partitions. */
+  ask(client: NotedClient, owner: string, topic: string, partitions: readonly number[]): Promise<void>;
   start(client: NotedClient, starts: readonly Start[]): Promise<MetNotes>;
   /** Returns the client's live hints. */
   hints(client: NotedClient, topics: readonly string[]): Promise<StartNote[]>;

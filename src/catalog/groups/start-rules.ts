@@ -2,8 +2,8 @@
  * Learns whether a Kafka group starts at the end of a partition without a commit (docs/contract/kafka-progress.md).
  * Only such a group may be told its floor in place of the end: another would ask for the end to know where to stop.
  *
- * An assignment makes a *note* for each such partition. A Fetch names no group, so a client's first Fetch counts for all
- * of that client's open notes.
+ * An assignment makes a *note* for each such partition, which opens when the member asks for its commit. A Fetch names no
+ * group, so a client's first Fetch counts for all of that client's open notes.
  *
  * | State     | Since the assignment                                            | The next assignment gives |
  * |-----------|-----------------------------------------------------------------|---------------------------|
@@ -11,7 +11,6 @@
  * | `due`     | nothing was fetched, but the group starts at the end            | a hint                    |
  * | `running` | the same, for a member whose old connections may show no start  | a hint                    |
  * | `at end`  | a client began at the end, or at the floor                      | a hint                    |
- * | `led`     | a connection was told the floor, and began there                | a hint                    |
  * | `below`   | clients began only below that                                   | `earlier`                 |
  * | `earlier` | the group began below in an earlier run                         | `earlier`                 |
  *
@@ -44,8 +43,12 @@ export function notesOf(
     const state = isEarlier ? 'earlier' : stateOf(one);
     const floor = state === 'new' ? end : (one.floor ?? end);
     const isHint = startsAtEnd(state) && one.floor !== undefined && floor > start;
-    return { ...assignee, partition, state, floor, end, isHint, untilMs: nowMs + HINT_MS_MAX };
+    return { ...assignee, partition, state, floor, end, isHint, isAsked: false, untilMs: nowMs };
   });
+}
+
+export function afterAsking(note: StartNote, nowMs: number): StartNote {
+  return { ...note, isAsked: true, untilMs: nowMs + HINT_MS_MAX };
 }
 
 /** For the state that an assignment has given. */
@@ -54,7 +57,8 @@ export function startsAtEnd(state: StartNote['state']): boolean {
 }
 
 /** Until when a start can change the note. A member may be paused for any time before its first Fetch. */
-export function openUntilMs({ state, untilMs }: StartNote): number {
+export function openUntilMs({ state, isAsked, untilMs }: StartNote): number {
+  if (!isAsked) return 0;
   return state === 'new' || startsAtEnd(state) ? Number.MAX_SAFE_INTEGER : untilMs;
 }
 
@@ -73,14 +77,23 @@ export function hasSkipped(note: StartNote, { offset }: Start, nowMs: number): b
   return isUnled && offset >= note.end && offset > note.floor;
 }
 
-/** `lowest` is that of the client's live hints for the partition. A member that starts at the end was told it. */
-export function afterStart(note: StartNote, start: Start, lowest: number, nowMs: number): StartNote {
+interface OpenNotes {
+  readonly count: number;
+  /** A member that starts at the end was told this. */
+  readonly lowestHint: number;
+}
+
+/** `open` are all the client's open notes for the partition. */
+export function afterStart(note: StartNote, start: Start, open: OpenNotes, nowMs: number): StartNote {
   const { state, isHint, untilMs } = note;
   const soonMs = Math.min(untilMs, nowMs + HINT_AFTER_START_MS);
   if (state === 'overtaken') return note;
   if (state === 'earlier') return { ...note, untilMs: nowMs };
-  if (start.offset >= Math.min(note.floor, lowest))
-    return { ...note, state: start.isLed || state === 'led' ? 'led' : 'at end', untilMs: soonMs };
+  if (start.offset >= Math.min(note.floor, open.lowestHint)) {
+    // The only group that waited for the hint has used it.
+    const isUsed = start.isLed && open.count === 1;
+    return { ...note, state: 'at end', untilMs: isUsed ? nowMs : soonMs };
+  }
   // This may be another program's start. It counts only while the member's own can still overrule it.
   const counts = (state === 'new' || state === 'due') && nowMs < untilMs;
   return counts ? { ...note, state: 'below', untilMs: isHint ? untilMs : soonMs } : note;

@@ -1,8 +1,8 @@
 /** Limits on how the Kafka listener keeps a group's place (docs/contract/kafka-progress.md), each with its reason. */
 
 /**
- * How long a hint waits for its member's first Fetch, in ms. A member asks for the end within a second, unless its
- * program is slow to take the assignment. Until the hint ends, other programs with the same client id get it too.
+ * How long a hint waits for its member's first Fetch, in ms. A member asks for the end right after its commits, unless
+ * the partition has no leader. Until the hint ends, other programs with the same client id get it too.
  */
 export const HINT_MS_MAX = 60_000;
 
@@ -31,3 +31,6 @@ export const START_NOTES_COUNTED_MS = 60_000;
  */
 export const UNWRITTEN_NOTES_MAX = 100_000;
 export const UNWRITTEN_NOTES_PAUSE_MS = 100;
+
+/** How long a question for the end waits for the client's unwritten notes, in ms. A job may give it only a few seconds. */
+export const UNWRITTEN_NOTES_AWAITED_MS = 1000;

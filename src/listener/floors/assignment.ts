@@ -12,6 +12,7 @@
  * - The assignment goes on whatever fails, and the failure is reported.
  */
 import { randomUUID } from 'node:crypto';
+import { setMaxListeners } from 'node:events';
 import type { NotedClient, StartNote, Uncommitted } from '../../catalog/groups/start-note.js';
 import { notesOf, startsAtEnd } from '../../catalog/groups/start-rules.js';
 import { WALL_CLOCK } from '../../core/clock.js';
@@ -23,7 +24,7 @@ import type { Range } from '../../source/remote/remote-log.js';
 import { ifTold } from '../../source/remote/retries.js';
 import { findBases, type ViewCall } from '../views/bases.js';
 import type { ClientOfConnection, Floors } from './floors.js';
-import { type FoundCommit, type PartitionCommit, readCommits, writeCommits } from './member-commits.js';
+import { type FoundCommit, type PartitionCommit, readCommits, replaceCommits } from './member-commits.js';
 import type { Assigned } from './membership.js';
 
 /** The group has moved on, and the member's next assignment gets another try. */
@@ -54,6 +55,8 @@ export async function prepareAssignment(assigning: Assigning, assigned: Assigned
   const { floors, call, ask, client, noted } = assigning;
   const { member, isNewcomer } = assigned;
   const late = AbortSignal.timeout(assigned.heldMsMax);
+  // Each topic's questions add a listener.
+  setMaxListeners(0, late);
   const partitions = await filteredOf(floors, client, assigned, late);
   if (partitions.size === 0) return;
   const bases = await basesOf(floors, call, [...partitions.keys()]);
@@ -62,10 +65,9 @@ export async function prepareAssignment(assigning: Assigning, assigned: Assigned
     const preparing = { floors, client, member, isNewcomer, noted, topic, late };
     const commits = found.get(topic) ?? [];
     if (commits.length < partitions.get(topic)!.length) reportNoFloor(preparing, "its commits couldn't be read");
-    return { name: topic, partitions: await prepareTopic(preparing, base, commits) };
+    return [topic, await prepareTopic(preparing, base, commits)] as const;
   });
-  const written = (await Promise.all(prepared)).filter((topic) => topic.partitions.length > 0);
-  for (const { topic, error } of written.length > 0 ? await writeCommits(ask, member, written) : []) {
+  for (const { topic, error } of await replaceCommits(ask, member, found, new Map(await Promise.all(prepared)))) {
     if (SUPERSEDED.has(error)) continue;
     reportNoFloor({ floors, client, member, topic }, `the broker refused its floor (Kafka error ${error})`);
   }
@@ -131,9 +133,9 @@ async function prepareTopic(
     (await noteAssignment(preparing, uncommitted, committed)).map((note) => [note.partition, note]),
   );
   return commits.flatMap((commit): PartitionCommit[] => {
-    const { index, isPending } = commit;
+    const { index } = commit;
     const [note, range] = [notes.get(index), ranges[index]];
-    if (isPending || range === undefined) return [];
+    if (range === undefined) return [];
     if (note === undefined) return isSarama ? raised(preparing, commit, range) : [];
     if ((floorOf(commit) ?? Infinity) > range.end) return [{ index, ...floorCommit(range.end) }];
     return startsAtEnd(note.state) && !note.isHint ? [{ index, offset: BigInt(range.start), metadata: '' }] : [];
@@ -167,23 +169,17 @@ async function noteAssignment(
   const { floors, member, isNewcomer, noted, topic, late } = preparing;
   const assignee = { ...noted, owner: floors.digest(member.group), topic, id: randomUUID() };
   const assignment = { assignee, isNewcomer, uncommitted, committed };
-  const expected = notesOf(assignment, new Map(), WALL_CLOCK.unixMs());
-  const writing = floors.notes.write({
-    size: uncommitted.length + committed.length,
-    notes: expected,
-    run: (starts) => starts.assign(assignment),
-  });
+  const size = uncommitted.length + committed.length;
+  const writing = floors.notes.write({ client: noted, size, run: (starts) => starts.assign(assignment) });
   const written = await ifTold(late, () => writing);
-  if (written === undefined && expected.some(({ isHint }) => isHint)) {
-    const why = "the catalog didn't answer when it was assigned partitions, so other replicas don't know its place yet";
-    floors.reportLost('catalog_unavailable', why, fieldsOf(preparing));
-  }
+  if (written === undefined && uncommitted.some(({ floor }) => floor !== undefined))
+    floors.reportCatalogAway(fieldsOf(preparing));
   if (written?.isShared === true) {
     const why =
       'another group with the same client id has just returned to these partitions. Give each its own client.id';
     floors.options.warn("a group may be told another group's floor as the end", why, fieldsOf(preparing));
   }
-  return written?.notes ?? expected;
+  return written?.notes ?? notesOf(assignment, new Map(), WALL_CLOCK.unixMs());
 }
 
 type Reported = Pick<Preparing, 'floors' | 'client' | 'member' | 'topic'>;

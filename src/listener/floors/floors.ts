@@ -77,6 +77,10 @@ export class Floors {
     return found instanceof Refusal || (found !== undefined && found.entry.definition !== null);
   }
 
+  reportCatalogAway(fields: object): void {
+    this.reportLost('catalog_unavailable', "the catalog didn't take the note of where it should go on", fields);
+  }
+
   reportLost(reason: LostPlaceReason, why: string, fields: object): void {
     this.options.onLost(reason);
     this.options.warn('a group may skip matches', `${why}. ${ADVICE}`, fields);

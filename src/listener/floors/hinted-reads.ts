@@ -2,10 +2,13 @@
  * Follows one connection's reads of filtered partitions (docs/contract/kafka-progress.md). It tells the catalog where the
  * connection starts, makes a hint of a Fetch that is out of range, and knows which hints no longer apply.
  *
+ * After such a Fetch, a question for the end may be the client's reset, or a job's own. So the connection is first told
+ * the true end. If it then fetches there, its policy is `latest`: it gets the error again, and its next answer is lowered.
+ *
  * Invariant: a connection that has fetched a partition under a hint is told that partition's true end.
  */
 import { randomUUID } from 'node:crypto';
-import type { NotedClient, Start, StartNote } from '../../catalog/groups/start-note.js';
+import type { GroupStarts, NotedClient, Start, StartNote } from '../../catalog/groups/start-note.js';
 import { type Clock, WALL_CLOCK } from '../../core/clock.js';
 import { REQUEST_ITEMS_MAX } from '../../core/limits/broker-limits.js';
 import { HINT_MS_MAX, HINT_REPEATED_MS } from '../../core/limits/start-limits.js';
@@ -20,10 +23,27 @@ interface Reading {
   hasFetched: boolean;
   /** The ids of the hints that it has fetched under. */
   passed: readonly string[];
-  /** The hints that have lowered its last answer, if it hasn't fetched since. */
-  told?: { readonly hints: readonly StartNote[]; readonly offset: number; readonly untilMs: number } | undefined;
-  /** The hint that it has made, until it fetches from elsewhere. */
-  overtaken?: StartNote | undefined;
+  /** Present from a lowered answer until the next Fetch. */
+  told?: Told | undefined;
+  /** Present from a Fetch that is out of range until one from elsewhere. */
+  overtaken?: Overtaken | undefined;
+}
+
+interface Told {
+  readonly hints: readonly StartNote[];
+  readonly offset: number;
+  /** Until then it gets the same answer, also if the hints have ended. */
+  readonly untilMs: number;
+  /** sarama asks again if a hint has sent it back from its commit. That was another group's hint. */
+  readonly isOnlyAnswer: boolean;
+}
+
+interface Overtaken {
+  /** For the client's other connections: kafkajs and franz-go fetch on one, and ask for the end on another. */
+  readonly hint: StartNote;
+  /** The true end, if it has asked for that since. */
+  end?: number;
+  stage: 'refused' | 'sent back' | 'refused again';
 }
 
 export interface ReadsOptions {
@@ -64,10 +84,11 @@ export class HintedReads implements FollowsFetches {
         const { hasFetched, told, overtaken } = reading;
         if (hasFetched && told === undefined && overtaken === undefined) continue;
         const offset = Number(asked.offset);
-        if (overtaken?.floor === offset) continue;
-        const isLed = told?.offset === offset;
-        if (!hasFetched || isLed) starts.push({ topic, partition: asked.index, offset, isLed });
-        if (overtaken !== undefined) ended.push(overtaken);
+        if (overtaken !== undefined && staysOutOfRange(asked, overtaken)) continue;
+        const isTold = told?.offset === offset;
+        const isLed = isTold && told.isOnlyAnswer;
+        if (!hasFetched || isTold) starts.push({ topic, partition: asked.index, offset, isLed });
+        if (overtaken !== undefined) ended.push(overtaken.hint);
         if (told !== undefined) reading.passed = told.hints.map(({ id }) => id);
         reading.hasFetched = true;
         reading.told = reading.overtaken = undefined;
@@ -87,13 +108,14 @@ export class HintedReads implements FollowsFetches {
     return this.#noteOvertaken(call, refused);
   }
 
-  /** Returns those of the client's hints for a partition that apply to this connection. */
-  applying(topic: string, partition: number, hints: readonly StartNote[]): readonly StartNote[] {
-    const { passed = [], told } = this.#readings.get(topic)?.get(partition) ?? {};
-    const applying = hints.filter(({ id }) => !passed.includes(id));
-    return applying.length === 0 && told !== undefined && this.#options.clock.nowMs() < told.untilMs
-      ? told.hints
-      : applying;
+  /** The connection asks for the end. Returns those of its client's hints for the partition that apply to it. */
+  applying(topic: string, partition: number, end: number, hints: readonly StartNote[]): readonly StartNote[] {
+    const { passed = [], told, overtaken } = this.#readings.get(topic)?.get(partition) ?? {};
+    const applying = hints.filter(({ id, owner }) => owner !== this.#owner && !passed.includes(id));
+    if (overtaken !== undefined) overtaken.end = end;
+    if (overtaken?.stage === 'refused again') applying.push(overtaken.hint);
+    const isRepeated = told !== undefined && this.#options.clock.nowMs() < told.untilMs;
+    return applying.length === 0 && isRepeated ? told.hints : applying;
   }
 
   /** `hints` are from {@link applying}. */
@@ -101,15 +123,16 @@ export class HintedReads implements FollowsFetches {
     const reading = this.#readingOf(topic, partition);
     const untilMs =
       hints === reading.told?.hints ? reading.told.untilMs : this.#options.clock.nowMs() + HINT_REPEATED_MS;
-    reading.told = { hints, offset, untilMs };
+    reading.told = { hints, offset, untilMs, isOnlyAnswer: reading.told === undefined };
   }
 
   async #write(starts: readonly Start[], ended: readonly StartNote[]): Promise<void> {
     const { floors, client, clientId, confirmLogin } = this.#options;
     await confirmLogin();
-    if (ended.length > 0) await floors.notes.write({ size: ended.length, run: (notes) => notes.remove(ended) });
+    if (ended.length > 0) await floors.notes.write({ client, size: ended.length, run: (notes) => notes.remove(ended) });
     if (starts.length === 0) return;
     await floors.notes.write({
+      client,
       size: starts.length,
       run: async (notes) => {
         const { met, skipped } = await notes.start(client, starts);
@@ -133,19 +156,32 @@ export class HintedReads implements FollowsFetches {
     const { floors, client } = this.#options;
     const reader = call.reader();
     const group = reader.is === 'group' ? reader.group : undefined;
-    const common = { ...client, owner: this.#owner, id: randomUUID(), state: 'overtaken', isHint: true } as const;
+    const common = {
+      ...client,
+      owner: this.#owner,
+      id: randomUUID(),
+      state: 'overtaken',
+      isHint: true,
+      isAsked: true,
+    } as const;
     const notes: StartNote[] = [];
     for (const { topic, partitions } of refused) {
       if (partitions.length === 0 || !(await floors.isFiltered(topic, group, this.#hasNamedFilter))) continue;
       for (const { index: partition, offset } of partitions) {
         const [floor, reading, nowMs] = [Number(offset), this.#readingOf(topic, partition), WALL_CLOCK.unixMs()];
+        const { overtaken } = reading;
+        if (overtaken?.stage === 'sent back') overtaken.stage = 'refused again';
         // A client that repeats its Fetch must not cost a write each time.
-        if (floor < 0 || !Number.isSafeInteger(floor) || nowMs < (reading.overtaken?.untilMs ?? 0)) continue;
-        reading.overtaken = { ...common, topic, partition, floor, end: floor, untilMs: nowMs + HINT_MS_MAX };
-        notes.push(reading.overtaken);
+        if (floor < 0 || !Number.isSafeInteger(floor) || nowMs < (overtaken?.hint.untilMs ?? 0)) continue;
+        const hint = { ...common, topic, partition, floor, end: floor, untilMs: nowMs + HINT_MS_MAX };
+        reading.overtaken = { hint, stage: 'refused' };
+        notes.push(hint);
       }
     }
-    if (notes.length > 0) await floors.notes.write({ size: notes.length, notes, run: (starts) => starts.add(notes) });
+    if (notes.length === 0) return;
+    const run = (starts: GroupStarts): Promise<true> => starts.add(notes).then(() => true);
+    if ((await floors.notes.write({ client, size: notes.length, run })) === undefined)
+      floors.reportCatalogAway({ topic: notes[0]!.topic, client_id: this.#options.clientId });
   }
 
   #readingOf(topic: string, partition: number): Reading {
@@ -160,6 +196,17 @@ export class HintedReads implements FollowsFetches {
     this.#readings.set(topic, (this.#readings.get(topic) ?? new Map<number, Reading>()).set(partition, reading));
     return reading;
   }
+}
+
+/** Sends a Fetch that has just jumped to the end back to its old offset, for which the broker gives the error again. */
+function staysOutOfRange(asked: { offset: bigint }, overtaken: Overtaken): boolean {
+  const { hint, end, stage } = overtaken;
+  const hasJumped = Number(asked.offset) === end && hint.floor < end;
+  if (hasJumped && stage !== 'refused again' && WALL_CLOCK.unixMs() < hint.untilMs) {
+    overtaken.stage = 'sent back';
+    asked.offset = BigInt(hint.floor);
+  }
+  return Number(asked.offset) === hint.floor;
 }
 
 function nameOf(call: FetchCall, { name, id }: { readonly name: string; readonly id: string }): string {

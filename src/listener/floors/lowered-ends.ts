@@ -40,7 +40,10 @@ export async function lowerEnds({ request, reads, ...call }: EndsCall, body: Buf
   if (wanted.length === 0) return undefined;
   const hints = await call.hintsOf([...new Set(wanted.map(({ name }) => name))]);
   const hinted = wanted
-    .map((one) => ({ ...one, hints: reads.applying(one.name, one.index, hints?.get(one.key) ?? []) }))
+    .map((one) => ({
+      ...one,
+      hints: reads.applying(one.name, one.index, ends.get(one.key)!, hints?.get(one.key) ?? []),
+    }))
     .filter((one) => hints === undefined || one.hints.length > 0);
   if (hinted.length === 0) return undefined;
   const forStarts = topics.map((topic) => ({

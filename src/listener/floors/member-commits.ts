@@ -50,14 +50,28 @@ export async function readCommits(
   return found;
 }
 
-/** Returns the first error of each topic that has one. */
-export function writeCommits(
+/**
+ * Writes those of the commits whose partitions are still as `before`, since reading that may have been seconds ago.
+ * Returns the first error of each topic that has one.
+ */
+export async function replaceCommits(
   ask: AskBroker,
   member: Member,
-  topics: readonly { readonly name: string; readonly partitions: readonly PartitionCommit[] }[],
+  before: ReadonlyMap<string, readonly FoundCommit[]>,
+  commits: ReadonlyMap<string, readonly PartitionCommit[]>,
 ): Promise<{ topic: string; error: number }[]> {
+  const wanted = [...commits].filter(([, partitions]) => partitions.length > 0);
+  if (wanted.length === 0) return [];
+  const indexes = new Map(wanted.map(([name, partitions]) => [name, partitions.map(({ index }) => index)]));
+  const now = await readCommits(ask, member, indexes);
+  const topics = wanted.map(([name, partitions]) => {
+    const offsets = new Map(before.get(name)!.map(({ index, offset }) => [index, offset]));
+    const same = now.get(name)?.filter(({ index, offset, isPending }) => !isPending && offset === offsets.get(index));
+    const unchanged = new Set(same?.map(({ index }) => index));
+    return { name, partitions: partitions.filter(({ index }) => unchanged.has(index)) };
+  });
   return ask(
-    COMMIT.question({ ...member, topics }, (reply) =>
+    COMMIT.question({ ...member, topics: topics.filter(({ partitions }) => partitions.length > 0) }, (reply) =>
       reply.topics.flatMap(({ name, partitions }) => {
         const failed = partitions.find(({ error }) => error !== KAFKA_ERRORS.none);
         return failed === undefined ? [] : { topic: name, error: failed.error };

@@ -56,10 +56,10 @@ export class Membership {
     this.#heldMsMax = Math.min(Math.max(sessionMs >> 1, 0), ASSIGNMENT_HELD_MS_MAX);
     this.#owned = undefined;
     if (protocolType !== 'consumer' || protocols.length === 0) return;
-    // Every protocol lists the same partitions. The subscription's own version says whether it has them.
+    // Every protocol lists the same partitions. kafka-go says version 1, but leaves the list out.
     const subscription = Buffer.from(protocols[0]!.metadata);
-    const hasOwned = messages.OWNING_SUBSCRIPTION.read(subscription, 0).version > 0;
-    const { owned } = messages.OWNING_SUBSCRIPTION.read(subscription, Number(hasOwned));
+    const [{ version: own }, rest] = messages.OWNING_SUBSCRIPTION.split(subscription, 0);
+    const { owned } = messages.OWNING_SUBSCRIPTION.read(subscription, Number(own > 0 && rest.length > 0));
     this.#owned = new Map(owned.map(({ name, partitions }) => [name, partitions]));
   }
 

@@ -1,6 +1,6 @@
 /**
  * Keeps groups' places on one connection (docs/contract/kafka-progress.md): it sees each request, and acts on
- * assignments, on questions for the end, and on commits that would erase a place.
+ * assignments, on questions for commits and for the end, and on commits that would erase a place.
  *
  * Invariant: a message that can't be read here passes unchanged. What is wrong with it is for the broker to say.
  */
@@ -11,12 +11,14 @@ import { floorCommit, NO_OFFSET } from '../../kafka/floor.js';
 import type { ApiName } from '../../kafka/protocol/apis.js';
 import { OFFSET_COMMIT } from '../../kafka/protocol/commit-messages.js';
 import { BrokenMessage } from '../../kafka/protocol/message-reader.js';
+import { groupsNamed } from '../request.js';
 import type { TopicIds } from '../topic-ids.js';
 import type { ViewCall } from '../views/bases.js';
 import { offsetsAskedFor } from '../views/offsets.js';
 import type { ViewRequests } from '../views/view-requests.js';
 import { prepareAssignment } from './assignment.js';
 import type { ClientOfConnection, Floors } from './floors.js';
+import { withoutFloors } from './hidden-floors.js';
 import { HintedReads } from './hinted-reads.js';
 import { keyOf, lowerEnds } from './lowered-ends.js';
 import { type Assigned, Membership, type ReadsAssignment } from './membership.js';
@@ -40,6 +42,7 @@ export class PlaceKeeper {
   /** Absent if the principal isn't known. A floor would be of no use then, and would end the status's warning. */
   readonly #membership: Membership | undefined;
   #readsAssignment: ReadsAssignment | undefined;
+  #askedGroup: string | undefined;
   #versions: Versions | undefined;
 
   constructor(options: KeeperOptions) {
@@ -53,6 +56,7 @@ export class PlaceKeeper {
   /** Returns another body for the broker, or undefined if the client's is right. */
   async beforeRequest(call: ViewCall): Promise<Uint8Array | undefined> {
     this.#readsAssignment = ifReadable(() => this.#membership?.follow(call.request));
+    if (call.request.name === 'OffsetFetch') this.#askedGroup = groupsNamed(call.request)[0];
     return call.request.name === 'OffsetCommit' ? this.#keepFloors(call) : undefined;
   }
 
@@ -62,6 +66,7 @@ export class PlaceKeeper {
     const { reads } = this;
     const assigned = ifReadable(() => this.#readsAssignment?.(reply));
     if (assigned !== undefined && assigned.partitions.size > 0) await this.#prepare(call, assigned);
+    if (request.name === 'OffsetFetch') return this.#hideFloors(call, reply);
     if (request.name !== 'ListOffsets' || !offsetsAskedFor(request).some(({ topic }) => reads.mayBeFiltered(topic)))
       return undefined;
     const answer = async (body: Buffer): Promise<Buffer> => {
@@ -82,6 +87,29 @@ export class PlaceKeeper {
       if (topic !== undefined && this.reads.mayBeFiltered(topic)) partitions.set(topic, indexes);
     }
     await prepareAssignment({ floors, call, client, noted: this.#noted, ask: this.#ask }, { ...assigned, partitions });
+  }
+
+  /** A member that finds no commit applies its reset policy next, so its notes begin to count. */
+  async #hideFloors({ request, ask }: ViewCall, reply: Buffer): Promise<Buffer | undefined> {
+    const { floors, topicIds } = this.#options;
+    const { body, floored = [] } = ifReadable(() => withoutFloors(reply, request.version)) ?? {};
+    if (this.#askedGroup === undefined) return body;
+    const [client, owner] = [this.#noted, floors.digest(this.#askedGroup)];
+    await topicIds.learn(
+      floored.map(({ id }) => id),
+      ask,
+    );
+    const writes = floored.map(async ({ name, id, partitions }) => {
+      const topic = name || (topicIds.nameOf(id) ?? '');
+      if (!this.reads.mayBeFiltered(topic)) return;
+      await floors.notes.write({
+        client,
+        size: partitions.length,
+        run: (notes) => notes.ask(client, owner, topic, partitions),
+      });
+    });
+    await Promise.all(writes);
+    return body;
   }
 
   /** kafkajs commits −1 when it is out of range. Without a floor in that commit, its next restart would skip matches. */

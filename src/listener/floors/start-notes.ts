@@ -1,15 +1,18 @@
 /**
  * Writes the listener's notes to the catalog. While that is away, they wait in memory, and are written in their order.
  *
- * Invariant: this replica's hints include its notes that wait. Another replica sees those only once they are written.
+ * Invariant: a hint is never guessed. Only the catalog knows which groups are jobs that need the true end.
  */
 import type { GroupStarts, NotedClient, StartNote } from '../../catalog/groups/start-note.js';
-import { isLiveHint, mayBeOf } from '../../catalog/groups/start-rules.js';
-import { WALL_CLOCK } from '../../core/clock.js';
 import { asRefusal, Refusal } from '../../core/error-codes.js';
-import { UNWRITTEN_NOTES_MAX, UNWRITTEN_NOTES_PAUSE_MS } from '../../core/limits/start-limits.js';
+import {
+  UNWRITTEN_NOTES_AWAITED_MS,
+  UNWRITTEN_NOTES_MAX,
+  UNWRITTEN_NOTES_PAUSE_MS,
+} from '../../core/limits/start-limits.js';
 import { CATALOG_AWAY, type CatalogGrace } from '../../run/groups/catalog-grace.js';
 import type { Policies } from '../../run/groups/policies.js';
+import { ifTold } from '../../source/remote/retries.js';
 
 export interface StartNotesOptions {
   readonly policies: Pick<Policies, 'withStarts'>;
@@ -18,10 +21,9 @@ export interface StartNotesOptions {
 }
 
 export interface NoteWrite<Result> {
+  readonly client: NotedClient;
   /** How many partitions it is about. */
   readonly size: number;
-  /** What it is expected to add. These stand in for the catalog's while it waits. */
-  readonly notes?: readonly StartNote[];
   run(starts: GroupStarts): Promise<Result>;
 }
 
@@ -51,14 +53,11 @@ export class StartNotes {
 
   /** Returns undefined if they can't be known now, so that the client must ask again. */
   async hints(client: NotedClient, topics: readonly string[]): Promise<readonly StartNote[] | undefined> {
-    if (this.#unwritten.length > 0) await this.#catchUp();
-    const isWanted = (note: StartNote): boolean =>
-      note.client === client.client && mayBeOf(note, client.software) && topics.includes(note.topic);
-    const unwritten = this.#unwritten.flatMap(({ notes = [] }) => notes.filter(isWanted));
-    const written = await this.#use((starts) => starts.hints(client, topics));
-    const live = unwritten.filter((note) => isLiveHint(note, WALL_CLOCK.unixMs()));
-    if (!(written instanceof Refusal)) return [...written, ...live];
-    return this.#options.grace?.isServing === true ? live : undefined;
+    if (this.#unwritten.some((write) => write.client.client === client.client))
+      await ifTold(AbortSignal.timeout(UNWRITTEN_NOTES_AWAITED_MS), () => this.#catchUp());
+    const hints = await this.#use((starts) => starts.hints(client, topics));
+    if (!(hints instanceof Refusal)) return hints;
+    return this.#options.grace?.isServing === true ? [] : undefined;
   }
 
   close(): void {

@@ -95,6 +95,28 @@ describe('at default settings', () => {
       expect(commitOf()).toBe(commit);
     });
 
+    it('is written for kafka-go, whose subscription is shorter than its version says', async () => {
+      await run().getAssigned();
+      expect(commitOf()).toEqual(floor(10));
+    });
+
+    it('looks to a client like no commit at all', async () => {
+      coordinator.commits.set(`g ${view} 1`, { offset: 3n, metadata: 'winnow:3' });
+      const commits = await (await run().join([0, 1])).committed([0, 1]);
+      expect(commits).toMatchObject([
+        { offset: -1n, metadata: '' },
+        { offset: 3n, metadata: 'winnow:3' },
+      ]);
+    });
+
+    it('never replaces a commit that comes while the assignment is held', async () => {
+      const commit = { offset: 4n, metadata: '' };
+      stage.broker.beforeAnswer = (name) => name === 'ListOffsets' && coordinator.commits.set(`g ${view} 0`, commit);
+      onTestFinished(() => void (stage.broker.beforeAnswer = () => undefined));
+      await run().join();
+      expect(commitOf()).toBe(commit);
+    });
+
     it("beyond the log's end is replaced", async () => {
       coordinator.commits.set(`g ${view} 0`, floor(99));
       await run().join();
@@ -122,7 +144,7 @@ describe('at default settings', () => {
         .topic(base.name)
         .consumerGroup('filtered')
         .create({ filter: only('a') });
-      await run().join([0], [], 'connect');
+      await run().getAssigned([0], [], 'connect');
       await run({ group: 'whole' }, base.name).join();
       await run({ group: 'filtered' }, base.name).join();
       expect([...coordinator.commits]).toEqual([[`filtered ${base.name} 0`, floor(10)]]);
@@ -191,6 +213,16 @@ describe('at default settings', () => {
       expect(await (await run().join()).resetToLatest()).toBe(10);
     });
 
+    it('is told the true end in its rebalance callback, and its floor after that, however long it took', async () => {
+      await startAndStop();
+      const slow = await run().getAssigned();
+      expect(await slow.end()).toBe(15);
+      await run().resetToLatest();
+      skipTime(2 * HINT_MS_MAX);
+      await slow.committed();
+      expect(await slow.resetToLatest()).toBe(10);
+    });
+
     it('is told its floor by another replica', async () => {
       const leader = await secondReplica();
       await startAndStop({ leader });
@@ -252,6 +284,15 @@ describe('at default settings', () => {
       }
     });
 
+    it('is told the true end if it keeps its own offsets, and has always started at the end', async () => {
+      for (const end of [10, 11, 12]) {
+        const job = await run().getAssigned();
+        expect(await job.end()).toBe(end);
+        await job.fetch(10);
+        base.write('a');
+      }
+    });
+
     it('is told the true end if its first run fetched nothing', async () => {
       await run().join();
       base.write('a');
@@ -270,14 +311,14 @@ describe('at default settings', () => {
       base.log().start = 5;
       for (let runs = 0; runs < 2; runs++) {
         const job = await run().join();
-        expect([await job.end(), await job.fetch(2), await job.fetch(5), await job.end()]).toEqual([10, 1, 0, 10]);
+        expect([await job.end(), await job.fetch(2), await job.end(), await job.fetch(5)]).toEqual([10, 1, 10, 0]);
       }
     });
 
     it('is told the true end after another group with its client id has used its hint', async () => {
       await startAndStop();
       await (await run().join()).resetToLatest();
-      expect(await (await run({ group: 'job' }).join()).end()).toBe(15);
+      expect(await run().end()).toBe(15);
     });
 
     it('is reported if it later starts at the end, past its floor', async () => {
@@ -324,8 +365,11 @@ describe('at default settings', () => {
       await startAndStop();
       const slow = await run().join();
       await run().fetch(0);
-      await run().resetToLatest();
-      expect(await slow.resetToLatest()).toBe(10);
+      await run().fetch(10);
+      const sentBack = run();
+      await sentBack.end();
+      await sentBack.resetToLatest();
+      expect(await slow.end()).toBe(10);
       skipTime(HINT_AFTER_START_MS);
       expect(await run().end()).toBe(15);
     });
@@ -350,16 +394,23 @@ describe('at default settings', () => {
       base.log().start = 5;
     });
 
-    it("gets its error, and then the log's start as the end, on any connection", async () => {
+    it("gets its error again if the client jumps to the end, and then the log's start as the end", async () => {
+      const member = await run().join();
+      expect([await member.fetch(2), await member.end(), await member.fetch(10)]).toEqual([1, 10, 1]);
+      expect([await member.resetToLatest(), await member.end(), await member.fetch(10)]).toEqual([5, 10, 0]);
+    });
+
+    it("gets the log's start as the end on the client's other connections, until it fetches there", async () => {
       const member = await run().join();
       expect(await member.fetch(2)).toBe(KAFKA_ERRORS.offsetOutOfRange);
-      expect([await run().end(), await member.resetToLatest(), await run().end()]).toEqual([5, 5, 10]);
+      expect([await run().end(), await member.fetch(5), await run().end()]).toEqual([5, 0, 10]);
       expect(commitOf()).toEqual({ offset: 2n, metadata: 'own' });
     });
 
     it("makes a hint only for the same connection, if the login doesn't show its principal", async () => {
       const member = await run(bearer('opaque')).join();
       await member.fetch(2);
+      await member.resetToLatest();
       expect([await run(bearer('opaque')).end(), await member.end()]).toEqual([10, 5]);
     });
 
@@ -414,7 +465,7 @@ describe('at default settings', () => {
 describe('with catalog.grace and a login', () => {
   useStage({ env: () => ({ WINNOW_CATALOG_GRACE: '5m' }) });
 
-  it('a returning member is told its floor during an outage', async () => {
+  it('a returning member is told the true end during an outage, because it may be a job, and is reported', async () => {
     await startAndStop();
     // One renewal runs at a time, so the views are loaded when the second begins.
     const renewals = () => stat(stage.service, 'winnow_catalog_reads_total', { kind: 'confirmation' });
@@ -422,7 +473,7 @@ describe('with catalog.grace and a login', () => {
     await until(async () => expect(await renewals()).toBeGreaterThan(before + 1));
     breakCatalog();
     const again = await run().join();
-    expect([await again.resetToLatest(), await again.end()]).toEqual([10, 15]);
+    expect([await again.resetToLatest(), await lost('catalog_unavailable')]).toEqual([15, 1]);
   });
 });
 

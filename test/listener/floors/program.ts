@@ -1,5 +1,6 @@
 /** One run of a consumer that a test steers request by request. It has one connection to each of two brokers' roles. */
 import { OFFSET_COMMIT } from '../../../src/kafka/protocol/commit-messages.js';
+import { COMMITS } from '../../../src/kafka/protocol/group-messages.js';
 import * as members from '../../../src/kafka/protocol/member-messages.js';
 import * as messages from '../../../src/kafka/protocol/messages.js';
 import { portOf, RawClient } from '../relay/stage.js';
@@ -28,10 +29,17 @@ export class Program {
     this.#connections = { coordinator: connect(address, who), leader: connect(who.leader ?? address, who) };
   }
 
-  /** With the classic protocol. A cooperative member goes on reading `owned`. */
-  async join(partitions = [0], owned: number[] = [], protocolType = 'consumer'): Promise<this> {
+  /** Joins with the classic protocol, and asks for its commits. A cooperative member goes on reading `owned`. */
+  async join(partitions = [0], owned: number[] = []): Promise<this> {
+    await this.getAssigned(partitions, owned);
+    await this.committed(partitions);
+    return this;
+  }
+
+  /** The same up to the rebalance callback. Without `owned`, the subscription lacks that list, as kafka-go's does. */
+  async getAssigned(partitions = [0], owned?: number[], protocolType = 'consumer'): Promise<this> {
     const subscription = { version: 1, topics: [this.#topic], owned: [{ name: this.#topic, partitions: owned }] };
-    const protocols = [{ name: 'any', metadata: members.OWNING_SUBSCRIPTION.write(subscription, 1) }];
+    const protocols = [{ name: 'any', metadata: members.OWNING_SUBSCRIPTION.write(subscription, owned ? 1 : 0) }];
     const group = this.#group;
     await this.#ask('coordinator', members.JOIN_GROUP, 5, { group, sessionMs: 45_000, protocolType, protocols });
     this.#coordinator.assignment = { topic: this.#topic, partitions };
@@ -44,6 +52,11 @@ export class Program {
     this.#coordinator.assignment = { topic: this.#topic, partitions };
     await this.#ask('coordinator', members.CONSUMER_GROUP_HEARTBEAT, 1, { group: this.#group, epoch });
     return this;
+  }
+
+  async committed(partitions = [0]): Promise<object[]> {
+    const topics = [{ name: this.#topic, partitions }];
+    return (await this.#ask('coordinator', COMMITS, 7, { group: this.#group, topics })).topics[0].partitions.decode();
   }
 
   async commit(offset: number): Promise<void> {
