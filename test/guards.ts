@@ -30,6 +30,7 @@ const AGAINST_LOSS = [
   'integration/listener/many-views.long',
   'integration/listener/per-client.long',
   'integration/listener/restart.long',
+  'integration/progress/differential.long',
   // Searches and scans
   'cli/grep-options.long',
   'cli/large-lines.long',

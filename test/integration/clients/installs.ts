@@ -1,7 +1,7 @@
 /** How `npm run test:setup` installs the readers in `programs/`, and the command that starts each one afterwards. */
-import { join } from 'node:path';
+import { dirname } from 'node:path';
 import { type Download, pipDownload } from '../../setup/download.js';
-import { CONFLUENT_VERSION } from '../../support/consumers/libraries.js';
+import { CONFLUENT_VERSION, GO_PROGRAM } from '../../support/consumers/libraries.js';
 import { cacheFolder } from '../../support/installed.js';
 import { JAVA_OPTIONS } from '../../support/kafka/java.js';
 import { KAFKA_VERSION } from '../../support/kafka/kafka-broker.js';
@@ -47,18 +47,17 @@ const SERIALIZERS: Download = {
 };
 
 /** One program has all of Go's libraries. `go.mod` has their versions. */
-const GO_FOLDER = cacheFolder('reader-go');
 const GO: Download = {
   what: 'franz-go, sarama and kafka-go',
   tool: 'Go',
-  folder: GO_FOLDER,
-  sources: ['go.mod', 'go.sum', 'reader.go', 'security.go'].map((file) => `${PROGRAMS}/${file}`),
+  folder: dirname(GO_PROGRAM),
+  sources: ['go.mod', 'go.sum', 'driver.go', 'reader.go', 'security.go'].map((file) => `${PROGRAMS}/${file}`),
   // Without optimisation, the first build takes much less time.
-  commands: [['go', '-C', PROGRAMS, 'build', '-buildvcs=false', '-gcflags=all=-N -l', '-o', join(GO_FOLDER, 'reader')]],
+  commands: [['go', '-C', PROGRAMS, 'build', '-buildvcs=false', '-gcflags=all=-N -l', '-o', GO_PROGRAM]],
 };
 
 export function go(library: string): Install {
-  return { download: GO, command: () => [join(GO_FOLDER, 'reader'), library] };
+  return { download: GO, command: () => [GO_PROGRAM, library] };
 }
 
 /** The other tests of the listener install these libraries. */

@@ -232,13 +232,16 @@ export class Scene {
     return consumer;
   }
 
+  /** Says what the consumers and the listener have done, for the message of a failure. */
+  storyOf(consumers: readonly Consumer[]): string {
+    const log = this.#service?.log().split('\n').slice(-LOG_LINES_SHOWN) ?? [];
+    return [...consumers.map((consumer) => consumer.describe()), "The listener's log ends with:", ...log].join('\n');
+  }
+
   /** Waits until the consumers have received exactly `records`. A failure says what they and the listener have done. */
   async expectReceived(consumers: readonly Consumer[], records: readonly ConsumedRecord[]): Promise<void> {
     const errors = (): string[] => consumers.flatMap((consumer) => consumer.errors);
-    const story = (): string => {
-      const log = this.#service?.log().split('\n').slice(-LOG_LINES_SHOWN) ?? [];
-      return [...consumers.map((consumer) => consumer.describe()), "The listener's log ends with:", ...log].join('\n');
-    };
+    const story = (): string => this.storyOf(consumers);
     await eventually(() => {
       if (errors().length === 0) expect(receivedBy(consumers).length, story()).toBeGreaterThanOrEqual(records.length);
     });

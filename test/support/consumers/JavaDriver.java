@@ -13,24 +13,30 @@ import java.util.List;
 import java.util.Map;
 import java.util.Queue;
 import java.util.concurrent.ConcurrentLinkedQueue;
+import org.apache.kafka.clients.consumer.CommitFailedException;
 import org.apache.kafka.clients.consumer.ConsumerRecord;
+import org.apache.kafka.clients.consumer.ConsumerRecords;
 import org.apache.kafka.clients.consumer.KafkaConsumer;
 import org.apache.kafka.clients.consumer.KafkaShareConsumer;
+import org.apache.kafka.clients.consumer.OffsetAndMetadata;
 import org.apache.kafka.common.TopicPartition;
+import org.apache.kafka.common.errors.RebalanceInProgressException;
 import org.apache.kafka.common.serialization.StringDeserializer;
 
 /** The driver for Kafka's own consumers, with one thread for each. An exception ends its consumer. See protocol.ts. */
 public final class JavaDriver extends Thread {
   private static final ObjectMapper JSON = new ObjectMapper();
   private static final PrintStream OUT = new PrintStream(System.out, true, UTF_8);
-  private static final Duration POLL = Duration.ofMillis(100);
 
   private final JsonNode options;
+  /** While a join is slow, each poll that ends sends another FindCoordinator. So a slow consumer polls for longer. */
+  private final Duration poll;
   private final Queue<JsonNode> seeks = new ConcurrentLinkedQueue<>();
   private volatile boolean isClosing;
 
   private JavaDriver(JsonNode options) {
     this.options = options;
+    poll = Duration.ofMillis(Math.min(options.get("waitMs").asLong() / 3, 700));
   }
 
   public static void main(String[] arguments) throws Exception {
@@ -63,7 +69,7 @@ public final class JavaDriver extends Thread {
   private void share() {
     try (var consumer = new KafkaShareConsumer<String, String>(commonSettings())) {
       consumer.subscribe(List.of(option("topic")));
-      while (!isClosing) consumer.poll(POLL).forEach(this::deliver);
+      while (!isClosing) consumer.poll(poll).forEach(this::deliver);
       consumer.commitSync();
     }
   }
@@ -72,7 +78,9 @@ public final class JavaDriver extends Thread {
     Map<String, Object> settings = commonSettings();
     settings.put("group.protocol", option("protocol"));
     settings.put("isolation.level", option("isolation"));
-    settings.put("auto.offset.reset", "earliest");
+    settings.put("auto.offset.reset", option("start"));
+    boolean commitsRecords = option("commits").equals("records");
+    if (commitsRecords) settings.put("enable.auto.commit", false);
     settings.put("auto.commit.interval.ms", option("commitMs"));
     if (option("protocol").equals("classic")) {
       settings.put("heartbeat.interval.ms", option("heartbeatMs"));
@@ -87,11 +95,26 @@ public final class JavaDriver extends Thread {
       while (!isClosing) {
         JsonNode seek = seeks.poll();
         if (seek != null) consumer.seek(partition(seek.get("partition")), seek.get("offset").asLong());
-        consumer.poll(POLL).forEach(this::deliver);
+        var records = consumer.poll(poll);
+        records.forEach(this::deliver);
+        if (commitsRecords && !records.isEmpty()) commitAfter(records, consumer);
         List<Integer> now = consumer.assignment().stream().map(TopicPartition::partition).toList();
         if (!now.equals(assigned)) report("assigned", now);
         assigned = now;
       }
+    }
+  }
+
+  /** Only each partition's last offset is sent. If a rebalance refuses the commit, the records come again. */
+  private void commitAfter(ConsumerRecords<String, String> records, KafkaConsumer<String, String> consumer) {
+    Map<TopicPartition, OffsetAndMetadata> offsets = new HashMap<>();
+    for (var record : records) {
+      offsets.put(new TopicPartition(record.topic(), record.partition()), new OffsetAndMetadata(record.offset() + 1));
+    }
+    try {
+      consumer.commitSync(offsets);
+    } catch (CommitFailedException | RebalanceInProgressException refusal) {
+      report("note", refusal.toString());
     }
   }
 
@@ -110,9 +133,11 @@ public final class JavaDriver extends Thread {
       String mechanism = login.get("mechanism").asText();
       String module = mechanism.equals("PLAIN") ? "plain.PlainLoginModule" : "scram.ScramLoginModule";
       String entry = "org.apache.kafka.common.security.%s required username=%s password=%s;";
-      settings.put("security.protocol", "SASL_SSL");
-      settings.put("ssl.truststore.type", "PEM");
-      settings.put("ssl.truststore.location", login.get("ca").asText());
+      settings.put("security.protocol", login.has("ca") ? "SASL_SSL" : "SASL_PLAINTEXT");
+      if (login.has("ca")) {
+        settings.put("ssl.truststore.type", "PEM");
+        settings.put("ssl.truststore.location", login.get("ca").asText());
+      }
       settings.put("sasl.mechanism", mechanism);
       settings.put("sasl.jaas.config", entry.formatted(module, login.get("username"), login.get("password")));
     }

@@ -1,15 +1,18 @@
-/** Runs real Kafka consumers of four libraries behind one interface. Each library has one long-lived process. */
+/** Runs real Kafka consumers of several libraries behind one interface. Each library has one long-lived process. */
 import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
+import { constants, setPriority } from 'node:os';
 import { createInterface } from 'node:readline';
 import { endingWithUs } from '../installed.js';
 import { spawnJavaProgram } from '../kafka/java.js';
 import { KAFKA_VERSION, type KafkaVersion, kafkaJars } from '../kafka/kafka-broker.js';
-import { confluentFolder } from './libraries.js';
+import { confluentFolder, GO_PROGRAM } from './libraries.js';
 import type { Command, ConsumedRecord, ConsumerOptions, Line, Report } from './protocol.js';
 
 export const LIBRARIES = ['java', 'librdkafka', 'kafkajs', 'platformatic'] as const;
-export type Library = (typeof LIBRARIES)[number];
+/** Their driver only runs members of groups, and reports a record's place and value. */
+const GO_LIBRARIES = ['franz-go', 'sarama', 'kafka-go'] as const;
+export type Library = (typeof LIBRARIES | typeof GO_LIBRARIES)[number];
 
 export interface Consumer {
   /** Everything that the application has received, in order. */
@@ -25,6 +28,8 @@ export interface Consumer {
 
 const DEFAULTS = {
   protocol: 'classic',
+  start: 'earliest',
+  commits: 'position',
   isolation: 'read_uncommitted',
   partitionBytesMax: 1024 * 1024,
   retries: 200,
@@ -47,7 +52,7 @@ export class Driver {
   /** `version` is that of the Java client. */
   constructor(library: Library, version: KafkaVersion = KAFKA_VERSION) {
     this.#process = spawnDriver(library, version);
-    this.#process.stderr!.pipe(process.stderr, { end: false });
+    this.#process.stderr!.on('data', (chunk: Buffer) => process.stderr.write(chunk));
     this.#ended = once(this.#process, 'close').then(([code, signal]) => {
       for (const receive of this.#receivers) receive({ error: `The ${library} driver ended with ${code ?? signal}` });
     });
@@ -55,6 +60,12 @@ export class Driver {
       const report = JSON.parse(line) as Line<Report>;
       this.#receivers[report.id]!(report);
     });
+  }
+
+  /** Lets other processes go first. Call it at once, because only threads that start later inherit that. */
+  lowerPriority(): this {
+    setPriority(this.#process.pid!, constants.priority.PRIORITY_BELOW_NORMAL);
+    return this;
   }
 
   open(options: ConsumerOptions): Consumer {
@@ -119,5 +130,7 @@ function spawnDriver(library: Library, version: KafkaVersion): ChildProcess {
     const env = { ...process.env, PYTHONPATH: confluentFolder() };
     return spawn(...endingWithUs('KILL', 'python3', [`${folder}/librdkafka_driver.py`]), { env });
   }
+  if (GO_LIBRARIES.some((name) => name === library))
+    return spawn(...endingWithUs('KILL', GO_PROGRAM, ['driver', library]));
   return spawn(...endingWithUs('KILL', process.execPath, [`dist/${folder}/node-driver.js`, library]));
 }

@@ -20,7 +20,7 @@ export async function open(options: Opening, report: (report: Report) => void): 
     connectionTimeout: 10_000,
     retry,
     ...(login && {
-      ssl: { ca: readFileSync(login.ca) },
+      ssl: login.ca !== undefined && { ca: readFileSync(login.ca) },
       sasl: { ...login, mechanism: login.mechanism.toLowerCase() } as SASLOptions,
     }),
   }).consumer({
@@ -36,10 +36,10 @@ export async function open(options: Opening, report: (report: Report) => void): 
   consumer.on('consumer.group_join', ({ payload }) => report({ assigned: payload.memberAssignment[topic] ?? [] }));
   consumer.on('consumer.crash', ({ payload }) => report({ error: String(payload.error) }));
   await consumer.connect();
-  await consumer.subscribe({ topic, fromBeginning: true });
+  await consumer.subscribe({ topic, fromBeginning: options.start === 'earliest' });
   await consumer.run({
     // Without this, kafkajs commits past a control batch only with the next record that it delivers.
-    autoCommitThreshold: 1,
+    autoCommitThreshold: options.commits === 'position' ? 1 : null,
     eachMessage: async ({ partition, message }) => {
       const record = {
         partition,

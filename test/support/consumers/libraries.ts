@@ -8,6 +8,9 @@ export const CONFLUENT_VERSION = '2.16.2';
 /** The version is the one in `platformatic/package.json`. */
 export const PLATFORMATIC_FOLDER = cacheFolder('platformatic-kafka-1.35.0');
 
+/** It is built from `test/integration/clients/programs/`. */
+export const GO_PROGRAM = join(cacheFolder('reader-go'), 'reader');
+
 /** The library is outside the checkout, so untyped. */
 export function loadPlatformatic() {
   return import(createRequire(join(PLATFORMATIC_FOLDER, 'package.json')).resolve('@platformatic/kafka'));

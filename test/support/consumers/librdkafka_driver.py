@@ -5,6 +5,7 @@ import os
 import queue
 import sys
 import threading
+import time
 
 from confluent_kafka import Consumer, KafkaError, TopicPartition
 
@@ -12,6 +13,7 @@ output = threading.Lock()
 
 
 def settings_of(options):
+    stores_position = options["commits"] == "position"
     settings = {
         "bootstrap.servers": options["address"],
         "broker.address.family": "v4",
@@ -21,10 +23,10 @@ def settings_of(options):
         "group.protocol": options["protocol"],
         "enable.auto.commit": "group" in options,
         # As docs/reference/kafka-clients.md advises, so that the group commits past rejected records.
-        "enable.auto.offset.store": False,
-        "enable.partition.eof": True,
+        "enable.auto.offset.store": not stores_position,
+        "enable.partition.eof": stores_position,
         "auto.commit.interval.ms": options["commitMs"],
-        "auto.offset.reset": "earliest",
+        "auto.offset.reset": options["start"],
         "isolation.level": options["isolation"],
         "max.partition.fetch.bytes": options["partitionBytesMax"],
         "fetch.wait.max.ms": options["waitMs"],
@@ -39,8 +41,9 @@ def settings_of(options):
     if "software" in options:
         settings["client.software.name"] = options["software"]
     if login := options.get("login"):
-        settings["security.protocol"] = "SASL_SSL"
-        settings["ssl.ca.location"] = login["ca"]
+        settings["security.protocol"] = "SASL_SSL" if "ca" in login else "SASL_PLAINTEXT"
+        if "ca" in login:
+            settings["ssl.ca.location"] = login["ca"]
         for name in ("mechanism", "username", "password"):
             settings[f"sasl.{name}"] = login[name]
     return settings
@@ -72,7 +75,7 @@ def consume(options, commands):
         consumer.assign([TopicPartition(topic, partition, 0) for partition in options["assign"]])
     else:
         consumer.subscribe([topic])
-    assigned = []
+    assigned, asks_at = [], 0
     while True:
         if not commands.empty():
             command = commands.get()
@@ -80,14 +83,18 @@ def consume(options, commands):
                 break
             consumer.seek(TopicPartition(topic, command["partition"], command["offset"]))
         message = consumer.poll(0.1)
-        if (now := [one.partition for one in consumer.assignment()]) != assigned:
-            assigned = now
-            report(assigned=assigned)
+        # The answer comes from another thread, which is too slow to ask for each record.
+        if time.monotonic() >= asks_at:
+            asks_at = time.monotonic() + 0.05
+            if (now := [one.partition for one in consumer.assignment()]) != assigned:
+                assigned = now
+                report(assigned=assigned)
         if message is None:
             continue
         if not message.error():
             report(record=record_of(message))
-            consumer.store_offsets(message)
+            if options["commits"] == "position":
+                consumer.store_offsets(message)
         elif message.error().code() == KafkaError._PARTITION_EOF:
             consumer.store_offsets(offsets=[TopicPartition(topic, message.partition(), message.offset())])
         else:

@@ -47,7 +47,7 @@ export async function open(options: Opening, report: (report: Report) => void): 
       return isHopeless(operation, error) ? 0 : RETRY_MS;
     },
     ...(login && {
-      tls: { ca: readFileSync(login.ca) },
+      ...(login.ca !== undefined && { tls: { ca: readFileSync(login.ca) } }),
       sasl: { mechanism: login.mechanism, username: login.username, password: login.password },
     }),
   });

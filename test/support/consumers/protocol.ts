@@ -1,10 +1,12 @@
 /**
  * What a test and a driver say to each other, as one JSON object per line. A driver is a process that runs any number
- * of consumers with one client library. They start at the earliest offset and commit automatically.
+ * of consumers with one client library.
  */
 import type { KafkaRecordRead } from '../kafka/kafka-broker-client.js';
 
-export interface ConsumerOptions {
+type Times = Readonly<Record<'waitMs' | 'commitMs' | 'heartbeatMs' | 'sessionMs', number>>;
+
+export interface ConsumerOptions extends Partial<Times> {
   readonly address: string;
   readonly topic: string;
   readonly clientId: string;
@@ -13,6 +15,13 @@ export interface ConsumerOptions {
   readonly assign?: readonly number[];
   /** `classic` by default. The drivers for Java and librdkafka have `consumer`, and the one for Java has `share`. */
   readonly protocol?: 'classic' | 'consumer' | 'share';
+  /** Where a partition without a commit starts. `earliest` by default, and always for `@platformatic/kafka`. */
+  readonly start?: 'earliest' | 'latest';
+  /**
+   * By default, a consumer is set up to commit its `position`, also past rejected records. With `records`, Java commits
+   * the offset after each record, and librdkafka and kafkajs keep their own defaults. Go's libraries always do.
+   */
+  readonly commits?: 'position' | 'records';
   readonly isolation?: 'read_committed' | 'read_uncommitted';
   readonly partitionBytesMax?: number;
   /** How often Node's libraries retry a request. The default outlasts a broker's restart. */
@@ -21,19 +30,24 @@ export interface ConsumerOptions {
   readonly metadataMs?: number;
   /** The library's name in ApiVersions. Only librdkafka lets a program choose it. */
   readonly software?: string;
-  /** SASL over TLS. `ca` is the path of a PEM file. */
+  /** SASL, over TLS if `ca` has the path of a PEM file. */
   readonly login?: {
     readonly mechanism: 'PLAIN' | 'SCRAM-SHA-512';
     readonly username: string;
     readonly password: string;
-    readonly ca: string;
+    readonly ca?: string;
   };
 }
 
-/** The options with their defaults, and the times that all drivers share. */
+/** The options with their defaults. */
 export type Opening = ConsumerOptions &
-  Required<Pick<ConsumerOptions, 'protocol' | 'isolation' | 'partitionBytesMax' | 'retries' | 'metadataMs'>> &
-  Readonly<Record<'waitMs' | 'commitMs' | 'heartbeatMs' | 'sessionMs', number>>;
+  Required<
+    Pick<
+      ConsumerOptions,
+      'protocol' | 'start' | 'commits' | 'isolation' | 'partitionBytesMax' | 'retries' | 'metadataMs'
+    >
+  > &
+  Times;
 
 export type Command =
   | ({ readonly do: 'open' } & Opening)

@@ -17,6 +17,10 @@ import (
 )
 
 func main() {
+	if os.Args[1] == "driver" {
+		drive(os.Args[2])
+		return
+	}
 	library, address, topics, group := os.Args[1], os.Args[2], strings.Split(os.Args[3], ","), os.Args[4]
 	running, stop := signal.NotifyContext(context.Background(), syscall.SIGTERM)
 	defer stop()
