@@ -212,10 +212,11 @@ export class Consumer implements AsyncIterable<WinnowRecord> {
 
   /**
    * Every record, until the consumer is closed. A member is in its group only while a loop runs. After a `next()` that
-   * lost a race with a timeout, the following call gets its record.
+   * lost a race with a timeout, the following call gets its record, and `return()` ends its wait.
    */
   [Symbol.asyncIterator](): AsyncGenerator<WinnowRecord, void, void> {
-    return withRepeatedReads(this.loop());
+    const ending = new AbortController();
+    return withRepeatedReads(this.loop(ending.signal), { ending });
   }
 
   /**
@@ -243,6 +244,11 @@ export class Consumer implements AsyncIterable<WinnowRecord> {
 
   /** Stores this record and everything before it in its partition as done. */
   async commit(record: WinnowRecord): Promise<void> {
+    if (record === undefined || record === null)
+      throw new WinnowError(
+        'invalid_request',
+        'commit() needs a record: the last one that you have handled in its partition.',
+      );
     await this.reader.ackThrough(record);
   }
 
@@ -265,7 +271,7 @@ export class Consumer implements AsyncIterable<WinnowRecord> {
     return this.close();
   }
 
-  private async *loop(): AsyncGenerator<WinnowRecord, void, number> {
+  private async *loop(ending: AbortSignal): AsyncGenerator<WinnowRecord, void, number> {
     if (this.isClosed) return;
     this.loops++;
     let stay = this.enter();
@@ -275,6 +281,7 @@ export class Consumer implements AsyncIterable<WinnowRecord> {
       while (!this.isClosed) {
         if (stay?.givingUp === undefined) yield* this.handOut(await this.nextBatch(over.signal), yielded);
         else stay = await this.comeBack(stay);
+        if (ending.aborted) return;
       }
     } finally {
       this.left = [...this.stillToHandle(yielded.map(({ record }) => record)), ...this.left];

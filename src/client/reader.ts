@@ -38,6 +38,14 @@ export interface Waiting {
 
 const WAITING: OptionNames<Waiting> = { timeoutMs: true };
 
+/** One iterator of a reader. */
+interface Loop {
+  /** Aborts when the program leaves the loop. */
+  readonly ending: AbortSignal;
+  /** The page of each record that no other read will get. */
+  readonly pages: WeakMap<WinnowRecord, ScanPage>;
+}
+
 export class GroupReader implements AsyncIterable<WinnowRecord> {
   private readonly connection: Connection;
   private readonly group: GroupAddress;
@@ -60,6 +68,8 @@ export class GroupReader implements AsyncIterable<WinnowRecord> {
   private turn = 0;
   /** The page of which a read has left records, and the place of the first of them. */
   private begun: { readonly page: ScanPage; readonly next: number } | undefined;
+  /** Records that a loop took but never delivered, and those behind them. They are read before anything is asked for. */
+  private unread: ScanPage[] = [];
   private readonly closing = new AbortController();
   private waking = new AbortController();
   /** False once the service has refused a wait, as version 0.2.0 does. */
@@ -79,7 +89,9 @@ export class GroupReader implements AsyncIterable<WinnowRecord> {
    * end and stop. A timeout only means that no match was found yet.
    */
   get isAtEnd(): boolean {
-    return this.begun === undefined && this.partitions.every((partition) => partition.isAtEnd);
+    return (
+      this.begun === undefined && this.unread.length === 0 && this.partitions.every((partition) => partition.isAtEnd)
+    );
   }
 
   /**
@@ -98,20 +110,18 @@ export class GroupReader implements AsyncIterable<WinnowRecord> {
 
   /** Like {@link nextPage}, but returns one record. */
   nextRecord(waiting: Waiting = {}): Promise<WinnowRecord | undefined> {
-    const endAtMs = this.endOf(waiting);
-    const mayBeAbandoned = this.noteRead();
-    return this.inTurn(async () => {
-      const page = this.begun?.page ?? (await this.awaitPage(endAtMs));
-      if (page === undefined) return undefined;
-      const next = this.begun?.next ?? 0;
-      this.keepRest(page, mayBeAbandoned() ? next : next + 1);
-      return page.records[next];
-    });
+    return this.readRecord(this.endOf(waiting));
   }
 
-  /** Every record, until the reader is closed. Leaving the loop does not close it. */
+  /** Every record, until the reader is closed. Leaving the loop ends its wait, and does not close the reader. */
   [Symbol.asyncIterator](): AsyncGenerator<WinnowRecord, void, void> {
-    return withRepeatedReads(this.records(), () => this.tasks !== 'several');
+    const ending = new AbortController();
+    const loop: Loop = { ending: ending.signal, pages: new WeakMap() };
+    return withRepeatedReads(this.records(loop), {
+      mayRepeat: () => this.tasks !== 'several',
+      ending,
+      giveBack: (record) => this.giveBack(record, loop),
+    });
   }
 
   /**
@@ -261,6 +271,7 @@ export class GroupReader implements AsyncIterable<WinnowRecord> {
   private restart(): void {
     this.joined = this.join();
     this.begun = undefined;
+    this.unread = [];
     for (const before of this.partitions) {
       this.open(before.partitionId, before.restart(), before.member).isLost = before.isLost;
     }
@@ -271,12 +282,38 @@ export class GroupReader implements AsyncIterable<WinnowRecord> {
     return !partition.isLost && this.readings.get(partition.partitionId) === partition;
   }
 
-  private async *records(): AsyncGenerator<WinnowRecord, void, unknown> {
+  private async *records(loop: Loop): AsyncGenerator<WinnowRecord, void, unknown> {
+    const { ending } = loop;
+    let stopWaiting: ((none: undefined) => void) | undefined;
+    ending.addEventListener('abort', () => {
+      stopWaiting?.(undefined);
+      this.wake();
+    });
     try {
-      for (;;) yield (await this.nextRecord())!;
+      while (!ending.aborted) {
+        // The loop ends without its read, which may be queued behind one that waits for ever.
+        const record = await new Promise<WinnowRecord | undefined>((resolve, reject) => {
+          stopWaiting = resolve;
+          this.readRecord(Number.POSITIVE_INFINITY, loop).then(
+            (read) => (read !== undefined && ending.aborted ? this.giveBack(read, loop) : resolve(read)),
+            reject,
+          );
+        });
+        if (record !== undefined) yield record;
+      }
     } catch (error) {
       if (!(error instanceof ClosedError)) throw error;
     }
+  }
+
+  /** Makes a record that a loop didn't deliver the next one to be read. */
+  private giveBack(record: WinnowRecord, { pages }: Loop): void {
+    const page = pages.get(record);
+    if (page === undefined || !this.holds(page)) return;
+    const rest = this.takeRest();
+    if (rest !== undefined) this.unread.unshift(rest);
+    this.unread.unshift(this.owned({ ...page, records: [record], offsets: [record.offset] }, this.origins.get(page)!));
+    this.wake();
   }
 
   /** Returns when a read's wait ends. Only the first read's options are checked, so that a loop warns once. */
@@ -291,6 +328,19 @@ export class GroupReader implements AsyncIterable<WinnowRecord> {
     if (this.rounds.noteCall() > 0) this.tasks ??= 'several';
     const round = this.rounds.latest;
     return () => this.tasks !== 'several' && this.rounds.latest !== round;
+  }
+
+  private readRecord(endAtMs: number, loop?: Loop): Promise<WinnowRecord | undefined> {
+    const mayBeAbandoned = this.noteRead();
+    return this.inTurn(async () => {
+      if (loop?.ending.aborted) return undefined;
+      const { page, next } = this.begun ?? { page: await this.awaitPage(endAtMs, loop?.ending), next: 0 };
+      if (page === undefined) return undefined;
+      const [record, isKept] = [page.records[next]!, mayBeAbandoned()];
+      this.keepRest(page, isKept ? next : next + 1);
+      if (!isKept) loop?.pages.set(record, page);
+      return record;
+    });
   }
 
   private readPage(endAtMs: number, mayBeAbandoned: () => boolean): Promise<ScanPage | undefined> {
@@ -328,10 +378,11 @@ export class GroupReader implements AsyncIterable<WinnowRecord> {
   }
 
   /** Asks partitions in turn until one has a record; waits while all of them rest or are full. */
-  private async awaitPage(endAtMs: number): Promise<ScanPage | undefined> {
+  private async awaitPage(endAtMs: number, ending?: AbortSignal): Promise<ScanPage | undefined> {
     const { timer } = this.connection;
     for (;;) {
-      const page = await this.readRound();
+      if (ending?.aborted) return undefined;
+      const page = this.unread.shift() ?? (await this.readRound());
       if (page !== undefined) return page;
       this.closing.signal.throwIfAborted();
       const nowMs = timer.nowMs();
@@ -342,7 +393,7 @@ export class GroupReader implements AsyncIterable<WinnowRecord> {
         return undefined;
       }
       const wakeAtMs = ready.reduce((first, { restsUntilMs }) => Math.min(first, restsUntilMs), endAtMs);
-      if (wakeAtMs <= nowMs) continue;
+      if (wakeAtMs <= nowMs || this.unread.length > 0 || ending?.aborted) continue;
       this.waking = new AbortController();
       await timer.sleep(wakeAtMs - nowMs, this.waking.signal);
     }

@@ -32,6 +32,8 @@ class Step<T, R> {
   readonly result: Promise<IteratorResult<T, R>>;
   /** `missed`: the result arrived, and the program has neither looked at it nor come back for more. */
   private state: 'pending' | 'arrived' | 'missed' | 'taken' = 'pending';
+  /** What the step has yielded. Reading it here doesn't take it. */
+  yielded: T | undefined;
 
   constructor(step: Promise<IteratorResult<T, R>>) {
     this.result = step.finally(() => void this.arrive()).then((result) => this.watched(result));
@@ -59,6 +61,7 @@ class Step<T, R> {
   }
 
   private watched(result: IteratorResult<T, R>): IteratorResult<T, R> {
+    if (result.done !== true) this.yielded = result.value;
     const take = (): IteratorResult<T, R> => {
       this.state = 'taken';
       return result;
@@ -74,6 +77,14 @@ class Step<T, R> {
   }
 }
 
+interface ReadHooks<T> {
+  readonly mayRepeat?: () => boolean;
+  /** Is aborted by `return()`, which a generator would otherwise queue behind a `next()` that still waits. */
+  readonly ending?: AbortController;
+  /** After `return()`, gets each value that the program hasn't looked at, the latest first. */
+  readonly giveBack?: (value: T) => void;
+}
+
 /**
  * Changes a generator's `next()` so that it first returns what earlier calls still wait for, or what they got while
  * nobody looked. Calls that are made together get different results, and so do all calls while `mayRepeat` is false.
@@ -82,9 +93,10 @@ class Step<T, R> {
  */
 export function withRepeatedReads<T, R>(
   generator: AsyncGenerator<T, R, number>,
-  mayRepeat: () => boolean = () => true,
+  { mayRepeat = () => true, ending, giveBack }: ReadHooks<T> = {},
 ): AsyncGenerator<T, R, void> {
   const advance = generator.next.bind(generator);
+  const finish = generator.return.bind(generator);
   const rounds = new CallRounds();
   /** The steps from the first one that isn't taken, and those of them that this round's calls have yet to get. */
   const steps: Step<T, R>[] = [];
@@ -101,5 +113,15 @@ export function withRepeatedReads<T, R>(
     steps.push(step);
     return step.result;
   };
-  return Object.assign(generator as AsyncGenerator<T, R, unknown>, { next });
+  const end = async (value: R | PromiseLike<R>): Promise<IteratorResult<T, R>> => {
+    for (const step of steps) step.noteReturn();
+    ending?.abort();
+    const result = await finish(value);
+    await Promise.allSettled(steps.map((step) => step.result));
+    if (giveBack !== undefined)
+      for (const { isTaken, yielded } of steps.splice(0).toReversed())
+        if (!isTaken && yielded !== undefined) giveBack(yielded);
+    return result;
+  };
+  return Object.assign(generator as AsyncGenerator<T, R, unknown>, { next, return: end });
 }

@@ -159,6 +159,58 @@ describe('a reader', () => {
   });
 });
 
+describe('return() after a next() that timed out', () => {
+  const kinds: [string, (staged: StagedGroup) => AsyncIterable<WinnowRecord, void>][] = [
+    ['a member', ({ group }) => group.consumer({})],
+    ['a consumer of given partitions', ({ group }) => group.consumer({ partitions })],
+    ['a reader', ({ reading }) => reading().build()],
+  ];
+  const soon = <T>({ timer }: StagedGroup, call: Promise<T>) => timer.until(Promise.race([call, timer.sleep(1000)]));
+
+  describe.each(kinds)('of %s', (_, open) => {
+    it.each(['after', 'just before', 'long before'])(
+      'ends the wait, and loses no record that comes %s it',
+      async (when) => {
+        const staged = stagedGroup('');
+        const records = open(staged);
+        const first = iteratorOf(records);
+        expect(await soon(staged, first.next())).toBeUndefined();
+        if (when !== 'after') staged.service.logs.set(0, logOf('mmm'));
+        if (when === 'long before') await staged.timer.until(staged.timer.sleep(1000));
+        expect(await soon(staged, first.return!())).toEqual({ done: true, value: undefined });
+        staged.service.logs.set(0, logOf('mmm'));
+        const second = iteratorOf(records);
+        const three = Promise.all([second.next(), second.next(), second.next()]);
+        expect(offsetsOf(await staged.timer.until(three))).toEqual([0, 1, 2]);
+      },
+    );
+  });
+
+  it("gives a member's partitions to the others", async () => {
+    const staged = stagedGroup('');
+    const first = iteratorOf(staged.group.consumer({}));
+    await soon(staged, first.next());
+    await soon(staged, first.return!());
+    staged.service.logs.set(0, logOf('m'));
+    expect((await soon(staged, iteratorOf(staged.group.consumer({})).next()))?.value?.offset).toBe(0);
+  });
+
+  it("doesn't wait for another read of the same reader", async () => {
+    const staged = stagedGroup('');
+    const reader = staged.reading().build();
+    const [other, records] = [reader.nextRecord(), iteratorOf(reader)];
+    await soon(staged, records.next());
+    expect(await soon(staged, records.return!())).toMatchObject({ done: true });
+    staged.service.logs.set(0, logOf('m'));
+    expect((await staged.timer.until(other))?.offset).toBe(0);
+  });
+});
+
+it('commit() without a record says that it needs one', async () => {
+  const consumer = stagedGroup('').group.consumer({ partitions });
+  await expect(consumer.commit(undefined as never)).rejects.toThrow('needs a record');
+});
+
 const source = { stream: 's', topic: 't' };
 const page = { frame: 'page', partition_id: 0, generation: '', unevaluated: [], examined: 0, continuation: 'first' };
 const counts = { matched: 0, rejected: 0, unevaluated_count: 0, dropped: 0 };

@@ -4,7 +4,8 @@ import { routeAlerts } from '../../examples/alert-routing.js';
 import { backfill, type Index } from '../../examples/backfill.js';
 import { followModes } from '../../examples/change-feed.js';
 import { compareFilters } from '../../examples/compare-groups.js';
-import { laser, Winnow } from '../../src/client/client.js';
+import { readUntilIdle } from '../../examples/until-idle.js';
+import { cel, laser, Winnow } from '../../src/client/client.js';
 import { FLEET, type FleetService, fleetService } from '../support/client/fleet-service.js';
 
 let fleet: FleetService;
@@ -30,6 +31,17 @@ it('follows changes, also after it was away', async () => {
   await followUntil(2);
   await followUntil(3);
   expect(changes).toEqual(['A1 safe', 'B2 nominal', 'A1 nominal']);
+});
+
+it('reads until no record comes, and gets each one once over several runs', async () => {
+  const group = winnow.stream('fleet').topic('telemetry', { store: 'data' }).consumerGroup('batch');
+  await group.create({ filter: cel`has(mode)` });
+  const offsets: number[] = [];
+  const run = () => readUntilIdle(group.consumer({}), ({ offset }) => void offsets.push(offset), 100);
+  // On a busy machine, a run may end before its first record.
+  while (offsets.length < 3) await run();
+  await run();
+  expect(offsets).toEqual([0, 2, 5]);
 });
 
 it('routes alerts by their headers', async () => {
