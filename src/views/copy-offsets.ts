@@ -24,9 +24,10 @@ import { mismatchesOf } from './view-problems.js';
 const MEMBER_ERRORS: readonly number[] = [22, 25, 27];
 
 type Side = OffsetCopy['to'];
+type Sides = Pick<OffsetCopy, 'from' | 'to'>;
 type Planned = PlannedOffset & Pick<CopiedPartition, 'partition_id'>;
 
-export function sidesOf(view: StoredView, request: CopyOffsetsRequest): Pick<OffsetCopy, 'from' | 'to'> {
+export function sidesOf(view: StoredView, request: CopyOffsetsRequest): Sides {
   const { group, to_group = group, to_base } = request;
   const [from, to] = to_base ? [view.name, view.topic] : [view.topic, view.name];
   return { from: { topic: from, group }, to: { topic: to, group: to_group } };
@@ -43,13 +44,14 @@ export async function copyOffsets(
   await checkTopics(admin, view, to);
   const plan = await planOf(admin, view, request);
   const changes = plan.filter(({ offset, before }) => offset !== before);
-  const obstacles = await obstaclesTo(admin, to, changes, request.overwrite === true);
+  const obstacles = await obstaclesTo(admin, { from, to }, changes, request);
   const sourceRuns = from.group !== to.group && (await admin.offsetsOf(from.group).hasMembers());
   if (request.dry_run !== true) {
     if (obstacles.length > 0) refuse('conflict', `Nothing was copied. ${obstacles.join(' ')}`);
     if (changes.length > 0) await write(admin, to, changes, onWritten);
   }
-  return { from, to, partitions: plan.map(inReply), warnings: warningsOf(plan, from, sourceRuns), obstacles };
+  const warnings = warningsOf(plan, { from, to }, request, sourceRuns);
+  return { from, to, partitions: plan.map(inReply), warnings, obstacles };
 }
 
 /** An offset counts the records of one log, so both topics must be those that the view was created with. */
@@ -92,9 +94,9 @@ async function planOf(admin: TopicAdmin, view: StoredView, request: CopyOffsetsR
 /** The advice on rights comes last, because it ends in a command. */
 async function obstaclesTo(
   admin: TopicAdmin,
-  to: Side,
+  { from, to }: Sides,
   changes: readonly Planned[],
-  mayOverwrite: boolean,
+  request: CopyOffsetsRequest,
 ): Promise<string[]> {
   const offsets = admin.offsetsOf(to.group);
   const [hasMembers, mayUseGroup, readable] = await Promise.all([
@@ -104,10 +106,13 @@ async function obstaclesTo(
   ]);
   const obstacles = hasMembers ? [membersText(to)] : [];
   const replaced = changes.filter(({ before }) => before !== undefined);
-  if (replaced.length > 0 && !mayOverwrite)
+  if (replaced.length > 0 && request.overwrite !== true)
     obstacles.push(
-      `The group ${to.group} already has other commits on ${to.topic}, in ${listed(replaced)}. A dry run shows ` +
-        'them. To replace them, add --overwrite, or "overwrite": true in the request.',
+      [
+        `The group ${to.group} already has other commits on ${to.topic}, in ${listed(replaced)}. A dry run shows them.`,
+        ...rewindTexts(replaced, { from, to }, request),
+        'To replace the commits, add --overwrite, or "overwrite": true in the request.',
+      ].join(' '),
     );
   const lacks = { group: mayUseGroup === false, topic: readable.get(to.topic) === false };
   if (lacks.group || lacks.topic) obstacles.push(rightsText(admin, to, lacks));
@@ -163,22 +168,70 @@ function rightsText(admin: TopicAdmin, { topic, group }: Side, lacks: { group: b
   return hasAcls(rightsKind) ? `${fact} ${admin.advice('acls', lacks.topic ? topic : undefined, grant)}` : fact;
 }
 
-function warningsOf(plan: readonly Planned[], from: Side, sourceRuns: boolean): Warning[] {
+/** Says that a copy would move the group back, if it would. Mostly its direction is then wrong. */
+function rewindTexts(plan: readonly Planned[], { from, to }: Sides, request: CopyOffsetsRequest): string[] {
+  const rewound = plan.filter(isRewound);
+  if (rewound.length === 0) return [];
+  const fact = `In ${listed(rewound)} it is further on there than the source, so this copy would repeat records.`;
+  if (from.group !== to.group) return [fact];
+  const flag = request.to_base === true ? 'leave out --to-base' : 'add --to-base';
+  return [fact, `To copy from ${to.topic} to ${from.topic} instead, ${flag}.`];
+}
+
+function isRewound({ offset, before }: Planned): boolean {
+  return offset !== undefined && before !== undefined && offset < before;
+}
+
+/** Says how the group can start at the log start. Once a copy has committed an offset, a second one keeps it. */
+function earliestAdvice(partitions: readonly Planned[], to: Side, request: CopyOffsetsRequest): string {
+  if (request.dry_run === true) return 'copy with --auto-offset-reset earliest.';
+  const where = `${to.topic}:${partitions.map(({ partition_id }) => partition_id).join()}`;
+  return (
+    "give kafka-consumer-groups the address of Winnow's listener, and: " +
+    `--group=${shellWord(to.group)} --topic ${shellWord(where)} --reset-offsets --to-earliest --execute`
+  );
+}
+
+function warningsOf(
+  plan: readonly Planned[],
+  { from, to }: Sides,
+  request: CopyOffsetsRequest,
+  sourceRuns: boolean,
+): Warning[] {
   const warnings: Warning[] = [];
   const warn = (reason: string, hint: string): void => void warnings.push({ pointer: '', reason, hint });
+  const rewound = plan.filter(isRewound);
+  if (rewound.length > 0 && request.overwrite === true)
+    warn(
+      'repeats_records',
+      request.dry_run === true
+        ? [`The group ${to.group} has commits on ${to.topic}.`, ...rewindTexts(plan, { from, to }, request)].join(' ')
+        : `The group ${to.group} was further on in ${listed(rewound)} of ${to.topic}, so it will repeat records. If ` +
+            `you meant the other direction (${request.to_base === true ? 'without' : 'with'} --to-base), first ` +
+            'restore the offsets under "before" with kafka-consumer-groups --reset-offsets.',
+    );
   const unplaced = plan.filter(({ basis }) => basis === 'none');
   if (unplaced.length > 0)
     warn(
       'no_commit',
       `The group has no commit in ${listed(unplaced)}, so auto.offset.reset decides there. With latest, it misses ` +
-        'what arrives before it starts. To prevent that, copy with --auto-offset-reset latest.',
+        'all that arrives before it starts. A copy with --auto-offset-reset latest keeps what arrives after that ' +
+        'copy, but skips what has arrived since the consumers stopped. One with earliest gets those records too, ' +
+        'with all older ones.',
+    );
+  const ended = plan.filter(({ basis, offset }) => basis === 'log_end' && offset !== 0);
+  if (ended.length > 0)
+    warn(
+      'at_log_end',
+      `The group has no commit in ${listed(ended)}, so it goes on at the log end. That skips any records that have ` +
+        `arrived there since its consumers stopped. To get them, with all older ones, ${earliestAdvice(ended, to, request)}`,
     );
   const floored = plan.filter(({ basis }) => basis === 'floor');
   if (floored.length > 0)
     warn(
       'only_floor',
       `The group has no commit in ${listed(floored)}, so it goes on where the log ended when it first got them. If ` +
-        'its consumers start at earliest and may not have caught up, copy with --auto-offset-reset earliest.',
+        `its consumers start at earliest and may not have caught up, ${earliestAdvice(floored, to, request)}`,
     );
   const raised = plan.filter(({ isRaised }) => isRaised);
   if (raised.length > 0)

@@ -38,7 +38,7 @@ export const OffsetCopySchema = Type.Object(
     to: side('The destination.'),
     partitions: Type.Array(CopiedPartitionSchema, { description: 'All partitions of the base, in their order.' }),
     warnings: Type.Array(WarningsSchema.items, {
-      description: '`no_commit`, `only_floor`, `below_log_start` or `source_runs`.',
+      description: '`repeats_records`, `no_commit`, `at_log_end`, `only_floor`, `below_log_start` or `source_runs`.',
     }),
     obstacles: Type.Array(Type.String(), { description: 'Only a dry run has any: why the copy would be refused.' }),
   },

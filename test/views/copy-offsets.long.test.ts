@@ -132,6 +132,32 @@ it('offsets are not copied to or from a base that was created again', async () =
   for (const words of [[], ['--to-base']]) expect(await copy(...words)).toMatchObject(refusal('created again'));
 });
 
+it.each([
+  { words: [], onItsView: [5, 100, 7], advice: 'add --to-base' },
+  { words: ['--to-base'], onItsView: [5, 2, 7], advice: 'leave out --to-base' },
+])('a copy that would move the group back says so, and to $advice', async ({ words, onItsView, advice }) => {
+  broker.stored.set(`billing ${name}`, onItsView);
+  const told = `partition 1 .*would repeat records.*${advice}`;
+  const warned = (text: string) => ({ code: 0, error: expect.stringMatching(`repeats_records.*${text}`) });
+  expect(await copy(...words)).toMatchObject(refusal(`${told}.*--overwrite`));
+  expect(await copy(...words, '--overwrite', '--dry-run')).toMatchObject(warned(told));
+  expect(await copy(...words, '--overwrite')).toMatchObject(warned('partition 1 .*will repeat records'));
+});
+
+it('a copy that moves the group on says nothing of repeats', async () => {
+  broker.stored.set(`billing ${name}`, [1, 1, 1]);
+  expect((await copy()).error).not.toMatch(/repeat|--to-base/);
+  expect(await copy('--overwrite')).toMatchObject({ code: 0, error: '' });
+});
+
+it('a copy to the log end says what that skips, and how to get it before and after the copy', async () => {
+  broker.topics.set(base, { ...broker.topics.get(base)!, end: 9 });
+  broker.stored.set(`billing ${base}`, [0, -1, -1]);
+  const latest = async (...words: string[]) => (await copy('--auto-offset-reset', 'latest', ...words)).error;
+  expect(await latest('--dry-run')).toMatch(/at_log_end.* partition 2,.*skips.*--auto-offset-reset earliest/);
+  expect(await latest()).toContain(`--group=billing --topic ${name}:2 --reset-offsets --to-earliest --execute`);
+});
+
 it('a group can move back from a deleted view, but not to it', async () => {
   broker.stored.set(`billing ${name}`, [8, 8, 8]);
   await clientOf('owner').view(name).delete();
