@@ -128,6 +128,7 @@ describe('views', () => {
     const groups = [{ group: 'g', reads_base: true as const, partitions: [] }];
     const { warnings, readers } = await check({ views: [{ groups }], members: { g: 'id' } });
     expect(warnings).toEqual([expect.stringContaining('Group g has commits on both t and its view v')]);
+    expect(warnings[0]).toMatch(/kafka-consumer-groups .* --group=g --delete-offsets --topic t$/);
     expect(readers).toContainEqual({ kind: 'group', name: 'g', receives: 'everything' });
   });
 

@@ -39,7 +39,7 @@ describe('a group may miss matches', () => {
   it('and is promised floors only if the listener writes them', () => {
     const [on, off] = [true, false].map((keepsPlace) => risks({ assigned: [1] }, keepsPlace).may_miss![0]!.detail);
     expect(on).toMatch(/partition 1 .*earliest loses nothing.*that one restart can still skip.*kafka-progress\.md/);
-    expect(off).toMatch(/partition 1 .*earliest loses nothing.*kafka-progress\.md/);
+    expect(off).toMatch(/partition 1 .*earliest loses nothing.*is off.*keep_place.*monitoring\.md#a-group-that-may/);
     expect(off).not.toMatch(/floor/);
   });
 });

@@ -15,6 +15,7 @@ import type { Winnow } from '../../client/winnow.js';
 import { clientEntry } from '../../config/name-patterns.js';
 import type { ListenerSettings } from '../../config/listener-settings.js';
 import { hidesFields } from '../../core/options/filter-options.js';
+import { shellWord } from '../../core/shell-word.js';
 import { BASE_POINTER } from '../../views/base-acls.js';
 import type { KafkaSummary } from '../../wire/capabilities.js';
 import type { GroupStatus } from '../../wire/group-status.js';
@@ -131,7 +132,8 @@ async function viewReaders(
       readers.push({ kind: 'group', name, topic, view, ...delivery, ...(reads_base && { reads_base }) });
       if (reads_base)
         warnings.push(
-          `Group ${name} has commits on both ${topic} and its view ${view}. If it reads both, as a pattern of topics may, it gets each match twice.`,
+          `Group ${name} has commits on both ${topic} and its view ${view}. If it reads both, as a pattern of topics may, it gets each match twice. ` +
+            `If it has moved to the view for good, delete its old commits: kafka-consumer-groups --bootstrap-server BROKER --group=${shellWord(name)} --delete-offsets --topic ${shellWord(topic)}`,
         );
       const isAtZero =
         partitions.every(({ stored_offset }) => stored_offset === undefined) &&

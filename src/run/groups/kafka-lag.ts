@@ -10,7 +10,8 @@ export type Figures = Omit<PartitionStatus, 'partition_id' | 'stuck' | 'last_fau
 
 const NO_COMMIT: LagProblem = {
   code: 'no_commit',
-  detail: 'The group has not committed an offset for this partition yet. A share group never does.',
+  detail:
+    'The group has no commit in this partition to count from. A consumer group gets a lag with its first commit there.',
 };
 
 /** `range` is undefined if the topic lacks the partition. */

@@ -23,6 +23,8 @@ const OLDER = 'It then gets the older matches there too.';
 const UNKNOWN_LOGINS = 'unless it logs in with Kerberos or an opaque token';
 const FLOORS_LATER = `A plain restart gives it floors, ${UNKNOWN_LOGINS}, but that one restart can still skip matches.`;
 const PAGE = 'See docs/contract/kafka-progress.md.';
+const CHOICES = 'docs/operating/monitoring.md#a-group-that-may-miss-matches';
+const UNPROTECTED = `Winnow's protection against this is off, because kafka.keep_place is false. For the choices, see ${CHOICES}`;
 
 /** `keepsPlace` is the setting `kafka.keep_place`. */
 export function risksOf(places: readonly PlaceFacts[], keepsPlace: boolean): PlaceRisks {
@@ -48,9 +50,9 @@ export function risksOf(places: readonly PlaceFacts[], keepsPlace: boolean): Pla
     ...riskIn(
       'commit_below_start',
       keepsPlace ? [] : overtaken,
-      (where) => `Retention has passed its commit on ${where}. ${skipsAll} ${ADVICE} Or turn on kafka.keep_place.`,
+      (where) => `Retention has passed its commit on ${where}. ${skipsAll} ${ADVICE}`,
     ),
-  ];
+  ].map((risk) => ({ ...risk, detail: `${risk.detail} ${keepsPlace ? PAGE : UNPROTECTED}` }));
   const partitions = keepsPlace ? overtaken.map(({ id }) => id) : [];
   const detail =
     `Retention has passed its commit on ${listedPartitions(partitions)}, which is usual when matches are rare. It ` +
@@ -75,7 +77,5 @@ function riskIn(
   describe: (where: string) => string,
 ): PlaceRisk[] {
   const partitions = places.map(({ id }) => id);
-  return places.length === 0
-    ? []
-    : [{ reason, partitions, detail: `${describe(listedPartitions(partitions))} ${PAGE}` }];
+  return places.length === 0 ? [] : [{ reason, partitions, detail: describe(listedPartitions(partitions)) }];
 }
