@@ -112,6 +112,11 @@ describe('the ranges of a topic', () => {
     });
   });
 
+  it('are unknown, and not empty, if the leader gives -1 as the end', async () => {
+    const fake = Object.assign(new FakeCluster(), { end: -1, leaders: [1] });
+    expect((await fake.rangesOf(named('orders'), NONE)).partitions).toMatchObject([{ code: 'unavailable' }]);
+  });
+
   it('lack only the partitions whose leader is down or missing, and that broker is not asked again', async () => {
     const fake = Object.assign(new FakeCluster(), { down: 2, leaders: [1, 2, -1] });
     for (const topic of ['orders', 'refunds']) {

@@ -199,6 +199,13 @@ describe('a lost view that is created again', () => {
     await expectFinding(/base_differs.* offset 50 of partition 2, where \S+ ends at 49/, create('short'));
   });
 
+  it("is a mistake on a base that ends before a group's floor", async () => {
+    broker.add(`${name}-short`, { end: 49 });
+    broker.offsets.set(name, [0, 0, -1]);
+    broker.metadata.set(name, 'winnow:50');
+    await expectFinding(/base_differs.* offset 50 of partition 2, where \S+ ends at 49/, create('short'));
+  });
+
   it('is a mistake on a base with more partitions, and is refused on one with fewer', async () => {
     broker.add(`${name}-wide`, { partitions: 4 });
     broker.add(`${name}-narrow`, { partitions: 2 });

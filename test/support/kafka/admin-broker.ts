@@ -60,6 +60,8 @@ export class AdminBroker {
   readonly commits = new Map<string, string>();
   /** For some of those groups, their offsets by partition instead. */
   readonly offsets = new Map<string, number[]>();
+  /** For some of those groups, the metadata of all their offsets. */
+  readonly metadata = new Map<string, string>();
   /** The groups that have a member. */
   readonly running = new Set<string>();
   /** The requests that the login may not make. */
@@ -242,7 +244,7 @@ export class AdminBroker {
     const commitsOf = (group: string) => {
       const name = this.commits.get(group);
       if (name === undefined) return [];
-      const commit = { leaderEpoch: -1, metadata: null, error: 0 };
+      const commit = { leaderEpoch: -1, metadata: this.metadata.get(group) ?? null, error: 0 };
       const decode = () => offsetsOf(group).map((offset, index) => ({ ...commit, index, offset: BigInt(offset) }));
       return [{ name, partitions: { decode } }];
     };
