@@ -5,7 +5,7 @@
  * Each interruption has its own base. All groups go through the steps together, so waits are paid once.
  */
 import { expect, vi } from 'vitest';
-import { cel } from '../../../src/client/client.js';
+import { cel, Winnow } from '../../../src/client/client.js';
 import { type Consumer, Driver, type Library } from '../../support/consumers/driver.js';
 import type { ConsumedRecord, ConsumerOptions } from '../../support/consumers/protocol.js';
 import type { Scene, Topic } from '../listener/scene.js';
@@ -124,7 +124,9 @@ class Comparison {
 
   /** Makes a base with a partition on each broker and at least two, and the views and groups that read it. */
   async #prepare(interruption: Interruption): Promise<void> {
-    const { winnow, brokers } = this.#scene;
+    const { httpAddress: address, brokers } = this.#scene;
+    // Each private view would warn that Winnow may not list its ACLs.
+    const winnow = new Winnow({ address, onWarning: () => {} });
     const { through, shares, starts, programs = Object.keys(PROGRAMS) as ProgramName[] } = this.#plan;
     const base = await this.#scene.topic(Math.max(brokers.length, 2));
     this.#bases.set(interruption, base);

@@ -142,11 +142,11 @@ func (m member) ConsumeClaim(session sarama.ConsumerGroupSession, claim sarama.C
 	return nil
 }
 
+// sarama keeps its own short wait, because its heartbeats queue behind its fetches on one connection.
 func (m member) runSarama(running context.Context) {
 	config := sarama.NewConfig()
 	config.ClientID = m.ClientId
 	config.Consumer.Return.Errors = true
-	config.Consumer.MaxWaitTime = m.WaitMs * time.Millisecond
 	config.Consumer.Offsets.AutoCommit.Interval = m.CommitMs * time.Millisecond
 	config.Consumer.Group.Heartbeat.Interval = m.HeartbeatMs * time.Millisecond
 	config.Consumer.Group.Session.Timeout = m.SessionMs * time.Millisecond
