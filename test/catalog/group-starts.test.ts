@@ -2,7 +2,7 @@
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { migrate } from '../../src/catalog/db/migrations.js';
 import { SqlGroupStarts } from '../../src/catalog/groups/group-starts.js';
-import { START_NOTES_COUNTED_MS } from '../../src/core/limits/start-limits.js';
+import { NOTES_PER_STATEMENT, START_NOTES_COUNTED_MS } from '../../src/core/limits/start-limits.js';
 import { testDatabases } from '../support/catalog/databases.js';
 
 const CLIENT = { client: 'c', software: '' };
@@ -47,6 +47,18 @@ describe.each(testDatabases())('on %s', (_, databases) => {
     const { assign } = await open();
     expect([(await assign('g', 7)).isShared, (await assign('g', 7)).isShared]).toEqual([false, false]);
     expect((await assign('other', undefined, [0])).isShared).toBe(true);
+  });
+
+  it('saves one note more than a statement takes, and a partition that starts twice', async () => {
+    const { starts } = await open();
+    const partitions = Array.from({ length: NOTES_PER_STATEMENT + 1 }, (_, partition) => partition);
+    const uncommitted = partitions.map((partition) => ({ partition, floor: 7, start: 0, end: 9 }));
+    const assignee = { ...CLIENT, owner: 'g', topic: 't', id: '1' };
+    await starts.assign({ assignee, isNewcomer: true, uncommitted, committed: [] });
+    await starts.ask(CLIENT, 'g', 't', partitions);
+    const start = { topic: 't', partition: 0, offset: 7, isLed: true };
+    await starts.start(CLIENT, [start, start]);
+    expect(await starts.hints(CLIENT, ['t'])).toHaveLength(NOTES_PER_STATEMENT);
   });
 
   it('one note more than the limit costs the oldest', async () => {

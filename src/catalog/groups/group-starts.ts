@@ -3,8 +3,8 @@
  *
  * Invariant: notes are no changes. They have no operation id, and don't move the catalog's position.
  */
-import { START_NOTES_COUNTED_MS, START_NOTES_MAX } from '../../core/limits/start-limits.js';
-import type { Database, Sql, SqlRow } from '../db/database.js';
+import { NOTES_PER_STATEMENT, START_NOTES_COUNTED_MS, START_NOTES_MAX } from '../../core/limits/start-limits.js';
+import type { Database, Sql, SqlRow, SqlValue } from '../db/database.js';
 import { integerOf, textOf } from '../rows.js';
 import { type GroupStarts, type NotedAssignment, type NotedClient, START_STATES } from './start-note.js';
 import type { MetNotes, Start, StartNote } from './start-note.js';
@@ -14,7 +14,10 @@ const COLUMNS =
   'owner, topic, partition_id, id, client, software, state, floor_offset, end_offset, is_hint, is_asked, until_ms';
 const SELECT_OF_OWNER = `SELECT ${COLUMNS} FROM group_starts WHERE owner = ? AND topic = ?`;
 const SELECT_OPEN = `SELECT ${COLUMNS} FROM group_starts WHERE client = ? AND topic = ? AND open_ms > ?`;
-const INSERT = `INSERT INTO group_starts (${COLUMNS}, open_ms) VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?)`;
+const SAVED_COLUMNS = `${COLUMNS}, open_ms`.split(', ');
+const SAVED_ROW = `(${SAVED_COLUMNS.map(() => '?').join(', ')})`;
+const OR_REPLACE = `ON CONFLICT (owner, topic, partition_id)
+  DO UPDATE SET ${SAVED_COLUMNS.map((name) => `${name} = excluded.${name}`).join(', ')}`;
 const REMOVE = 'DELETE FROM group_starts WHERE owner = ? AND topic = ? AND partition_id = ?';
 const REMOVE_OLDEST = `DELETE FROM group_starts
   WHERE until_ms < (SELECT until_ms FROM group_starts ORDER BY until_ms DESC LIMIT 1 OFFSET ?)`;
@@ -58,7 +61,8 @@ export class SqlGroupStarts implements GroupStarts {
     // Tools that watch the lag ask all the time, and need no write.
     if ((await this.#database.read(waiting)).length === 0) return;
     await this.#database.write(async (sql) => {
-      for (const note of await waiting(sql)) await save(sql, afterAsking(note, this.#nowMs()));
+      const notes = (await waiting(sql)).map((note) => afterAsking(note, this.#nowMs()));
+      await save(sql, notes);
     });
   }
 
@@ -68,7 +72,7 @@ export class SqlGroupStarts implements GroupStarts {
     if (found.changed.length === 0) return found;
     return this.#database.write(async (sql) => {
       const latest = await meet(sql, client, starts, this.#nowMs());
-      for (const note of latest.changed) await save(sql, note);
+      await save(sql, latest.changed);
       return latest;
     });
   }
@@ -92,7 +96,7 @@ export class SqlGroupStarts implements GroupStarts {
   }
 
   async #add(sql: Sql, notes: readonly StartNote[]): Promise<void> {
-    for (const note of notes) await save(sql, note);
+    await save(sql, notes);
     if (Math.abs(this.#nowMs() - this.#countedAtMs) < START_NOTES_COUNTED_MS) return;
     this.#countedAtMs = this.#nowMs();
     await sql.run(REMOVE_OLDEST, this.#notesMax - 1);
@@ -139,24 +143,26 @@ async function notesByPartition(...asked: Parameters<typeof openNotes>): Promise
   return byPartition;
 }
 
-async function save(sql: Sql, note: StartNote): Promise<void> {
-  const { owner, topic, partition, id, client, software, state, floor, end, isHint, isAsked, untilMs } = note;
-  const values = [
-    owner,
-    topic,
-    partition,
-    id,
-    client,
-    software,
-    state,
-    floor,
-    end,
-    Number(isHint),
-    Number(isAsked),
-    untilMs,
+/** PERF: a statement for each note would hold PostgreSQL's only writer for a round trip each. */
+async function save(sql: Sql, notes: readonly StartNote[]): Promise<void> {
+  // PostgreSQL refuses a statement that has a key twice.
+  const rows = [
+    ...new Map(notes.map((note) => [`${note.owner} ${note.topic} ${note.partition}`, rowOf(note)])).values(),
   ];
-  await sql.run(REMOVE, owner, topic, partition);
-  await sql.run(INSERT, ...values, openUntilMs(note));
+  for (let at = 0; at < rows.length; at += NOTES_PER_STATEMENT) {
+    const some = rows.slice(at, at + NOTES_PER_STATEMENT);
+    const values = some.map(() => SAVED_ROW).join(', ');
+    await sql.run(
+      `INSERT INTO group_starts (${SAVED_COLUMNS.join(', ')}) VALUES ${values} ${OR_REPLACE}`,
+      ...some.flat(),
+    );
+  }
+}
+
+function rowOf(note: StartNote): SqlValue[] {
+  const { owner, topic, partition, id, client, software, state, floor, end, isHint, isAsked, untilMs } = note;
+  const flags = [Number(isHint), Number(isAsked)];
+  return [owner, topic, partition, id, client, software, state, floor, end, ...flags, untilMs, openUntilMs(note)];
 }
 
 function noteOf(row: SqlRow): StartNote {

@@ -25,6 +25,9 @@ export const ASSIGNMENT_HELD_MS_MAX = 10_000;
 export const START_NOTES_MAX = 200_000;
 export const START_NOTES_COUNTED_MS = 60_000;
 
+/** The notes that one statement saves. Each count up to this is another statement that the database keeps prepared. */
+export const NOTES_PER_STATEMENT = 32;
+
 /**
  * The partitions whose notes wait in memory while the catalog is away, and the pause between two tries, in ms. Clients
  * ask again for offsets every 100 ms to 1 s, and another replica can give a hint only once it is written.
