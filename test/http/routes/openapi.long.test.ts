@@ -52,6 +52,7 @@ beforeAll(async () => {
   writeUnder(store, `fleet/changes/0/${'0'.repeat(20)}.ndjson`, '{"table":"satellites"}\nbroken\n');
   broker = await AdminBroker.start();
   broker.add(VIEW.topic);
+  broker.commits.set('billing', VIEW.topic);
   service = await serviceWith({ WINNOW_STORES_DATA: store, ...broker.env }, { catalog: opened.catalog });
   await saveWhatExamplesSpeakOf(service);
   for (const view of [VIEW, PAST_VIEW]) await saveView(service, view);
