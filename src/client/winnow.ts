@@ -156,13 +156,13 @@ function listed<T, Cursor>(
 
 export interface TopicOptions {
   /** The source's identity, chosen by its writer. It changes when the source is purged or recreated. */
-  readonly generation?: string;
+  readonly generation?: string | undefined;
   /** Store root of the service that holds the topic's partitions. A group needs this or `broker` to read. */
-  readonly store?: string;
+  readonly store?: string | undefined;
   /** A Kafka cluster of the service's configuration. The stream has the same name. */
-  readonly broker?: string;
+  readonly broker?: string | undefined;
   /** Kafka: `uncommitted` also reads open and aborted transactions. Default `committed`. */
-  readonly isolation?: 'committed' | 'uncommitted';
+  readonly isolation?: 'committed' | 'uncommitted' | undefined;
 }
 
 export class Stream {

@@ -40,7 +40,10 @@ const on = (field: string): string =>
 
 /** What a command prints, which has to end well. */
 async function done(parts: readonly string[], input = ''): Promise<string> {
+  const clientWarning = vi.spyOn(console, 'warn');
   const ended = await run(parts, input);
+  expect(clientWarning.mock.calls).toEqual([]);
+  clientWarning.mockRestore();
   // These filters and names are made up, so the checks before a change warn. `check/` tests those.
   const others = ended.error.replaceAll(/^warning +(no_record_fits|\w*records_unreadable|stream_missing)\. .*\n/gm, '');
   expect([ended.code, others], parts.join(' ')).toEqual([0, '']);

@@ -10,6 +10,7 @@ import { validationOf } from '../../catalog/selection.js';
 import type { GroupObject, Warned } from '../../client/change.js';
 import { pathNamed } from '../../client/group-address.js';
 import type { ConsumerGroup, ResetTo } from '../../client/group.js';
+import type { TopicOptions } from '../../client/winnow.js';
 import { refuse } from '../../core/error-codes.js';
 import { type CheckArguments, checkFirst } from '../check/check-first.js';
 import { countOf } from '../command-output.js';
@@ -185,8 +186,14 @@ export function register(program: Command): void {
     );
 }
 
-function groupOf(winnow: ServiceAccess['winnow'], [stream, topic, group]: Names, generation = ''): ConsumerGroup {
-  return winnow.stream(stream).topic(topic, { generation }).consumerGroup(group);
+function groupOf(
+  winnow: ServiceAccess['winnow'],
+  [stream, topic, group]: Names,
+  flags: TopicOptions = {},
+): ConsumerGroup {
+  // The client would warn of a command's other flags.
+  const { generation = '', store, broker, isolation } = flags;
+  return winnow.stream(stream).topic(topic, { generation, store, broker, isolation }).consumerGroup(group);
 }
 
 async function show(access: ServiceAccess, names: Names, { json }: ServiceArguments): Promise<number> {
@@ -231,7 +238,7 @@ function changeGroup(
   linesOf: (group: GroupObject) => string[] = groupLines,
 ): Promise<void> {
   return withService(`group ${command}`, options, async (access) => {
-    const group = await change(groupOf(access.winnow, names, options.generation), access);
+    const group = await change(groupOf(access.winnow, names, { generation: options.generation }), access);
     const lines = options.json === true ? [JSON.stringify(group)] : linesOf(group);
     for (const line of lines) access.output.out(line);
     return EXIT_DONE;
@@ -296,11 +303,10 @@ async function offsets(access: ServiceAccess, names: Names, { json }: ServiceArg
 
 async function reset(access: ServiceAccess, names: Names, options: ResetArguments): Promise<number> {
   const { winnow, output } = access;
-  const [stream, topic, group] = names;
   const to = placeOf(options.to);
   const isAll = options.partition === 'all';
   for (const partition of isAll ? await partitionsOf(access, names) : [countOf(options.partition, '--partition')]) {
-    const done = await winnow.stream(stream).topic(topic, options).consumerGroup(group).reset(partition, to);
+    const done = await groupOf(winnow, names, options).reset(partition, to);
     const { stored_before: before, stored_offset: now, stuck_cleared, kafka_unmoved } = done.reset;
     const nextRecord = now === undefined ? 'the first record that is retained' : `offset ${now + 1}`;
     const earlier = before === undefined ? 'nothing was stored' : `it was done up to ${before}`;
@@ -425,7 +431,7 @@ function skipCommand(command: Command): void {
     .action((stream: string, topic: string, name: string, options: SkipArguments) =>
       withService('group skip', options, async ({ winnow, output }) => {
         const partition_id = countOf(options.partition, '--partition');
-        const group = winnow.stream(stream).topic(topic, options).consumerGroup(name);
+        const group = groupOf(winnow, [stream, topic, name], options);
         const offset = await group.skip(partition_id, countOf(options.offset, '--offset'));
         output.out(
           options.json === true
