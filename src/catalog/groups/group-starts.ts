@@ -122,7 +122,7 @@ async function meet(
       const after = afterStart(note, start, { count: notes.length, lowestHint }, nowMs);
       if (note.state !== 'overtaken') met.push(note);
       // With several notes, the start may be another group's.
-      if (notes.length === 1 && hasSkipped(note, start, nowMs)) skipped.push(note);
+      if (notes.length === 1 && hasSkipped(note, start)) skipped.push(note);
       if (after.state !== note.state || after.untilMs !== note.untilMs) changed.push(after);
     }
   }

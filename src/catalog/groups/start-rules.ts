@@ -29,7 +29,7 @@ export function notesOf(
   nowMs: number,
 ): StartNote[] {
   const stateOf = ({ partition, floor }: Uncommitted): StartNote['state'] => {
-    // If Kafka has no floor, a note is from the group's former life.
+    // Without a floor, an old note is from before the group was deleted or had a commit.
     if (floor === undefined) return isNewcomer ? 'new' : 'running';
     const known = before.get(partition)?.state;
     if (known === 'below' || known === 'earlier') return 'earlier';
@@ -72,9 +72,9 @@ export function mayBeOf(note: StartNote, software: string): boolean {
 }
 
 /** True if the group has started at the end without its hint, and so has passed the records from its floor on. */
-export function hasSkipped(note: StartNote, { offset }: Start, nowMs: number): boolean {
-  const isUnled = note.state === 'earlier' || (note.state === 'due' && note.isHint && nowMs >= note.untilMs);
-  return isUnled && offset >= note.end && offset > note.floor;
+export function hasSkipped(note: StartNote, { offset }: Start): boolean {
+  const isReturning = note.state === 'earlier' || (note.state === 'due' && note.isHint);
+  return isReturning && offset >= note.end && offset > note.floor;
 }
 
 interface OpenNotes {

@@ -471,9 +471,11 @@ describe('with catalog.grace and a login', () => {
     const renewals = () => stat(stage.service, 'winnow_catalog_reads_total', { kind: 'confirmation' });
     const before = await renewals();
     await until(async () => expect(await renewals()).toBeGreaterThan(before + 1));
-    breakCatalog();
+    const mend = breakCatalog();
     const again = await run().join();
     expect([await again.resetToLatest(), await lost('catalog_unavailable')]).toEqual([15, 1]);
+    mend();
+    await until(async () => expect(await lost('started_at_end')).toBe(1));
   });
 });
 
