@@ -51,7 +51,7 @@ describe.each(testDatabases())('on %s', (_, databases) => {
 
   it('saves one note more than a statement takes, and a partition that starts twice', async () => {
     const { starts } = await open();
-    const partitions = Array.from({ length: NOTES_PER_STATEMENT + 1 }, (_, partition) => partition);
+    const partitions = Array.from(Array(NOTES_PER_STATEMENT + 1).keys());
     const uncommitted = partitions.map((partition) => ({ partition, floor: 7, start: 0, end: 9 }));
     const assignee = { ...CLIENT, owner: 'g', topic: 't', id: '1' };
     await starts.assign({ assignee, isNewcomer: true, uncommitted, committed: [] });
