@@ -150,7 +150,11 @@ export function Risks({ of: { may_miss = [], overtaken } }: { of: Pick<ViewReade
   return (
     <>
       <Notes texts={may_miss.map(({ detail }) => `The group may miss matches. ${detail}`)} />
-      {overtaken && <p class="muted">{overtaken.detail}</p>}
+      {overtaken && (
+        <Fold title="Retention has passed a commit">
+          <p>{overtaken.detail}</p>
+        </Fold>
+      )}
     </>
   );
 }
