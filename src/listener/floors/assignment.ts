@@ -8,8 +8,8 @@
  * | a commit below the log's start           | with sarama, a commit at the log's start                |
  *
  * Invariants:
- * - No commit that is written here lies behind a record that the log still has and the group hasn't read.
- * - The assignment goes on whatever fails, and the failure is reported.
+ * - A commit that is written here skips no record: it is a floor, or the log's start.
+ * - If the catalog or a leader fails, the assignment still goes on, and the failure is reported.
  */
 import { randomUUID } from 'node:crypto';
 import { setMaxListeners } from 'node:events';

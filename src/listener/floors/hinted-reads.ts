@@ -2,8 +2,8 @@
  * Follows one connection's reads of filtered partitions (docs/contract/kafka-progress.md). It tells the catalog where the
  * connection starts, makes a hint of a Fetch that is out of range, and knows which hints no longer apply.
  *
- * After such a Fetch, a question for the end may be the client's reset, or a job's own. So the connection is first told
- * the true end. If it then fetches there, its policy is `latest`: it gets the error again, and its next answer is lowered.
+ * After such a Fetch, ListOffsets may come from the client's reset, or from a job's `endOffsets`. So it first gets
+ * the true end. If the client then fetches there, its policy is `latest`: it gets the error again, and its next answer is lowered.
  *
  * Invariant: a connection that has fetched a partition under a hint is told that partition's true end.
  */

@@ -8,6 +8,7 @@ import type { StartNote } from '../../catalog/groups/start-note.js';
 import { KAFKA_ERRORS } from '../../kafka/protocol/error-codes.js';
 import type { ValueOf } from '../../kafka/protocol/fields.js';
 import { LIST_OFFSETS } from '../../kafka/protocol/messages.js';
+import { keyOf } from '../fetch-messages.js';
 import type { Request } from '../request.js';
 import { TRY_AGAIN } from '../views/bases.js';
 import { LOG_END, LOG_START } from '../views/offsets.js';
@@ -35,7 +36,9 @@ export async function lowerEnds({ request, reads, ...call }: EndsCall, body: Buf
   const reply = LIST_OFFSETS.reply.read(Buffer.from(body), version);
   const ends = answersIn(reply);
   const wanted = topics
-    .flatMap(({ name, partitions }) => partitions.map(({ index }) => ({ name, index, key: keyOf(name, index) })))
+    .flatMap(({ name, partitions }) =>
+      partitions.map(({ index }) => ({ name, index, key: keyOf({ topic: name, index }) })),
+    )
     .filter(({ key }) => ends.has(key));
   if (wanted.length === 0) return undefined;
   const hints = await call.hintsOf([...new Set(wanted.map(({ name }) => name))]);
@@ -66,13 +69,9 @@ export async function lowerEnds({ request, reads, ...call }: EndsCall, body: Buf
   }
   const lowered = reply.topics.map((topic) => ({
     ...topic,
-    partitions: topic.partitions.map((one) => changed.get(keyOf(topic.name, one.index)) ?? one),
+    partitions: topic.partitions.map((one) => changed.get(keyOf({ topic: topic.name, index: one.index })) ?? one),
   }));
   return Buffer.from(LIST_OFFSETS.reply.write({ ...reply, topics: lowered }, version));
-}
-
-export function keyOf(topic: string, partition: number): string {
-  return `${partition} ${topic}`;
 }
 
 /** Leaves out the partitions with an error. Version 0 has a list of offsets, the newest first. */
@@ -81,7 +80,7 @@ function answersIn({ topics }: ValueOf<typeof LIST_OFFSETS.reply>): Map<string, 
   for (const { name, partitions } of topics) {
     for (const { index, error, offset, offsets } of partitions) {
       const told = Number(offsets[0] ?? offset);
-      if (error === KAFKA_ERRORS.none && told >= 0) answers.set(keyOf(name, index), told);
+      if (error === KAFKA_ERRORS.none && told >= 0) answers.set(keyOf({ topic: name, index }), told);
     }
   }
   return answers;

@@ -11,6 +11,7 @@ import { floorCommit, NO_OFFSET } from '../../kafka/floor.js';
 import type { ApiName } from '../../kafka/protocol/apis.js';
 import { OFFSET_COMMIT } from '../../kafka/protocol/commit-messages.js';
 import { BrokenMessage } from '../../kafka/protocol/message-reader.js';
+import { keyOf } from '../fetch-messages.js';
 import { groupsNamed } from '../request.js';
 import type { TopicIds } from '../topic-ids.js';
 import type { ViewCall } from '../views/bases.js';
@@ -20,7 +21,7 @@ import { prepareAssignment } from './assignment.js';
 import type { ClientOfConnection, Floors } from './floors.js';
 import { withoutFloors } from './hidden-floors.js';
 import { HintedReads } from './hinted-reads.js';
-import { keyOf, lowerEnds } from './lowered-ends.js';
+import { lowerEnds } from './lowered-ends.js';
 import { type Assigned, Membership, type ReadsAssignment } from './membership.js';
 
 export interface KeeperOptions {
@@ -126,7 +127,9 @@ export class PlaceKeeper {
     const topics = commit!.topics.map((topic) => ({
       ...topic,
       partitions: topic.partitions.map((one) => {
-        const hint = hints?.get(keyOf(topic.name, one.index))?.find(({ state }) => state === 'overtaken');
+        const hint = hints
+          ?.get(keyOf({ topic: topic.name, index: one.index }))
+          ?.find(({ state }) => state === 'overtaken');
         return hint !== undefined && erases(one) ? { ...one, ...floorCommit(hint.floor) } : one;
       }),
     }));
@@ -138,13 +141,13 @@ export class PlaceKeeper {
     if (hints === undefined) return undefined;
     const byPartition = new Map<string, StartNote[]>();
     for (const hint of hints) {
-      const key = keyOf(hint.topic, hint.partition);
+      const key = keyOf({ topic: hint.topic, index: hint.partition });
       byPartition.set(key, [...(byPartition.get(key) ?? []), hint]);
     }
     return byPartition;
   }
 
-  /** Every broker that the listener can serve speaks a version of each question that is asked here. */
+  /** Asks on the client's connection, in the newest version that the broker offers and the question allows. */
   readonly #ask: AskBroker = async ({ api, write, read }) => {
     const { ask } = this.#options;
     this.#versions ??= VERSIONS.read(await ask('ApiVersions', 0, VERSIONS.write(0)), 0);
