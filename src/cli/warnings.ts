@@ -1,4 +1,4 @@
-/** Shows the warnings of `validate`, in every command that takes a filter. They never change an exit code. */
+/** Shows the warnings of `validate` and the findings of the checks. They never change an exit code. */
 import { Refusal } from '../core/error-codes.js';
 import { caretLines } from '../core/text-place.js';
 import type { Warning } from '../wire/warnings.js';
@@ -7,9 +7,15 @@ import type { GivenFilter } from './filter-options.js';
 import type { LocalEngine } from './local-engine.js';
 import { shown } from './terminal-text.js';
 
-/** Formats a warning. If the filter's `text` is known, a caret marks the place. */
-export function warningLines({ pointer, position, reason, hint }: Warning, text: string | undefined): string[] {
-  const head = shown(`warning   ${pointer === '' ? '' : `${pointer}: `}${reason}. ${hint}`);
+/** Of the checks' findings, `--strict` refuses every warning and no note. */
+export function labelOf({ level }: Warning): 'note' | 'warning' {
+  return level === 'note' ? 'note' : 'warning';
+}
+
+/** Formats a warning or note. If the filter's `text` is known, a caret marks the place. */
+export function warningLines(warning: Warning, text: string | undefined): string[] {
+  const { pointer, position, reason, hint } = warning;
+  const head = shown(`${labelOf(warning).padEnd(10)}${pointer === '' ? '' : `${pointer}: `}${reason}. ${hint}`);
   if (position === undefined || text === undefined) return [head];
   const place = caretLines(text, Buffer.from(text).toString('utf8', 0, position).length).split('\n');
   return [head, ...place.map((line) => `          ${line}`)];

@@ -47,7 +47,10 @@ function adviceOf(admin: TopicAdmin, name: string): Pick<ViewAccess, 'notes' | '
 export function unlistedAccess(admin: TopicAdmin, name: string, why: string): ViewAccess {
   const advice = admin.advice('acls', name, '--list --resource-pattern-type match');
   const hint = `Couldn't list the ACLs that decide who reads ${name}. ${why} You can list them yourself. ${advice}`;
-  return { warnings: [{ pointer: '', reason: 'acls_not_checked', hint }], ...adviceOf(admin, name) };
+  return {
+    warnings: [{ level: 'unchecked', pointer: '', reason: 'acls_not_checked', hint }],
+    ...adviceOf(admin, name),
+  };
 }
 
 async function warningsOfBase(admin: TopicAdmin, view: GuardedTopic, base: string): Promise<Warning[]> {
@@ -83,7 +86,7 @@ function warningsOf(admin: TopicAdmin, name: string, acls: readonly ViewAcl[]): 
     const hint =
       `No ACL matches ${name}. If the brokers have allow.everyone.if.no.acl.found, every user can read this view. ` +
       `Any ACL closes it to all others, such as one for Winnow's login. ${admin.advice('acls', name, loginGrant(admin))}`;
-    return [{ pointer: '', reason: 'no_acl', hint }];
+    return [{ level: 'mistake', pointer: '', reason: 'no_acl', hint }];
   }
   const wide = acls.filter((acl) => isWideRead(acl, acls) && acl.principal !== admin.principal);
   if (wide.length === 0) return [];
@@ -91,7 +94,7 @@ function warningsOf(admin: TopicAdmin, name: string, acls: readonly ViewAcl[]): 
   const hint =
     `ACLs with a wildcard or prefix allow reading ${name}: ${named}. If those users mustn't get ` +
     'its records, give the view another name, or deny them Read on it.';
-  return [{ pointer: '', reason: 'wide_acl', hint }];
+  return [{ level: 'note', pointer: '', reason: 'wide_acl', hint }];
 }
 
 function isWideRead(acl: ViewAcl, all: readonly ViewAcl[]): boolean {

@@ -26,7 +26,11 @@ const DENY_READER = '--add --deny-principal User:READER --operation Read';
 
 export async function baseWarnings(admin: TopicAdmin, view: GuardedTopic, base: GuardedTopic): Promise<Warning[]> {
   const found = base.acls.length === 0 ? await withoutAcls(admin, view, base.name) : readersOfBoth(admin, view, base);
-  return found.map((warning) => ({ pointer: BASE_POINTER, ...warning }));
+  return found.map((warning) => ({
+    level: warning.reason === 'open_base' ? 'mistake' : 'note',
+    pointer: BASE_POINTER,
+    ...warning,
+  }));
 }
 
 type Found = Pick<Warning, 'reason' | 'hint'>;

@@ -29,5 +29,5 @@ const UNSEEN: Readonly<Record<RightsKind, string | undefined>> = {
 /** Empty if the ACLs show all that the cluster grants. */
 export function roleNotes(kind: RightsKind): Warning[] {
   const hint = UNSEEN[kind];
-  return hint === undefined ? [] : [{ pointer: '', reason: 'roles_not_checked', hint }];
+  return hint === undefined ? [] : [{ level: 'note', pointer: '', reason: 'roles_not_checked', hint }];
 }

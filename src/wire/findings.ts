@@ -2,7 +2,7 @@
 import type { Finding } from './filter-request.js';
 import type { Warning } from './warnings.js';
 
-/** The other warnings of a view's check are mistakes. */
+/** For warnings without a level, as a service up to 0.5.0 sends them. The others of a view's check are mistakes. */
 const NAME_LEVELS: Readonly<Record<string, Finding['level']>> = {
   base_not_checked: 'unchecked',
   acls_not_checked: 'unchecked',

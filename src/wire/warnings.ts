@@ -2,8 +2,11 @@
 import * as Type from 'typebox';
 import { words } from './primitives.js';
 
+const LEVELS = ['mistake', 'unchecked', 'note'] as const;
+
 export const WarningsSchema = Type.Array(
   Type.Object({
+    level: Type.Optional(words(LEVELS, 'As in a finding. A note always has it, and stops no change.')),
     pointer: Type.String({ description: 'A JSON pointer into the filter.' }),
     position: Type.Optional(
       Type.Integer({ minimum: 0, description: 'Only for the cel dialect: UTF-8 bytes into the text.' }),
@@ -16,8 +19,8 @@ export type Warning = Type.Static<typeof WarningsSchema>[number];
 
 /** A warning of the checks before a change (docs/contract/filter-check.md). */
 export const FindingSchema = Type.Object({
-  level: words(['mistake', 'unchecked', 'note'], 'A likely mistake, a check that failed, or something to know.'),
   ...WarningsSchema.items.properties,
+  level: words(LEVELS, 'A likely mistake, a check that failed, or something to know.'),
 });
 
 /** The member of every other reply to a request with a filter. */

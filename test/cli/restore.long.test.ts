@@ -61,13 +61,13 @@ test('a restore names each private view and each gain, and then goes on', async 
   const { code, error, paused } = await restore('--replaces', old);
   const more = (view: string, why: string) =>
     `warning   shows_more. The ${view} may show more after the restore. ${why}`;
-  expect(error.split('\n').filter((line) => line.startsWith('warning'))).toEqual([
+  expect(error.split('\n').filter((line) => /^(warning|note) /.test(line))).toEqual([
     more('private view deleted', 'It has been deleted since the backup.'),
     more('private view forgotten', 'The replaced catalog lacks it, so it may have been deleted since the backup.'),
     more('view listed', 'The view no longer has a filter, so readers get every record.'),
     more('private view narrowed', 'Readers get fields that were hidden: email.'),
     more('private view paused', 'It is paused now, and would deliver again.'),
-    'warning   private_view. The private view widened comes back, and shows no more than now.',
+    'note      private_view. The private view widened comes back, and shows no more than now.',
   ]);
   expect([code, paused]).toEqual([0, []]);
 });

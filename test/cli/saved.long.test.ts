@@ -45,7 +45,10 @@ async function done(parts: readonly string[], input = ''): Promise<string> {
   expect(clientWarning.mock.calls).toEqual([]);
   clientWarning.mockRestore();
   // These filters and names are made up, so the checks before a change warn. `check/` tests those.
-  const others = ended.error.replaceAll(/^warning +(no_record_fits|\w*records_unreadable|stream_missing)\. .*\n/gm, '');
+  const others = ended.error.replaceAll(
+    /^(?:warning|note) +(no_record_fits|\w*records_unreadable|stream_missing)\. .*\n/gm,
+    '',
+  );
   expect([ended.code, others], parts.join(' ')).toEqual([0, '']);
   return ended.out;
 }

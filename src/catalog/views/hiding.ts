@@ -7,7 +7,7 @@ import {
   type HidingOptions,
 } from '../../core/options/filter-options.js';
 import { commandText } from '../../core/shell-word.js';
-import type { Warning } from '../../wire/warnings.js';
+import type { Finding } from '../../wire/filter-request.js';
 
 /** The hash context goes wherever the lists go. */
 type ListName = keyof HidingOptions;
@@ -65,11 +65,11 @@ export function checkListsOfSaved(lists: HidingOptions): void {
   refuse('invalid_request', detail);
 }
 
-export function notPrivateWarning(view: string, topic: string): Warning {
+export function notPrivateWarning(view: string, topic: string): Finding {
   const hint =
     `The view ${view} hides fields, but isn't private. Its consumers need Read on ${topic}, and can read those ` +
     `fields there. A private view prevents that. It needs logins at the broker, and ${topic} in kafka.private_bases. ` +
     `Once you have both, run \`${commandText('winnow view delete', [view])}\` if the view exists, and create it with ` +
     '--private.';
-  return { pointer: '', reason: 'not_private', hint };
+  return { level: 'note', pointer: '', reason: 'not_private', hint };
 }

@@ -6,7 +6,7 @@
  * |-------------|------------|-----------------------------|-----------|
  * | `mistake`   | refuses    | asks                        | warns     |
  * | `unchecked` | refuses    | warns                       | warns     |
- * | `note`      | warns      | warns                       | warns     |
+ * | `note`      | notes      | notes                       | notes     |
  *
  * What a service with `views.strict` would refuse is refused here, whatever the flags and without a question.
  */

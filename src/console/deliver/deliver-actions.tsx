@@ -18,7 +18,7 @@ import { ConsumerLines } from './consumer-lines.js';
 import { EVERY_RECORD, suggestedName } from './definition.js';
 import { type FieldChoice, listsOfChoice, NOTHING_TICKED } from './field-choice.js';
 import { FieldPicker } from './field-picker.js';
-import { afterChecks, hintOf, ShownFindings, toldBy, useFindings } from './findings.js';
+import { afterChecks, ShownFindings, toldBy, useFindings, Warnings } from './findings.js';
 import { freeViewName } from './free-name.js';
 import { MakeAgainDialog, PrivacyChoice, whyNotPrivate } from './privacy.js';
 import { TextChange } from './revisions.js';
@@ -173,11 +173,10 @@ function DeliverDialog({
     if (chosen) endPassing();
   };
   const finish = (href: string, what: string, { warnings = [] }: Warned<object>): void => {
-    const hints = warnings.map(hintOf);
     setNext(
       <Dialog title={`The ${isPrivate ? 'private ' : ''}${what} is ready`} isWide={kind !== 'saved'} onClose={onClose}>
-        <Notes texts={hints} />
-        {isPrivate && <LoadedAccess name={name} told={hints} />}
+        <Warnings warnings={warnings} />
+        {isPrivate && <LoadedAccess name={name} told={warnings.map(({ hint }) => hint)} />}
         {kind !== 'saved' && <ConsumerLines target={target} place={place} isPrivate={isPrivate} />}
         {!isUnseen && <a href={href}>Open the {what}</a>}
       </Dialog>,

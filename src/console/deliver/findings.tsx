@@ -1,13 +1,13 @@
 /** The service's checks of a filter, which a dialog shows before its button gives the filter to consumers. */
 import type { VNode } from 'preact';
 import { useMemo, useState } from 'preact/hooks';
-import type { FilterCheck, SavedFilters, ViewFilter } from '../../client/client.js';
+import type { FilterCheck, SavedFilters, ViewFilter, Warning } from '../../client/client.js';
 import { hidesFields } from '../../core/options/filter-options.js';
 import { Fold } from '../parts/controls.js';
 import type { DialogAction } from '../parts/dialog.js';
 import { counted } from '../parts/format.js';
 import { useSession } from '../parts/session.js';
-import { Note, Notes } from '../parts/states.js';
+import { Note, Notes, Remark } from '../parts/states.js';
 import { type Load, useLoad } from '../parts/use-load.js';
 
 export type FindingsTarget = Parameters<SavedFilters['check']>[0];
@@ -124,8 +124,18 @@ export function toldBy({ value }: Load<FilterCheck>): string[] {
   return (value?.findings ?? []).filter(({ level }) => level === 'mistake').map(({ hint }) => hint);
 }
 
-export function hintOf({ reason, hint }: { reason: string; hint: string }): string {
-  return reason === 'not_private' ? NOT_PRIVATE : hint;
+/** Shows each text once: a likely mistake in red, a note in grey, and any other warning in amber. */
+export function Warnings({ warnings }: { warnings: readonly Warning[] }): VNode {
+  const levels = new Map(
+    warnings.map(({ level, reason, hint }) => [reason === 'not_private' ? NOT_PRIVATE : hint, level]),
+  );
+  return (
+    <>
+      {Array.from(levels, ([text, level]) =>
+        level === 'note' ? <Remark text={text} /> : <Note text={text} isMistake={level === 'mistake'} />,
+      )}
+    </>
+  );
 }
 
 export function ShownFindings({ findings }: { findings: Checking }): VNode {
@@ -139,10 +149,11 @@ export function ShownFindings({ findings }: { findings: Checking }): VNode {
       {toldBy(findings).map((hint) => (
         <Note text={hint} isMistake />
       ))}
-      <Notes texts={[...notes.filter((note) => !folded.includes(note)).map(hintOf), error?.message]} />
+      <Warnings warnings={notes.filter((note) => !folded.includes(note))} />
+      <Notes texts={[error?.message]} />
       {folded.length > 0 && (
         <Fold title={`${counted(folded.length, 'note')} for consumers`}>
-          <Notes texts={folded.map(hintOf)} />
+          <Warnings warnings={folded} />
         </Fold>
       )}
       {(widen || (check?.is_strict && has(check, 'shows_more'))) && (

@@ -5,9 +5,10 @@ import { Fold } from '../parts/controls.js';
 import { KafkaCommands, Snippet } from '../parts/copy.js';
 import { UNAVAILABLE } from '../parts/format.js';
 import { useSession } from '../parts/session.js';
-import { Loaded, Notes } from '../parts/states.js';
+import { Loaded } from '../parts/states.js';
 import { useLoad } from '../parts/use-load.js';
 import { Visible } from '../records/value-text.js';
+import { Warnings } from './findings.js';
 
 export const ACCESS_TITLE = 'Who may read it';
 
@@ -30,7 +31,7 @@ export function Access({ view, told = [], isNew = false }: AccessProps): VNode {
   return (
     <>
       <p>{about}</p>
-      <Notes texts={[...warnings, ...notes].map(({ hint }) => hint).filter((hint) => !told.includes(hint))} />
+      <Warnings warnings={[...warnings, ...notes].filter(({ hint }) => !told.includes(hint))} />
       {acls.length > 0 && <Acls acls={acls} />}
       {grant && (isNew ? grant : <Fold title="Let someone read it">{grant}</Fold>)}
     </>

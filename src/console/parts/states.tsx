@@ -51,6 +51,15 @@ export function Note({ text, isMistake = false }: { text: string; isMistake?: bo
   );
 }
 
+/** Something to know. Unlike a warning, it needs no action. */
+export function Remark({ text }: { text: string }): VNode {
+  return (
+    <div class="note remark" role="note">
+      <Advice text={text} />
+    </div>
+  );
+}
+
 /** A message, with the command at its end folded away. */
 function Advice({ text: whole }: { text: string }): VNode {
   const { text, tool } = splitCommand(whole);

@@ -6,12 +6,13 @@ import { mayDo, SEE_VIEW } from '../../core/access/caller.js';
 import { asRefusal, Refusal } from '../../core/error-codes.js';
 import { commandText, shellWord } from '../../core/shell-word.js';
 import { listed } from '../../views/topic-groups.js';
-import type { Warning } from '../../wire/warnings.js';
+import type { Finding } from '../../wire/filter-request.js';
 import type { RouteCall } from '../route.js';
 import { kafkaOf } from '../routes/view-call.js';
+import { note } from './finding.js';
 
 /** Leaves out the groups that have commits on the view already, and those that the caller may not see. */
-export async function baseGroupNotes(call: RouteCall, name: string, topic: string): Promise<Warning[]> {
+export async function baseGroupNotes(call: RouteCall, name: string, topic: string): Promise<Finding[]> {
   const { admin, settings } = kafkaOf(call);
   const { caller } = call.trace;
   const readers = await admin.offsetLookup().readers().catch(asRefusal);
@@ -31,5 +32,5 @@ export async function baseGroupNotes(call: RouteCall, name: string, topic: strin
   const advice =
     'A group that switches to the view would skip or repeat records. To keep its place, stop its consumers, and ' +
     `before they switch run: ${commandText('winnow view copy-offsets', [name], `--group=${group}`)}`;
-  return [{ pointer: '', reason, hint: `${fact} ${advice}` }];
+  return [note(reason, `${fact} ${advice}`)];
 }

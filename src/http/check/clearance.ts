@@ -11,7 +11,6 @@ import { checkPrivateFilter } from '../../catalog/views/privacy.js';
 import { refuse } from '../../core/error-codes.js';
 import type { Finding } from '../../wire/filter-request.js';
 import { isWaivable, nameFindingOf, refusedFindings } from '../../wire/findings.js';
-import type { Warning } from '../../wire/warnings.js';
 import type { RouteCall } from '../route.js';
 import { ifThere } from '../routes/catalog-change.js';
 import { definitionIn } from '../routes/groups.js';
@@ -21,7 +20,7 @@ import { compareChange, type ViewChange, type ViewRequest } from './view-change.
 import { changeFindings, checkViewChange } from './view-findings.js';
 
 export interface Clearance {
-  readonly warnings: readonly Warning[];
+  readonly warnings: readonly Finding[];
   /** Under `views.strict`, the catalog must apply the change only while the name has this mark. */
   readonly mark?: string;
 }
@@ -34,19 +33,19 @@ export async function clearanceOf(call: RouteCall, request: ViewRequest, use: Vi
   if (!call.config.views.strict) {
     // The catalog rejects a revision that doesn't exist, and that outcome is stored.
     const definition = await ifThere(() => definitionIn(call, use.use));
-    return { warnings: definition ? warningsOf(changeFindings(await compareChange(call, request, definition))) : [] };
+    return { warnings: definition ? changeFindings(await compareChange(call, request, definition)) : [] };
   }
   const definition = await definitionIn(call, use.use);
   if (use.private) checkPrivateFilter(definition);
   const change = await compareChange(call, request, definition);
   const findings = change.isStrict ? await strictFindings(call, change, use.replace === true) : changeFindings(change);
-  return { warnings: warningsOf(findings), mark: change.last.mark };
+  return { warnings: findings, mark: change.last.mark };
 }
 
 /** A retry gets its first outcome unchecked. If a failover has just lost that, nothing may be applied in its place. */
 export function clearanceOfRetry({ config }: RouteCall, { view, wanted }: ViewRequest): Clearance {
   const lists = listsIn(wanted);
-  return { warnings: warningsOf(listFindings(view, lists, lists)), ...(config.views.strict && { mark: NO_MARK }) };
+  return { warnings: listFindings(view, lists, lists), ...(config.views.strict && { mark: NO_MARK }) };
 }
 
 /** As in the commands, a replacement doesn't check the view's name. */
@@ -67,8 +66,4 @@ function refusalText(refused: readonly Finding[]): string {
     ? []
     : ['To do without a check, make the change on a replica that runs without views.strict.'];
   return ['Nothing was changed, because this service has views.strict.', ...hints, ...advice].join(' ');
-}
-
-function warningsOf(findings: readonly Finding[]): Warning[] {
-  return findings.map(({ level: _level, ...warning }) => warning);
 }

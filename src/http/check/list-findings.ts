@@ -23,7 +23,7 @@ export function droppedListFindings(before: HidingOptions, after: HidingOptions,
 /** `before` has the view's lists until now, and `after` those of the request, empty ones too. */
 export function listFindings(view: PlannedView, before: HidingOptions, after: HidingOptions): Finding[] {
   const isOpen = hidesFields(after) && !view.private;
-  const ofPrivacy: Finding[] = isOpen ? [{ level: 'note', ...notPrivateWarning(view.name, view.topic) }] : [];
+  const ofPrivacy = isOpen ? [notPrivateWarning(view.name, view.topic)] : [];
   return [...emptyKeepFindings(before, after), ...emptyContextFindings(before, after), ...ofPrivacy];
 }
 

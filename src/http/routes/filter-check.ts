@@ -16,7 +16,6 @@ import {
 import { baseGroupNotes } from '../check/base-groups.js';
 import { consumersOfGroup, consumersOfSaved, listenersStream, PLANS_BINDING } from '../check/consumers.js';
 import { checkFilter } from '../check/filter-findings.js';
-import { note } from '../check/finding.js';
 import { compareChange, type PlannedView } from '../check/view-change.js';
 import { checkViewChange, readingOf } from '../check/view-findings.js';
 import { type RouteCall, type RouteGroup, route } from '../route.js';
@@ -118,7 +117,7 @@ async function checkOfView(call: RouteCall, name: string, request: CheckRequest)
     aboutRegistry(call, view),
     mayGetGroups ? baseGroupNotes(call, name, view.topic) : [],
   ]);
-  const findings = [...check.findings, ...ofGroups.map(({ reason, hint }) => note(reason, hint))];
+  const findings = [...check.findings, ...ofGroups];
   return { ...check, findings, ...(change.isStrict && { is_strict: true }), ...about };
 }
 

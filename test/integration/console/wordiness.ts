@@ -6,7 +6,7 @@ export function wordiness(): string[] {
   const WORDS_MAX = { dialog: 100, page: 150 };
   /** A warning must stay in plain sight however many there are, so each has a bound of its own. */
   const WARNING_WORDS_MAX = 65;
-  const WARNINGS = '.note.warn, .note.bad, .stuck > .stack';
+  const WARNINGS = '.note.warn, .note.bad, .note.remark, .stuck > .stack';
   /** Records, filters, names in lists, and what the user came to copy. */
   const DATA = 'pre, .mono, tbody, li, option, .cm-editor, .record-panel, .unseen';
   const dialog = document.querySelector(':modal');
