@@ -389,7 +389,8 @@ function matchLagOf(
     bytesPerSecond: settings.match_lag_rate,
     finderOf: async (entry, topic) => {
       const { ViewFilter } = await import('./listener/by-name/view-filter.js');
-      return new ViewFilter(entry, topic, { clock: PROCESS_CLOCK, fetched: running().fetched, runPass });
+      const { fetched, fetchFilter } = running();
+      return new ViewFilter(entry, topic, { clock: PROCESS_CLOCK, fetched, costly: fetchFilter.costly, runPass });
     },
     onFetch: (bytes) => metrics.recordMatchLagFetch(bytes),
     warn: (fields, message) => log.warn(fields, message),
@@ -439,7 +440,7 @@ async function openKafka(
 }
 
 async function openView(
-  { runner, fetched }: Runtime,
+  { runner, fetched, fetchFilter: { costly } }: Runtime,
   policies: Policies,
   view: StoredView,
   { shard, mayReadBase }: ViewReader,
@@ -447,7 +448,7 @@ async function openView(
   const { ViewLog } = await import('./listener/by-name/view-log.js');
   const broker = runner.logs.broker(view.stream).remote;
   const runPass = runner.runPass.bind(runner, shard);
-  return ViewLog.of(view, { clock: PROCESS_CLOCK, fetched, policies, broker, mayReadBase, runPass });
+  return ViewLog.of(view, { clock: PROCESS_CLOCK, fetched, costly, policies, broker, mayReadBase, runPass });
 }
 
 function liveFiguresOf({ admission, pool }: Runtime<ScanPool>, renewals: Renewals): LiveFigures {

@@ -6,7 +6,7 @@
  * `slice.kill_after` for each MiB of its largest record, up to the payload limit. Otherwise an allowed record could get
  * a worker killed on every try. Tasks with ordinary records get no extra time, whatever the limit.
  */
-import { PAYLOAD_BYTES_MAX } from '../core/limits/limits.js';
+import { FETCHED_PAYLOAD_BYTES, PAYLOAD_BYTES_MAX } from '../core/limits/limits.js';
 import { CONTROL_LARGE_RECORD, type WorkerTask } from '../scan/task.js';
 
 export interface KillTimes {
@@ -43,8 +43,10 @@ export class KillTimer {
     // process was stopped.
     let waitedMs = Math.min(FIRST_LOOK_MS, this.allowedMs);
     let [startMs, lastMs] = [Number.NaN, Number.NaN];
+    const isFetched = task.kind === 'fetch' || task.kind === 'views';
+    const bytesMax = Math.max(payloadBytesMax, isFetched ? FETCHED_PAYLOAD_BYTES : 0);
     const look = (): void => {
-      const shares = Math.ceil(Math.min(largeRecordBytes(task), payloadBytesMax) / PAYLOAD_BYTES_MAX);
+      const shares = Math.ceil(Math.min(largeRecordBytes(task), bytesMax) / PAYLOAD_BYTES_MAX);
       this.allowedMs = Math.max(1, shares) * killAfterMs + compileMs;
       const cpuMs = worker.cpuMs();
       if (Number.isNaN(startMs)) startMs = cpuMs - Math.min(waitedMs, FIRST_LOOK_MS);

@@ -107,10 +107,14 @@ export class SliceControl {
     if (frameBytes > PAYLOAD_BYTES_MAX) this.announce(frameBytes);
   }
 
+  /** The size of the slice's largest record, or 0 if none is over PAYLOAD_BYTES_MAX. */
+  get largeRecordBytes(): number {
+    return Atomics.load(this.cells, CONTROL_LARGE_RECORD);
+  }
+
   /** Tells the pool of a large record, so that it allows more time (`pool/kill-timer.ts`). */
   private announce(frameBytes: number): void {
-    const { cells } = this;
-    Atomics.store(cells, CONTROL_LARGE_RECORD, Math.max(frameBytes, Atomics.load(cells, CONTROL_LARGE_RECORD)));
+    Atomics.store(this.cells, CONTROL_LARGE_RECORD, Math.max(frameBytes, this.largeRecordBytes));
   }
 
   /**

@@ -99,6 +99,11 @@ export class Output {
     return this.frame === this.stored;
   }
 
+  /** True if its policy leaves faults out. */
+  get dropsFaults(): boolean {
+    return this.rules.lowered.faultPolicy === 'drop' && this.rules.deliversFaults !== true;
+  }
+
   /** Takes a match or a fault for the stored record `frame`. Rejections never get here. */
   take(outcome: Outcome, bytes: Uint8Array, frame: Frame): Fate {
     const fate = this.decide(outcome, bytes, frame);

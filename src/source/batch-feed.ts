@@ -366,6 +366,8 @@ export class BatchFeed {
   #damage(fault: FrameFault, position: number): FeedStatus {
     this.fault = fault;
     this.damagePosition = position;
+    // Such a batch is sound, and a fetch may go past it.
+    if (fault === 'unpacked_size') this.batchPosition = position;
     return FEED_DAMAGED;
   }
 }

@@ -6,6 +6,7 @@ import { TOPIC_ACTIONS } from '../../kafka/rights-kind.js';
 import type { Finding } from '../../wire/filter-request.js';
 import type { ViewObject, ViewStatus } from '../../wire/views.js';
 import { cut, shown } from '../terminal-text.js';
+import { labelOf } from '../warnings.js';
 import {
   knownLag,
   lagText,
@@ -95,10 +96,14 @@ export function definitionLines(
 export function viewLines(status: ViewStatus): string[] {
   const groups = groupMembers(status);
   const shared = status.topic_warning?.reason === 'other_winnow' ? [status.topic_warning] : [];
-  const warnings = [...(status.warnings ?? []), ...shared, ...(status.access?.warnings ?? [])];
+  const warnings = [
+    ...(status.warnings ?? []),
+    ...shared,
+    ...(status.access?.warnings ?? []),
+    ...(status.access?.notes ?? []),
+  ];
   const lines = definitionLines(status, [
-    ...warnings.map(({ reason, hint }): PrintedMember => ['warning', `${reason}. ${hint}`]),
-    ...(status.access?.notes ?? []).map(({ reason, hint }): PrintedMember => ['note', `${reason}. ${hint}`]),
+    ...warnings.map((one): PrintedMember => [labelOf(one), `${one.reason}. ${one.hint}`]),
     ['address', status.address],
     ...faultMembers(status),
     ...fetchingMembers(status),
@@ -201,6 +206,7 @@ function resumeHint({ name, state, revision }: ViewObject & Partial<ViewStatus>)
   return `To resume its filter: winnow filter enable ${revision.filter_id} ${revision.revision}`;
 }
 
-function subjectOf({ name, topic, faults_of }: ViewStatus): GroupOrView {
-  return { kind: 'view', title: `View ${name}`, topic, names: [name], faultsOf: faults_of };
+function subjectOf({ name, topic, faults_of, private: isPrivate, revision }: ViewStatus): GroupOrView {
+  const mayPass = !isPrivate && faults_of === undefined && revision !== undefined && !hidesFields(revision.beside);
+  return { kind: 'view', title: `View ${name}`, topic, names: [name], faultsOf: faults_of, mayPass };
 }

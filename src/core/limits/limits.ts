@@ -14,6 +14,13 @@ const MIB = 1024 * KIB;
  */
 export const PAYLOAD_BYTES_MAX = 1 * MIB;
 
+/**
+ * The Kafka listener's filters read payloads of this size even if `limits.max_payload_bytes` is lower, so that one
+ * tenant's record doesn't stop the views that reject it. A broker takes 1 MiB of compressed bytes, and JSON shrinks
+ * about tenfold.
+ */
+export const FETCHED_PAYLOAD_BYTES = 16 * MIB;
+
 /** The highest `limits.max_payload_bytes`; the kernel is sized for it. GitHub's webhooks go up to 25 MB. */
 export const PAYLOAD_BYTES_CEILING = 32 * MIB;
 

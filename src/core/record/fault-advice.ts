@@ -29,7 +29,15 @@ export interface Advised {
   readonly names?: readonly string[];
   /** For a view of faults: the view whose filter it runs. */
   readonly faultsOf?: string | undefined;
+  /** True for a view that is known to accept the policy `pass`. One that is private or hides fields refuses it. */
+  readonly mayPass?: boolean;
 }
+
+/** Why a reader of the Kafka listener is stuck at a batch that is too large to unpack. No filter gives this reason. */
+export const OVERSIZED_BATCH = 'oversized_batch';
+
+/** The detail of a `too_large` that no limit mends. */
+export const COSTLY_WORDS = 'the filter keeps losing its worker at this record';
 
 /** What makes a packed value readable. */
 export const UNPACK_ADVICE =
@@ -53,7 +61,9 @@ const REMEDIES: Readonly<Record<string, string>> = {
   not_rewritable:
     "Only texts and bytes can be hashed, and a path can't go on below a value without fields. Mend the producer, or hide that field, which takes it from all records. A compressed payload can't be rewritten at all.",
   schema_pending: 'Reading goes on by itself when the schema registry answers.',
-} satisfies Record<Exclude<(typeof REASON_NAMES)[number], 'none'>, string>;
+  oversized_batch:
+    "Raise the service's limits.batch_bytes_max, and have the producer write smaller batches. A skip leaves out all records of the batch.",
+} satisfies Record<Exclude<(typeof REASON_NAMES)[number], 'none'> | typeof OVERSIZED_BATCH, string>;
 
 /** The words with which the detail of an `unknown_schema` tells its cause. The first that is found counts. */
 export const CAUSE_WORDS = {
@@ -92,7 +102,7 @@ const LAX_JSON = /JSON (has no|writes|needs)|unknown escape|must be escaped|half
 const LAX_SERIALIZER = /JSON has no NaN|half of a surrogate pair/;
 
 /** A serializer that names a schema writes sound records, so `otherSchema` needs no words. */
-type Cause = keyof typeof CAUSE_WORDS | keyof typeof MISREAD_WORDS | 'otherSchema';
+type Cause = keyof typeof CAUSE_WORDS | keyof typeof MISREAD_WORDS | 'otherSchema' | 'costly';
 
 const USE_THAT_CODEC = 'The record is not broken. Give the filter that codec.';
 const FIND_THE_FORMAT =
@@ -121,6 +131,7 @@ const CAUSE_REMEDIES: Readonly<Record<Cause, string>> = {
     'The record may be sound. Test only the key or the headers of such records, or set the fault policy to pass, except in a view that is private or hides fields: they are then delivered unjudged.',
   binary: FIND_THE_FORMAT,
   otherFormat: FIND_THE_FORMAT,
+  costly: "Simplify the filter or its lists of fields, or raise the service's slice.kill_after.",
   otherSchema:
     "The record is probably sound, and read without its schema or with another one. Check that schemas.registry_url names the producer's registry and context, and that the schema folder has no other schema of that id.",
 };
@@ -199,6 +210,7 @@ export function maySkip(fault: NamedFault): boolean {
 export function causeOf(fault: NamedFault): Cause | undefined {
   const { reason, detail = '', schema_id, schema_guid } = fault;
   if (reason === 'unknown_schema') return foundIn(detail, CAUSE_WORDS);
+  if (reason === 'too_large' && detail === COSTLY_WORDS) return 'costly';
   if (reason === 'missing_schema' && detail.includes(MISREAD_WORDS.glue)) return 'glue';
   if (reason !== 'malformed' || brokenJsonRemedy(fault) !== undefined) return undefined;
   return foundIn(detail, MISREAD_WORDS) ?? ((schema_id ?? schema_guid) === undefined ? undefined : 'otherSchema');
@@ -212,7 +224,9 @@ function foundIn<Name extends Cause>(detail: string, words: Readonly<Record<Name
 export function groupAdvice(
   faults: readonly NamedFault[],
   skipHint?: string,
-  { kind, faultsOf, names = kind === 'view' ? ['NAME'] : ['STREAM', 'TOPIC', 'GROUP'] }: Advised = { kind: 'group' },
+  { kind, faultsOf, mayPass, names = kind === 'view' ? ['NAME'] : ['STREAM', 'TOPIC', 'GROUP'] }: Advised = {
+    kind: 'group',
+  },
 ): string[] {
   const [verb, ...flags] = kind === 'view' ? ['view change'] : ['group configure', '--replace'];
   const change = (...options: string[]): string =>
@@ -221,11 +235,12 @@ export function groupAdvice(
   if (faults.some((fault) => NEEDS_OTHER_FILTER.has(causeOf(fault) ?? fault.reason) && !brokenJsonRemedy(fault)))
     advice.push(`To change the filter or its options, run ${change()} with the new ones. The offsets stay.`);
   if (skipHint === undefined) return advice;
+  if (faults.some(({ reason }) => reason === OVERSIZED_BATCH)) return [...advice, skipHint];
   const drop = `To leave out all such records, run ${change('--fault-policy drop')}.`;
   if (faults.some(({ reason }) => reason === 'too_large' || reason === 'too_deep')) {
     const pass = `To deliver such records whether they match or not, run ${change('--fault-policy pass')}.`;
     if (kind !== 'view') return [...advice, pass];
-    return [...advice, `${pass} A view that is private or hides fields refuses that.`, drop, skipHint];
+    return [...advice, ...(mayPass ? [pass] : []), drop, skipHint];
   }
   if (!faults.some(maySkip))
     return faults.some(({ reason }) => reason === 'not_rewritable') ? [...advice, drop, skipHint] : advice;

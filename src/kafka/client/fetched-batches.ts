@@ -3,12 +3,14 @@ import { copyBytes } from '../../core/copy-bytes.js';
 import type { AbortedTransaction } from '../../segment/frame.js';
 import {
   BATCH_ATTRIBUTES_AT,
+  BATCH_CRC_AT,
   CONTROL_BIT,
   HEAD_BYTES,
   LAST_OFFSET_DELTA_AT,
   LENGTH_AT,
   LENGTH_COUNTS_FROM,
   MAGIC_AT,
+  MESSAGE_CRC_AT,
   PRODUCER_ID_AT,
   readLong,
   RECORD_COUNT_AT,
@@ -95,6 +97,10 @@ export class FetchedBatches {
 
   leaderEpochOf(at: number): number {
     return leaderEpochOf(this.view, at);
+  }
+
+  checksumOf(at: number): number {
+    return this.view.getUint32(at + (this.isMessage(at) ? MESSAGE_CRC_AT : BATCH_CRC_AT));
   }
 
   /** The number of records in the batches that {@link hasRecords}. */

@@ -17,12 +17,14 @@ import type { LogChunk, RecordFault } from '../../source/remote/log-chunk.js';
 import type { FetchedSchemas, MetSchemas } from '../../run/fetched-schemas.js';
 import type { FirstMatch, MatchFinder } from '../../run/groups/match-cursor.js';
 import { sharedCopyOf } from '../../run/slice-driver.js';
+import type { CostlyRecords } from '../passes/costly-records.js';
 import { type PlannedFilter, PlannedFilters } from '../passes/planned-filters.js';
 import { Unjudged } from '../passes/unjudged.js';
 
 export interface ViewFilterDeps {
   readonly clock: Clock;
   readonly fetched: FetchedSchemas | undefined;
+  readonly costly: CostlyRecords;
   /** Waits for a turn on a worker. Throws the job's refusal. */
   runPass(job: FetchJob, compileMs: number, signal: AbortSignal): Promise<FetchPassReply>;
 }
@@ -93,14 +95,16 @@ export class ViewFilter implements MatchFinder {
     met: MetSchemas | undefined,
     signal: AbortSignal,
   ): Promise<void> {
-    const { clock, fetched } = this.#deps;
+    const { clock, fetched, costly } = this.#deps;
     this.#planned ??= await new PlannedFilters(fetched).plan(this.#entry, clock.nowMs() + DEADLINE_MS_DEFAULT, signal);
     const { compileMs, ...program } = this.#planned.alone;
     const { batches, at, next } = made.unjudged;
+    const place = { filter: this.#planned, topic: this.#base, partition, unjudged: made.unjudged };
+    const caution = costly.cautionAt(place);
     const job: FetchJob = {
       ...program,
       filters: [0],
-      leader,
+      leader: { ...leader, caution },
       followersRoom: Infinity,
       answers: met?.answers,
       topic: this.#base,
@@ -111,7 +115,11 @@ export class ViewFilter implements MatchFinder {
       aborted: batches.aborted,
       compression: 'none',
     };
-    const reply = await this.#deps.runPass(job, compileMs + (met?.compileMs ?? 0), signal);
+    const reply = await this.#deps.runPass(job, compileMs + (met?.compileMs ?? 0), signal).catch((thrown: unknown) => {
+      // A pass whose caller has left may still be running.
+      if (!signal.aborted) costly.noteFailure(place, caution);
+      throw thrown;
+    });
     made.add(reply);
     await met?.fetch(reply.end?.wanted, { deadlineAtMs: clock.nowMs() + DEADLINE_MS_DEFAULT, signals: [signal] });
   }

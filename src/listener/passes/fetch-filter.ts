@@ -25,6 +25,7 @@ import {
 import type { RunnerOptions } from '../../run/runner.js';
 import type { FetchPassEnd } from '../../scan/fetch/fetch-task.js';
 import type { ResolvedEntry } from '../../scan/plan/plan-resolved.js';
+import { CostlyRecords } from './costly-records.js';
 import type { FilterResult, FetchFilterRequest, FiltersFetches } from './filter-request.js';
 import { FilterRun } from './filter-run.js';
 import type { PassResults } from './pass-results.js';
@@ -33,6 +34,7 @@ import { ResultMemory } from './result-memory.js';
 import { SchemaQuestions } from './schema-questions.js';
 import { type PlannedPass, SharedPasses } from './shared-passes.js';
 import { SharedPrograms } from './shared-program.js';
+import { SizeStops } from './size-stops.js';
 import { SHARD, type TurnOptions, Turns } from './turns.js';
 import { ViewPasses } from './view-passes.js';
 import { WorkerLosses } from './worker-losses.js';
@@ -54,11 +56,13 @@ interface NextWork {
 export class FetchFilter implements FiltersFetches {
   readonly memory: ResultMemory;
   readonly viewPasses: ViewPasses;
+  readonly costly = new CostlyRecords();
   private readonly options: FetchFilterOptions;
   private readonly filters: PlannedFilters;
   private readonly sharing: SharedPasses;
   private readonly questions: SchemaQuestions;
   private readonly losses = new WorkerLosses();
+  private readonly stops = new SizeStops();
   private readonly turns: Turns;
 
   constructor(options: FetchFilterOptions) {
@@ -96,7 +100,11 @@ export class FetchFilter implements FiltersFetches {
       }
     }
     const unfinished = new Set(runs.filter((run) => run instanceof FilterRun));
-    for (const run of unfinished) this.losses.apply(run, this.options.clock.nowMs());
+    for (const run of unfinished) {
+      run.heed(this.costly.cautionAt(run.place));
+      this.losses.apply(run, this.options.clock.nowMs());
+      this.stops.apply(run);
+    }
     try {
       await this.finishRuns(unfinished, endsAtMs, gone);
     } catch (thrown) {
@@ -192,6 +200,7 @@ export class FetchFilter implements FiltersFetches {
   private takeResult(leader: FilterRun, results: PassResults, end: FetchPassEnd | null): void {
     leader.take(results, end);
     results.release();
+    this.stops.note(leader);
     if (end?.wanted === undefined || !leader.isRunning) return;
     // Only a worker that knows of a registry wants schemas.
     const met = leader.met ?? this.options.fetched!.metIn(leader.request.topic);
@@ -200,14 +209,13 @@ export class FetchFilter implements FiltersFetches {
 
   /**
    * The worker refused this pass, or the whole task of `passCount` passes failed, as when its worker is lost. The leader
-   * is the cause only if nothing else ran with it. Otherwise it tries alone.
+   * is the cause only if nothing else ran with it. Otherwise it tries alone, with caution.
    */
   private takeFailure(pass: PlannedPass, leader: FilterRun, problem: Problem, passCount: number | undefined): void {
     this.sharing.fail(pass);
-    if (pass.filters.length > 1 || (passCount ?? 1) > 1) {
-      leader.goAlone();
-      return;
-    }
+    const isGivenUp = this.costly.noteFailure(leader.place, pass.job.leader?.caution);
+    leader.heed(this.costly.cautionAt(leader.place));
+    if (isGivenUp || pass.filters.length > 1 || (passCount ?? 1) > 1) return;
     if (passCount === undefined) leader.filter.hasFailed = true;
     else this.losses.note(leader, problem, this.options.clock.nowMs());
     leader.fail(problem);

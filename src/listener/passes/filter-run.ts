@@ -14,9 +14,10 @@
  */
 import { FetchedBatches, type Marker, PROGRESS_BATCH_BYTES } from '../../kafka/client/fetched-batches.js';
 import type { Problem } from '../../core/error-codes.js';
-import type { FetchPassEnd, LeaderTerms } from '../../scan/fetch/fetch-task.js';
+import type { Caution, FetchPassEnd, LeaderTerms } from '../../scan/fetch/fetch-task.js';
 import type { MetSchemas } from '../../run/fetched-schemas.js';
 import { sharedCopyOf } from '../../run/slice-driver.js';
+import type { FilterPlace } from './costly-records.js';
 import type { PlannedFilter } from './planned-filters.js';
 import type { FilterResult, FetchFilterRequest } from './filter-request.js';
 import type { PassResults } from './pass-results.js';
@@ -44,6 +45,7 @@ export class FilterRun {
   readonly unjudged: Unjudged;
   #state = RUNNING;
   #isAlone = false;
+  #caution: Caution | undefined;
   #question: SchemaQuestion | undefined;
   #room: number;
   #lastKept = -1;
@@ -96,6 +98,11 @@ export class FilterRun {
     return `${this.filter.alone.scanKey} ${partition} ${stream} ${topic}`;
   }
 
+  get place(): FilterPlace {
+    const { filter, request, unjudged } = this;
+    return { filter, topic: request.topic, partition: request.partition, unjudged };
+  }
+
   get hasMoved(): boolean {
     return this.next > this.request.from;
   }
@@ -112,7 +119,7 @@ export class FilterRun {
   terms(): LeaderTerms {
     const { lastOffset } = this.unjudged.batches;
     const skips = this.request.skips?.filter((offset) => offset >= this.next && offset <= lastOffset) ?? [];
-    return { skips, room: this.#room, isFirst: this.#parts.length === 0 };
+    return { skips, room: this.#room, isFirst: this.#parts.length === 0, caution: this.#caution };
   }
 
   /** Takes the result of its own pass. If that wants schemas, the run stays running until `waitFor` is called. */
@@ -152,6 +159,17 @@ export class FilterRun {
   /** Gives it tasks of its own, after a failure that may have been another's. */
   goAlone(): void {
     this.#isAlone = true;
+  }
+
+  /** With a caution, it goes alone. */
+  heed(caution: Caution | undefined): void {
+    this.#caution = caution;
+    this.#isAlone ||= caution !== undefined;
+  }
+
+  /** Ends before its next record, which is known to be this fault. */
+  stop(fault: NonNullable<FetchPassEnd['fault']>): void {
+    this.#state = { is: 'stopped', fault };
   }
 
   /** What was judged before is still returned, and the next fetch meets the problem again. */

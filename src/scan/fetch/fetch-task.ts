@@ -48,7 +48,19 @@ export interface LeaderTerms {
   readonly isFirst: boolean;
   /** True if the leader goes on after any fault, whatever its policy. The reply then has each in `faults`. */
   readonly listsFaults?: true;
+  /** Set if the leader's filter has failed in these batches. The pass then has no followers. */
+  readonly caution?: Caution | undefined;
 }
+
+/** See `listener/passes/costly-records.ts`. */
+export interface Caution {
+  /** One cell of shared memory, with the offset of the record that is being judged, or NO_RECORD. */
+  readonly judging: Float64Array;
+  /** These records are faults without being judged. */
+  readonly givenUp: readonly number[];
+}
+
+export const NO_RECORD = -1;
 
 /**
  * A *mark* says how far a pass had come at the end of a fetched batch, or at its own end. These are its cells. Counts
@@ -81,7 +93,7 @@ export const STEP_CELLS = 13;
 
 /** Why a filter goes no further. Without a member, it has no batches or no room left. */
 export interface FetchPassEnd {
-  /** The record that stopped the filter. `reason` is one of `REASON_NAMES`. */
+  /** The record that stopped the filter. `reason` is one of `REASON_NAMES`, or OVERSIZED_BATCH. */
   readonly fault?: NamedFault & { readonly offset: number };
   /** The schemas that the next record names and the worker doesn't know. */
   readonly wanted?: readonly SchemaName[];

@@ -2,17 +2,22 @@
  * Builds the Kafka batches of one filter in a fetch, as `FilterPager` builds the pages of a scan. It keeps what the
  * filter's `Output` delivers, stays within its room, and notes its steps.
  */
+import { VIEW_FAULTS_MAX } from '../../core/limits/broker-limits.js';
+import { COSTLY_WORDS, OVERSIZED_BATCH } from '../../core/record/fault-advice.js';
 import {
+  FAULT,
   NO_REASON,
   type Outcome,
+  outcome as outcomeOf,
   type Reason,
   REASON_NAMES,
   reasonOf,
   REJECTED,
   SCHEMA_PENDING,
+  TOO_LARGE,
   verdictOf,
 } from '../../core/record/verdict.js';
-import { FilteredBatches } from '../../segment/kafka/filtered-batches.js';
+import { FilteredBatches, recordsFrom } from '../../segment/kafka/filtered-batches.js';
 import type { RecordFault } from '../../source/remote/log-chunk.js';
 import type { Output } from '../output.js';
 import { type FetchPassEnd, type LeaderTerms, MARK_CELLS, MARK_FETCHED_AT, MARK_STORED_BYTES } from './fetch-task.js';
@@ -82,6 +87,39 @@ export class FilterBatcher implements FilterResults {
     this.leaveOut(reason);
   }
 
+  /** Takes the current record for a fault, because judging it has cost workers. */
+  giveUp(): void {
+    this.take(outcomeOf(FAULT, TOO_LARGE));
+    if (this.end?.fault !== undefined) this.end = { fault: { ...this.end.fault, detail: COSTLY_WORDS } };
+  }
+
+  /**
+   * Handles the batch that the cursor can't unpack within its limit, and returns the end of the pass. `drop` applies only
+   * to a batch of one record, because any other may hold matches of an ordinary size.
+   */
+  takeOversized(): FetchPassEnd | null {
+    const { place, terms } = this;
+    const { first, last, count } = recordsFrom(
+      place.fetched,
+      place.cursor.framePosition,
+      place.cursor.reachedOffset + 1,
+    );
+    if (terms?.listsFaults === true) {
+      const listed = Math.min(last + 1 - first, VIEW_FAULTS_MAX);
+      for (let at = 0; at < listed; at++) (this.faults ??= []).push({ offset: first + at, reason: 'too_large' });
+      this.step(first + listed - 1);
+    } else if (terms?.skips.includes(first) || (count === 1 && this.output.dropsFaults)) {
+      this.dropped += count;
+      this.leaveOut(TOO_LARGE, count);
+      this.step(last, place.examined + count);
+    } else {
+      const detail = `the batch with the offsets ${first} to ${last} is too large to unpack`;
+      this.step(first - 1);
+      this.end = { fault: { offset: first, reason: OVERSIZED_BATCH, detail } };
+    }
+    return this.end;
+  }
+
   /** Ends before the current record. */
   stop(end: FetchPassEnd): void {
     this.step(this.place.cursor.frame.offset - 1);
@@ -106,13 +144,13 @@ export class FilterBatcher implements FilterResults {
     this.isOpen = true;
   }
 
-  private leaveOut(reason: Reason): void {
+  private leaveOut(reason: Reason, count = 1): void {
     const { leftOut } = this;
     this.open();
     let at = this.leftOutBefore;
     while (at < leftOut.length && leftOut[at] !== reason) at += 2;
     if (at === leftOut.length) leftOut.push(reason, 0);
-    leftOut[at + 1]! += 1;
+    leftOut[at + 1]! += count;
   }
 
   private deliver(): void {

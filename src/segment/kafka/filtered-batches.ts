@@ -235,3 +235,18 @@ export function leaderEpochOf(fetched: DataView, at: number): number {
 export function timestampOf(fetched: DataView, at: number): number {
   return isBatch(fetched, at) ? readLong(fetched, at + MAX_TIMESTAMP_AT) : -1;
 }
+
+/**
+ * Returns the offsets from `from` on of the batch at `at`, and the most records that they can have. The header of a
+ * compressed message of magic 0 or 1 tells only its last offset.
+ */
+export function recordsFrom(
+  fetched: DataView,
+  at: number,
+  from: number,
+): { first: number; last: number; count: number } {
+  const offset = readLong(fetched, at);
+  if (!isBatch(fetched, at)) return { first: from, last: offset, count: offset + 1 - from };
+  const [first, last] = [Math.max(from, offset), offset + fetched.getInt32(at + LAST_OFFSET_DELTA_AT)];
+  return { first, last, count: Math.min(last + 1 - first, fetched.getInt32(at + RECORD_COUNT_AT)) };
+}

@@ -317,7 +317,7 @@ class KafkaReader implements BatchReader {
     // An empty header grows from two bytes to ten, so a record with millions of them can exceed the limit.
     if (this.#frameBytes <= FRAME_BYTES_MAX) return true;
     this.#hasRecord = false;
-    this.fault = 'length';
+    this.fault = 'unpacked_size';
     return false;
   }
 }

@@ -213,6 +213,6 @@ describe('a batch that lies', () => {
     const headers = Uint8Array.from({ length: 2 * count }, (_, index) => index % 2);
     const content = Buffer.concat([Uint8Array.of(0, 0, 0), varint(-1), varint(-1), varint(count), headers]);
     const record = Buffer.concat([varint(content.length), content]);
-    expect(endingOf(kafkaBatch({ records: [{ value: '' }], codec: [0, () => record] }))).toBe('length at 0');
+    expect(endingOf(kafkaBatch({ records: [{ value: '' }], codec: [0, () => record] }))).toBe('unpacked_size at 0');
   });
 });
