@@ -254,6 +254,8 @@ export interface LastDelivery {
 
 /** One snapshot of a stream's views, deleted ones too, and of the topics on which a group has a filter. */
 export interface StreamTopics {
+  readonly position: number;
+  readonly epoch: number;
   readonly views: readonly StoredView[];
   readonly filtered: ReadonlySet<string>;
 }
@@ -421,7 +423,8 @@ export interface Catalog {
   lastDelivery(stream: string, name: string): Promise<LastDelivery>;
   /** Returns the views of a stream by name, deleted ones too. */
   views(stream: string): Promise<readonly StoredView[]>;
-  kafkaTopics(stream: string): Promise<StreamTopics>;
+  /** With `known`, an earlier answer for this stream, it reads only the changes, and keeps the other views' objects. */
+  kafkaTopics(stream: string, known?: StreamTopics): Promise<StreamTopics>;
   /**
    * Returns a group's policy. Throws `not_found` for an unknown group, `source_changed` if it belongs to another source
    * generation, and `revision_disabled` if its revision is paused.

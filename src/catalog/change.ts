@@ -102,7 +102,7 @@ export class Change {
 
 /** Begins a change. The transaction is exclusive, so the counters can't change underneath it. */
 export async function beginChange(sql: Sql, limits: CatalogLimits, nowMicros: number): Promise<Change> {
-  return new Change(sql, limits, nowMicros, countersOf(await readState(sql)));
+  return new Change(sql, limits, nowMicros, await readCounters(sql));
 }
 
 /** How many numbers to skip. It is random, because two restores of one backup know nothing of each other. */
@@ -128,6 +128,7 @@ export function refuseWithoutCounters(): never {
   refuse('catalog_unavailable', 'The catalog is damaged: its counters are missing. Restore a backup.');
 }
 
-function countersOf(row: SqlRow): Counters {
+export async function readCounters(sql: Sql): Promise<Counters> {
+  const row = await readState(sql);
   return Object.fromEntries(COUNTERS.map((name) => [name, integerOf(row, name)])) as Counters;
 }

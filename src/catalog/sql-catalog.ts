@@ -56,10 +56,11 @@ import { resetOffset } from './groups/reset-offset.js';
 import { readRevision } from './revisions.js';
 import { type CatalogSettings, DEFAULT_SETTINGS } from './settings.js';
 import { checkStillLast, readLastDelivery } from './views/last-delivery.js';
+import { readStreamTopics } from './views/stream-topics.js';
 import { sqlTopicNotes } from './views/topic-notes.js';
 import type { TopicNotes, StoredView } from './views/view.js';
 import { deleteView, putView, setViewPaused } from './views/view-mutations.js';
-import { readKafkaTopics, readView, readViews } from './views/views.js';
+import { readView, readViews } from './views/views.js';
 
 /**
  * Creates a catalog on a migrated database. Closing the catalog closes the database. `nowMicros` returns the wall-clock
@@ -177,8 +178,8 @@ class SqlCatalog implements Catalog {
     return this.#read((sql) => readViews(sql, stream));
   }
 
-  kafkaTopics(stream: string): Promise<StreamTopics> {
-    return this.#read((sql) => readKafkaTopics(sql, stream));
+  kafkaTopics(stream: string, known?: StreamTopics): Promise<StreamTopics> {
+    return this.#read((sql) => readStreamTopics(sql, stream, known));
   }
 
   policy(key: GroupKey, sourceGeneration: string): Promise<GroupPolicy> {

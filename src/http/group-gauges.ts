@@ -135,7 +135,7 @@ export class GroupGauges {
         }
         if (stopped.aborted) return;
       }
-      for (const view of kafka === undefined ? [] : await catalog.views(kafka.settings.stream)) {
+      for (const view of (await kafka?.topics())?.views ?? []) {
         const shown = this.#withState(view);
         if (shown === undefined) continue;
         const { stream, name, topic } = view;

@@ -9,7 +9,7 @@ import type { ViewProblem } from '../wire/views.js';
 export class FilterProblems {
   readonly #catalog: Pick<Catalog, 'policy'>;
   readonly #secret: string;
-  /** The reconciler's views stay the same objects until the catalog changes, so most rounds ask nothing. */
+  /** A view stays the same object until it or its policy changes, so most rounds ask nothing. */
   readonly #known = new WeakMap<StoredView, readonly ViewProblem[]>();
 
   /** `secret` is `views.hash_secret`, which may be empty. */
@@ -25,6 +25,8 @@ export class FilterProblems {
   }
 
   async #find({ stream, name, faults_of }: StoredView): Promise<ViewProblem[]> {
+    // An embedded catalog answers on this thread, and the first round asks about every view.
+    await new Promise((resolve) => setImmediate(resolve));
     try {
       const policy = await this.#catalog.policy(viewKey(stream, name), '');
       const runs = policy.mode === 'filtered' ? (policy.followed ?? policy.revision) : undefined;

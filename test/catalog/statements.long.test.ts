@@ -10,6 +10,9 @@ import { openSqlite } from '../../src/catalog/db/sqlite.js';
 import { CatalogTrial, TIGHT_LIMITS } from '../support/catalog/catalog-trial.js';
 import { Seeded } from '../support/random/seeded.js';
 
+/** The index `fault_revisions` has only the views of faults. */
+const WALK = /^SCAN (?!catalog_state|.* INDEX fault_revisions$)|TEMP B-TREE/;
+
 /** Every statement of both kinds of transactions, with values it was run with. */
 class Overheard implements Database {
   readonly statements = new Map<string, readonly SqlValue[]>();
@@ -65,7 +68,11 @@ it('every statement finds its rows by an index', async () => {
       expect(plan).not.toContainEqual(expect.objectContaining({ detail: expect.stringContaining('TEMP') }));
       continue;
     }
-    const walks = plan.filter(({ detail }) => /^SCAN (?!catalog_state)|TEMP B-TREE/.test(String(detail)));
+    // An index that only narrows the rows to a stream is a walk too, which only the read of a whole snapshot may take.
+    const isOfSnapshot = /^SELECT DISTINCT topic|WHERE v.stream = \?$/.test(statement);
+    const walks = plan.filter(
+      ({ detail }) => WALK.test(String(detail)) || (!isOfSnapshot && String(detail).endsWith('(stream=?)')),
+    );
     if (walks.length > 0) scans.push([statement, plan.map(({ detail }) => detail)]);
   }
   expect(heard.length).toBeGreaterThan(30);

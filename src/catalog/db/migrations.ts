@@ -133,6 +133,13 @@ const GROUP_STARTS: readonly string[] = [
   'CREATE INDEX group_starts_by_age ON group_starts (until_ms)',
 ];
 
+/** With these, neither a change of one view nor the search for that change reads the other views. */
+const VIEW_INDEXES: readonly string[] = [
+  'CREATE INDEX group_identities_by_change ON group_identities (changed_at)',
+  'CREATE INDEX views_by_base ON views (stream, base)',
+  `CREATE INDEX fault_revisions ON filter_revisions (filter_id) WHERE beside LIKE '%"faults_of":%'`,
+];
+
 export interface Migration {
   /** They must work in both databases. */
   readonly statements: readonly string[];
@@ -151,6 +158,7 @@ export const MIGRATIONS: readonly Migration[] = [
   { statements: PRIVATE_VIEWS, oldest: 5 },
   { statements: PAST_VIEWS, oldest: 5 },
   { statements: GROUP_STARTS, oldest: 5 },
+  { statements: VIEW_INDEXES, oldest: 5 },
 ];
 
 /** The first schema that has epochs. */

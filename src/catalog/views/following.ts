@@ -7,7 +7,7 @@ import type { Sql } from '../db/database.js';
 import { groupRow } from '../groups/groups.js';
 import { obstacleTo } from './fault-views.js';
 import type { ViewName } from './view.js';
-import { findView, readFaultViews, readView } from './views.js';
+import { findView, readFollowers, readView } from './views.js';
 
 /** Throws `conflict` if a view of faults has nothing to follow now. A view that is only paused still has its faults. */
 export async function checkFollowing(sql: Sql, named: ViewName, followed: string): Promise<void> {
@@ -24,8 +24,7 @@ export async function checkFollowing(sql: Sql, named: ViewName, followed: string
 /** A view's new filter is also a new policy of its views of faults: their stops, counts and continuations end. */
 export async function renewFollowers(change: Change, { stream, name }: ViewName): Promise<void> {
   const { sql } = change;
-  for (const view of await readFaultViews(sql, stream)) {
-    if (view.faults_of !== name) continue;
+  for (const view of await readFollowers(sql, { stream, name })) {
     const { identity } = await groupRow(sql, viewKey(stream, view.name));
     const generation = change.nextGeneration(view.policy_generation);
     await sql.run('UPDATE group_identities SET policy_generation = ? WHERE identity = ?', generation, identity);

@@ -1,4 +1,4 @@
-/** Reads views, and which topics of a stream have a filter (docs/contract/catalog.md §9). */
+/** Reads views, and indexes them for the Kafka listener (docs/contract/catalog.md §9). */
 import { refuse } from '../../core/error-codes.js';
 import type { StreamTopics } from '../catalog.js';
 import { GROUP_COLUMNS } from '../db/columns.js';
@@ -9,7 +9,7 @@ import { VIEW_STATES, type ViewName, type StoredView } from './view.js';
 
 /** What the Kafka listener must know about the topics of a stream. It is one snapshot, and no call searches. */
 export interface KafkaTopics {
-  /** Deleted ones too. */
+  /** By name, deleted ones too. A view is the same object in later snapshots until it or its policy changes. */
   readonly views: readonly StoredView[];
   viewNamed(name: string): StoredView | undefined;
   /** Finds a view by the id of its empty topic. */
@@ -27,15 +27,27 @@ const SELECT_VIEWS = `SELECT ${GROUP_COLUMNS}, v.base, v.base_id, v.topic_id, v.
   LEFT JOIN filter_revisions r ON r.filter_id = g.filter_id AND r.revision = g.revision AND r.beside LIKE '%"faults_of":%'
   WHERE v.stream = ?`;
 
+/** The first condition on `beside` is that of the index `fault_revisions`, word for word, so that the index is used. */
+const SELECT_FOLLOWERS = `SELECT topic FROM group_identities WHERE filter_id IN
+  (SELECT filter_id FROM filter_revisions WHERE beside LIKE '%"faults_of":%' AND beside LIKE ?)`;
+
 /** Returns the views of a stream by name, deleted ones too. */
 export async function readViews(sql: Sql, stream: string): Promise<StoredView[]> {
-  const views = (await sql.rows(SELECT_VIEWS, stream)).map(viewOf);
-  // PostgreSQL would sort by its locale.
+  return inNameOrder((await sql.rows(SELECT_VIEWS, stream)).map(viewOf));
+}
+
+/** PostgreSQL would sort by its locale. */
+export function inNameOrder(views: readonly StoredView[]): StoredView[] {
   return views.toSorted((a, b) => (a.name < b.name ? -1 : 1));
 }
 
-export async function readFaultViews(sql: Sql, stream: string): Promise<StoredView[]> {
-  return (await sql.rows(`${SELECT_VIEWS} AND r.beside IS NOT NULL`, stream)).map(viewOf);
+/** Returns the views that deliver the faults of this one. */
+export async function readFollowers(sql: Sql, { stream, name }: ViewName): Promise<StoredView[]> {
+  // This finds too many: those of other streams and earlier revisions, and those of `a-b` for `a_b`.
+  const rows = await sql.rows(SELECT_FOLLOWERS, `%"faults_of":"${name}"%`);
+  const names = new Set(rows.map((row) => textOf(row, 'topic')));
+  const views = await Promise.all(Array.from(names, (one) => findView(sql, { stream, name: one })));
+  return views.filter((view): view is StoredView => view?.faults_of === name);
 }
 
 export async function findView(sql: Sql, { stream, name }: ViewName): Promise<StoredView | undefined> {
@@ -56,17 +68,7 @@ export function refuseMissingView(name: string): never {
   refuse('not_found', `There is no view ${JSON.stringify(name)}. Check the name.`);
 }
 
-export async function readKafkaTopics(sql: Sql, stream: string): Promise<StreamTopics> {
-  const views = await readViews(sql, stream);
-  const rows = await sql.rows(
-    `SELECT DISTINCT topic FROM group_identities
-      WHERE stream = ? AND is_current = 1 AND group_name <> '' AND filter_id IS NOT NULL`,
-    stream,
-  );
-  return { views, filtered: new Set(rows.map((row) => textOf(row, 'topic'))) };
-}
-
-export function indexTopics({ views, filtered }: StreamTopics): KafkaTopics {
+export function indexTopics({ views, filtered }: Pick<StreamTopics, 'views' | 'filtered'>): KafkaTopics {
   const byName = new Map(views.map((view) => [view.name, view]));
   const byId = new Map(views.map((view) => [view.topic_id, view]));
   return {

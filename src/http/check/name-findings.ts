@@ -44,7 +44,7 @@ async function rethrowWithNearTopic(thrown: unknown, call: RouteCall, base: stri
   const { code, field } = problemOf(thrown);
   if (code !== 'not_found' || field !== '/topic') throw thrown;
   const { stream } = viewOf(call);
-  const views = new Set((await call.catalog().views(stream)).map(({ name }) => name));
+  const views = new Set((await kafkaOf(call).topics()).views.map(({ name }) => name));
   const log = { broker: stream, source: { stream, topic: base } };
   const near = await similarTopic(call.runner(), log, call.trace, call.trace.gone, views);
   if (near === undefined) throw thrown;
@@ -60,10 +60,11 @@ async function lockedWarnings(call: RouteCall, locked: LockedTopic, base: string
 }
 
 export async function checkNames(call: RouteCall, topic: string): Promise<void> {
-  const { stream, name } = viewOf(call);
+  const { name } = viewOf(call);
   if (name.startsWith('__') || topic.startsWith('__'))
     refuse('invalid_request', "Topics that start with __ are Kafka's own. They can't be views or bases.");
-  const other = (await call.catalog().views(stream)).find((view) => view.name === topic || view.topic === name);
+  const { views } = await kafkaOf(call).topics();
+  const other = views.find((view) => view.name === topic || view.topic === name);
   if (other)
     refuse('conflict', `${other.name} is a view of ${other.topic}, and no topic can be both a view and a base.`);
 }

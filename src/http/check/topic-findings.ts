@@ -11,6 +11,7 @@ import type { FoundTopic } from '../../run/logs/logs.js';
 import { refuseMissing } from '../../search/ranges.js';
 import type { Finding } from '../../wire/filter-request.js';
 import type { RouteCall } from '../route.js';
+import { ifThere } from '../routes/catalog-change.js';
 import { mistake, note, unchecked } from './finding.js';
 
 export interface CheckedTopic {
@@ -65,7 +66,7 @@ export async function viewFinding(call: RouteCall, log: FoundLog): Promise<Findi
   if (!('broker' in log)) return undefined;
   const { remote } = call.runner().logs.broker(log.broker);
   const { stream, topic } = log.source;
-  const isListed = (await call.catalog().views(stream)).some(({ name }) => name === topic);
+  const isListed = (await ifThere(() => call.catalog().view(stream, topic))) !== undefined;
   // If the broker fails, the checks of the records say so.
   const isView = isListed || (await remote.isViewTopic?.(topic, false, call.trace.gone).catch(asRefusal));
   if (isView !== true) return undefined;

@@ -48,7 +48,7 @@ export const VIEWS: RouteGroup = {
       },
       handle: async ({ query: { after = '', ...query }, ...call }) => {
         const { page_size } = listQueryOf(query);
-        const all = await call.catalog().views(kafkaOf(call).settings.stream);
+        const { views: all } = await kafkaOf(call).topics();
         const left = all.filter((view) => view.name > after && maySeeView(call.trace.caller, view));
         const views = await statusesOf(call, kafkaOf(call), left.slice(0, page_size));
         return { views, ...(left.length > page_size && { next_after: left[page_size - 1]!.name }) };

@@ -30,7 +30,7 @@ export async function definitionOfView(policies: Policies, view: StoredView): Pr
 /** Throws `conflict` unless the view is still as it was. */
 export async function confirmView(policies: Policies, { view, version }: ViewDefinition): Promise<void> {
   const now = (await policies.kafkaTopics(view.stream)).viewNamed(view.name) ?? refuseView(view.name, 'is deleted.');
-  // It is the same object until the catalog changes.
+  // It is the same object until the view or its policy changes.
   if (now !== view && (await definitionOfView(policies, now)).version !== version)
     refuseView(view.name, 'was changed while it was being read. Start again.');
 }

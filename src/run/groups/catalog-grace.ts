@@ -200,10 +200,13 @@ export class CatalogGrace {
     const filters = new Map<string, KafkaGroup>();
     for (const view of topics.views) {
       if (view.state !== 'active' || view.private) continue;
-      // An embedded catalog answers on this thread.
-      await new Promise((resolve) => setImmediate(resolve));
-      if (this.#timer === undefined) return undefined;
-      const found = await policies.ofView(view, confirmed).catch(unlessUnavailable);
+      let found = policies.lastOfView(view);
+      if (found === undefined) {
+        // An embedded catalog answers on this thread.
+        await new Promise((resolve) => setImmediate(resolve));
+        if (this.#timer === undefined) return undefined;
+        found = await policies.ofView(view, confirmed).catch(unlessUnavailable);
+      }
       if (found !== undefined && !hidesFields(found.entry.definition!.beside)) filters.set(view.name, found);
     }
     return new GraceViews(position, topics, filters);

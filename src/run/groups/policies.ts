@@ -4,7 +4,7 @@
  *
  * Answers are cached, because groups are read far more often than they change. A cached answer is used only after
  * confirming that the catalog's position hasn't moved. One confirmation serves a whole request, and all
- * others that ask in the same turn of the event loop.
+ * others that ask in the same turn of the event loop. A view's answer outlasts changes that don't concern that view.
  *
  * Invariants:
  * - A group runs unfiltered only if the catalog said so at its current position.
@@ -18,10 +18,11 @@ import type {
   NotedReader,
   Revision,
   StoredOffset,
+  StreamTopics,
 } from '../../catalog/catalog.js';
 import { ownerKey } from '../../catalog/filter-use.js';
 import type { StoredView } from '../../catalog/views/view.js';
-import { indexTopics, type KafkaTopics } from '../../catalog/views/views.js';
+import { indexTopics, type KafkaTopics, refuseMissingView } from '../../catalog/views/views.js';
 import { LIST_PAGE_MAX } from '../../core/limits/catalog-limits.js';
 import { SOURCE_NAME_BYTES_MAX } from '../../core/limits/limits.js';
 import type { Clock } from '../../core/clock.js';
@@ -37,7 +38,6 @@ import { checkStoredOffset, identityAt, type LogState } from '../../core/same-lo
 import { isViewKey, viewKey } from '../../core/view-key.js';
 import type { ResolvedRevision } from '../../wire/policy.js';
 import { CatalogReads, type CatalogReadsOptions, checkPosition } from './catalog-reads.js';
-import { onceForEach } from '../../core/once-for-each.js';
 import { type Answer, PolicyCache, type PolicyCacheBounds } from './policy-cache.js';
 
 export interface PoliciesOptions extends CatalogReadsOptions {
@@ -80,18 +80,16 @@ function alreadyResolved({ filters }: ScanQuery): Map<number, ResolvedEntry> {
   return new Map(filters.flatMap(({ resolved }, index) => (resolved ? [[index, resolved]] : [])));
 }
 
-/** PERF: every Fetch of a view looks its filter up. */
-const keyOfView = onceForEach(({ stream, name }: StoredView) => viewKey(stream, name));
-const nameOfKey = onceForEach(({ stream, topic, group }: GroupKey) => JSON.stringify([stream, topic, group]));
-
 export class Policies {
   private readonly clock: Clock;
   private readonly metrics: PoliciesOptions['metrics'];
   private readonly reads: CatalogReads;
   private readonly cache: PolicyCache;
-  /** By stream: the latest lookup of its topics with the position that it was begun at, and the latest answer. */
+  /** By stream: the running lookup of its topics with the position that it was begun at, and the latest answer. */
   private readonly topicLookups = new Map<string, { position: number; topics: Promise<KafkaTopics> }>();
-  private readonly lastTopics = new Map<string, KafkaTopics>();
+  private readonly lastTopics = new Map<string, { snapshot: StreamTopics; topics: KafkaTopics }>();
+  /** Each lives as long as its view's object, so the catalog's limits bound them. */
+  private readonly viewAnswers = new WeakMap<StoredView, KafkaGroup>();
 
   constructor(options: PoliciesOptions) {
     this.clock = options.clock;
@@ -186,7 +184,9 @@ export class Policies {
    * The key of a view always resolves to a filter. A missing or deleted view is `not_found`.
    */
   async ofKafkaGroup(key: GroupKey, confirmed = this.confirmation()): Promise<KafkaGroup | undefined> {
-    const { entry, reader } = await this.answer(nameOfKey(key), confirmed, () => this.kafkaGroup(key, confirmed));
+    const { entry, reader } = await this.answer(JSON.stringify([key.stream, key.topic, key.group]), confirmed, () =>
+      this.kafkaGroup(key, confirmed),
+    );
     return reader && { entry, reader };
   }
 
@@ -199,7 +199,10 @@ export class Policies {
     if (state === 'deleted') refuse('conflict', `The view ${name} is deleted.`);
     if (state === 'paused')
       refuse('conflict', `The view ${name} is paused. To resume it: ${commandText('winnow view resume', [name])}`);
-    const found = (await this.ofKafkaGroup(keyOfView(view), confirmed))!;
+    const current = (await this.kafkaTopics(view.stream, confirmed)).viewNamed(name) ?? refuseMissingView(name);
+    const kept = this.lastOfView(current);
+    const found = kept ?? (await this.lookUpView(current));
+    this.metrics.recordPolicy('filtered', kept === undefined ? 'catalog' : 'cache');
     const { policy, definition } = found.entry;
     const isNewer = policy.revision!.filter_id !== binding?.filter_id || policy.revision!.revision !== binding.revision;
     // A filter is looked up after its view. A newer one may be that of a view that isn't private, or has another base.
@@ -208,27 +211,27 @@ export class Policies {
     return found;
   }
 
+  /** Returns what {@link ofView} has found for this object, without asking the catalog whether the view has changed. */
+  lastOfView(view: StoredView): KafkaGroup | undefined {
+    return this.viewAnswers.get(view);
+  }
+
   /**
    * Returns the views and filtered topics of a stream as they are now, or throws `catalog_unavailable`. It is the same
    * object until the catalog changes, and all callers then share one lookup.
    */
   async kafkaTopics(stream: string, confirmed = this.confirmation()): Promise<KafkaTopics> {
     const position = await this.position(confirmed);
+    const last = this.lastTopics.get(stream);
+    if (last !== undefined && last.snapshot.position >= position) return last.topics;
     const known = this.topicLookups.get(stream);
     if (known !== undefined && known.position >= position) return known.topics;
-    const lookup = {
-      position,
-      topics: this.reads.lookUp('', (catalog) => catalog.kafkaTopics(stream)).then(indexTopics),
-    };
-    const isLatest = (): boolean => this.topicLookups.get(stream) === lookup;
+    const lookup = { position, topics: this.lookUpTopics(stream, last?.snapshot) };
     this.topicLookups.set(stream, lookup);
     try {
-      const topics = await lookup.topics;
-      if (isLatest() || !this.lastTopics.has(stream)) this.lastTopics.set(stream, topics);
-      return topics;
-    } catch (thrown) {
-      if (isLatest()) this.topicLookups.delete(stream);
-      throw thrown;
+      return await lookup.topics;
+    } finally {
+      if (this.topicLookups.get(stream) === lookup) this.topicLookups.delete(stream);
     }
   }
 
@@ -239,7 +242,7 @@ export class Policies {
 
   /** Returns the latest answer of {@link kafkaTopics} without asking the catalog. It may be out of date. */
   lastKafkaTopics(stream: string): KafkaTopics | undefined {
-    return this.lastTopics.get(stream);
+    return this.lastTopics.get(stream)?.topics;
   }
 
   /** Resolves the latest revision of a saved filter. */
@@ -260,6 +263,21 @@ export class Policies {
   /** Gives work on the notes of groups' starts the timeout of a lookup. Throws nothing but refusals. */
   withStarts<Result>(work: (starts: Catalog['starts']) => Promise<Result>): Promise<Result> {
     return this.reads.lookUp('', ({ starts }) => work(starts));
+  }
+
+  /** Lookups can overtake each other, so the higher position wins. */
+  private async lookUpTopics(stream: string, known: StreamTopics | undefined): Promise<KafkaTopics> {
+    const snapshot = await this.reads.lookUp('', (catalog) => catalog.kafkaTopics(stream, known));
+    if (snapshot.position > (this.lastTopics.get(stream)?.snapshot.position ?? -1))
+      this.lastTopics.set(stream, { snapshot, topics: indexTopics(snapshot) });
+    return this.lastKafkaTopics(stream)!;
+  }
+
+  /** The answer must be at least as new as the view's object, so it never comes from the cache of groups. */
+  private async lookUpView(view: StoredView): Promise<KafkaGroup> {
+    const found = await this.groupWithReader(viewKey(view.stream, view.name), '');
+    if (this.cache.isOn && !this.viewAnswers.has(view)) this.viewAnswers.set(view, found);
+    return this.lastOfView(view) ?? found;
   }
 
   private async ofRevision(
@@ -312,19 +330,21 @@ export class Policies {
   private async kafkaGroup(key: GroupKey, confirmed: Confirmation): Promise<Answer> {
     // A refusal has no position, so take it first. A client's name of 32 KiB, which no group can have, isn't cached.
     const position = this.cache.isOn && key.group.length <= SOURCE_NAME_BYTES_MAX ? await confirmed() : null;
-    const under = async (generation: string): Promise<Answer> => {
-      const answer = await this.group(key, generation, '', 0);
-      const { group: policy, revision } = answer.entry.policy;
-      return { ...answer, reader: { group: key, generation, policy, revision } };
-    };
     try {
-      return await under('');
+      return await this.groupWithReader(key, '');
     } catch (thrown) {
       const code = thrown instanceof Refusal ? thrown.code : undefined;
       if (code === 'not_found' && !isViewKey(key)) return { entry: NO_GROUP, position };
       if (code !== 'source_changed') throw thrown;
-      return under((await this.reads.lookUp('', (catalog) => catalog.group(key))).identity.source_generation);
+      const { identity } = await this.reads.lookUp('', (catalog) => catalog.group(key));
+      return this.groupWithReader(key, identity.source_generation);
     }
+  }
+
+  private async groupWithReader(key: GroupKey, generation: string): Promise<Answer & KafkaGroup> {
+    const answer = await this.group(key, generation, '', 0);
+    const { group: policy, revision } = answer.entry.policy;
+    return { ...answer, reader: { group: key, generation, policy, revision } };
   }
 
   private async group(key: GroupKey, generation: string, field: string, least: number): Promise<Answer> {

@@ -221,13 +221,10 @@ describe.each(['true', 'false'])('a private view, with kafka.fetch_once = %s', (
 
     it('gives nothing to a Fetch that is about to look its filter up', async () => {
       const { base, view, ann } = await published();
-      const spy = vi.spyOn(Policies.prototype, 'ofKafkaGroup').mockImplementation(async function (
-        this: Policies,
-        ...asked
-      ) {
+      const spy = vi.spyOn(Policies.prototype, 'ofView').mockImplementation(async function (this: Policies, ...asked) {
         spy.mockRestore();
         await widen(base, view);
-        return this.ofKafkaGroup(...asked);
+        return this.ofView(...asked);
       });
       expect(await ann.poll(SLEEPING)).toMatchObject([{ bytes: 0 }]);
     });

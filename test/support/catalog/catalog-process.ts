@@ -50,6 +50,7 @@ const METHODS = [
   'revision',
   'group',
   'views',
+  'kafkaTopics',
   'policy',
   'acknowledge',
   'offsets',

@@ -5,9 +5,11 @@
  * the others saw its result.
  */
 import { expect } from 'vitest';
-import type { Catalog, Operation, OperationOutcome } from '../../../src/catalog/catalog.js';
+import type { Catalog, Operation, OperationOutcome, StreamTopics } from '../../../src/catalog/catalog.js';
 import type { CatalogLimits } from '../../../src/catalog/settings.js';
-import { type ErrorCode, Refusal } from '../../../src/core/error-codes.js';
+import type { StoredView } from '../../../src/catalog/views/view.js';
+import { viewKey } from '../../../src/core/view-key.js';
+import { type ErrorCode, problemOf, Refusal } from '../../../src/core/error-codes.js';
 import { CatalogModel, filterObject, groupObject, type ModelOutcome, revisionObject } from './catalog-model.js';
 import { randomAcknowledgment, randomFinding, randomLocated, randomMutation } from '../random/random-mutations.js';
 import type { Seeded } from '../random/seeded.js';
@@ -29,6 +31,8 @@ export class CatalogTrial {
   readonly #model: CatalogModel;
   readonly #first = new Map<Operation, OperationOutcome>();
   readonly #generations = new Map<string, number>();
+  readonly #policies = new WeakMap<StoredView, object>();
+  #topics: StreamTopics | undefined;
   #operations = 0;
   /** How often each kind of outcome was seen, for tests that want to know that the work was of use. */
   readonly seen = new Map<string, number>();
@@ -57,6 +61,19 @@ export class CatalogTrial {
     await this.#lookAtGroups();
     const views = [...this.#model.views.keys()].toSorted().map((name) => this.#model.viewObject(name));
     expect(timeless(await this.#catalog.views('s'))).toEqual(views);
+    await this.#followTopics();
+  }
+
+  /** A snapshot that follows the changes equals a whole one, and a view that keeps its object has kept its policy. */
+  async #followTopics(): Promise<void> {
+    this.#topics = await this.#catalog.kafkaTopics('s', this.#topics);
+    expect(this.#topics).toEqual(await this.#catalog.kafkaTopics('s'));
+    for (const view of this.#topics.views) {
+      const policy = await this.#catalog.policy(viewKey('s', view.name), '').catch(problemOf);
+      const now = { ...policy, catalog_position: 0 };
+      expect(now).toEqual(this.#policies.get(view) ?? now);
+      this.#policies.set(view, now);
+    }
   }
 
   /** Compares everything that can be read. */
