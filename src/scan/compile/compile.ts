@@ -19,7 +19,12 @@ import type { Clock } from '../../core/clock.js';
 import { domainDigest } from '../../core/digest.js';
 import { type ErrorCode, type Problem, Refusal, refuse } from '../../core/error-codes.js';
 import type { Kernel } from '../../core/kernel.js';
-import { PATTERNS_PER_SCAN_MAX, PATTERNS_PER_WORKER_MAX, PAYLOAD_BYTES_MAX } from '../../core/limits/limits.js';
+import {
+  FETCHED_PAYLOAD_BYTES,
+  PATTERNS_PER_SCAN_MAX,
+  PATTERNS_PER_WORKER_MAX,
+  PAYLOAD_BYTES_MAX,
+} from '../../core/limits/limits.js';
 import { FILTER_OPTION_LIST, hidesFields, type OptionName } from '../../core/options/filter-options.js';
 import { ValueTape } from '../../core/record/value-tape.js';
 import {
@@ -180,7 +185,8 @@ export class ScanCompiler {
     if (known !== undefined) return known;
     const spec = specOf(specBytes) as FilterSetSpec;
     const schemas = this.schemaCache.seenBy(spec.schemas);
-    const compiled = this.filterSet(filterSetKey(spec, schemas), spec, schemas, noCounters());
+    const limits = { maxPayloadBytes: Math.max(this.limits.maxPayloadBytes, FETCHED_PAYLOAD_BYTES) };
+    const compiled = this.filterSet(`fetch ${filterSetKey(spec, schemas)}`, spec, schemas, noCounters(), limits);
     spec.filters.forEach((filter, i) => checkOptions(filter, compiled.filters[i]!));
     this.fetches.set(key, compiled, weightOf(spec));
     return compiled;
@@ -271,11 +277,12 @@ export class ScanCompiler {
     spec: FilterSetSpec,
     schemas: SeenSchemas,
     counters: SliceCounters,
+    limits: EvaluationLimits = this.limits,
   ): CompiledFilterSet {
     const known = this.filterSets.get(key);
     if (known === undefined) counters.filterCacheMisses += spec.filters.length;
     else counters.filterCacheHits += spec.filters.length;
-    const compiled = known ?? this.compileFilters(key, spec, schemas);
+    const compiled = known ?? this.compileFilters(key, spec, schemas, limits);
     // Check on a cache hit too: this request may expect a different digest or secret for the same text.
     known?.filters.forEach((filter, i) => {
       checkDigest(spec.filters[i]!, filter);
@@ -289,13 +296,14 @@ export class ScanCompiler {
     key: string,
     { filters: entries, countBy }: FilterSetSpec,
     schemas: SeenSchemas,
+    limits: EvaluationLimits,
   ): CompiledFilters {
     const filters = entries.map((entry) =>
       isUnfiltered(entry.resolved) ? UNFILTERED : this.compileRunnable(entry, schemas),
     );
     checkPatterns(filters);
     const stages = new StageClock(this.clock);
-    const inputs = programInputs(this.patterns, this.limits, this.kernel, this.tape);
+    const inputs = programInputs(this.patterns, limits, this.kernel, this.tape);
     const lowered = filters.map(asJudged);
     const reader = countBy && readerOf(lowered[0]!, countBy);
     const program = compileProgram(

@@ -17,7 +17,14 @@ import { CHECK_GO_ON, type SliceControl } from '../control.js';
 import { type FactsOfFault, faultFacts } from '../fault-detail.js';
 import { Output } from '../output.js';
 import { FilterBatcher } from './filter-batcher.js';
-import type { FetchPassEnd, FetchPassReply, FetchJob, LeaderTerms } from './fetch-task.js';
+import {
+  type Caution,
+  type FetchPassEnd,
+  type FetchPassReply,
+  type FetchJob,
+  type LeaderTerms,
+  NO_RECORD,
+} from './fetch-task.js';
 import { PassPlace } from './pass-place.js';
 import { packResults } from './pass-reply.js';
 import type { ViewPassResult } from './view-task.js';
@@ -129,20 +136,27 @@ export class FetchPass {
   /** Returns null if there is more to do in another turn. It always gets past one record or batch, or ends. */
   private walk(): FetchPassEnd | null {
     const { cursor, control, leader, place } = this;
+    const caution = this.job.leader?.caution;
+    const isPlain = this.job.acquired === undefined && caution === undefined;
     this.open();
+    if (caution !== undefined) cursor.prefilter = null;
     let end: FetchPassEnd | null = null;
     do {
       if (cursor.leftInBatch === 0) place.mark();
-      const maySkip = this.job.acquired === undefined && (this.isQuiet || cursor.rows.isNextRuledOut);
+      const maySkip = isPlain && (this.isQuiet || cursor.rows.isNextRuledOut);
       if (maySkip && this.skipRejected()) continue;
       const status = cursor.next();
       if (status === CURSOR_FRAME) {
-        this.examine();
+        if (caution === undefined) this.examine();
+        else this.examineWith(caution);
         if (leader !== undefined) end = leader.end;
         else if (this.running === 0) end = {};
       } else if (status === CURSOR_SKIPPED) {
         place.mark();
         control.skipped();
+      } else if (status === CURSOR_DAMAGED && cursor.fault === 'unpacked_size' && leader && !this.job.acquired) {
+        place.mark();
+        return leader.takeOversized();
       } else {
         end = status === CURSOR_DAMAGED ? { damage: cursor.fault } : {};
       }
@@ -159,7 +173,7 @@ export class FetchPass {
   /** Adds what only the leader's end needs. The cursor is still at the record that ended it. */
   private explained(end: FetchPassEnd): FetchPassEnd {
     if (end.wanted !== undefined) return { wanted: this.wantedByLeader() };
-    if (end.fault === undefined) return end;
+    if (end.fault === undefined || end.fault.detail !== undefined) return end;
     const { schema, ...facts } = this.leader!.output.facts();
     return { fault: { ...end.fault, ...schemaMembers(schema), ...facts } };
   }
@@ -206,6 +220,21 @@ export class FetchPass {
     if (count > 0) this.evaluate(count, frameBytes);
     this.place.examined += 1;
     this.place.unvalidated += program.unvalidated;
+  }
+
+  /** The time is checked after each record, so a worker that is killed has spent it on one. */
+  private examineWith({ judging, givenUp }: Caution): void {
+    const { offset } = this.cursor.frame;
+    this.control.skipped();
+    if (givenUp.includes(offset) && this.isWanted(offset)) {
+      this.leader!.giveUp();
+      this.place.examined += 1;
+      // The next record may cost the worker too, and this progress with it.
+      return this.control.endSlice();
+    }
+    judging[0] = offset;
+    this.examine();
+    judging[0] = NO_RECORD;
   }
 
   /** Gives the record to the program's candidates. A shared pass times each, to tell which filter is slow. */

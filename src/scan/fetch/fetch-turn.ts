@@ -7,6 +7,7 @@
  */
 import type { Clock } from '../../core/clock.js';
 import type { Problem } from '../../core/error-codes.js';
+import { SLOW_PASS_BYTES_PER_MS } from '../../core/limits/fetch-filter-limits.js';
 import { CHECK_GO_ON, SliceControl } from '../control.js';
 import { problemFrom, type SliceRunner } from '../slice.js';
 import type { FetchTask, ViewTask } from '../task.js';
@@ -111,7 +112,10 @@ class Turn implements PassTurn {
   }
 
   isOverdue(nowMs: number): boolean {
-    if (nowMs > this.#overdueAtMs) this.#overdueAtMs = this.#startedAtMs + this.#workMsMax + this.idleMs();
+    if (nowMs <= this.#overdueAtMs) return false;
+    // Each follower that is left behind at a large record would decode it again.
+    const decodingMs = this.control.largeRecordBytes / SLOW_PASS_BYTES_PER_MS;
+    this.#overdueAtMs = this.#startedAtMs + this.#workMsMax + decodingMs + this.idleMs();
     return nowMs > this.#overdueAtMs;
   }
 
