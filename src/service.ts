@@ -56,7 +56,8 @@ import { usableProcessors } from './pool/processors.js';
 import { ScanPool } from './pool/scan-pool.js';
 import { CatalogGrace } from './run/groups/catalog-grace.js';
 import { STATUS_SHARD } from './run/groups/group-lag.js';
-import { GroupMonitor, logFaultEvent } from './run/groups/group-monitor.js';
+import { FaultLog } from './run/groups/fault-log.js';
+import { GroupMonitor } from './run/groups/group-monitor.js';
 import { JointPasses } from './run/groups/joint-passes.js';
 import { MatchLag } from './run/groups/match-lag.js';
 import { Policies } from './run/groups/policies.js';
@@ -177,8 +178,8 @@ async function startWithCatalog(config: Config, options: ServiceOptions, renewal
   const audit =
     options.audit ?? openAudit(config.audit, log, { onFailed: (output) => metrics.recordAuditFailure(output) });
   const keys = new KeyRing(config.auth.keys);
-  const groupMonitor = options.catalog && groupMonitorOf(options.catalog, log);
   const policies = options.catalog && policiesOf(options.catalog, config, metrics, log);
+  const groupMonitor = options.catalog && groupMonitorOf(options.catalog, policies!, log);
   const cache = new ColumnCache({ config, metrics, warn: (fields, message) => log.warn(fields, message) });
   const stopping = new AbortController();
   const brokerSide =
@@ -465,11 +466,16 @@ function policiesOf(catalog: Catalog, config: Config, metrics: Metrics, log: Log
   return new Policies({ catalog, metrics, clock: PROCESS_CLOCK, cache: config.policies, onFault });
 }
 
-function groupMonitorOf({ progress }: Catalog, log: Logger): GroupMonitor {
+function groupMonitorOf({ progress }: Catalog, policies: Policies, log: Logger): GroupMonitor {
+  const faults = new FaultLog({
+    log,
+    clock: PROCESS_CLOCK,
+    baseOf: ({ stream, topic }) => policies.lastKafkaTopics(stream)?.viewNamed(topic)?.topic,
+  });
   return new GroupMonitor({
     progress,
     clock: PROCESS_CLOCK,
-    onEvent: (event) => logFaultEvent(log, event),
+    onEvent: (event) => faults.write(event),
     warn: (fields, message) => log.warn(fields, message),
     onFault: (fault) => log.error({ fault: faultPlace(fault) }, 'catalog fault'),
   });

@@ -20,8 +20,22 @@ groups:
           summary: The replica {{ $labels.instance }} can't be scraped
           description: Read its log. "winnow config check" finds settings that keep it from starting.
 
+      - alert: WinnowViewsStuckTogether
+        expr: count_values without (view) ("stuck_at", max without (instance, pod) (winnow_view_stuck_offset)) > 1
+        for: 2m
+        labels: { severity: critical }
+        annotations:
+          summary: At least {{ $value }} views are stuck at offset {{ $labels.stuck_at }} of partition {{ $labels.partition }}
+          description: Their consumers get no further. "winnow kafka check" says why, and how to get them all past it.
+
+      # It leaves out the views of the alert above.
       - alert: WinnowViewStuck
-        expr: max without (instance, pod) (winnow_view_stuck_offset)
+        expr: |
+          max without (instance, pod) (winnow_view_stuck_offset) and ignoring (stuck_at) (
+            count_values without () ("stuck_at", max without (instance, pod) (winnow_view_stuck_offset))
+            unless ignoring (view)
+            count_values without (view) ("stuck_at", max without (instance, pod) (winnow_view_stuck_offset)) > 1
+          )
         for: 2m
         labels: { severity: critical }
         annotations:

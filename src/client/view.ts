@@ -117,6 +117,16 @@ export class View {
   }
 
   /**
+   * Like {@link skip}, for all views of its base that the caller may move, and returns their number. Each drops the
+   * record only if it would stop there.
+   */
+  async skipInAllViews(partitionId: number, offset: number): Promise<number> {
+    const body = { partition_id: partitionId, offset, all_views: true };
+    return (await this.connection.askAgain<{ views: number }>({ method: 'POST', path: `${this.path}/skip`, body }))
+      .views;
+  }
+
+  /**
    * Gives back a topic that the view took over, and then warns `topic_given_back`. If groups have offsets there, it warns
    * `topic_kept` instead.
    */

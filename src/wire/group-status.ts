@@ -21,6 +21,12 @@ const GroupFaultSchema = Type.Object(
     at_micros: Uint53,
     ...FAULT_SCHEMA_MEMBERS,
     detail: Type.Optional(Type.String({ description: 'Like the schema, known only to a replica that met the fault.' })),
+    other_views: Type.Optional(
+      Type.Integer({
+        minimum: 1,
+        description: 'How many more views that the caller may see are stuck at this record.',
+      }),
+    ),
   },
   { description: 'What last stopped a read, and when it first did. It stays after the group has gone on.' },
 );

@@ -49,6 +49,12 @@ export async function saveSkip(
   }
   if (stuck.reason === 'source_corrupt')
     refuse('source_corrupt', `${refused}, because its batch can't be read. ${advice}`);
+  await addSkip(sql, identity, record);
+}
+
+/** Lets the listener drop a record that isn't skipped yet, if it stops the filter now or later. */
+export async function addSkip(sql: Sql, identity: number, record: RecordPlace): Promise<void> {
+  const { partition_id, offset } = record;
   const [last] = await sql.rows(
     'SELECT COALESCE(MAX(sequence), 0) AS sequence FROM group_skips WHERE identity = ?',
     identity,

@@ -176,7 +176,7 @@ export function statusMembers(
     const { partition_id: id, offset } = fault;
     const skip = `To go on without the record: ${skipCommand(subject, fault)}`;
     members.push(
-      ['stuck', `partition ${id} at ${offset}: ${faultText(fault)}`],
+      ['stuck', `partition ${id} at ${offset}${othersText(fault)}: ${faultText(fault)}`],
       ...(ownAdvice?.(fault, skip) ?? groupAdvice([fault], skip, subject)).map(adviceMember),
     );
     if (fault.reason !== 'source_changed' || subject.kind !== 'group') continue;
@@ -201,21 +201,28 @@ function adviceMember(advice: string): PrintedMember {
   return ['', advice];
 }
 
-/** The problems that `winnow kafka check` reports, each with its advice. */
-export function readerProblems(status: Figures, subject: GroupOrView): string[] {
+/** The problems that `winnow kafka check` reports, each with its advice. `told` collects the records that stop several views. */
+export function readerProblems(status: Figures, subject: GroupOrView, told: Set<string> = new Set()): string[] {
   const { kind, title, topic } = subject;
   const { partitions, waiting = [], left_out = {}, mostly_left_out } = status;
   const problems: string[] = [];
   for (const { partition_id: partition, stuck, last_fault: fault } of partitions) {
     if (!stuck || fault === undefined) continue;
-    const skip = skipCommand(subject, fault);
+    const skip = `To go past it: ${skipCommand(subject, fault)}`;
     const place = `${topic}, partition ${partition}, offset ${fault.offset}`;
     // Its wait, below, says the same.
     if (fault.reason === 'stalled' && waiting.some((wait) => wait.partition_id === partition)) continue;
+    let advice = groupAdvice([fault], skip, subject);
+    if (fault.other_views !== undefined) {
+      if (told.has(`${place} ${fault.reason}`)) continue;
+      told.add(`${place} ${fault.reason}`);
+      // A change of this view's policy would leave the others stuck.
+      advice = [faultAdvice(fault), ...advice.filter((text) => text === skip)];
+    }
     problems.push(
       fault.reason === 'source_corrupt'
-        ? `${title} is stuck at a damaged batch (${place}). Move ${kind === 'view' ? "its groups' offsets" : 'its offset'} in Kafka.`
-        : `${title} is stuck at a record (${faultText(fault)}) in ${place}. ${groupAdvice([fault], `To go past it: ${skip}`, subject).join(' ')}`.trimEnd(),
+        ? `${title} is stuck at a damaged batch (${place})${othersText(fault)}. Move ${kind === 'view' ? "its groups' offsets" : 'its offset'} in Kafka.`
+        : `${title} is stuck at a record (${faultText(fault)}) in ${place}${othersText(fault)}. ${advice.join(' ')}`.trimEnd(),
     );
   }
   for (const wait of waiting) {
@@ -233,6 +240,11 @@ export function readerProblems(status: Figures, subject: GroupOrView): string[] 
   return problems;
 }
 
-function skipCommand({ kind, names }: GroupOrView, { partition_id, offset }: GroupFault): string {
-  return commandText(`winnow ${kind} skip`, names, `--partition ${partition_id} --offset ${offset}`);
+function othersText({ other_views: count }: GroupFault): string {
+  return count === undefined ? '' : `, with ${count} other ${count === 1 ? 'view' : 'views'}`;
+}
+
+function skipCommand({ kind, names }: GroupOrView, { partition_id, offset, other_views }: GroupFault): string {
+  const reach = other_views === undefined ? '' : ' --all-views';
+  return commandText(`winnow ${kind} skip`, names, `--partition ${partition_id} --offset ${offset}${reach}`);
 }

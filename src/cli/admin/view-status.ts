@@ -183,14 +183,14 @@ function noMatchHint({ name, revision, listener, faults_of }: ViewStatus): strin
   return `To see why: ${commandText('winnow view preview', [name])}`;
 }
 
-/** Whole sentences, each with its advice. */
-export function viewProblems(status: ViewStatus): string[] {
+/** Whole sentences, each with its advice. All views of one report share `told`. */
+export function viewProblems(status: ViewStatus, told?: Set<string>): string[] {
   const { name, problems } = status;
   const resume = resumeHint(status);
   return [
     ...(resume === undefined ? [] : [`View ${name} is paused. ${resume}`]),
     ...problems.map(({ detail }) => `View ${name}: ${detail}`),
-    ...readerProblems(status, subjectOf(status)),
+    ...readerProblems(status, subjectOf(status), told),
   ];
 }
 

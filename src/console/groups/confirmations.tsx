@@ -60,8 +60,11 @@ export function SkipDialog({ fault, ...asked }: ConfirmationProps & { fault: Gro
   const { status } = asked;
   const { partition_id: partition, offset } = fault;
   const record = `offset ${offset} of partition ${partition}`;
+  const [isForAll, setForAll] = useState(fault.other_views !== undefined);
   const run = (): Promise<unknown> =>
-    (isView(status) ? winnow.view(status.name) : groupAt(winnow, status)).skip(partition, offset);
+    isView(status)
+      ? winnow.view(status.name)[isForAll ? 'skipInAllViews' : 'skip'](partition, offset)
+      : groupAt(winnow, status).skip(partition, offset);
   return (
     <Confirm
       {...asked}
@@ -75,6 +78,12 @@ export function SkipDialog({ fault, ...asked }: ConfirmationProps & { fault: Gro
         The consumers of <b>{nameOf(status)}</b> won't receive this record, and go on behind it without a restart. The
         record stays in the topic.
       </p>
+      {fault.other_views !== undefined && (
+        <label>
+          <input type="checkbox" checked={isForAll} onChange={() => setForAll(!isForAll)} /> Also in every other view of{' '}
+          {status.topic} that it stops
+        </label>
+      )}
       <pre class="muted">{faultText(fault)}</pre>
       <Notes texts={[!maySkip(fault) && `This record is probably not broken, and may match. ${faultAdvice(fault)}`]} />
     </Confirm>

@@ -4,7 +4,7 @@ import { useState } from 'preact/hooks';
 import { faultAdvice, faultText, type GroupFault, type ViewStatus } from '../../client/client.js';
 import { definitionOf, withoutLists } from '../deliver/definition.js';
 import { go, type Params } from '../parts/address.js';
-import { agoText } from '../parts/format.js';
+import { agoText, counted } from '../parts/format.js';
 import { membersOf, paramsOf } from '../parts/place.js';
 import { useSession } from '../parts/session.js';
 import { Message, Notes } from '../parts/states.js';
@@ -70,6 +70,7 @@ function Stuck({ ask, fault, isFirst, ...asked }: Watched & { fault: GroupFault;
         <pre>{faultText(fault)}</pre>
         <p>
           Its consumers first stopped here {agoText(fault.at_micros)}.{' '}
+          {fault.other_views && `It also stops ${counted(fault.other_views, 'other view')}. `}
           {isRecord && <Message text={faultAdvice(fault, '"Change filter" can also leave out all such records.')} />}
           {isDamage && 'The log is damaged or was replaced. Reset the offset to go on.'}
         </p>

@@ -11,9 +11,7 @@ import type { Clock } from '../../core/clock.js';
 import { problemOf, Refusal, type Problem } from '../../core/error-codes.js';
 import { onceForEach } from '../../core/once-for-each.js';
 import { RecentlyUsed } from '../../core/recently-used.js';
-import { groupAdvice } from '../../core/record/fault-advice.js';
 import { FAULT_CHECK_MS, NOTES_KEPT, NOTES_PER_WRITE, PLACE_REPEAT_MS } from '../../core/limits/status-limits.js';
-import { kindOf, namesOf } from '../../core/view-key.js';
 import type { PageOut } from '../../scan/task.js';
 import type { ScanQuery, TopicPlace } from '../../scan/plan/query.js';
 import type { PreparedScan, Rights } from '../run-request.js';
@@ -39,17 +37,6 @@ export type RefusalListener = (thrown: unknown) => Promise<void>;
 
 /** Returns a text that is the same for equal readers. */
 export const keyOfReader = onceForEach((reader: NotedReader) => JSON.stringify(reader));
-
-/** Writes the line of a group or view that gets stuck or goes on. */
-export function logFaultEvent(log: Record<'info' | 'warn', Warn>, { group, fault, isStuck }: FaultEvent): void {
-  const { partition_id, offset, reason, schema_id, schema_guid, detail } = fault;
-  const fields = { ...namesOf(group), partition_id, offset, reason };
-  const kind = kindOf(group);
-  if (!isStuck) return log.info(fields, `${kind} goes on`);
-  const advice =
-    groupAdvice([fault], `To go past the record, run "winnow ${kind} skip".`, { kind }).join(' ') || undefined;
-  log.warn({ ...fields, schema_id, schema_guid, detail, advice }, `${kind} is stuck`);
-}
 
 export class GroupMonitor {
   readonly sent = new SentIdentities();

@@ -72,6 +72,21 @@ tests:
               summary: Partition 2 of the view eu is stuck at offset 12345678901
               description: Its consumers get no further. "winnow view show eu" says why, and how to get past it.
 
+  - name: views that are stuck at one record fire one alert
+    interval: 1m
+    input_series:
+      - { series: 'up{job="winnow", instance="a"}', values: 1x30 }
+      - { series: 'winnow_view_stuck_offset{instance="a", view="acme", partition="2"}', values: 7x30 }
+      - { series: 'winnow_view_stuck_offset{instance="a", view="birch", partition="2"}', values: 7x30 }
+      - { series: 'winnow_view_stuck_offset{instance="a", view="cedar", partition="2"}', values: 7x30 }
+      - { series: 'winnow_view_stuck_offset{instance="a", view="eu", partition="2"}', values: 9x30 }
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 20m
+        exp_samples:
+          - { labels: '{alertname="WinnowViewsStuckTogether"}', value: 1 }
+          - { labels: '{alertname="WinnowViewStuck"}', value: 1 }
+
   - name: the first record that is left out fires, and so do later ones
     interval: 1m
     input_series:
