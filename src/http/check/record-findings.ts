@@ -5,7 +5,7 @@
  */
 import { withoutLists } from '../../catalog/views/hiding.js';
 import { grantsToSearch } from '../../core/access/advice.js';
-import { asRefusal } from '../../core/error-codes.js';
+import { asRefusal, Refusal } from '../../core/error-codes.js';
 import {
   type FieldLists,
   type GivenOptions,
@@ -65,8 +65,8 @@ export async function checkRecords(
     const first = await preview(hasPolicy ? { ...filter, fault_policy: 'stop' } : filter);
     const whole = first.fault && hasPolicy ? await preview({ ...filter, fault_policy: 'drop' }) : first;
     const trial = hidesFields(filter) || sample ? await tryOn(sample) : undefined;
-    // Notes are no reason to refuse a view, so it doesn't matter how far this one gets.
-    const ofNotes =
+    // These findings follow from the filter, so it doesn't matter how far this trial gets.
+    const ofPrivacy =
       isPrivate && !trial ? await tryOn({ max_records: 0, max_examined: RECORDS_MIN }).catch(asRefusal) : undefined;
     const presence = filter.dialect === 'cel' ? undefined : presenceTest(filter, paths);
     const { hints = [], optional_hints: optional = [] } =
@@ -81,7 +81,9 @@ export async function checkRecords(
       ...(view ? whole.counts.idleFindings() : []),
       // Without its records, the trial would cast doubt on paths that are right.
       ...(trial?.findings ?? []).filter((one) => gap === undefined || !isDoubtAboutPath(one)),
-      ...(ofNotes && 'findings' in ofNotes ? ofNotes.findings.filter(isPrivateNote) : []),
+      ...(ofPrivacy instanceof Refusal
+        ? [notChecked(ofPrivacy.problem.detail)]
+        : (ofPrivacy?.findings.filter(isAboutPrivacy) ?? [])),
     ];
     if (whole.examined === 0 && whole.fault === undefined && gap === undefined) {
       const hint = `The topic ${log.source.topic} has no records yet, so the filter wasn't tried on any.`;
@@ -113,8 +115,8 @@ function isDoubtAboutPath({ level, reason }: Finding): boolean {
   return level === 'note' && reason === 'path_not_found';
 }
 
-function isPrivateNote({ reason }: Finding): boolean {
-  return reason === 'before_shows_rejected' || reason === 'null_passes';
+function isAboutPrivacy({ reason }: Finding): boolean {
+  return reason === 'deletes_pass' || reason === 'before_shows_rejected' || reason === 'null_passes';
 }
 
 /** Only CEL has hints. So for another language, they come from an expression that asks for the same fields. */

@@ -24,10 +24,13 @@ export interface PassingGap {
 }
 
 /** A leaf, with the truth that it needs for the filter to match. */
-interface Test {
+export interface Test {
   readonly leaf: Leaf;
   readonly wanted: Truth;
 }
+
+/** Tells whether the object at a path may be a change event. */
+export type IsEvent = (steps: readonly string[]) => boolean;
 
 /** Each costs a walk over the filter, and a note names no more. */
 const FIELDS_NAMED_MAX = 16;
@@ -65,12 +68,12 @@ export function gapNotes(passing: readonly PassingGap[], dialect: string): Findi
   return [note('null_passes', hint)];
 }
 
-/** `isEvent` tells whether the object at a path may be a change event. `rule` is that of the payload. */
+/** `rule` is that of the payload. */
 export function rejectedRowNotes(
   root: Predicate,
   rule: FieldRule,
   paths: readonly RecordPath[],
-  isEvent: (steps: readonly string[]) => boolean,
+  isEvent: IsEvent,
 ): Finding[] {
   const tested = testsOf(root).flatMap(({ leaf }) => {
     const read = pathsIn(leaf);
@@ -138,7 +141,7 @@ function ruleBelow(rule: FieldRule, name: string): FieldRule {
 }
 
 /** True if the filter can match while only those tests hold that `mayHold` allows. */
-function mayMatch(predicate: Predicate, mayHold: (test: Test) => boolean, wanted: Truth = MATCH): boolean {
+export function mayMatch(predicate: Predicate, mayHold: (test: Test) => boolean, wanted: Truth = MATCH): boolean {
   if (predicate.node === 'not') return mayMatch(predicate.child, mayHold, negate(wanted));
   if (predicate.node !== 'all' && predicate.node !== 'any') return mayHold({ leaf: predicate, wanted });
   const may = (child: Predicate): boolean => mayMatch(child, mayHold, wanted);
@@ -146,7 +149,7 @@ function mayMatch(predicate: Predicate, mayHold: (test: Test) => boolean, wanted
   return needsAll ? predicate.children.every(may) : predicate.children.some(may);
 }
 
-function testsOf(predicate: Predicate, wanted: Truth = MATCH): Test[] {
+export function testsOf(predicate: Predicate, wanted: Truth = MATCH): Test[] {
   if (predicate.node === 'not') return testsOf(predicate.child, negate(wanted));
   if (predicate.node !== 'all' && predicate.node !== 'any') return [{ leaf: predicate, wanted }];
   return predicate.children.flatMap((child) => testsOf(child, wanted));
@@ -212,7 +215,7 @@ function pathsIn(leaf: Leaf): Path[] {
 }
 
 /** Lists have no step in the paths of `hide`, nor in those of a schema's fields. */
-function namesIn(path: Path): string[] {
+export function namesIn(path: Path): string[] {
   return path.filter((step) => typeof step === 'string');
 }
 

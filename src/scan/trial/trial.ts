@@ -15,6 +15,7 @@ import { reasonOf, REJECTED, SCHEMA_PENDING, SELECTED, verdictOf } from '../../c
 import { Hints } from '../../filter/advice/hints.js';
 import { dialectNamed } from '../../filter/dialect/dialects.js';
 import type { Datum } from '../../filter/oracle/decode-by-schema.js';
+import type { LoweredFilter } from '../../filter/ir.js';
 import { Evaluator } from '../../filter/oracle/evaluate.js';
 import type { EvaluatedRecord } from '../../filter/oracle/record-values.js';
 import type { RecordPart, RecordRules } from '../../rewrite/field-rule.js';
@@ -42,6 +43,7 @@ import { noVersions, VersionComparer } from './former-names.js';
 import { noteEmptied, noteHashed } from './hash-traps.js';
 import { allMissing, seekPaths } from './missing-paths.js';
 import { noteNamesakes } from './part-namesakes.js';
+import { deleteFindings } from './passing-deletes.js';
 import { gapNotes, passingGaps, rejectedRowNotes, unknownFieldNotes } from './private-notes.js';
 import { recordTree } from './record-tree.js';
 import { noteSchemaTraps } from './schema-traps.js';
@@ -85,6 +87,7 @@ class TrialProgram extends ExplainingProgram {
   private readonly output: Output;
   private readonly paths: readonly RecordPath[];
   private readonly rules: RecordRules;
+  private readonly evaluatorOf: (filter: LoweredFilter) => Evaluator;
   private readonly evaluator: Evaluator;
   private readonly decoder: RecordDecoder;
   private readonly hints: Hints;
@@ -102,7 +105,8 @@ class TrialProgram extends ExplainingProgram {
     const { regex } = compiler;
     this.output = new Output(entry, faultFacts(scan.schemas, compiler.limits));
     ({ paths: this.paths, rules: this.rules } = listsOf(scan));
-    this.evaluator = new Evaluator(lowered, sharedDecoders(scan.schemas)(lowered), regex);
+    this.evaluatorOf = (one) => new Evaluator(one, sharedDecoders(scan.schemas)(one), regex);
+    this.evaluator = this.evaluatorOf(lowered);
     const reading =
       codec === 'headers_only' ? {} : { codec, ...(schemaRefs.length > 0 && { schema_refs: [...schemaRefs] }) };
     this.decoder = new RecordDecoder(compiler, planReading(reading), scan.spec.schemas);
@@ -143,7 +147,7 @@ class TrialProgram extends ExplainingProgram {
     return {
       ...progressMembers(this.scan.spec, state),
       policy: this.scan.entries[0]!.policy.policy,
-      findings: [...trialFindings(this.found, this.paths, this.task), ...this.privateNotes()],
+      findings: [...trialFindings(this.found, this.paths, this.task), ...this.privateFindings()],
       hints: this.hints.sentences(),
       optional_hints: this.hints.optionalFields(),
       records: this.found.records.map((text) => JSON.parse(text)),
@@ -160,12 +164,16 @@ class TrialProgram extends ExplainingProgram {
     ];
   }
 
-  private privateNotes(): Finding[] {
+  private privateFindings(): Finding[] {
     if (!this.task.isPrivate) return [];
     const { events, knowsPayload, privateNotes } = this.found;
     const isEvent = (steps: readonly string[]): boolean => !knowsPayload || events.has(JSON.stringify(steps));
-    const { root } = this.scan.entries[0]!.lowered;
-    return [...rejectedRowNotes(root, this.rules.payload, this.paths, isEvent), ...privateNotes];
+    const { lowered } = this.scan.entries[0]!;
+    return [
+      ...deleteFindings(lowered, this.evaluatorOf, this.limits, isEvent),
+      ...rejectedRowNotes(lowered.root, this.rules.payload, this.paths, isEvent),
+      ...privateNotes,
+    ];
   }
 
   /** Returns the fields of the payload's latest schema. */

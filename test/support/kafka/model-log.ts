@@ -153,7 +153,7 @@ export class ModelLog {
     { producer, codec, gap = 0, each, damage }: Appending = {},
   ): void {
     const first = this.end + gap;
-    const records = values.flatMap((value, at) => (value === null ? [] : [{ ...each, offset: first + at, value }]));
+    const records = values.flatMap((value, at) => (value === null ? [] : [{ value, ...each, offset: first + at }]));
     const more = { ...(codec && { codec }), attributes: producer === undefined ? 0 : TRANSACTIONAL };
     this.#add({ first, next: first + values.length, records, producer }, records, more);
     damage?.(this.now.batches.at(-1)!.bytes);
