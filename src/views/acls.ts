@@ -1,35 +1,62 @@
 /** Finds the ACLs that decide who reads a private view, and words what they mean (docs/contract/views.md). */
 import { Refusal } from '../core/error-codes.js';
-import { shellWord } from '../core/shell-word.js';
 import { KAFKA_ERRORS } from '../kafka/protocol/error-codes.js';
-import { type Operation, OPERATIONS } from '../kafka/protocol/operations.js';
+import { isAuthorized } from '../kafka/protocol/operations.js';
 import { hasAcls } from '../kafka/rights-kind.js';
 import type { ViewAccess, ViewAcl } from '../wire/views.js';
 import type { Warning } from '../wire/warnings.js';
-import { ALLOW, allowing, EVERYONE, PREFIXED, someOf } from './acl-rules.js';
-import { baseWarnings, type GuardedTopic } from './base-acls.js';
+import { isAboveAcls, NOT_ENFORCED } from './acl-enforcement.js';
+import { aclsIn, allowing, EVERYONE, grantOptions, isGranted, someOf } from './acl-rules.js';
+import { baseWarnings, type GuardedBase, type GuardedTopic } from './base-acls.js';
 import { loginPolicy, readingPolicy } from './iam-policy.js';
+import { VIEW_OPERATIONS } from './missing-rights.js';
+import { ownCaveat, type OwnPrincipal, ownPrincipal } from './own-principal.js';
 import { roleNotes } from './roles.js';
 import type { AclAnswer, TopicAdmin } from './topic-admin.js';
 
-/** What the login does with a view's topic. Where a topic without ACLs is open to all, a reader's ACL would end that. */
-const LOGIN_OPERATIONS: readonly Operation[] = ['Describe', 'DescribeConfigs', 'Alter', 'Create'];
+/** What one request has asked about bases, by name. With it, a thousand views of one base ask about that once. */
+export type AskedBases = Map<string, Promise<BaseAnswer>>;
+
+type BaseAnswer = GuardedBase & Pick<AclAnswer, 'error'>;
 
 /** Pass the view's `base` only for a caller who may learn of its ACLs. */
-export async function accessOf(admin: TopicAdmin, name: string, base?: string): Promise<ViewAccess | undefined> {
+export async function accessOf(
+  admin: TopicAdmin,
+  name: string,
+  base: string | undefined,
+  asked: AskedBases = new Map(),
+): Promise<ViewAccess | undefined> {
   if (!hasAcls(admin.rightsKind)) return accessByRoles(admin, name, base);
   try {
     const answer = await admin.acls(name);
     // That is the problem `no_authorizer`, and no command for ACLs works there.
     if (answer.error === KAFKA_ERRORS.securityDisabled) return undefined;
-    if (answer.error !== KAFKA_ERRORS.none) return unlistedAccess(admin, name, whyUnlisted(answer));
+    if (answer.error !== KAFKA_ERRORS.none) return await unlistedAccess(admin, name, whyUnlisted(answer));
     const acls = aclsIn(answer);
-    const ofBase = base === undefined ? [] : await warningsOfBase(admin, { name, acls }, base);
-    return { acls, warnings: [...warningsOf(admin, name, acls), ...ofBase], ...adviceOf(admin, name) };
+    if (base !== undefined && !asked.has(base)) asked.set(base, askAboutBase(admin, base));
+    const ofBase = base === undefined ? undefined : await asked.get(base);
+    const own = ofBase?.own.isKnown ? ofBase.own : await ownPrincipal(admin.broker, [...acls, ...(ofBase?.acls ?? [])]);
+    // A base without ACLs may be open by default, so it shows nothing.
+    const isAbove =
+      ofBase?.isAbove || (!ofBase?.acls.length && (await isAboveAcls(admin, own, acls, await admin.operations(name))));
+    const warnings = [
+      ...(isAbove ? [NOT_ENFORCED] : []),
+      ...warningsOf(admin, own, name, acls),
+      ...(ofBase ? warningsOfBase(admin, { name, acls }, { ...ofBase, own, isAbove }) : []),
+    ];
+    return { acls, warnings, ...adviceOf(admin, own, name), missing_commands: grantCommands(admin, own, name, acls) };
   } catch (thrown) {
     if (!(thrown instanceof Refusal)) throw thrown;
     return unlistedAccess(admin, name, thrown.problem.detail);
   }
+}
+
+async function askAboutBase(admin: TopicAdmin, name: string): Promise<BaseAnswer> {
+  const [answer, operations] = await Promise.all([admin.acls(name), admin.operations(name)]);
+  const acls = aclsIn(answer);
+  const own = await ownPrincipal(admin.broker, acls);
+  const isAbove = await isAboveAcls(admin, own, acls, operations);
+  return { name, acls, own, isAbove, isReadable: isAuthorized(operations, 'Read') === true, error: answer.error };
 }
 
 function accessByRoles({ broker, rightsKind }: TopicAdmin, name: string, base = 'BASE'): ViewAccess {
@@ -38,61 +65,45 @@ function accessByRoles({ broker, rightsKind }: TopicAdmin, name: string, base = 
   return { ...access, policies: { login: loginPolicy(broker, name, base), reader: readingPolicy(broker, name) } };
 }
 
-function adviceOf(admin: TopicAdmin, name: string): Pick<ViewAccess, 'notes' | 'commands'> {
+function adviceOf(admin: TopicAdmin, own: OwnPrincipal, name: string): Pick<ViewAccess, 'notes' | 'commands'> {
   const notes = roleNotes(admin.rightsKind);
-  return { ...(notes.length > 0 && { notes }), commands: grantCommands(admin, name) };
+  return { ...(notes.length > 0 && { notes }), commands: grantCommands(admin, own, name, []) };
 }
 
 /** Only for a cluster that has ACLs. */
-export function unlistedAccess(admin: TopicAdmin, name: string, why: string): ViewAccess {
+export async function unlistedAccess(admin: TopicAdmin, name: string, why: string): Promise<ViewAccess> {
+  return { warnings: [unlistedWarning(admin, name, why)], ...adviceOf(admin, await ownPrincipal(admin.broker), name) };
+}
+
+function unlistedWarning(admin: TopicAdmin, name: string, why: string): Warning {
   const advice = admin.advice('acls', name, '--list --resource-pattern-type match');
   const hint = `Couldn't list the ACLs that decide who reads ${name}. ${why} You can list them yourself. ${advice}`;
-  return {
-    warnings: [{ level: 'unchecked', pointer: '', reason: 'acls_not_checked', hint }],
-    ...adviceOf(admin, name),
-  };
+  return { level: 'unchecked', pointer: '', reason: 'acls_not_checked', hint };
 }
 
-async function warningsOfBase(admin: TopicAdmin, view: GuardedTopic, base: string): Promise<Warning[]> {
-  const answer = await admin.acls(base);
-  if (answer.error !== KAFKA_ERRORS.none) return unlistedAccess(admin, base, whyUnlisted(answer)).warnings;
-  return baseWarnings(admin, view, { name: base, acls: aclsIn(answer) });
+function warningsOfBase(admin: TopicAdmin, view: GuardedTopic, base: BaseAnswer): Warning[] {
+  return base.error ? [unlistedWarning(admin, base.name, whyUnlisted(base))] : baseWarnings(admin, view, base);
 }
 
-function whyUnlisted({ error }: AclAnswer): string {
+function whyUnlisted({ error }: Pick<AclAnswer, 'error'>): string {
   if (error === KAFKA_ERRORS.clusterForbidden)
     return 'The login in kafka.broker needs Describe on the cluster for that.';
   return `The broker answers with Kafka's error ${error}.`;
 }
 
-/** One entry has all operations of a principal on a pattern. Brokers answer in no fixed order, so they are sorted. */
-function aclsIn({ resources }: AclAnswer): ViewAcl[] {
-  const entries = new Map<string, ViewAcl>();
-  for (const { name, patternType, acls } of resources) {
-    const pattern = patternType === PREFIXED ? `${name}*` : name;
-    for (const { principal, host, operation, permissionType } of acls) {
-      const permission = permissionType === ALLOW ? 'allow' : 'deny';
-      const key = JSON.stringify([principal, pattern, permission, host]);
-      const operations = [...(entries.get(key)?.operations ?? []), OPERATIONS[operation] ?? String(operation)];
-      entries.set(key, { principal, permission, operations: operations.toSorted(), pattern, host });
-    }
-  }
-  return [...entries.keys()].toSorted().map((key) => entries.get(key)!);
-}
-
-function warningsOf(admin: TopicAdmin, name: string, acls: readonly ViewAcl[]): Warning[] {
+function warningsOf(admin: TopicAdmin, own: OwnPrincipal, name: string, acls: readonly ViewAcl[]): Warning[] {
   // Confluent Cloud is never open by default, and readers with a role need no ACL.
   if (acls.length === 0 && admin.rightsKind !== 'confluent') {
     const hint =
       `No ACL matches ${name}. If the brokers have allow.everyone.if.no.acl.found, every user can read this view. ` +
-      `Any ACL closes it to all others, such as one for Winnow's login. ${admin.advice('acls', name, loginGrant(admin))}`;
+      `Any ACL closes it to all others, such as one for Winnow's login. ${admin.advice('acls', name, grantOptions(own.name, VIEW_OPERATIONS))}`;
     return [{ level: 'mistake', pointer: '', reason: 'no_acl', hint }];
   }
-  const wide = acls.filter((acl) => isWideRead(acl, acls) && acl.principal !== admin.principal);
+  const wide = acls.filter((acl) => isWideRead(acl, acls) && acl.principal !== own.name);
   if (wide.length === 0) return [];
   const named = someOf(wide.map(({ principal, pattern }) => `${principal} on ${pattern}`));
   const hint =
-    `ACLs with a wildcard or prefix allow reading ${name}: ${named}. If those users mustn't get ` +
+    `ACLs with a wildcard or prefix allow reading ${name}: ${named}.${ownCaveat(own)} If those users mustn't get ` +
     'its records, give the view another name, or deny them Read on it.';
   return [{ level: 'note', pointer: '', reason: 'wide_acl', hint }];
 }
@@ -103,19 +114,23 @@ function isWideRead(acl: ViewAcl, all: readonly ViewAcl[]): boolean {
 }
 
 /**
- * The login's ACLs are commands of their own, so that they stay when someone turns the reader's into `--remove`. It needs
- * one on the group for the lag, and on an open cluster the reader's ACL ends the right that it had there.
+ * Leaves out what the `given` ACLs allow. The login's ACLs are commands of their own, so that they stay when someone
+ * turns the reader's into `--remove`. It needs one on the group for the lag. On a cluster that is open by default, the
+ * reader's ACLs end the rights that the login had on both.
  */
-function grantCommands(admin: TopicAdmin, name: string): string[] {
-  const grants = [
-    loginGrant(admin),
-    '--add --allow-principal User:READER --consumer --group GROUP',
-    `--add --allow-principal ${shellWord(admin.principal)} --operation Describe --group GROUP`,
+function grantCommands(admin: TopicAdmin, own: OwnPrincipal, name: string, given: readonly ViewAcl[]): string[] {
+  const lacked = VIEW_OPERATIONS.filter((operation) => !isGranted(given, own.name, operation));
+  // An ACL with a prefix may be for anyone, such as an administrator.
+  const hasReader =
+    own.isKnown &&
+    given.some(
+      (acl) =>
+        acl.pattern === name && acl.principal !== own.name && allowing(given, acl.principal, 'Read').includes(acl),
+    );
+  const ofLogin = lacked.length === 0 ? [] : [admin.command('acls', name, grantOptions(own.name, lacked))];
+  const ofReader = [
+    admin.command('acls', name, '--add --allow-principal User:READER --consumer --group GROUP'),
+    admin.command('acls', undefined, `${grantOptions(own.name, ['Describe'])} --group GROUP`),
   ];
-  return grants.map((options) => admin.command('acls', name, options));
-}
-
-function loginGrant({ principal }: TopicAdmin): string {
-  const operations = LOGIN_OPERATIONS.map((operation) => `--operation ${operation}`);
-  return `--add --allow-principal ${shellWord(principal)} ${operations.join(' ')}`;
+  return hasReader ? ofLogin : [...ofLogin, ...ofReader];
 }

@@ -11,6 +11,7 @@
 import type { ViewAcl } from '../wire/views.js';
 import type { Warning } from '../wire/warnings.js';
 import { allowing, EVERYONE, someOf } from './acl-rules.js';
+import { ownCaveat, type OwnPrincipal } from './own-principal.js';
 import type { TopicAdmin } from './topic-admin.js';
 
 /** A topic's name, with the ACLs that match it. */
@@ -19,13 +20,21 @@ export interface GuardedTopic {
   readonly acls: readonly ViewAcl[];
 }
 
+/** A base, with what Winnow's login may do there. */
+export interface GuardedBase extends GuardedTopic {
+  readonly own: OwnPrincipal;
+  readonly isReadable: boolean;
+  /** True if the login has rights that no ACL gives. */
+  readonly isAbove: boolean;
+}
+
 /** Tells these warnings from those about the view's name. */
 export const BASE_POINTER = '/topic';
 
 const DENY_READER = '--add --deny-principal User:READER --operation Read';
 
-export async function baseWarnings(admin: TopicAdmin, view: GuardedTopic, base: GuardedTopic): Promise<Warning[]> {
-  const found = base.acls.length === 0 ? await withoutAcls(admin, view, base.name) : readersOfBoth(admin, view, base);
+export function baseWarnings(admin: TopicAdmin, view: GuardedTopic, base: GuardedBase): Warning[] {
+  const found = base.acls.length === 0 ? withoutAcls(admin, base) : readersOfBoth(admin, view, base);
   return found.map((warning) => ({
     level: warning.reason === 'open_base' ? 'mistake' : 'note',
     pointer: BASE_POINTER,
@@ -39,9 +48,9 @@ type Found = Pick<Warning, 'reason' | 'hint'>;
  * No request tells whether a cluster is open by default. But a login that reads a topic without ACLs is either on such
  * a cluster, or above the ACLs. Confluent Cloud is never open, so there the login has a role.
  */
-async function withoutAcls(admin: TopicAdmin, view: GuardedTopic, base: string): Promise<Found[]> {
-  if (admin.rightsKind === 'confluent' || !(await admin.may('Read', base))) return [];
-  if (await isAboveAcls(admin, view)) {
+function withoutAcls(admin: TopicAdmin, { name: base, isReadable, isAbove }: GuardedBase): Found[] {
+  if (admin.rightsKind === 'confluent' || !isReadable) return [];
+  if (isAbove) {
     const hint =
       `No ACL matches the base ${base}. If the brokers have allow.everyone.if.no.acl.found, every user can read all ` +
       "of it. Winnow can't tell, because its login has rights that no ACL gives, as a super user has. Give Winnow " +
@@ -56,18 +65,13 @@ async function withoutAcls(admin: TopicAdmin, view: GuardedTopic, base: string):
   return [{ reason: 'open_base', hint }];
 }
 
-/** True if the login may delete the view's topic, although that has ACLs and none allows it. */
-async function isAboveAcls(admin: TopicAdmin, { name, acls }: GuardedTopic): Promise<boolean> {
-  if (acls.length === 0) return false;
-  const candidates = admin.knowsPrincipal ? [admin.principal] : principalsIn(acls);
-  return candidates.every((one) => allowing(acls, one, 'Delete').length === 0) && admin.may('Delete', name);
-}
-
-function readersOfBoth(admin: TopicAdmin, view: GuardedTopic, base: GuardedTopic): Found[] {
+function readersOfBoth(admin: TopicAdmin, view: GuardedTopic, base: GuardedBase): Found[] {
   const byName: string[] = [];
   const asEveryone: string[] = [];
-  const readers = principalsIn([...view.acls, ...base.acls]).filter(
-    (principal) => principal !== admin.principal && allowing(view.acls, principal, 'Read').length > 0,
+  // The base may name every tenant. They matter only if the view lets everyone in.
+  const isForAll = allowing(view.acls, EVERYONE, 'Read').length > 0;
+  const readers = principalsIn(isForAll ? [...view.acls, ...base.acls] : view.acls).filter(
+    (principal) => principal !== base.own.name && allowing(view.acls, principal, 'Read').length > 0,
   );
   for (const principal of readers) {
     const onBase = allowing(base.acls, principal, 'Read');
@@ -81,7 +85,7 @@ function readersOfBoth(admin: TopicAdmin, view: GuardedTopic, base: GuardedTopic
   if (asEveryone.length > 0) {
     const hint =
       `An ACL for ${EVERYONE} lets these readers of ${view.name} read all of its base ${base.name}: ` +
-      `${someOf(asEveryone)}. ${closing}` +
+      `${someOf(asEveryone)}.${ownCaveat(base.own)} ${closing}` +
       (asEveryone.includes(EVERYONE) ? '' : ` Or deny it to each reader, in place of READER. ${advice}`);
     found.push({ reason: 'open_base', hint });
   } else if (allowing(base.acls, EVERYONE, 'Read').length > 0) {
@@ -92,7 +96,7 @@ function readersOfBoth(admin: TopicAdmin, view: GuardedTopic, base: GuardedTopic
   if (byName.length > 0) {
     const hint =
       `These readers of ${view.name} may also read its base ${base.name}, so the view hides nothing from them: ` +
-      `${someOf(byName)}. If one mustn't, deny it that, in place of READER. ${advice}`;
+      `${someOf(byName)}.${ownCaveat(base.own)} If one mustn't, deny it that, in place of READER. ${advice}`;
     found.push({ reason: 'wide_acl', hint });
   }
   return found;

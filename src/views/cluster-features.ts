@@ -72,7 +72,7 @@ export async function featuresOf(
   const rights: RightsVerdict = await onSample([METADATA_WITH_IDS.api], (topic) =>
     rightsVerdict(cluster, admin, topic),
   );
-  const guarded = await onSample([], (topic) => authorizerVerdict(admin, topic));
+  const guarded = await onSample([], () => authorizerVerdict(admin));
 
   const hasViews = views.works === 'no' ? no('It needs views.') : YES;
   const features: Feature[] = [
@@ -129,8 +129,8 @@ async function viewsVerdict(admin: TopicAdmin, { name, id, replicas }: Sample): 
   return no(`A view needs a topic with ${lock}. ${declined('create', TRIAL_TOPIC, answer)}`);
 }
 
-async function authorizerVerdict(admin: TopicAdmin, { name }: Sample): Promise<Verdict> {
-  return (await admin.lacksAuthorizer(name)) ? no('The broker has no authorizer.') : YES;
+async function authorizerVerdict(admin: TopicAdmin): Promise<Verdict> {
+  return (await admin.lacksAuthorizer()) ? no('The broker has no authorizer.') : YES;
 }
 
 type RightsVerdict = Verdict & { readonly isTooGenerous?: true };

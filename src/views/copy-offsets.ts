@@ -15,8 +15,10 @@ import { KAFKA_ERRORS } from '../kafka/protocol/error-codes.js';
 import { groupRight, hasAcls } from '../kafka/rights-kind.js';
 import type { CopiedPartition, CopyOffsetsRequest, OffsetCopy } from '../wire/offset-copy.js';
 import type { Warning } from '../wire/warnings.js';
+import { grantOptions } from './acl-rules.js';
 import { check } from './empty-topic.js';
 import { hasPlace, planOffset, type PlannedOffset } from './offset-plan.js';
+import { askOwnPrincipal } from './own-principal.js';
 import type { TopicAdmin } from './topic-admin.js';
 import { mismatchesOf } from './view-problems.js';
 
@@ -115,7 +117,7 @@ async function obstaclesTo(
       ].join(' '),
     );
   const lacks = { group: mayUseGroup === false, topic: readable.get(to.topic) === false };
-  if (lacks.group || lacks.topic) obstacles.push(rightsText(admin, to, lacks));
+  if (lacks.group || lacks.topic) obstacles.push(await rightsText(admin, to, lacks));
   return obstacles;
 }
 
@@ -140,10 +142,10 @@ async function write(
     written.length === 0
       ? 'Nothing was copied.'
       : `The copy failed for ${failed}. Don't start the consumers before a second run has copied the rest.`;
-  refuse('conflict', `${outcome} ${causeOf(error, admin, to)}`);
+  refuse('conflict', `${outcome} ${await causeOf(error, admin, to)}`);
 }
 
-function causeOf(error: number, admin: TopicAdmin, to: Side): string {
+async function causeOf(error: number, admin: TopicAdmin, to: Side): Promise<string> {
   if (MEMBER_ERRORS.includes(error)) return membersText(to);
   const lacks = { group: error === KAFKA_ERRORS.groupForbidden, topic: error === KAFKA_ERRORS.topicForbidden };
   if (lacks.group || lacks.topic) return rightsText(admin, to, lacks);
@@ -156,15 +158,19 @@ function membersText({ group }: Side): string {
 }
 
 /** Names only what is missing: on a cluster that is open by default, a first ACL would lock the consumers out. */
-function rightsText(admin: TopicAdmin, { topic, group }: Side, lacks: { group: boolean; topic: boolean }): string {
-  const { rightsKind, principal } = admin;
+async function rightsText(
+  admin: TopicAdmin,
+  { topic, group }: Side,
+  lacks: { group: boolean; topic: boolean },
+): Promise<string> {
+  const { rightsKind } = admin;
   const rights = [
     ...(lacks.group ? [`${groupRight(rightsKind, 'Read')} on the group ${group}`] : []),
     ...(lacks.topic ? [`${admin.right('Read')} on the topic ${topic}`] : []),
   ];
   const fact = `To commit, Winnow's login in kafka.broker needs ${rights.join(' and ')}.`;
   const onGroup = lacks.group ? `--group=${shellWord(group)} ` : '';
-  const grant = `${onGroup}--add --allow-principal ${shellWord(principal)} --operation Read`;
+  const grant = onGroup + grantOptions((await askOwnPrincipal(admin)).name, ['Read']);
   return hasAcls(rightsKind) ? `${fact} ${admin.advice('acls', lacks.topic ? topic : undefined, grant)}` : fact;
 }
 

@@ -8,8 +8,9 @@ import { type BrokerQuestion, speak } from '../kafka/client/questions.js';
 import { DESCRIBE_ACLS } from '../kafka/protocol/admin-messages.js';
 import { KAFKA_ERRORS } from '../kafka/protocol/error-codes.js';
 import { OPERATIONS } from '../kafka/protocol/operations.js';
-import { hasAcls, principalOf, rightsKindOf } from '../kafka/rights-kind.js';
+import { hasAcls, rightsKindOf } from '../kafka/rights-kind.js';
 import { ALLOW, PREFIXED, someOf } from './acl-rules.js';
+import { ownPrincipal } from './own-principal.js';
 import type { AclAnswer } from './topic-admin.js';
 
 /** Kafka's number for "any" in each member of a search. */
@@ -52,15 +53,18 @@ export function uncheckedText(why: string, broker: BrokerSettings): string {
 }
 
 /** Returns at most two warnings: one for the denials, and one for the ACLs that allow. */
-export function hostAclWarnings({ resources }: AclAnswer, broker: BrokerSettings): string[] {
+export async function hostAclWarnings({ resources }: AclAnswer, broker: BrokerSettings): Promise<string[]> {
   // Winnow's own login does come from Winnow's address.
-  const own = principalOf(broker);
+  const own = await ownPrincipal(
+    broker,
+    resources.flatMap(({ acls }) => acls),
+  );
   const [denials, grants] = [new Set<string>(), new Set<string>()];
   for (const { type, name, patternType, acls } of resources) {
     const resource = `${RESOURCES[type] ?? 'resource'} ${cut(name)}${patternType === PREFIXED ? '*' : ''}`;
     for (const { principal, host, operation, permissionType } of acls) {
       // Only brokers use ClusterAction, and their requests never pass the listener.
-      if (host === '*' || principal === own || OPERATIONS[operation] === 'ClusterAction') continue;
+      if (host === '*' || principal === own.name || OPERATIONS[operation] === 'ClusterAction') continue;
       (permissionType === ALLOW ? grants : denials).add(`${cut(principal)} from ${cut(host)} on ${resource}`);
     }
   }

@@ -1,10 +1,11 @@
 /** Finds what keeps private views from being served, or from being private (docs/contract/views.md, "Problems"). */
 import { isListed } from '../config/name-patterns.js';
 import { PROCESS_CLOCK } from '../core/clock.js';
-import { shellWord } from '../core/shell-word.js';
 import { hasAcls } from '../kafka/rights-kind.js';
 import type { ViewProblem } from '../wire/views.js';
+import { grantOptions } from './acl-rules.js';
 import { readingPolicy } from './iam-policy.js';
+import { askOwnPrincipal } from './own-principal.js';
 import type { TopicAdmin } from './topic-admin.js';
 
 /**
@@ -35,13 +36,13 @@ export class PrivateProblems {
   async of(bases: readonly string[], isRoutine = false): Promise<ReadonlyMap<string, readonly ViewProblem[]>> {
     if (bases.length === 0) return new Map();
     const readable = await this.#admin.readable(bases);
-    const ofCluster = await this.#ofCluster(bases[0]!, isRoutine);
-    return new Map(
-      bases.map((base) => {
-        const detail = this.whyUnlisted(base) ?? this.#whyUnreadable(base, readable);
-        return [base, detail === undefined ? ofCluster : [{ code: 'base_forbidden', detail }, ...ofCluster]];
-      }),
-    );
+    const ofCluster = await this.#ofCluster(isRoutine);
+    const problems = new Map<string, readonly ViewProblem[]>();
+    for (const base of new Set(bases)) {
+      const detail = this.whyUnlisted(base) ?? (await this.#whyUnreadable(base, readable));
+      problems.set(base, detail === undefined ? ofCluster : [{ code: 'base_forbidden', detail }, ...ofCluster]);
+    }
+    return problems;
   }
 
   /** Returns undefined if the brokers are new enough for private views. */
@@ -61,27 +62,27 @@ export class PrivateProblems {
     );
   }
 
-  #whyUnreadable(base: string, readable: ReadonlyMap<string, boolean | undefined>): string | undefined {
+  async #whyUnreadable(base: string, readable: ReadonlyMap<string, boolean | undefined>): Promise<string | undefined> {
     if (!readable.has(base) || readable.get(base) === true) return undefined;
     if (readable.get(base) === undefined)
       return `The broker doesn't tell who may read ${base} (its authorized operations), and private views need that.`;
-    const advice = readingAdvice(this.#admin, base);
+    const advice = await readingAdvice(this.#admin, base);
     return `The login in kafka.broker may not read ${base}, which its private views need. Check that name first. ${advice}`;
   }
 
-  async #ofCluster(anyTopic: string, isRoutine: boolean): Promise<ViewProblem[]> {
+  async #ofCluster(isRoutine: boolean): Promise<ViewProblem[]> {
     const nowMs = PROCESS_CLOCK.nowMs();
     if (isRoutine && nowMs - this.#soundAtMs < CLUSTER_TRUSTED_MS) return [];
-    const [tooOld, isOpen] = await Promise.all([this.ofVersions(), this.#admin.lacksAuthorizer(anyTopic)]);
+    const [tooOld, isOpen] = await Promise.all([this.ofVersions(), this.#admin.lacksAuthorizer()]);
     const problems = [...(tooOld ? [tooOld] : []), ...(isOpen ? [NO_AUTHORIZER] : [])];
     this.#soundAtMs = problems.length === 0 ? nowMs : -Infinity;
     return problems;
   }
 }
 
-function readingAdvice(admin: TopicAdmin, base: string): string {
+async function readingAdvice(admin: TopicAdmin, base: string): Promise<string> {
   if (admin.rightsKind === 'iam')
     return `Replace the words in capitals, and give its role this IAM policy: ${readingPolicy(admin.broker, base)}`;
   if (!hasAcls(admin.rightsKind)) return `Give it ${admin.right('Read')} on that topic.`;
-  return admin.advice('acls', base, `--add --allow-principal ${shellWord(admin.principal)} --operation Read`);
+  return admin.advice('acls', base, grantOptions((await askOwnPrincipal(admin)).name, ['Read']));
 }

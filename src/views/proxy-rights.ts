@@ -76,7 +76,7 @@ export async function logProxyRights(
     const answer = await askPatiently(cluster, stopped);
     const why = whyUnlisted(answer);
     if (why !== undefined) log.info({}, uncheckedText(why, settings.broker));
-    for (const warning of hostAclWarnings(answer, settings.broker)) log.warn({}, warning);
+    for (const warning of await hostAclWarnings(answer, settings.broker)) log.warn({}, warning);
   } catch (thrown) {
     if (stopped.aborted) return;
     if (!(thrown instanceof BrokerFault)) throw thrown;

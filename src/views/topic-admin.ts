@@ -16,9 +16,9 @@ import { type WriteLimit, writeLimitsOf, writtenTopics } from '../kafka/client/v
 import * as admin from '../kafka/protocol/admin-messages.js';
 import { KAFKA_ERRORS } from '../kafka/protocol/error-codes.js';
 import type { ValueOf } from '../kafka/protocol/fields.js';
-import { FETCH, FETCH_TOPIC_IDS_FROM } from '../kafka/protocol/messages.js';
+import { FETCH, FETCH_TOPIC_IDS_FROM, METADATA } from '../kafka/protocol/messages.js';
 import { isAuthorized, type Operation } from '../kafka/protocol/operations.js';
-import { hasAcls, principalOf, type RightsKind, rightsKindOf } from '../kafka/rights-kind.js';
+import { hasAcls, type RightsKind, rightsKindOf } from '../kafka/rights-kind.js';
 import { type TopicOperation, topicRight } from '../kafka/rights-kind.js';
 import { BrokerFault, ifTold } from '../source/remote/retries.js';
 
@@ -28,6 +28,7 @@ export const GROW = speak(admin.CREATE_PARTITIONS, 3, 3);
 const DELETE = speak(admin.DELETE_TOPICS, 6, 6);
 const ALTER = speak(admin.ALTER_CONFIGS, 1, 1);
 const ACLS = speak(admin.DESCRIBE_ACLS, 1, 2);
+const METADATA_WITH_CLUSTER_OPERATIONS = speak(METADATA, 8, 10);
 
 /** The controller's time for a change: less than ADMIN_ANSWER_MS_MAX, so that its refusal still arrives. */
 const timeoutMs = 10_000;
@@ -35,9 +36,9 @@ const timeoutMs = 10_000;
 /** A sound broker tells its versions in milliseconds. A frozen one must not hold up every status. */
 const VERSIONS_MS_MAX = 2000;
 
-// Kafka's numbers for two changes to a setting, and for two choices in a search of ACLs.
+// Kafka's numbers for two changes to a setting, and for three choices in a search of ACLs.
 const [SET, UNSET] = [0, 1];
-const [ANY, MATCHING] = [1, 2];
+const [ANY, MATCHING, CLUSTER_RESOURCE] = [1, 2, 4];
 
 /** In place of Kafka's error for a topic that one broker lacks, while another has it or doesn't answer. */
 export const IN_DOUBT = -2;
@@ -75,15 +76,6 @@ export class TopicAdmin {
     this.#signal = stopped;
     // Every question in flight listens to it.
     setMaxListeners(0, stopped);
-  }
-
-  /** The login, as ACLs name it. If only the broker knows that, it is a word for the user to replace. */
-  get principal(): string {
-    return principalOf(this.broker) ?? 'User:WINNOW_USER';
-  }
-
-  get knowsPrincipal(): boolean {
-    return principalOf(this.broker) !== undefined;
   }
 
   /** Names what to grant for an operation on a topic, in the cluster's own terms. */
@@ -167,10 +159,20 @@ export class TopicAdmin {
     return isAuthorized(await this.operations(name), operation) === true;
   }
 
-  /** Returns the login's authorized operations on a topic, for `isAuthorized`. */
-  operations(name: string): Promise<number> {
+  /** Returns the login's authorized operations on a topic, for `isAuthorized`. It is 0 if the login can't describe it. */
+  async operations(name: string): Promise<number> {
     const asked = { topics: [{ name }], createsTopics: false, wantsTopicOperations: true };
-    return this.#ask(METADATA_WITH_IDS.question(asked, ({ topics }) => topics[0]?.operations ?? -1));
+    const [topic] = await this.#ask(METADATA_WITH_IDS.question(asked, ({ topics }) => topics));
+    return topic?.error === KAFKA_ERRORS.topicForbidden ? 0 : (topic?.operations ?? -1);
+  }
+
+  /** Returns the login's authorized operations on the cluster. They are the int32 that follows the reply's topics. */
+  clusterOperations(): Promise<number> {
+    const question = METADATA_WITH_CLUSTER_OPERATIONS.question(
+      { topics: [], createsTopics: false, wantsClusterOperations: true },
+      ({ rest }) => (rest.length < 4 ? -1 : Buffer.from(rest).readInt32BE()),
+    );
+    return this.#ask({ ...question, otherwise: () => -1 });
   }
 
   /** Says for each topic that exists whether the login may read it, or undefined if the broker doesn't tell. */
@@ -187,14 +189,22 @@ export class TopicAdmin {
 
   /** Lists the ACLs that apply to a topic's name, also by a prefix or a wildcard. The topic needn't exist. */
   acls(name: string): Promise<AclAnswer> {
-    const asked = { type: TOPIC_RESOURCE, name, patternType: MATCHING, operation: ANY, permissionType: ANY };
+    return this.#acls(TOPIC_RESOURCE, name);
+  }
+
+  clusterAcls(): Promise<AclAnswer> {
+    return this.#acls(CLUSTER_RESOURCE, 'kafka-cluster');
+  }
+
+  #acls(type: number, name: string): Promise<AclAnswer> {
+    const asked = { type, name, patternType: MATCHING, operation: ANY, permissionType: ANY };
     const otherwise = (): AclAnswer => ({ error: KAFKA_ERRORS.unsupportedVersion, resources: [] });
     return this.#ask({ ...ACLS.question(asked, (reply): AclAnswer => reply), otherwise });
   }
 
   /** True if the broker lets everyone do everything. One that doesn't use ACLs may answer as if it did. */
-  async lacksAuthorizer(anyTopic: string): Promise<boolean> {
-    return hasAcls(this.rightsKind) && (await this.acls(anyTopic)).error === KAFKA_ERRORS.securityDisabled;
+  async lacksAuthorizer(): Promise<boolean> {
+    return hasAcls(this.rightsKind) && (await this.clusterAcls()).error === KAFKA_ERRORS.securityDisabled;
   }
 
   /** By id, so that it never hits a later topic of the same name. */

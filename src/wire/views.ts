@@ -148,7 +148,7 @@ const ViewAccessSchema = Type.Object(
       }),
     ),
     warnings: Type.Array(WarningsSchema.items, {
-      description: '`no_acl`, `open_base`, `wide_acl` or `acls_not_checked`.',
+      description: '`no_acl`, `open_base`, `wide_acl`, `acls_not_checked` or `acls_not_enforced`.',
     }),
     notes: RoleNotes,
     commands: Type.Array(Type.String(), {
@@ -156,6 +156,9 @@ const ViewAccessSchema = Type.Object(
         "Lines for a shell that give Winnow's login its ACL, and let the user READER read in the group GROUP. " +
         'Empty if ACLs have no effect.',
     }),
+    missing_commands: Type.Optional(
+      Type.Array(Type.String(), { description: 'The same without the rights that `acls` give. Only with `acls`.' }),
+    ),
     policies: Type.Optional(
       Type.Object(
         { login: Type.String(), reader: Type.String() },

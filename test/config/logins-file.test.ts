@@ -4,6 +4,7 @@ import { cpSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:f
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, describe, expect, test } from 'vitest';
+import { checkLogins } from '../../src/cli/admin/kafka-rights.js';
 import { loadConfig } from '../../src/config/load.js';
 import { entryLine, type LoginTable, readLoginsFile } from '../../src/config/logins-file.js';
 import { subjectOf } from '../../src/config/subject.js';
@@ -42,6 +43,24 @@ test('the file of release 0.5.0 gives each subject the same login', () => {
     ],
     ['CN=Jürgen', 'juergen', { mechanism: 'plain', user: 'juergen', password: 'only-for-tests' }, undefined],
     [String.raw`CN=shop\,north,O=Example`, 'CN=shop', undefined, readFileSync(join(folder, 'shop.crt'))],
+  ]);
+});
+
+test("kafka check notes an entry with another principal's certificate or another entry's user", async () => {
+  const notesFor = async (login: string, ...names: string[]): Promise<string[]> => {
+    const notes: string[] = [];
+    read(names.map((name) => `["CN=${name}"]\n${login}\n`).join(''));
+    await checkLogins(settingsOf({}), undefined, { problems: [], warnings: [], notes });
+    return notes;
+  };
+  const ofShop = 'cert = "shop.crt"\nkey = "shop.key"';
+  expect(await notesFor(ofShop, 'shop')).toEqual([]);
+  expect(await notesFor(`${ofShop}\n${PLAIN}`, 'billing')).toEqual([]);
+  expect(await notesFor(ofShop, 'shop', 'fraud')).toEqual([
+    expect.stringContaining(': ["CN=fraud"] has that of CN=shop.'),
+  ]);
+  expect(await notesFor(PLAIN, 'billing', 'fraud')).toEqual([
+    expect.stringContaining(': ["CN=fraud"] is billing like ["CN=billing"].'),
   ]);
 });
 

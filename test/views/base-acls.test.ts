@@ -1,6 +1,8 @@
 /** Who counts as a reader of both a private view and its base, by Kafka's rules for ACLs. */
 import { describe, expect, it } from 'vitest';
-import { baseWarnings } from '../../src/views/base-acls.js';
+import { type Operation, OPERATIONS } from '../../src/kafka/protocol/operations.js';
+import { isAboveAcls } from '../../src/views/acl-enforcement.js';
+import { baseWarnings, type GuardedBase } from '../../src/views/base-acls.js';
 import type { TopicAdmin } from '../../src/views/topic-admin.js';
 import type { ViewAcl } from '../../src/wire/views.js';
 
@@ -16,19 +18,12 @@ function aclOf(text: string): ViewAcl {
   return { permission, principal: `User:${user}`, operations: [operation], pattern, host };
 }
 
-/** `rights` are the login's, as `OPERATION TOPIC`. */
-async function warningsFor(onView: string[], onBase: string[], rights = ['Read orders']): Promise<string[]> {
-  const admin: Partial<TopicAdmin> = {
-    principal: 'User:winnow',
-    knowsPrincipal: true,
-    advice: () => '',
-    may: async (operation, name) => rights.includes(`${operation} ${name}`),
-  };
-  const [view, base] = [
-    { name: 'eu', acls: onView.map(aclOf) },
-    { name: 'orders', acls: onBase.map(aclOf) },
-  ];
-  const warnings = await baseWarnings(admin as TopicAdmin, view, base);
+const OWN = { name: 'User:winnow', isKnown: true };
+
+function warningsFor(onView: string[], onBase: string[], login: Partial<GuardedBase> = {}): string[] {
+  const admin: Partial<TopicAdmin> = { advice: () => '' };
+  const base = { name: 'orders', acls: onBase.map(aclOf), own: OWN, isReadable: true, isAbove: false, ...login };
+  const warnings = baseWarnings(admin as TopicAdmin, { name: 'eu', acls: onView.map(aclOf) }, base);
   return warnings.map(({ reason, hint }) => `${reason} ${/: (User:.*?)\. /.exec(hint)?.[1] ?? ''}`.trim());
 }
 
@@ -52,30 +47,66 @@ describe('a reader of the view', () => {
     [['allow * All orders', 'deny alice Read orders'], ['wide_acl']],
     [['allow alice Read orders 10.0.0.1', 'deny alice Read orders 10.0.0.1'], []],
     [['deny bob Read orders'], []],
-  ])('with %j on the base gives %j', async (onBase, expected) => {
-    expect(await warningsFor(['allow alice Read eu'], onBase)).toEqual(expected);
+  ])('with %j on the base gives %j', (onBase, expected) => {
+    expect(warningsFor(['allow alice Read eu'], onBase)).toEqual(expected);
   });
 
-  it("is anyone under User:*, but neither Winnow's login nor someone who is denied the view", async () => {
+  it("is anyone under User:*, but neither Winnow's login nor someone who is denied the view", () => {
     const onBase = ['alice', 'bob', 'winnow'].map((user) => `allow ${user} Read orders`);
     const onView = ['allow * Read eu', 'deny bob Read eu'];
-    expect(await warningsFor(onView, onBase)).toEqual(['wide_acl User:alice on orders']);
+    expect(warningsFor(onView, onBase)).toEqual(['wide_acl User:alice on orders']);
   });
 });
 
-it('a base that everyone may read is open before the view has a reader', async () => {
-  expect(await warningsFor(['allow winnow Read eu'], ['allow * All orders'])).toEqual(['open_base']);
+it('a base that everyone may read is open before the view has a reader', () => {
+  expect(warningsFor(['allow winnow Read eu'], ['allow * All orders'])).toEqual(['open_base']);
 });
 
 describe('a base without ACLs', () => {
-  const MAY_DELETE = ['Read orders', 'Delete eu'];
+  it.each([
+    ['is open if the login reads it', {}, ['open_base']],
+    ['is only a note if the login is above the ACLs', { isAbove: true }, ['wide_acl']],
+    ["is closed if the login can't read it", { isReadable: false }, []],
+  ])('%s', (_name, login, expected) => {
+    expect(warningsFor(['allow alice Read eu'], [], login)).toEqual(expected);
+  });
+});
+
+describe('a login that may do everything with a topic', () => {
+  const EVERYTHING = 0xfff;
+
+  /** With `onCluster`, its ACL on the cluster has that operation, and it may do everything there too. */
+  function isAbove(acls: string[], own = OWN, onCluster?: Operation): Promise<boolean> {
+    const acl = { principal: OWN.name, host: '*', operation: OPERATIONS.indexOf(onCluster!), permissionType: 3 };
+    const admin: Partial<TopicAdmin> = {
+      clusterOperations: async () => (onCluster ? EVERYTHING : 0),
+      clusterAcls: async () => ({
+        error: 0,
+        resources: [{ type: 4, name: 'kafka-cluster', patternType: 3, acls: [acl] }],
+      }),
+    };
+    return isAboveAcls(admin as TopicAdmin, own, acls.map(aclOf), EVERYTHING);
+  }
 
   it.each([
-    ['is open if the login reads it', ['allow alice Read eu'], ['Read orders'], ['open_base']],
-    ['is open if an ACL explains why the login may do all', ['allow winnow All eu'], MAY_DELETE, ['open_base']],
-    ['is only a note if the login is above the ACLs', ['allow alice All eu'], MAY_DELETE, ['wide_acl']],
-    ["is closed if the login can't read it", ['allow alice Read eu'], [], []],
-  ])('%s', async (_name, onView, rights, expected) => {
-    expect(await warningsFor(onView, [], rights)).toEqual(expected);
+    [['allow winnow Read eu'], true],
+    [['allow alice All eu'], true],
+    [['allow winnow All *', 'deny winnow Write eu'], true],
+    [['allow winnow All e*'], false],
+    [['allow * All eu'], false],
+    [[], false],
+  ])('with %j is above the ACLs: %s', async (acls, expected) => {
+    expect(await isAbove(acls)).toBe(expected);
+  });
+
+  it('may be any principal if its name is unknown', async () => {
+    const unknown = { name: 'User:WINNOW_USER', isKnown: false };
+    expect(await isAbove(['allow alice All eu'], unknown)).toBe(false);
+    expect(await isAbove(['allow alice Read eu'], unknown)).toBe(true);
+  });
+
+  it('is judged by the cluster if an ACL explains that', async () => {
+    expect(await isAbove(['allow winnow All *'], OWN, 'Describe')).toBe(true);
+    expect(await isAbove(['allow winnow All *'], OWN, 'All')).toBe(false);
   });
 });

@@ -88,7 +88,7 @@ describe('with IAM', () => {
     const { code, error, base } = await create((name) => stage.broker.unreadable.add(`undefined ${name}`));
     expect(code).not.toBe(0);
     expect(error).toContain(
-      `"kafka-cluster:ReadData"],"Resource":"arn:aws:kafka:eu-west-1:ACCOUNT:topic/CLUSTER_NAME/CLUSTER_UUID/${base}"`,
+      `"kafka-cluster:ReadData","kafka-cluster:DescribeTopicDynamicConfiguration"],"Resource":"arn:aws:kafka:eu-west-1:ACCOUNT:topic/CLUSTER_NAME/CLUSTER_UUID/${base}"`,
     );
     stage.broker.hidden.add('undefined unseen');
     await expect(stage.winnow.view('unseen').check(base)).rejects.toThrow(

@@ -164,7 +164,7 @@ describe('the lists of a view', () => {
   });
 
   it('are printed by show, list and delete', async () => {
-    expect((await run('view show team')).out).toMatch(/hide +card\nhash +email\n[^]*warning +not_private/);
+    expect((await run('view show team')).out).toMatch(/hide +card\nhash +email\n[^]*note +not_private/);
     expect((await run('view list')).out).toContain('ok, hides fields');
     expect((await run('view delete team')).out).toContain('--hide card --hash email');
   });

@@ -5,6 +5,7 @@ import { cel, Winnow } from '../../src/client/client.js';
 import { loadConfig } from '../../src/config/load.js';
 import { ACTIONS } from '../../src/core/access/permission.js';
 import { KAFKA_ERRORS } from '../../src/kafka/protocol/error-codes.js';
+import { type Operation, OPERATIONS } from '../../src/kafka/protocol/operations.js';
 import { LOGIN, Stage } from '../listener/view-logs/stage.js';
 import { winnow } from '../support/command.js';
 
@@ -38,7 +39,9 @@ const codeOf = (call: Promise<unknown>) =>
     () => 'ok',
     ({ code }) => code,
   );
-const readBy = (principal: string) => [{ principal, host: '*', operation: 3, permissionType: 3 }];
+const allowed = (principal: string, ...operations: Operation[]) =>
+  operations.map((one) => ({ principal, host: '*', operation: OPERATIONS.indexOf(one), permissionType: 3 }));
+const readBy = (principal: string) => allowed(principal, 'Read');
 
 beforeEach(() => {
   base = stage.base().name;
@@ -48,6 +51,7 @@ beforeEach(() => {
 afterEach(async () => {
   vi.unstubAllEnvs();
   stage.broker.aclReply = {};
+  stage.broker.ignoresAcls = false;
   stage.broker.newest.clear();
   await codeOf(viewFor().delete({ deleteTopic: true }));
 });
@@ -209,7 +213,42 @@ describe('the commands', () => {
     stage.broker.aclReply = { resources };
     const { out, error } = await create();
     expect(out).toMatch(new RegExp(`allow User:billing Read on ${name}\\nACL +allow User:sales Read on for-\\*`));
-    expect(error).toMatch(/wide_acl.*: User:sales on for-\*\. /);
+    expect(error).toMatch(/^note +wide_acl.*: User:sales on for-\*\. If/m);
+    expect((await viewFor().status()).access!.warnings).toMatchObject([{ level: 'note', reason: 'wide_acl' }]);
+  });
+
+  it('warn of a broker that gives the login more than its ACLs do', async () => {
+    stage.broker.aclReply = { resources: [{ name, patternType: 3, acls: readBy('User:billing') }] };
+    stage.broker.ignoresAcls = true;
+    const error = expect.stringMatching(/^warning +acls_not_enforced/m);
+    expect(await create(' --strict')).toMatchObject({ code: 2, error });
+    expect(await create()).toMatchObject({ code: 0, error });
+    expect(await run('kafka check')).toMatchObject({ code: 0, out: expect.stringContaining('may not enforce') });
+  });
+
+  it('name all missing rights in one refusal, each with its command', async () => {
+    stage.broker.unreadable.add(`${LOGIN} ${base}`);
+    stage.broker.hidden.add(`${LOGIN} ${name}`);
+    stage.broker.aclReply = { error: KAFKA_ERRORS.clusterForbidden };
+    const { code, error } = await create();
+    const grant = `--add --allow-principal User:${LOGIN} --operation`;
+    expect([code, ...error.match(/--(topic|cluster) .*/g)!]).toEqual([
+      2,
+      `--topic ${base} ${grant} Read`,
+      `--topic ${name} ${grant} Describe --operation DescribeConfigs --operation Alter --operation Create`,
+      `--cluster ${grant} Describe`,
+    ]);
+  });
+
+  it.each<[Operation[], string[], string[]]>([
+    [['Create', 'Alter', 'DescribeConfigs'], ['User:billing'], []],
+    [['Alter', 'AlterConfigs'], ['User:billing'], [`${LOGIN} --operation Create`]],
+    [['All'], [], ['READER --consumer --group GROUP', `${LOGIN} --operation Describe --group GROUP`]],
+  ])('print no command for what is given: %j for the login, and the readers %j', async (own, readers, expected) => {
+    const acls = [...allowed(`User:${LOGIN}`, ...own), ...readers.flatMap(readBy)];
+    stage.broker.aclReply = { resources: [{ name, patternType: 3, acls }] };
+    expect((await create()).out.match(/(?<=--allow-principal User:).*/g) ?? []).toEqual(expected);
+    expect((await viewFor().status()).access!.commands).toHaveLength(3);
   });
 
   it("say so if the ACLs can't be listed", async () => {

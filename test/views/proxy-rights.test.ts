@@ -40,22 +40,22 @@ describe('clients with certificates', () => {
 });
 
 describe('ACLs by host', () => {
-  it('are named once for all their operations, and denials apart from the others', () => {
+  it('are named once for all their operations, and denials apart from the others', async () => {
     const acls = [aclOf('a', '10.0.0.1', ALLOW), aclOf('a', '10.0.0.1', ALLOW, WRITE), aclOf('b', '10.0.0.2', DENY)];
-    expect(hostAclWarnings(answerWith(...acls), SASL)).toEqual([
+    expect(await hostAclWarnings(answerWith(...acls), SASL)).toEqual([
       expect.stringMatching(/^ACLs that deny .*: User:b from 10\.0\.0\.2 on topic eu-\*\. .*gets through/),
       expect.stringMatching(/^ACLs that allow .*: User:a from 10\.0\.0\.1 on topic eu-\*\. .*is refused/),
     ]);
   });
 
-  it("leave out those for all hosts, for Winnow's login and for brokers", () => {
+  it("leave out those for all hosts, for Winnow's login and for brokers", async () => {
     const acls = [aclOf('a', '*', DENY), aclOf('winnow', '::1', ALLOW), aclOf('kafka', '::1', ALLOW, CLUSTER_ACTION)];
-    expect(hostAclWarnings(answerWith(...acls), SASL)).toEqual([]);
+    expect(await hostAclWarnings(answerWith(...acls), SASL)).toEqual([]);
   });
 
-  it('give a short warning, however many and long they are', () => {
+  it('give a short warning, however many and long they are', async () => {
     const acls = Array.from({ length: 1000 }, (_, at) => aclOf(`${at}${'x'.repeat(5000)}`, '10.0.0.1', DENY));
-    const [warning] = hostAclWarnings(answerWith(...acls), SASL);
+    const [warning] = await hostAclWarnings(answerWith(...acls), SASL);
     expect(warning).toContain('and 995 more');
     expect(warning!.length).toBeLessThan(2000);
   });

@@ -116,6 +116,11 @@ async function viewReaders(
     for (const { reason, pointer, hint } of status.access?.warnings ?? []) {
       // A prefix that opens the view may be just what was meant.
       if (reason === 'wide_acl' && pointer !== BASE_POINTER) continue;
+      // This one is about the cluster, so all views have it.
+      if (reason === 'acls_not_enforced') {
+        if (!warnings.includes(hint)) warnings.push(hint);
+        continue;
+      }
       // Without an ACL, either everybody can read the view or nobody can.
       (reason === 'no_acl' || reason === 'open_base' ? problems : warnings).push(`View ${view}: ${reason}. ${hint}`);
     }

@@ -72,7 +72,7 @@ export function reportLines({
       features.map(({ name, works, detail = '' }) => [name, works, detail]),
     ),
     ...table(['reader', 'topic', 'receives'], deliveries),
-    ...notes.map(shown),
+    ...notes.map((text) => `note: ${shown(text)}`),
     ...warnings.map((text) => `warning: ${shown(text)}`),
     ...problems.map((text) => `problem: ${shown(text)}`),
     ...(problems.length === 0

@@ -13,6 +13,7 @@ import type { Cluster } from '../../kafka/client/cluster.js';
 import { BrokerConnection } from '../../kafka/client/connection.js';
 import { OUTLINE } from '../../kafka/client/questions.js';
 import { BrokerFault } from '../../source/remote/retries.js';
+import { someOf } from '../../views/acl-rules.js';
 import { ALL_ACLS, hostAclWarnings, uncheckedText, whyUnlisted } from '../../views/host-acls.js';
 import type { KafkaFindings } from './kafka-report.js';
 
@@ -31,7 +32,7 @@ export async function checkHostAcls(
     const answer = await cluster.ask(undefined, ALL_ACLS);
     const why = whyUnlisted(answer);
     if (why !== undefined) warnings.push(uncheckedText(why, broker));
-    for (const warning of hostAclWarnings(answer, broker)) warnings.push(warning);
+    for (const warning of await hostAclWarnings(answer, broker)) warnings.push(warning);
   } catch (thrown) {
     if (!(thrown instanceof BrokerFault)) throw thrown;
     warnings.push(uncheckedText(thrown.message, broker));
@@ -52,6 +53,7 @@ export async function checkLogins(
     return void problems.push(thrown.problem.detail);
   }
   if (table.size === 0) return void warnings.push('kafka.logins_file lists no subject, so every client is refused.');
+  for (const note of copiedEntryNotes(table)) notes.push(note);
   if (address === undefined)
     return void warnings.push(
       "The logins in kafka.logins_file weren't tried, because kafka.broker doesn't answer here.",
@@ -78,6 +80,25 @@ export async function checkLogins(
       'The broker also takes connections without a certificate. If it asks for none, every certificate in ' +
         'kafka.logins_file has the rights of User:ANONYMOUS. Set ssl.client.auth=required for that port.',
     );
+}
+
+/** An entry that was copied and only renamed gives one client another's rights. That can also be meant. */
+function copiedEntryNotes(table: LoginTable): string[] {
+  const [certificates, users]: [string[], string[]] = [[], []];
+  const firstWith = new Map<string, string>();
+  for (const [subject, { user, sasl }] of table) {
+    const entry = entryLine(subject);
+    if (sasl === undefined && user !== subject) certificates.push(`${entry} has that of ${user}`);
+    else if (sasl && firstWith.has(user)) users.push(`${entry} is ${user} like ${firstWith.get(user)}`);
+    else firstWith.set(user, entry);
+  }
+  const noteOf = (what: string, entries: readonly string[]): string[] =>
+    entries.length === 0
+      ? []
+      : [
+          `In kafka.logins_file, these entries have ${what}, and so its rights: ${someOf(entries)}. If that isn't meant, give each its own.`,
+        ];
+  return [...noteOf("another principal's certificate", certificates), ...noteOf("another entry's user", users)];
 }
 
 /** A fault's advice about the broker's URL is left out, because these logins aren't there. */

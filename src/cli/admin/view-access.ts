@@ -1,4 +1,5 @@
 /** Shows who may read a private view, and how to let someone. */
+import { admitsReader, commandsToShow } from '../../core/acl-commands.js';
 import type { ViewAccess, ViewAcl } from '../../wire/views.js';
 import { shown } from '../terminal-text.js';
 import type { PrintedMember } from './service-command.js';
@@ -14,15 +15,19 @@ function aclText({ principal, permission, operations, pattern, host }: ViewAcl):
   return `${permission} ${principal} ${operations.join(', ')} on ${pattern}${host === '*' ? '' : ` from ${host}`}`;
 }
 
+/** If no right is missing, they say how to add a reader. */
 export function grantLines(access: ViewAccess): string[] {
   if (access.policies !== undefined) return policyLines(access.policies);
   if (access.commands.length === 0) return ["To let a user read it, give it a role on the view's topic alone."];
-  return [
-    "To let a user read it, replace the words in capitals and run these, with an administrator's login in",
-    "--command-config FILE. The first is for Winnow's login, so that the view always has an ACL. Name a group that",
-    'only this user has: on a cluster that is open by default, its first ACL locks out all others.',
-    ...access.commands.map((command) => `  ${shown(command)}`),
-  ];
+  const commands = commandsToShow(access);
+  const about = admitsReader(commands)
+    ? [
+        "To let a user read it, replace the words in capitals and run these, with an administrator's login in",
+        "--command-config FILE. Those without READER are for Winnow's login. Name a group that only this user has:",
+        'on a cluster that is open by default, its first ACL locks out all others.',
+      ]
+    : ["To give Winnow's login its ACL on the view, run this, with an administrator's login in --command-config FILE."];
+  return [...about, ...commands.map((command) => `  ${shown(command)}`)];
 }
 
 function policyLines({ login, reader }: NonNullable<ViewAccess['policies']>): string[] {

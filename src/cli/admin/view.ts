@@ -167,7 +167,7 @@ async function create(call: ViewCall): Promise<Result> {
     registry_url === undefined || has_subject === false ? [] : [...aliasLines(registry_url, name, topic), ''];
   return described(call, created, (status) => [
     ...alias,
-    ...(status.access ? [...grantLines(status.access), ''] : []),
+    ...(status.access && status.access.missing_commands?.length !== 0 ? [...grantLines(status.access), ''] : []),
     whereToRead(status),
   ]);
 }

@@ -97,6 +97,7 @@ export function afterChecks(action: DialogAction, { value, error, askNow, isHidi
   const mustBeSeen = (check: FilterCheck): boolean =>
     hasMistake(check) ||
     has(check, 'wide_acl') ||
+    has(check, 'acls_not_enforced') ||
     has(check, 'roles_not_checked') ||
     (isHiding && has(check, 'records_not_checked')) ||
     (has(check, 'shows_more') && !widen);

@@ -1,6 +1,7 @@
 /** Shows who may read a private view, and the commands that let someone. */
 import type { VNode } from 'preact';
 import type { ViewAcl, ViewStatus } from '../../client/client.js';
+import { admitsReader, commandsToShow } from '../../core/acl-commands.js';
 import { Fold } from '../parts/controls.js';
 import { KafkaCommands, Snippet } from '../parts/copy.js';
 import { UNAVAILABLE } from '../parts/format.js';
@@ -16,7 +17,7 @@ interface AccessProps {
   readonly view: ViewStatus;
   /** The warnings that the page shows elsewhere. */
   readonly told?: readonly string[];
-  /** A new view has no readers yet, so the way to let one in isn't folded. */
+  /** For a new view, the commands for missing rights aren't folded. */
   readonly isNew?: boolean;
 }
 
@@ -27,13 +28,18 @@ export function Access({ view, told = [], isNew = false }: AccessProps): VNode {
   if (view.problems.some(({ code }) => code === 'no_authorizer')) return <p>Every user, until the broker has ACLs.</p>;
   if (access === undefined) return <p>{`${about} The ACLs are ${UNAVAILABLE}. Your key lacks filter:read.`}</p>;
   const { acls = [], warnings, notes = [], commands, policies } = access;
-  const grant = policies ? <Policies {...policies} /> : commands.length > 0 && <Commands commands={commands} />;
+  const grant = policies ? (
+    <Policies {...policies} />
+  ) : (
+    commands.length > 0 && <Commands commands={commandsToShow(access)} />
+  );
   return (
     <>
       <p>{about}</p>
       <Warnings warnings={[...warnings, ...notes].filter(({ hint }) => !told.includes(hint))} />
       {acls.length > 0 && <Acls acls={acls} />}
-      {grant && (isNew ? grant : <Fold title="Let someone read it">{grant}</Fold>)}
+      {grant &&
+        (isNew && access.missing_commands?.length !== 0 ? grant : <Fold title="Let someone read it">{grant}</Fold>)}
     </>
   );
 }
@@ -56,12 +62,16 @@ function Policies({ login, reader }: { login: string; reader: string }): VNode {
 function Commands({ commands }: { commands: readonly string[] }): VNode {
   return (
     <>
-      <p class="muted">To let a user read it, replace the words in capitals and run these:</p>
+      <p class="muted">
+        {admitsReader(commands)
+          ? 'To let a user read it, replace the words in capitals and run these:'
+          : "To give Winnow's login its ACL, run this:"}
+      </p>
       <KafkaCommands commands={commands} />
       <Fold title="What the commands do">
         <p>
-          The second lets the user read. The others are for Winnow's login, so that the view always has an ACL and the
-          group's lag stays visible. On a cluster that is open by default, name a group that only this user has.
+          Those without READER are for Winnow's login, so that the view always has an ACL and the group's lag stays
+          visible. On a cluster that is open by default, name a group that only this user has.
         </p>
       </Fold>
     </>

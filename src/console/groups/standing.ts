@@ -77,6 +77,7 @@ export function statesOf(status: GroupOrViewStatus): State[] {
   if (view !== undefined && loginFailureOf(view) !== undefined) add("can't fetch", 'bad');
   if (view?.access?.warnings.some(({ reason }) => reason === 'no_acl')) add('no ACL', 'warn');
   if (view?.access?.warnings.some(({ reason }) => reason === 'open_base')) add('open base', 'warn');
+  if (view?.access?.warnings.some(({ reason }) => reason === 'acls_not_enforced')) add('ACLs in doubt', 'warn');
   if (view?.groups.some(({ fell_to_zero }) => fell_to_zero)) add('a group fell to 0', 'warn');
   if (readers.some(({ may_miss }) => may_miss)) add(view ? 'a group may miss matches' : 'may miss matches', 'warn');
   if (view?.state === 'paused' || status.revision?.enabled === false) add('paused', 'warn');

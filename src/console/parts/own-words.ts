@@ -53,7 +53,7 @@ export function withoutSentences(text: string, flag: string): string {
 
 /** Splits off a command of Kafka's tools at the end of a message, unless nothing else would be left. */
 export function splitCommand(message: string): { readonly text: string; readonly tool?: ToolCommand } {
-  const [, words, command] = /^(.*?:) (kafka-[a-z-]+ --bootstrap-server .*)$/s.exec(message) ?? [];
+  const [, words, command] = /^(.*?:)\s(kafka-[a-z-]+ --bootstrap-server .*)$/s.exec(message) ?? [];
   const sentences = words?.split(SENTENCE_END) ?? [];
   const about = sentences.pop();
   if (about === undefined || sentences.length === 0) return { text: message };

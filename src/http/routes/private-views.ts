@@ -3,7 +3,8 @@ import { setTimeout as pause } from 'node:timers/promises';
 import type { StoredView } from '../../catalog/views/view.js';
 import { topicAccess } from '../../core/access/scan-access.js';
 import { asRefusal, refuse } from '../../core/error-codes.js';
-import { accessOf, unlistedAccess } from '../../views/acls.js';
+import { accessOf, type AskedBases, unlistedAccess } from '../../views/acls.js';
+import { missingRights } from '../../views/missing-rights.js';
 import type { ViewAccess, ViewProblem } from '../../wire/views.js';
 import type { KafkaSide } from '../app-options.js';
 import type { RouteCall } from '../route.js';
@@ -38,7 +39,10 @@ export async function checkGuarded(
   checkListed(privateProblems, topic);
   const problems = (await privateProblems.of([topic])).get(topic)!;
   // No ACL helps on a broker that is too old.
-  refuseFor(problems.find(({ code }) => code === 'broker_too_old') ?? problems[0]);
+  refuseFor(problems.find(({ code }) => code === 'broker_too_old'));
+  const lack = await missingRights(admin, name, topic);
+  if (lack !== undefined) refuse('conflict', lack);
+  refuseFor(problems[0]);
   return (await accessOf(admin, name, topic)) ?? { warnings: [] };
 }
 
@@ -56,9 +60,10 @@ export async function accessInStatus(
   { admin }: KafkaSide,
   view: StoredView,
   mayManageBase: boolean,
+  asked?: AskedBases,
 ): Promise<ViewAccess | undefined> {
   if (!view.private || view.state === 'deleted') return undefined;
-  const late = unlistedAccess(admin, view.name, "The broker doesn't answer in time.");
-  const access = accessOf(admin, view.name, mayManageBase ? view.topic : undefined);
-  return Promise.race([access, pause(ANSWER_MS_MAX, late, { ref: false })]);
+  const access = accessOf(admin, view.name, mayManageBase ? view.topic : undefined, asked);
+  const answer = await Promise.race([access, pause(ANSWER_MS_MAX, 'late' as const, { ref: false })]);
+  return answer === 'late' ? unlistedAccess(admin, view.name, "The broker doesn't answer in time.") : answer;
 }

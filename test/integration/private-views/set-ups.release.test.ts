@@ -98,7 +98,7 @@ describe('where only an ACL allows', () => {
     await stage.grant('winnow', ...rightsToCreate('team-*'));
     const refused = await create('team-first');
     expect(refused).toEqual(said(2, 'base_forbidden'));
-    await follow(refused.text);
+    await follow(/.*--operation Read.*/.exec(refused.text)![0]);
     expect(await create('team-first')).toEqual(said(0, 'private'));
   });
 
@@ -238,13 +238,38 @@ describe('with allow.everyone.if.no.acl.found', () => {
   });
 });
 
+describe('where the login has no right yet', () => {
+  withBroker();
+
+  it('the commands of one refusal are enough for --strict', async () => {
+    await follow((await create('first', '--strict')).text);
+    const created = await create('first', '--strict');
+    expect(created).toEqual(said(0, 'User:READER'));
+    expect(created.text).not.toContain('--operation Create');
+  });
+
+  it('so are they if it may only describe the view', async () => {
+    await stage.grant('winnow', ['Describe', 'topic', 'second']);
+    const refused = await create('second');
+    expect(refused).toEqual(said(2, 'it lacks DescribeConfigs, Alter, Create on second.'));
+    await follow(refused.text);
+    expect(await create('second', '--strict')).toEqual(said(0, 'private'));
+  });
+});
+
 describe('where the login is a super user', () => {
   withBroker('super.users=User:ANONYMOUS;User:admin;User:winnow');
 
-  it('a base without ACLs gets only a note, because the cluster may well be closed', async () => {
+  it("--strict refuses, because that login can't show whether the broker enforces ACLs", async () => {
     await stage.grant('reader', ['Read', 'topic', 'above']);
-    expect(await create('above', '--strict')).toEqual(said(0, 'as a super user has'));
+    expect(await create('above', '--strict')).toEqual(said(2, 'acls_not_enforced'));
+    expect(await create('above')).toEqual(said(0, 'as a super user has'));
     await expectClosed('reader', BASE);
+  });
+
+  it('its rights on the cluster give it away, if an ACL allows it everything on topics', async () => {
+    await stage.grant('winnow', ['All', 'topic', '*'], ['Describe', 'cluster', 'kafka-cluster']);
+    expect(await create('explained', '--strict')).toEqual(said(2, 'acls_not_enforced'));
   });
 });
 

@@ -15,6 +15,7 @@ import * as groups from '../../../src/kafka/protocol/group-messages.js';
 import * as messages from '../../../src/kafka/protocol/messages.js';
 
 const [LITERAL, PREFIXED] = [3, 4];
+const WRITE = 1 << 4;
 /** Allows Write. */
 const PRODUCER_ACL = {
   patternType: LITERAL,
@@ -76,6 +77,8 @@ export class AdminBroker {
   readonly hidden = new Set<string>();
   /** The topics with records that lack the ACL for their producer. */
   readonly withoutAcl = new Set<string>();
+  /** True if Winnow's login may also write, which no ACL allows. */
+  ignoresAcls = false;
   /** The error or the further ACLs for DescribeAcls. It answers with those that match the name. */
   aclReply: Writable<ValueOf<typeof admin.DESCRIBE_ACLS.reply>> = {};
   /** The topics for which it accepts `max.message.bytes`, and ignores it. */
@@ -174,7 +177,8 @@ export class AdminBroker {
             ...this.leaderOf(name, index),
             index,
           }));
-        const operations = this.operationsOn(name, call, wantsTopicOperations);
+        const all = this.operationsOn(name, call, wantsTopicOperations);
+        const operations = all && call.clientId === 'winnow' && !this.ignoresAcls ? all & ~WRITE : all;
         return { name, id: topic.id, partitions: { decode }, operations };
       }),
     }));
