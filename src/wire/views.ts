@@ -70,8 +70,24 @@ export const ChangeViewRequestSchema = Type.Object(
 export const DeleteViewRequestSchema = Type.Object(OPERATION_MEMBER, { ...CLOSED, $id: 'DeleteViewRequest' });
 
 export const ViewSkipRequestSchema = Type.Object(
-  { partition_id: PartitionId, offset: Uint53 },
+  {
+    partition_id: PartitionId,
+    offset: Uint53,
+    all_views: Type.Optional(
+      Type.Boolean({
+        description: 'If true, each view of the base that the caller may move drops it instead of stopping there.',
+      }),
+    ),
+  },
   { ...CLOSED, $id: 'ViewSkipRequest', description: 'Names the record at which the view is stuck.' },
+);
+
+export const ViewSkipReplySchema = Type.Object(
+  {
+    offset: Uint53,
+    views: Type.Optional(Type.Integer({ minimum: 1, description: 'With `all_views`: how many have the skip.' })),
+  },
+  { $id: 'ViewSkipReply' },
 );
 
 const ViewProblemSchema = Type.Object({

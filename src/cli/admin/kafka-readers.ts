@@ -106,10 +106,11 @@ async function viewReaders(
   { problems, warnings }: KafkaFindings,
 ): Promise<{ readers: ReaderDelivery[]; isAnyHiding: boolean }> {
   const readers: ReaderDelivery[] = [];
+  const told = new Set<string>();
   let isAnyHiding = false;
   for await (const status of winnow.views()) {
     const { name: view, topic, state, revision, groups } = status;
-    if (state !== 'deleted') for (const problem of viewProblems(status)) problems.push(problem);
+    if (state !== 'deleted') for (const problem of viewProblems(status, told)) problems.push(problem);
     else if (groups.length === 0) continue;
     else warnings.push(`View ${view} is deleted, so any consumer that still reads it waits.`);
     isAnyHiding ||= status.private === true || hidesFields(revision?.beside ?? {});

@@ -61,6 +61,7 @@ interface ViewArguments extends ServiceArguments, ChoiceArguments, CopyArguments
   readonly private?: true;
   readonly partition: string;
   readonly offset: string;
+  readonly allViews?: true;
 }
 
 interface ViewCall extends ServiceAccess {
@@ -133,7 +134,8 @@ export function register(program: Command): void {
   ]);
   command('skip', 'drop the one record at which a view is stuck, for all its consumers', skip)
     .requiredOption('--partition <id>', 'the partition')
-    .requiredOption('--offset <offset>', 'the record to skip');
+    .requiredOption('--offset <offset>', 'the record to skip')
+    .option('--all-views', 'also skip it in every other view of the base that it stops, now or later');
   copyOptions(command('copy-offsets', "copy a group's offsets from the base to a view, or back", copyOffsets));
   deleteOptions(command('delete', 'delete a view; its consumers wait', deleteView));
 }
@@ -245,8 +247,13 @@ async function described(
 
 async function skip({ view, options }: ViewCall): Promise<Result> {
   const [partition_id, offset] = [countOf(options.partition, '--partition'), countOf(options.offset, '--offset')];
+  const done = `partition ${partition_id} goes on at offset ${offset + 1}`;
+  if (options.allViews) {
+    const views = await view.skipInAllViews(partition_id, offset);
+    return [{ partition_id, offset, views }, [`${done} in ${views} ${views === 1 ? 'view' : 'views'}`]];
+  }
   await view.skip(partition_id, offset);
-  return [{ partition_id, offset }, [`partition ${partition_id} goes on at offset ${offset + 1}`]];
+  return [{ partition_id, offset }, [done]];
 }
 
 async function show(call: ViewCall): Promise<Result> {

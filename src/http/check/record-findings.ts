@@ -6,6 +6,7 @@
 import { withoutLists } from '../../catalog/views/hiding.js';
 import { grantsToSearch } from '../../core/access/advice.js';
 import { asRefusal, Refusal } from '../../core/error-codes.js';
+import { FETCHED_PAYLOAD_BYTES } from '../../core/limits/limits.js';
 import {
   type FieldLists,
   type GivenOptions,
@@ -30,6 +31,8 @@ const PATHS_MAX = 32;
 
 /** The names with which a path begins, up to its end or its first index. */
 const LEADING_NAMES = /^[A-Za-z_][\w-]*(\.[A-Za-z_][\w-]*)*(?=$|\[|\.\d)/;
+
+const VIEWS_READ_MORE = `This check reads payloads up to limits.max_payload_bytes, but the view's filter reads at least ${FETCHED_PAYLOAD_BYTES / 2 ** 20} MiB.`;
 
 type Filter = Omit<ValidateRequest, 'stream' | 'topic'> & GivenOptions<keyof FieldLists>;
 
@@ -77,7 +80,7 @@ export async function checkRecords(
       ...hints.map((hint, at) =>
         optional.includes(at) ? note('optional_field_absent', hint) : mistake('no_record_fits', hint),
       ),
-      ...faultFindings(first, whole),
+      ...faultFindings(first, whole, view !== undefined),
       ...(view ? whole.counts.idleFindings() : []),
       // Without its records, the trial would cast doubt on paths that are right.
       ...(trial?.findings ?? []).filter((one) => gap === undefined || !isDoubtAboutPath(one)),
@@ -141,7 +144,7 @@ function presenceTest(
 /**
  * A few broken records are the producer's mistake, not the filter's. `first` ended at the first record that stops it.
  */
-function faultFindings(first: PreviewReply, whole: PreviewReply): Finding[] {
+function faultFindings(first: PreviewReply, whole: PreviewReply, isView: boolean): Finding[] {
   const { unjudged } = whole.funnel;
   const count = unjudged.reduce((sum, { records }) => sum + records, whole.fault ? 1 : 0);
   const total = whole.examined + (whole.fault ? 1 : 0);
@@ -149,7 +152,11 @@ function faultFindings(first: PreviewReply, whole: PreviewReply): Finding[] {
   const reason = stop?.reason ?? unjudged.toSorted((a, b) => b.records - a.records)[0]?.reason;
   if (reason === undefined || reason === 'schema_pending') return [];
   const fault: NamedFault = { ...stop, reason };
-  const fact = `The filter can't judge ${count} of ${total} recent records (${faultText(fault)}).`;
+  const others = unjudged.filter((one) => one.reason !== reason);
+  const causes = [faultText(fault), ...others.map((one) => `${one.records} of them ${one.reason}`)].join('; ');
+  const isSomeLarge = isView && [fault, ...others].some((one) => one.reason === 'too_large');
+  const reach = isSomeLarge ? ` ${VIEWS_READ_MORE}` : '';
+  const fact = `The filter can't judge ${count} of ${total} recent records (${causes}).${reach}`;
   const hint = `${fact} ${faultAdvice(fault)}`.trimEnd();
   if (causeOf(fault) === 'noRegistry') return [mistake('registry_missing', hint)];
   // A sample that a record has cut short says nothing about their share.
