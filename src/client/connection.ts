@@ -43,6 +43,8 @@ export interface WinnowOptions {
 /** What the command line adds. */
 export interface ConnectionOptions extends WinnowOptions {
   readonly patience?: Patience;
+  /** Sent with every request. */
+  readonly headers?: Readonly<Record<string, string>>;
 }
 
 export interface Ask {
@@ -97,9 +99,14 @@ export class Connection {
     this.silenceMs = silenceMs;
     this.base = address.replace(/\/+$/, '');
     this.origin = new URL(address).origin;
-    this.headers = shard === undefined ? {} : { 'winnow-shard': shard };
+    this.headers = { ...options.headers, ...(shard !== undefined && { 'winnow-shard': shard }) };
     this.timer = timer;
     this.options = options;
+  }
+
+  /** Returns a connection to the same service that sends these headers with every request. */
+  withHeaders(headers: Readonly<Record<string, string>>): Connection {
+    return new Connection({ ...this.options, headers });
   }
 
   /** Makes one attempt and resolves to the parsed reply. The reply isn't checked against `T`. */

@@ -5,10 +5,10 @@ import { refuse } from '../core/error-codes.js';
 /** What a terminal, an editor or git might act on, change or hide. */
 const UNSEEN = /[\p{Cc}\p{Cf}\u2028\u2029]/gu;
 
-/** A byte order mark and CRLF change nothing, not even in a text of several lines. */
+/** A byte order mark and CRLF change nothing, not even in a text of several lines. Integers stay exact. */
 export function parseToml(text: string): Record<string, unknown> {
   try {
-    return parse(text.replace(/^\uFEFF/, '').replaceAll('\r\n', '\n'));
+    return parse(text.replace(/^\uFEFF/, '').replaceAll('\r\n', '\n'), { integersAsBigInt: 'asNeeded' });
   } catch (thrown) {
     if (!(thrown instanceof TomlError)) throw thrown;
     return refuse('invalid_request', `Line ${thrown.line}, column ${thrown.column}: ${thrown.message.trimEnd()}`);

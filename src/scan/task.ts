@@ -36,6 +36,7 @@ import type { CountedRows, CountedRun, DeliveredRecord, PlainPage } from './page
 import type { SchemaSpec, RowField, RowSpec, FilterTextSpec, ScanSpec, SearchSpec } from './plan/spec.js';
 import type { FetchJob } from './fetch/fetch-task.js';
 import type { ViewJob } from './fetch/view-task.js';
+import type { TenantMatches } from './preview/tenant-counts.js';
 import type { TrialFound, TrialTerms } from './trial/trial-task.js';
 
 export type { RegistrySchema, SchemaAnswers, SchemaName };
@@ -375,6 +376,8 @@ export interface PreviewTask extends Explaining<PreviewFound> {
   readonly kind: 'preview';
   readonly maxRecords: number;
   readonly explain: boolean;
+  /** Only for the checks. The answer then has `tenants`, the matches by the value of this field. */
+  readonly tenantField?: string | undefined;
 }
 
 export interface DiffTask extends Explaining<DiffFound> {
@@ -397,6 +400,7 @@ export interface PreviewFound {
   /** Sample records by class, each class in the order of reading. At most `maxRecords` in total. */
   readonly records: readonly (readonly PreviewRecord[])[];
   readonly hints: HintState;
+  readonly tenants?: TenantMatches | undefined;
 }
 
 /** Carried from slice to slice of a diff. */

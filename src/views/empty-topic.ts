@@ -88,9 +88,11 @@ export async function checkProvidable(
   const living = stored?.state === 'deleted' ? undefined : stored;
   const base = usableBase(admin, topic, outline);
   const topics = { topic, base_id: base.id, topic_id: found!.id };
-  if (!exists(name, found, allowMaking(admin)) || found.id === living?.topic_id)
-    return { ...topics, isTakeOver: false, isLocked: false };
-  const { limit } = await checkAdoptable(admin, { name, partitions: base.leaders.length }, stored);
+  const size = { name, partitions: base.leaders.length };
+  const wasThere = exists(name, found, allowMaking(admin));
+  if (!wasThere && /[._]/.test(name)) checkNoCollision(name, await admin.create(size, base.replicas, true));
+  if (!wasThere || found.id === living?.topic_id) return { ...topics, isTakeOver: false, isLocked: false };
+  const { limit } = await checkAdoptable(admin, size, stored);
   return { ...topics, isTakeOver: !isWriteLock(limit), isLocked: isWriteLock(limit) };
 }
 
@@ -117,12 +119,16 @@ async function create(admin: TopicAdmin, size: TopicSize, replicas: number): Pro
   const { name, partitions } = size;
   const { id, ...verdict } = await admin.create(size, replicas);
   if (verdict.error === KAFKA_ERRORS.topicExists && (await admin.spread(name, ({ error }) => !error))) return undefined;
-  // Kafka takes `orders_eu` and `orders.eu` for one name.
-  if (verdict.error === KAFKA_ERRORS.invalidTopic)
-    refuse('conflict', `${declined('create', name, verdict)} ${OTHER_NAME}`);
+  checkNoCollision(name, verdict);
   const options = `--create --partitions ${partitions} --replication-factor ${replicas} --config ${LOCK}`;
   check(verdict, 'create', name, `Create it yourself, and then try again. ${admin.advice('topics', name, options)}`);
   return { id, undo: () => admin.delete(name, id) };
+}
+
+/** Kafka takes `orders_eu` and `orders.eu` for one name. */
+function checkNoCollision(name: string, verdict: TopicAnswer): void {
+  if (verdict.error === KAFKA_ERRORS.invalidTopic)
+    refuse('conflict', `${declined('create', name, verdict)} ${OTHER_NAME}`);
 }
 
 /** Takes over a topic that an administrator made, that a consumer created by asking for it, or that a view left. */

@@ -1,6 +1,6 @@
 /**
  * Reads and writes entries as TOML (docs/contract/apply.md). The names are in the headings, so TOML itself
- * refuses a duplicate.
+ * refuses a duplicate, unless it comes from a list of tenants.
  *
  * Invariant: equal entries are written as equal text.
  */
@@ -10,20 +10,23 @@ import { checkListsOfSaved, EVERY_RECORD, listsIn, withoutLists } from '../../ca
 import { ServiceError } from '../../client/errors.js';
 import { parseToml, tomlValue } from '../../config/toml.js';
 import { Refusal, refuse } from '../../core/error-codes.js';
-import { type GivenOptions, hidesFields, type JsonSchemaName } from '../../core/options/filter-options.js';
+import { hidesFields } from '../../core/options/filter-options.js';
 import { compareByCodePoint } from '../../core/text-order.js';
 import { checked } from '../../wire/check.js';
 import { JSON_SCHEMA_MEMBERS, SAVED_MEMBERS, VIEW_MEMBERS } from '../../wire/filter-options.js';
 import { FILTER_MEMBERS } from '../../wire/scan-request.js';
 import { jsonSchemasIn } from '../admin/json-schemas.js';
 import { EXPRESSION_DIALECT } from '../filter-options.js';
-import { type AppliedFilter, definitionOf, type ApplyEntry, headingOf, isSame } from './entry.js';
+import { definitionOf, type ApplyEntry, type EntryTable, headingOf, isSame, placeOf } from './entry.js';
+import { filledIn, hasTenants, tablesOfTenants } from './tenants.js';
 
 const TEXT = { type: 'string' };
 
 const { filter_text: FILTER, dialect: DIALECT } = FILTER_MEMBERS;
 
 const JSON_SCHEMA_TEXTS = Object.fromEntries(Object.keys(JSON_SCHEMA_MEMBERS).map((name) => [name, TEXT]));
+
+const TENANT_MEMBERS = { tenant_field: TEXT, tenants: { type: 'array' } };
 
 const tableWith = (more: object, required: string[] = []) => ({
   type: 'object',
@@ -37,17 +40,13 @@ const SECTIONS = {
   groups: { names: ['STREAM', 'TOPIC', 'GROUP'], schema: tableWith({ generation: TEXT, saved: TEXT }) },
   views: {
     names: ['NAME'],
-    schema: tableWith({ topic: TEXT, private: { type: 'boolean' }, saved: TEXT, ...VIEW_MEMBERS }),
+    schema: tableWith({ topic: TEXT, private: { type: 'boolean' }, saved: TEXT, ...VIEW_MEMBERS, ...TENANT_MEMBERS }),
   },
 };
 
-type Table = Omit<ApplyEntry, 'section' | 'names' | 'definition' | 'lists' | 'lacksFilter' | 'jsonSchemas'> &
-  Partial<AppliedFilter> &
-  GivenOptions<JsonSchemaName>;
-
 /** Returns the entries by heading. One that names a saved filter without a text has no `definition` yet. */
 export function entriesIn(text: string): Map<string, ApplyEntry> {
-  const entries = new Map<string, ApplyEntry>();
+  const entries: ApplyEntry[] = [];
   const read = (section: ApplyEntry['section'], names: string[], value: unknown): void => {
     const heading = headingOf(section, ...names);
     const wanted = SECTIONS[section].names;
@@ -58,13 +57,12 @@ export function entriesIn(text: string): Map<string, ApplyEntry> {
       for (const [name, inner] of Object.entries(value)) read(section, [...names, name], inner);
       return;
     }
-    try {
+    const table = at(heading, () => {
       refuseUnknownKey(section, names, value);
-      const table = checked(SECTIONS[section].schema, value) as Table;
-      entries.set(heading, section === 'views' ? viewEntryOf(names[0]!, table) : entryOf(section, names, table));
-    } catch (thrown) {
-      throw placed(heading, thrown);
-    }
+      return checked(SECTIONS[section].schema, value) as EntryTable;
+    });
+    if (section !== 'views') entries.push(at(heading, () => entryOf(section, names, table)));
+    else for (const entry of viewEntriesOf(names[0]!, table)) entries.push(entry);
   };
   for (const [section, value] of Object.entries(parseToml(text))) {
     if (section === 'widen') refuseWiden();
@@ -72,7 +70,32 @@ export function entriesIn(text: string): Map<string, ApplyEntry> {
       refuse('invalid_request', `${headingOf(section)}: The sections are filters, groups and views.`);
     read(section as ApplyEntry['section'], [], value);
   }
-  return entries;
+  checkDistinct(entries.filter(({ section }) => section === 'views'));
+  return new Map(entries.map((entry) => [headingOf(entry.section, ...entry.names), entry]));
+}
+
+function at<Result>(place: string, read: () => Result): Result {
+  try {
+    return read();
+  } catch (thrown) {
+    throw placed(place, thrown);
+  }
+}
+
+function checkDistinct(views: readonly ApplyEntry[]): void {
+  const byTopic = new Map<string, ApplyEntry>();
+  for (const view of views) {
+    const name = view.names[0]!;
+    const topic = name.replaceAll('.', '_');
+    const other = byTopic.get(topic);
+    byTopic.set(topic, view);
+    if (other === undefined) continue;
+    const clash =
+      other.names[0] === name
+        ? `The view ${name} is in the file twice, also as ${placeOf(other)}.`
+        : `${name} collides with ${other.names[0]}, because Kafka takes . and _ in a topic's name for the same.`;
+    refuse('invalid_request', `${placeOf(view)}: ${clash} Remove one, or give it a table with another name.`);
+  }
 }
 
 function isTable(value: unknown): value is object {
@@ -84,7 +107,8 @@ function refuseUnknownKey(section: ApplyEntry['section'], [name]: string[], tabl
   for (const [key, value] of Object.entries(table)) {
     if (Object.hasOwn(SECTIONS[section].schema.properties, key)) continue;
     if (key === 'widen') refuseWiden();
-    if (Object.hasOwn(VIEW_MEMBERS, key)) refuse('invalid_request', `Only a view takes ${key}.`);
+    if (Object.hasOwn({ ...VIEW_MEMBERS, ...TENANT_MEMBERS }, key))
+      refuse('invalid_request', `Only a view takes ${key}.`);
     const quoted = section === 'groups' ? '[groups.kafka."orders.eu".alerts]' : headingOf(section, `${name}.${key}`);
     const advice = isTable(value) ? `Quote a name that has a dot, as in ${quoted}` : 'Check its spelling, or remove it';
     refuse('invalid_request', `${key} is not a known member. ${advice}.`);
@@ -98,7 +122,16 @@ function refuseWiden(): never {
   refuse('invalid_request', detail);
 }
 
-function viewEntryOf(name: string, table: Table): ApplyEntry {
+function viewEntriesOf(name: string, table: EntryTable): ApplyEntry[] {
+  const heading = headingOf('views', name);
+  if (!hasTenants(name, table)) return [at(heading, () => viewEntryOf(name, table))];
+  return at(heading, () => tablesOfTenants(name, table)).map(([tenant, own]) => {
+    const place = placeOf({ section: 'views', names: [name], tenant });
+    return { ...at(place, () => viewEntryOf(filledIn(name, tenant.value), own)), tenant };
+  });
+}
+
+function viewEntryOf(name: string, table: EntryTable): ApplyEntry {
   const { topic, private: _private, description: _description, faults_of, ...others } = table;
   if (topic !== undefined) naming.checkView({ stream: '', name, topic });
   if (faults_of !== undefined) {
@@ -113,7 +146,7 @@ function viewEntryOf(name: string, table: Table): ApplyEntry {
   return { ...entryOf('views', [name], whole), lists, lacksFilter: (table.filter ?? table.saved) === undefined };
 }
 
-function entryOf(section: ApplyEntry['section'], names: string[], table: Table): ApplyEntry {
+function entryOf(section: ApplyEntry['section'], names: string[], table: EntryTable): ApplyEntry {
   const { topic, private: isPrivate, generation, description, archived, saved, filter, ...options } = table;
   const [name = '', groupTopic = '', group = ''] = names;
   if (section === 'filters') naming.checkFilterName(name);

@@ -3,22 +3,19 @@
  * runs.
  */
 import { droppedLists, EVERY_RECORD } from '../../catalog/views/hiding.js';
-import type { CheckTarget } from '../../client/filters.js';
+import { type CheckTarget, SavedFilters } from '../../client/filters.js';
 import type { ViewDefinition, ViewFaults, ViewLists } from '../../client/view.js';
 import { refuse } from '../../core/error-codes.js';
 import type { FilterCheck, Finding } from '../../wire/filter-request.js';
-import type { ServiceAccess } from '../admin/service-command.js';
 import { type CheckArguments, refusedByService } from '../check/check-first.js';
-import { figure } from '../terminal-text.js';
 import { placed } from './catalog-file.js';
-import { type ApplyEntry, headingOf } from './entry.js';
-import type { ApplyStep } from './plan.js';
+import { type ApplyEntry, headingOf, placeOf } from './entry.js';
+import type { ApplyAccess, ApplyStep } from './plan.js';
+import { printProgress } from './printer.js';
+import { tenantFilterOf } from './tenants.js';
 
 /** After these findings, nobody knows whether the topic exists. */
 const HIDE_THE_TOPIC: readonly string[] = ['topic_not_checked', 'filter_not_checked'];
-
-/** Each check reads a topic, so more than these take long enough to look like a hang, also in the log of a CI job. */
-const CHECKS_PER_LINE = 25;
 
 type WrittenFilter = ViewDefinition | ViewLists | ViewFaults;
 
@@ -31,12 +28,16 @@ export interface PlanCheck {
   readonly refused: readonly Finding[];
 }
 
-/** Checks the steps, and the topics of the file's groups whose namesakes are about to be deleted. */
+/**
+ * Checks the steps, and the topics of the file's groups whose namesakes are about to be deleted. `former` has the views
+ * of the tenants that the file no longer lists.
+ */
 export async function checkPlan(
-  { winnow, output }: ServiceAccess,
+  { winnow, sampling, output }: ApplyAccess,
   steps: readonly ApplyStep[],
   wanted: ReadonlyMap<string, ApplyEntry>,
-  { widen }: CheckArguments,
+  former: ReadonlyMap<string, ApplyEntry>,
+  { widen, prune }: CheckArguments & { readonly prune?: true },
 ): Promise<PlanCheck> {
   const findings = new Map<string, readonly Finding[]>();
   const refused: Finding[] = [];
@@ -46,14 +47,14 @@ export async function checkPlan(
     // Groups of one topic and filter share a check, and a broker that is down is waited for once.
     const key = JSON.stringify([{ ...target, group: undefined }, definition]);
     const stream = 'stream' in target ? target.stream : undefined;
+    const entry = wanted.get(heading)!;
+    const filters = entry.tenant ? new SavedFilters(sampling) : winnow.filters;
     const found =
       known.get(key) ??
       (stream === undefined ? undefined : downByStream.get(stream)) ??
-      (await winnow.filters
-        .check('view' in target ? { ...target, widen } : target, definition)
-        .catch((thrown: unknown) => {
-          throw placed(heading, thrown);
-        }));
+      (await filters.check('view' in target ? { ...target, widen } : target, definition).catch((thrown: unknown) => {
+        throw placed(placeOf(entry), thrown);
+      }));
     known.set(key, found);
     const failures = found.findings.filter(({ reason }) => reason === 'topic_not_checked');
     if (stream !== undefined && failures.length > 0) downByStream.set(stream, { findings: failures });
@@ -62,12 +63,13 @@ export async function checkPlan(
   };
   const giving = steps.flatMap(({ after, ...step }) => (after && step.givesFilter ? [{ ...step, after }] : []));
   for (const [done, { heading, before, after }] of giving.entries()) {
-    if (giving.length > CHECKS_PER_LINE && done % CHECKS_PER_LINE === 0)
-      output.error(`winnow apply: Checking ${figure(done + 1)} of ${figure(giving.length)}. Nothing is changed yet.`);
+    printProgress(output, 'Checking', done, giving.length);
     const losesFilter = after.lacksFilter === true && before?.definition?.filter !== EVERY_RECORD;
     // The service takes lists without a filter only beside a base, as for a new view.
     const target = targetOf(after, before === undefined || losesFilter);
     await check(heading, target, writtenFilterOf(after, losesFilter, steps));
+    if (!widen && before && losesTenantsFilter(before, after))
+      findings.set(heading, findings.get(heading)!.map(asLostLine));
   }
   // A misspelt group may exist since an earlier run. It has no step then, while the real one is about to be pruned.
   const deleted = deletedByName(steps);
@@ -75,9 +77,48 @@ export async function checkPlan(
     if (entry.section === 'groups' && deleted.has(entry.names.at(-1)!) && !findings.has(heading))
       await check(heading, targetOf(entry, false));
   }
-  for (const [heading, finding] of [...renamings(steps), ...widerSuccessors(steps, widen ? 'note' : 'mistake')])
-    findings.set(heading, [...(findings.get(heading) ?? []), finding]);
+  const ofFile = [
+    ...renamings(steps),
+    ...widerSuccessors(steps, widen ? 'note' : 'mistake'),
+    ...twins(steps, findings),
+    ...(prune ? [] : removedTenants(former)),
+  ];
+  for (const [heading, finding] of ofFile) findings.set(heading, [...(findings.get(heading) ?? []), finding]);
   return { findings, refused };
+}
+
+/** The service gets the tenant's condition as a filter, so it can't tell that the table has lost the line `filter`. */
+function losesTenantsFilter(before: ApplyEntry, { tenant }: ApplyEntry): boolean {
+  return tenant?.hasFilter === false && tenantFilterOf(before)?.hasFilter === true;
+}
+
+function asLostLine(finding: Finding): Finding {
+  if (finding.reason !== 'shows_more') return finding;
+  return { ...finding, level: 'mistake', hint: `The table lacks the filter that the view has. ${finding.hint}` };
+}
+
+function* removedTenants(former: ReadonlyMap<string, ApplyEntry>): Generator<[heading: string, Finding]> {
+  for (const [heading, { names }] of former) {
+    const hint =
+      `The view ${names[0]} is still there for its readers, but its tenant isn't in the list, so it gets none of the ` +
+      "table's changes. Delete it with --prune, or list the tenant again.";
+    yield [heading, { level: 'mistake', pointer: '', reason: 'tenant_removed', hint }];
+  }
+}
+
+/** Finds the private views that get the same base and filter in this run. The service knows only those that it has. */
+function* twins(steps: readonly ApplyStep[], known: PlanFindings): Generator<[heading: string, Finding]> {
+  const firsts = new Map<string | undefined, string>();
+  for (const { heading, before, after } of steps) {
+    if (!after?.private || (before && selectionOf(before) === selectionOf(after))) continue;
+    const twin = firsts.get(selectionOf(after));
+    if (twin === undefined) firsts.set(selectionOf(after), after.names[0]!);
+    if (twin === undefined || known.get(heading)?.some(({ reason }) => reason === 'same_filter')) continue;
+    const hint =
+      `The private view ${twin} has the same base and filter, so the readers of both get the same records. If this ` +
+      'entry is a copy, correct its filter.';
+    yield [heading, { level: 'note', pointer: '', reason: 'same_filter', hint }];
+  }
 }
 
 /** Returns the filter with the gaps that it has in the file, so that the check can tell a lost line from a change. */
@@ -104,11 +145,15 @@ function writtenFilterOf(
  */
 function* widerSuccessors(steps: readonly ApplyStep[], level: Finding['level']): Generator<[heading: string, Finding]> {
   const deleted = steps.filter(({ before, after }) => after === undefined && before!.private);
+  const tenants = new Map(deleted.map((step) => [step, tenantFilterOf(step.before!)?.value]));
   for (const { heading, before, after } of steps) {
     if (before !== undefined || !after!.private) continue;
     for (const old of deleted.filter((step) => step.before!.topic === after!.topic)) {
+      // A new tenant doesn't take the place of another that leaves.
+      if (after!.tenant && ![undefined, after!.tenant.value].includes(tenants.get(old))) continue;
       const had = old.before!.definition!;
-      const lacksFilter = after!.lacksFilter && had.filter !== EVERY_RECORD;
+      const lacksFilter =
+        (after!.lacksFilter && had.filter !== EVERY_RECORD) || losesTenantsFilter(old.before!, after!);
       const lacking = [...(lacksFilter ? ['filter'] : []), ...droppedLists(had, after!.lists!)];
       if (lacking.length === 0) continue;
       const hint =
@@ -175,8 +220,8 @@ export function refuseMisspeltMove(
 ): void {
   const deleted = deletedByName(steps);
   const created = new Set(steps.filter(({ before }) => before === undefined).map(({ heading }) => heading));
-  for (const [heading, findings] of all) {
-    const { section, names } = wanted.get(heading)!;
+  for (const [heading, { section, names }] of wanted) {
+    const findings = all.get(heading) ?? [];
     const doomed = section === 'filters' ? undefined : deleted.get(names.at(-1)!);
     const isUnknown = created.has(heading) && findings.some(({ reason }) => HIDE_THE_TOPIC.includes(reason));
     if (doomed === undefined || !(isUnknown || findings.some(isMissing))) continue;

@@ -1,8 +1,9 @@
 /** The catalog as `winnow apply` and `winnow export` see it: plain entries, without ids, times or pauses. */
 import { validationOf } from '../../catalog/selection.js';
 import type { Revision } from '../../client/change.js';
-import { tomlKey } from '../../config/toml.js';
-import type { HidingOptions } from '../../core/options/filter-options.js';
+import { tomlKey, tomlValue } from '../../config/toml.js';
+import type { GivenOptions, HidingOptions, JsonSchemaName } from '../../core/options/filter-options.js';
+import type { TenantFilter } from '../../filter/dialect/compiled-filter.js';
 import { planFilterText, writtenOptions } from '../../scan/plan/plan-filter.js';
 import { planSavedFilter } from '../../scan/plan/plan-resolved.js';
 import type { FilterEntryInput } from '../../wire/scan-request.js';
@@ -35,11 +36,28 @@ export interface ApplyEntry {
   readonly definition?: AppliedFilter | undefined;
   /** What the file wants `definition` checked against. They aren't saved, so they are never a difference. */
   readonly jsonSchemas?: JsonSchemas | undefined;
+  /** Present if the view comes from a table with `tenants`. */
+  readonly tenant?: Tenant;
 }
+
+export interface Tenant extends Pick<TenantFilter, 'value' | 'hasFilter'> {
+  /** The name in that table's heading, such as `orders-{tenant}`. */
+  readonly pattern: string;
+}
+
+/** The keys under one heading of the file. */
+export type EntryTable = Pick<ApplyEntry, 'topic' | 'private' | 'generation' | 'description' | 'archived' | 'saved'> &
+  Partial<AppliedFilter> &
+  GivenOptions<JsonSchemaName> & { readonly tenant_field?: string; readonly tenants?: readonly unknown[] };
 
 /** Returns the entry's heading in the file, such as `[views.eu-orders]`. It also names it in maps and messages. */
 export function headingOf(section: string, ...names: readonly string[]): string {
   return `[${[section, ...names].map(tomlKey).join('.')}]`;
+}
+
+/** Says where the file has an entry, such as `[views."orders-{tenant}"] for "acme"`. */
+export function placeOf({ section, names, tenant }: Pick<ApplyEntry, 'section' | 'names' | 'tenant'>): string {
+  return tenant ? `${headingOf(section, tenant.pattern)} for ${tomlValue(tenant.value)}` : headingOf(section, ...names);
 }
 
 /** Spells out the defaults. Refuses an option that the dialect doesn't have. */

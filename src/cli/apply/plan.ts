@@ -11,6 +11,7 @@ import { checkFollowable, checkSameKind } from '../../catalog/views/fault-views.
 import * as hiding from '../../catalog/views/hiding.js';
 import { checkSamePrivacy } from '../../catalog/views/privacy.js';
 import { change, definitionBody, type FilterObject, type GroupObject, type Warned } from '../../client/change.js';
+import type { Connection } from '../../client/connection.js';
 import { pathNamed } from '../../client/group-address.js';
 import { wideningOf } from '../../client/view.js';
 import { refuse } from '../../core/error-codes.js';
@@ -18,9 +19,16 @@ import { commandText } from '../../core/shell-word.js';
 import type { Warning } from '../../wire/warnings.js';
 import { everyFilter, everyRevision } from '../admin/saved-filter.js';
 import type { ServiceAccess } from '../admin/service-command.js';
+import { remainingAcls } from './acl-advice.js';
 import { inOrder, placed } from './catalog-file.js';
-import { type AppliedFilter, type ApplyEntry, headingOf, isSame, isSavedAs } from './entry.js';
+import { type AppliedFilter, type ApplyEntry, headingOf, isSame, isSavedAs, placeOf } from './entry.js';
+import { printProgress } from './printer.js';
 import { type Held, type HeldCatalog, listOf } from './read-catalog.js';
+
+export interface ApplyAccess extends ServiceAccess {
+  /** For the views of tenants. It names this run's sample, so that the service reads their base once. */
+  readonly sampling: Connection;
+}
 
 export interface ApplyStep {
   readonly heading: string;
@@ -50,7 +58,7 @@ const REMOVAL_NOTES = {
 const GIVEN_BACK_NOTE = 'Its consumers get no more matches. Its topic is given back, unless groups have offsets there.';
 
 export class Planner {
-  readonly #access: ServiceAccess;
+  readonly #access: ApplyAccess;
   readonly #held: HeldCatalog;
   readonly #mayPrune: boolean;
   /** The entries of the file. Those that have been checked have their definition, as canonical text. */
@@ -63,7 +71,7 @@ export class Planner {
   /** By the JSON of a stream and a topic: the heading of one of its groups. */
   readonly #topicsWithGroups = new Map<string, string>();
 
-  constructor(access: ServiceAccess, held: HeldCatalog, wanted: ReadonlyMap<string, ApplyEntry>, mayPrune: boolean) {
+  constructor(access: ApplyAccess, held: HeldCatalog, wanted: ReadonlyMap<string, ApplyEntry>, mayPrune: boolean) {
     this.#access = access;
     this.#held = held;
     this.#mayPrune = mayPrune;
@@ -83,12 +91,16 @@ export class Planner {
           const step = await plan(heading, entry, this.#held.entries.get(heading));
           if (step) steps.push({ warnings: this.#warnings.get(heading), ...step });
         } catch (thrown) {
-          throw placed(heading, thrown);
+          throw placed(placeOf(entry), thrown);
         }
       }
       return steps;
     };
-    await each((heading, entry, held) => this.#check(heading, entry, held));
+    let done = 0;
+    await each((heading, entry, held) => {
+      printProgress(this.#access.output, 'Planning', done++, this.#wanted.size);
+      return this.#check(heading, entry, held);
+    });
     const users = await each((heading, entry, held) => this.#user(heading, entry, held));
     const filters = await each((heading, entry, held) => this.#filter(heading, entry, held, dropped));
     // An archived filter takes no more groups, so this comes after them.
@@ -207,7 +219,13 @@ export class Planner {
       if (isBound) return;
       const use = isOwn ? bodyOf(definition) : this.#revisions.get(key);
       const body = { ...entry.lists, ...use, ...more, ...wideningOf({ widen }) };
-      const { binding } = await this.#send('PUT', target + query, changedAt, body);
+      const { binding } = await this.#send(
+        'PUT',
+        target + query,
+        changedAt,
+        body,
+        entry.tenant && this.#access.sampling,
+      );
       if (!isDescribed && !own) await this.#access.winnow.filters.describe(binding!.filter_id, description);
     };
     const endsPause = !isBound && held?.revision?.enabled === false;
@@ -287,8 +305,9 @@ export class Planner {
       } else {
         const path = section === 'filters' ? `/v1/filters/${filter!.id}?unused=true` : pathOf(before);
         const run = () => this.#send('DELETE', path, changedAt);
-        const isGivenBack = section === 'views' && this.#held.views.get(before.names[0]!)!.taken_over !== undefined;
-        const note = isGivenBack ? GIVEN_BACK_NOTE : REMOVAL_NOTES[section];
+        const view = section === 'views' ? this.#held.views.get(before.names[0]!) : undefined;
+        const fate = view?.taken_over ? GIVEN_BACK_NOTE : REMOVAL_NOTES[section];
+        const note = [fate, view && remainingAcls(view)].filter(Boolean).join(' ');
         steps.push({ heading, before, after: undefined, note: revision && note, run });
       }
     }
@@ -299,8 +318,14 @@ export class Planner {
   }
 
   /** `changedAt` is 0 for an object that must not exist. */
-  #send(method: 'PUT' | 'PATCH' | 'DELETE', path: string, changedAt: number, body = {}): Promise<Warned<GroupObject>> {
-    return change(this.#access.connection, { method, path, body }, { ifChangedAt: changedAt });
+  #send(
+    method: 'PUT' | 'PATCH' | 'DELETE',
+    path: string,
+    changedAt: number,
+    body = {},
+    connection = this.#access.connection,
+  ): Promise<Warned<GroupObject>> {
+    return change(connection, { method, path, body }, { ifChangedAt: changedAt });
   }
 }
 

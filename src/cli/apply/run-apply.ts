@@ -1,16 +1,19 @@
 /** The work of `winnow apply` and `winnow export`, and what they print. */
-import type { Warning } from '../../wire/warnings.js';
+import { randomUUID } from 'node:crypto';
+import { SAMPLE_HEADER } from '../../wire/tenant-sample.js';
 import { EXIT_DONE, type ServiceAccess, type ServiceArguments } from '../admin/service-command.js';
 import { besides, type CheckArguments, decide, findingsOf, worthTelling } from '../check/check-first.js';
 import { keyboardFor } from '../check/question.js';
 import { readText } from '../command-output.js';
 import { figure } from '../terminal-text.js';
-import { warningLines } from '../warnings.js';
+import { grantsOfNewTenants } from './acl-advice.js';
 import { entriesIn, exported, inOrder, linesOf, placed, tableOf } from './catalog-file.js';
 import { checkPlan, refuseMisspeltMove } from './check-plan.js';
 import { headingOf } from './entry.js';
 import { Planner, type ApplyStep } from './plan.js';
+import { actionOf, Printer, printProgress } from './printer.js';
 import { readCatalog } from './read-catalog.js';
+import { formerTenants } from './tenants.js';
 
 /** As in `git diff --exit-code`. */
 const EXIT_DIFFERENT = 1;
@@ -36,38 +39,41 @@ export async function exportCatalog(access: ServiceAccess, { json }: ServiceArgu
   return EXIT_DONE;
 }
 
-export async function applyFile(access: ServiceAccess, file: string, options: ApplyArguments): Promise<number> {
+export async function applyFile(service: ServiceAccess, file: string, options: ApplyArguments): Promise<number> {
+  const access = { ...service, sampling: service.connection.withHeaders({ [SAMPLE_HEADER]: randomUUID() }) };
   const { output } = access;
   const { dryRun, json, prune = false } = options;
   const wanted = entriesIn(readText(file));
   const held = await readCatalog(access);
   const { steps, left } = await new Planner(access, held, wanted, prune).plan();
-  const { findings, refused } = await checkPlan(access, steps, wanted, options);
+  const former = formerTenants(held.entries, wanted);
+  const { findings, refused } = await checkPlan(access, steps, wanted, former, options);
   const keyboard = keyboardFor(file);
-  const warn = (heading: string, warnings: readonly Warning[] = []): void => {
-    for (const line of warnings.flatMap((one) => warningLines(one, undefined))) output.error(`${heading} ${line}`);
-  };
+  const printer = new Printer(output, new Map([...wanted, ...former]));
   const mayGoOn = async (): Promise<void> => {
     if (!options.yes && refused.length === 0) refuseMisspeltMove(steps, wanted, findings, options);
     await decide([...findings.values()].flat(), options, dryRun ? undefined : keyboard, refused);
   };
-  for (const [heading, found] of findings) warn(heading, worthTelling(found, options, keyboard));
+  for (const [heading, found] of findings) printer.warn(heading, worthTelling(found, options, keyboard));
   // A new secret is no difference, so no check has told of it for a view that stays as it is.
   for (const { name, problems } of held.views.values()) {
     const heading = headingOf('views', name);
     const problem = problems.find(({ code }) => code === 'hash_secret');
     if (problem !== undefined && !findings.has(heading))
-      warn(heading, [{ pointer: '', reason: problem.code, hint: `Its consumers wait. ${problem.detail}` }]);
+      printer.warn(heading, [{ pointer: '', reason: problem.code, hint: `Its consumers wait. ${problem.detail}` }]);
   }
+  printer.flush();
   if (!dryRun) await mayGoOn();
   for (const [done, step] of steps.entries()) {
+    if (!dryRun) printProgress(output, 'Changing', done, steps.length);
     const { heading, before, after } = step;
     const found = findings.get(heading) ?? [];
     // Without its check, nobody has been told what the view would gain.
     const isChecked = !found.some(({ reason }) => reason === 'filter_not_checked');
     const widen = options.widen === true && after?.section === 'views' && isChecked;
     const reply = await (dryRun ? undefined : step.run(widen))?.catch((thrown: unknown) => {
-      warn(heading, besides(found, findingsOf(thrown)));
+      printer.warn(heading, besides(found, findingsOf(thrown)));
+      printer.flush();
       const advice = 'Once the cause is gone, the same command does the rest.';
       output.error(`winnow apply: Stopped at ${heading}, after ${done} of ${changesText(steps)}. ${advice}`);
       throw placed(heading, thrown);
@@ -75,9 +81,12 @@ export async function applyFile(access: ServiceAccess, file: string, options: Ap
     const hints = found.filter(({ reason }) => IN_THE_DIFFERENCE.includes(reason)).map(({ hint }) => hint);
     const note = [step.note, ...hints].filter(Boolean).join(' ') || undefined;
     const tables = { before: before && tableOf(before), after: after && tableOf(after) };
-    output.out(json ? JSON.stringify({ heading, action: actionOf(step), ...tables, note }) : differenceOf(step, note));
-    warn(heading, besides(found, after === undefined ? reply?.warnings : step.warnings));
+    if (json) output.out(JSON.stringify({ heading, action: actionOf(step), ...tables, note }));
+    else printer.difference(step, note);
+    printer.warn(heading, besides(found, after === undefined ? reply?.warnings : step.warnings));
   }
+  printer.flush();
+  if (!json && !dryRun) for (const line of await grantsOfNewTenants(access, steps)) output.out(line);
   for (const { heading, note } of left)
     output.out(
       json ? JSON.stringify({ heading, action: 'leave', note }) : `leave ${heading}: not in the file. ${note}`,
@@ -90,18 +99,4 @@ export async function applyFile(access: ServiceAccess, file: string, options: Ap
 
 function changesText({ length }: readonly ApplyStep[]): string {
   return `${figure(length)} ${length === 1 ? 'change' : 'changes'}`;
-}
-
-function actionOf({ before, after }: ApplyStep): string {
-  return before === undefined ? 'create' : after === undefined ? 'delete' : 'change';
-}
-
-function differenceOf(step: ApplyStep, note: string | undefined): string {
-  const [before, after] = [linesOf(step.before), linesOf(step.after)];
-  return [
-    `${actionOf(step)} ${step.heading}`,
-    ...before.filter((line) => !after.includes(line)).map((line) => `  - ${line}`),
-    ...after.map((line) => `  ${before.includes(line) ? ' ' : '+'} ${line}`),
-    ...(note === undefined ? [] : [`  ! ${note}`]),
-  ].join('\n');
 }

@@ -10,6 +10,7 @@ import type { Suspect } from '../advice/hints.js';
 import type { FilterSummary } from '../advice/summary.js';
 import type { WarningReason } from '../advice/warning-reasons.js';
 import type { FaultPolicy, LoweredFilter } from '../ir.js';
+import type { ExpressionLeaf } from '../term.js';
 import type { RegexEngine } from '../text/regex.js';
 import type { KnownSchemas } from './known-schemas.js';
 
@@ -74,6 +75,29 @@ export interface Dialect {
     meantField(this: void, text: string): { readonly root: string; readonly path: Path } | undefined;
     literalText(this: void, value: string | bigint | number | Uint8Array): string;
   };
+  /** Only the language in which `winnow apply` writes the filters of tenants has this. */
+  readonly tenancy?: Tenancy;
+}
+
+export type TenantValue = string | bigint;
+
+/** A filter whose first condition is that a field has one value. */
+export interface TenantFilter {
+  readonly field: string;
+  readonly value: TenantValue;
+  /** True if other conditions follow. */
+  readonly hasFilter: boolean;
+  /** The same filter for every value of that type. */
+  readonly ofAnyTenant: string;
+}
+
+/** Each method throws a `Refusal` for a text that doesn't parse. */
+export interface Tenancy {
+  /** Returns what writes a tenant's filter, as canonical text. */
+  filtersOf(field: string, filter: string | undefined): (value: TenantValue) => string;
+  tenantIn(text: string): TenantFilter | undefined;
+  /** Returns the term that gives a record's tenant. */
+  leafOf(field: string, regex: RegexEngine): ExpressionLeaf;
 }
 
 export interface CompileOptions {

@@ -13,6 +13,7 @@ import type { WantedFilter } from '../routes/view-filter.js';
 import { validated } from '../routes/warnings.js';
 import { unchecked } from './finding.js';
 import { checkRecords } from './record-findings.js';
+import { checkAsTenant } from './tenant-findings.js';
 import { type CheckedTopic, compactionFindings, findLog, viewFinding } from './topic-findings.js';
 
 /**
@@ -71,7 +72,8 @@ async function checkOn(call: RouteCall, filter: ValidateRequest | undefined, rea
   const summary = await validated(call, withoutLists(filter), { ...source, ...(group !== undefined && { group }) });
   if ('level' in log) return { findings: [...mistakesIn(summary), log] };
   const ofTopic = summary.reads_payload || summary.reads_headers ? await compactionFindings(call, log) : [];
-  const ofRecords = await checkRecords(call, filter, summary, log, sample, view);
+  const check = (tried: ValidateRequest): Promise<FilterCheck> => checkRecords(call, tried, summary, log, sample, view);
+  const ofRecords = await (view && !sample ? checkAsTenant(call, filter, log, view.isPrivate, check) : check(filter));
   return { ...ofRecords, findings: [...mistakesIn(summary), ...ofTopic, ...ofRecords.findings] };
 }
 

@@ -32,6 +32,15 @@ export class PartitionCounts {
     this.#matched = matched;
   };
 
+  /** Returns the counts of the same records for a narrower filter, given the partition of each of its matches. */
+  withMatchesIn(partitions: readonly number[]): PartitionCounts {
+    const narrower = new PartitionCounts();
+    narrower.#matched = partitions.length;
+    for (const [id, { examined }] of this.#counts)
+      narrower.#counts.set(id, { examined, matched: partitions.filter((one) => one === id).length });
+    return narrower;
+  }
+
   idleFindings(): Finding[] {
     const all = [...this.#counts.values()];
     const examinedIn = (some: readonly Counts[]): number => some.reduce((sum, { examined }) => sum + examined, 0);

@@ -35,11 +35,14 @@ export interface ExplainPlan<Job = ExplainJob> {
 }
 
 /** Plans a preview, or throws a `Refusal` whose `field` points into the request. */
-export function planPreview(request: PreviewRequest, input: RangeInput): ExplainPlan<ExplainJob<PreviewTask>> {
-  const { max_records: maxRecords = PREVIEW_RECORDS_DEFAULT, explain = false } = request;
+export function planPreview(
+  request: PreviewRequest & Pick<PreviewTask, 'tenantField'>,
+  input: RangeInput,
+): ExplainPlan<ExplainJob<PreviewTask>> {
+  const { max_records: maxRecords = PREVIEW_RECORDS_DEFAULT, explain = false, tenantField } = request;
   return {
     scan: planRange(request, planEntry(request, ''), input),
-    job: { kind: 'preview', maxRecords, explain, found: null },
+    job: { kind: 'preview', maxRecords, explain, tenantField, found: null },
   };
 }
 

@@ -37,6 +37,7 @@ import type {
 } from '../task.js';
 import { ExplainingProgram } from './explaining-program.js';
 import { copyOf } from './explained-record.js';
+import { TenantCounter } from './tenant-counts.js';
 
 /** Runs one slice of a preview. Never throws. */
 export function previewSlice(runner: SliceRunner, task: PreviewTask): WorkerReply<PreviewSliceReply> {
@@ -87,7 +88,9 @@ class PreviewExplainer implements Explainer<PreviewFound, PreviewReply> {
     const evaluator = new Evaluator(lowered, sharedDecoders(scan.schemas)(lowered), regex);
     const dialect = 'dialect' in policy.policy ? dialectNamed(policy.policy.dialect) : undefined;
     const hints = new Hints(dialect?.suspectsOf?.(lowered, regex) ?? [], regex, this.task.found?.hints);
-    this.judge = new PreviewProgram(evaluator, hints, cursor, this.task, limits);
+    const { tenantField, found } = this.task;
+    const tenants = tenantField === undefined ? undefined : new TenantCounter(tenantField, regex, found?.tenants);
+    this.judge = new PreviewProgram(evaluator, hints, tenants, cursor, this.task, limits);
     return this.judge;
   }
 
@@ -97,6 +100,7 @@ class PreviewExplainer implements Explainer<PreviewFound, PreviewReply> {
       funnel: this.judge.funnel.state,
       records: this.judge.records,
       hints: this.judge.hints.state,
+      tenants: this.judge.tenants?.matches,
     };
   }
 
@@ -107,7 +111,7 @@ class PreviewExplainer implements Explainer<PreviewFound, PreviewReply> {
     for (const name of ['matched', 'rejected', 'unevaluated_count', 'dropped'] as const) verdicts[name] += totals[name];
     for (const [reason, count] of Object.entries(totals.left_out ?? {}))
       addTo((verdicts.left_out ??= {}), reason, count);
-    const { funnel, records } = this.judge;
+    const { funnel, records, tenants } = this.judge;
     const hints = this.judge.hints.sentences();
     const fixes = this.judge.hints.provenFixes();
     const optional_hints = this.judge.hints.optionalFields();
@@ -120,6 +124,7 @@ class PreviewExplainer implements Explainer<PreviewFound, PreviewReply> {
       ...(hints.length === 0 ? {} : { hints }),
       ...(fixes.length === 0 ? {} : { fixes }),
       ...(optional_hints.length === 0 ? {} : { optional_hints }),
+      ...(tenants && { tenants: tenants.matches }),
     };
   }
 }
@@ -158,11 +163,19 @@ class PreviewProgram extends ExplainingProgram {
   readonly funnel: Funnel;
   readonly records: PreviewRecord[][];
   readonly hints: Hints;
+  readonly tenants: TenantCounter | undefined;
   private readonly evaluator: Evaluator;
   private readonly cursor: FrameCursor;
   private readonly task: PreviewTask;
 
-  constructor(evaluator: Evaluator, hints: Hints, cursor: FrameCursor, task: PreviewTask, limits: EvaluationLimits) {
+  constructor(
+    evaluator: Evaluator,
+    hints: Hints,
+    tenants: TenantCounter | undefined,
+    cursor: FrameCursor,
+    task: PreviewTask,
+    limits: EvaluationLimits,
+  ) {
     super(limits);
     this.evaluator = evaluator;
     this.cursor = cursor;
@@ -170,6 +183,7 @@ class PreviewProgram extends ExplainingProgram {
     const { found } = task;
     this.funnel = new Funnel(evaluator, found?.funnel ?? null);
     this.hints = hints;
+    this.tenants = tenants;
     this.records = Array.from({ length: CLASSES }, (_, kind) => [...(found?.records[kind] ?? [])]);
   }
 
@@ -180,6 +194,8 @@ class PreviewProgram extends ExplainingProgram {
     // A record that stops the pass isn't counted.
     if (!stopsAt(outcome, filter)) this.funnel.count(this.cursor.frame.offset, this.task.origin);
     if (!this.hints.isCleared) this.addToHints();
+    const reading = this.tenants && this.evaluator.read(this.record, this.limits);
+    if (reading) this.tenants?.add(reading, this.task.origin?.partition ?? 0, verdictOf(outcome) === SELECTED);
     this.keep(classOf(outcome, filter), outcome);
     return this.evaluator.counted(outcome, this.record, this.limits);
   }

@@ -15,6 +15,7 @@ import { fieldOf, nestedFieldOf } from './field-paths.js';
 import { withoutHabits } from './hints/habits.js';
 import { PAYLOAD_NAMES } from './hints/other-names.js';
 import { suspectsOf } from './hints/suspects.js';
+import { TENANCY } from './tenancy.js';
 
 export const cel: Dialect = {
   name: 'cel',
@@ -33,6 +34,7 @@ export const cel: Dialect = {
   conversions: FROM_CEL,
   suspectsOf,
   writing: { fieldText, fieldOf, nestedFieldOf, meantField, literalText },
+  tenancy: TENANCY,
 };
 
 function meantField(text: string): { root: string; path: Path } | undefined {

@@ -1,0 +1,29 @@
+/** What `winnow apply` says about the ACLs of the views that it creates and deletes. It never changes one. */
+import type { ViewStatus } from '../../wire/views.js';
+import { allOf, type ServiceAccess, unless } from '../admin/service-command.js';
+import { aclMembers, grantLines } from '../admin/view-access.js';
+import type { ApplyStep } from './plan.js';
+
+const NO_PREFIX =
+  'Give each tenant the whole names of its view and group. The prefix acme- would also open acme-east-.';
+
+/** Returns the commands that let each new tenant read its private view. */
+export async function grantsOfNewTenants({ winnow }: ServiceAccess, steps: readonly ApplyStep[]): Promise<string[]> {
+  const created = steps.filter(({ before, after }) => before === undefined && after!.tenant && after!.private);
+  const names = new Set(created.map(({ after }) => after!.names[0]));
+  if (names.size === 0) return [];
+  const views = await unless(allOf(winnow.views()));
+  if (views === undefined) return ['`winnow view show NAME` prints the commands that let a tenant read.', NO_PREFIX];
+  const accesses = views.flatMap(({ name, access }) => (names.has(name) && access ? [access] : []));
+  const lines = accesses.flatMap(grantLines);
+  // Commands share their introduction. A policy needs the line that says whose it is.
+  return [...(accesses.some(({ policies }) => policies) ? lines : new Set(lines)), NO_PREFIX];
+}
+
+/** Says which ACLs outlast a view. The service lists only those of a private one. */
+export function remainingAcls({ name, access }: ViewStatus): string | undefined {
+  if (access?.acls?.length === 0) return undefined;
+  if (access?.acls === undefined) return `Any ACLs or roles for ${name} remain.`;
+  const acls = aclMembers(access).map(([, text]) => text);
+  return `These ACLs remain, and would apply to a new view of this name: ${acls.join('; ')}.`;
+}

@@ -1,0 +1,102 @@
+/**
+ * Prints the progress, the findings and the difference of `winnow apply`. What the tenants of one table have in common is
+ * printed once, in the words of the first, so that its commands still run as they stand.
+ */
+import { tomlValue } from '../../config/toml.js';
+import type { Warning } from '../../wire/warnings.js';
+import type { CommandOutput } from '../command-output.js';
+import { figure, shown } from '../terminal-text.js';
+import { warningLines } from '../warnings.js';
+import { linesOf } from './catalog-file.js';
+import { type ApplyEntry, headingOf } from './entry.js';
+import type { ApplyStep } from './plan.js';
+
+/** More entries than these take long enough to look like a hang, also in the log of a CI job. */
+const ENTRIES_PER_LINE = 25;
+
+/** For one stage, so that the findings don't scroll away. */
+const PROGRESS_LINES_MAX = 10;
+
+/** A finding names this many tenants, which fill about two lines. */
+const TENANTS_NAMED_MAX = 10;
+
+/** Call it before each of the `total` entries of a stage. */
+export function printProgress(
+  output: CommandOutput,
+  stage: 'Planning' | 'Checking' | 'Changing',
+  done: number,
+  total: number,
+): void {
+  const perLine = Math.max(ENTRIES_PER_LINE, Math.ceil(total / PROGRESS_LINES_MAX));
+  if (total <= perLine || done % perLine !== 0) return;
+  const state = stage === 'Changing' ? '' : ' Nothing is changed yet.';
+  output.error(`winnow apply: ${stage} ${figure(done + 1)} of ${figure(total)}.${state}`);
+}
+
+export function actionOf({ before, after }: ApplyStep): string {
+  return before === undefined ? 'create' : after === undefined ? 'delete' : 'change';
+}
+
+export class Printer {
+  readonly #output: CommandOutput;
+  readonly #entries: ReadonlyMap<string, ApplyEntry>;
+  /** By likeness: a finding that waits, and the tenants that have it. */
+  readonly #findings = new Map<string, { readonly line: string; readonly tenants: Set<string> }>();
+  /** By likeness: the heading under which a difference was printed. */
+  readonly #differences = new Map<string, string>();
+
+  /** `entries` are by heading, and say which views are tenants'. */
+  constructor(output: CommandOutput, entries: ReadonlyMap<string, ApplyEntry>) {
+    this.#output = output;
+    this.#entries = entries;
+  }
+
+  /** The findings of tenants wait for {@link flush}. */
+  warn(heading: string, warnings: readonly Warning[] = []): void {
+    const tenant = this.#entries.get(heading)?.tenant;
+    for (const text of warnings.flatMap((one) => warningLines(one, undefined))) {
+      if (tenant === undefined) {
+        this.#output.error(`${heading} ${text}`);
+        continue;
+      }
+      const key = this.#likenessOf(heading, text);
+      const line = `${headingOf('views', tenant.pattern)} ${text}`;
+      if (!this.#findings.has(key)) this.#findings.set(key, { line, tenants: new Set() });
+      this.#findings.get(key)!.tenants.add(String(tenant.value));
+    }
+  }
+
+  flush(): void {
+    for (const { line, tenants } of this.#findings.values()) {
+      const [first, ...others] = [...tenants].slice(0, TENANTS_NAMED_MAX);
+      const more = tenants.size > TENANTS_NAMED_MAX ? ` and ${figure(tenants.size - TENANTS_NAMED_MAX)} more` : '';
+      const alike = others.length > 0 ? `, and likewise for ${others.join(', ')}${more}` : '';
+      this.#output.error(line);
+      this.#output.error(`  For the tenant ${first}${alike}.`);
+    }
+    this.#findings.clear();
+  }
+
+  difference(step: ApplyStep, note: string | undefined): void {
+    const { heading } = step;
+    const [before, after] = [linesOf(step.before), linesOf(step.after)];
+    const lines = [
+      ...before.filter((line) => !after.includes(line)).map((line) => `\n  - ${line}`),
+      ...after.map((line) => `\n  ${before.includes(line) ? ' ' : '+'} ${line}`),
+      ...(note === undefined ? [] : [`\n  ! ${shown(note)}`]),
+    ].join('');
+    const key = this.#likenessOf(heading, lines);
+    const first = this.#differences.get(key);
+    if (first === undefined) this.#differences.set(key, heading);
+    this.#output.out(`${actionOf(step)} ${heading}${first === undefined ? lines : `: like ${first}`}`);
+  }
+
+  /** Returns the same for texts about tenants of one table, if they differ only in the view's name and its tenant. */
+  #likenessOf(heading: string, text: string): string {
+    const { names, tenant, description, lists } = this.#entries.get(heading) ?? {};
+    if (tenant === undefined) return heading + text;
+    const own = [`== ${tomlValue(tenant.value)}`, ...[description, lists?.hash_context].filter(Boolean).map(tomlValue)];
+    const general = own.reduce((rest, part) => rest.replace(part, '\0'), text);
+    return tenant.pattern + general.replaceAll(/[\w.-]*[\w-]/g, (word) => (word === names![0] ? '\0' : word));
+  }
+}

@@ -1,0 +1,69 @@
+/**
+ * Writes and recognises the filter of a tenant, `FIELD == VALUE && (FILTER)` (docs/contract/apply.md "Tenants").
+ *
+ * Invariant: the field and the filter are each parsed alone, and joined as trees. So no text, such as `true) || (true`
+ * or an open comment, can reach the tenant's condition.
+ */
+import { refuse } from '../../../core/error-codes.js';
+import { refuseIn } from '../../../core/text-place.js';
+import { INT_MAX, INT_MIN } from '../../term-values.js';
+import type { Tenancy, TenantValue } from '../compiled-filter.js';
+import { canonicalText } from './canonical.js';
+import { expressionLeaf } from './lower-term.js';
+import { parseCel } from './parse.js';
+import { Patterns } from './patterns.js';
+import { type CelNode, isRecordKey, isRoot, pathOf, type TextSpan } from './tree.js';
+
+const NOWHERE: TextSpan = { start: 0, end: 0, at: 0 };
+
+/** They give the value of a key that isn't stored as text. */
+const KEY_READERS: readonly string[] = ['decoded', 'bigEndian'];
+
+const FIELD_ADVICE =
+  'tenant_field must name one field, such as org.id, payload["org-id"], headers.tenant, record.key, record.key.org, ' +
+  'decoded(record.key) or bigEndian(record.key).';
+
+export const TENANCY: Tenancy = {
+  filtersOf(fieldText, filter) {
+    const field = parseCel(fieldText, () => refuse('invalid_request', FIELD_ADVICE));
+    if (!isField(field)) refuse('invalid_request', FIELD_ADVICE);
+    const rest = filter === undefined ? [] : conditionsOf(parsed(filter));
+    return (value) => joined(field, '==', value, rest);
+  },
+
+  tenantIn(text) {
+    const [first, ...rest] = conditionsOf(parsed(text));
+    const [field, literal] = first?.kind === 'call' && first.name === '==' ? first.args : [];
+    if (field === undefined || !isField(field) || literal?.kind !== 'literal') return undefined;
+    const { value } = literal;
+    if (typeof value !== 'string' && typeof value !== 'bigint') return undefined;
+    const ofAnyTenant = joined(field, '>=', typeof value === 'string' ? '' : INT_MIN, rest);
+    return { field: canonicalText(field), value, hasFilter: rest.length > 0, ofAnyTenant };
+  },
+
+  leafOf: (field, regex) => expressionLeaf(parsed(field), new Patterns(field, regex, refuseIn(field))),
+};
+
+function parsed(text: string): CelNode {
+  return parseCel(text, refuseIn(text));
+}
+
+function isField(node: CelNode): boolean {
+  if (node.kind === 'call') return KEY_READERS.includes(node.name) && node.args.every(isRecordKey);
+  return node.kind === 'member' && (pathOf(node) ?? pathOf(node, isRecordKey) ?? pathOf(node, isHeaders)) !== undefined;
+}
+
+function isHeaders(node: CelNode): boolean {
+  return isRoot(node, 'headers');
+}
+
+function conditionsOf(node: CelNode): readonly CelNode[] {
+  return node.kind === 'call' && node.name === '&&' ? node.args : [node];
+}
+
+function joined(field: CelNode, name: '==' | '>=', value: TenantValue, rest: readonly CelNode[]): string {
+  const isUnsigned = typeof value === 'bigint' && value > INT_MAX;
+  const literal: CelNode = { ...NOWHERE, kind: 'literal', value, isUnsigned };
+  const condition: CelNode = { ...NOWHERE, kind: 'call', name, args: [field, literal] };
+  return canonicalText({ ...NOWHERE, kind: 'call', name: '&&', args: [condition, ...rest] });
+}

@@ -1,0 +1,78 @@
+/**
+ * Tries the views of many tenants on one sample (docs/contract/apply.md "One sample for all tenants"). It tries their
+ * filter with any tenant in place of one, so a leak in the records of a single tenant is found too.
+ *
+ * Invariants:
+ * - The service itself derives that filter from the view's, so a request can't borrow the findings of another.
+ * - Where a finding depends on the tenant, it comes from that tenant's counts, or its view is tried alone.
+ */
+import { withoutLists } from '../../catalog/views/hiding.js';
+import { topicAccess } from '../../core/access/scan-access.js';
+import { asRefusal, Refusal } from '../../core/error-codes.js';
+import { tenantIn, type TenantMatches } from '../../run/definition.js';
+import type { FilterCheck, ValidateRequest } from '../../wire/filter-request.js';
+import type { PreviewReply } from '../../wire/preview.js';
+import type { RouteCall } from '../route.js';
+import { explained } from '../routes/filters.js';
+import { PartitionCounts } from './idle-partitions.js';
+import { gapOf } from './sample-gap.js';
+import { namesSample, oncePerSample } from './shared-sample.js';
+import type { FoundLog } from './topic-findings.js';
+
+interface SampledTenants {
+  readonly matches: TenantMatches;
+  readonly inLowerCase: ReadonlySet<string>;
+  readonly partitions: PartitionCounts;
+  /** True if the sample is whole, and no record has the field with the tenants' type. */
+  readonly lacksField: boolean;
+}
+
+/** `check` tries a filter on the records. Without a named sample or a tenant, it just gets the view's own. */
+export async function checkAsTenant(
+  call: RouteCall,
+  filter: ValidateRequest,
+  log: FoundLog,
+  isPrivate: boolean,
+  check: (tried: ValidateRequest) => Promise<FilterCheck>,
+): Promise<FilterCheck> {
+  const tenant = namesSample(call) ? tenantIn(filter) : undefined;
+  if (tenant === undefined) return check(filter);
+  const ofAll = { ...filter, filter_text: tenant.ofAnyTenant };
+  const sampled = await sampledTenants(call, withoutLists(ofAll), tenant.field, log).catch(asRefusal);
+  if (sampled instanceof Refusal) return check(filter);
+  const name = String(tenant.value);
+  const matches = sampled.matches.get(name);
+  const isInOtherCase = matches === undefined && sampled.inLowerCase.has(name.toLowerCase());
+  if (isInOtherCase) return check(filter);
+  // Without the field, all tenants fare alike, and the hints should quote a filter that somebody has.
+  const question = ['findings', log, isPrivate, { ...ofAll, hash_context: undefined }];
+  const { findings } = await oncePerSample(call, question, () => check(sampled.lacksField ? filter : ofAll));
+  // A few of all matches may be most of this tenant's.
+  const dropsSome = findings.some(({ level, reason }) => level === 'note' && reason === 'not_rewritable');
+  if (dropsSome && matches?.length) return check(filter);
+  const idle = sampled.partitions.withMatchesIn(matches ?? []).idleFindings();
+  return { findings: [...findings.filter(({ reason }) => reason !== 'idle_partitions'), ...idle] };
+}
+
+async function sampledTenants(
+  call: RouteCall,
+  filter: ValidateRequest,
+  tenantField: string,
+  log: FoundLog,
+): Promise<SampledTenants> {
+  // The caller may have lost a grant since the sample was read.
+  topicAccess(call.trace, log);
+  const request = { ...filter, ...log, fault_policy: 'drop', max_records: 0, tenantField } as const;
+  return oncePerSample(call, request, async () => {
+    const partitions = new PartitionCounts();
+    const counting = { ...call, onPart: partitions.add };
+    const reply = await explained<PreviewReply & { tenants: TenantMatches }>(counting, ['preview', request]);
+    const { root } = reply.funnel;
+    return {
+      matches: reply.tenants,
+      inLowerCase: new Set(Array.from(reply.tenants.keys(), (name) => name.toLowerCase())),
+      partitions,
+      lacksField: (root.children?.[0] ?? root).match === 0 && gapOf(reply) === undefined,
+    };
+  });
+}
