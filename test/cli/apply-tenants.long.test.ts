@@ -1,0 +1,235 @@
+/** `winnow apply` of tables with `tenants`, against a mock cluster with ACLs and a service with `views.strict`. */
+import { createHash } from 'node:crypto';
+import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it, vi } from 'vitest';
+import type { Catalog } from '../../src/catalog/catalog.js';
+import { cel, Winnow } from '../../src/client/client.js';
+import { Connection } from '../../src/client/connection.js';
+import { SavedFilters } from '../../src/client/filters.js';
+import { View } from '../../src/client/view.js';
+import { tomlValue } from '../../src/config/toml.js';
+import { PROCESS_CLOCK } from '../../src/core/clock.js';
+import { SAMPLE_HEADER } from '../../src/wire/tenant-sample.js';
+import { AclBroker } from '../integration/console/acl-broker.js';
+import { newCatalog } from '../support/catalog/catalog.js';
+import type { Ended } from '../support/command.js';
+import { serviceWith, stopServices, type TestService } from '../support/http-service.js';
+import { newFolder, removeFolders, writeUnder } from '../support/scan/column-store.js';
+import { runHere } from './run-here.js';
+
+const THREE = ['acme', 'birch', 'cedar'];
+const MANY = [...THREE, ...Array.from({ length: 27 }, (_, at) => `t${at}`)];
+
+/** A key's name is also its secret. */
+const WINNOW_AUTH_KEYS = Object.entries({ owner: 'owner:kafka/* filter:read:*/*/*', planner: 'filter:read:*/*/*' })
+  .map(([key, grants]) => `${key} sha256:${createHash('sha256').update(key).digest('hex')} ${grants}`)
+  .join(',');
+
+const files = newFolder();
+let broker: AclBroker;
+let catalog: Catalog;
+let removeCatalog: () => Promise<void>;
+let strict: TestService;
+let lenient: TestService;
+let winnow: Winnow;
+let [base, tests] = ['', 0];
+
+beforeAll(async () => {
+  broker = await AclBroker.start();
+  ({ catalog, remove: removeCatalog } = await newCatalog());
+  const views = { WINNOW_KAFKA_PRIVATE_BASES: 'orders*', WINNOW_VIEWS_HASH_SECRET: 's'.repeat(32) };
+  const env = { ...broker.env, ...views, WINNOW_AUTH_KEYS };
+  lenient = await serviceWith(env, { catalog });
+  strict = await serviceWith({ ...env, WINNOW_VIEWS_STRICT: 'true' }, { catalog });
+  winnow = new Winnow({ address: strict.address, token: 'owner' });
+});
+afterAll(async () => {
+  await stopServices();
+  await removeCatalog();
+  broker.stop();
+  removeFolders();
+});
+beforeEach(() => {
+  base = `orders${(tests += 1)}`;
+  broker.add(base, { partitions: 2 });
+  broker.acls.splice(0, Infinity, { user: 'winnow', pattern: 'orders*' });
+  for (const tenant of THREE) write(tenant);
+});
+afterEach(async () => {
+  vi.restoreAllMocks();
+  for await (const left of winnow.views()) await winnow.view(left.name).delete({ deleteTopic: true });
+});
+
+function write(id: unknown, more = {}, partition = 0): void {
+  const each = { key: String(id), headers: [['org', String(id)] as const] };
+  broker
+    .log(base, partition)
+    .append([JSON.stringify({ org: { id }, total: 9, email: 'e@example.com', ...more })], { each });
+}
+
+function table(keys: object = {}, name = '{tenant}'): string {
+  const all = Object.entries({ topic: base, private: true, tenant_field: 'org.id', tenants: THREE, ...keys });
+  const lines = all.flatMap(([key, value]) => (value === undefined ? [] : `${key} = ${tomlValue(value)}\n`));
+  return `[views."${base}-${name}"]\n${lines.join('')}`;
+}
+
+function run(...words: string[]): Promise<Ended> {
+  return runHere([words[0]!, '--address', strict.address, '--token', 'owner', ...words.slice(1)]);
+}
+
+const apply = (text: string, ...flags: string[]): Promise<Ended> =>
+  run('apply', writeUnder(files, 'views.toml', text), ...flags);
+
+async function applied(text: string, ...flags: string[]): Promise<Ended> {
+  const ended = await apply(text, '--strict', ...flags);
+  expect(ended.code, ended.error).toBe(0);
+  return ended;
+}
+
+/** Returns what it has printed to standard error. */
+async function refused(text: string, ...flags: string[]): Promise<string> {
+  const [position, topics] = [await catalog.position(), broker.topics.size];
+  const { code, error } = await apply(text, ...flags);
+  expect([code, await catalog.position(), broker.topics.size], error).toEqual([2, position, topics]);
+  return error;
+}
+
+describe('apply', () => {
+  it('creates plain views, so that neither the file nor the export has a difference', async () => {
+    const text = table({ filter: 'total > 5 || total < 0', hash: ['email'], description: 'For {tenant}' });
+    expect((await applied(text)).out).toContain(`create [views.${base}-cedar]: like [views.${base}-acme]\n`);
+    const { out } = await run('export');
+    expect(out).toMatch(
+      /"For birch"\nfilter = 'org.id == "birch" && \(total > 5 \|\| total < 0\)'\n.*\nhash_context = "birch"/,
+    );
+    for (const same of [text, out]) expect((await applied(same, '--prune')).out).toBe('No changes.\n');
+  });
+
+  it('prints a literal ACL for each new tenant, but only objects with --json', async () => {
+    const json = (await applied(table({ tenants: ['birch'] }), '--json')).out;
+    expect(JSON.parse(json)).toMatchObject({ action: 'create', after: { filter: 'org.id == "birch"' } });
+    const { out } = await applied(table({ tenants: ['birch', 'acme', 'acme-east'] }));
+    expect(out.match(/(?<=--topic )\S+(?=.*User:READER)/g)).toEqual([`${base}-acme`, `${base}-acme-east`]);
+    expect(out).not.toContain('prefixed');
+  });
+
+  it('prints a finding once, names its tenants, and shows progress', async () => {
+    await applied(table({ tenants: MANY, filter: 'total > 5' }));
+    const wider = table({ tenants: MANY, filter: 'total > 1' });
+    const error = await refused(wider);
+    expect(error.match(/warning +shows_more/g)).toHaveLength(1);
+    expect(error).toMatch(/For the tenant acme, and likewise for birch, cedar, .* and 20 more\./);
+    const widened = await applied(wider, '--widen');
+    expect(widened.error.match(/note +shows_more/g)).toHaveLength(1);
+    expect(widened.out.match(/may show more/g)).toHaveLength(1);
+    expect(widened.error.match(/\w+(?= 26 of 30)/g)).toEqual(['Planning', 'Checking', 'Changing']);
+  });
+
+  it('does the rest when it is run again after an interruption', async () => {
+    broker.onRequest = () => broker.topics.has(`${base}-acme`) && broker.denied.add('CreateTopics');
+    expect(await apply(table())).toMatchObject({ code: 2, error: expect.stringContaining('after 1 of 3 changes') });
+    broker.onRequest = () => {};
+    broker.denied.clear();
+    expect((await applied(table())).out).toContain('2 changes made.');
+  });
+
+  it("refuses a name that collides with one of the broker's topics before any change", async () => {
+    broker.add(`${base}-z_eu`);
+    expect(await refused(table({ tenants: ['acme', 'z.eu'] }))).toMatch(/for "z.eu": .*Collides with orders\d+-z_eu/);
+  });
+
+  it('takes a lost line `filter` for a mistake, unless the change is written out', async () => {
+    await applied(table({ filter: 'total > 5' }));
+    const flags = ['--address', lenient.address, '--strict'];
+    expect(await refused(table(), ...flags)).toMatch(/table lacks the filter[^]*add --widen/);
+    expect((await refused(table({}, 'new-{tenant}'), ...flags, '--prune')).match(/lacks its filter/g)).toHaveLength(1);
+    await applied(table(), ...flags, '--widen', '--dry-run');
+    await applied(table({ filter: 'true' }), ...flags);
+  });
+
+  it('takes the view of a removed tenant for a mistake, and names the ACLs that outlast --prune', async () => {
+    broker.acls.push({ user: 'birch', pattern: `${base}-birch` });
+    await applied(table());
+    await winnow.view(`${base}-large`).create(base, cel`total == 9`);
+    const fewer = table({ tenants: ['acme', 'cedar'] });
+    expect(await refused(fewer, '--strict')).toMatch(/warning +tenant_removed.*\n {2}For the tenant birch\./);
+    expect((await applied(fewer, '--prune')).out).toMatch(
+      /These ACLs remain.*allow User:birch Read on orders\d+-birch/,
+    );
+  });
+
+  it('notes private views with the same filter, whether one exists or both are new', async () => {
+    const copy = (name: string): string =>
+      table({ tenant_field: undefined, tenants: undefined, filter: "org.id=='birch'" }, name);
+    const named = new RegExp(`-(?:copy|later)\\] note +same_filter.*${base}-birch`, 'g');
+    expect((await applied(table() + copy('copy'))).error.match(named)).toHaveLength(1);
+    expect((await applied(table() + copy('later'))).error.match(named)).toHaveLength(1);
+  });
+});
+
+describe('the sample of all tenants', () => {
+  it.each(['org.id', 'headers.org', 'record.key'])(
+    'by %s costs the broker what that of one does',
+    async (tenant_field) => {
+      const readsOf = async (tenants: readonly string[], name: string): Promise<number> => {
+        broker.fetches.length = 0;
+        await applied(table({ tenant_field, tenants, hash: ['email'], filter: 'total > 5 || payload == null' }, name));
+        return broker.fetches.length;
+      };
+      const ofOne = await readsOf(['acme'], 'one-{tenant}');
+      expect(ofOne).toBeGreaterThan(0);
+      expect(await readsOf(MANY, '{tenant}')).toBe(ofOne);
+    },
+  );
+
+  it.each([
+    [{ tenant_field: 'org.idd' }, /no_record_fits.*org\.id`/g],
+    [{ filter: 'totl > 5' }, /no_record_fits.*`total`/g],
+    [{ tenants: [1, 2] }, /no_record_fits.*compared with a number/g],
+    [{ tenants: ['acme', 'bIRCH', 'new'] }, /no_record_fits.*"birch".*\n {2}For the tenant bIRCH\./g],
+  ])('finds the mistake in %o once', async (keys, words) => {
+    expect((await refused(table(keys))).match(words)).toHaveLength(1);
+  });
+
+  it("finds a leak in the last tenant's records, and each run takes a new sample", async () => {
+    await applied(table({ hide: ['email'] }), '--dry-run');
+    write('cedar', { contact: 'e@example.com' });
+    expect(await refused(table({ hide: ['email'] }))).toMatch(/still_visible.*contact/);
+  });
+
+  it('finds the one tenant that would lose most of its matches', async () => {
+    write('dune', { email: { at: 'home' } });
+    const text = table({ tenants: [...THREE, 'dune'], hash: ['email'], fault_policy: 'drop' });
+    expect(await refused(text)).toMatch(/warning +not_rewritable.*\n {2}For the tenant dune\./);
+  });
+
+  it('notes the partitions in which a tenant has no match, and passes over values of another type', async () => {
+    for (let round = 0; round < 40; round += 1) {
+      write(1);
+      for (const partition of [0, 1]) write(2, {}, partition);
+    }
+    const { error } = await applied(table({ tenants: [1, 2] }));
+    expect(error).toMatch(/^.*idle_partitions\. None of the 40 .* partition 1\..*\n {2}For the tenant 1\.\n$/);
+  });
+
+  it('serves no other filter, no caller who may not read the base, and nobody after ten minutes', async () => {
+    const sampling = (token: string): Connection =>
+      new Connection({ address: strict.address, token, headers: { [SAMPLE_HEADER]: 'one' } });
+    const target = { view: `${base}-acme`, topic: base, private: true };
+    const filter = { ...cel`org.id == "acme"`, hide: ['email'] };
+    const reasonsFor = async (token: string): Promise<string[]> =>
+      (await new SavedFilters(sampling(token)).check(target, filter)).findings.map(({ reason }) => reason);
+    expect(await reasonsFor('owner')).toEqual([]);
+    expect(await reasonsFor('planner')).toEqual(['records_not_checked']);
+    const misspelt = new View(sampling('owner'), target.view).create(
+      base,
+      { ...filter, hide: ['emial'] },
+      { private: true },
+    );
+    await expect(misspelt).rejects.toThrow(/path_not_found/);
+    write('acme', { contact: 'e@example.com' });
+    expect(await reasonsFor('owner')).toEqual([]);
+    const nowMs = PROCESS_CLOCK.nowMs.bind(PROCESS_CLOCK);
+    vi.spyOn(PROCESS_CLOCK, 'nowMs').mockImplementation(() => nowMs() + 600_000);
+    expect(await reasonsFor('owner')).toEqual(['still_visible']);
+  });
+});
