@@ -177,7 +177,7 @@ describe('the sample of all tenants', () => {
       };
       const ofOne = await readsOf(['acme'], 'one-{tenant}');
       expect(ofOne).toBeGreaterThan(0);
-      expect(await readsOf(MANY, '{tenant}')).toBe(ofOne);
+      expect(await readsOf([...THREE, 'new'], '{tenant}')).toBe(ofOne);
     },
   );
 

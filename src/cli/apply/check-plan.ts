@@ -110,7 +110,9 @@ function* removedTenants(former: ReadonlyMap<string, ApplyEntry>): Generator<[he
 function* twins(steps: readonly ApplyStep[], known: PlanFindings): Generator<[heading: string, Finding]> {
   const firsts = new Map<string | undefined, string>();
   for (const { heading, before, after } of steps) {
-    if (!after?.private || (before && selectionOf(before) === selectionOf(after))) continue;
+    // Views that only hide fields are meant to have the same records.
+    if (!after?.private || after.definition!.filter === EVERY_RECORD) continue;
+    if (before && selectionOf(before) === selectionOf(after)) continue;
     const twin = firsts.get(selectionOf(after));
     if (twin === undefined) firsts.set(selectionOf(after), after.names[0]!);
     if (twin === undefined || known.get(heading)?.some(({ reason }) => reason === 'same_filter')) continue;

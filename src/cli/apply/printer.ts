@@ -20,6 +20,9 @@ const PROGRESS_LINES_MAX = 10;
 /** A finding names this many tenants, which fill about two lines. */
 const TENANTS_NAMED_MAX = 10;
 
+/** What may be a view's name, without the start of a heading or the end of a sentence. */
+const WORD = /\[views\.|[\w.-]*[\w-]/g;
+
 /** Call it before each of the `total` entries of a stage. */
 export function printProgress(
   output: CommandOutput,
@@ -45,7 +48,7 @@ export class Printer {
   /** By likeness: the heading under which a difference was printed. */
   readonly #differences = new Map<string, string>();
 
-  /** `entries` are by heading, and say which views are tenants'. */
+  /** `entries` are those of the catalog and the file, by heading. */
   constructor(output: CommandOutput, entries: ReadonlyMap<string, ApplyEntry>) {
     this.#output = output;
     this.#entries = entries;
@@ -91,12 +94,16 @@ export class Printer {
     this.#output.out(`${actionOf(step)} ${heading}${first === undefined ? lines : `: like ${first}`}`);
   }
 
-  /** Returns the same for texts about tenants of one table, if they differ only in the view's name and its tenant. */
+  /** Returns the same for texts about tenants of one table, if they differ only in the tenant and its views' names. */
   #likenessOf(heading: string, text: string): string {
     const { names, tenant, description, lists } = this.#entries.get(heading) ?? {};
     if (tenant === undefined) return heading + text;
-    const own = [`== ${tomlValue(tenant.value)}`, ...[description, lists?.hash_context].filter(Boolean).map(tomlValue)];
-    const general = own.reduce((rest, part) => rest.replace(part, '\0'), text);
-    return tenant.pattern + general.replaceAll(/[\w.-]*[\w-]/g, (word) => (word === names![0] ? '\0' : word));
+    const quoted = [String(tenant.value), description, lists?.hash_context].filter(Boolean).map(tomlValue);
+    const unquoted = [...quoted, `== ${tenant.value}`].reduce((rest, own) => rest.replaceAll(own, '\0'), text);
+    const unnamed = unquoted.replaceAll(WORD, (word) => {
+      if (word === names![0]) return '\0';
+      return this.#entries.has(headingOf('views', word)) ? word.replaceAll(String(tenant.value), '\0') : word;
+    });
+    return tenant.pattern + unnamed;
   }
 }

@@ -49,7 +49,7 @@ export async function applyFile(service: ServiceAccess, file: string, options: A
   const former = formerTenants(held.entries, wanted);
   const { findings, refused } = await checkPlan(access, steps, wanted, former, options);
   const keyboard = keyboardFor(file);
-  const printer = new Printer(output, new Map([...wanted, ...former]));
+  const printer = new Printer(output, new Map([...held.entries, ...wanted, ...former]));
   const mayGoOn = async (): Promise<void> => {
     if (!options.yes && refused.length === 0) refuseMisspeltMove(steps, wanted, findings, options);
     await decide([...findings.values()].flat(), options, dryRun ? undefined : keyboard, refused);
