@@ -11,7 +11,6 @@ import type { DefinedFilter, DefineTask } from '../scan/task.js';
 
 export { covers, pathsOf, type RecordPath } from '../scan/plan/field-lists.js';
 export { expressionEntry, tenantIn } from '../scan/plan/expression-entry.js';
-export type { TenantMatches } from '../scan/preview/tenant-counts.js';
 export type { DefineRequest };
 
 /**

@@ -30,13 +30,13 @@ import type { LeftOut, PageFault } from '../wire/page.js';
 import type { PagePolicy } from '../wire/policy.js';
 import type { StartInput } from '../wire/scan-request.js';
 import type { DiffPart, DiffReply, Origin, PreviewRecord, PreviewReply } from '../wire/preview.js';
+import type { TenantMatches } from '../wire/tenant-sample.js';
 import type { Warning } from '../wire/warnings.js';
 import type { LogState, ReaderPlace } from '../core/same-log.js';
 import type { CountedRows, CountedRun, DeliveredRecord, PlainPage } from './pages/plain-page.js';
 import type { SchemaSpec, RowField, RowSpec, FilterTextSpec, ScanSpec, SearchSpec } from './plan/spec.js';
 import type { FetchJob } from './fetch/fetch-task.js';
 import type { ViewJob } from './fetch/view-task.js';
-import type { TenantMatches } from './preview/tenant-counts.js';
 import type { TrialFound, TrialTerms } from './trial/trial-task.js';
 
 export type { RegistrySchema, SchemaAnswers, SchemaName };

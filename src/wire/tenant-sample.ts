@@ -1,13 +1,15 @@
-/**
- * The header with which the checks of many tenants' views share one sample (docs/contract/apply.md). It is no member of
- * the body, because an earlier release would refuse that. Such a release ignores the header, and samples for each view.
- */
+/** The sample that the checks of many tenants' views share (docs/contract/apply.md "One sample for all tenants"). */
+
+/** Names the sample. An earlier release would refuse a member of the body, but ignores a header. */
 export const SAMPLE_HEADER = 'winnow-tenant-sample';
 
 /** For the declarations of the routes that read it. */
 export const SAMPLE_HEADERS = {
-  'Winnow-Tenant-Sample': {
+  [SAMPLE_HEADER]: {
     type: 'string',
     description: 'Any id. Views with the same one, whose filters differ only in the tenant, are checked on one sample.',
   },
 };
+
+/** For each tenant in the sample, as text: the partition of each of its matches. */
+export type TenantMatches = Map<string, number[]>;

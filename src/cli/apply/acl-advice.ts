@@ -2,7 +2,7 @@
 import type { ViewStatus } from '../../wire/views.js';
 import { allOf, type ServiceAccess, unless } from '../admin/service-command.js';
 import { aclMembers, grantLines } from '../admin/view-access.js';
-import type { ApplyStep } from './plan.js';
+import type { ApplyStep } from './entry.js';
 
 const NO_PREFIX =
   'Give each tenant the whole names of its view and group. The prefix acme- would also open acme-east-.';

@@ -9,8 +9,8 @@ import { refuse } from '../../core/error-codes.js';
 import type { FilterCheck, Finding } from '../../wire/filter-request.js';
 import { type CheckArguments, refusedByService } from '../check/check-first.js';
 import { placed } from './catalog-file.js';
-import { type ApplyEntry, headingOf, placeOf } from './entry.js';
-import type { ApplyAccess, ApplyStep } from './plan.js';
+import { type ApplyEntry, type ApplyStep, headingOf, placeOf } from './entry.js';
+import type { ApplyAccess } from './plan.js';
 import { printProgress } from './printer.js';
 import { tenantFilterOf } from './tenants.js';
 

@@ -7,6 +7,7 @@ import type { TenantFilter } from '../../filter/dialect/compiled-filter.js';
 import { planFilterText, writtenOptions } from '../../scan/plan/plan-filter.js';
 import { planSavedFilter } from '../../scan/plan/plan-resolved.js';
 import type { FilterEntryInput } from '../../wire/scan-request.js';
+import type { Warning } from '../../wire/warnings.js';
 import type { JsonSchemas } from '../admin/json-schemas.js';
 
 /** A filter with all its options, defaults too. Equal definitions have equal JSON. */
@@ -49,6 +50,20 @@ export interface Tenant extends Pick<TenantFilter, 'value' | 'hasFilter'> {
 export type EntryTable = Pick<ApplyEntry, 'topic' | 'private' | 'generation' | 'description' | 'archived' | 'saved'> &
   Partial<AppliedFilter> &
   GivenOptions<JsonSchemaName> & { readonly tenant_field?: string; readonly tenants?: readonly unknown[] };
+
+/** One change of an entry. */
+export interface ApplyStep {
+  readonly heading: string;
+  readonly before: ApplyEntry | undefined;
+  readonly after: ApplyEntry | undefined;
+  /** What the lines of the difference don't show. */
+  readonly note?: string | undefined;
+  readonly warnings?: readonly Warning[] | undefined;
+  /** True if consumers may get other records, or a group is new. */
+  readonly givesFilter?: boolean;
+  /** `widen` goes with the filter of a view. */
+  run(widen: boolean): Promise<{ readonly warnings?: readonly Warning[] } | void>;
+}
 
 /** Returns the entry's heading in the file, such as `[views.eu-orders]`. It also names it in maps and messages. */
 export function headingOf(section: string, ...names: readonly string[]): string {

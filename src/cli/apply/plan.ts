@@ -21,26 +21,13 @@ import { everyFilter, everyRevision } from '../admin/saved-filter.js';
 import type { ServiceAccess } from '../admin/service-command.js';
 import { remainingAcls } from './acl-advice.js';
 import { inOrder, placed } from './catalog-file.js';
-import { type AppliedFilter, type ApplyEntry, headingOf, isSame, isSavedAs, placeOf } from './entry.js';
+import { type AppliedFilter, type ApplyEntry, type ApplyStep, headingOf, isSame, isSavedAs, placeOf } from './entry.js';
 import { printProgress } from './printer.js';
 import { type Held, type HeldCatalog, listOf } from './read-catalog.js';
 
 export interface ApplyAccess extends ServiceAccess {
   /** For the views of tenants. It names this run's sample, so that the service reads their base once. */
   readonly sampling: Connection;
-}
-
-export interface ApplyStep {
-  readonly heading: string;
-  readonly before: ApplyEntry | undefined;
-  readonly after: ApplyEntry | undefined;
-  /** What the lines of the difference don't show. */
-  readonly note?: string | undefined;
-  readonly warnings?: readonly Warning[] | undefined;
-  /** True if consumers may get other records, or a group is new. */
-  readonly givesFilter?: boolean;
-  /** `widen` goes with the filter of a view. */
-  run(widen: boolean): Promise<{ readonly warnings?: readonly Warning[] } | void>;
 }
 
 export interface Plan {

@@ -8,8 +8,7 @@ import type { CommandOutput } from '../command-output.js';
 import { figure, shown } from '../terminal-text.js';
 import { warningLines } from '../warnings.js';
 import { linesOf } from './catalog-file.js';
-import { type ApplyEntry, headingOf } from './entry.js';
-import type { ApplyStep } from './plan.js';
+import { type ApplyEntry, type ApplyStep, headingOf } from './entry.js';
 
 /** More entries than these take long enough to look like a hang, also in the log of a CI job. */
 const ENTRIES_PER_LINE = 25;

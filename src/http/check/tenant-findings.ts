@@ -9,9 +9,10 @@
 import { withoutLists } from '../../catalog/views/hiding.js';
 import { topicAccess } from '../../core/access/scan-access.js';
 import { asRefusal, Refusal } from '../../core/error-codes.js';
-import { tenantIn, type TenantMatches } from '../../run/definition.js';
+import { tenantIn } from '../../run/definition.js';
 import type { FilterCheck, ValidateRequest } from '../../wire/filter-request.js';
 import type { PreviewReply } from '../../wire/preview.js';
+import type { TenantMatches } from '../../wire/tenant-sample.js';
 import type { RouteCall } from '../route.js';
 import { explained } from '../routes/filters.js';
 import { PartitionCounts } from './idle-partitions.js';

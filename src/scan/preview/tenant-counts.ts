@@ -8,12 +8,10 @@ import { isNumber } from '../../filter/term-values.js';
 import type { ExpressionLeaf } from '../../filter/term.js';
 import type { RegexEngine } from '../../filter/text/regex.js';
 import { byName } from '../../filter/typed-values.js';
+import type { TenantMatches } from '../../wire/tenant-sample.js';
 
 /** A tenant is part of a topic's name, which is no longer. */
 const TENANT_LENGTH_MAX = 249;
-
-/** For each tenant in the sample, as text: the partition of each of its matches. */
-export type TenantMatches = Map<string, number[]>;
 
 export class TenantCounter {
   readonly matches: TenantMatches;

@@ -34,7 +34,7 @@ export class AclBroker extends LogBroker {
       error: this.aclError,
       resources: this.acls.flatMap(({ user, pattern, host = '*', isDenied }) => {
         const [name, isPrefix] = [pattern.replace('*', ''), pattern.endsWith('*')];
-        if (isPrefix ? !topic!.startsWith(name) : topic !== name) return [];
+        if (isPrefix ? !topic?.startsWith(name) : topic !== name) return [];
         const right = { operation: OPERATIONS.indexOf('Read'), permissionType: isDenied ? DENY : ALLOW };
         return {
           name,
