@@ -43,7 +43,7 @@ function countRows(database: Database): { rows: number } {
   return count;
 }
 
-describe.each(testDatabases())('views in %s', (_, { createPlace }) => {
+describe.each(testDatabases())('views in %s', (_name, { createPlace }) => {
   /** `other` makes the changes. The rest is of the replica that reads, whose cache of groups has room for one. */
   async function replicas(...mutations: Mutation[]) {
     const place = createPlace();
