@@ -3,6 +3,7 @@
  *
  * Invariants:
  * - Files are compared by content, so a swapped link, a rename and a write in place all count.
+ * - A periodic check reads the files whose stamp has changed, and some others in turn, because a stamp can miss a change.
  * - The old value stays until a new one has loaded whole. The same content is never tried twice in a row.
  * - Checks run one after another, so an older content can't replace a newer one.
  */
@@ -20,6 +21,9 @@ export type OnRenewal<Value> = (value: Value) => void | Promise<void>;
 
 /** By path. A file that can't be read has no content. */
 type Contents = Map<string, Buffer | undefined>;
+
+/** More than a pair with its authorities, so only a logins file takes turns. All of 1,000 are read in about a minute. */
+const READS_IN_TURN = 32;
 
 /** A file with certificates that went into a value. */
 export interface PemFile {
@@ -42,6 +46,9 @@ export class FollowedFiles<Value> {
   readonly #piped = new Map<string, Buffer>();
   #tried: Contents = new Map();
   #seen: Contents = new Map();
+  /** By path, each from just before its content in `#seen` was read. */
+  #stamps = new Map<string, string | undefined>();
+  #turn = 0;
   #checks: Promise<void> = Promise.resolve();
 
   /** Loads the first value, and throws what `load` throws. */
@@ -62,11 +69,24 @@ export class FollowedFiles<Value> {
   check(mustRest = false): Promise<void> {
     return (this.#checks = this.#checks.then(async () => {
       const before = this.#seen;
-      const now: Contents = new Map();
-      for (const path of this.#tried.keys()) now.set(path, await contentOf(path));
-      this.#seen = now;
+      const now = (this.#seen = await this.#look(mustRest));
       if (!areSame(now, this.#tried) && (!mustRest || areSame(now, before))) await this.#renew(now);
     }));
+  }
+
+  async #look(trustsStamps: boolean): Promise<Contents> {
+    const paths = [...this.#tried.keys()];
+    const stamps = await Promise.all(paths.map(stampOf));
+    const turn = this.#turn++ % Math.ceil(paths.length / READS_IN_TURN);
+    const now: Contents = new Map();
+    for (const [at, path] of paths.entries()) {
+      const [stamp, seen] = [stamps[at], this.#seen.get(path)];
+      const isSettled = stamp === this.#stamps.get(path) && isSame(seen, this.#tried.get(path));
+      const known = trustsStamps && isSettled && Math.floor(at / READS_IN_TURN) !== turn ? seen : undefined;
+      now.set(path, stamp === undefined ? undefined : (known ?? (await contentOf(path))));
+    }
+    this.#stamps = new Map(paths.map((path, at) => [path, stamps[at]]));
+    return now;
   }
 
   async #renew(seen: Contents): Promise<void> {
@@ -113,16 +133,25 @@ function isSpecial(path: string): boolean {
   }
 }
 
+/** Returns a text that a write or a swap changes, or undefined unless the path leads to a regular file. */
+async function stampOf(path: string): Promise<string | undefined> {
+  const stats = await stat(path).catch(() => undefined);
+  return stats?.isFile() ? `${stats.ino} ${stats.size} ${stats.mtimeMs} ${stats.ctimeMs}` : undefined;
+}
+
 async function contentOf(path: string): Promise<Buffer | undefined> {
   try {
-    return (await stat(path)).isFile() ? plainContent(await readFile(path)) : undefined;
+    return plainContent(await readFile(path));
   } catch {
     // Loading reads the file again, and says why it can't.
     return undefined;
   }
 }
 
+function isSame(one?: Buffer, other?: Buffer): boolean {
+  return one && other ? one.equals(other) : one === other;
+}
+
 function areSame(one: Contents, other: Contents): boolean {
-  const isSame = (a?: Buffer, b?: Buffer): boolean => (a && b ? a.equals(b) : a === b);
   return one.size === other.size && [...one].every(([path, content]) => isSame(content, other.get(path)));
 }
