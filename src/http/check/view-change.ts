@@ -12,8 +12,10 @@ import { hidesFields } from '../../core/options/filter-options.js';
 import { secretMarkIn } from '../../core/options/secret-mark.js';
 import { type Gain, plainGain } from '../../core/view-gain.js';
 import { viewKey } from '../../core/view-key.js';
+import type { Finding } from '../../wire/filter-request.js';
 import type { RouteCall } from '../route.js';
 import type { WantedFilter } from '../routes/view-filter.js';
+import { twinNotes } from './twin-views.js';
 
 /** A view as a request wants it, but for its filter. */
 export interface PlannedView extends ViewName, Omit<Delivery, 'definition'> {}
@@ -36,6 +38,8 @@ export interface ViewChange extends ViewRequest {
   readonly isStrict: boolean;
   /** True if the caller may see the earlier definition. */
   readonly mayRead: boolean;
+  /** About another private view with the same base and filter. */
+  readonly twinNotes: readonly Finding[];
 }
 
 export async function compareChange(
@@ -54,6 +58,7 @@ export async function compareChange(
     ...(isAsked && last.state !== 'unused' ? await compared(call, last, next) : { last, gains: [] }),
     isStrict: isAsked && call.config.views.strict,
     mayRead: caller === undefined || mayDo(caller, 'filter:read', viewKey(stream, name)),
+    twinNotes: await twinNotes(call, request.view, definition),
   };
 }
 

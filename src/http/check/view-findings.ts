@@ -33,7 +33,7 @@ export async function checkViewChange(call: RouteCall, change: ViewChange, sampl
   return { ...ofBase, findings };
 }
 
-/** Returns the findings that follow from the two definitions alone. `PUT` always has them as warnings. */
+/** Returns the findings that follow from the catalog alone. `PUT` always has them as warnings. */
 export function changeFindings(change: ViewChange): Finding[] {
   const { view, wanted, definition, last, gains, widen } = change;
   const present = last.state === 'living' ? listsIn(last.delivery?.definition.beside) : {};
@@ -43,6 +43,7 @@ export function changeFindings(change: ViewChange): Finding[] {
     ...droppedPathFindings(change),
     ...droppedListFindings(present, next, gains.length > 0),
     ...listFindings(view, present, next),
+    ...change.twinNotes,
   ];
   return findings.map((finding) => (widen && isWaivable(finding) ? { ...finding, level: 'note' } : finding));
 }
