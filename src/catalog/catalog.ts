@@ -357,6 +357,12 @@ export interface Progress {
   readonly faults: ReadonlyMap<number, FaultState>;
 }
 
+/** The same for a view, whose offsets are in Kafka. */
+export interface ViewProgress extends Pick<Progress, 'group' | 'revision' | 'faults'> {
+  /** The name of its filter, unless the view owns that. */
+  readonly savedFilter: string | undefined;
+}
+
 export interface GroupProgress {
   /** Yields the groups whose `identity` is below `before`, newest first, but no views. `partitions` have an offset. */
   groups(
@@ -365,11 +371,15 @@ export interface GroupProgress {
   ): AsyncGenerator<{ readonly group: GroupObject; readonly identity: number; readonly partitions: number }>;
   /** Returns undefined if the group is gone. */
   of(key: GroupKey): Promise<Progress | undefined>;
+  /** Reads many views at once, by name. One that is gone is left out. */
+  ofViews(stream: string, names: readonly string[]): Promise<ReadonlyMap<string, ViewProgress>>;
   /** Saves notes. One from a read under an earlier identity or policy is ignored. */
   note(notes: readonly ReadNote[]): Promise<FaultEvent[]>;
   /** Closes some of the faults that groups have passed. It only reads if there are none. */
   closePassed(): Promise<FaultEvent[]>;
   listenerStops(key: GroupKey): Promise<ListenerStops>;
+  /** The same for many views at once, in the order of `names`. */
+  stopsOfViews(stream: string, names: readonly string[]): Promise<ListenerStops[]>;
   /**
    * Lets the Kafka listener drop the record that stops a group, and returns whether that is new. Returns undefined if
    * the group doesn't read through the listener. `authorize` works as in `Catalog.apply`.

@@ -2,6 +2,7 @@
  * The client's entry point: one service with its streams, topics and groups (docs/contract/catalog.md §7). Only
  * asynchronous methods call the service.
  */
+import { LIST_PAGE_MAX } from '../core/limits/catalog-limits.js';
 import type { FieldsReply, FieldsRequest } from '../wire/browse/fields.js';
 import type { Source, SourceList, TopicEntry, TopicList } from '../wire/browse/topics.js';
 import type { Capabilities } from '../wire/capabilities.js';
@@ -125,7 +126,8 @@ export class Winnow {
   /** Yields the views that this caller may see, by name. A deleted view is listed while its empty topic exists. */
   views(): AsyncGenerator<ViewStatus> {
     return listed(async (after?: string) => {
-      const page = await this.connection.askAgain<ViewList>({ path: `/v1/views${queryText({ after })}` });
+      const path = `/v1/views${queryText({ page_size: LIST_PAGE_MAX, after })}`;
+      const page = await this.connection.askAgain<ViewList>({ path });
       return [page.views, page.next_after];
     });
   }

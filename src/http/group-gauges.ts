@@ -7,9 +7,10 @@
  *   round that failed, or when the next is overdue. What was `ok` is then `unmeasured`.
  * - The waits of this replica's readers are as new as the scrape.
  */
-import type { Catalog } from '../catalog/catalog.js';
+import type { Catalog, GroupProgress, ViewProgress } from '../catalog/catalog.js';
 import type { StoredView } from '../catalog/views/view.js';
 import { Refusal } from '../core/error-codes.js';
+import { LIST_PAGE_MAX } from '../core/limits/catalog-limits.js';
 import {
   MATCH_SEARCH_MS_MIN,
   ROUND_GROWTH,
@@ -130,19 +131,21 @@ export class GroupGauges {
             key: { stream, topic, group: status.group },
             generation: identity.source_generation,
             topic,
+            hasFaults: one.faults.size > 0,
             unread,
           });
         }
         if (stopped.aborted) return;
       }
-      for (const view of (await kafka?.topics())?.views ?? []) {
+      for await (const [view, ofView] of withProgress(progress, (await kafka?.topics())?.views ?? [])) {
         const shown = this.#withState(view);
         if (shown === undefined) continue;
         const { stream, name, topic } = view;
         const key = viewKey(stream, name);
-        const status = await lags.ofView(await progress.of(key), view);
+        const status = await lags.ofView(ofView, view);
         figures.addView(shown, status);
-        filtered.push({ key, generation: '', topic, unread: await lags.unreadOf(stream, topic, status.groups) });
+        const unread = await lags.unreadOf(stream, topic, status.groups);
+        filtered.push({ key, view, generation: '', topic, hasFaults: ofView?.faults.size !== 0, unread });
         if (stopped.aborted) return;
       }
       const searchedAtMs = clock.nowMs();
@@ -162,6 +165,19 @@ export class GroupGauges {
       const unpaidMs = clock.nowMs() - startedAtMs - paidMs;
       this.#dueAtMs = clock.nowMs() + Math.min(unpaidMs, this.#usualRoundMs) * SCRAPE_REST_FACTOR;
     }
+  }
+}
+
+/** Reads a page at a time, because an embedded catalog answers on this thread. */
+async function* withProgress(
+  progress: GroupProgress,
+  views: readonly StoredView[],
+): AsyncGenerator<[StoredView, ViewProgress | undefined]> {
+  for (let from = 0; from < views.length; from += LIST_PAGE_MAX) {
+    const page = views.slice(from, from + LIST_PAGE_MAX);
+    const names = page.map(({ name }) => name);
+    const byName = await progress.ofViews(page[0]!.stream, names);
+    for (const view of page) yield [view, byName.get(view.name)];
   }
 }
 

@@ -101,9 +101,7 @@ export class GroupFigures {
     this.#waiting.set(keyOf(names) + wait.partition_id, [{ ...labels, reason: wait.reason }, wait.offset]);
     if (stall === undefined) return;
     if (state !== 'broken') states.set(keyOf(names), 'stuck');
-    const at = this.#worst.findIndex(
-      (one) => one.partition_id === wait.partition_id && keyOf(one.labels) === keyOf(names),
-    );
+    const at = this.#worst.findIndex((one) => one.partition_id === wait.partition_id && areOfOne(one.labels, names));
     if (this.#worst[at]?.stuck) return;
     const [before] = at < 0 ? [] : this.#worst.splice(at, 1);
     this.#addPartitions([{ ...before, partition_id: wait.partition_id, labels, stuck: true, last_fault: stall }]);
@@ -200,6 +198,13 @@ function countsOf(states: readonly State[], all: ReadonlyMap<string, State>): [L
 /** Equal for all series of one group, one view, or one group on a view. */
 function keyOf({ stream, topic, view, group }: Labels): string {
   return JSON.stringify([stream, topic, view, group]);
+}
+
+/** The same as comparing their `keyOf`, which is too slow to search with when thousands of views wait. */
+function areOfOne(a: Labels, b: Labels): boolean {
+  return (
+    a['view'] === b['view'] && a['group'] === b['group'] && a['topic'] === b['topic'] && a['stream'] === b['stream']
+  );
 }
 
 /** A Kafka group without a commit is no reason for an alert, and neither is one that another replica measures. */

@@ -25,8 +25,6 @@ export class FilterProblems {
   }
 
   async #find({ stream, name, faults_of }: StoredView): Promise<ViewProblem[]> {
-    // An embedded catalog answers on this thread, and the first round asks about every view.
-    await new Promise((resolve) => setImmediate(resolve));
     try {
       const policy = await this.#catalog.policy(viewKey(stream, name), '');
       const runs = policy.mode === 'filtered' ? (policy.followed ?? policy.revision) : undefined;

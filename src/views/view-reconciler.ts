@@ -14,6 +14,7 @@ import type { Catalog } from '../catalog/catalog.js';
 import type { KnownGroup, StoredView } from '../catalog/views/view.js';
 import { PROCESS_CLOCK } from '../core/clock.js';
 import { Refusal } from '../core/error-codes.js';
+import { LoopShare } from '../core/loop-share.js';
 import type { TopicReaders } from '../kafka/client/offset-lookup.js';
 import type { ViewProblem } from '../wire/views.js';
 import type { FilterProblems } from './filter-problems.js';
@@ -143,7 +144,11 @@ export class ViewReconciler {
         !isForStatus,
       );
       const ofFilters: (readonly ViewProblem[])[] = [];
-      for (const view of views) ofFilters.push(await filterProblems.of(view));
+      const share = new LoopShare(PROCESS_CLOCK);
+      for (const view of views) {
+        await share.yieldIfDue();
+        ofFilters.push(await filterProblems.of(view));
+      }
       return all.map((one, at) => {
         const { name, topic, state } = one.view;
         const ofBase = guarded.has(one.view) ? ofBases.get(topic)! : [];

@@ -56,9 +56,13 @@ it('every statement finds its rows by an index', async () => {
   await migrate(database);
   database.statements.clear();
   const random = new Seeded(1);
-  const trial = new CatalogTrial(random, sqlCatalog(database, { limits: TIGHT_LIMITS, outcomes_cached: 0 }));
+  const catalog = sqlCatalog(database, { limits: TIGHT_LIMITS, outcomes_cached: 0 });
+  const trial = new CatalogTrial(random, catalog);
   for (let left = 100; left > 0; left--) await trial.batch(4);
   await trial.compareAll();
+  await catalog.progress.ofViews('s', ['a']);
+  await catalog.progress.stopsOfViews('s', ['a']);
+  await catalog.topicNotes.historyOf(['a']);
   const scans: unknown[] = [];
   const heard = [...database.statements];
   for (const [statement, values] of heard) {

@@ -7,6 +7,7 @@ import { openCatalog, openDatabase } from '../../src/catalog/open-catalog.js';
 import { DEFAULT_SETTINGS } from '../../src/catalog/settings.js';
 import { sqlCatalog } from '../../src/catalog/sql-catalog.js';
 import { PROCESS_CLOCK } from '../../src/core/clock.js';
+import { viewKey } from '../../src/core/view-key.js';
 import { CatalogGrace } from '../../src/run/groups/catalog-grace.js';
 import { Policies } from '../../src/run/groups/policies.js';
 import { CatalogScene, GROUP, OPEN, PAID, refusalOf } from '../support/catalog/catalog-scene.js';
@@ -125,6 +126,19 @@ describe.each(testDatabases())('views in %s', (_name, { createPlace }) => {
       await beginEpoch(sql, 1_000_000);
     });
     expect(await views()).toMatchObject([{ name: 'a' }]);
+  });
+
+  it('views that ask for their stops together share one read, and each gets its own', async () => {
+    const { catalog, database, policies } = await replicas(put('a'), put('b'), put('c'));
+    const fault = { partition_id: 2, offset: 7, reason: 'malformed' };
+    const met = { generation: '', policy: undefined, fault: { ...fault, byListener: true } } as const;
+    await catalog.progress.note(['a', 'b'].map((name) => ({ ...met, group: viewKey(stream, name) })));
+    await catalog.progress.skipInListener(viewKey(stream, 'b'), fault, () => undefined);
+    const read = vi.spyOn(database, 'read');
+    const stops = await Promise.all(['a', 'b', 'c', 'a'].map((name) => policies.listenerStops(viewKey(stream, name))));
+    expect(stops.map(({ stuck }) => stuck)).toMatchObject([[fault], [], [], [fault]]);
+    expect(stops.map(({ skips }) => [...skips])).toEqual([[], [[2, [7]]], [], []]);
+    expect(read).toHaveBeenCalledTimes(1);
   });
 
   it('catalog.grace looks up only the filter that has changed', async () => {

@@ -20,13 +20,15 @@ import type {
   Progress,
   ReadNote,
   RecordPlace,
+  ViewProgress,
 } from '../catalog.js';
 import { GROUP_COLUMNS } from '../db/columns.js';
 import type { Database, Sql, SqlRow } from '../db/database.js';
+import { rowsIn } from '../db/rows-in.js';
 import { findGroupRow, groupRow } from './groups.js';
-import { isSkipped, passFault, readSkips, saveSkip } from './listener-skips.js';
+import { isSkipped, passFault, saveSkip } from './listener-skips.js';
 import { readRevision } from '../revisions.js';
-import { type GroupRow, groupRowOf, integerOf, textOf } from '../rows.js';
+import { type GroupRow, groupRowOf, integerOf, revisionOf, textOf } from '../rows.js';
 
 const IS_PASSED = `(f.is_reset = 1 OR (f.by_listener = 0 AND COALESCE(o.stored_offset, -1) >= f.fault_offset)
   OR COALESCE(g.filter_id, 0) <> f.filter_id OR COALESCE(g.revision, 0) <> f.revision)`;
@@ -37,6 +39,13 @@ const SELECT_FAULTS = `SELECT f.identity, f.partition_id, f.fault_offset, f.reas
   LEFT JOIN stored_offsets o ON o.identity = f.identity AND o.partition_id = f.partition_id`;
 const SELECT_FAULT = `${SELECT_FAULTS} WHERE f.identity = ? AND f.partition_id = ?`;
 const SELECT_PASSED = `${SELECT_FAULTS} WHERE f.is_open = 1 AND ${IS_PASSED} LIMIT ${NOTES_PER_WRITE}`;
+const SELECT_SKIPS = `SELECT g.topic, s.partition_id, s.skipped_offset
+  FROM group_skips s JOIN group_identities g ON g.identity = s.identity`;
+const SELECT_RUNNING = `SELECT ${GROUP_COLUMNS}, r.dialect, r.filter_text, r.options, r.beside, r.created_at_micros, r.enabled,
+    f.name AS saved_filter
+  FROM group_identities g
+  LEFT JOIN filter_revisions r ON r.filter_id = g.filter_id AND r.revision = g.revision
+  LEFT JOIN filters f ON f.id = g.filter_id AND f.owner_stream IS NULL`;
 const SAVE_PLACE = `INSERT INTO group_places (identity, place) VALUES (?, ?)
   ON CONFLICT (identity) DO UPDATE SET place = excluded.place WHERE group_places.place <> excluded.place`;
 
@@ -77,6 +86,16 @@ export class SqlGroupProgress implements GroupProgress {
     });
   }
 
+  ofViews(stream: string, names: readonly string[]): Promise<ReadonlyMap<string, ViewProgress>> {
+    return this.#database.read(async (sql) => {
+      const [running, faults] = await Promise.all([
+        rowsOfViews(sql, SELECT_RUNNING, stream, names),
+        rowsOfViews(sql, SELECT_FAULTS, stream, names),
+      ]);
+      return new Map(Array.from(running, ([name, [row]]) => [name, viewProgressOf(row!, faults.get(name))]));
+    });
+  }
+
   note(notes: readonly ReadNote[]): Promise<FaultEvent[]> {
     return this.#database.write(async (sql) => {
       const events: FaultEvent[] = [];
@@ -94,9 +113,18 @@ export class SqlGroupProgress implements GroupProgress {
   listenerStops(key: GroupKey): Promise<ListenerStops> {
     return this.#database.read(async (sql) => {
       const { identity } = await groupRow(sql, key);
-      const faults = await sql.rows(`${SELECT_FAULTS} WHERE f.identity = ? AND f.by_listener = 1`, identity);
-      const stuck = faults.map(eventOf).flatMap(({ fault, isStuck }) => (isStuck ? [fault] : []));
-      return { stuck, skips: await readSkips(sql, identity) };
+      const faults = await sql.rows(`${SELECT_FAULTS} WHERE f.identity = ?`, identity);
+      return stopsOf(faults, await sql.rows(`${SELECT_SKIPS} WHERE s.identity = ?`, identity));
+    });
+  }
+
+  stopsOfViews(stream: string, names: readonly string[]): Promise<ListenerStops[]> {
+    return this.#database.read(async (sql) => {
+      const [faults, skips] = await Promise.all([
+        rowsOfViews(sql, SELECT_FAULTS, stream, names),
+        rowsOfViews(sql, SELECT_SKIPS, stream, names),
+      ]);
+      return names.map((name) => stopsOf(faults.get(name), skips.get(name)));
     });
   }
 
@@ -140,8 +168,54 @@ async function readProgress(sql: Sql, { group, identity }: GroupRow): Promise<Pr
     revision: binding === undefined ? null : await readRevision(sql, binding.filter_id, binding.revision),
     place: await readPlace(sql, identity),
     offsets: new Map(offsets.map((row) => [integerOf(row, 'partition_id'), storedOf(row)!])),
-    faults: new Map(faults.map((row) => [integerOf(row, 'partition_id'), eventOf(row)])),
+    faults: faultsOf(faults),
   };
+}
+
+/** Returns the rows by the name of their view. `select` must call "group_identities" "g", and have its topic. */
+async function rowsOfViews(
+  sql: Sql,
+  select: string,
+  stream: string,
+  names: readonly string[],
+): Promise<Map<string, SqlRow[]>> {
+  const statement = `${select} WHERE g.stream = ? AND g.group_name = '' AND g.is_current = 1 AND g.topic IN`;
+  const byView = new Map<string, SqlRow[]>();
+  for (const row of await rowsIn(sql, statement, [...new Set(names)], stream)) {
+    const name = textOf(row, 'topic');
+    if (!byView.has(name)) byView.set(name, []);
+    byView.get(name)!.push(row);
+  }
+  return byView;
+}
+
+function viewProgressOf(row: SqlRow, faults: readonly SqlRow[] = []): ViewProgress {
+  const { group } = groupRowOf(row);
+  return {
+    group,
+    revision: group.binding === undefined ? null : revisionOf(row),
+    faults: faultsOf(faults),
+    savedFilter: row['saved_filter'] === null ? undefined : textOf(row, 'saved_filter'),
+  };
+}
+
+function faultsOf(rows: readonly SqlRow[]): Progress['faults'] {
+  return new Map(rows.map((row) => [integerOf(row, 'partition_id'), eventOf(row)]));
+}
+
+function stopsOf(faults: readonly SqlRow[] = [], skips: readonly SqlRow[] = []): ListenerStops {
+  const stuck = faults.filter((row) => row['by_listener'] === 1 && row['is_stuck'] === 1);
+  return { stuck: stuck.map((row) => eventOf(row).fault), skips: skipsOf(skips) };
+}
+
+function skipsOf(rows: readonly SqlRow[]): Map<number, number[]> {
+  const skips = new Map<number, number[]>();
+  for (const row of rows) {
+    const partition = integerOf(row, 'partition_id');
+    if (!skips.has(partition)) skips.set(partition, []);
+    skips.get(partition)!.push(integerOf(row, 'skipped_offset'));
+  }
+  return skips;
 }
 
 async function readPlace(sql: Sql, identity: number): Promise<Progress['place']> {

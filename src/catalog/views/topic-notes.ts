@@ -7,6 +7,7 @@
  * - Notes are no changes: they have no operation id, and don't move the catalog's position.
  */
 import type { Database, Sql, SqlRow } from '../db/database.js';
+import { rowsIn } from '../db/rows-in.js';
 import { textOf } from '../rows.js';
 import type { GroupChange, KnownGroup, KnownOffset, TopicNotes, TopicOrigin } from './view.js';
 
@@ -19,7 +20,7 @@ const ADD_GROUP = `INSERT INTO view_commits (topic_id, kafka_group, offsets)
   SELECT CAST(? AS TEXT), CAST(? AS TEXT), CAST(? AS TEXT) WHERE EXISTS (SELECT 1 FROM views WHERE topic_id = ?)
   ON CONFLICT (topic_id, kafka_group) DO NOTHING`;
 const AS_BEFORE = 'WHERE topic_id = ? AND kafka_group = ? AND offsets = ?';
-const SELECT_GROUPS = 'SELECT topic_id, kafka_group, offsets FROM view_commits WHERE topic_id = ?';
+const SELECT_GROUPS = 'SELECT topic_id, kafka_group, offsets FROM view_commits WHERE topic_id IN';
 
 export function sqlTopicNotes(database: Pick<Database, 'read' | 'write'>): TopicNotes {
   return {
@@ -33,17 +34,23 @@ export function sqlTopicNotes(database: Pick<Database, 'read' | 'write'>): Topic
       await database.write((sql) => sql.run(SAVE_TAKE_OVER, topicId, formerLimit));
     },
     async originOf(topicId) {
-      const [row] = await database.read((sql) => sql.rows(SELECT_GROUPS, originKey(topicId)));
+      const [row] = await database.read((sql) => rowsIn(sql, SELECT_GROUPS, [originKey(topicId)]));
       return row && (textOf(row, 'offsets') as TopicOrigin);
     },
     async noteOrigin(topicId, origin) {
       const ifNoted = origin === 'made' ? 'UPDATE SET offsets = excluded.offsets' : 'NOTHING';
       await database.write((sql) => sql.run(`${ADD_ORIGIN} ${ifNoted}`, originKey(topicId), origin));
     },
+    historyOf: (topicIds) =>
+      database.read(async (sql) => {
+        const takeOvers = await rowsIn(sql, 'SELECT topic_id FROM taken_topics WHERE topic_id IN', topicIds);
+        const taken = new Set(takeOvers.map((row) => row['topic_id']));
+        const rows = await rowsIn(sql, SELECT_GROUPS, topicIds.map(originKey));
+        const origins = new Map(rows.map((row) => [row['topic_id'], textOf(row, 'offsets') as TopicOrigin]));
+        return topicIds.map((id) => ({ isTakenOver: taken.has(id), origin: origins.get(originKey(id)) }));
+      }),
     groupsOf: (topicIds) =>
-      database.read(async (sql) =>
-        (await Promise.all(topicIds.map((id) => sql.rows(SELECT_GROUPS, id)))).flat().map(knownGroupOf),
-      ),
+      database.read(async (sql) => (await rowsIn(sql, SELECT_GROUPS, topicIds)).map(knownGroupOf)),
     noteGroups: (changes) =>
       database.write(async (sql) => {
         const made = [];

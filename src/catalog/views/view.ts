@@ -40,6 +40,11 @@ export interface TakeOver {
 /** Whether this catalog has `made` a view's topic, or has `found` it with a lock that another Winnow may have set. */
 export type TopicOrigin = 'made' | 'found';
 
+export interface TopicHistory {
+  readonly isTakenOver: boolean;
+  readonly origin: TopicOrigin | undefined;
+}
+
 /** The last offset above 0 that a group was seen to have committed. `hasFallen` is true if it is at 0 now. */
 export interface KnownOffset {
   readonly partition: number;
@@ -67,6 +72,8 @@ export interface TopicNotes {
   originOf(topicId: string): Promise<TopicOrigin | undefined>;
   /** `found` never replaces `made`, because of two requests for one new view, the slower finds the other's topic. */
   noteOrigin(topicId: string, origin: TopicOrigin): Promise<void>;
+  /** Says for many topics at once which were taken over, and what their known origins are. */
+  historyOf(topicIds: readonly string[]): Promise<TopicHistory[]>;
   groupsOf(topicIds: readonly string[]): Promise<KnownGroup[]>;
   /**
    * Replaces the offsets of each group, and forgets a group that has none. It leaves a group that no longer has the

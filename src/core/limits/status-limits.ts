@@ -32,9 +32,12 @@ export const SCRAPE_OVERDUE_MS = 300_000;
 /** The partitions of groups that get series. Each has up to five, so they add about 250 KB to a scrape. */
 export const PARTITION_LABELS_MAX = 512;
 
-/** The groups whose match lag is measured, and their partitions. They add 100 KB to a scrape, and take about 20 MB. */
-export const MATCH_GROUPS_MAX = 1024;
-export const MATCH_PARTITIONS_MAX = 32_768;
+/**
+ * The groups whose match lag is measured, and their partitions: those of a full catalog, with 8 partitions each. So
+ * many would add 1.6 MB to a scrape, and take about 80 MB.
+ */
+export const MATCH_GROUPS_MAX = 16_384;
+export const MATCH_PARTITIONS_MAX = 131_072;
 
 /** The first fetch of a search for a waiting match. A busy view has one among the first few records. */
 export const MATCH_FIRST_FETCH_BYTES = 16 * 1024;
@@ -72,8 +75,8 @@ export const NOTES_PER_WRITE = 64;
 /** The most faults that a group keeps, one for each partition. An inline scan can name any partition id. */
 export const FAULTS_PER_GROUP_MAX = 4096;
 
-/** The faults whose schema and detail a replica remembers. One that is forgotten comes again with the next read. */
-export const FAULT_FACTS_KEPT = 4096;
+/** The faults whose schema and detail a replica remembers, one for each view of a full catalog. A forgotten one comes again. */
+export const FAULT_FACTS_KEPT = 16_384;
 
 /** A partition no longer counts as waiting if nobody has asked for it in this time. Clients ask about once a second. */
 export const WAIT_AGE_MS_MAX = 30_000;

@@ -348,7 +348,7 @@ async function listGroups(
 }
 
 /** Returns the filter that a group or view runs, if the caller may read it. */
-export async function runningOf(
+async function runningOf(
   { trace: { caller }, catalog }: RouteCall,
   progress: Progress | undefined,
 ): Promise<Pick<GroupStatus, 'revision' | 'saved_filter'>> {

@@ -1,7 +1,8 @@
 /** Puts the status of views together, from the catalog, the broker and this replica (docs/contract/views.md, "Status"). */
+import type { ViewProgress } from '../../catalog/catalog.js';
 import { inView, validationOf } from '../../catalog/selection.js';
 import { notPrivateWarning } from '../../catalog/views/hiding.js';
-import type { StoredView, ViewName } from '../../catalog/views/view.js';
+import type { StoredView, TopicHistory, ViewName } from '../../catalog/views/view.js';
 import { MANAGE_VIEW, mayDo, SEE_VIEW } from '../../core/access/caller.js';
 import type { Action } from '../../core/access/permission.js';
 import { STATUS_LIST_MS } from '../../core/limits/status-limits.js';
@@ -14,10 +15,9 @@ import type { KafkaSide } from '../app-options.js';
 import type { RouteCall } from '../route.js';
 import { fetchingOf, loginFactsOf } from './base-fetching.js';
 import { lagMeasurementOf } from './group-log.js';
-import { runningOf } from './groups.js';
 import { accessInStatus } from './private-views.js';
 
-/** All views share their questions to the broker. */
+/** All views share their questions to the broker and the catalog. */
 export async function statusesOf(
   call: RouteCall,
   kafka: KafkaSide,
@@ -27,15 +27,15 @@ export async function statusesOf(
   const { admin, reconciler, address, settings } = kafka;
   const lags = lagMeasurementOf(call, { gone: call.trace.gone, groupMsMax: STATUS_LIST_MS });
   await call.groupMonitor?.saved();
-  const measured = async (view: StoredView) => {
-    const progress = await call.catalog().progress.of(viewKey(view.stream, view.name));
+  const measured = async (
+    view: StoredView,
+    progress: ViewProgress | undefined,
+    { isTakenOver, origin }: TopicHistory,
+  ) => {
     const runs = view.faults_of === undefined && progress?.revision && inView(progress.revision);
     const figures = await lags.ofView(progress, view);
     const names = hasMembers ? figures.groups.map(({ group }) => group) : [];
     const members = await lags.kafkaMembers(view.stream, view.name, names);
-    const { topicNotes } = call.catalog();
-    const isTakenOver = (await topicNotes.takeOverOf(view.topic_id)) !== undefined;
-    const origin = await topicNotes.originOf(view.topic_id);
     const topic_warning = deletionWarning(
       view.name,
       origin ?? (isTakenOver ? 'made' : undefined),
@@ -47,7 +47,11 @@ export async function statusesOf(
       address: address(),
       ...(isTakenOver && origin !== 'found' && { taken_over: true as const }),
       ...(topic_warning && { topic_warning }),
-      ...(await runningOf(call, progress)),
+      ...(progress?.revision &&
+        may(call, 'filter:read', view) && {
+          revision: progress.revision,
+          ...(progress.savedFilter && { saved_filter: progress.savedFilter }),
+        }),
       ...(runs && { validate: validationOf(runs.options, runs.beside['validate']) }),
       ...figures,
       groups: figures.groups.map((reader, at) => ({ ...reader, ...members[at] })),
@@ -58,8 +62,15 @@ export async function statusesOf(
     mayManage(view) ? accessInStatus(kafka, view, mayManage({ ...view, name: view.topic })) : undefined;
   const inTurn = async () => {
     const known = await reconciler.follow(views, () => lags.kafkaReaders(settings.stream));
+    const { progress, topicNotes } = call.catalog();
+    const [names, topicIds] = [views.map(({ name }) => name), views.map(({ topic_id }) => topic_id)];
+    const [byName, histories] = await Promise.all([
+      progress.ofViews(settings.stream, names),
+      topicNotes.historyOf(topicIds),
+    ]);
     const statuses = [];
-    for (const view of views) statuses.push(await measured(view));
+    for (const [at, view] of views.entries())
+      statuses.push(await measured(view, byName.get(view.name), histories[at]!));
     return [known, statuses] as const;
   };
   const [problems, login, accesses, [known, statuses]] = await Promise.all([

@@ -15,6 +15,7 @@ import type { Clock } from '../../core/clock.js';
 import { type Problem, Refusal } from '../../core/error-codes.js';
 import { WARNING_REPEAT_MS } from '../../core/limits/fetch-limits.js';
 import { CATALOG_ANSWER_MS_MAX, GRACE_CONFIRM_MS, GRACE_LOOK_MS } from '../../core/limits/read-limits.js';
+import { LoopShare } from '../../core/loop-share.js';
 import { hidesFields } from '../../core/options/filter-options.js';
 import type { Warn } from './group-tallies.js';
 import type { Confirmation, KafkaGroup, Policies } from './policies.js';
@@ -194,19 +195,16 @@ export class CatalogGrace {
 
   /** If the catalog changes meanwhile, the lookups see a higher position, and the copy is out of date at once. */
   async #viewsAt(position: number): Promise<GraceViews | undefined> {
-    const { policies, stream } = this.#options;
+    const { policies, stream, clock } = this.#options;
+    const share = new LoopShare(clock);
     const confirmed: Confirmation = async () => position;
     const topics = await policies.kafkaTopics(stream, confirmed);
     const filters = new Map<string, KafkaGroup>();
     for (const view of topics.views) {
       if (view.state !== 'active' || view.private) continue;
-      let found = policies.lastOfView(view);
-      if (found === undefined) {
-        // An embedded catalog answers on this thread.
-        await new Promise((resolve) => setImmediate(resolve));
-        if (this.#timer === undefined) return undefined;
-        found = await policies.ofView(view, confirmed).catch(unlessUnavailable);
-      }
+      await share.yieldIfDue();
+      if (this.#timer === undefined) return undefined;
+      const found = policies.lastOfView(view) ?? (await policies.ofView(view, confirmed).catch(unlessUnavailable));
       if (found !== undefined && !hidesFields(found.entry.definition!.beside)) filters.set(view.name, found);
     }
     return new GraceViews(position, topics, filters);

@@ -5,11 +5,12 @@
  * One measurement serves one list or scrape. It runs one small scan at a time, and finds each partition's range only
  * once.
  */
-import type { FaultState, LogPlace, Progress, StoredOffset } from '../../catalog/catalog.js';
+import type { FaultState, LogPlace, Progress, StoredOffset, ViewProgress } from '../../catalog/catalog.js';
 import type { StoredView } from '../../catalog/views/view.js';
 import type { Clock } from '../../core/clock.js';
 import { asRefusal, Refusal, refuse } from '../../core/error-codes.js';
 import { SAMPLE_BYTES, SAMPLE_RECORDS, SAMPLE_SCANS_MAX } from '../../core/limits/status-limits.js';
+import { LoopShare } from '../../core/loop-share.js';
 import { checkStoredOffset } from '../../core/same-log.js';
 import type { Cluster } from '../../kafka/client/cluster.js';
 import { type GroupPlaces, KafkaOffsetLookup, type TopicReaders } from '../../kafka/client/offset-lookup.js';
@@ -88,11 +89,13 @@ const NONE: ReadonlyMap<number, number> = new Map();
 export class LagMeasurement {
   readonly #options: LagOptions;
   readonly #ranges: SharedRanges;
+  readonly #share: LoopShare;
   #listener: Listener | undefined;
 
   constructor(options: LagOptions) {
     const { runner, gone } = options;
     this.#options = options;
+    this.#share = new LoopShare(options.clock);
     this.#ranges = new SharedRanges(runner.logs, { ...this.#asker(), signal: gone });
   }
 
@@ -101,7 +104,7 @@ export class LagMeasurement {
     const isInKafka = this.#options.isInKafka(progress);
     // The catalog's offsets are those of consumers that read over HTTP.
     const offsets = isInKafka ? new Map<number, StoredOffset>() : progress.offsets;
-    await nextTurn();
+    await this.#share.yieldIfDue();
     const topic = await (isInKafka ? this.#inKafka(progress) : this.#inLog(progress)).catch(problemFor);
     const ids = new Set([...('ids' in topic ? topic.ids : []), ...offsets.keys(), ...progress.faults.keys()]);
     const partitions: GroupStatus['partitions'] = [];
@@ -126,8 +129,8 @@ export class LagMeasurement {
   }
 
   /** `progress` is that of the view's key, if the catalog has one. */
-  async ofView(progress: Progress | undefined, view: StoredView): Promise<ViewFigures> {
-    await nextTurn();
+  async ofView(progress: ViewProgress | undefined, view: StoredView): Promise<ViewFigures> {
+    await this.#share.yieldIfDue();
     const readers = await this.#readersOf(view).catch((thrown: unknown) => ({
       groups: [],
       groups_problem: problemFor(thrown).problem,
@@ -171,7 +174,7 @@ export class LagMeasurement {
   }
 
   /** Adds what only this replica knows. */
-  #completed<Status extends GroupStatus | ViewFigures>({ group }: Progress, status: Status): Status {
+  #completed<Status extends GroupStatus | ViewFigures>({ group }: Pick<Progress, 'group'>, status: Status): Status {
     const { tallies, fetches } = this.#options;
     const listener = fetches.ofGroup(group);
     return { ...(tallies?.completed(status, group) ?? status), ...(listener && { listener }) };
@@ -317,7 +320,7 @@ function rangesPast(rangesOf: KnownRanges, stream: string, topic: string, places
 }
 
 /** Returns the latest fault. One that still stops the reader comes first. */
-function worstFault({ faults }: Progress): FaultState | undefined {
+function worstFault({ faults }: Pick<Progress, 'faults'>): FaultState | undefined {
   return [...faults.values()].toSorted(
     (a, b) => Number(b.isStuck) - Number(a.isStuck) || b.fault.at_micros - a.fault.at_micros,
   )[0];
@@ -325,11 +328,6 @@ function worstFault({ faults }: Progress): FaultState | undefined {
 
 function faultMembers(met: FaultState | undefined): Pick<GroupStatus, 'stuck' | 'last_fault'> {
   return met === undefined ? { stuck: false } : { stuck: met.isStuck, last_fault: met.fault };
-}
-
-/** An embedded catalog answers on this thread, and thousands of groups may need no scan. */
-function nextTurn(): Promise<void> {
-  return new Promise((resolve) => setImmediate(resolve));
 }
 
 function refuseLate(): never {

@@ -10,6 +10,7 @@
  * - In the long run it fetches at most `bytesPerSecond`, whatever the number of groups and scrapes.
  */
 import type { Catalog, GroupKey } from '../../catalog/catalog.js';
+import type { StoredView } from '../../catalog/views/view.js';
 import { asRefusal, Refusal } from '../../core/error-codes.js';
 import {
   LOOKUP_ANSWER_MS_MAX,
@@ -21,6 +22,7 @@ import {
   MATCH_WARNING_REPEAT_MS,
   SCRAPE_REST_FACTOR,
 } from '../../core/limits/status-limits.js';
+import { LoopShare } from '../../core/loop-share.js';
 import { RecentlyUsed } from '../../core/recently-used.js';
 import { namesOf } from '../../core/view-key.js';
 import type { ResolvedEntry } from '../../scan/plan/plan-resolved.js';
@@ -45,7 +47,10 @@ export interface MatchLagOptions extends Pick<WalkDeps, 'open' | 'clock'> {
 /** A view, or a group with a filter, and the Kafka groups that read through it. */
 export interface FilteredTopic {
   readonly key: GroupKey;
+  readonly view?: StoredView;
   readonly generation: string;
+  /** False if no record has ever stopped it. It has no skips then. */
+  readonly hasFaults: boolean;
   /** The topic that has the records. */
   readonly topic: string;
   /** By Kafka group and then by partition: the offsets that the group has not committed. */
@@ -67,6 +72,8 @@ export class MatchLag {
   /** They outlast a measurement that lacks their group, so a broker's short absence doesn't undo hours of reading. */
   readonly #finders = new RecentlyUsed<MatchFinder>(2 * MATCH_GROUPS_MAX, Infinity);
   readonly #cursors = new RecentlyUsed<readonly MatchCursor[]>(2 * MATCH_GROUPS_MAX, 2 * MATCH_PARTITIONS_MAX);
+  /** A view stays the same object until its policy changes. */
+  readonly #entries = new WeakMap<StoredView, ResolvedEntry>();
   /** Below 0 if the last fetches were larger than what was left. */
   #bytesLeft = 0;
   #fetches = 0;
@@ -81,7 +88,9 @@ export class MatchLag {
   async measure(topics: readonly FilteredTopic[], gone: AbortSignal): Promise<[Labels, number | undefined][]> {
     const readers: Reader[] = [];
     let partitions = 0;
+    const share = new LoopShare(this.#options.clock);
     for (const one of topics) {
+      await share.yieldIfDue();
       for (const { length } of one.unread.values()) partitions += length;
       if (readers.length + one.unread.size > MATCH_GROUPS_MAX || partitions > MATCH_PARTITIONS_MAX) {
         this.#warn(namesOf(one.key), TOO_MANY);
@@ -99,11 +108,12 @@ export class MatchLag {
   }
 
   /** Moves the cursors to the commits of now. Another filter has other cursors, which begin at the commits. */
-  async #readersOf({ key, generation, topic, unread }: FilteredTopic): Promise<Reader[]> {
+  async #readersOf({ key, view, generation, topic, hasFaults, unread }: FilteredTopic): Promise<Reader[]> {
     if (unread.size === 0) return [];
     const { catalog, rejectedRuns, clock } = this.#options;
-    const entry = entryOfPolicy(key, await catalog.policy(key, generation), '');
-    const { skips } = await catalog.progress.listenerStops(key);
+    const entry = (view && this.#entries.get(view)) ?? entryOfPolicy(key, await catalog.policy(key, generation), '');
+    if (view !== undefined) this.#entries.set(view, entry);
+    const skips = hasFaults ? (await catalog.progress.listenerStops(key)).skips : undefined;
     const version = JSON.stringify([key, topic, versionOf(entry)]);
     const finder = this.#finders.get(version) ?? (await this.#options.finderOf(entry, topic));
     this.#finders.set(version, finder, 0);
@@ -111,7 +121,7 @@ export class MatchLag {
       const known = this.#cursors.get(version + group);
       const cursors = ranges.map((range, partition) => {
         const cursor = known?.[partition] ?? new MatchCursor(finder);
-        cursor.skips = skips.get(partition) ?? [];
+        cursor.skips = skips?.get(partition) ?? [];
         cursor.moveTo(range, clock.nowMs(), rejectedRuns.of(entry, topic, partition));
         return cursor;
       });
@@ -181,8 +191,11 @@ function walksOf(readers: readonly Reader[], deps: WalkDeps): MatchWalk[] {
   for (const { topic, cursors } of readers) {
     const partitions = byTopic.get(topic) ?? new Map<number, MatchCursor[]>();
     byTopic.set(topic, partitions);
-    for (const [partition, cursor] of cursors.entries())
-      if (!cursor.isAtEnd) partitions.set(partition, [...(partitions.get(partition) ?? []), cursor]);
+    for (const [partition, cursor] of cursors.entries()) {
+      if (cursor.isAtEnd) continue;
+      if (!partitions.has(partition)) partitions.set(partition, []);
+      partitions.get(partition)!.push(cursor);
+    }
   }
   return [...byTopic].flatMap(([topic, partitions]) =>
     [...partitions].map(

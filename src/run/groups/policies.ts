@@ -28,8 +28,10 @@ import { SOURCE_NAME_BYTES_MAX } from '../../core/limits/limits.js';
 import type { Clock } from '../../core/clock.js';
 import { Refusal, refuse } from '../../core/error-codes.js';
 import { identityOfTopic } from '../../core/log-identity.js';
+import { LoopShare } from '../../core/loop-share.js';
 import { hidesFields } from '../../core/options/filter-options.js';
 import { commandText } from '../../core/shell-word.js';
+import { JointRequests } from '../../kafka/client/joint-requests.js';
 import type { Metrics } from '../../metrics/metrics.js';
 import { type ResolvedEntry, catalogNameOf, startInputOf } from '../../scan/plan/plan-resolved.js';
 import { refuseWithoutCatalog } from '../../scan/plan/plan.js';
@@ -45,12 +47,6 @@ export interface PoliciesOptions extends CatalogReadsOptions {
   readonly clock: Clock;
   readonly cache: PolicyCacheBounds;
 }
-
-/**
- * How long a request does lookups before it yields to the event loop, in ms. An embedded catalog answers on this
- * thread, and a request may name thousands of groups.
- */
-const TURN_MS_MAX = 5;
 
 /** By index of the filter in the request. */
 export type ResolvedEntries = ReadonlyMap<number, ResolvedEntry>;
@@ -90,6 +86,7 @@ export class Policies {
   private readonly lastTopics = new Map<string, { snapshot: StreamTopics; topics: KafkaTopics }>();
   /** Each lives as long as its view's object, so the catalog's limits bound them. */
   private readonly viewAnswers = new WeakMap<StoredView, KafkaGroup>();
+  private readonly stopLookups = new JointRequests<string, ListenerStops>((names) => names.length < LIST_PAGE_MAX);
 
   constructor(options: PoliciesOptions) {
     this.clock = options.clock;
@@ -117,7 +114,7 @@ export class Policies {
     // Thousands of entries may name the same group. Look it up once.
     const known = new Map<string, ResolvedEntry>();
     let unfiltered: string | undefined;
-    let turnEndsAtMs = this.clock.nowMs() + TURN_MS_MAX;
+    const share = new LoopShare(this.clock);
     for (const [index, entry] of query.filters.entries()) {
       const name = catalogNameOf(entry, `/filters/${index}`);
       if (name === undefined || resolved.has(index)) continue;
@@ -125,10 +122,7 @@ export class Policies {
       const asked = JSON.stringify([name, needsOffset]);
       let answer = known.get(asked);
       if (answer === undefined) {
-        if (this.clock.nowMs() >= turnEndsAtMs) {
-          await new Promise((resolve) => setImmediate(resolve));
-          turnEndsAtMs = this.clock.nowMs() + TURN_MS_MAX;
-        }
+        await share.yieldIfDue();
         answer =
           'revision' in name
             ? await this.ofRevision(name.revision, `/filters/${index}/revision`, confirmed, checkOwner)
@@ -256,8 +250,12 @@ export class Policies {
     return entry;
   }
 
+  /** Views share a lookup, because thousands of readers that have started together ask together. */
   listenerStops(key: GroupKey): Promise<ListenerStops> {
-    return this.reads.lookUp('', ({ progress }) => progress.listenerStops(key));
+    if (!isViewKey(key)) return this.reads.lookUp('', ({ progress }) => progress.listenerStops(key));
+    return this.stopLookups.ask(key.stream, key.topic, (names) =>
+      this.reads.lookUp('', ({ progress }) => progress.stopsOfViews(key.stream, names)),
+    );
   }
 
   /** Gives work on the notes of groups' starts the timeout of a lookup. Throws nothing but refusals. */

@@ -88,7 +88,7 @@ describe('while the catalog is away', () => {
     stage.endPauses();
     await views.consumer(JAVA, { ones: 0 }).poll();
     stage.breakCatalog();
-    const stops = vi.spyOn(stage.scene.catalog.progress, 'listenerStops');
+    const stops = vi.spyOn(stage.scene.catalog.progress, 'stopsOfViews');
     stage.passTime(GRACE_MS / 2);
     views.log().write('x!x');
     expect(await views.consumer(JAVA, { ones: 0 }).polls(1)).toEqual({ ones: [1, 2] });
