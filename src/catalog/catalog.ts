@@ -380,11 +380,19 @@ export interface GroupProgress {
   listenerStops(key: GroupKey): Promise<ListenerStops>;
   /** The same for many views at once, in the order of `names`. */
   stopsOfViews(stream: string, names: readonly string[]): Promise<ListenerStops[]>;
+  /** Returns the faults at which the views of a stream are stuck. */
+  viewStops(stream: string): Promise<FaultEvent[]>;
   /**
    * Lets the Kafka listener drop the record that stops a group, and returns whether that is new. Returns undefined if
-   * the group doesn't read through the listener. `authorize` works as in `Catalog.apply`.
+   * the group doesn't read through the listener. `authorize` works as in `Catalog.apply`. `others` get the same skip,
+   * whether or not they are stuck.
    */
-  skipInListener(key: GroupKey, record: RecordPlace, authorize: () => void): Promise<boolean | undefined>;
+  skipInListener(
+    key: GroupKey,
+    record: RecordPlace,
+    authorize: () => void,
+    others?: readonly GroupKey[],
+  ): Promise<boolean | undefined>;
 }
 
 /**

@@ -26,7 +26,7 @@ import { GROUP_COLUMNS } from '../db/columns.js';
 import type { Database, Sql, SqlRow } from '../db/database.js';
 import { rowsIn } from '../db/rows-in.js';
 import { findGroupRow, groupRow } from './groups.js';
-import { isSkipped, passFault, saveSkip } from './listener-skips.js';
+import { addSkip, isSkipped, passFault, saveSkip } from './listener-skips.js';
 import { readRevision } from '../revisions.js';
 import { type GroupRow, groupRowOf, integerOf, revisionOf, textOf } from '../rows.js';
 
@@ -128,7 +128,18 @@ export class SqlGroupProgress implements GroupProgress {
     });
   }
 
-  skipInListener(key: GroupKey, record: RecordPlace, authorize: () => void): Promise<boolean | undefined> {
+  async viewStops(stream: string): Promise<FaultEvent[]> {
+    const select = `${SELECT_FAULTS} WHERE f.is_open = 1 AND NOT ${IS_PASSED}
+      AND g.stream = ? AND g.group_name = '' AND g.is_current = 1`;
+    return (await this.#database.read((sql) => sql.rows(select, stream))).map(eventOf);
+  }
+
+  skipInListener(
+    key: GroupKey,
+    record: RecordPlace,
+    authorize: () => void,
+    others: readonly GroupKey[] = [],
+  ): Promise<boolean | undefined> {
     return this.#database.write(async (sql) => {
       authorize();
       const row = await groupRow(sql, key);
@@ -139,9 +150,15 @@ export class SqlGroupProgress implements GroupProgress {
         isViewKey(key) ||
         (stuck === undefined ? (await readPlace(sql, identity)) === 'listener' : stuck['by_listener'] === 1);
       if (!isListened) return undefined;
-      if (await isSkipped(sql, identity, record)) return false;
-      await saveSkip(sql, row, record, stuck && eventOf(stuck).fault);
-      return true;
+      let isNew = !(await isSkipped(sql, identity, record));
+      if (isNew) await saveSkip(sql, row, record, stuck && eventOf(stuck).fault);
+      for (const other of others) {
+        const found = await findGroupRow(sql, other);
+        if (found === undefined || (await isSkipped(sql, found.identity, record))) continue;
+        await addSkip(sql, found.identity, record);
+        isNew = true;
+      }
+      return isNew;
     });
   }
 

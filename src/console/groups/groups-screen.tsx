@@ -13,6 +13,7 @@ import { Empty, Problem } from '../parts/states.js';
 import { type Load, useLoad } from '../parts/use-load.js';
 import { Visible } from '../records/value-text.js';
 import { Badges, NOT_SERVED } from './figures.js';
+import { SharedStops } from './shared-stops.js';
 import {
   faultsOf,
   inHeldOrder,
@@ -88,6 +89,7 @@ function List({ screen, narrow }: { screen: 'views' | 'groups'; narrow: string }
       </div>
       <Missing what="views" load={views} />
       {hasGroups && <Missing what="groups" load={groups} />}
+      <SharedStops all={all} />
       {wanted !== '' && groupsProblem && (
         <p class="note warn">A group's name may not find its view. {groupsProblem.detail}</p>
       )}

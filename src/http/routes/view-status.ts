@@ -16,6 +16,7 @@ import type { RouteCall } from '../route.js';
 import { fetchingOf, loginFactsOf } from './base-fetching.js';
 import { lagMeasurementOf } from './group-log.js';
 import { accessInStatus } from './private-views.js';
+import { withSharedStops } from './view-stops.js';
 
 /** All views share their questions to the broker and the catalog. */
 export async function statusesOf(
@@ -80,7 +81,7 @@ export async function statusesOf(
     inTurn(),
   ]);
   const byGroup = new Map(known.map((one) => [one.topicId + one.group, one]));
-  return statuses.map((status, at) => {
+  const whole = statuses.map((status, at) => {
     const groups = status.groups.map((reader) => {
       const offsets = byGroup.get(status.topic_id + reader.group);
       const fall = offsets && fallOf(offsets, status.name, address());
@@ -105,6 +106,7 @@ export async function statusesOf(
       ...(access && { access }),
     };
   });
+  return withSharedStops(call, whole);
 }
 
 function may({ trace: { caller } }: RouteCall, action: Action, { stream, name }: ViewName): boolean {

@@ -2,14 +2,12 @@
 import { refuseMissingView } from '../../catalog/views/views.js';
 import { MANAGE_VIEW, maySeeView, SEE_VIEW } from '../../core/access/caller.js';
 import type { Action } from '../../core/access/permission.js';
-import { viewKey } from '../../core/view-key.js';
 import { LIST_QUERY } from '../../wire/catalog.js';
-import { AcknowledgeReplySchema } from '../../wire/groups.js';
 import { CopyOffsetsRequestSchema, OffsetCopySchema } from '../../wire/offset-copy.js';
 import * as wire from '../../wire/views.js';
 import { checkNewView } from '../check/name-findings.js';
 import { type RouteCall, type RouteGroup, route } from '../route.js';
-import { change, whoOf } from './catalog-change.js';
+import { change } from './catalog-change.js';
 import { PAST_VIEW, VIEW, VIEW_STATUS } from './catalog-examples.js';
 import { flagOf, listQueryOf } from './catalog-request.js';
 import { copyViewOffsets } from './copy-offsets.js';
@@ -17,8 +15,9 @@ import { deleteView, fateOf } from './delete-view.js';
 import { KAFKA_ROUTE } from './kafka.js';
 import { SATELLITES } from './openapi-examples.js';
 import { putView } from './put-view.js';
-import { ADMIN, changeView, DELETE, kafkaOf, livingView, MOVE, permit, storedView, viewOf } from './view-call.js';
+import { ADMIN, changeView, DELETE, kafkaOf, MOVE, permit, storedView, viewOf } from './view-call.js';
 import { statusesOf } from './view-status.js';
+import { skipViewRecord } from './view-stops.js';
 
 /** What the routes of one view share. They check the permission on it before they read the body. */
 function ofView(access: readonly Action[]) {
@@ -107,15 +106,8 @@ export const VIEWS: RouteGroup = {
       summary: 'Drop the record at which a view is stuck',
       body: wire.ViewSkipRequestSchema,
       examples: [{ partition_id: 0, offset: 1 }],
-      reply: { description: 'The offset that was skipped.', schema: AcknowledgeReplySchema, example: { offset: 1 } },
-      handle: async ({ body, ...call }) => {
-        const { stream, name } = await livingView(call);
-        await call.groupMonitor?.saved();
-        const { progress } = call.catalog();
-        const isNew = await progress.skipInListener(viewKey(stream, name), body, () => permit(call, MOVE, name));
-        if (isNew) call.log.info({ ...whoOf(call), stream, view: name, ...body }, 'record skipped');
-        return { offset: body.offset };
-      },
+      reply: { description: 'The offset that was skipped.', schema: wire.ViewSkipReplySchema, example: { offset: 1 } },
+      handle: ({ body, ...call }) => skipViewRecord(call, body),
     }),
     route({
       ...ofView(MOVE),
