@@ -3,7 +3,7 @@ import { afterAll, afterEach, beforeAll, describe, expect, it, vi } from 'vitest
 import { EpochGuard } from '../../src/catalog/epochs.js';
 import { cel, Winnow } from '../../src/client/client.js';
 import { testDatabases } from '../support/catalog/databases.js';
-import { serviceWith, stopServices, type TestService } from '../support/http-service.js';
+import { serviceWith, stat, stopServices, type TestService } from '../support/http-service.js';
 import { AdminBroker } from '../support/kafka/admin-broker.js';
 
 /** More than a page. */
@@ -20,7 +20,11 @@ describe.each(testDatabases())('210 views in %s, each with a group', (_, { creat
   async function listed(): Promise<unknown[]> {
     const rows = [];
     for await (const { name, revision, groups } of winnow.views())
-      rows.push([name, revision?.filter_text, groups.map(({ group, lag }) => [group, lag])]);
+      rows.push([
+        name,
+        revision?.filter_text,
+        groups.map(({ group, partitions }) => [group, partitions[0]?.stored_offset]),
+      ]);
     return rows;
   }
 
@@ -34,7 +38,7 @@ describe.each(testDatabases())('210 views in %s, each with a group', (_, { creat
     for (const name of NAMES) await winnow.view(name).create('orders', cel`tenant == ${name}`);
     for (const [at, name] of NAMES.entries()) {
       broker.commits.set(`of-${name}`, name);
-      broker.offsets.set(`of-${name}`, [1000 - at]);
+      broker.offsets.set(`of-${name}`, [at + 1]);
     }
     // Each view's filter is checked once.
     await listed();
@@ -55,8 +59,7 @@ describe.each(testDatabases())('210 views in %s, each with a group', (_, { creat
 
   it('so does a scrape', async () => {
     const transactions = vi.spyOn(EpochGuard.prototype, 'run');
-    const scraped = async (): Promise<string> => (await fetch(`${service.address}/metrics`)).text();
-    await expect.poll(scraped, { timeout: 60_000 }).toContain('winnow_views{state="ok"} 210');
+    await expect.poll(() => stat(service, 'winnow_views', { state: 'ok' }), { timeout: 60_000 }).toBe(NAMES.length);
     expect(transactions.mock.calls.length).toBeLessThan(TRANSACTIONS_MAX);
   });
 });

@@ -8,6 +8,7 @@ import type { Action } from '../../core/access/permission.js';
 import { STATUS_LIST_MS } from '../../core/limits/status-limits.js';
 import { hidesFields } from '../../core/options/filter-options.js';
 import { viewKey } from '../../core/view-key.js';
+import type { AskedBases } from '../../views/acls.js';
 import { fallOf } from '../../views/offset-watch.js';
 import { deletionWarning } from '../../views/other-winnow.js';
 import type { ViewStatus } from '../../wire/views.js';
@@ -59,8 +60,9 @@ export async function statusesOf(
     };
   };
   const mayManage = (topic: ViewName): boolean => MANAGE_VIEW.some((action) => may(call, action, topic));
+  const askedBases: AskedBases = new Map();
   const accessIfShown = async (view: StoredView) =>
-    mayManage(view) ? accessInStatus(kafka, view, mayManage({ ...view, name: view.topic })) : undefined;
+    mayManage(view) ? accessInStatus(kafka, view, mayManage({ ...view, name: view.topic }), askedBases) : undefined;
   const inTurn = async () => {
     const known = await reconciler.follow(views, () => lags.kafkaReaders(settings.stream));
     const { progress, topicNotes } = call.catalog();
