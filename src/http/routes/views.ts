@@ -4,6 +4,7 @@ import { MANAGE_VIEW, maySeeView, SEE_VIEW } from '../../core/access/caller.js';
 import type { Action } from '../../core/access/permission.js';
 import { LIST_QUERY } from '../../wire/catalog.js';
 import { CopyOffsetsRequestSchema, OffsetCopySchema } from '../../wire/offset-copy.js';
+import { SAMPLE_HEADERS } from '../../wire/tenant-sample.js';
 import * as wire from '../../wire/views.js';
 import { checkNewView } from '../check/name-findings.js';
 import { type RouteCall, type RouteGroup, route } from '../route.js';
@@ -24,6 +25,8 @@ function ofView(access: readonly Action[]) {
   const before = (call: RouteCall): void => permit(call, access, viewOf(call).name);
   return { url: '/v1/views/:name', label: 'views', params: { name: VIEW.name }, access, before };
 }
+
+const PUT_CHANGE = change('1015', 14, VIEW);
 
 export const VIEWS: RouteGroup = {
   name: 'Views',
@@ -73,7 +76,8 @@ export const VIEWS: RouteGroup = {
       query: { replace: { type: 'boolean', description: 'If true, swaps the filter of a view that exists.' } },
       body: wire.PutViewRequestSchema,
       examples: [{ topic: VIEW.topic, ...SATELLITES, operation_id: '1015' }],
-      ...change('1015', 14, VIEW),
+      ...PUT_CHANGE,
+      headers: { ...PUT_CHANGE.headers, ...SAMPLE_HEADERS },
       handle: (call) => putView(call, call.body, flagOf('replace', call.query.replace)),
     }),
     route({
