@@ -10,12 +10,13 @@ import type { Finding } from '../../wire/filter-request.js';
 import type { RouteCall } from '../route.js';
 import { kafkaOf } from '../routes/view-call.js';
 import { note } from './finding.js';
+import { oncePerSample } from './shared-sample.js';
 
 /** Leaves out the groups that have commits on the view already, and those that the caller may not see. */
 export async function baseGroupNotes(call: RouteCall, name: string, topic: string): Promise<Finding[]> {
   const { admin, settings } = kafkaOf(call);
   const { caller } = call.trace;
-  const readers = await admin.offsetLookup().readers().catch(asRefusal);
+  const readers = await oncePerSample(call, 'readers', () => admin.offsetLookup().readers().catch(asRefusal));
   const { commits, refusal } = readers instanceof Refusal ? { commits: undefined, refusal: readers } : readers;
   const hasCommits = (group: string, on: string): boolean => (commits?.get(on)?.get(group)?.().size ?? 0) > 0;
   const maySee = (group: string): boolean =>

@@ -13,6 +13,7 @@ import {
   type FilterCheck,
   FilterCheckSchema,
 } from '../../wire/filter-request.js';
+import { SAMPLE_HEADERS } from '../../wire/tenant-sample.js';
 import { baseGroupNotes } from '../check/base-groups.js';
 import { consumersOfGroup, consumersOfSaved, listenersStream, PLANS_BINDING } from '../check/consumers.js';
 import { checkFilter } from '../check/filter-findings.js';
@@ -32,6 +33,7 @@ const CHECK_ROUTE = route({
   label: 'check',
   access: ['filter:read', 'filter:admin', 'filter:write'],
   summary: 'Check a filter before a view, a group or a saved filter gets it, and change nothing',
+  headers: SAMPLE_HEADERS,
   body: CheckRequestSchema,
   examples: [{ ...SATELLITES, stream: 'fleet', topic: 'chnages', group: 'alerts' }],
   reply: {
