@@ -53,7 +53,7 @@ const REMEDIES: Readonly<Record<string, string>> = {
   malformed:
     "Check that the filter's codec is the one that the producer writes. Avro and Protobuf also need schemas.registry_url or a schema folder.",
   too_large:
-    "For a large payload, raise the service's limits.max_payload_bytes. If the filter needs too much work, simplify it.",
+    "For a payload of up to 32 MiB, raise the service's limits.max_payload_bytes. If the filter needs too much work, simplify it.",
   too_deep: 'Have the producer nest its values less deeply.',
   unknown_schema:
     "The schema must be in the registry (schemas.registry_url) or, from the service's start, in the schema folder. A payload's schema must also be in schema_refs, if the filter has them. Reading then goes on at this record.",
@@ -62,7 +62,7 @@ const REMEDIES: Readonly<Record<string, string>> = {
     "Only texts and bytes can be hashed, and a path can't go on below a value without fields. Mend the producer, or hide that field, which takes it from all records. A compressed payload can't be rewritten at all.",
   schema_pending: 'Reading goes on by itself when the schema registry answers.',
   oversized_batch:
-    "Raise the service's limits.batch_bytes_max, and have the producer write smaller batches. A skip leaves out all records of the batch.",
+    "Raise the service's limits.batch_bytes_max, up to 256 MiB, and have the producer write smaller batches. A skip leaves out all records of the batch.",
 } satisfies Record<Exclude<(typeof REASON_NAMES)[number], 'none'> | typeof OVERSIZED_BATCH, string>;
 
 /** The words with which the detail of an `unknown_schema` tells its cause. The first that is found counts. */

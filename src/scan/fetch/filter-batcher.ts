@@ -3,6 +3,7 @@
  * filter's `Output` delivers, stays within its room, and notes its steps.
  */
 import { VIEW_FAULTS_MAX } from '../../core/limits/broker-limits.js';
+import { PAYLOAD_BYTES_MAX } from '../../core/limits/limits.js';
 import { COSTLY_WORDS, OVERSIZED_BATCH } from '../../core/record/fault-advice.js';
 import {
   FAULT,
@@ -81,7 +82,9 @@ export class FilterBatcher implements FilterResults {
     if (this.terms?.listsFaults === true) {
       (this.faults ??= []).push({ offset: frame.offset, reason: REASON_NAMES[reason] });
     } else if (fate === 'stop' && !this.terms?.skips.includes(frame.offset)) {
-      return this.stop({ fault: { offset: frame.offset, reason: REASON_NAMES[reason] } });
+      const size = frame.payloadEnd - frame.payloadStart;
+      const facts = reason === TOO_LARGE && size > PAYLOAD_BYTES_MAX && { detail: `the payload has ${size} bytes` };
+      return this.stop({ fault: { offset: frame.offset, reason: REASON_NAMES[reason], ...facts } });
     }
     this.dropped += 1;
     this.leaveOut(reason);
