@@ -195,7 +195,7 @@ export const SETTINGS = {
     max_payload_bytes: size('1 MiB', {
       min: '1 KiB',
       max: PAYLOAD_BYTES_CEILING,
-      doc: 'Largest payload that filters read. A larger one is a `too_large` fault.',
+      doc: 'Largest payload that filters read. A larger one is a `too_large` fault. In the Kafka listener they read [at least 16 MiB](operating/large-records.md).',
     }),
   },
   continuation: {

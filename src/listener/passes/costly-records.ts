@@ -36,6 +36,14 @@ interface Failure extends OffsetRange {
 
 export class CostlyRecords {
   readonly #failures = new RecentlyUsed<readonly Failure[]>(FETCH_FILTERS_MAX, Infinity);
+  /** The filters that have given up any record. PERF: a round asks for each of its views. */
+  readonly #affected = new RecentlyUsed<true>(FETCH_FILTERS_MAX, Infinity);
+
+  /** True if a pass without caution would lose its worker here. */
+  hasGivenUp(filter: PlannedFilter, where: Omit<FilterPlace, 'filter'>): boolean {
+    if (this.#affected.size === 0 || !this.#affected.get(digestOf(filter))) return false;
+    return this.#failuresAt({ filter, ...where }).some(({ isRepeated }) => isRepeated);
+  }
 
   /** Returns undefined unless the filter has failed in these batches. */
   cautionAt(place: FilterPlace): Caution | undefined {
@@ -57,6 +65,7 @@ export class CostlyRecords {
     const checksum = checksumAt(unjudged, offset);
     const isRepeated = this.#failuresAt(place).some((one) => one.first === offset && one.checksum === checksum);
     this.#add(place, { first: offset, last: offset, checksum, isRepeated });
+    if (isRepeated) this.#affected.set(digestOf(place.filter), true, 0);
     return isRepeated;
   }
 

@@ -29,21 +29,25 @@ function batchOf(baseOffset: number, ...values: (string | Uint8Array)[]): Uint8A
 }
 
 const AVRO = '{"type":"record","name":"R","fields":[{"name":"n","type":"int"},{"name":"s","type":"string"}]}';
-const PROTOBUF = 'syntax = "proto3"; message R { int32 n = 1; string s = 2; }';
+/** The descriptor set of `message R { optional int32 n = 1; optional string s = 2; }`. */
+const PROTOBUF = {
+  descriptor_set: hex('0a1e0a017222190a015212090a016e18012001280512090a0173180220012809'),
+  message_type: 'R',
+};
 const base128 = (value: number): Uint8Array =>
   Uint8Array.of(value | 128, (value >> 7) | 128, (value >> 14) | 128, value >> 21);
 
 /** Each payload has this size, and `n` is 1. */
-test.each<[string, (size: number) => string | Uint8Array, string?]>([
+test.each<[string, (size: number) => string | Uint8Array, object?]>([
   ['auto', json],
   ['json', json],
   ['text', (size) => padded(size, Buffer.from('1'))],
   ['cbor', (size) => padded(size, hex(`a2616e0161737a${uint32(size - 11)}`))],
   ['msgpack', (size) => padded(size, hex(`82a16e01a173db${uint32(size - 11)}`))],
-  ['avro', (size) => padded(size, hex('02'), varint(size - 5)), AVRO],
+  ['avro', (size) => padded(size, hex('02'), varint(size - 5)), { schema: AVRO }],
   ['protobuf', (size) => padded(size, hex('080112'), base128(size - 7)), PROTOBUF],
 ])('a payload in %s is judged up to the limit', async (codec, payloadOf, schema) => {
-  const schemas = (schema ? [{ id: 7, source: { kind: codec, schema } }] : []) as Parameters<typeof planSchemas>[0];
+  const schemas = (schema ? [{ id: 7, source: { kind: codec, ...schema } }] : []) as Parameters<typeof planSchemas>[0];
   const lookUp = async () => ({ ...planSchemas(schemas)[0]!, isFetched: true as const });
   const fetched = new FetchedSchemas(Object.assign(new FakeRegistry(), { lookUp }), [], new SteppingClock(0));
   const stage = new FilterStage({ fetched });
@@ -82,7 +86,11 @@ test('a reader that waits at a large record needs no worker, until another recor
 
 test.each([
   ['a batch behind a gap', 5, (value: Buffer) => batchOf(5, value)],
-  ['a message of magic 1', 1, (value: Buffer) => kafkaMessage(1, 5, { value: gzipSync(kafkaMessage(1, 0, { value })) }, 1)],
+  [
+    'a message of magic 1',
+    1,
+    (value: Buffer) => kafkaMessage(1, 5, { value: gzipSync(kafkaMessage(1, 0, { value })) }, 1),
+  ],
 ])('%s that is too large to unpack can be skipped', async (_, offset, pack) => {
   const stage = new FilterStage();
   const records = Buffer.concat([batchOf(0, ONE), pack(Buffer.alloc(BATCH_BYTES_MAX)), batchOf(6, ONE)]);

@@ -6,6 +6,7 @@ import { cel, type ViewDefinition, Winnow } from '../../../src/client/client.js'
 import { FETCH_FILTER_REST_MS_MIN } from '../../../src/core/limits/fetch-filter-limits.js';
 import { FETCHED_PAYLOAD_BYTES as LIMIT } from '../../../src/core/limits/limits.js';
 import { winnow } from '../../support/command.js';
+import { fuzzSample } from '../../support/fuzz-mode.js';
 import { serviceWith, stat } from '../../support/http-service.js';
 import { MIB, until } from '../relay/stage.js';
 import type { Consumer } from './consumer.js';
@@ -63,7 +64,7 @@ function stepsOn(stage: Stage) {
   };
 }
 
-describe.each(['true', 'false'])('with kafka.fetch_once %s', (fetch_once) => {
+describe.each(fuzzSample(['true', 'false']))('with kafka.fetch_once %s', (fetch_once) => {
   const kafka = { fetch_once, tail_interval: '0ms' };
 
   describe('a large record', () => {
@@ -151,7 +152,11 @@ describe.each(['true', 'false'])('with kafka.fetch_once %s', (fetch_once) => {
   });
 
   describe('a record at which the filter keeps losing its worker', () => {
-    const stage = new Stage({ kafka, env: () => ({ WINNOW_SLICE_KILL_AFTER: '200ms' }), workerUrl: SPINNING_WORKER });
+    const stage = new Stage({
+      kafka: { ...kafka, cache_max: '1 MiB' },
+      env: () => ({ WINNOW_SLICE_KILL_AFTER: '200ms' }),
+      workerUrl: SPINNING_WORKER,
+    });
     const { open, faultsOf, readAll, stopOf, statusOf, skip, search, poll } = stepsOn(stage);
     const restarts = () => stat(stage.service, 'winnow_worker_restarts_total');
 
@@ -168,9 +173,13 @@ describe.each(['true', 'false'])('with kafka.fetch_once %s', (fetch_once) => {
       const lost = await restarts();
       expect(lost).toBeGreaterThan(0);
       expect(await readAll(base, await open(base, 'b'))).toEqual([1, 4]);
-      for (let round = 0; round < 20; round++) await poll(reader);
+      for (let round = 0; round < 20; round++) {
+        base.write('c', { padding: 100_000 });
+        await poll(reader);
+      }
       await skip(reader);
       expect(await readAll(base, reader)).toEqual([0, 3]);
+      stage.skipTime(60_000);
       expect(await readAll(base, await stage.open({ [reader.place.topic]: 0 }))).toEqual([0, 3]);
       expect(await restarts()).toBe(lost);
     });
