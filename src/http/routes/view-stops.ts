@@ -16,7 +16,7 @@ import { kafkaOf, livingView, MOVE, permit } from './view-call.js';
 export async function withSharedStops(call: RouteCall, statuses: ViewStatus[]): Promise<ViewStatus[]> {
   if (!statuses.some(({ stuck }) => stuck)) return statuses;
   const { stream } = kafkaOf(call).settings;
-  const seen = (await call.catalog().views(stream)).filter((view) => maySeeView(call.trace.caller, view));
+  const seen = (await kafkaOf(call).topics()).views.filter((view) => maySeeView(call.trace.caller, view));
   const views = new Map(seen.map((view) => [view.name, view]));
   const counts = new Map<string, number>();
   for (const { group, fault } of await call.catalog().progress.viewStops(stream)) {
@@ -42,7 +42,7 @@ export async function skipViewRecord(
 ): Promise<{ offset: number; views?: number }> {
   const { stream, name, base_id } = await livingView(call);
   const { caller } = call.trace;
-  const others = (all_views ? await call.catalog().views(stream) : [])
+  const others = (all_views ? (await kafkaOf(call).topics()).views : [])
     .filter((view) => view.base_id === base_id && view.state !== 'deleted' && view.name !== name)
     .map((view) => viewKey(stream, view.name))
     .filter((key) => caller === undefined || MOVE.every((action) => mayDo(caller, action, key)));
