@@ -3,6 +3,7 @@ import type { AbortedFrom, Marker } from '../../kafka/client/fetched-batches.js'
 import type { Problem } from '../../core/error-codes.js';
 import type { ResolvedEntry } from '../../scan/plan/plan-resolved.js';
 import type { Compression, OffsetRange, FetchPassEnd } from '../../scan/fetch/fetch-task.js';
+import type { CostlyRecords } from './costly-records.js';
 import type { PlannedFilter } from './planned-filters.js';
 import type { FilterCounts } from './ready-batches.js';
 import type { ResultMemory } from './result-memory.js';
@@ -60,6 +61,7 @@ export interface FiltersFetches {
   filter(requests: readonly FetchFilterRequest[], gone: AbortSignal): Promise<FilterResult[]>;
   /** Returns the filter that view logs go by, or why it can't run. It never rejects. */
   plan(entry: ResolvedEntry, gone: AbortSignal): Promise<PlannedFilter | { readonly problem: Problem }>;
+  readonly costly: CostlyRecords;
   readonly viewPasses: ViewPasses;
   readonly memory: ResultMemory;
 }

@@ -193,16 +193,19 @@ export class Filling {
         members.push({ view, reserved: view.reserve(start, piece.next) });
     }
     const { batches } = piece;
-    const { at, bytesLeft } = new Unjudged(batches, from);
-    if (bytesLeft === 0) {
-      // Only a batch with a wrong length is left.
-      for (const { view, reserved } of members) view.settle(reserved, undefined, true, nowMs);
+    const { topic, index: partition } = log;
+    const where = { topic, partition, unjudged: new Unjudged(batches, from) };
+    const { at, bytesLeft } = where.unjudged;
+    // Only a batch with a wrong length is left, or the view's filter would lose the worker.
+    const isUnusual = ({ filter }: ViewLog): boolean =>
+      bytesLeft === 0 || this.#options.fetchFilter.costly.hasGivenUp(filter, where);
+    if (members.some(({ view }) => isUnusual(view))) {
+      for (const { view, reserved } of members) view.settle(reserved, undefined, isUnusual(view), nowMs);
       wake([log]);
       return 'unusual';
     }
     this.#memory.hold(piece.block);
     const filters = members.map(({ view }) => view.filter);
-    const { topic, index: partition } = log;
     return {
       log,
       piece,
