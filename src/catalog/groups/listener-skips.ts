@@ -10,20 +10,6 @@ import type { RecordPlace } from '../catalog.js';
 import type { Sql } from '../db/database.js';
 import { type GroupRow, integerOf } from '../rows.js';
 
-/** Returns the skipped offsets by partition. */
-export async function readSkips(sql: Sql, identity: number): Promise<Map<number, number[]>> {
-  const skips = new Map<number, number[]>();
-  for (const row of await sql.rows(
-    'SELECT partition_id, skipped_offset FROM group_skips WHERE identity = ?',
-    identity,
-  )) {
-    const partition = integerOf(row, 'partition_id');
-    if (!skips.has(partition)) skips.set(partition, []);
-    skips.get(partition)!.push(integerOf(row, 'skipped_offset'));
-  }
-  return skips;
-}
-
 export async function isSkipped(sql: Sql, identity: number, { partition_id, offset }: RecordPlace): Promise<boolean> {
   const select = 'SELECT sequence FROM group_skips WHERE identity = ? AND partition_id = ? AND skipped_offset = ?';
   return (await sql.rows(select, identity, partition_id, offset)).length > 0;

@@ -207,6 +207,7 @@ function resumeHint({ name, state, revision }: ViewObject & Partial<ViewStatus>)
 }
 
 function subjectOf({ name, topic, faults_of, private: isPrivate, revision }: ViewStatus): GroupOrView {
-  const mayPass = !isPrivate && faults_of === undefined && revision !== undefined && !hidesFields(revision.beside);
+  const mayPass =
+    !isPrivate && faults_of === undefined && revision?.beside !== undefined && !hidesFields(revision.beside);
   return { kind: 'view', title: `View ${name}`, topic, names: [name], faultsOf: faults_of, mayPass };
 }

@@ -12,6 +12,7 @@ import { problemOf, Refusal, type Problem } from '../../core/error-codes.js';
 import { onceForEach } from '../../core/once-for-each.js';
 import { RecentlyUsed } from '../../core/recently-used.js';
 import { FAULT_CHECK_MS, NOTES_KEPT, NOTES_PER_WRITE, PLACE_REPEAT_MS } from '../../core/limits/status-limits.js';
+import { isViewKey } from '../../core/view-key.js';
 import type { PageOut } from '../../scan/task.js';
 import type { ScanQuery, TopicPlace } from '../../scan/plan/query.js';
 import type { PreparedScan, Rights } from '../run-request.js';
@@ -149,6 +150,8 @@ export class GroupMonitor {
 
   /** Takes note that a group reads through the Kafka listener. */
   takeListenerRead(reader: NotedReader): void {
+    // A view has no other place, so it needs no note.
+    if (isViewKey(reader.group)) return;
     this.#take(keyOfReader(reader), PLACE_REPEAT_MS, { place: 'listener', ...reader });
   }
 
