@@ -8,7 +8,7 @@
  */
 import { ELEMENT_WORK_MAX, PAYLOAD_BYTES_CEILING, PAYLOAD_BYTES_MAX } from '../../core/limits/limits.js';
 import { MATCH } from '../../core/record/truth.js';
-import { equalityOf, hasBoundedText } from '../engine/equality.js';
+import { computedEqualityOf, equalityOf, hasBoundedText } from '../engine/equality.js';
 import {
   forEachLeaf,
   headerFirst,
@@ -312,7 +312,7 @@ function matchesOften(leaf: Leaf): number {
  */
 function isIndexable(root: Predicate): boolean {
   for (const child of root.node === 'all' ? headerFirst(root.children) : [root]) {
-    if (equalityOf(child) !== undefined) return true;
+    if ((equalityOf(child) ?? computedEqualityOf(child)) !== undefined) return true;
     if (hasBoundedText(child)) return false;
   }
   return false;

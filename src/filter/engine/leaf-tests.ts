@@ -45,6 +45,12 @@ export function incomparable(texts: Texts, undecided: Undecided): Truth {
   return undecided.incomparable;
 }
 
+/** Compiles a test when it is first run. */
+export function lazyTest(compile: () => Test): Test {
+  let test: Test | undefined;
+  return () => (test ??= compile())();
+}
+
 export function presenceTest(source: SlotSource, slot: number, leaf: PresenceLeaf): Test {
   const { slots } = source;
   const { kinds } = slots;

@@ -65,13 +65,26 @@ export interface ReadingSetting<Schema extends FamilySchema> {
   readonly isUnpacked: boolean;
 }
 
+/** Each leaf asks for its filter's key, in every program that has the filter. */
+const payloadKeys = new WeakMap<LoweredFilter, string>();
+
 /** Filters with the same key read the payload from the same source. */
 export function payloadKey(filter: LoweredFilter): string {
+  const known = payloadKeys.get(filter);
+  if (known !== undefined) return known;
   const { codec, schemaRefs, readerSchema, payloadBytesMax, depthMax, heedsHeaders } = filter;
   const rules = [heedsHeaders, readsLeniently(filter), readsTyped(filter), readsNames(filter) && filter.findsSchemas];
-  return [codec, payloadBytesMax, depthMax, rules, readerSchema, schemaRefs, JSON.stringify(filter.entryLists)].join(
-    ' ',
-  );
+  const key = [
+    codec,
+    payloadBytesMax,
+    depthMax,
+    rules,
+    readerSchema,
+    schemaRefs,
+    JSON.stringify(filter.entryLists),
+  ].join(' ');
+  payloadKeys.set(filter, key);
+  return key;
 }
 
 /** Returns one source per `payloadKey`. The filters of a codec share a walker over the union of their paths. */

@@ -57,9 +57,17 @@ import { isQuickOnHeaders } from './equality.js';
 import { expressionTest, type ProgramParts } from './expression/expression-test.js';
 import { keyPathsOf, type KeyValues, keyValues } from './key-values.js';
 import { guardedTest } from './leaf-guards.js';
-import { coerceTest, constantTest, presenceTest, type Test, type TestResult, textTest } from './leaf-tests.js';
+import {
+  coerceTest,
+  constantTest,
+  lazyTest,
+  presenceTest,
+  type Test,
+  type TestResult,
+  textTest,
+} from './leaf-tests.js';
 import { type Payload, payloadKey, payloadSources } from './payloads.js';
-import { EqualityIndex, type PlaceOf } from './equality-index.js';
+import { EqualityIndex } from './equality-index.js';
 import type { ProgramPlaces } from './value-reader.js';
 import { FAULTED, type LogEntry, ProgramRecord, SlotSource } from './record.js';
 import { rowImage } from './row-image.js';
@@ -157,7 +165,10 @@ export interface ProgramOptions<Schema extends FamilySchema = FamilySchema> {
   readonly readers?: readonly LoweredFilter[];
 }
 
-/** Compiles validated filters into one program. Throws an `invalid_request` refusal if a regex doesn't compile. */
+/**
+ * Compiles validated filters into one program. A filter's closures are made when it is first evaluated, because the
+ * listener replaces a program of thousands whenever a view joins.
+ */
 export function compileProgram<Schema extends FamilySchema>(
   filters: readonly LoweredFilter[],
   deps: ProgramDeps<Schema>,
@@ -191,7 +202,7 @@ export function compileProgram<Schema extends FamilySchema>(
     if (payload === undefined) throw new Error('a filter without a payload codec reads the payload');
     return payload;
   };
-  const placeOf: PlaceOf = (filter, source) => {
+  const placeOf: ProgramParts['placeOf'] = (filter, source) => {
     if (source.from === 'header') return [headerSource, keySlots.get(source.key)!];
     const payload = payloadOf(filter);
     // A constant leaf reads no value, so it has no slot.
@@ -199,8 +210,12 @@ export function compileProgram<Schema extends FamilySchema>(
     return [payload.source, slot ?? NO_SLOT];
   };
   const tapeTests = new TapeTests(filters, payloadOf, record, deps);
-  const parts = { record, placeOf, payloadOf, keyOf, tapeTests, deps };
-  const compiled = filters.map((filter) => {
+  const typedOf: ProgramParts['typedOf'] = (filter, source) =>
+    source.from === 'header'
+      ? tapeTests.headerReader(filter, ...placeOf(filter, source))
+      : tapeTests.typedReader(filter, source);
+  const parts = { record, placeOf, typedOf, payloadOf, keyOf, tapeTests, deps };
+  const compileFilter = (filter: LoweredFilter): RunnableFilter => {
     const leafTest = (leaf: Leaf): Test => compileLeaf(filter, leaf, parts);
     const compile = (node: Predicate) => compileNode(node, leafTest);
     const guarded = lazyTest(() =>
@@ -210,20 +225,23 @@ export function compileProgram<Schema extends FamilySchema>(
     const requirement = mayHideMismatch ? lazyTest(() => compile(requirementOf(filter.root))) : null;
     const payload = unpacks(filter) && readsPayload(filter.root) ? payloadOf(filter) : null;
     return new RunnableFilter(filter, compile(filter.root), guarded, requirement, payload);
-  });
+  };
+  const compiled = filters.map((): RunnableFilter | null => null);
+  const filterAt = (i: number): RunnableFilter => (compiled[i] ??= compileFilter(filters[i]!));
   const compileUnpacked = (): Program => {
     const validating = filters.map(({ validate: _validate, ...filter }) => filter);
     const options = { finder, isIndexed: false, isCounting, isUnpacked: true };
     return compileProgram(validating, { ...deps, ...deps.portable }, options);
   };
-  const rejectsByHeaders = (filter: number, bytes: Uint8Array) => compiled[filter]!.rejectsByHeaders(record, bytes);
+  const rejectsByHeaders = (filter: number, bytes: Uint8Array) => filterAt(filter).rejectsByHeaders(record, bytes);
   const indexOf = (members: Iterable<number>) =>
-    new EqualityIndex(record, headers, filters, placeOf, rejectsByHeaders, isIndexed, members);
+    new EqualityIndex(parts, headers, filters, rejectsByHeaders, isIndexed, members);
   const image = isIndexed ? rowImage(filters, payloadOf) : null;
   return new FilterProgram(
     record,
     [...payloads.values()].map(({ source }) => source),
-    compiled,
+    filters.length,
+    filterAt,
     indexOf(filters.keys()),
     image === null ? null : new RowSelector(record, image, filters.length, indexOf),
     new ProgramPrefilters(filters, payloadOf, record, deps, kernel),
@@ -265,10 +283,7 @@ function compileNode(node: Predicate, leafTest: (leaf: Leaf) => Test): Test {
 function compileLeaf(filter: LoweredFilter, node: Leaf, parts: ProgramParts): Test {
   const place = (leaf: ValueLeaf) => parts.placeOf(filter, leaf.source);
   const onTape = (leaf: ValueLeaf) => parts.tapeTests.test(filter, leaf);
-  const typed = (leaf: ValueLeaf) =>
-    leaf.source.from === 'header'
-      ? parts.tapeTests.headerReader(filter, ...place(leaf))
-      : parts.tapeTests.typedReader(filter, leaf.source);
+  const typed = (leaf: ValueLeaf) => parts.typedOf(filter, leaf.source);
   switch (node.node) {
     case 'compare':
       return needsTape(node) ? onTape(node) : compareTest(...place(node), node, typed(node));
@@ -328,12 +343,6 @@ function notTest(test: Test): Test {
     const child = test();
     return child === MATCH ? NO_MATCH : child === NO_MATCH ? MATCH : child;
   };
-}
-
-/** Compiles a test when it is first run. */
-function lazyTest(compile: () => Test): Test {
-  let test: Test | undefined;
-  return () => (test ??= compile())();
 }
 
 class RunnableFilter {
@@ -405,7 +414,7 @@ class FilterProgram implements InspectableProgram {
   readonly count: number;
   private readonly record: ProgramRecord;
   private readonly sources: readonly SlotSource[];
-  private readonly filters: readonly RunnableFilter[];
+  private readonly filterAt: (i: number) => RunnableFilter;
   private readonly index: EqualityIndex;
   private readonly rows: RowSelector | null;
   private readonly prefilters: ProgramPrefilters;
@@ -418,7 +427,8 @@ class FilterProgram implements InspectableProgram {
   constructor(
     record: ProgramRecord,
     sources: readonly SlotSource[],
-    filters: readonly RunnableFilter[],
+    count: number,
+    filterAt: (i: number) => RunnableFilter,
     index: EqualityIndex,
     rows: RowSelector | null,
     prefilters: ProgramPrefilters,
@@ -430,10 +440,10 @@ class FilterProgram implements InspectableProgram {
     this.places = places;
     this.record = record;
     this.sources = sources;
-    this.filters = filters;
+    this.filterAt = filterAt;
     this.index = index;
     this.rows = rows;
-    this.count = filters.length;
+    this.count = count;
   }
 
   get topic(): string {
@@ -541,14 +551,14 @@ class FilterProgram implements InspectableProgram {
     const { record } = this;
     record.mismatch = false;
     record.work = 0;
-    const truth = this.filters[i]!.test();
+    const truth = this.filterAt(i).test();
     return record.mismatch ? FAULTED : truth;
   }
 
   evaluate(i: number): Outcome {
     this.record.work = 0;
     if (this.rows !== null && this.rows.selects(i) && !this.record.needsGuards) return outcome(SELECTED, NO_REASON);
-    const filter = this.filters[i]!;
+    const filter = this.filterAt(i);
     const { record } = this;
     if (filter.needsAllHeaders) {
       if (!record.hasHeaders()) return MALFORMED_BLOCK;
@@ -564,7 +574,7 @@ class FilterProgram implements InspectableProgram {
   }
 
   private evaluateGuarded(i: number): Outcome {
-    const filter = this.filters[i]!;
+    const filter = this.filterAt(i);
     const { record } = this;
     record.mismatch = record.restsOnPacked = false;
     const stored = filter.guardedOutcomeOf(filter.guarded(), record);

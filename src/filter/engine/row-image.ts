@@ -2,21 +2,14 @@
  * Chooses the filters that the kernel judges on many rows at once, and writes them as the image that
  * `workers/kernel/row-filters.ts` describes. A condition that several filters have is written once.
  *
- * Two kinds of filter are left to the equality index, which serves them better: those that read a header, because it
- * may spare them the payload, and those that it tells apart by many values, like a thousand times `tenant eq "…"`.
+ * Three kinds of filter are left to the equality index, which serves them better: those that read a header, because it
+ * may spare them the payload; those that may fault before the payload, as on the key, because the kernel could reject no
+ * row; and those that it tells apart by many values, like a thousand times `tenant eq "…"`.
  */
 import type { RowJudge } from '../../codec/walker.js';
 import { pathKey } from '../../core/record/path.js';
 import { ROW_FILTERS_MAX, ROW_FILTERS_MIN, ROW_IMAGE_BYTES_MAX, ROW_LITERALS_MAX } from './row-limits.js';
-import {
-  forEachLeaf,
-  headerFirst,
-  type Leaf,
-  type LoweredFilter,
-  type Predicate,
-  judgesHeaders,
-  readsPayload,
-} from '../ir.js';
+import { forEachLeaf, headerFirst, type Leaf, type LoweredFilter, type Predicate, readsPayload } from '../ir.js';
 import { type Equality, equalitiesOf, equalityOf, literalKey } from './equality.js';
 import type { Payload } from './payloads.js';
 import type { SlotSource } from './record.js';
@@ -55,10 +48,11 @@ export function rowImage(
   filters: readonly LoweredFilter[],
   payloadOf: (filter: LoweredFilter) => Payload,
 ): RowImage | null {
-  const readers = [...filters.entries()].filter(
-    ([, filter]) =>
-      (filter.codec === 'json' || filter.codec === 'auto') && readsPayload(filter.root) && !judgesHeaders(filter),
-  );
+  const readers = [...filters.entries()].filter(([, filter]) => {
+    const { judgesHeaders, earlyHazards } = equalitiesOf(filter);
+    const readsJson = (filter.codec === 'json' || filter.codec === 'auto') && readsPayload(filter.root);
+    return readsJson && !judgesHeaders && earlyHazards.length === 0;
+  });
   const judge = readers.length < ROW_FILTERS_MIN ? undefined : payloadOf(readers[0]![1]).values.rowJudge;
   // If every filter is just one equality, the index alone finds their matches.
   if (judge === undefined || readers.every(([, { root }]) => equalityOf(root) !== undefined)) return null;

@@ -194,14 +194,16 @@ describe('an equality on the payload', () => {
     },
   );
 
-  it('of integers finds equal doubles, and everything where a literal is wider than a double', () => {
+  it('of integers finds equal doubles, and a literal that is wider than a double', () => {
     const numbers = [document(eq('n', long(5))), document(eq('n', long(0)))];
     expect(ask(numbers, '{"n":5.0}').found).toEqual([0]);
     expect(ask(numbers, '{"n":-0.0}').found).toEqual([1]);
     expect(ask(numbers, '{"n":5.5}').found).toEqual([]);
     expect(ask(numbers, '{"n":18446744073709551615}').found).toEqual([]);
     const wide = document(eq('n', long(0))).replace('"value":0', '"value":9007199254740993');
-    expect(ask([...numbers, wide], '{"n":9007199254740993}').found).toEqual([0, 1, 2]);
+    expect(ask([...numbers, wide], '{"n":9007199254740993}').found).toEqual([2]);
+    expect(ask([...numbers, wide], '{"n":9007199254740992}').found).toEqual([]);
+    expect(ask([...numbers, wide], '{"n":5.5}').found).toEqual([0, 1, 2]);
     expect(ask([...numbers, wide], '{"n":5}').found).toEqual([0]);
   });
 

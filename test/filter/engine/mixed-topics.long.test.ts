@@ -5,6 +5,7 @@ import { loweredIn } from '../../support/filter/languages.js';
 import {
   agreedIn,
   bytesOf,
+  candidatesIn,
   guidOf,
   hexGuid,
   hexId,
@@ -12,6 +13,7 @@ import {
   type TopicRecord,
   type World,
 } from '../../support/filter/mixed-topic.js';
+import { cachedRegexEngine } from '../../support/filter/regex-engine.js';
 import { FUZZ_SUITE, fuzzScale, fuzzSeed } from '../../support/fuzz-mode.js';
 import { glueFrame } from '../../support/glue-frames.js';
 import { Seeded } from '../../support/random/seeded.js';
@@ -140,6 +142,97 @@ it('judges random mixed topics like the oracle', FUZZ_SUITE, () => {
   }
   const reasons = ['malformed', 'missing_schema', 'unknown_schema', 'schema_mismatch', 'schema_not_allowed'];
   expect([...seen]).toEqual(expect.arrayContaining(['selected', 'rejected', ...reasons.map((one) => `fault ${one}`)]));
+});
+
+const TENANT_FIELDS = [
+  'tag',
+  'qty',
+  'headers.org',
+  'int(headers.org)',
+  'record.key',
+  'record.key.tag',
+  'record.key.qty',
+  'decoded(record.key)',
+  'bigEndian(record.key)',
+];
+const TENANT_TEXTS = ['"a"', '"b"', '"abc"', '"7"', '""'];
+const TENANT_INTEGERS = ['7', '2', '0', '-1', '9007199254740993', '18446744073709551615u'];
+const TENANT_CONDITIONS = [
+  ...TEXTS,
+  'tag > 5',
+  'tag.matches("a")',
+  'headers.op.matches("a")',
+  'headers.op == "a"',
+  'headers.op in ["a", "7"]',
+  'headers.op > 5',
+  'record.key.matches("a")',
+  'record.key.qty > 5 || headers.op == "a"',
+];
+const PLAIN_VALUES = [
+  '`a`',
+  '`abc`',
+  '`7`',
+  '`"a"`',
+  '',
+  'ff',
+  hexId(7, 8),
+  '0020000000000001',
+  '`{"qty":7.0,"tag":null}`',
+  '`{"qty":9007199254740993,"tag":7}`',
+  '`{"qty":18446744073709551615}`',
+  '`{"qty":"7","tag":"abc"}`',
+  '`{"tag":"abc"}`',
+];
+
+/** Makes "abc" too long for a regex. */
+const SHORT_REGEX = { ...cachedRegexEngine, subjectBytesMax: 2 };
+
+/** Returns filters that differ only in the literals of one equality. */
+function tenantTexts(random: Seeded): string[] {
+  const field = random.pick(TENANT_FIELDS);
+  const isInteger = /^(int|bigEndian)/.test(field) || (field !== 'record.key' && random.chance(0.5));
+  const values = isInteger ? TENANT_INTEGERS : TENANT_TEXTS;
+  const rest = Array.from({ length: random.below(3) }, () => `(${random.pick(TENANT_CONDITIONS)})`);
+  const place = random.chance(0.8) ? 0 : rest.length;
+  return values.map((value) => {
+    const equality = random.pick([
+      `${field} == ${value}`,
+      `${value} == ${field}`,
+      `${field} in [${value}, ${random.pick(values)}]`,
+    ]);
+    return rest.toSpliced(place, 0, equality).join(' && ');
+  });
+}
+
+it('changes no verdict and no count by indexing random tenants', FUZZ_SUITE, () => {
+  const random = new Seeded(fuzzSeed(26));
+  let pairs = 0;
+  let candidates = 0;
+  for (let round = fuzzScale(400, 5000); round > 0; round--) {
+    const world = random.pick(WORLDS);
+    const choices = (world.folder ?? world.registry) ? OPTIONS : OPTIONS.slice(0, 2);
+    const filters = Array.from({ length: 1 + random.below(3) }, () => {
+      const options = random.chance(0.7) ? {} : random.pick(choices);
+      const mismatchPolicy = random.chance(0.2) ? 'pass' : 'reject';
+      return tenantTexts(random).map((text) => loweredIn('cel', text, { ...options, mismatchPolicy }));
+    }).flat();
+    const records = Array.from({ length: 30 }, (): TopicRecord => {
+      const record = randomRecord(random, 4);
+      const headers = ['org', 'op']
+        .filter(() => random.chance(0.7))
+        .map((name) => [name, random.pick(['`a`', '`abc`', '`7`', 'ff', 7])] as const);
+      return {
+        ...record,
+        headers: [...record.headers!, ...headers],
+        ...(random.chance(0.4) && { key: random.pick(PLAIN_VALUES) }),
+        ...(random.chance(0.4) && { payload: random.pick(PLAIN_VALUES) }),
+      };
+    });
+    agreedIn(world, filters, records);
+    pairs += filters.length * records.length;
+    candidates += candidatesIn(world, filters, records, random.pick([cachedRegexEngine, SHORT_REGEX])).flat().length;
+  }
+  expect(candidates / pairs).toBeLessThan(0.75);
 });
 
 it("calls a record that the reader schema can't read unknown_schema, whether its frame has zlib or not", () => {

@@ -2,6 +2,7 @@
  * Records that name their schemas in every way, and a worker's cache with a registry behind it. The oracle and every
  * engine judge the records, and must agree.
  */
+import assert from 'node:assert/strict';
 import { schemaHash, type SchemaName, type SchemaSource } from '../../../src/codec/schema-source.js';
 import {
   MARK_KEY_LAST,
@@ -9,11 +10,12 @@ import {
   MARK_ODD_HEADERS,
   RECORD_KEY_HEADER,
 } from '../../../src/core/record/record-marks.js';
-import { type Outcome, reasonOf, SCHEMA_PENDING } from '../../../src/core/record/verdict.js';
+import { type Outcome, reasonOf, REJECTED, SCHEMA_PENDING } from '../../../src/core/record/verdict.js';
 import { compileProgram } from '../../../src/filter/engine/program.js';
 import type { LoweredFilter } from '../../../src/filter/ir.js';
 import { Evaluator } from '../../../src/filter/oracle/evaluate.js';
 import type { EvaluatedRecord, RecordValues } from '../../../src/filter/oracle/record-values.js';
+import type { RegexEngine } from '../../../src/filter/text/regex.js';
 import { sharedDecoders } from '../../../src/scan/compile/payload-decoders.js';
 import { SchemaCache } from '../../../src/scan/compile/schema-cache.js';
 import { storedHeaders } from '../../../src/scan/preview/explained-record.js';
@@ -199,6 +201,47 @@ export function agreedIn(world: World, filters: readonly LoweredFilter[], record
     return worker.asked;
   });
   return { verdicts, asked };
+}
+
+/**
+ * Returns each record's candidates on the last engine. Throws unless, on every engine, evaluating only the candidates
+ * gives the verdicts and counted reasons of a program without an index.
+ */
+export function candidatesIn(
+  world: World,
+  filters: readonly LoweredFilter[],
+  records: readonly TopicRecord[],
+  regex: RegexEngine = cachedRegexEngine,
+): number[][] {
+  const batch = records.map(stored);
+  const candidates: number[][] = [];
+  for (const engine of WALKER_ENGINES) {
+    const [wanted, found] = [false, true].map((isIndexed) => {
+      const worker = new Worker(world, filters);
+      const options = { finder: worker.schemas, isIndexed, isCounting: true };
+      const program = compileProgram(filters, { ...engine.programInputs(LIMITS), regex }, options);
+      for (const filter of filters.keys()) program.setActive(filter, true);
+      const staged = stageBatch(engine, batch, gapsFor(new Seeded(0), batch));
+      return batch.map((_, index) =>
+        worker.settled(() => {
+          beginStaged(program, engine, staged, index);
+          const own = (candidates[index] = [...program.candidates.subarray(0, program.select())]);
+          assert.equal(new Set(own).size, own.length);
+          const outcomes = filters.map((): Outcome => REJECTED);
+          for (const filter of own) outcomes[filter] = program.evaluate(filter);
+          return outcomes;
+        }),
+      );
+    });
+    for (const [index, record] of records.entries()) {
+      const wrong = filters.find((_, filter) => found![index]![filter] !== wanted![index]![filter]);
+      if (wrong)
+        throw new Error(
+          `${engine.name}: the index changes ${wrong.spans?.get(wrong.root)?.text} on ${JSON.stringify(record)}`,
+        );
+    }
+  }
+  return candidates;
 }
 
 function inWords(outcome: Outcome): string {

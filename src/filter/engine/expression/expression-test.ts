@@ -16,7 +16,7 @@ import {
 import { MATCH, NO_MATCH, UNKNOWN } from '../../../core/record/truth.js';
 import { isUtf8 } from '../../../core/utf8.js';
 import { NO_REASON, type Reason, TOO_DEEP, TOO_LARGE } from '../../../core/record/verdict.js';
-import type { LoweredFilter } from '../../ir.js';
+import type { LoweredFilter, ValueSource } from '../../ir.js';
 import {
   type ExpressionLeaf,
   loneSearchOf,
@@ -26,7 +26,7 @@ import {
   type TermInput,
 } from '../../term.js';
 import type { KeyValues } from '../key-values.js';
-import type { Test, TestResult } from '../leaf-tests.js';
+import type { Test, TestResult, TypedReader } from '../leaf-tests.js';
 import {
   BYTES,
   FAULT_TOO_LARGE,
@@ -44,8 +44,7 @@ import {
   YES,
 } from './operand.js';
 import type { Payload } from '../payloads.js';
-import type { PlaceOf } from '../equality-index.js';
-import { FAULTED, type ProgramRecord } from '../record.js';
+import { FAULTED, type ProgramRecord, type SlotSource } from '../record.js';
 import type { TapeTests } from '../tape-tests.js';
 import { headerMap } from './made-containers.js';
 import { RecordSearch, type SearchParts } from './record-search.js';
@@ -54,11 +53,23 @@ import { type CompiledInput, TermCompiler } from './terms.js';
 
 /** The parts of a program that its leaves use. */
 export interface ProgramParts extends SearchParts {
-  readonly placeOf: PlaceOf;
+  /** Returns the slot that has the value of a filter's leaf. */
+  readonly placeOf: (filter: LoweredFilter, source: ValueSource) => readonly [source: SlotSource, slot: number];
+  /** Returns what reads that slot as an operand, or undefined if the filter takes the plain reading. */
+  readonly typedOf: (filter: LoweredFilter, source: ValueSource) => TypedReader | undefined;
   readonly tapeTests: TapeTests;
 }
 
-export function expressionTest(filter: LoweredFilter, leaf: ExpressionLeaf, parts: ProgramParts): Test {
+/** Turns a value or an error into a condition. The value is valid only during the call. */
+export type ValueTest = (value: Operand) => Operand;
+
+/** With `then`, the leaf's term may give any value. */
+export function expressionTest(
+  filter: LoweredFilter,
+  leaf: ExpressionLeaf,
+  parts: ProgramParts,
+  then?: ValueTest,
+): Test {
   const { record, deps } = parts;
   const lone = loneSearchOf(leaf);
   if (lone !== undefined) return searchTest(filter, lone, parts);
@@ -84,7 +95,8 @@ export function expressionTest(filter: LoweredFilter, leaf: ExpressionLeaf, part
     return compiled();
   };
   const key = leaf.inputs.some(({ from }) => from === 'key') ? parts.keyOf(filter) : null;
-  const term = early.length === 0 ? compiled : withEarly;
+  const whole = early.length === 0 ? compiled : withEarly;
+  const term = then === undefined ? whole : () => then(run.counted(whole()));
   return () => {
     if (payload !== null && !payload.isReady && !payload.load()) return FAULTED;
     for (let at = 0; at < loads.length; at++) if ((record.fault = loads[at]!()) !== NO_REASON) return FAULTED;
