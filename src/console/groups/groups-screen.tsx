@@ -32,6 +32,9 @@ import { NO_FILTER_READ, targetOf } from './watched.js';
 
 const REFRESH_MS = 5_000;
 
+/** The largest page that the service gives. */
+const PAGE_ROWS = 200;
+
 /** More rows than anyone reads, and few enough to draw at each refresh. */
 const ROWS_STEP = 100;
 /** The view's own screen has them all. */
@@ -52,8 +55,8 @@ function List({ screen, narrow }: { screen: 'views' | 'groups'; narrow: string }
   const hasGroups = screen === 'groups';
   const title = hasGroups ? 'Groups and views' : 'Views';
   const views = useList(hasCatalog && kafka !== undefined, () => winnow.views());
-  const groups = useList(hasCatalog && hasGroups, () => winnow.groups({ estimate: false, page_size: 200 }));
-  const all = useMemo(() => worstFirst([...(views.value ?? []), ...(groups.value ?? [])]), [views.value, groups.value]);
+  const groups = useList(hasCatalog && hasGroups, () => winnow.groups({ estimate: false, page_size: PAGE_ROWS }));
+  const all = useMemo(() => worstFirst([...views.rows, ...groups.rows]), [views.rows, groups.rows]);
   const wanted = narrow.trim().toLowerCase();
   const found = useMemo(() => all.filter((status) => wordsOf(status).includes(wanted)), [all, wanted]);
   if (!hasCatalog)
@@ -73,6 +76,8 @@ function List({ screen, narrow }: { screen: 'views' | 'groups'; narrow: string }
       </Empty>
     );
   const groupsProblem = all.filter(isView).find((view) => view.groups_problem)?.groups_problem;
+  // The order of a partial list must not be held once the worse rows have come.
+  const isPartial = [views, groups].some((list) => isLoading(list) && list.rows.length > 0);
   const isComplete = views.value !== undefined && groups.value !== undefined;
   return (
     <div class="page stack">
@@ -94,9 +99,9 @@ function List({ screen, narrow }: { screen: 'views' | 'groups'; narrow: string }
         <p class="note warn">A group's name may not find its view. {groupsProblem.detail}</p>
       )}
       {found.length > 0 && (
-        <Rows key={narrow} title={title} all={found} wanted={wanted} hasListener={kafka !== undefined} />
+        <Rows key={`${isPartial} ${narrow}`} title={title} all={found} wanted={wanted} hasListener={kafka !== undefined} />
       )}
-      {found.length === 0 && all.length > 0 && (
+      {found.length === 0 && all.length > 0 && !isPartial && (
         <Empty title={`None of ${countText(all.length)} fits "${narrow}"`}>
           {kafka && <p>A consumer group's name finds a view while the group reads it or has offsets on it.</p>}
           {!hasGroups && <a href={hrefOf('groups', { narrow })}>Look among the groups too</a>}
@@ -115,16 +120,28 @@ function List({ screen, narrow }: { screen: 'views' | 'groups'; narrow: string }
   );
 }
 
-function useList(isOffered: boolean, list: () => AsyncIterable<GroupOrViewStatus>): Load<GroupOrViewStatus[]> {
+interface ListLoad extends Load<GroupOrViewStatus[]> {
+  /** During the first load, those that have come so far. Thousands take seconds. */
+  readonly rows: readonly GroupOrViewStatus[];
+}
+
+function useList(isOffered: boolean, list: () => AsyncIterable<GroupOrViewStatus>): ListLoad {
+  const [early, setEarly] = useState<readonly GroupOrViewStatus[]>([]);
   const load = async (signal: AbortSignal): Promise<GroupOrViewStatus[]> => {
     const all: GroupOrViewStatus[] = [];
     for await (const status of isOffered ? list() : []) {
       signal.throwIfAborted();
       all.push(status);
+      if (isLoading(whole) && all.length % PAGE_ROWS === 0) setEarly([...all]);
     }
     return all;
   };
-  return useLoad(load, [], isOffered ? REFRESH_MS : undefined);
+  const whole: Load<GroupOrViewStatus[]> = useLoad(load, [], isOffered ? REFRESH_MS : undefined);
+  return { ...whole, rows: isLoading(whole) ? early : (whole.value ?? []) };
+}
+
+function isLoading({ value, error }: Load<unknown>): boolean {
+  return value === undefined && error === undefined;
 }
 
 function wordsOf(status: GroupOrViewStatus): string {
@@ -150,9 +167,10 @@ function ReadBy({ groups, wanted }: { groups: readonly string[]; wanted: string 
   );
 }
 
-function Missing({ what, load: { value, error, reload } }: { what: string; load: Load<unknown> }): VNode | null {
+function Missing({ what, load: { value, rows, error, reload } }: { what: string; load: ListLoad }): VNode | null {
   if (error) return <Problem error={new Error(`The ${what} are ${UNAVAILABLE}. ${error.message}`)} retry={reload} />;
-  return value === undefined ? <p class="loading">Measuring the {what}…</p> : null;
+  const soFar = rows.length > 0 && ` ${countText(rows.length)} so far, and worse ones may follow.`;
+  return value === undefined ? <p class="loading">Measuring the {what}…{soFar}</p> : null;
 }
 
 interface ListProps {
