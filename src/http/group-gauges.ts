@@ -55,6 +55,7 @@ export class GroupGauges {
   /** When the round that runs now has taken too long. */
   #lateAtMs = Infinity;
   #lastRoundMs = 0;
+  #lastSearchMs = 0;
   /** What a round costs. It grows only slowly, because a round that waits for a broker takes long but costs nothing. */
   #usualRoundMs = 0;
 
@@ -65,7 +66,8 @@ export class GroupGauges {
   async refresh(): Promise<void> {
     const { catalog, isCatalogUp, clock, metrics, kafka } = this.#options;
     if (catalog === undefined) return;
-    if (clock.nowMs() >= this.#dueAtMs) this.#waited = withinWait(this.#round(catalog));
+    if (clock.nowMs() >= this.#dueAtMs)
+      this.#waited = withinWait(new Promise((release, fail) => void this.#round(catalog, release).catch(fail)));
     const [isUp = true] = await Promise.all([isCatalogUp?.(), this.#waited]);
     const nowMs = clock.nowMs();
     const isTrusted = isUp && nowMs <= Math.min(this.#staleAtMs, this.#lateAtMs);
@@ -105,7 +107,8 @@ export class GroupGauges {
     return { ...view, state: this.#options.kafka!.reconciler.broken.has(view.name) ? 'broken' : view.state };
   }
 
-  async #round(catalog: Catalog): Promise<void> {
+  /** Calls `release` when a scrape has nothing more to wait for. */
+  async #round(catalog: Catalog, release: () => void): Promise<void> {
     const { progress } = catalog;
     const { clock, runner, groupMonitor, kafka, log } = this.#options;
     const { stopped } = runner();
@@ -149,9 +152,15 @@ export class GroupGauges {
         if (stopped.aborted) return;
       }
       const searchedAtMs = clock.nowMs();
-      this.#matchLags = (await kafka?.matchLag?.measure(filtered, stopped)) ?? [];
-      paidMs = Math.max(clock.nowMs() - searchedAtMs - MATCH_SEARCH_MS_MIN, 0);
+      // The other figures don't wait for the search, but they must not bring back match lags that were withdrawn.
+      if (searchedAtMs > this.#staleAtMs) this.#matchLags = [];
       this.#figures = figures;
+      if (this.#matchLags.length === 0) this.#measuredAtMs = startedAtMs;
+      this.#staleAtMs = searchedAtMs + SCRAPE_OVERDUE_MS;
+      if (this.#lastSearchMs >= MATCH_SEARCH_MS_MIN) release();
+      this.#matchLags = (await kafka?.matchLag?.measure(filtered, stopped)) ?? [];
+      this.#lastSearchMs = clock.nowMs() - searchedAtMs;
+      paidMs = Math.max(this.#lastSearchMs - MATCH_SEARCH_MS_MIN, 0);
       this.#measuredAtMs = startedAtMs;
       this.#lastRoundMs = clock.nowMs() - startedAtMs;
       this.#usualRoundMs = Math.min(this.#lastRoundMs, Math.max(this.#usualRoundMs * ROUND_GROWTH, ROUND_MS_MIN));
@@ -164,6 +173,7 @@ export class GroupGauges {
       this.#lateAtMs = Infinity;
       const unpaidMs = clock.nowMs() - startedAtMs - paidMs;
       this.#dueAtMs = clock.nowMs() + Math.min(unpaidMs, this.#usualRoundMs) * SCRAPE_REST_FACTOR;
+      release();
     }
   }
 }

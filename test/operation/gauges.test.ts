@@ -45,7 +45,7 @@ it('figures are absent before the first round, after one that failed, and when t
 });
 
 /** `round` stands for the time that a measurement takes. */
-function timedGauges() {
+function timedGauges(kafka?: object) {
   const metrics = new Metrics('0.1.0', 1, [], () => ({ queueDepth: 0, workersBusy: 0, workersIdle: 1 }));
   const scene = { nowMs: 0, rounds: 0, round: async (): Promise<unknown> => undefined };
   const groups = async function* () {
@@ -56,6 +56,7 @@ function timedGauges() {
   const gauges = new GroupGauges({
     metrics,
     catalog: { progress: { groups } },
+    kafka,
     clock: { nowMs: () => scene.nowMs },
     runner: () => ({ stopped: new AbortController().signal }),
   } as unknown as AppOptions);
@@ -66,7 +67,7 @@ function timedGauges() {
     await Promise.all([gauges.refresh(), vi.advanceTimersByTimeAsync(SCRAPE_WAIT_MS)]);
     return metrics.exposition();
   };
-  return { scene, scrapeAfter };
+  return { scene, scrapeAfter, gauges };
 }
 
 it('one slow round is followed by the next at once, and only rounds that stay slow by a long rest', async () => {
@@ -87,4 +88,19 @@ it('figures are withdrawn while a round takes far longer than the last', async (
   scene.round = () => new Promise(() => undefined);
   expect(await scrapeAfter(1000)).toContain('winnow_groups{state="ok"}');
   expect(await scrapeAfter(ROUND_LATE_MS + 1)).not.toContain('winnow_groups{state="ok"}');
+});
+
+it('a slow search for the match lag holds back no other figure, and the next scrape does not wait for it', async () => {
+  let endSearch: (series: unknown[]) => void;
+  const matchLag = { measure: () => new Promise((resolve) => (endSearch = resolve)) };
+  const { scene, scrapeAfter, gauges } = timedGauges({ settings: {}, topics: async () => ({ views: [] }), matchLag });
+  expect(await scrapeAfter(0)).toContain('winnow_groups{state="ok"}');
+  scene.nowMs += 3000;
+  endSearch!([[{ stream: 'kafka', view: 'eu', group: 'app' }, 7]]);
+  expect(await scrapeAfter(0)).toMatch(/^winnow_view_match_lag.* 7$/m);
+  scene.nowMs += 12_000;
+  // No timer runs meanwhile.
+  await gauges.refresh();
+  expect(scene.rounds).toBe(2);
+  expect(await scrapeAfter(0)).toContain('winnow_group_status_age_seconds 15');
 });

@@ -136,7 +136,7 @@ export class MatchLag {
     const searchMs = this.#allow();
     const endsAtMs = clock.nowMs() + searchMs;
     const ending = abortedBy([gone], searchMs + LOOKUP_ANSWER_MS_MAX);
-    const deps = { open, clock, signal: ending.signal, noteFetch: (bytes: number) => this.#noteFetch(bytes) };
+    const deps = { open, clock, endsAtMs, signal: ending.signal, noteFetch: (bytes: number) => this.#noteFetch(bytes) };
     try {
       const walks = walksOf(readers, deps);
       await Promise.all(walks.map((walk) => walk.open()));

@@ -9,7 +9,7 @@
 import type { Clock } from '../../core/clock.js';
 import { Refusal } from '../../core/error-codes.js';
 import { BROKER_CHUNK_GROWTH, VIEW_FETCH_BYTES } from '../../core/limits/broker-limits.js';
-import { MATCH_FIRST_FETCH_BYTES } from '../../core/limits/status-limits.js';
+import { MATCH_FIRST_FETCH_BYTES, MATCH_PASSES_PER_TURN } from '../../core/limits/status-limits.js';
 import type { RemotePartition } from '../../source/remote/remote-log.js';
 import { reuseReplyMemory } from '../../source/remote/reply-memory.js';
 import type { MatchCursor } from './match-cursor.js';
@@ -26,6 +26,8 @@ interface PartitionName {
 export interface WalkDeps {
   readonly open: (name: PartitionName, signal: AbortSignal) => Promise<RemotePartition>;
   readonly clock: Clock;
+  /** When the measurement should end. `signal` aborts some seconds later. */
+  readonly endsAtMs: number;
   readonly signal: AbortSignal;
   /** Counts a fetch, and returns its number. */
   noteFetch(bytes: number): number;
@@ -47,7 +49,7 @@ export class MatchWalk {
 
   /** The cursor that has waited longest for a fetch. Undefined if none wants more. */
   get due(): MatchCursor | undefined {
-    return this.#cursors.filter(({ wantsMore }) => wantsMore).sort((a, b) => a.turn - b.turn || a.next - b.next)[0];
+    return this.#cursors.filter(({ wantsMore }) => wantsMore).sort(byTurn)[0];
   }
 
   /** Checks what the cursors remember against the log. That costs a request only after a change of leader. */
@@ -76,7 +78,7 @@ export class MatchWalk {
     this.catchUp();
     const { due } = this;
     if (due === undefined) return undefined;
-    const { signal, clock } = this.#deps;
+    const { signal, clock, endsAtMs } = this.#deps;
     const from = due.next;
     const chunk = await this.#log!.read(from, this.#bytesMax, signal).catch((thrown) => this.#fail([due], thrown));
     if (chunk === undefined) return undefined;
@@ -85,15 +87,18 @@ export class MatchWalk {
     const log = { topicId: this.#topicId, epochs: chunk.epochs };
     const first = Math.min(from, chunk.firstOffset);
     const served = this.#cursors.filter(({ wantsMore, next }) => wantsMore && first <= next && next < chunk.nextOffset);
-    const judged = served.map((cursor) => {
+    served.sort(byTurn);
+    const judge = (cursor: MatchCursor): Promise<void> => {
       const { next, finder, skips } = cursor;
       cursor.turn = turn;
       return finder.firstMatch(chunk, this.#name.partition, Math.max(next, chunk.logStart), skips, signal).then(
         (found) => cursor.noteJudged(found, log, clock.nowMs()),
         (thrown) => this.#fail([cursor], thrown),
       );
-    });
-    await Promise.all(judged);
+    };
+    // Thousands of cursors can take longer than the measurement has. Those that are left go first in the next one.
+    do await Promise.all(served.splice(0, MATCH_PASSES_PER_TURN).map(judge));
+    while (served.length > 0 && clock.nowMs() < endsAtMs);
     reuseReplyMemory(chunk.bytes);
     if (due.wantsMore) this.#bytesMax = Math.min(this.#bytesMax * BROKER_CHUNK_GROWTH, VIEW_FETCH_BYTES);
     return undefined;
@@ -116,4 +121,8 @@ export class MatchWalk {
     for (const cursor of cursors) cursor.noteFailure(refusal, clock.nowMs());
     return undefined;
   }
+}
+
+function byTurn(a: MatchCursor, b: MatchCursor): number {
+  return a.turn - b.turn || a.next - b.next;
 }
