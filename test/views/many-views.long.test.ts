@@ -2,6 +2,8 @@
 import { afterAll, afterEach, beforeAll, describe, expect, it, vi } from 'vitest';
 import { EpochGuard } from '../../src/catalog/epochs.js';
 import { cel, Winnow } from '../../src/client/client.js';
+import { PROCESS_CLOCK } from '../../src/core/clock.js';
+import type { ViewList } from '../../src/wire/views.js';
 import { testDatabases } from '../support/catalog/databases.js';
 import { serviceWith, stat, stopServices, type TestService } from '../support/http-service.js';
 import { AdminBroker } from '../support/kafka/admin-broker.js';
@@ -57,7 +59,24 @@ describe.each(testDatabases())('210 views in %s, each with a group', (_, { creat
     await winnow.view(NAMES[0]!).resume();
   });
 
-  it('so does a scrape', async () => {
+  it("the pages of a list share Kafka's commits, and an old commit of 0 is no fall", async () => {
+    const name = NAMES.at(-1)!;
+    const page = async (query: string): Promise<ViewList> =>
+      (await fetch(`${service.address}/v1/views?${query}`)).json();
+    broker.commits.set('new', name);
+    broker.offsets.set('new', [0]);
+    vi.spyOn(PROCESS_CLOCK, 'nowMs').mockReturnValue(PROCESS_CLOCK.nowMs());
+    const { next_after } = await page('page_size=200');
+    broker.offsets.set('new', [5]);
+    await winnow.view(name).status();
+    const lastGroup = async () => (await page(`after=${next_after}`)).views.at(-1)!.groups[0]!;
+    const [shared, fresh] = [await lastGroup(), await lastGroup()];
+    expect([shared, fresh].map(({ partitions }) => partitions[0]!.stored_offset)).toEqual([undefined, 4]);
+    expect(shared).not.toHaveProperty('fell_to_zero');
+    broker.commits.delete('new');
+  });
+
+  it('a scrape reads a page at a time', async () => {
     const transactions = vi.spyOn(EpochGuard.prototype, 'run');
     await expect.poll(() => stat(service, 'winnow_views', { state: 'ok' }), { timeout: 60_000 }).toBe(NAMES.length);
     expect(transactions.mock.calls.length).toBeLessThan(TRANSACTIONS_MAX);

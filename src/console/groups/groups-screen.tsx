@@ -99,7 +99,13 @@ function List({ screen, narrow }: { screen: 'views' | 'groups'; narrow: string }
         <p class="note warn">A group's name may not find its view. {groupsProblem.detail}</p>
       )}
       {found.length > 0 && (
-        <Rows key={`${isPartial} ${narrow}`} title={title} all={found} wanted={wanted} hasListener={kafka !== undefined} />
+        <Rows
+          key={`${isPartial} ${narrow}`}
+          title={title}
+          all={found}
+          wanted={wanted}
+          hasListener={kafka !== undefined}
+        />
       )}
       {found.length === 0 && all.length > 0 && !isPartial && (
         <Empty title={`None of ${countText(all.length)} fits "${narrow}"`}>
@@ -170,7 +176,11 @@ function ReadBy({ groups, wanted }: { groups: readonly string[]; wanted: string 
 function Missing({ what, load: { value, rows, error, reload } }: { what: string; load: ListLoad }): VNode | null {
   if (error) return <Problem error={new Error(`The ${what} are ${UNAVAILABLE}. ${error.message}`)} retry={reload} />;
   const soFar = rows.length > 0 && ` ${countText(rows.length)} so far, and worse ones may follow.`;
-  return value === undefined ? <p class="loading">Measuring the {what}…{soFar}</p> : null;
+  return value === undefined ? (
+    <p class="loading">
+      Measuring the {what}…{soFar}
+    </p>
+  ) : null;
 }
 
 interface ListProps {

@@ -10,6 +10,12 @@ export const SAMPLE_SCANS_MAX = 4;
 /** A page of the list takes no further group after this time, and one group gets as long. So clients don't time out. */
 export const STATUS_LIST_MS = 5000;
 
+/** How long the pages of a list of views share the groups' commits. That is twice Kafka's default between commits. */
+export const LIST_COMMITS_AGE_MS_MAX = 10_000;
+
+/** The lists whose commits are kept for their next page. Each can take megabytes, and a forgotten one only asks again. */
+export const LISTS_FOLLOWED = 4;
+
 /** How long a scrape waits for new figures. Prometheus gives up after 10 s by default. */
 export const SCRAPE_WAIT_MS = 2000;
 
@@ -109,3 +115,6 @@ export const LOOKUP_ANSWER_MS_MAX = 5000;
 
 /** The groups whose commits one request asks for. With 1,000 partitions each, the reply has 2 MB. */
 export const GROUPS_PER_QUESTION = 100;
+
+/** So many of those requests go to a broker together. In a busy service, each round trip takes a long turn of the loop. */
+export const GROUP_QUESTIONS_AT_ONCE = 8;

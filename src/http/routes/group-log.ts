@@ -71,7 +71,7 @@ export function lagMeasurementOf(
   options: Pick<AppOptions, 'runner' | 'clock' | 'config' | 'kafka' | 'groupMonitor' | 'metrics'> & {
     trace?: RequestTrace;
   },
-  more: Pick<LagOptions, 'gone' | 'groupMsMax' | 'isEstimating' | 'checkAccess'>,
+  more: Pick<LagOptions, 'gone' | 'groupMsMax' | 'isEstimating' | 'checkAccess' | 'kafkaGroups'>,
 ): LagMeasurement {
   const { runner, clock, config, kafka, groupMonitor, metrics } = options;
   const defaultPlace: LagOptions['defaultPlace'] = (stream) =>

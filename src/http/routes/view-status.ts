@@ -8,6 +8,7 @@ import type { Action } from '../../core/access/permission.js';
 import { STATUS_LIST_MS } from '../../core/limits/status-limits.js';
 import { hidesFields } from '../../core/options/filter-options.js';
 import { viewKey } from '../../core/view-key.js';
+import type { LagOptions } from '../../run/groups/group-lag.js';
 import type { AskedBases } from '../../views/acls.js';
 import { fallOf } from '../../views/offset-watch.js';
 import { deletionWarning } from '../../views/other-winnow.js';
@@ -19,15 +20,21 @@ import { lagMeasurementOf } from './group-log.js';
 import { accessInStatus } from './private-views.js';
 import { withSharedStops } from './view-stops.js';
 
+interface StatusOptions extends Pick<LagOptions, 'kafkaGroups'> {
+  readonly hasMembers?: boolean;
+  /** True if `kafkaGroups` has its answers from an earlier request. */
+  readonly isReused?: boolean;
+}
+
 /** All views share their questions to the broker and the catalog. */
 export async function statusesOf(
   call: RouteCall,
   kafka: KafkaSide,
   views: readonly StoredView[],
-  { hasMembers = false } = {},
+  { hasMembers = false, kafkaGroups, isReused = false }: StatusOptions = {},
 ): Promise<ViewStatus[]> {
   const { admin, reconciler, address, settings } = kafka;
-  const lags = lagMeasurementOf(call, { gone: call.trace.gone, groupMsMax: STATUS_LIST_MS });
+  const lags = lagMeasurementOf(call, { gone: call.trace.gone, groupMsMax: STATUS_LIST_MS, kafkaGroups });
   await call.groupMonitor?.saved();
   const measured = async (
     view: StoredView,
@@ -64,9 +71,12 @@ export async function statusesOf(
   const accessIfShown = async (view: StoredView) =>
     mayManage(view) ? accessInStatus(kafka, view, mayManage({ ...view, name: view.topic }), askedBases) : undefined;
   const inTurn = async () => {
-    const known = await reconciler.follow(views, () => lags.kafkaReaders(settings.stream));
     const { progress, topicNotes } = call.catalog();
     const [names, topicIds] = [views.map(({ name }) => name), views.map(({ topic_id }) => topic_id)];
+    // Commits that are older than the notes must not be followed, because a rise from 0 would look like a fall.
+    const known = await (isReused
+      ? topicNotes.groupsOf(topicIds)
+      : reconciler.follow(views, () => lags.kafkaReaders(settings.stream)));
     const [byName, histories] = await Promise.all([
       progress.ofViews(settings.stream, names),
       topicNotes.historyOf(topicIds),
@@ -85,7 +95,7 @@ export async function statusesOf(
   const byGroup = new Map(known.map((one) => [one.topicId + one.group, one]));
   const whole = statuses.map((status, at) => {
     const groups = status.groups.map((reader) => {
-      const offsets = byGroup.get(status.topic_id + reader.group);
+      const offsets = status.state === 'deleted' ? undefined : byGroup.get(status.topic_id + reader.group);
       const fall = offsets && fallOf(offsets, status.name, address());
       return { ...reader, ...(fall && { fell_to_zero: fall }) };
     });

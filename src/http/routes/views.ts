@@ -17,6 +17,7 @@ import { KAFKA_ROUTE } from './kafka.js';
 import { SATELLITES } from './openapi-examples.js';
 import { putView } from './put-view.js';
 import { ADMIN, changeView, DELETE, kafkaOf, MOVE, permit, storedView, viewOf } from './view-call.js';
+import { listViews } from './view-list.js';
 import { statusesOf } from './view-status.js';
 import { skipViewRecord } from './view-stops.js';
 
@@ -48,13 +49,7 @@ export const VIEWS: RouteGroup = {
         schema: wire.ViewListSchema,
         example: { views: [VIEW_STATUS] },
       },
-      handle: async ({ query: { after = '', ...query }, ...call }) => {
-        const { page_size } = listQueryOf(query);
-        const { views: all } = await kafkaOf(call).topics();
-        const left = all.filter((view) => view.name > after && maySeeView(call.trace.caller, view));
-        const views = await statusesOf(call, kafkaOf(call), left.slice(0, page_size));
-        return { views, ...(left.length > page_size && { next_after: left[page_size - 1]!.name }) };
-      },
+      handle: ({ query: { after = '', ...query }, ...call }) => listViews(call, after, listQueryOf(query).page_size),
     }),
     route({
       ...ofView(SEE_VIEW),

@@ -13,7 +13,12 @@ import { addressText, type BrokerAddress } from '../../config/broker-url.js';
 import { PROCESS_CLOCK } from '../../core/clock.js';
 import { asRefusal, Refusal, refuse } from '../../core/error-codes.js';
 import { BROKER_TURN_MS, JOINT_TOPICS_MAX, TIME_LOOKUP_PARTITIONS_MAX } from '../../core/limits/broker-limits.js';
-import { GROUPS_PER_QUESTION, LOOKUP_ANSWER_MS_MAX, LOOKUP_RETRY_MS_MAX } from '../../core/limits/status-limits.js';
+import {
+  GROUP_QUESTIONS_AT_ONCE,
+  GROUPS_PER_QUESTION,
+  LOOKUP_ANSWER_MS_MAX,
+  LOOKUP_RETRY_MS_MAX,
+} from '../../core/limits/status-limits.js';
 import { areOfTwoLogs, identityOfTopic } from '../../core/log-identity.js';
 import type { OffsetLookup, Range, RemoteTopic, TopicRanges, WantedRanges } from '../../source/remote/remote-log.js';
 import { BrokerFault, unlessAborted } from '../../source/remote/retries.js';
@@ -323,8 +328,10 @@ export class KafkaOffsetLookup implements OffsetLookup {
     const askNode = async (node: BrokerAddress, list: Promise<readonly ListedGroup[]>): Promise<undefined> => {
       const names = (await list).filter(isWanted).map(({ group }) => group);
       for (const name of names) this.#coordinators.set(name, node);
-      for (let at = 0; at < names.length; at += GROUPS_PER_QUESTION)
-        await askFor(node, names.slice(at, at + GROUPS_PER_QUESTION));
+      const askOn = async (): Promise<void> => {
+        while (names.length > 0) await askFor(node, names.splice(0, GROUPS_PER_QUESTION));
+      };
+      await Promise.all(Array.from({ length: GROUP_QUESTIONS_AT_ONCE }, askOn));
     };
     const lists = await (this.#groupLists ??= this.#listGroups());
     const refusals = await Promise.all(Array.from(lists, ([node, list]) => askNode(node, list).catch(asRefusal)));

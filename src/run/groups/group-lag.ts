@@ -55,6 +55,8 @@ export interface LagOptions {
   readonly isEstimating?: boolean;
   /** The cluster behind this replica's Kafka listener, the stream of its groups, and `kafka.keep_place`. */
   readonly kafka: { readonly cluster: Cluster; readonly stream: string; readonly keepsPlace: boolean } | undefined;
+  /** Tells the groups that read views. By default the measurement asks for them itself. */
+  readonly kafkaGroups?: KafkaOffsetLookup | undefined;
   readonly tallies: GroupTallies | undefined;
   readonly fetches: Pick<FetchMetrics, 'ofGroup'>;
   isInKafka(progress: Progress): boolean;
@@ -161,13 +163,13 @@ export class LagMeasurement {
 
   /** Returns the commits of all Kafka groups, from which {@link ofView} takes its figures. */
   async kafkaReaders(stream: string): Promise<TopicReaders> {
-    return this.#listenerOf(stream).lookup.readers();
+    return this.#groupsOf(stream).readers();
   }
 
   /** Returns the members of Kafka groups that have just been measured on `topic`, in their order. */
   async kafkaMembers(stream: string, topic: string, groups: readonly string[]): Promise<Membership[]> {
     try {
-      return (await this.#listenerOf(stream).lookup.describe(groups)).map((one) => membershipOf(one, topic));
+      return (await this.#groupsOf(stream).describe(groups)).map((one) => membershipOf(one, topic));
     } catch (thrown) {
       return groups.map(() => ({ members_problem: problemFor(thrown).problem }));
     }
@@ -182,7 +184,8 @@ export class LagMeasurement {
 
   async #readersOf(view: StoredView): Promise<Pick<ViewFigures, 'groups' | 'groups_problem'>> {
     const listener = this.#listenerOf(view.stream);
-    const [readers, running] = await Promise.all([listener.lookup.readers(), listener.lookup.assignments()]);
+    const lookup = this.#groupsOf(view.stream);
+    const [readers, running] = await Promise.all([lookup.readers(), lookup.assignments()]);
     const commits = readers.commits.get(view.name);
     const floors = listener.keepsPlace ? readers.floors.get(view.name) : undefined;
     const assigned = running.assigned.get(view.name);
@@ -250,6 +253,10 @@ export class LagMeasurement {
       }
     };
     return { ids: ranges.ids, place, figuresOf };
+  }
+
+  #groupsOf(stream: string): KafkaOffsetLookup {
+    return this.#options.kafkaGroups ?? this.#listenerOf(stream).lookup;
   }
 
   /** Replicas that share a catalog may listen for different clusters, or for none. */
