@@ -115,6 +115,7 @@ public final class Readers {
   }
 
   private static Wish wishNamed(String name) {
+    if (name.startsWith("tenant-")) return record -> true;
     if (name.startsWith("slots-")) {
       int from = Integer.parseInt(name.split("-")[1]);
       int to = Integer.parseInt(name.split("-")[2]);

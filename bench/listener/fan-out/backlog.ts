@@ -9,7 +9,6 @@ import { peakMiB, percentile, type Reading, startMeter } from './meter.js';
 import { ABORTED } from './producer.js';
 import { Receipts } from './receipts.js';
 import { inTurns, type OpenSide, type Scene, topicText } from './scene.js';
-import type { Wish } from './workload.js';
 
 /** Compiling counts in a process's CPU time, so each side first reads the end of the topic, this often. */
 const WARM_UPS = 2;
@@ -34,13 +33,12 @@ export async function measureBacklog(scene: Scene): Promise<void> {
   console.log(`${records} records, ${topicText(scene)}, ${options.batchRows} in a batch. Readers: ${options.readers}.`);
   if (!options.isFleet) printCostHead();
   for (const count of options.viewCounts) {
-    const wishes = scene.wishes(count);
     const sides: OpenSide[] = [];
-    for (const side of options.sides) sides.push(await scene.open(side, wishes));
+    for (const side of options.sides) sides.push(await scene.open(side, scene.wishes(side, count)));
     const warmUpRow = Math.max(producer.rows - Math.ceil(WARM_UP_RECORDS / count / producer.partitions), 0);
-    await inTurns(sides, WARM_UPS, (side) => run(scene, side, wishes, warmUpRow));
+    await inTurns(sides, WARM_UPS, (side) => run(scene, side, warmUpRow));
     for (const side of sides) side.endWarmUp();
-    const runsBySide = await inTurns(sides, options.rounds, (side) => run(scene, side, wishes, 0));
+    const runsBySide = await inTurns(sides, options.rounds, (side) => run(scene, side, 0));
     for (const side of sides) await side.close();
     if (options.isFleet) printFleet(scene, runsBySide);
     else printCosts(scene, count, runsBySide);
@@ -48,10 +46,10 @@ export async function measureBacklog(scene: Scene): Promise<void> {
 }
 
 /** Throws unless every reader gets exactly its records. */
-async function run(scene: Scene, side: OpenSide, wishes: readonly Wish[], fromRow: number): Promise<Run> {
+async function run(scene: Scene, side: OpenSide, fromRow: number): Promise<Run> {
   const { producer, broker } = scene;
   const firstRow = producer.offsets.findIndex((offset, row) => row >= fromRow && offset !== ABORTED);
-  const receipts = new Receipts(scene.receiptsPath, producer, wishes, firstRow, side.receiptForm);
+  const receipts = new Receipts(scene.receiptsPath, producer, side.wishes, firstRow, side.receiptForm);
   const [fromOffset, expectedBytes] = [producer.offsets[firstRow]!, receipts.expectedBytes()];
 
   const endMeter = await startMeter(side, scene.waitingPids);
@@ -81,7 +79,7 @@ function printCostHead(): void {
 
 function printCosts({ producer, options }: Scene, count: number, runsBySide: readonly (readonly Run[])[]): void {
   for (const [index, runs] of runsBySide.entries()) {
-    const { name, listener } = options.sides[index]!;
+    const { name, listener, tenants } = options.sides[index]!;
     const cpuUs = (of: (one: Run) => number): number[] =>
       runs.map((one) => of(one) / (producer.rows * producer.partitions) / 1000);
     const byFirst = (of: (one: Run) => number): string =>
@@ -91,7 +89,7 @@ function printCosts({ producer, options }: Scene, count: number, runsBySide: rea
       );
     const ofWinnow = (text: string): string => (listener === undefined ? '–' : text);
     printRow([
-      String(count),
+      String(tenants ?? count),
       name,
       ofWinnow(
         rangeOf(

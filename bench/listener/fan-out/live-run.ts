@@ -53,7 +53,7 @@ export interface Outcome {
 export async function warmUpBroker(scene: Scene): Promise<void> {
   const { sides, viewCounts, warmUpMs } = scene.options;
   // The scene profiles only its own first side, and not this copy.
-  if (warmUpMs > 0) await runLive(scene, { ...sides[0]! }, scene.wishes(viewCounts[0]!), async () => ({}));
+  if (warmUpMs > 0) await runLive(scene, { ...sides[0]! }, scene.wishes(sides[0]!, viewCounts[0]!), async () => ({}));
 }
 
 /** Throws if a reader gets a wrong record, or leaves one out. */
@@ -105,7 +105,8 @@ async function whileWriting<Result>(
   benchmark: (run: LiveRun) => Promise<Result>,
 ): Promise<{ result: Result; schedule: Schedule }> {
   const { producer, options } = scene;
-  await receipts.waitFor(receipts.expectedBytes());
+  // Readers that arrive one by one do so while the producer writes, so each is further behind than the one before.
+  if (options.arrivalMs === 0) await receipts.waitFor(receipts.expectedBytes());
   const schedule = scheduleFromNow(scene);
   const stop = new AbortController();
   const writing = options.isInTurns

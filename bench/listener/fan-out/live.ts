@@ -27,13 +27,13 @@ export async function measureLive(scene: Scene): Promise<void> {
   printHead(['Views', 'Side', ...cpu, 'Bytes ÷ produced', 'p50', 'p99', 'p99.9', 'Peak MiB', 'Records']);
   const notes: string[] = [];
   for (const count of viewCounts) {
-    const runsBySide = await inTurns(sides, rounds, (side) => run(scene, side, scene.wishes(count)));
+    const runsBySide = await inTurns(sides, rounds, (side) => run(scene, side, scene.wishes(side, count)));
     const directs = runsBySide[sides.findIndex(({ listener }) => listener === undefined)];
     for (const [index, runs] of runsBySide.entries()) {
       const side = sides[index]!;
-      printSide(scene, count, side, runs, runsBySide[0]!);
+      printSide(scene, side.tenants ?? count, side, runs, runsBySide[0]!);
       const ofSide = [...addedDelay(runs, directs), ...runs.flatMap((one) => one.notes)];
-      notes.push(...ofSide.map((note) => `Views: ${count}, ${side.name}. ${note}`));
+      notes.push(...ofSide.map((note) => `Views: ${side.tenants ?? count}, ${side.name}. ${note}`));
     }
   }
   if (notes.length > 0) console.log(`\n${notes.join('\n')}`);

@@ -2,20 +2,23 @@
  * Reads many views in one process, for when a process each wouldn't fit on the machine. It fetches with the defaults of
  * Kafka's clients and prints receipts. It knows neither compression nor transactions, and ends at the first error.
  *
- * Arguments: `ADDRESS,... BASE|- PARTITIONS OFFSET USER|- length|checksum VIEW...`, with one address for each view. Given
- * a base of JSON, each reader fetches that, and keeps what its view would.
+ * Arguments: `ADDRESS,... BASE|- PARTITIONS OFFSET USER|- length|checksum ARRIVAL_MS VIEW...`, with one address for each
+ * view. Given a base of JSON, each reader fetches that, and keeps what its view would.
  */
 import { writeSync } from 'node:fs';
+import { setTimeout } from 'node:timers/promises';
 import { crc32c } from '@node-rs/crc32';
 import { connectAs, fetchOnce } from './record-walk.js';
 
 const STDOUT = 1;
 
-const [addresses, base, partitionCount, fromOffset, user, mark, ...views] = process.argv.slice(2);
+const [addresses, base, partitionCount, fromOffset, user, mark, arrivalMs, ...views] = process.argv.slice(2);
+const addressList = addresses!.split(',');
 await Promise.all(views.map(read));
 
 async function read(view: string, reader: number): Promise<never> {
-  const connection = await connectAs(user!, addresses!.split(',')[reader]!);
+  await setTimeout(reader * Number(arrivalMs));
+  const connection = await connectAs(user!, addressList[reader]!);
   const positions = Array.from({ length: Number(partitionCount) }, () => Number(fromOffset));
   const [topic, keeps] = base === '-' ? [view, () => true] : [base!, filterOf(view)];
   for (;;) {

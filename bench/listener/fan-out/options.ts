@@ -3,7 +3,7 @@ import { resolve } from 'node:path';
 import { parseArgs } from 'node:util';
 import { BATCH_RECORDS, type ListenerOptions } from '../stage.js';
 import { BATCH_ROWS_MAX, COMPRESSIONS, TOPIC } from './producer.js';
-import { FLEET_WISHES } from './workload.js';
+import { CYCLE_RECORDS, FLEET_WISHES } from './workload.js';
 
 const EXTRA_READERS = ['behind', 'seeks', 'list-offsets'] as const;
 export type ExtraReader = (typeof EXTRA_READERS)[number];
@@ -18,6 +18,8 @@ export interface Side {
   readonly isPrivate?: boolean;
   readonly hides?: boolean;
   readonly extraReader?: ExtraReader;
+  /** Its own number of views, each for one tenant. */
+  readonly tenants?: number;
 }
 
 export type Options = ReturnType<typeof readOptions>;
@@ -37,6 +39,8 @@ export function readOptions() {
       set: texts,
       variant: texts,
       views: text,
+      tenants: text,
+      arrive: text,
       fleet: flag,
       readers: text,
       bases: text,
@@ -68,7 +72,9 @@ export function readOptions() {
   const { fleet: isFleet, transactions: hasTransactions, direct: hasDirect } = values;
   const codec = oneOf('--codec', values.codec ?? 'json', ['json', 'avro', 'protobuf']);
   const usualReaders = where !== 'backlog' || codec !== 'json' ? 'kcat' : 'java';
-  const readers = oneOf('--readers', values.readers ?? usualReaders, ['kcat', 'java', 'node']);
+  const tenantCounts = values.tenants?.split(',').map((count) => integer('--tenants', count, 1, CYCLE_RECORDS)) ?? [];
+  const hasTenants = tenantCounts.length > 0;
+  const readers = oneOf('--readers', values.readers ?? (hasTenants ? 'node' : usualReaders), ['kcat', 'java', 'node']);
   const compression = oneOf('--compression', values.compression ?? 'none', COMPRESSIONS);
   if (readers === 'node' && (hasTransactions || compression !== 'none'))
     throw new Error('With --transactions or --compression, give --readers kcat or java.');
@@ -81,6 +87,9 @@ export function readOptions() {
     throw new Error('For a backlog with --direct, give --readers java.');
   if (isFleet && (values.views ?? values.percent) !== undefined)
     throw new Error('--fleet has its own four views, so leave out --views and --percent.');
+  if (hasTenants && (values.views || values.percent || values.bases || isFleet || hasDirect || codec !== 'json'))
+    throw new Error('--tenants goes with none of --views, --percent, --bases, --fleet, --direct and --codec.');
+  if (values.arrive !== undefined && readers !== 'node') throw new Error('With --arrive, give --readers node.');
 
   const bases = integer('--bases', values.bases ?? '1', 1);
   const isInTurns = where !== 'backlog' && values.batch !== undefined;
@@ -109,10 +118,12 @@ export function readOptions() {
     .map((count) => integer('--views', count, 1));
   if (bases > Math.min(...viewCounts)) throw new Error(`Each base needs a view, so give --views ${bases} or more.`);
   const percent = values.percent ?? (values.hide ? '5' : undefined);
-  const recordsPerSecond = integer('--rate', values.rate ?? '10000', 1);
+  const recordsPerSecond = integer('--rate', values.rate ?? (hasTenants ? '2000' : '10000'), 1);
   return {
     where,
-    sides,
+    sides: hasTenants ? tenantSides(sides, tenantCounts, values.private) : sides,
+    tenantCounts,
+    arrivalMs: integer('--arrive', values.arrive ?? '0', 0),
     viewCounts: isFleet ? [FLEET_WISHES.length] : viewCounts,
     isFleet,
     codec,
@@ -134,9 +145,26 @@ export function readOptions() {
     freezeMs: 1000 * integer('--freeze', values.freeze ?? '10', 1),
     cpuLimit: values['cpu-limit'] === undefined ? undefined : multiple('--cpu-limit', values['cpu-limit']),
     stalled: integer('--stalled', values.stalled ?? '0', 0),
-    records: integer('--records', values.records ?? '600000', 1000),
+    records: integer('--records', values.records ?? (hasTenants ? '300000' : '600000'), 1000),
     batchRows: integer('--batch', values.batch ?? String(BATCH_RECORDS), 1, BATCH_ROWS_MAX),
   };
+}
+
+/** The other build comes first, with the first count, so that all are divided by it. Either all views are private or none. */
+function tenantSides(sides: readonly Side[], counts: readonly number[], isPrivate: boolean): Side[] {
+  const bases = isPrivate && { WINNOW_KAFKA_PRIVATE_BASES: TOPIC };
+  const withTenants = ({ listener, ...side }: Side, tenants: number): Side => ({
+    ...side,
+    listener: { ...listener, settings: { ...listener!.settings, ...bases } },
+    isPrivate,
+    tenants,
+  });
+  const others = sides.filter(({ listener }) => listener!.dist !== undefined);
+  const own = sides.filter((side) => !others.includes(side) && !side.isPrivate);
+  return [
+    ...others.map((side) => withTenants(side, counts[0]!)),
+    ...counts.flatMap((count) => own.map((side) => withTenants(side, count))),
+  ];
 }
 
 /** `kafka.cache_max=8MiB` becomes `WINNOW_KAFKA_CACHE_MAX` and `8MiB`. */

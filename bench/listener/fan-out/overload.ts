@@ -49,7 +49,7 @@ export async function measureOverload(scene: Scene): Promise<void> {
   console.log(`The service is frozen for ${freezeMs / 1000} s${limit}.`);
   await warmUpBroker(scene);
   for (const count of viewCounts) {
-    const runsBySide = await inTurns(sides, rounds, (side) => run(scene, side, scene.wishes(count)));
+    const runsBySide = await inTurns(sides, rounds, (side) => run(scene, side, scene.wishes(side, count)));
     console.log('');
     printRuns(count, sides, runsBySide);
     for (const [index, runs] of runsBySide.entries())

@@ -21,6 +21,8 @@ export interface ReadPlan {
   /** The number in the receipts of the first wish's reader. */
   readonly firstReader: number;
   readonly partitions: number;
+  /** The time from one reader's start to the next. */
+  readonly arrivalMs: number;
   readonly fromOffset: number;
   readonly receipts: Receipts;
 }
@@ -56,7 +58,7 @@ export function startKcats(plan: ReadPlan): Readers {
 export function startNodeReaders(plan: ReadPlan): Readers {
   const program = fileURLToPath(new URL('node-readers.js', import.meta.url));
   const mark = plan.receipts.hasChecksums ? 'checksum' : 'length';
-  const parameters = [program, ...wordsOf(plan), mark, ...plan.wishes.map(({ name }) => name)];
+  const parameters = [program, ...wordsOf(plan), mark, String(plan.arrivalMs), ...plan.wishes.map(({ name }) => name)];
   return readersOf([start(process.execPath, parameters, plan.receipts)]);
 }
 

@@ -18,7 +18,7 @@ import type { Options, Side } from './options.js';
 import { Producer, TOPIC, topicOf } from './producer.js';
 import { type ReadPlan, type Readers, startJavaReaders, startKcats, startNodeReaders } from './readers.js';
 import type { ReceiptForm, Receipts } from './receipts.js';
-import { cycleOf, FLEET_WISHES, HIDDEN_FIELDS, slotWish, type Wish } from './workload.js';
+import { cycleOf, FLEET_WISHES, HIDDEN_FIELDS, slotWish, tenantWish, type Wish } from './workload.js';
 
 /** A record with headers in a batch, with room to spare. */
 const DISK_BYTES_PER_RECORD = 900;
@@ -30,7 +30,8 @@ export interface Scene {
   readonly receiptsPath: string;
   /** Those of the process in which Java's consumers will run. */
   readonly waitingPids: readonly number[];
-  wishes(count: number): readonly Wish[];
+  /** A side with tenants has its own count. */
+  wishes(side: Side, count: number): readonly Wish[];
   /** Writes a backlog of at least that many records. */
   fill(records: number, batchRows: number): Promise<void>;
   /** Starts the side's services, if it has any, with a view for each wish. */
@@ -39,6 +40,7 @@ export interface Scene {
 }
 
 export interface OpenSide extends Metered {
+  readonly wishes: readonly Wish[];
   readonly isDirect: boolean;
   readonly servicePids: readonly number[];
   readonly receiptForm: ReceiptForm;
@@ -61,8 +63,8 @@ export async function onScene(options: Options, work: (scene: Scene) => Promise<
     started.add(server);
     const { dataFolder } = server;
     const address = hasLogins ? `localhost:${loginPort}` : server.address;
-    const views = wishesOf(options, Math.max(...options.viewCounts)).map(({ name }) => name);
-    if (hasLogins) await grantRights(server.address, views);
+    const views = options.sides.flatMap((side) => wishesOf(options, side, Math.max(...options.viewCounts)));
+    if (hasLogins) await grantRights(server.address, [...new Set(views.map(({ name }) => name))]);
     const java = options.readers === 'java' ? new JavaConsumer(address, 'listener/fan-out/Readers.java') : undefined;
     if (java !== undefined) started.add(java);
     const admin = KafkaClient.start(server.address);
@@ -81,10 +83,12 @@ export async function onScene(options: Options, work: (scene: Scene) => Promise<
     const producerSockets = new Set((await socketsAt([port])).map(({ name }) => name));
     const broker = { address, port, pid: server.pid(), producerSockets };
 
+    const viewsMade = new Map<string, number>();
     const open = async (side: Side, wishes: readonly Wish[]): Promise<OpenSide> => {
       const isProfiled = side === options.sides[0] && options.profileFolder;
       const profiles = isProfiled && mkdtempSync(join(isProfiled, 'profile-'));
-      const catalog = join(folder, `catalog-${options.sides.findIndex(({ name }) => name === side.name)}.db`);
+      const place = options.sides.findIndex(({ name, tenants }) => name === side.name && tenants === side.tenants);
+      const catalog = join(folder, `catalog-${place}.db`);
       const listeners: Listener[] = [];
       while (side.listener !== undefined && listeners.length < options.replicas) {
         const listener = await startListener(hasLogins ? loginUrl(address) : address, catalog, {
@@ -97,7 +101,8 @@ export async function onScene(options: Options, work: (scene: Scene) => Promise<
           nodeArguments: profiles ? ['--cpu-prof', `--cpu-prof-dir=${profiles}`] : [],
         });
         started.add(listener.service);
-        if (listeners.length === 0) await createViews(listener, side, wishes, options.bases);
+        if (viewsMade.get(catalog) !== wishes.length) await createViews(listener, side, wishes, options.bases);
+        viewsMade.set(catalog, wishes.length);
         listeners.push(listener);
       }
       const isDirect = listeners.length === 0;
@@ -109,6 +114,7 @@ export async function onScene(options: Options, work: (scene: Scene) => Promise<
         broker,
         producer,
         listeners,
+        wishes,
         isDirect,
         servicePids: listeners.map(({ service }) => service.pid),
         receiptForm: { isRewritten, hasChecksums, isQuiet: options.isQuiet },
@@ -119,6 +125,7 @@ export async function onScene(options: Options, work: (scene: Scene) => Promise<
           wishes,
           firstReader: 0,
           partitions: options.partitions,
+          arrivalMs: options.arrivalMs,
           fromOffset,
           receipts,
         }),
@@ -143,7 +150,7 @@ export async function onScene(options: Options, work: (scene: Scene) => Promise<
       broker,
       receiptsPath: join(folder, 'receipts'),
       waitingPids: java === undefined ? [] : [java.pid],
-      wishes: (count) => wishesOf(options, count),
+      wishes: (side, count) => wishesOf(options, side, count),
       fill: (records, batchRows) => fill(producer, dataFolder, records, batchRows),
       open,
       async startReaders(plan) {
@@ -183,7 +190,8 @@ function replicaOf(reader: number, { bases, replicas }: Options): number {
   return ((reader % bases) + Math.floor(reader / bases)) % replicas;
 }
 
-function wishesOf({ isFleet, percent }: Options, count: number): readonly Wish[] {
+function wishesOf({ isFleet, percent }: Options, { tenants }: Side, count: number): readonly Wish[] {
+  if (tenants !== undefined) return Array.from({ length: tenants }, (_, tenant) => tenantWish(tenant, tenants));
   return isFleet ? FLEET_WISHES : Array.from({ length: count }, (_, view) => slotWish(view, percent));
 }
 

@@ -2,6 +2,7 @@
  * The records of a topic, and what each reader wants of them. The topic repeats one cycle of `orbit` records, so that
  * the producer only copies bytes. Plain JavaScript decides which records a reader must get.
  */
+import { hash } from 'node:crypto';
 import { decodeHeaderBlock, textHeaders } from '../../../src/segment/header-block.js';
 import { payloadInCodec } from '../../datasets/orbit-codecs.js';
 import { ORBIT_SCHEMA_IDS } from '../../datasets/orbit-schemas.js';
@@ -19,6 +20,7 @@ export interface CycleRecord {
 
 /** What the filters read of a payload. */
 export interface Change {
+  readonly [field: `tenant_of_${number}`]: string;
   readonly table: string;
   readonly op: string;
   readonly changed: readonly string[];
@@ -55,12 +57,22 @@ export const HIDDEN_FIELDS = ['before.mode', 'after.mode', 'source.region'];
 /** Finds those in the JSON of a record, each with a comma. */
 const HIDDEN_MEMBERS = /"(?:mode|region)":"[^"]*",|,"(?:mode|region)":"[^"]*"/g;
 
+interface CycleOptions {
+  readonly isFleet: boolean;
+  readonly codec: keyof typeof PREFIXES;
+  readonly tenantCounts?: readonly number[];
+}
+
 /** The records of `fleet` have headers, and no others do. */
-export function cycleOf({ isFleet, codec }: { isFleet: boolean; codec: keyof typeof PREFIXES }): CycleRecord[] {
+export function cycleOf({ isFleet, codec, tenantCounts = [] }: CycleOptions): CycleRecord[] {
+  const lots = shuffledPlaces();
   const json = orbitDataset({ extraBytes: isFleet ? FLEET_EXTRA_BYTES : 0 });
   const valueOf = (payload: Uint8Array): Uint8Array => Buffer.concat([PREFIXES[codec], payloadInCodec(codec, payload)]);
   return Array.from({ length: CYCLE_RECORDS }, (_, index) => {
-    const { payload, headers } = json.record(index);
+    const { payload: change, headers } = json.record(index);
+    // Each number of tenants has a field, so that sides with different numbers can read the same topic.
+    const tenants = tenantCounts.map((count) => `"tenant_of_${count}":"t${lots[index]! % count}",`);
+    const payload = Buffer.concat([Buffer.from(`{${tenants.join('')}`), change.subarray(1)]);
     const hidden = Buffer.from(payload)
       .toString()
       .replaceAll(HIDDEN_MEMBERS, (member) => (codec === 'avro' ? member.replace(/:".*"/, ':""') : ''));
@@ -71,6 +83,12 @@ export function cycleOf({ isFleet, codec }: { isFleet: boolean; codec: keyof typ
       change: JSON.parse(Buffer.from(payload).toString()) as Change,
     };
   });
+}
+
+/** All tenants get about as many records, at irregular times. */
+function shuffledPlaces(): number[] {
+  const lots = Array.from({ length: CYCLE_RECORDS }, (_, place) => hash('sha1', String(place)));
+  return [...lots.keys()].sort((one, other) => (lots[one]! < lots[other]! ? -1 : 1));
 }
 
 /** Kafka's headers have no types. */
@@ -89,6 +107,11 @@ export function slotWish(view: number, percent: number = SLOT_PERCENTS[view % SL
     cel: `source.slot >= ${from} && source.slot < ${to}`,
     wants: ({ source }) => source.slot >= from && source.slot < to,
   };
+}
+
+export function tenantWish(tenant: number, count: number): Wish {
+  const [field, value] = [`tenant_of_${count}`, `t${tenant}`] as const;
+  return { name: `tenant-${count}-${tenant}`, cel: `${field} == "${value}"`, wants: (one) => one[field] === value };
 }
 
 const SAFE_UPDATE = 'table == "satellites" && op == "u" && after.mode == "safe"';
