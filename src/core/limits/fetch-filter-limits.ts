@@ -19,13 +19,27 @@ export const SPARE_BATCH_BYTES_MAX = 8 * MIB;
 /** A smaller result is copied between threads, which is then cheaper than to transfer it. */
 export const FETCH_TRANSFER_BYTES_MIN = 16 * KIB;
 
-/** How many planned filters are kept, and their bytes. One that was forgotten is planned again. */
-export const FETCH_FILTERS_MAX = 4096;
-export const FETCH_FILTERS_BYTES_MAX = 32 * MIB;
+/** How many planned filters are kept: those of a full catalog. One that was forgotten is planned again. */
+export const FETCH_FILTERS_MAX = 16_384;
+export const FETCH_FILTERS_BYTES_MAX = 64 * MIB;
 
-/** The most filters in one pass, and the bytes of their texts and schemas. Each new one compiles them all again. */
-export const SHARED_FILTERS_MAX = 512;
+/** A program is full with this many filters, or bytes of their texts and schemas. Further filters share another. */
+export const SHARED_FILTERS_MAX = 4096;
 export const SHARED_FILTERS_BYTES_MAX = 4 * MIB;
+
+/**
+ * A program of at least this many filters rests after it was compiled, and takes no new one. Linking costs a worker about
+ * 20 µs for each filter, so filters that keep arriving take a fiftieth of its time.
+ */
+export const PROGRAM_REST_FILTERS_MIN = 64;
+export const PROGRAM_REST_MS_PER_FILTER = 1;
+
+/**
+ * This many new filters of a topic are tried alone in each period, and the others together. A program that fails is split
+ * into as many trials, so three failures find one filter among 4,096.
+ */
+export const TRIALS_MAX = 16;
+export const TRIALS_PERIOD_MS = 1000;
 
 /** How many topics, partitions and readers of a partition are remembered. To forget one only costs some sharing. */
 export const SHARED_TOPICS_MAX = 1024;

@@ -33,8 +33,8 @@ import { type PlannedFilter, PlannedFilters } from './planned-filters.js';
 import { ResultMemory } from './result-memory.js';
 import { SchemaQuestions } from './schema-questions.js';
 import { type PlannedPass, SharedPasses } from './shared-passes.js';
-import { SharedPrograms } from './shared-program.js';
 import { SizeStops } from './size-stops.js';
+import { ProgramsByTopic } from './topic-programs.js';
 import { SHARD, type TurnOptions, Turns } from './turns.js';
 import { ViewPasses } from './view-passes.js';
 import { WorkerLosses } from './worker-losses.js';
@@ -71,7 +71,7 @@ export class FetchFilter implements FiltersFetches {
     this.filters = new PlannedFilters(fetched);
     this.memory = new ResultMemory(keptBytesMax, clock);
     this.turns = new Turns(options);
-    const programs = new SharedPrograms(this.filters);
+    const programs = new ProgramsByTopic();
     const room = Math.min(SHARED_PASS_BYTES_MAX, keptBytesMax * SHARED_PASS_SHARE);
     this.sharing = new SharedPasses(programs, this.memory, clock, room);
     this.viewPasses = new ViewPasses(this.turns, programs, clock, room);

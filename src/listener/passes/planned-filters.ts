@@ -12,6 +12,8 @@ import { sharedCopyOf } from '../../run/slice-driver.js';
 /** Filters in the form that workers compile and cache. */
 export interface FetchProgram {
   readonly scanKey: string;
+  /** See `FilterSetSpec`. */
+  readonly series: string;
   readonly spec: SharedArrayBuffer;
   readonly compileMs: number;
 }
@@ -28,6 +30,15 @@ export interface PlannedFilter {
 }
 
 let programs = 0;
+
+/** `series` is that of the program which this one replaces. */
+export function fetchProgramOf(members: readonly Pick<PlannedFilter, 'entry' | 'schemas'>[], series?: string): FetchProgram {
+  const byId = new Map(members.flatMap(({ schemas }) => schemas.map((schema) => [schema.id, schema] as const)));
+  const scanKey = `fetch ${(programs += 1)}`;
+  series ??= scanKey;
+  const spec: FilterSetSpec = { filters: members.map(({ entry }) => entry), schemas: [...byId.values()], series };
+  return { scanKey, series, spec: sharedCopyOf(packedForThread(spec)), compileMs: compileMsOf(spec) };
+}
 
 export class PlannedFilters {
   private readonly known = new RecentlyUsed<PlannedFilter>(FETCH_FILTERS_MAX, FETCH_FILTERS_BYTES_MAX);
@@ -52,19 +63,11 @@ export class PlannedFilters {
       serial: programs,
       entry,
       schemas,
-      alone: this.program([{ entry, schemas }]),
+      alone: fetchProgramOf([{ entry, schemas }]),
       hasFailed: false,
     };
     this.known.set(this.keyOf(resolved), filter, filter.alone.spec.byteLength);
     return filter;
-  }
-
-  program(members: readonly Pick<PlannedFilter, 'entry' | 'schemas'>[]): FetchProgram {
-    const byId = new Map(members.flatMap(({ schemas }) => schemas.map((schema) => [schema.id, schema] as const)));
-    const filters = members.map(({ entry }) => entry);
-    const spec: FilterSetSpec = { filters, schemas: [...byId.values()] };
-    programs += 1;
-    return { scanKey: `fetch ${programs}`, spec: sharedCopyOf(packedForThread(spec)), compileMs: compileMsOf(spec) };
   }
 
   private keyOf(resolved: ResolvedEntry): string {

@@ -73,11 +73,17 @@ export class PassMarks {
   /** The first offset that the pass judged. */
   readonly from: number;
   readonly cells: ArrayLike<number>;
+  /** How many stretches keep it in memory. */
+  holders = 0;
   #last: { readonly kind: Marker; readonly offset: number; readonly batch: Uint8Array } | undefined;
 
   constructor(from: number, cells: ArrayLike<number>) {
     this.from = from;
     this.cells = cells;
+  }
+
+  get memoryBytes(): number {
+    return CELL_BYTES * this.cells.length;
   }
 
   /** Returns the last mark that isn't behind `offset`. */
@@ -104,10 +110,10 @@ export class ReadyBatches implements FilterResults {
   readonly bytes: Uint8Array;
   readonly steps: ArrayLike<number>;
   readonly leftOut: readonly number[];
-  readonly #marks: PassMarks;
+  readonly marks: PassMarks;
 
   constructor(marks: PassMarks, { bytes, steps, leftOut }: FilterResults) {
-    this.#marks = marks;
+    this.marks = marks;
     this.bytes = bytes;
     this.steps = steps;
     this.leftOut = leftOut;
@@ -126,9 +132,9 @@ export class ReadyBatches implements FilterResults {
     return this.#lastOffsetAt(this.steps, this.steps.length === 0 ? START : this.steps.length - STEP_CELLS);
   }
 
-  /** The memory that it keeps in use. The marks count in full, although other filters share them. */
+  /** The memory that it keeps in use. The marks aren't part of it, because all filters share them. */
   get memoryBytes(): number {
-    return this.bytes.length + CELL_BYTES * (this.#marks.cells.length + this.steps.length + this.leftOut.length);
+    return this.bytes.length + CELL_BYTES * (this.steps.length + this.leftOut.length);
   }
 
   /**
@@ -136,8 +142,7 @@ export class ReadyBatches implements FilterResults {
    * Returns undefined if that is nothing, or if `from` is in the middle of a batch.
    */
   take(from: number, lastMax: number, room: number, counts: FilterCounts): Judged | undefined {
-    const { steps } = this;
-    const marks = this.#marks;
+    const { steps, marks } = this;
     let step = 0;
     while (step < steps.length && steps[step + MARK_LAST_OFFSET]! < from) step += STEP_CELLS;
     if (step === steps.length) return undefined;
@@ -177,7 +182,7 @@ export class ReadyBatches implements FilterResults {
   }
 
   #lastOffsetAt(cells: ArrayLike<number>, at: number): number {
-    return at === START ? this.#marks.from - 1 : cells[at + MARK_LAST_OFFSET]!;
+    return at === START ? this.marks.from - 1 : cells[at + MARK_LAST_OFFSET]!;
   }
 
   /** Adds what the steps after `before` and up to `last` have kept and left out. */

@@ -29,21 +29,20 @@ import type { PlannedFilter } from './planned-filters.js';
 import type { Unjudged } from './unjudged.js';
 import { Follower, type Followers, type Pass, type Reader } from './pass.js';
 import type { ResultMemory } from './result-memory.js';
-import type { SharedProgram, SharedPrograms } from './shared-program.js';
+import type { ProgramPass, ProgramsByTopic, TopicPrograms } from './topic-programs.js';
 
 /** A pass that a worker is to run. */
-export interface PlannedPass {
+export interface PlannedPass extends ProgramPass {
   readonly pass: Pass;
   readonly job: FetchJob;
   readonly compileMs: number;
-  readonly filters: readonly PlannedFilter[];
-  readonly program: SharedProgram;
+  readonly programs: TopicPrograms;
   /** Followers must compare their batches with these. */
   readonly unjudged: Unjudged;
 }
 
 export class SharedPasses {
-  private readonly programs: SharedPrograms;
+  private readonly programs: ProgramsByTopic;
   private readonly memory: ResultMemory;
   private readonly clock: Clock;
   /** A pass ends once its followers' results have this many bytes. */
@@ -52,7 +51,7 @@ export class SharedPasses {
   /** Oldest first. */
   private readonly kept = new Set<Pass>();
 
-  constructor(programs: SharedPrograms, memory: ResultMemory, clock: Clock, room: number) {
+  constructor(programs: ProgramsByTopic, memory: ResultMemory, clock: Clock, room: number) {
     this.programs = programs;
     this.memory = memory;
     this.clock = clock;
@@ -86,10 +85,10 @@ export class SharedPasses {
     const expected = isSpecial || isHuge ? [] : this.expected(this.followersOf(request), unjudged, readerOf(run));
     const { stream, topic, partition, compression, acquired } = request;
     const { batches, at, next: from } = unjudged;
-    const shared = this.programs.of(stream, topic);
+    const programs = this.programs.of(stream, topic);
     const pass = this.newPass(from, batches.lastOffset, ended);
-    const filters = this.join(pass, filter, expected, shared);
-    const { program, numbers } = shared.programFor(filters);
+    const { program: shared, filters } = this.join(pass, filter, expected, programs);
+    const { program, numbers } = shared.programFor(filters, this.clock.nowMs());
     const job = {
       scanKey: program.scanKey,
       spec: program.spec,
@@ -106,15 +105,15 @@ export class SharedPasses {
       compression,
     };
     const compileMs = program.compileMs + (run.met?.compileMs ?? 0);
-    return { pass, job, compileMs, filters, program: shared, unjudged };
+    return { pass, job, compileMs, filters, program: shared, programs, unjudged };
   }
 
   /** Takes a worker's answer to a pass, before its leader takes it. Release the results when that is done. */
-  finish({ pass, filters, program, unjudged }: PlannedPass, reply: FetchPassReply): PassResults {
+  finish({ pass, filters, program, programs, unjudged }: PlannedPass, reply: FetchPassReply): PassResults {
     const results = new PassResults(reply, pass.from);
     const { end } = results;
     results.hold();
-    program.notePass(filters, reply.slow, this.clock.nowMs());
+    programs.notePass({ program, filters }, reply.slow, this.clock.nowMs());
     if (pass.followers.size === 0 || end === undefined) return results;
     pass.lastOffset = end.lastOffset;
     pass.batches = unjudged.batches.copy(unjudged.at, unjudged.batches.endOf(unjudged.at + end.fetchedAt));
@@ -127,8 +126,8 @@ export class SharedPasses {
     return results;
   }
 
-  fail({ program, filters }: PlannedPass): void {
-    program.noteFailure(filters, this.clock.nowMs());
+  fail(planned: PlannedPass): void {
+    planned.programs.noteFailure(planned, this.clock.nowMs());
   }
 
   /** From now on, no run waits for the pass. */
@@ -179,24 +178,25 @@ export class SharedPasses {
     return pass;
   }
 
-  /** Lets those readers follow whose filters may run with the leader's. Returns the filters of the pass. */
+  /** Lets those readers follow whose filters may run with the leader's. */
   private join(
     pass: Pass,
     leader: PlannedFilter,
     expected: readonly Follower[],
-    shared: SharedProgram,
-  ): PlannedFilter[] {
+    programs: TopicPrograms,
+  ): ProgramPass {
     const nowMs = this.clock.nowMs();
+    const program = programs.programOf(leader, nowMs);
     const places = new Map([[leader, 0]]);
     for (const follower of expected) {
       const { filter } = follower;
       if (!places.has(filter)) {
-        if (!shared.admit(leader, nowMs) || !shared.admit(filter, nowMs)) continue;
+        if (programs.programOf(filter, nowMs) !== program) continue;
         places.set(filter, places.size);
       }
       follower.join(pass, places.get(filter)!);
     }
-    return [...places.keys()];
+    return { program, filters: [...places.keys()] };
   }
 
   /** Returns the readers that will probably ask for these batches, and that no other pass serves. */

@@ -8,22 +8,21 @@ import { Refusal } from '../../core/error-codes.js';
 import type { FetchedBatches } from '../../kafka/client/fetched-batches.js';
 import type { Compression } from '../../scan/fetch/fetch-task.js';
 import { readViewReply, type ViewJob, type ViewPassReply } from '../../scan/fetch/view-task.js';
-import type { PlannedFilter } from './planned-filters.js';
 import { PassMarks, ReadyBatches } from './ready-batches.js';
-import type { SharedProgram, SharedPrograms } from './shared-program.js';
+import type { ProgramPass, ProgramsByTopic, TopicPrograms } from './topic-programs.js';
 import { LIVE_SHARD, SHARD, type Turns } from './turns.js';
 
-export interface ViewPass {
-  readonly program: SharedProgram;
+export interface ViewPass extends ProgramPass {
+  readonly programs: TopicPrograms;
   readonly topic: string;
   readonly partition: number;
   readonly compression: Compression;
-  /** Several must all have been admitted to the program. */
-  readonly filters: readonly PlannedFilter[];
   readonly batches: FetchedBatches;
   /** The first offset to judge, and the position of its batch. */
   readonly from: number;
   readonly at: number;
+  /** See `PassJob`. */
+  readonly joins: readonly number[];
 }
 
 export type PassOutcome =
@@ -50,13 +49,13 @@ const NOBODY_LEAVES = new AbortController().signal;
 setMaxListeners(0, NOBODY_LEAVES);
 
 export class ViewPasses {
-  readonly programs: SharedPrograms;
+  readonly programs: ProgramsByTopic;
   readonly #turns: Turns;
   readonly #clock: Clock;
   readonly #room: number;
 
   /** A task ends once its results have `room` bytes. */
-  constructor(turns: Turns, programs: SharedPrograms, clock: Clock, room: number) {
+  constructor(turns: Turns, programs: ProgramsByTopic, clock: Clock, room: number) {
     this.programs = programs;
     this.#turns = turns;
     this.#clock = clock;
@@ -89,9 +88,9 @@ export class ViewPasses {
     const jobs: { job: ViewJob; compileMs: number }[] = [];
     let before: ViewPass | undefined;
     for (const pass of passes) {
-      const { topic, partition, compression, batches, from, at } = pass;
+      const { topic, partition, compression, batches, from, at, joins } = pass;
       if (before === undefined || !haveSameTerms(before, pass)) {
-        const { program, numbers } = pass.program.programFor(pass.filters);
+        const { program, numbers } = pass.program.programFor(pass.filters, this.#clock.nowMs());
         const { scanKey, spec, compileMs } = program;
         jobs.push({
           job: { scanKey, spec, filters: numbers, topic, compression, parts: [] },
@@ -100,18 +99,18 @@ export class ViewPasses {
       }
       const { aborted } = batches;
       const part = { partition, records: at === 0 ? batches.bytes : batches.bytes.subarray(at), from };
-      jobs.at(-1)!.job.parts.push(aborted.length === 0 ? part : { ...part, aborted });
+      jobs.at(-1)!.job.parts.push(aborted.length + joins.length === 0 ? part : { ...part, aborted, joins });
       before = pass;
     }
     return jobs;
   }
 
-  /** Any filter of the task may have cost its worker, so each must prove itself alone. */
+  /** Any filter of the task may have cost its worker. */
   #loseTask(passes: readonly ViewPass[]): PassOutcome[] {
     const nowMs = this.#clock.nowMs();
     const isOneFilter = new Set(passes.flatMap(({ filters }) => filters)).size === 1;
-    return passes.map(({ program, filters }) => {
-      for (const filter of filters) program.noteFailure([filter], nowMs);
+    return passes.map((pass) => {
+      pass.programs.noteLoss(pass, nowMs);
       return isOneFilter ? FAILED : UNDONE;
     });
   }
@@ -127,16 +126,17 @@ function haveSameTerms(one: ViewPass, other: ViewPass): boolean {
 }
 
 function outcomeOf(
-  { program, filters, from, batches }: ViewPass,
+  pass: ViewPass,
   reply: ViewPassReply | undefined,
   nowMs: number,
 ): PassOutcome {
+  const { programs, filters, from, batches } = pass;
   if (reply === undefined) return UNDONE;
   if ('problem' in reply) {
-    program.noteFailure(filters, nowMs);
+    programs.noteFailure(pass, nowMs);
     return filters.length === 1 ? FAILED : UNDONE;
   }
-  program.notePass(filters, reply.slow, nowMs);
+  programs.notePass(pass, reply.slow, nowMs);
   if (reply.marks.length === 0) return FAILED;
   const marks = new PassMarks(from, reply.marks);
   const rejected = ReadyBatches.rejecting(marks);

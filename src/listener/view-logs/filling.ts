@@ -5,12 +5,12 @@
  * For example, A is at 40, B at 90, and pieces cover 40 to 120. A's filter runs up to B's piece, and then both run.
  *
  * Invariants:
- * - A filter that is new, slow or has failed runs in tasks of its own, so it holds up no other.
+ * - A trial (../passes/topic-programs.ts) runs in tasks of its own, so it holds up no other filter.
  * - A piece is held while a worker reads it.
  */
 import type { FilteringOptions } from '../fetch-options.js';
-import type { PlannedFilter } from '../passes/planned-filters.js';
 import type { SharedProgram } from '../passes/shared-program.js';
+import type { TopicPrograms } from '../passes/topic-programs.js';
 import { Unjudged } from '../passes/unjudged.js';
 import type { PassOutcome, ViewPass } from '../passes/view-passes.js';
 import type { BatchMemory } from './batch-memory.js';
@@ -22,8 +22,8 @@ import { Stretch, type ViewLog } from './view-log.js';
 interface Lane {
   /** True for the pieces that a round has just brought. */
   readonly isLive: boolean;
-  /** Set for a filter that runs alone. Otherwise the lane is for all filters that may share. */
-  readonly alone?: PlannedFilter;
+  /** Without it, the lane is for all programs that are no trials. */
+  readonly trial?: SharedProgram;
   /** The fetched bytes to plan for one task. It follows what a turn gets through, because the rest is planned in vain. */
   taskBytes: number;
 }
@@ -48,8 +48,8 @@ export class Filling {
   #isPumping = false;
   /** By log: the latest piece of its backlog, until that is filtered. Its readers ask again then. */
   readonly #filling = new Map<KeptLog, Piece>();
-  /** What waits for each filter that runs alone. The piece is held, because one that is too large to be kept would go. */
-  readonly #apart = new Map<PlannedFilter, Map<KeptLog, Piece>>();
+  /** What waits for each trial. The piece is held, because one that is too large to be kept would go. */
+  readonly #apart = new Map<SharedProgram, Map<KeptLog, Piece>>();
   /** By log: the offset of the pass that last filled a task. Readers beyond the next gap in its pieces come next. */
   readonly #turns = new WeakMap<KeptLog, number>();
 
@@ -104,17 +104,17 @@ export class Filling {
     if (this.#noted.size > 0) void this.#pump();
   }
 
-  async #runAlone(alone: PlannedFilter): Promise<void> {
-    const lane = { isLive: false, alone, taskBytes: TASK_BYTES_MIN };
-    for (let held = this.#apart.get(alone)!; held.size > 0; held = this.#apart.get(alone)!) {
-      this.#apart.set(alone, new Map());
+  async #runTrial(trial: SharedProgram): Promise<void> {
+    const lane = { isLive: false, trial, taskBytes: TASK_BYTES_MIN };
+    for (let held = this.#apart.get(trial)!; held.size > 0; held = this.#apart.get(trial)!) {
+      this.#apart.set(trial, new Map());
       const all = (): Work => new Map(Array.from(held.keys(), (log) => [log, 0]));
       await this.#run(all(), lane);
-      // It may have proved itself by now.
+      // Its filters may have proved themselves by now.
       await this.#run(all(), this.#behind);
       for (const { block } of held.values()) this.#memory.release(block);
     }
-    this.#apart.delete(alone);
+    this.#apart.delete(trial);
   }
 
   /** Runs one task after another, until these logs need no more passes in this lane. */
@@ -145,11 +145,11 @@ export class Filling {
     let bytes = 0;
     for (const [log, fromMin] of work) {
       work.delete(log);
-      const program = this.#options.fetchFilter.viewPasses.programs.of(this.#options.settings.stream, log.topic);
+      const programs = this.#options.fetchFilter.viewPasses.programs.of(this.#options.settings.stream, log.topic);
       const last = lane.isLive ? undefined : this.#turns.get(log);
       let turn = last === undefined ? fromMin : log.firstMissing(last, Infinity)!;
       for (;;) {
-        const pass = this.#planPass(log, turn, lane, program, nowMs);
+        const pass = this.#planPass(log, turn, lane, programs, nowMs);
         if (pass === undefined && turn <= fromMin) break;
         if (pass === undefined) turn = fromMin;
         if (pass === undefined || pass === 'unusual') continue;
@@ -169,10 +169,10 @@ export class Filling {
     log: KeptLog,
     fromMin: number,
     lane: Lane,
-    program: SharedProgram,
+    programs: TopicPrograms,
     nowMs: number,
   ): PlannedPass | 'unusual' | undefined {
-    let slowest: { readonly from: number; readonly piece: Piece; readonly view: ViewLog } | undefined;
+    let slowest: Pick<PlannedPass, 'from' | 'piece' | 'program' | 'compression'> | undefined;
     for (const reader of log.readers) {
       const { unjudged: from, view } = reader;
       if (from === undefined) continue;
@@ -180,17 +180,21 @@ export class Filling {
       if (from < fromMin && lane.isLive && reader.isLive) reader.askForMore(nowMs);
       if (from < fromMin || from >= (slowest?.from ?? Infinity)) continue;
       const piece = reader.isActive(nowMs) ? log.pieceAt(from) : undefined;
-      if (piece !== undefined && this.#isInLane(view!, log, piece, lane, program, nowMs))
-        slowest = { from, piece, view: view! };
+      if (piece === undefined) continue;
+      const program = programs.programOf(view!.filter, nowMs);
+      if (this.#isInLane(program, log, piece, lane)) slowest = { from, piece, program, compression: view!.compression };
     }
     if (slowest === undefined) return undefined;
-    const { from, piece, view: first } = slowest;
+    const { from, piece, program, compression } = slowest;
     const members: PlannedPass['members'][number][] = [];
+    const starts = new Set<number>();
     for (const view of log.views) {
-      const start = view.compression === first.compression ? view.firstWanted(from, piece.next) : undefined;
-      if (start === undefined || (start > from && isInsideBatch(piece, start))) continue;
-      if (view === first || this.#isInLane(view, log, piece, lane, program, nowMs))
-        members.push({ view, reserved: view.reserve(start, piece.next) });
+      const start = view.compression === compression ? view.firstWanted(from, piece.next) : undefined;
+      if (start === undefined) continue;
+      const own = programs.programOf(view.filter, nowMs);
+      if (!this.#isInLane(own, log, piece, lane) || own !== program) continue;
+      members.push({ view, reserved: view.reserve(start, piece.next) });
+      if (start > from) starts.add(start);
     }
     const { batches } = piece;
     const { topic, index: partition } = log;
@@ -206,39 +210,22 @@ export class Filling {
     }
     this.#memory.hold(piece.block);
     const filters = members.map(({ view }) => view.filter);
-    return {
-      log,
-      piece,
-      members,
-      program,
-      topic,
-      partition,
-      compression: first.compression,
-      filters,
-      batches,
-      from,
-      at,
-    };
+    const { topic, index: partition } = log;
+    const joins = [...starts].sort((one, other) => one - other);
+    return { log, piece, members, programs, program, topic, partition, compression, filters, batches, from, at, joins };
   }
 
-  /** A filter that may not share is handed to its own lane. */
-  #isInLane(
-    { filter }: ViewLog,
-    log: KeptLog,
-    piece: Piece,
-    lane: Lane,
-    program: SharedProgram,
-    nowMs: number,
-  ): boolean {
-    if (lane.alone !== undefined) return filter === lane.alone && !program.admit(filter, nowMs);
-    if (program.admit(filter, nowMs)) return true;
-    const isRunning = this.#apart.has(filter);
-    const held = this.#apart.get(filter) ?? new Map<KeptLog, Piece>();
+  /** A trial is handed to its own lane. */
+  #isInLane(program: SharedProgram, log: KeptLog, piece: Piece, lane: Lane): boolean {
+    if (lane.trial !== undefined) return program === lane.trial;
+    if (!program.isTrial) return true;
+    const isRunning = this.#apart.has(program);
+    const held = this.#apart.get(program) ?? new Map<KeptLog, Piece>();
     if (!held.has(log)) {
       this.#memory.hold(piece.block);
-      this.#apart.set(filter, held.set(log, piece));
+      this.#apart.set(program, held.set(log, piece));
     }
-    if (!isRunning) queueMicrotask(() => void this.#runAlone(filter));
+    if (!isRunning) queueMicrotask(() => void this.#runTrial(program));
     return false;
   }
 
@@ -263,12 +250,6 @@ export class Filling {
   }
 }
 
-/** A pass marks only the ends of batches. So a reader at 12, in the batch 10–14, can use only a pass that begins at 12. */
-function isInsideBatch({ batches }: Piece, offset: number): boolean {
-  const { at, bytesLeft } = new Unjudged(batches, offset);
-  return bytesLeft > 0 && batches.firstOffsetOf(at) < offset;
-}
-
 function nextTaskBytes(before: number, passes: readonly PlannedPass[], outcomes: readonly PassOutcome[]): number {
   let bytes = 0;
   for (const [index, { batches, at }] of passes.entries()) {
@@ -287,7 +268,7 @@ function giveResults(pass: PlannedPass, outcome: Extract<PassOutcome, { is: 'jud
   for (let place = 0; place < members.length; place++) {
     const { view, reserved } = members[place]!;
     const batches = results[place] ?? rejected;
-    if (batches === rejected && reserved.from === from && reserved.next === next) {
+    if (batches === rejected && reserved.from === from && (reserved.next === next || (reserved.next > next && next > lastOffset))) {
       shared ??= [
         new Stretch(
           members.map((member) => member.view),

@@ -57,13 +57,20 @@ export class Stretch implements KeptResult {
   }
 
   hold(memory: ResultMemory): void {
-    if (this.#holders++ === 0) memory.add(this);
+    const { content } = this;
+    if (this.#holders++ > 0) return;
+    memory.add(this);
+    if (typeof content !== 'string' && content.marks.holders++ === 0) memory.resize(content.marks.memoryBytes);
   }
 
   release(memory: ResultMemory): void {
+    const { content } = this;
     if (this.#holders === 0 || --this.#holders > 0) return;
+    if (typeof content !== 'string') {
+      discard(content.bytes);
+      if (--content.marks.holders === 0) memory.resize(-content.marks.memoryBytes);
+    }
     memory.remove(this);
-    if (typeof this.content !== 'string') discard(this.content.bytes);
   }
 
   drop(): void {

@@ -19,12 +19,7 @@ import type { Clock } from '../../core/clock.js';
 import { domainDigest } from '../../core/digest.js';
 import { type ErrorCode, type Problem, Refusal, refuse } from '../../core/error-codes.js';
 import type { Kernel } from '../../core/kernel.js';
-import {
-  FETCHED_PAYLOAD_BYTES,
-  PATTERNS_PER_SCAN_MAX,
-  PATTERNS_PER_WORKER_MAX,
-  PAYLOAD_BYTES_MAX,
-} from '../../core/limits/limits.js';
+import { FETCHED_PAYLOAD_BYTES, PATTERNS_PER_SCAN_MAX, PAYLOAD_BYTES_MAX } from '../../core/limits/limits.js';
 import { FILTER_OPTION_LIST, hidesFields, type OptionName } from '../../core/options/filter-options.js';
 import { ValueTape } from '../../core/record/value-tape.js';
 import {
@@ -38,7 +33,7 @@ import { OUTSIDE_OPTIONS, savedValues } from '../../filter/dialect/filter-option
 import { type EvaluationLimits, EVERYTHING, type LoweredFilter } from '../../filter/ir.js';
 import { compileProgram, type Program } from '../../filter/engine/program.js';
 import { regexesOf } from '../../filter/text/pattern-bound.js';
-import type { CompiledRegex, RegexEngine } from '../../filter/text/regex.js';
+import type { RegexEngine } from '../../filter/text/regex.js';
 import { type ContinuationBinding, NO_DIGEST } from '../../wire/continuation.js';
 import { decodeFromThread } from '../../wire/msgpack.js';
 import type { ResolvedPolicy, PagePolicy } from '../../wire/policy.js';
@@ -46,10 +41,10 @@ import { readerOf, SlotRows } from '../count/slot-rows.js';
 import type { OutputRules } from '../output.js';
 import { Hiding } from './hiding.js';
 import { checkOptionSchemas } from './option-schemas.js';
+import { PatternCache, patternKey } from './pattern-cache.js';
 import { programInputs } from './program-inputs.js';
 import { RecentlyUsed } from '../../core/recently-used.js';
-import { SHARED_TOPICS_MAX } from '../../core/limits/fetch-filter-limits.js';
-import { noCounters } from '../counters.js';
+import { FETCH_FILTERS_MAX, SHARED_TOPICS_MAX } from '../../core/limits/fetch-filter-limits.js';
 import { SchemaCache, type SeenSchemas } from './schema-cache.js';
 import type { FilterEntrySpec, FilterSetSpec, FilterSpec, FilterTextSpec, ScanSpec } from '../plan/spec.js';
 import { StageClock } from '../stage-clock.js';
@@ -69,6 +64,9 @@ const FILTER_TEXTS_CACHED_MAX = 8 * 1024 * 1024;
  * them all in turn, so a smaller cache would compile each one again in every round.
  */
 const FETCH_TEXTS_CACHED_MAX = FILTER_TEXTS_CACHED_MAX / 2;
+
+/** However short a filter is, its place in a program takes as much memory as this many characters do. */
+const LINKED_FILTER_WEIGHT = 64;
 
 /**
  * The scans whose next page a worker is prepared for, and the total length of their descriptions. That covers 1,024
@@ -122,6 +120,9 @@ export class ScanCompiler {
   private readonly patterns: PatternCache;
   private readonly scans = new RecentlyUsed<CompiledScan>(SCANS_CACHED_MAX, FILTER_TEXTS_CACHED_MAX);
   private readonly fetches = new RecentlyUsed<CompiledFilterSet>(SHARED_TOPICS_MAX, FETCH_TEXTS_CACHED_MAX);
+  /** For the listener: the key of the last program of each series, and the filters that programs are linked from. */
+  private readonly lastFetches = new RecentlyUsed<string>(SHARED_TOPICS_MAX, Infinity);
+  private readonly fetchFilters = new RecentlyUsed<RunnableFilter>(FETCH_FILTERS_MAX, FETCH_TEXTS_CACHED_MAX);
   private readonly filterSets = new RecentlyUsed<CompiledFilters>(SCANS_CACHED_MAX, FILTER_TEXTS_CACHED_MAX);
   private readonly prepared = new RecentlyUsed<PreparedEntries>(PREPARED_SCANS_MAX, PREPARED_TEXTS_MAX);
   /** Shared by all programs of the worker. Only one of them runs at a time. */
@@ -185,11 +186,23 @@ export class ScanCompiler {
     if (known !== undefined) return known;
     const spec = specOf(specBytes) as FilterSetSpec;
     const schemas = this.schemaCache.seenBy(spec.schemas);
+    const filters = spec.filters.map((entry) => this.fetchFilter(entry, schemas));
     const limits = { maxPayloadBytes: Math.max(this.limits.maxPayloadBytes, FETCHED_PAYLOAD_BYTES) };
-    const compiled = this.filterSet(`fetch ${filterSetKey(spec, schemas)}`, spec, schemas, noCounters(), limits);
-    spec.filters.forEach((filter, i) => checkOptions(filter, compiled.filters[i]!));
-    this.fetches.set(key, compiled, weightOf(spec));
+    const compiled = { schemas, ...this.link(key, filters, schemas, limits) };
+    const { series = key } = spec;
+    this.fetches.delete(this.lastFetches.get(series) ?? key);
+    this.lastFetches.set(series, key, 0);
+    this.fetches.set(key, compiled, weightOf(spec) + filters.length * LINKED_FILTER_WEIGHT);
     return compiled;
+  }
+
+  /** A filter is parsed once, however many others join its program. */
+  private fetchFilter(entry: FilterSpec, schemas: SeenSchemas): RunnableFilter {
+    const key = `${schemas.key}\n${JSON.stringify(entry)}`;
+    let filter = this.fetchFilters.get(key);
+    if (filter === undefined) this.fetchFilters.set(key, (filter = this.runnableOf(entry, schemas)), entry.text.length);
+    checkOptions(entry, filter);
+    return filter;
   }
 
   /**
@@ -277,12 +290,12 @@ export class ScanCompiler {
     spec: FilterSetSpec,
     schemas: SeenSchemas,
     counters: SliceCounters,
-    limits: EvaluationLimits = this.limits,
   ): CompiledFilterSet {
     const known = this.filterSets.get(key);
     if (known === undefined) counters.filterCacheMisses += spec.filters.length;
     else counters.filterCacheHits += spec.filters.length;
-    const compiled = known ?? this.compileFilters(key, spec, schemas, limits);
+    const filters = known?.filters ?? spec.filters.map((entry) => this.runnableOf(entry, schemas));
+    const compiled = known ?? this.link(key, filters, schemas, this.limits, spec.countBy);
     // Check on a cache hit too: this request may expect a different digest or secret for the same text.
     known?.filters.forEach((filter, i) => {
       checkDigest(spec.filters[i]!, filter);
@@ -292,15 +305,11 @@ export class ScanCompiler {
     return { schemas, ...compiled };
   }
 
-  private compileFilters(
-    key: string,
-    { filters: entries, countBy }: FilterSetSpec,
-    schemas: SeenSchemas,
-    limits: EvaluationLimits,
-  ): CompiledFilters {
-    const filters = entries.map((entry) =>
-      isUnfiltered(entry.resolved) ? UNFILTERED : this.compileRunnable(entry, schemas),
-    );
+  private runnableOf(entry: FilterSpec, schemas: SeenSchemas): RunnableFilter {
+    return isUnfiltered(entry.resolved) ? UNFILTERED : this.compileRunnable(entry, schemas);
+  }
+
+  private link(key: string, filters: readonly RunnableFilter[], schemas: SeenSchemas, limits: EvaluationLimits, countBy?: FilterSetSpec['countBy']): CompiledFilters {
     checkPatterns(filters);
     const stages = new StageClock(this.clock);
     const inputs = programInputs(this.patterns, limits, this.kernel, this.tape);
@@ -532,40 +541,4 @@ function specOf(bytes: SharedArrayBuffer): unknown {
 function weightOf({ filters, schemas }: FilterSetSpec): number {
   const texts = filters.reduce((sum, { text }) => sum + text.length, 0);
   return schemas.reduce((sum, { bytes }) => sum + bytes, texts);
-}
-
-/**
- * One worker's compiled patterns (docs/contract/scan-protocol.md §4). A filter needs its patterns once for its check
- * and again to run, and callers send the same filters over and over. An evicted pattern lives as long as a program uses
- * it.
- */
-class PatternCache implements RegexEngine {
-  private readonly engine: RegexEngine;
-  private readonly kept = new RecentlyUsed<CompiledRegex>(PATTERNS_PER_WORKER_MAX, Infinity);
-
-  constructor(engine: RegexEngine) {
-    this.engine = engine;
-  }
-
-  /** Returns the compiled pattern. Throws what the engine throws; failures aren't cached. */
-  compile(pattern: string, caseInsensitive: boolean): CompiledRegex {
-    const key = patternKey(pattern, caseInsensitive);
-    const compiled = this.kept.get(key) ?? this.engine.compile(pattern, caseInsensitive);
-    this.kept.set(key, compiled, 1);
-    return compiled;
-  }
-
-  compileBriefly(pattern: string): CompiledRegex {
-    return this.engine.compileBriefly(pattern);
-  }
-
-  /** Patterns kept now. */
-  get size(): number {
-    return this.kept.size;
-  }
-}
-
-/** Two patterns with the same key compile to the same thing. */
-function patternKey(pattern: string, caseInsensitive: boolean): string {
-  return `${caseInsensitive ? 'i' : '-'}${pattern}`;
 }

@@ -25,7 +25,7 @@ import {
   type LeaderTerms,
   NO_RECORD,
 } from './fetch-task.js';
-import { PassPlace } from './pass-place.js';
+import { type PassJob, PassPlace } from './pass-place.js';
 import { packResults } from './pass-reply.js';
 import type { ViewPassResult } from './view-task.js';
 
@@ -65,7 +65,7 @@ export class FetchPass {
   /** True while no filter is a candidate for the records being read. */
   private isQuiet = false;
 
-  constructor(job: FetchJob, compiler: ScanCompiler, compiled: CompiledFilterSet, cursor: FrameCursor, turn: PassTurn) {
+  constructor(job: PassJob, compiler: ScanCompiler, compiled: CompiledFilterSet, cursor: FrameCursor, turn: PassTurn) {
     const { program } = compiled;
     this.cursor = cursor;
     this.place = new PassPlace(job, cursor);
@@ -143,7 +143,7 @@ export class FetchPass {
     let end: FetchPassEnd | null = null;
     do {
       if (cursor.leftInBatch === 0) place.mark();
-      const maySkip = isPlain && (this.isQuiet || cursor.rows.isNextRuledOut);
+      const maySkip = isPlain && !place.hasJoinsLeft && (this.isQuiet || cursor.rows.isNextRuledOut);
       if (maySkip && this.skipRejected()) continue;
       const status = cursor.next();
       if (status === CURSOR_FRAME) {
@@ -214,6 +214,7 @@ export class FetchPass {
     const frameBytes = frame.frameEnd - frame.frameStart;
     control.passed(frameBytes);
     if (!this.isWanted(frame.offset)) return;
+    this.place.markJoins(frame.offset);
     this.begin();
     const count = program.select();
     this.isQuiet = count === 0;

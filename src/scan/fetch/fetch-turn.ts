@@ -12,7 +12,8 @@ import { CHECK_GO_ON, SliceControl } from '../control.js';
 import { problemFrom, type SliceRunner } from '../slice.js';
 import type { FetchTask, ViewTask } from '../task.js';
 import { FetchPass, type PassTurn } from './fetch-pass.js';
-import type { FetchJob, FetchTaskReply } from './fetch-task.js';
+import type { FetchTaskReply } from './fetch-task.js';
+import type { PassJob } from './pass-place.js';
 import { type ViewPassResult, ViewReplyWriter, type ViewTaskReply } from './view-task.js';
 
 /** Runs the task's jobs in order, until the turn is over. Throws only if memory runs out. */
@@ -36,8 +37,8 @@ export function runViewTask(runner: SliceRunner, task: ViewTask): ViewTaskReply 
     return result;
   };
   for (const { scanKey, spec, filters, topic, compression, parts } of task.jobs) {
-    for (const { partition, records, from, aborted = [] } of parts) {
-      const job: FetchJob = {
+    for (const { partition, records, from, aborted = [], joins } of parts) {
+      const job: PassJob = {
         scanKey,
         spec,
         filters,
@@ -50,6 +51,7 @@ export function runViewTask(runner: SliceRunner, task: ViewTask): ViewTaskReply 
         from,
         acquired: undefined,
         aborted,
+        joins,
         compression,
       };
       const pass = turn.run(job, write);
@@ -89,7 +91,7 @@ class Turn implements PassTurn {
   }
 
   /** Runs one pass. Its batches can be read only while `read` runs. */
-  run<Result>(job: FetchJob, read: (pass: FetchPass) => Result): Result | { readonly problem: Problem } {
+  run<Result>(job: PassJob, read: (pass: FetchPass) => Result): Result | { readonly problem: Problem } {
     const { compiler, cursor, deps } = this.#runner;
     try {
       compiler.schemaCache.learn(job.answers);

@@ -3,8 +3,13 @@ import { leaderEpochOf, storedBytesOf, timestampOf } from '../../segment/kafka/f
 import type { FrameCursor } from '../../source/frame-cursor.js';
 import { type FetchJob, MARK_CELLS, MARK_STORED_BYTES } from './fetch-task.js';
 
+export interface PassJob extends FetchJob {
+  /** The offsets behind `from` at which readers join, ascending. Each gets a mark before it, even inside a batch. */
+  readonly joins?: readonly number[] | undefined;
+}
+
 export class PassPlace {
-  readonly job: FetchJob;
+  readonly job: PassJob;
   readonly cursor: FrameCursor;
   readonly fetched: DataView;
   readonly marks: number[] = [];
@@ -17,8 +22,9 @@ export class PassPlace {
   private lastOffset: number;
   private storedBytes = 0;
   private followersBytes = 0;
+  private joinsMarked = 0;
 
-  constructor(job: FetchJob, cursor: FrameCursor) {
+  constructor(job: PassJob, cursor: FrameCursor) {
     const { records } = job;
     this.job = job;
     this.cursor = cursor;
@@ -38,8 +44,22 @@ export class PassPlace {
 
   /** Sets a mark where the cursor is. */
   mark(): void {
+    this.markJoins(this.cursor.reachedOffset);
+    this.markAt(this.cursor.reachedOffset);
+  }
+
+  get hasJoinsLeft(): boolean {
+    return this.joinsMarked < (this.job.joins?.length ?? 0);
+  }
+
+  /** Sets the marks of the readers that join up to this offset. Call it before a record there is judged. */
+  markJoins(offset: number): void {
+    const { joins } = this.job;
+    while (this.hasJoinsLeft && joins![this.joinsMarked]! <= offset) this.markAt(joins![this.joinsMarked++]! - 1);
+  }
+
+  private markAt(lastOffset: number): void {
     const { marks, opened } = this;
-    const lastOffset = this.cursor.reachedOffset;
     if (lastOffset <= this.lastOffset) return;
     this.writeMark(marks, lastOffset, this.examined);
     this.lastOffset = lastOffset;

@@ -11,12 +11,13 @@
 import type { Problem } from '../../core/error-codes.js';
 import { FETCH_TRANSFER_BYTES_MIN } from '../../core/limits/fetch-filter-limits.js';
 import type { FetchJob, FetchPassReply } from './fetch-task.js';
+import type { PassJob } from './pass-place.js';
 import type { FilterResults } from './pass-reply.js';
 
 /** Passes without a leader, which run the same filters over several partitions of a topic. */
 export interface ViewJob extends Pick<FetchJob, 'scanKey' | 'spec' | 'filters' | 'topic' | 'compression'> {
-  /** `aborted` is left out if it is empty. */
-  readonly parts: (Pick<FetchJob, 'partition' | 'records' | 'from'> & Partial<Pick<FetchJob, 'aborted'>>)[];
+  /** `aborted` and `joins` are left out if they are empty. */
+  readonly parts: (Pick<FetchJob, 'partition' | 'records' | 'from'> & Partial<Pick<PassJob, 'aborted' | 'joins'>>)[];
 }
 
 export interface ViewPassResult extends Pick<FetchPassReply, 'slow'> {

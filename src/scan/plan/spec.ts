@@ -139,6 +139,8 @@ export interface RowSpec {
 export interface FilterSetSpec {
   readonly filters: readonly FilterSpec[];
   readonly schemas: readonly SchemaSpec[];
+  /** The same for all versions of one program of the listener. A worker keeps only the last that it got. */
+  readonly series?: string;
   /** See `ScanQuery`. */
   readonly countBy?: RowSpec;
 }

@@ -1,0 +1,144 @@
+/**
+ * Decides which filters of one topic share a program, and so a pass (docs/contract/kafka-fetches.md).
+ *
+ * A filter that is new, is slow or has failed is on *trial*: it runs apart until it has had a good pass. Any other is in
+ * the first program that is open. For example, the program of 1,000 tenants rests for a second after each change. Tenants
+ * that arrive meanwhile share a small second program, and then move up together.
+ *
+ * Invariant: a trial has one filter only while there are few. No start and no failure makes thousands of passes.
+ */
+import {
+  SHARED_TOPICS_MAX,
+  SHARING_PAUSE_MS,
+  SLOW_MS_MAX,
+  SLOW_SHARE_FORGIVEN,
+  TRIALS_MAX,
+  TRIALS_PERIOD_MS,
+  VERY_SLOW_PASS_MS,
+} from '../../core/limits/fetch-filter-limits.js';
+import { RecentlyUsed } from '../../core/recently-used.js';
+import type { FetchPassReply } from '../../scan/fetch/fetch-task.js';
+import type { PlannedFilter } from './planned-filters.js';
+import { SharedProgram } from './shared-program.js';
+
+/** One for each topic. */
+export class ProgramsByTopic {
+  readonly #topics = new RecentlyUsed<TopicPrograms>(SHARED_TOPICS_MAX, Infinity);
+
+  of(stream: string, topic: string): TopicPrograms {
+    const key = `${stream} ${topic}`;
+    let programs = this.#topics.get(key);
+    if (programs === undefined) this.#topics.set(key, (programs = new TopicPrograms()), 0);
+    return programs;
+  }
+}
+
+/** The filters of a pass, and the program that they were in when it was planned. */
+export interface ProgramPass {
+  readonly program: SharedProgram;
+  readonly filters: readonly PlannedFilter[];
+}
+
+interface Standing {
+  /** Undefined from the end of its trial, or of its use, until it is wanted again. */
+  program: SharedProgram | undefined;
+  wantedAtMs: number;
+  /** When its slow passes so far are forgiven. */
+  forgivenAtMs: number;
+}
+
+export class TopicPrograms {
+  readonly #standings = new WeakMap<PlannedFilter, Standing>();
+  /** Those that are no trials. */
+  #programs: SharedProgram[] = [];
+  /** The trials that new filters have begun in this period. */
+  #newTrials: SharedProgram[] = [];
+  #periodEndsAtMs = -Infinity;
+
+  /** Returns the program in which the filter is to run now. */
+  programOf(filter: PlannedFilter, nowMs: number): SharedProgram {
+    if (nowMs >= this.#periodEndsAtMs) this.#beginPeriod(nowMs);
+    const standing = this.#standings.get(filter) ?? this.#begin(filter, nowMs);
+    standing.wantedAtMs = nowMs;
+    if (filter.hasFailed && standing.program?.trialUntilMs !== Infinity) this.#setApart([filter], Infinity);
+    if (standing.program?.isTrial === true) return standing.program;
+    for (const program of this.#programs) {
+      if (program === standing.program) return program;
+      if (program.isOpen(nowMs)) return this.#move(filter, program);
+    }
+    this.#programs.push(new SharedProgram());
+    return this.#move(filter, this.#programs.at(-1)!);
+  }
+
+  /** Sets the filters apart whose slow passes add up, and ends the trial of the others. */
+  notePass({ program, filters }: ProgramPass, slow: FetchPassReply['slow'], nowMs: number): void {
+    for (const { index, tookMs } of slow) {
+      const filter = filters[index]!;
+      if (!this.#isSlowAfter(filter, tookMs, nowMs)) continue;
+      if (program.isTrial && program.members.size === 1 && program.members.has(filter)) return;
+      const hasHeldUp = filters.length > 1 && tookMs >= VERY_SLOW_PASS_MS;
+      this.#setApart([filter], hasHeldUp ? nowMs + SHARING_PAUSE_MS : nowMs);
+    }
+    if (nowMs < (program.trialUntilMs ?? Infinity)) return;
+    for (const filter of filters) if (program.members.has(filter)) this.#move(filter, undefined);
+  }
+
+  /**
+   * Splits the program of a pass that has failed. Any member may be the cause, or all together may have too many patterns.
+   * A filter that has failed alone only has to prove itself again.
+   */
+  noteFailure({ program, filters }: ProgramPass, nowMs: number): void {
+    if (filters.length === 1) this.noteLoss({ program, filters }, nowMs);
+    else this.#setApart([...program.members], nowMs + SHARING_PAUSE_MS);
+  }
+
+  /** One of these filters may have cost a worker. If they are too many to try each, they stay apart until it is found. */
+  noteLoss({ program, filters }: ProgramPass, nowMs: number): void {
+    if (program.isTrial && program.members.size === 1) return;
+    const suspects = filters.filter((filter) => program.members.has(filter));
+    this.#setApart(suspects, suspects.length > TRIALS_MAX ? nowMs + SHARING_PAUSE_MS : nowMs);
+  }
+
+  #begin(filter: PlannedFilter, nowMs: number): Standing {
+    const trials = this.#newTrials;
+    if (trials.length <= TRIALS_MAX || !trials.at(-1)!.isOpen(nowMs)) trials.push(new SharedProgram(nowMs));
+    const standing = { program: undefined, wantedAtMs: nowMs, forgivenAtMs: nowMs };
+    this.#standings.set(filter, standing);
+    this.#move(filter, trials.at(-1));
+    return standing;
+  }
+
+  #setApart(filters: readonly PlannedFilter[], untilMs: number): void {
+    const trials = filters.slice(0, TRIALS_MAX).map(() => new SharedProgram(untilMs));
+    for (const [at, filter] of filters.entries()) this.#move(filter, trials[at % trials.length]);
+  }
+
+  #move<Program extends SharedProgram | undefined>(filter: PlannedFilter, program: Program): Program {
+    const standing = this.#standings.get(filter)!;
+    standing.program?.remove(filter);
+    standing.program = program;
+    program?.add(filter);
+    return program;
+  }
+
+  /** Adds a slow pass to those that aren't forgiven yet, and returns true if they are too many. */
+  #isSlowAfter(filter: PlannedFilter, tookMs: number, nowMs: number): boolean {
+    const standing = this.#standings.get(filter)!;
+    const owedMs = Math.max(standing.forgivenAtMs - nowMs, 0) * SLOW_SHARE_FORGIVEN + tookMs;
+    standing.forgivenAtMs = nowMs + Math.min(owedMs, 2 * SLOW_MS_MAX) / SLOW_SHARE_FORGIVEN;
+    return owedMs > SLOW_MS_MAX;
+  }
+
+  /** Also removes the members that nobody wants any more. */
+  #beginPeriod(nowMs: number): void {
+    this.#periodEndsAtMs = nowMs + TRIALS_PERIOD_MS;
+    this.#newTrials = [];
+    for (const { members } of this.#programs) {
+      for (const filter of members) {
+        const isWanted = nowMs - this.#standings.get(filter)!.wantedAtMs <= SHARING_PAUSE_MS;
+        if (filter.hasFailed || !isWanted) this.#move(filter, undefined);
+      }
+    }
+    this.#programs = this.#programs.filter(({ members }) => members.size > 0);
+  }
+}

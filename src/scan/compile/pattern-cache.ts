@@ -1,0 +1,39 @@
+/**
+ * One worker's compiled patterns (docs/contract/scan-protocol.md §4). A filter needs its patterns once for its check
+ * and again to run, and callers send the same filters over and over. An evicted pattern lives as long as a program uses
+ * it.
+ */
+import { PATTERNS_PER_WORKER_MAX } from '../../core/limits/limits.js';
+import { RecentlyUsed } from '../../core/recently-used.js';
+import type { CompiledRegex, RegexEngine } from '../../filter/text/regex.js';
+
+export class PatternCache implements RegexEngine {
+  private readonly engine: RegexEngine;
+  private readonly kept = new RecentlyUsed<CompiledRegex>(PATTERNS_PER_WORKER_MAX, Infinity);
+
+  constructor(engine: RegexEngine) {
+    this.engine = engine;
+  }
+
+  /** Returns the compiled pattern. Throws what the engine throws; failures aren't cached. */
+  compile(pattern: string, caseInsensitive: boolean): CompiledRegex {
+    const key = patternKey(pattern, caseInsensitive);
+    const compiled = this.kept.get(key) ?? this.engine.compile(pattern, caseInsensitive);
+    this.kept.set(key, compiled, 1);
+    return compiled;
+  }
+
+  compileBriefly(pattern: string): CompiledRegex {
+    return this.engine.compileBriefly(pattern);
+  }
+
+  /** Patterns kept now. */
+  get size(): number {
+    return this.kept.size;
+  }
+}
+
+/** Two patterns with the same key compile to the same thing. */
+export function patternKey(pattern: string, caseInsensitive: boolean): string {
+  return `${caseInsensitive ? 'i' : '-'}${pattern}`;
+}
