@@ -77,7 +77,9 @@ export async function startListener(broker: string, catalog: string, options: Li
   // A service may not understand a newer client.
   const client: typeof Client = await import(pathToFileURL(join(dist, 'src/client/winnow.js')).href);
   const service = await startService(settings, nodeArguments, join(dist, 'src/cli/main.js'));
-  return { service, address, ports, winnow: new client.Winnow({ address: service.address }) };
+  // The sides of a benchmark have a catalog each, and adopt each other's views.
+  const onWarning = (warning: { code: string }) => warning.code === 'other_winnow' || console.warn(warning);
+  return { service, address, ports, winnow: new client.Winnow({ address: service.address, onWarning }) };
 }
 
 export async function onStage<Result>(records: number, work: (stage: Stage) => Promise<Result>): Promise<Result> {

@@ -13,6 +13,7 @@ import { portTrouble } from '../core/port-trouble.js';
 import { RecentlyUsed } from '../core/recently-used.js';
 import type { CatalogGrace } from '../run/groups/catalog-grace.js';
 import { RELAY_DRAIN_MS_MAX, TRANSFER_STEP_MS_MAX, WARNING_PAUSE_MS, WARNINGS_KEPT_MAX } from './limits.js';
+import { Arrivals } from './arrivals.js';
 import { ConnectionFault } from './connection-fault.js';
 import { Discovery } from './discovery.js';
 import type { FetchHandler } from './exchange.js';
@@ -104,6 +105,7 @@ export class KafkaListener {
       users: new UserConnections(settings.user_connections_max),
       audit: options.audit,
       pace: new Pace(clock),
+      arrivals: new Arrivals(),
       dial: dialerOf(settings),
       logins: () => this.logins,
       onSaslRefused: (fields) => this.warn('a SASL request was refused', NO_SASL, fields),
@@ -192,7 +194,8 @@ export class KafkaListener {
   }
 
   private accept(socket: Socket, findRoute: FindRoute): void {
-    const { users, settings } = this.context;
+    const { users, settings, arrivals } = this.context;
+    arrivals.note();
     const address = socket.remoteAddress ?? '';
     const isFull = this.connections >= settings.connections_max;
     const refusal = isFull ? 'kafka.connections_max is reached' : users.assign(socket, { caller: null, address });

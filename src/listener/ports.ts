@@ -137,7 +137,9 @@ export class Ports {
   private async listen(port: number, nodeId: number | undefined): Promise<number> {
     const findRoute: FindRoute = (name = '') => this.routeOf(nodeId ?? this.settings.serverNames?.nodeOf(name));
     const server = createServer((socket) => this.events.onConnection(socket, findRoute));
-    await once(server.listen(port, this.settings.listen.host), 'listening');
+    // Consumers connect all at once after a restart, and one that finds the queue full tries again only after a second.
+    const { listen, connections_max: backlog } = this.settings;
+    await once(server.listen({ port, host: listen.host, backlog }), 'listening');
     // A failed accept, for lack of file descriptors for example, costs one connection, which the client retries.
     server.on('error', () => {});
     const address = server.address() as AddressInfo;

@@ -29,6 +29,7 @@ import {
 import { tlsTrouble } from '../core/tls/diagnosis.js';
 import { BROKER_TLS_ADVICE } from '../kafka/client/connection.js';
 import { KAFKA_ERRORS } from '../kafka/protocol/error-codes.js';
+import type { Arrivals } from './arrivals.js';
 import { BrokerSocket } from './broker-socket.js';
 import { ClientIdentity } from './client-identity.js';
 import { ConnectionAudit } from './connection-audit.js';
@@ -69,6 +70,7 @@ export interface RelayContext {
   readonly users: UserConnections;
   readonly audit: Pick<Audit, 'note'> | undefined;
   readonly pace: Pace;
+  readonly arrivals: Arrivals;
   readonly cluster: ClusterView;
   readonly topicIds: TopicIds;
   readonly views: ViewRequests | undefined;
@@ -278,6 +280,7 @@ export class Relay {
     if (name === 'SaslAuthenticate' && this.context.settings.private_bases.length > 0)
       return this.authenticate(request);
     if (!LOGIN_APIS.has(name)) this.keeper ??= this.newKeeper();
+    if (name === 'Fetch' && this.context.arrivals.pause !== undefined) await this.context.arrivals.pause;
     if (name === 'Fetch' || name === 'ShareFetch') return this.fetch(name, request);
     if (name === 'ListOffsets' || name === 'OffsetForLeaderEpoch') {
       await this.pace('offsets', offsetsAskedFor(request));

@@ -11,6 +11,7 @@ import { crc32c } from '@node-rs/crc32';
 import { connectAs, fetchOnce } from './record-walk.js';
 
 const STDOUT = 1;
+const CONNECT_TRIES = 10;
 
 const [addresses, base, partitionCount, fromOffset, user, mark, arrivalMs, ...views] = process.argv.slice(2);
 const addressList = addresses!.split(',');
@@ -18,7 +19,7 @@ await Promise.all(views.map(read));
 
 async function read(view: string, reader: number): Promise<never> {
   await setTimeout(reader * Number(arrivalMs));
-  const connection = await connectAs(user!, addressList[reader]!);
+  const connection = await connect(addressList[reader]!);
   const positions = Array.from({ length: Number(partitionCount) }, () => Number(fromOffset));
   const [topic, keeps] = base === '-' ? [view, () => true] : [base!, filterOf(view)];
   for (;;) {
@@ -29,6 +30,12 @@ async function read(view: string, reader: number): Promise<never> {
     });
     if (lines !== '') writeSync(STDOUT, lines);
   }
+}
+
+/** A broker queues only 50 new connections, so some of a thousand time out. Kafka's clients then try again too. */
+function connect(address: string, triesLeft = CONNECT_TRIES): ReturnType<typeof connectAs> {
+  const connecting = connectAs(user!, address);
+  return triesLeft === 1 ? connecting : connecting.catch(() => connect(address, triesLeft - 1));
 }
 
 /** The view `slots-0-300` keeps the slots from 0 to 299. */
