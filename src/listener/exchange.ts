@@ -60,8 +60,8 @@ export interface FetchCall {
   topicNamed(id: string): string | undefined;
   /** Asks the broker for those ids that `topicNamed` doesn't know. */
   learnTopics(ids: readonly string[]): Promise<void>;
-  /** What the broker lets this connection read, as of a second ago at most. */
-  mayRead(names: readonly string[]): Promise<ReadRights>;
+  /** What the broker lets this connection read, as of `trustedMs` ago at most. The default is a second. */
+  mayRead(names: readonly string[], trustedMs?: number): Promise<ReadRights>;
   /** True if the connection's login has expired. The broker then closes it for any request but a new login. */
   hasLoginEnded(): boolean;
   /** Counts a start or a seek in these partitions. Resolves at once, unless the client does that without pause. */

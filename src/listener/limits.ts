@@ -49,8 +49,11 @@ export const TOPIC_NAME_CHARACTERS_MAX = 16 * KIB * KIB;
  */
 export const BASE_TRUSTED_MS = 100;
 
-/** How long the broker's word on a connection's rights holds, in ms. A revocation shows after this, at the latest. */
+/** How long the broker's word on a connection's rights holds, in ms. After a revocation, nothing new leaves later than this. */
 export const RIGHTS_TRUSTED_MS = 1_000;
+
+/** The same for a connection whose replies have told nothing new for this long. It only delays the error. */
+export const SILENT_RIGHTS_TRUSTED_MS = 10_000;
 
 /**
  * The room for one fetch's filtered batches is at most this share of `kafka.buffer_max`, so that all workers have a fetch

@@ -358,7 +358,7 @@ export class Relay {
       reader: () => readers.readerOf(this.link!),
       topicNamed: (id) => topicIds.nameOf(id),
       learnTopics: (ids) => topicIds.learn(ids, ask),
-      mayRead: (names) => this.rights.toRead(names, ask),
+      mayRead: (names, trustedMs) => this.rights.toRead(names, ask, trustedMs),
       hasLoginEnded: () => this.rights.hasLoginEnded,
       paceSeeks: (partitions) => this.pace('seek', partitions),
       broker: () => this.brokerAddress,

@@ -2,7 +2,7 @@
  * What the broker lets one connection read. Only a set bit in Metadata's "authorized operations" is a yes, so an error
  * and a login that isn't finished both mean no.
  *
- * Invariant: an answer outlasts neither the login that it was given to, nor RIGHTS_TRUSTED_MS.
+ * Invariant: an answer outlasts neither the login that it was given to, nor the time for which its caller trusts it.
  */
 import type { Clock } from '../core/clock.js';
 import { KAFKA_ERRORS } from '../kafka/protocol/error-codes.js';
@@ -28,9 +28,9 @@ export class Rights {
   }
 
   /** The answer may have other topics too. */
-  async toRead(names: readonly string[], ask: AskTopics): Promise<ReadRights> {
+  async toRead(names: readonly string[], ask: AskTopics, trustedMs = RIGHTS_TRUSTED_MS): Promise<ReadRights> {
     const nowMs = this.#clock.nowMs();
-    if (nowMs - this.#askedAtMs >= RIGHTS_TRUSTED_MS || this.hasLoginEnded) this.forget();
+    if (nowMs - this.#askedAtMs >= trustedMs || this.hasLoginEnded) this.forget();
     if (names.every((name) => this.#known.has(name))) return this.#known;
     const asked = [...new Set(names)].filter((name) => !this.#known.has(name)).map((name) => ({ name }));
     const topics = new Map((await ask(asked, METADATA_IDS_FROM, true)).map((topic) => [topic.name, topic]));

@@ -41,6 +41,13 @@ export const PROGRAM_REST_MS_PER_FILTER = 1;
 export const TRIALS_MAX = 16;
 export const TRIALS_PERIOD_MS = 1000;
 
+/**
+ * Each filter costs a pass about 10 µs, however few records that has. So a turn that fills view logs gets the bounds of
+ * one slice for so many filters, up to a limit.
+ */
+export const FILTERS_PER_SLICE = 128;
+export const TURN_SLICES_MAX = 8;
+
 /** How many topics, partitions and readers of a partition are remembered. To forget one only costs some sharing. */
 export const SHARED_TOPICS_MAX = 1024;
 export const SHARED_PARTITIONS_MAX = 4096;

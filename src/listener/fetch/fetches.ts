@@ -52,12 +52,13 @@ import { needsOwnWatermark, RejectedStretches } from './progress.js';
 import { hasNotice, ReadOn } from './read-on.js';
 import { routeOf } from './routes.js';
 import { type Chunk, type Fetching, FetchServing, type Served } from './serving.js';
+import { Silence } from './silence.js';
 import type { TimedCall } from './timed-call.js';
 
 /** By the client's name or id of the topic. */
 type Routes = Map<string, Route | ClosedRoute>;
 type Gates = ReadonlyMap<string, FetchRoute>;
-type Connection = Omit<Fetching, 'call' | 'request' | 'confirmed' | 'watch' | 'readOn'>;
+type Connection = Omit<Fetching, 'call' | 'request' | 'confirmed' | 'watch' | 'readOn'> & { readonly silence: Silence };
 
 interface Confirmed {
   readonly routes: Routes;
@@ -140,9 +141,9 @@ export class Fetches {
     timed: TimedCall,
     tries: number,
   ): Promise<Outcome | undefined> {
-    const { policies, settings, metrics } = this.#options;
+    const { policies, settings, metrics, clock } = this.#options;
     const { request } = readOn;
-    const { turns, stretches, sizes, filled } = this.#connectionOf(call);
+    const { turns, stretches, sizes, filled, silence } = this.#connectionOf(call);
     // The catalog isn't asked yet, because the client may not even have logged in.
     const guessed = this.#route(call, names);
     const isPaused = this.#serving.pausesOf({ call, request });
@@ -162,7 +163,7 @@ export class Fetches {
     let [before, after]: Gates[] = [];
     const wasLoggedIn = !call.hasLoginEnded();
     try {
-      before = await this.#gateBefore(call, guessed);
+      before = await this.#gateBefore(call, guessed, silence.rightsTrustedMs(clock.nowMs()));
       watch.noteGates(before);
       sources = this.#sourcesOf(call, request, awake, before);
       watch.noteRead(sources.read);
@@ -179,12 +180,15 @@ export class Fetches {
       if (wasLoggedIn && call.hasLoginEnded()) found.routes.clear();
       const wasShared = ({ name }: StoredView): boolean => sources!.sharedViews.has(name);
       watch.noteStep('checking rights');
-      after = (await passGate(found.routes, call, wasShared, settings)).routes;
+      silence.compare(ofViews.quiet, all.length);
+      after = (await passGate(found.routes, call, wasShared, settings, silence.rightsTrustedMs(clock.nowMs()))).routes;
       watch.noteConfirmed(after);
       for (const [name, route] of found.routes)
         if (route.is === 'open' && isForbidden(after.get(name)!)) noteForbidden(call, route);
       quiet = stillAllowed(ofViews.quiet, before, after);
-      served = await this.#serving.serve(fetching, chunksOf(answers, before, after), found.graced);
+      silence.noteAllowed(quiet, all.length, clock.nowMs());
+      const chunks = chunksOf(answers, before, after);
+      served = chunks.length === 0 ? new Map() : await this.#serving.serve(fetching, chunks, found.graced);
     } finally {
       sources?.read?.end();
       watch.end(served, stretches);
@@ -200,12 +204,12 @@ export class Fetches {
   }
 
   /** The right on an ordinary view's base is asked for only if the login could serve it. */
-  async #gateBefore(call: FetchCall, guessed: Routes): Promise<Gates> {
+  async #gateBefore(call: FetchCall, guessed: Routes, trustedMs: number): Promise<Gates> {
     const { settings } = this.#options;
     const viewLogs = this.#viewLogs;
     const mayShare = (view: StoredView): boolean =>
       settings.fetch_once && viewLogs?.standingOf(call, view, false) === 'usable';
-    const { routes, untold } = await passGate(guessed, call, mayShare, settings);
+    const { routes, untold } = await passGate(guessed, call, mayShare, settings, trustedMs);
     call.gone.throwIfAborted();
     for (const view of untold) viewLogs!.noteUntold(call, view);
     return routes;
@@ -333,6 +337,7 @@ export class Fetches {
       stretches: new RejectedStretches(),
       sizes: new FetchSizes(),
       filled: new Set(),
+      silence: new Silence(),
     };
     this.#connections.set(gone, connection);
     return connection;

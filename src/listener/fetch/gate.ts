@@ -13,9 +13,10 @@
  * `shared` is what Winnow's own login has fetched, and `client` is the reader's own connection to the broker.
  * A closed topic gets no records and no offsets. Unlisted means that the base isn't in `kafka.private_bases`.
  *
- * The broker's word on a right is at most a second old. It is asked about an ordinary view's base only if the view
- * `mayShare`: before the wait, if `kafka.fetch_once` is on and the login can fetch the base; after it, if view logs were
- * read for the view. The first pass has the views as the catalog last gave them, and the second has them confirmed.
+ * The broker's word on a right is at most a second old, unless the reply tells nothing new (silence.ts). It is asked about
+ * an ordinary view's base only if the view `mayShare`: before the wait, if `kafka.fetch_once` is on and the login can
+ * fetch the base; after it, if view logs were read for the view. The first pass has the views as the catalog last gave
+ * them, and the second has them confirmed.
  */
 import type { StoredView } from '../../catalog/views/view.js';
 import type { ListenerSettings } from '../../config/listener-settings.js';
@@ -80,6 +81,7 @@ export async function passGate(
   call: Pick<FetchCall, 'mayRead'>,
   mayShare: (view: StoredView) => boolean,
   settings: GateSettings,
+  trustedMs?: number,
 ): Promise<Gated> {
   const guards = new Map<Route | ClosedRoute, string>();
   for (const route of routes.values()) {
@@ -87,7 +89,7 @@ export async function passGate(
     const guard = view && guardOf(view, mayShare);
     if (guard !== undefined) guards.set(route, guard);
   }
-  const rights = guards.size === 0 ? undefined : await call.mayRead([...guards.values()]);
+  const rights = guards.size === 0 ? undefined : await call.mayRead([...guards.values()], trustedMs);
   const gated = new Map<string, FetchRoute>();
   const untold: StoredView[] = [];
   for (const [name, route] of routes) {

@@ -5,7 +5,7 @@
  * of logs are another, so no backlog delays them.
  */
 import { FairSemaphore, type Permit } from '../../admission/fair-semaphore.js';
-import { FETCH_FILTER_TURNS_MAX } from '../../core/limits/fetch-filter-limits.js';
+import { FETCH_FILTER_TURNS_MAX, FILTERS_PER_SLICE, TURN_SLICES_MAX } from '../../core/limits/fetch-filter-limits.js';
 import { DEADLINE_MS_DEFAULT } from '../../core/limits/limits.js';
 import { acquire, refuseClientGone, refusePermit } from '../../run/acquire.js';
 import type { RunnerOptions } from '../../run/runner.js';
@@ -63,7 +63,11 @@ export class Turns {
   /** Runs the passes that fill view logs. */
   runViews(all: readonly { job: ViewJob; compileMs: number }[], room: number): Promise<WorkerReply<ViewTaskReply>> {
     const jobs = all.map(({ job }) => job);
-    return this.#run(all, (control, bounds) => ({ kind: 'views', jobs, room, control, bounds }));
+    const slices = Math.min(Math.ceil(jobs[0]!.filters.length / FILTERS_PER_SLICE), TURN_SLICES_MAX);
+    return this.#run(all, (control, { recordsMax, bytesMax, timeMaxMs }) => {
+      const bounds = { recordsMax: slices * recordsMax, bytesMax: slices * bytesMax, timeMaxMs: slices * timeMaxMs };
+      return { kind: 'views', jobs, room, control, bounds };
+    });
   }
 
   async #run<Reply>(programs: readonly { compileMs: number }[], taskOf: TaskMaker): Promise<WorkerReply<Reply>> {

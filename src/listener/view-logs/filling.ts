@@ -210,7 +210,6 @@ export class Filling {
     }
     this.#memory.hold(piece.block);
     const filters = members.map(({ view }) => view.filter);
-    const { topic, index: partition } = log;
     const joins = [...starts].sort((one, other) => one - other);
     return { log, piece, members, programs, program, topic, partition, compression, filters, batches, from, at, joins };
   }

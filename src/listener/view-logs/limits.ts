@@ -57,6 +57,20 @@ export const ROUND_WAIT = { waitMs: 500, bytesMin: 1 } as const;
 /** A reply costs the main thread about a third of this. So with many readers rounds get rarer, and replies don't fill it. */
 export const ROUND_MS_PER_REPLY = 0.4;
 
+/** A pass costs the main thread about a twentieth of this for each reader of its partition, also for one without a match. */
+export const ROUND_MS_PER_READER = 0.03;
+
+/** So many replies share a turn of the event loop, which then takes about 5 ms. At least some are for Fetches without news. */
+export const REPLIES_PER_TURN = 32;
+export const EMPTY_REPLIES_PER_TURN_MIN = 4;
+
+/**
+ * A backlog with this many views gives each only a few records in a pass. Its readers then gather their matches, for as
+ * long as a round with a reply for each would rest. They don't wait for more bytes than make a reply's fixed cost small.
+ */
+export const GATHER_VIEWS_MIN = 64;
+export const GATHER_BYTES = 128 * KIB;
+
 /**
  * `kafka.tail_interval` is for a round whose Fetch and replies list up to this many partitions, which then cost about as
  * much as the rest of it. Beyond that, the rest grows with their square root, so that CPU time and delay share the load.

@@ -14,7 +14,7 @@ import type { Base } from './base.js';
 import type { BatchMemory } from './batch-memory.js';
 import type { Filling } from './filling.js';
 import { type KeptLog, wake } from './kept-log.js';
-import { ROUND_CONNECTIONS, ROUND_MS_PER_REPLY, ROUND_PARTITIONS, ROUND_WAIT, TAIL_IDLE_MS } from './limits.js';
+import { ROUND_CONNECTIONS, ROUND_MS_PER_READER, ROUND_MS_PER_REPLY, ROUND_PARTITIONS, ROUND_WAIT, TAIL_IDLE_MS } from './limits.js';
 import type { LogFetcher, WantedLog } from './log-fetch.js';
 
 interface Followed {
@@ -36,7 +36,7 @@ export class Rounds {
   #resting = 0;
   #filtering = 0;
   #dueAtMs = -Infinity;
-  /** The partitions of each connection that was answered since the last round. One that never pauses counts once. */
+  /** The partitions of each connection that got matches since the last round. One that never pauses counts once. */
   readonly #replied = new Map<object, number>();
   /** The catalog's views, as the last round saw them. */
   #topics: unknown;
@@ -89,7 +89,7 @@ export class Rounds {
     const { block, pieces } = await this.#fetcher.fetch(wanted, `end ${connection}`, true);
     // An empty answer has had its rest at the broker.
     if (pieces.size > 0) {
-      this.#dueAtMs = clock.nowMs() + restMs;
+      this.#dueAtMs = clock.nowMs() + Math.max(restMs, this.#restForReadersOf(pieces.keys()));
       this.#filtering += 1;
       await this.#filling.fillRound(pieces);
       this.#filtering -= 1;
@@ -116,6 +116,13 @@ export class Rounds {
     if (intervalMs === 0) return 0;
     const forSizeMs = Math.max(replies * ROUND_MS_PER_REPLY, intervalMs * Math.sqrt(partitions / ROUND_PARTITIONS));
     return Math.max(intervalMs, Math.min(forSizeMs, ROUND_WAIT.waitMs));
+  }
+
+  /** For example, a thousand readers of three partitions with news make it 90 ms. */
+  #restForReadersOf(logs: Iterable<KeptLog>): number {
+    let readers = 0;
+    for (const log of logs) readers += log.readers.size;
+    return this.#options.settings.tail_interval === 0 ? 0 : Math.min(readers * ROUND_MS_PER_READER, ROUND_WAIT.waitMs);
   }
 
   /** A reader that sleeps must learn that its filter has changed. If the catalog is down, its own Fetch reports that. */

@@ -21,6 +21,7 @@ import { Filling } from './filling.js';
 import { BATCHES_KEPT_MS, SWEEP_MS } from './limits.js';
 import { Login } from './login.js';
 import { checkPositions } from './position-checks.js';
+import { ReplyQueue } from './reply-queue.js';
 import { type ViewPartition, ViewRead } from './view-read.js';
 import { ViewReader } from './view-reader.js';
 
@@ -51,6 +52,7 @@ export class ViewLogs {
   readonly #memory: BatchMemory;
   readonly #options: FilteringOptions;
   readonly #filling: Filling;
+  readonly #queue = new ReplyQueue();
   readonly #baseOptions: BaseOptions;
   readonly #cluster: Cluster;
   readonly #stopped = new AbortController();
@@ -113,7 +115,7 @@ export class ViewLogs {
     const { clock } = this.#options;
     const { isCommitted } = request;
     const connection = this.#connectionOf(call);
-    const read = (connection.read = new ViewRead(call, request, this.#memory, this.#options));
+    const read = (connection.read = new ViewRead(call, request, this.#memory, this.#queue, this.#options));
     const nowMs = clock.nowMs();
     const unchecked = new Map<Base, { positions: FetchPosition[]; replaced: FetchPosition[] }>();
     const sought: AskedPartition[] = [];

@@ -11,7 +11,8 @@
  * | so many results wait for it that no more are made                            | it would wait in vain                |
  *
  * For its first 2 s, it also waits for a worker to finish the first fetched piece of each partition, unless results have to
- * be taken first. So a busy worker's short turns don't cut a small log into many replies.
+ * be taken first. So a busy worker's short turns don't cut a small log into many replies. In a backlog that many views
+ * share, it gathers matches for up to 500 ms, for the same reason.
  *
  * Otherwise it ends with the client's wait. That wait is for new records, so it doesn't cut off an answer that the
  * broker or a worker owes, for up to `OWED_MS_MAX` more. One is owed while a position is being *checked* (the broker has
@@ -40,8 +41,9 @@ import type { StallCause } from '../stall-causes.js';
 import type { BatchMemory } from './batch-memory.js';
 import type { FetchPosition, PositionFetch } from './fetch-position.js';
 import type { KeptLog, Piece } from './kept-log.js';
-import { MARKER_MS, OWED_MS_MAX } from './limits.js';
+import { GATHER_BYTES, GATHER_VIEWS_MIN, MARKER_MS, OWED_MS_MAX, ROUND_MS_PER_REPLY, ROUND_WAIT } from './limits.js';
 import type { FetchReply } from './login.js';
+import type { ReplyQueue } from './reply-queue.js';
 import type { Rounds } from './rounds.js';
 import type { ViewReader } from './view-reader.js';
 
@@ -80,21 +82,21 @@ export class ReadyRecords {
   readonly #member: Member;
   readonly #filter: PlannedFilter | undefined;
   readonly #reach: number;
-  /** The catalog's views as they were before the filter was looked up. */
-  readonly #catalog: unknown;
+  /** The view as it was before the filter was looked up. */
+  readonly #view: StoredView | undefined;
 
-  constructor(read: ViewRead, member: Member, catalog: unknown) {
+  constructor(read: ViewRead, member: Member, view: StoredView | undefined) {
     this.bytes = member.position.matchBytes + PROGRESS_BATCH_BYTES;
     this.#read = read;
     this.#member = member;
     this.#filter = member.position.view?.filter;
     this.#reach = member.position.reach;
-    this.#catalog = catalog;
+    this.#view = view;
   }
 
   /** Takes the filter that the catalog has just confirmed. Returns false, and outdates the read, if they are another's. */
   confirm(filter: PlannedFilter, nowMs: number): boolean {
-    this.#member.reader.confirm(filter, this.#catalog, nowMs);
+    this.#member.reader.confirm(filter, this.#view, nowMs);
     if (filter === this.#filter) return true;
     this.#read.noteOutdated();
     return false;
@@ -114,6 +116,7 @@ export class ViewRead implements PositionFetch {
   readonly #bytesMin: number;
   readonly #markerMs: number;
   readonly #memory: BatchMemory;
+  readonly #queue: ReplyQueue;
   readonly #options: FilteringOptions;
   readonly #members: Member[] = [];
   /** The same by partition. Only a read that stalls needs it. */
@@ -126,13 +129,16 @@ export class ViewRead implements PositionFetch {
   #endedAtMs = Infinity;
   #endpoints: FetchReply['endpoints'];
   #resume: (() => void) | undefined;
-  readonly #held = new Set<Piece>();
+  #gatherTimer: NodeJS.Timeout | undefined;
+  #hasGathered = false;
+  #held: Set<Piece> | undefined;
 
-  constructor(call: FetchCall, { bytesMin, waitMs }: FetchRequest, memory: BatchMemory, options: FilteringOptions) {
+  constructor(call: FetchCall, { bytesMin, waitMs }: FetchRequest, memory: BatchMemory, queue: ReplyQueue, options: FilteringOptions) {
     this.#call = call;
     this.#bytesMin = bytesMin;
     this.#markerMs = Math.min(waitMs, MARKER_MS);
     this.#memory = memory;
+    this.#queue = queue;
     this.#options = options;
     this.#startedAtMs = options.clock.nowMs();
   }
@@ -179,8 +185,11 @@ export class ViewRead implements PositionFetch {
     const { policies, settings } = this.#options;
     const catalog = policies.lastKafkaTopics(settings.stream);
     let bytes = 0;
+    // Of the most crowded log in which it is behind.
+    let views = 0;
+    let hasProgress = false;
     let [hasNews, hasMoved, isChecking, isBehind, isFiltering] = [false, false, false, false, false];
-    for (const { reader, position } of this.#members) {
+    for (const { partition, reader, position } of this.#members) {
       const { state, offset, reach } = position;
       if (state.is === 'checking') isChecking = true;
       else if (state.is !== 'reading') hasNews = true;
@@ -190,17 +199,20 @@ export class ViewRead implements PositionFetch {
         hasMoved ||= reach > offset;
         isFiltering ||= reach < log.end && position.isInFirstPiece;
         isBehind ||= reach < log.end && !position.base.login.isThrottled;
+        if (!position.isLive) {
+          hasProgress ||= reach > offset && this.#bytesMin <= 1;
+          if (reach < log.end) views = Math.max(views, log.views.length);
+        }
         if (position.ownPassAt !== undefined) hasNews = this.#hold(log, offset) || hasNews;
         else if (position.view === undefined) hasNews = true;
         else if (reach > offset)
           hasNews ||=
             position.isStopped ||
             position.isHeldBack ||
-            reader.isOlderThan(catalog) ||
-            (!position.isLive && this.#bytesMin <= 1);
+            reader.isOlderThan(catalog?.viewNamed(partition.view.name));
       }
     }
-    hasNews ||= bytes >= Math.max(this.#bytesMin, 1);
+    hasNews ||= (hasProgress || bytes >= Math.max(this.#bytesMin, 1)) && !this.#gathers(views, bytes);
     const isHeld = isChecking || (isFiltering && this.#mayWaitForWorker());
     this.#isOwed = isHeld || (isBehind && !hasMoved);
     this.#phase = (hasNews && !isHeld) || this.#call.gone.aborted ? 'due' : 'sleeping';
@@ -225,7 +237,6 @@ export class ViewRead implements PositionFetch {
   /** Resolves when the Fetch is due, or the client's wait has ended at `endsAtMs`. What is owed gets more time. */
   wait(endsAtMs: number, owedMsMax = OWED_MS_MAX): Promise<void> {
     const { clock } = this.#options;
-    if (this.isDue) return Promise.resolve();
     return new Promise((resolve) => {
       let isLate = false;
       const end = (): void => {
@@ -237,10 +248,11 @@ export class ViewRead implements PositionFetch {
         isLate = true;
         // A piece may have come that isn't filtered yet.
         this.look();
-        if (this.#resume !== undefined) timer = setTimeout(end, owedMsMax);
+        if (this.#resume !== undefined) timer = setTimeout(() => this.#queue.add(end, false), owedMsMax);
       };
       let timer = setTimeout(onLate, Math.max(endsAtMs - clock.nowMs(), 0));
-      this.#resume = () => void ((this.isDue || (isLate && !this.#isOwed)) && end());
+      this.#resume = () => void ((this.isDue || (isLate && !this.#isOwed)) && this.#queue.add(end, this.isDue));
+      this.#resume();
     });
   }
 
@@ -278,7 +290,7 @@ export class ViewRead implements PositionFetch {
       const { offsets, leaderEpoch, answeredAtMs } = log;
       const hasNoNews =
         offset >= log.end ||
-        (reach > offset && member.position.mayDeferMarker(markedSinceMs) && !member.reader.isOlderThan(catalog));
+        (reach > offset && member.position.mayDeferMarker(markedSinceMs) && !member.reader.isOlderThan(catalog?.viewNamed(view.name)));
       // A log that hasn't heard from the broker proves nothing, and a stretch that the connection remembers needs a check.
       if (hasNoNews && nowMs - answeredAtMs < END_DOUBTED_MS && sent === asked) {
         quiet.push({ partition: member.partition, offsets });
@@ -290,10 +302,10 @@ export class ViewRead implements PositionFetch {
       const mayMove =
         ownPassAt === undefined && (reach > offset || (member.position.view === undefined && offset < log.end));
       if (mayMove) rounds ??= state.source.rounds;
-      const ready = mayMove ? new ReadyRecords(this, member, catalog) : undefined;
+      const ready = mayMove ? new ReadyRecords(this, member, catalog?.viewNamed(view.name)) : undefined;
       answers.push({ key, asked, sent, view, fetched, leaderEpoch, answeredAtMs, ready });
     }
-    rounds?.noteReply(this.#call.gone, this.#members.length);
+    if (hasMatches) rounds?.noteReply(this.#call.gone, this.#members.length);
     return { answers, quiet };
   }
 
@@ -301,8 +313,21 @@ export class ViewRead implements PositionFetch {
   end(): void {
     this.#phase = 'answered';
     this.#endedAtMs = this.#options.clock.nowMs();
-    for (const { block } of this.#held) this.#memory.release(block);
-    this.#held.clear();
+    for (const { block } of this.#held ?? []) this.#memory.release(block);
+    this.#held = undefined;
+    clearTimeout(this.#gatherTimer);
+  }
+
+  /** True while it waits for more matches of a backlog that so many views share. */
+  #gathers(views: number, bytes: number): boolean {
+    if (views < GATHER_VIEWS_MIN || bytes >= GATHER_BYTES || this.#hasGathered) return false;
+    if (this.#options.fetchFilter.memory.needsRest) return false;
+    const end = (): void => {
+      this.#hasGathered = true;
+      this.look();
+    };
+    this.#gatherTimer ??= setTimeout(end, Math.min(views * ROUND_MS_PER_REPLY, ROUND_WAIT.waitMs));
+    return true;
   }
 
   #mayWaitForWorker(): boolean {
@@ -313,8 +338,8 @@ export class ViewRead implements PositionFetch {
   /** Keeps the batches for a pass of the reader's own. Returns false if they aren't there. */
   #hold(log: KeptLog, offset: number): boolean {
     const piece = log.pieceAt(offset);
-    if (piece === undefined || this.#held.has(piece)) return piece !== undefined;
-    this.#held.add(piece);
+    if (piece === undefined || this.#held?.has(piece)) return piece !== undefined;
+    (this.#held ??= new Set()).add(piece);
     this.#memory.hold(piece.block);
     return true;
   }

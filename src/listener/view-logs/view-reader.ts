@@ -1,4 +1,5 @@
 /** One connection's reading of one view: its filter, as last looked up, and its position in each partition. */
+import type { StoredView } from '../../catalog/views/view.js';
 import type { Compression } from '../../scan/fetch/fetch-task.js';
 import type { PlannedFilter } from '../passes/planned-filters.js';
 import type { ResultMemory } from '../passes/result-memory.js';
@@ -15,8 +16,8 @@ export class ViewReader implements PositionOwner {
   /** By partition. */
   readonly #positions = new Map<number, FetchPosition>();
   #filter: PlannedFilter | undefined;
-  /** The catalog's views as they were when the filter was last looked up. */
-  #catalog: unknown;
+  /** Its view as it was when the filter was last looked up. The catalog makes a new object for any change of it. */
+  #view: StoredView | undefined;
   #waitingBytes = 0;
 
   constructor(compression: Compression, memory: ResultMemory, sources: readonly [BrokerLogs, BrokerLogs]) {
@@ -47,13 +48,13 @@ export class ViewReader implements PositionOwner {
   }
 
   /** True if its filter may have changed since it was looked up. */
-  isOlderThan(catalog: unknown): boolean {
-    return catalog !== this.#catalog;
+  isOlderThan(view: StoredView | undefined): boolean {
+    return view !== this.#view;
   }
 
-  /** Takes the filter that the catalog has just confirmed. It is at least as new as `catalog`. */
-  confirm(filter: PlannedFilter, catalog: unknown, nowMs: number): void {
-    this.#catalog = catalog;
+  /** Takes the filter that the catalog has just confirmed. It is at least as new as `view`. */
+  confirm(filter: PlannedFilter, view: StoredView | undefined, nowMs: number): void {
+    this.#view = view;
     if (filter === this.#filter) return;
     this.#filter = filter;
     for (const position of this.#positions.values()) position.followFilter(nowMs);

@@ -1,0 +1,47 @@
+/**
+ * Lets the Fetches whose sleep has ended go on, a few in each turn of the event loop.
+ *
+ * One round can wake a thousand. All at once they would take each step in turn, so the first reply would leave with the
+ * last, and none would find its objects in the processor's cache. Nothing else would get a turn meanwhile.
+ *
+ * Invariant: Fetches with news go first, but each turn takes some whose wait has only run out.
+ */
+import { EMPTY_REPLIES_PER_TURN_MIN, REPLIES_PER_TURN } from './limits.js';
+
+type Resume = () => void;
+
+export class ReplyQueue {
+  readonly #withNews = new Set<Resume>();
+  readonly #empty = new Set<Resume>();
+  /** How many have gone on in this turn. */
+  #resumed = 0;
+
+  /** Calls `resume` now or in a later turn. Until then it may be added again, as when news has come. */
+  add(resume: Resume, hasNews: boolean): void {
+    if (this.#resumed < REPLIES_PER_TURN) return this.#resume(resume);
+    if (hasNews) {
+      this.#empty.delete(resume);
+      this.#withNews.add(resume);
+    } else if (!this.#withNews.has(resume)) this.#empty.add(resume);
+  }
+
+  #resume(resume: Resume): void {
+    if (this.#resumed++ === 0) setImmediate(() => this.#beginTurn());
+    resume();
+  }
+
+  #beginTurn(): void {
+    this.#resumed = 0;
+    this.#take(this.#empty, EMPTY_REPLIES_PER_TURN_MIN);
+    this.#take(this.#withNews, REPLIES_PER_TURN);
+    this.#take(this.#empty, REPLIES_PER_TURN);
+  }
+
+  #take(waiting: Set<Resume>, resumedMax: number): void {
+    for (const resume of waiting) {
+      if (this.#resumed >= resumedMax) return;
+      waiting.delete(resume);
+      this.#resume(resume);
+    }
+  }
+}
