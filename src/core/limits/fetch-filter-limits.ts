@@ -57,6 +57,9 @@ export const SHARED_READERS_MAX = 4096;
 export const SHARED_LAG_MS_MAX = 2000;
 export const SHARED_LAG_BYTES_MAX = 4 * MIB;
 
+/** How often the results are counted whose readers are no longer expected. Each of a thousand readers may ask after a pass. */
+export const RESULTS_AGED_MS = 10;
+
 /** Passes wait while readers take results from a crowded memory. Busy readers take one within this time. */
 export const RESULTS_STILL_MS = 250;
 

@@ -26,6 +26,7 @@ import {
 } from '../../scan/fetch/fetch-task.js';
 import type { FilterResults } from '../../scan/fetch/pass-reply.js';
 import type { LeftOut } from '../../wire/page.js';
+import type { KeptResult, ResultMemory } from './result-memory.js';
 
 export interface FilterCounts {
   examined: number;
@@ -73,8 +74,8 @@ export class PassMarks {
   /** The first offset that the pass judged. */
   readonly from: number;
   readonly cells: ArrayLike<number>;
-  /** How many stretches keep it in memory. */
-  holders = 0;
+  #holders = 0;
+  #kept: KeptResult | undefined;
   #last: { readonly kind: Marker; readonly offset: number; readonly batch: Uint8Array } | undefined;
 
   constructor(from: number, cells: ArrayLike<number>) {
@@ -82,8 +83,15 @@ export class PassMarks {
     this.cells = cells;
   }
 
-  get memoryBytes(): number {
-    return CELL_BYTES * this.cells.length;
+  /** They count once, while any stretch has them. If memory is short, those stretches are dropped next. */
+  hold(memory: ResultMemory, keptAtMs: number): void {
+    if (this.#holders++ > 0) return;
+    this.#kept = { bytes: CELL_BYTES * this.cells.length, keptAtMs, drop: () => void memory.remove(this.#kept!) };
+    memory.add(this.#kept);
+  }
+
+  release(): void {
+    if (--this.#holders === 0) this.#kept!.drop();
   }
 
   /** Returns the last mark that isn't behind `offset`. */

@@ -10,7 +10,7 @@
  * - A backlog's results are made no faster than readers take them, but readers that take nothing hold nobody up for long.
  */
 import type { Clock } from '../../core/clock.js';
-import { RESULTS_STILL_MS, SHARED_LAG_MS_MAX } from '../../core/limits/fetch-filter-limits.js';
+import { RESULTS_AGED_MS, RESULTS_STILL_MS, SHARED_LAG_MS_MAX } from '../../core/limits/fetch-filter-limits.js';
 import type { PoolFigures } from '../../metrics/fetch-metrics.js';
 
 export interface KeptResult {
@@ -27,6 +27,8 @@ export class ResultMemory {
   readonly #clock: Clock;
   /** Oldest first. */
   readonly #results = new Set<KeptResult>();
+  /** Those that were kept before `untilMs`. */
+  #old = { untilMs: -Infinity, bytes: 0 };
   #removals = 0;
   #isStalled = false;
   readonly #waiting = new Set<() => void>();
@@ -59,12 +61,14 @@ export class ResultMemory {
   /** Those of the results whose readers are still expected. */
   get #newBytes(): number {
     const sinceMs = this.#clock.nowMs() - SHARED_LAG_MS_MAX;
-    let newBytes = this.bytes;
-    for (const { keptAtMs, bytes } of this.#results) {
-      if (keptAtMs >= sinceMs) break;
-      newBytes -= bytes;
+    if (sinceMs >= this.#old.untilMs + RESULTS_AGED_MS) {
+      this.#old = { untilMs: sinceMs, bytes: 0 };
+      for (const { keptAtMs, bytes } of this.#results) {
+        if (keptAtMs >= sinceMs) break;
+        this.#old.bytes += bytes;
+      }
     }
-    return newBytes;
+    return this.bytes - this.#old.bytes;
   }
 
   /** Call `shrink` after it. */
@@ -81,6 +85,7 @@ export class ResultMemory {
   remove(result: KeptResult): boolean {
     if (!this.#results.delete(result)) return false;
     this.bytes -= result.bytes;
+    if (result.keptAtMs < this.#old.untilMs) this.#old.bytes -= result.bytes;
     this.#removals += 1;
     if (this.#waiting.size > 0 && this.bytes <= this.bytesMax / 2) for (const resume of this.#waiting) resume();
     return true;

@@ -40,12 +40,17 @@ export interface ProgramPass {
 }
 
 interface Standing {
-  /** Undefined from the end of its trial, or of its use, until it is wanted again. */
+  /** Undefined while nobody wants it. */
   program: SharedProgram | undefined;
+  /** True if its last pass on trial was good. */
+  isProved: boolean;
   wantedAtMs: number;
   /** When its slow passes so far are forgiven. */
   forgivenAtMs: number;
 }
+
+/** The end of a trial that needs only one good pass. */
+const UNTIL_PROVED = -Infinity;
 
 export class TopicPrograms {
   readonly #standings = new WeakMap<PlannedFilter, Standing>();
@@ -61,7 +66,8 @@ export class TopicPrograms {
     const standing = this.#standings.get(filter) ?? this.#begin(filter, nowMs);
     standing.wantedAtMs = nowMs;
     if (filter.hasFailed && standing.program?.trialUntilMs !== Infinity) this.#setApart([filter], Infinity);
-    if (standing.program?.isTrial === true) return standing.program;
+    const untilMs = standing.program?.trialUntilMs;
+    if (untilMs !== undefined && (!standing.isProved || nowMs < untilMs)) return standing.program!;
     for (const program of this.#programs) {
       if (program === standing.program) return program;
       if (program.isOpen(nowMs)) return this.#move(filter, program);
@@ -70,17 +76,16 @@ export class TopicPrograms {
     return this.#move(filter, this.#programs.at(-1)!);
   }
 
-  /** Sets the filters apart whose slow passes add up, and ends the trial of the others. */
+  /** Sets the filters apart whose slow passes add up, and takes the others as proved. */
   notePass({ program, filters }: ProgramPass, slow: FetchPassReply['slow'], nowMs: number): void {
+    if (program.isTrial)
+      for (const filter of filters) if (program.members.has(filter)) this.#standings.get(filter)!.isProved = true;
     for (const { index, tookMs } of slow) {
       const filter = filters[index]!;
-      if (!this.#isSlowAfter(filter, tookMs, nowMs)) continue;
-      if (program.isTrial && program.members.size === 1 && program.members.has(filter)) return;
       const hasHeldUp = filters.length > 1 && tookMs >= VERY_SLOW_PASS_MS;
-      this.#setApart([filter], hasHeldUp ? nowMs + SHARING_PAUSE_MS : nowMs);
+      if (this.#isSlowAfter(filter, tookMs, nowMs))
+        this.#setApart([filter], hasHeldUp ? nowMs + SHARING_PAUSE_MS : UNTIL_PROVED);
     }
-    if (nowMs < (program.trialUntilMs ?? Infinity)) return;
-    for (const filter of filters) if (program.members.has(filter)) this.#move(filter, undefined);
   }
 
   /**
@@ -94,15 +99,14 @@ export class TopicPrograms {
 
   /** One of these filters may have cost a worker. If they are too many to try each, they stay apart until it is found. */
   noteLoss({ program, filters }: ProgramPass, nowMs: number): void {
-    if (program.isTrial && program.members.size === 1) return;
     const suspects = filters.filter((filter) => program.members.has(filter));
-    this.#setApart(suspects, suspects.length > TRIALS_MAX ? nowMs + SHARING_PAUSE_MS : nowMs);
+    this.#setApart(suspects, suspects.length > TRIALS_MAX ? nowMs + SHARING_PAUSE_MS : UNTIL_PROVED);
   }
 
   #begin(filter: PlannedFilter, nowMs: number): Standing {
     const trials = this.#newTrials;
-    if (trials.length <= TRIALS_MAX || !trials.at(-1)!.isOpen(nowMs)) trials.push(new SharedProgram(nowMs));
-    const standing = { program: undefined, wantedAtMs: nowMs, forgivenAtMs: nowMs };
+    if (trials.length <= TRIALS_MAX || !trials.at(-1)!.isOpen(nowMs)) trials.push(new SharedProgram(UNTIL_PROVED));
+    const standing = { program: undefined, isProved: false, wantedAtMs: nowMs, forgivenAtMs: nowMs };
     this.#standings.set(filter, standing);
     this.#move(filter, trials.at(-1));
     return standing;
@@ -110,7 +114,14 @@ export class TopicPrograms {
 
   #setApart(filters: readonly PlannedFilter[], untilMs: number): void {
     const trials = filters.slice(0, TRIALS_MAX).map(() => new SharedProgram(untilMs));
-    for (const [at, filter] of filters.entries()) this.#move(filter, trials[at % trials.length]);
+    for (const [at, filter] of filters.entries()) {
+      const standing = this.#standings.get(filter)!;
+      const { program } = standing;
+      standing.isProved = false;
+      // One that is alone keeps its trial, or it would get a second worker.
+      const isApart = program?.isTrial === true && program.members.size === 1 && program.trialUntilMs! >= untilMs;
+      if (!isApart) this.#move(filter, trials[at % trials.length]);
+    }
   }
 
   #move<Program extends SharedProgram | undefined>(filter: PlannedFilter, program: Program): Program {

@@ -187,13 +187,14 @@ export class Filling {
     if (slowest === undefined) return undefined;
     const { from, piece, program, compression } = slowest;
     const members: PlannedPass['members'][number][] = [];
+    const whole = new Stretch([], from, piece.next, 'filtering', 0);
     const starts = new Set<number>();
     for (const view of log.views) {
       const start = view.compression === compression ? view.firstWanted(from, piece.next) : undefined;
       if (start === undefined) continue;
       const own = programs.programOf(view.filter, nowMs);
       if (!this.#isInLane(own, log, piece, lane) || own !== program) continue;
-      members.push({ view, reserved: view.reserve(start, piece.next) });
+      members.push({ view, reserved: view.reserve(start, whole) });
       if (start > from) starts.add(start);
     }
     const { batches } = piece;

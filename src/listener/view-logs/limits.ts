@@ -115,6 +115,13 @@ export const HOLDER_BYTES = 16;
  */
 export const MARKER_MS = 500;
 
+/**
+ * A marker costs as much as a match. So in a partition with at least this many readers, each gets one only this often,
+ * also if its reply is empty otherwise. Consumers commit every 5 s by default.
+ */
+export const CROWD_READERS_MIN = 256;
+export const CROWD_MARKER_MS = 2000;
+
 /** How long a result is kept that no reader has come to. One whose position is checked again is back by then. */
 export const UNCLAIMED_MS = 2000;
 

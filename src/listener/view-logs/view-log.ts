@@ -57,20 +57,17 @@ export class Stretch implements KeptResult {
   }
 
   hold(memory: ResultMemory): void {
-    const { content } = this;
     if (this.#holders++ > 0) return;
     memory.add(this);
-    if (typeof content !== 'string' && content.marks.holders++ === 0) memory.resize(content.marks.memoryBytes);
+    if (typeof this.content !== 'string') this.content.marks.hold(memory, this.keptAtMs);
   }
 
   release(memory: ResultMemory): void {
-    const { content } = this;
     if (this.#holders === 0 || --this.#holders > 0) return;
-    if (typeof content !== 'string') {
-      discard(content.bytes);
-      if (--content.marks.holders === 0) memory.resize(-content.marks.memoryBytes);
-    }
     memory.remove(this);
+    if (typeof this.content === 'string') return;
+    this.content.marks.release();
+    discard(this.content.bytes);
   }
 
   drop(): void {
@@ -126,12 +123,15 @@ export class ViewLog {
     return first < next ? first : undefined;
   }
 
-  /** Notes that a pass will judge the offsets from `from` on, up to `nextMax` or the next stretch. Call `settle` after it. */
-  reserve(from: number, nextMax: number): Stretch {
+  /**
+   * Notes that a pass will judge the offsets from `from` on, up to the end of `whole` or the next stretch. Call `settle`
+   * after it. PERF: most views of a pass need all its offsets, and share `whole`.
+   */
+  reserve(from: number, whole: Stretch): Stretch {
     const index = this.#indexAfter(from);
     const isLast = index === this.#stretches.length;
-    const next = isLast ? nextMax : Math.min(nextMax, this.#stretches[index]!.from);
-    const stretch = new Stretch(this.#alone, from, next, 'filtering', 0);
+    const next = isLast ? whole.next : Math.min(whole.next, this.#stretches[index]!.from);
+    const stretch = from === whole.from && next === whole.next ? whole : new Stretch([], from, next, 'filtering', 0);
     if (isLast) this.#stretches.push(stretch);
     else this.#stretches.splice(index, 0, stretch);
     return stretch;

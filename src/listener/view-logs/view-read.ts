@@ -24,7 +24,8 @@
  * partitions are all paused, has no read and sits out a wait (../fetch/fetches.ts).
  *
  * A partition without news is *quiet*: its reply has only the log's offsets, and it skips the rest of the fetch path. So is
- * one with only a marker, if it has had one lately and the reply goes out for the matches of others.
+ * one with only a marker, if it has had one lately and the reply goes out for the matches of others, or its log has
+ * hundreds of readers.
  *
  * Invariant: what the read returns was there before the caller checks the reader's right and filter again.
  */
@@ -41,7 +42,7 @@ import type { StallCause } from '../stall-causes.js';
 import type { BatchMemory } from './batch-memory.js';
 import type { FetchPosition, PositionFetch } from './fetch-position.js';
 import type { KeptLog, Piece } from './kept-log.js';
-import { GATHER_BYTES, GATHER_VIEWS_MIN, MARKER_MS, OWED_MS_MAX, ROUND_MS_PER_REPLY, ROUND_WAIT } from './limits.js';
+import { CROWD_MARKER_MS, CROWD_READERS_MIN, GATHER_BYTES, GATHER_VIEWS_MIN, MARKER_MS, OWED_MS_MAX, ROUND_MS_PER_REPLY, ROUND_WAIT } from './limits.js';
 import type { FetchReply } from './login.js';
 import type { ReplyQueue } from './reply-queue.js';
 import type { Rounds } from './rounds.js';
@@ -262,7 +263,7 @@ export class ViewRead implements PositionFetch {
     const catalog = policies.lastKafkaTopics(settings.stream);
     const nowMs = clock.nowMs();
     const hasMatches = this.#members.some(({ position }) => position.matchBytes > 0);
-    const markedSinceMs = hasMatches ? nowMs - this.#markerMs : Infinity;
+    const markerMs = hasMatches ? this.#markerMs : -Infinity;
     const answers: ViewAnswer[] = [];
     const quiet: QuietPartition[] = [];
     let rounds: Rounds | undefined;
@@ -288,6 +289,7 @@ export class ViewRead implements PositionFetch {
       if (state.is !== 'reading') continue;
       const { log } = state;
       const { offsets, leaderEpoch, answeredAtMs } = log;
+      const markedSinceMs = nowMs - (log.readers.size >= CROWD_READERS_MIN ? CROWD_MARKER_MS : markerMs);
       const hasNoNews =
         offset >= log.end ||
         (reach > offset && member.position.mayDeferMarker(markedSinceMs) && !member.reader.isOlderThan(catalog?.viewNamed(view.name)));

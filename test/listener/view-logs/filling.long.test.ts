@@ -50,13 +50,13 @@ describe('a view log', () => {
   });
 });
 
-it('a reader that is inside a batch gets a pass from there, although a slower one is in the same piece', async () => {
+it('a reader that is inside a batch joins the pass of a slower one in the same piece', async () => {
   const base = stage.base(2);
   fill(base, 6);
   const readers = await stage.behind(base, { [await base.view('a')]: 0, [await base.view('d')]: 12 });
   const got = await Promise.all(readers.map((reader) => readToEnd(base, reader)));
   expect(got).toEqual([everyFifth(0, 30), everyFifth(13, 30)]);
-  expect(stage.passesAt(base).map(({ from }) => from)).toContain(12);
+  expect(stage.passesAt(base)).toMatchObject([{ from: 0, joins: [12] }]);
 });
 
 it('readers that are behind meet, and then share their passes', async () => {

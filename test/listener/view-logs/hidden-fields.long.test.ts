@@ -3,7 +3,7 @@ import { gzipSync } from 'node:zlib';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { cel, type ViewDefinition, Winnow } from '../../../src/client/client.js';
 import { PAUSE_MS } from '../../../src/core/limits/fetch-limits.js';
-import { SharedProgram } from '../../../src/listener/passes/shared-program.js';
+import { TopicPrograms } from '../../../src/listener/passes/topic-programs.js';
 import { winnow } from '../../support/command.js';
 import { fuzzSample } from '../../support/fuzz-mode.js';
 import { ask, serviceWith, stat } from '../../support/http-service.js';
@@ -82,9 +82,9 @@ describe.each(fuzzSample(['true', 'false']))('with kafka.fetch_once %s', (fetch_
       const readers: Consumer[] = [];
       for (const [at, [lists]] of views.entries()) readers.push(await readerOf(base, `v${at}`, lists));
       readers.push(await faultsOf(base, readers[0]!), await faultsOf(base, readers[4]!));
-      const passes = vi.spyOn(SharedProgram.prototype, 'notePass');
+      const passes = vi.spyOn(TopicPrograms.prototype, 'notePass');
       onTestFinished(() => passes.mockRestore());
-      const sharedByAll = (): number => passes.mock.calls.filter(([{ length }]) => length === readers.length).length;
+      const sharedByAll = (): number => passes.mock.calls.filter(([{ filters }]) => filters.length === readers.length).length;
       for (let round = 0; round < 200 && sharedByAll() < 5; round++) {
         base.log().append(Array(20).fill(SOUND), how);
         const got = await Promise.all(readers.map((reader) => readTo(reader, base.log().end)));
@@ -103,10 +103,10 @@ describe.each(fuzzSample(['true', 'false']))('with kafka.fetch_once %s', (fetch_
       const base = stage.base();
       const readers: Consumer[] = [];
       for (let at = 0; at < 8; at++) readers.push(await readerOf(base, `v${at}`, { hash: ['email', `f${at}`] }));
-      const passes = vi.spyOn(SharedProgram.prototype, 'notePass');
+      const passes = vi.spyOn(TopicPrograms.prototype, 'notePass');
       onTestFinished(() => passes.mockRestore());
       const readAll = () => Promise.all(readers.map((reader) => readTo(reader, base.log().end)));
-      while (!passes.mock.calls.some(([{ length }]) => length === readers.length)) {
+      while (!passes.mock.calls.some(([{ filters }]) => filters.length === readers.length)) {
         base.log().append([SOUND]);
         await readAll();
       }
