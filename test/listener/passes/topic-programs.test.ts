@@ -100,8 +100,8 @@ it('three lost workers find one filter among 4,096, and the others then share ag
   const [topic, killer] = [proved(filters), filters[777]];
   for (let loss = 0; loss < 3; loss++) expect(topic.round(filters, killer).length).toBeLessThan(3 * TRIALS_MAX);
   expect(topic.programs.programOf(killer, 0).members).toEqual(new Set([killer]));
-  topic.nowMs += SHARING_PAUSE_MS;
   topic.round(filters, killer);
+  topic.nowMs += SHARING_PAUSE_MS;
   expect(topic.round(filters, killer)).toEqual([4095, 1]);
 });
 
