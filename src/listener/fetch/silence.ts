@@ -20,7 +20,8 @@ export class Silence {
 
   /** Ends the silence, unless a reply of `count` partitions with these quiet ones would repeat the last. */
   compare(quiet: readonly QuietPartition[], count: number): void {
-    if (quiet.length < count || quiet.some(({ offsets }, at) => offsets !== this.#offsets[at])) this.#sinceMs = Infinity;
+    if (quiet.length < count || quiet.some(({ offsets }, at) => offsets !== this.#offsets[at]))
+      this.#sinceMs = Infinity;
   }
 
   /** Takes the quiet partitions that have passed the gate. */

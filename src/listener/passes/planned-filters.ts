@@ -32,7 +32,10 @@ export interface PlannedFilter {
 let programs = 0;
 
 /** `series` is that of the program which this one replaces. */
-export function fetchProgramOf(members: readonly Pick<PlannedFilter, 'entry' | 'schemas'>[], series?: string): FetchProgram {
+export function fetchProgramOf(
+  members: readonly Pick<PlannedFilter, 'entry' | 'schemas'>[],
+  series?: string,
+): FetchProgram {
   const byId = new Map(members.flatMap(({ schemas }) => schemas.map((schema) => [schema.id, schema] as const)));
   const scanKey = `fetch ${(programs += 1)}`;
   series ??= scanKey;

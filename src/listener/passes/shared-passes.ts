@@ -179,12 +179,7 @@ export class SharedPasses {
   }
 
   /** Lets those readers follow whose filters may run with the leader's. */
-  private join(
-    pass: Pass,
-    leader: PlannedFilter,
-    expected: readonly Follower[],
-    programs: TopicPrograms,
-  ): ProgramPass {
+  private join(pass: Pass, leader: PlannedFilter, expected: readonly Follower[], programs: TopicPrograms): ProgramPass {
     const nowMs = this.clock.nowMs();
     const program = programs.programOf(leader, nowMs);
     const places = new Map([[leader, 0]]);

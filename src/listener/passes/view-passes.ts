@@ -125,11 +125,7 @@ function haveSameTerms(one: ViewPass, other: ViewPass): boolean {
   );
 }
 
-function outcomeOf(
-  pass: ViewPass,
-  reply: ViewPassReply | undefined,
-  nowMs: number,
-): PassOutcome {
+function outcomeOf(pass: ViewPass, reply: ViewPassReply | undefined, nowMs: number): PassOutcome {
   const { programs, filters, from, batches } = pass;
   if (reply === undefined) return UNDONE;
   if ('problem' in reply) {

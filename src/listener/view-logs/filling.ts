@@ -268,7 +268,11 @@ function giveResults(pass: PlannedPass, outcome: Extract<PassOutcome, { is: 'jud
   for (let place = 0; place < members.length; place++) {
     const { view, reserved } = members[place]!;
     const batches = results[place] ?? rejected;
-    if (batches === rejected && reserved.from === from && (reserved.next === next || (reserved.next > next && next > lastOffset))) {
+    if (
+      batches === rejected &&
+      reserved.from === from &&
+      (reserved.next === next || (reserved.next > next && next > lastOffset))
+    ) {
       shared ??= [
         new Stretch(
           members.map((member) => member.view),

@@ -14,7 +14,14 @@ import type { Base } from './base.js';
 import type { BatchMemory } from './batch-memory.js';
 import type { Filling } from './filling.js';
 import { type KeptLog, wake } from './kept-log.js';
-import { ROUND_CONNECTIONS, ROUND_MS_PER_READER, ROUND_MS_PER_REPLY, ROUND_PARTITIONS, ROUND_WAIT, TAIL_IDLE_MS } from './limits.js';
+import {
+  ROUND_CONNECTIONS,
+  ROUND_MS_PER_READER,
+  ROUND_MS_PER_REPLY,
+  ROUND_PARTITIONS,
+  ROUND_WAIT,
+  TAIL_IDLE_MS,
+} from './limits.js';
 import type { LogFetcher, WantedLog } from './log-fetch.js';
 
 interface Followed {

@@ -42,7 +42,16 @@ import type { StallCause } from '../stall-causes.js';
 import type { BatchMemory } from './batch-memory.js';
 import type { FetchPosition, PositionFetch } from './fetch-position.js';
 import type { KeptLog, Piece } from './kept-log.js';
-import { CROWD_MARKER_MS, CROWD_READERS_MIN, GATHER_BYTES, GATHER_VIEWS_MIN, MARKER_MS, OWED_MS_MAX, ROUND_MS_PER_REPLY, ROUND_WAIT } from './limits.js';
+import {
+  CROWD_MARKER_MS,
+  CROWD_READERS_MIN,
+  GATHER_BYTES,
+  GATHER_VIEWS_MIN,
+  MARKER_MS,
+  OWED_MS_MAX,
+  ROUND_MS_PER_REPLY,
+  ROUND_WAIT,
+} from './limits.js';
 import type { FetchReply } from './login.js';
 import type { ReplyQueue } from './reply-queue.js';
 import type { Rounds } from './rounds.js';
@@ -134,7 +143,13 @@ export class ViewRead implements PositionFetch {
   #hasGathered = false;
   #held: Set<Piece> | undefined;
 
-  constructor(call: FetchCall, { bytesMin, waitMs }: FetchRequest, memory: BatchMemory, queue: ReplyQueue, options: FilteringOptions) {
+  constructor(
+    call: FetchCall,
+    { bytesMin, waitMs }: FetchRequest,
+    memory: BatchMemory,
+    queue: ReplyQueue,
+    options: FilteringOptions,
+  ) {
     this.#call = call;
     this.#bytesMin = bytesMin;
     this.#markerMs = Math.min(waitMs, MARKER_MS);
@@ -208,9 +223,7 @@ export class ViewRead implements PositionFetch {
         else if (position.view === undefined) hasNews = true;
         else if (reach > offset)
           hasNews ||=
-            position.isStopped ||
-            position.isHeldBack ||
-            reader.isOlderThan(catalog?.viewNamed(partition.view.name));
+            position.isStopped || position.isHeldBack || reader.isOlderThan(catalog?.viewNamed(partition.view.name));
       }
     }
     hasNews ||= (hasProgress || bytes >= Math.max(this.#bytesMin, 1)) && !this.#gathers(views, bytes);
@@ -292,7 +305,9 @@ export class ViewRead implements PositionFetch {
       const markedSinceMs = nowMs - (log.readers.size >= CROWD_READERS_MIN ? CROWD_MARKER_MS : markerMs);
       const hasNoNews =
         offset >= log.end ||
-        (reach > offset && member.position.mayDeferMarker(markedSinceMs) && !member.reader.isOlderThan(catalog?.viewNamed(view.name)));
+        (reach > offset &&
+          member.position.mayDeferMarker(markedSinceMs) &&
+          !member.reader.isOlderThan(catalog?.viewNamed(view.name)));
       // A log that hasn't heard from the broker proves nothing, and a stretch that the connection remembers needs a check.
       if (hasNoNews && nowMs - answeredAtMs < END_DOUBTED_MS && sent === asked) {
         quiet.push({ partition: member.partition, offsets });

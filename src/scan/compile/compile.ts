@@ -309,7 +309,13 @@ export class ScanCompiler {
     return isUnfiltered(entry.resolved) ? UNFILTERED : this.compileRunnable(entry, schemas);
   }
 
-  private link(key: string, filters: readonly RunnableFilter[], schemas: SeenSchemas, limits: EvaluationLimits, countBy?: FilterSetSpec['countBy']): CompiledFilters {
+  private link(
+    key: string,
+    filters: readonly RunnableFilter[],
+    schemas: SeenSchemas,
+    limits: EvaluationLimits,
+    countBy?: FilterSetSpec['countBy'],
+  ): CompiledFilters {
     checkPatterns(filters);
     const stages = new StageClock(this.clock);
     const inputs = programInputs(this.patterns, limits, this.kernel, this.tape);

@@ -84,7 +84,8 @@ describe.each(fuzzSample(['true', 'false']))('with kafka.fetch_once %s', (fetch_
       readers.push(await faultsOf(base, readers[0]!), await faultsOf(base, readers[4]!));
       const passes = vi.spyOn(TopicPrograms.prototype, 'notePass');
       onTestFinished(() => passes.mockRestore());
-      const sharedByAll = (): number => passes.mock.calls.filter(([{ filters }]) => filters.length === readers.length).length;
+      const sharedByAll = (): number =>
+        passes.mock.calls.filter(([{ filters }]) => filters.length === readers.length).length;
       for (let round = 0; round < 200 && sharedByAll() < 5; round++) {
         base.log().append(Array(20).fill(SOUND), how);
         const got = await Promise.all(readers.map((reader) => readTo(reader, base.log().end)));

@@ -142,7 +142,7 @@ describe.each([
     const { base, reader } = await silent();
     stage.skipTime(RIGHTS_TRUSTED_MS);
     base.write(kind);
-    for (let error = 0; error !== KAFKA_ERRORS.topicForbidden; ) {
+    for (let error = 0; error !== KAFKA_ERRORS.topicForbidden;) {
       const [answer] = await reader.poll();
       expect([answer!.bytes, answer!.highWatermark > 0]).toEqual([0, false]);
       error = answer!.error;
