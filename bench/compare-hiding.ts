@@ -2,7 +2,8 @@
  * `node dist/bench/compare-hiding.js OTHER` times the rewriting of payloads in this build and in the built checkout OTHER.
  *
  * Both builds run in one process and take turns in every round. Nothing else of a scan is timed, so a view sees less of
- * a difference. A ratio above 1 means that this build takes more CPU time.
+ * a difference. A ratio above 1 means that this build takes more CPU time. The last rows time only this build: names
+ * with dots against names with underscores, and `**` against a path for each place.
  */
 import { resolve } from 'node:path';
 import { pathToFileURL } from 'node:url';
@@ -14,6 +15,7 @@ import { orbitInCodec } from './datasets/orbit-codecs.js';
 import { ORBIT_AVRO, ORBIT_MESSAGE, ORBIT_PROTO } from './datasets/orbit-schemas.js';
 import { type CaseResult, Checksum, measure, type Side, type Sides, toMarkdown } from './harness.js';
 import { type Payloads, payloadsOf } from './micro/payloads.js';
+import { stretchesOf } from './stretches.js';
 
 const RECORDS = 30_000;
 const CODECS = ['json', 'avro', 'protobuf'] as const;
@@ -22,6 +24,9 @@ const LISTS: Readonly<Record<string, FieldLists>> = {
   hide: { hide: ['before.mode', 'after.mode', 'source.region'] },
   hash: { hash: ['after.mode', 'source.unit'] },
 };
+
+const LABEL_LISTS: readonly FieldLists[] = [{ hide: ['*.password', '*.*.password'] }, { hide: ['k8s.pod.label3'] }];
+const AT_ANY_DEPTH: FieldLists = { hide: ['**.password'] };
 
 const { values: options, positionals } = parseArgs({
   allowPositionals: true,
@@ -34,22 +39,55 @@ const other = await buildIn(resolve(positionals[0]!, 'dist'));
 const results: CaseResult[] = [];
 for (const codec of CODECS) {
   const payloads = payloadsOf(orbitInCodec(codec), RECORDS);
-  for (const [name, lists] of Object.entries(LISTS)) {
-    const sides = (): Sides => [
-      sideOf(own, 'this', codec, lists, payloads),
-      sideOf(other, 'other', codec, lists, payloads),
-    ];
-    const size = () => ({ records: RECORDS, bytes: payloads.bytes.length });
-    const one = { name: `${codec}, ${name}`, engine: 'kernel', ratio: 'cost', isOneThread: true, size, sides } as const;
-    results.push(await measure(one, Number(options.rounds), 5));
-  }
+  for (const [name, lists] of Object.entries(LISTS)) await compareBuilds(`${codec}, ${name}`, codec, lists, payloads);
+}
+const [dotted, underscored] = [labelled('.'), labelled('_')];
+for (const lists of LABEL_LISTS) await compareBuilds(`dotted names, ${lists.hide}`, 'json', lists, dotted);
+for (const lists of [LABEL_LISTS[0]!, AT_ANY_DEPTH]) {
+  await compare(`dots against underscores, ${lists.hide}`, dotted, () => [
+    sideOf(own, 'dots', 'json', lists, dotted),
+    sideOf(own, 'underscores', 'json', lists, underscored),
+  ]);
+}
+for (const codec of CODECS) {
+  const payloads = payloadsOf(orbitInCodec(codec), RECORDS);
+  await compare(`${codec}, **.mode against its places`, payloads, () => [
+    sideOf(own, '**', codec, { hide: ['**.mode'] }, payloads),
+    sideOf(own, 'places', codec, { hide: ['before.mode', 'after.mode'] }, payloads),
+  ]);
 }
 console.log(toMarkdown(results));
+
+function compareBuilds(name: string, codec: Codec, lists: FieldLists, payloads: Payloads): Promise<void> {
+  return compare(name, payloads, () => [
+    sideOf(own, 'this', codec, lists, payloads),
+    sideOf(other, 'other', codec, lists, payloads),
+  ]);
+}
+
+async function compare(name: string, { bytes, count }: Payloads, sides: () => Sides): Promise<void> {
+  const size = () => ({ records: count, bytes: bytes.length });
+  const one = { name, engine: 'kernel', ratio: 'cost', isOneThread: true, size, sides } as const;
+  results.push(await measure(one, Number(options.rounds), 5));
+}
+
+/** Log records with 30 names such as `k8s.pod.label3`. */
+function labelled(separator: string): Payloads {
+  const names = Array.from({ length: 30 }, (_, at) => ['k8s', 'pod', `label${at}`].join(separator));
+  const recordAt = (at: number): object => ({
+    ...Object.fromEntries(names.map((name) => [name, `v${at}`])),
+    user: { password: 'made-up' },
+  });
+  return stretchesOf(Array.from({ length: RECORDS / 10 }, (_, at) => Buffer.from(JSON.stringify(recordAt(at)))));
+}
+
+type Codec = (typeof CODECS)[number];
 
 type Build = typeof import('../src/codec/avro/schema.js') &
   typeof import('../src/codec/protobuf/proto-text.js') &
   typeof import('../src/rewrite/avro/rewriter.js') &
   typeof import('../src/rewrite/hash.js') &
+  typeof import('../src/rewrite/json/edit.js') &
   typeof import('../src/rewrite/json/rewriter.js') &
   typeof import('../src/rewrite/protobuf/rewriter.js') &
   typeof import('../src/rewrite/splice.js') &
@@ -63,6 +101,7 @@ async function buildIn(dist: string): Promise<Build> {
     'src/codec/protobuf/proto-text.js',
     'src/rewrite/avro/rewriter.js',
     'src/rewrite/hash.js',
+    'src/rewrite/json/edit.js',
     'src/rewrite/json/rewriter.js',
     'src/rewrite/protobuf/rewriter.js',
     'src/rewrite/splice.js',
@@ -74,22 +113,14 @@ async function buildIn(dist: string): Promise<Build> {
   return Object.assign({}, ...modules);
 }
 
-function sideOf(
-  build: Build,
-  name: string,
-  codec: (typeof CODECS)[number],
-  lists: FieldLists,
-  payloads: Payloads,
-): Side {
+function sideOf(build: Build, name: string, codec: Codec, lists: FieldLists, payloads: Payloads): Side {
   const out = new build.Splice();
   const tools: RewriteTools & JsonTools = {
     out,
     hasher: new build.Hasher(Buffer.alloc(32)),
     kernel: build.theKernel(),
     maxDepth: 64,
-    enterText() {
-      throw new Error('no path of this benchmark goes on below a text');
-    },
+    enterText: (rule, bytes, start, end) => new build.JsonEdit(tools, bytes, start, end).wholeText(rule, 0),
   };
   const rule = build.rulesOf(build.pathsOf(lists)).payload;
   const rewriter = {

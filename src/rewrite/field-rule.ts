@@ -4,13 +4,17 @@
  *
  * A list has no step of its own: its rule is that of each element. The same holds for the branches of a union.
  *
- * Invariant: a flattened name only takes away. It never brings back what `keep` leaves out, not even as a hash, and a
- * value that doesn't fit is no fault there.
+ * Invariants:
+ * - A flattened name and `**` only take away. They never bring back what `keep` leaves out, not even as a hash.
+ * - Under a flattened name, a value that doesn't fit is no fault.
+ * - Rules are made when a record first needs them. Under `**` they form cycles, so a walk over them must end itself.
  */
-import { bufferOf } from '../core/record/buffer-of.js';
+import { BoundedMemory } from './bounded-memory.js';
+import { FlattenedNames, type NamePart, NameState } from './flattened-names.js';
 import { EVERY_KEY, inLowerCase, type ListedPath, type ListedPaths } from './listed-path.js';
 import { NameTable, type TableName } from './name-table.js';
-import { afterFlattenedName, afterName, endsHere, type PathNode, treeOf } from './path-tree.js';
+import { afterName, endsHere, keyOf, namesAfter, type PathNode, treeOf } from './path-tree.js';
+import { spend } from './work.js';
 
 /** `enter`: some path goes on below the value, so it is rewritten member by member. */
 export type FieldAction = 'keep' | 'hide' | 'hash' | 'enter';
@@ -29,73 +33,59 @@ interface Progress {
   readonly flattened: readonly PathNode[];
 }
 
-/** Its rule is made when a record first has that name. */
-interface NamedMember extends TableName {
-  rule: FieldRule | undefined;
+/** What the rules of one part share. */
+interface Family {
+  /** All names in the paths. Exact ones come first. */
+  readonly names: NameTable;
+  readonly flattenedNames: FlattenedNames;
+  readonly rules: Map<string, FieldRule>;
+  readonly memory: BoundedMemory;
 }
 
-/** What `memberAt` needs. */
-interface Members {
-  /** Exact names come first. */
-  readonly named: NameTable<NamedMember>;
-  readonly unnamed: FieldRule;
-  /** Has a bit for each byte that a flattened name may begin with, modulo 32. */
-  readonly firstBits: number;
-}
-
-const DOT = 0x2e;
 const ALL_BITS = -1;
-
-/**
- * The nodes and names that the rules of one part may hold, at about 300 bytes each. The widest lists of plain columns
- * need 10,000. Paths with `*` can combine in far more ways, and records choose among those.
- */
-const REMEMBERED_MAX = 32_768;
-
-/** What the rules of one part share. When it is full, it forgets all, and rules are made again as they are needed. */
-class RuleMemory {
-  readonly rules = new Map<string, FieldRule>();
-  private size = 0;
-  private forgetters: (() => void)[] = [];
-
-  add(size: number, forget: () => void): void {
-    if (this.size + size > REMEMBERED_MAX) {
-      for (const forgetOne of this.forgetters) forgetOne();
-      this.forgetters = [];
-      this.size = 0;
-    }
-    this.size += size;
-    this.forgetters.push(forget);
-  }
-}
 
 export class FieldRule {
   readonly action: FieldAction;
   /** A listed path that leads to this value or through it, for the detail of a fault. Empty if there is none. */
   readonly path: string;
-  /** True if only `*` or a flattened name led here. Nobody has said what the value is then, so ask `ifUnfit`. */
+  /** True if only a wildcard or a flattened name led here. Nobody has said what the value is, so ask `ifUnfit`. */
   readonly isLenient: boolean;
+  /** True if `*` or `**` can take the next name. */
+  readonly hasWildcard: boolean;
+  /** True if only `**` led here, so that a value without any of `names` in it has nothing to hide. */
+  readonly onlySeeksNames: boolean;
+  /** Where the paths of `hide` and `hash` are before the first part of a flattened name. */
+  readonly beforeParts: NameState;
   private readonly progress: Progress;
-  private readonly memory: RuleMemory;
+  private readonly family: Family;
+  /** By a listed name, or by what a flattened name led to. */
+  private readonly members = new Map<TableName | NameState, FieldRule>();
+  private ofUnnamed: FieldRule | undefined;
+  private nextNames: readonly string[] | undefined;
   private bits: number | undefined;
-  private members: Members | undefined;
 
-  private constructor(progress: Progress, memory: RuleMemory, staysThere: boolean) {
+  private constructor(progress: Progress, family: Family, staysThere: boolean) {
     const [action, nodes] = decide(progress);
     const [first] = nodes;
     this.progress = progress;
-    this.memory = memory;
+    this.family = family;
+    this.beforeParts = new NameState([...progress.direct, ...progress.flattened], true);
     this.action = action === 'hide' && first === undefined && staysThere ? 'enter' : action;
     this.path = (first?.ending[0] ?? first?.path)?.text ?? '';
     const isLoose = (node: PathNode): boolean =>
-      progress.flattened.includes(node) || (action === 'enter' && node.followsWildcard);
+      (action === 'enter' && node.followsWildcard) || progress.flattened.includes(node);
     this.isLenient = (action === 'enter' || action === 'hash') && nodes.every(isLoose);
+    this.hasWildcard = this.nodes.some(({ isAnyDepth, next }) => isAnyDepth || next.has(EVERY_KEY));
+    this.onlySeeksNames =
+      action === 'enter' && nodes.every(({ followsAnyDepth, next }) => followsAnyDepth && !next.has(EVERY_KEY));
   }
 
   /** With `staysThere`, a value of which `keep` lists nothing is entered and not hidden. That is so for a payload. */
   static of({ keep, hide, hash }: ListedPaths, staysThere: boolean = false): FieldRule {
-    const direct = [...treeOf('hide', hide), ...treeOf('hash', hash)];
-    return new FieldRule(progressOf(keep && treeOf('keep', keep), direct, []), new RuleMemory(), staysThere);
+    const all: PathNode[] = [];
+    const direct = [...treeOf('hide', hide, all), ...treeOf('hash', hash, all)];
+    const kept = keep && treeOf('keep', keep, all);
+    return new FieldRule(progressOf(kept, direct, []), familyOf(all), staysThere);
   }
 
   /** Returns the rule that keeps exactly the members with these names. */
@@ -110,22 +100,21 @@ export class FieldRule {
 
   /** The paths of `hide` and `hash` that name this value. */
   get endingPaths(): ListedPath[] {
-    return this.masks.flatMap(({ ending }) => ending);
+    return this.beforeParts.nodes.flatMap(({ ending }) => ending);
   }
 
   /** The names that some path has as its next step. Those of `hide` and `hash` are in lower case. */
-  get names(): string[] {
-    return namesAfter(this.nodes);
-  }
-
-  /** True if some path has `*` as its next step. */
-  get hasWildcard(): boolean {
-    return this.nodes.some(({ next }) => next.has(EVERY_KEY));
+  get names(): readonly string[] {
+    if (this.nextNames !== undefined) return this.nextNames;
+    const names = namesAfter(this.nodes);
+    spend(names.length);
+    this.remember(names.length >> 4, () => (this.nextNames = undefined));
+    return (this.nextNames = names);
   }
 
   /** The rule for a member whose name has no dot, and is none of `names` in any letter case. */
   get unnamed(): FieldRule {
-    return this.below([], [], []);
+    return this.ofUnnamed ?? this.rememberUnnamed();
   }
 
   /**
@@ -142,18 +131,27 @@ export class FieldRule {
 
   /** Returns the rule for a member of a value that is entered. It allocates, so ask once for each field of a schema. */
   member(name: string, aliases: readonly string[] = []): FieldRule {
-    const lowerNames = [name, ...aliases].map(inLowerCase);
-    return this.below([name], lowerNames, lowerNames);
+    spend(1);
+    if (aliases.length > 0) return this.named([name], [name, ...aliases]);
+    const bytes = Buffer.from(name);
+    return this.memberAt(bytes, 0, bytes.length);
   }
 
-  /** Like `member`, for a name in a record: its UTF-8, without escapes. A name allocates once, unless it is flattened. */
+  /** Like `member`, for a name in a record: its UTF-8, without escapes. Only the first name of a kind allocates. */
   memberAt(bytes: Uint8Array, start: number, end: number): FieldRule {
     // PERF: it runs for each name that a path may match, so the rare cases have methods of their own.
-    const members = this.members ?? this.rememberMembers();
-    const found = members.named.find(bytes, start, end);
-    if (found !== undefined) return found.rule ?? this.rememberRule(found);
-    const mayBeFlattened = ((members.firstBits >> bytes[start]!) & 1) !== 0;
-    return mayBeFlattened ? this.flattenedAt(members, bytes, start, end) : members.unnamed;
+    const { names, flattenedNames } = this.family;
+    const found = names.find(bytes, start, end) ?? flattenedNames.afterName(this.beforeParts, bytes, start, end);
+    return found === undefined ? this.unnamed : this.memberFor(found);
+  }
+
+  /** Like `member`, for a listed name, or for any other whose parts lead from `beforeParts` to this state. */
+  memberFor(found: TableName | NameState): FieldRule {
+    return this.members.get(found) ?? this.rememberMember(found);
+  }
+
+  afterPart(state: NameState, part: NamePart): NameState {
+    return this.family.flattenedNames.afterPart(state, part);
   }
 
   /**
@@ -169,26 +167,25 @@ export class FieldRule {
 
   /** For whoever holds on to `size` rules below this one. It must let go of them when `forget` is called. */
   remember(size: number, forget: () => void): void {
-    this.memory.add(size, forget);
-  }
-
-  private get masks(): PathNode[] {
-    return [...this.progress.direct, ...this.progress.flattened];
+    this.family.memory.add(size, forget);
   }
 
   private get nodes(): PathNode[] {
-    return [...(this.progress.keep ?? []), ...this.masks];
+    return [...(this.progress.keep ?? []), ...this.beforeParts.nodes];
   }
 
-  /** `keep` takes the `exact` names. The other lists take the `whole` names, and the parts of those to be `split`. */
-  private below(exact: readonly string[], whole: readonly string[], split: readonly string[]): FieldRule {
+  /** `keep` takes the `exact` names. The other lists take the `names`, whole and part by part. */
+  private named(exact: readonly string[], names: readonly string[]): FieldRule {
+    const byParts = names
+      .map((name) => Buffer.from(name))
+      .flatMap((bytes) => this.family.flattenedNames.afterName(this.beforeParts, bytes, 0, bytes.length)?.nodes ?? []);
+    return this.below(exact, names.map(inLowerCase), byParts);
+  }
+
+  private below(exact: readonly string[], whole: readonly string[], byParts: readonly PathNode[]): FieldRule {
     const { keep, direct, flattened } = this.progress;
-    const byParts = split.flatMap((name) => afterFlattenedName(this.masks, name));
     return this.ruleFor(
-      progressOf(keep && afterName(keep, exact), afterName(direct, whole), [
-        ...afterName(flattened, whole),
-        ...byParts,
-      ]),
+      progressOf(keep && afterName(keep, exact), afterName(direct, whole), afterName(flattened, whole, byParts)),
     );
   }
 
@@ -197,57 +194,43 @@ export class FieldRule {
     const { keep, direct, flattened } = progress;
     const size = (keep?.length ?? 0) + direct.length + flattened.length;
     if (size === 0) return keep === null ? KEPT : HIDDEN;
-    const { memory } = this;
-    const key = [keep, direct, flattened].map((nodes) => nodes?.map(({ id }) => id).join(',') ?? 'all').join(' ');
-    let rule = memory.rules.get(key);
-    if (rule === undefined) {
-      memory.add(size, () => memory.rules.delete(key));
-      memory.rules.set(key, (rule = new FieldRule(progress, memory, false)));
-    }
-    return rule;
+    const { rules, memory } = this.family;
+    const key = `${keep && keyOf(keep)} ${keyOf(direct)} ${keyOf(flattened)}`;
+    return rules.get(key) ?? memory.put(rules, key, new FieldRule(progress, this.family, false), size);
   }
 
-  private rememberRule(member: NamedMember): FieldRule {
-    const { name, ignoresCase } = member;
-    return (member.rule = ignoresCase ? this.below([], [name], [name]) : this.member(name));
+  private rememberMember(found: TableName | NameState): FieldRule {
+    const rule =
+      found instanceof NameState
+        ? this.below([], [], found.nodes)
+        : this.named(found.ignoresCase ? [] : [found.name], [found.name]);
+    return this.family.memory.put(this.members, found, rule);
   }
 
-  /** For a name that no path has as a whole. */
-  private flattenedAt(
-    { named, unnamed, firstBits }: Members,
-    bytes: Uint8Array,
-    start: number,
-    end: number,
-  ): FieldRule {
-    let dot = start;
-    while (dot < end && bytes[dot] !== DOT) dot++;
-    if (dot === end || (firstBits !== ALL_BITS && named.find(bytes, start, dot) === undefined)) return unnamed;
-    return this.below([], [], [inLowerCase(bufferOf(bytes).toString('utf8', start, end))]);
-  }
-
-  private rememberMembers(): Members {
-    const { masks, unnamed } = this;
-    const lowerNames = namesAfter(masks);
-    const entries = [
-      ...namesAfter(this.progress.keep ?? []).map((name) => ({ name, ignoresCase: false, rule: undefined })),
-      ...lowerNames.map((name) => ({ name, ignoresCase: true, rule: undefined })),
-    ];
-    const firstBits = masks.some(({ next }) => next.has(EVERY_KEY))
-      ? ALL_BITS
-      : lowerNames.reduce((bits, name) => bits | (1 << Buffer.from(`${name}.`)[0]!), 0);
-    this.remember(entries.length + 1, () => (this.members = undefined));
-    return (this.members = { named: new NameTable(entries), unnamed, firstBits });
+  private rememberUnnamed(): FieldRule {
+    const rule = this.below([], [], []);
+    this.remember(1, () => (this.ofUnnamed = undefined));
+    return (this.ofUnnamed = rule);
   }
 }
 
 export const KEPT = FieldRule.of({ keep: null, hide: [], hash: [] });
 export const HIDDEN = FieldRule.of({ keep: [], hide: [], hash: [] });
 
+function familyOf(nodes: readonly PathNode[]): Family {
+  const names = new NameTable([
+    ...namesAfter(nodes.filter(({ list }) => list === 'keep')).map((name) => ({ name, ignoresCase: false })),
+    ...namesAfter(nodes.filter(({ list }) => list !== 'keep')).map((name) => ({ name, ignoresCase: true })),
+  ]);
+  const memory = new BoundedMemory();
+  return { names, flattenedNames: new FlattenedNames(names, memory), rules: new Map(), memory };
+}
+
 function progressOf(keep: PathNode[] | null, direct: PathNode[], flattened: PathNode[]): Progress {
   return {
     keep: keep === null || keep.some(endsHere) ? null : keep,
-    direct: [...new Set(direct)],
-    flattened: [...new Set(flattened)].filter((node) => !direct.includes(node)),
+    direct,
+    flattened: flattened.filter((node) => !direct.includes(node)),
   };
 }
 
@@ -257,18 +240,14 @@ function decide({ keep, direct, flattened }: Progress): [FieldAction, readonly P
   const hiding = masks.filter((node) => node.list === 'hide' && endsHere(node));
   if (hiding.length > 0) return ['hide', hiding];
   const hashing = masks.filter(endsHere);
-  if (direct.some(endsHere)) return ['hash', hashing];
+  const hashes = direct.filter(({ list, countsAsKept }) => list === 'hash' && (keep === null || countsAsKept));
+  if (hashes.some(endsHere)) return ['hash', hashing];
   if (hashing.length > 0) {
     // A hash of the whole would tell something about a part that the lists leave out.
     const lacksParts = keep !== null || direct.some((node) => node.list === 'hide' && !node.followsWildcard);
     return [lacksParts ? 'hide' : 'hash', hashing];
   }
-  const hashes = direct.filter(({ list }) => list === 'hash');
   const entering = [...hashes, ...(keep ?? masks.filter((node) => !hashes.includes(node)))];
   if (entering.length > 0) return ['enter', entering];
   return [keep === null ? 'keep' : 'hide', []];
-}
-
-function namesAfter(nodes: readonly PathNode[]): string[] {
-  return [...new Set(nodes.flatMap(({ next }) => [...next.keys()]))].filter((step) => step !== EVERY_KEY);
 }

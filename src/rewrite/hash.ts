@@ -1,6 +1,7 @@
 /** The keyed hash of `hash` (docs/contract/hidden-fields.md "Hashes"). */
 import { createHmac, createSecretKey, hkdfSync, type KeyObject } from 'node:crypto';
 import type { Splice } from './splice.js';
+import { spend } from './work.js';
 
 export const HASH_BYTES = 16;
 
@@ -40,6 +41,7 @@ export class Hasher {
 
   /** The first HASH_BYTES have the version and variant bits of a UUID of version 8. */
   private uuidOf(bytes: Uint8Array, start: number, end: number): Uint8Array {
+    spend(3);
     const digest = createHmac('sha256', this.key).update(bytes.subarray(start, end)).digest();
     digest[6] = (digest[6]! & 0x0f) | 0x80;
     digest[8] = (digest[8]! & 0x3f) | 0x80;

@@ -6,24 +6,44 @@ export interface TableName {
   readonly ignoresCase: boolean;
 }
 
-export class NameTable<Entry extends TableName> {
-  private readonly byLength: ({ readonly utf8: Uint8Array; readonly entry: Entry }[] | undefined)[] = [];
+interface Link {
+  readonly utf8: Uint8Array;
+  readonly entry: TableName;
+  readonly next: Link | null;
+}
 
-  constructor(entries: readonly Entry[]) {
-    for (const entry of entries) {
+export class NameTable {
+  private readonly buckets: (Link | null)[];
+  /** Leaves as many bits of a hash as choose a bucket. At most half of the buckets are in use. */
+  private readonly shift: number;
+  /** Has a bit for the length of each name, modulo 32. Most other names need no hash then. */
+  private lengthBits = 0;
+
+  constructor(entries: readonly TableName[]) {
+    this.shift = Math.clz32(entries.length) - 1;
+    this.buckets = Array.from({ length: 2 ** (32 - this.shift) }, () => null);
+    for (const entry of entries.toReversed()) {
       const utf8 = new TextEncoder().encode(entry.name);
-      (this.byLength[utf8.length] ??= []).push({ utf8, entry });
+      const bucket = hashOf(utf8, 0, utf8.length) >>> this.shift;
+      this.buckets[bucket] = { utf8, entry, next: this.buckets[bucket] ?? null };
+      this.lengthBits |= 1 << utf8.length;
     }
   }
 
   /** Returns the first entry with the name at `start`…`end`. */
-  find(bytes: Uint8Array, start: number, end: number): Entry | undefined {
-    const { byLength } = this;
-    const candidates = end - start < byLength.length ? byLength[end - start] : undefined;
-    if (candidates === undefined) return undefined;
-    for (const { utf8, entry } of candidates) if (isAt(utf8, entry.ignoresCase, bytes, start)) return entry;
+  find(bytes: Uint8Array, start: number, end: number): TableName | undefined {
+    if (((this.lengthBits >> (end - start)) & 1) === 0) return undefined;
+    for (let link = this.buckets[hashOf(bytes, start, end) >>> this.shift]; link; link = link.next)
+      if (link.utf8.length === end - start && isAt(link.utf8, link.entry.ignoresCase, bytes, start)) return link.entry;
     return undefined;
   }
+}
+
+/** Letters of both cases give the same. Its high bits are the best mixed. */
+function hashOf(bytes: Uint8Array, start: number, end: number): number {
+  let hash = 0;
+  for (let at = start; at < end; at++) hash = Math.imul(hash ^ (bytes[at]! | 0x20), 0x9e37_79b1);
+  return hash;
 }
 
 function isAt(name: Uint8Array, ignoresCase: boolean, bytes: Uint8Array, start: number): boolean {

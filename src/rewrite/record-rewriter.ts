@@ -35,6 +35,7 @@ import { fittedToText } from './json/fit.js';
 import { OPEN_LIST, OPEN_OBJECT, QUOTE } from './json/tokens.js';
 import { PartRewriter, type PartSetting } from './part-rewriter.js';
 import { isPlaceholder } from './placeholder.js';
+import { beginWork, endWork } from './work.js';
 
 /** The headers that name a codec or a schema. No deserializer could read the record without them. */
 const NAMING_HEADERS: readonly string[] = [
@@ -121,6 +122,7 @@ export class RecordRewriter {
     const { payloadStart, payloadEnd, headersStart, headersEnd, marks } = stored;
     const keyStart = keyEntryStart(bytes, stored);
     this.record.begin(bytes, payloadStart, payloadEnd, headersStart, headersEnd, marks, stored);
+    beginWork(Math.min(stored.frameEnd - stored.frameStart, this.setting.limits.maxPayloadBytes));
     try {
       writer.begin(bytes, stored);
       this.part = 'payload';
@@ -138,6 +140,8 @@ export class RecordRewriter {
       if (!(thrown instanceof RewriteFault)) throw thrown;
       this.detail = thrown.detail;
       return thrown.reason;
+    } finally {
+      endWork();
     }
   }
 

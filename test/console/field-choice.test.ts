@@ -2,7 +2,7 @@
 import { expect, it } from 'vitest';
 import type { FieldsReply } from '../../src/client/client.js';
 import { withOptionsOf, withoutLists } from '../../src/console/deliver/definition.js';
-import { flagsOf, offeredPaths } from '../../src/console/deliver/field-choice.js';
+import { flagsOf, isFoundBy, listsOfChoice, offeredPaths } from '../../src/console/deliver/field-choice.js';
 import { pathsOf } from '../../src/scan/plan/field-lists.js';
 
 it('offers only paths that the lists take, and a hash only for texts', () => {
@@ -36,4 +36,16 @@ it("keeps a view's lists and the context of its hashes when its filter changes t
   expect(withOptionsOf(before, next)).toEqual({ ...next, ...hiding });
   expect(withoutLists({ ...next, ...hiding })).toEqual(next);
   expect(flagsOf(hiding)).toBe("--hide email --hash id --hash-context 'team a'");
+});
+
+it('ticks the fields that a path with ** hides', () => {
+  const paths = ['pin', 'a.b.pin', 'a.pin.old', 'a.spin', 'headers.pin', '**.pin'];
+  expect(paths.filter((path) => isFoundBy(path, '**.pin'))).toEqual(['pin', 'a.b.pin', 'a.pin.old']);
+  expect(paths.filter((path) => isFoundBy(path, 'a.b.**.pin'))).toEqual(['a.b.pin']);
+});
+
+it('repeats no hashed path with ** in keep, unless keep would be empty and so hide nothing', () => {
+  const choice = { list: 'keep', hashed: ['**.id'] } as const;
+  expect(listsOfChoice({ ...choice, ticked: ['user'] })).toEqual({ keep: ['user'], hash: ['**.id'] });
+  expect(() => pathsOf(listsOfChoice({ ...choice, ticked: [] })!)).toThrow('List each place');
 });

@@ -73,8 +73,8 @@ export const LEAKS: Readonly<Record<string, readonly Mutant[]>> = {
     {
       rule: '`hide` takes a name in any letter case',
       file: 'src/rewrite/field-rule.ts',
-      from: '({ name, ignoresCase: true, rule: undefined })',
-      to: '({ name, ignoresCase: false, rule: undefined })',
+      from: '({ name, ignoresCase: true })',
+      to: '({ name, ignoresCase: false })',
     },
     {
       rule: "an escape in a JSON name doesn't get it past `hide`",
@@ -105,8 +105,8 @@ export const LEAKS: Readonly<Record<string, readonly Mutant[]>> = {
     {
       rule: '`hide` takes a flattened name',
       file: 'src/rewrite/field-rule.ts',
-      from: 'mayBeFlattened ? this.flattenedAt(members, bytes, start, end) : members.unnamed',
-      to: 'members.unnamed',
+      from: 'flattenedNames.afterName(this.beforeParts, bytes, start, end)',
+      to: 'undefined',
     },
   ],
   'test/rewrite/avro.plain.test.ts': [

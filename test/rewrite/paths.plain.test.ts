@@ -44,7 +44,7 @@ describe('the text of a path', () => {
     ['items[].note', 'Write items.note'],
     ['users.*.items[0]', 'write users.*.items.'],
     ['pass*', 'one whole name'],
-    ['users.**.password', 'one whole name'],
+    ['users.***.password', 'one whole name'],
     ['users.*.e-mail', 'users.*["e-mail"]'],
     ['record.*', 'only the key'],
     [String.raw`a[r"\"][".*"].*`, 'one whole name'],

@@ -17,11 +17,12 @@ const HASHED_TYPES: ReadonlySet<string> = new Set(['string', 'bytes', 'uuid']);
 
 /**
  * Returns undefined if nothing is ticked, because an empty `keep` hides nothing. For the same reason, `keep` repeats the
- * hashed paths.
+ * hashed paths. It takes none with `**`, so the service refuses a choice of only those.
  */
 export function listsOfChoice({ list, ticked, hashed }: FieldChoice): FieldLists | undefined {
   if (ticked.length + hashed.length === 0) return undefined;
-  const listed = list === 'keep' ? [...new Set([...ticked, ...hashed])] : ticked;
+  const kept = [...new Set([...ticked, ...hashed.filter((path) => !stepsOf(path).includes('**'))])];
+  const listed = list === 'hide' ? ticked : kept.length > 0 ? kept : hashed;
   return { ...(listed.length > 0 && { [list]: listed }), ...(hashed.length > 0 && { hash: hashed }) };
 }
 
@@ -40,6 +41,21 @@ export function offeredPaths(sample: FieldsReply | undefined): Map<string, boole
 
 export function isInside(path: string, outer: string): boolean {
   return path.startsWith(`${outer}.`) || path.startsWith(`${outer}[`);
+}
+
+/** True if a path with `**` names this other path, or a field around it, as `**.card` does for `user.card.number`. */
+export function isFoundBy(path: string, pattern: string): boolean {
+  const [steps, sought] = [stepsOf(path), stepsOf(pattern)];
+  const at = sought.indexOf('**');
+  const has = (run: string[], from: number): boolean => run.every((step, index) => step === steps[from + index]);
+  if (at < 0 || steps.includes('**') || !has(sought.slice(0, at), 0)) return false;
+  return steps.some((_, from) => from >= at && has(sought.slice(at + 1), from));
+}
+
+/** The first step is always the part of the record. */
+function stepsOf(path: string): string[] {
+  const steps = path.match(/"(?:[^"\\]|\\.)*"|[^.[\]]+/g) ?? [];
+  return /^(payload|headers|record)\b/.test(path) ? steps : ['payload', ...steps];
 }
 
 /** Writes lists as the flags of `winnow view create` and `winnow grep`. */

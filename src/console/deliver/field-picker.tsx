@@ -7,7 +7,7 @@ import { useSession } from '../parts/session.js';
 import { Loaded } from '../parts/states.js';
 import { useLoad } from '../parts/use-load.js';
 import { Visible } from '../records/value-text.js';
-import { type FieldChoice, isInside, NOTHING_TICKED, offeredPaths } from './field-choice.js';
+import { type FieldChoice, isFoundBy, isInside, NOTHING_TICKED, offeredPaths } from './field-choice.js';
 
 const LISTS = [
   ['keep', 'Keep only the ticked fields', 'Safer: it also hides what the producer adds later.'],
@@ -68,7 +68,7 @@ export function FieldPicker({ place, codec, choice, onChoose }: PickerProps): VN
       )}
       <input
         aria-label="Another path"
-        placeholder="Another path, such as user.phone or users.*.password"
+        placeholder={`Another path, such as user.phone or ${choice.list === 'hide' ? '**.password' : 'users.*.name'}`}
         onKeyDown={addOnEnter}
         onBlur={(event) => add(event.currentTarget)}
       />
@@ -84,7 +84,7 @@ interface RowProps extends Pick<PickerProps, 'choice' | 'onChoose'> {
 function FieldRow({ path, mayHash, choice, onChoose }: RowProps): VNode {
   const { list, ticked, hashed } = choice;
   const isKeeping = list === 'keep';
-  const isCovered = ticked.some((outer) => isInside(path, outer));
+  const isCovered = ticked.some((outer) => isInside(path, outer) || (!isKeeping && isFoundBy(path, outer)));
   const isHashed = hashed.includes(path);
   const isTicked = ticked.includes(path) || (isKeeping && isHashed);
   const set = (tick: boolean, hash: boolean): void =>

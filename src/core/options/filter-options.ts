@@ -137,8 +137,10 @@ export const FILTER_OPTIONS = {
     scope: 'view',
     saved: 'unlessDefault',
     heading: 'hiding',
-    about: 'hide these fields; one that is added or renamed later is delivered',
-    description: 'These paths are hidden, in any letter case. It goes before `hash` and `keep`.',
+    about:
+      "hide these fields, such as user.email or '**.password' at any depth; one that is added or renamed later is delivered",
+    description:
+      'These paths are hidden, in any letter case. `**.password` is that name at any depth. It goes before `hash` and `keep`.',
   },
   hash: {
     value: { kind: 'paths', placeholder: 'paths' },

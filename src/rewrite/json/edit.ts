@@ -10,6 +10,7 @@ import type { FieldRule } from '../field-rule.js';
 import type { Hasher } from '../hash.js';
 import { isPlaceholder } from '../placeholder.js';
 import type { Splice } from '../splice.js';
+import { spend } from '../work.js';
 import { fittedToText, fittedToValue } from './fit.js';
 import type { Shape } from './json-schema.js';
 import {
@@ -162,6 +163,8 @@ export class JsonEdit {
     if (isPlaceholder(text, 0, text.length)) return;
     this.cut(textStart, textEnd);
     if (rule.action === 'hash') return hasher.writeText(out, text, 0, text.length);
+    // A text inside a text is read and copied again at each level.
+    spend(3 + (text.length >> 3));
     const start = out.length;
     new JsonEdit(tools, text, 0, text.length).wholeText(rule, depth);
     const quoted = Buffer.from(JSON.stringify(bufferOf(out.bytes).toString('utf8', start, out.length)));

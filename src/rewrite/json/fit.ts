@@ -2,10 +2,12 @@
  * Looks at a text or a JSON value before a lenient rule is applied to it. Each function returns that rule if the value
  * fits it, and otherwise what `FieldRule.ifUnfit` says.
  */
+import { bufferOf } from '../../core/record/buffer-of.js';
 import { MALFORMED } from '../../core/record/verdict.js';
 import { isUtf8 } from '../../core/utf8.js';
 import { RewriteFault } from '../fault.js';
 import type { FieldRule } from '../field-rule.js';
+import { spend } from '../work.js';
 import { spaceEnd } from './grammar.js';
 import { type JsonLimits, JsonTokens, NULL_START, OPEN_LIST, OPEN_OBJECT, QUOTE } from './tokens.js';
 
@@ -22,6 +24,7 @@ export function fittedToValue(rule: FieldRule, tokens: JsonTokens, limits: JsonL
   const text = new JsonTokens(tokens.bytes, tokens.at, tokens.end, limits);
   text.skipText();
   if (!text.hasEscapes) return fittedToText(rule, text.bytes, text.textStart, text.textEnd, limits);
+  spend(1);
   const unescaped = Buffer.from(text.text);
   return fittedToText(rule, unescaped, 0, unescaped.length, limits);
 }
@@ -37,7 +40,9 @@ export function fittedToText(
   if (!rule.isLenient || start === end) return rule;
   if (!isUtf8(bytes, start, end)) return rule.ifUnfit(true);
   if (rule.action === 'hash' || isObjectOrList(bytes, start, end, limits)) return rule;
-  return rule.ifUnfit(mayHoldFields(bytes, start, end));
+  return rule.ifUnfit(
+    mayHoldFields(bytes, start, end) && (!rule.onlySeeksNames || mayMention(rule, bytes, start, end)),
+  );
 }
 
 function isObjectOrList(bytes: Uint8Array, start: number, end: number, limits: JsonLimits): boolean {
@@ -46,11 +51,11 @@ function isObjectOrList(bytes: Uint8Array, start: number, end: number, limits: J
   const tokens = new JsonTokens(bytes, at, end, limits);
   try {
     tokens.skipValue(0);
-    tokens.expectEnd();
-    return true;
+    return spaceEnd(bytes, tokens.at, end) === end;
   } catch (thrown) {
-    if (thrown instanceof RewriteFault && thrown.reason === MALFORMED) return false;
-    throw thrown;
+    if (!(thrown instanceof RewriteFault) || thrown.reason !== MALFORMED) throw thrown;
+    spend(2);
+    return false;
   }
 }
 
@@ -60,4 +65,12 @@ function mayHoldFields(bytes: Uint8Array, start: number, end: number): boolean {
   while (at < end && bytes[at] !== OPEN_OBJECT) at++;
   while (at < end && bytes[at] !== COLON && bytes[at] !== EQUALS) at++;
   return at < end;
+}
+
+/** True if a text has one of the rule's next names in any letter case, or a backslash, which may disguise one. */
+function mayMention({ names }: FieldRule, bytes: Uint8Array, start: number, end: number): boolean {
+  spend(1 + (names.length * (end - start + 8)) / 128);
+  // Unlike lower case, the upper case of a letter never depends on its neighbours.
+  const text = bufferOf(bytes).toString('utf8', start, end).toUpperCase();
+  return text.includes('\\') || names.some((name) => text.includes(name.toUpperCase()));
 }

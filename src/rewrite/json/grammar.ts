@@ -2,8 +2,9 @@
  * Finds where a part of JSON ends, and validates it on the way (docs/contract/codecs.md). Each function takes the
  * position at which its part begins, and accepts nothing from `end` on.
  */
+import { MALFORMED } from '../../core/record/verdict.js';
 import { utf8Length } from '../../core/utf8.js';
-import { malformed, tooDeep } from '../fault.js';
+import { RewriteFault, tooDeep } from '../fault.js';
 
 const SHORT_ESCAPES = new TextEncoder().encode('"\\/bfnrt');
 
@@ -125,6 +126,9 @@ function isDigit(byte: number): boolean {
   return byte >= 0x30 && byte <= 0x39;
 }
 
+/** PERF: a record can have many texts that only begin like JSON, and a new error would take a stack trace for each. */
+const BROKEN = new RewriteFault(MALFORMED, 'it is not valid JSON');
+
 export function broken(): never {
-  malformed('it is not valid JSON');
+  throw BROKEN;
 }

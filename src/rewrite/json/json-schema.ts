@@ -4,6 +4,9 @@
  */
 import type { JsonSchemaTexts } from '../../codec/schema-source.js';
 import type { JsonNode } from '../../core/json/json-node.js';
+import { onceForEach } from '../../core/once-for-each.js';
+import { BoundedMemory } from '../bounded-memory.js';
+import { spend } from '../work.js';
 import { EmptyValue } from './empty-value.js';
 import { itemsOf, otherMembersOf, propertiesOf, requiredBy, SchemaFiles } from './schema-files.js';
 
@@ -20,6 +23,13 @@ export interface Filling {
   readonly unmet: ReadonlySet<string>;
 }
 
+/** Equal subschemas share a shape. Otherwise `**` would make one for each place in the records of a recursive schema. */
+const sharedBy = onceForEach((_: SchemaFiles) => ({
+  ids: new Map<JsonNode, number>(),
+  shapes: new Map<string, Shape>(),
+  memory: new BoundedMemory(),
+}));
+
 /** All that a schema says about the values at one path. Nothing tells which branch a record takes, so all count. */
 export class Shape {
   readonly files: SchemaFiles;
@@ -28,11 +38,11 @@ export class Shape {
   private readonly properties: ReadonlyMap<string, readonly JsonNode[]>;
   /** For the members that `properties` doesn't name, as in a map. */
   private readonly others: readonly JsonNode[];
-  /** By the subschemas of a member, so the keys of a map share one. */
-  private readonly members = new Map<readonly JsonNode[], Shape>();
+  private readonly ofItems: readonly JsonNode[];
+  /** By the subschemas of a member or element, so the keys of a map share one. */
+  private readonly inner = new Map<readonly JsonNode[], Shape>();
   /** Only for names that the schema has. Null if the member may be removed. */
   private readonly fillings = new Map<string, Filling | null>();
-  private ofItems: Shape | undefined;
 
   constructor(files: SchemaFiles, schemas: readonly JsonNode[]) {
     this.files = files;
@@ -40,16 +50,16 @@ export class Shape {
     this.required = requiredBy(this.schemas);
     this.properties = propertiesOf(this.schemas);
     this.others = this.schemas.flatMap(otherMembersOf).filter(({ kind }) => kind === 'object');
+    this.ofItems = this.schemas.flatMap(itemsOf);
   }
 
   get items(): Shape {
-    return (this.ofItems ??= new Shape(this.files, this.schemas.flatMap(itemsOf)));
+    return this.inner.get(this.ofItems) ?? this.remember(this.ofItems);
   }
 
   member(name: string): Shape | undefined {
     const schemas = this.schemasOf(name);
-    if (schemas.length > 0 && !this.members.has(schemas)) this.members.set(schemas, new Shape(this.files, schemas));
-    return this.members.get(schemas);
+    return schemas.length === 0 ? undefined : (this.inner.get(schemas) ?? this.remember(schemas));
   }
 
   /** Returns what a hidden member gets, or null if it may be removed. */
@@ -61,6 +71,21 @@ export class Shape {
     filling = isRequired ? { json: Buffer.from(empty.of(schemas)), unmet: empty.unmet } : null;
     this.fillings.set(name, filling);
     return filling;
+  }
+
+  private remember(schemas: readonly JsonNode[]): Shape {
+    const { ids, shapes, memory } = sharedBy(this.files);
+    for (const schema of schemas) if (!ids.has(schema)) ids.set(schema, ids.size);
+    const key = schemas.map((schema) => ids.get(schema)).join();
+    spend(schemas.length);
+    let shape = shapes.get(key);
+    if (shape === undefined) {
+      shape = new Shape(this.files, schemas);
+      const size = shape.schemas.length + shape.properties.size;
+      spend(4 * size);
+      memory.put(shapes, key, shape, size);
+    }
+    return memory.put(this.inner, schemas, shape);
   }
 
   private schemasOf(name: string): readonly JsonNode[] {

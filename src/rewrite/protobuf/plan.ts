@@ -7,6 +7,7 @@
 import { TYPES, WIRE_BYTES } from '../../codec/protobuf/kernel-codes.js';
 import { meaningOfMessage } from '../../codec/protobuf/meanings.js';
 import type { ProtobufField, ProtobufMessage } from '../../codec/protobuf/message.js';
+import { onceForEach } from '../../core/once-for-each.js';
 import { TOO_LARGE } from '../../core/record/verdict.js';
 import { cannotEnter, cannotHash, RewriteFault } from '../fault.js';
 import type { FieldAction, FieldRule } from '../field-rule.js';
@@ -49,16 +50,24 @@ export class PlanTree {
     return (this.root ??= new MessagePlan(this.message, this.rule, this));
   }
 
-  /** Counts the plan for a member of a value with this rule. Without `*`, the paths alone bound the tree. */
+  /** Counts the plan for a member of a value with this rule. Without wildcards, the paths alone bound the tree. */
   count(around: FieldRule): void {
     if ((around.isLenient || around.hasWildcard) && ++this.fieldPlans > FIELD_PLANS_MAX)
-      throw new RewriteFault(TOO_LARGE, 'the paths with `*` lead to too many places in its Protobuf message');
+      throw new RewriteFault(TOO_LARGE, 'the paths with `*` or `**` lead to too many places in its Protobuf message');
   }
 }
 
+/** Its holes can take kilobytes, so all plans of a message share it. */
+const indexesOf = onceForEach(({ fields }: ProtobufMessage): (number | undefined)[] => {
+  const indexes: number[] = [];
+  for (const [index, { number }] of fields.entries()) indexes[number] = index;
+  return indexes;
+});
+
 export class MessagePlan {
-  /** It has holes, and is sparse if the numbers are. */
-  readonly byNumber: (FieldPlan | undefined)[] = [];
+  readonly fields: FieldPlan[] = [];
+  /** The index in `fields` of each field's number. */
+  readonly indexes: readonly (number | undefined)[];
   /** The required fields that are hidden. */
   readonly emptied: ProtobufField[] = [];
 
@@ -68,13 +77,14 @@ export class MessagePlan {
       if (rule.action === 'hash') cannotHash(rule, 'a message');
       cannotEnter(rule, `a ${message.name}`);
     }
+    this.indexes = indexesOf(message);
     const isWrapper = VALUE_MESSAGE.test(message.name);
     const oneofs: Oneof[] = [];
     for (const field of message.fields) {
       tree.count(rule);
       const oneof = field.oneof < 0 ? null : (oneofs[field.oneof] ??= new Oneof());
       const plan = new FieldPlan(field, isWrapper ? rule : rule.member(field.name), oneof, tree);
-      this.byNumber[field.number] = plan;
+      this.fields.push(plan);
       if (plan.action === 'hide' && field.presence === 'required') this.emptied.push(field);
     }
   }

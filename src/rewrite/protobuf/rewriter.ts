@@ -53,14 +53,15 @@ class ProtobufRewriter implements ValueRewriter {
   }
 
   /** Rewrites the fields up to the reader's end. `oneofs.ts` explains `scope`. */
-  private message({ byNumber, emptied }: MessagePlan, scope: number, depth: number): void {
+  private message({ fields, indexes, emptied }: MessagePlan, scope: number, depth: number): void {
     const { reader, overwritten } = this;
     const { out, maxDepth } = this.tools;
     if (depth > maxDepth) tooDeep();
     while (reader.at < reader.end) {
       const start = reader.at;
       const tag = reader.tag();
-      const field = byNumber[tag >>> 3];
+      const index = indexes[tag >>> 3];
+      const field = index === undefined ? undefined : fields[index];
       if (field === undefined || (tag !== field.tag && tag !== field.packedTag)) {
         this.remove(start, tag, depth);
         continue;

@@ -11,11 +11,16 @@
 import { type Gain, type GainKind, plainGain } from '../../core/view-gain.js';
 import { WorkBudget } from '../../core/work-budget.js';
 import type { FieldRule, RecordPart, RecordRules } from '../../rewrite/field-rule.js';
-import { EVERY_KEY, type ListName, type Step } from '../../rewrite/listed-path.js';
+import { type NamePart, type NameState, OTHER_NUMBER, OTHER_WORD } from '../../rewrite/flattened-names.js';
+import { EVERY_KEY, isName, type ListName, type Step } from '../../rewrite/listed-path.js';
+import { endsHere, keyOf, namesAfter } from '../../rewrite/path-tree.js';
 import { listedText, type RecordPath, rulesOf } from '../plan/field-lists.js';
 
 /** The members that one comparison asks about, at about 25 µs each. A list of 1,024 plain names needs 9,000. */
 const MEMBERS_MAX = 25_000;
+
+/** Under `**`, a walk can pass through every pair of rules before it returns. The stack has room for five times this. */
+const DEPTH_MAX = 256;
 
 /** A message stays readable with so many. */
 const PATHS_NAMED_MAX = 10;
@@ -33,6 +38,13 @@ interface Place {
   readonly steps: readonly Step[];
   /** False if the way here took another spelling or a flattened name. */
   readonly isAsListed: boolean;
+}
+
+/** Stands for all flattened names that bring the earlier and the new paths equally far. */
+interface FlattenedName {
+  readonly parts: readonly string[];
+  readonly earlier: NameState;
+  readonly next: NameState;
 }
 
 /** `hasAliases` is true for a part whose fields may have more than one name. */
@@ -127,7 +139,7 @@ class RuleWalk {
 
   constructor(before: readonly RecordPath[], after: readonly RecordPath[], budget: WorkBudget) {
     const listed = new Set(
-      [...before, ...after].flatMap(({ steps }) => steps.flatMap((step) => step?.split('.') ?? [])),
+      [...before, ...after].flatMap(({ steps }) => steps.filter(isName).flatMap((step) => step.split('.'))),
     );
     let name = '_';
     while (listed.has(name)) name += '_';
@@ -143,7 +155,14 @@ class RuleWalk {
     const of = (wanted: Cause): string[] => [
       ...new Set(this.found.filter(({ cause }) => cause === wanted).map(({ path }) => path)),
     ];
-    return { keep: of('keep'), hide: of('hide'), hash: of('hash'), spelling: of('spelling'), unfit: of('unfit') };
+    const named = new Set([...of('hide'), ...of('hash')]);
+    return {
+      keep: of('keep'),
+      hide: of('hide'),
+      hash: of('hash'),
+      spelling: of('spelling'),
+      unfit: of('unfit').filter((path) => !named.has(path)),
+    };
   }
 
   /** Returns true if there is a gain in the value. */
@@ -151,10 +170,7 @@ class RuleWalk {
     if (after.action === 'hide' || before.action === 'keep') return false;
     if (before.action === 'hash') return after.action !== 'hash' && this.note('hash', before.path);
     if (before.action === 'hide' && before.path !== '') return this.note('hide', before.path);
-    if (before.action === 'enter' && after.action === 'enter') {
-      const passesUnfit = after.ifUnfit(false).action === 'keep' && before.ifUnfit(false).action !== 'keep';
-      return this.members(before, after, place) || (passesUnfit && this.note('unfit', before.path));
-    }
+    if (before.action === 'enter' && after.action === 'enter') return this.members(before, after, place);
     if (
       after.action !== 'hash' &&
       [before.action, after.action].includes('enter') &&
@@ -171,34 +187,46 @@ class RuleWalk {
     const seen = this.seen.get(before) ?? new Map<FieldRule, boolean>();
     this.seen.set(before, seen);
     if (seen.has(after)) return seen.get(after)!;
+    // `**` leads back to this pair, whose gains are noted on this first visit.
+    seen.set(after, false);
+    if (steps.length > DEPTH_MAX) this.budget.spend(Infinity);
     let hasGain = false;
     const ask = (step: Step, isListedName: boolean, memberOf: (rule: FieldRule) => FieldRule): void => {
+      if (!this.budget.spend(1)) return;
       const place = { part, steps: [...steps, step], isAsListed: isAsListed && isListedName };
-      if (this.budget.spend(1) && this.value(memberOf(before), memberOf(after), place)) hasGain = true;
+      if (this.value(memberOf(before), memberOf(after), place)) hasGain = true;
     };
-    const names = namesOf(before, after);
+    const names = [...new Set([...before.names, ...after.names])];
     for (const name of names) ask(name, true, (rule) => rule.member(name));
     ask(EVERY_KEY, true, (rule) => rule.unnamed);
     // `keep` takes no alias, so an alias stands for every spelling of a name that `keep` lacks.
-    for (const name of [...names, ...this.flattenedNames(before, after)])
-      ask(name, false, (rule) => rule.member(this.unlistedName, [name]));
+    for (const name of names) ask(name, false, (rule) => rule.member(this.unlistedName, [name]));
+    for (const { parts, earlier, next } of this.flattenedNames(before, after))
+      ask(parts.join('.'), false, (rule) => rule.memberFor(rule === before ? earlier : next));
+    hasGain ||= passesUnfit(before, after) && this.note('unfit', before.path);
     seen.set(after, hasGain);
     return hasGain;
   }
 
-  /** Returns the names of two steps or more, such as "user.email", and those with an index, such as "items.0.note". */
-  private flattenedNames(before: FieldRule, after: FieldRule, beginning?: string, hasIndex = false): string[] {
-    const steps = [...namesOf(before, after), this.unlistedName];
-    if (!this.budget.spend(steps.length)) return [];
-    return steps.flatMap((step) => {
-      const name = beginning === undefined ? step : `${beginning}.${step}`;
-      const own = beginning === undefined ? [] : [name];
-      const [earlier, next] = [before.member(step), after.member(step)];
-      const goesOn = [earlier, next].some((rule) => rule.names.length > 0 || rule.hasWildcard);
-      if (!goesOn) return [...own, `${name}.${this.unlistedName}`];
-      const indexed = hasIndex ? [] : [`${name}.0`, ...this.flattenedNames(earlier, next, `${name}.0`, true)];
-      return [...own, ...this.flattenedNames(earlier, next, name, hasIndex), ...indexed];
-    });
+  /** Returns names of two parts or more, such as "user.email" and "items.0". Only the first of a kind is made longer. */
+  private flattenedNames(before: FieldRule, after: FieldRule): FlattenedName[] {
+    const names: FlattenedName[] = [{ parts: [], earlier: before.beforeParts, next: after.beforeParts }];
+    const kinds = new Set<string>();
+    for (const { parts, earlier, next } of names) {
+      const kind = `${kindOf(earlier)} ${kindOf(next)}`;
+      if (kinds.has(kind)) continue;
+      if (parts.length > 0) kinds.add(kind);
+      const listed = namesAfter([...earlier.nodes, ...next.nodes]).filter((name) => !name.includes('.'));
+      if (!this.budget.spend(listed.length + 1)) return [];
+      for (const part of [...listed, OTHER_WORD, OTHER_NUMBER] satisfies NamePart[]) {
+        names.push({
+          parts: [...parts, part === OTHER_WORD ? this.unlistedName : String(part)],
+          earlier: before.afterPart(earlier, part),
+          next: after.afterPart(next, part),
+        });
+      }
+    }
+    return names.filter(({ parts, earlier, next }) => parts.length > 1 && earlier.nodes.length + next.nodes.length > 0);
   }
 
   private note(cause: Cause, path: string): true {
@@ -207,6 +235,19 @@ class RuleWalk {
   }
 }
 
-function namesOf(before: FieldRule, after: FieldRule): string[] {
-  return [...new Set([...before.names, ...after.names])];
+/** Of a path that has ended, only its list matters to the rest of the name. */
+function kindOf({ nodes }: NameState): string {
+  const ended = nodes.filter(endsHere);
+  if (ended.some(({ list }) => list === 'hide')) return 'hidden';
+  return `${ended.length > 0 ? 'hashed' : 'open'}:${keyOf(nodes.filter(({ next }) => next.size > 0))}`;
+}
+
+/** True if both rules enter a value, and only the new one delivers some number or text there. */
+function passesUnfit(before: FieldRule, after: FieldRule): boolean {
+  if (before.action !== 'enter' || after.action !== 'enter' || after.ifUnfit(false).action !== 'keep') return false;
+  if (before.ifUnfit(false).action !== 'keep') return true;
+  return (
+    after.onlySeeksNames &&
+    !(before.onlySeeksNames && new Set([...before.names, ...after.names]).size === after.names.length)
+  );
 }

@@ -5,7 +5,7 @@
  */
 import { LISTED_PATH_LENGTH_MAX } from '../../core/limits/rewrite-limits.js';
 import type { NamedFault } from '../../core/record/fault-advice.js';
-import { EVERY_KEY } from '../../rewrite/listed-path.js';
+import { isName } from '../../rewrite/listed-path.js';
 import { listedText, type RecordPath } from '../plan/field-lists.js';
 import { type Field, type FieldPlace, isAt, isHidden, lastNameOf, pathText } from './field-tree.js';
 
@@ -83,7 +83,7 @@ export function noteEffects(
   };
   const metadata = hidden.filter(({ isMetadata }) => isMetadata);
   const namesMetadata = (path: RecordPath): boolean =>
-    !path.steps.includes(EVERY_KEY) && metadata.some((field) => isAt(path, field, false));
+    path.steps.every(isName) && metadata.some((field) => isAt(path, field, false));
   const listedNames = byLastName(paths.filter((path) => path.list !== 'keep' && !namesMetadata(path)));
   const otherNames = byLastName(hidden.filter(({ within }) => within === undefined));
   const hasKeep = paths.some(({ list }) => list === 'keep');
@@ -95,10 +95,12 @@ export function noteEffects(
     if (isHidden(field)) continue;
 
     const name = steps.at(-1) ?? '';
-    const isChosen = hasKeep && rule.action === 'keep' && paths.some((path) => isAt(path, field, true));
+    // `**` enters every text and object, also one that it leaves as it is.
+    const isKept = rule.action === 'keep' || rule.onlySeeksNames;
+    const isChosen = hasKeep && isKept && paths.some((path) => isAt(path, field, true));
     const [listed, other] = [listedNames.get(lastNameOf(field)), otherNames.get(lastNameOf(field))];
     if (listed !== undefined) note(field, listed, 'name', !isChosen);
-    else if (other !== undefined && rule.action === 'keep' && !isChosen) note(field, other, 'name', false);
+    else if (other !== undefined && isKept && !isChosen) note(field, other, 'name', false);
 
     const inName = texts.inName(name);
     if (inName !== undefined) note(field, inName, 'text', isListed(inName));

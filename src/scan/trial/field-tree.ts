@@ -4,7 +4,8 @@
  */
 import type { EncryptedFields } from '../../codec/schema-source.js';
 import type { FieldRule, RecordPart, RecordRules } from '../../rewrite/field-rule.js';
-import { EVERY_KEY, inLowerCase, type Step } from '../../rewrite/listed-path.js';
+import { EVERY_KEY, inLowerCase, isName, type Step, stretched } from '../../rewrite/listed-path.js';
+import { withinWork } from '../../rewrite/work.js';
 import { listedText } from '../plan/field-lists.js';
 
 /** Of bytes: `fixedUuid` is Avro's, and `uuidSized` are any other 16 bytes or a type that calls its bytes a UUID. */
@@ -72,6 +73,8 @@ export interface Field
   /** True if it is inside an implied content, so that the record doesn't really have it. */
   readonly isImplied: boolean;
   readonly rule: FieldRule;
+  /** The field that it is a member of. A whole part has none. */
+  readonly outer?: Field;
   /** Set if it only shares the fate of a field around it, which is kept, hidden or hashed whole. */
   readonly within?: Field | undefined;
   /** The identities of the types around it. */
@@ -83,6 +86,9 @@ export const FIELDS_MAX = 10_000;
 
 /** JSON in a text in JSON has no limit of its own, and each level copies the path. */
 const DEPTH_MAX = 128;
+
+/** Each field below a name repeats it in its path. With FIELDS_MAX of them, this many characters make 40 MB. */
+const ENTERED_PATH_LENGTH_MAX = 4096;
 
 const PARTS: readonly RecordPart[] = ['key', 'headers', 'payload'];
 
@@ -98,18 +104,23 @@ export function fieldsOf(tree: FieldTree, rules: RecordRules, withImplied: boole
     rule: rules[part],
     above: [],
   }));
+  withinWork(() => addMembers(fields, withImplied));
+  return fields;
+}
+
+function addMembers(fields: Field[], withImplied: boolean): void {
   for (const field of fields) {
+    if (field.steps.reduce((sum, { length }) => sum + length, 0) > ENTERED_PATH_LENGTH_MAX) continue;
     for (const { members, identity, isImplied = false } of field.steps.length < DEPTH_MAX ? field.contents : []) {
       if (isImplied && !withImplied) continue;
       if (field.above.indexOf(identity) !== field.above.lastIndexOf(identity)) continue;
       const above = identity === undefined ? field.above : [...field.above, identity];
       for (const member of members?.() ?? []) {
-        if (fields.length === FIELDS_MAX) return fields;
+        if (fields.length === FIELDS_MAX) return;
         fields.push(fieldIn(field, member, above, field.isImplied || isImplied));
       }
     }
   }
-  return fields;
 }
 
 function fieldIn(outer: Field, member: Member, above: readonly unknown[], isImplied: boolean): Field {
@@ -125,14 +136,14 @@ function fieldIn(outer: Field, member: Member, above: readonly unknown[], isImpl
     isMetadata: member.isMetadata,
     isImplied,
     above,
+    outer,
     rule: isEntered ? ruleFor(member, outer.rule) : outer.rule,
     within: isEntered ? undefined : (outer.within ?? outer),
   };
 }
 
 function ruleFor({ name, aliases, contents }: Member, outer: FieldRule): FieldRule {
-  const bytes = Buffer.from(name);
-  const rule = aliases ? outer.member(name, aliases) : outer.memberAt(bytes, 0, bytes.length);
+  const rule = outer.member(name, aliases);
   if (!rule.isLenient) return rule;
   const fits = ({ members, text, isEmpty, isOpen, mayBeText }: Content): unknown =>
     isEmpty || (rule.action === 'hash' ? text !== undefined || mayBeText : members || isOpen);
@@ -146,16 +157,16 @@ export function isHidden({ rule: { action } }: Field): boolean {
 /** True if the path leads to this place, with a whole name for each step. */
 export function isAt(path: { part: RecordPart; steps: readonly Step[] }, place: FieldPlace, isExact: boolean): boolean {
   const takes = (step: Step, name: string): boolean =>
-    step === EVERY_KEY || step === name || (!isExact && inLowerCase(step) === inLowerCase(name));
+    !isName(step) || step === name || (!isExact && inLowerCase(step) === inLowerCase(name));
   const { part, steps } = place;
-  return (
-    path.part === part && path.steps.length === steps.length && path.steps.every((step, at) => takes(step, steps[at]!))
-  );
+  const listed = stretched(path.steps, steps.length);
+  return path.part === part && listed.length === steps.length && listed.every((step, at) => takes(step, steps[at]!));
 }
 
 /** Returns `email`, in lower case, for the path `user.email` and for the flattened name "user.Email". */
 export function lastNameOf({ steps, keySteps }: { steps: readonly Step[]; keySteps?: readonly number[] }): string {
-  const name = inLowerCase(steps.at(-1) ?? '');
+  const last = steps.at(-1);
+  const name = isName(last) ? inLowerCase(last) : '';
   return keySteps?.includes(steps.length - 1) ? name : name.slice(name.lastIndexOf('.') + 1);
 }
 

@@ -6,8 +6,9 @@
  */
 import { compileSchema, messagesOf, type WriterSchema } from '../../codec/codecs.js';
 import { Refusal } from '../../core/error-codes.js';
+import { DEPTH_MAX } from '../../core/limits/limits.js';
 import type { FieldRule, RecordPart, RecordRules } from '../../rewrite/field-rule.js';
-import { EVERY_KEY, inLowerCase, type Step } from '../../rewrite/listed-path.js';
+import { ANY_DEPTH, EVERY_KEY, inLowerCase, isName, type Step } from '../../rewrite/listed-path.js';
 import { listedText, type RecordPath } from '../plan/field-lists.js';
 import type { SubjectSchemas } from '../plan/subject-schemas.js';
 import { type Content, FIELDS_MAX } from './field-tree.js';
@@ -79,25 +80,30 @@ export class VersionComparer {
       return;
     }
     versions.seen.add(`${part} ${name}`);
-    const depth = Math.max(0, ...this.paths.map((path) => (path.part === part ? path.steps.length : 0)));
-    const schema = depth > 0 ? find() : undefined;
+    const paths = this.paths.filter((path) => path.part === part && path.steps.length > 0);
+    const schema = paths.length > 0 ? find() : undefined;
     if (schema === undefined) return;
     const key = `${part} ${messageName(schema)}`;
     const isNew = !versions.roots.has(key);
     if (isNew) versions.roots.set(key, { ...outlineOf({ name: '' }), part });
     for (const one of [schema, ...(isNew ? versionsLike(schema, subject) : [])])
-      this.merge(versions.roots.get(key)!, schemaContents(one), depth, 1n << BigInt(versions.count++));
+      this.merge(versions.roots.get(key)!, schemaContents(one), paths, 1n << BigInt(versions.count++));
     this.compare();
   }
 
   /** Goes level by level, so that the limit cuts the deepest fields. */
-  private merge(root: Outline, contents: readonly Content[], depthMax: number, version: bigint): void {
+  private merge(root: Outline, contents: readonly Content[], paths: readonly RecordPath[], version: bigint): void {
     const { versions } = this;
-    const queue = [{ outline: root, contents, depth: 0 }];
-    for (const { outline, contents: own, depth } of queue) {
+    const stepsMax = Math.max(...paths.map(({ steps }) => steps.length));
+    const depthMax = paths.some(({ steps }) => steps.includes(ANY_DEPTH)) ? DEPTH_MAX : stepsMax;
+    const queue = [{ outline: root, contents, depth: 0, above: [] as unknown[] }];
+    for (const { outline, contents: own, depth, above: outer } of queue) {
       outline.versions |= version;
       outline.isText ||= own.some(({ mayBeText, isOpen }) => mayBeText && isOpen);
-      for (const member of depth < depthMax ? own.flatMap(({ members }) => members?.() ?? []) : []) {
+      // Where only `**` leads, a type inside itself has no new names.
+      const entered = own.filter(({ identity }) => depth < stepsMax || !outer.includes(identity));
+      const above = [...outer, ...entered.flatMap(({ identity }) => identity ?? [])];
+      for (const member of depth < depthMax ? entered.flatMap(({ members }) => members?.() ?? []) : []) {
         const key = JSON.stringify([member.name, member.aliases, member.slot]);
         const isNew = !outline.members.has(key);
         if (queue.length >= FIELDS_MAX || (isNew && versions.fields >= 2 * FIELDS_MAX)) {
@@ -106,7 +112,7 @@ export class VersionComparer {
         }
         if (isNew) outline.members.set(key, outlineOf(member));
         versions.fields += Number(isNew);
-        queue.push({ outline: outline.members.get(key)!, contents: member.contents, depth: depth + 1 });
+        queue.push({ outline: outline.members.get(key)!, contents: member.contents, depth: depth + 1, above });
       }
     }
   }
@@ -159,8 +165,10 @@ class SameField {
   /** The groups by their names and aliases, in lower case. A map's values have the empty name. */
   private readonly byName = new Map<string, Set<Candidate[]>>();
 
-  constructor(spellings: readonly Spelling[]) {
+  /** `groups` are its members, if those aren't the ones that its spellings declare. */
+  constructor(spellings: readonly Spelling[], groups?: Candidate[][]) {
     this.spellings = spellings;
+    this.groups = groups && this.indexed(groups);
   }
 
   below(step: Step, isExact: boolean): SameField[] {
@@ -170,7 +178,8 @@ class SameField {
   }
 
   private find(step: Step, isExact: boolean): SameField[] {
-    const all = (this.groups ??= this.group());
+    if (step === ANY_DEPTH) return [this.atAnyDepth()];
+    const all = (this.groups ??= this.indexed(groupsIn(this.spellings)));
     const named = (name: string): Candidate[][] => [...(this.byName.get(inLowerCase(name)) ?? [])];
     const isMeant = ({ member }: Candidate): boolean => !isExact || member.isKey || member.name === step;
     const groups = step === EVERY_KEY ? all : [...named(step), ...named('')].filter((group) => group.some(isMeant));
@@ -180,12 +189,25 @@ class SameField {
     return [...declared, inTexts].filter(({ length }) => length > 0).map((spellings) => new SameField(spellings));
   }
 
-  private group(): Candidate[][] {
-    const groups = groupsOf(
-      this.spellings.flatMap((outer) =>
-        Array.from(outer.outline?.members.values() ?? [], (member) => ({ outer, member })),
-      ),
+  /** Returns one field that has the members of all levels. Each is spelt with `**`, and so is the advice for it. */
+  private atAnyDepth(): SameField {
+    const spellings = this.spellings.map((one): Spelling => ({ ...one, steps: [...one.steps, ANY_DEPTH] }));
+    const groups = groupsIn(spellings);
+    for (const group of groups) {
+      const inner = group.map(({ outer, member }) => ({
+        ...spellingBelow(outer, EVERY_KEY, member),
+        steps: outer.steps,
+      }));
+      groups.push(...groupsIn(inner));
+    }
+    // A text may come at any level.
+    return new SameField(
+      spellings.map((one) => ({ ...one, outline: undefined })),
+      groups,
     );
+  }
+
+  private indexed(groups: Candidate[][]): Candidate[][] {
     for (const group of groups) {
       for (const name of group.flatMap(({ member }) => namesOf(member)).map(inLowerCase))
         this.byName.set(name, (this.byName.get(name) ?? new Set<Candidate[]>()).add(group));
@@ -198,7 +220,10 @@ class SameField {
  * Returns the members that are one field, directly or through others. In Protobuf, two names that one version has side
  * by side are never that, because Connect's converter numbers all fields anew when a column is dropped.
  */
-function groupsOf(candidates: readonly Candidate[]): Candidate[][] {
+function groupsIn(spellings: readonly Spelling[]): Candidate[][] {
+  const candidates = spellings.flatMap((outer) =>
+    Array.from(outer.outline?.members.values() ?? [], (member) => ({ outer, member })),
+  );
   const byLink = new Map<string, Candidate[]>();
   const versionsOf = new Map<string, bigint>();
   const linksOf = (member: Outline): string[] => [...namesOf(member), ...(member.slot ? [`#${member.slot}`] : [])];
@@ -225,8 +250,7 @@ function groupsOf(candidates: readonly Candidate[]): Candidate[][] {
 function spellingBelow(outer: Spelling, step: Step, member: Outline | undefined): Spelling {
   const isDeclared = member !== undefined && !member.isKey;
   const name = isDeclared ? member.name : step;
-  const below = (rule: FieldRule): FieldRule =>
-    name === EVERY_KEY ? rule.unnamed : rule.member(name, member?.aliases);
+  const below = (rule: FieldRule): FieldRule => (isName(name) ? rule.member(name, member?.aliases) : rule.unnamed);
   return {
     outline: member,
     steps: [...outer.steps, name],

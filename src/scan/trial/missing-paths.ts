@@ -3,9 +3,10 @@ import { LISTED_PATH_LENGTH_MAX } from '../../core/limits/rewrite-limits.js';
 import { onceForEach } from '../../core/once-for-each.js';
 import { nearestWord } from '../../filter/dialect/nearest-word.js';
 import { FieldRule, type RecordPart } from '../../rewrite/field-rule.js';
-import { EVERY_KEY, inLowerCase, type ListedPath, type Step } from '../../rewrite/listed-path.js';
+import { ANY_DEPTH, EVERY_KEY, inLowerCase, isName, type ListedPath, type Step } from '../../rewrite/listed-path.js';
+import { withinWork } from '../../rewrite/work.js';
 import { listedText, type RecordPath } from '../plan/field-lists.js';
-import { type Content, type Field, type FieldTree, isAt, type Member, pathText } from './field-tree.js';
+import { type Content, type Field, FIELDS_MAX, type FieldTree, isAt, type Member, pathText } from './field-tree.js';
 
 /** What is known of a path that nothing has had so far. */
 export interface MissingPath {
@@ -67,6 +68,7 @@ class Level {
   readonly isOpen: boolean;
   readonly isEmpty: boolean;
   readonly names: readonly string[];
+  private readonly contents: readonly Content[];
   private readonly all: readonly Member[];
   /** By their names and aliases, in lower case. */
   private readonly members = new Map<string, Member[]>();
@@ -75,7 +77,8 @@ class Level {
   constructor(contents: readonly Content[]) {
     // Each type counts once, or the branches of recursive unions would multiply with each step.
     const distinct = new Map(contents.map((content) => [content.identity ?? content, content]));
-    this.all = [...distinct.values()].flatMap(({ members }) => members?.() ?? []);
+    this.contents = [...distinct.values()];
+    this.all = this.contents.flatMap(({ members }) => members?.() ?? []);
     this.isOpen = contents.some(({ isOpen }) => isOpen);
     this.isEmpty = contents.length > 0 && contents.every(({ isEmpty }) => isEmpty);
     this.names = [...new Set(this.all.filter(({ isKey }) => !isKey).map(({ name }) => name))];
@@ -88,12 +91,26 @@ class Level {
   }
 
   below(step: Step, isExact: boolean): Level | undefined {
-    const key = step === EVERY_KEY ? step : isExact ? `=${step}` : `~${inLowerCase(step)}`;
-    if (!this.known.has(key)) {
-      const members = step === EVERY_KEY ? this.all : this.named(step, isExact);
-      this.known.set(key, members.length > 0 ? new Level(members.flatMap(({ contents }) => contents)) : undefined);
-    }
+    const key = isName(step) ? (isExact ? `=${step}` : `~${inLowerCase(step)}`) : step;
+    if (!this.known.has(key)) this.known.set(key, this.find(step, isExact));
     return this.known.get(key);
+  }
+
+  private find(step: Step, isExact: boolean): Level | undefined {
+    if (step === ANY_DEPTH) return new Level(this.atAnyDepth());
+    const members = step === EVERY_KEY ? this.all : this.named(step, isExact);
+    return members.length > 0 ? new Level(members.flatMap(({ contents }) => contents)) : undefined;
+  }
+
+  private atAnyDepth(): Content[] {
+    // A map also visits what is added on the way, and each key only once.
+    const found = new Map(this.contents.map((content) => [content.identity ?? content, content]));
+    for (const { members } of found.values()) {
+      if (found.size > FIELDS_MAX) break;
+      for (const inner of members?.().flatMap(({ contents }) => contents) ?? [])
+        found.set(inner.identity ?? inner, inner);
+    }
+    return [...found.values()];
   }
 
   private named(step: string, isExact: boolean): Member[] {
@@ -122,11 +139,14 @@ const seekersOf = onceForEach((paths: readonly RecordPath[]): Record<RecordPart,
 /** Returns the paths that a name such as "user.email" has a share in. */
 function flattenedIn(paths: readonly RecordPath[], fields: readonly Field[]): Set<ListedPath> {
   const dotted = fields.filter(({ steps }) => steps.some((step) => step.includes('.')));
-  return new Set(
-    dotted.flatMap(
-      ({ part, steps }) => steps.reduce((rule, name) => rule.member(name), seekersOf(paths)[part]).endingPaths,
-    ),
+  const ruleOf: (field: Field) => FieldRule = onceForEach(({ outer, part, steps }: Field) =>
+    outer === undefined ? seekersOf(paths)[part] : ruleOf(outer).member(steps.at(-1)!),
   );
+  const found = new Set<ListedPath>();
+  withinWork(() => {
+    for (const field of dotted) for (const path of ruleOf(field).endingPaths) found.add(path);
+  });
+  return found;
 }
 
 /** The paths as suggestions would spell them. Those of `keep` are kept apart, because the same field may be in both. */
@@ -156,7 +176,7 @@ function suggestionFor(
 /** True for `users.u9.name` and the field `users.*.name`. Such a path is spelt right, though nothing has had its key. */
 function isUnderAnotherKey({ list, part, steps }: RecordPath, field: Field): boolean {
   const { keySteps } = field;
-  if (keySteps.length === 0 || keySteps.includes(steps.length - 1)) return false;
+  if (keySteps.length === 0 || steps.includes(ANY_DEPTH) || keySteps.includes(steps.length - 1)) return false;
   return isAt(
     { part, steps: steps.map((step, at) => (keySteps.includes(at) ? EVERY_KEY : step)) },
     field,
@@ -169,8 +189,7 @@ function respelt({ part, steps: given }: RecordPath, root: Level): string | unde
   const steps: Step[] = [];
   let level: Level | undefined = root;
   for (const step of given as readonly Step[]) {
-    const nearest: Step | undefined =
-      step === EVERY_KEY || level.below(step, true) ? step : nearestWord(step, level.names);
+    const nearest: Step | undefined = !isName(step) || level.below(step, true) ? step : nearestWord(step, level.names);
     level = nearest === undefined ? undefined : level.below(nearest, true);
     if (level === undefined) return undefined;
     steps.push(nearest!);
@@ -184,7 +203,7 @@ function respelt({ part, steps: given }: RecordPath, root: Level): string | unde
  */
 function namesakesOf({ steps }: RecordPath, fields: readonly Field[]): Field[] {
   const last: Step = steps.at(-1)!;
-  const names = last === EVERY_KEY ? [] : [steps.join('.'), last];
+  const names = isName(last) ? [steps.join('.'), last] : [];
   const found = fields.filter(
     (field) =>
       names.some((name) => isAlike(field.steps.at(-1) ?? field.part, name)) &&

@@ -536,3 +536,26 @@ describe('a slow check', () => {
     ]);
   });
 });
+
+describe('a name at any depth', () => {
+  it('is found, and so are its misspelling and its namesake in a header', async () => {
+    write([{ id: 1, users: [{ login: { email: EMAIL } }], 'a.b.token': MARKER }]);
+    await expectPassed({ hide: ['**.email', '**.token'] });
+    expect(await expectRefused({ hide: ['**.emial'] }, 'path_not_found')).toContain('Did you mean `**.email`?');
+    write([{ id: 2 }], { headers: [['email', 'other']] });
+    await expectAdvice({ hide: ['**.email'] }, 'still_visible', { hide: ['**.email', 'headers.email'] });
+  });
+
+  it('needs its former name at any depth too, in a recursive schema', async () => {
+    const version = (field: object): object =>
+      record('User', { name: 'boss', type: ['null', 'User'] }, { name: 'login', type: record('Login', field) });
+    register([version(text('mail')), version(text('email', 'mail'))]);
+    await expectAdvice({ hide: ['**.email'] }, 'field_renamed', { hide: ['**.email', '**.mail'] });
+    expect((await check({ hide: ['**.mail'] })).map(({ reason }) => reason)).not.toContain('many_versions');
+  });
+
+  it('leaves keep as the way to say that a namesake may stay', async () => {
+    register([record('User', text('name'), text('pin'), { name: 'shop', type: record('Shop', text('name')) })]);
+    await expectPassed({ keep: ['payload', 'shop.name'], hide: ['name', '**.pin'] });
+  });
+});

@@ -89,6 +89,11 @@ describe('lists', () => {
     [{ hide: ['card'] }, { hide: ['CARD', 'email'] }],
     [{ hide: ['user.email'] }, { hide: ['user'] }],
     [{ hide: ['users.*.password'] }, { hide: ['users.*'] }],
+    [{ hide: ['password'] }, { hide: ['**.password'] }],
+    [{ hide: ['**.card.number'] }, { hide: ['**.card'] }],
+    [{ hash: ['**.email'] }, { hide: ['**.email'] }],
+    [{ keep: ['user'] }, { keep: ['user'], hash: ['**.email'] }],
+    [{ hash: numbered(100, (at) => `**.a${at}`) }, { hide: numbered(100, (at) => `**.a${at}`) }],
     [{ hide: ['card'] }, { hide: ['card'], hash: ['email'] }],
     [{ hash: ['email'] }, { hide: ['email'] }],
     [{ keep: ['id', 'user', 'record.key'] }, { keep: ['id', 'user.name'] }],
@@ -112,6 +117,11 @@ describe('lists', () => {
     [{ keep: ['email'] }, { keep: ['Email'] }, 'fields', ['Email']],
     [{ keep: ['user.name'] }, { keep: ['user'] }, 'fields', ['user.*']],
     [{ keep: ['id'] }, { keep: ['id'], hash: ['email'] }, 'fields', ['email']],
+    [{ hide: ['**.pin', '**.card'] }, { hide: ['**.card'] }, 'fields', ['**.pin']],
+    [{ hide: ['**.pin'] }, { hide: ['pin', '*.pin', '*.*.pin'] }, 'fields', ['**.pin']],
+    [{ hide: ['**.pin'] }, { hash: ['**.pin'] }, 'fields', ['**.pin']],
+    // The text in {"note": "User{id=1}"} is new.
+    [{ hide: ['*.pin'] }, { hide: ['**.pin'] }, 'fields', ['*.pin']],
     // The hash of a field `Email` is new.
     [{ keep: ['id', 'email'] }, { keep: ['id'], hash: ['email'] }, 'fields', ['email']],
     [{ hide: ['users.*.password'] }, { hide: ['users["*"].password'] }, 'fields', ['users.*.password']],

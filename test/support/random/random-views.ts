@@ -25,7 +25,7 @@ const UNNAMED_VALUES: readonly unknown[] = [0.5, 2.5, 4, -2, '', 'xyz', false, [
 const FIELDS = ['n', 'n', 's', 's', 'e', 'size(s)', 'headers.h', 'record.key'];
 const RELATIONS: Readonly<Record<string, string>> = { eq: '==', ne: '!=', lt: '<', lte: '<=', gt: '>', gte: '>=' };
 const OPS = [...Object.keys(RELATIONS), 'eq', 'in', 'in', 'has', 'prefix'];
-const STEPS = ['.a', '.a', '.b', '.b', '.c', '.A', '.*', '["a.b"]'];
+const STEPS = ['.a', '.a', '.b', '.b', '.c', '.A', '.*', '["a.b"]', '.**.b'];
 const NAMES = ['a', 'a', 'b', 'b', 'c', 'A', 'd', 'a.b', 'b.c', 'A.b.c', 'a.0.b', 'd.a'];
 
 const INNER = { type: 'record', name: 'Inner', fields: [text('a', 'c'), text('b'), text('d', 'a')] };
@@ -74,7 +74,7 @@ export function editedView(random: Seeded, view: RandomView): RandomView {
     { [list]: rest },
     { [list]: [...rest, path + random.pick(STEPS)] },
     { [list]: [...rest, path.replace(/(?<=.)\.[abcA*]$/, '')] },
-    { [list]: [...rest, path.replace(/\b[abc]\b(?![."]*\w?")/, random.pick(['*', 'A']))] },
+    { [list]: [...rest, path.replace(/\b[abc]\b(?![."]*\w?")/, random.pick(['*', 'A', '**.$&']))] },
     { [list]: rest, [other]: [...(options[other] ?? []), path] },
     { hash: [...(options.hash ?? []), path] },
     { [list]: rest, keep: options.keep?.length ? options.keep : [`payload${random.pick(STEPS)}`] },

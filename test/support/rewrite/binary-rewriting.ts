@@ -7,12 +7,12 @@ import { RewriteFault } from '../../../src/rewrite/fault.js';
 import { FieldRule } from '../../../src/rewrite/field-rule.js';
 import { Hasher } from '../../../src/rewrite/hash.js';
 import { JsonEdit } from '../../../src/rewrite/json/edit.js';
-import { EVERY_KEY, type ListedPath } from '../../../src/rewrite/listed-path.js';
+import { ANY_DEPTH, EVERY_KEY, type ListedPath } from '../../../src/rewrite/listed-path.js';
 import { protobufRewriter } from '../../../src/rewrite/protobuf/rewriter.js';
 import { Splice } from '../../../src/rewrite/splice.js';
 import type { RewriteTools } from '../../../src/rewrite/value-rewriter.js';
 import { beginWatched, endWatched } from '../watchdog.js';
-import { EVERY, HASH_SECRET, type Lists, type Steps } from './obvious-rewriter.js';
+import { DEEP, EVERY, HASH_SECRET, type Lists, type Steps } from './obvious-rewriter.js';
 import { MARKER } from './planting.js';
 
 export const LIMITS = { maxPayloadBytes: 1 << 20, maxDepth: 64 };
@@ -32,7 +32,7 @@ export type DottedLists = Partial<Record<keyof Lists, string>>;
 
 export function dotted(lists: DottedLists): Lists {
   const stepsOf = (path: string): Steps =>
-    path === '' ? [] : path.split('.').map((step) => (step === '*' ? EVERY : step));
+    path === '' ? [] : path.split('.').map((step) => (step === '*' ? EVERY : step === '**' ? DEEP : step));
   return Object.fromEntries(Object.entries(lists).map(([name, paths]) => [name, paths.split(',').map(stepsOf)]));
 }
 
@@ -48,7 +48,7 @@ export function binaryRewriting(
 ): (stored: Uint8Array) => Buffer | string {
   const listed = (steps: Steps): ListedPath => ({
     text: steps.join('.'),
-    steps: steps.map((step) => (step === EVERY ? EVERY_KEY : step)),
+    steps: steps.map((step) => (step === EVERY ? EVERY_KEY : step === DEEP ? ANY_DEPTH : step)),
   });
   const rule = FieldRule.of({ keep: keep?.map(listed) ?? null, hide: hide.map(listed), hash: hash.map(listed) }, true);
   const rewriter = schema.family === 'avro' ? avroRewriter(schema, rule, tools) : protobufRewriter(schema, rule, tools);

@@ -20,6 +20,9 @@ export type Fate = 'keep' | 'hide' | 'hash' | 'enter';
 /** The step `*`. */
 export const EVERY = '<every key>';
 
+/** The step `**`. */
+export const DEEP = '<any depth>';
+
 /** One way in which the first `taken` steps of a path match all the names that lead to a value. */
 interface Way {
   readonly path: Steps;
@@ -30,11 +33,19 @@ interface Way {
 const fold = (name: string): string => name.replaceAll(/[A-Z]/g, (letter) => letter.toLowerCase());
 const hasEnded = ({ path, taken }: Way): boolean => taken === path.length;
 const isWhole = ({ isFlattened }: Way): boolean => !isFlattened;
-const isPastWildcard = ({ path, taken }: Way): boolean => path.slice(0, taken).includes(EVERY);
+const isPastDeep = ({ path, taken }: Way): boolean => path.slice(0, taken).includes(DEEP);
+const isPastWildcard = (way: Way): boolean => isPastDeep(way) || way.path.slice(0, way.taken).includes(EVERY);
+
+/** `**` may stand for no name at all. */
+const withEmptyDeep = (way: Way): Way[] =>
+  way.path[way.taken] === DEEP ? [way, { ...way, taken: way.taken + 1 }] : [way];
 
 /** True if a name with dots spells these steps. After the last step of a path, anything may follow. */
 function spells(name: string, run: Steps, endsPath: boolean): boolean {
   if (!name.includes('.') || run.some((step) => step.includes('.'))) return false;
+  const at = run.indexOf(DEEP);
+  // In a flattened name, one `*` already takes any number of parts but none.
+  if (at >= 0) return [run.toSpliced(at, 1), run.with(at, EVERY)].some((one) => spells(name, one, endsPath));
   const indexes = String.raw`(\.\d+)*`;
   const parts = run.map((step) => (step === EVERY ? '.*' : fold(step).replaceAll(/[$()*+?[\\\]^{|}]/g, '\\$&')));
   return new RegExp(`^${parts.join(`${indexes}\\.`)}${endsPath ? '(\\..*)?' : indexes}$`, 's').test(fold(name));
@@ -44,13 +55,15 @@ function spells(name: string, run: Steps, endsPath: boolean): boolean {
 function waysOn(way: Way, names: Steps): Way[] {
   if (hasEnded(way)) return [way];
   const { path, taken } = way;
-  const ways: Way[] = [];
+  // A `**` that was taken goes on taking names.
+  const first = path[taken - 1] === DEEP ? taken - 1 : taken;
+  const ways: Way[] = first < taken ? [way] : [];
   if (path[taken] === EVERY || names.map(fold).includes(fold(path[taken]!))) ways.push({ ...way, taken: taken + 1 });
   for (let end = taken + 1; end <= path.length; end++) {
-    if (names.some((name) => spells(name, path.slice(taken, end), end === path.length)))
+    if (path[taken] !== DEEP && names.some((name) => spells(name, path.slice(first, end), end === path.length)))
       ways.push({ path, taken: end, isFlattened: true });
   }
-  return ways;
+  return ways.flatMap(withEmptyDeep);
 }
 
 /** Where a value is. Each step has the member's name, and then its aliases. */
@@ -96,7 +109,14 @@ export class Place {
     if (value === null || value === '' || Array.isArray(value)) return this;
     if (typeof value === 'object') return this.fate === 'hash' ? this.ifUnfit(true) : this;
     if (typeof value !== 'string') return this.ifUnfit(false);
-    return this.fate === 'hash' || jsonIn(value) !== undefined ? this : this.ifUnfit(/\{.*[:=]/s.test(value));
+    if (this.fate === 'hash' || jsonIn(value) !== undefined) return this;
+    const mayBeIn = (way: Way): boolean => {
+      const next = way.path[way.taken]!;
+      return (
+        !isPastDeep(way) || next === EVERY || value.includes('\\') || value.toUpperCase().includes(next.toUpperCase())
+      );
+    };
+    return this.ifUnfit(/\{.*[:=]/s.test(value) && this.judged[1].some(mayBeIn));
   }
 
   private get kept(): Way[] {
@@ -107,7 +127,7 @@ export class Place {
   }
 
   private ways(list: 'hide' | 'hash'): Way[] {
-    const starts = (this.lists[list] ?? []).map((path): Way => ({ path, taken: 0, isFlattened: false }));
+    const starts = (this.lists[list] ?? []).flatMap((path) => withEmptyDeep({ path, taken: 0, isFlattened: false }));
     return this.steps.reduce((ways, names) => ways.flatMap((way) => waysOn(way, names)), starts);
   }
 
@@ -121,10 +141,11 @@ export class Place {
     const isKept = keep.some(hasEnded);
     if (hide.some(hasEnded)) return ['hide', []];
     const hashing = hash.filter(hasEnded);
-    if (hashing.some(isWhole)) return ['hash', hashing];
+    const countsAsKept = (way: Way): boolean => isWhole(way) && !way.path.includes(DEEP);
+    if (hashing.some(isKept ? isWhole : countsAsKept)) return ['hash', hashing];
     if (hashing.length > 0)
       return isKept && !hide.some((way) => isWhole(way) && !isPastWildcard(way)) ? ['hash', hashing] : ['hide', []];
-    const entering = isKept ? [...hash, ...hide] : [...hash.filter(isWhole), ...keep];
+    const entering = isKept ? [...hash, ...hide] : [...hash.filter(countsAsKept), ...keep];
     if (entering.length > 0) return ['enter', entering];
     if (isKept) return ['keep', []];
     return [this.steps.length === 0 ? 'enter' : 'hide', []];

@@ -1,7 +1,7 @@
 /** Makes random lists, and values that have a marker wherever those lists hide or hash. */
 import { spellString } from '../random/random-json.js';
 import type { Seeded } from '../random/seeded.js';
-import { EVERY, type Lists, type Place, type Steps } from './obvious-rewriter.js';
+import { DEEP, EVERY, type Lists, type Place, type Steps } from './obvious-rewriter.js';
 
 export const MARKER = 'SECRET';
 
@@ -15,7 +15,7 @@ export function randomName(random: Seeded): string {
   return random.pick(random.chance(0.25) ? FLATTENED_NAMES : MEMBER_NAMES);
 }
 
-/** At least one list has a path. Some are cut short, or get `*` or other letter case, before `rooted` adds their first steps. */
+/** At least one list has a path. Some are cut short, or get wildcards or other letter case, before `rooted` adds steps. */
 export function randomLists(random: Seeded, randomPath: () => Steps, rooted = (path: Steps) => path): Lists {
   const wildcardChance = random.pick([0, 0.3]);
   const changed = (path: Steps): Steps =>
@@ -23,11 +23,19 @@ export function randomLists(random: Seeded, randomPath: () => Steps, rooted = (p
       .slice(0, random.chance(0.7) ? path.length : 1 + random.below(path.length))
       .map((step) => (random.chance(0.1) ? step.toUpperCase() : step))
       .map((step) => (random.chance(wildcardChance) ? EVERY : step));
-  const paths = (count: number): Steps[] =>
-    Array.from({ length: count }, () => changed(randomPath())).map((path) => rooted(path.length > 0 ? path : ['a']));
+  const deepChance = random.pick([0, 0, 0.5]);
+  const deepened = (path: Steps): Steps => {
+    const end = random.below(path.length);
+    if (path[end] === EVERY || !random.chance(deepChance)) return path;
+    return [...path.slice(0, random.below(end + 1)), DEEP, ...path.slice(end)];
+  };
+  const paths = (count: number, last = deepened): Steps[] =>
+    Array.from({ length: count }, () => changed(randomPath())).map((path) =>
+      rooted(last(path.length > 0 ? path : ['a'])),
+    );
   const hash = paths(random.below(2));
   if (random.chance(0.5)) return { hide: paths(1 + random.below(4)), hash };
-  return { keep: paths(1 + random.below(6)), hide: paths(random.below(3)), hash };
+  return { keep: paths(1 + random.below(6), (path) => path), hide: paths(random.below(3)), hash };
 }
 
 export function randomJsonPath(random: Seeded): Steps {
@@ -39,6 +47,8 @@ export class Planter {
   /** True if a value doesn't fit its rule. That is a fault even if a later value overwrites it for a decoder. */
   hasMisfit = false;
   readonly random: Seeded;
+  /** `**` enters every value, so only this ends a record. */
+  private valuesLeft = 150;
 
   constructor(random: Seeded) {
     this.random = random;
@@ -57,9 +67,9 @@ export class Planter {
     if (random.chance(0.1)) return '';
     if (place.fate === 'enter') {
       const misfit = random.pick(['WORD', '7', '"{}"', '{"a":"WORD"', '{} {}', '[WORD] x', 'x{a=WORD}']);
-      const left = place.fitted(misfit);
+      const left = place.fitted(misfit.replace('WORD', MARKER));
       if (!this.wantsMisfit(left)) return this.document(place);
-      return misfit.replace('WORD', left.fate === 'keep' ? 'plain' : MARKER);
+      return misfit.replace('WORD', left.fate === 'keep' ? MARKER.toLowerCase() : MARKER);
     }
     const tail = random.pick(['', '1', ' é🛰', '"\\\n}', 'x'.repeat(random.below(200))]);
     return (place.fate === 'keep' ? 'plain' : MARKER) + tail;
@@ -78,7 +88,7 @@ export class Planter {
   private json(place: Place, levels: number): string {
     const { random } = this;
     const { fate } = place;
-    if (random.chance(0.1)) return 'null';
+    if (random.chance(0.1) || --this.valuesLeft < 0 || place.steps.length > 6) return 'null';
     if (levels > 0 && random.chance(0.2)) return this.list(place, levels - 1);
     if (fate === 'hash' || fate === 'enter' ? this.wantsMisfit(place.fitted(0)) : random.chance(0.3))
       return random.pick(['true', 'false', '0', '-1.50', '1E+3', '9007199254740993']);

@@ -15,7 +15,7 @@ import { loweredIn } from '../filter/languages.js';
 import { newKernel } from '../kernel.js';
 import { beginWatched, endWatched } from '../watchdog.js';
 import { LIMITS } from './binary-rewriting.js';
-import { EVERY, HASH_SECRET, type Lists, type Steps } from './obvious-rewriter.js';
+import { DEEP, EVERY, HASH_SECRET, type Lists, type Steps } from './obvious-rewriter.js';
 
 const SCHEMA_ID = 7;
 
@@ -49,7 +49,7 @@ export function rewritingWith(
   { keep = [], hide = [], hash = [] }: Lists,
 ): Rewrite {
   const textOf = ([part, ...steps]: Steps): string =>
-    part + steps.map((step) => (step === EVERY ? '.*' : `[${JSON.stringify(step)}]`)).join('');
+    part + steps.map((step) => (step === EVERY ? '.*' : step === DEEP ? '.**' : `[${JSON.stringify(step)}]`)).join('');
   const isGlue = registry === 'glue';
   const found = { id: isGlue ? undefined : SCHEMA_ID, ...schema };
   const rewriter = new RecordRewriter({

@@ -1,0 +1,43 @@
+/**
+ * Bounds the work of rewriting one record, so that an odd record becomes a fault before it costs a worker.
+ *
+ * A plain walk isn't counted, because the limit of payloads bounds it. Steps that cost far more than their bytes are:
+ * making a rule, entering a text, and hashing. A thread rewrites one record at a time, so it has one counter.
+ */
+import { TOO_LARGE } from '../core/record/verdict.js';
+import { RewriteFault } from './fault.js';
+
+/**
+ * A unit takes about 1 µs, and a slice is killed after 2 s for each MiB of its largest record. A MiB of the smallest JSON
+ * texts needs 630,000.
+ */
+const WORK_PER_MIB = 700_000;
+
+let left = Infinity;
+
+/** Counts from here to `endWork`. A record below a MiB gets as much as one of a MiB. */
+export function beginWork(recordBytes: number): void {
+  left = WORK_PER_MIB * Math.max(1, recordBytes / 2 ** 20);
+}
+
+export function endWork(): void {
+  left = Infinity;
+}
+
+/** Throws the fault `too_large` if the record has used up its work. */
+export function spend(units: number): void {
+  left -= units;
+  if (left < 0) throw new RewriteFault(TOO_LARGE, 'hiding its fields takes too much work; use fewer or narrower paths');
+}
+
+/** For a check that asks rules about a record. Ends `look` early if it takes more than a MiB may. */
+export function withinWork(look: () => void): void {
+  beginWork(0);
+  try {
+    look();
+  } catch (thrown) {
+    if (left >= 0) throw thrown;
+  } finally {
+    endWork();
+  }
+}
