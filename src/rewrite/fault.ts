@@ -1,6 +1,10 @@
 /** Why a record can't be rewritten. Invariant: a detail may name a listed path, but quotes nothing of the record. */
 import { Fault, MALFORMED, NOT_REWRITABLE, type Reason, TOO_DEEP } from '../core/record/verdict.js';
-import type { FieldRule } from './field-rule.js';
+
+/** What a detail needs of a `FieldRule`. */
+interface Listed {
+  readonly path: string;
+}
 
 /** Ends the rewriting of one record. */
 export class RewriteFault extends Fault {
@@ -13,12 +17,12 @@ export class RewriteFault extends Fault {
 }
 
 /** `found` is the kind of the value, such as "a number". */
-export function cannotEnter({ path }: FieldRule, found: string): never {
+export function cannotEnter({ path }: Listed, found: string): never {
   const who = path === '' ? '`keep` needs fields to hide, but finds' : `the path \`${path}\` goes on below`;
   throw new RewriteFault(NOT_REWRITABLE, `${who} ${found}`);
 }
 
-export function cannotHash({ path }: FieldRule, found: string): never {
+export function cannotHash({ path }: Listed, found: string): never {
   throw new RewriteFault(NOT_REWRITABLE, `\`${path}\` is ${found}, which can't be hashed`);
 }
 

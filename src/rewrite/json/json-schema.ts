@@ -24,7 +24,7 @@ export interface Filling {
 }
 
 /** Equal subschemas share a shape. Otherwise `**` would make one for each place in the records of a recursive schema. */
-const sharedBy = onceForEach((_: SchemaFiles) => ({
+const sharedBy = onceForEach((_files: SchemaFiles) => ({
   ids: new Map<JsonNode, number>(),
   shapes: new Map<string, Shape>(),
   memory: new BoundedMemory(),

@@ -108,7 +108,13 @@ it.each(VIEWS)('the old replica shows nothing of %s over HTTP, and does not drop
     expect(await ask(old), route).toContain('"conflict"');
     expect(await ask(old), route).not.toMatch(/order-1|SECRET/);
   }
-  await expect(old.winnow.view(view).change(cel`true`)).rejects.toThrow('Repeat the lists');
+  for (const change of [cel`true`, { dialect: 'cel', filter_text: 'true', hide: ['id'], hash: [] } as const])
+    await expect(old.winnow.view(view).change(change)).rejects.toThrow("can't take the path");
+});
+
+it('the old replica does not deliver the records as the faults of such a view', async () => {
+  await next.winnow.view('view-faults').create(BASE, { faults_of: 'view-hide' });
+  expect(await fetched(old, 'view-faults')).toBe('');
 });
 
 it('both serve a stored path with "**" in quotes alike, and the old replica stops once the view gets **', async () => {
