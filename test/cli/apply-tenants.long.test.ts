@@ -2,12 +2,13 @@
 import { createHash } from 'node:crypto';
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it, vi } from 'vitest';
 import type { Catalog } from '../../src/catalog/catalog.js';
-import { cel, Winnow } from '../../src/client/client.js';
+import { cel, ServiceError, Winnow } from '../../src/client/client.js';
 import { Connection } from '../../src/client/connection.js';
 import { SavedFilters } from '../../src/client/filters.js';
 import { View } from '../../src/client/view.js';
 import { tomlValue } from '../../src/config/toml.js';
 import { PROCESS_CLOCK } from '../../src/core/clock.js';
+import type { ProblemDocument } from '../../src/wire/problem.js';
 import { SAMPLE_HEADER } from '../../src/wire/tenant-sample.js';
 import { AclBroker } from '../integration/console/acl-broker.js';
 import { newCatalog } from '../support/catalog/catalog.js';
@@ -121,7 +122,7 @@ describe('apply', () => {
     const widened = await applied(wider, '--widen');
     expect(widened.error.match(/note +shows_more/g)).toHaveLength(1);
     expect(widened.out.match(/may show more/g)).toHaveLength(1);
-    expect(widened.error.match(/\w+(?= 26 of 30)/g)).toEqual(['Planning', 'Checking', 'Changing']);
+    expect(widened.error.match(/\w+(?= 26 of 30)/g)).toEqual(['Checking', 'Changing']);
   });
 
   it('does the rest when it is run again after an interruption', async () => {
@@ -135,6 +136,12 @@ describe('apply', () => {
   it("refuses a name that collides with one of the broker's topics before any change", async () => {
     broker.add(`${base}-z_eu`);
     expect(await refused(table({ tenants: ['acme', 'z.eu'] }))).toMatch(/for "z.eu": .*Collides with orders\d+-z_eu/);
+  });
+
+  it("changes nothing if a tenant's name can't be checked", async () => {
+    const busy = new ServiceError({ code: 'unavailable', detail: 'The broker is down.' } as ProblemDocument);
+    vi.spyOn(View.prototype, 'check').mockResolvedValueOnce({ stream: 'kafka' }).mockRejectedValue(busy);
+    expect(await refused(table(), '--address', lenient.address)).toMatch(/for "acme": Couldn't check the view's name/);
   });
 
   it('takes a lost line `filter` for a mistake, unless the change is written out', async () => {

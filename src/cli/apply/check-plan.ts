@@ -56,6 +56,9 @@ export async function checkPlan(
         throw placed(placeOf(entry), thrown);
       }));
     known.set(key, found);
+    // The planner has insisted on this check for every other new view.
+    const ofName = entry.tenant && found.findings.find(({ reason }) => reason === 'name_not_checked');
+    if (ofName) refuse('conflict', `${placeOf(entry)}: ${ofName.hint}`);
     const failures = found.findings.filter(({ reason }) => reason === 'topic_not_checked');
     if (stream !== undefined && failures.length > 0) downByStream.set(stream, { findings: failures });
     findings.set(heading, found.findings);

@@ -22,7 +22,6 @@ import type { ServiceAccess } from '../admin/service-command.js';
 import { remainingAcls } from './acl-advice.js';
 import { inOrder, placed } from './catalog-file.js';
 import { type AppliedFilter, type ApplyEntry, type ApplyStep, headingOf, isSame, isSavedAs, placeOf } from './entry.js';
-import { printProgress } from './printer.js';
 import { type Held, type HeldCatalog, listOf } from './read-catalog.js';
 
 export interface ApplyAccess extends ServiceAccess {
@@ -57,6 +56,10 @@ export class Planner {
   readonly #needed = new Map<string, Map<string, AppliedFilter>>();
   /** By the JSON of a stream and a topic: the heading of one of its groups. */
   readonly #topicsWithGroups = new Map<string, string>();
+  /** The tables with tenants whose filter is valid. Their texts are canonical, and `checkPlan` checks each. */
+  readonly #validTables = new Set<string | undefined>();
+  /** That of all views, once one has been planned. */
+  #stream: string | undefined;
 
   constructor(access: ApplyAccess, held: HeldCatalog, wanted: ReadonlyMap<string, ApplyEntry>, mayPrune: boolean) {
     this.#access = access;
@@ -83,11 +86,7 @@ export class Planner {
       }
       return steps;
     };
-    let done = 0;
-    await each((heading, entry, held) => {
-      printProgress(this.#access.output, 'Planning', done++, this.#wanted.size);
-      return this.#check(heading, entry, held);
-    });
+    await each((heading, entry, held) => this.#check(heading, entry, held));
     const users = await each((heading, entry, held) => this.#user(heading, entry, held));
     const filters = await each((heading, entry, held) => this.#filter(heading, entry, held, dropped));
     // An archived filter takes no more groups, so this comes after them.
@@ -99,14 +98,15 @@ export class Planner {
   /** Asks the service what only it knows. Saved filters come first, so their users find the canonical text. */
   async #check(heading: string, given: ApplyEntry, held: Held | undefined): Promise<void> {
     const entry = given.section === 'views' ? this.#checkedView(given, held) : given;
-    const { section, names, saved, jsonSchemas } = entry;
+    const { section, names, saved, jsonSchemas, tenant } = entry;
     const source = section === 'groups' ? { stream: names[0]!, topic: names[1]! } : await this.#baseOf(entry, held);
     const latest = saved === undefined ? undefined : this.#wanted.get(headingOf('filters', saved))?.definition;
     if (saved !== undefined && latest === undefined)
       refuse('not_found', `The file has no ${headingOf('filters', saved)}. Add it, or correct the name in saved.`);
     let { definition } = entry;
     // A JSON Schema may have changed although its filter hasn't.
-    const isChecked = (one: AppliedFilter): boolean => jsonSchemas === undefined && isSavedAs(one, held?.revision);
+    const isChecked = (one: AppliedFilter): boolean =>
+      this.#validTables.has(tenant?.pattern) || (jsonSchemas === undefined && isSavedAs(one, held?.revision));
     if (definition !== undefined && definition.faults_of === undefined && !isChecked(definition)) {
       const { filters } = this.#access.winnow;
       // `checkPlan` checks the lists.
@@ -118,6 +118,7 @@ export class Planner {
       definition = { ...definition, filter: canonical };
       // A missing schema is only a warning there. A test refuses it, as saving does.
       await filters.test(hiding.withoutLists(definition), { payload: null });
+      if (tenant) this.#validTables.add(tenant.pattern);
     }
     this.#wanted.set(heading, { ...entry, definition: definition ?? latest });
   }
@@ -146,7 +147,7 @@ export class Planner {
   }
 
   async #baseOf(
-    { names: [name], topic, private: isPrivate = false }: ApplyEntry,
+    { names: [name], topic, private: isPrivate = false, tenant }: ApplyEntry,
     held: Held | undefined,
   ): Promise<Record<'stream' | 'topic', string> | undefined> {
     if (topic === undefined) return undefined;
@@ -155,10 +156,11 @@ export class Planner {
     // The service knows whether a private view could take its place.
     if (present && isPrivate && !present.private) await this.#access.winnow.view(name!).check(topic, { private: true });
     if (present) checkSamePrivacy(present, isPrivate);
-    const { stream } =
-      held?.topic === topic
-        ? this.#held.views.get(name!)!
-        : await this.#access.winnow.view(name!).check(topic, { private: isPrivate });
+    // `checkPlan` checks the name of each new tenant.
+    const ofNewTenant = tenant && !held ? this.#stream : undefined;
+    const known = held?.topic === topic ? present!.stream : ofNewTenant;
+    const stream = known ?? (await this.#access.winnow.view(name!).check(topic, { private: isPrivate })).stream;
+    this.#stream = stream;
     const group = this.#topicsWithGroups.get(JSON.stringify([stream, name]));
     if (group !== undefined)
       refuse('conflict', `A view gives every group the same records, so it can't have ${group}.`);

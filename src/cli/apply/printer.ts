@@ -25,7 +25,7 @@ const WORD = /\[views\.|[\w.-]*[\w-]/g;
 /** Call it before each of the `total` entries of a stage. */
 export function printProgress(
   output: CommandOutput,
-  stage: 'Planning' | 'Checking' | 'Changing',
+  stage: 'Checking' | 'Changing',
   done: number,
   total: number,
 ): void {
