@@ -2,7 +2,7 @@
  * Measures the service's CPU time for `winnow apply` of one table with 100 and with 1,000 tenants, on a real broker:
  * creating the views, running the file again, and changing their filter.
  *
- * Usage: `node dist/bench/apply.js [--tenants 100,1000] [--kinds ordinary,private,strict] [--profile FOLDER]`
+ * Usage: `npm run bench:apply -- [--tenants 100,1000] [--kinds ordinary,private,strict] [--profile FOLDER]`
  */
 import { execFile } from 'node:child_process';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
