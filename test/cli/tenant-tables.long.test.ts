@@ -203,12 +203,12 @@ describe.each(WALKER_ENGINES)('the views of tenants, with $name', FUZZ_SUITE, (e
 
   it.each([
     ['org.id', TEXTS],
-    ['org.id', [1n, 2n, 3n]],
+    ['org.id', INTEGERS],
     ['headers.org', TEXTS],
     ['record.key', TEXTS],
     ['record.key.org', TEXTS],
     ['decoded(record.key)', TEXTS],
-    ['bigEndian(record.key)', [1n, 2n, 3n]],
+    ['bigEndian(record.key)', INTEGERS],
   ])('cost a record one evaluation if they are told apart by %s in %o', (tenant_field, tenants) => {
     const views = programOf(filtersOf({ tenant_field, tenants, filter: 'total > 5 || op.matches("^d")' }));
     expect(run(views, PLACES[tenant_field]!(tenants[1]!)!)).toEqual({ selecting: [1], evaluated: 1 });
