@@ -4,9 +4,9 @@
  * Invariant: the note tells what the other view's filter is, so it names that view only to a caller who may read its
  * filter. Only a caller who manages the base learns of the rest, or a tenant could test guesses of who else is one.
  */
-import type { Definition } from '../../catalog/catalog.js';
+import type { Delivery } from '../../catalog/catalog.js';
 import { EVERY_RECORD } from '../../catalog/views/hiding.js';
-import type { StoredView } from '../../catalog/views/view.js';
+import type { StoredView, ViewName } from '../../catalog/views/view.js';
 import { mayDo } from '../../core/access/caller.js';
 import type { Action } from '../../core/access/permission.js';
 import { viewKey } from '../../core/view-key.js';
@@ -14,10 +14,9 @@ import type { Finding } from '../../wire/filter-request.js';
 import type { RouteCall } from '../route.js';
 import { kafkaOf } from '../routes/view-call.js';
 import { note } from './finding.js';
-import type { PlannedView } from './view-change.js';
 
 /** Lists and options don't count, because a copy with its own hash context still has the other's records. */
-export async function twinNotes(call: RouteCall, view: PlannedView, definition: Definition): Promise<Finding[]> {
+export async function twinNotes(call: RouteCall, { definition, ...view }: ViewName & Delivery): Promise<Finding[]> {
   // Views that only hide fields are meant to have the same records.
   if (!view.private || definition.filter_text === EVERY_RECORD) return [];
   const { caller } = call.trace;

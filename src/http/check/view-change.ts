@@ -58,7 +58,7 @@ export async function compareChange(
     ...(isAsked && last.state !== 'unused' ? await compared(call, last, next) : { last, gains: [] }),
     isStrict: isAsked && call.config.views.strict,
     mayRead: caller === undefined || mayDo(caller, 'filter:read', viewKey(stream, name)),
-    twinNotes: await twinNotes(call, request.view, definition),
+    twinNotes: await twinNotes(call, next),
   };
 }
 
