@@ -74,6 +74,7 @@ const AGAINST_LEAKS = [
   'integration/private-views/hidden-fields.long',
   'integration/private-views/slips.long',
   'listener/view-logs/hidden-fields.long',
+  'rewrite/any-depth.plain',
   'rewrite/avro.plain',
   'rewrite/json',
   'rewrite/protobuf',

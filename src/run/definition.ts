@@ -9,7 +9,7 @@ import { writtenOptions, type DefineRequest } from '../scan/plan/plan-filter.js'
 import { planSavedFilter } from '../scan/plan/plan-resolved.js';
 import type { DefinedFilter, DefineTask } from '../scan/task.js';
 
-export { covers, pathsOf, type RecordPath } from '../scan/plan/field-lists.js';
+export { covers, touches, pathsOf, type RecordPath } from '../scan/plan/field-lists.js';
 export { expressionEntry, tenantIn } from '../scan/plan/expression-entry.js';
 export type { DefineRequest };
 

@@ -41,7 +41,7 @@ export const LEAKS: Readonly<Record<string, readonly Mutant[]>> = {
     {
       rule: 'a revocation holds after a second',
       file: 'src/listener/rights.ts',
-      from: '>= RIGHTS_TRUSTED_MS',
+      from: '>= trustedMs',
       to: '>= Infinity',
     },
     {

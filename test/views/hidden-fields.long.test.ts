@@ -130,10 +130,16 @@ describe('the lists of a view', () => {
     ['--hide iban --keep payload', true],
     ['--hide iban --keep id', false],
     ['--hide payload.CARD', false],
+    ['--hide **.card', false],
   ])('lose a path in view preview %s: %s', async (flags, isLost) => {
     const { error } = await run(`view preview team ${flags}`);
     expect(error).toContain('not_private');
     expect(/path_dropped.*--hide '?card,/.test(error)).toBe(isLost);
+  });
+
+  it('lose a path with ** that may lead into a kept field', async () => {
+    await run('view change team --hide **.card');
+    expect((await run('view preview team --hide iban --keep user')).error).toMatch(/path_dropped.*lacks \*\*\.card/);
   });
 
   it('get only a note if keep loses a path', async () => {

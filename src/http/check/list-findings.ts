@@ -3,7 +3,7 @@ import { droppedLists, listsIn, notPrivateWarning } from '../../catalog/views/hi
 import { type FieldLists, hidesFields, type HidingOptions } from '../../core/options/filter-options.js';
 import { secretProblem } from '../../core/options/secret-mark.js';
 import { commandText, shellWord } from '../../core/shell-word.js';
-import { covers, pathsOf, type RecordPath } from '../../run/definition.js';
+import { covers, pathsOf, type RecordPath, touches } from '../../run/definition.js';
 import type { Finding } from '../../wire/filter-request.js';
 import { mistake, note } from './finding.js';
 import type { PlannedView, ViewChange } from './view-change.js';
@@ -56,7 +56,7 @@ export function droppedPathFindings({ view, wanted, last, gains, mayRead }: View
   const isLost = (path: RecordPath): boolean => {
     if (masked.some((one) => covers(one, path))) return false;
     if (path.list === 'keep') return !kept.some((one) => covers(one, path));
-    return gains.length > 0 && (kept.length === 0 || kept.some((one) => covers(one, path) || covers(path, one)));
+    return gains.length > 0 && (kept.length === 0 || kept.some((one) => touches(path, one)));
   };
   return (['keep', 'hide', 'hash'] as const).flatMap((list) => {
     const given = wanted[list] ?? [];
