@@ -22,6 +22,7 @@ const FINISH_MS_MAX = 20_000;
 
 /** What a benchmark can do between the warm-up and the end. */
 export interface LiveRun {
+  readonly listeners: OpenSide['listeners'];
   readonly servicePids: readonly number[];
   /** Rejects at once if the producer fails. */
   wait(ms: number): Promise<void>;
@@ -113,6 +114,7 @@ async function whileWriting<Result>(
     ? producer.keepWritingInTurns(options.batchRows, schedule.dueMs, stop.signal)
     : producer.keepWriting(schedule.dueMs, stop.signal);
   const run: LiveRun = {
+    listeners: open.listeners,
     servicePids: open.servicePids,
     wait: (ms) => Promise.race([setTimeout(ms), writing]),
     async measure(work) {

@@ -11,6 +11,16 @@ const { AclOperationTypes, AclPermissionTypes, AclResourceTypes, Kafka, logLevel
 /** Each one's password is its name. */
 export const USERS = { winnow: 'winnow', ofBase: 'insider', ofViews: 'outsider' } as const;
 
+/** With these, a status has the groups and the ACLs of a view. */
+const STATUS_RIGHTS: readonly AclEntry[] = [
+  { ...reading(USERS.winnow, '*'), resourceType: AclResourceTypes.GROUP },
+  {
+    ...reading(USERS.winnow, 'kafka-cluster'),
+    resourceType: AclResourceTypes.CLUSTER,
+    operation: AclOperationTypes.DESCRIBE,
+  },
+];
+
 /** The producer stays on the port without a login. */
 export function guardedBroker(port: number): KafkaBrokerOptions {
   const passwords = Object.values(USERS).map((user) => `user_${user}="${user}"`);
@@ -31,9 +41,10 @@ export function loginUrl(address: string): string {
 }
 
 /** `address` is that of the port without a login. */
-export async function grantRights(address: string, views: readonly string[]): Promise<void> {
+export async function grantRights(address: string, views: readonly string[], showsStatus: boolean): Promise<void> {
   const acl = [
     { ...reading(USERS.winnow, '*'), operation: AclOperationTypes.ALL },
+    ...(showsStatus ? STATUS_RIGHTS : []),
     ...[TOPIC, ...views].map((topic) => reading(USERS.ofBase, topic)),
     ...views.map((view) => reading(USERS.ofViews, view)),
   ];

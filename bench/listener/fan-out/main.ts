@@ -10,6 +10,7 @@ import { measureLive } from './live.js';
 import { readOptions } from './options.js';
 import { measureOverload } from './overload.js';
 import { onScene } from './scene.js';
+import { measureStatus } from './status.js';
 
 const options = readOptions();
 const missing = missingForKafka();
@@ -18,4 +19,5 @@ if (outputOf('ss', '-V') === undefined) throw new Error('Counting TCP bytes need
 if ((options.readers === 'kcat' || options.stalled > 0) && outputOf('kcat', '-V') === undefined)
   throw new Error('These readers need kcat.');
 
-await onScene(options, { live: measureLive, backlog: measureBacklog, overload: measureOverload }[options.where]);
+const benchmarks = { live: measureLive, backlog: measureBacklog, overload: measureOverload, status: measureStatus };
+await onScene(options, benchmarks[options.where]);

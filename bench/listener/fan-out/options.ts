@@ -64,11 +64,12 @@ export function readOptions() {
       batch: text,
     },
   });
-  const where = oneOf('the benchmark', positionals.join(' '), ['live', 'backlog', 'overload']);
+  const where = oneOf('the benchmark', positionals.join(' '), ['live', 'backlog', 'overload', 'status']);
   if (where !== 'overload' && (values.freeze ?? values['cpu-limit']) !== undefined)
     throw new Error('--freeze and --cpu-limit are options of overload.');
   if (where !== 'live' && values['extra-reader'] !== undefined) throw new Error('--extra-reader is an option of live.');
   if (where === 'overload' && values.direct) throw new Error('overload freezes a service, so leave out --direct.');
+  if (where === 'status' && values.direct) throw new Error('status asks a service, so leave out --direct.');
   const { fleet: isFleet, transactions: hasTransactions, direct: hasDirect } = values;
   const codec = oneOf('--codec', values.codec ?? 'json', ['json', 'avro', 'protobuf']);
   const usualReaders = where !== 'backlog' || codec !== 'json' ? 'kcat' : 'java';

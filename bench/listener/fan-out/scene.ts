@@ -26,7 +26,8 @@ const DISK_BYTES_PER_RECORD = 900;
 export interface Scene {
   readonly options: Options;
   readonly producer: Producer;
-  readonly broker: Metered['broker'] & { readonly address: string };
+  /** `openAddress` needs no login. */
+  readonly broker: Metered['broker'] & { readonly address: string; readonly openAddress: string };
   readonly receiptsPath: string;
   /** Those of the process in which Java's consumers will run. */
   readonly waitingPids: readonly number[];
@@ -64,7 +65,8 @@ export async function onScene(options: Options, work: (scene: Scene) => Promise<
     const { dataFolder } = server;
     const address = hasLogins ? `localhost:${loginPort}` : server.address;
     const views = options.sides.flatMap((side) => wishesOf(options, side, Math.max(...options.viewCounts)));
-    if (hasLogins) await grantRights(server.address, [...new Set(views.map(({ name }) => name))]);
+    if (hasLogins)
+      await grantRights(server.address, [...new Set(views.map(({ name }) => name))], options.where === 'status');
     const java = options.readers === 'java' ? new JavaConsumer(address, 'listener/fan-out/Readers.java') : undefined;
     if (java !== undefined) started.add(java);
     const admin = KafkaClient.start(server.address);
@@ -81,7 +83,7 @@ export async function onScene(options: Options, work: (scene: Scene) => Promise<
     started.add({ stop: () => producer.close() });
     const port = Number(address.split(':')[1]);
     const producerSockets = new Set((await socketsAt([port])).map(({ name }) => name));
-    const broker = { address, port, pid: server.pid(), producerSockets };
+    const broker = { address, openAddress: server.address, port, pid: server.pid(), producerSockets };
 
     const viewsMade = new Map<string, number>();
     const open = async (side: Side, wishes: readonly Wish[]): Promise<OpenSide> => {
