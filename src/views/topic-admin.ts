@@ -4,10 +4,11 @@
  */
 import { setMaxListeners } from 'node:events';
 import { addressText, type BrokerSettings } from '../config/broker-url.js';
-import { Refusal } from '../core/error-codes.js';
+import { asRefusal, Refusal } from '../core/error-codes.js';
 import { shellWord } from '../core/shell-word.js';
 import type { Cluster } from '../kafka/client/cluster.js';
 import { GroupOffsets } from '../kafka/client/group-offsets.js';
+import { JointRequests } from '../kafka/client/joint-requests.js';
 import { METADATA_WITH_IDS, OUTLINE, speak, topicsNamed, VERSIONS } from '../kafka/client/questions.js';
 import type { BrokerQuestion, TopicOutline } from '../kafka/client/questions.js';
 import { KafkaOffsetLookup } from '../kafka/client/offset-lookup.js';
@@ -36,9 +37,15 @@ const timeoutMs = 10_000;
 /** A sound broker tells its versions in milliseconds. A frozen one must not hold up every status. */
 const VERSIONS_MS_MAX = 2000;
 
+/** A broker goes through all its ACLs for each search. So for more topics than this at once, it is asked to list all. */
+const ACL_SEARCHES_MAX = 16;
+
 // Kafka's numbers for two changes to a setting, and for three choices in a search of ACLs.
 const [SET, UNSET] = [0, 1];
 const [ANY, MATCHING, CLUSTER_RESOURCE] = [1, 2, 4];
+
+/** Kafka's number for a pattern that is a prefix. */
+const PREFIXED = 4;
 
 /** In place of Kafka's error for a topic that one broker lacks, while another has it or doesn't answer. */
 export const IN_DOUBT = -2;
@@ -63,11 +70,17 @@ export function isGone({ error, id }: TopicOutline, storedId: string): boolean {
   return error ? error === KAFKA_ERRORS.unknownTopic : id !== storedId;
 }
 
+/** True if the ACLs on this pattern apply to the topic: by its name, by a prefix, or by the wildcard. */
+function matchesTopic({ name, patternType }: AclAnswer['resources'][number], topic: string): boolean {
+  return patternType === PREFIXED ? topic.startsWith(name) : name === topic || name === '*';
+}
+
 export class TopicAdmin {
   readonly broker: BrokerSettings;
   readonly rightsKind: RightsKind;
   readonly #cluster: Cluster;
   readonly #signal: AbortSignal;
+  readonly #aclRequests = new JointRequests<string, AclAnswer>(() => true);
 
   constructor(cluster: Cluster, broker: BrokerSettings, stopped: AbortSignal) {
     this.#cluster = cluster;
@@ -189,15 +202,24 @@ export class TopicAdmin {
 
   /** Lists the ACLs that apply to a topic's name, also by a prefix or a wildcard. The topic needn't exist. */
   acls(name: string): Promise<AclAnswer> {
-    return this.#acls(TOPIC_RESOURCE, name);
+    return this.#aclRequests.ask('', name, (names) => this.#aclsOfEach(names));
   }
 
   clusterAcls(): Promise<AclAnswer> {
     return this.#acls(CLUSTER_RESOURCE, 'kafka-cluster');
   }
 
-  #acls(type: number, name: string): Promise<AclAnswer> {
-    const asked = { type, name, patternType: MATCHING, operation: ANY, permissionType: ANY };
+  async #aclsOfEach(names: readonly string[]): Promise<AclAnswer[]> {
+    const all = names.length > ACL_SEARCHES_MAX ? await this.#acls(TOPIC_RESOURCE, null).catch(asRefusal) : undefined;
+    // For example, the reply may be too large.
+    if (all === undefined || all instanceof Refusal || all.error)
+      return Promise.all(names.map((name) => this.#acls(TOPIC_RESOURCE, name)));
+    return names.map((name) => ({ ...all, resources: all.resources.filter((pattern) => matchesTopic(pattern, name)) }));
+  }
+
+  /** Without a name, it lists those of all resources of the type. */
+  #acls(type: number, name: string | null): Promise<AclAnswer> {
+    const asked = { type, name, patternType: name === null ? ANY : MATCHING, operation: ANY, permissionType: ANY };
     const otherwise = (): AclAnswer => ({ error: KAFKA_ERRORS.unsupportedVersion, resources: [] });
     return this.#ask({ ...ACLS.question(asked, (reply): AclAnswer => reply), otherwise });
   }
