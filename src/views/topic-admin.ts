@@ -5,10 +5,10 @@
 import { setMaxListeners } from 'node:events';
 import { addressText, type BrokerSettings } from '../config/broker-url.js';
 import { asRefusal, Refusal } from '../core/error-codes.js';
+import { JointRequests } from '../core/joint-requests.js';
 import { shellWord } from '../core/shell-word.js';
 import type { Cluster } from '../kafka/client/cluster.js';
 import { GroupOffsets } from '../kafka/client/group-offsets.js';
-import { JointRequests } from '../kafka/client/joint-requests.js';
 import { METADATA_WITH_IDS, OUTLINE, speak, topicsNamed, VERSIONS } from '../kafka/client/questions.js';
 import type { BrokerQuestion, TopicOutline } from '../kafka/client/questions.js';
 import { KafkaOffsetLookup } from '../kafka/client/offset-lookup.js';

@@ -10,6 +10,7 @@ import { currentTls, type FollowedTls, followedTls } from '../../config/followed
 import { readLoginFile } from '../../config/tls-files.js';
 import { PROCESS_CLOCK } from '../../core/clock.js';
 import type { Refusal } from '../../core/error-codes.js';
+import { JointRequests } from '../../core/joint-requests.js';
 import { BROKER_ANSWER_MS_MAX, NARROW_TOPIC_PARTITIONS_MAX } from '../../core/limits/broker-limits.js';
 import { JOINT_TOPICS_MAX, RECENT_TOPIC_MS_MAX, RECENT_TOPICS_KEPT } from '../../core/limits/broker-limits.js';
 import { SPARE_BROKERS_MAX } from '../../core/limits/broker-limits.js';
@@ -21,7 +22,6 @@ import { type RightsKind, rightsKindOf } from '../rights-kind.js';
 import { MissingRight } from './broker-fault.js';
 import { BrokerConnection, type BrokerConnectionOptions } from './connection.js';
 import { JointFetches } from './joint-fetches.js';
-import { JointRequests } from './joint-requests.js';
 import { type BrokerQuestion, OUTLINE, type TopicOutline, topicsNamed } from './questions.js';
 import { iamKeysFor } from './tokens.js';
 

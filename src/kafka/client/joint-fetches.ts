@@ -7,9 +7,9 @@
  */
 import type { BrokerAddress } from '../../config/broker-url.js';
 import { copyBytes } from '../../core/copy-bytes.js';
+import { JointRequests } from '../../core/joint-requests.js';
 import { BROKER_CHUNK_BYTES, JOINT_FETCH_BYTES_MAX } from '../../core/limits/broker-limits.js';
 import { replyMemory, reuseReplyMemory } from '../../source/remote/reply-memory.js';
-import { JointRequests } from './joint-requests.js';
 import { batchesOfEach, type BrokerQuestion, type FetchAnswer, type PartitionFetch } from './questions.js';
 
 type Send = <Answer>(leader: BrokerAddress, question: BrokerQuestion<Answer>) => Promise<Answer>;

@@ -1,4 +1,5 @@
 /** A Kafka cluster as a {@link RemoteLog}. Its topics are in one stream, which has the cluster's name. */
+import { JointRequests } from '../../core/joint-requests.js';
 import { JOINT_TOPICS_MAX } from '../../core/limits/broker-limits.js';
 import { LOOKUP_RETRY_MS_MAX } from '../../core/limits/status-limits.js';
 import type { FoundTopic, TopicName } from '../../source/files/listed-partition.js';
@@ -9,7 +10,6 @@ import { KAFKA_ERRORS } from '../protocol/error-codes.js';
 import { Arrivals } from './arrivals.js';
 import { faultOf } from './broker-fault.js';
 import { Cluster } from './cluster.js';
-import { JointRequests } from './joint-requests.js';
 import { PartitionLog } from './partition-log.js';
 import { isNoTopic, topicList } from './questions.js';
 import { KafkaOffsetLookup } from './offset-lookup.js';

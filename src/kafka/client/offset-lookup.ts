@@ -12,6 +12,7 @@ import { setTimeout as pause } from 'node:timers/promises';
 import { addressText, type BrokerAddress } from '../../config/broker-url.js';
 import { PROCESS_CLOCK } from '../../core/clock.js';
 import { asRefusal, Refusal, refuse } from '../../core/error-codes.js';
+import { JointRequests } from '../../core/joint-requests.js';
 import { BROKER_TURN_MS, JOINT_TOPICS_MAX, TIME_LOOKUP_PARTITIONS_MAX } from '../../core/limits/broker-limits.js';
 import {
   GROUP_QUESTIONS_AT_ONCE,
@@ -26,7 +27,6 @@ import { KAFKA_ERRORS } from '../protocol/error-codes.js';
 import { faultOf } from './broker-fault.js';
 import type { Cluster } from './cluster.js';
 import { askGroups, type KafkaGroup } from './group-members.js';
-import { JointRequests } from './joint-requests.js';
 import {
   type AskBroker,
   type Commits,

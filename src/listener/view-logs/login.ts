@@ -2,10 +2,10 @@
 import { setTimeout as pause } from 'node:timers/promises';
 import type { BrokerAddress } from '../../config/broker-url.js';
 import type { Clock } from '../../core/clock.js';
+import { JointRequests } from '../../core/joint-requests.js';
 import { BROKER_THROTTLE_MS_MAX, JOINT_TOPICS_MAX } from '../../core/limits/broker-limits.js';
 import type { Cluster } from '../../kafka/client/cluster.js';
 import { isBlank } from '../../kafka/client/fetch-ends.js';
-import { JointRequests } from '../../kafka/client/joint-requests.js';
 import { METADATA_WITH_IDS, type TopicOutline, topicsNamed } from '../../kafka/client/questions.js';
 import { KAFKA_ERRORS } from '../../kafka/protocol/error-codes.js';
 import { FETCH, FETCH_TOPIC_IDS_FROM } from '../../kafka/protocol/messages.js';
