@@ -78,7 +78,8 @@ export async function startListener(broker: string, catalog: string, options: Li
   const client: typeof Client = await import(pathToFileURL(join(dist, 'src/client/winnow.js')).href);
   const service = await startService(settings, nodeArguments, join(dist, 'src/cli/main.js'));
   // The sides of a benchmark have a catalog each, and adopt each other's views.
-  const onWarning = (warning: { code: string }) => warning.code === 'other_winnow' || console.warn(warning);
+  const onWarning = (warning: { reason: string; level?: string }) =>
+    warning.reason === 'other_winnow' || warning.level === 'note' || console.warn(warning);
   return { service, address, ports, winnow: new client.Winnow({ address: service.address, onWarning }) };
 }
 

@@ -62,6 +62,8 @@ export interface FetchCall {
   learnTopics(ids: readonly string[]): Promise<void>;
   /** What the broker lets this connection read, as of `trustedMs` ago at most. The default is a second. */
   mayRead(names: readonly string[], trustedMs?: number): Promise<ReadRights>;
+  /** The same for one topic, or undefined if the broker would have to be asked. */
+  knownRight(name: string, trustedMs: number): ReadRight | undefined;
   /** True if the connection's login has expired. The broker then closes it for any request but a new login. */
   hasLoginEnded(): boolean;
   /** Counts a start or a seek in these partitions. Resolves at once, unless the client does that without pause. */

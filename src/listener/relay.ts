@@ -35,7 +35,7 @@ import { ClientIdentity } from './client-identity.js';
 import { ConnectionAudit } from './connection-audit.js';
 import { ConnectionFault } from './connection-fault.js';
 import { discard } from './discard.js';
-import type { BrokerAddress, FetchHandler } from './exchange.js';
+import type { BrokerAddress, FetchCall, FetchHandler } from './exchange.js';
 import type { Floors } from './floors/floors.js';
 import { PlaceKeeper } from './floors/place-keeper.js';
 import { ClientLogin, LoginRefusal, MAPPED_TLS_ADVICE } from './logins/client-login.js';
@@ -47,7 +47,7 @@ import type { PortRoute } from './ports.js';
 import { Link, type ClientProgram, type Readers } from './readers.js';
 import { askOlderVersion, type ClusterView, readTopics, rewriteReply } from './replies.js';
 import { groupsNamed, hasReply, questionAfter, readRequest, replyBody, replyHeader } from './request.js';
-import { forAnyBroker, type Request, softwareNamed, userNamed } from './request.js';
+import { forAnyBroker, type Request, softwareNamed, topicsQuestion, userNamed } from './request.js';
 import { Rights } from './rights.js';
 import type { AskTopics, TopicIds } from './topic-ids.js';
 import { type Dial, reset } from './transport.js';
@@ -122,6 +122,8 @@ export class Relay {
   /** Made at the first request after the login. */
   private link: Link | undefined;
   private keeper: PlaceKeeper | undefined;
+  /** PERF: all its Fetches share one, which has the body of the last. */
+  private fetchCall: (FetchCall & { body: Buffer }) | undefined;
   /** The request in flight, and the memory of the broker's reply to it. */
   private request: Request | undefined;
   private reply: PooledBuffer | undefined;
@@ -341,12 +343,18 @@ export class Relay {
     }
   }
 
-  private fetch(kind: 'Fetch' | 'ShareFetch', request: Request): Promise<readonly Uint8Array[]> {
-    const { settings, cluster, readers, replies, topicIds, lostViews, handleFetch } = this.context;
-    const { version, clientId, body } = request;
-    const ask: AskTopics = (...question) => this.askTopics(request, ...question);
+  private fetch(kind: 'Fetch' | 'ShareFetch', { version, body }: Request): Promise<readonly Uint8Array[]> {
     this.isOnlyReplyLeft = kind === 'Fetch';
-    return handleFetch({
+    if (this.fetchCall?.kind !== kind || this.fetchCall.version !== version) this.fetchCall = this.newFetchCall(kind);
+    this.fetchCall.body = body;
+    return this.context.handleFetch(this.fetchCall);
+  }
+
+  private newFetchCall(kind: FetchCall['kind']): FetchCall {
+    const { settings, cluster, readers, replies, topicIds, lostViews } = this.context;
+    const { version, clientId, body } = this.request!;
+    const ask: AskTopics = (...question) => this.askTopics(this.request!, ...question);
+    return {
       kind,
       version,
       clientId,
@@ -359,6 +367,7 @@ export class Relay {
       topicNamed: (id) => topicIds.nameOf(id),
       learnTopics: (ids) => topicIds.learn(ids, ask),
       mayRead: (names, trustedMs) => this.rights.toRead(names, ask, trustedMs),
+      knownRight: (name, trustedMs) => this.rights.known(name, trustedMs),
       hasLoginEnded: () => this.rights.hasLoginEnded,
       paceSeeks: (partitions) => this.pace('seek', partitions),
       broker: () => this.brokerAddress,
@@ -370,8 +379,8 @@ export class Relay {
       release: () => this.releaseReply(),
       spare: (bytes) => (this.spare = replies.expect(bytes)),
       advertised: cluster.advertised,
-      forward: (changed) => this.forward(request, changed),
-    });
+      forward: (changed) => this.forward(this.request!, changed),
+    };
   }
 
   private pace(kind: PacedKind, partitions: readonly NamedPartition[]): Promise<void> {
@@ -584,12 +593,4 @@ export class Relay {
     const advice = this.login === undefined ? BROKER_TLS_ADVICE : MAPPED_TLS_ADVICE;
     return tlsTrouble(error, advice)?.text ?? (code === undefined ? what : `${what} (${code})`);
   }
-}
-
-function topicsQuestion(
-  request: Request,
-  ...[topics, version, wantsTopicOperations = false]: Parameters<AskTopics>
-): Request {
-  const body = METADATA.request.write({ topics, createsTopics: false, wantsTopicOperations }, version);
-  return questionAfter(request, 'Metadata', version, Buffer.from(body));
 }

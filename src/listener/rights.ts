@@ -27,10 +27,15 @@ export class Rights {
     return this.#clock.nowMs() >= this.#loginEndsAtMs;
   }
 
+  known(name: string, trustedMs: number): ReadRight | undefined {
+    this.#expire(trustedMs);
+    return this.#known.get(name);
+  }
+
   /** The answer may have other topics too. */
   async toRead(names: readonly string[], ask: AskTopics, trustedMs = RIGHTS_TRUSTED_MS): Promise<ReadRights> {
     const nowMs = this.#clock.nowMs();
-    if (nowMs - this.#askedAtMs >= trustedMs || this.hasLoginEnded) this.forget();
+    this.#expire(trustedMs);
     if (names.every((name) => this.#known.has(name))) return this.#known;
     const asked = [...new Set(names)].filter((name) => !this.#known.has(name)).map((name) => ({ name }));
     const topics = new Map((await ask(asked, METADATA_IDS_FROM, true)).map((topic) => [topic.name, topic]));
@@ -50,6 +55,10 @@ export class Rights {
   /** Call it at each step of a login. */
   forget(): void {
     this.#known = new Map();
+  }
+
+  #expire(trustedMs: number): void {
+    if (this.#clock.nowMs() - this.#askedAtMs >= trustedMs || this.hasLoginEnded) this.forget();
   }
 }
 

@@ -75,13 +75,14 @@ export class FetchWatch {
     request: FetchRequest,
     partitions: readonly PartitionToServe[],
     routes: ReadonlyMap<string, FetchRoute | Route>,
+    askedAtMs = context.options.clock.nowMs(),
   ) {
     this.#context = context;
     this.#call = call;
     this.#request = request;
     this.#partitions = partitions;
     this.#routes = routes;
-    this.#askedAtMs = context.options.clock.nowMs();
+    this.#askedAtMs = askedAtMs;
     this.#dueAtMs = this.#askedAtMs + request.waitMs;
     this.#timer = setInterval(() => this.#judgeOverdue(), PAUSE_MS).unref();
   }

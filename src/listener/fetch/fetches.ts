@@ -30,14 +30,16 @@ import { FetchSizes } from './fetch-sizes.js';
 import { FetchWatch, type WatchContext } from './fetch-watch.js';
 import {
   type ClosedRoute,
-  type FetchRoute,
+  type Gates,
   isForbidden,
   type OpenRoute,
   passGate,
   type Route,
+  type Routes,
   viewOf,
 } from './gate.js';
 import { type ClientAnswer, type ClientPartition, gather, type Gathered, type Sources } from './gather.js';
+import { LastGate } from './last-gate.js';
 import { LogEnds } from './log-ends.js';
 import { keyOf, readFetchRequest, writeFetchReply } from '../fetch-messages.js';
 import type {
@@ -55,10 +57,17 @@ import { type Chunk, type Fetching, FetchServing, type Served } from './serving.
 import { Silence } from './silence.js';
 import type { TimedCall } from './timed-call.js';
 
-/** By the client's name or id of the topic. */
-type Routes = Map<string, Route | ClosedRoute>;
-type Gates = ReadonlyMap<string, FetchRoute>;
-type Connection = Omit<Fetching, 'call' | 'request' | 'confirmed' | 'watch' | 'readOn'> & { readonly silence: Silence };
+interface Connection extends Omit<Fetching, 'call' | 'request' | 'confirmed' | 'watch' | 'readOn'> {
+  readonly silence: Silence;
+  readonly lastGate: LastGate;
+}
+
+/** A try that has passed the gate once, and has its sources. */
+interface Opened {
+  readonly awake: readonly PartitionToServe[];
+  readonly before: Gates;
+  readonly sources: Sources;
+}
 
 interface Confirmed {
   readonly routes: Routes;
@@ -112,8 +121,23 @@ export class Fetches {
     const names = topicsIn(request.partitions);
     if (version >= FETCH_TOPIC_IDS_FROM) await call.learnTopics(names);
     await call.places?.noteFetch(call, request);
+    // PERF: what a Fetch holds while it sleeps gets old, and is costly to collect. So it sleeps first, if it can.
+    const opened = this.#reopen(call, request, names);
+    if (opened?.sources.read !== undefined)
+      await timed.waiting(opened.sources.read.wait(timed.endOf(request.waitMs), 0));
+    return this.#reply(call, request, names, timed, opened);
+  }
+
+  async #reply(
+    call: FetchCall,
+    request: FetchRequest,
+    names: readonly string[],
+    timed: TimedCall,
+    opened: Opened | undefined,
+  ): Promise<Uint8Array[]> {
     const readOn = new ReadOn(request);
-    let outcome = await this.#step(call, readOn, names, timed);
+    let outcome = opened && (await this.#try(call, readOn, names, timed, 1, opened));
+    outcome ??= await this.#step(call, readOn, names, timed, opened === undefined ? 1 : 2);
     const mayGoOn = ({ reply, errors }: Outcome): boolean =>
       timed.leftOf(request.waitMs) > 0 && !isRefused(reply) && !hasErrors(errors) && !call.hasLoginEnded();
     while (mayGoOn(outcome) && readOn.goesOn(outcome.served)) {
@@ -124,13 +148,46 @@ export class Fetches {
     const topics = topicsOf(readOn, outcome, needsOwnWatermark(call, request));
     await call.places?.noteReply(call, request, topics);
     const endpoints = told && (await advertise(told, call));
-    return writeFetchReply({ throttleMs: reply?.throttleMs, error: reply?.error, topics, endpoints }, version);
+    return writeFetchReply({ throttleMs: reply?.throttleMs, error: reply?.error, topics, endpoints }, call.version);
   }
 
-  async #step(call: FetchCall, readOn: ReadOn, names: readonly string[], timed: TimedCall): Promise<Outcome> {
+  async #step(
+    call: FetchCall,
+    readOn: ReadOn,
+    names: readonly string[],
+    timed: TimedCall,
+    firstTry = 1,
+  ): Promise<Outcome> {
     let outcome: Outcome | undefined;
-    for (let tries = 1; outcome === undefined; tries++) outcome = await this.#try(call, readOn, names, timed, tries);
+    for (let tries = firstTry; outcome === undefined; tries++)
+      outcome = await this.#try(call, readOn, names, timed, tries);
     return outcome;
+  }
+
+  /** Opens a Fetch that reads the same view as the last one, and so needs to ask nobody before its wait. */
+  #reopen(call: FetchCall, request: FetchRequest, names: readonly string[]): Opened | undefined {
+    const { policies, settings, clock } = this.#options;
+    const { lastGate, silence } = this.#connectionOf(call);
+    const routes = lastGate.routesOf(names, policies.lastKafkaTopics(settings.stream));
+    const trustedMs = silence.rightsTrustedMs(clock.nowMs());
+    const before = routes && lastGate.gatesOf(routes, call, (view) => this.#mayShare(call, view), trustedMs);
+    if (before === undefined || request.bytesMin <= 0) return undefined;
+    const awake = this.#awakeOf(call, request);
+    if (awake.length < request.partitions.length) return undefined;
+    call.gone.throwIfAborted();
+    return { awake, before, sources: this.#sourcesOf(call, request, awake, before) };
+  }
+
+  /** Leaves out the partitions that are paused. */
+  #awakeOf(call: FetchCall, request: FetchRequest): PartitionToServe[] {
+    const { stretches } = this.#connectionOf(call);
+    const isPaused = this.#serving.pausesOf({ call, request });
+    const all = request.partitions.map((asked) => ({
+      key: keyOf(asked),
+      asked,
+      sent: stretches.ahead(asked, request),
+    }));
+    return isPaused === undefined ? all : all.filter((one) => !isPaused(one));
   }
 
   /** Returns undefined if the step should start anew. */
@@ -140,32 +197,27 @@ export class Fetches {
     names: readonly string[],
     timed: TimedCall,
     tries: number,
+    opened?: Opened,
   ): Promise<Outcome | undefined> {
     const { policies, settings, metrics, clock } = this.#options;
     const { request } = readOn;
-    const { turns, stretches, sizes, filled, silence } = this.#connectionOf(call);
+    const { turns, stretches, sizes, filled, silence, lastGate } = this.#connectionOf(call);
     // The catalog isn't asked yet, because the client may not even have logged in.
     const guessed = this.#route(call, names);
-    const isPaused = this.#serving.pausesOf({ call, request });
-    const all = request.partitions.map((asked) => ({
-      key: keyOf(asked),
-      asked,
-      sent: stretches.ahead(asked, request),
-    }));
-    const awake = isPaused === undefined ? all : all.filter((one) => !isPaused(one));
-    const watch = new FetchWatch(this.#watching, call, request, awake, guessed);
+    const awake = opened?.awake ?? this.#awakeOf(call, request);
+    const watch = new FetchWatch(this.#watching, call, request, awake, guessed, opened && timed.endOf(0));
     const confirmed = policies.confirmation();
     const fetching = { call, request, confirmed, watch, readOn, turns, stretches, sizes, filled };
-    let sources: Sources | undefined;
+    let sources = opened?.sources;
     let served: Served | undefined;
     let gathered: Gathered;
     let quiet: readonly QuietPartition[];
     let [before, after]: Gates[] = [];
-    const wasLoggedIn = !call.hasLoginEnded();
+    const wasLoggedIn = opened !== undefined || !call.hasLoginEnded();
     try {
-      before = await this.#gateBefore(call, guessed, silence.rightsTrustedMs(clock.nowMs()));
+      before = opened?.before ?? (await this.#gateBefore(call, guessed, silence.rightsTrustedMs(clock.nowMs())));
       watch.noteGates(before);
-      sources = this.#sourcesOf(call, request, awake, before);
+      sources ??= this.#sourcesOf(call, request, awake, before);
       watch.noteRead(sources.read);
       gathered = await gather(fetching, timed, sources, metrics, tries === 1 && readOn.isFirstStep);
       const ofViews = sources.read?.answers() ?? { answers: [], quiet: [] };
@@ -177,16 +229,20 @@ export class Fetches {
       const found = await this.#confirm(fetching, awake, before, gathered.reply?.partitions ?? []);
       // If the login has expired during the wait, a question about its rights would end the connection. So the reply
       // is empty, and the client can log in again.
-      if (wasLoggedIn && call.hasLoginEnded()) found.routes.clear();
+      const routes: Routes = wasLoggedIn && call.hasLoginEnded() ? new Map() : found.routes;
       const wasShared = ({ name }: StoredView): boolean => sources!.sharedViews.has(name);
       watch.noteStep('checking rights');
-      silence.compare(ofViews.quiet, all.length);
-      after = (await passGate(found.routes, call, wasShared, settings, silence.rightsTrustedMs(clock.nowMs()))).routes;
+      silence.compare(ofViews.quiet, request.partitions.length);
+      const trustedMs = silence.rightsTrustedMs(clock.nowMs());
+      after =
+        lastGate.gatesOf(routes, call, wasShared, trustedMs) ??
+        (await passGate(routes, call, wasShared, settings, trustedMs)).routes;
+      lastGate.note(routes, after);
       watch.noteConfirmed(after);
-      for (const [name, route] of found.routes)
+      for (const [name, route] of routes)
         if (route.is === 'open' && isForbidden(after.get(name)!)) noteForbidden(call, route);
       quiet = stillAllowed(ofViews.quiet, before, after);
-      silence.noteAllowed(quiet, all.length, clock.nowMs());
+      silence.noteAllowed(quiet, request.partitions.length, clock.nowMs());
       const chunks = chunksOf(answers, before, after);
       served = chunks.length === 0 ? new Map() : await this.#serving.serve(fetching, chunks, found.graced);
     } finally {
@@ -203,16 +259,17 @@ export class Fetches {
     return { served, quiet, errors, reply, endpoints: reply?.endpoints ?? read?.endpoints };
   }
 
-  /** The right on an ordinary view's base is asked for only if the login could serve it. */
   async #gateBefore(call: FetchCall, guessed: Routes, trustedMs: number): Promise<Gates> {
-    const { settings } = this.#options;
-    const viewLogs = this.#viewLogs;
-    const mayShare = (view: StoredView): boolean =>
-      settings.fetch_once && viewLogs?.standingOf(call, view, false) === 'usable';
-    const { routes, untold } = await passGate(guessed, call, mayShare, settings, trustedMs);
+    const mayShare = (view: StoredView): boolean => this.#mayShare(call, view);
+    const { routes, untold } = await passGate(guessed, call, mayShare, this.#options.settings, trustedMs);
     call.gone.throwIfAborted();
-    for (const view of untold) viewLogs!.noteUntold(call, view);
+    for (const view of untold) this.#viewLogs!.noteUntold(call, view);
     return routes;
+  }
+
+  /** The right on an ordinary view's base is asked for only if the login could serve it. */
+  #mayShare(call: FetchCall, view: StoredView): boolean {
+    return this.#options.settings.fetch_once && this.#viewLogs?.standingOf(call, view, false) === 'usable';
   }
 
   /** PERF: here and below, spreads and `flatMap` would take several percent of a small Fetch. */
@@ -295,25 +352,28 @@ export class Fetches {
       if (!(thrown instanceof Refusal)) throw thrown;
       problem = thrown.problem;
     }
+    const left = new Map(routes);
     for (const [name, route] of routes) {
       const reader = route.is === 'open' ? route.reader : undefined;
       // An error such as a change of leader proves nothing, so earlier replies count too.
       if (isSure(name, filled) || (reader?.is === 'view' && graced?.filterOf(reader.view) !== undefined)) continue;
-      routes.delete(name);
+      left.delete(name);
       this.#warnings.problem(call, reader, (route.is === 'open' ? route.topic : route.why.topic) ?? name, problem);
     }
     for (const one of awake) {
-      if (routes.has(one.asked.topic)) continue;
+      if (left.has(one.asked.topic)) continue;
       fetching.watch.explain(one.asked, problemWait(one.sent.index, Number(one.sent.offset), problem));
       this.#serving.pause(fetching, one);
     }
-    return { routes, graced };
+    return { routes: left, graced };
   }
 
   #route(call: FetchCall, names: readonly string[], confirmed?: KafkaTopics): Routes {
     const { policies, settings } = this.#options;
     const topics = confirmed ?? policies.lastKafkaTopics(settings.stream);
-    const routes: Routes = new Map();
+    const known = this.#connectionOf(call).lastGate.routesOf(names, topics);
+    if (known !== undefined) return known;
+    const routes = new Map<string, Route | ClosedRoute>();
     for (const name of names) routes.set(name, routeOf(name, call, topics, settings));
     return routes;
   }
@@ -338,6 +398,7 @@ export class Fetches {
       sizes: new FetchSizes(),
       filled: new Set(),
       silence: new Silence(),
+      lastGate: new LastGate(),
     };
     this.#connections.set(gone, connection);
     return connection;

@@ -45,6 +45,10 @@ export interface ClosedRoute {
 
 export type FetchRoute = OpenRoute | ClosedRoute;
 
+/** Both are by the client's name or id of the topic. */
+export type Routes = ReadonlyMap<string, Route | ClosedRoute>;
+export type Gates = ReadonlyMap<string, FetchRoute>;
+
 type GateSettings = Pick<ListenerSettings, 'private_bases'>;
 
 /** `right` is the reader's on the topic that {@link guardOf} names, or undefined if nobody has asked. */
@@ -63,21 +67,20 @@ export function gate(route: Route | ClosedRoute, right: ReadRight | undefined, s
 }
 
 /** Returns the topic on which a reader needs Read to get shared records. An ordinary view has one only if it `mayShare`. */
-function guardOf(view: StoredView, mayShare: (view: StoredView) => boolean): string | undefined {
+export function guardOf(view: StoredView, mayShare: (view: StoredView) => boolean): string | undefined {
   if (view.private) return view.name;
   return view.state === 'active' && mayShare(view) ? view.topic : undefined;
 }
 
 export interface Gated {
-  /** By the client's name or id of the topic. */
-  readonly routes: Map<string, FetchRoute>;
+  readonly routes: Gates;
   /** The ordinary views about whose bases the broker doesn't tell. */
   readonly untold: readonly StoredView[];
 }
 
 /** Asks the broker for the rights that these routes need, on the reader's own connection, and lets each pass the gate. */
 export async function passGate(
-  routes: ReadonlyMap<string, Route | ClosedRoute>,
+  routes: Routes,
   call: Pick<FetchCall, 'mayRead'>,
   mayShare: (view: StoredView) => boolean,
   settings: GateSettings,

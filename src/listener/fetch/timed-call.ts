@@ -41,10 +41,11 @@ export class TimedCall {
       await this.waiting(setTimeout(leftMs, undefined, { signal: this.#call.gone }).catch(() => undefined));
   }
 
-  async waiting<Result>(waited: Promise<Result>): Promise<Result> {
+  waiting<Result>(waited: Promise<Result>): Promise<Result> {
     const fromMs = this.#clock.nowMs();
-    const result = await waited;
-    this.#waitedMs += this.#clock.nowMs() - fromMs;
-    return result;
+    return waited.then((result) => {
+      this.#waitedMs += this.#clock.nowMs() - fromMs;
+      return result;
+    });
   }
 }

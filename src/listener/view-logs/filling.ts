@@ -45,6 +45,8 @@ export class Filling {
   readonly #behind: Lane = { isLive: false, taskBytes: PART_BYTES };
   /** The logs whose readers have found pieces that nobody filters. */
   #noted: Work = new Map();
+  /** The logs whose readers haven't heard of their last round yet. */
+  readonly #unwoken = new Set<KeptLog>();
   #isPumping = false;
   /** By log: the latest piece of its backlog, until that is filtered. Its readers ask again then. */
   readonly #filling = new Map<KeptLog, Piece>();
@@ -58,9 +60,12 @@ export class Filling {
     this.#options = options;
   }
 
-  /** Filters the pieces of a round. It never rejects. */
-  fillRound(pieces: ReadonlyMap<KeptLog, Piece>): Promise<void> {
-    return this.#fill(pieces, this.#live);
+  /** Filters the pieces of a round, and wakes their readers. It never rejects. */
+  async fillRound(pieces: ReadonlyMap<KeptLog, Piece>): Promise<void> {
+    for (const log of pieces.keys()) this.#unwoken.add(log);
+    await this.#fill(pieces, this.#live);
+    // A log has no pass if its readers have no filter yet, or run passes of their own.
+    wake([...pieces.keys()].filter((log) => this.#unwoken.delete(log)));
   }
 
   /** The same for a backlog. It begins once the pieces `before` these are done. */
@@ -155,7 +160,9 @@ export class Filling {
         if (pass === undefined || pass === 'unusual') continue;
         passes.push(pass);
         bytes += pass.batches.bytes.length - pass.at;
-        if (bytes < lane.taskBytes && passes.length < TASK_PASSES_MAX) continue;
+        const isTaskFull = bytes >= lane.taskBytes || passes.length >= TASK_PASSES_MAX;
+        if (!isTaskFull && lane.isLive && servesAll(pass)) break;
+        if (!isTaskFull) continue;
         this.#turns.set(log, pass.from);
         work.set(log, fromMin);
         return passes;
@@ -241,6 +248,7 @@ export class Filling {
       const isCut = outcome.is === 'undone' || (outcome.is === 'judged' && outcome.lastOffset + 1 < piece.next);
       if (isCut && !work.has(log)) work.set(log, lane.isLive ? piece.from : 0);
       logs.add(log);
+      this.#unwoken.delete(log);
     }
     fetchFilter.memory.shrink();
     if (!lane.isLive) for (const log of logs) for (const reader of log.readers) reader.askForMore(nowMs);
@@ -248,6 +256,12 @@ export class Filling {
     wake(logs);
     for (const { piece } of passes) this.#memory.release(piece.block);
   }
+}
+
+/** True if the pass takes each reader of its log to the end. PERF: that spares a round another walk over them all. */
+function servesAll({ log, piece, members }: PlannedPass): boolean {
+  const isEachMember = members.length === log.readers.size && piece.next >= log.end;
+  return isEachMember && members.every(({ reserved }) => reserved.next === piece.next);
 }
 
 function nextTaskBytes(before: number, passes: readonly PlannedPass[], outcomes: readonly PassOutcome[]): number {

@@ -57,9 +57,6 @@ export const ROUND_WAIT = { waitMs: 500, bytesMin: 1 } as const;
 /** A reply costs the main thread about a third of this. So with many readers rounds get rarer, and replies don't fill it. */
 export const ROUND_MS_PER_REPLY = 0.4;
 
-/** A pass costs the main thread about a twentieth of this for each reader of its partition, also for one without a match. */
-export const ROUND_MS_PER_READER = 0.03;
-
 /** So many replies share a turn of the event loop, which then takes about 5 ms. At least some are for Fetches without news. */
 export const REPLIES_PER_TURN = 32;
 export const EMPTY_REPLIES_PER_TURN_MIN = 4;
@@ -115,11 +112,13 @@ export const HOLDER_BYTES = 16;
  */
 export const MARKER_MS = 500;
 
-/**
- * A marker costs as much as a match. So in a partition with at least this many readers, each gets one only this often,
- * also if its reply is empty otherwise. Consumers commit every 5 s by default.
- */
+/** A partition with at least this many readers has a *crowd*. Most of them have no match in a round. */
 export const CROWD_READERS_MIN = 256;
+
+/** A pass costs the main thread about a twentieth of this for each reader in a crowd. So rounds rest that long for each. */
+export const ROUND_MS_PER_READER = 0.05;
+
+/** A marker costs as much as a match, so a reader in a crowd gets one only this often. Consumers commit every 5 s. */
 export const CROWD_MARKER_MS = 2000;
 
 /** How long a result is kept that no reader has come to. One whose position is checked again is back by then. */

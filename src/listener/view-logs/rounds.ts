@@ -15,6 +15,7 @@ import type { BatchMemory } from './batch-memory.js';
 import type { Filling } from './filling.js';
 import { type KeptLog, wake } from './kept-log.js';
 import {
+  CROWD_READERS_MIN,
   ROUND_CONNECTIONS,
   ROUND_MS_PER_READER,
   ROUND_MS_PER_REPLY,
@@ -108,8 +109,7 @@ export class Rounds {
       if (log.tail === undefined) behind.push(log);
     }
     askForMore(behind, clock.nowMs());
-    // Those without a filter yet, or with a pass of their own, had no part in the passes.
-    wake(behind.length === 0 ? pieces.keys() : [...pieces.keys(), ...behind]);
+    wake(behind);
     if (block !== undefined) this.#memory.release(block);
   }
 
@@ -125,10 +125,10 @@ export class Rounds {
     return Math.max(intervalMs, Math.min(forSizeMs, ROUND_WAIT.waitMs));
   }
 
-  /** For example, a thousand readers of three partitions with news make it 90 ms. */
+  /** For example, a thousand readers of three partitions with news make it 150 ms. */
   #restForReadersOf(logs: Iterable<KeptLog>): number {
     let readers = 0;
-    for (const log of logs) readers += log.readers.size;
+    for (const log of logs) if (log.readers.size >= CROWD_READERS_MIN) readers += log.readers.size;
     return this.#options.settings.tail_interval === 0 ? 0 : Math.min(readers * ROUND_MS_PER_READER, ROUND_WAIT.waitMs);
   }
 

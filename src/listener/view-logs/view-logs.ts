@@ -211,7 +211,7 @@ export class ViewLogs {
     this.#connections.set(gone, connection);
     gone.addEventListener('abort', () => {
       this.#leave(connection);
-      connection.read?.look();
+      connection.read?.noteGone();
     });
     return connection;
   }

@@ -135,6 +135,8 @@ export class ViewRead implements PositionFetch {
   /** True while the broker or a worker is about to bring the reader something. */
   #isOwed = false;
   #isOutdated = false;
+  #hasWaited = false;
+  #isGone = false;
   readonly #startedAtMs: number;
   #endedAtMs = Infinity;
   #endpoints: FetchReply['endpoints'];
@@ -195,6 +197,12 @@ export class ViewRead implements PositionFetch {
     this.#isOutdated = true;
   }
 
+  /** Its client has gone. */
+  noteGone(): void {
+    this.#isGone = true;
+    this.look();
+  }
+
   /** Sees what the logs have now. */
   look(): void {
     if (this.#phase !== 'sleeping' && this.#phase !== 'due') return;
@@ -222,14 +230,13 @@ export class ViewRead implements PositionFetch {
         if (position.ownPassAt !== undefined) hasNews = this.#hold(log, offset) || hasNews;
         else if (position.view === undefined) hasNews = true;
         else if (reach > offset)
-          hasNews ||=
-            position.isStopped || position.isHeldBack || reader.isOlderThan(catalog?.viewNamed(partition.view.name));
+          hasNews ||= position.isStopped || position.isHeldBack || reader.isOlderThan(catalog, partition.view);
       }
     }
     hasNews ||= (hasProgress || bytes >= Math.max(this.#bytesMin, 1)) && !this.#gathers(views, bytes);
     const isHeld = isChecking || (isFiltering && this.#mayWaitForWorker());
     this.#isOwed = isHeld || (isBehind && !hasMoved);
-    this.#phase = (hasNews && !isHeld) || this.#call.gone.aborted ? 'due' : 'sleeping';
+    this.#phase = (hasNews && !isHeld) || this.#isGone ? 'due' : 'sleeping';
     this.#resume?.();
   }
 
@@ -248,9 +255,14 @@ export class ViewRead implements PositionFetch {
     return log.pace.isSlowed ? 'storage' : 'fetching';
   }
 
-  /** Resolves when the Fetch is due, or the client's wait has ended at `endsAtMs`. What is owed gets more time. */
+  /**
+   * Resolves when the Fetch is due, or the client's wait has ended at `endsAtMs`. What is owed gets more time, and a
+   * second call waits only for that.
+   */
   wait(endsAtMs: number, owedMsMax = OWED_MS_MAX): Promise<void> {
     const { clock } = this.#options;
+    if (this.#hasWaited && (this.isDue || !this.#isOwed)) return Promise.resolve();
+    this.#hasWaited = true;
     return new Promise((resolve) => {
       let isLate = false;
       const end = (): void => {
@@ -262,7 +274,8 @@ export class ViewRead implements PositionFetch {
         isLate = true;
         // A piece may have come that isn't filtered yet.
         this.look();
-        if (this.#resume !== undefined) timer = setTimeout(() => this.#queue.add(end, false), owedMsMax);
+        if (this.#resume !== undefined && this.#isOwed)
+          timer = setTimeout(() => this.#queue.add(end, false), owedMsMax);
       };
       let timer = setTimeout(onLate, Math.max(endsAtMs - clock.nowMs(), 0));
       this.#resume = () => void ((this.isDue || (isLate && !this.#isOwed)) && this.#queue.add(end, this.isDue));
@@ -305,9 +318,7 @@ export class ViewRead implements PositionFetch {
       const markedSinceMs = nowMs - (log.readers.size >= CROWD_READERS_MIN ? CROWD_MARKER_MS : markerMs);
       const hasNoNews =
         offset >= log.end ||
-        (reach > offset &&
-          member.position.mayDeferMarker(markedSinceMs) &&
-          !member.reader.isOlderThan(catalog?.viewNamed(view.name)));
+        (reach > offset && member.position.mayDeferMarker(markedSinceMs) && !member.reader.isOlderThan(catalog, view));
       // A log that hasn't heard from the broker proves nothing, and a stretch that the connection remembers needs a check.
       if (hasNoNews && nowMs - answeredAtMs < END_DOUBTED_MS && sent === asked) {
         quiet.push({ partition: member.partition, offsets });

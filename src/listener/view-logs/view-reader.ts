@@ -1,5 +1,6 @@
 /** One connection's reading of one view: its filter, as last looked up, and its position in each partition. */
 import type { StoredView } from '../../catalog/views/view.js';
+import type { KafkaTopics } from '../../catalog/views/views.js';
 import type { Compression } from '../../scan/fetch/fetch-task.js';
 import type { PlannedFilter } from '../passes/planned-filters.js';
 import type { ResultMemory } from '../passes/result-memory.js';
@@ -18,6 +19,8 @@ export class ViewReader implements PositionOwner {
   #filter: PlannedFilter | undefined;
   /** Its view as it was when the filter was last looked up. The catalog makes a new object for any change of it. */
   #view: StoredView | undefined;
+  /** The catalog's views, when they were last seen to have that object. */
+  #catalog: KafkaTopics | undefined;
   #waitingBytes = 0;
 
   constructor(compression: Compression, memory: ResultMemory, sources: readonly [BrokerLogs, BrokerLogs]) {
@@ -48,12 +51,14 @@ export class ViewReader implements PositionOwner {
   }
 
   /** True if its filter may have changed since it was looked up. */
-  isOlderThan(view: StoredView | undefined): boolean {
-    return view !== this.#view;
+  isOlderThan(catalog: KafkaTopics | undefined, view: StoredView): boolean {
+    if (catalog !== this.#catalog && catalog?.viewNamed(view.name) === this.#view) this.#catalog = catalog;
+    return catalog !== this.#catalog;
   }
 
   /** Takes the filter that the catalog has just confirmed. It is at least as new as `view`. */
   confirm(filter: PlannedFilter, view: StoredView | undefined, nowMs: number): void {
+    if (view !== this.#view) this.#catalog = undefined;
     this.#view = view;
     if (filter === this.#filter) return;
     this.#filter = filter;
