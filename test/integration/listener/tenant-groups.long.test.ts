@@ -25,7 +25,8 @@ it.for(['views', 'the base, without Winnow'])(
     const [base, hasViews] = [await scene.topic(3), source === 'views'];
     const topics = Array.from({ length: GROUPS }, (_, tenant) => (hasViews ? `${base.name}-${tenant}` : base.name));
     if (hasViews) {
-      for (const [tenant, name] of topics.entries()) await scene.winnow.view(name).create(base.name, cel`tenant == ${tenant}`);
+      for (const [tenant, name] of topics.entries())
+        await scene.winnow.view(name).create(base.name, cel`tenant == ${tenant}`);
     }
     const { address } = hasViews ? scene : scene.broker;
     const words = [join(import.meta.dirname, 'tenant_groups.py'), scene.broker.address, address, base.name, ...topics];
