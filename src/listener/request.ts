@@ -3,7 +3,6 @@ import { type ApiName, APIS, APIS_BY_KEY, headerVersions } from '../kafka/protoc
 import { FIND_COORDINATOR, MEMBER_APIS, OFFSET_FETCH } from '../kafka/protocol/group-messages.js';
 import {
   API_VERSIONS,
-  METADATA,
   PRODUCE,
   SASL_AUTHENTICATE,
   REPLY_HEADER,
@@ -12,7 +11,6 @@ import {
 } from '../kafka/protocol/messages.js';
 import { ConnectionFault } from './connection-fault.js';
 import { HEADER_TAGS_MAX, SHOWN_BYTES_MAX } from './limits.js';
-import type { AskTopics } from './topic-ids.js';
 
 export interface Request {
   readonly name: ApiName;
@@ -60,14 +58,6 @@ export function questionAfter(request: Request, name: ApiName, version: number, 
   const start = { key: APIS[name].key, version, correlationId, clientId };
   const header = Buffer.from(REQUEST_HEADER.write(start, headerVersions(APIS[name], version).request));
   return { ...request, name, version, header, body };
-}
-
-export function topicsQuestion(
-  request: Request,
-  ...[topics, version, wantsTopicOperations = false]: Parameters<AskTopics>
-): Request {
-  const body = METADATA.request.write({ topics, createsTopics: false, wantsTopicOperations }, version);
-  return questionAfter(request, 'Metadata', version, Buffer.from(body));
 }
 
 /** Checks that a reply belongs to the request, and returns its body. */

@@ -8,6 +8,7 @@ import { type Writable, NO_UUID, type ValueOf } from '../kafka/protocol/fields.j
 import { METADATA, METADATA_BY_ID_FROM, METADATA_IDS_FROM } from '../kafka/protocol/messages.js';
 import type { Base } from './exchange.js';
 import { BASE_TRUSTED_MS, TOPIC_NAME_CHARACTERS_MAX, TOPIC_NAMES_MAX } from './limits.js';
+import { questionAfter, type Request } from './request.js';
 
 export type TopicMetadata = ValueOf<typeof METADATA.reply>['topics'][number];
 
@@ -17,6 +18,15 @@ export type AskTopics = (
   version: number,
   wantsOperations?: boolean,
 ) => Promise<readonly TopicMetadata[]>;
+
+/** The request for an {@link AskTopics}, in the name of the client that has sent `request`. */
+export function topicsQuestion(
+  request: Request,
+  ...[topics, version, wantsTopicOperations = false]: Parameters<AskTopics>
+): Request {
+  const body = METADATA.request.write({ topics, createsTopics: false, wantsTopicOperations }, version);
+  return questionAfter(request, 'Metadata', version, Buffer.from(body));
+}
 
 export class TopicIds {
   private readonly clock: Clock;
