@@ -5,7 +5,7 @@ import { aclMembers, grantLines } from '../admin/view-access.js';
 import type { ApplyStep } from './entry.js';
 
 const NO_PREFIX =
-  'Give each tenant the whole names of its view and group. The prefix acme- would also open acme-east-.';
+  'Give each tenant its own login and group, and no ACL by prefix: orders-acme would also open orders-acme-east.';
 
 /** Returns the commands that let each new tenant read its private view. */
 export async function grantsOfNewTenants({ winnow }: ServiceAccess, steps: readonly ApplyStep[]): Promise<string[]> {

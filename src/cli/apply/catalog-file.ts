@@ -90,6 +90,8 @@ function checkDistinct(views: readonly ApplyEntry[]): void {
     const other = byTopic.get(topic);
     byTopic.set(topic, view);
     if (other === undefined) continue;
+    if (placeOf(other) === placeOf(view))
+      refuse('invalid_request', `${placeOf(view)}: The view ${name} is in the file twice. List each tenant once.`);
     const clash =
       other.names[0] === name
         ? `The view ${name} is in the file twice, also as ${placeOf(other)}.`

@@ -9,6 +9,7 @@ import { figure, shown } from '../terminal-text.js';
 import { warningLines } from '../warnings.js';
 import { linesOf } from './catalog-file.js';
 import { type ApplyEntry, type ApplyStep, headingOf } from './entry.js';
+import { tenantFilterOf } from './tenants.js';
 
 /** More entries than these take long enough to look like a hang, also in the log of a CI job. */
 const ENTRIES_PER_LINE = 25;
@@ -21,6 +22,10 @@ const TENANTS_NAMED_MAX = 10;
 
 /** What may be a view's name, without the start of a heading or the end of a sentence. */
 const WORD = /\[views\.|[\w.-]*[\w-]/g;
+
+/** The service advises another filter, but the tenant's test isn't written in the file. */
+const CORRECT_THE_TABLE =
+  'In this table, correct tenant_field or tenants instead of the filter. There, "7" is text and 7 is a number.';
 
 /** Call it before each of the `total` entries of a stage. */
 export function printProgress(
@@ -39,11 +44,19 @@ export function actionOf({ before, after }: ApplyStep): string {
   return before === undefined ? 'create' : after === undefined ? 'delete' : 'change';
 }
 
+function withTableAdvice(warning: Warning, entry: ApplyEntry | undefined): Warning {
+  const field = entry?.tenant && warning.reason === 'no_record_fits' ? tenantFilterOf(entry)?.field : undefined;
+  if (field === undefined || !warning.hint.includes(`\`${field}\``)) return warning;
+  return { ...warning, hint: `${warning.hint} ${CORRECT_THE_TABLE}` };
+}
+
 export class Printer {
   readonly #output: CommandOutput;
   readonly #entries: ReadonlyMap<string, ApplyEntry>;
-  /** By likeness: a finding that waits, and the tenants that have it. */
-  readonly #findings = new Map<string, { readonly line: string; readonly tenants: Set<string> }>();
+  /** By likeness: the line that stands for a finding. */
+  readonly #lines = new Map<string, string>();
+  /** By line: the tenants of a finding that waits. One from the shared sample quotes the same tenant for all. */
+  readonly #findings = new Map<string, Set<string>>();
   /** By likeness: the heading under which a difference was printed. */
   readonly #differences = new Map<string, string>();
 
@@ -55,27 +68,30 @@ export class Printer {
 
   /** The findings of tenants wait for {@link flush}. */
   warn(heading: string, warnings: readonly Warning[] = []): void {
-    const tenant = this.#entries.get(heading)?.tenant;
-    for (const text of warnings.flatMap((one) => warningLines(one, undefined))) {
+    const entry = this.#entries.get(heading);
+    const tenant = entry?.tenant;
+    for (const text of warnings.flatMap((one) => warningLines(withTableAdvice(one, entry), undefined))) {
       if (tenant === undefined) {
         this.#output.error(`${heading} ${text}`);
         continue;
       }
       const key = this.#likenessOf(heading, text);
-      const line = `${headingOf('views', tenant.pattern)} ${text}`;
-      if (!this.#findings.has(key)) this.#findings.set(key, { line, tenants: new Set() });
-      this.#findings.get(key)!.tenants.add(String(tenant.value));
+      const line = this.#lines.get(key) ?? `${headingOf('views', tenant.pattern)} ${text}`;
+      this.#lines.set(key, line);
+      if (!this.#findings.has(line)) this.#findings.set(line, new Set());
+      this.#findings.get(line)!.add(String(tenant.value));
     }
   }
 
   flush(): void {
-    for (const { line, tenants } of this.#findings.values()) {
+    for (const [line, tenants] of this.#findings) {
       const [first, ...others] = [...tenants].slice(0, TENANTS_NAMED_MAX);
       const more = tenants.size > TENANTS_NAMED_MAX ? ` and ${figure(tenants.size - TENANTS_NAMED_MAX)} more` : '';
       const alike = others.length > 0 ? `, and likewise for ${others.join(', ')}${more}` : '';
       this.#output.error(line);
       this.#output.error(`  For the tenant ${first}${alike}.`);
     }
+    this.#lines.clear();
     this.#findings.clear();
   }
 
