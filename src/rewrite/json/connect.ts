@@ -5,6 +5,7 @@
  * Invariant: only a schema that the converter wrote is exempt from the lists. Any other may be a user's own data, so
  * no more of it stays than the lists allow, but for the types that the converter needs.
  */
+import { onceForEach } from '../../core/once-for-each.js';
 import { RecentlyUsed } from '../../core/recently-used.js';
 import { bufferOf } from '../../core/record/buffer-of.js';
 import { FieldRule, HIDDEN } from '../field-rule.js';
@@ -39,6 +40,15 @@ interface NewSchema {
   /** True if the converter wrote it. */
   readonly isWritten: boolean;
 }
+
+interface WrittenSchema extends NewSchema {
+  readonly stored: string;
+}
+
+/** Views with the same lists share these, text and all. A doubtful schema can hold hashes, so it is one view's own. */
+const writtenSchemasOf = onceForEach(
+  (_ofPayload: FieldRule) => new RecentlyUsed<WrittenSchema>(SCHEMAS_KEPT_MAX, SCHEMAS_KEPT_LENGTH_MAX),
+);
 
 export class ConnectEnvelopes {
   private readonly tools: JsonTools;
@@ -81,19 +91,22 @@ export class ConnectEnvelopes {
   private schemaFor(bytes: Uint8Array, { start, end }: Member, isRepeated: boolean): NewSchema | null {
     const stored = bufferOf(bytes).toString('utf8', start, end);
     if (isRepeated) return this.doubtful(stored);
-    let schema = this.schemas.get(stored);
-    if (schema === undefined) {
-      schema = this.written(stored) ?? this.doubtful(stored);
-      if (stored.length <= SCHEMAS_KEPT_LENGTH_MAX) this.schemas.set(stored, schema, stored.length);
-    }
+    const known = this.schemas.get(stored);
+    if (known !== undefined) return known;
+    const shared = writtenSchemasOf(this.ofPayload);
+    const written = shared.get(stored) ?? this.written(stored);
+    const schema = written ?? this.doubtful(stored);
+    if (stored.length > SCHEMAS_KEPT_LENGTH_MAX) return schema;
+    if (written !== undefined) shared.set(written.stored, written, stored.length);
+    this.schemas.set(written?.stored ?? stored, schema, stored.length);
     return schema;
   }
 
-  private written(stored: string): NewSchema | undefined {
+  private written(stored: string): WrittenSchema | undefined {
     const document = readSchema(stored);
     if (!isWrittenSchema(document.root)) return undefined;
     const json = new SchemaNarrower(document, 'written').narrowed(document.root, this.ofPayload);
-    return { json: Buffer.from(json), isWritten: true };
+    return { json: Buffer.from(json), isWritten: true, stored };
   }
 
   /** Returns null if the converter wouldn't accept it, or if a list says that `schema` is data. */

@@ -44,7 +44,11 @@ import { checkOptionSchemas } from './option-schemas.js';
 import { PatternCache, patternKey } from './pattern-cache.js';
 import { programInputs } from './program-inputs.js';
 import { RecentlyUsed } from '../../core/recently-used.js';
-import { FETCH_FILTERS_MAX, SHARED_TOPICS_MAX } from '../../core/limits/fetch-filter-limits.js';
+import {
+  FETCH_FILTERS_MAX,
+  SHARED_FILTERS_BYTES_MAX,
+  SHARED_TOPICS_MAX,
+} from '../../core/limits/fetch-filter-limits.js';
 import { SchemaCache, type SeenSchemas } from './schema-cache.js';
 import type { FilterEntrySpec, FilterSetSpec, FilterSpec, FilterTextSpec, ScanSpec } from '../plan/spec.js';
 import { StageClock } from '../stage-clock.js';
@@ -61,12 +65,15 @@ const FILTER_TEXTS_CACHED_MAX = 8 * 1024 * 1024;
 
 /**
  * The same for the listener's programs. They have a cache of their own, with room for one for each topic: a round uses
- * them all in turn, so a smaller cache would compile each one again in every round.
+ * them all in turn, so a smaller cache would compile each one again in every round. A full program must leave room.
  */
-const FETCH_TEXTS_CACHED_MAX = FILTER_TEXTS_CACHED_MAX / 2;
+const FETCH_TEXTS_CACHED_MAX = 1.5 * SHARED_FILTERS_BYTES_MAX;
 
 /** However short a filter is, its place in a program takes as much memory as this many characters do. */
 const LINKED_FILTER_WEIGHT = 64;
+
+/** The same for a rewriter. Each change for all tenants leaves a thousand behind. */
+const REWRITER_WEIGHT = 1024;
 
 /**
  * The scans whose next page a worker is prepared for, and the total length of their descriptions. That covers 1,024
@@ -198,9 +205,9 @@ export class ScanCompiler {
 
   /** A filter is parsed once, however many others join its program. */
   private fetchFilter(entry: FilterSpec, schemas: SeenSchemas): RunnableFilter {
-    const key = `${schemas.key}\n${JSON.stringify(entry)}`;
-    let filter = this.fetchFilters.get(key);
-    if (filter === undefined) this.fetchFilters.set(key, (filter = this.runnableOf(entry, schemas)), entry.text.length);
+    const key = domainDigest('winnow.fetch-filter', `${schemas.key}\n${JSON.stringify(entry)}`);
+    const filter = this.fetchFilters.get(key) ?? this.runnableOf(entry, schemas);
+    this.fetchFilters.set(key, filter, entry.text.length + (filter.rewriter === undefined ? 0 : REWRITER_WEIGHT));
     checkOptions(entry, filter);
     return filter;
   }

@@ -6,13 +6,15 @@ import type { Kernel } from '../../core/kernel.js';
 import { HASH_CONTEXT_LENGTH_MAX, HASH_SECRET_BYTES_MIN } from '../../core/limits/rewrite-limits.js';
 import { hidesFields } from '../../core/options/filter-options.js';
 import { secretOption, secretProblem } from '../../core/options/secret-mark.js';
+import { RecentlyUsed } from '../../core/recently-used.js';
 import { OPTION_FIELD } from '../../filter/dialect/compiled-filter.js';
 import type { EvaluationLimits, LoweredFilter } from '../../filter/ir.js';
+import type { RecordRules } from '../../rewrite/field-rule.js';
 import { Hasher } from '../../rewrite/hash.js';
 import { RecordRewriter } from '../../rewrite/record-rewriter.js';
 import type { FilterTextSpec } from '../plan/spec.js';
 import type { HashSecrets } from '../task.js';
-import { pathsOf, refuseList, rulesOf } from '../plan/field-lists.js';
+import { pathsOf, type RecordPath, refuseList, rulesOf } from '../plan/field-lists.js';
 import type { SeenSchemas } from './schema-cache.js';
 
 const REWRITTEN_CODECS: readonly CodecName[] = ['auto', 'json', 'avro', 'protobuf'];
@@ -22,7 +24,17 @@ const SETTING = 'views.hash_secret (WINNOW_VIEWS_HASH_SECRET)';
 /** Half of a surrogate pair has no UTF-8, so two such contexts would share their hashes. */
 const UNFIT_FOR_CONTEXT = /[\p{Control}\p{Surrogate}]/u;
 
+/** The parsed lists that a worker keeps, and their paths in all. A path takes about a kilobyte. */
+const LISTS_CACHED_MAX = 64;
+const PATHS_CACHED_MAX = 8192;
+
+interface ParsedLists {
+  readonly paths: readonly RecordPath[];
+  readonly rules: RecordRules;
+}
+
 export class Hiding {
+  private readonly lists = new RecentlyUsed<ParsedLists>(LISTS_CACHED_MAX, PATHS_CACHED_MAX);
   private readonly secrets: HashSecrets;
   private readonly kernel: Kernel | undefined;
   private readonly limits: EvaluationLimits;
@@ -41,7 +53,7 @@ export class Hiding {
   check(filter: FilterTextSpec, lowered: LoweredFilter): void {
     checkContext(filter);
     if (!hidesFields(filter)) return;
-    const paths = pathsOf(filter);
+    const { paths, rules } = this.listsOf(filter);
     const { list } = paths[0]!;
     const { codec, faultPolicy, foreignPolicy, mismatchPolicy, readerSchema } = lowered;
     const policies = { fault_policy: faultPolicy, foreign_policy: foreignPolicy, mismatch_policy: mismatchPolicy };
@@ -55,7 +67,7 @@ export class Hiding {
         list,
         "can't go with `reader_schema`, because its paths name the writer's fields. Remove one of them.",
       );
-    if (rulesOf(paths).payload.action !== 'keep' && !REWRITTEN_CODECS.includes(codec)) {
+    if (rules.payload.action !== 'keep' && !REWRITTEN_CODECS.includes(codec)) {
       const inner = paths.find(({ part, steps }) => part === 'payload' && steps.length > 0);
       const limit = `with the codec ${codec}. Only payloads of JSON, Avro and Protobuf can be rewritten.`;
       if (inner !== undefined) refuseList(inner.list, `can't take the path \`${inner.text}\` ${limit}`);
@@ -86,13 +98,24 @@ export class Hiding {
     const { ofViews, ofTrials } = this.secrets;
     const hasher = new Hasher(filter.isOfView === true && hashes(filter) ? ofViews! : ofTrials, filter.hashContext);
     return new RecordRewriter({
-      rules: rulesOf(pathsOf(filter)),
+      rules: this.listsOf(filter).rules,
       filter: lowered,
       finder,
       limits: this.limits,
       kernel: this.kernel,
       hasher,
     });
+  }
+
+  /** Views with the same lists share their rules. A thousand tenants that keep 200 columns would take half the heap. */
+  private listsOf(filter: FilterTextSpec): ParsedLists {
+    const key = JSON.stringify([filter.keep, filter.hide, filter.hash]);
+    let parsed = this.lists.get(key);
+    if (parsed === undefined) {
+      const paths = pathsOf(filter);
+      this.lists.set(key, (parsed = { paths, rules: rulesOf(paths) }), paths.length);
+    }
+    return parsed;
   }
 }
 
