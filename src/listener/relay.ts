@@ -345,6 +345,7 @@ export class Relay {
 
   private fetch(kind: 'Fetch' | 'ShareFetch', { version, body }: Request): Promise<readonly Uint8Array[]> {
     this.isOnlyReplyLeft = kind === 'Fetch';
+    this.endIfAbandoned();
     if (this.fetchCall?.kind !== kind || this.fetchCall.version !== version) this.fetchCall = this.newFetchCall(kind);
     this.fetchCall.body = body;
     return this.context.handleFetch(this.fetchCall);
