@@ -67,10 +67,10 @@ function mayHoldFields(bytes: Uint8Array, start: number, end: number): boolean {
   return at < end;
 }
 
-/** True if a text has one of the rule's next names in any letter case, or a backslash, which may disguise one. */
+/** True if a text has one of the rule's next names in any letter case. An escape or UTF-16's zeros may disguise one. */
 function mayMention({ names }: FieldRule, bytes: Uint8Array, start: number, end: number): boolean {
   spend(1 + (names.length * (end - start + 8)) / 128);
   // Unlike lower case, the upper case of a letter never depends on its neighbours.
   const text = bufferOf(bytes).toString('utf8', start, end).toUpperCase();
-  return text.includes('\\') || names.some((name) => text.includes(name.toUpperCase()));
+  return text.includes('\\') || text.includes('\0') || names.some((name) => text.includes(name.toUpperCase()));
 }

@@ -112,9 +112,8 @@ export class Place {
     if (this.fate === 'hash' || jsonIn(value) !== undefined) return this;
     const mayBeIn = (way: Way): boolean => {
       const next = way.path[way.taken]!;
-      return (
-        !isPastDeep(way) || next === EVERY || value.includes('\\') || value.toUpperCase().includes(next.toUpperCase())
-      );
+      const isDisguised = value.includes('\\') || value.includes('\0');
+      return !isPastDeep(way) || next === EVERY || isDisguised || value.toUpperCase().includes(next.toUpperCase());
     };
     return this.ifUnfit(/\{.*[:=]/s.test(value) && this.judged[1].some(mayBeIn));
   }
