@@ -30,13 +30,14 @@ export function spend(units: number): void {
   if (left < 0) throw new RewriteFault(TOO_LARGE, 'hiding its fields takes too much work; use fewer or narrower paths');
 }
 
-/** For a check that asks rules about a record. Ends `look` early if it takes more than a MiB may. */
-export function withinWork(look: () => void): void {
+/** For a check that asks rules about a record. If `look` takes more than a MiB may, it ends and gives undefined. */
+export function withinWork<Result>(look: () => Result): Result | undefined {
   beginWork(0);
   try {
-    look();
+    return look();
   } catch (thrown) {
     if (left >= 0) throw thrown;
+    return undefined;
   } finally {
     endWork();
   }

@@ -44,6 +44,7 @@ it.each([
 
 it('a check gives up on such names too', () => {
   const members = COMBINED.map((name) => ({ name, contents: [], isFilled: true }));
-  const fields = fieldsOf({ payload: [{ members: () => members }] }, rulesOf(pathsOf({ hide: COMBINING })));
+  const { fields, isCut } = fieldsOf({ payload: [{ members: () => members }] }, rulesOf(pathsOf({ hide: COMBINING })));
   expect(fields.length).toBeLessThan(members.length / 2);
+  expect(isCut).toBe(true);
 });

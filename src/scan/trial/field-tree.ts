@@ -81,19 +81,25 @@ export interface Field
   readonly above: readonly unknown[];
 }
 
+export interface FoundFields {
+  readonly fields: Field[];
+  /** True if a limit has left some out. */
+  readonly isCut: boolean;
+}
+
 /** The fields of one record or schema that are looked at. That takes a few ms. */
 export const FIELDS_MAX = 10_000;
 
 /** JSON in a text in JSON has no limit of its own, and each level copies the path. */
-const DEPTH_MAX = 128;
+export const ENTERED_DEPTH_MAX = 128;
 
 /** Each field below a name repeats it in its path. With FIELDS_MAX of them, this many characters make 40 MB. */
-const ENTERED_PATH_LENGTH_MAX = 4096;
+export const ENTERED_PATH_LENGTH_MAX = 4096;
 
 const PARTS: readonly RecordPart[] = ['key', 'headers', 'payload'];
 
 /** Lists up to FIELDS_MAX fields, level by level. A type inside itself is entered once more, to show `boss.email`. */
-export function fieldsOf(tree: FieldTree, rules: RecordRules, withImplied: boolean = true): Field[] {
+export function fieldsOf(tree: FieldTree, rules: RecordRules, withImplied: boolean = true): FoundFields {
   const fields = PARTS.map((part): Field => ({
     part,
     steps: [],
@@ -104,23 +110,30 @@ export function fieldsOf(tree: FieldTree, rules: RecordRules, withImplied: boole
     rule: rules[part],
     above: [],
   }));
-  withinWork(() => addMembers(fields, withImplied));
-  return fields;
+  const isWhole = withinWork(() => addMembers(fields, withImplied));
+  return { fields, isCut: isWhole !== true };
 }
 
-function addMembers(fields: Field[], withImplied: boolean): void {
+/** Returns false if it has left some out. */
+function addMembers(fields: Field[], withImplied: boolean): boolean {
+  let isWhole = true;
   for (const field of fields) {
-    if (field.steps.reduce((sum, { length }) => sum + length, 0) > ENTERED_PATH_LENGTH_MAX) continue;
-    for (const { members, identity, isImplied = false } of field.steps.length < DEPTH_MAX ? field.contents : []) {
+    const pathLength = field.steps.reduce((sum, { length }) => sum + length, 0);
+    if (pathLength > ENTERED_PATH_LENGTH_MAX || field.steps.length >= ENTERED_DEPTH_MAX) {
+      isWhole &&= !field.contents.some(({ members }) => members?.().length);
+      continue;
+    }
+    for (const { members, identity, isImplied = false } of field.contents) {
       if (isImplied && !withImplied) continue;
       if (field.above.indexOf(identity) !== field.above.lastIndexOf(identity)) continue;
       const above = identity === undefined ? field.above : [...field.above, identity];
       for (const member of members?.() ?? []) {
-        if (fields.length === FIELDS_MAX) return;
+        if (fields.length === FIELDS_MAX) return false;
         fields.push(fieldIn(field, member, above, field.isImplied || isImplied));
       }
     }
   }
+  return isWhole;
 }
 
 function fieldIn(outer: Field, member: Member, above: readonly unknown[], isImplied: boolean): Field {

@@ -6,7 +6,7 @@ import { faultAdvice, faultText } from '../../core/record/fault-advice.js';
 import type { Finding } from '../../wire/filter-request.js';
 import type { RecordPath } from '../plan/field-lists.js';
 import { type Effects, NOTED_MAX, noteTwin, type Twin } from './effects.js';
-import { FIELDS_MAX } from './field-tree.js';
+import { ENTERED_DEPTH_MAX, ENTERED_PATH_LENGTH_MAX, FIELDS_MAX } from './field-tree.js';
 import { trapFindings } from './hash-traps.js';
 import { type Addition, listsAdvice } from './list-advice.js';
 import { type MissingPath, SUGGESTIONS_MAX } from './missing-paths.js';
@@ -19,7 +19,10 @@ const KEY_HIDDEN =
   'The records have keys, but `keep` lists nothing of the key, so consumers get null. If they join or update by ' +
   'key, add record.key to `keep` or `hash`.';
 
-const CUT = `Only the first ${FIELDS_MAX.toLocaleString('en')} fields of a record or schema were compared.`;
+const CUT =
+  `Some fields of a record or schema weren't compared. The check takes at most ${FIELDS_MAX.toLocaleString('en')}, and ` +
+  `none below ${ENTERED_DEPTH_MAX} levels or a path of over ${ENTERED_PATH_LENGTH_MAX.toLocaleString('en')} characters. ` +
+  "The view's lists still apply to all.";
 
 const VERSIONS_CUT =
   "The topic's schema has too many versions or fields to compare all. If a listed field had another name in an old " +

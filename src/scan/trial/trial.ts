@@ -38,7 +38,7 @@ import type { SliceRunner } from '../slice.js';
 import type { ExplainReply, ScanState, TrialTask, WorkerReply } from '../task.js';
 import { consumerFindings } from './consumer-findings.js';
 import { type Effects, noEffects, NOTED_MAX, noteEffects } from './effects.js';
-import { type Field, FIELDS_MAX, fieldsOf, type FieldTree } from './field-tree.js';
+import { type Field, fieldsOf, type FieldTree } from './field-tree.js';
 import { noVersions, VersionComparer } from './former-names.js';
 import { noteEmptied, noteHashed } from './hash-traps.js';
 import { allMissing, seekPaths } from './missing-paths.js';
@@ -221,9 +221,9 @@ class TrialProgram extends ExplainingProgram {
 
   /** Looks for the paths that are still missing, and returns the tree's fields. */
   private seekIn(tree: FieldTree): Field[] {
-    const fields = fieldsOf(tree, this.rules);
+    const { fields, isCut } = fieldsOf(tree, this.rules);
     const { found, paths } = this;
-    found.isCut ||= fields.length === FIELDS_MAX;
+    found.isCut ||= isCut;
     found.knowsPayload ||= tree.payload !== undefined;
     seekPaths(found.missing, paths, tree, fields);
     noteNamesakes(found.namesakes, paths, fields);
@@ -236,7 +236,7 @@ class TrialProgram extends ExplainingProgram {
     const { found, decoder } = this;
     const rewritten = this.recordIn(this.output);
     const tree = this.treeOf(rewritten) ?? {};
-    const after = fieldsOf(tree, this.rules, false);
+    const after = fieldsOf(tree, this.rules, false).fields;
     noteEffects(effects, this.paths, before, after);
     noteEmptied(found.traps, after, tree.encrypted ?? {});
     if (effects !== found.ofMatches || found.records.length >= this.task.maxRecords) return;

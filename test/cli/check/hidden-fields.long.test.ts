@@ -169,6 +169,14 @@ describe('still_visible', () => {
     write([{ ...ORDER, items: Array.from({ length: 11_000 }, () => ({ n: 1 })) }]);
     await expectFindings({ hide: ['user'] }, /^note many_fields/);
   });
+
+  it('says when fields are below a path that is too long to follow', async () => {
+    const name = 'n'.repeat(4097);
+    write([{ ...ORDER, [name]: 1 }]);
+    await expectFindings({ hide: ['user'] });
+    write([{ ...ORDER, [name]: { user: 1 } }]);
+    await expectFindings({ hide: ['user'] }, /^note many_fields.*4,096 characters/);
+  });
 });
 
 it('adds up what many slices and partitions find', async () => {

@@ -27,7 +27,7 @@ export async function hashNotes({ question, sample, payloads }: GrepRun): Promis
     if (hashed.has('key')) await payloads.decodedKey(found);
     const [payload, key] = [readsPayload(found) ? reading.datum : null, hashed.has('key') ? reading.keyDatum : null];
     const tree = recordTree('record' in found ? found.record : { timestamp: 0n }, payload, key);
-    noteHashed(traps, fieldsOf(tree, rules), tree.encrypted ?? {});
+    noteHashed(traps, fieldsOf(tree, rules).fields, tree.encrypted ?? {});
   }
   return trapFindings(traps).map(({ hint }) => hint);
 }

@@ -19,7 +19,7 @@ export async function unknownPathNotes({ question, sample, payloads, status }: G
     const whole = recordTree(parts, reading.datum, entersKey ? reading.keyDatum : null);
     // A line has neither key nor headers, so it can't tell whether their paths are right.
     const tree = 'record' in found ? whole : { payload: whole.payload };
-    seekPaths(missing, paths, tree, fieldsOf(tree, rules));
+    seekPaths(missing, paths, tree, fieldsOf(tree, rules).fields);
   }
   const { length } = sample.records;
   const none = length < status.examined ? `none of the first ${figure(length)} records` : 'no record';
