@@ -2,7 +2,14 @@
 import type { GroupObject } from '../../client/change.js';
 import { refuse } from '../../core/error-codes.js';
 import { listedPartitions } from '../../core/partition-list.js';
-import { faultAdvice, faultText, groupAdvice, leftOutText, PREVIEW_HINT } from '../../core/record/fault-advice.js';
+import {
+  faultAdvice,
+  faultText,
+  groupAdvice,
+  leftOutText,
+  OVERSIZED_BATCH,
+  PREVIEW_HINT,
+} from '../../core/record/fault-advice.js';
 import type { Advised, NamedFault } from '../../core/record/fault-advice.js';
 import { commandText } from '../../core/shell-word.js';
 import type {
@@ -81,6 +88,15 @@ export async function statusOf(
   [stream, topic, group]: readonly string[],
 ): Promise<GroupStatus | undefined> {
   return (await unless(winnow.groups({ stream, topic, group }).next()))?.value;
+}
+
+/** Says where a partition goes on after a skip. Only the status from before it tells if a whole batch is left out. */
+export function skipText(partition: number, offset: number, before: readonly PartitionStatus[] | undefined): string {
+  if (before === undefined) return `partition ${partition} goes on after offset ${offset}`;
+  const fault = before.find(({ partition_id }) => partition_id === partition)?.last_fault;
+  return fault?.offset === offset && fault.reason === OVERSIZED_BATCH
+    ? `partition ${partition} leaves out the whole batch at offset ${offset}, and goes on after it`
+    : `partition ${partition} goes on at offset ${offset + 1}`;
 }
 
 /** Returns what a group of the Kafka listener has committed, as partitions and their last offsets that are done. */

@@ -43,6 +43,7 @@ import {
   listRows,
   membershipLines,
   riskLines,
+  skipText,
   statusMembers,
   statusOf,
 } from './group-status.js';
@@ -429,14 +430,17 @@ function skipCommand(command: Command): void {
       ]),
     )
     .action((stream: string, topic: string, name: string, options: SkipArguments) =>
-      withService('group skip', options, async ({ winnow, output }) => {
+      withService('group skip', options, async (access) => {
+        const { winnow, output } = access;
         const partition_id = countOf(options.partition, '--partition');
         const group = groupOf(winnow, [stream, topic, name], options);
-        const offset = await group.skip(partition_id, countOf(options.offset, '--offset'));
+        const wanted = countOf(options.offset, '--offset');
+        const before = await statusOf(access, [stream, topic, name]);
+        const offset = await group.skip(partition_id, wanted);
         output.out(
           options.json === true
             ? JSON.stringify({ partition_id, offset })
-            : `partition ${partition_id} goes on at offset ${offset + 1}`,
+            : skipText(partition_id, offset, before?.partitions),
         );
         return EXIT_DONE;
       }),

@@ -19,6 +19,7 @@ import { countOf } from '../command-output.js';
 import { filterOptions, hasFilter, hasOptions } from '../filter-options.js';
 import { aligned } from '../terminal-text.js';
 import { APPLIES_FROM_NOW, type ChoiceArguments, resetOption } from './chosen-filter.js';
+import { skipText } from './group-status.js';
 import { lostViewsIn, lostViewText, summaryOf } from './kafka-readers.js';
 import { type PreviewArguments, previewView, viewPreviewOptions } from './preview-commands.js';
 import {
@@ -247,7 +248,7 @@ async function described(
 
 async function skip({ view, options }: ViewCall): Promise<Result> {
   const [partition_id, offset] = [countOf(options.partition, '--partition'), countOf(options.offset, '--offset')];
-  const done = `partition ${partition_id} goes on at offset ${offset + 1}`;
+  const done = skipText(partition_id, offset, (await unless(view.status()))?.partitions);
   if (options.allViews) {
     const views = await view.skipInAllViews(partition_id, offset);
     return [{ partition_id, offset, views }, [`${done} in ${views} ${views === 1 ? 'view' : 'views'}`]];

@@ -59,7 +59,9 @@ export function SkipDialog({ fault, ...asked }: ConfirmationProps & { fault: Gro
   const { winnow } = useSession();
   const { status } = asked;
   const { partition_id: partition, offset } = fault;
-  const record = `offset ${offset} of partition ${partition}`;
+  const isBatch = fault.reason === 'oversized_batch';
+  const unit = isBatch ? 'batch' : 'record';
+  const record = `${isBatch ? 'the whole batch at ' : ''}offset ${offset} of partition ${partition}`;
   const [isForAll, setForAll] = useState(fault.other_views !== undefined);
   const run = (): Promise<unknown> =>
     isView(status)
@@ -75,8 +77,8 @@ export function SkipDialog({ fault, ...asked }: ConfirmationProps & { fault: Gro
       done={`Skipped ${record}.`}
     >
       <p>
-        The consumers of <b>{nameOf(status)}</b> won't receive this record, and go on behind it without a restart. The
-        record stays in the topic.
+        The consumers of <b>{nameOf(status)}</b> won't receive this {unit}, and go on behind it without a restart. The{' '}
+        {unit} stays in the topic.
       </p>
       {fault.other_views !== undefined && (
         <label>
@@ -85,7 +87,7 @@ export function SkipDialog({ fault, ...asked }: ConfirmationProps & { fault: Gro
         </label>
       )}
       <pre class="muted">{faultText(fault)}</pre>
-      <Notes texts={[!maySkip(fault) && `This record is probably not broken, and may match. ${faultAdvice(fault)}`]} />
+      <Notes texts={[!maySkip(fault) && `This ${unit} is probably not broken, and may match. ${faultAdvice(fault)}`]} />
     </Confirm>
   );
 }
