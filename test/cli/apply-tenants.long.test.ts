@@ -105,6 +105,21 @@ describe('apply', () => {
     for (const same of [text, out]) expect((await applied(same, '--prune')).out).toBe('No changes.\n');
   });
 
+  it('finds nothing wrong with a test of the key that it has put after the tenant', async () => {
+    await applied(table());
+    const text = table({ filter: 'record.key.matches("^[a-c]")' });
+    expect((await applied(text)).error).toBe('');
+    expect((await applied(`\uFEFF${text.replaceAll('\n', '\r\n')}`)).out).toBe('No changes.\n');
+  });
+
+  it('says that views read more than the check, and names each reason for which it passed a record over', async () => {
+    write('acme', { pad: 'x'.repeat(2 ** 20) });
+    broker.log(base, 0).append(['{"org":']);
+    expect((await applied(table())).error).toMatch(
+      /note +some_records_unreadable.* 2 of 5 .*too_large.*; 1 of them malformed\).*filter reads at least 16 MiB/,
+    );
+  });
+
   it('prints a literal ACL for each new tenant, but only objects with --json', async () => {
     const json = (await applied(table({ tenants: ['birch'] }), '--json')).out;
     expect(JSON.parse(json)).toMatchObject({ action: 'create', after: { filter: 'org.id == "birch"' } });
@@ -191,6 +206,7 @@ describe('the sample of all tenants', () => {
   it.each([
     [{ tenant_field: 'org.idd' }, /no_record_fits.*org\.id`/g],
     [{ filter: 'totl > 5' }, /no_record_fits.*`total`/g],
+    [{ filter: 'headers.orgg.matches("^[a-c]")' }, /no_record_fits.*headers\.org`/g],
     [{ tenants: [1, 2] }, /no_record_fits.*compared with a number/g],
     [{ tenants: ['acme', 'bIRCH', 'new'] }, /no_record_fits.*"birch".*\n {2}For the tenant bIRCH\./g],
   ])('finds the mistake in %o once', async (keys, words) => {

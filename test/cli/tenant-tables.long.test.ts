@@ -31,6 +31,9 @@ describe('a table with tenants', () => {
     [{ filter: 'total > 5 || op == "d" // deletes too' }, 'org.id == "acme" && (total > 5 || op == "d")'],
     [{ filter: 'a ? b : c' }, 'org.id == "acme" && (a ? b : c)'],
     [{ tenant_field: "headers['x-org'] //" }, 'headers["x-org"] == "acme"'],
+    [{ filter: 'record.key.id > 5 && a' }, 'org.id == "acme" && (record.key.id > 5 || payload == null) && a'],
+    [{ filter: 'record.key.id > 5', tenant_field: 'headers.org' }, 'headers.org == "acme" && record.key.id > 5'],
+    [{ filter: 'headers.op in ["c", "u"]' }, 'org.id == "acme" && headers.op in ["c", "u"]'],
     [{ tenants: ['7'] }, 'org.id == "7"'],
     [{ tenants: [-7] }, 'org.id == -7'],
     [{ tenants: [2n ** 53n + 1n] }, 'org.id == 9007199254740993'],
@@ -57,6 +60,7 @@ describe('a table with tenants', () => {
     ...['true || org', 'org-id', '"acme"', 'size(org)', 'orgs[at]', 'payload', 'record.topic', 'org)', ''].map(
       (tenant_field): [object, RegExp] => [{ tenant_field }, /must name one field/],
     ),
+    [{ hash: ['email'], hash_context: 'shop/{Tenant}' }, /all tenants would get the same hashes/],
     [{ tenant_field: undefined }, /needs both/],
     [{ tenants: undefined }, /needs both/],
     [{ tenants: [] }, /is empty/],
@@ -124,6 +128,8 @@ const CONDITIONS = [
   'op == ") || ("',
   'op > 1',
   'gone == 1',
+  'record.key != "7"',
+  'size(headers) > 0',
 ];
 
 const ATTACK = fc.string({ unit: fc.constantFrom(...ESCAPES, ...CONDITIONS), minLength: 1, maxLength: 5 });

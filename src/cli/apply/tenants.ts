@@ -73,7 +73,7 @@ export function tablesOfTenants(pattern: string, given: EntryTable): [Tenant, En
 }
 
 function checkShared(table: EntryTable): void {
-  const { saved, faults_of, dialect = EXPRESSIONS.name, description: _text, hash_context: _context, ...others } = table;
+  const { saved, faults_of, dialect = EXPRESSIONS.name, description: _text, hash_context = '', ...others } = table;
   if (saved !== undefined)
     refuse('invalid_request', "A saved filter lacks the tenant's condition. Give its text in filter instead.");
   if (faults_of !== undefined)
@@ -82,6 +82,12 @@ function checkShared(table: EntryTable): void {
     refuse(
       'invalid_request',
       `With tenants, the filter must be in ${EXPRESSIONS.name}. \`winnow convert\` translates it.`,
+    );
+  if (/[{}]/.test(hash_context) && !hash_context.includes(PLACEHOLDER))
+    refuse(
+      'invalid_request',
+      `hash_context has braces but no ${PLACEHOLDER}, so all tenants would get the same hashes. Write ${PLACEHOLDER}, or ` +
+        'remove the braces if they should.',
     );
   for (const [key, value] of Object.entries(others)) {
     if (key.endsWith('_policy') && value === 'pass')

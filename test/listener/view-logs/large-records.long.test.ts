@@ -5,6 +5,7 @@ import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { cel, type ViewDefinition, Winnow } from '../../../src/client/client.js';
 import { FETCH_FILTER_REST_MS_MIN } from '../../../src/core/limits/fetch-filter-limits.js';
 import { FETCHED_PAYLOAD_BYTES as LIMIT } from '../../../src/core/limits/limits.js';
+import { TENANCY } from '../../../src/filter/dialect/cel/tenancy.js';
 import { winnow } from '../../support/command.js';
 import { fuzzSample } from '../../support/fuzz-mode.js';
 import { serviceWith, stat } from '../../support/http-service.js';
@@ -47,10 +48,12 @@ function stepsOn(stage: Stage) {
         if (stuck && last_fault!.reason !== 'stalled') return last_fault;
       }
     },
-    /** Runs the skip that `view show` advises. */
+    /** Runs the skip that `view show` advises, and returns what it prints. */
     skip: async ({ place }: Consumer) => {
       const { out } = await run(`view show ${place.topic}`);
-      expect(await run(/winnow (view skip .*)/.exec(out)![1]!)).toMatchObject({ code: 0 });
+      const ended = await run(/winnow (view skip .*)/.exec(out)![1]!);
+      expect(ended).toMatchObject({ code: 0 });
+      return ended.out;
     },
     /** Returns what a search of the view finds and reports, by offset. */
     search: async ({ place: { topic } }: Consumer) => {
@@ -121,12 +124,32 @@ describe.each(fuzzSample(['true', 'false']))('with kafka.fetch_once %s', (fetch_
       expect(await statusOf(apart)).toMatchObject({ stuck: true });
     });
 
+    it.each([
+      ['headers.note.matches("[a-x]{1,200}$")', []],
+      ['!record.key.matches("[yz]{1,200}$")', []],
+      ['headers.note.contains("x")', [0]],
+    ])(
+      "with an overlong header and key doesn't stop another tenant whose table has the filter %s",
+      async (filter, ofOwner) => {
+        const base = stage.base();
+        const withText = (text: string) => ({ each: { key: text, headers: [['note', text] as const] } });
+        base.log().append([B], withText('x'.repeat(2 * MIB)));
+        base.log().append([A], withText('x'));
+        const filterOf = TENANCY.filtersOf('kind', filter);
+        const viewOf = (kind: string) => open(base, kind, { filter: filterOf(kind), fault_policy: 'drop' });
+        expect(await readAll(base, await viewOf('b'))).toEqual(ofOwner);
+        const other = await viewOf('a');
+        expect(await readAll(base, other)).toEqual([1]);
+        expect(await statusOf(other)).not.toHaveProperty('left_out');
+      },
+    );
+
     it("in a batch that can't be unpacked is dropped if it is alone there, and needs a skip otherwise", async () => {
       const base = stage.base();
       for (const batch of [[A], [large(17 * MIB)], [A], [A, large(17 * MIB)], [A]]) base.log().append(batch, GZIP);
       const reader = await open(base, 'a', { fault_policy: 'drop' });
       expect(await stopOf(reader)).toMatchObject({ offset: 3, reason: 'oversized_batch' });
-      await skip(reader);
+      expect(await skip(reader)).toBe('partition 0 leaves out the whole batch at offset 3, and goes on after it\n');
       expect(await readAll(base, reader)).toEqual([0, 2, 5]);
       expect(await statusOf(reader)).toMatchObject({ stuck: false, left_out: { too_large: 3 } });
       expect(Object.values(await search(reader)).join()).toBe('match,too_large,match,too_large,too_large,match');

@@ -6,13 +6,24 @@
  */
 import { refuse } from '../../../core/error-codes.js';
 import { refuseIn } from '../../../core/text-place.js';
+import { textTestOf } from '../../functions/table.js';
 import { INT_MAX, INT_MIN } from '../../term-values.js';
 import type { Tenancy, TenantValue } from '../compiled-filter.js';
 import { canonicalText } from './canonical.js';
-import { expressionLeaf } from './lower-term.js';
+import { expressionLeaf, inputOf } from './lower-term.js';
 import { parseCel } from './parse.js';
 import { Patterns } from './patterns.js';
-import { type CelNode, isRecordKey, isRoot, pathOf, type TextSpan } from './tree.js';
+import {
+  type CelNode,
+  childrenOf,
+  isPayload,
+  isRecordKey,
+  isRoot,
+  pathOf,
+  RELATIONS,
+  textOf,
+  type TextSpan,
+} from './tree.js';
 
 const NOWHERE: TextSpan = { start: 0, end: 0, at: 0 };
 
@@ -27,12 +38,13 @@ export const TENANCY: Tenancy = {
   filtersOf(fieldText, filter) {
     const field = parseCel(fieldText, () => refuse('invalid_request', FIELD_ADVICE));
     if (!isField(field)) refuse('invalid_request', FIELD_ADVICE);
-    const rest = filter === undefined ? [] : conditionsOf(parsed(filter));
+    const conditions = filter === undefined ? [] : operandsOf('&&', parsed(filter));
+    const rest = mentions(field, isPayload) ? conditions.map(afterTenant) : conditions;
     return (value) => joined(field, '==', value, rest);
   },
 
   tenantIn(text) {
-    const [first, ...rest] = conditionsOf(parsed(text));
+    const [first, ...rest] = operandsOf('&&', parsed(text));
     const [field, literal] = first?.kind === 'call' && first.name === '==' ? first.args : [];
     if (field === undefined || !isField(field) || literal?.kind !== 'literal') return undefined;
     const { value } = literal;
@@ -57,8 +69,38 @@ function isHeaders(node: CelNode): boolean {
   return isRoot(node, 'headers');
 }
 
-function conditionsOf(node: CelNode): readonly CelNode[] {
-  return node.kind === 'call' && node.name === '&&' ? node.args : [node];
+function operandsOf(name: '&&' | '||', node: CelNode): readonly CelNode[] {
+  return node.kind === 'call' && node.name === name ? node.args : [node];
+}
+
+function mentions(node: CelNode, isPart: (node: CelNode) => boolean): boolean {
+  return isPart(node) || childrenOf(node).some((child) => mentions(child, isPart));
+}
+
+/**
+ * A condition that reads no payload runs before a tenant in the payload, so one tenant's overlong header would be a fault
+ * in every view. `|| payload == null` makes it run later. It adds no match, because a null payload has no tenant.
+ */
+function afterTenant(condition: CelNode): CelNode {
+  if (mentions(condition, isPayload) || !mayFaultEarly(condition)) return condition;
+  return { ...NOWHERE, kind: 'call', name: '||', args: [...operandsOf('||', condition), parsed('payload == null')] };
+}
+
+/** It goes by the syntax, so that a table gives the same filters whatever the engine's limits are. */
+function mayFaultEarly(node: CelNode): boolean {
+  if (node.kind === 'call' && ['!', '&&', '||'].includes(node.name)) return node.args.some(mayFaultEarly);
+  return !isPlainHeaderTest(node) && (mentions(node, isHeaders) || mentions(node, isRecordKey));
+}
+
+/** True for `has(headers.op)`, `headers.op in ["c", "u"]` and the like, which take a header of any length. */
+function isPlainHeaderTest(node: CelNode): boolean {
+  if (node.kind !== 'call') return false;
+  const { name, args } = node;
+  const isPlain = name === 'has' || name === 'in' || (RELATIONS[name] ?? textTestOf(name)) !== undefined;
+  const [subject, ...others] = args;
+  const values = others.flatMap((other) => (name === 'in' && other.kind === 'list' ? other.items : [other]));
+  const isOfHeader = subject !== undefined && inputOf(subject)?.from === 'header';
+  return isPlain && isOfHeader && values.every((value) => textOf(value) !== undefined);
 }
 
 function joined(field: CelNode, name: '==' | '>=', value: TenantValue, rest: readonly CelNode[]): string {
