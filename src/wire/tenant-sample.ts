@@ -11,5 +11,8 @@ export const SAMPLE_HEADERS = {
   },
 };
 
+/** A sample counts no longer value. A tenant is part of a topic's name, which has this limit. */
+export const TENANT_LENGTH_MAX = 249;
+
 /** For each tenant in the sample, as text: the partition of each of its matches. */
 export type TenantMatches = Map<string, number[]>;

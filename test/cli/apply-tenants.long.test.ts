@@ -225,6 +225,15 @@ describe('the sample of all tenants', () => {
     expect(await refused(text)).toMatch(/warning +not_rewritable.*\n {2}For the tenant dune\./);
   });
 
+  it("doesn't stand in for the check of a value that is too long to be counted", async () => {
+    const id = 'z'.repeat(250);
+    write(id, { email: { at: 'home' } });
+    const sampling = new Connection({ address: strict.address, token: 'owner', headers: { [SAMPLE_HEADER]: 'one' } });
+    const filter = { ...cel`org.id == ${id}`, hash: ['email'], fault_policy: 'drop' as const };
+    const creation = new View(sampling, `${base}-z`).create(base, filter, { private: true });
+    await expect(creation).rejects.toThrow(/not_rewritable/);
+  });
+
   it('notes the partitions in which a tenant has no match, and passes over values of another type', async () => {
     for (let round = 0; round < 40; round += 1) {
       write(1);

@@ -12,7 +12,7 @@ import { asRefusal, Refusal } from '../../core/error-codes.js';
 import { tenantIn } from '../../run/definition.js';
 import type { FilterCheck, ValidateRequest } from '../../wire/filter-request.js';
 import type { PreviewReply } from '../../wire/preview.js';
-import type { TenantMatches } from '../../wire/tenant-sample.js';
+import { TENANT_LENGTH_MAX, type TenantMatches } from '../../wire/tenant-sample.js';
 import type { RouteCall } from '../route.js';
 import { explained } from '../routes/filters.js';
 import { PartitionCounts } from './idle-partitions.js';
@@ -37,7 +37,7 @@ export async function checkAsTenant(
   check: (tried: ValidateRequest) => Promise<FilterCheck>,
 ): Promise<FilterCheck> {
   const tenant = namesSample(call) ? tenantIn(filter) : undefined;
-  if (tenant === undefined) return check(filter);
+  if (tenant === undefined || String(tenant.value).length > TENANT_LENGTH_MAX) return check(filter);
   const ofAll = { ...filter, filter_text: tenant.ofAnyTenant };
   const sampled = await sampledTenants(call, withoutLists(ofAll), tenant.field, log).catch(asRefusal);
   if (sampled instanceof Refusal) return check(filter);

@@ -8,10 +8,7 @@ import { isNumber } from '../../filter/term-values.js';
 import type { ExpressionLeaf } from '../../filter/term.js';
 import type { RegexEngine } from '../../filter/text/regex.js';
 import { byName } from '../../filter/typed-values.js';
-import type { TenantMatches } from '../../wire/tenant-sample.js';
-
-/** A tenant is part of a topic's name, which is no longer. */
-const TENANT_LENGTH_MAX = 249;
+import { TENANT_LENGTH_MAX, type TenantMatches } from '../../wire/tenant-sample.js';
 
 export class TenantCounter {
   readonly matches: TenantMatches;
