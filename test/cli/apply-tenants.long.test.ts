@@ -225,6 +225,15 @@ describe('the sample of all tenants', () => {
     expect(await refused(text)).toMatch(/warning +not_rewritable.*\n {2}For the tenant dune\./);
   });
 
+  it("lets tenants join although one of another's records can't be rewritten, but not if most can't", async () => {
+    write('birch', { note: 'User{email=x}' });
+    const hide = ['**.email'];
+    expect(await refused(table({ hide }))).toMatch(/warning +not_rewritable.*\n {2}For the tenant birch\./);
+    expect(await refused(table({ tenants: ['new'], hash: ['total'] }))).toMatch(/warning +not_rewritable/);
+    const { error } = await applied(table({ tenants: ['acme', 'new'], hide }));
+    expect(error).toMatch(/note +not_rewritable.*only other tenants.*\n {2}For the tenant new\./);
+  });
+
   it("doesn't stand in for the check of a value that is too long to be counted", async () => {
     const id = 'z'.repeat(250);
     write(id, { email: { at: 'home' } });

@@ -13,7 +13,7 @@ import type { RouteCall } from '../route.js';
 /** Time enough to check and create a few thousand views. It bounds the age of what `views.strict` decides by. */
 const SAMPLE_MS_MAX = 10 * 60_000;
 
-/** A definition needs three, so ten fit. A sample's tenants take at most 0.5 MB. */
+/** A definition needs up to four, so eight fit. A sample's tenants take at most 0.5 MB. */
 const RESULTS_MAX = 32;
 
 interface Kept {

@@ -10,11 +10,12 @@ import { withoutLists } from '../../catalog/views/hiding.js';
 import { topicAccess } from '../../core/access/scan-access.js';
 import { asRefusal, Refusal } from '../../core/error-codes.js';
 import { tenantIn } from '../../run/definition.js';
-import type { FilterCheck, ValidateRequest } from '../../wire/filter-request.js';
+import type { FilterCheck, Finding, ValidateRequest } from '../../wire/filter-request.js';
 import type { PreviewReply } from '../../wire/preview.js';
 import { TENANT_LENGTH_MAX, type TenantMatches } from '../../wire/tenant-sample.js';
 import type { RouteCall } from '../route.js';
 import { explained } from '../routes/filters.js';
+import { note } from './finding.js';
 import { PartitionCounts } from './idle-partitions.js';
 import { gapOf } from './sample-gap.js';
 import { namesSample, oncePerSample } from './shared-sample.js';
@@ -22,6 +23,7 @@ import type { FoundLog } from './topic-findings.js';
 
 interface SampledTenants {
   readonly matches: TenantMatches;
+  readonly hasMatches: boolean;
   readonly inLowerCase: ReadonlySet<string>;
   readonly partitions: PartitionCounts;
   /** True if the sample is whole, and no record has the field with the tenants' type. */
@@ -45,14 +47,27 @@ export async function checkAsTenant(
   const matches = sampled.matches.get(name);
   const isInOtherCase = matches === undefined && sampled.inLowerCase.has(name.toLowerCase());
   if (isInOtherCase) return check(filter);
-  // Without the field, all tenants fare alike, and the hints should quote a filter that somebody has.
-  const question = ['findings', log, isPrivate, { ...ofAll, hash_context: undefined }];
-  const { findings } = await oncePerSample(call, question, () => check(sampled.lacksField ? filter : ofAll));
-  // A few of all matches may be most of this tenant's.
-  const dropsSome = findings.some(({ level, reason }) => level === 'note' && reason === 'not_rewritable');
-  if (dropsSome && matches?.length) return check(filter);
-  const idle = sampled.partitions.withMatchesIn(matches ?? []).idleFindings();
-  return { findings: [...findings.filter(({ reason }) => reason !== 'idle_partitions'), ...idle] };
+  const sharedFindings = async (policy?: { fault_policy: 'drop' }): Promise<readonly Finding[]> => {
+    // Without the field, all tenants fare alike, and the hints should quote a filter that somebody has.
+    const tried = { ...(sampled.lacksField ? filter : ofAll), ...policy };
+    const question = ['findings', log, isPrivate, { ...ofAll, ...policy, hash_context: undefined }];
+    return (await oncePerSample(call, question, () => check(tried))).findings;
+  };
+  const findings = await sharedFindings();
+  // Under `drop`, a few unfit matches are only a note. They may be most of this tenant's, or none of them.
+  const unfit = findings.some(isUnfit) ? (await sharedFindings({ fault_policy: 'drop' })).filter(isUnfit) : [];
+  const areFew = sampled.hasMatches && unfit.length > 0 && unfit.every(({ level }) => level === 'note');
+  if (areFew && matches?.length) return check(filter);
+  const own = findings
+    .filter(({ reason }) => reason !== 'idle_partitions')
+    .map((one) =>
+      areFew && isUnfit(one) ? note(one.reason, `This concerns only other tenants so far. ${one.hint}`) : one,
+    );
+  return { findings: [...own, ...sampled.partitions.withMatchesIn(matches ?? []).idleFindings()] };
+}
+
+function isUnfit({ reason }: Finding): boolean {
+  return reason === 'not_rewritable';
 }
 
 async function sampledTenants(
@@ -71,6 +86,7 @@ async function sampledTenants(
     const { root } = reply.funnel;
     return {
       matches: reply.tenants,
+      hasMatches: reply.matched > 0,
       inLowerCase: new Set(Array.from(reply.tenants.keys(), (name) => name.toLowerCase())),
       partitions,
       lacksField: (root.children?.[0] ?? root).match === 0 && gapOf(reply) === undefined,
