@@ -12,6 +12,7 @@ const AGAINST_LOSS = [
   'listener/fetch/read-on.long',
   'listener/fetch/views.long',
   'listener/floors/floors.long',
+  'listener/passes/joins.long',
   'listener/passes/large-records.long',
   'listener/view-logs/kept-data.long',
   'listener/view-logs/large-records.long',

@@ -171,11 +171,12 @@ describe('apply', () => {
   it('takes the view of a removed tenant for a mistake, and names the ACLs that outlast --prune', async () => {
     broker.acls.push({ user: 'birch', pattern: `${base}-birch` });
     await applied(table());
+    broker.acls.push({ user: 'audit', pattern: `${base}-*` });
     await winnow.view(`${base}-large`).create(base, cel`total == 9`);
     const fewer = table({ tenants: ['acme', 'cedar'] });
     expect(await refused(fewer, '--strict')).toMatch(/warning +tenant_removed.*\n {2}For the tenant birch\./);
     expect((await applied(fewer, '--prune')).out).toMatch(
-      /These ACLs remain.*allow User:birch Read on orders\d+-birch/,
+      /These ACLs remain.*allow User:birch Read on orders\d+-birch.*Those with \* also apply to other topics/,
     );
   });
 

@@ -7,6 +7,8 @@ import type { ApplyStep } from './entry.js';
 const NO_PREFIX =
   'Give each tenant its own login and group, and no ACL by prefix: orders-acme would also open orders-acme-east.';
 
+const SHARED_ACLS = "Those with * also apply to other topics, and Winnow's login may need them for its other views.";
+
 /** Returns the commands that let each new tenant read its private view. */
 export async function grantsOfNewTenants({ winnow }: ServiceAccess, steps: readonly ApplyStep[]): Promise<string[]> {
   const created = steps.filter(({ before, after }) => before === undefined && after!.tenant && after!.private);
@@ -25,5 +27,6 @@ export function remainingAcls({ name, access }: ViewStatus): string | undefined 
   if (access?.acls?.length === 0) return undefined;
   if (access?.acls === undefined) return `Any ACLs or roles for ${name} remain.`;
   const acls = aclMembers(access).map(([, text]) => text);
-  return `These ACLs remain, and would apply to a new view of this name: ${acls.join('; ')}.`;
+  const shared = access.acls.some(({ pattern }) => pattern !== name) ? ` ${SHARED_ACLS}` : '';
+  return `These ACLs remain, and would apply to a new view of this name: ${acls.join('; ')}.${shared}`;
 }
