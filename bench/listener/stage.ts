@@ -77,9 +77,12 @@ export async function startListener(broker: string, catalog: string, options: Li
   // A service may not understand a newer client.
   const client: typeof Client = await import(pathToFileURL(join(dist, 'src/client/winnow.js')).href);
   const service = await startService(settings, nodeArguments, join(dist, 'src/cli/main.js'));
-  // The sides of a benchmark have a catalog each, and adopt each other's views.
-  const onWarning = (warning: { reason: string; level?: string }) =>
-    warning.reason === 'other_winnow' || warning.level === 'note' || console.warn(warning);
+  // A thousand views may all get the same warning.
+  const reasons = new Set<string>();
+  const onWarning = ({ reason, hint }: { reason: string; hint: string }): void => {
+    if (!reasons.has(reason)) console.warn(`${reason}: ${hint}`);
+    reasons.add(reason);
+  };
   return { service, address, ports, winnow: new client.Winnow({ address: service.address, onWarning }) };
 }
 
