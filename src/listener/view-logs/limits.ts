@@ -62,13 +62,6 @@ export const REPLIES_PER_TURN = 32;
 export const EMPTY_REPLIES_PER_TURN_MIN = 4;
 
 /**
- * A backlog with this many views gives each only a few records in a pass. Its readers then gather their matches, for as
- * long as a round with a reply for each would rest. They don't wait for more bytes than make a reply's fixed cost small.
- */
-export const GATHER_VIEWS_MIN = 64;
-export const GATHER_BYTES = 128 * KIB;
-
-/**
  * `kafka.tail_interval` is for a round whose Fetch and replies list up to this many partitions, which then cost about as
  * much as the rest of it. Beyond that, the rest grows with their square root, so that CPU time and delay share the load.
  */
@@ -117,6 +110,12 @@ export const CROWD_READERS_MIN = 256;
 
 /** A pass costs the main thread about a twentieth of this for each reader in a crowd. So rounds rest that long for each. */
 export const ROUND_MS_PER_READER = 0.05;
+
+/**
+ * A pass over a backlog gives each reader in a crowd only a few records. So they gather their matches, for as long as a
+ * round with a reply for each would rest. With this many bytes, a reply's fixed cost is small enough.
+ */
+export const GATHER_BYTES = 128 * KIB;
 
 /** A marker costs as much as a match, so a reader in a crowd gets one only this often. Consumers commit every 5 s. */
 export const CROWD_MARKER_MS = 2000;

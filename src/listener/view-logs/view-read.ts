@@ -11,7 +11,7 @@
  * | so many results wait for it that no more are made                            | it would wait in vain                |
  *
  * For its first 2 s, it also waits for a worker to finish the first fetched piece of each partition, unless results have to
- * be taken first. So a busy worker's short turns don't cut a small log into many replies. In a backlog that many views
+ * be taken first. So a busy worker's short turns don't cut a small log into many replies. In a backlog that hundreds
  * share, it gathers matches for up to 500 ms, for the same reason.
  *
  * Otherwise it ends with the client's wait. That wait is for new records, so it doesn't cut off an answer that the
@@ -46,7 +46,6 @@ import {
   CROWD_MARKER_MS,
   CROWD_READERS_MIN,
   GATHER_BYTES,
-  GATHER_VIEWS_MIN,
   MARKER_MS,
   OWED_MS_MAX,
   ROUND_MS_PER_REPLY,
@@ -210,7 +209,7 @@ export class ViewRead implements PositionFetch {
     const catalog = policies.lastKafkaTopics(settings.stream);
     let bytes = 0;
     // Of the most crowded log in which it is behind.
-    let views = 0;
+    let readers = 0;
     let hasProgress = false;
     let [hasNews, hasMoved, isChecking, isBehind, isFiltering] = [false, false, false, false, false];
     for (const { partition, reader, position } of this.#members) {
@@ -225,7 +224,7 @@ export class ViewRead implements PositionFetch {
         isBehind ||= reach < log.end && !position.base.login.isThrottled;
         if (!position.isLive) {
           hasProgress ||= reach > offset && this.#bytesMin <= 1;
-          if (reach < log.end) views = Math.max(views, log.views.length);
+          if (reach < log.end) readers = Math.max(readers, log.readers.size);
         }
         if (position.ownPassAt !== undefined) hasNews = this.#hold(log, offset) || hasNews;
         else if (position.view === undefined) hasNews = true;
@@ -233,7 +232,7 @@ export class ViewRead implements PositionFetch {
           hasNews ||= position.isStopped || position.isHeldBack || reader.isOlderThan(catalog, partition.view);
       }
     }
-    hasNews ||= (hasProgress || bytes >= Math.max(this.#bytesMin, 1)) && !this.#gathers(views, bytes);
+    hasNews ||= (hasProgress || bytes >= Math.max(this.#bytesMin, 1)) && !this.#gathers(readers, bytes);
     const isHeld = isChecking || (isFiltering && this.#mayWaitForWorker());
     this.#isOwed = isHeld || (isBehind && !hasMoved);
     this.#phase = (hasNews && !isHeld) || this.#isGone ? 'due' : 'sleeping';
@@ -346,15 +345,15 @@ export class ViewRead implements PositionFetch {
     clearTimeout(this.#gatherTimer);
   }
 
-  /** True while it waits for more matches of a backlog that so many views share. */
-  #gathers(views: number, bytes: number): boolean {
-    if (views < GATHER_VIEWS_MIN || bytes >= GATHER_BYTES || this.#hasGathered) return false;
+  /** True while it waits for more matches of a backlog that so many readers share. */
+  #gathers(readers: number, bytes: number): boolean {
+    if (readers < CROWD_READERS_MIN || bytes >= GATHER_BYTES || this.#hasGathered) return false;
     if (this.#options.fetchFilter.memory.needsRest) return false;
     const end = (): void => {
       this.#hasGathered = true;
       this.look();
     };
-    this.#gatherTimer ??= setTimeout(end, Math.min(views * ROUND_MS_PER_REPLY, ROUND_WAIT.waitMs));
+    this.#gatherTimer ??= setTimeout(end, Math.min(readers * ROUND_MS_PER_REPLY, ROUND_WAIT.waitMs));
     return true;
   }
 
