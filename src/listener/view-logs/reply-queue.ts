@@ -4,9 +4,12 @@
  * One round can wake a thousand. All at once they would take each step in turn, so the first reply would leave with the
  * last, and none would find its objects in the processor's cache. Nothing else would get a turn meanwhile.
  *
- * Invariant: Fetches with news go first, but each turn takes some whose wait has only run out.
+ * Invariants:
+ * - Fetches with news go first, but each turn takes some whose wait has only run out.
+ * - A long turn lets more go on in the next, so other work can't crowd the replies out.
  */
-import { EMPTY_REPLIES_PER_TURN_MIN, REPLIES_PER_TURN } from './limits.js';
+import type { Clock } from '../../core/clock.js';
+import { EMPTY_REPLIES_PER_TURN_MIN, REPLIES_PER_TURN, ROUND_MS_PER_REPLY } from './limits.js';
 
 type Resume = () => void;
 
@@ -15,6 +18,11 @@ export class ReplyQueue {
   readonly #empty = new Set<Resume>();
   /** How many have gone on in this turn. */
   #resumed = 0;
+  readonly #clock: Clock;
+
+  constructor(clock: Clock) {
+    this.#clock = clock;
+  }
 
   /** Calls `resume` now or in a later turn. Until then it may be added again, as when news has come. */
   add(resume: Resume, hasNews: boolean): void {
@@ -26,15 +34,16 @@ export class ReplyQueue {
   }
 
   #resume(resume: Resume): void {
-    if (this.#resumed++ === 0) setImmediate(() => this.#beginTurn());
+    if (this.#resumed++ === 0) setImmediate((lastAtMs) => this.#beginTurn(lastAtMs), this.#clock.nowMs());
     resume();
   }
 
-  #beginTurn(): void {
+  #beginTurn(lastAtMs: number): void {
+    const count = Math.max(REPLIES_PER_TURN, (this.#clock.nowMs() - lastAtMs) / ROUND_MS_PER_REPLY);
     this.#resumed = 0;
-    this.#take(this.#empty, EMPTY_REPLIES_PER_TURN_MIN);
-    this.#take(this.#withNews, REPLIES_PER_TURN);
-    this.#take(this.#empty, REPLIES_PER_TURN);
+    this.#take(this.#empty, (count * EMPTY_REPLIES_PER_TURN_MIN) / REPLIES_PER_TURN);
+    this.#take(this.#withNews, count);
+    this.#take(this.#empty, count);
   }
 
   #take(waiting: Set<Resume>, resumedMax: number): void {

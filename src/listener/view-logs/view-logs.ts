@@ -52,7 +52,7 @@ export class ViewLogs {
   readonly #memory: BatchMemory;
   readonly #options: FilteringOptions;
   readonly #filling: Filling;
-  readonly #queue = new ReplyQueue();
+  readonly #queue: ReplyQueue;
   readonly #baseOptions: BaseOptions;
   readonly #cluster: Cluster;
   readonly #stopped = new AbortController();
@@ -67,6 +67,7 @@ export class ViewLogs {
     this.#memory = new BatchMemory(Math.floor(settings.cache_max * (1 - CACHE_RESULTS_SHARE)));
     metrics.fetches.watchPool('batches', this.#memory);
     this.#options = options;
+    this.#queue = new ReplyQueue(clock);
     this.#filling = new Filling(this.#memory, options);
     this.#cluster = new Cluster('of the listener', settings.broker);
     this.#cluster.onThrottle = (ms) => metrics.recordThrottle(ms);

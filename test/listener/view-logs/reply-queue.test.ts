@@ -4,8 +4,8 @@ import { expect, it } from 'vitest';
 import { EMPTY_REPLIES_PER_TURN_MIN, REPLIES_PER_TURN } from '../../../src/listener/view-logs/limits.js';
 import { ReplyQueue } from '../../../src/listener/view-logs/reply-queue.js';
 
-function fullQueue() {
-  const [queue, resumed] = [new ReplyQueue(), [] as string[]];
+function fullQueue(nowMs = () => 0) {
+  const [queue, resumed] = [new ReplyQueue({ nowMs }), [] as string[]];
   const add = (name: string, count: number, hasNews: boolean) => {
     for (let at = 0; at < count; at++) queue.add(() => resumed.push(name), hasNews);
   };
@@ -32,4 +32,13 @@ it('a Fetch that gets news while it waits moves ahead, and goes on once', async 
   for (const hasNews of [false, true, false]) queue.add(resume, hasNews);
   for (let turn = 0; turn < 3; turn++) await nextTurn();
   expect(resumed.lastIndexOf('late')).toBe(EMPTY_REPLIES_PER_TURN_MIN);
+});
+
+it('a turn that other work has made long is followed by more replies', async () => {
+  let nowMs = 0;
+  const { resumed, add } = fullQueue(() => nowMs);
+  add('news', 500, true);
+  nowMs += 250;
+  await nextTurn();
+  expect(resumed).toHaveLength(500);
 });
