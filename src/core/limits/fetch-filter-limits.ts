@@ -42,7 +42,7 @@ export const TRIALS_MAX = 16;
 export const TRIALS_PERIOD_MS = 1000;
 
 /**
- * Each filter costs a pass about 10 µs, however few records that has. So a turn that fills view logs gets the bounds of
+ * A pass has a fixed cost for each filter, however few records it reads. So a turn that fills view logs gets the bounds of
  * one slice for so many filters, up to a limit.
  */
 export const FILTERS_PER_SLICE = 128;
@@ -57,7 +57,7 @@ export const SHARED_READERS_MAX = 4096;
 export const SHARED_LAG_MS_MAX = 2000;
 export const SHARED_LAG_BYTES_MAX = 4 * MIB;
 
-/** How often the results are counted whose readers are no longer expected. Each of a thousand readers may ask after a pass. */
+/** The size of old results is added up at most this often, because each of a thousand readers may ask for it after a pass. */
 export const RESULTS_AGED_MS = 10;
 
 /** Passes wait while readers take results from a crowded memory. Busy readers take one within this time. */

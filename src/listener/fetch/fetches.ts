@@ -121,7 +121,7 @@ export class Fetches {
     const names = topicsIn(request.partitions);
     if (version >= FETCH_TOPIC_IDS_FROM) await call.learnTopics(names);
     await call.places?.noteFetch(call, request);
-    // PERF: what a Fetch holds while it sleeps gets old, and is costly to collect. So it sleeps first, if it can.
+    // PERF: objects that outlive the wait reach V8's old generation. So a Fetch waits before it makes most of them.
     const opened = this.#reopen(call, request, names);
     if (opened?.sources.read !== undefined)
       await timed.waiting(opened.sources.read.wait(timed.endOf(request.waitMs), 0));

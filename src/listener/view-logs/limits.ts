@@ -108,7 +108,7 @@ export const MARKER_MS = 500;
 /** A partition with at least this many readers has a *crowd*. Most of them have no match in a round. */
 export const CROWD_READERS_MIN = 256;
 
-/** A pass costs the main thread about a twentieth of this for each reader in a crowd. So rounds rest that long for each. */
+/** Rounds rest this long for each reader in a crowd, because a pass visits them all, with or without a match. */
 export const ROUND_MS_PER_READER = 0.05;
 
 /**

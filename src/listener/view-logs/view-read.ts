@@ -208,7 +208,7 @@ export class ViewRead implements PositionFetch {
     const { policies, settings } = this.#options;
     const catalog = policies.lastKafkaTopics(settings.stream);
     let bytes = 0;
-    // Of the most crowded log in which it is behind.
+    // The most readers of any partition in which this Fetch is behind.
     let readers = 0;
     let hasProgress = false;
     let [hasNews, hasMoved, isChecking, isBehind, isFiltering] = [false, false, false, false, false];
