@@ -140,6 +140,6 @@ function addTo(sums: Counts, { records, counts }: FetchFilterFigures): void {
   sums.records_matched += counts.matched;
   sums.bytes_examined += counts.bytesExamined;
   sums.bytes_returned += records.length;
-  // Records that lose their compression can be larger than what was fetched.
-  sums.bytes_avoided += Math.max(counts.bytesExamined - records.length, 0);
+  // A reply can be larger than the batches that it stands for. A counter can't fall, so later savings pay that off first.
+  sums.bytes_avoided = Math.max(sums.bytes_avoided, sums.bytes_examined - sums.bytes_returned);
 }

@@ -244,7 +244,7 @@ export type PreviewReply = Type.Static<typeof PreviewReplySchema>;
 
 const PartSchema = Type.Object({
   count: Uint53,
-  bytes: Type.Integer({ minimum: 0, maximum: OFFSET_MAX, description: 'Stored frame bytes.' }),
+  bytes: Type.Integer({ minimum: 0, maximum: OFFSET_MAX, description: 'Frame bytes, uncompressed.' }),
   ...EXAMPLE_MEMBERS,
 });
 export type DiffPart = Type.Static<typeof PartSchema>;

@@ -72,7 +72,7 @@ function Side({ verb, part, place, filter = EVERY_RECORD }: SideProps): VNode {
     }
     return all;
   }, [part]);
-  const about = bytesText(part.bytes) + (part.count > examples.length ? ', for example:' : '');
+  const about = `${bytesText(part.bytes)} uncompressed${part.count > examples.length ? ', for example:' : ''}`;
   const search = searchParamsOf(filter);
   return (
     <div class={`diff-side ${part.count > 0 ? verb : ''}`}>

@@ -148,7 +148,7 @@ function Outlay({ place, filter }: FilterReportProps): VNode {
     ]);
     const records = shareText(both.count, both.count + neither.count);
     const bytes = shareText(both.bytes, both.bytes + neither.bytes);
-    return `The filter delivers ${records} of the sampled records, and ${bytes} of their bytes. ${COSTS[cost.class]}`;
+    return `The filter delivers ${records} of the sampled records, and ${bytes} of their uncompressed bytes. ${COSTS[cost.class]}`;
   }, []);
   return <Loaded load={outlay}>{(sentences) => <p class="muted">{sentences}</p>}</Loaded>;
 }

@@ -188,6 +188,11 @@ export class Consumer {
     return Promise.all(answers);
   }
 
+  /** Returns all that has arrived on its open sockets. */
+  async bytesRead(): Promise<number> {
+    return (await Promise.all(this.#connections.values())).reduce((sum, { socket }) => sum + socket.bytesRead, 0);
+  }
+
   /** Stops reading from its sockets, like a process that is suspended. Returns the function that goes on. */
   async suspend(): Promise<() => void> {
     const sockets = (await Promise.all(this.#connections.values())).map(({ socket }) => socket.pause());
