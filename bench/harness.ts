@@ -104,6 +104,18 @@ export class Checksum {
   }
 }
 
+/** Runs each side once a round, in alternating order. Returns the results by side, and then by round. */
+export async function inTurns<One, Result>(
+  sides: readonly One[],
+  rounds: number,
+  run: (side: One) => Promise<Result>,
+): Promise<Result[][]> {
+  const turns = sides.map((side) => ({ side, results: [] as Result[] }));
+  for (let round = 0; round < rounds; round += 1)
+    for (const { side, results } of round % 2 === 0 ? turns : turns.toReversed()) results.push(await run(side));
+  return turns.map(({ results }) => results);
+}
+
 /** Runs one case: `warmups` unmeasured rounds, then `rounds` measured ones in which every side runs once. */
 export async function measure(one: Case, rounds: number, warmups: number): Promise<CaseResult> {
   const sides = await one.sides();

@@ -1,6 +1,7 @@
 /** A shop's orders, with UUIDs, numbers, enums and a few words. One takes about 550 bytes in JSON. */
 import avro from 'avsc';
 import protobuf from 'protobufjs';
+import type { Dataset } from './dataset.js';
 import { Random } from './random.js';
 
 export type Order = ReturnType<typeof orderAt>;
@@ -56,6 +57,15 @@ export function orderAt(index: number) {
     note: several(random.between(4, 12), () => random.pick(WORDS)).join(' '),
   };
 }
+
+export const ORDERS: Dataset = {
+  name: 'orders',
+  record(index) {
+    const order = orderAt(index);
+    const timestamp = BigInt(Date.parse(order.created_at)) * 1000n;
+    return { payload: Buffer.from(JSON.stringify(order)), headers: new Uint8Array(), timestamp };
+  },
+};
 
 function avroRecord(name: string, types: Readonly<Record<string, string | object>>): object {
   return { type: 'record', name, fields: Object.entries(types).map(([field, type]) => ({ name: field, type })) };

@@ -22,6 +22,12 @@ export function rangeOf(values: readonly number[], decimals = 0): string {
   return low === high ? middle! : `${middle} (${low}–${high})`;
 }
 
+/** Divides each value by the divisor of the same round. */
+export function ratiosOf(values: readonly number[], divisors: readonly number[]): string {
+  const ratios = values.map((value, round) => value / divisors[round]!);
+  return rangeOf(ratios, 2);
+}
+
 export function medianOf(values: readonly number[], decimals = 0): string {
   return numberText(spreadOf(values).median, decimals);
 }

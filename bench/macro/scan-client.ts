@@ -27,9 +27,9 @@ export class ScanClient {
   }
 
   /** Posts a scan and resolves with the whole body of its reply. Rejects unless it is answered 200. */
-  post(body: Uint8Array, accept: string): Promise<Buffer> {
+  post(body: Uint8Array, accept: string, type = 'application/msgpack'): Promise<Buffer> {
     return new Promise((resolve, reject) => {
-      const headers = { 'content-type': 'application/msgpack', 'content-length': body.length, accept };
+      const headers = { 'content-type': type, 'content-length': body.length, accept };
       const sent = request(`${this.address}/v1/scan`, { method: 'POST', agent: this.agent, headers }, (reply) => {
         const chunks: Buffer[] = [];
         reply.on('data', (chunk: Buffer) => chunks.push(chunk));
@@ -73,9 +73,13 @@ export function framesToEnd(reply: Buffer): readonly ReplyFrame[] {
   return frames;
 }
 
-/** The members that every request here has, with budgets that let a scan run to its end. */
 export function scanBody(parts: Record<string, unknown>): Uint8Array {
-  return encodeMsgpack({
+  return encodeMsgpack(scanRequest(parts));
+}
+
+/** The members that every request here has, with budgets that let a scan run to its end. */
+export function scanRequest(parts: Record<string, unknown>): object {
+  return {
     v: 1,
     source: { stream: 'bench', topic: 'orbit' },
     partition_id: 0,
@@ -86,7 +90,7 @@ export function scanBody(parts: Record<string, unknown>): Uint8Array {
     deadline_ms: 60_000,
     pages: 10_000,
     ...parts,
-  });
+  };
 }
 
 /** The checksum of the offsets in a reply for {@link framesToEnd}. */

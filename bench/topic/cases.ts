@@ -66,7 +66,7 @@ export function racesOf({ broker, needle, records }: Stage): Race[] {
   ];
 }
 
-function requestFor(topic: string, condition: string): object {
+export function requestFor(topic: string, condition: string): object {
   const filter = { dialect: 'cel', filter_text: condition, validate: 'candidates' };
   return { broker: 'kafka', source: { stream: 'kafka', topic }, ...filter };
 }

@@ -42,7 +42,7 @@ const TOPICS: Readonly<Record<string, Topic>> = {
 };
 const PAIRS_TOPIC = 'orders-pairs';
 /** Full batches, of the size that Kafka's Java producer makes. */
-const PRODUCER = ['batch.size=16384', 'linger.ms=1000'];
+export const PRODUCER = ['batch.size=16384', 'linger.ms=1000'];
 /** It ends each record in kcat's input. A binary payload may contain any single byte. */
 const RECORD_END = '<END>~';
 /** A million records in a topic go with a file of 600 MB. */
@@ -119,7 +119,8 @@ function fillPairs(stage: Stage): Promise<void> {
   return produceBatches({ ...stage, topic: PAIRS_TOPIC }, 2, keyedOrderAt);
 }
 
-function keyOf(order: Order): string {
+/** The start of a record in the input of kcat. */
+export function keyOf(order: Order): string {
   return `${order.customer.id}\t`;
 }
 

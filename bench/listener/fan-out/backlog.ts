@@ -4,11 +4,12 @@
  */
 import { setTimeout } from 'node:timers/promises';
 import { figure } from '../../../src/cli/terminal-text.js';
+import { inTurns } from '../../harness.js';
 import { medianOf, printHead, printRow, rangeOf } from '../table.js';
 import { peakMiB, percentile, type Reading, startMeter } from './meter.js';
 import { ABORTED } from './producer.js';
 import { Receipts } from './receipts.js';
-import { inTurns, type OpenSide, type Scene, topicText } from './scene.js';
+import { type OpenSide, type Scene, topicText } from './scene.js';
 
 /** Compiling counts in a process's CPU time, so each side first reads the end of the topic, this often. */
 const WARM_UPS = 2;

@@ -3,12 +3,13 @@
  * due to be produced until its receipt is written. On a quiet topic it runs from the moment the record was sent.
  */
 import { figure } from '../../../src/cli/terminal-text.js';
+import { inTurns } from '../../harness.js';
 import { BATCH_RECORDS } from '../stage.js';
 import { medianOf, printHead, printRow, rangeOf } from '../table.js';
 import { delaysIn, type Outcome, rateNotes, runLive, verdictOf, warmUpBroker } from './live-run.js';
 import { percentile, type Reading } from './meter.js';
 import type { Side } from './options.js';
-import { inTurns, type Scene, topicText } from './scene.js';
+import { type Scene, topicText } from './scene.js';
 import type { Wish } from './workload.js';
 
 interface Run extends Reading, Pick<Outcome, 'peakMiB' | 'unread' | 'notes'> {

@@ -1,6 +1,7 @@
 /** The command line of the benchmarks with many readers. bench/README.md explains each option. */
 import { resolve } from 'node:path';
 import { parseArgs } from 'node:util';
+import { integer, multiple, oneOf, variableOf } from '../../option-values.js';
 import { BATCH_RECORDS, type ListenerOptions } from '../stage.js';
 import { BATCH_ROWS_MAX, COMPRESSIONS, TOPIC } from './producer.js';
 import { CYCLE_RECORDS, FLEET_WISHES } from './workload.js';
@@ -166,30 +167,4 @@ function tenantSides(sides: readonly Side[], counts: readonly number[], isPrivat
     ...others.map((side) => withTenants(side, counts[0]!)),
     ...counts.flatMap((count) => own.map((side) => withTenants(side, count))),
   ];
-}
-
-/** `kafka.cache_max=8MiB` becomes `WINNOW_KAFKA_CACHE_MAX` and `8MiB`. */
-function variableOf(setting: string): [string, string] {
-  const [, key, value] = /^([\w.]+)=(.*)$/.exec(setting) ?? [];
-  if (key === undefined) throw new Error(`Expected a setting such as pool.workers=1, given "${setting}".`);
-  return [`WINNOW_${key.replaceAll('.', '_').toUpperCase()}`, value!];
-}
-
-function oneOf<const Choice extends string>(name: string, given: string, choices: readonly Choice[]): Choice {
-  const found = choices.find((choice) => choice === given);
-  if (found === undefined) throw new Error(`Expected one of ${choices.join(', ')} for ${name}, given "${given}".`);
-  return found;
-}
-
-function multiple(name: string, given: string): number {
-  const value = Number(given);
-  if (value > 0 && value < Infinity) return value;
-  throw new Error(`Expected a number such as 1.3 for ${name}, given "${given}".`);
-}
-
-function integer(name: string, given: string, min: number, max = Infinity): number {
-  const value = Number(given);
-  if (Number.isInteger(value) && value >= min && value <= max) return value;
-  const range = max === Infinity ? `of at least ${min}` : `from ${min} to ${max}`;
-  throw new Error(`Expected a whole number ${range} for ${name}, given "${given}".`);
 }

@@ -7,13 +7,14 @@
  */
 import { figure } from '../../../src/cli/terminal-text.js';
 import { processNanoseconds } from '../../macro/process-usage.js';
+import { inTurns } from '../../harness.js';
 import { printHead, printRow, rangeOf } from '../table.js';
 import { limitCpu } from './cpu-limit.js';
 import { delaysIn, type LiveRun, type Outcome, type Phase } from './live-run.js';
 import { rateNotes, runLive, verdictOf, warmUpBroker } from './live-run.js';
 import { percentile } from './meter.js';
 import type { Options, Side } from './options.js';
-import { inTurns, type Scene, topicText } from './scene.js';
+import { type Scene, topicText } from './scene.js';
 import type { Wish } from './workload.js';
 
 /** Readers have caught up once none lacks a record that is older. */

@@ -203,18 +203,6 @@ async function checkNoFallback({ winnow }: Listener, view: string): Promise<void
   if (fetching?.mode === 'fallback') throw new Error(`The base of ${view} wasn't fetched once. ${fetching.detail}`);
 }
 
-/** Runs each side once a round, in alternating order. Returns the results by side, and then by round. */
-export async function inTurns<One, Result>(
-  sides: readonly One[],
-  rounds: number,
-  run: (side: One) => Promise<Result>,
-): Promise<Result[][]> {
-  const turns = sides.map((side) => ({ side, results: [] as Result[] }));
-  for (let round = 0; round < rounds; round += 1)
-    for (const { side, results } of round % 2 === 0 ? turns : turns.toReversed()) results.push(await run(side));
-  return turns.map(({ results }) => results);
-}
-
 /** Says what the topic is like. */
 export function topicText({ options, producer }: Scene): string {
   const { codec, compression, hasTransactions, hasLogins, bases, partitions, isInTurns, batchRows, replicas } = options;

@@ -9,13 +9,14 @@ import { readAddress } from '../../../src/config/broker-url.js';
 import { Cluster } from '../../../src/kafka/client/cluster.js';
 import { GroupOffsets } from '../../../src/kafka/client/group-offsets.js';
 import { launchBrowser } from '../../../test/support/console/browser.js';
+import { inTurns } from '../../harness.js';
 import type { Listener } from '../stage.js';
 import { printHead, printRow, rangeOf } from '../table.js';
 import { delaysIn, type LiveRun, runLive, verdictOf } from './live-run.js';
 import { percentile } from './meter.js';
 import type { Side } from './options.js';
 import { TOPIC } from './producer.js';
-import { inTurns, type Scene, topicText } from './scene.js';
+import { type Scene, topicText } from './scene.js';
 import type { Wish } from './workload.js';
 
 const COMMITS_AT_ONCE = 100;
