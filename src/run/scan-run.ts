@@ -29,6 +29,7 @@ import type {
   SliceTask,
   WorkerReply,
 } from '../scan/task.js';
+import { reuseReplyMemory } from '../source/remote/reply-memory.js';
 import type { FilterEnd, ScanSink } from './sink.js';
 import { driveSlices, type PlannedScan, type ScanDeps, type ScanSignals, type SliceDriver } from './slice-driver.js';
 
@@ -87,6 +88,14 @@ class ScanRun {
     if (this.pageHolder !== undefined) this.deps.pageMemory!.freeAll(this.pageHolder);
   }
 
+  /** Pages hold copies of their records, so nothing points into a chunk that is used up. */
+  private freeChunk(): void {
+    const { chunk } = this.driver;
+    if (chunk?.isExclusive !== true) return;
+    this.driver.chunk = undefined;
+    reuseReplyMemory(chunk.bytes);
+  }
+
   private async slices(): Promise<ScanOutcome> {
     let state: ScanState | null = null;
     for (;;) {
@@ -94,6 +103,7 @@ class ScanRun {
       if (this.signals.gone.aborted || answer === null) return 'client_gone';
       if ('problem' in answer) return this.fail(answer.problem, state);
       const reply: SliceReply = answer.ok;
+      if (reply.done || reply.wanted !== undefined) this.freeChunk();
       const isFirst = state === null;
       this.hasExamined ||= Object.keys(reply.counters.examined).length > 0;
       // While there is nothing to deliver, a failed fetch can still be an HTTP status.

@@ -26,6 +26,8 @@ export interface LogChunk {
   readonly firstOffset: number;
   /** True if a scan can take it up after another chunk that already had its first records. */
   readonly mayOverlap?: true;
+  /** True if it was fetched for one scan alone, which may give its memory back when it has read it. */
+  readonly isExclusive?: true;
   /** Where the next chunk begins; the offset that was asked for if there is nothing. */
   readonly nextOffset: number;
   /** Lowest offset that exists. */

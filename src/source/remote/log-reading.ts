@@ -39,7 +39,7 @@ export class LogReading {
     // A new leader may report a lower end for a while. Records that were already read stay valid.
     if (end === Infinity || (chunk.bytes.length === 0 && chunk.end < end))
       this.ending = { end: chunk.end, heldBack: chunk.heldBack };
-    return { ...chunk, ...this.ending };
+    return { ...chunk, ...this.ending, isExclusive: true };
   }
 
   private async place({ offset, timestamp, isLast }: ChunkWanted, signal: AbortSignal): Promise<number> {
