@@ -63,6 +63,7 @@ import { MatchLag } from './run/groups/match-lag.js';
 import { Policies } from './run/groups/policies.js';
 import { type Runtime, type RuntimeOptions, startRuntime } from './runtime.js';
 import { optionMembers } from './scan/plan/plan-options.js';
+import { SocketThreads } from './source/remote/socket-threads.js';
 import { FilterProblems } from './views/filter-problems.js';
 import { PrivateProblems } from './views/private-problems.js';
 import { logProxyRights } from './views/proxy-rights.js';
@@ -172,7 +173,7 @@ async function startWithCatalog(config: Config, options: ServiceOptions, renewal
   const modules = await loadModules(config.pool.engine, options.modulesUrl);
   const engine = engineOf(modules);
   let runtime: Runtime<ScanPool> | undefined;
-  const live = (): LiveFigures => liveFiguresOf(runtime!, renewals);
+  const live = (): LiveFigures => liveFiguresOf(runtime!, renewals, socketThreads);
   const metrics = new Metrics(VERSION, EVALUATOR_VERSION, [...DIALECTS.keys()], live, ROUTE_LABELS);
   metrics.noteEngine(engine);
   const audit =
@@ -276,6 +277,10 @@ async function startWithCatalog(config: Config, options: ServiceOptions, renewal
       'no API keys are configured: anyone who can reach this address can read the bases of private views, and publish them',
     );
   }
+  const socketThreads = new SocketThreads({
+    workers,
+    onLost: (fault) => log.error({ fault: faultPlace(fault) }, 'a socket thread was lost'),
+  });
   const reconciling = kafkaSide?.reconciler.run(stopping.signal);
   const listener = new HttpListener(app, log);
   let kafka: KafkaListener | undefined;
@@ -289,6 +294,7 @@ async function startWithCatalog(config: Config, options: ServiceOptions, renewal
     await reconciling;
     await kafkaSide?.cluster.close();
     await runtime.close();
+    socketThreads.close();
     await cache.close();
     metrics.close();
     loopDelays.disable();
@@ -452,9 +458,17 @@ async function openView(
   return ViewLog.of(view, { clock: PROCESS_CLOCK, fetched, costly, policies, broker, mayReadBase, runPass });
 }
 
-function liveFiguresOf({ admission, pool }: Runtime<ScanPool>, renewals: Renewals): LiveFigures {
+function liveFiguresOf(
+  { admission, pool }: Runtime<ScanPool>,
+  renewals: Renewals,
+  threads: SocketThreads,
+): LiveFigures {
   return {
-    series: renewalSeries(renewals.certificates(), renewals.faults, WALL_CLOCK.unixMs()),
+    series: {
+      ...renewalSeries(renewals.certificates(), renewals.faults, WALL_CLOCK.unixMs()),
+      socket_thread_busy_seconds_total: threads.busyMs.map((ms, at) => [{ thread: String(at) }, ms && ms / 1000]),
+      socket_thread_restarts_total: [[{}, threads.losses]],
+    },
     queueDepth: admission.slots.waiting + admission.inlineBytes.waiting,
     workersBusy: pool.busy,
     workersIdle: Math.max(pool.workers - pool.busy, 0),

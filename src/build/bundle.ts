@@ -36,6 +36,7 @@ const PARTS: readonly Part[] = [
       'src/cli/program.js',
       'workers/modules.js',
       'src/pool/thread.js',
+      'src/source/remote/socket-thread.js',
       'workers/scan-worker.js',
       'workers/task-runner.js',
       GUARD,

@@ -13,15 +13,20 @@ import { refuse } from '../core/error-codes.js';
 import { PAYLOAD_BYTES_MAX } from '../core/limits/limits.js';
 import type { StoreRoot } from '../core/store-root.js';
 import { loadModules } from '../pool/modules.js';
+import { usableProcessors } from '../pool/processors.js';
 import { startOnOwnThread } from '../pool/start-pool.js';
 import { type Outlook, PATIENCE_MS } from '../pool/worker-demand.js';
 import { NO_METRICS } from '../run/run-metrics.js';
 import type { Asker } from '../run/run-request.js';
 import type { Runner } from '../run/runner.js';
 import { type Runtime, type RuntimeOptions, startRuntime } from '../runtime.js';
+import type { SocketThreads } from '../source/remote/socket-threads.js';
 import { STANDARD_OUTPUT } from './command-output.js';
 import { QuickTasks } from './quick-tasks.js';
 import { SPAN_BUDGETS } from './search/reader/limits.js';
+
+/** A socket thread repays its start only in a command that runs for long, and has a processor to spare for it. */
+const SOCKET_THREADS = { delayMs: 1000, processorsMin: 4 } as const;
 
 let isQuotaNoted = false;
 
@@ -103,6 +108,7 @@ export async function withLocalEngine<T>(deps: LocalDeps, use: (engine: Compilin
   const faults: string[] = [];
   const onRestart = (reason: string): void => void faults.push(`The worker thread was restarted (${reason}).`);
   const onFault = (fault: Error): void => void faults.push(fault.message);
+  const socketThreads = Object.keys(brokers).length > 0 ? await socketThreadsFor(workers, faults) : undefined;
   try {
     const runtime = await startRuntime({
       config: {
@@ -144,6 +150,15 @@ export async function withLocalEngine<T>(deps: LocalDeps, use: (engine: Compilin
       await runtime.close();
     }
   } finally {
+    socketThreads?.close();
     for (const fault of faults) STANDARD_OUTPUT.error(`winnow: ${fault}`);
   }
+}
+
+async function socketThreadsFor(workers: number, faults: string[]): Promise<SocketThreads | undefined> {
+  const { delayMs, processorsMin } = SOCKET_THREADS;
+  if (usableProcessors() < processorsMin) return undefined;
+  const threads = await import('../source/remote/socket-threads.js');
+  const onLost = ({ message }: Error): void => void faults.push(`A socket thread was lost (${message}).`);
+  return new threads.SocketThreads({ workers, delayMs, onLost });
 }

@@ -35,9 +35,9 @@ export class IggyCluster {
 
   constructor(roster: Roster, connect: Connect) {
     this.roster = roster;
-    const checked: Connect = async (address, answerMsMax) => {
+    const checked: Connect = async (address, options) => {
       if (this.#isClosed) throw new BrokerFault('was disconnected by Winnow');
-      return this.#checked(address, connect(address, answerMsMax));
+      return this.#checked(address, connect(address, options));
     };
     this.#nodes = new Map(roster.nodes.map(({ id, address }) => [id, new IggyNode(address, checked)]));
   }

@@ -108,6 +108,11 @@ export class IggyConnection extends ReplySocket {
     return asked;
   }
 
+  /** The commands that wait for their turn are still sent. */
+  override closeWhenIdle(): void {
+    void this.#turn.then(() => super.closeWhenIdle());
+  }
+
   protected bodyBytesOf(header: Buffer): number | BrokerFault {
     if (this.#protocol === undefined) return isShortReply(header) ? 0 : HEADER_BYTES['0.9'] - header.length;
     const size = this.#sizeOf(header);

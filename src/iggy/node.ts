@@ -1,7 +1,7 @@
 /** Keeps a few connections to one address, and sends each command on the one that has the least to do. */
 import { addressText, type BrokerAddress } from '../config/broker-url.js';
 import { BROKER_CONNECT_MS_MAX } from '../core/limits/broker-limits.js';
-import { ConnectionPool } from '../source/remote/reply-socket.js';
+import { ConnectionPool, type SocketOptions } from '../source/remote/reply-socket.js';
 import { BrokerFault } from '../source/remote/retries.js';
 import type { Roster } from './cluster-commands.js';
 import { type IggyConnection, Unsent } from './connection.js';
@@ -11,7 +11,7 @@ import type { Command } from './messages.js';
 const CONNECTIONS_MAX = 4;
 
 /** Opens a connection and logs in. Throws a {@link BrokerFault}. */
-export type Connect = (address: BrokerAddress, answerMsMax?: number) => Promise<IggyConnection>;
+export type Connect = (address: BrokerAddress, options: Omit<SocketOptions, 'tls'>) => Promise<IggyConnection>;
 
 /** Each method throws a {@link BrokerFault} that begins with the address, except {@link IggyNode.roster}. */
 export class IggyNode {
@@ -84,9 +84,9 @@ export class IggyNode {
   }
 
   #connection(line: string, answerMsMax?: number): Promise<IggyConnection> {
-    return this.#connections.get(line, async () => {
+    return this.#connections.get(line, async (wantsThread) => {
       this.#hasLoggedIn = false;
-      const connection = await this.#connect(this.address, answerMsMax);
+      const connection = await this.#connect(this.address, { wantsThread, ...(answerMsMax && { answerMsMax }) });
       this.#hasLoggedIn = true;
       return connection;
     });

@@ -125,13 +125,13 @@ export class IggyServer extends Retries {
     return this.#cluster ?? node;
   }
 
-  readonly #connect: Connect = async (address, answerMsMax) => {
+  readonly #connect: Connect = async (address, options) => {
     if (this.#isClosed) throw new BrokerFault('was disconnected by Winnow', true);
     // Iggy's default is such an address. The login must not go to whatever listens there on Winnow's machine.
     if (isLocal(address) && !addressesOf(this.settings).some(isLocal))
       throw new BrokerFault("has an address on Winnow's own machine, but the URL has none", true);
     const tls = await currentTls(this.#tls);
-    return IggyConnection.open({ ...this.settings, address }, { tls, ...(answerMsMax && { answerMsMax }) });
+    return IggyConnection.open({ ...this.settings, address }, { ...options, tls });
   };
 }
 

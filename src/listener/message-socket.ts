@@ -6,11 +6,12 @@
  *   socket is read only a little ahead, and TCP holds the sender back.
  * - Messages that arrived before the peer closed can still be read.
  */
-import type { OnReadOpts, Socket } from 'node:net';
+import type { Duplex } from 'node:stream';
 import { copyBytes } from '../core/copy-bytes.js';
 import { NO_BYTES } from '../kafka/protocol/fields.js';
-import { onreadOf } from '../source/remote/socket-reads.js';
-import { KEEP_ALIVE_MS, LINGER_MS_MAX, SMALL_MESSAGE_BYTES, TRANSFER_STEP_BYTES } from './limits.js';
+import type { Receiver } from '../source/remote/socket-reads.js';
+import { afterLastRead } from '../source/remote/thread-socket.js';
+import { LINGER_MS_MAX, SMALL_MESSAGE_BYTES, TRANSFER_STEP_BYTES } from './limits.js';
 import { ConnectionFault } from './connection-fault.js';
 import type { PooledBuffer, MessageMemory } from './message-memory.js';
 
@@ -22,11 +23,11 @@ const COPIED_BYTES_MAX = 4000;
 /** The first two bytes of a TLS alert and of a TLS handshake. */
 const TLS_STARTS = new Set([0x1503, 0x1603]);
 
-export interface MessageSocketOptions {
+export interface MessageSocketOptions<Socket> {
   readonly peer: 'client' | 'broker';
   readonly memory: MessageMemory;
-  /** A new socket should use `onread`: large messages then get to their memory without a new buffer for each read. */
-  open(onread: OnReadOpts): Socket;
+  /** A new socket should use `receiver`: large messages then get to their memory without a new buffer for each read. */
+  open(receiver: Receiver): Socket;
 }
 
 /** A message that is partly read or written. */
@@ -46,30 +47,27 @@ interface Reading {
   stopWaiting?: () => void;
 }
 
-export class MessageSocket {
+export class MessageSocket<Socket extends Duplex = Duplex> {
   readonly socket: Socket;
   /** The socket's first error, for the log. */
   error: NodeJS.ErrnoException | undefined;
-  private readonly options: MessageSocketOptions;
+  private readonly options: MessageSocketOptions<Socket>;
   private readonly lengthField = Buffer.alloc(LENGTH_BYTES);
   private unread: Buffer = NO_BYTES;
   private reading: Reading | undefined;
   private writing: Transfer | undefined;
 
-  constructor(options: MessageSocketOptions) {
+  constructor(options: MessageSocketOptions<Socket>) {
     this.options = options;
-    this.socket = options.open(
-      onreadOf({
-        aheadBytes: SMALL_MESSAGE_BYTES,
-        unfilled: () => this.reading?.pooled?.bytes.subarray(this.reading.transfer.moved),
-        advance: (bytes) => this.reading && this.advance(this.reading, bytes),
-        receive: (chunk) => {
-          this.receive(chunk);
-          if (this.hasUnread && this.unread.buffer === chunk.buffer) this.unread = Buffer.from(this.unread);
-        },
-      }),
-    );
-    this.socket.setNoDelay(true).setKeepAlive(true, KEEP_ALIVE_MS);
+    this.socket = options.open({
+      aheadBytes: SMALL_MESSAGE_BYTES,
+      unfilled: () => this.reading?.pooled?.bytes.subarray(this.reading.transfer.moved),
+      advance: (bytes) => this.reading && this.advance(this.reading, bytes),
+      receive: (chunk) => {
+        this.receive(chunk);
+        if (this.hasUnread && this.unread.buffer === chunk.buffer) this.unread = Buffer.from(this.unread);
+      },
+    });
     this.socket.on('data', (chunk: Buffer) => this.receive(chunk));
     this.socket.on('error', (error) => (this.error ??= error));
     this.socket.on('close', () => this.consume());
@@ -215,7 +213,7 @@ export class MessageSocket {
     const { reading } = this;
     this.reading = undefined;
     reading?.stopWaiting?.();
-    reading?.pooled?.release();
+    if (reading?.pooled !== undefined) afterLastRead(this.socket, reading.pooled.release);
     reading?.resolve(undefined);
   }
 }

@@ -20,6 +20,7 @@ import { LOGIN_APIS } from '../kafka/protocol/apis.js';
 import { METADATA, SASL_AUTHENTICATE, SASL_LIFE_FROM } from '../kafka/protocol/messages.js';
 import {
   GREETING_MS_MAX,
+  KEEP_ALIVE_MS,
   ROOM_BYTES_MIN,
   ROOM_SHARE_MAX,
   SMALL_MESSAGE_BYTES,
@@ -107,7 +108,7 @@ export class Relay {
   private readonly context: RelayContext;
   private readonly route: PortRoute;
   private readonly address: string;
-  private readonly client: MessageSocket;
+  private readonly client: MessageSocket<Socket>;
   private readonly gone = new AbortController();
   private readonly rights: Rights;
   private readonly identity: ClientIdentity;
@@ -145,6 +146,7 @@ export class Relay {
     this.subject = subject;
     this.identity = new ClientIdentity(this.address, subject);
     this.audit = context.audit && new ConnectionAudit(context.audit, context.settings.stream, this.identity);
+    socket.setNoDelay(true).setKeepAlive(true, KEEP_ALIVE_MS);
     this.client = new MessageSocket({ peer: 'client', memory: context.requests, open: () => socket });
     socket.on('close', () => this.endIfAbandoned());
   }
@@ -579,7 +581,7 @@ export class Relay {
     const broker = new BrokerSocket({
       peer: 'broker',
       memory: replies,
-      open: (onread) => dial(address, onread, settle, this.login?.certificate).once('close', settle),
+      open: (receiver) => dial(address, receiver, settle, this.login?.certificate).once('close', settle),
     });
     this.broker = broker;
     const timer = setTimeout(() => broker.destroy(), BROKER_CONNECT_MS_MAX);

@@ -1,7 +1,8 @@
 /** Sets up plain or TLS connections, from clients and to brokers. */
 import { constants } from 'node:crypto';
-import { connect as connectTcp, isIP, type OnReadOpts, type Socket } from 'node:net';
-import { connect as connectTls, createSecureContext, createServer, type SecureContextOptions } from 'node:tls';
+import type { Socket } from 'node:net';
+import type { Duplex } from 'node:stream';
+import { createServer, type SecureContextOptions } from 'node:tls';
 import { CertifiedNames } from '../config/certified-names.js';
 import { FollowedFiles } from '../config/followed-files.js';
 import { followedTls } from '../config/followed-tls.js';
@@ -10,6 +11,9 @@ import type { Renewals } from '../config/renewals.js';
 import { subjectOf } from '../config/subject.js';
 import { readTlsFiles } from '../config/tls-files.js';
 import { onceForEach } from '../core/once-for-each.js';
+import { connectBroker } from '../source/remote/connect-broker.js';
+import type { Receiver } from '../source/remote/socket-reads.js';
+import { SocketThreads } from '../source/remote/socket-threads.js';
 import type { BrokerAddress } from './exchange.js';
 
 /**
@@ -18,10 +22,10 @@ import type { BrokerAddress } from './exchange.js';
  */
 export type Dial = (
   address: BrokerAddress,
-  onread: OnReadOpts,
+  receiver: Receiver,
   onReady: () => void,
   certificate?: SecureContextOptions,
-) => Socket;
+) => Duplex;
 
 /** What a client has shown in its handshake. */
 interface Handshake {
@@ -51,16 +55,22 @@ export function reset(socket: Socket): void {
   if (socket.writable) (CARRIERS.get(socket) ?? socket).resetAndDestroy();
 }
 
-export function dialerOf({ broker: { tls } }: ListenerSettings): Dial {
-  if (tls === undefined) return (address, onread, onReady) => connectTcp({ ...address, onread }, onReady);
-  const files = followedTls('kafka.broker', tls);
-  const contextsOf = onceForEach(({ ca }: SecureContextOptions) =>
-    onceForEach(({ cert, key }: SecureContextOptions) => createSecureContext({ ca, cert, key })),
+/**
+ * A client's connection has that client's login, so it can't be replaced once its replies turn out to be large. It gets
+ * a socket thread from the start if views are fetched over it. With `kafka.fetch_once`, their readers ask the broker only
+ * small questions.
+ */
+export function dialerOf({ broker, fetch_once }: ListenerSettings): Dial {
+  const files = broker.tls && followedTls('kafka.broker', broker.tls);
+  const optionsOf = onceForEach(({ ca }: SecureContextOptions) =>
+    onceForEach(({ cert, key }: SecureContextOptions): SecureContextOptions => ({ ca, cert, key })),
   );
-  return ({ host, port }, _onread, onReady, certificate = files.value) => {
-    const secureContext = contextsOf(files.value)(certificate);
-    // TLS server names must be host names, not IP addresses.
-    return connectTls({ host, port, secureContext, ...(isIP(host) === 0 ? { servername: host } : {}) }, onReady);
+  return ({ host, port }, receiver, onReady, certificate) => {
+    const tls = files && optionsOf(files.value)(certificate ?? files.value);
+    const threads = fetch_once ? undefined : SocketThreads.available;
+    const endpoint = { host, port, tls };
+    const socket: Duplex = threads?.connect(endpoint, receiver) ?? connectBroker(endpoint, tls ? undefined : receiver);
+    return socket.once(tls ? 'secureConnect' : 'connect', onReady);
   };
 }
 

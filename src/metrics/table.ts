@@ -207,6 +207,8 @@ export const METRICS = {
   }),
   workers: gauge('Worker threads', { state: ['busy', 'idle'] }),
   worker_restarts_total: counter('Workers replaced', { reason: ['crashed', 'out_of_memory', 'killed'] }),
+  socket_thread_busy_seconds_total: counter("Time that each thread for brokers' replies was busy", { thread: [] }),
+  socket_thread_restarts_total: counter("Threads for brokers' replies that died or couldn't start"),
 } as const satisfies Record<string, MetricRow>;
 
 export type MetricName = keyof typeof METRICS;

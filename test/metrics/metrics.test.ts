@@ -100,6 +100,8 @@ const CONTRACT_NAMES = [
   'audit_write_failures_total',
   'workers',
   'worker_restarts_total',
+  'socket_thread_busy_seconds_total',
+  'socket_thread_restarts_total',
   'catalog_reads_total',
   'catalog_up',
   'catalog_grace_left_seconds',

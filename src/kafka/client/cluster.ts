@@ -156,8 +156,8 @@ export class Cluster extends Retries {
   /** Leaves the address out of its faults. */
   private async askOne<Answer>(address: BrokerAddress, question: BrokerQuestion<Answer>, line = ''): Promise<Answer> {
     const { host, port } = address;
-    const open = async (): Promise<BrokerConnection> =>
-      BrokerConnection.open({ host, port }, { ...this.options, tls: await currentTls(this.tls) });
+    const open = async (wantsThread: boolean): Promise<BrokerConnection> =>
+      BrokerConnection.open({ host, port }, { ...this.options, wantsThread, tls: await currentTls(this.tls) });
     const connection = await this.connections.get(`${addressText(address)} ${line}`, open);
     return connection.ask(question, (ms) => this.noteThrottle(ms));
   }

@@ -17,6 +17,7 @@ import { type LoginAdvice, prepareLogin } from '../../kafka/client/login.js';
 import type { AskBroker } from '../../kafka/client/questions.js';
 import { RENEWAL_SHARE } from '../../kafka/client/tokens.js';
 import { BrokerFault } from '../../source/remote/retries.js';
+import type { ThreadSocket } from '../../source/remote/thread-socket.js';
 import { ConnectionFault } from '../connection-fault.js';
 import type { MessageSocket } from '../message-socket.js';
 import { questionAfter, replyBody, type Request } from '../request.js';
@@ -119,7 +120,7 @@ function unlisted(subject: string, table: LoginTable): string {
  * signature algorithms only from that question, so it has none without it.
  */
 function checkCertificateUse({ socket }: MessageSocket): 0 {
-  if ((socket as TLSSocket).getSharedSigalgs().length > 0) return 0;
+  if ((socket as TLSSocket | ThreadSocket).getSharedSigalgs().length > 0) return 0;
   throw new BrokerFault("doesn't ask for a certificate. Set ssl.client.auth=required on its port");
 }
 

@@ -79,5 +79,10 @@ function collectIfGrown(): void {
   lowBytes = Math.min(lowBytes, arrayBuffers);
   if (arrayBuffers - lowBytes < GROWTH_BYTES_MAX) return;
   lowBytes = arrayBuffers;
+  startCollection();
+}
+
+/** Has the calling thread collect its garbage soon. */
+export function startCollection(): void {
   Buffer.allocUnsafeSlow(GROWTH_BYTES_MAX + MIB);
 }

@@ -4,23 +4,33 @@
  *
  * Bodies are received into shared memory, so that a worker gets fetched records without another copy.
  *
- * Invariant: the first failure closes the connection and fails every request.
+ * A connection begins on the main thread, where small replies are quickest. One that turns out to carry many large ones
+ * is replaced by one on a socket thread, because Node can't move an open TLS socket.
+ *
+ * Invariants:
+ * - The first failure closes the connection and fails every request.
+ * - Once a request has failed, nothing writes into the memory of its reply.
  */
-import { connect as connectTcp, isIP, type Socket } from 'node:net';
-import { connect as connectTls, type SecureContextOptions } from 'node:tls';
+import type { Duplex } from 'node:stream';
+import type { SecureContextOptions } from 'node:tls';
 import { PROCESS_CLOCK } from '../../core/clock.js';
 import { copyBytes } from '../../core/copy-bytes.js';
 import { BROKER_ANSWER_MS_MAX, BROKER_CONNECT_MS_MAX } from '../../core/limits/broker-limits.js';
-import { BROKER_IDLE_MS_MAX, BROKER_KEEP_ALIVE_MS } from '../../core/limits/broker-limits.js';
+import { BROKER_IDLE_MS_MAX } from '../../core/limits/broker-limits.js';
 import { type TlsAdvice, tlsTrouble } from '../../core/tls/diagnosis.js';
+import { connectBroker } from './connect-broker.js';
 import { replyMemory } from './reply-memory.js';
 import { BrokerFault } from './retries.js';
-import { onreadOf } from './socket-reads.js';
+import type { Receiver } from './socket-reads.js';
+import { SocketThreads } from './socket-threads.js';
+import { afterLastRead, ThreadSocket } from './thread-socket.js';
 
 export interface SocketOptions {
   /** With the files already read. */
   readonly tls: SecureContextOptions | undefined;
   readonly answerMsMax?: number;
+  /** True to open it on a socket thread, if there can be one. */
+  readonly wantsThread?: boolean;
 }
 
 export interface Reply {
@@ -41,6 +51,12 @@ interface Waiting {
 /** The first read of a reply. Small replies come whole with it, and a large one has little to copy. */
 const AHEAD_BYTES = 16 * 1024;
 
+/** From this size on, reading a reply costs the main thread clearly more than the messages to and from a thread. */
+const LARGE_REPLY_BYTES = 256 * 1024;
+
+/** A move costs a handshake and a login. This much in large replies has cost about the same, and promises more. */
+const MOVE_AFTER_BYTES = 8 * 1024 * 1024;
+
 export abstract class ReplySocket {
   /** The size of the next reply's header. */
   protected abstract headerBytes: number;
@@ -50,12 +66,13 @@ export abstract class ReplySocket {
   protected replies = 0;
   /** True if the broker has ended the connection. */
   protected hasHungUp = false;
-  private readonly socket: Socket;
+  private readonly socket: Duplex;
   private readonly answerMsMax: number;
   private readonly waiting: Waiting[] = [];
   /** Runs for the first request that waits. The others can't be answered before it. */
   private answerTimer: NodeJS.Timeout | undefined;
   private answeredAtMs = Infinity;
+  private largeRepliesBytes = 0;
   private isReplaced = false;
   private isInHandshake = false;
   private fault: BrokerFault | undefined;
@@ -64,19 +81,17 @@ export abstract class ReplySocket {
   /** Bytes of the header, or of the body after it, that have arrived. */
   private arrived = 0;
 
-  protected constructor({ host, port }: { host: string; port: number }, { tls, answerMsMax }: SocketOptions) {
+  protected constructor({ host, port }: { host: string; port: number }, options: SocketOptions) {
+    const { tls, answerMsMax, wantsThread } = options;
     this.answerMsMax = answerMsMax ?? BROKER_ANSWER_MS_MAX;
-    // TLS server names must be host names, not IP addresses.
-    const servername = isIP(host) === 0 ? { servername: host } : {};
-    const onread = onreadOf({
+    const receiver: Receiver = {
       aheadBytes: AHEAD_BYTES,
       unfilled: () => this.body?.subarray(this.arrived),
       advance: (bytes) => this.advance(bytes),
       receive: (chunk) => this.receive(chunk),
-    });
-    const place = { host, port, onread };
-    this.socket = tls === undefined ? connectTcp(place) : connectTls({ ...tls, ...place, ...servername });
-    this.socket.setNoDelay(true).setKeepAlive(true, BROKER_KEEP_ALIVE_MS);
+    };
+    const threads = wantsThread ? SocketThreads.available : undefined;
+    this.socket = threads?.connect({ host, port, tls }, receiver) ?? connectBroker({ host, port, tls }, receiver);
     this.socket.on('connect', () => (this.isInHandshake = tls !== undefined));
     this.socket.on('secureConnect', () => (this.isInHandshake = false));
     this.socket.on('error', (error: NodeJS.ErrnoException) => this.end(this.faultOf(error)));
@@ -87,6 +102,12 @@ export abstract class ReplySocket {
   get isUsable(): boolean {
     const isStale = this.waiting.length === 0 && PROCESS_CLOCK.nowMs() - this.answeredAtMs >= BROKER_IDLE_MS_MAX;
     return this.fault === undefined && !isStale;
+  }
+
+  /** True if a connection on a socket thread should take its place. */
+  get shouldMove(): boolean {
+    const isHeavy = this.largeRepliesBytes >= MOVE_AFTER_BYTES;
+    return isHeavy && !(this.socket instanceof ThreadSocket) && SocketThreads.available !== undefined;
   }
 
   /** Ends it; requests that wait for their reply fail. */
@@ -144,7 +165,9 @@ export abstract class ReplySocket {
     this.fault = fault;
     this.socket.destroy();
     clearTimeout(this.answerTimer);
-    for (const { reject } of this.waiting.splice(0)) reject(fault);
+    afterLastRead(this.socket, () => {
+      for (const { reject } of this.waiting.splice(0)) reject(fault);
+    });
     return fault;
   }
 
@@ -193,6 +216,7 @@ export abstract class ReplySocket {
   private answer(reply: Reply): void {
     this.header = this.body = undefined;
     this.replies += 1;
+    if (reply.body.length >= LARGE_REPLY_BYTES) this.largeRepliesBytes += reply.body.length;
     this.answeredAtMs = PROCESS_CLOCK.nowMs();
     const asked = this.waiting.shift()!;
     clearTimeout(this.answerTimer);
@@ -211,20 +235,22 @@ export abstract class ReplySocket {
   }
 }
 
-/** Keeps one connection for each key. One that can't be used any more is replaced when it is needed. */
+/** Keeps one connection for each key. One that can't be used any more, or should move, is replaced when it is needed. */
 export class ConnectionPool<Connection extends ReplySocket> {
   private readonly all = new Map<string, Promise<Connection>>();
 
-  async get(key: string, open: () => Promise<Connection>): Promise<Connection> {
+  async get(key: string, open: (wantsThread: boolean) => Promise<Connection>): Promise<Connection> {
     const existing = this.all.get(key);
+    let wantsThread = false;
     if (existing !== undefined) {
       const connection = await existing;
-      if (connection.isUsable) return connection;
+      wantsThread = connection.shouldMove;
+      if (connection.isUsable && !wantsThread) return connection;
       // Another caller has already replaced the connection.
       if (this.all.get(key) !== existing) return this.get(key, open);
       connection.closeWhenIdle();
     }
-    const opened = open();
+    const opened = open(wantsThread);
     this.all.set(key, opened);
     try {
       return await opened;

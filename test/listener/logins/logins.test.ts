@@ -8,8 +8,10 @@ import type { ConnectionOptions, TLSSocket, TlsOptions } from 'node:tls';
 import { afterAll, describe, expect, test } from 'vitest';
 import { SASL_AUTHENTICATE, SASL_HANDSHAKE } from '../../../src/kafka/protocol/messages.js';
 import { type Identity, issueIdentity, makeIdentity } from '../../support/certificates.js';
+import { useSocketThread } from '../../support/socket-thread.js';
 import { HOST, listenTo, loginOf, MockBroker, portOf, RawClient, reply, text, until } from '../relay/stage.js';
 
+useSocketThread();
 const folder = mkdtempSync(join(tmpdir(), 'winnow-logins-'));
 afterAll(() => rmSync(folder, { recursive: true }));
 const issuer = issueIdentity(folder, 'issuer', '/CN=issuer');

@@ -1,0 +1,172 @@
+/**
+ * Starts and replaces the threads that read and decrypt brokers' replies, and spreads sockets over them. Like the memory
+ * for replies, they serve all of the process's clients of brokers.
+ *
+ * Invariants:
+ * - A thread starts only when a socket needs it.
+ * - It keeps the process alive exactly while it has a socket, as that socket would on the main thread.
+ * - If it dies, its sockets fail like lost connections, but only once it can't write into shared memory any more.
+ */
+import type { SecureContextOptions } from 'node:tls';
+import type { Worker } from 'node:worker_threads';
+import { PROCESS_CLOCK } from '../../core/clock.js';
+import { onceForEach } from '../../core/once-for-each.js';
+import type { Endpoint } from './connect-broker.js';
+import type { Receiver } from './socket-reads.js';
+import type { FromThread, ToThread } from './socket-thread.js';
+import { type SocketOrder, ThreadSocket } from './thread-socket.js';
+
+/** Reading and decrypting a record takes about half as long as filtering it. */
+const WORKERS_PER_THREAD = 2;
+
+/** Each decrypts some 5 Gbit/s, so this many outrun most networks. */
+const THREADS_MAX = 8;
+
+/** A thread's objects die young, so a larger space for them would only cost memory. */
+const YOUNG_MIB_MAX = 3;
+
+/**
+ * A thread keeps shared memory alive until it collects garbage, and makes too little to do that in time. So it is told
+ * to after it has seen this much new memory. That takes it a few ms. Memory that is reused counts once.
+ */
+const UNCOLLECTED_BYTES_MAX = 24 * 1024 * 1024;
+
+/** After a thread has failed to start, new sockets stay on the main thread for longer than any request is retried. */
+const START_PAUSE_MS = 60_000;
+
+const LOST = { code: undefined, message: 'Winnow lost the thread of this connection' };
+
+export interface SocketThreadsOptions {
+  /** The size of the pool that the threads feed. */
+  readonly workers: number;
+  /** No thread starts for this long. */
+  readonly delayMs?: number;
+  /** Called when a thread has died or couldn't start. */
+  onLost(fault: Error): void;
+}
+
+interface Thread {
+  readonly worker: Worker;
+  readonly sockets: Map<number, ThreadSocket>;
+  readonly seenMemory: WeakSet<ArrayBufferLike>;
+  uncollectedBytes: number;
+}
+
+/** The owners that haven't closed theirs. A process usually has one: a service, or a long command. */
+const opened = new Set<SocketThreads>();
+
+let lastId = 0;
+const tlsIdOf = onceForEach((_tls: SecureContextOptions) => String((lastId += 1)));
+
+export class SocketThreads {
+  readonly #options: SocketThreadsOptions;
+  /** A place is empty until its thread is needed, and after that has died. */
+  readonly #threads: (Thread | undefined)[];
+  #pausedUntilMs: number;
+  #losses = 0;
+
+  /** They are {@link SocketThreads.available} after the delay, and until `close`. */
+  constructor(options: SocketThreadsOptions) {
+    this.#options = options;
+    this.#threads = Array.from({ length: Math.min(Math.ceil(options.workers / WORKERS_PER_THREAD), THREADS_MAX) });
+    this.#pausedUntilMs = PROCESS_CLOCK.nowMs() + (options.delayMs ?? 0);
+    opened.add(this);
+  }
+
+  /** Undefined if sockets must stay on the main thread. */
+  static get available(): SocketThreads | undefined {
+    return [...opened].findLast((threads) => PROCESS_CLOCK.nowMs() >= threads.#pausedUntilMs);
+  }
+
+  /** How many threads have died or couldn't start. */
+  get losses(): number {
+    return this.#losses;
+  }
+
+  /** How long the event loop of each place's thread has been active. */
+  get busyMs(): (number | undefined)[] {
+    return this.#threads.map((thread) => thread?.worker.performance.eventLoopUtilization().active);
+  }
+
+  /** Opens a socket on the thread that has the fewest. Returns undefined if the system refuses a new thread. */
+  connect(endpoint: Endpoint, receiver: Receiver): ThreadSocket | undefined {
+    const loads = this.#threads.map((thread) => thread?.sockets.size ?? 0);
+    const place = loads.indexOf(Math.min(...loads));
+    const thread = (this.#threads[place] ??= this.#start(place));
+    if (thread === undefined) return undefined;
+    const id = (lastId += 1);
+    const socket = new ThreadSocket(receiver, (order) => post(thread, id, order));
+    const [{ aheadBytes }, tlsId] = [receiver, endpoint.tls && tlsIdOf(endpoint.tls)];
+    thread.sockets.set(id, socket);
+    thread.worker.ref();
+    thread.worker.postMessage([id, { kind: 'open', endpoint, tlsId, aheadBytes }] satisfies ToThread, []);
+    return socket;
+  }
+
+  /** Each thread ends with its last socket. */
+  close(): void {
+    opened.delete(this);
+    for (const thread of this.#threads) if (thread !== undefined) this.#releaseIfIdle(thread);
+  }
+
+  #start(place: number): Thread | undefined {
+    let worker: Worker;
+    try {
+      worker = newWorker();
+    } catch (thrown) {
+      return void this.#noteLoss(thrown as Error, false);
+    }
+    const thread: Thread = { worker, sockets: new Map(), seenMemory: new WeakSet(), uncollectedBytes: 0 };
+    let hasStarted = false;
+    let fault: Error | undefined;
+    worker.on('message', (message: FromThread) => {
+      if (message === 'ready') return void (hasStarted = true);
+      const [id, event] = message;
+      thread.sockets.get(id)!.handle(event);
+      if (event.kind !== 'close') return;
+      thread.sockets.delete(id);
+      this.#releaseIfIdle(thread);
+    });
+    worker.on('error', (error: Error) => (fault = error));
+    // Node emits a thread's last messages before this.
+    worker.on('exit', (code) => {
+      this.#threads[place] = undefined;
+      if (opened.has(this)) this.#noteLoss(fault ?? new Error(`the thread exited with code ${code}`), hasStarted);
+      for (const socket of thread.sockets.values()) socket.handle({ kind: 'close', error: LOST });
+    });
+    return thread;
+  }
+
+  #releaseIfIdle({ worker, sockets }: Thread): void {
+    if (sockets.size > 0) return;
+    if (opened.has(this)) worker.unref();
+    else void worker.terminate();
+  }
+
+  #noteLoss(fault: Error, hasStarted: boolean): void {
+    if (!hasStarted) this.#pausedUntilMs = PROCESS_CLOCK.nowMs() + START_PAUSE_MS;
+    this.#losses += 1;
+    this.#options.onLost(fault);
+  }
+}
+
+/** A short command doesn't even load Node's code for threads. */
+function newWorker(): Worker {
+  const threads = process.getBuiltinModule('node:worker_threads');
+  const resourceLimits = { maxYoungGenerationSizeMb: YOUNG_MIB_MAX };
+  return new threads.Worker(new URL('socket-thread.js', import.meta.url), { resourceLimits });
+}
+
+function post(thread: Thread, id: number, order: SocketOrder): void {
+  if (order.kind === 'read' && order.into !== undefined) noteMemory(thread, order.into.buffer);
+  thread.worker.postMessage([id, order] satisfies ToThread, order.kind === 'write' ? [order.bytes.buffer] : []);
+}
+
+function noteMemory(thread: Thread, memory: ArrayBufferLike): void {
+  if (thread.seenMemory.has(memory)) return;
+  thread.seenMemory.add(memory);
+  thread.uncollectedBytes += memory.byteLength;
+  if (thread.uncollectedBytes < UNCOLLECTED_BYTES_MAX) return;
+  thread.uncollectedBytes = 0;
+  thread.worker.postMessage('collect' satisfies ToThread, []);
+}

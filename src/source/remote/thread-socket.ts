@@ -1,0 +1,122 @@
+/**
+ * The main thread's end of a socket that another thread reads, writes and decrypts (`socket-thread.ts`).
+ *
+ * That thread knows no protocol. It posts what it reads until that adds up to `aheadBytes`, and then waits. By then the
+ * receiver has checked the length of a large reply and found shared memory for it, and the thread fills the rest:
+ *
+ *   thread  bytes (16 KiB), waits                    filled (4 MiB)  bytes (90)  bytes (90) …
+ *   main                           read into memory
+ *
+ * Invariants:
+ * - A paused socket lets the thread wait, so TCP holds the broker back.
+ * - The thread may write into the receiver's memory until `close` is emitted, even after `destroy`.
+ */
+import { Duplex } from 'node:stream';
+import { copyBytes } from '../../core/copy-bytes.js';
+import type { Receiver } from './socket-reads.js';
+
+export type SocketOrder =
+  | { readonly kind: 'write'; readonly bytes: Uint8Array<ArrayBuffer> }
+  | { readonly kind: 'read'; readonly into: Uint8Array | undefined }
+  | { readonly kind: 'destroy' };
+
+export type SocketEvent =
+  | { readonly kind: 'connect' | 'written' }
+  | { readonly kind: 'secureConnect'; readonly sigalgs: string[] }
+  | { readonly kind: 'bytes'; readonly bytes: Uint8Array; readonly isWaiting: boolean }
+  | { readonly kind: 'filled'; readonly length: number }
+  /** The error is plain data, because an `Error` loses its code between threads. */
+  | { readonly kind: 'close'; readonly error: Pick<NodeJS.ErrnoException, 'code' | 'message'> | undefined };
+
+export class ThreadSocket extends Duplex {
+  readonly #receiver: Receiver;
+  readonly #post: (order: SocketOrder) => void;
+  #sigalgs: string[] = [];
+  #isThreadWaiting = false;
+  #isThreadDone = false;
+  #onWritten: (() => void) | undefined;
+  #onThreadDone: (() => void) | undefined;
+
+  constructor(receiver: Receiver, post: (order: SocketOrder) => void) {
+    super();
+    this.#receiver = receiver;
+    this.#post = post;
+  }
+
+  /** As that of a `TLSSocket`. */
+  getSharedSigalgs(): string[] {
+    return this.#sigalgs;
+  }
+
+  /** Takes the thread's next event. The last one is `close`. */
+  handle(event: SocketEvent): void {
+    if (this.destroyed && event.kind !== 'close') return;
+    switch (event.kind) {
+      case 'connect':
+        return void this.emit('connect');
+      case 'secureConnect':
+        this.#sigalgs = event.sigalgs;
+        return void this.emit('secureConnect');
+      case 'written':
+        return this.#endWrite();
+      case 'bytes':
+        this.#receiver.receive(Buffer.from(event.bytes.buffer, event.bytes.byteOffset, event.bytes.length));
+        this.#isThreadWaiting = event.isWaiting;
+        return this.#readOn();
+      case 'filled':
+        return this.#receiver.advance(event.length);
+      case 'close':
+        this.#isThreadDone = true;
+        this.#onThreadDone?.();
+        this.destroy(event.error && Object.assign(new Error(event.error.message), event.error));
+        // A write that has failed ends after `error`, so that its caller can see why.
+        process.nextTick(() => this.#endWrite());
+    }
+  }
+
+  override resume(): this {
+    super.resume();
+    this.#readOn();
+    return this;
+  }
+
+  /** Bytes go to the receiver, and never through the stream. */
+  override _read(): void {}
+
+  override _writev(parts: { chunk: Buffer }[], done: () => void): void {
+    const bytes = Buffer.allocUnsafeSlow(parts.reduce((sum, { chunk }) => sum + chunk.length, 0));
+    let at = 0;
+    for (const { chunk } of parts) {
+      copyBytes(chunk, bytes, at);
+      at += chunk.length;
+    }
+    this.#onWritten = done;
+    this.#post({ kind: 'write', bytes });
+  }
+
+  override _destroy(error: Error | null, done: (error: Error | null) => void): void {
+    if (this.#isThreadDone) return done(error);
+    this.#onThreadDone = () => done(error);
+    this.#post({ kind: 'destroy' });
+  }
+
+  #endWrite(): void {
+    const done = this.#onWritten;
+    this.#onWritten = undefined;
+    done?.();
+  }
+
+  #readOn(): void {
+    if (!this.#isThreadWaiting || this.isPaused() || this.destroyed) return;
+    this.#isThreadWaiting = false;
+    const unfilled = this.#receiver.unfilled();
+    // The thread would fill a mere copy of memory that isn't shared, so it goes on posting those bytes.
+    this.#post({ kind: 'read', into: unfilled?.buffer instanceof SharedArrayBuffer ? unfilled : undefined });
+  }
+}
+
+/** Calls `release` as soon as a destroyed socket can no longer write into its receiver's memory. */
+export function afterLastRead(socket: Duplex, release: () => void): void {
+  if (socket instanceof ThreadSocket && !socket.closed) socket.once('close', release);
+  else release();
+}
