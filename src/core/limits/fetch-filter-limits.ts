@@ -10,8 +10,26 @@ export const FETCH_FILTER_MS_MAX = 2000;
 export const FETCH_FILTER_JOBS_MAX = 64;
 export const FETCH_TASK_BYTES = 4 * MIB;
 
-/** Fewer bytes aren't compressed. The call would cost more than the few bytes that it saves. */
+/** With `keep`, fewer bytes aren't compressed, because they would hardly shrink. */
 export const PACKED_BYTES_MIN = 256;
+
+/** The same for `auto`. A round has hundreds of smaller batches, and a codec's fixed cost for each would add latency. */
+export const AUTO_PACKED_BYTES_MIN = 2 * KIB;
+
+/**
+ * A batch with this many plain bytes takes no matches of further fetched batches. A larger one would compress only a few
+ * percent better, and fit fewer fetch sizes.
+ */
+export const JOINED_BYTES_MAX = 64 * KIB;
+
+/** A fetched batch that matches whole isn't joined if it has this many plain bytes, and so needn't be compressed again. */
+export const WHOLE_BATCH_BYTES_MIN = 8 * KIB;
+
+/**
+ * Over clients' connections, a joined batch spans no more fetched bytes. A follower whose fetch ends inside it fetches that
+ * part again, which is then at most a quarter of the clients' default size.
+ */
+export const JOINED_SPAN_BYTES_MAX = 256 * KIB;
 
 /** The memory that a worker keeps for writing filtered batches. It is as much as one pass writes for its followers. */
 export const SPARE_BATCH_BYTES_MAX = 8 * MIB;

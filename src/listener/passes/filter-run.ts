@@ -116,10 +116,10 @@ export class FilterRun {
   }
 
   /** For its next pass. */
-  terms(): LeaderTerms {
-    const { lastOffset } = this.unjudged.batches;
-    const skips = this.request.skips?.filter((offset) => offset >= this.next && offset <= lastOffset) ?? [];
-    return { skips, room: this.#room, isFirst: this.#parts.length === 0, caution: this.#caution };
+  terms(lastOffset: number): LeaderTerms {
+    const { batches } = this.unjudged;
+    const skips = this.request.skips?.filter((offset) => offset >= this.next && offset <= batches.lastOffset) ?? [];
+    return { lastOffset, skips, room: this.#room, isFirst: this.#parts.length === 0, caution: this.#caution };
   }
 
   /** Takes the result of its own pass. If that wants schemas, the run stays running until `waitFor` is called. */
@@ -136,8 +136,13 @@ export class FilterRun {
    */
   takeShared(results: PassResults, index: number, batches: FetchedBatches): boolean {
     const same = this.unjudged.sameAs(batches);
-    const judged = results.of(index).take(this.next, same.lastOffset, this.#room, this.#counts);
-    if (judged === undefined) return false;
+    const ready = results.of(index);
+    const judged = ready.take(this.next, same.lastOffset, this.#room, this.#counts);
+    if (judged === undefined) {
+      // Its batches end inside a joined one. Its next fetch can take that whole, and then needs no pass.
+      if (this.hasMoved && ready.nextEnd(this.next) > this.unjudged.batches.lastOffset) this.#state = DONE;
+      return false;
+    }
     this.#append(judged, results, same.shift);
     this.#checkBatches();
     return true;

@@ -41,6 +41,17 @@ export class Follower {
     return pass.results?.of(this.passes.get(pass)!).lastOffset ?? pass.lastOffset;
   }
 
+  /** Returns the offset up to which a pass of its own must go from `from`, before it can follow others again. */
+  aloneUntil(from: number): number {
+    let last = Infinity;
+    for (const [pass, index] of this.passes) {
+      const isInside = pass.from < from && this.#isIn(pass, from);
+      const end = isInside && pass.results !== undefined ? pass.results.of(index).nextEnd(from - 1) : pass.from - 1;
+      if (end >= from) last = Math.min(last, end);
+    }
+    return last;
+  }
+
   join(pass: Pass, index: number): void {
     this.passes.set(pass, index);
     pass.followers.add(this);

@@ -3,6 +3,7 @@
  *
  * For example, a pass reads the batches 0–4, 5–9 and 10–14, and the filter keeps 7. There are marks at 4, 9 and 14, and
  * the filter has steps at 9 and 14. A reader at 5 gets the batch with 7, and a reader at 6 needs a pass of its own.
+ * If the filter also keeps 12, and joins it with 7, the mark at 9 is inside a step, and of no use to its readers.
  */
 import { REASON_NAMES } from '../../core/record/verdict.js';
 import { type Marker, progressBatch } from '../../kafka/client/fetched-batches.js';
@@ -19,6 +20,7 @@ import {
   STEP_BYTES_END,
   STEP_CELLS,
   STEP_DROPPED,
+  STEP_FROM,
   STEP_LAST_KEPT,
   STEP_LEFT_OUT_END,
   STEP_MATCHED,
@@ -132,6 +134,7 @@ export class ReadyBatches implements FilterResults {
     const { cells } = marks;
     const steps = EMPTY_STEP.slice();
     for (let cell = 0; cell < MARK_CELLS; cell++) steps[cell] = cells[cells.length - MARK_CELLS + cell]!;
+    steps[STEP_FROM] = steps[MARK_LAST_OFFSET]!;
     return new ReadyBatches(marks, { bytes: NO_BYTES, steps, leftOut: NO_PAIRS });
   }
 
@@ -151,9 +154,8 @@ export class ReadyBatches implements FilterResults {
    */
   take(from: number, lastMax: number, room: number, counts: FilterCounts): Judged | undefined {
     const { steps, marks } = this;
-    let step = 0;
-    while (step < steps.length && steps[step + MARK_LAST_OFFSET]! < from) step += STEP_CELLS;
-    if (step === steps.length) return undefined;
+    let step = this.#stepAt(from);
+    if (step === steps.length || steps[step + STEP_FROM]! < from) return undefined;
     const before = step === 0 ? START : step - STEP_CELLS;
     const startsAtStep = this.#lastOffsetAt(steps, before) === from - 1;
     const startCells = startsAtStep ? steps : marks.cells;
@@ -167,7 +169,7 @@ export class ReadyBatches implements FilterResults {
       last = step;
     }
     // The filter rejected all batches between its last step and the one that can't be taken.
-    const mark = step < steps.length ? marks.upTo(Math.min(lastMax, steps[step + MARK_LAST_OFFSET]! - 1)) : START;
+    const mark = step < steps.length ? marks.upTo(Math.min(lastMax, steps[step + STEP_FROM]! - 1)) : START;
     const endsAtMark = this.#lastOffsetAt(marks.cells, mark) > this.#lastOffsetAt(steps, last);
     const endCells = endsAtMark ? marks.cells : steps;
     const end = endsAtMark ? mark : last;
@@ -187,6 +189,23 @@ export class ReadyBatches implements FilterResults {
       timestamp: endCells[end + MARK_TIMESTAMP]!,
       marks,
     };
+  }
+
+  /** Returns the first offset from `offset` on at which a reader's part can end. The filter must have judged `offset`. */
+  nextEnd(offset: number): number {
+    const { steps, marks } = this;
+    const step = this.#stepAt(offset);
+    const before = marks.upTo(offset - 1);
+    const marked = marks.cells[(before === START ? 0 : before + MARK_CELLS) + MARK_LAST_OFFSET] ?? Infinity;
+    return marked < steps[step + STEP_FROM]! ? marked : steps[step + MARK_LAST_OFFSET]!;
+  }
+
+  /** Returns the first step that doesn't end before `offset`. */
+  #stepAt(offset: number): number {
+    const { steps } = this;
+    let step = 0;
+    while (step < steps.length && steps[step + MARK_LAST_OFFSET]! < offset) step += STEP_CELLS;
+    return step;
   }
 
   #lastOffsetAt(cells: ArrayLike<number>, at: number): number {

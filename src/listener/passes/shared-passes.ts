@@ -77,12 +77,13 @@ export class SharedPasses {
   /** Plans the next pass of a run that hasn't ended. The caller must call `release` before `ended` resolves. */
   lead(run: FilterRun, ended: Promise<void>): PlannedPass {
     const { request, unjudged, filter } = run;
-    const leader = run.terms();
+    const followers = this.followersOf(request);
+    const leader = run.terms(followers.get(readerOf(run))?.aloneUntil(run.next) ?? Infinity);
     // With skips or acquired ranges, even the same filter would keep other records.
     const isSpecial = run.isAlone || run.hasDenials || request.acquired !== undefined || leader.skips.length > 0;
     // Every turn would copy a huge batch again.
     const isHuge = unjudged.batches.endOf(unjudged.at) - unjudged.at > SHARED_LAG_BYTES_MAX;
-    const expected = isSpecial || isHuge ? [] : this.expected(this.followersOf(request), unjudged, readerOf(run));
+    const expected = isSpecial || isHuge ? [] : this.expected(followers, unjudged, readerOf(run));
     const { stream, topic, partition, compression, acquired } = request;
     const { batches, at, next: from } = unjudged;
     const programs = this.programs.of(stream, topic);

@@ -22,7 +22,7 @@ export interface ViewPass extends ProgramPass {
   readonly from: number;
   readonly at: number;
   /** See `PassJob`. */
-  readonly joins: readonly number[];
+  readonly cuts: readonly number[];
 }
 
 export type PassOutcome =
@@ -88,7 +88,7 @@ export class ViewPasses {
     const jobs: { job: ViewJob; compileMs: number }[] = [];
     let before: ViewPass | undefined;
     for (const pass of passes) {
-      const { topic, partition, compression, batches, from, at, joins } = pass;
+      const { topic, partition, compression, batches, from, at, cuts } = pass;
       if (before === undefined || !haveSameTerms(before, pass)) {
         const { program, numbers } = pass.program.programFor(pass.filters, this.#clock.nowMs());
         const { scanKey, spec, compileMs } = program;
@@ -99,7 +99,7 @@ export class ViewPasses {
       }
       const { aborted } = batches;
       const part = { partition, records: at === 0 ? batches.bytes : batches.bytes.subarray(at), from };
-      jobs.at(-1)!.job.parts.push(aborted.length + joins.length === 0 ? part : { ...part, aborted, joins });
+      jobs.at(-1)!.job.parts.push(aborted.length + cuts.length === 0 ? part : { ...part, aborted, cuts });
       before = pass;
     }
     return jobs;

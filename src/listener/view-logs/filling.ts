@@ -195,14 +195,16 @@ export class Filling {
     const { from, piece, program, compression } = slowest;
     const members: PlannedPass['members'][number][] = [];
     const whole = new Stretch([], from, piece.next, 'filtering', 0);
-    const starts = new Set<number>();
+    const edges = new Set<number>();
     for (const view of log.views) {
       const start = view.compression === compression ? view.firstWanted(from, piece.next) : undefined;
       if (start === undefined) continue;
       const own = programs.programOf(view.filter, nowMs);
       if (!this.#isInLane(own, log, piece, lane) || own !== program) continue;
-      members.push({ view, reserved: view.reserve(start, whole) });
-      if (start > from) starts.add(start);
+      const reserved = view.reserve(start, whole);
+      members.push({ view, reserved });
+      if (start > from) edges.add(start);
+      if (reserved.next < piece.next) edges.add(reserved.next);
     }
     const { batches } = piece;
     const { topic, index: partition } = log;
@@ -218,8 +220,8 @@ export class Filling {
     }
     this.#memory.hold(piece.block);
     const filters = members.map(({ view }) => view.filter);
-    const joins = [...starts].sort((one, other) => one - other);
-    return { log, piece, members, programs, program, topic, partition, compression, filters, batches, from, at, joins };
+    const cuts = [...edges].sort((one, other) => one - other);
+    return { log, piece, members, programs, program, topic, partition, compression, filters, batches, from, at, cuts };
   }
 
   /** A trial is handed to its own lane. */

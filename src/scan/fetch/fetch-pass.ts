@@ -47,6 +47,8 @@ export class FetchPass {
   /** By the filter's number in the program. PERF: a filter gets one only when it first is a candidate. */
   private readonly batchers: (FilterBatcher | undefined)[] = [];
   private readonly leader: FilterBatcher | undefined;
+  /** See `LeaderTerms.lastOffset`. */
+  private readonly lastOffset: number;
   /** How many filters haven't ended. */
   private running: number;
   private readonly compiled: CompiledFilterSet;
@@ -80,6 +82,7 @@ export class FetchPass {
     for (let filter = 0; filter < program.count; filter += 1) program.setActive(filter, false);
     for (const filter of job.filters) program.setActive(filter, true);
     this.leader = job.leader && this.batcherOf(job.filters[0]!, job.leader);
+    this.lastOffset = job.leader?.lastOffset ?? Infinity;
     this.running = job.filters.length;
   }
 
@@ -143,7 +146,7 @@ export class FetchPass {
     let end: FetchPassEnd | null = null;
     do {
       if (cursor.leftInBatch === 0) place.mark();
-      const maySkip = isPlain && !place.hasJoinsLeft && (this.isQuiet || cursor.rows.isNextRuledOut);
+      const maySkip = isPlain && !place.hasCutsLeft && (this.isQuiet || cursor.rows.isNextRuledOut);
       if (maySkip && this.skipRejected()) continue;
       const status = cursor.next();
       if (status === CURSOR_FRAME) {
@@ -160,8 +163,13 @@ export class FetchPass {
       } else {
         end = status === CURSOR_DAMAGED ? { damage: cursor.fault } : {};
       }
-    } while (end === null && !place.isFull && (control.check() === CHECK_GO_ON || this.finishesBatch()));
+    } while (end === null && this.goesOn());
     return end;
+  }
+
+  private goesOn(): boolean {
+    if (this.place.isFull || this.cursor.reachedOffset >= this.lastOffset) return false;
+    return this.control.check() === CHECK_GO_ON || this.finishesBatch();
   }
 
   /** Readers can join a pass without a leader only between two batches, so it ends there unless it is overdue. */
@@ -214,7 +222,7 @@ export class FetchPass {
     const frameBytes = frame.frameEnd - frame.frameStart;
     control.passed(frameBytes);
     if (!this.isWanted(frame.offset)) return;
-    this.place.markJoins(frame.offset);
+    this.place.markCuts(frame.offset);
     this.begin();
     const count = program.select();
     this.isQuiet = count === 0;
@@ -287,7 +295,7 @@ export class FetchPass {
   private skipRejected(): boolean {
     const { cursor, control, program } = this;
     const { table, next: from } = cursor.rows;
-    const ahead = Math.min(cursor.rowsAhead, cursor.leftInBatch);
+    const ahead = Math.min(cursor.rowsAhead, cursor.leftInBatch, this.lastOffset - cursor.reachedOffset);
     if (table === null || ahead === 0) return false;
     const end = control.rowsUntilCheck(table, from, from + ahead);
     const count = end > from ? program.skipRejected(table, cursor.bytes, from, end) : 0;

@@ -46,6 +46,8 @@ export interface LeaderTerms {
   readonly room: number;
   /** True if the leader's first record is kept even if it doesn't fit. */
   readonly isFirst: boolean;
+  /** The pass ends once it has reached this offset, because another has the leader's results from there on. */
+  readonly lastOffset?: number;
   /** True if the leader goes on after any fault, whatever its policy. The reply then has each in `faults`. */
   readonly listsFaults?: true;
   /** Set if the leader's filter has failed in these batches. The pass then has no followers. */
@@ -79,7 +81,8 @@ export const MARK_CELLS = 7;
 
 /**
  * A *step* is a mark of one filter, with more cells. A filter has one for each fetched batch in which it kept or left
- * out a record, and one where it ended. So a batch that it rejects costs it nothing.
+ * out a record, and one where it ended. So a batch that it rejects costs it nothing. Batches whose matches are joined have
+ * one step together.
  */
 export const STEP_BYTES_END = 7;
 /** The offset of the last record that was kept so far, or −1. */
@@ -89,7 +92,9 @@ export const STEP_UNEVALUATED = 10;
 export const STEP_DROPPED = 11;
 /** Where its pairs end in `FetchPassReply.leftOut`. */
 export const STEP_LEFT_OUT_END = 12;
-export const STEP_CELLS = 13;
+/** It has rejected all records between the step before and this offset. No reader can begin or end at a mark from here on. */
+export const STEP_FROM = 13;
+export const STEP_CELLS = 14;
 
 /** Why a filter goes no further. Without a member, it has no batches or no room left. */
 export interface FetchPassEnd {

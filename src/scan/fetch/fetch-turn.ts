@@ -37,7 +37,7 @@ export function runViewTask(runner: SliceRunner, task: ViewTask): ViewTaskReply 
     return result;
   };
   for (const { scanKey, spec, filters, topic, compression, parts } of task.jobs) {
-    for (const { partition, records, from, aborted = [], joins } of parts) {
+    for (const { partition, records, from, aborted = [], cuts } of parts) {
       const job: PassJob = {
         scanKey,
         spec,
@@ -51,7 +51,7 @@ export function runViewTask(runner: SliceRunner, task: ViewTask): ViewTaskReply 
         from,
         acquired: undefined,
         aborted,
-        joins,
+        cuts,
         compression,
       };
       const pass = turn.run(job, write);

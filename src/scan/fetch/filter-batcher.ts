@@ -1,8 +1,14 @@
 /**
  * Builds the Kafka batches of one filter in a fetch, as `FilterPager` builds the pages of a scan. It keeps what the
  * filter's `Output` delivers, stays within its room, and notes its steps.
+ *
+ *   no step ──a record is kept or left out──► open ──a mark──► ended
+ *                                              ▲ │ a mark, and its batch wants more
+ *                       a record that can join │ ▼
+ *                                             paused ──any other record, or the end of the pass──► ended at that mark
  */
 import { VIEW_FAULTS_MAX } from '../../core/limits/broker-limits.js';
+import { AUTO_PACKED_BYTES_MIN, JOINED_SPAN_BYTES_MAX } from '../../core/limits/fetch-filter-limits.js';
 import { PAYLOAD_BYTES_MAX } from '../../core/limits/limits.js';
 import { COSTLY_WORDS, OVERSIZED_BATCH } from '../../core/record/fault-advice.js';
 import {
@@ -21,9 +27,11 @@ import {
 import { FilteredBatches, recordsFrom } from '../../segment/kafka/filtered-batches.js';
 import type { RecordFault } from '../../source/remote/log-chunk.js';
 import type { Output } from '../output.js';
-import { type FetchPassEnd, type LeaderTerms, MARK_CELLS, MARK_FETCHED_AT, MARK_STORED_BYTES } from './fetch-task.js';
+import { type FetchPassEnd, type LeaderTerms, MARK_CELLS, MARK_LAST_OFFSET, MARK_STORED_BYTES } from './fetch-task.js';
 import type { PassPlace } from './pass-place.js';
 import type { FilterResults } from './pass-reply.js';
+
+const NONE = -1;
 
 export class FilterBatcher implements FilterResults {
   /** Null while the filter runs. */
@@ -42,8 +50,9 @@ export class FilterBatcher implements FilterResults {
   /** Where the last step ended. */
   private lastOffset: number;
   private leftOutBefore = 0;
-  /** True if a record was kept or left out since then. */
-  private isOpen = false;
+  /** STEP_FROM of the step that is open or paused, and the mark at which it is paused. */
+  private from = NONE;
+  private pausedAt = NONE;
   private lastKept = -1;
   private matched = 0;
   private unevaluated = 0;
@@ -63,7 +72,7 @@ export class FilterBatcher implements FilterResults {
 
   /** True if it has said no to every record up to the last mark, without a reason that is counted. */
   get hasRejectedAll(): boolean {
-    return this.end === null && this.steps.length === 0 && !this.isOpen;
+    return this.end === null && this.steps.length === 0 && this.from === NONE;
   }
 
   /** Handles the current record. */
@@ -86,8 +95,7 @@ export class FilterBatcher implements FilterResults {
       const facts = reason === TOO_LARGE && size > PAYLOAD_BYTES_MAX && { detail: `the payload has ${size} bytes` };
       return this.stop({ fault: { offset: frame.offset, reason: REASON_NAMES[reason], ...facts } });
     }
-    this.dropped += 1;
-    this.leaveOut(reason);
+    this.drop(reason, 1);
   }
 
   /** Takes the current record for a fault, because judging it has cost workers. */
@@ -112,8 +120,7 @@ export class FilterBatcher implements FilterResults {
       for (let at = 0; at < listed; at++) (this.faults ??= []).push({ offset: first + at, reason: 'too_large' });
       this.step(first + listed - 1);
     } else if (terms?.skips.includes(first) || (count === 1 && this.output.dropsFaults)) {
-      this.dropped += count;
-      this.leaveOut(TOO_LARGE, count);
+      this.drop(TOO_LARGE, count);
       this.step(last, place.examined + count);
     } else {
       const detail = `the batch with the offsets ${first} to ${last} is too large to unpack`;
@@ -131,20 +138,49 @@ export class FilterBatcher implements FilterResults {
 
   /** Ends a step at `lastOffset`. */
   step(lastOffset: number, examined: number = this.place.examined): void {
-    const { steps, batches } = this;
+    if (this.pausedAt !== NONE) this.stepAtMark(this.pausedAt);
     if (this.end !== null || lastOffset <= this.lastOffset) return;
-    this.place.writeMark(steps, lastOffset, examined);
-    const mark = steps.length - MARK_CELLS;
-    batches.close(steps[mark + MARK_FETCHED_AT]!, steps[mark + MARK_STORED_BYTES]!);
-    steps.push(batches.length, this.lastKept, this.matched, this.unevaluated, this.dropped, this.leftOut.length);
-    this.leftOutBefore = this.leftOut.length;
-    this.lastOffset = lastOffset;
-    this.isOpen = false;
+    this.place.writeMark(this.steps, lastOffset, examined);
+    this.finishStep();
   }
 
+  noteMark(mark: number): void {
+    if (this.from === NONE) return;
+    if (this.batches.wantsMore) this.pausedAt = mark;
+    else this.stepAtMark(mark);
+  }
+
+  private stepAtMark(mark: number): void {
+    this.place.copyMark(this.steps, mark);
+    this.finishStep();
+  }
+
+  /** Makes a step of the mark at the end of `steps`. */
+  private finishStep(): void {
+    const { steps, batches } = this;
+    const mark = steps.length - MARK_CELLS;
+    this.lastOffset = steps[mark + MARK_LAST_OFFSET]!;
+    batches.close(steps[mark + MARK_STORED_BYTES]!);
+    steps.push(batches.length, this.lastKept, this.matched, this.unevaluated, this.dropped, this.leftOut.length);
+    steps.push(this.from === NONE ? this.lastOffset : this.from);
+    this.leftOutBefore = this.leftOut.length;
+    this.from = this.pausedAt = NONE;
+  }
+
+  /** Makes the current record part of a step. Count it only afterwards, because the step before may end here. */
   private open(): void {
-    if (!this.isOpen) this.place.opened.push(this);
-    this.isOpen = true;
+    const { place } = this;
+    if (this.from !== NONE && this.pausedAt === NONE) return;
+    if (this.pausedAt !== NONE && !this.canJoin()) this.stepAtMark(this.pausedAt);
+    if (this.from === NONE) this.from = Math.max(place.lastOffset, this.lastOffset) + 1;
+    this.pausedAt = NONE;
+    place.opened.push(this);
+  }
+
+  private canJoin(): boolean {
+    const { job, cursor, lastCut } = this.place;
+    const spanMax = job.leader === undefined ? Infinity : JOINED_SPAN_BYTES_MAX;
+    return lastCut <= this.from && this.batches.canJoin(cursor.framePosition, spanMax);
   }
 
   private leaveOut(reason: Reason, count = 1): void {
@@ -156,16 +192,21 @@ export class FilterBatcher implements FilterResults {
     leftOut[at + 1]! += count;
   }
 
+  private drop(reason: Reason, count: number): void {
+    this.leaveOut(reason, count);
+    this.dropped += count;
+  }
+
   private deliver(): void {
     const { batches, terms, place, output } = this;
     const { frameStart, frameEnd, offset } = output.frame;
     const room = terms?.room ?? Infinity;
     const mustKeep = terms?.isFirst === true && batches.length === 0;
-    if (!mustKeep && batches.lengthWith(frameEnd - frameStart) > room) return this.stop({});
+    if (!mustKeep && !this.makeRoom(frameEnd - frameStart, room)) return this.stop({});
     if (terms === undefined && !place.takeRoom(frameEnd - frameStart)) return this.stop({});
     if (batches.isTooFar(offset)) this.step(offset - 1);
     this.open();
-    batches.add(output.bytes, frameStart, frameEnd, output.isAsStored);
+    batches.add(output.bytes, frameStart, frameEnd, place.cursor.framePosition, output.isAsStored);
     this.lastKept = offset;
     this.matched += 1;
     if (output.reason !== NO_REASON) this.unevaluated += 1;
@@ -173,5 +214,13 @@ export class FilterBatcher implements FilterResults {
     // Not even a control batch fits after this record.
     this.step(offset, place.examined + 1);
     this.end = {};
+  }
+
+  /** Returns true if the current record fits. A batch that takes much of the room is compressed for that. */
+  private makeRoom(frameBytes: number, room: number): boolean {
+    const { batches } = this;
+    if (batches.lengthWith(frameBytes) <= room) return true;
+    if (batches.packableBytes >= Math.max(room / 4, AUTO_PACKED_BYTES_MIN)) this.step(this.output.frame.offset - 1);
+    return batches.lengthWith(frameBytes) <= room;
   }
 }

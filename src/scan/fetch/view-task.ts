@@ -16,8 +16,8 @@ import type { FilterResults } from './pass-reply.js';
 
 /** Passes without a leader, which run the same filters over several partitions of a topic. */
 export interface ViewJob extends Pick<FetchJob, 'scanKey' | 'spec' | 'filters' | 'topic' | 'compression'> {
-  /** `aborted` and `joins` are left out if they are empty. */
-  readonly parts: (Pick<FetchJob, 'partition' | 'records' | 'from'> & Partial<Pick<PassJob, 'aborted' | 'joins'>>)[];
+  /** `aborted` and `cuts` are left out if they are empty. */
+  readonly parts: (Pick<FetchJob, 'partition' | 'records' | 'from'> & Partial<Pick<PassJob, 'aborted' | 'cuts'>>)[];
 }
 
 export interface ViewPassResult extends Pick<FetchPassReply, 'slow'> {

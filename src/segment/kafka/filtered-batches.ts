@@ -4,8 +4,16 @@
  * A batch runs from its first kept record to its last, and has the leader epoch and timestamp type of the fetched one.
  * It has no producer and belongs to no transaction, because the markers that end transactions are left out. Messages of
  * magic 0 and 1 become batches of magic 2.
+ *
+ * A few records compress badly. So a *joined* batch has the matches of several compressed batches.
  */
-import { PACKED_BYTES_MIN, SPARE_BATCH_BYTES_MAX } from '../../core/limits/fetch-filter-limits.js';
+import {
+  AUTO_PACKED_BYTES_MIN,
+  JOINED_BYTES_MAX,
+  PACKED_BYTES_MIN,
+  SPARE_BATCH_BYTES_MAX,
+  WHOLE_BATCH_BYTES_MIN,
+} from '../../core/limits/fetch-filter-limits.js';
 import { crc32cOf } from '../checksum.js';
 import { BATCH_MORE_BYTES, BatchWriter } from './batch-writer.js';
 import {
@@ -30,17 +38,23 @@ import {
   TRANSACTIONAL_BIT,
   writeLong,
 } from './layout.js';
-import { GZIP, type Packed, packRecords, packWithin } from './pack.js';
+import { GZIP, type Packed, packWithin } from './pack.js';
 
 /**
  * | value       | a batch whose records were stored compressed is                                             |
  * |-------------|---------------------------------------------------------------------------------------------|
  * | `none`      | plain                                                                                       |
  * | `keep`      | in the same codec                                                                           |
- * | `auto`      | plain as long as the batches so far are smaller than the stored ones that they stand for    |
+ * | `auto`      | in the same codec, unless it is small and the batches so far are smaller than those stored  |
  * | `auto_gzip` | the same, for a client that may lack every other codec than gzip                            |
  */
 export type Compression = 'none' | 'keep' | 'auto' | 'auto_gzip';
+
+/**
+ * Batches whose timestamps are further apart aren't joined. Some clients read a record's delta as 32 bits, or add it to
+ * another time than −1 if the first record has no timestamp.
+ */
+const JOINED_MS_MAX = 2 ** 30;
 
 const NO_BATCH = -1;
 const NOTHING = new Uint8Array(0);
@@ -60,7 +74,9 @@ export class FilteredBatches {
   #bytes = NOTHING;
   #view = NO_VIEW;
   #batchAt = NO_BATCH;
-  /** True while all records of the last batch are as they were fetched. */
+  /** The position of the fetched batch that has the open batch's first record. */
+  #fetchedAt = 0;
+  /** True while all records of the open batch are from there, and unchanged. */
   #isAsStored = true;
 
   constructor(fetched: DataView, compression: Compression) {
@@ -73,38 +89,68 @@ export class FilteredBatches {
     return this.length + frameBytes + BATCH_MORE_BYTES;
   }
 
-  /** True if the open batch can't hold this offset. Only a compacted set of old messages can span that many. */
+  /** True if the open batch can't hold this offset. Only a compacted log has such gaps. */
   isTooFar(offset: number): boolean {
     return this.#batchAt !== NO_BATCH && writer.needsNewBatch(readLong(this.#view, this.#batchAt), offset);
   }
 
-  /** Adds the plain frame `frames[start, end)` to the open batch, or opens one. `isAsStored` is false if it was changed. */
-  add(frames: Uint8Array, start: number, end: number, isAsStored: boolean): void {
-    this.#reserve(this.lengthWith(end - start));
-    if (this.#batchAt === NO_BATCH) {
-      this.#batchAt = this.length;
-      this.#isAsStored = true;
-      this.length = writer.begin(this.#bytes, this.length, frames, start);
-    }
-    if (!isAsStored) this.#isAsStored = false;
-    this.length = writer.add(this.#bytes, this.length, this.#batchAt, frames, start, end);
+  /** The size of the open batch's records if they were stored compressed and may be compressed again, or else 0. */
+  get packableBytes(): number {
+    if (this.#batchAt === NO_BATCH || this.#compression === 'none') return 0;
+    const isCompressed = (attributesOf(this.#fetched, this.#fetchedAt) & CODEC_BITS) !== 0;
+    return isCompressed ? this.length - this.#batchAt - RECORDS_AT : 0;
+  }
+
+  /** True if the open batch would gain from the matches of further fetched batches. */
+  get wantsMore(): boolean {
+    const bytes = this.packableBytes;
+    if (bytes === 0 || bytes >= JOINED_BYTES_MAX) return false;
+    return bytes < WHOLE_BATCH_BYTES_MIN || this.#storedRecords() === undefined;
+  }
+
+  /** True if the open batch's header also holds for the fetched batch at `at`, and that is within `spanMax` bytes. */
+  canJoin(at: number, spanMax: number): boolean {
+    const fetched = this.#fetched;
+    const first = this.#fetchedAt;
+    if (at - first > spanMax || !isBatch(fetched, first) || !isBatch(fetched, at)) return false;
+    const attributes = attributesOf(fetched, at);
+    // With LogAppendTime, consumers give all records the header's time.
+    const apartMsMax = (attributes & LOG_APPEND_TIME_BIT) === 0 ? JOINED_MS_MAX : 0;
+    return (
+      ((attributes ^ attributesOf(fetched, first)) & (CODEC_BITS | LOG_APPEND_TIME_BIT)) === 0 &&
+      leaderEpochOf(fetched, at) === leaderEpochOf(fetched, first) &&
+      Math.abs(timestampOf(fetched, at) - readLong(this.#view, this.#batchAt + BASE_TIMESTAMP_AT)) <= apartMsMax
+    );
   }
 
   /**
-   * Closes the open batch, if there is one. Its records are from the fetched batch at `fetchedAt`. `storedBytes` are the
-   * fetched bytes that are judged so far, with or without a match.
+   * Adds the plain frame `frames[start, end)` to the open batch, or opens one. It is from the fetched batch at `fetchedAt`,
+   * and `isAsStored` is false if it was changed.
    */
-  close(fetchedAt: number, storedBytes: number): void {
+  add(frames: Uint8Array, start: number, end: number, fetchedAt: number, isAsStored: boolean): void {
+    this.#reserve(this.lengthWith(end - start));
+    if (this.#batchAt === NO_BATCH) {
+      this.#batchAt = this.length;
+      this.#fetchedAt = fetchedAt;
+      this.#isAsStored = true;
+      this.length = writer.begin(this.#bytes, this.length, frames, start);
+    }
+    if (!isAsStored || fetchedAt !== this.#fetchedAt) this.#isAsStored = false;
+    this.length = writer.add(this.#bytes, this.length, this.#batchAt, frames, start, end);
+  }
+
+  /** Closes the open batch, if there is one. `storedBytes` are the fetched bytes that are judged so far, match or not. */
+  close(storedBytes: number): void {
     const at = this.#batchAt;
     if (at === NO_BATCH) return;
+    const attributes = attributesOf(this.#fetched, this.#fetchedAt);
+    const packed = this.#packed(attributes & CODEC_BITS, storedBytes);
     this.#batchAt = NO_BATCH;
-    const attributes = attributesOf(this.#fetched, fetchedAt);
-    const packed = this.#packed(attributes & CODEC_BITS, at, fetchedAt, storedBytes);
     if (packed !== undefined) {
       this.#bytes.set(packed.bytes, at + RECORDS_AT);
       this.length = at + RECORDS_AT + packed.bytes.length;
     }
-    this.#view.setInt32(at + LEADER_EPOCH_AT, leaderEpochOf(this.#fetched, fetchedAt));
+    this.#view.setInt32(at + LEADER_EPOCH_AT, leaderEpochOf(this.#fetched, this.#fetchedAt));
     this.#view.setInt16(at + BATCH_ATTRIBUTES_AT, (attributes & LOG_APPEND_TIME_BIT) | (packed?.codec ?? 0));
     seal(this.#bytes, this.#view, at, this.length);
   }
@@ -122,29 +168,27 @@ export class FilteredBatches {
     spareBytes += length;
   }
 
-  /** Returns the records of the last batch, which is at `at`, if they are to be compressed. `codec` is the stored one. */
-  #packed(codec: number, at: number, fetchedAt: number, storedBytes: number): Packed | undefined {
-    if (codec === 0 || this.#compression === 'none') return undefined;
-    const start = at + RECORDS_AT;
-    if (this.#compression === 'keep') {
-      const isWorthIt = this.length - start >= PACKED_BYTES_MIN;
-      const bytes = isWorthIt ? packRecords(codec, this.#bytes.subarray(start, this.length)) : undefined;
-      return bytes && { codec, bytes };
-    }
-    // A marker may follow.
-    const endMax = storedBytes - PROGRESS_BATCH_BYTES;
-    if (this.length <= endMax) return undefined;
-    const wanted = this.#compression === 'auto' ? codec : GZIP;
-    const stored = wanted === codec ? this.#storedRecords(at, fetchedAt) : undefined;
-    if (stored === undefined) return packWithin(wanted, this.#bytes.subarray(start, this.length), endMax - start);
-    return start + stored.length < this.length ? { codec, bytes: stored } : undefined;
+  /** Returns the records of the open batch, if they are to be compressed. `codec` is the stored one. */
+  #packed(codec: number, storedBytes: number): Packed | undefined {
+    const plainBytes = this.packableBytes;
+    if (plainBytes === 0) return undefined;
+    const isKept = this.#compression === 'keep';
+    const start = this.length - plainBytes;
+    // With `auto`, a view is no larger than its topic. A marker may follow.
+    const bytesMax = isKept ? Infinity : storedBytes - PROGRESS_BATCH_BYTES - start;
+    if (plainBytes < (isKept ? PACKED_BYTES_MIN : AUTO_PACKED_BYTES_MIN) && plainBytes <= bytesMax) return undefined;
+    const stored = this.#storedRecords();
+    if (stored !== undefined) return stored.length < plainBytes ? { codec, bytes: stored } : undefined;
+    const records = this.#bytes.subarray(start, this.length);
+    return packWithin(this.#compression === 'auto_gzip' ? GZIP : codec, records, bytesMax);
   }
 
-  /** Returns the fetched batch's records as they are stored, if the batch at `at` has them all unchanged, and counts as it does. */
-  #storedRecords(at: number, fetchedAt: number): Uint8Array | undefined {
-    const [fetched, view] = [this.#fetched, this.#view];
+  /** Returns the fetched batch's records as they are stored, if those can stand for the open batch's. */
+  #storedRecords(): Uint8Array | undefined {
+    const [fetched, fetchedAt, view, at] = [this.#fetched, this.#fetchedAt, this.#view, this.#batchAt];
     const isSame =
       this.#isAsStored &&
+      (this.#compression !== 'auto_gzip' || (attributesOf(fetched, fetchedAt) & CODEC_BITS) === GZIP) &&
       isBatch(fetched, fetchedAt) &&
       fetched.getInt32(fetchedAt + RECORD_COUNT_AT) === view.getInt32(at + RECORD_COUNT_AT) &&
       readLong(fetched, fetchedAt) === readLong(view, at) &&

@@ -43,7 +43,7 @@ export interface Packed {
  */
 export function packWithin(codec: number, records: Uint8Array, bytesMax: number): Packed | undefined {
   const fast = packRecords(codec, records);
-  if (fast !== undefined && fast.length <= bytesMax) return { codec, bytes: fast };
+  if ((fast ?? records).length <= bytesMax) return fast && { codec, bytes: fast };
   const bytes = codec === ZSTD ? packZstd(records, TIGHT_LEVEL) : gzipSync(records, { level: TIGHT_LEVEL });
   if (bytes === undefined || bytes.length >= records.length) return undefined;
   return { codec: codec === ZSTD ? ZSTD : GZIP, bytes };

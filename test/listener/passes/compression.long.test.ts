@@ -1,24 +1,12 @@
-/** A view costs no more bytes than its topic, and is compressed only where it would (docs/contract/kafka-fetches.md). */
+/** A view costs its share of its topic's bytes (docs/contract/kafka-fetches.md). */
 import { gzipSync } from 'node:zlib';
-import { compressFrameSync } from 'lz4-napi';
-import { compressSync } from 'snappy';
 import { describe, expect, test } from 'vitest';
 import type { Compression } from '../../../src/scan/fetch/fetch-task.js';
-import { packZstd } from '../../../src/segment/kafka/zstd.js';
 import { FilterStage } from '../../support/kafka/fetch-filter-stage.js';
 import { kafkaBatch, type KafkaBatchInput } from '../../support/kafka/kafka-writer.js';
 import { readBatches } from '../../support/kafka/kafkajs-batches.js';
+import { type Codec, CODECS } from '../../support/kafka/producer-codecs.js';
 import { FetchStage, partitionsOf } from '../fetch/stage.js';
-
-type Codec = NonNullable<KafkaBatchInput['codec']>;
-
-/** At the levels that producers use by default. */
-const CODECS = {
-  gzip: [1, (bytes) => gzipSync(bytes)],
-  snappy: [2, (bytes) => compressSync(bytes)],
-  lz4: [3, (bytes) => compressFrameSync(Buffer.from(bytes))],
-  zstd: [4, (bytes) => Uint8Array.from(packZstd(bytes, 3) ?? [])],
-} satisfies Record<string, Codec>;
 
 /** `share` takes every value from 0 to 99 equally often. */
 function order(n: number): string {
@@ -60,14 +48,25 @@ describe.each(Object.entries(CODECS))('a topic in %s', (_, codec) => {
     expect((await read(logOf(codec, 20, 50), percent)).ratio).toBeLessThanOrEqual(1);
   });
 
-  test('arrives plain where few records match', async () => {
-    expect((await read(logOf(codec, 200, 10), 2)).codecs).toEqual([0]);
+  test.each([3, 10, 30])('costs a view that keeps %i percent about that share', async (percent) => {
+    const { ratio, codecs } = await read(logOf(codec, 25, 200), percent);
+    expect(codecs).toContain(codec[0]);
+    expect(100 * ratio).toBeLessThan(percent);
+  });
+
+  test('arrives plain if all its matches are too few to be worth compressing', async () => {
+    expect((await read(logOf(codec, 200, 5), 2)).codecs).toEqual([0]);
+  });
+
+  test('fills most of a small fetch size', async () => {
+    const { sent, replies } = await read(logOf(codec, 25, 400), 50, 'auto', 16_384);
+    expect(sent.length / (replies - 1)).toBeGreaterThan(12_000);
   });
 
   test('costs no fewer bytes than a view whose replies each hold a part of one batch', async () => {
     const log = logOf(codec, 4000);
     const { ratio, replies } = await read(log, 50, 'auto', log[0]!.length / 2);
-    expect(replies).toBeGreaterThan(2);
+    expect(replies).toBeGreaterThan(1);
     expect(ratio).toBeLessThanOrEqual(1);
   });
 
@@ -105,7 +104,7 @@ test('a batch that takes many fetches counts as examined once', async () => {
   const entry = stage.group('share < 90');
   const examined: number[] = [];
   for (let from = 0; from < 500;) {
-    const { counts, lastOffset } = await stage.filter({ entry, records, from, compression: 'auto', bytesMax: 4096 });
+    const { counts, lastOffset } = await stage.filter({ entry, records, from, compression: 'auto', bytesMax: 2048 });
     examined.push(counts.bytesExamined);
     from = lastOffset + 1;
   }

@@ -39,7 +39,7 @@ function randomLog(random: Seeded): ModelLog {
     log.append(Array.from({ length: 1 + random.below(25) }, valueOf), {
       gap: random.chance(gaps) ? random.below(9) : 0,
       producer: random.pick([undefined, undefined, 1, 2]),
-      codec: random.pick([undefined, [GZIP, gzipSync]]),
+      codec: random.chance(0.8) ? [GZIP, gzipSync] : undefined,
     });
     for (const { producer } of log.now.open)
       if (left === 1 || random.chance(0.5)) log.endTransaction(producer, random.pick(['commit', 'abort']));
@@ -70,7 +70,7 @@ it.each(['none', 'keep', 'auto'])('in random logs, with the compression %s', asy
     const log = randomLog(random);
     const filters = [...new Set(Array.from({ length: 2 + random.below(5) }, () => random.below(FILTERS.length)))];
     const starts = filters.map(() => random.below(log.end));
-    const [from, ...joins] = [...new Set(starts)].sort((one, other) => one - other);
+    const [from, ...cuts] = [...new Set(starts)].sort((one, other) => one - other);
     const ownPass = (filter: number, start: number) =>
       stage.filter({ entry: entries[filter], compression, ...fetchFrom(log, start) });
     const owns = [];
@@ -78,7 +78,7 @@ it.each(['none', 'keep', 'auto'])('in random logs, with the compression %s', asy
 
     const { records, aborted } = fetchFrom(log, 0);
     const batches = new FetchedBatches(records, aborted);
-    const part = { records: records.subarray(new Unjudged(batches, from).at), aborted: batches.aborted, from, joins };
+    const part = { records: records.subarray(new Unjudged(batches, from).at), aborted: batches.aborted, from, cuts };
     const job = { ...program, filters, topic: 't', compression, parts: [{ ...part, partition: 0 }] };
     const [reply] = readViewReply(
       runViewTask(runner, { ...stage.tasks[0], kind: 'views', jobs: [job], room: Infinity }),

@@ -56,7 +56,7 @@ it('a reader that is inside a batch joins the pass of a slower one in the same p
   const readers = await stage.behind(base, { [await base.view('a')]: 0, [await base.view('d')]: 12 });
   const got = await Promise.all(readers.map((reader) => readToEnd(base, reader)));
   expect(got).toEqual([everyFifth(0, 30), everyFifth(13, 30)]);
-  expect(stage.passesAt(base)).toMatchObject([{ from: 0, joins: [12] }]);
+  expect(stage.passesAt(base)).toMatchObject([{ from: 0, cuts: [12] }]);
 });
 
 it('readers that are behind meet, and then share their passes', async () => {
