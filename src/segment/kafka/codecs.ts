@@ -4,22 +4,28 @@
  * A batch doesn't reliably state its decompressed size. So each codec enforces the limit before it allocates, and
  * accepts everything within it. A codec may miss a truncated frame; the record reader catches that by counting records.
  */
-import { gunzipSync } from 'node:zlib';
 import type { FrameFault } from '../frame.js';
-import { readU32 } from '../little-endian.js';
+import { isGzipDirect, unpackGzip } from './gzip.js';
 import { LZ4_NO_ROOM, unpackLz4 } from './lz4.js';
 import { unpackSnappy } from './snappy.js';
 import type { UnpackedBytes } from '../unpacked-bytes.js';
-import { unpackZstd } from './zstd.js';
+import { isZstdDirect, unpackZstd } from './zstd.js';
 
 /** Unpacks `bytes[start, end)`, to `bytesMax` bytes at most. Returns why it can't, or ''. */
-type Unpack = (bytes: Uint8Array, start: number, end: number, bytesMax: number, unpacked: UnpackedBytes) => FrameFault;
+type Unpack = (
+  bytes: Uint8Array,
+  start: number,
+  end: number,
+  bytesMax: number,
+  unpacked: UnpackedBytes,
+  isIntact: boolean,
+) => FrameFault;
 
 const UNPACK: readonly Unpack[] = [show, unpackGzip, unpackSnappy, unpackFrames, unpackZstd];
 
 /**
  * Unpacks `bytes[start, end)`, compressed by codec number `codec`, to `bytesMax` bytes at most. Returns why it can't,
- * or ''.
+ * or ''. `isIntact` says that the bytes have passed a checksum.
  */
 export function unpackRecords(
   codec: number,
@@ -28,43 +34,30 @@ export function unpackRecords(
   end: number,
   bytesMax: number,
   unpacked: UnpackedBytes,
+  isIntact = false,
 ): FrameFault {
   const unpack = UNPACK[codec];
   if (unpack === undefined) return 'codec';
   if (unpacked.recall(codec, bytes, start, end, bytesMax)) return '';
-  const fault = unpack(bytes, start, end, bytesMax, unpacked);
+  const fault = unpack(bytes, start, end, bytesMax, unpacked, isIntact);
   if (fault === '' && codec !== 0) unpacked.remember(codec, bytes, start, end);
   return fault;
+}
+
+/** True if the codec unpacks so much faster with `isIntact` that computing a checksum pays. */
+export function gainsFromChecksum(codec: number): boolean {
+  return UNPACK[codec] === unpackZstd && isZstdDirect();
+}
+
+/** Says how this Node unpacks the codecs that have a fallback. It runs their self-tests. */
+export function decompressionPaths(): Record<'gzip' | 'zstd', 'direct' | 'fallback'> {
+  return { gzip: isGzipDirect() ? 'direct' : 'fallback', zstd: isZstdDirect() ? 'direct' : 'fallback' };
 }
 
 /** Not compressed: the records are read where they lie. */
 function show(bytes: Uint8Array, start: number, end: number, _bytesMax: number, unpacked: UnpackedBytes): FrameFault {
   unpacked.show(bytes, start, end);
   return '';
-}
-
-/** Deflate's maximum compression ratio. */
-const GZIP_RATIO_MAX = 1032;
-const GZIP_CHUNK_BYTES_MIN = 16 * 1024;
-
-function unpackGzip(
-  bytes: Uint8Array,
-  start: number,
-  end: number,
-  bytesMax: number,
-  unpacked: UnpackedBytes,
-): FrameFault {
-  if (end - start < 4) return 'compressed';
-  // The last four bytes claim the output's length. If they are right, zlib needs only one chunk.
-  const claimed = Math.min(readU32(bytes, end - 4), GZIP_RATIO_MAX * (end - start), bytesMax);
-  const chunkSize = Math.max(claimed + 1, GZIP_CHUNK_BYTES_MIN);
-  try {
-    const output = gunzipSync(bytes.subarray(start, end), { maxOutputLength: bytesMax, chunkSize });
-    unpacked.take(output);
-    return '';
-  } catch (thrown) {
-    return (thrown as NodeJS.ErrnoException).code === 'ERR_BUFFER_TOO_LARGE' ? 'unpacked_size' : 'compressed';
-  }
 }
 
 /** LZ4's maximum compression ratio: each extra byte of a match length adds 255 bytes. */

@@ -24,7 +24,7 @@ import {
 } from '../frame.js';
 import { ViewOfBytes } from '../little-endian.js';
 import { BatchRecords } from './batch-records.js';
-import { unpackRecords } from './codecs.js';
+import { gainsFromChecksum, unpackRecords } from './codecs.js';
 import {
   BASE_TIMESTAMP_AT,
   BATCH_ATTRIBUTES_AT,
@@ -186,12 +186,14 @@ class KafkaReader implements BatchReader {
   #checkBytes(bytes: Uint8Array, view: DataView, { start, next, isVerified }: Batch): FrameFault {
     if (next - start < (this.#magic === 2 ? RECORDS_AT : MESSAGE_BYTES_MIN)) return 'length';
     if (!this.#checksChecksums || isVerified) return '';
+    return this.#fitsChecksum(bytes, view, start, next) ? '' : 'checksum';
+  }
+
+  #fitsChecksum(bytes: Uint8Array, view: DataView, start: number, next: number): boolean {
     const { kernel } = this.#unpacked;
-    const fits =
-      this.#magic === 2
-        ? crc32cOf(bytes, start + BATCH_ATTRIBUTES_AT, next, kernel) === view.getUint32(start + BATCH_CRC_AT)
-        : crc32Of(bytes, start + MAGIC_AT, next) === view.getUint32(start + MESSAGE_CRC_AT);
-    return fits ? '' : 'checksum';
+    return this.#magic === 2
+      ? crc32cOf(bytes, start + BATCH_ATTRIBUTES_AT, next, kernel) === view.getUint32(start + BATCH_CRC_AT)
+      : crc32Of(bytes, start + MAGIC_AT, next) === view.getUint32(start + MESSAGE_CRC_AT);
   }
 
   #readBatch(view: DataView, batch: Batch): FrameFault {
@@ -266,7 +268,10 @@ class KafkaReader implements BatchReader {
     this.#fromOffset = Math.max(fromOffset, this.#logStart);
     if (this.#magic === 2 || this.#codec === 0) {
       const start = this.#magic === 2 ? batch.start + RECORDS_AT : batch.start;
-      const fault = unpackRecords(this.#codec, bytes, start, batch.next, this.#batchBytesMax, unpacked);
+      const isIntact =
+        this.#checksChecksums ||
+        (gainsFromChecksum(this.#codec) && this.#fitsChecksum(bytes, this.#views.of(bytes), batch.start, batch.next));
+      const fault = unpackRecords(this.#codec, bytes, start, batch.next, this.#batchBytesMax, unpacked, isIntact);
       if (fault !== '') return fault;
     }
     if (this.#magic === 2) {

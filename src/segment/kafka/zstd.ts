@@ -1,134 +1,77 @@
 /**
- * Unpacks and packs zstd with the original C library, as WebAssembly. Node has zstd only from 22.15 on, and its
- * synchronous call reads just one frame and returns nothing for a truncated one.
+ * Unpacks and packs zstd. Node's native library, which came with 22.15, does the ordinary cases through a reused handle.
+ * WebAssembly does all that the handle declines.
  *
- * We use only the package's loader, because its other functions compile asynchronously and allocate whatever a frame
- * claims to need. The first zstd batch starts the module synchronously, in about 7 ms. This file bounds its memory.
- *
- * Invariant: no call depends on state from an earlier one.
+ * The native library's fast Huffman decoder doesn't check where its input ends. So it turns some flipped bits into wrong
+ * bytes, where the WebAssembly build reports damage. It therefore gets only bytes that have passed a checksum.
  */
-import { readFileSync } from 'node:fs';
-import { createRequire } from 'node:module';
-import { dirname, join } from 'node:path';
+import type { Transform } from 'node:stream';
 import type { FrameFault } from '../frame.js';
 import { KEPT_BYTES_MAX, type UnpackedBytes } from '../unpacked-bytes.js';
+import { DECLINED, ZlibHandle } from './zlib-handle.js';
+import { ordinaryFrameBound } from './zstd-frame.js';
+import { dropOversizedWasm, packZstdInWasm, unpackZstdInWasm } from './zstd-wasm.js';
 
-/** The parts of the package's module that we use. Positions and lengths are in bytes of its memory. */
-interface ZstdModule {
-  /** Replaced as the memory grows. */
-  readonly HEAPU8: Uint8Array;
-  instantiateWasm: (imports: WebAssembly.Imports, receive: (instance: WebAssembly.Instance) => void) => object;
-  init(): void;
-  _malloc(length: number): number;
-  _free(at: number): void;
-  _ZSTD_createDCtx(): number;
-  /** The length of the output, or a negative error code. */
-  _ZSTD_compress(to: number, room: number, from: number, length: number, level: number): number;
-  /** The length of the output, or a negative error code. */
-  _ZSTD_decompress_usingDict(
-    context: number,
-    to: number,
-    room: number,
-    from: number,
-    length: number,
-    dictionary: 0,
-    dictionaryLength: 0,
-  ): number;
+/** The parts of `node:zlib` that the types of Node 20 lack. */
+interface NodeZstd {
+  readonly constants: { readonly ZSTD_e_end: number; readonly ZSTD_c_compressionLevel: number };
+  createZstdDecompress(): Transform;
+  createZstdCompress(options: { params: Record<number, number> }): Transform;
 }
 
-/** Error code: the output does not fit. */
-const NO_ROOM = -70;
+/** The word "sample", packed. */
+const SAMPLE = '28b52ffd200631000073616d706c65';
 
-/** A part of the module's memory that grows as needed. */
-interface Region {
-  at: number;
-  length: number;
+const unpacker = handleOf((zlib) => zlib.createZstdDecompress());
+/** By level. */
+const packers: ZlibHandle[] = [];
+
+/** True if Node has zstd, and the handle for unpacking has passed its self-test. */
+export function isZstdDirect(): boolean {
+  return unpacker.isUsable;
 }
 
-class Zstd {
-  /** The largest output so far, in bytes. */
-  written = 0;
-  readonly #module = startModule();
-  readonly #context = this.#module['_ZSTD_createDCtx']();
-  readonly #input: Region = { at: 0, length: 0 };
-  readonly #output: Region = { at: 0, length: 0 };
-
-  unpack(bytes: Uint8Array, start: number, end: number, bytesMax: number, unpacked: UnpackedBytes): FrameFault {
-    const module = this.#module;
-    const input = this.#reserve(this.#input, end - start);
-    const output = this.#reserve(this.#output, bytesMax);
-    if (input === 0 || output === 0) return 'unpacked_size';
-    module.HEAPU8.set(bytes.subarray(start, end), input);
-    const length = module['_ZSTD_decompress_usingDict'](this.#context, output, bytesMax, input, end - start, 0, 0);
-    this.written = Math.max(this.written, length === NO_ROOM ? bytesMax : length);
-    if (length < 0) return length === NO_ROOM ? 'unpacked_size' : 'compressed';
-    const into = unpacked.reserve(length);
-    into.set(module.HEAPU8.subarray(output, output + length));
-    unpacked.fill(into, length);
-    return '';
-  }
-
-  pack(bytes: Uint8Array, level: number): Uint8Array | undefined {
-    const module = this.#module;
-    const input = this.#reserve(this.#input, bytes.length);
-    const output = this.#reserve(this.#output, bytes.length);
-    if (input === 0 || output === 0) return undefined;
-    module.HEAPU8.set(bytes, input);
-    const length = module['_ZSTD_compress'](output, bytes.length, input, bytes.length, level);
-    return length < 0 ? undefined : module.HEAPU8.subarray(output, output + length);
-  }
-
-  /** Grows the region if needed and returns its address, or 0 if the memory can't be allocated. */
-  #reserve(region: Region, length: number): number {
-    if (length > region.length) {
-      this.#module['_free'](region.at);
-      region.at = this.#module['_malloc'](length);
-      region.length = region.at === 0 ? 0 : length;
-    }
-    return region.at;
-  }
-}
-
-let zstd: Zstd | null = null;
-
-/** Unpacks all frames of `bytes[start, end)`, to `bytesMax` bytes at most. */
+/** Unpacks all frames of `bytes[start, end)`, to `bytesMax` bytes at most. `isIntact` says that they passed a checksum. */
 export function unpackZstd(
   bytes: Uint8Array,
   start: number,
   end: number,
   bytesMax: number,
   unpacked: UnpackedBytes,
+  isIntact = false,
 ): FrameFault {
-  const taken = zstd ?? new Zstd();
-  // If a time limit stops this call, the next one must not find an instance that is half changed.
-  zstd = null;
-  const fault = taken.unpack(bytes, start, end, bytesMax, unpacked);
-  // WebAssembly memory never shrinks, so after a huge batch we drop the instance at the next small one. We keep it
-  // after a refused batch, or every retry would allocate that memory again.
-  const isOversized = taken.written > KEPT_BYTES_MAX && fault === '' && unpacked.end <= KEPT_BYTES_MAX;
-  if (!isOversized) zstd = taken;
-  return fault;
+  const bound = isIntact && unpacker.isUsable ? ordinaryFrameBound(bytes, start, end) : Infinity;
+  if (bound < KEPT_BYTES_MAX && bound <= bytesMax) {
+    const into = unpacked.reserve(bound + 1);
+    const length = unpacker.run(bytes, start, end, into);
+    if (length !== DECLINED) {
+      unpacked.fill(into, length);
+      dropOversizedWasm();
+      return '';
+    }
+  }
+  return unpackZstdInWasm(bytes, start, end, bytesMax, unpacked);
 }
 
-/** Returns one frame, which is valid until the next call, or undefined if it would be larger than `bytes`. */
+/** Returns one frame, which is valid until the next use of a codec, or undefined if it would be larger than `bytes`. */
 export function packZstd(bytes: Uint8Array, level: number): Uint8Array | undefined {
-  return (zstd ??= new Zstd()).pack(bytes, level);
+  const packer = (packers[level] ??= handleOf((zlib) =>
+    zlib.createZstdCompress({ params: { [zlib.constants.ZSTD_c_compressionLevel]: level } }),
+  ));
+  const packed = packer.pack(bytes) ?? packZstdInWasm(bytes, level);
+  return packed !== undefined && packed.length <= bytes.length ? packed : undefined;
 }
 
-/** Starts a new instance with its own memory. */
-function startModule(): ZstdModule {
-  const require = createRequire(import.meta.url);
-  const folder = dirname(require.resolve('@bokuweb/zstd-wasm'));
-  const loader = join(folder, 'zstd.js');
-  // The loader holds a single instance. Clearing the cache gives us a new one and keeps other code from sharing it.
-  delete require.cache[loader];
-  const { Module: module } = require(loader) as { readonly Module: ZstdModule };
-  delete require.cache[loader];
-  module.instantiateWasm = (imports, receive) => {
-    const instance = new WebAssembly.Instance(new WebAssembly.Module(readFileSync(join(folder, 'zstd.wasm'))), imports);
-    receive(instance);
-    return instance.exports;
-  };
-  module.init();
-  return module;
+function handleOf(open: (zlib: NodeZstd) => Transform): ZlibHandle {
+  return new ZlibHandle(() => {
+    if (process.versions['zstd'] === undefined) return undefined;
+    const zlib = process.getBuiltinModule('node:zlib') as unknown as NodeZstd;
+    // A context is ready for the next frame as soon as one has ended.
+    return {
+      open: () => open(zlib),
+      finish: zlib.constants.ZSTD_e_end,
+      needsReset: false,
+      sample: Buffer.from(SAMPLE, 'hex'),
+    };
+  });
 }

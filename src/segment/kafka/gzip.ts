@@ -1,0 +1,81 @@
+/** Unpacks and packs gzip. A reused handle does the ordinary cases, and Node's public functions all that it declines. */
+import { constants, createGunzip, createGzip, gunzipSync, gzipSync } from 'node:zlib';
+import type { FrameFault } from '../frame.js';
+import { readU32 } from '../little-endian.js';
+import { KEPT_BYTES_MAX, type UnpackedBytes } from '../unpacked-bytes.js';
+import { DECLINED, ZlibHandle, type ZlibJob } from './zlib-handle.js';
+
+/** Deflate's maximum compression ratio. */
+const RATIO_MAX = 1032;
+const CHUNK_BYTES_MIN = 16 * 1024;
+
+/** The word "sample", packed. */
+const SAMPLE = '1f8b08000000000000032b4ecc2dc8490500c3760bf106000000';
+
+const unpacker = handleOf(() => createGunzip());
+/** By level. */
+const packers: ZlibHandle[] = [];
+
+/** True if the handle for unpacking has passed its self-test. */
+export function isGzipDirect(): boolean {
+  return unpacker.isUsable;
+}
+
+/** Unpacks all members of `bytes[start, end)`, to `bytesMax` bytes at most. */
+export function unpackGzip(
+  bytes: Uint8Array,
+  start: number,
+  end: number,
+  bytesMax: number,
+  unpacked: UnpackedBytes,
+): FrameFault {
+  const claimed = claimedBytes(bytes, start, end);
+  if (claimed > 0 && claimed < Math.min(bytesMax, KEPT_BYTES_MAX) && unpacker.isUsable) {
+    const into = unpacked.reserve(claimed + 1);
+    // The claim may be false, so the limit must bound the work.
+    const length = unpacker.run(bytes, start, end, into.length > bytesMax ? into.subarray(0, bytesMax) : into);
+    if (length !== DECLINED) {
+      unpacked.fill(into, length);
+      return '';
+    }
+  }
+  return unpackGzipByCopy(bytes, start, end, bytesMax, unpacked);
+}
+
+/** The fallback of {@link unpackGzip}. */
+export function unpackGzipByCopy(
+  bytes: Uint8Array,
+  start: number,
+  end: number,
+  bytesMax: number,
+  unpacked: UnpackedBytes,
+): FrameFault {
+  if (end - start < 4) return 'compressed';
+  // If the claim is right, zlib needs only one chunk.
+  const chunkSize = Math.max(Math.min(claimedBytes(bytes, start, end), bytesMax) + 1, CHUNK_BYTES_MIN);
+  try {
+    unpacked.take(gunzipSync(bytes.subarray(start, end), { maxOutputLength: bytesMax, chunkSize }));
+    return '';
+  } catch (thrown) {
+    return (thrown as NodeJS.ErrnoException).code === 'ERR_BUFFER_TOO_LARGE' ? 'unpacked_size' : 'compressed';
+  }
+}
+
+/** Returns one member, which is valid until the next use of a codec. */
+export function packGzip(bytes: Uint8Array, level: number): Uint8Array {
+  return (packers[level] ??= handleOf(() => createGzip({ level }))).pack(bytes) ?? gzipSync(bytes, { level });
+}
+
+/** The last four bytes claim the length of the last member's output. */
+function claimedBytes(bytes: Uint8Array, start: number, end: number): number {
+  return end - start < 4 ? 0 : Math.min(readU32(bytes, end - 4), RATIO_MAX * (end - start));
+}
+
+function handleOf(open: ZlibJob['open']): ZlibHandle {
+  return new ZlibHandle(() => ({
+    open,
+    finish: constants.Z_FINISH,
+    needsReset: true,
+    sample: Buffer.from(SAMPLE, 'hex'),
+  }));
+}

@@ -1,0 +1,142 @@
+/**
+ * Runs a codec of `node:zlib` on one native context, from and into the caller's memory. Node's public functions make a
+ * stream, a context and an output buffer for each call, which can cost more than unpacking a batch of 16 kB does.
+ *
+ * This needs private members of Node's streams, and only this file touches them. Native code aborts the process if it
+ * gets arguments that it doesn't expect. So before our first call, a self-test watches Node make the same call.
+ *
+ * Invariants: a handle never reports a fault. It declines, and the caller's fallback decides. A context is used again
+ * only after a call that ended cleanly.
+ */
+import type { Transform } from 'node:stream';
+import { isDeepStrictEqual } from 'node:util';
+
+/** Returned in place of a length. */
+export const DECLINED = -1;
+
+/** One direction of one codec. */
+export interface ZlibJob {
+  open(): Transform;
+  /** The flush mode that ends the input. */
+  readonly finish: number;
+  /** True if a context must be reset between inputs. */
+  readonly needsReset: boolean;
+  /** Valid input for the self-test. Its output is much shorter than a stream's chunk of 16 KiB. */
+  readonly sample: Buffer;
+}
+
+type Span = [bytes: Uint8Array, start: number, length: number];
+
+interface PrivateStream extends Transform {
+  readonly _handle: { writeSync(flush: number, ...inputAndOutput: [...Span, ...Span]): void };
+  /** After a write: the room left in the output, and the bytes left in the input. */
+  readonly _writeState: Uint32Array;
+  readonly _outBuffer: Buffer;
+  /** The body of Node's synchronous functions. It closes the stream. */
+  _processChunk(input: Buffer, flush: number): Buffer;
+  reset(): void;
+}
+
+/** The largest output buffer for packing that is kept. It holds any batch that a broker takes by default. */
+const KEPT_OUTPUT_BYTES = 1280 * 1024;
+
+let keptOutput: Uint8Array | undefined;
+
+export class ZlibHandle {
+  readonly #makeJob: () => ZlibJob | undefined;
+  /** Undefined before the self-test, and null if that failed. */
+  #job: ZlibJob | null | undefined;
+  #stream: PrivateStream | undefined;
+
+  /** `makeJob` is called on first use. It returns undefined if this Node lacks the codec. */
+  constructor(makeJob: () => ZlibJob | undefined) {
+    this.#makeJob = makeJob;
+  }
+
+  /** The first use runs the self-test. */
+  get isUsable(): boolean {
+    if (this.#job === undefined) this.#job = this.#testedJob();
+    return this.#job !== null;
+  }
+
+  /**
+   * Converts all of `bytes[start, end)` to the start of `into`, and returns the length. Declines if the input is invalid,
+   * if some of it is left over, or if the output fills `into`, because more might follow.
+   */
+  run(bytes: Uint8Array, start: number, end: number, into: Uint8Array): number {
+    // SAFETY: Node aborts on a range outside the array.
+    const isInside = start >= 0 && start < end && end <= bytes.length;
+    return isInside && this.isUsable ? this.#write(this.#job!, bytes, start, end, into) : DECLINED;
+  }
+
+  /** Like {@link run}, for a compressor. The result is valid until any handle packs again. */
+  pack(bytes: Uint8Array): Uint8Array | undefined {
+    if (!this.isUsable) return undefined;
+    // Above the worst case of both codecs, so that incompressible input doesn't cost the context.
+    const room = bytes.length + (bytes.length >>> 7) + 128;
+    const into = room > KEPT_OUTPUT_BYTES ? new Uint8Array(room) : (keptOutput ??= new Uint8Array(KEPT_OUTPUT_BYTES));
+    const length = this.run(bytes, 0, bytes.length, into);
+    return length === DECLINED ? undefined : into.subarray(0, length);
+  }
+
+  #write(job: ZlibJob, bytes: Uint8Array, start: number, end: number, into: Uint8Array): number {
+    const stream = this.#stream ?? open(job);
+    // If a time limit stops this call, the next one must not find a context in the middle of its input.
+    this.#stream = undefined;
+    stream['_handle'].writeSync(job.finish, bytes, start, end - start, into, 0, into.length);
+    const roomLeft = stream['_writeState'][0]!;
+    const inputLeft = stream['_writeState'][1]!;
+    if (stream.destroyed || roomLeft === 0 || inputLeft > 0) {
+      stream.destroy();
+      return DECLINED;
+    }
+    if (job.needsReset) stream.reset();
+    this.#stream = stream;
+    return into.length - roomLeft;
+  }
+
+  #testedJob(): ZlibJob | null {
+    try {
+      const job = this.#makeJob();
+      return job !== undefined && this.#passes(job) ? job : null;
+    } catch {
+      // A private member is gone, or has changed.
+      return null;
+    }
+  }
+
+  /** The sample runs twice, to try a used context. Without its first byte it is damaged, unless the job compresses. */
+  #passes(job: ZlibJob): boolean {
+    const into = new Uint8Array(1024);
+    return [job.sample.subarray(1), job.sample, job.sample].every((input) => {
+      const { isOurCall, output } = watchNode(job, input);
+      if (!isOurCall) return false;
+      const length = this.#write(job, input, 0, input.length, into.fill(0));
+      return length === DECLINED ? output === undefined : output?.equals(into.subarray(0, length)) === true;
+    });
+  }
+}
+
+/** On an error, Node destroys the stream at once. The event that follows tells us nothing new. */
+function open(job: ZlibJob): PrivateStream {
+  return job.open().on('error', () => {}) as PrivateStream;
+}
+
+/** Lets Node convert `input`, and checks that it makes the one native call that we would. Invalid input has no output. */
+function watchNode(job: ZlibJob, input: Buffer): { isOurCall: boolean; output: Buffer | undefined } {
+  const stream = open(job);
+  const { _handle: handle, _outBuffer: into } = stream;
+  const { writeSync } = handle;
+  const calls: unknown[] = [];
+  handle.writeSync = (...given) => {
+    calls.push(given);
+    return writeSync.apply(handle, given);
+  };
+  let output: Buffer | undefined;
+  try {
+    output = stream['_processChunk'](input, job.finish);
+  } catch (thrown) {
+    if (input === job.sample) throw thrown;
+  }
+  return { isOurCall: isDeepStrictEqual(calls, [[job.finish, input, 0, input.length, into, 0, into.length]]), output };
+}

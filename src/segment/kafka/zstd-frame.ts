@@ -1,0 +1,64 @@
+/**
+ * Recognises an ordinary zstd frame by its headers (RFC 8878). Numbers are little-endian.
+ *
+ *     frame      = magic:u32 descriptor:u8 [window:u8] [dictionary] [content size] block+ [checksum:u32]
+ *     descriptor = width of the content size:2 single segment:1 unused:1 reserved:1 checksum:1 dictionary:2
+ *     window     = exponent:5 eighths:3                     (absent from a single segment)
+ *     block      = (size:21 type:2 last:1) content
+ *
+ * Node's releases differ on a truncated frame, a second frame and trailing bytes. Its streaming decoder also allocates
+ * the window that a frame asks for, and forgets output beyond that window. None of this matters for an ordinary frame.
+ */
+import { readU32 } from '../little-endian.js';
+
+const MAGIC = 0xfd2f_b528;
+/** The magic, two more bytes of header, and an empty block. */
+const FRAME_BYTES_MIN = 9;
+const SINGLE_SEGMENT_BIT = 0x20;
+const CHECKSUM_BIT = 0x04;
+/** The unused and the reserved bit, and a dictionary. */
+const ODD_BITS = 0x1b;
+const RUN_BLOCK = 1;
+const COMPRESSED_BLOCK = 2;
+const BLOCK_BYTES_MAX = 128 * 1024;
+
+/** The window of level 19. Only the "ultra" levels ask for more. */
+const WINDOW_BYTES_MAX = 8 * 1024 * 1024;
+
+/** Returns the most bytes that `bytes[start, end)` unpacks to, or infinity unless it is exactly one ordinary frame. */
+export function ordinaryFrameBound(bytes: Uint8Array, start: number, end: number): number {
+  if (end - start < FRAME_BYTES_MIN || readU32(bytes, start) !== MAGIC) return Infinity;
+  const descriptor = bytes[start + 4]!;
+  const hasWindow = (descriptor & SINGLE_SEGMENT_BIT) === 0;
+  const windowBytes = hasWindow ? 2 ** (7 + (bytes[start + 5]! >> 3)) * (8 + (bytes[start + 5]! & 7)) : 0;
+  if ((descriptor & ODD_BITS) !== 0 || windowBytes > WINDOW_BYTES_MAX) return Infinity;
+
+  const sizeAt = start + (hasWindow ? 6 : 5);
+  const sizeWidth = hasWindow && descriptor >> 6 === 0 ? 0 : 1 << (descriptor >> 6);
+  const bound = blocksBound(bytes, sizeAt + sizeWidth, (descriptor & CHECKSUM_BIT) === 0 ? end : end - 4);
+  if (sizeWidth === 0 || bound === Infinity) return bound <= windowBytes ? bound : Infinity;
+  // A frame that states its size is decoded in one pass, without a window.
+  return readNumber(bytes, sizeAt, sizeWidth) + (sizeWidth === 2 ? 256 : 0);
+}
+
+/** Returns infinity unless the last block ends at `end`. */
+function blocksBound(bytes: Uint8Array, start: number, end: number): number {
+  let bound = 0;
+  for (let at = start; at + 3 <= end;) {
+    const header = readNumber(bytes, at, 3);
+    const type = (header >> 1) & 3;
+    const size = header >> 3;
+    // Such a block is invalid, but the streaming decoder skips it.
+    if (type === COMPRESSED_BLOCK && size === 0) break;
+    bound += type === COMPRESSED_BLOCK ? BLOCK_BYTES_MAX : size;
+    at += 3 + (type === RUN_BLOCK ? 1 : size);
+    if ((header & 1) === 1) return at === end ? bound : Infinity;
+  }
+  return Infinity;
+}
+
+function readNumber(bytes: Uint8Array, at: number, width: number): number {
+  let value = 0;
+  for (let index = width - 1; index >= 0; index -= 1) value = value * 256 + bytes[at + index]!;
+  return value;
+}
