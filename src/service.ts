@@ -51,6 +51,7 @@ import type { FilteringOptions } from './listener/fetch-options.js';
 import type { KafkaListener } from './listener/kafka-listener.js';
 import { type LiveFigures, Metrics } from './metrics/metrics.js';
 import { renewalSeries } from './metrics/renewal-figures.js';
+import { decompressionPaths } from './segment/kafka/codecs.js';
 import { engineOf, loadModules } from './pool/modules.js';
 import { usableProcessors } from './pool/processors.js';
 import { ScanPool } from './pool/scan-pool.js';
@@ -257,7 +258,9 @@ async function startWithCatalog(config: Config, options: ServiceOptions, renewal
     clock: PROCESS_CLOCK,
     stopped: runtime.runner.stopped,
   });
-  log.info({ workers, engine }, 'workers started');
+  const decompression = decompressionPaths();
+  metrics.noteDecompression(decompression);
+  log.info({ workers, engine, decompression }, 'workers started');
   if (engine === 'walker') log.warn({}, slowEngineWarning(config.pool.engine));
   if (folder !== '') log.info({ schemas: schemas.length }, 'writer schemas compiled');
   loopDelays.enable();

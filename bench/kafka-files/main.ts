@@ -36,7 +36,7 @@ const CODECS = {
   gzip: [1, (bytes) => gzipSync(bytes)],
   snappy: [2, (bytes) => compressSync(bytes)],
   lz4: [3, (bytes) => compressFrameSync(Buffer.from(bytes))],
-  zstd: [4, (bytes) => packZstd(bytes)!],
+  zstd: [4, (bytes) => packZstd(bytes, 3)!],
 } satisfies Record<string, KafkaBatchInput['codec']>;
 
 interface Scan {

@@ -208,6 +208,17 @@ export class Metrics {
     info.set({ engine }, 1);
   }
 
+  /** Like {@link noteEngine}, with a series for each codec. */
+  noteDecompression(paths: Readonly<Record<string, string>>): void {
+    const info = new Gauge({
+      name: `${METRIC_PREFIX}decompression_info`,
+      help: 'Whether a codec is decompressed directly, or by its slower fallback',
+      labelNames: ['codec', 'path'],
+      registers: [this.registry],
+    });
+    for (const [codec, path] of Object.entries(paths)) info.set({ codec, path }, 1);
+  }
+
   /** Counts one catalog call. `refused` means that the catalog answered with a refusal. */
   recordCatalogRead(kind: 'confirmation' | 'lookup', outcome: 'ok' | 'refused' | 'failed'): void {
     this.add('catalog_reads_total', { kind, outcome }, 1);

@@ -67,7 +67,13 @@ async function answered(body: string): Promise<string> {
 describe('the service says which engine it runs', () => {
   it.each(ENGINE_NAMES)('%s: in its log, its capabilities and its metrics', async (engine) => {
     const service = services[ENGINE_NAMES.indexOf(engine)]!;
-    expect(service.lines).toContainEqual({ level: 'info', message: 'workers started', workers: 1, engine });
+    expect(service.lines).toContainEqual({
+      level: 'info',
+      message: 'workers started',
+      workers: 1,
+      engine,
+      decompression: expect.objectContaining({ gzip: 'direct' }),
+    });
     const { text } = await ask(service, { method: 'GET', path: '/v1/capabilities' });
     expect(JSON.parse(text)).toMatchObject({ engine });
     expect(await stat(service, 'winnow_engine_info', { engine })).toBe(1);

@@ -21,7 +21,7 @@ export interface ZlibJob {
   readonly finish: number;
   /** True if a context must be reset between inputs. */
   readonly needsReset: boolean;
-  /** Valid input for the self-test. Its output is much shorter than a stream's chunk of 16 KiB. */
+  /** Valid input for the self-test. Its output has less than 1 KiB. */
   readonly sample: Buffer;
 }
 
@@ -105,10 +105,12 @@ export class ZlibHandle {
     }
   }
 
-  /** The sample runs twice, to try a used context. Without its first byte it is damaged, unless the job compresses. */
+  /** The sample runs twice, to try a used context. Damage in its last byte shows that we notice Node's errors. */
   #passes(job: ZlibJob): boolean {
     const into = new Uint8Array(1024);
-    return [job.sample.subarray(1), job.sample, job.sample].every((input) => {
+    const damaged = Buffer.from(job.sample);
+    damaged[damaged.length - 1]! ^= 1;
+    return [damaged, job.sample, job.sample].every((input) => {
       const { isOurCall, output } = watchNode(job, input);
       if (!isOurCall) return false;
       const length = this.#write(job, input, 0, input.length, into.fill(0));

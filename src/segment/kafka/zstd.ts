@@ -19,8 +19,8 @@ interface NodeZstd {
   createZstdCompress(options: { params: Record<number, number> }): Transform;
 }
 
-/** The word "sample", packed. */
-const SAMPLE = '28b52ffd200631000073616d706c65';
+/** The word "sample", packed with a checksum. */
+const SAMPLE = '28b52ffd240631000073616d706c6547db4211';
 
 const unpacker = handleOf((zlib) => zlib.createZstdDecompress());
 /** By level. */

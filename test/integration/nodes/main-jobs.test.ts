@@ -80,7 +80,10 @@ describe.each(NEWEST_NODES)('on Node %s', (major) => {
     const service = await startService(settings, [], MAIN);
     onTestFinished(service.stop);
     const get = (path: string): Promise<Response> => fetch(service.address + path);
-    expect(await (await get('/metrics')).text()).toContain(`nodejs_version_info{version="v${major}.`);
+    const metrics = await (await get('/metrics')).text();
+    for (const codec of ['gzip', 'zstd'])
+      expect(metrics).toContain(`winnow_decompression_info{codec="${codec}",path="direct"} 1`);
+    expect(metrics).toContain(`nodejs_version_info{version="v${major}.`);
 
     const view = `${TOPIC}-${major}-${fetchOnce}`;
     const client = new Winnow({ address: service.address });
