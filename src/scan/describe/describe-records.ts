@@ -11,9 +11,10 @@ import { OpenRun } from '../count/open-run.js';
 import { valuesMember } from '../count/row-text.js';
 import { allFields, needsKey, needsPayload, RecordRows, UNREAD } from '../count/row.js';
 import type { DescribeReply, DescribeTask, FoundRecord } from '../task.js';
-import { decoderOfMatches, type ReadableKey, type RecordDecoder, undecodedOf } from './record-decoder.js';
+import { type ReadableKey, type RecordDecoder, undecodedOf } from './record-decoder.js';
 import { objectText, type WrittenMembers } from '../../core/json/object-text.js';
 import { describe, storedMembers } from './record-text.js';
+import { decoderOfTask } from './task-decoder.js';
 
 /** The most bytes of UTF-8 for one unit of a string's length. */
 const UNIT_BYTES_MAX = 3;
@@ -24,7 +25,7 @@ const UNIT_BYTES_MAX = 3;
  */
 export function describeRecords(compiler: ScanCompiler, task: DescribeTask, clock: Clock): DescribeReply {
   const { select, countBy } = task;
-  const decoder = decoderOfMatches(compiler, task.filter, task.schemas);
+  const decoder = decoderOfTask(compiler, task);
   const fields = countBy === undefined ? select?.fields : allFields(countBy);
   const run = countBy && new OpenRun(countBy);
   const hasRoom = (): boolean => run?.isFull !== true;
