@@ -105,12 +105,12 @@ export class ZlibHandle {
     }
   }
 
-  /** The sample runs twice, to try a used context. Damage in its last byte shows that we notice Node's errors. */
+  /** Tries new and used contexts. Damage follows a success, because an error leaves the last write's state behind. */
   #passes(job: ZlibJob): boolean {
     const into = new Uint8Array(1024);
     const damaged = Buffer.from(job.sample);
     damaged[damaged.length - 1]! ^= 1;
-    return [damaged, job.sample, job.sample].every((input) => {
+    return [job.sample, damaged, job.sample, job.sample].every((input) => {
       const { isOurCall, output } = watchNode(job, input);
       if (!isOurCall) return false;
       const length = this.#write(job, input, 0, input.length, into.fill(0));
