@@ -298,8 +298,8 @@ export const SETTINGS = {
     compression: text('auto', {
       range: '`auto`, `keep`, `none`',
       doc:
-        '`auto` compresses filtered batches only where they would take more bytes than the stored ones. `keep` ' +
-        'always compresses them as the producer did. `none` never does, which takes the least CPU.',
+        '`auto` joins the matches of a compressed topic into larger batches, and compresses those in a codec that the ' +
+        "client has. `keep` always takes the producer's codec. `none` sends them plain, which takes the least CPU.",
     }),
     fetch_once: choice('auto', {
       of: ['auto', true, false],
@@ -319,7 +319,8 @@ export const SETTINGS = {
       max: '1s',
       doc:
         'Shortest time between two fetches at the ends of bases, for `kafka.fetch_once` and private views. ' +
-        'A longer one saves CPU time, and adds about half of itself to the median delay. Many partitions lengthen it.',
+        'A longer one saves CPU time, and adds about half of itself to the median latency. Many partitions or readers ' +
+        'lengthen it, the more so the busier the main thread is.',
     }),
     cache_max: size('64 MiB', {
       min: '1 MiB',

@@ -14,16 +14,9 @@ import type { Base } from './base.js';
 import type { BatchMemory } from './batch-memory.js';
 import type { Filling } from './filling.js';
 import { type KeptLog, wake } from './kept-log.js';
-import {
-  CROWD_READERS_MIN,
-  ROUND_CONNECTIONS,
-  ROUND_MS_PER_READER,
-  ROUND_MS_PER_REPLY,
-  ROUND_PARTITIONS,
-  ROUND_WAIT,
-  TAIL_IDLE_MS,
-} from './limits.js';
+import { CROWD_READERS_MIN, ROUND_CONNECTIONS, TAIL_IDLE_MS } from './limits.js';
 import type { LogFetcher, WantedLog } from './log-fetch.js';
+import { RoundRest, type RoundSize } from './round-rest.js';
 
 interface Followed {
   readonly base: Base;
@@ -43,6 +36,7 @@ export class Rounds {
   readonly #free = Array.from({ length: ROUND_CONNECTIONS }, (_, at) => ROUND_CONNECTIONS - at);
   #resting = 0;
   #filtering = 0;
+  readonly #rest = new RoundRest();
   #dueAtMs = -Infinity;
   /** The partitions of each connection that got matches since the last round. One that never pauses counts once. */
   readonly #replied = new Map<object, number>();
@@ -92,12 +86,12 @@ export class Rounds {
 
   async #round(wanted: readonly WantedLog[], connection: number): Promise<void> {
     const { clock } = this.#options;
-    const restMs = this.#restAfter(wanted.length);
-    this.#dueAtMs = clock.nowMs() + restMs;
+    const size = this.#takeSize(wanted.length);
+    this.#beginRest(size);
     const { block, pieces } = await this.#fetcher.fetch(wanted, `end ${connection}`, true);
     // An empty answer has had its rest at the broker.
     if (pieces.size > 0) {
-      this.#dueAtMs = clock.nowMs() + Math.max(restMs, this.#restForReadersOf(pieces.keys()));
+      this.#beginRest({ ...size, crowdReaders: crowdReadersOf(pieces.keys()) });
       this.#filtering += 1;
       await this.#filling.fillRound(pieces);
       this.#filtering -= 1;
@@ -113,23 +107,18 @@ export class Rounds {
     if (block !== undefined) this.#memory.release(block);
   }
 
-  /** Larger rounds get rarer. For example, ten readers of 96 partitions make 20 ms into 65. */
-  #restAfter(fetched: number): number {
-    const intervalMs = this.#options.settings.tail_interval;
+  /** Returns the size of a round that fetches so many partitions, by the replies since the last one. */
+  #takeSize(fetched: number): RoundSize {
     const replies = this.#replied.size;
     let partitions = fetched;
     for (const count of this.#replied.values()) partitions += count;
     this.#replied.clear();
-    if (intervalMs === 0) return 0;
-    const forSizeMs = Math.max(replies * ROUND_MS_PER_REPLY, intervalMs * Math.sqrt(partitions / ROUND_PARTITIONS));
-    return Math.max(intervalMs, Math.min(forSizeMs, ROUND_WAIT.waitMs));
+    return { replies, partitions, crowdReaders: 0 };
   }
 
-  /** For example, a thousand readers of three partitions with news make it 150 ms. */
-  #restForReadersOf(logs: Iterable<KeptLog>): number {
-    let readers = 0;
-    for (const log of logs) if (log.readers.size >= CROWD_READERS_MIN) readers += log.readers.size;
-    return this.#options.settings.tail_interval === 0 ? 0 : Math.min(readers * ROUND_MS_PER_READER, ROUND_WAIT.waitMs);
+  #beginRest(size: RoundSize): void {
+    const { clock, settings } = this.#options;
+    this.#dueAtMs = clock.nowMs() + this.#rest.msAfter(size, settings.tail_interval);
   }
 
   /** A reader that sleeps must learn that its filter has changed. If the catalog is down, its own Fetch reports that. */
@@ -160,6 +149,12 @@ export class Rounds {
     }
     return wanted;
   }
+}
+
+function crowdReadersOf(logs: Iterable<KeptLog>): number {
+  let readers = 0;
+  for (const log of logs) if (log.readers.size >= CROWD_READERS_MIN) readers += log.readers.size;
+  return readers;
 }
 
 function askForMore(logs: readonly KeptLog[], nowMs: number): void {

@@ -1,6 +1,7 @@
-/** What the rounds of a broker keep in memory. */
+/** What the rounds of a broker keep in memory, and how long they rest. */
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { expect, it } from 'vitest';
+import { RoundRest } from '../../../src/listener/view-logs/round-rest.js';
 import { Rounds } from '../../../src/listener/view-logs/rounds.js';
 
 it('rounds keep no connection while all readers are behind, so that none runs', async () => {
@@ -11,4 +12,27 @@ it('rounds keep no connection while all readers are behind, so that none runs', 
   await nextTurn();
   gc!();
   expect([connection.deref(), rounds]).toEqual([undefined, expect.any(Rounds)]);
+});
+
+/** Returns the rests after 200 rounds of ten readers of 96 partitions, for each time that a round takes the main thread. */
+function restsAt(costsMs: number[], intervalMs = 20): number[] {
+  const times = { active: 0, idle: 0 };
+  const rest = new RoundRest(() => ({ ...times }));
+  return costsMs.map((costMs) => {
+    let restMs = 0;
+    for (let round = 0; round < 200; round++) {
+      restMs = rest.msAfter({ replies: 10, partitions: 11 * 96, crowdReaders: 0 }, intervalMs);
+      times.active += costMs;
+      times.idle += Math.max(restMs - costMs, 0);
+    }
+    return Math.round(restMs);
+  });
+}
+
+it('the rest settles by the load, between kafka.tail_interval and what the size of a round gives', () => {
+  expect(restsAt([12, 1, 100, 12, 6])).toEqual([39, 20, 65, 39, 28]);
+});
+
+it('rounds never rest if kafka.tail_interval is 0', () => {
+  expect(restsAt([100], 0)).toEqual([0]);
 });

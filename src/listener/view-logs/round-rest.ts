@@ -1,0 +1,60 @@
+/**
+ * Decides how long the rounds rest. Their size gives the longest rest, and a main thread with time to spare shortens it.
+ *
+ * For example, ten readers of 96 partitions rest 65 ms if the main thread is at least half busy, and 39 ms at 30 %. A
+ * shorter rest raises the load, so it settles where CPU time and latency share the gain of a faster machine.
+ */
+import type { EventLoopUtilization } from 'node:perf_hooks';
+import {
+  LOAD_SAMPLE_MS,
+  ROUND_FULL_LOAD,
+  ROUND_MS_PER_READER,
+  ROUND_MS_PER_REPLY,
+  ROUND_PARTITIONS,
+  ROUND_WAIT,
+} from './limits.js';
+
+export interface RoundSize {
+  /** The connections that got matches. */
+  readonly replies: number;
+  /** Those that the login's Fetch and these replies list, together. */
+  readonly partitions: number;
+  /** The readers in the crowds that have news. */
+  readonly crowdReaders: number;
+}
+
+/** The milliseconds that the main thread has been busy and idle so far. Waiting for a core counts as busy. */
+type LoopTimes = Pick<EventLoopUtilization, 'active' | 'idle'>;
+
+export class RoundRest {
+  readonly #readTimes: () => LoopTimes;
+  #times: LoopTimes;
+  #load = ROUND_FULL_LOAD;
+
+  constructor(readTimes: () => LoopTimes = () => performance.eventLoopUtilization()) {
+    this.#readTimes = readTimes;
+    this.#times = readTimes();
+  }
+
+  /** `intervalMs` is `kafka.tail_interval`. */
+  msAfter({ replies, partitions, crowdReaders }: RoundSize, intervalMs: number): number {
+    if (intervalMs === 0) return 0;
+    this.#sampleLoad();
+    const forSizeMs = Math.max(
+      intervalMs * Math.sqrt(partitions / ROUND_PARTITIONS),
+      replies * ROUND_MS_PER_REPLY,
+      crowdReaders * ROUND_MS_PER_READER,
+    );
+    return Math.max(intervalMs, Math.min(forSizeMs, ROUND_WAIT.waitMs) * Math.min(this.#load / ROUND_FULL_LOAD, 1));
+  }
+
+  /** A sample counts half. By the last one alone, a short rest and a long one would take turns for ever. */
+  #sampleLoad(): void {
+    const times = this.#readTimes();
+    const activeMs = times.active - this.#times.active;
+    const allMs = activeMs + times.idle - this.#times.idle;
+    if (allMs < LOAD_SAMPLE_MS) return;
+    this.#times = times;
+    this.#load = (this.#load + activeMs / allMs) / 2;
+  }
+}
