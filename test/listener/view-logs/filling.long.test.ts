@@ -7,6 +7,7 @@ import { WAIT_STUCK_MS } from '../../../src/core/limits/status-limits.js';
 import { Turns } from '../../../src/listener/passes/turns.js';
 import type { ViewJob } from '../../../src/scan/fetch/view-task.js';
 import type { SeenFetch } from '../../support/kafka/log-broker.js';
+import { CODECS } from '../../support/kafka/producer-codecs.js';
 import { until } from '../relay/stage.js';
 import { everyFifth, fill, FillingStage, gate, isForBacklog, readToEnd } from './filling-stage.js';
 import { LOGIN, SLEEPING } from './stage.js';
@@ -47,6 +48,17 @@ describe('a view log', () => {
     expect(await inside.read(2)).toEqual([1, 3]);
     expect(await small.poll({ ...SLEEPING, partitionBytesMax: 800 })).toMatchObject([{ records: [{ offset: 0 }] }]);
     expect(await small.read(3, { partitionBytesMax: 800 })).toEqual([0, 1, 3]);
+  });
+
+  it('serves such readers from the middle of a joined batch too', async () => {
+    const base = stage.base();
+    for (let batch = 0; batch < 4; batch++) base.write('ab', { padding: 500, codec: CODECS.gzip });
+    const view = await base.view('a');
+    expect(await (await stage.open({ [view]: 0 })).read(4)).toEqual([0, 2, 4, 6]);
+    const [inside, small] = [await stage.open({ [view]: 4 }), await stage.open({ [view]: 0 })];
+    expect(await inside.read(2)).toEqual([4, 6]);
+    expect(await small.poll({ ...SLEEPING, partitionBytesMax: 100 })).toMatchObject([{ records: [{ offset: 0 }] }]);
+    expect(await small.read(4, { partitionBytesMax: 100 })).toEqual([0, 2, 4, 6]);
   });
 });
 

@@ -377,7 +377,9 @@ export class Simulation {
       const kind = this.#has.faults && random.chance(0.01) ? '!' : random.pick(KINDS);
       return random.chance(0.03) ? null : valueOf(++this.#time, kind, '-'.repeat(random.below(padding)));
     });
-    const [codec, producer] = [random.below(2 * CODECS.length), random.below(6)];
+    const [drawn, producer] = [random.below(2 * CODECS.length), random.below(6)];
+    // Every other run has one codec, so that batches are joined.
+    const codec = this.#seed % 2 === 0 ? (this.#seed / 2) % CODECS.length : drawn;
     const isTransactional = producer < 3 && this.#has.transactions;
     const first = log.end;
     log.append(values, {
