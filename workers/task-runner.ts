@@ -20,6 +20,7 @@ import { problemFrom, type SliceDeps, SliceRunner } from '../src/scan/slice.js';
 import { TURNS_AWAITED, type WorkerReply, type WorkerSetup, type WorkerTask } from '../src/scan/task.js';
 import { runFetchTask, runViewTask } from '../src/scan/fetch/fetch-turn.js';
 import { Stores } from '../src/source/files/store.js';
+import { runBodyTask } from '../src/wire/body.js';
 
 /** Returns what runs one task. That logs a bug of ours and answers it as `backend`, and throws only if memory runs out. */
 export function newTaskRunner(
@@ -72,6 +73,8 @@ function replyTo(task: WorkerTask, runner: SliceRunner, stores: Stores): WorkerR
       return { ok: runViewTask(runner, task) };
     case 'block':
       return { ok: runner.build(task) };
+    case 'body':
+      return { ok: runBodyTask(task) };
     case 'validate':
       return { ok: validateFilter(runner.compiler, task) };
     case 'define':

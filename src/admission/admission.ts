@@ -64,9 +64,9 @@ export function createAdmission(caps: AdmissionCaps, onTurnsAwaited?: (waiting: 
     }),
     inlineBytes: new FairSemaphore({ ...anyShard, units: caps.inline_bytes_max, queue: ADMISSION_QUEUE_MAX }),
     tasks: new FairSemaphore({ ...anyShard, units: ADMISSION_QUEUE_MAX, queue: 0 }),
-    // The queue fits every running scan, every task and a build of columns, so it is never full.
+    // The queue fits every scan, search and upload, every task and a build of columns, so it is never full.
     turns: new FairSemaphore(
-      { ...anyShard, units: caps.workers, queue: caps.scans_total + ADMISSION_QUEUE_MAX + 1 },
+      { ...anyShard, units: caps.workers, queue: 3 * caps.scans_total + ADMISSION_QUEUE_MAX + 1 },
       onTurnsAwaited,
     ),
   };

@@ -12,12 +12,13 @@ import type { FastifyInstance, FastifyRequest } from 'fastify';
 import type { Readable } from 'node:stream';
 import { copyBytes } from '../core/copy-bytes.js';
 import { Refusal, type Problem } from '../core/error-codes.js';
-import { SHARED_BODY_BYTES_MIN, SMALL_BODY_BYTES_MAX } from '../core/limits/service-limits.js';
+import { SHARED_BODY_BYTES_MIN, SMALL_BODY_BYTES_MAX, WORKER_BODY_BYTES_MIN } from '../core/limits/service-limits.js';
 import { readJsonBody } from '../wire/body.js';
 import { readMsgpackBody } from '../wire/msgpack-body.js';
 import { JSON_TYPE, MSGPACK_TYPE } from './accept.js';
 import type { AppOptions } from './app-options.js';
 import { unsupportedMediaType } from './problem-reply.js';
+import type { RequestTrace } from './trace.js';
 
 /** Registers readers for JSON and MessagePack and removes all others. `begin` is called just before a body is read. */
 export function addBodyReaders(
@@ -25,8 +26,10 @@ export function addBodyReaders(
   { config: { http }, runner }: Pick<AppOptions, 'config' | 'runner'>,
   begin: (request: FastifyRequest) => void,
 ): void {
+  const readJson = (bytes: Uint8Array, { shard, gone }: RequestTrace): unknown =>
+    bytes.length < WORKER_BODY_BYTES_MIN ? readJsonBody(bytes) : runner().parseBody(bytes, shard, gone);
   const readers = [
-    { type: JSON_TYPE, limit: http.json_body_max, read: readJsonBody, isShared: false },
+    { type: JSON_TYPE, limit: http.json_body_max, read: readJson, isShared: false },
     { type: MSGPACK_TYPE, limit: http.msgpack_body_max, read: readMsgpackBody, isShared: true },
   ];
   app.removeAllContentTypeParsers();
@@ -58,7 +61,7 @@ export function addBodyReaders(
       }
       const whole = bytes.whole();
       // Some clients set a content type on every request, even on those without a body.
-      return whole.byteLength === 0 && request.routeOptions.config.route?.mayLackBody ? undefined : read(whole);
+      return whole.byteLength === 0 && request.routeOptions.config.route?.mayLackBody ? undefined : read(whole, trace);
     });
   }
 }

@@ -8,8 +8,9 @@ import type { ChunksReply, ScanState, SliceReply, WorkerReply, WorkerTask } from
 import type { FetchTaskReply } from '../scan/fetch/fetch-task.js';
 import type { ViewTaskReply } from '../scan/fetch/view-task.js';
 
-/** Returns a task's buffers: the progress table and the open pages. */
+/** Returns a task's buffers: the progress table and the open pages, or a request's body. */
 export function taskBuffers(task: WorkerTask): ArrayBuffer[] {
+  if (task.kind === 'body') return [task.bytes.buffer].filter(isMovable);
   const state = task.kind === 'slice' ? task.state : task.kind === 'chunks' ? task.jobs[0]!.state : null;
   return state === null ? [] : stateBuffers(state);
 }

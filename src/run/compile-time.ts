@@ -11,6 +11,22 @@ const MIB = 1024 * 1024;
 /** Parsing a listed path and comparing it takes up to a fifth of this. */
 const COMPARED_PATH_MS = 1;
 
+/** A body of nothing but tiny values is the slowest to parse, and takes about a quarter of this. */
+const BODY_MS_PER_MIB = 1000;
+
+/** The tasks that take a single turn. */
+export type OneTask = Extract<
+  WorkerTask,
+  { kind: 'validate' | 'define' | 'compare' | 'describe' | 'test' | 'list' | 'topic' | 'body' }
+>;
+
+/** Returns the time allowed for what such a task compiles or parses, in ms. */
+export function oneTaskCompileMs(task: OneTask): number {
+  if (task.kind === 'body') return Math.ceil((task.bytes.length * BODY_MS_PER_MIB) / MIB);
+  if (task.kind === 'compare') return compareCompileMs(task);
+  return 'store' in task ? 0 : taskCompileMs(task);
+}
+
 /** Returns the time allowed for compiling these schemas, in ms. */
 export function schemaCompileMs(schemas: readonly { readonly bytes: number }[]): number {
   const bytes = schemas.reduce((sum, schema) => sum + schema.bytes, 0);
@@ -23,7 +39,7 @@ export function answersCompileMs(told: SchemaAnswers | undefined): number {
 }
 
 /** Returns the time allowed for compiling all schemas of a task about one filter, in ms. */
-export function taskCompileMs({
+function taskCompileMs({
   schemas,
   latest,
   answers,
@@ -46,7 +62,7 @@ export function compileMsOf(spec: {
 }
 
 /** Returns the time allowed for compiling both definitions of a comparison, in ms. */
-export function compareCompileMs({ before, after }: CompareTask): number {
+function compareCompileMs({ before, after }: CompareTask): number {
   if (before === undefined || after === undefined) return 0;
   const filters = [before.filter, after.filter];
   const paths = filters.flatMap(({ keep = [], hide = [], hash = [] }) => [...keep, ...hide, ...hash]);

@@ -26,10 +26,8 @@ import { withSchemas } from '../scan/plan/plan-schemas.js';
 import { plannedStarts, planScan, type ScanPlan } from '../scan/plan/plan.js';
 import type { Budgets, FilterTextSpec } from '../scan/plan/spec.js';
 import type {
-  CompareTask,
   DefinedFilter,
   DefineTask,
-  DescribeTask,
   ExplainJob,
   ListTask,
   SliceBounds,
@@ -37,7 +35,6 @@ import type {
   TopicTask,
   ValidateTask,
   WorkerReply,
-  WorkerTask,
 } from '../scan/task.js';
 import { CONTROL_CELLS } from '../scan/task.js';
 import { readingUpTo } from '../source/remote/log-reading.js';
@@ -47,7 +44,7 @@ import type { SchemaInput } from '../wire/scan-request.js';
 import { notChecked } from '../wire/not-checked.js';
 import { CallerLimits } from './caller-limits.js';
 import { runChunks, type ScannedChunk, type WantedChunk } from './chunks-run.js';
-import { compareCompileMs, taskCompileMs } from './compile-time.js';
+import { type OneTask, oneTaskCompileMs } from './compile-time.js';
 import { definitionOf } from './definition.js';
 import { type FetchedSchemas, metSchemas } from './fetched-schemas.js';
 import type { LogCall } from './logs/log.js';
@@ -93,9 +90,6 @@ export interface CommandInputs {
   /** Returns the schemas of the files that were read last, for a tested record that doesn't say where it is from. */
   recentSchemas(): SchemaInput[];
 }
-
-/** The tasks that take a single turn. */
-type OneTask = WorkerTask & (ValidateTask | DefineTask | CompareTask | DescribeTask | TestTask | ListTask | TopicTask);
 
 /**
  * Who asks the registry on behalf of `test`. No topic has this name, so made-up records can't use up a topic's share.
@@ -240,6 +234,15 @@ export class Runner {
     const deadlineAtMs = this.waitEndsAtMs({ arrivedAtMs });
     const permit = await this.takePermit(admission.uploads, { shard, units: 1, deadlineAtMs }, gone);
     return { shard, arrivedAtMs, release: () => void permit.release(clock.nowMs()) };
+  }
+
+  /**
+   * Has a worker parse a JSON body, which leaves `bytes` empty. The caller holds a slot. Like a slice, it waits for its
+   * turn without a limit: the request's deadline is in the body.
+   */
+  async parseBody(bytes: Uint8Array, shard: string, gone: AbortSignal): Promise<unknown> {
+    const { ok: body } = await this.onTurn({ kind: 'body', bytes }, shard, Infinity, gone);
+    return gone.aborted ? refuseClientGone() : body;
   }
 
   /** Returns what writes the frames of one search's records. */
@@ -569,10 +572,12 @@ export class Runner {
     deadlineAtMs: number,
     signal: AbortSignal,
   ): Promise<Success<T>> {
-    const { admission, clock } = this.options;
+    const { admission, clock, pool } = this.options;
     const turn = await this.takePermit(admission.turns, { shard, units: 1, deadlineAtMs }, signal);
     try {
-      return await this.answer<T>(task);
+      const reply = await pool.run<T>(task, oneTaskCompileMs(task));
+      if ('problem' in reply) refuse(reply.problem.code, reply.problem.detail, reply.problem);
+      return reply;
     } finally {
       turn.release(clock.nowMs());
     }
@@ -586,12 +591,5 @@ export class Runner {
     if ('permit' in entry) return entry.permit;
     metrics.recordRefusal(entry.refusal.reason);
     return refusePermit(entry.refusal);
-  }
-
-  private async answer<T>(task: OneTask): Promise<Success<T>> {
-    const compileMs = task.kind === 'compare' ? compareCompileMs(task) : 'store' in task ? 0 : taskCompileMs(task);
-    const reply = await this.options.pool.run<T>(task, compileMs);
-    if ('problem' in reply) refuse(reply.problem.code, reply.problem.detail, reply.problem);
-    return reply;
   }
 }

@@ -24,7 +24,6 @@ import {
   CONTROL_CANCEL,
   CONTROL_CELLS,
   type ExaminedTimes,
-  type InlineBytes,
   type PageOut,
   type SchemaName,
   type SliceBounds,
@@ -33,6 +32,7 @@ import {
   type ExplainTask,
   type WorkerReply,
 } from '../scan/task.js';
+import type { InlineBytes } from '../source/inline.js';
 import type { ChunkWanted, LogChunk } from '../source/remote/log-chunk.js';
 import type { LogReading } from '../source/remote/log-reading.js';
 import { packedForThread } from '../wire/msgpack.js';

@@ -22,10 +22,12 @@ import type { SegmentFormatName } from '../segment/formats.js';
 import type { CursorMark } from '../source/cursor-place.js';
 import type { StoreGrants } from '../source/files/links.js';
 import type { Isolation, PartitionListing, PartitionName, PartitionSeen } from '../source/files/listed-partition.js';
+import type { InlineBytes } from '../source/inline.js';
 import type { OpenedBefore } from '../source/segment-source.js';
 import type { FunnelState } from '../filter/advice/funnel.js';
 import type { HintState } from '../filter/advice/hints.js';
 import type { StopName } from '../core/stop-names.js';
+import type { BodyTask } from '../wire/body.js';
 import type { LeftOut, PageFault } from '../wire/page.js';
 import type { PagePolicy } from '../wire/policy.js';
 import type { StartInput } from '../wire/scan-request.js';
@@ -53,9 +55,6 @@ export const CONTROL_CANCEL = 0;
 /** The one cell that the worker sets: the bytes of the slice's largest record, if that is over PAYLOAD_BYTES_MAX. */
 export const CONTROL_LARGE_RECORD = 1;
 export const CONTROL_CELLS = 4;
-
-/** The bytes of an inline segment, or a view of a body in shared memory: they cross threads without a copy. */
-export type InlineBytes = SharedArrayBuffer | Uint8Array<SharedArrayBuffer>;
 
 export interface SliceTask {
   readonly kind: 'slice';
@@ -541,6 +540,7 @@ export type WorkerTask = (
   | FetchTask
   | ViewTask
   | DescribeTask
+  | BodyTask
 ) & {
   /** What the schema registry said about the names that earlier tasks wanted. */
   readonly answers?: SchemaAnswers | undefined;

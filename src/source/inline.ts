@@ -5,6 +5,9 @@
 import { copyBytes } from '../core/copy-bytes.js';
 import type { SegmentSource } from './segment-source.js';
 
+/** The bytes of an inline segment, or a view of a body in shared memory: they cross threads without a copy. */
+export type InlineBytes = SharedArrayBuffer | Uint8Array<SharedArrayBuffer>;
+
 /** Offers `bytes` as a segment. The caller keeps them unchanged until the source is closed. */
 export function inlineSource(bytes: Uint8Array | SharedArrayBuffer): SegmentSource {
   return new InlineSource(bytes instanceof Uint8Array ? bytes : new Uint8Array(bytes));

@@ -19,7 +19,7 @@ export const PREVIEW_RECORDS_MAX = 100;
 /** Payload bytes of a returned record that a preview shows as text (docs/contract/scan-protocol.md §2). */
 export const PREVIEW_TEXT_BYTES = 4096;
 
-/** The largest JSON body. The main thread parses it at 50–100 MB/s, so this takes about a tenth of a second. */
+/** The largest JSON body. A worker parses it in one turn at 50–100 MB/s, so in about a tenth of a second. */
 export const JSON_BODY_BYTES_MAX = 8 * MIB;
 
 /** Largest MessagePack body: 64 MiB of inline segment bytes and 1 MiB for everything else. */
@@ -36,6 +36,12 @@ export const SMALL_BODY_BYTES_MAX = 32 * KIB;
  * more than the copy it saves.
  */
 export const SHARED_BODY_BYTES_MIN = 256 * KIB;
+
+/**
+ * JSON bodies of at least this size are parsed by a worker. For smaller ones, the extra turn costs about what it saves.
+ * It is above SMALL_BODY_BYTES_MAX, so a body that waits for a worker has a slot.
+ */
+export const WORKER_BODY_BYTES_MIN = 256 * KIB;
 
 /**
  * A scan keeps the request body only if inline segments make up at least this share of it. Otherwise they are copied

@@ -8,6 +8,7 @@
  * `offset` and `timestamp`. Every refusal points below `/record`.
  */
 import { readJson } from '../../core/json/exact-json.js';
+import { decodeBase64 } from '../../core/base64.js';
 import { refuse } from '../../core/error-codes.js';
 import type { HeaderValue } from '../../core/record/header-value.js';
 import { pointerToken } from '../../core/json/json-pointer.js';
@@ -190,12 +191,13 @@ function byteListOf(list: readonly PlainJson[], field: string): Uint8Array {
 }
 
 function bytesOf(value: PlainJson | undefined, field: string): Uint8Array {
-  if (typeof value !== 'string' || value.length % 4 !== 0 || !/^[A-Za-z0-9+/]*={0,2}$/.test(value)) {
+  const bytes = typeof value === 'string' ? decodeBase64(value) : undefined;
+  if (bytes === undefined) {
     refuse('invalid_request', 'Expected bytes: a padded base64 string in JSON, or a bin value in MessagePack.', {
       field,
     });
   }
-  return Buffer.from(value, 'base64');
+  return bytes;
 }
 
 /** Returns the value as an object. Refuses any other type, and members that aren't in `known`. */

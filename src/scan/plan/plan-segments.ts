@@ -1,4 +1,5 @@
 /** Plans the segments that a request brings or names (docs/contract/scan-protocol.md §1 "Request"). It does no I/O. */
+import { decodeBase64 } from '../../core/base64.js';
 import { refuse } from '../../core/error-codes.js';
 import { OFFSET_MAX } from '../../core/limits/limits.js';
 import { ABORTED_TRANSACTIONS_MAX } from '../../core/limits/read-limits.js';
@@ -90,14 +91,8 @@ function bytesOf(input: string | Uint8Array, field: string): Uint8Array {
       field,
     });
   }
-  if (input.length % 4 !== 0 || !/^[A-Za-z0-9+/]*={0,2}$/.test(input)) {
-    refuse(
-      'invalid_request',
-      '`bytes` is not valid base64. Use the standard alphabet, with padding and no line breaks.',
-      { field },
-    );
-  }
-  return Buffer.from(input, 'base64');
+  const detail = '`bytes` is not valid base64. Use the standard alphabet, with padding and no line breaks.';
+  return decodeBase64(input) ?? refuse('invalid_request', detail, { field });
 }
 
 const PRODUCER_ID_MAX = 2n ** 63n - 1n;
