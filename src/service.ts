@@ -53,7 +53,7 @@ import { type LiveFigures, Metrics } from './metrics/metrics.js';
 import { renewalSeries } from './metrics/renewal-figures.js';
 import { decompressionPaths } from './segment/kafka/codecs.js';
 import { engineOf, loadModules } from './pool/modules.js';
-import { usableProcessors } from './pool/processors.js';
+import { usableCores, usableProcessors } from './pool/processors.js';
 import { ScanPool } from './pool/scan-pool.js';
 import { CatalogGrace } from './run/groups/catalog-grace.js';
 import { STATUS_SHARD } from './run/groups/group-lag.js';
@@ -471,6 +471,9 @@ function liveFiguresOf(
       ...renewalSeries(renewals.certificates(), renewals.faults, WALL_CLOCK.unixMs()),
       socket_thread_busy_seconds_total: threads.busyMs.map((ms, at) => [{ thread: String(at) }, ms && ms / 1000]),
       socket_thread_restarts_total: [[{}, threads.losses]],
+      cpu_cores: [[{}, usableCores()]],
+      main_thread_busy_seconds_total: [[{}, performance.eventLoopUtilization().active / 1000]],
+      worker_busy_seconds_total: [[{}, pool.busyMs() / 1000]],
     },
     queueDepth: admission.slots.waiting + admission.inlineBytes.waiting,
     workersBusy: pool.busy,

@@ -148,7 +148,44 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: Winnow keeps refusing requests ({{ $labels.reason }})
-          description: For "event_loop", add replicas. Otherwise raise the limits in [admission] if the workers have time left.
+          description: Follow WinnowLacksCpu, WinnowMainThreadFull or WinnowPoolFull if one fires. Otherwise add replicas for "event_loop", and raise the limits in [admission] for other reasons.
+
+      # What to scale (docs/operating/sizing.md). A thread that waits for a core looks busy, and more workers are no use
+      # behind a full main thread. So each of the three alerts gives way to those before it.
+      - record: winnow:busy_threads:rate5m
+        expr: rate(winnow_main_thread_busy_seconds_total[5m]) + rate(winnow_worker_busy_seconds_total[5m])
+
+      - record: winnow:cpu_shortage:ratio
+        expr: |
+          rate(process_cpu_seconds_total[5m]) / winnow_cpu_cores > 0.8
+          or (winnow:busy_threads:rate5m - rate(process_cpu_seconds_total[5m])) / clamp_min(winnow:busy_threads:rate5m, 1) > 0.3
+
+      - alert: WinnowLacksCpu
+        expr: winnow:cpu_shortage:ratio
+        for: 15m
+        labels: { severity: warning }
+        annotations:
+          summary: The replica {{ $labels.instance }} is short of CPU time
+          description: Raise its CPU request and limit, or give it a machine with more free cores. More workers won't help. If it has cores to spare, its workers may be waiting for a store's disk.
+
+      - alert: WinnowMainThreadFull
+        expr: rate(winnow_main_thread_busy_seconds_total[5m]) > 0.8 unless winnow:cpu_shortage:ratio
+        for: 15m
+        labels: { severity: warning }
+        annotations:
+          summary: The main thread of the replica {{ $labels.instance }} is {{ $value | humanizePercentage }} busy
+          description: Add replicas, and for views divide the brokers between them. More workers won't help.
+
+      - alert: WinnowPoolFull
+        expr: |
+          rate(winnow_worker_busy_seconds_total[5m]) / sum without (state) (winnow_workers) > 0.8
+          unless rate(winnow_main_thread_busy_seconds_total[5m]) > 0.8
+          unless winnow:cpu_shortage:ratio
+        for: 15m
+        labels: { severity: warning }
+        annotations:
+          summary: The pool of the replica {{ $labels.instance }} is {{ $value | humanizePercentage }} busy
+          description: Raise pool.workers, and restart the replica. Give it a core for each worker. In the Helm chart, a higher CPU request does both.
 
       - alert: WinnowWorkerReplaced
         expr: increase(winnow_worker_restarts_total[15m]) > 0

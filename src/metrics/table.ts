@@ -205,6 +205,9 @@ export const METRICS = {
   audit_write_failures_total: counter('Lines of the audit that its file or the log did not take', {
     output: ['file', 'log'],
   }),
+  cpu_cores: gauge("Cores that the process may use: its processors, or its container's CPU limit if that is lower"),
+  main_thread_busy_seconds_total: counter('Time for which the main thread was not idle'),
+  worker_busy_seconds_total: counter('Time for which workers were not idle, summed over all of them'),
   workers: gauge('Worker threads', { state: ['busy', 'idle'] }),
   worker_restarts_total: counter('Workers replaced', { reason: ['crashed', 'out_of_memory', 'killed'] }),
   socket_thread_busy_seconds_total: counter("Time that each thread for brokers' replies was busy", { thread: [] }),

@@ -15,6 +15,11 @@ type ReadFile = (path: string) => string;
 
 /** Returns the number of processors, or the CPU limit rounded up if that is lower. */
 export function usableProcessors(processors: number = availableParallelism(), read: ReadFile = readOrEmpty): number {
+  return Math.ceil(usableCores(processors, read));
+}
+
+/** Like {@link usableProcessors}, but not rounded. */
+export function usableCores(processors: number = availableParallelism(), read: ReadFile = readOrEmpty): number {
   let usable = processors;
   // A line is `0::/path` in version 2, and `4:cpu,cpuacct:/path` in version 1.
   for (const [, controllers = '', path = ''] of read('/proc/self/cgroup').matchAll(/^\d+:([^:\n]*):(\/.*)$/gm)) {
@@ -27,7 +32,7 @@ export function usableProcessors(processors: number = availableParallelism(), re
         : ['cpu.cfs_quota_us', 'cpu.cfs_period_us'].map((name) => read(posix.join(MOUNT, 'cpu', group, name)));
       // Without a limit, the quota is `max` or -1.
       const limit = Number(quota) / Number(period);
-      if (limit > 0) usable = Math.min(usable, Math.ceil(limit));
+      if (limit > 0) usable = Math.min(usable, limit);
     }
   }
   return usable;

@@ -9,6 +9,7 @@
  * - A replaced worker is counted once.
  */
 import v8 from 'node:v8';
+import type { Worker } from 'node:worker_threads';
 import { Piscina } from 'piscina';
 import type { Problem } from '../core/error-codes.js';
 import { PAYLOAD_BYTES_MAX } from '../core/limits/limits.js';
@@ -62,6 +63,9 @@ export class ScanPool {
   private readonly idle: Lane[] = [];
   /** Tasks waiting for a lane, in order. One gets `null` if the thread that it waits for can't start. */
   private readonly waiting: ((lane: Lane | null) => void)[] = [];
+  /** How much of each thread's busy time is in `busyMsTotal`, which must not fall when a thread is replaced. */
+  private readonly countedMs = new WeakMap<Worker, number>();
+  private busyMsTotal = 0;
   private ready = 0;
   private running = 0;
   private isClosing = false;
@@ -130,6 +134,22 @@ export class ScanPool {
   /** The number of running tasks. */
   get busy(): number {
     return this.running;
+  }
+
+  /**
+   * Returns the time for which the threads have been busy, by their own event loops. Timing tasks from here would count
+   * the wait for a late main thread, which would then look like a full pool.
+   */
+  busyMs(): number {
+    for (const thread of this.threads.threads) {
+      const { active } = thread.performance.eventLoopUtilization();
+      const growth = active - (this.countedMs.get(thread) ?? 0);
+      // A thread that has stopped reports 0.
+      if (growth <= 0) continue;
+      this.countedMs.set(thread, active);
+      this.busyMsTotal += growth;
+    }
+    return this.busyMsTotal;
   }
 
   /**

@@ -1,6 +1,6 @@
 /** The default number of workers follows the CPU limit of the container. */
 import { expect, it } from 'vitest';
-import { usableProcessors } from '../../src/pool/processors.js';
+import { usableCores, usableProcessors } from '../../src/pool/processors.js';
 
 const VERSION_1 = '5:cpuset:/other\n4:cpu,cpuacct:/docker/a\n0::/';
 const PERIOD = { 'cpu/cpu.cfs_period_us': '100000' };
@@ -20,4 +20,8 @@ it.each<[string, number, string, Record<string, string>]>([
     return text === undefined ? '' : `${text}\n`;
   };
   expect(usableProcessors(64, read)).toBe(usable);
+});
+
+it('keeps the fraction of a limit in the number of cores', () => {
+  expect(usableCores(64, (path) => (path === '/proc/self/cgroup' ? '0::/' : '125000 50000'))).toBe(2.5);
 });

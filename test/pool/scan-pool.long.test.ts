@@ -112,3 +112,16 @@ it('closing answers the task at work with a problem and restarts nothing', async
   expect(problemOfReply(await pool.run(taskOf('answer'))).code).toBe('backend');
   expect(pool.workers).toBe(0);
 });
+
+it("busy time counts a task once, and doesn't fall when its worker is replaced", async () => {
+  const { pool } = await start();
+  const beforeMs = pool.busyMs();
+  // It blocks for a second.
+  await pool.run(taskOf('block'));
+  const afterMs = pool.busyMs();
+  expect(afterMs - beforeMs).toBeGreaterThan(900);
+  await expect.poll(() => Math.abs(pool.busyMs() - pool.busyMs())).toBeLessThan(1);
+  await pool.run(taskOf('exit'));
+  await answering(pool);
+  expect(pool.busyMs()).toBeGreaterThan(afterMs);
+});

@@ -122,6 +122,50 @@ tests:
           - { labels: '{alertname="WinnowOverloaded"}', value: 1 }
           - { labels: '{alertname="WinnowWorkerReplaced"}', value: 1 }
 
+  - name: a full replica gets one piece of advice on what to scale
+    interval: 1m
+    input_series:
+      - { series: 'up{job="winnow", instance="idle"}', values: 1x30 }
+      - { series: 'winnow_cpu_cores{instance="idle"}', values: 4x30 }
+      - { series: 'winnow_workers{instance="idle", state="busy"}', values: 2x30 }
+      - { series: 'process_cpu_seconds_total{instance="idle"}', values: 0+1x30 }
+      - { series: 'winnow_main_thread_busy_seconds_total{instance="idle"}', values: 0+3x30 }
+      - { series: 'winnow_worker_busy_seconds_total{instance="idle"}', values: 0+1x30 }
+      - { series: 'winnow_cpu_cores{instance="pool"}', values: 4x30 }
+      - { series: 'winnow_workers{instance="pool", state="busy"}', values: 2x30 }
+      - { series: 'process_cpu_seconds_total{instance="pool"}', values: 0+126x30 }
+      - { series: 'winnow_main_thread_busy_seconds_total{instance="pool"}', values: 0+12x30 }
+      - { series: 'winnow_worker_busy_seconds_total{instance="pool"}', values: 0+114x30 }
+      - { series: 'winnow_cpu_cores{instance="main"}', values: 4x30 }
+      - { series: 'winnow_workers{instance="main", state="busy"}', values: 2x30 }
+      - { series: 'process_cpu_seconds_total{instance="main"}', values: 0+87x30 }
+      - { series: 'winnow_main_thread_busy_seconds_total{instance="main"}', values: 0+57x30 }
+      - { series: 'winnow_worker_busy_seconds_total{instance="main"}', values: 0+30x30 }
+      - { series: 'winnow_cpu_cores{instance="both"}', values: 4x30 }
+      - { series: 'winnow_workers{instance="both", state="busy"}', values: 2x30 }
+      - { series: 'process_cpu_seconds_total{instance="both"}', values: 0+171x30 }
+      - { series: 'winnow_main_thread_busy_seconds_total{instance="both"}', values: 0+57x30 }
+      - { series: 'winnow_worker_busy_seconds_total{instance="both"}', values: 0+114x30 }
+      - { series: 'winnow_cpu_cores{instance="limit"}', values: 2.5x30 }
+      - { series: 'winnow_workers{instance="limit", state="busy"}', values: 2x30 }
+      - { series: 'process_cpu_seconds_total{instance="limit"}', values: 0+147x30 }
+      - { series: 'winnow_main_thread_busy_seconds_total{instance="limit"}', values: 0+57x30 }
+      - { series: 'winnow_worker_busy_seconds_total{instance="limit"}', values: 0+114x30 }
+      - { series: 'winnow_cpu_cores{instance="crowded"}', values: 64x30 }
+      - { series: 'winnow_workers{instance="crowded", state="busy"}', values: 2x30 }
+      - { series: 'process_cpu_seconds_total{instance="crowded"}', values: 0+60x30 }
+      - { series: 'winnow_main_thread_busy_seconds_total{instance="crowded"}', values: 0+57x30 }
+      - { series: 'winnow_worker_busy_seconds_total{instance="crowded"}', values: 0+114x30 }
+    promql_expr_test:
+      - expr: count by (alertname, instance) (ALERTS{alertstate="firing"})
+        eval_time: 25m
+        exp_samples:
+          - { labels: '{alertname="WinnowPoolFull", instance="pool"}', value: 1 }
+          - { labels: '{alertname="WinnowMainThreadFull", instance="main"}', value: 1 }
+          - { labels: '{alertname="WinnowMainThreadFull", instance="both"}', value: 1 }
+          - { labels: '{alertname="WinnowLacksCpu", instance="limit"}', value: 1 }
+          - { labels: '{alertname="WinnowLacksCpu", instance="crowded"}', value: 1 }
+
   - name: a slow read of the catalog every two minutes raises nothing
     interval: 1m
     input_series:
