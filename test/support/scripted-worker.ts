@@ -11,6 +11,7 @@
  */
 import type { ScanSpec } from '../../src/scan/plan/spec.js';
 import { CONTROL_CANCEL, type SliceReply, type WorkerReply, type WorkerTask } from '../../src/scan/task.js';
+import { runBodyTask } from '../../src/wire/body.js';
 import { decodeMsgpack } from '../../src/wire/msgpack.js';
 import { examinedBefore, sliceState } from './scan/slice-state.js';
 
@@ -23,6 +24,7 @@ let slices = 0;
 const PAGE_PADDING = 'x'.repeat(65_536);
 
 export default async function answer(task: WorkerTask): Promise<WorkerReply<unknown>> {
+  if (task.kind === 'body') return { ok: runBodyTask(task) };
   if (task.kind === 'preview') loseWorker((decodeMsgpack(new Uint8Array(task.slice.spec)) as ScanSpec).topic);
   if (task.kind !== 'slice') return { problem: { code: 'unsupported', detail: 'not in this script' } };
   const spec = decodeMsgpack(new Uint8Array(task.spec)) as ScanSpec;
