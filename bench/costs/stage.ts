@@ -42,6 +42,9 @@ export class Stage {
 
   constructor(partitions: number) {
     this.partitions = partitions;
+    // An interrupted run would leave gigabytes behind.
+    for (const signal of ['SIGINT', 'SIGTERM'])
+      process.once(signal, () => void this.close().finally(() => process.kill(process.pid, signal)));
   }
 
   /** Calls `make` only the first time for each key. */
@@ -75,9 +78,11 @@ export class Stage {
     });
   }
 
-  async close(): Promise<void> {
-    for (const one of this.#started.toReversed()) await one.stop().catch(console.error);
-    rmSync(this.folder, { recursive: true });
+  close(): Promise<void> {
+    return this.once('close', async () => {
+      for (const one of this.#started.toReversed()) await one.stop().catch(console.error);
+      rmSync(this.folder, { recursive: true });
+    });
   }
 
   #input(records: number): Promise<string> {

@@ -44,5 +44,5 @@ it.each([
 
 it('has a start-up benchmark that runs', async () => {
   const { out } = await succeeds(project.run(process.execPath, [join(ROOT, 'dist/bench/start-up.js'), '--rounds=1']));
-  expect(out).toMatch(/`winnow scan` \| \d+ /);
+  expect(out).toMatch(/`winnow scan` \| [\d,]+ /);
 });
