@@ -111,7 +111,7 @@ const READER_METRICS = {
   kafka_group_last_offset: gauge('The last offset that the Kafka listener judged', PARTITION_LABELS),
 };
 
-/** All metrics except `build_info`, `engine_info` and the process defaults, which the registry adds. */
+/** All metrics except those named `*_info` and the process defaults, which the registry adds. */
 export const METRICS = {
   requests_total: counter('Requests by route and how they ended', { route: [], outcome: OUTCOME_LABELS }),
   request_seconds: histogram('Time from arrival to the last byte', REQUEST_BUCKETS, { route: [] }),

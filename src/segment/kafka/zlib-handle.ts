@@ -9,7 +9,6 @@
  * only after a call that ended cleanly.
  */
 import type { Transform } from 'node:stream';
-import { isDeepStrictEqual } from 'node:util';
 
 /** Returned in place of a length. */
 export const DECLINED = -1;
@@ -129,9 +128,9 @@ function watchNode(job: ZlibJob, input: Buffer): { isOurCall: boolean; output: B
   const stream = open(job);
   const { _handle: handle, _outBuffer: into } = stream;
   const { writeSync } = handle;
-  const calls: unknown[] = [];
+  const seen: unknown[] = [];
   handle.writeSync = (...given) => {
-    calls.push(given);
+    seen.push(...given);
     return writeSync.apply(handle, given);
   };
   let output: Buffer | undefined;
@@ -140,5 +139,6 @@ function watchNode(job: ZlibJob, input: Buffer): { isOurCall: boolean; output: B
   } catch (thrown) {
     if (input === job.sample) throw thrown;
   }
-  return { isOurCall: isDeepStrictEqual(calls, [[job.finish, input, 0, input.length, into, 0, into.length]]), output };
+  const ours = [job.finish, input, 0, input.length, into, 0, into.length];
+  return { isOurCall: seen.length === ours.length && ours.every((value, at) => value === seen[at]), output };
 }

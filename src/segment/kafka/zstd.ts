@@ -6,13 +6,14 @@
  * bytes, where the WebAssembly build reports damage. It therefore gets only bytes that have passed a checksum.
  */
 import type { Transform } from 'node:stream';
+import { lazyModule } from '../../core/lazy-module.js';
 import type { FrameFault } from '../frame.js';
 import { KEPT_BYTES_MAX, type UnpackedBytes } from '../unpacked-bytes.js';
 import { DECLINED, ZlibHandle } from './zlib-handle.js';
 import { ordinaryFrameBound } from './zstd-frame.js';
 import { dropOversizedWasm, packZstdInWasm, unpackZstdInWasm } from './zstd-wasm.js';
 
-/** The parts of `node:zlib` that the types of Node 20 lack. */
+/** The parts of `node:zlib` that Node 20 lacks. */
 interface NodeZstd {
   readonly constants: { readonly ZSTD_e_end: number; readonly ZSTD_c_compressionLevel: number };
   createZstdDecompress(): Transform;
@@ -21,6 +22,8 @@ interface NodeZstd {
 
 /** The word "sample", packed with a checksum. */
 const SAMPLE = '28b52ffd240631000073616d706c6547db4211';
+
+const nodeZlib = lazyModule<NodeZstd>('node:zlib');
 
 const unpacker = handleOf((zlib) => zlib.createZstdDecompress());
 /** By level. */
@@ -64,8 +67,8 @@ export function packZstd(bytes: Uint8Array, level: number): Uint8Array | undefin
 
 function handleOf(open: (zlib: NodeZstd) => Transform): ZlibHandle {
   return new ZlibHandle(() => {
-    if (process.versions['zstd'] === undefined) return undefined;
-    const zlib = process.getBuiltinModule('node:zlib') as unknown as NodeZstd;
+    const zlib = nodeZlib();
+    if (zlib.createZstdDecompress === undefined) return undefined;
     // A context is ready for the next frame as soon as one has ended.
     return {
       open: () => open(zlib),
