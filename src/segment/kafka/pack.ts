@@ -1,6 +1,6 @@
 /** Compresses the records of a batch. A consumer is waiting, so each codec runs at its fastest level if that will do. */
-import { gzipSync } from 'node:zlib';
 import { nativeLibrary } from '../native-library.js';
+import { packGzip } from './gzip.js';
 import { packZstd } from './zstd.js';
 
 export const GZIP = 1;
@@ -16,7 +16,7 @@ const lz4 = nativeLibrary<{ compressFrameSync?: Pack }>('lz4-napi', {});
 
 const PACK: readonly (Pack | undefined)[] = [
   undefined,
-  (records) => gzipSync(records, { level: 1 }),
+  (records) => packGzip(records, 1),
   (records) => snappy().compressSync?.(records),
   (records) => lz4().compressFrameSync?.(Buffer.from(records.buffer, records.byteOffset, records.length)),
   (records) => packZstd(records, 1),
@@ -44,7 +44,7 @@ export interface Packed {
 export function packWithin(codec: number, records: Uint8Array, bytesMax: number): Packed | undefined {
   const fast = packRecords(codec, records);
   if ((fast ?? records).length <= bytesMax) return fast && { codec, bytes: fast };
-  const bytes = codec === ZSTD ? packZstd(records, TIGHT_LEVEL) : gzipSync(records, { level: TIGHT_LEVEL });
+  const bytes = codec === ZSTD ? packZstd(records, TIGHT_LEVEL) : packGzip(records, TIGHT_LEVEL);
   if (bytes === undefined || bytes.length >= records.length) return undefined;
   return { codec: codec === ZSTD ? ZSTD : GZIP, bytes };
 }
