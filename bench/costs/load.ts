@@ -35,7 +35,7 @@ export interface Cost {
   readonly wallMs: number;
   readonly allThreadsMs: number;
   readonly mainThreadMs: number;
-  /** The time that tasks spent on workers. */
+  /** The time for which workers were busy, summed. NaN if the build has no such metric. */
   readonly poolMs: number;
   /** The CPU time of the benchmark's own thread. */
   readonly benchMs: number;
@@ -106,5 +106,5 @@ function timesOf({ pid }: ServiceProcess) {
 
 async function poolMsOf({ address }: ServiceProcess): Promise<number> {
   const metrics = await (await fetch(`${address}/metrics`, { headers: { connection: 'close' } })).text();
-  return 1000 * Number(/^winnow_slice_seconds_sum (\S+)$/m.exec(metrics)?.[1]);
+  return 1000 * Number(/^winnow_worker_busy_seconds_total (\S+)$/m.exec(metrics)?.[1]);
 }

@@ -168,13 +168,13 @@ it('two builds find in a kept stage what kcat and jq find', { timeout: BENCHMARK
   expect(existsSync(file)).toBe(false);
 });
 
-it('two builds deliver the expected orders in every codec and with TLS', { timeout: BENCHMARKS_MS_MAX }, async () => {
-  const small = ['--records', '2000', '--partitions', '2', '--rounds', '1', '--against', ROOT];
+it('the expected orders are delivered in every codec and with TLS', { timeout: BENCHMARKS_MS_MAX }, async () => {
+  const small = ['--records', '2000', '--partitions', '2', '--rounds', '1'];
   const { out } = await runBuilt([join(DIST, 'bench/costs/main.js'), ...small], BENCHMARKS_MS_MAX);
   const tables = tablesIn(out);
-  expect(tables.map((rows) => rows.length)).toEqual([7 * 3, 5 * 2, 4 * 2, 3 * 2]);
+  expect(tables.map((rows) => rows.length)).toEqual([7 * 2, 5, 4, 3]);
   for (const views of tables.slice(2)) {
-    const [ofThree, ofTen, ofThirty] = [0, 2, 4].map((row) => Number(views[row]!.split(' | ')[4]));
+    const [ofThree, ofTen, ofThirty] = views.map((row) => Number(row.split(' | ')[4]));
     expect(ofThree).toBeGreaterThan(1);
     expect(ofTen).toBeGreaterThan(ofThree!);
     expect(ofThirty).toBeGreaterThan(ofTen!);
@@ -190,4 +190,10 @@ it('each kind of scan has all its figures for each pool size', { timeout: BENCHM
 it('the start-up of two builds is compared', async () => {
   const { out } = await runBuilt([join(DIST, 'bench/start-up.js'), '--rounds', '1', '--against', ROOT]);
   expect(tablesIn(out)[0]).toEqual(Array(4).fill(expect.stringMatching(/( \| [\d,]+){2} \| \d+\.\d\d \|$/)));
+});
+
+it('the costs of two builds are compared', async () => {
+  const small = ['--only', 'files', '--records', '2000', '--rounds', '1', '--against', ROOT];
+  const { out } = await runBuilt([join(DIST, 'bench/costs/main.js'), ...small]);
+  expect(out).toMatch(/^\| Scan of files \| other build( \| [\d.]+){7} \|$/m);
 });
