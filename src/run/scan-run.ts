@@ -31,10 +31,23 @@ import type {
 } from '../scan/task.js';
 import { reuseReplyMemory } from '../source/remote/reply-memory.js';
 import type { FilterEnd, ScanSink } from './sink.js';
-import { driveSlices, type PlannedScan, type ScanDeps, type ScanSignals, type SliceDriver } from './slice-driver.js';
+import {
+  driveSlices,
+  type PlannedScan,
+  type ScanDeps,
+  type ScanSignals,
+  type SliceDriver,
+  widened,
+} from './slice-driver.js';
 
 /** How a reply ended: complete, with an error frame, or without a receiver. */
 export type ScanOutcome = 'ok' | ErrorCode | 'client_gone';
+
+/**
+ * A broker's chunk is in memory and takes a worker a few ms, while each slice costs the main thread two messages. With
+ * this many times the records and bytes, one slice usually reads a whole chunk. The time bound keeps it fair.
+ */
+const CHUNK_SLICE_FACTOR = 4;
 
 /** Runs a scan. Throws a `Refusal` only if nothing has been sent yet. */
 export function runScan(scan: PlannedScan, deps: ScanDeps, sink: ScanSink, signals: ScanSignals): Promise<ScanOutcome> {
@@ -129,7 +142,10 @@ class ScanRun {
     const { chunk } = driver;
     const epochs = (this.epochs = chunk?.epochs ?? this.epochs);
     const isBrokenOff = this.brokenOffBy !== undefined;
-    const reply = await driver.run<SliceReply>({ ...driver.first, state, chunk, epochs, pageHolder, isBrokenOff });
+    // A search has set its own bounds.
+    const bounds = chunk?.isExclusive ? widened(this.scan.bounds, CHUNK_SLICE_FACTOR) : this.scan.bounds;
+    const task = { ...driver.first, state, chunk, bounds, epochs, pageHolder, isBrokenOff };
+    const reply = await driver.run<SliceReply>(task);
     if (reply !== null && 'ok' in reply) this.deps.onSlice?.(this.scan, driver.first, reply.ok.columns);
     if (reply === null || !('refusal' in reply)) return reply;
     const detail = 'All workers are busy. Try again later.';

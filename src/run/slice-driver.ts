@@ -213,6 +213,11 @@ export async function nextChunk(
   }
 }
 
+/** Allows a slice `factor` times the records and bytes, in the same time. */
+export function widened({ recordsMax, bytesMax, timeMaxMs }: SliceBounds, factor: number): SliceBounds {
+  return { recordsMax: recordsMax * factor, bytesMax: bytesMax * factor, timeMaxMs };
+}
+
 /** Builds the task of a scan's first slice. The spec goes into shared memory, so it isn't copied for every slice. */
 export function firstSliceTask({ spec, scanKey, inline, bounds, deadlineAtMs }: Omit<PlannedScan, 'shard'>): SliceTask {
   if (!PACKED_SPECS.has(spec)) PACKED_SPECS.set(spec, sharedCopyOf(packedForThread(spec)));

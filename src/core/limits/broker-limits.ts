@@ -6,8 +6,8 @@ import { BATCH_BYTES_MAX } from './limits.js';
 const MIB = 1024 * 1024;
 
 /**
- * Bytes fetched from a partition at a time, which takes a broker about 3 ms. A slice reads 1 MiB by default, so one
- * chunk lasts several slices. All running scans together hold at most `scans_total` chunks, 256 MiB by default.
+ * Bytes fetched from a partition at a time, which takes a broker about 3 ms. All running scans together hold at most
+ * `scans_total` chunks, 256 MiB by default.
  */
 export const BROKER_CHUNK_BYTES = 4 * MIB;
 

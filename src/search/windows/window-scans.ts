@@ -20,7 +20,7 @@ import type { Log } from '../../run/logs/log.js';
 import type { Asker, PreparedScan, UnadmittedRequest } from '../../run/run-request.js';
 import type { Runner } from '../../run/runner.js';
 import type { FilterProgress, PlainSink, ScanBegin } from '../../run/sink.js';
-import { nextChunk, type PlannedScan } from '../../run/slice-driver.js';
+import { nextChunk, type PlannedScan, widened } from '../../run/slice-driver.js';
 import type { PlainPage } from '../../scan/pages/plain-page.js';
 import { withSchemas } from '../../scan/plan/plan-schemas.js';
 import type { ScanQuery, TopicPlace } from '../../scan/plan/query.js';
@@ -205,11 +205,10 @@ export class WindowScans {
    * every window's topic.
    */
   #planFor(planned: PlannedScan, windows: readonly Window[]): PlannedScan {
-    const { recordsMax, bytesMax, timeMaxMs } = planned.bounds;
     return {
       ...planned,
       spec: { ...planned.spec, search: searchSpecOf(this.#query, windows[0]!) },
-      bounds: { recordsMax: recordsMax * SLICE_FACTOR, bytesMax: bytesMax * SLICE_FACTOR, timeMaxMs },
+      bounds: widened(planned.bounds, SLICE_FACTOR),
       mayRead: () => planned.mayRead?.() !== false && windows.every(({ cursor }) => cursor.topic.mayRead()),
     };
   }
