@@ -18,7 +18,7 @@ export class BrokerSocket extends MessageSocket {
   /** The first part has the request's header. */
   override write(parts: readonly Uint8Array[]): Promise<void> {
     if (this.#next !== undefined) this.#awaitedId = Buffer.from(parts[0]!).readInt32BE(CORRELATION_ID_AT);
-    return super.write(parts);
+    return this.writeQuestion(parts);
   }
 
   writeUnanswered(parts: readonly Uint8Array[]): Promise<void> {

@@ -105,14 +105,8 @@ export class MessageSocket<Socket extends Duplex = Duplex> {
   /** The same for a small message whose parts must be free at once. It goes out as one buffer. */
   writeCopy(parts: readonly Uint8Array[]): Promise<void> {
     if (!this.socket.writable) return Promise.resolve();
-    const length = lengthOf(parts);
-    const message = Buffer.allocUnsafe(LENGTH_BYTES + length);
-    let at = message.writeInt32BE(length);
-    for (const part of parts) {
-      message.set(part, at);
-      at += part.length;
-    }
-    this.writing = { length, moved: 0 };
+    const message = copyOf(parts);
+    this.writing = { length: message.length - LENGTH_BYTES, moved: 0 };
     return new Promise((resolve) => {
       this.socket.write(message, () => {
         this.writing = undefined;
@@ -140,6 +134,12 @@ export class MessageSocket<Socket extends Duplex = Duplex> {
       clearTimeout(timer);
     }
     this.destroy();
+  }
+
+  /** Like `write`, for a message whose reply is awaited next. That bounds what is unsent, so a small one needs no wait. */
+  protected async writeQuestion(parts: readonly Uint8Array[]): Promise<void> {
+    if (lengthOf(parts) > COPIED_BYTES_MAX) await this.writeInSteps(parts);
+    else if (this.socket.writable) this.socket.write(copyOf(parts));
   }
 
   private async writeInSteps(parts: readonly Uint8Array[]): Promise<void> {
@@ -220,6 +220,18 @@ export class MessageSocket<Socket extends Duplex = Duplex> {
 
 function lengthOf(parts: readonly Uint8Array[]): number {
   return parts.reduce((sum, part) => sum + part.length, 0);
+}
+
+/** Returns a message with its length, in one buffer. */
+function copyOf(parts: readonly Uint8Array[]): Buffer {
+  const length = lengthOf(parts);
+  const message = Buffer.allocUnsafe(LENGTH_BYTES + length);
+  let at = message.writeInt32BE(length);
+  for (const part of parts) {
+    message.set(part, at);
+    at += part.length;
+  }
+  return message;
 }
 
 /** Cuts a message into steps, because a socket tells its progress only when a whole write has ended. */

@@ -57,8 +57,8 @@ export function reset(socket: Socket): void {
 
 /**
  * A client's connection has that client's login, so it can't be replaced once its replies turn out to be large. It gets
- * a socket thread from the start if views are fetched over it. With `kafka.fetch_once`, their readers ask the broker only
- * small questions.
+ * a socket thread from the start if views are fetched over it with TLS. With `kafka.fetch_once`, their readers ask the
+ * broker only small questions. Without TLS, a small reply costs the main thread less to read than to be told about.
  */
 export function dialerOf({ broker, fetch_once }: ListenerSettings): Dial {
   const files = broker.tls && followedTls('kafka.broker', broker.tls);
@@ -67,7 +67,7 @@ export function dialerOf({ broker, fetch_once }: ListenerSettings): Dial {
   );
   return ({ host, port }, receiver, onReady, certificate) => {
     const tls = files && optionsOf(files.value)(certificate ?? files.value);
-    const threads = fetch_once ? undefined : SocketThreads.available;
+    const threads = tls && !fetch_once ? SocketThreads.available : undefined;
     const endpoint = { host, port, tls };
     const socket: Duplex = threads?.connect(endpoint, receiver) ?? connectBroker(endpoint, tls ? undefined : receiver);
     return socket.once(tls ? 'secureConnect' : 'connect', onReady);

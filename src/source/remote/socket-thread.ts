@@ -68,6 +68,7 @@ class HeldSocket implements Receiver {
   obey(order: SocketOrder): void {
     if (order.kind === 'read') this.#read(order.into);
     else if (order.kind === 'destroy') this.#socket.destroy();
+    else if (!order.isAwaited) this.#socket.write(order.bytes);
     else this.#socket.write(order.bytes, (error) => error || post(this.#id, { kind: 'written' }));
   }
 

@@ -16,7 +16,7 @@ import { copyBytes } from '../../core/copy-bytes.js';
 import type { Receiver } from './socket-reads.js';
 
 export type SocketOrder =
-  | { readonly kind: 'write'; readonly bytes: Uint8Array<ArrayBuffer> }
+  | { readonly kind: 'write'; readonly bytes: Uint8Array<ArrayBuffer>; readonly isAwaited: boolean }
   | { readonly kind: 'read'; readonly into: Uint8Array | undefined }
   | { readonly kind: 'destroy' };
 
@@ -32,6 +32,7 @@ export class ThreadSocket extends Duplex {
   readonly #receiver: Receiver;
   readonly #post: (order: SocketOrder) => void;
   #sigalgs: string[] = [];
+  #isWriteAwaited = false;
   #isThreadWaiting = false;
   #isThreadDone = false;
   #onWritten: (() => void) | undefined;
@@ -74,6 +75,13 @@ export class ThreadSocket extends Duplex {
     }
   }
 
+  /** PERF: each confirmation wakes the main thread, so only a write with a callback gets one. */
+  override write(chunk: Uint8Array, done?: BufferEncoding | ((error: Error | null | undefined) => void)): boolean {
+    if (typeof done !== 'function') return super.write(chunk);
+    this.#isWriteAwaited = true;
+    return super.write(chunk, done);
+  }
+
   override resume(): this {
     super.resume();
     this.#readOn();
@@ -90,8 +98,11 @@ export class ThreadSocket extends Duplex {
       copyBytes(chunk, bytes, at);
       at += chunk.length;
     }
-    this.#onWritten = done;
-    this.#post({ kind: 'write', bytes });
+    const isAwaited = this.#isWriteAwaited;
+    this.#isWriteAwaited = false;
+    this.#post({ kind: 'write', bytes, isAwaited });
+    if (isAwaited) this.#onWritten = done;
+    else done();
   }
 
   override _destroy(error: Error | null, done: (error: Error | null) => void): void {

@@ -1,9 +1,13 @@
 /** Order, bounds, slow and dying peers and shutdown, on real sockets to a mock broker. */
 import { createHash, randomBytes } from 'node:crypto';
+import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import type { Socket } from 'node:net';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
 import { setImmediate } from 'node:timers/promises';
-import { beforeEach, describe, expect, it } from 'vitest';
+import { afterAll, beforeEach, describe, expect, it } from 'vitest';
 import { replyHeader, type Request } from '../../../src/listener/request.js';
+import { makeIdentity } from '../../support/certificates.js';
 import { fuzzScale, fuzzSeed } from '../../support/fuzz-mode.js';
 import { Seeded } from '../../support/random/seeded.js';
 import { useSocketThread } from '../../support/socket-thread.js';
@@ -27,9 +31,9 @@ const HELLO = Buffer.from(text('hello'));
 let broker: MockBroker;
 
 useSocketThread();
-beforeEach(async () => {
-  broker = await MockBroker.start();
-});
+const folder = mkdtempSync(join(tmpdir(), 'winnow-'));
+afterAll(() => rmSync(folder, { recursive: true }));
+const { cert, key } = makeIdentity(folder, 'broker', 2, ['127.0.0.1']);
 
 function digest(bytes: Uint8Array | undefined): string | undefined {
   return bytes && createHash('sha1').update(bytes).digest('hex');
@@ -43,10 +47,19 @@ function warnedInTime({ warnings, skipTime }: Stage, reason: RegExp, stepMs: num
 }
 
 describe.each([
-  ['the main thread', 'true'],
-  ['a socket thread', 'false'],
-])("with the broker's sockets on %s", (_thread, fetch_once) => {
-  const listenTo: typeof listenWith = (to, settings, ...rest) => listenWith(to, { fetch_once, ...settings }, ...rest);
+  ['plain sockets on the main thread', undefined],
+  ['TLS on a socket thread', { cert: readFileSync(cert), key: readFileSync(key) }],
+])('to a broker over %s', (_transport, tls) => {
+  const urlOf = (...brokers: MockBroker[]): string => {
+    const hosts = brokers.map(({ port }) => `127.0.0.1:${port}`).join();
+    return tls ? `kafkas://${hosts}?ca=${cert}` : hosts;
+  };
+  const listenTo: typeof listenWith = (to, settings, ...rest) =>
+    listenWith(to, { broker: urlOf(to), fetch_once: 'false', ...settings }, ...rest);
+
+  beforeEach(async () => {
+    broker = await MockBroker.start(tls);
+  });
 
   describe('a connection', () => {
     it('keeps the order and bytes of requests that are sent at once', async () => {
@@ -205,7 +218,11 @@ describe.each([
     const half = Buffer.concat([int32(MIB), int32(1), LARGE.subarray(0, 100_000)]);
 
     it.each<[string, (socket: Socket, request: Request) => unknown, RegExp]>([
-      ['dies before its reply', (socket) => socket.resetAndDestroy(), /instead of answering Fetch/],
+      [
+        'dies before its reply',
+        (socket) => (tls ? socket.destroy() : socket.resetAndDestroy()),
+        /instead of answering Fetch/,
+      ],
       ['dies within its reply', (socket) => socket.end(half), /instead of answering Fetch/],
       ['stalls within its reply', (socket) => socket.write(half), /broker took longer/],
       ['announces 2 GiB', (socket) => socket.write(int32(2 ** 31 - 1)), /broker sent a message whose length/],
@@ -263,17 +280,18 @@ describe.each([
       broker.answers.Fetch = ({ body }) => chunk(body.readInt32BE());
       const buffers = new Set<ArrayBufferLike>();
       let usedBytes = 0;
-      const { port } = await listenTo(broker, { buffer_max: '2 MiB' }, async (call) => {
+      const { port, warnings } = await listenTo(broker, { buffer_max: '2 MiB' }, async (call) => {
         const body = await call.forward(call.body);
         buffers.add(body.buffer);
         usedBytes = Math.max(usedBytes, body.byteOffset + body.length);
         await setImmediate();
         return [body];
       });
-      const areRight = Array.from({ length: 200 }, async (_, at) =>
-        (await new RawClient(port).ask('Fetch', 4, int32(at)))?.equals(chunk(at)),
-      );
-      expect(await Promise.all(areRight)).toEqual(Array(200).fill(true));
+      const clients = Array.from({ length: 200 }, () => new RawClient(port));
+      // On a busy machine, 200 TLS handshakes at once would time out.
+      for (const client of clients) await client.ask('Heartbeat', 0);
+      const areRight = clients.map(async (client, at) => (await client.ask('Fetch', 4, int32(at)))?.equals(chunk(at)));
+      expect(await Promise.all(areRight), warnings.join()).toEqual(Array(200).fill(true));
       expect(buffers.size).toBe(1);
       expect(usedBytes).toBeLessThanOrEqual(2 * MIB);
     });
@@ -305,9 +323,9 @@ describe.each([
   });
 
   it("answers a client's first question although a broker of the list takes the connection and stays silent", async () => {
-    const silent = await MockBroker.start();
+    const silent = await MockBroker.start(tls);
     silent.answers.ApiVersions = () => undefined;
-    const { port } = await listenTo(broker, { broker: `127.0.0.1:${silent.port},127.0.0.1:${broker.port}` });
+    const { port } = await listenTo(broker, { broker: urlOf(silent, broker) });
     expect(await new RawClient(port).ask('ApiVersions', 0)).toBeDefined();
     expect([silent.requests.length, broker.requests.length]).toEqual([1, 1]);
   });
