@@ -15,6 +15,8 @@ export interface Client extends Install {
   readonly groupPrefix?: string;
   /** True if it ends when it can't reach any broker. The others read on after a restart of Winnow. */
   readonly endsInOutage?: boolean;
+  /** True if the listener sends it gzip in place of the other codecs. */
+  readonly getsGzip?: boolean;
   /** How it can log in through Winnow. All `MECHANISMS` by default. */
   readonly mechanisms?: readonly Mechanism[];
 }
@@ -49,14 +51,20 @@ const LIGHT: readonly Client[] = [
   FRANZ,
   FRANZ_848,
   // It moves past rejected records, but commits that only when it delivers another record, of any partition.
-  { name: 'kafkajs', ...node('kafkajs'), commits: 'match or end' },
-  { name: '@platformatic/kafka', ...node('platformatic'), commits: 'end', endsInOutage: true },
-  { name: '@platformatic/kafka with KIP-848', ...node('platformatic-848'), commits: 'end', endsInOutage: true },
+  { name: 'kafkajs', ...node('kafkajs'), getsGzip: true, commits: 'match or end' },
+  { name: '@platformatic/kafka', ...node('platformatic'), getsGzip: true, commits: 'end', endsInOutage: true },
+  {
+    name: '@platformatic/kafka with KIP-848',
+    ...node('platformatic-848'),
+    getsGzip: true,
+    commits: 'end',
+    endsInOutage: true,
+  },
   { name: 'sarama', ...go('sarama'), commits: 'match' },
-  { name: 'kafka-go', ...go('kafka-go'), commits: 'match', mechanisms: ['PLAIN', 'SCRAM-SHA-512'] },
-  { name: 'kafka-python 3.0', ...INSTALLS.kafkaPython, commits: 'end' },
-  { name: 'kafka-python 2.0', ...INSTALLS.oldKafkaPython, commits: 'match', mechanisms: [] },
-  { name: 'aiokafka', ...INSTALLS.aiokafka, commits: 'end' },
+  { name: 'kafka-go', ...go('kafka-go'), getsGzip: true, commits: 'match', mechanisms: ['PLAIN', 'SCRAM-SHA-512'] },
+  { name: 'kafka-python 3.0', ...INSTALLS.kafkaPython, getsGzip: true, commits: 'end' },
+  { name: 'kafka-python 2.0', ...INSTALLS.oldKafkaPython, getsGzip: true, commits: 'match', mechanisms: [] },
+  { name: 'aiokafka', ...INSTALLS.aiokafka, getsGzip: true, commits: 'end' },
   KCAT,
   STREAMS,
 ];

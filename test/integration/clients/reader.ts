@@ -6,6 +6,7 @@
  * that it prints is an error, from the program or from the library's log.
  *
  * With READER_MECHANISM in its environment, it logs in as READER_USER with READER_SECRET. With READER_CA, it uses TLS.
+ * READER_OFFSET says that GROUP has committed this offset in each partition. Programs that join no group then start there.
  */
 import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';

@@ -24,6 +24,7 @@ import org.apache.kafka.clients.admin.ScramCredentialInfo;
 import org.apache.kafka.clients.admin.ScramMechanism;
 import org.apache.kafka.clients.admin.UserScramCredentialUpsertion;
 import org.apache.kafka.clients.consumer.KafkaConsumer;
+import org.apache.kafka.clients.consumer.OffsetAndMetadata;
 import org.apache.kafka.clients.producer.KafkaProducer;
 import org.apache.kafka.clients.producer.ProducerRecord;
 import org.apache.kafka.clients.producer.RecordMetadata;
@@ -93,8 +94,10 @@ public final class OfficialClient {
       case "read" -> read(command);
       case "offsetForTime" -> offsetForTime(command);
       case "committed" -> committed(command.get("group").asText());
+      case "commit" -> commit(command);
       case "shareLags" -> shareLags(command.get("group").asText());
-      case "configureGroup" -> configureGroup(command);
+      case "configureGroup" -> configure(ConfigResource.Type.GROUP, command.get("group").asText(), command);
+      case "configureTopic" -> configure(ConfigResource.Type.TOPIC, topic(command), command);
       case "limitFetches" -> limitFetches(command.get("bytesPerSecond").asDouble());
       case "move" -> move(command);
       case "elect" -> admin.electLeaders(ElectionType.PREFERRED, Set.of(partition(command))).partitions().get().size();
@@ -135,6 +138,11 @@ public final class OfficialClient {
     return offsets;
   }
 
+  private Object commit(JsonNode command) throws Exception {
+    var offsets = Map.of(partition(command), new OffsetAndMetadata(command.get("offset").asLong()));
+    return admin.alterConsumerGroupOffsets(command.get("group").asText(), offsets).all().get();
+  }
+
   private List<Long> shareLags(String group) throws Exception {
     var found = admin.listShareGroupOffsets(Map.of(group, new ListShareGroupOffsetsSpec())).all().get().get(group);
     return found.values().stream().map(info -> info == null ? -1 : info.lag().orElse(-1L)).toList();
@@ -148,11 +156,10 @@ public final class OfficialClient {
     return admin.alterClientQuotas(List.of(change)).all().get();
   }
 
-  private Object configureGroup(JsonNode command) throws Exception {
-    ConfigResource group = new ConfigResource(ConfigResource.Type.GROUP, command.get("group").asText());
+  private Object configure(ConfigResource.Type type, String name, JsonNode command) throws Exception {
     ConfigEntry entry = new ConfigEntry(command.get("name").asText(), command.get("value").asText());
     AlterConfigOp change = new AlterConfigOp(entry, AlterConfigOp.OpType.SET);
-    return admin.incrementalAlterConfigs(Map.of(group, List.of(change))).all().get();
+    return admin.incrementalAlterConfigs(Map.of(new ConfigResource(type, name), List.of(change))).all().get();
   }
 
   private Object move(JsonNode command) throws Exception {

@@ -3,15 +3,22 @@ import { once } from 'node:events';
 import { connect, createServer, type Socket } from 'node:net';
 import { pipeline } from 'node:stream';
 
+/** Is shown the two sockets of each connection before any byte flows. */
+export type Tap = (client: Socket, server: Socket) => void;
+
 /** Listens on 127.0.0.1, and leads each port to the same port of the hosts. Returns the function that stops it. */
-export async function startBalancer(ports: readonly number[], hosts: readonly string[]): Promise<() => void> {
+export async function startBalancer(
+  ports: readonly number[],
+  hosts: readonly string[],
+  tap?: Tap,
+): Promise<() => void> {
   const clients = new Set<Socket>();
   const servers = ports.map((port) => {
     let turn = 0;
     return createServer({ noDelay: true }, (client) => {
       clients.add(client.on('error', () => {}).on('close', () => clients.delete(client)));
       const first = turn++ % hosts.length;
-      void lead(client, port, [...hosts.slice(first), ...hosts.slice(0, first)]);
+      void lead(client, port, [...hosts.slice(first), ...hosts.slice(0, first)], tap);
     }).listen(port, '127.0.0.1');
   });
   await Promise.all(servers.map((server) => once(server, 'listening')));
@@ -21,14 +28,15 @@ export async function startBalancer(ports: readonly number[], hosts: readonly st
   };
 }
 
-async function lead(client: Socket, port: number, [host, ...others]: readonly string[]): Promise<void> {
+async function lead(client: Socket, port: number, [host, ...others]: readonly string[], tap?: Tap): Promise<void> {
   if (host === undefined) return void client.destroy();
   const server = connect({ host, port, noDelay: true });
   try {
     await once(server, 'connect');
   } catch {
-    return lead(client, port, others);
+    return lead(client, port, others, tap);
   }
+  tap?.(client, server);
   pipeline(client, server, client, () => {
     client.destroy();
     server.destroy();

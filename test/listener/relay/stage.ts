@@ -48,7 +48,7 @@ export function requestOf(name: ApiName, version: number, body: Uint8Array, clie
   return Buffer.concat([(version >= flexibleFrom ? header.noTags() : header).finish(), body]);
 }
 
-function onMessages(socket: Socket, take: (message: Buffer) => void): void {
+export function onMessages(socket: Socket, take: (message: Buffer) => void): void {
   let [chunks, length, needed] = [[] as Buffer[], 0, 4];
   socket.setNoDelay(true).on('error', () => {});
   socket.on('data', (chunk: Buffer) => {

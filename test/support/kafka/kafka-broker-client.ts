@@ -108,6 +108,11 @@ export class KafkaClient {
     return this.ask({ do: 'committed', group });
   }
 
+  /** Sets the offset of a group that has no members. */
+  async commit(request: KafkaPartition & { readonly group: string; readonly offset: number }): Promise<void> {
+    await this.ask({ do: 'commit', ...request });
+  }
+
   /** Returns, for each partition, how many records a share group is not done with, or -1 if that is unknown. */
   shareLags(group: string): Promise<number[]> {
     return this.ask({ do: 'shareLags', group });
@@ -115,6 +120,11 @@ export class KafkaClient {
 
   async configureGroup(group: string, name: string, value: string): Promise<void> {
     await this.ask({ do: 'configureGroup', group, name, value });
+  }
+
+  /** The brokers hear of it a little later. */
+  async configureTopic(topic: string, name: string, value: string): Promise<void> {
+    await this.ask({ do: 'configureTopic', topic, name, value });
   }
 
   /** Gives every client id this quota. */

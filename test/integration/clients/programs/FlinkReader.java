@@ -7,6 +7,7 @@ import org.apache.flink.api.common.typeinfo.TypeInformation;
 import org.apache.flink.api.common.typeinfo.Types;
 import org.apache.flink.configuration.Configuration;
 import org.apache.flink.connector.kafka.source.KafkaSource;
+import org.apache.flink.connector.kafka.source.enumerator.initializer.OffsetsInitializer;
 import org.apache.flink.connector.kafka.source.reader.deserializer.KafkaRecordDeserializationSchema;
 import org.apache.flink.streaming.api.environment.StreamExecutionEnvironment;
 import org.apache.flink.util.Collector;
@@ -30,12 +31,14 @@ public final class FlinkReader implements KafkaRecordDeserializationSchema<Strin
     cluster.setString("rest.bind-port", "0");
     Properties security = new Properties();
     security.putAll(Program.security());
+    boolean resumes = System.getenv("READER_OFFSET") != null;
     KafkaSource<String> source =
         KafkaSource.<String>builder()
             .setBootstrapServers(program.address())
             .setProperties(security)
             .setTopics(program.topics())
             .setGroupId(program.group())
+            .setStartingOffsets(resumes ? OffsetsInitializer.committedOffsets() : OffsetsInitializer.earliest())
             .setDeserializer(new FlinkReader())
             .build();
     var job = StreamExecutionEnvironment.createLocalEnvironment(1, cluster);
