@@ -12,6 +12,7 @@ const AGAINST_LOSS = [
   'listener/fetch/read-on.long',
   'listener/fetch/views.long',
   'listener/floors/floors.long',
+  'listener/passes/joined-batches.long',
   'listener/passes/joins.long',
   'listener/passes/large-records.long',
   'listener/view-logs/kept-data.long',
@@ -51,6 +52,7 @@ const AGAINST_LOSS = [
   'search/random-clusters.long',
   'search/random-topics.long',
   'search/search.long',
+  'source/socket-threads.long',
   // Our own consumers, and the catalog with their offsets
   'catalog/model',
   'client/abandoned-reads',

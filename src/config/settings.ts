@@ -156,8 +156,16 @@ export const SETTINGS = {
     }),
   },
   slice: {
-    records_max: integer(4096, { min: 1, max: 1_000_000, doc: 'Most records in one slice.' }),
-    bytes_max: size('1 MiB', { min: '1 KiB', max: '64 MiB', doc: 'Most stored bytes in one slice.' }),
+    records_max: integer(4096, {
+      min: 1,
+      max: 1_000_000,
+      doc: 'Most records in one slice. Scans of a broker get 4 times as many, and searches 16 times.',
+    }),
+    bytes_max: size('1 MiB', {
+      min: '1 KiB',
+      max: '64 MiB',
+      doc: 'Most stored bytes in one slice, with the same factors.',
+    }),
     time_max: duration('10ms', {
       min: '1ms',
       max: '1s',

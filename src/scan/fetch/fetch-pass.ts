@@ -174,8 +174,10 @@ export class FetchPass {
 
   /** Readers can join a pass without a leader only between two batches, so it ends there unless it is overdue. */
   private finishesBatch(): boolean {
-    const { turn } = this;
-    return this.leader === undefined && this.cursor.leftInBatch > 0 && !turn.isOverdue(turn.clock.nowMs());
+    const { turn, cursor } = this;
+    // Outside a run of batches, `leftInBatch` is infinite, and only the mark shows that a batch has ended.
+    const isInBatch = cursor.leftInBatch > 0 && cursor.reachedOffset > this.place.lastOffset;
+    return this.leader === undefined && isInBatch && !turn.isOverdue(turn.clock.nowMs());
   }
 
   /** Adds what only the leader's end needs. The cursor is still at the record that ended it. */
