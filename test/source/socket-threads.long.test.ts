@@ -15,6 +15,7 @@ import { MessageMemory } from '../../src/listener/message-memory.js';
 import { MessageSocket } from '../../src/listener/message-socket.js';
 import type { Endpoint } from '../../src/source/remote/connect-broker.js';
 import { ConnectionPool, type ReplyMemory, ReplySocket } from '../../src/source/remote/reply-socket.js';
+import { BrokerFault } from '../../src/source/remote/retries.js';
 import { SocketThreads } from '../../src/source/remote/socket-threads.js';
 import { framed, HOST, int32, MIB, until } from '../listener/relay/stage.js';
 import { makeIdentity } from '../support/certificates.js';
@@ -201,6 +202,17 @@ describe('socket threads', () => {
     };
     await Promise.all([read(), read(), read()]);
     expect([opened, started.length]).toEqual([expected, expected.length - 1]);
+  });
+
+  it('leave a connection where it is if the broker refuses a new login', async () => {
+    openThreads();
+    const [endpoint, pool, opened] = [await serve(false), new ConnectionPool<Client>(), [] as boolean[]];
+    const open = async (wantsThread: boolean): Promise<Client> => {
+      if (opened.push(wantsThread) > 1) throw new BrokerFault('refused the password', true);
+      return new Client(endpoint, wantsThread);
+    };
+    for (let replies = 0; replies < 20; replies++) await (await pool.get('', open)).ask(MIB);
+    expect(opened).toEqual([false, true]);
   });
 
   it("leave sockets on the main thread after one couldn't start", async () => {

@@ -110,6 +110,18 @@ export abstract class ReplySocket {
     return isHeavy && !(this.socket instanceof ThreadSocket) && SocketThreads.available !== undefined;
   }
 
+  /** Returns the connection on a socket thread, or else this one for good: a broker may refuse only new logins. */
+  async moveTo(opening: Promise<this>): Promise<this> {
+    this.largeRepliesBytes = -Infinity;
+    const moved = await opening.catch((thrown: unknown) => {
+      if (thrown instanceof BrokerFault && this.isUsable) return this;
+      this.closeWhenIdle();
+      throw thrown;
+    });
+    if (moved !== this) this.closeWhenIdle();
+    return moved;
+  }
+
   /** Ends it; requests that wait for their reply fail. */
   close(): void {
     this.end(new BrokerFault('was disconnected by Winnow'));
@@ -241,16 +253,16 @@ export class ConnectionPool<Connection extends ReplySocket> {
 
   async get(key: string, open: (wantsThread: boolean) => Promise<Connection>): Promise<Connection> {
     const existing = this.all.get(key);
-    let wantsThread = false;
+    let moving: Connection | undefined;
     if (existing !== undefined) {
       const connection = await existing;
-      wantsThread = connection.shouldMove;
-      if (connection.isUsable && !wantsThread) return connection;
       // Another caller has already replaced the connection.
       if (this.all.get(key) !== existing) return this.get(key, open);
-      connection.closeWhenIdle();
+      if (connection.shouldMove) moving = connection;
+      else if (connection.isUsable) return connection;
+      else connection.closeWhenIdle();
     }
-    const opened = open(wantsThread);
+    const opened = moving?.moveTo(open(true)) ?? open(false);
     this.all.set(key, opened);
     try {
       return await opened;
