@@ -16,7 +16,9 @@ export function taskBuffers(task: WorkerTask): ArrayBuffer[] {
 }
 
 /** Returns a reply's buffers: the finished pages, the progress table and the open pages, or filtered batches. */
-export function replyBuffers(reply: WorkerReply<unknown>): ArrayBuffer[] {
+export function replyBuffers({ kind }: WorkerTask, reply: WorkerReply<unknown>): ArrayBuffer[] {
+  // The caller chose a body's members, so it may look like any other reply.
+  if (kind === 'body') return [];
   if ('ok' in reply && isFetchTaskReply(reply.ok)) return fetchBuffers(reply.ok);
   if ('ok' in reply && isViewTaskReply(reply.ok)) return viewBuffers(reply.ok);
   if ('ok' in reply && isChunksReply(reply.ok)) return reply.ok.slices.flatMap((one) => (one ? sliceBuffers(one) : []));

@@ -66,7 +66,7 @@ async function answer(entry: RunTask, port: MessagePort, task: WorkerTask): Prom
     else say(port, { thrown: asPlain(thrown) });
     return;
   }
-  say(port, { reply }, replyBuffers(reply));
+  say(port, { reply }, replyBuffers(task, reply));
 }
 
 function say(port: MessagePort, message: ThreadMessage, buffers: ArrayBuffer[] = []): void {

@@ -7,6 +7,7 @@
  */
 import { decodeBase64 } from '../core/base64.js';
 import { readJsonBytes } from '../core/json/exact-json.js';
+import { NumberedMembers } from '../core/json/numbered-members.js';
 import { plainJson, type PlainJson } from '../core/json/plain-json.js';
 import { SEGMENTS_PER_SCAN_MAX } from '../core/limits/limits.js';
 
@@ -36,8 +37,10 @@ export function staysJsonText(pointer: string): boolean {
  */
 export function readJsonBody(bytes: Uint8Array): PlainJson {
   const document = readJsonBytes(bytes);
+  const numbered = new NumberedMembers();
   return plainJson(document, document.root, (pointer, node) => {
     if (staysJsonText(pointer)) return document.sourceOf(node);
+    numbered.countIn(node);
     if (node.kind !== 'number' || !node.isInteger || Number.isSafeInteger(document.doubleOf(node))) return undefined;
     return document.sourceOf(node);
   });

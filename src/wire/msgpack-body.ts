@@ -12,6 +12,7 @@
  */
 import { refuse } from '../core/error-codes.js';
 import { pointerToken } from '../core/json/json-pointer.js';
+import { NumberedMembers } from '../core/json/numbered-members.js';
 import { JSON_DEPTH_MAX, JSON_VALUES_MAX } from '../core/limits/limits.js';
 import { type Head, type Mistake, MsgpackReader } from '../core/msgpack-reader.js';
 import { staysJsonText } from './body.js';
@@ -35,6 +36,7 @@ export function readMsgpackBody(bytes: Uint8Array): Plain {
 class Reader extends MsgpackReader {
   private depth = 0;
   private values = 0;
+  private readonly numbered = new NumberedMembers();
 
   readWhole(): Plain {
     const value = this.plain('');
@@ -64,6 +66,7 @@ class Reader extends MsgpackReader {
         const members: { [key: string]: Plain } = {};
         for (let i = 0; i < head.length; i += 1) {
           const key = this.key();
+          this.numbered.count(key);
           const at = `${pointer}/${pointerToken(key)}`;
           if (Object.hasOwn(members, key)) {
             refuse('invalid_request', 'This member is given more than once. Remove the duplicate.', { field: at });

@@ -1,6 +1,8 @@
 /** A worker parses a large JSON body. The caller can't tell: white space at the end of a body changes no reply. */
 import { once } from 'node:events';
 import { afterAll, beforeAll, expect, it, onTestFinished, vi } from 'vitest';
+import { pack } from 'msgpackr';
+import { readMsgpackBody } from '../../src/wire/msgpack-body.js';
 import { JSON_VALUES_MAX } from '../../src/core/limits/limits.js';
 import { JSON_BODY_BYTES_MAX, WORKER_BODY_BYTES_MIN } from '../../src/core/limits/service-limits.js';
 import { Runner } from '../../src/run/runner.js';
@@ -56,6 +58,7 @@ it.each<[string, string, object, string?]>([
   ['a repeated member', scanOf(LINES).replace('"bytes"', '"bytes":"","bytes"'), { field: '/segments/0/bytes' }],
   ['a member __proto__', scanBody().replace('{', '{"__proto__":{},'), { field: '/__proto__' }],
   ['a syntax error', '{"é":?}', { status: 400, position: 6 }],
+  ["a member of a worker's reply", '{"slices":1}', { status: 400 }],
   ['null', 'null', { status: 400 }],
   ['a preview', JSON.stringify({ ...FILTER, segments: segmentsOf(LINES) }), { matched: 1 }, '/v1/filters/preview'],
   ['a test', JSON.stringify({ ...FILTER, record: { payload: btoa('{"a":1}') } }), { status: 200 }, '/v1/filters/test'],
@@ -71,6 +74,14 @@ it('returns the records of a large segment that comes in chunks', async () => {
   sent.write(scanOf(btoa(lines.join('\n'))));
   const { records } = JSON.parse((await replyTo(sent.end())).text);
   expect(records.map(({ payload }) => atob(payload))).toEqual(lines);
+});
+
+it('refuses numbered members before their sparse arrays fill a heap', async () => {
+  const sparse = Array.from({ length: 60_000 }, () => ({ 1000: 0 }));
+  const refused = { status: 400, limit: 1024 };
+  expect(await answerTo(JSON.stringify({ sparse }))).toMatchObject(refused);
+  expect(await answerTo(JSON.stringify({ ...FILTER, record: { sparse } }), '/v1/filters/test')).toMatchObject(refused);
+  expect(() => readMsgpackBody(pack({ sparse }))).toThrow('1024 members');
 });
 
 it('counts the decoded bytes against the budget of inline bytes', async () => {

@@ -13,6 +13,7 @@ import { refuse } from '../../core/error-codes.js';
 import type { HeaderValue } from '../../core/record/header-value.js';
 import { pointerToken } from '../../core/json/json-pointer.js';
 import { OFFSET_MAX } from '../../core/limits/limits.js';
+import { NumberedMembers } from '../../core/json/numbered-members.js';
 import { plainJson, type PlainJson } from '../../core/json/plain-json.js';
 import type { EvaluatedRecord } from '../../filter/oracle/record-values.js';
 import { RECORD_KEY_HEADER } from '../../core/record/record-marks.js';
@@ -28,7 +29,9 @@ type Members = { readonly [key: string]: PlainJson };
 /** The record to evaluate. Throws `invalid_request` with `field`. */
 export function readTestRecord(text: string): EvaluatedRecord {
   const document = readJson(text);
-  const record = members(plainJson(document, document.root, undefined, ROOT), ROOT, [
+  const numbered = new NumberedMembers();
+  const plain = plainJson(document, document.root, (_, node) => void numbered.countIn(node), ROOT);
+  const record = members(plain, ROOT, [
     'payload',
     'payload_text',
     'headers',

@@ -1,0 +1,21 @@
+/** Bounds the members of one request whose name is a number. No valid request has one, but its shape is checked later. */
+import { refuse } from '../error-codes.js';
+import type { JsonNode } from './json-node.js';
+
+/** V8 gives `{"1000":0}` an array of 12 kB, also when it is cloned. This many such members stay near 12 MB. */
+const NUMBERED_MEMBERS_MAX = 1024;
+
+export class NumberedMembers {
+  #count = 0;
+
+  /** Call it before a member is made. */
+  count(name: string): void {
+    if (!/^\d{1,10}$/.test(name) || (this.#count += 1) <= NUMBERED_MEMBERS_MAX) return;
+    const detail = `The body has more than ${NUMBERED_MEMBERS_MAX} members whose name is a number. Use a list.`;
+    refuse('invalid_request', detail, { limit: NUMBERED_MEMBERS_MAX });
+  }
+
+  countIn(node: JsonNode): void {
+    if (node.kind === 'object') for (const { key } of node.members) this.count(key.value);
+  }
+}
