@@ -68,7 +68,7 @@ export const EMPTY_REPLIES_PER_TURN_MIN = 4;
 export const ROUND_PARTITIONS = 100;
 
 /** Rounds take their whole rest if the main thread is busy for this share of the time. What remains is for bursts and backlogs. */
-export const ROUND_FULL_LOAD = 0.5;
+export const ROUND_FULL_LOAD = 0.8;
 
 /** That share is measured over at least this time, which holds several rounds. */
 export const LOAD_SAMPLE_MS = 250;

@@ -30,7 +30,8 @@ function restsAt(costsMs: number[], intervalMs = 20): number[] {
 }
 
 it('the rest settles by the load, between kafka.tail_interval and what the size of a round gives', () => {
-  expect(restsAt([12, 1, 100, 12, 6])).toEqual([39, 20, 65, 39, 28]);
+  // Between those, rest = 65 ms × (cost ÷ rest) ÷ 0.8.
+  expect(restsAt([12, 1, 100, 12, 6])).toEqual([31, 20, 65, 31, 22]);
 });
 
 it('rounds never rest if kafka.tail_interval is 0', () => {
