@@ -70,6 +70,9 @@ export const ROUND_PARTITIONS = 100;
 /** Rounds take their whole rest if the main thread is busy for this share of the time. What remains is for bursts and backlogs. */
 export const ROUND_FULL_LOAD = 0.8;
 
+/** The same for the rest that many readers need. Their replies queue up, so beyond this load more rounds only add latency. */
+export const READERS_FULL_LOAD = 0.4;
+
 /** That share is measured over at least this time, which holds several rounds. */
 export const LOAD_SAMPLE_MS = 250;
 

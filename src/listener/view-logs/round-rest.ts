@@ -7,6 +7,7 @@
 import type { EventLoopUtilization } from 'node:perf_hooks';
 import {
   LOAD_SAMPLE_MS,
+  READERS_FULL_LOAD,
   ROUND_FULL_LOAD,
   ROUND_MS_PER_READER,
   ROUND_MS_PER_REPLY,
@@ -40,12 +41,14 @@ export class RoundRest {
   msAfter({ replies, partitions, crowdReaders }: RoundSize, intervalMs: number): number {
     if (intervalMs === 0) return 0;
     this.#sampleLoad();
-    const forSizeMs = Math.max(
-      intervalMs * Math.sqrt(partitions / ROUND_PARTITIONS),
-      replies * ROUND_MS_PER_REPLY,
-      crowdReaders * ROUND_MS_PER_READER,
-    );
-    return Math.max(intervalMs, Math.min(forSizeMs, ROUND_WAIT.waitMs) * Math.min(this.#load / ROUND_FULL_LOAD, 1));
+    const forPartitionsMs = intervalMs * Math.sqrt(partitions / ROUND_PARTITIONS) * this.#shareAt(ROUND_FULL_LOAD);
+    const forReadersMs =
+      Math.max(replies * ROUND_MS_PER_REPLY, crowdReaders * ROUND_MS_PER_READER) * this.#shareAt(READERS_FULL_LOAD);
+    return Math.max(intervalMs, Math.min(Math.max(forPartitionsMs, forReadersMs), ROUND_WAIT.waitMs));
+  }
+
+  #shareAt(fullLoad: number): number {
+    return Math.min(this.#load / fullLoad, 1);
   }
 
   /** A sample counts half. By the last one alone, a short rest and a long one would take turns for ever. */

@@ -15,13 +15,13 @@ it('rounds keep no connection while all readers are behind, so that none runs', 
 });
 
 /** Returns the rests after 200 rounds of ten readers of 96 partitions, for each time that a round takes the main thread. */
-function restsAt(costsMs: number[], intervalMs = 20): number[] {
+function restsAt(costsMs: number[], intervalMs = 20, size = {}): number[] {
   const times = { active: 0, idle: 0 };
   const rest = new RoundRest(() => ({ ...times }));
   return costsMs.map((costMs) => {
     let restMs = 0;
     for (let round = 0; round < 200; round++) {
-      restMs = rest.msAfter({ replies: 10, partitions: 11 * 96, crowdReaders: 0 }, intervalMs);
+      restMs = rest.msAfter({ replies: 10, partitions: 11 * 96, crowdReaders: 0, ...size }, intervalMs);
       times.active += costMs;
       times.idle += Math.max(restMs - costMs, 0);
     }
@@ -32,6 +32,10 @@ function restsAt(costsMs: number[], intervalMs = 20): number[] {
 it('the rest settles by the load, between kafka.tail_interval and what the size of a round gives', () => {
   // Between those, rest = 65 ms × (cost ÷ rest) ÷ 0.8.
   expect(restsAt([12, 1, 100, 12, 6])).toEqual([31, 20, 65, 31, 22]);
+});
+
+it('a thousand readers keep their whole rest while the main thread is half busy', () => {
+  expect(restsAt([75, 15], 20, { crowdReaders: 3000 })).toEqual([150, 75]);
 });
 
 it('rounds never rest if kafka.tail_interval is 0', () => {
