@@ -25,6 +25,7 @@ const AGAINST_LOSS = [
   'views/copy-offsets.long',
   // The listener, with real brokers and clients
   'integration/clients/defaults.long',
+  'integration/clients/joined-batches.long',
   'integration/clients/position.long',
   'integration/clients/traps.long',
   'integration/listener/cluster.long',
