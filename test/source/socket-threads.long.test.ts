@@ -198,10 +198,17 @@ describe('socket threads', () => {
       return new Client(endpoint, wantsThread);
     };
     const read = async (): Promise<void> => {
-      for (let bytes = 0; bytes < 8 * MIB; bytes += length) await (await pool.get('', open)).ask(length);
+      for (let bytes = 0; bytes < 16 * MIB; bytes += length) await (await pool.get('', open)).ask(length);
     };
     await Promise.all([read(), read(), read()]);
     expect([opened, started.length]).toEqual([expected, expected.length - 1]);
+  });
+
+  it('leave a connection at the end of a log where it is, in spite of bursts', async () => {
+    openThreads();
+    const client = new Client(await serve(false), false);
+    for (let bursts = 0; bursts < 40; bursts++) for (const length of [MIB, MIB / 2, MIB / 2]) await client.ask(length);
+    expect(client.shouldMove).toBe(false);
   });
 
   it('leave a connection where it is if the broker refuses a new login', async () => {
@@ -211,7 +218,7 @@ describe('socket threads', () => {
       if (opened.push(wantsThread) > 1) throw new BrokerFault('refused the password', true);
       return new Client(endpoint, wantsThread);
     };
-    for (let replies = 0; replies < 20; replies++) await (await pool.get('', open)).ask(MIB);
+    for (let replies = 0; replies < 70; replies++) await (await pool.get('', open)).ask(MIB);
     expect(opened).toEqual([false, true]);
   });
 
@@ -247,7 +254,7 @@ describe('socket threads', () => {
 });
 
 it('a service that loses a socket thread in a scan delivers each match once, reports it, and starts another', async () => {
-  const offsets = Array.from({ length: 6000 }, (_, offset) => offset);
+  const offsets = Array.from({ length: 12_000 }, (_, offset) => offset);
   const payloads = offsets.map((at) => JSON.stringify({ [at % 100 ? 'b' : 'a']: at, pad: 'x'.repeat(8000) }));
   const iggy = await standInWith({ version: '0.9' }, payloads);
   const service = await serviceWith({ WINNOW_BROKERS_MAIN: iggy.url() });

@@ -51,11 +51,17 @@ interface Waiting {
 /** The first read of a reply. Small replies come whole with it, and a large one has little to copy. */
 const AHEAD_BYTES = 16 * 1024;
 
-/** From this size on, reading a reply costs the main thread clearly more than the messages to and from a thread. */
-const LARGE_REPLY_BYTES = 256 * 1024;
+/**
+ * From this size on, a thread saves the main thread enough to be worth the latency of its messages. A backlog's replies
+ * have about 1 MiB or more, and those at the end of a log are mostly far smaller.
+ */
+const LARGE_REPLY_BYTES = 768 * 1024;
 
-/** A move costs a handshake and a login. This much in large replies has cost about the same, and promises more. */
-const MOVE_AFTER_BYTES = 8 * 1024 * 1024;
+/**
+ * A connection moves once large replies have lately brought this much more than small ones. It never moves back, so a
+ * short burst must not be enough.
+ */
+const MOVE_AFTER_BYTES = 32 * 1024 * 1024;
 
 export abstract class ReplySocket {
   /** The size of the next reply's header. */
@@ -72,7 +78,8 @@ export abstract class ReplySocket {
   /** Runs for the first request that waits. The others can't be answered before it. */
   private answerTimer: NodeJS.Timeout | undefined;
   private answeredAtMs = Infinity;
-  private largeRepliesBytes = 0;
+  private largeRepliesLead = 0;
+  private hasTriedMoving = false;
   private isReplaced = false;
   private isInHandshake = false;
   private fault: BrokerFault | undefined;
@@ -106,13 +113,13 @@ export abstract class ReplySocket {
 
   /** True if a connection on a socket thread should take its place. */
   get shouldMove(): boolean {
-    const isHeavy = this.largeRepliesBytes >= MOVE_AFTER_BYTES;
+    const isHeavy = this.largeRepliesLead >= MOVE_AFTER_BYTES && !this.hasTriedMoving;
     return isHeavy && !(this.socket instanceof ThreadSocket) && SocketThreads.available !== undefined;
   }
 
   /** Returns the connection on a socket thread, or else this one for good: a broker may refuse only new logins. */
   async moveTo(opening: Promise<this>): Promise<this> {
-    this.largeRepliesBytes = -Infinity;
+    this.hasTriedMoving = true;
     const moved = await opening.catch((thrown: unknown) => {
       if (thrown instanceof BrokerFault && this.isUsable) return this;
       this.closeWhenIdle();
@@ -228,7 +235,8 @@ export abstract class ReplySocket {
   private answer(reply: Reply): void {
     this.header = this.body = undefined;
     this.replies += 1;
-    if (reply.body.length >= LARGE_REPLY_BYTES) this.largeRepliesBytes += reply.body.length;
+    const { length } = reply.body;
+    this.largeRepliesLead = Math.max(this.largeRepliesLead + (length >= LARGE_REPLY_BYTES ? length : -length), 0);
     this.answeredAtMs = PROCESS_CLOCK.nowMs();
     const asked = this.waiting.shift()!;
     clearTimeout(this.answerTimer);
