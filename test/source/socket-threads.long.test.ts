@@ -254,14 +254,20 @@ describe('socket threads', () => {
 });
 
 it('a service that loses a socket thread in a scan delivers each match once, reports it, and starts another', async () => {
-  const offsets = Array.from({ length: 12_000 }, (_, offset) => offset);
+  const offsets = Array.from({ length: 14_000 }, (_, offset) => offset);
   const payloads = offsets.map((at) => JSON.stringify({ [at % 100 ? 'b' : 'a']: at, pad: 'x'.repeat(8000) }));
   const iggy = await standInWith({ version: '0.9' }, payloads);
   const service = await serviceWith({ WINNOW_BROKERS_MAIN: iggy.url() });
   onTestFinished(stopServices);
   const started = watchThreads();
   process.once('worker', (worker) => worker.on('message', ([, event]) => event.isWaiting && void worker.terminate()));
-  const body = scanBody({ source: TOPIC, segments: undefined, broker: 'main' });
+  const body = scanBody({
+    source: TOPIC,
+    segments: undefined,
+    broker: 'main',
+    max_examined_bytes: 128 * MIB,
+    pages: 0,
+  });
   const reply = await ask(service, { body, headers: { accept: 'application/x-ndjson' } });
   const records = framesOfText(reply.bytes.toString()).flatMap(
     (frame) => (frame['records'] ?? []) as { offset: number }[],
