@@ -225,7 +225,8 @@ it('/metrics and /stats show the same numbers after all of it', async () => {
     JSON.parse(stats) as Record<string, { labels: Record<string, string>; value?: number; count?: number }[]>,
   )) {
     // The request for the one is counted in the other, and the process goes on living between the two.
-    if (!name.startsWith('winnow_') || name.startsWith('winnow_request') || name.endsWith('_busy_seconds_total')) continue;
+    if (!name.startsWith('winnow_') || name.startsWith('winnow_request') || name.endsWith('_busy_seconds_total'))
+      continue;
     for (const { labels, value, count } of series) {
       const pairs = Object.entries(labels).map(([label, text]) => `${label}="${text}"`);
       const line = `${name}${value === undefined ? '_count' : ''}${pairs.length > 0 ? `{${pairs.join(',')}}` : ''} ${value ?? count}`;
