@@ -54,7 +54,11 @@ class HeldSocket implements Receiver {
     socket.on('secureConnect', () =>
       post(id, { kind: 'secureConnect', sigalgs: (socket as TLSSocket).getSharedSigalgs() }),
     );
-    socket.on('error', (error) => (this.#error ??= error));
+    socket.on('error', (error) => {
+      this.#error ??= error;
+      // A TLS alert after the handshake doesn't close the socket, and the main thread hears of an error only with that.
+      socket.destroy();
+    });
     socket.on('close', () => {
       for (const chunk of this.#early) this.#postBytes(chunk);
       end(id, this.#error);
