@@ -92,7 +92,7 @@ export const STEP_UNEVALUATED = 10;
 export const STEP_DROPPED = 11;
 /** Where its pairs end in `FetchPassReply.leftOut`. */
 export const STEP_LEFT_OUT_END = 12;
-/** It has rejected all records between the step before and this offset. No reader can begin or end at a mark from here on. */
+/** The step's first offset. The records since the step before were rejected. Readers can't begin or end inside a step. */
 export const STEP_FROM = 13;
 export const STEP_CELLS = 14;
 
