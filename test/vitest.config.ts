@@ -151,6 +151,9 @@ class RiskyAndSlowFirst extends BaseSequencer {
 // The command keeps a code cache. The commands that tests start keep theirs inside the checkout.
 process.env['XDG_CACHE_HOME'] = join(ROOT, 'node_modules/.cache');
 
+// No test may read the clusters or tokens of whoever runs it. A test that stores some names a folder of its own.
+process.env['XDG_CONFIG_HOME'] = join(ROOT, 'node_modules/.cache/no-configuration');
+
 // Node takes a tenth of a second to load extra certificates, in each of the thousands of commands that tests start.
 // Only the installs of the release suite reach a host that may need them.
 if (testSuite !== 'release') delete process.env['NODE_EXTRA_CA_CERTS'];

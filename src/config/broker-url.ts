@@ -5,6 +5,7 @@
  *   kafkas://USER:PASSWORD@one.example:9093,two.example:9093?sasl=scram-sha-512&ca=/etc/winnow/kafka.pem
  *   kafkas://CLIENT_ID:SECRET@one.example:9093?sasl=oauthbearer&token_url=https://login.example/token
  *   kafkas://b-1.shop.a1b2c3.c2.kafka.eu-west-1.amazonaws.com:9098?sasl=aws-iam
+ *   kafka://localhost:19092?connect_to=kafka:9092=localhost:19092&client_id=support
  *
  * `kafkas` means Kafka over TLS. One broker's address is enough, because it tells us about the others. Special
  * characters in the user and the password must be percent-encoded.
@@ -29,6 +30,21 @@ export interface BrokerSettings {
   /** Paths of PEM files. `ca` is for brokers that the system doesn't trust; `cert` and `key` identify this client. */
   readonly tls?: { readonly ca?: string; readonly cert?: string; readonly key?: string };
   readonly login?: Login;
+  /** For Winnow's own requests. The default is `winnow`. */
+  readonly clientId?: string;
+  readonly connectTo?: readonly Detour[];
+}
+
+/** A broker that is reached at another address than it advertises, as behind Docker or a forwarded port. */
+interface Detour {
+  readonly advertised: BrokerAddress;
+  readonly reached: BrokerAddress;
+}
+
+/** Where a socket connects. */
+export interface Destination extends BrokerAddress {
+  /** The broker's own name, if `host` only leads to it. It is the TLS server name, and the certificate may have either. */
+  readonly advertisedHost?: string;
 }
 
 export type Login = PasswordLogin | TokenLogin | IamLogin;
@@ -85,7 +101,9 @@ const TLS_FILES = ['ca', 'cert', 'key'];
 const FILE_OPTIONS: readonly string[] = [...TLS_FILES, 'token_file', 'assertion_file'];
 const FORM_OPTIONS = ['scope', 'audience'];
 const TOKEN_OPTIONS = ['token_url', 'token_file', 'assertion_file', ...FORM_OPTIONS, 'extensions'];
-const OPTIONS = ['sasl', ...TLS_FILES, ...TOKEN_OPTIONS, 'region'];
+const OPTIONS = ['sasl', ...TLS_FILES, ...TOKEN_OPTIONS, 'region', 'client_id', 'connect_to'];
+/** Every request carries the id. This is room enough for the zone and other hints that some brokers take from it. */
+const CLIENT_ID_CHARS_MAX = 1024;
 /** RFC 7628 allows only letters in a name, and `auth` is the token's. */
 const EXTENSION_PATTERN = /^(?!auth=)[A-Za-z]+=[ -~]+$/;
 
@@ -101,15 +119,34 @@ export function readBrokerUrl(url: string): BrokerSettings | SettingFault {
   const addresses = read as BrokerAddress[];
   const login = readLogin(userInfo, options, addresses, tls !== undefined);
   if (login !== undefined && 'fault' in login) return login;
-  const exposed =
-    login && tls === undefined && !addresses.every(({ host }) => isLoopback(host)) && optionNeedingTls(login);
+  const connectTo = readConnectTo(options);
+  if ('fault' in connectTo) return connectTo;
+  const clientId = options.get('client_id');
+  if (clientId !== null && (clientId === '' || clientId.length > CLIENT_ID_CHARS_MAX))
+    return { fault: `client_id must have 1 to ${CLIENT_ID_CHARS_MAX} characters` };
+  const isLocal = addresses.every((address) => isLoopback(destinationOf(address, { connectTo }).host));
+  const exposed = login && tls === undefined && !isLocal && optionNeedingTls(login);
   if (exposed)
     return { fault: `${exposed} needs TLS, because whoever sees the token can use it: start the URL with kafkas://` };
   return {
     addresses,
     ...(tls === undefined ? {} : { tls }),
     ...(login === undefined ? {} : { login }),
+    ...(clientId === null ? {} : { clientId }),
+    ...(connectTo.length === 0 ? {} : { connectTo }),
   };
+}
+
+/** Applies `connect_to`. The URL itself may name a broker by either of its addresses. */
+export function destinationOf(address: BrokerAddress, { connectTo }: Pick<BrokerSettings, 'connectTo'>): Destination {
+  const pair =
+    connectTo?.find(({ advertised }) => isSameAddress(advertised, address)) ??
+    connectTo?.find(({ reached }) => isSameAddress(reached, address));
+  return pair ? { ...pair.reached, advertisedHost: pair.advertised.host } : { host: address.host, port: address.port };
+}
+
+export function isSameAddress(one: BrokerAddress, other: BrokerAddress | undefined): boolean {
+  return one.port === other?.port && one.host.toLowerCase() === other.host.toLowerCase();
 }
 
 /** Reads what the URLs of all brokers share. An `s` after the `scheme` means TLS. */
@@ -154,6 +191,20 @@ export function kafkaMechanismOf({ mechanism }: Login): string {
 export function optionNeedingTls(login: Login): string | undefined {
   if (login.mechanism === 'aws-iam') return 'sasl=aws-iam';
   return login.mechanism === 'oauthbearer' && 'assertionFile' in login.source ? 'assertion_file' : undefined;
+}
+
+function readConnectTo(options: URLSearchParams): Detour[] | SettingFault {
+  const pairs: Detour[] = [];
+  for (const entry of options.getAll('connect_to').flatMap((list) => list.split(','))) {
+    // A port is required, or the 19092 of kafka:9092=19092 would pass for a host.
+    const [advertised, reached, ...more] = entry.split('=').map((text) => readAddress(text, 1, 0));
+    if (advertised === undefined || reached === undefined || more.length > 0)
+      return { fault: 'expected connect_to=ADVERTISED_HOST:PORT=HOST:PORT, with a comma between brokers' };
+    if (pairs.some((pair) => isSameAddress(pair.advertised, advertised)))
+      return { fault: 'connect_to names an advertised address twice' };
+    pairs.push({ advertised, reached });
+  }
+  return pairs;
 }
 
 function readTls(scheme: string, isTls: boolean, options: URLSearchParams): BrokerSettings['tls'] | SettingFault {

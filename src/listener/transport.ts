@@ -3,6 +3,7 @@ import { constants } from 'node:crypto';
 import type { Socket } from 'node:net';
 import type { Duplex } from 'node:stream';
 import { createServer, type SecureContextOptions } from 'node:tls';
+import { destinationOf } from '../config/broker-url.js';
 import { CertifiedNames } from '../config/certified-names.js';
 import { FollowedFiles } from '../config/followed-files.js';
 import { followedTls } from '../config/followed-tls.js';
@@ -65,10 +66,10 @@ export function dialerOf({ broker, fetch_once }: ListenerSettings): Dial {
   const optionsOf = onceForEach(({ ca }: SecureContextOptions) =>
     onceForEach(({ cert, key }: SecureContextOptions): SecureContextOptions => ({ ca, cert, key })),
   );
-  return ({ host, port }, receiver, onReady, certificate) => {
+  return (address, receiver, onReady, certificate) => {
     const tls = files && optionsOf(files.value)(certificate ?? files.value);
     const threads = tls && !fetch_once ? SocketThreads.available : undefined;
-    const endpoint = { host, port, tls };
+    const endpoint = { ...destinationOf(address, broker), tls };
     const socket: Duplex = threads?.connect(endpoint, receiver) ?? connectBroker(endpoint, tls ? undefined : receiver);
     return socket.once(tls ? 'secureConnect' : 'connect', onReady);
   };

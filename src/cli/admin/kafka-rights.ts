@@ -5,7 +5,7 @@
  * Invariant: a login goes only to the addresses in `kafka.broker`.
  */
 import type { SecureContextOptions } from 'node:tls';
-import type { BrokerAddress, BrokerSettings } from '../../config/broker-url.js';
+import { type BrokerAddress, type BrokerSettings, type Destination, destinationOf } from '../../config/broker-url.js';
 import { entryLine, type LoginTable, type MappedLogin, readLoginsFile } from '../../config/logins-file.js';
 import { readTlsFiles } from '../../config/tls-files.js';
 import { Refusal } from '../../core/error-codes.js';
@@ -60,12 +60,13 @@ export async function checkLogins(
     );
   // As in the listener, no login shows Winnow's own certificate.
   const trust = settings.broker.tls && { ca: readTlsFiles('kafka.broker', settings.broker.tls).ca };
+  const destination = destinationOf(address, settings.broker);
   const entries = [...table];
   let accepted = 0;
   for (let at = 0; at < entries.length; at += LOGINS_AT_ONCE) {
     const some = entries.slice(at, at + LOGINS_AT_ONCE);
     const faults = await Promise.all(
-      some.map(([, { sasl, tls }]) => faultOf(address, sasl, trust && { ...trust, ...tls })),
+      some.map(([, { sasl, tls }]) => faultOf(destination, sasl, trust && { ...trust, ...tls })),
     );
     for (const [index, [subject, { user }]] of some.entries()) {
       const fault = faults[index];
@@ -75,7 +76,7 @@ export async function checkLogins(
   }
   notes.push(`The broker accepts ${accepted} of ${table.size} logins in kafka.logins_file.`);
   const hasCertificates = entries.some(([, { sasl }]) => sasl === undefined);
-  if (hasCertificates && (await faultOf(address, undefined, trust)) === undefined)
+  if (hasCertificates && (await faultOf(destination, undefined, trust)) === undefined)
     warnings.push(
       'The broker also takes connections without a certificate. If it asks for none, every certificate in ' +
         'kafka.logins_file has the rights of User:ANONYMOUS. Set ssl.client.auth=required for that port.',
@@ -109,7 +110,7 @@ function reasonOf({ message }: BrokerFault): string {
 
 /** A broker answers ApiVersions before a login, so only a further question shows that it has accepted one. */
 async function faultOf(
-  address: BrokerAddress,
+  address: Destination,
   login: MappedLogin['sasl'],
   tls: SecureContextOptions | undefined,
 ): Promise<BrokerFault | undefined> {

@@ -1,4 +1,5 @@
 /** Puts the errors of a Kafka broker in words for the user. */
+import { addressText, type BrokerAddress } from '../../config/broker-url.js';
 import { BrokerFault } from '../../source/remote/retries.js';
 import { KAFKA_ERRORS } from '../protocol/error-codes.js';
 import { groupRight, type RightsKind, topicRight } from '../rights-kind.js';
@@ -20,6 +21,24 @@ export class MissingRight extends BrokerFault {
     super(adviceIn('acls'), true);
     this.adviceIn = adviceIn;
   }
+}
+
+/** A broker has never answered at an address that only the cluster has named. */
+export class NeverReached extends BrokerFault {
+  readonly advice: string;
+
+  constructor(message: string, address: BrokerAddress) {
+    super(message);
+    this.advice = advertisedAdvice(address);
+  }
+}
+
+/** Whole sentences, without the last full stop. */
+export function advertisedAdvice(address: BrokerAddress): string {
+  return (
+    'The broker advertises that address. If it has another from here, as behind Docker or a forwarded port, ' +
+    `add the option connect_to=${addressText(address)}=HOST:PORT to its URL`
+  );
 }
 
 /** Only a missing right or feature is final. Other errors go away once a leader is elected or a broker has caught up. */

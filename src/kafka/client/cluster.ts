@@ -6,6 +6,7 @@
  * connection of its own.
  */
 import { addressText, type BrokerAddress, type BrokerSettings } from '../../config/broker-url.js';
+import { destinationOf, isSameAddress } from '../../config/broker-url.js';
 import { currentTls, type FollowedTls, followedTls } from '../../config/followed-tls.js';
 import { readLoginFile } from '../../config/tls-files.js';
 import { PROCESS_CLOCK } from '../../core/clock.js';
@@ -19,7 +20,7 @@ import { faultOfAll, firstAnswer } from '../../source/remote/first-answer.js';
 import { ConnectionPool } from '../../source/remote/reply-socket.js';
 import { BrokerFault, ifTold, Retries } from '../../source/remote/retries.js';
 import { type RightsKind, rightsKindOf } from '../rights-kind.js';
-import { MissingRight } from './broker-fault.js';
+import { MissingRight, NeverReached } from './broker-fault.js';
 import { BrokerConnection, type BrokerConnectionOptions } from './connection.js';
 import { JointFetches } from './joint-fetches.js';
 import { type BrokerQuestion, OUTLINE, type TopicOutline, topicsNamed } from './questions.js';
@@ -29,7 +30,9 @@ export class Cluster extends Retries {
   /** Called with each stretch of such waiting. Waits that overlap count once. */
   onThrottle: ((ms: number) => void) | undefined;
   readonly jointFetches = new JointFetches((leader, question) => this.askForBatches(leader, question));
-  private readonly configured: readonly BrokerAddress[];
+  private readonly settings: BrokerSettings;
+  /** The addresses at which a connection has ever been opened. */
+  private readonly reached = new Set<string>();
   private readonly rightsKind: RightsKind;
   /** Some other brokers that the cluster has named. */
   private spare: readonly BrokerAddress[] = [];
@@ -51,20 +54,20 @@ export class Cluster extends Retries {
   /** Doesn't connect yet. Refuses if a file that the URL names can't be used. */
   constructor(name: string, settings: BrokerSettings, answerMsMax = BROKER_ANSWER_MS_MAX) {
     super(name);
-    this.configured = settings.addresses;
+    this.settings = settings;
     this.rightsKind = rightsKindOf(settings);
-    const { tls, login } = settings;
+    const { tls, login, clientId } = settings;
     if (login?.mechanism === 'oauthbearer' && 'file' in login.source)
       readLoginFile(`Broker ${name}`, login.source.file);
     if (login?.mechanism === 'oauthbearer' && 'assertionFile' in login.source)
       readLoginFile(`Broker ${name}`, login.source.assertionFile);
-    this.options = { login, answerMsMax };
+    this.options = { login, clientId, answerMsMax };
     this.tls = tls && followedTls(`Broker ${name}`, tls);
   }
 
   /** The brokers for a request that any of them can answer, in the order in which they are tried. */
   get addresses(): readonly BrokerAddress[] {
-    return this.preferredFirst([...this.configured, ...this.spare]);
+    return this.preferredFirst([...this.settings.addresses, ...this.spare]);
   }
 
   /**
@@ -80,7 +83,9 @@ export class Cluster extends Retries {
     try {
       return await this.askOne(address, question, line);
     } catch (thrown) {
-      throw thrown instanceof BrokerFault ? faultOfAll([[addressText(address), this.inOwnTerms(thrown)]]) : thrown;
+      if (!(thrown instanceof BrokerFault)) throw thrown;
+      const fault = faultOfAll([[this.textOf(address), this.inOwnTerms(thrown)]]);
+      throw fault.isFinal || this.isKnown(address) ? fault : new NeverReached(fault.message, address);
     }
   }
 
@@ -150,14 +155,30 @@ export class Cluster extends Retries {
   }
 
   private inOwnTerms(fault: BrokerFault): BrokerFault {
+    if (fault instanceof NeverReached) return new BrokerFault(`${fault.message}. ${fault.advice}`);
     return fault instanceof MissingRight ? new BrokerFault(fault.adviceIn(this.rightsKind), true) : fault;
+  }
+
+  /** True if the user has given this address, or it has worked before. */
+  private isKnown(address: BrokerAddress): boolean {
+    const { addresses, connectTo = [] } = this.settings;
+    const given = [...addresses, ...connectTo.map(({ advertised }) => advertised)];
+    return this.reached.has(addressText(address)) || given.some((one) => isSameAddress(one, address));
+  }
+
+  private textOf(address: BrokerAddress): string {
+    const destination = destinationOf(address, this.settings);
+    return addressText(address) + (isSameAddress(address, destination) ? '' : ` via ${addressText(destination)}`);
   }
 
   /** Leaves the address out of its faults. */
   private async askOne<Answer>(address: BrokerAddress, question: BrokerQuestion<Answer>, line = ''): Promise<Answer> {
-    const { host, port } = address;
-    const open = async (wantsThread: boolean): Promise<BrokerConnection> =>
-      BrokerConnection.open({ host, port }, { ...this.options, wantsThread, tls: await currentTls(this.tls) });
+    const open = async (wantsThread: boolean): Promise<BrokerConnection> => {
+      const options = { ...this.options, wantsThread, tls: await currentTls(this.tls) };
+      const opened = await BrokerConnection.open(destinationOf(address, this.settings), options);
+      this.reached.add(addressText(address));
+      return opened;
+    };
     const connection = await this.connections.get(`${addressText(address)} ${line}`, open);
     return connection.ask(question, (ms) => this.noteThrottle(ms));
   }
@@ -168,7 +189,7 @@ export class Cluster extends Retries {
     line?: string,
   ): Promise<Answer> {
     const { closes } = this;
-    const { address, answer } = await firstAnswer(addresses, addressText, async (one) => {
+    const { address, answer } = await firstAnswer(addresses, this.textOf.bind(this), async (one) => {
       // A connection that is opened now would never be closed.
       if (this.closes > closes) throw new BrokerFault('was disconnected by Winnow');
       return this.askOne(one, question, line);
@@ -190,11 +211,14 @@ export class Cluster extends Retries {
   }
 
   private preferredFirst(addresses: readonly BrokerAddress[]): BrokerAddress[] {
-    return addresses.toSorted((a, b) => Number(isSame(b, this.preferred)) - Number(isSame(a, this.preferred)));
+    return addresses.toSorted(
+      (a, b) => Number(isSameAddress(b, this.preferred)) - Number(isSameAddress(a, this.preferred)),
+    );
   }
 
   private noteBrokers(brokers: readonly BrokerAddress[] | undefined): void {
-    const isSpare = (broker: BrokerAddress): boolean => !this.configured.some((one) => isSame(one, broker));
+    const isSpare = (broker: BrokerAddress): boolean =>
+      !this.settings.addresses.some((one) => isSameAddress(one, broker));
     this.spare = brokers?.filter(isSpare).slice(0, SPARE_BROKERS_MAX) ?? this.spare;
   }
 
@@ -205,8 +229,4 @@ export class Cluster extends Retries {
     this.throttledUntilMs = nowMs + ms;
     this.onThrottle?.(addedMs);
   }
-}
-
-function isSame(one: BrokerAddress, other: BrokerAddress | undefined): boolean {
-  return one.host === other?.host && one.port === other.port;
 }

@@ -3,7 +3,7 @@
  *
  * Invariants: a reply with an invalid length ends the connection. A `BrokerFault` without `isFinal` is worth retrying.
  */
-import { type BrokerAddress, type BrokerSettings, optionNeedingTls } from '../../config/broker-url.js';
+import { type BrokerSettings, type Destination, optionNeedingTls } from '../../config/broker-url.js';
 import { PROCESS_CLOCK } from '../../core/clock.js';
 import { BROKER_REPLY_BYTES_MAX, BROKER_THROTTLE_MS_MAX } from '../../core/limits/broker-limits.js';
 import { isLoopback } from '../../core/loopback.js';
@@ -21,7 +21,7 @@ import { RENEWAL_SHARE } from './tokens.js';
 export interface BrokerConnectionOptions extends SocketOptions {
   readonly login: BrokerSettings['login'];
   /** The default is `winnow`. */
-  readonly clientId?: string;
+  readonly clientId?: string | undefined;
 }
 
 export const BROKER_TLS_ADVICE: TlsAdvice = {
@@ -47,13 +47,13 @@ export class BrokerConnection extends ReplySocket {
   private versions: Versions = new Map();
   private lastId = 0;
 
-  private constructor(address: BrokerAddress, options: BrokerConnectionOptions) {
+  private constructor(address: Destination, options: BrokerConnectionOptions) {
     super(address, options);
     this.options = options;
   }
 
   /** Connects, agrees on versions and logs in. Throws a {@link BrokerFault}. */
-  static async open(address: BrokerAddress, options: BrokerConnectionOptions): Promise<BrokerConnection> {
+  static async open(address: Destination, options: BrokerConnectionOptions): Promise<BrokerConnection> {
     // The URL's own hosts were checked, but a broker on this machine may name others.
     const exposed =
       options.login && options.tls === undefined && !isLoopback(address.host) && optionNeedingTls(options.login);

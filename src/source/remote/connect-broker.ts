@@ -1,13 +1,13 @@
 /** Opens a TCP or TLS socket to a broker, on the calling thread. */
 import { connect as connectTcp, isIP, type Socket } from 'node:net';
-import { connect as connectTls, createSecureContext, type SecureContextOptions } from 'node:tls';
+import { checkServerIdentity, connect as connectTls, createSecureContext } from 'node:tls';
+import type { ConnectionOptions, SecureContextOptions } from 'node:tls';
+import type { Destination } from '../../config/broker-url.js';
 import { BROKER_KEEP_ALIVE_MS } from '../../core/limits/broker-limits.js';
 import { onceForEach } from '../../core/once-for-each.js';
 import { onreadOf, type Receiver } from './socket-reads.js';
 
-export interface Endpoint {
-  readonly host: string;
-  readonly port: number;
+export interface Endpoint extends Destination {
   /** With the files already read. Each object is parsed once, so renewed files must come as a new one. */
   readonly tls: SecureContextOptions | undefined;
 }
@@ -15,10 +15,21 @@ export interface Endpoint {
 const contextOf = onceForEach((tls: SecureContextOptions) => createSecureContext(tls));
 
 /** Without a `receiver`, the socket emits `data`. */
-export function connectBroker({ host, port, tls }: Endpoint, receiver?: Receiver): Socket {
+export function connectBroker(endpoint: Endpoint, receiver?: Receiver): Socket {
+  const { host, port, tls } = endpoint;
   const place = { host, port, ...(receiver && { onread: onreadOf(receiver) }) };
-  // TLS server names must be host names, not IP addresses.
-  const servername = isIP(host) === 0 ? { servername: host } : {};
-  const socket = tls ? connectTls({ ...place, ...servername, secureContext: contextOf(tls) }) : connectTcp(place);
+  const socket = tls
+    ? connectTls({ ...place, ...namesOf(endpoint), secureContext: contextOf(tls) })
+    : connectTcp(place);
   return socket.setNoDelay(true).setKeepAlive(true, BROKER_KEEP_ALIVE_MS);
+}
+
+function namesOf({ host, advertisedHost = host }: Destination): ConnectionOptions {
+  return {
+    // TLS server names must be host names, not IP addresses.
+    ...(isIP(advertisedHost) === 0 && { servername: advertisedHost }),
+    // Each check returns an error or nothing. If the two names differ, the user has given both.
+    checkServerIdentity: (_name, shown) =>
+      checkServerIdentity(host, shown) && checkServerIdentity(advertisedHost, shown),
+  };
 }

@@ -13,6 +13,7 @@
  */
 import type { Duplex } from 'node:stream';
 import type { SecureContextOptions } from 'node:tls';
+import type { Destination } from '../../config/broker-url.js';
 import { PROCESS_CLOCK } from '../../core/clock.js';
 import { copyBytes } from '../../core/copy-bytes.js';
 import { BROKER_ANSWER_MS_MAX, BROKER_CONNECT_MS_MAX } from '../../core/limits/broker-limits.js';
@@ -88,7 +89,7 @@ export abstract class ReplySocket {
   /** Bytes of the header, or of the body after it, that have arrived. */
   private arrived = 0;
 
-  protected constructor({ host, port }: { host: string; port: number }, options: SocketOptions) {
+  protected constructor(destination: Destination, options: SocketOptions) {
     const { tls, answerMsMax, wantsThread } = options;
     this.answerMsMax = answerMsMax ?? BROKER_ANSWER_MS_MAX;
     const receiver: Receiver = {
@@ -98,7 +99,8 @@ export abstract class ReplySocket {
       receive: (chunk) => this.receive(chunk),
     };
     const threads = wantsThread ? SocketThreads.available : undefined;
-    this.socket = threads?.connect({ host, port, tls }, receiver) ?? connectBroker({ host, port, tls }, receiver);
+    const endpoint = { ...destination, tls };
+    this.socket = threads?.connect(endpoint, receiver) ?? connectBroker(endpoint, receiver);
     this.socket.on('connect', () => (this.isInHandshake = tls !== undefined));
     this.socket.on('secureConnect', () => (this.isInHandshake = false));
     this.socket.on('error', (error: NodeJS.ErrnoException) => this.end(this.faultOf(error)));

@@ -1,0 +1,23 @@
+/** Where the command keeps what belongs to one user. */
+import { userInfo } from 'node:os';
+import { isAbsolute, join } from 'node:path';
+import type { Variables } from '../config/given.js';
+
+/**
+ * Winnow's folder in `XDG_CONFIG_HOME`, else in `APPDATA` on Windows, else in `~/.config`. It may not exist. A variable
+ * with a relative path is ignored, because the current folder would then choose the settings.
+ */
+export function userFolder(env: Variables): string {
+  const absolute = (name: string): string | undefined => (isAbsolute(env[name] ?? '') ? env[name] : undefined);
+  const chosen = absolute('XDG_CONFIG_HOME') ?? (process.platform === 'win32' ? absolute('APPDATA') : undefined);
+  return join(chosen ?? join(absolute('HOME') ?? accountHome(), '.config'), 'winnow');
+}
+
+/** A container may run under a user id that has no account. */
+function accountHome(): string {
+  try {
+    return userInfo().homedir || '/';
+  } catch {
+    return '/';
+  }
+}
