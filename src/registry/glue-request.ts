@@ -8,6 +8,7 @@
 import { AwsKeysFault } from '../aws/key-chain.js';
 import { awsKeys, type HeldKeys } from '../aws/keys.js';
 import { signedHeaders } from '../aws/sign.js';
+import type { HttpReply } from '../config/fetch-with-tls.js';
 import type { GlueSettings } from '../config/glue-url.js';
 import {
   type Attempt,
@@ -62,7 +63,7 @@ function refuseWithoutKeys(thrown: unknown): never {
   throw thrown;
 }
 
-function attemptOf({ status, headers }: Response, body: ReplyBody, held: HeldKeys): Attempt {
+function attemptOf({ status, headers }: HttpReply, body: ReplyBody, held: HeldKeys): Attempt {
   const type = body['__type'] ?? headers.get('x-amzn-errortype');
   const name = (typeof type === 'string' ? ERROR_NAME.exec(type)?.[1] : undefined) ?? '';
   if (name === 'EntityNotFoundException') return { text: undefined };

@@ -5,10 +5,13 @@
  * so they repeat neither the address nor a reply.
  */
 import { setTimeout as sleep } from 'node:timers/promises';
+import { fetchWithTls, type HttpReply, type HttpRequest } from '../config/fetch-with-tls.js';
+import { currentTls, followedTls } from '../config/followed-tls.js';
 import { authorizationNow, type RegistrySettings } from '../config/registry-url.js';
 import { Refusal, refuse } from '../core/error-codes.js';
 import { REGISTRY_REPLY_BYTES_MAX } from '../core/limits/registry-limits.js';
-import { HTTPS_ADVICE, tlsTrouble } from '../core/tls/diagnosis.js';
+import { HTTPS_ADVICE, type TlsAdvice, tlsTrouble } from '../core/tls/diagnosis.js';
+import type { BearerToken } from '../kafka/client/tokens.js';
 
 /** Retries of one request, and the longest first wait, which then doubles. Confluent's clients have these defaults. */
 const REGISTRY_RETRIES = 3;
@@ -27,6 +30,12 @@ const NOT_FOUND_CODES: readonly unknown[] = [40_401, 40_402, 40_403];
 const NOT_FOUND_NAME = /^(Artifact|Content|Group|Version)NotFoundException$/;
 const ACCEPT = 'application/vnd.schemaregistry.v1+json, application/json';
 
+const TLS_ADVICE: TlsAdvice = {
+  ...HTTPS_ADVICE,
+  trust: "Name its issuer's PEM file with ca=FILE in its URL",
+  identify: 'Give one with cert=FILE&key=FILE in its URL',
+};
+
 export interface RegistryConnection extends RegistrySettings {
   /** Ends all requests and waits. */
   readonly closed: AbortSignal;
@@ -41,17 +50,23 @@ export interface RegistryConnection extends RegistrySettings {
 
 export type ReplyBody = Readonly<Record<string, unknown>>;
 
-/** `text` is undefined if there is no such thing. `retryAfterMs` is Infinity if a retry can't help. */
-export type Attempt =
-  | { readonly text: string | undefined }
-  | { readonly failure: string; readonly retryAfterMs: number; readonly status?: number; readonly isThrottled?: true };
+/** `text` is undefined if there is no such thing. */
+export type Attempt = { readonly text: string | undefined } | Failure;
+
+interface Failure {
+  readonly failure: string;
+  /** Infinity if a retry can't help. */
+  readonly retryAfterMs: number;
+  readonly status?: number;
+  readonly isThrottled?: true;
+}
 
 /** One request in the terms of a registry's API. */
 export interface Exchange {
   readonly url: string;
   /** It is called for each try, so a retry has the newest credentials. */
-  prepare(): Promise<Pick<RequestInit, 'method' | 'headers' | 'body'>>;
-  judge(reply: Response, text: string): Attempt;
+  prepare(): Promise<HttpRequest | Failure>;
+  judge(reply: HttpReply, text: string): Attempt;
 }
 
 /**
@@ -65,16 +80,34 @@ export async function getText(
   path: string,
   withoutRoute?: () => Promise<undefined>,
 ): Promise<string | undefined> {
-  const { url, tokenHeaders } = connection;
-  const prepare: Exchange['prepare'] = async () => {
-    const authorization = authorizationNow(connection);
-    return { headers: { accept: ACCEPT, ...tokenHeaders, ...(authorization === undefined ? {} : { authorization }) } };
-  };
-  const attempt = await lastAttempt(connection, { url: url + path, prepare, judge: attemptOf });
+  const attempt = await lastAttempt(connection, exchangeOf(connection, path));
   if ('text' in attempt) return attempt.text;
   if (attempt.status === 404 && withoutRoute !== undefined) return withoutRoute();
   if (attempt.status !== undefined && connection.isOptional === true) return undefined;
   return refuseUnavailable(attempt.failure);
+}
+
+function exchangeOf(connection: RegistryConnection, path: string): Exchange {
+  const { url, tokenHeaders, tokenSource: source } = connection;
+  let token: BearerToken | undefined;
+  return {
+    url: url + path,
+    async prepare() {
+      try {
+        token = source && (await (await import('../kafka/client/tokens.js')).tokenFor({ source }));
+      } catch (thrown) {
+        const { message, isFinal } = thrown as Error & { readonly isFinal?: boolean };
+        return { failure: message, retryAfterMs: isFinal === false ? 0 : Infinity };
+      }
+      const authorization = token === undefined ? authorizationNow(connection) : `Bearer ${token.text}`;
+      return { headers: { accept: ACCEPT, ...tokenHeaders, ...(authorization !== undefined && { authorization }) } };
+    },
+    judge(reply, text) {
+      const attempt = attemptOf(reply, text);
+      // A token that was kept from earlier may have been revoked since.
+      return reply.status === 401 && token?.drop() ? { ...attempt, retryAfterMs: 0 } : attempt;
+    },
+  };
 }
 
 /** Tries until there is an answer, or no retry is left. A registry that throttles is up, so it gets the usual number. */
@@ -101,19 +134,21 @@ export function refuseUnavailable(failure: string): never {
 async function send(connection: RegistryConnection, exchange: Exchange): Promise<Attempt> {
   const { closed, answerMsMax = REGISTRY_ANSWER_MS_MAX } = connection;
   const request = await exchange.prepare();
+  if ('failure' in request) return request;
+  const tls = await currentTls(connection.tls && followedTls('Schema registry', connection.tls));
   closed.throwIfAborted();
   const ended = new AbortController();
   const end = (): void => ended.abort();
   const timer = setTimeout(end, answerMsMax);
   closed.addEventListener('abort', end);
   try {
-    const reply = await fetch(exchange.url, { ...request, redirect: 'manual', signal: ended.signal });
+    const reply = await fetchWithTls(exchange.url, { ...request, signal: ended.signal }, tls);
     return exchange.judge(reply, await textOf(reply));
   } catch (thrown) {
     if (thrown instanceof Refusal) throw thrown;
-    const trouble = tlsTrouble(thrown, HTTPS_ADVICE);
+    const trouble = tlsTrouble(thrown, connection.glue ? HTTPS_ADVICE : TLS_ADVICE);
     if (trouble !== undefined) return { failure: trouble.text, retryAfterMs: trouble.isFinal ? Infinity : 0 };
-    const code = (thrown as { cause?: { code?: string } }).cause?.code ?? 'network error';
+    const { code = 'network error' } = ((thrown as Error).cause ?? thrown) as NodeJS.ErrnoException;
     const failure = ended.signal.aborted ? `didn't answer within ${answerMsMax} ms` : `can't be reached (${code})`;
     return { failure, retryAfterMs: 0 };
   } finally {
@@ -122,7 +157,7 @@ async function send(connection: RegistryConnection, exchange: Exchange): Promise
   }
 }
 
-function attemptOf({ status, headers }: Response, text: string): Attempt {
+function attemptOf({ status, headers }: HttpReply, text: string): Attempt {
   if (status === 200) return { text };
   const { error_code: code, name } = bodyIn(text);
   if (status === 404 && (NOT_FOUND_CODES.includes(code) || NOT_FOUND_NAME.test(String(name))))
@@ -137,7 +172,7 @@ export function retryAfterMsIn(headers: Headers): number {
   return Number(headers.get('retry-after')) * 1000 || 0;
 }
 
-async function textOf(reply: Response): Promise<string> {
+async function textOf(reply: HttpReply): Promise<string> {
   const chunks: Uint8Array[] = [];
   let bytes = 0;
   for await (const chunk of reply.body ?? []) {

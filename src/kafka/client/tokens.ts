@@ -1,6 +1,6 @@
 /**
- * Gets tokens for OAUTHBEARER: from a file, by signing with AWS's keys, or from an endpoint with client credentials
- * (RFC 6749, section 4.4). Those are a secret, or an assertion in a file (RFC 7523, section 2.2).
+ * Gets tokens for OAUTHBEARER and for registries: from a file, by signing with AWS's keys, or from an endpoint with
+ * client credentials (RFC 6749, section 4.4). Those are a secret, or an assertion in a file (RFC 7523, section 2.2).
  *
  * Invariants: the secret goes to the configured address only, so redirects aren't followed. Messages reach callers, so
  * they repeat no secret, token or address, and of a reply only its status and OAuth's standard error codes.
@@ -10,6 +10,8 @@ import { AwsKeysFault } from '../../aws/key-chain.js';
 import { awsKeys, type HeldKeys } from '../../aws/keys.js';
 import { mskToken } from '../../aws/sign.js';
 import type { IamLogin, TokenEndpoint, TokenLogin } from '../../config/broker-url.js';
+import { fetchWithTls } from '../../config/fetch-with-tls.js';
+import { currentTls, followedTls } from '../../config/followed-tls.js';
 import { PROCESS_CLOCK } from '../../core/clock.js';
 import { savedText } from '../../core/saved-text.js';
 import { HTTPS_ADVICE, tlsTrouble } from '../../core/tls/diagnosis.js';
@@ -26,13 +28,13 @@ export const RENEWAL_SHARE = 0.8;
 
 const TOKEN_PATTERN = /^[!-~]+$/;
 const ASSERTION_TYPE = 'urn:ietf:params:oauth:client-assertion-type:jwt-bearer';
-const CHECK_SECRET = "Check CLIENT_ID:SECRET in the broker's URL";
+const CHECK_SECRET = "Check CLIENT_ID:SECRET in the URL";
 const CHECK_ASSERTION =
-  "Check CLIENT_ID in the broker's URL, and the expiry, issuer, subject and audience of the assertion in assertion_file";
+  "Check CLIENT_ID in the URL, and the expiry, issuer, subject and audience of the assertion in assertion_file";
 
 export interface BearerToken {
   readonly text: string;
-  /** Forgets a token that a broker has refused. Returns true if a new one may do better. */
+  /** Forgets a token that a server has refused. Returns true if a new one may do better. */
   drop(): boolean;
 }
 
@@ -46,7 +48,7 @@ interface Issued {
 const SHARED = new WeakMap<TokenEndpoint, { issued?: Issued | undefined; next?: Promise<Issued> | undefined }>();
 
 /** Throws a {@link BrokerFault}. */
-export async function tokenFor({ source }: TokenLogin): Promise<BearerToken> {
+export async function tokenFor({ source }: Pick<TokenLogin, 'source'>): Promise<BearerToken> {
   if ('file' in source) return { text: await tokenIn(source.file, 'token_file'), drop: () => false };
   const shared = SHARED.get(source) ?? {};
   SHARED.set(source, shared);
@@ -103,7 +105,7 @@ async function request(endpoint: TokenEndpoint): Promise<Issued> {
   const advice = new Map<unknown, string>([
     ['invalid_client', credentials],
     ['unauthorized_client', `${credentials}, and that this client may use client credentials`],
-    ['invalid_scope', "Check scope in the broker's URL"],
+    ['invalid_scope', "Check scope in the URL"],
   ]).get(error);
   if (advice !== undefined) throw endpointFault(`refuses with ${String(error)}. ${advice}`, true);
   if (status === 401) throw endpointFault(`refuses the client. ${credentials}`, true);
@@ -126,12 +128,13 @@ async function proofOf(endpoint: TokenEndpoint): Promise<[Record<string, string>
 async function post(endpoint: TokenEndpoint): Promise<[number, Record<string, unknown>]> {
   const { url, form } = endpoint;
   const [proofHeaders, proofForm] = await proofOf(endpoint);
+  const tls = await currentTls(endpoint.tls && followedTls('Token endpoint', endpoint.tls));
   const signal = AbortSignal.timeout(TOKEN_ANSWER_MS_MAX);
-  const headers = { accept: 'application/json', ...proofHeaders };
-  const body = new URLSearchParams({ grant_type: 'client_credentials', ...form, ...proofForm });
+  const headers = { accept: 'application/json', 'content-type': 'application/x-www-form-urlencoded', ...proofHeaders };
+  const body = new URLSearchParams({ grant_type: 'client_credentials', ...form, ...proofForm }).toString();
   let [status, text] = [0, ''];
   try {
-    const reply = await fetch(url, { method: 'POST', headers, body, redirect: 'manual', signal });
+    const reply = await fetchWithTls(url, { method: 'POST', headers, body, signal }, tls);
     status = reply.status;
     for await (const chunk of reply.body ?? []) {
       text += Buffer.from(chunk).toString('latin1');
@@ -142,7 +145,7 @@ async function post(endpoint: TokenEndpoint): Promise<[number, Record<string, un
     if (thrown instanceof SyntaxError) return [status, {}];
     if (signal.aborted) throw endpointFault(`doesn't answer within ${TOKEN_ANSWER_MS_MAX} ms`, false);
     const trouble = tlsTrouble(thrown, HTTPS_ADVICE);
-    const code = (thrown as { cause?: { code?: string } }).cause?.code ?? 'network error';
+    const { code = 'network error' } = ((thrown as Error).cause ?? thrown) as NodeJS.ErrnoException;
     throw endpointFault(trouble?.text ?? `can't be reached (${code})`, trouble?.isFinal ?? false);
   }
 }

@@ -42,14 +42,14 @@ describe('a failed handshake', () => {
   });
 
   it.each([
-    [good, "isn't trusted .*NODE_EXTRA_CA_CERTS"],
-    [undefined, 'write http:// instead of https://'],
-  ])('is explained alike for a token endpoint, a registry and the service', async (identity, advice) => {
+    [good, "isn't trusted .*NODE_EXTRA_CA_CERTS", /isn't trusted .*ca=FILE/],
+    [undefined, 'write http:// instead of https://', /write http:/],
+  ])('is explained alike for a token endpoint, a registry and the service', async (identity, advice, forRegistry) => {
     const address = await addressOf(identity);
     const url = `https://${address}`;
     const expected = new RegExp(advice);
     await expect(visit(`kafka://a:b@${address}?sasl=oauthbearer&token_url=${url}`)).rejects.toThrow(expected);
-    await expect(getJson({ url, closed: new AbortController().signal, retriesMax: 0 }, '/')).rejects.toThrow(expected);
+    await expect(getJson({ url, closed: new AbortController().signal, retriesMax: 0 }, '/')).rejects.toThrow(forRegistry);
     await expect(new Connection({ address: url }).ask({ method: 'GET', path: '/' })).rejects.toThrow(expected);
   });
 });

@@ -1,0 +1,33 @@
+/** Like `fetch`, but it can take a CA and a client certificate. It follows no redirect. */
+import type { IncomingMessage } from 'node:http';
+import type { SecureContextOptions } from 'node:tls';
+
+export interface HttpRequest {
+  readonly method?: string;
+  readonly headers: Readonly<Record<string, string>>;
+  readonly body?: string;
+}
+
+/** The part of a `Response` that is read. */
+export interface HttpReply {
+  readonly status: number;
+  readonly headers: Headers;
+  readonly body: AsyncIterable<Uint8Array> | null;
+}
+
+/** Node's agent pools connections by their TLS options, so none is used with a certificate other than its own. */
+export async function fetchWithTls(
+  url: string,
+  { body, ...options }: HttpRequest & { readonly signal: AbortSignal },
+  tls: SecureContextOptions | undefined,
+): Promise<HttpReply> {
+  if (tls === undefined) return fetch(url, { ...options, body: body ?? null, redirect: 'manual' });
+  const { request } = await import('node:https');
+  const reply = await new Promise<IncomingMessage>((resolve, reject) => {
+    request(url, { ...tls, ...options }, resolve)
+      .on('error', reject)
+      .end(body);
+  });
+  const headers = new Headers(Object.entries(reply.headers).map(([name, value]) => [name, String(value)]));
+  return { status: reply.statusCode!, headers, body: reply };
+}
