@@ -1,6 +1,6 @@
 /** Shows one view or group: what stops it, its figures, filter and partitions, and what the caller can do about it. */
 import type { ComponentChildren, VNode } from 'preact';
-import { useState } from 'preact/hooks';
+import { useLayoutEffect, useState } from 'preact/hooks';
 import type { ViewReader, ViewStatus } from '../../client/client.js';
 import { hidesFields } from '../../core/options/filter-options.js';
 import { ChangeFilterDialog } from '../deliver/change-filter.js';
@@ -9,12 +9,12 @@ import { definitionOf, hidingOf, optionsText, searchParamsOf, withoutLists } fro
 import { Revisions } from '../deliver/revisions.js';
 import { type DeliveryTarget, targetHref } from '../deliver/target.js';
 import { Access, ACCESS_TITLE } from '../deliver/view-access.js';
-import { hrefOf, type Params } from '../parts/address.js';
+import { currentAddress, go, hrefOf, type Params } from '../parts/address.js';
 import { Fold } from '../parts/controls.js';
 import { KafkaCommands, Snippet } from '../parts/copy.js';
 import { agoText, UNAVAILABLE } from '../parts/format.js';
 import { withoutSentences } from '../parts/own-words.js';
-import { membersOf, searchHref } from '../parts/place.js';
+import { clusterParams, membersOf, searchHref } from '../parts/place.js';
 import { useSession } from '../parts/session.js';
 import { Loaded, Message, Note } from '../parts/states.js';
 import { useLoad } from '../parts/use-load.js';
@@ -52,6 +52,13 @@ function Screen({ target }: { target: DeliveryTarget }): VNode {
     load.reload();
   };
   const status = load.value;
+  // Only a group's status tells its cluster, which the shell takes from the URL.
+  const place = status && target.kind === 'group' ? placeOfStatus(status) : undefined;
+  useLayoutEffect(() => {
+    const { screen, params } = currentAddress();
+    if (place && screen === 'group' && params[place.kind] !== place.name)
+      go('group', { ...params, ...clusterParams(place) }, 'replace');
+  });
   return (
     <div class="page stack watched">
       <header>

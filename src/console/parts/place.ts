@@ -2,10 +2,10 @@
 import type { Source } from '../../client/client.js';
 import { hrefOf, type Params } from './address.js';
 
-export interface ShownPlace {
-  readonly kind: Source['kind'];
-  /** The name of the broker or store. */
-  readonly name: string;
+/** A broker or a store. */
+export type ShownCluster = Readonly<Pick<Source, 'kind' | 'name'>>;
+
+export interface ShownPlace extends ShownCluster {
   readonly stream: string;
   readonly topic: string;
 }
@@ -25,10 +25,19 @@ export function paramsOf({ kind, name, stream, topic }: ShownPlace): Params {
   return { [kind]: name, stream, topic };
 }
 
-export function placeOf({ broker, store, stream, topic }: Params): ShownPlace | undefined {
+/** These take the place of any other cluster's. */
+export function clusterParams({ kind, name }: ShownCluster): Params {
+  return { broker: undefined, store: undefined, [kind]: name };
+}
+
+export function clusterOf({ broker, store }: Params): ShownCluster | undefined {
   const name = broker ?? store;
-  if (name === undefined || stream === undefined || topic === undefined) return undefined;
-  return { kind: broker === undefined ? 'store' : 'broker', name, stream, topic };
+  return name === undefined ? undefined : { kind: broker === undefined ? 'store' : 'broker', name };
+}
+
+export function placeOf({ stream, topic, ...others }: Params): ShownPlace | undefined {
+  const cluster = clusterOf(others);
+  return cluster && stream !== undefined && topic !== undefined ? { ...cluster, stream, topic } : undefined;
 }
 
 export function searchHref(place: ShownPlace, params?: Params): string {

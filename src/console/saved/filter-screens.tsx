@@ -185,9 +185,9 @@ function User({ target, latest, onMove }: UserProps): VNode {
   );
 }
 
-async function allTopics({ winnow, me }: Session): Promise<ShownPlace[]> {
+async function allTopics({ winnow, sources }: Session): Promise<ShownPlace[]> {
   const places: ShownPlace[] = [];
-  for (const source of me.mayBrowse() ? await winnow.sources() : [])
+  for (const source of sources)
     for await (const { stream, topic } of winnow.topics(source, { offsets: false }))
       places.push({ ...source, stream, topic });
   return places;

@@ -2,11 +2,11 @@
  * The search screen. The URL holds its whole state, and only what is typed but not yet searched for is kept here.
  *
  * Parameters: those of the scope, `ASKED`, `columns` (one path on each line), `split`, `record` (`PARTITION:OFFSET`)
- * with its `record_topic` if there are several, and the panes `fields`, `conditions` and `explain`.
+ * with its `record_topic` if there are several, `switched`, and the panes `fields`, `conditions` and `explain`.
  */
 import './search.css';
 import type { VNode } from 'preact';
-import { useEffect, useLayoutEffect, useMemo, useReducer, useRef, useState } from 'preact/hooks';
+import { useEffect, useImperativeHandle, useLayoutEffect, useMemo, useReducer, useRef, useState } from 'preact/hooks';
 import type { TopicEntry } from '../../client/client.js';
 import { grantsToSearch, roleToSearch } from '../../core/access/advice.js';
 import { ConditionRows } from '../conditions/condition-rows.js';
@@ -44,6 +44,7 @@ import { namesOf, placeIn, scopeOf, type SearchScope } from './scope.js';
 import { SearchOptions } from './search-options.js';
 import { StatusLine } from './status-line.js';
 import { isMistake, statusOf } from './status.js';
+import { DRAFT, SwitchedSearch } from './switched-search.js';
 import { TakeAway } from './take-away.js';
 import { TopicPicker } from './topic-picker.js';
 
@@ -63,6 +64,7 @@ export function SearchScreen({ params }: { params: Params }): VNode {
   const { me } = useSession();
   const named = JSON.stringify(scopeOf(params));
   const scope = useMemo(() => scopeOf(params), [named]);
+  if (scope !== undefined && params['switched']) return <SwitchedSearch key={named} scope={scope} params={params} />;
   const partitions = params['partitions']?.split(',').map(Number);
   if (scope !== undefined && ('topics' in scope ? me.mayBrowse() : me.maySearch({ ...membersOf(scope), partitions })))
     return <ScopeSearch key={named} scope={scope} params={params} />;
@@ -94,6 +96,7 @@ function ScopeSearch({ scope, params }: { scope: SearchScope; params: Params }):
   const { q = '', as, codec, split } = params;
   const place = 'topic' in scope ? scope : undefined;
   const [draft, setDraft] = useState<FilterBoxText>({ q, as });
+  useImperativeHandle(DRAFT, () => draft, [draft]);
   const [isFolded, setFolded] = useState(true);
   const [isAdvanced, setAdvanced] = useState(false);
   const { run, error, submit } = useRun(scope, params);

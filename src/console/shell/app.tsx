@@ -6,6 +6,7 @@ import { WinnowError } from '../../client/client.js';
 import { GroupScreen, ViewScreen } from '../groups/detail-screens.js';
 import { GroupsScreen, ViewsScreen } from '../groups/groups-screen.js';
 import { type Address, hrefOf, type Params, type Screen, useAddress } from '../parts/address.js';
+import { clusterParams } from '../parts/place.js';
 import { SessionContext, UI_KEY_NAME } from '../parts/session.js';
 import { Empty, Loaded, Problem } from '../parts/states.js';
 import { errorOf, useLoad } from '../parts/use-load.js';
@@ -13,6 +14,7 @@ import { FilterScreen, FiltersScreen } from '../saved/filter-screens.js';
 import { carriedToTopics } from '../search/scope.js';
 import { SearchScreen } from '../search/search-screen.js';
 import { TopicsScreen } from '../topics/topics-screen.js';
+import { ClusterSwitch, keyOf, useCluster } from './cluster-switch.js';
 import { connect, isUnauthenticated } from './connect.js';
 import { type Login, useLogin } from './login.js';
 import { NoRights } from './no-rights.js';
@@ -42,7 +44,6 @@ export function App(): VNode {
   const session = useLoad(async () => login && connect(login, () => setLogin({ ...login })), [login]);
   const section = screenNamed(screen)?.section;
   const subject = params['name'] ?? params['group'] ?? params['topic'] ?? (section && SECTIONS[section]);
-  useEffect(() => void (document.title = subject ? `${subject} · Winnow` : 'Winnow'), [subject]);
   const { error, value } = session;
   const isRefused = isUnauthenticated(error);
   const caller = login?.signOn?.name ?? value?.me.info.name;
@@ -51,11 +52,16 @@ export function App(): VNode {
   const maySignOut = isUnchecked || (!isRefused && caller !== undefined && caller !== UI_KEY_NAME);
   const hidesFilters = value?.me.info.has_catalog && !value.me.may('filter:read');
   const isConnected = value !== undefined && 'winnow' in value;
+  const cluster = useCluster(address, isConnected ? value : undefined);
+  // The cluster comes first, because a narrow tab cuts the end off.
+  const tabTitle = [cluster?.name, subject, 'Winnow'].filter(Boolean).join(' · ');
+  useEffect(() => void (document.title = tabTitle), [tabTitle]);
   return (
     <>
       <header class="top row">
         <img src="icon.svg" alt="" width="16" height="16" />
         <b>Winnow</b>
+{isConnected && <ClusterSwitch shown={cluster} all={value.sources} />}
         <nav class="row grow" aria-label="Sections">
           {isConnected &&
             Object.entries(SECTIONS).map(([name, title]) => (
@@ -84,7 +90,7 @@ export function App(): VNode {
             {(connected) =>
               'winnow' in connected ? (
                 <SessionContext.Provider value={connected}>
-                  <Content key={`${screen} ${subject}`} {...address} />
+                  <Content key={`${screen} ${subject} ${section === 'topics' && keyOf(cluster)}`} screen={screen} params={{ ...params, ...(cluster && clusterParams(cluster)) }} />
                 </SessionContext.Provider>
               ) : (
                 <NoRights notice={connected.me.info.notice!} params={params} />

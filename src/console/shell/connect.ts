@@ -44,9 +44,9 @@ export async function connect({ key, signOn }: Login, onRefused: () => void): Pr
     throw thrown;
   });
   if (me.info.notice !== undefined) return { me };
-  const capabilities = await winnow.capabilities();
+  const [capabilities, sources] = await Promise.all([winnow.capabilities(), me.mayBrowse() ? winnow.sources() : []]);
   isAccepted = true;
-  return { winnow, address, me, capabilities };
+  return { winnow, address, me, sources, capabilities };
 }
 
 /** The service refuses a token before it does anything, so even a change can be sent again with a new one. */

@@ -1,4 +1,4 @@
-/** Lists the topics of all brokers and stores. A topic's figures are asked for when its row comes into view. */
+/** Lists the topics of a broker or store. A topic's figures are asked for when its row comes into view. */
 import './topics.css';
 import type { VNode } from 'preact';
 import { useEffect, useRef, useState } from 'preact/hooks';
@@ -7,7 +7,7 @@ import { currentAddress, go, hrefOf, type Params } from '../parts/address.js';
 import { Fold } from '../parts/controls.js';
 import { Snippet } from '../parts/copy.js';
 import { agoText, bytesText, counted, countText, durationText, UNAVAILABLE } from '../parts/format.js';
-import { searchHref } from '../parts/place.js';
+import { clusterOf, searchHref } from '../parts/place.js';
 import { UI_KEY_NAME, useSession } from '../parts/session.js';
 import { Empty, Loaded, Message } from '../parts/states.js';
 import { listOf, useLoad } from '../parts/use-load.js';
@@ -19,19 +19,14 @@ import { ViewBadge } from './view-badge.js';
 const ROWS_AT_ONCE = 200;
 
 export function TopicsScreen({ params }: { params: Params }): VNode {
-  const { winnow, me } = useSession();
-  const sources = useLoad(async () => (me.mayBrowse() ? winnow.sources() : []), []);
+  const source = clusterOf(params);
   const sought = params['q'] ?? '';
   const page = useRef<HTMLDivElement>(null);
+  if (source === undefined) return <NoSources />;
   return (
-    <Loaded load={sources}>
-      {(all) =>
-        all.length === 0 ? (
-          <NoSources />
-        ) : (
           <div class="page stack" ref={page}>
             <div class="row">
-              <h1 class="grow">Topics</h1>
+              <h1 class="grow">Topics of {source.name}</h1>
               <input
                 type="search"
                 aria-label="Find a topic"
@@ -41,14 +36,9 @@ export function TopicsScreen({ params }: { params: Params }): VNode {
                 onKeyDown={({ key }) => key === 'Enter' && page.current!.querySelector<HTMLElement>('th a')?.click()}
               />
             </div>
-            {all.map((source) => (
-              <SourceTopics key={`${source.kind} ${source.name}`} source={source} sought={sought} />
-            ))}
-          </div>
-        )
-      }
-    </Loaded>
-  );
+<SourceTopics source={source} sought={sought} />
+</div>
+);
 }
 
 function NoSources(): VNode {
@@ -99,9 +89,6 @@ function SourceTopics({ source, sought }: { source: Source; sought: string }): V
   const fitting = topics.value?.filter((one) => nameOf(one).toLowerCase().includes(sought.trim().toLowerCase())) ?? [];
   return (
     <section>
-      <h2>
-        {source.name} <span class="badge muted">{source.kind}</span>
-      </h2>
       <SearchAll source={source} topics={topics.value ?? []} />
       <Loaded load={topics}>
         {(all) =>

@@ -79,7 +79,7 @@ describe('the list of topics', () => {
     await expectAccessible(page);
     await page.keyboard.press('Enter');
     await page.getByRole('textbox', { name: 'Filter' }).waitFor();
-    await expectSoon(() => page.title()).toBe('sensor.299 · Winnow');
+    await expectSoon(() => page.title()).toBe('shop · sensor.299 · Winnow');
   });
 
   it('has only what the key may read', async () => {
