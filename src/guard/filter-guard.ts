@@ -5,6 +5,7 @@
 import { compileSchema, type WriterSchema } from '../codec/codecs.js';
 import type { SchemaFinder } from '../codec/schema-source.js';
 import { refuse } from '../core/error-codes.js';
+import { withoutSchemaStream } from '../core/schema-stream.js';
 import type { Kernel } from '../core/kernel.js';
 import { withDefaults } from '../filter/dialect/filter-options.js';
 import type { FilterOptions, Dialect } from '../filter/dialect/compiled-filter.js';
@@ -94,8 +95,10 @@ export class FilterGuard {
         );
       return new RecordJudge(EVERYTHING, this.schemas, regex, kernel);
     }
-    const { lowered, digest } = given === undefined ? this.compile(entryOf(await bound())) : this.compile(given);
-    if (digest !== policy.digest) {
+    const entry = given ?? entryOf(await bound());
+    const { lowered, canonical, digest } = this.compile(entry);
+    const earlier = withoutSchemaStream(entry.dialect ?? DEFAULT_DIALECT, canonical);
+    if (digest !== policy.digest && this.compile({ ...entry, filter: earlier }).digest !== policy.digest) {
       refuse(
         'conflict',
         `the group uses the filter with digest ${policy.digest}, but the guard has ${digest}. Give the guard the group's filter.`,

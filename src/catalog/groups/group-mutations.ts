@@ -9,6 +9,7 @@
  * - A filter that a group or a view owns is never bound to another.
  */
 import { refuse } from '../../core/error-codes.js';
+import { withoutSchemaStream } from '../../core/schema-stream.js';
 import { commandText } from '../../core/shell-word.js';
 import { isViewKey } from '../../core/view-key.js';
 import type { Definition, FilterObject, FilterUse, GroupKey, GroupObject, Mutation, Revision } from '../catalog.js';
@@ -86,7 +87,7 @@ export async function chooseFilter(
   const kept = replace || bound?.beside['validate'] === undefined ? {} : { validate: bound.beside['validate'] };
   const wanted =
     'definition' in use
-      ? encodeDefinition({ ...use.definition, beside: { ...kept, ...use.definition.beside } })
+      ? encodeDefinition({ ...(replace ? use.definition : asBound(use.definition, bound)), beside: { ...kept, ...use.definition.beside } })
       : await readBindable(sql, use.filter_id, use.revision);
   if (row !== undefined && !replace) await refuseOtherSelection(sql, row, wanted);
   const { validate } = wanted.definition.beside;
@@ -159,6 +160,13 @@ async function dropOwn(change: Change, row: GroupRow, own: FilterObject | undefi
   const last = binding === undefined ? row.group : await clearBinding(change, row);
   if (own !== undefined) await dropFilter(change, own);
   return last;
+}
+
+/** A definition that only adds `schema_stream` keeps the bound text. Its options still have its own schemas' hashes. */
+function asBound(definition: Definition, bound: Definition | undefined): Definition {
+  const { dialect, filter_text } = definition;
+  if (bound?.dialect !== dialect || bound.filter_text !== withoutSchemaStream(dialect, filter_text)) return definition;
+  return bound.filter_text === filter_text ? definition : { ...definition, filter_text: bound.filter_text, digest: bound.digest };
 }
 
 /** The filter that a group owns, if it has one that was not dropped. */

@@ -145,13 +145,15 @@ export interface LaserDocument {
   readonly mismatchPolicy?: RecordPolicy;
   /** Schema ids in any order. They are sorted and deduplicated. */
   readonly schemaRefs?: readonly number[];
+  /** The stream whose schema registry has those ids. */
+  readonly schemaStream?: string;
 }
 
 /** Returns the canonical text of a document. Send it as `filter_text`; the digest is computed from it. */
-export function laserText({ expr, codec, schemaRefs = [], ...policies }: LaserDocument): string {
+export function laserText({ expr, codec, schemaRefs = [], schemaStream, ...policies }: LaserDocument): string {
   const { faultPolicy = 'stop', foreignPolicy = 'reject', mismatchPolicy = 'reject' } = policies;
   const refs = [...new Set(schemaRefs.map((id) => Number(writableInteger(id))))].toSorted((a, b) => a - b);
-  return canonicalText({ expr, codec, faultPolicy, foreignPolicy, mismatchPolicy, schemaRefs: refs });
+  return canonicalText({ expr, codec, faultPolicy, foreignPolicy, mismatchPolicy, schemaRefs: refs, schemaStream });
 }
 
 function group(node: 'all' | 'any', children: readonly LaserNode[]): LaserNode {

@@ -61,6 +61,7 @@ export interface WrittenFilter {
   readonly foreignPolicy: RecordPolicy;
   readonly mismatchPolicy: RecordPolicy;
   readonly schemaRefs: readonly number[];
+  readonly schemaStream?: string | undefined;
 }
 
 /** Returns the canonical text. Parsing and writing it again gives the same text. */
@@ -75,6 +76,7 @@ export function canonicalText(filter: WrittenFilter): string {
   if (filter.foreignPolicy === 'pass') members.push('"foreign_policy":"pass"');
   if (filter.mismatchPolicy === 'pass') members.push('"mismatch_policy":"pass"');
   if (filter.schemaRefs.length > 0) members.push(`"schema_refs":[${filter.schemaRefs.join(',')}]`);
+  if (filter.schemaStream !== undefined) members.push(`"schema_stream":${quoted(filter.schemaStream)}`);
   return `{${members.join(',')}}`;
 }
 

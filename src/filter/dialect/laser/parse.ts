@@ -9,7 +9,7 @@
  * so a deep document gets a proper refusal instead of a stack overflow.
  */
 import { COMMON_CODECS } from '../../../core/codecs.js';
-import { FILTER_HEADER_KEY_BYTES_MAX, LITERAL_BYTES_MAX } from '../../../core/limits/limits.js';
+import { FILTER_HEADER_KEY_BYTES_MAX, LITERAL_BYTES_MAX, SOURCE_NAME_BYTES_MAX } from '../../../core/limits/limits.js';
 import { parsePath } from '../../paths.js';
 import type { Coercion, CompareOp, FaultPolicy, RecordPolicy, TextKind, TimestampFormat } from '../../ir.js';
 import { nameOfKind, shown, textAt, type FilterReader, type Members, type Spot } from '../filter-reader.js';
@@ -46,6 +46,7 @@ const DOCUMENT_MEMBERS = [
   'foreign_policy',
   'mismatch_policy',
   'schema_refs',
+  'schema_stream',
 ];
 const U32_MAX = 2n ** 32n - 1n;
 const INTEGER_RANGES = {
@@ -61,6 +62,7 @@ export function parseLaser(reader: FilterReader): LaserFilter {
   readVersion(reader, members, 'evaluator_version', LASER_EVALUATOR_VERSION);
   const expr = readNode(reader, members.required('expr'));
   const refs = members.optional('schema_refs');
+  const stream = members.optional('schema_stream');
   return {
     expr,
     codec: members.word('codec', [...COMMON_CODECS, 'headers_only']),
@@ -70,6 +72,8 @@ export function parseLaser(reader: FilterReader): LaserFilter {
     mismatchPolicy: members.wordOr('mismatch_policy', RECORD_POLICIES, 'reject'),
     schemaRefs: refs === undefined ? [] : readSchemaRefs(reader, refs),
     schemaRefsSpot: refs ?? { json: spot.json, pointer: '/schema_refs' },
+    // Serializers write null for an absent value, and that has always been accepted here.
+    ...(stream && stream.json.kind !== 'null' && { schemaStream: readSchemaStream(reader, stream), schemaStreamSpot: stream }),
   };
 }
 
@@ -88,6 +92,13 @@ function readVersion(reader: FilterReader, members: Members, name: string, suppo
       'version_skew',
     );
   }
+}
+
+function readSchemaStream(reader: FilterReader, spot: Spot): string {
+  const name = textAt(reader, spot, '`schema_stream`');
+  if (name === '' || name.includes('/') || Buffer.byteLength(name) > SOURCE_NAME_BYTES_MAX)
+    reader.refuse(spot, `\`schema_stream\` must be a stream's name of 1 to ${SOURCE_NAME_BYTES_MAX} bytes, without a /.`);
+  return name;
 }
 
 function readSchemaRefs(reader: FilterReader, spot: Spot): number[] {

@@ -81,6 +81,9 @@ export interface LaserFilter {
   readonly schemaRefs: readonly number[];
   /** The location of `schema_refs`, or of the document if that member is omitted. */
   readonly schemaRefsSpot: Spot;
+  /** The stream whose schema registry has the ids. */
+  readonly schemaStream?: string;
+  readonly schemaStreamSpot?: Spot;
 }
 
 export function isLeaf(node: ParsedLaserNode): node is LeafNode {
