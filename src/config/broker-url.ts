@@ -73,6 +73,7 @@ export type TokenEndpoint = TokenRequest & ({ readonly secret: string } | { read
 
 interface TokenRequest {
   readonly url: string;
+  readonly tls?: BrokerSettings['tls'];
   readonly client: string;
   /** The scope and the audience, if they are given. */
   readonly form: Readonly<Record<string, string>>;
@@ -96,11 +97,12 @@ export const ENCODING_ADVICE = ' (percent-encode the user and the password: / is
 const URL_PATTERN = /^([a-z]+):\/\/(?:([^@/?]*)@)?([^@/?]+)\/?(?:\?(.*))?$/;
 const ADDRESS_PATTERN = /^(\[[0-9a-fA-F:.]+\]|[^:[\]\s]+)(?::([0-9]{1,5}))?$/;
 const PORT = 9092;
-const TLS_FILES = ['ca', 'cert', 'key'];
+export const TLS_FILES = ['ca', 'cert', 'key'];
 /** The options that name a file. */
 const FILE_OPTIONS: readonly string[] = [...TLS_FILES, 'token_file', 'assertion_file'];
 const FORM_OPTIONS = ['scope', 'audience'];
-const TOKEN_OPTIONS = ['token_url', 'token_file', 'assertion_file', ...FORM_OPTIONS, 'extensions'];
+export const TOKEN_SOURCE_OPTIONS = ['token_url', 'token_file', 'assertion_file', ...FORM_OPTIONS];
+const TOKEN_OPTIONS = [...TOKEN_SOURCE_OPTIONS, 'extensions'];
 const OPTIONS = ['sasl', ...TLS_FILES, ...TOKEN_OPTIONS, 'region', 'client_id', 'connect_to'];
 /** Every request carries the id. This is room enough for the zone and other hints that some brokers take from it. */
 const CLIENT_ID_CHARS_MAX = 1024;
@@ -161,14 +163,26 @@ export function splitUrl(url: string, scheme: string, form: string, known: reado
   if (/^[a-z]+:\/\/[^/?]+\/[^@?]+(\?[^@]*)?$/.test(url)) return { fault: `expected ${form}, without a path` };
   if (hosts === undefined || (given !== scheme && given !== `${scheme}s`))
     return { fault: `expected ${form}${advice}` };
+  const read = readOptions(query, scheme, given !== scheme, known);
+  return 'fault' in read ? read : { userInfo, hosts, advice, ...read };
+}
+
+/** Reads the query of a broker's or a registry's URL. */
+export function readOptions(
+  query: string,
+  scheme: string,
+  isTls: boolean,
+  known: readonly string[],
+): Pick<UrlParts, 'options' | 'tls'> | SettingFault {
   const options = new URLSearchParams(query);
+  const advice = query.includes('@') ? ENCODING_ADVICE : '';
   if ([...options.keys()].some((name) => !known.includes(name)))
     return { fault: `unknown option in the URL: the options are ${known.join(', ')}${advice}` };
-  const tls = readTls(scheme, given !== scheme, options);
+  const tls = readTls(scheme, isTls, options);
   if (tls !== undefined && 'fault' in tls) return tls;
   const relative = FILE_OPTIONS.find((name) => !isAbsolute(options.get(name) ?? '/'));
   if (relative !== undefined) return { fault: `${relative} must be an absolute path` };
-  return { userInfo, hosts, options, tls, advice };
+  return { options, tls };
 }
 
 /** Parses `HOST:PORT`. An IPv6 address stands in brackets. */
@@ -259,7 +273,7 @@ function readIamLogin(given: string | null, addresses: readonly BrokerAddress[])
   return region === undefined ? { fault: REGION_RULE } : { mechanism: 'aws-iam', region };
 }
 
-function readTokenSource(
+export function readTokenSource(
   userInfo: string | undefined,
   options: URLSearchParams,
   isTls: boolean,
@@ -272,7 +286,7 @@ function readTokenSource(
   if (file !== null && url === null && userInfo === undefined && form.length === 0) return { file };
   if (file !== null || url === null || userInfo === undefined)
     return {
-      fault: 'sasl=oauthbearer needs either CLIENT_ID:SECRET@ before the host and token_url, or only token_file',
+      fault: 'OAuth needs either CLIENT_ID:SECRET@ before the host and token_url, or only token_file',
     };
   if (!/^https?:\/\/[^@/]+(\/|$)/.test(url) || !URL.canParse(url))
     return { fault: 'expected token_url=https://HOST/PATH, without a user' };
@@ -282,7 +296,7 @@ function readTokenSource(
       fault: 'with assertion_file, token_url must start with https://, or the assertion would travel unencrypted',
     };
   if (isExposed && isTls)
-    return { fault: 'with kafkas://, token_url must start with https://, or the secret would travel unencrypted' };
+    return { fault: 'with TLS, token_url must start with https://, or the secret would travel unencrypted' };
   const user = readUser(assertionFile === null ? userInfo : `${userInfo}:`);
   if ('fault' in user) return user;
   const proof = assertionFile === null ? { secret: user.password } : { assertionFile };

@@ -13,13 +13,18 @@ const LOGIN = 'USER:PASSWORD@';
 
 export function publicBrokerUrl(settings: RemoteSettings): string {
   const [url, ...own] = hasStreams(settings) ? iggyParts(settings) : kafkaParts(settings);
-  const files = Object.keys(settings.tls ?? {}).map((name) => `${name}=${name.toUpperCase()}_FILE`);
-  const query = [...own, ...files].join('&');
-  return query === '' ? url : `${url}?${query}`;
+  return withOptions(url, own, settings.tls);
 }
 
-export function publicRegistryUrl({ url, authorization }: RegistrySettings): string {
-  return authorization?.startsWith('Basic ') ? url.replace('://', `://${LOGIN}`) : url;
+export function publicRegistryUrl({ url, authorization, tokenSource, tls }: RegistrySettings): string {
+  const address = authorization?.startsWith('Basic ') ? url.replace('://', `://${LOGIN}`) : url;
+  return withOptions(address, tokenSource ? ['token_file=TOKEN_FILE'] : [], tls);
+}
+
+function withOptions(url: string, options: readonly string[], tls: BrokerSettings['tls']): string {
+  const files = Object.keys(tls ?? {}).map((name) => `${name}=${name.toUpperCase()}_FILE`);
+  const query = [...options, ...files].join('&');
+  return query === '' ? url : `${url}?${query}`;
 }
 
 function iggyParts(settings: IggySettings): [url: string, ...options: string[]] {

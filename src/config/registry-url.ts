@@ -7,7 +7,14 @@
  * Invariant: messages never repeat the URL, which may contain a password.
  */
 import { isLoopback } from '../core/loopback.js';
-import { type BrokerSettings, readOptions, readTokenSource, TLS_FILES, TOKEN_SOURCE_OPTIONS, type TokenLogin } from './broker-url.js';
+import {
+  type BrokerSettings,
+  readOptions,
+  readTokenSource,
+  TLS_FILES,
+  TOKEN_SOURCE_OPTIONS,
+  type TokenLogin,
+} from './broker-url.js';
 import { type GlueSettings, readGlueUrl } from './glue-url.js';
 import { readSecretFile } from './secret-file.js';
 import type { SettingFault } from './setting.js';
@@ -105,10 +112,15 @@ function readCredentials(address: URL, options: URLSearchParams): Credentials | 
   }
 }
 
-function readOauth({ protocol, hostname, username, password }: URL, options: URLSearchParams): Credentials | SettingFault {
+function readOauth(
+  { protocol, hostname, username, password }: URL,
+  options: URLSearchParams,
+): Credentials | SettingFault {
   const isTls = protocol === 'https:';
   if (options.has('assertion_file') && !isTls && !isLoopback(hostname.replaceAll(/[[\]]/g, '')))
-    return { fault: 'assertion_file needs TLS, because whoever sees the token can use it: start the URL with https://' };
+    return {
+      fault: 'assertion_file needs TLS, because whoever sees the token can use it: start the URL with https://',
+    };
   const userInfo = password === '' ? username || undefined : `${username}:${password}`;
   const tokenSource = readTokenSource(userInfo, options, isTls);
   return 'fault' in tokenSource ? tokenSource : { tokenSource };

@@ -48,7 +48,10 @@ function connect(url: string): RegistryConnection {
 
 describe('TLS', () => {
   it('names each option that is missing, although another URL has an open connection', async () => {
-    expect(await getJson(connect(`https://${host}/api/?${mtls()}`), '/a')).toMatchObject({ client: 'first', url: '/api/a' });
+    expect(await getJson(connect(`https://${host}/api/?${mtls()}`), '/a')).toMatchObject({
+      client: 'first',
+      url: '/api/a',
+    });
     await expect(getJson(connect(`https://${host}`), '/')).rejects.toThrow(/isn't trusted.*ca=FILE/);
     await expect(getJson(connect(`https://${host}?ca=${ca.cert}`), '/')).rejects.toThrow('cert=FILE&key=FILE');
   });

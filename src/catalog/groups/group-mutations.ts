@@ -87,7 +87,10 @@ export async function chooseFilter(
   const kept = replace || bound?.beside['validate'] === undefined ? {} : { validate: bound.beside['validate'] };
   const wanted =
     'definition' in use
-      ? encodeDefinition({ ...(replace ? use.definition : asBound(use.definition, bound)), beside: { ...kept, ...use.definition.beside } })
+      ? encodeDefinition({
+          ...(replace ? use.definition : asBound(use.definition, bound)),
+          beside: { ...kept, ...use.definition.beside },
+        })
       : await readBindable(sql, use.filter_id, use.revision);
   if (row !== undefined && !replace) await refuseOtherSelection(sql, row, wanted);
   const { validate } = wanted.definition.beside;
@@ -166,7 +169,9 @@ async function dropOwn(change: Change, row: GroupRow, own: FilterObject | undefi
 function asBound(definition: Definition, bound: Definition | undefined): Definition {
   const { dialect, filter_text } = definition;
   if (bound?.dialect !== dialect || bound.filter_text !== withoutSchemaStream(dialect, filter_text)) return definition;
-  return bound.filter_text === filter_text ? definition : { ...definition, filter_text: bound.filter_text, digest: bound.digest };
+  return bound.filter_text === filter_text
+    ? definition
+    : { ...definition, filter_text: bound.filter_text, digest: bound.digest };
 }
 
 /** The filter that a group owns, if it has one that was not dropped. */

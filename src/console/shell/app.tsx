@@ -61,7 +61,7 @@ export function App(): VNode {
       <header class="top row">
         <img src="icon.svg" alt="" width="16" height="16" />
         <b>Winnow</b>
-{isConnected && <ClusterSwitch shown={cluster} all={value.sources} />}
+        {isConnected && <ClusterSwitch shown={cluster} all={value.sources} />}
         <nav class="row grow" aria-label="Sections">
           {isConnected &&
             Object.entries(SECTIONS).map(([name, title]) => (
@@ -90,7 +90,11 @@ export function App(): VNode {
             {(connected) =>
               'winnow' in connected ? (
                 <SessionContext.Provider value={connected}>
-                  <Content key={`${screen} ${subject} ${section === 'topics' && keyOf(cluster)}`} screen={screen} params={{ ...params, ...(cluster && clusterParams(cluster)) }} />
+                  <Content
+                    key={`${screen} ${subject} ${section === 'topics' && keyOf(cluster)}`}
+                    screen={screen}
+                    params={{ ...params, ...(cluster && clusterParams(cluster)) }}
+                  />
                 </SessionContext.Provider>
               ) : (
                 <NoRights notice={connected.me.info.notice!} params={params} />

@@ -25,9 +25,20 @@ export function useCluster({ screen, params }: Address, session: Session | undef
   return screen === 'topics' ? (named ?? usual) : named;
 }
 
-export function ClusterSwitch({ shown, all }: { shown: ShownCluster | undefined; all: readonly ShownCluster[] }): VNode | null {
+export function ClusterSwitch({
+  shown,
+  all,
+}: {
+  shown: ShownCluster | undefined;
+  all: readonly ShownCluster[];
+}): VNode | null {
   const listed = shown === undefined || all.some((one) => keyOf(one) === keyOf(shown)) ? all : [shown, ...all];
-  if (listed.length < 2) return shown ? <span class="cluster cut" title={keyOf(shown)}>{shown.name}</span> : null;
+  if (listed.length < 2)
+    return shown ? (
+      <span class="cluster cut" title={keyOf(shown)}>
+        {shown.name}
+      </span>
+    ) : null;
   const textOf = ({ kind, name }: ShownCluster): string =>
     listed.some((other) => other.name === name && other.kind !== kind) ? `${name} (${kind})` : name;
   const choices = listed.map((one) => [keyOf(one), textOf(one)] as const);

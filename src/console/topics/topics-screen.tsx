@@ -24,21 +24,21 @@ export function TopicsScreen({ params }: { params: Params }): VNode {
   const page = useRef<HTMLDivElement>(null);
   if (source === undefined) return <NoSources />;
   return (
-          <div class="page stack" ref={page}>
-            <div class="row">
-              <h1 class="grow">Topics of {source.name}</h1>
-              <input
-                type="search"
-                aria-label="Find a topic"
-                placeholder="Find a topic"
-                value={sought}
-                onInput={(event) => go('topics', { ...params, q: event.currentTarget.value || undefined }, 'replace')}
-                onKeyDown={({ key }) => key === 'Enter' && page.current!.querySelector<HTMLElement>('th a')?.click()}
-              />
-            </div>
-<SourceTopics source={source} sought={sought} />
-</div>
-);
+    <div class="page stack" ref={page}>
+      <div class="row">
+        <h1 class="grow">Topics of {source.name}</h1>
+        <input
+          type="search"
+          aria-label="Find a topic"
+          placeholder="Find a topic"
+          value={sought}
+          onInput={(event) => go('topics', { ...params, q: event.currentTarget.value || undefined }, 'replace')}
+          onKeyDown={({ key }) => key === 'Enter' && page.current!.querySelector<HTMLElement>('th a')?.click()}
+        />
+      </div>
+      <SourceTopics source={source} sought={sought} />
+    </div>
+  );
 }
 
 function NoSources(): VNode {

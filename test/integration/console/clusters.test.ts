@@ -10,13 +10,21 @@ import { expectAccessible, expectSoon, expectTidy, retype, Stage } from './stage
 async function registryWith(field: string): Promise<string> {
   const registry = await new MockRegistry().start();
   const fields = ['id', field].map((name) => ({ name, type: 'string' }));
-  registry.add(1, JSON.stringify({ type: 'record', name: 'Order', fields }), [], undefined, { subject: 'orders-value' });
+  registry.add(1, JSON.stringify({ type: 'record', name: 'Order', fields }), [], undefined, {
+    subject: 'orders-value',
+  });
   afterAll(() => registry.stop());
   return registry.url;
 }
 
-const registries = { WINNOW_REGISTRIES_SHOP: await registryWith('buyer'), WINNOW_REGISTRIES_STAGING: await registryWith('tester') };
-const stage: Stage = new Stage(() => ({ ...registries, WINNOW_STORES_STAGING: `kafka ${join(stage.folder, 'staging')}` }));
+const registries = {
+  WINNOW_REGISTRIES_SHOP: await registryWith('buyer'),
+  WINNOW_REGISTRIES_STAGING: await registryWith('tester'),
+};
+const stage: Stage = new Stage(() => ({
+  ...registries,
+  WINNOW_STORES_STAGING: `kafka ${join(stage.folder, 'staging')}`,
+}));
 
 const order = (...texts: string[]) => ({
   value: Buffer.from([0, 0, 0, 0, 1, ...texts.flatMap((text) => [text.length * 2, ...Buffer.from(text)])]),
@@ -49,7 +57,11 @@ it('keeps the search, and shows nothing of the cluster before while the next is 
   await page.locator('.search-fields').getByText('tester').waitFor();
   expect(await textOf(page)).not.toMatch(/buyer|real-/);
   expect(Object.fromEntries(new URLSearchParams(page.url().split('?')[1]))).toEqual({
-    store: 'staging', stream: 'staging', topic: 'orders', q: 'id == "b"', order: 'oldest',
+    store: 'staging',
+    stream: 'staging',
+    topic: 'orders',
+    q: 'id == "b"',
+    order: 'oldest',
   });
   await expectTidy(page, 'cluster-search');
   await page.goBack();

@@ -49,7 +49,9 @@ describe('a failed handshake', () => {
     const url = `https://${address}`;
     const expected = new RegExp(advice);
     await expect(visit(`kafka://a:b@${address}?sasl=oauthbearer&token_url=${url}`)).rejects.toThrow(expected);
-    await expect(getJson({ url, closed: new AbortController().signal, retriesMax: 0 }, '/')).rejects.toThrow(forRegistry);
+    await expect(getJson({ url, closed: new AbortController().signal, retriesMax: 0 }, '/')).rejects.toThrow(
+      forRegistry,
+    );
     await expect(new Connection({ address: url }).ask({ method: 'GET', path: '/' })).rejects.toThrow(expected);
   });
 });

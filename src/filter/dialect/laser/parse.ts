@@ -73,7 +73,8 @@ export function parseLaser(reader: FilterReader): LaserFilter {
     schemaRefs: refs === undefined ? [] : readSchemaRefs(reader, refs),
     schemaRefsSpot: refs ?? { json: spot.json, pointer: '/schema_refs' },
     // Serializers write null for an absent value, and that has always been accepted here.
-    ...(stream && stream.json.kind !== 'null' && { schemaStream: readSchemaStream(reader, stream), schemaStreamSpot: stream }),
+    ...(stream &&
+      stream.json.kind !== 'null' && { schemaStream: readSchemaStream(reader, stream), schemaStreamSpot: stream }),
   };
 }
 
@@ -97,7 +98,10 @@ function readVersion(reader: FilterReader, members: Members, name: string, suppo
 function readSchemaStream(reader: FilterReader, spot: Spot): string {
   const name = textAt(reader, spot, '`schema_stream`');
   if (name === '' || name.includes('/') || Buffer.byteLength(name) > SOURCE_NAME_BYTES_MAX)
-    reader.refuse(spot, `\`schema_stream\` must be a stream's name of 1 to ${SOURCE_NAME_BYTES_MAX} bytes, without a /.`);
+    reader.refuse(
+      spot,
+      `\`schema_stream\` must be a stream's name of 1 to ${SOURCE_NAME_BYTES_MAX} bytes, without a /.`,
+    );
   return name;
 }
 
