@@ -3,7 +3,9 @@
  * must find it unchanged, with the digest that it was saved with.
  */
 
+const WITH_STREAM = /^(\{"v":1,"evaluator_version":1,.*,"schema_refs":\[[\d,]+\]),"schema_stream":"(?:[^"\\]|\\.)*"\}$/s;
+
 /** Returns a filter's canonical text as it would have been saved then. */
-export function withoutSchemaStream(dialect: string, canonical: string): string {
-  return dialect === 'laser' ? canonical.replace(/,"schema_stream":"(?:[^"\\]|\\.)*"\}$/, '}') : canonical;
+export function withoutSchemaStream(canonical: string): string {
+  return canonical.replace(WITH_STREAM, '$1}');
 }

@@ -97,7 +97,7 @@ export class FilterGuard {
     }
     const entry = given ?? entryOf(await bound());
     const { lowered, canonical, digest } = this.compile(entry);
-    const earlier = withoutSchemaStream(entry.dialect ?? DEFAULT_DIALECT, canonical);
+    const earlier = withoutSchemaStream(canonical);
     if (digest !== policy.digest && this.compile({ ...entry, filter: earlier }).digest !== policy.digest) {
       refuse(
         'conflict',

@@ -168,7 +168,7 @@ async function dropOwn(change: Change, row: GroupRow, own: FilterObject | undefi
 /** A definition that only adds `schema_stream` keeps the bound text. Its options still have its own schemas' hashes. */
 function asBound(definition: Definition, bound: Definition | undefined): Definition {
   const { dialect, filter_text } = definition;
-  if (bound?.dialect !== dialect || bound.filter_text !== withoutSchemaStream(dialect, filter_text)) return definition;
+  if (bound?.dialect !== dialect || bound.filter_text !== withoutSchemaStream(filter_text)) return definition;
   return bound.filter_text === filter_text
     ? definition
     : { ...definition, filter_text: bound.filter_text, digest: bound.digest };
