@@ -5,7 +5,7 @@
  * It waits for a slow disk as long as that takes.
  */
 import { randomBytes } from 'node:crypto';
-import { loadConfig } from '../config/load.js';
+import { type Config, loadConfig } from '../config/load.js';
 import type { RemoteSettings } from '../config/remote-url.js';
 import { type Clock, PROCESS_CLOCK } from '../core/clock.js';
 import { slowEngineWarning } from '../core/engine.js';
@@ -62,6 +62,8 @@ export interface LocalDeps {
   /** The writer schemas of the folder. */
   readonly schemas?: RuntimeOptions['schemas'];
   readonly registry?: RuntimeOptions['registry'];
+  /** By the names of the `brokers` and `stores` that don't use `registry`. */
+  readonly registries?: Config['registries'];
   /** The length of the schema id in a payload's prefix; default 4. */
   readonly idBytes?: 4 | 8;
   /** The most threads that scan at once; default 1. */

@@ -14,6 +14,7 @@ import { isLoopback } from '../core/loopback.js';
 import { FIXED, GivenSettings, NAMED, type Variables } from './given.js';
 import { type ListenerSettings, readListener } from './listener-settings.js';
 import { type OidcSettings, readOidc } from './oidc-settings.js';
+import { readRegistries } from './registries.js';
 import { readRegistry, type RegistrySettings } from './registry-url.js';
 import { isFault, shown } from './setting.js';
 import type { Settings } from './settings.js';
@@ -66,16 +67,22 @@ export function configFrom(given: GivenSettings): Config {
   const kafka = readListener(settings, faults);
   const auth = { ...settings.auth, jwt: readJwt(settings.auth, faults), oidc: readOidc(settings.auth, faults) };
   const schemas = { ...settings.schemas, registry: readSchemaRegistry(settings.schemas, given) };
+  const registries = readRegistries(settings, faults);
   checkExposure(settings, faults);
   checkCatalog(settings.catalog, faults);
   checkHashSecret(settings.views.hash_secret, faults);
   if (faults.length > 0) refuse('invalid_request', `configuration refused: ${faults.join('; ')}`);
-  return frozen({ ...others, auth, schemas, ...(kafka && { kafka }) });
+  return frozen({ ...others, auth, schemas, registries, ...(kafka && { kafka }) });
 }
 
 /** The brokers that requests may name as `broker`. The listener's has its stream's name, unless another has that. */
 export function readableBrokers({ kafka, brokers }: Config): Config['brokers'] {
   return { ...(kafka && { [kafka.stream]: kafka.broker }), ...brokers };
+}
+
+/** Returns the schema registry of a broker or store. */
+export function registryOf({ registries, schemas }: Config, name: string): RegistrySettings | undefined {
+  return Object.hasOwn(registries, name) ? registries[name] : schemas.registry;
 }
 
 /** The part of `[limits]` that caps a request's budgets. The names are those of the request. */

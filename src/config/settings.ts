@@ -37,6 +37,7 @@ import { anchorBrokerUrl } from './broker-url.js';
 import { type GrantPattern, readPattern } from '../core/access/grant-pattern.js';
 import { API_KEYS_MAX, readApiKeys } from './grant.js';
 import { GROUPS_MAX, readGroupGrants } from './group-grants.js';
+import { readRegistry } from './registry-url.js';
 import { readRemoteUrl } from './remote-url.js';
 import {
   choice,
@@ -416,8 +417,9 @@ export const SETTINGS = {
     folder: path('folder', { doc: 'Folder of [writer schemas](reference/payloads.md#writer-schemas).' }),
     registry_url: text('', {
       isSecret: true,
+      anchor: anchorBrokerUrl,
       doc:
-        'A [schema registry](guides/schema-registry.md) for the ids that the folder lacks, as ' +
+        'The default [schema registry](guides/schema-registry.md) for the ids that the folder lacks, as ' +
         '`https://USER:PASSWORD@HOST`, or `glue://REGION/REGISTRY` for AWS Glue.',
     }),
     registry_token: text('', { isSecret: true, doc: 'A bearer token for the registry, instead of `USER:PASSWORD`.' }),
@@ -525,6 +527,15 @@ export const NAMED_SECTIONS = {
     isSecret: true,
     doc: 'The URL of a [Kafka cluster or an Iggy server](reference/configuration.md#brokers) that scans may read.',
     example: 'main = "kafka://localhost:9092"',
+  },
+  registries: {
+    noun: 'registry',
+    max: NAMED_ENTRIES_MAX,
+    read: (given: unknown) => readRegistry(String(given), '') ?? { fault: 'expected a URL, such as https://HOST' },
+    anchor: anchorBrokerUrl,
+    isSecret: true,
+    doc: 'The URL of the [schema registry](guides/schema-registry.md#several-clusters) of the broker or store with this name.',
+    example: 'main = "http://localhost:8081"',
   },
 } satisfies Record<string, NamedEntries<unknown>>;
 

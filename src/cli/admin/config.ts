@@ -53,7 +53,8 @@ async function check(options: ConfigArguments): Promise<void> {
 }
 
 /** Runs those steps of a start that need no network. */
-async function checkFiles({ auth, brokers, catalog, kafka, schemas, stores }: Config): Promise<void> {
+async function checkFiles(config: Config): Promise<void> {
+  const { auth, brokers, catalog, kafka, schemas, stores } = config;
   const { NO_CATALOG } = await import('../../config/listener-settings.js');
   if (catalog.url !== '') (await import('../../catalog/db/postgres-url.js')).planPostgres(catalog.url);
   else if (catalog.file !== '' && !existsSync(dirname(catalog.file)))
@@ -72,6 +73,8 @@ async function checkFiles({ auth, brokers, catalog, kafka, schemas, stores }: Co
     // A service starts without it, because the folder may be mounted later.
     if (!existsSync(folder)) STANDARD_OUTPUT.error(`warning: stores.${name}: the folder ${folder} does not exist`);
   }
+  const sharing = (await import('../../config/registries.js')).sharedRegistryWarning(config);
+  if (sharing !== undefined) STANDARD_OUTPUT.error(`warning: ${sharing}`);
   // The engine reads the files of brokers and compiles the schemas, as that of a service does.
   const { withLocalEngine } = await import('../local-engine.js');
   const clusters = { ...brokers, ...(kafka && { 'kafka.broker': kafka.broker }) };

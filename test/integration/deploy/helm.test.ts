@@ -163,6 +163,7 @@ it('gives the service the same values from the Secret as it would get from winno
     views: { hash_secret: `${'h'.repeat(32)}\n` },
     schemas: { registry_url: 'https://registry', registry_token: 'token' },
     kafka: { broker: 'main', allow_anonymous: true },
+    registries: { main: 'https://winnow:secret@registry' },
     brokers: {
       main: 'kafkas://winnow:secret@one:9093,two:9093?sasl=plain',
       iggy_file: 'iggys://iggy?token=secret',
@@ -174,7 +175,7 @@ it('gives the service the same values from the Secret as it would get from winno
   expect(toml).not.toMatch(/secret|token|sha256|nnn|hhh/);
   const got = loadConfig(toml, mountPod(host, objects, {}));
   const wanted = loadConfig(stringify(settings), { WINNOW_KAFKA_LISTEN: '127.0.0.1:0' });
-  for (const section of ['auth', 'continuation', 'catalog', 'views', 'brokers'])
+  for (const section of ['auth', 'continuation', 'catalog', 'views', 'brokers', 'registries'])
     expect(got[section]).toEqual(wanted[section]);
   expect(got.schemas.registry).toMatchObject(wanted.schemas.registry!);
   expect(got.kafka!.broker).toEqual(wanted.kafka!.broker);

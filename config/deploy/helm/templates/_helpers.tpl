@@ -29,7 +29,7 @@ Splits the user's settings, and returns JSON: `plain` has the sections for the C
 settings by SECTION_KEY. A test compares the two lists below with the settings that the service declares.
 */}}
 {{- define "winnow.splitSettings" -}}
-{{- $secretSections := list "brokers" }}
+{{- $secretSections := list "brokers" "registries" }}
 {{- $secretKeys := list
   "auth.jwt_key"
   "auth.keys"
@@ -89,7 +89,7 @@ override. Those are written so that they mean in a secret's file what they would
   {{- $text := join "\n" $value }}
   {{- if has $name (list "auth_keys" "continuation_keys") }}
     {{- $text = ternary (replace "," "\n" $text) $text (kindIs "string" $value) }}
-  {{- else if regexMatch "^(kafka|brokers)_" $name }}
+  {{- else if regexMatch "^(kafka_|brokers_|registries_|schemas_registry_url)" $name }}
     {{- $text = regexReplaceAll "([?&](?:ca|cert|key|token_file)=)([.\\w])" $text "${1}/etc/winnow/settings/${2}" }}
   {{- end }}
   {{- if not (has $name $.Values.secrets.existingKeys) }}{{ $_ := set $texts $name $text }}{{ end }}
