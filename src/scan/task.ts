@@ -497,10 +497,11 @@ export interface FoundRecord extends DeliveredRecord {
 export interface DescribeTask extends Pick<ValidateTask, 'filter' | 'schemas'> {
   readonly kind: 'describe';
   readonly records: readonly FoundRecord[];
-  /** The request's `max_value_bytes`, `raw` and `json_as_text`. */
+  /** The request's `max_value_bytes`, `raw`, `json_as_text` and `pad_times`. */
   readonly valueBytesMax: number;
   readonly hasRaw: boolean;
   readonly isText: boolean;
+  readonly padsTimes?: boolean;
   /** The topic of the records that don't name their own. */
   readonly topic: string;
   /** True if frames have `topic`. */

@@ -40,7 +40,7 @@ export function countingOf(request: SearchRequest): Counting | undefined {
   }
   const rows = {
     fields: fieldsOf(request, 'count_by'),
-    padsTimes: false,
+    padsTimes: request.pad_times === true,
     ...(request.every_ms !== undefined && { everyMs: request.every_ms }),
     ...(request.count_each && { each: fieldsOf(request, 'count_each') }),
   };

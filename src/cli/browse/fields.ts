@@ -4,8 +4,9 @@
  * Exit codes: 0 success, 1 there are no records, 2 no payload decoded, or something can't be read.
  */
 import type { Command } from 'commander';
+import type { Winnow } from '../../client/winnow.js';
 import type { Field, FieldsReply } from '../../wire/browse/fields.js';
-import { EXIT_TROUBLE, guarded, STANDARD_OUTPUT } from '../command-output.js';
+import { EXIT_TROUBLE, STANDARD_OUTPUT } from '../command-output.js';
 import {
   boundsOf,
   lateLines,
@@ -16,8 +17,10 @@ import {
   troubleOf,
   unhurried,
 } from '../explain/range.js';
-import { localAdviser, schemaText, withAdvice } from '../faults.js';
+import { type Adviser, localAdviser, schemaText, SERVICE_ADVISER, withAdvice } from '../faults.js';
 import { codecOptions, type FilterArguments, filterOf } from '../filter-options.js';
+import { optionsFrom } from '../option-flags.js';
+import { CODEC_FLAGS, remoteOptions, runDirectOrRemote } from '../remote/service-flags.js';
 import { schemaDepsOf } from '../schemas-option.js';
 import { aligned, figure, percent, shown } from '../terminal-text.js';
 
@@ -50,17 +53,16 @@ Then search, with the same --schema-registry:
   winnow grep true kafka://localhost:9092/orders --count-by status`;
 
 export function register(program: Command): void {
-  rangeOptions(codecOptions(program.command('fields')))
+  rangeOptions(codecOptions(remoteOptions(program.command('fields'))))
     .description('list the fields that records have, with their types and top values')
     .option('--json', 'print the reply as one JSON object, with a filter for each top value')
     .addHelpText('after', HELP)
-    .action(async (names: string[], options: RangeArguments & FilterArguments) => {
-      process.exitCode = await guarded('fields', STANDARD_OUTPUT, () => runFields(names, options));
+    .action(async (names: string[], options: RangeArguments & FilterArguments, command: Command) => {
+      await runDirectOrRemote(command, ['--json', '--from', '--examine', ...CODEC_FLAGS], (winnow) => winnow ? runRemoteFields(winnow, names, options) : runFields(names, options));
     });
 }
 
 async function runFields(names: readonly string[], options: RangeArguments & FilterArguments): Promise<number> {
-  const { out, error } = STANDARD_OUTPUT;
   const filter = filterOf(undefined, { ...options, where: 'true' });
   const request = { ...filter, ...boundsOf(options) };
   const deps = schemaDepsOf(options);
@@ -69,6 +71,18 @@ async function runFields(names: readonly string[], options: RangeArguments & Fil
   const sampled = await sampleInputs<FieldsReply>(names, options, deps, (input) =>
     planFields(request, unhurried(input)),
   );
+  return printFields(sampled, options, localAdviser(filter, deps));
+}
+
+async function runRemoteFields(winnow: Winnow, names: readonly string[], options: RangeArguments & FilterArguments): Promise<number> {
+  const place = await (await import('../remote/places.js')).placeOfOneTopic(winnow, names);
+  const reply = await winnow.fields({ ...place, ...optionsFrom(options), ...boundsOf(options) });
+  return printFields({ reply }, options, SERVICE_ADVISER);
+}
+
+/** Returns the exit code. */
+function printFields(sampled: { reply: FieldsReply; notes?: readonly string[]; unit?: string }, options: RangeArguments, advise: Adviser): number {
+  const { out, error } = STANDARD_OUTPUT;
   const { reply, notes = [], unit } = sampled;
   const { examined, fields, declared_fields: declared = [], undecoded, records_with_more: withMore } = reply;
   if (options.json === true) out(JSON.stringify(reply));
@@ -83,7 +97,6 @@ async function runFields(names: readonly string[], options: RangeArguments & Fil
     if (enums.length > 0) for (const line of ['', ...enums]) out(line);
     if (fields.some(({ path }) => /\[\d\]/.test(path))) out(`\n${LIST_HINT}`);
   }
-  const advise = localAdviser(filter, deps);
   for (const one of undecoded)
     error(withAdvice(`${recordsText(one.records)} didn't decode: ${one.reason}${schemaText(one)}`, one, advise));
   if (withMore > 0)

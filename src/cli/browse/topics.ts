@@ -6,20 +6,17 @@
 import { statSync } from 'node:fs';
 import { resolve } from 'node:path';
 import type { Command } from 'commander';
+import type { Winnow } from '../../client/winnow.js';
 import { schemeOf } from '../../config/remote-url.js';
 import { refuse } from '../../core/error-codes.js';
 import { recognisedLayout } from '../../source/files/store-layout.js';
-import { EXIT_TROUBLE, guarded, STANDARD_OUTPUT } from '../command-output.js';
 import { brokerOf, refuseNoTopic } from '../input/broker-argument.js';
-import { aligned, figure, partitionsText, shown } from '../terminal-text.js';
-import { STORAGE_HEADINGS, storageCells } from './storage-cells.js';
+import { remoteOptions, runDirectOrRemote } from '../remote/service-flags.js';
 
 interface TopicsArguments {
   readonly internal?: boolean;
   readonly json?: boolean;
 }
-
-const HEADINGS = ['TOPIC', 'PARTITIONS', 'RECORDS', 'NEWEST'];
 
 const HELP = `
 RECORDS counts offsets, so a compacted or transactional topic has fewer records.
@@ -31,48 +28,47 @@ Examples:
   winnow topics kafka://localhost:9092/orders --json    each partition's offsets
   winnow topics iggy://USER:PASSWORD@localhost:8090
   winnow topics /var/lib/kafka/data
+  winnow topics --address https://winnow.example.com    all that a service lets you read
 
 Then see what the records have, and search them:
   winnow fields kafka://localhost:9092/orders
   winnow grep 'status == "PAID"' kafka://localhost:9092/orders --newest -m 20`;
 
 export function register(program: Command): void {
-  program
-    .command('topics')
+  remoteOptions(program.command('topics'))
     .description('list the topics of a broker or a data folder, with their sizes')
     .argument(
-      '<source>',
+      '[source]',
       'kafka://HOST:PORT, iggy://USER:PASSWORD@HOST:PORT[/STREAM], or the data folder of Kafka, Iggy or a store',
     )
     .option('--internal', "also list Kafka's own topics, whose names begin with __")
     .option('--json', 'one JSON object per topic, with its partitions')
     .addHelpText('after', HELP)
-    .action(async (source: string, options: TopicsArguments) => {
-      process.exitCode = await guarded('topics', STANDARD_OUTPUT, () => runTopics(source, options));
+    .action(async (source: string | undefined, options: TopicsArguments, command: Command) => {
+      await runDirectOrRemote(command, ['--internal', '--json'], (winnow) => runTopics(source, options, winnow));
     });
 }
 
-async function runTopics(source: string, { internal = false, json = false }: TopicsArguments): Promise<number> {
-  const { out, error } = STANDARD_OUTPUT;
+async function runTopics(source: string | undefined, options: TopicsArguments, winnow?: Winnow): Promise<number> {
+  const { internal = false, json = false } = options;
+  const table = new (await import('./topic-table.js')).TopicTable(json);
+  if (winnow) return (await import('../remote/topics.js')).listRemoteTopics(winnow, source, internal, table);
+  if (source === undefined)
+    refuse('invalid_request', 'Name a source, such as kafka://HOST:PORT, or a service with --address URL.');
   const broker = brokerOf(source);
   if (broker === undefined && statSync(source, { throwIfNoEntry: false })?.isDirectory() !== true)
     refuse(
       'not_found',
       `${source} is no folder. For a broker, write kafka://HOST:PORT or iggy://USER:PASSWORD@HOST:PORT.`,
     );
-  const [{ cliAsker, withLocalEngine }, { measureTopics }, { refuseMissing }, { timeOf }] = await Promise.all([
+  const [{ cliAsker, withLocalEngine }, { measureTopics }, { refuseMissing }] = await Promise.all([
     import('../local-engine.js'),
     import('../../search/topics.js'),
     import('../../search/ranges.js'),
-    import('../../scan/describe/record-text.js'),
   ]);
   const log = broker === undefined ? { store: 'folder' } : { broker: broker.broker };
   const deps = broker ?? { stores: { folder: { folder: resolve(source) } } };
   const hasStream = schemeOf(source)?.hasStreams ?? recognisedLayout(source) !== 'kafka';
-  // A broker's names are shown as an address takes them.
-  const inPath = (name: string): string => (broker ? name.replaceAll(/[%/?@]/g, encodeURIComponent) : name);
-  const rows: string[][] = [];
-  const problems: string[] = [];
   await withLocalEngine(deps, async ({ runner, clock }) => {
     const [asker, { signal }] = [cliAsker(clock), new AbortController()];
     const { stream, topic } = broker ?? {};
@@ -81,28 +77,10 @@ async function runTopics(source: string, { internal = false, json = false }: Top
       if (topic !== undefined) await refuseMissing(runner, { ...log, source: { stream, topic } }, asker, signal);
       if (hasStream) refuseNoTopic(`in stream ${stream}`);
     }
-    for await (const measured of measureTopics(runner, log, found, asker, signal)) {
-      const { stream: its, ...entry } = measured;
-      const name = shown((hasStream ? [its, entry.topic] : [entry.topic]).map(inPath).join('/'));
-      const { records, problem, newest_timestamp: newest = 0 } = entry;
-      const time = timeOf(BigInt(newest));
-      if (json) out(JSON.stringify({ ...(hasStream && { stream: its }), ...entry, newest_time: time }));
-      const noFigures = entry.is_other_view ? [problem!.detail, '-'] : ['unknown', 'unknown'];
-      const figures = records === undefined ? noFigures : [figure(records), time ?? '-'];
-      rows.push([name, figure(entry.partition_count), ...figures, ...storageCells(entry)]);
-      const ids = entry.partitions?.flatMap((one) => (one.problem === undefined ? [] : [one.partition]));
-      // A view's topic has no figures, but nothing is wrong with it.
-      if (problem === undefined || entry.is_other_view) continue;
-      problems.push(`${name}${ids ? `, ${partitionsText(ids)}` : ''}: ${shown(problem.detail)}`);
-    }
+    for await (const measured of measureTopics(runner, log, found, asker, signal))
+      table.add(measured, { hasStream, isPath: broker !== undefined });
   });
-  const headings = rows.some((row) => row.length > HEADINGS.length) ? [...HEADINGS, ...STORAGE_HEADINGS] : HEADINGS;
-  if (rows.length === 0) error(`winnow topics: ${noTopicsText(broker?.name ?? source, broker === undefined)}`);
-  else if (!json) for (const line of aligned([headings, ...rows], [0, 3, 5, 6])) out(line);
-  if (rows.length > 0 && !json && !(broker && hasStream))
-    error('RECORDS counts offsets. Compaction and transactions leave fewer records.');
-  for (const problem of problems) error(`winnow topics: ${problem}`);
-  return problems.length > 0 ? EXIT_TROUBLE : 0;
+  return table.end(noTopicsText(broker?.name ?? source, broker === undefined), !(broker && hasStream));
 }
 
 function noTopicsText(name: string, isFolder: boolean): string {

@@ -11,7 +11,8 @@ import { setImmediate } from 'node:timers/promises';
 import type { SchemaAnswers, SchemaName } from '../../codec/schema-source.js';
 import { Refusal } from '../../core/error-codes.js';
 import { DEADLINE_MS_MAX } from '../../core/limits/limits.js';
-import type { NamedFault } from '../../core/record/fault-advice.js';
+import { type NamedFault, schemaMembers } from '../../core/record/fault-advice.js';
+import { REASON_NAMES } from '../../core/record/verdict.js';
 import { type EvaluationLimits, forEachLeaf, type LoweredFilter, sourcesOf } from '../../filter/ir.js';
 import type { RecordValues } from '../../filter/oracle/record-values.js';
 import type { RegexEngine } from '../../filter/text/regex.js';
@@ -44,7 +45,7 @@ export class Payloads {
   readonly limits: EvaluationLimits;
   /** Set once the registry has failed. It isn't asked again, because every record would wait for all the retries. */
   trouble: string | undefined;
-  private readonly decoder: RecordDecoder;
+  protected readonly decoder: RecordDecoder;
   private readonly schemaCache: SchemaCache;
   private readonly registry: CompilingEngine['registry'];
   private readonly clock: CompilingEngine['clock'];
@@ -54,10 +55,10 @@ export class Payloads {
   static async of(engine: CompilingEngine, given: GivenFilter, schemas: LocalDeps['schemas']): Promise<Payloads> {
     const filter = planFilterText(given, '');
     const patience = { deadlineAtMs: engine.clock.nowMs() + DEADLINE_MS_MAX, signals: [] };
-    return new Payloads(engine, filter, schemas, (await engine.fetched?.complete([], [filter], patience)) ?? []);
+    return new this(engine, filter, schemas, (await engine.fetched?.complete([], [filter], patience)) ?? []);
   }
 
-  private constructor(
+  protected constructor(
     { regex, clock, payloadBytesMax, schemaOptions, registry, hashSecret }: CompilingEngine,
     filter: FilterTextSpec,
     inFolder: LocalDeps['schemas'],
@@ -138,6 +139,13 @@ export class Payloads {
   /** Finds out what is wrong with a bad record. */
   faultOf(found: Undecoded, reason: string): Promise<NamedFault> {
     return this.read('payloads', () => this.decoder.faultOf(found, reason, this.trouble !== undefined));
+  }
+
+  /** Returns why a match doesn't decode, if it doesn't. An expression such as `true` selects such records too. */
+  async decodingFault(found: Undecoded): Promise<NamedFault | undefined> {
+    const { decoded, name } = (await this.readingOf(found)).datum ?? {};
+    if (decoded?.ok !== false) return undefined;
+    return { reason: REASON_NAMES[decoded.reason]!, detail: decoded.detail, ...schemaMembers(name) };
   }
 
   /** Calls `take`, and once more if it met a schema that the registry had to be asked for. */

@@ -19,12 +19,17 @@ const FILTER_NAMES = new Set(Object.keys({ ...FILTER_MEMBERS, ...CATALOG_MEMBERS
 /** Throws `forbidden` unless the caller may ask it. Each name that turns out to be a view's is added to `views`. */
 export async function queryOf(call: RouteCall, request: SearchRequest, views: Set<string>): Promise<SearchQuery> {
   const { topics, schemas, order, offsets, follow, latest, limit, continuation } = request;
+  // A group's grants cover only what its filter selects.
+  if (request.invert === true && request.group !== undefined)
+    refuse('invalid_request', "A group's filter can't be inverted. Remove `invert`, or send a filter.", { field: '/invert' });
   return {
     ...(topics === undefined ? await oneTopic(call, request, views) : severalTopics(call, request, topics, views)),
     filter: {
       // A saved filter runs as it was saved.
       ...((request.group ?? request.revision) === undefined && { validate: 'candidates' }),
       ...Object.fromEntries(Object.entries(request).filter(([name]) => FILTER_NAMES.has(name))),
+      // A search only reports what this policy passes, so it can still skip the records that can't match.
+      ...(request.validate === 'candidates' && request.foreign_policy === 'pass' && { passesToReport: true }),
     },
     ...(schemas && { schemas }),
     order,
@@ -33,6 +38,7 @@ export async function queryOf(call: RouteCall, request: SearchRequest, views: Se
     latest,
     limit,
     continuation,
+    isInverted: request.invert,
     sinceUs: request.since?.timestamp,
     untilUs: request.until?.timestamp,
     readsToEnd: request.read_to_end,

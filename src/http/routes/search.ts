@@ -131,6 +131,7 @@ class SearchReply {
       valueBytesMax: request.max_value_bytes ?? VALUE_BYTES_DEFAULT,
       hasRaw: request.raw === true,
       isText: request.json_as_text === true,
+      padsTimes: request.pad_times === true,
       namesTopics: request.topics !== undefined,
       ...selectionOf(request),
     };

@@ -24,7 +24,7 @@ const UNIT_BYTES_MAX = 3;
  * apart from payloads: binary keys can look like prefixes, and a flood of those must not leave payloads undecoded.
  */
 export function describeRecords(compiler: ScanCompiler, task: DescribeTask, clock: Clock): DescribeReply {
-  const { select, countBy } = task;
+  const { select, countBy, padsTimes = false } = task;
   const decoder = decoderOfTask(compiler, task);
   const fields = countBy === undefined ? select?.fields : allFields(countBy);
   const run = countBy && new OpenRun(countBy);
@@ -50,12 +50,12 @@ export function describeRecords(compiler: ScanCompiler, task: DescribeTask, cloc
   };
 
   const keys: (ReadableKey | undefined)[] = [];
-  const keyOf = (found: Found) => (fields?.some(needsKey) === false ? undefined : decoder.readableKey(found));
+  const keyOf = (found: Found) => (fields?.some(needsKey) === false ? undefined : decoder.readableKey(found, padsTimes));
   const { wanted } = pass('keys', task.records.length, keyOf, (key) => keys.push(key));
   if (keys.length === 0) return { text: '', count: 0, wanted };
   const rowsOf = (found: Found, at: number): RecordRows => {
-    const { json, names } = fields!.some(needsPayload) ? decoder.readable(found) : UNREAD;
-    return new RecordRows(found, { payload: json, names, key: keys[at]?.json }, false);
+    const { json, names } = fields!.some(needsPayload) ? decoder.readable(found, padsTimes) : UNREAD;
+    return new RecordRows(found, { payload: json, names, key: keys[at]?.json }, padsTimes);
   };
 
   if (run !== undefined) {
@@ -86,7 +86,7 @@ export function frameOf(
   found: Found,
   readableKey: ReadableKey | undefined,
   decoder: RecordDecoder,
-  task: Pick<DescribeTask, 'valueBytesMax' | 'hasRaw' | 'isText' | 'isRegistryDown' | 'namesTopics'>,
+  task: Pick<DescribeTask, 'valueBytesMax' | 'hasRaw' | 'isText' | 'isRegistryDown' | 'namesTopics' | 'padsTimes'>,
 ): string {
   const { partition, fault } = found;
   const { offset, key } = found.record;
@@ -99,7 +99,7 @@ export function frameOf(
       offset,
       ...decoder.faultOf(found, fault, task.isRegistryDown),
     });
-  const { members, written } = describe(found, decoder.readable(found), readableKey, partition);
+  const { members, written } = describe(found, decoder.readable(found, task.padsTimes), readableKey, partition);
   const short: Record<string, unknown> = Object.assign({ frame: 'record', topic }, members);
   short['payload_bytes'] = found.payload?.length;
   // The members whose length a record's producer chooses.

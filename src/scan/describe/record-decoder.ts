@@ -44,6 +44,8 @@ export type Undecoded = { readonly payload: Buffer | null; readonly schemas?: re
 /** A record of a log, apart from its payload. */
 export interface LogRecord extends Omit<RecordParts, 'payload'> {
   readonly offset: number;
+  /** In place of `headerBlock`, if a service has sent the record: its `headers` and `headers_text`. */
+  readonly decodedHeaders?: { readonly list: readonly object[]; readonly byName: object } | undefined;
 }
 
 /** Takes a delivered record apart. Nothing is copied. */

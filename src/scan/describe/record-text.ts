@@ -45,6 +45,7 @@ export function windowMember(key: ReadableKey | undefined): object {
 /** Returns the members that a page has for a record, with its key as text, and with `time` and `headers_text`. */
 export function storedMembers(record: LogRecord, partition?: number): Record<string, unknown> {
   const members = recordMembers(record.offset, { ...record, key: undefined }, JSON_NOTATION);
+  if (record.decodedHeaders !== undefined) Object.assign(members, { headers: record.decodedHeaders.list });
   if (partition !== undefined) Object.assign(members, { partition });
   if (record.key !== undefined) Object.assign(members, bytesAs('key', record.key));
   return Object.assign(members as object, {
@@ -75,6 +76,7 @@ export function timeOf(micros: bigint): string | undefined {
 
 /** A name that is repeated gets the list of its values. Bytes that aren't UTF-8 become `{"base64": …}`. */
 export function headersByName(record: LogRecord): object {
+  if (record.decodedHeaders !== undefined) return record.decodedHeaders.byName;
   const byName = new Map<string, unknown[]>();
   for (const { key, value } of headersOf(record)) {
     const name = typeof key === 'string' ? key : `base64:${base64Of(key)}`;

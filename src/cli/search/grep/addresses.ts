@@ -1,9 +1,9 @@
 /** What `winnow grep` asks a broker about the topics of an address: which they are, and whether they are views or compacted. */
-import { schemeOf } from '../../../config/remote-url.js';
 import { asRefusal, Refusal, refuse } from '../../../core/error-codes.js';
+import { pathPart } from '../../../core/service-path.js';
 import { viewCaveat } from '../../../search/latest/view-caveat.js';
-import type { SearchEnd } from '../../../search/query.js';
-import { logOf, NO_TOPIC } from '../../input/list.js';
+import type { SearchEnd, TopicChoice } from '../../../search/query.js';
+import { logOf, NO_TOPIC, type TopicInput } from '../../input/list.js';
 import { troubleText } from '../../input/trouble.js';
 import { cliAsker, type LocalEngine } from '../../local-engine.js';
 import type { GrepArguments } from './arguments.js';
@@ -19,17 +19,26 @@ export async function withTopics(engine: LocalEngine, input: GrepInput): Promise
   if (input.kind !== 'topic' && input.kind !== 'partition') return input;
   const log = input.kind === 'topic' ? input.log : logOf(input.place);
   const text = log.source.topic;
-  if (log.broker === undefined || (text !== NO_TOPIC && !/[,*]/.test(text))) return input;
+  if (log.broker === undefined || !mayNameSeveral(text)) return input;
   try {
-    const taken = await freeFormNames(engine, log);
-    if (taken.includes(text)) return input;
-    const names = text === NO_TOPIC ? [patternForAll(taken)] : text.split(',');
-    if (names.includes(''))
-      refuse('invalid_request', 'A name in the list is empty. Join the topics with a comma and no space.');
-    return { kind: 'topic', name: input.name, log, topics: { names } };
+    const topics = topicChoiceOf(text, await freeFormNames(engine, log));
+    return topics === undefined ? input : { kind: 'topic', name: input.name, log, topics };
   } catch (thrown) {
     return { kind: 'unreadable', name: input.name, why: troubleText(thrown) };
   }
+}
+
+function mayNameSeveral(text: string): boolean {
+  return text === NO_TOPIC || /[,*]/.test(text);
+}
+
+/** Returns undefined if the text names one topic. `taken` are names that topics have. */
+export function topicChoiceOf(text: string, taken: readonly string[]): TopicChoice | undefined {
+  if (!mayNameSeveral(text) || taken.includes(text)) return undefined;
+  const names = text === NO_TOPIC ? [patternForAll(taken)] : text.split(',');
+  if (names.includes(''))
+    refuse('invalid_request', 'A name in the list is empty. Join the topics with a comma and no space.');
+  return { names };
 }
 
 /** Lists the topics of a broker that allows commas and stars in their names. */
@@ -48,10 +57,10 @@ function patternForAll(taken: readonly string[]): string {
 }
 
 /** Beside other inputs, a topic goes by its whole address, because two brokers may have the same name. */
-export function originOfTopic(address: string, topic: string, isOnlyInput: boolean): Origin {
-  const parts = address.split('/');
-  // Before the path stand the scheme, the gap between its slashes, and the host.
-  parts[schemeOf(address)!.hasStreams ? 4 : 3] = topic.replaceAll(/[%/?@]/g, encodeURIComponent);
+export function originOfTopic({ name, log }: TopicInput, topic: string, isOnlyInput: boolean): Origin {
+  const parts = name.split('/');
+  if (log.source.topic === NO_TOPIC) parts.push(pathPart(topic));
+  else parts.splice(log.partitions === undefined ? -1 : -2, 1, pathPart(topic));
   const file = parts.join('/');
   return { name: isOnlyInput ? topic : file, file, topic, hasPartitions: true };
 }

@@ -1,9 +1,9 @@
 /** `winnow grep EXPRESSION [FILE…]` prints the records that a CEL expression selects. */
 import { type Command, Option } from 'commander';
-import { guarded, STANDARD_OUTPUT } from '../../command-output.js';
 import { codecOptions, validateOptions } from '../../filter-options.js';
 import { addOptions } from '../../help.js';
 import { joinLists, optionFlags } from '../../option-flags.js';
+import { CODEC_FLAGS, remoteOptions, runDirectOrRemote } from '../../remote/service-flags.js';
 import type { GrepArguments } from './arguments.js';
 import { inputOptions, segmentOptions } from '../../input/segment-argument.js';
 import { intervalMsOf, untilOption } from '../time-options.js';
@@ -11,6 +11,15 @@ import { intervalMsOf, untilOption } from '../time-options.js';
 /** The options that print something else than the record, and those that print something before it. */
 const OUTPUTS = ['json', 'count', 'filesWithMatches'];
 const PREFIXES = ['withFilename', 'lineNumber'];
+
+/** The flags that work with `--address`. */
+const REMOTE_FLAGS = [
+  ['--fixed-strings', '--ignore-case', '--invert-match', '--max-count', '--count', '--follow'],
+  ['--select', '--count-by', '--every', '--csv', '--verbatim', '--json', '--raw'],
+  ['--files-with-matches', '--with-filename', '--line-number', '--quiet', '--color'],
+  ['--latest', '--newest', '--since', '--until', '--read-to-end'],
+  ['--strict', '--no-messages', '--validate', '--fast', ...CODEC_FLAGS],
+].flat();
 
 const EXAMPLES = `
 Examples with files and pipes:
@@ -38,6 +47,7 @@ Examples with topics:
   winnow grep true kafka://localhost:9092/customers --latest --count-by tier   # each key once
   winnow grep true kafka://localhost:9092/orders --since now --follow
   winnow grep true iggy://USER:PASSWORD@localhost:8090/shop/orders -m 5
+  winnow grep -F cust-42 prod/orders --address https://winnow.example.com   # through a service
 
 Expressions and paths may also name record.key, record.time, record.topic, record.partition,
 record.offset and headers.NAME. --hash takes its secret from WINNOW_VIEWS_HASH_SECRET.
@@ -123,10 +133,10 @@ export function register(program: Command): void {
     new Option('--strict', "stop at the first record or file that can't be read, instead of skipping it"),
     new Option('-s, --no-messages', "say nothing about records and inputs that can't be read"),
   ]);
-  inputOptions(segmentOptions(validateOptions(codecOptions(command))))
+  inputOptions(segmentOptions(validateOptions(codecOptions(remoteOptions(command)))))
     .addHelpText('after', EXAMPLES)
     .action(async (expression: string, files: string[], options: GrepArguments) => {
       const { runGrep } = await import('./run.js');
-      process.exitCode = await guarded('grep', STANDARD_OUTPUT, () => runGrep(expression, files, options));
+      await runDirectOrRemote(command, REMOTE_FLAGS, (winnow) => runGrep(expression, files, options, winnow));
     });
 }

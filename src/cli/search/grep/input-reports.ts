@@ -14,11 +14,13 @@ export class InputReports {
   readonly whole: InputReport;
   readonly hasSeveralTopics: boolean;
   private readonly run: GrepRun;
+  private readonly input: Input | TopicInput;
   private readonly byTopic = new Map<string, InputReport>();
   private hasCount = false;
 
   constructor(run: GrepRun, input: Input | TopicInput) {
     this.run = run;
+    this.input = input;
     this.whole = new InputReport(run, { name: input.name, file: input.name, hasPartitions: input.kind === 'topic' });
     this.hasSeveralTopics = input.kind === 'topic' && input.topics !== undefined;
   }
@@ -30,10 +32,10 @@ export class InputReports {
 
   /** Topics are listed in the order in which they were first asked for. */
   of(topic: string | undefined): InputReport {
-    const { run, whole, byTopic } = this;
-    if (!this.hasSeveralTopics || topic === undefined) return whole;
+    const { run, input, whole, byTopic } = this;
+    if (input.kind !== 'topic' || !this.hasSeveralTopics || topic === undefined) return whole;
     if (!byTopic.has(topic))
-      byTopic.set(topic, new InputReport(run, originOfTopic(whole.origin.name, topic, run.hasOneInput)));
+      byTopic.set(topic, new InputReport(run, originOfTopic(input, topic, run.hasOneInput)));
     return byTopic.get(topic)!;
   }
 
@@ -42,7 +44,8 @@ export class InputReports {
   }
 
   /** Notes that the reading has begun. Only then does `-c` print a count: a missing file gets none. */
-  open(): void {
+  open(topics: readonly string[] = []): void {
+    for (const topic of topics) this.of(topic);
     this.hasCount = true;
   }
 

@@ -53,11 +53,12 @@ export class LogReading {
     const listsTopics = options.filesWithMatches === true && selection.limit === Infinity && !follow;
     try {
       const end = await this.search(log, follow, options.count === true || listsTopics);
-      await prepareHints(run, this.reports, log, end);
+      // Hints take a sample, which a service would audit as records that the user has seen.
+      if (!run.remote) await prepareHints(run, this.reports, log, end);
     } finally {
       this.found = 0;
       if (lacksExample && selection.count > 0 && columns!.hasUnseen)
-        columns!.example = await exampleIn(run, log, this.scope, selection.signal);
+        columns!.example = run.remote ? 'null' : await exampleIn(run, log, this.scope, selection.signal);
     }
   }
 
@@ -67,17 +68,22 @@ export class LogReading {
    */
   private async search(log: GrepLog, follow: boolean, countsOnly: boolean): Promise<SearchEnd> {
     const { selection, reports } = this;
-    const { search, options } = this.run;
+    const { search, remote, options } = this.run;
     if (options.skipPrefix === true) await reports.whole.say('--skip-prefix has no effect on a Kafka or Iggy log');
     const rows = selection.countedRows;
     const countBy = rows && { rows, take: (run: CountedRun) => selection.takeRun(run) };
     const limit = selection.limit === Infinity ? undefined : selection.limit;
     const query = { ...this.scope, follow, latest: options.latest, countsOnly, countBy, limit };
     this.shown = NOTHING_SHOWN;
-    for await (const event of search.log(log, query, selection.signal)) {
+    const { signal } = selection;
+    for await (const event of remote?.log(this.run, log, query, signal) ?? search.log(log, query, signal)) {
       if ('heldBack' in event) await this.noteTopics(event, follow || event.kind === 'end');
       if (event.kind === 'begin') {
         reports.open();
+      } else if (event.kind === 'opened') {
+        reports.open(event.topics);
+      } else if (event.kind === 'found') {
+        await selection.take(event.found);
       } else if (event.kind === 'records') {
         await selection.take(event.records.map((record) => foundOf(record, log)));
       } else if (event.kind !== 'problem') {

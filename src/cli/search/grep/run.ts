@@ -3,6 +3,7 @@
  *
  * Invariant: exit code 1 means that every record of every input was judged. Anything skipped or cut off makes it 2.
  */
+import type { Winnow } from '../../../client/winnow.js';
 import { schemeOf } from '../../../config/remote-url.js';
 import { usableProcessors } from '../../../pool/processors.js';
 import { PATIENCE_MS } from '../../../pool/worker-demand.js';
@@ -32,8 +33,8 @@ import { BYTES_PER_THREAD, BYTES_PER_THREAD_IF_QUICK, SCAN_THREADS_MAX } from '.
 
 const WARNINGS_OUTPUT = { ...STANDARD_OUTPUT, error: (line: string) => STANDARD_OUTPUT.error(`winnow grep: ${line}`) };
 
-/** Runs the command and returns its exit code. */
-export async function runGrep(argument: string, files: readonly string[], options: GrepArguments): Promise<number> {
+/** Runs the command and returns its exit code. With `winnow`, that service reads the inputs. */
+export async function runGrep(argument: string, files: readonly string[], options: GrepArguments, winnow?: Winnow): Promise<number> {
   const { quiet = false, filesWithMatches = false } = options;
   const question = questionOf(argument, options);
   const swapped = question.isText ? undefined : swappedAdvice(argument, files);
@@ -42,7 +43,8 @@ export async function runGrep(argument: string, files: readonly string[], option
   for (const note of timeNotes(options)) WARNINGS_OUTPUT.error(note);
   const columns = columnsOf(options);
   const most = options.maxCount === undefined ? Infinity : countOf(options.maxCount, '--max-count');
-  const list = new InputList(files, { takesBrokers: true });
+  const remote = winnow && (await (await import('../../remote/grep.js')).remoteGrep(winnow, files, question));
+  const list = new InputList(remote ? [] : files, { takesBrokers: true });
   const { stores, brokers } = list;
   const given = options.newest === true ? list.byTopic() : list.inputs;
   const hasTopic = given.some(({ kind }) => kind === 'topic');
@@ -50,19 +52,19 @@ export async function runGrep(argument: string, files: readonly string[], option
   const bytesEach = isQuick(question) ? BYTES_PER_THREAD_IF_QUICK : BYTES_PER_THREAD;
   const wanted = hasTopic ? Infinity : 1 + Math.floor(largest / bytesEach);
   const workers = Math.min(usableProcessors(), SCAN_THREADS_MAX, wanted);
-  const deps = schemaDepsOf(options);
+  const deps = remote ? {} : schemaDepsOf(options);
   const hashes = (filter.hash ?? []).length > 0;
   let status: GrepStatus | undefined;
   // With a pipe, `winnow grep src/a.ts` is more likely a search for that name.
   const hasNoInput = files.length === 0 && (process.stdin.isTTY || schemeOf(argument) !== undefined);
   const outlook = hasTopic ? { patienceMs: PATIENCE_MS.measured, shareRead: () => status?.reached?.share } : undefined;
   return withLocalEngine({ stores, brokers, ...deps, workers, outlook, hashes }, async (engine) => {
-    const payloads = await Payloads.of(engine, filter, deps.schemas).catch((thrown: unknown) =>
+    const payloads = await (remote?.payloadsOf(engine) ?? Payloads.of(engine, filter, deps.schemas)).catch((thrown: unknown) =>
       refuseExpression(thrown, question, options, hasNoInput),
     );
-    const inputs = await Promise.all(given.map((input) => withTopics(engine, input)));
+    const inputs = remote?.inputs ?? (await Promise.all(given.map((input) => withTopics(engine, input))));
     const topic = inputs.some((input) => 'topics' in input) ? undefined : topicOf(list.inputs.map(({ name }) => name));
-    await warnOf(engine, filter, topic, WARNINGS_OUTPUT);
+    if (!remote) await warnOf(engine, filter, topic, WARNINGS_OUTPUT);
     // A name such as `a.json` is a valid expression, so the command would wait for the keyboard without a word.
     const slip = hasNoInput ? missingExpression(filter.filter_text, options, true) : undefined;
     if (slip !== undefined) WARNINGS_OUTPUT.error(slip);
@@ -75,12 +77,13 @@ export async function runGrep(argument: string, files: readonly string[], option
       columns,
       status,
       workers,
+      remote,
       tally: (options.countBy ?? options.every) === undefined ? undefined : new Tally(options.every !== undefined),
       search: new GrepSearch(engine, question),
-      printer: new GrepPrinter(options, payloads, status, list.namesInputs, columns?.names ?? []),
+      printer: new GrepPrinter(options, payloads, status, list.namesInputs || files.length > 1, columns?.names ?? []),
       sample: new WhySample(),
       rewrittenSample: isRewritten(question) ? new WhySample() : undefined,
-      advise: localAdviser(filter, deps),
+      advise: remote?.advise ?? localAdviser(filter, deps),
       limit: filesWithMatches || quiet ? Math.min(most, 1) : most,
       outcome: {
         hasTrouble: false,
@@ -102,7 +105,7 @@ export async function runGrep(argument: string, files: readonly string[], option
     if (run.tally !== undefined) run.printer.tally(run.tally);
     await run.printer.flush();
     if (!quiet) for (const note of [...(await notesOf(run)), ...run.lastNotes]) await run.printer.message(note);
-    status.end(stopText(run), hasTopic);
+    status.end(stopText(run), hasTopic || remote !== undefined);
     if (run.outcome.hasTrouble && !(quiet && status.selected > 0)) return EXIT_TROUBLE;
     return status.selected > 0 ? 0 : 1;
   });

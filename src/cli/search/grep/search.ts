@@ -43,6 +43,12 @@ export interface GrepResult {
 
 export type GrepLog = SearchQuery['log'];
 
+/** A search through a service has `opened` in place of `begin`, and gives matches and bad records as `found`. */
+export type GrepEvent =
+  | SearchEvent
+  | { readonly kind: 'opened'; readonly topics: readonly string[] }
+  | { readonly kind: 'found'; readonly found: readonly GrepMatch[] };
+
 const CARRIAGE_RETURN = 0x0d;
 
 const EVERY_RECORD = filterOf(undefined, { where: 'true', faultPolicy: 'pass' });

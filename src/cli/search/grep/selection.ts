@@ -11,7 +11,7 @@ import { TOO_LARGE_DECODED } from '../../faults.js';
 import { troubleText } from '../../input/trouble.js';
 import { isTooLarge } from '../payloads.js';
 import type { InputReports } from './input-reports.js';
-import { decodingFault, faultOf, noteMissingSchema } from './record-faults.js';
+import { faultOf, noteMissingSchema } from './record-faults.js';
 import type { GrepMatch, GrepResult } from './search.js';
 import type { GrepRun } from './shared.js';
 
@@ -87,7 +87,7 @@ export class Selection {
         const counted = tally && (await columns!.rowsOf(found, payloads, question.isText));
         const row = tally ? undefined : columns && (await columns.rowOf(found, payloads, question.isText));
         if (columns !== undefined && (counted ?? row) === undefined) {
-          const fault = (await decodingFault(run, found))!;
+          const fault = (await payloads.decodingFault(found))!;
           await report.skip(found, fault.reason, async () => fault);
           continue;
         }

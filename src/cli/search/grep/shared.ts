@@ -1,5 +1,9 @@
 /** What the inputs of one run of `winnow grep` share. */
+import type { SearchQuery } from '../../../search/query.js';
 import type { Adviser } from '../../faults.js';
+import type { CompilingEngine } from '../../local-engine.js';
+import type { GrepInput } from './run-share.js';
+import type { GrepEvent, GrepLog } from './search.js';
 import type { SpanRun } from './spans.js';
 import type { Columns } from './columns.js';
 import type { GrepPrinter } from './print.js';
@@ -8,7 +12,16 @@ import type { Tally } from './tally.js';
 import type { WhySample } from './why.js';
 import type { Payloads } from '../payloads.js';
 
+/** The parts that differ if a service reads the inputs. */
+export interface RemoteGrep {
+  readonly inputs: readonly GrepInput[];
+  readonly advise: Adviser;
+  payloadsOf(engine: CompilingEngine): Promise<Payloads>;
+  log(run: GrepRun, log: GrepLog, query: Partial<SearchQuery>, signal: AbortSignal): AsyncIterable<GrepEvent>;
+}
+
 export interface GrepRun extends SpanRun {
+  readonly remote: RemoteGrep | undefined;
   readonly payloads: Payloads;
   readonly columns: Columns | undefined;
   readonly tally: Tally | undefined;

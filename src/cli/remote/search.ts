@@ -1,0 +1,214 @@
+/**
+ * Has a service search a log for `winnow grep`, and gives the events that the command's own engine would. So both are
+ * printed, counted and reported by the same code.
+ *
+ * Invariant: only a search that has reached the end of its range or its limit ends without a problem.
+ */
+import type { SearchProgress } from '../../client/search-progress.js';
+import type { SearchOptions, SearchProblem } from '../../client/search.js';
+import type { Winnow } from '../../client/winnow.js';
+import { rowText } from '../../scan/count/row-text.js';
+import { noMisses } from '../../scan/count/row.js';
+import type { CountedRun } from '../../scan/pages/plain-page.js';
+import type { RowSpec } from '../../scan/plan/spec.js';
+import type { SearchEnd, SearchQuery, SearchStatus, SearchTotals } from '../../search/query.js';
+import type { Warning } from '../../wire/warnings.js';
+import type { GrepEvent, GrepLog } from '../search/grep/search.js';
+import type { GrepRun } from '../search/grep/shared.js';
+import { warningLines } from '../warnings.js';
+import { badRecordOf, matchOf } from './payloads.js';
+import { type Reply, repliesOf } from './replies.js';
+
+const NO_PROGRESS: SearchProgress = {
+  totals: { examined: 0, examined_bytes: 0, matched: 0, broken: 0, deleted: 0, left_out: {} },
+  continuation: '',
+};
+
+/** One search of one input. */
+export class RemoteSearch {
+  private readonly winnow: Winnow;
+  private readonly run: GrepRun;
+  private readonly log: GrepLog;
+  private query: Partial<SearchQuery>;
+  /** The warnings and failures that were told. Each continuation repeats them. */
+  private readonly told = new Set<string>();
+  /** They wait for the next progress, because a continuation may yet read that partition. */
+  private failures: SearchProblem[] = [];
+  /** For each partition, the offset of the last bad record that was told. A second pass meets them again. */
+  private readonly lastBad = new Map<string, number>();
+
+  constructor(winnow: Winnow, run: GrepRun, log: GrepLog, query: Partial<SearchQuery>) {
+    this.winnow = winnow;
+    this.run = run;
+    this.log = log;
+    this.query = query;
+  }
+
+  async *events(signal: AbortSignal): AsyncGenerator<GrepEvent, void, void> {
+    const { countBy } = this.query;
+    let hasBegun = false;
+    for await (const reply of repliesOf(this.winnow, { ...this.request(), signal })) {
+      const { warnings, topics } = reply.search;
+      for (const warning of warnings) await this.warn(warning);
+      if (!hasBegun) yield { kind: 'opened', topics: topics.map(({ topic }) => topic) };
+      hasBegun = true;
+      if (reply.kind === 'record') yield { kind: 'found', found: [matchOf(reply.record, this.log.source.topic)] };
+      else if (reply.kind === 'problem') yield* this.problemEvents(reply.frame);
+      else if (reply.kind === 'end') return yield* this.endEvents(reply);
+      else if (countBy === undefined || isExact(reply.progress)) yield* this.progressEvents(reply.progress);
+      else break;
+    }
+    // The command has room for more values than a service, and reports each match that doesn't decode.
+    this.query = { ...this.query, countBy: undefined };
+    yield* this.events(signal);
+  }
+
+  private request(): SearchOptions {
+    const { question, columns } = this.run;
+    const { sinceUs, untilUs } = question;
+    const { filter_text: text, passesToReport: _passes, ...options } = question.filter;
+    const { topics, order, follow, latest, limit } = this.query;
+    const { source, broker, store, partitions } = this.log;
+    return {
+      ...(broker === undefined ? { store: store! } : { broker }),
+      ...(topics === undefined ? { source } : { source: { stream: source.stream }, topics: [...topics.names] }),
+      ...(partitions && { partitions: [...partitions] }),
+      filter: { ...options, filter: text },
+      ...(question.isInverted && { invert: true }),
+      ...(sinceUs !== undefined && { since: new Date(sinceUs / 1000) }),
+      ...(untilUs !== undefined && { until: new Date(untilUs / 1000) }),
+      ...(question.readsToEnd && { read_to_end: true }),
+      ...(order && { order }),
+      ...(follow && { follow }),
+      ...(latest && { latest }),
+      ...(limit && { limit }),
+      ...(columns?.spec.padsTimes && { pad_times: true }),
+      ...this.result(),
+    };
+  }
+
+  private result(): Pick<SearchOptions, 'raw' | 'count_by' | 'every_ms'> {
+    const { countsOnly, countBy } = this.query;
+    // Only the totals are used, and this path needs no decoding.
+    if (countsOnly === true) return { count_by: ['record.topic'] };
+    if (countBy === undefined) return { raw: true };
+    const { paths } = this;
+    const { everyMs } = countBy.rows;
+    return { ...(paths.length > 0 && { count_by: paths }), ...(everyMs && { every_ms: everyMs }) };
+  }
+
+  private get paths(): string[] {
+    const { names, spec } = this.run.columns!;
+    return names.slice(names.length - spec.fields.length);
+  }
+
+  private async warn(warning: Warning): Promise<void> {
+    const { printer, question } = this.run;
+    if (!this.isNews(warning.hint, warning.position)) return;
+    for (const line of warningLines(warning, question.filter.filter_text)) await printer.message(line);
+  }
+
+  private *problemEvents(frame: SearchProblem): Generator<GrepEvent, void, void> {
+    const { topic, partition, offset, deleted, problem } = frame;
+    const place = { kind: 'problem', ...(topic !== undefined && { topic }), partition: partition! } as const;
+    if (offset === undefined) {
+      if (partition !== undefined) {
+        if (frame.unread === undefined) this.failures.push(frame);
+        // The totals tell of a topic that has failed, and of a wrong codec. That leaves the registry.
+      } else if (topic === undefined && problem?.code !== 'conflict') this.run.payloads.trouble ??= problem?.detail;
+      yield { kind: 'found', found: [] };
+    } else if (deleted !== undefined) {
+      if (this.isNews(topic, partition, offset)) yield { ...place, offset, deleted };
+    } else if (this.query.countsOnly === true && this.run.options.strict === true) {
+      // The count must end at this record, so the reader starts again with records.
+      yield { ...place, offset, reason: badRecordOf(frame).fault! };
+    } else if (this.isNewBadRecord(`${partition} ${topic}`, offset)) {
+      yield { kind: 'found', found: [badRecordOf(frame)] };
+    }
+  }
+
+  private isNewBadRecord(partition: string, offset: number): boolean {
+    const { countBy, order } = this.query;
+    const last = this.lastBad.get(partition);
+    if (countBy !== undefined) this.lastBad.set(partition, offset);
+    return countBy !== undefined || last === undefined || (order === 'newest' ? offset < last : offset > last);
+  }
+
+  private *progressEvents(progress: SearchProgress): Generator<GrepEvent, void, void> {
+    const { failures } = this;
+    this.failures = [];
+    const isLastOfReply = 'partitions' in progress;
+    if (!isLastOfReply && (this.query.follow === true || this.run.options.strict === true))
+      yield* this.failureEvents([...failures, ...(progress.topics ?? [])]);
+    yield {
+      kind: 'progress',
+      ...statusOf(progress),
+      ...(progress.keys_read !== undefined && { keysRead: progress.keys_read }),
+      waiting: this.query.countBy === undefined ? 0 : progress.totals.matched,
+      continuation: () => progress.continuation,
+    };
+  }
+
+  /** A topic repeats the problem of its first failed partition, so partitions must come first. */
+  private *failureEvents(parts: readonly SearchProblem[]): Generator<GrepEvent, void, void> {
+    for (const { topic, partition, problem } of parts) {
+      if (problem === undefined || !this.isNews(topic, partition)) continue;
+      this.isNews(topic, undefined);
+      const place = { ...(topic !== undefined && { topic }), ...(partition !== undefined && { partition }) };
+      yield { kind: 'problem', ...place, problem };
+    }
+  }
+
+  private *endEvents({ search, problem }: Extract<Reply, { kind: 'end' }>): Generator<GrepEvent, void, void> {
+    const { progress = NO_PROGRESS, summary } = search;
+    const { countBy } = this.query;
+    const partitions = summary?.partitions ?? [];
+    countBy?.take(runOf(progress, countBy.rows, this.paths));
+    yield* this.failureEvents([...partitions, ...(progress.topics ?? [])]);
+    yield {
+      kind: 'end',
+      ...statusOf(progress),
+      ...(problem === undefined ? { stop: summary!.stop as SearchEnd['stop'] } : { stop: 'failed', problem }),
+      isComplete: summary?.is_complete === true,
+      partitions,
+      continuation: progress.continuation,
+    };
+  }
+
+  private isNews(...key: unknown[]): boolean {
+    const { size } = this.told;
+    return this.told.add(JSON.stringify(key)).size > size;
+  }
+}
+
+function isExact({ counts_approximate, counts_undecoded }: SearchProgress): boolean {
+  return counts_approximate !== true && counts_undecoded === undefined;
+}
+
+function statusOf({ totals, topics, share_read, reached_timestamp, held_back }: SearchProgress): SearchStatus {
+  return {
+    totals: totalsOf(totals),
+    ...(topics && { topics: topics.map((one) => ({ ...one, totals: totalsOf(one.totals), heldBack: one.held_back ?? [] })) }),
+    shareRead: share_read,
+    shareExamined: share_read,
+    reachedUs: reached_timestamp,
+    histogram: undefined,
+    heldBack: held_back ?? [],
+  };
+}
+
+function totalsOf({ examined_bytes, left_out, ...others }: SearchProgress['totals']): SearchTotals {
+  return { ...others, examinedBytes: examined_bytes, leftOut: left_out };
+}
+
+/** Returns all counts as one run. It is never merged with another, so it needs no offsets and times. */
+function runOf({ counts = [], totals }: SearchProgress, spec: RowSpec, paths: readonly string[]): CountedRun {
+  const rows = counts.map(({ timestamp, values_json: values = {} }) => {
+    const row = paths.map((path) => (Object.hasOwn(values, path) ? values[path] : undefined));
+    const interval = timestamp === undefined ? undefined : String(timestamp / 1000);
+    return rowText(spec.everyMs === undefined ? row : [interval, ...row]);
+  });
+  const counted = { rows: rows.join('\n'), counts: Float64Array.from(counts, ({ count }) => count) };
+  const span = { from: 0, to: 0, lowestUs: 0, highestUs: 0 };
+  return { ...counted, ...span, misses: noMisses(spec), each: [], matched: totals.matched };
+}
