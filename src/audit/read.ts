@@ -38,6 +38,8 @@ export interface Read extends Reader {
   readonly filter_digest?: string | undefined;
   /** Of the caller's filter, if that ran on what a view delivers. */
   readonly own_filter_digest?: string | undefined;
+  /** True if a search selected what the caller's filter rejects. */
+  readonly inverted?: true | undefined;
   /** `ok`, or the code of the refusal. What a read delivered stays `ok`, however the read ends. */
   readonly outcome: string;
 }

@@ -75,7 +75,8 @@ test('a command has no character that a terminal acts on, and names the key with
 function grepFor(params: Record<string, string>, address: string, setting: Partial<GrepSetting> = {}): object {
   const question = questionOf(scopeOf({ broker: 'main', stream: 'my shop', ...params })!, params, NOW_MS);
   const source = { kind: 'broker', name: 'main', address } as const;
-  return grepOf(question, { source, hasView: false, listener: undefined, isLive: false, ...setting });
+  const service = { address: 'https://w', path: ['main'] };
+  return grepOf(question, { source, service, hasView: false, listener: undefined, isLive: false, ...setting });
 }
 
 test.each([
@@ -105,10 +106,18 @@ test.each([
   expect(await settingOf(session as never, { source: { topic: 'eu' } } as never, false)).toMatchObject({ listener });
 });
 
+test.each([
+  ['a view that needs a login', { hasView: true }],
+  ["a caller who isn't told the broker's address", { source: { kind: 'broker', name: 'main' } }],
+] as const)('a command asks the service for %s', (_name, setting) => {
+  expect(grepFor({ topic: 'eu' }, 'kafka://b:1', setting)).toEqual({
+    line: 'winnow grep true main/eu --newest --address https://w',
+  });
+});
+
 test('a command reads a view at the listener, and there is none where it would give other records', () => {
   expect(grepFor({ topic: 'eu' }, 'kafka://b:1', { hasView: true, listener: 'kafka://w:2', isLive: true })).toEqual({
     line: 'winnow grep true kafka://w:2/eu --follow',
   });
-  expect(grepFor({ topic: 'eu' }, 'kafka://b:1', { hasView: true })).toHaveProperty('whyNot');
   expect(grepFor({ topic: 'a', latest: '1', to: '5' }, 'kafka://b:1')).toHaveProperty('whyNot');
 });

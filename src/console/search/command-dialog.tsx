@@ -1,13 +1,16 @@
 /** Shows a search as a `winnow grep` line, or as a request to the service. */
 import type { VNode } from 'preact';
 import { useState } from 'preact/hooks';
+import type { Source } from '../../client/client.js';
+import { namesStreams, sourceWord } from '../../core/service-path.js';
+import { commandText } from '../../core/shell-word.js';
 import { Fold, Tabs } from '../parts/controls.js';
 import { Snippet } from '../parts/copy.js';
 import { Dialog } from '../parts/dialog.js';
 import { type Session, UI_KEY_NAME, useSession } from '../parts/session.js';
 import { Loaded } from '../parts/states.js';
 import { listOf, useLoad } from '../parts/use-load.js';
-import { curlOf, grepOf, type GrepSetting } from './command.js';
+import { curlOf, grepOf, type GrepSetting, serverOf } from './command.js';
 import type { SearchQuestion } from './question.js';
 
 interface CommandDialogProps {
@@ -19,7 +22,10 @@ interface CommandDialogProps {
 export function CommandDialog({ question, isLive, onClose }: CommandDialogProps): VNode {
   const session = useSession();
   const [tool, setTool] = useState('winnow grep');
-  const load = useLoad(async () => grepOf(question, await settingOf(session, question, isLive)), [question]);
+  const load = useLoad(async () => {
+const setting = await settingOf(session, question, isLive);
+return { ...grepOf(question, setting), isDirect: serverOf(question, setting) !== undefined };
+}, [question]);
   return (
     <Dialog title="This search as a command" isWide onClose={onClose}>
       <Loaded load={load}>
@@ -34,7 +40,7 @@ export function CommandDialog({ question, isLive, onClose }: CommandDialogProps)
           ) : (
             <>
               <Tabs label="Command" names={['winnow grep', 'curl']} value={tool} onChoose={setTool} />
-              {tool === 'curl' ? <CurlLine question={question} /> : <GrepLine line={grep.line} />}
+              {tool === 'curl' ? <CurlLine question={question} /> : <GrepLine {...grep} />}
             </>
           )
         }
@@ -44,23 +50,26 @@ export function CommandDialog({ question, isLive, onClose }: CommandDialogProps)
 }
 
 export async function settingOf(
-  { winnow, me }: Session,
+  { winnow, me, address }: Session,
   question: SearchQuestion,
   isLive: boolean,
 ): Promise<GrepSetting> {
-  const { broker, topics: names = [question.source.topic] } = question;
+  const { broker, store, topics: names = [question.source.topic] } = question;
   const { kafka } = me.info;
-  const source = (await winnow.sources()).find(({ kind, name }) => kind === 'broker' && name === broker);
-  const mayHaveViews = source !== undefined && broker === kafka?.stream;
-  const entries = mayHaveViews ? await listOf(winnow.topics(source, { ...question.source, offsets: false })) : [];
+  const sources = await winnow.sources();
+  const named: Source = broker === undefined ? { kind: 'store', name: store! } : { kind: 'broker', name: broker };
+  const source = sources.find(({ kind, name }) => kind === named.kind && name === named.name);
+  const entries = source === undefined ? [] : await listOf(winnow.topics(source, { offsets: false }));
+  const path = [sourceWord(named, sources), ...(namesStreams(named, entries) ? [question.source.stream] : [])];
   const hasView = entries.some(({ topic, is_view }) => is_view && names.includes(topic));
   // A private view always needs a login.
   const isOpen = kafka?.address !== undefined && kafka.sasl === undefined && !kafka.needs_certificate;
   const listener = isOpen ? `${kafka.tls ? 'kafkas' : 'kafka'}://${kafka.address}` : undefined;
-  return { source, hasView, listener, isLive };
+  return { source, hasView, listener, service: { address, path }, isLive };
 }
 
-function GrepLine({ line }: { line: string }): VNode {
+function GrepLine({ line, isDirect }: { line: string; isDirect: boolean }): VNode {
+  if (!isDirect) return <ServiceLine line={line} />;
   return (
     <>
       <Snippet text={line} />
@@ -72,18 +81,36 @@ function GrepLine({ line }: { line: string }): VNode {
   );
 }
 
+function ServiceLine({ line }: { line: string }): VNode {
+  const { me, address } = useSession();
+  const isSignedOn = me.info.groups !== undefined;
+  return (
+    <>
+      <Snippet text={line} />
+      {isSignedOn ? <p>First sign in with <code>{commandText('winnow login', [address])}</code>.</p> : <TokenStep />}
+      <p class="muted">It asks this service, with your rights, and prints every match.</p>
+    </>
+  );
+}
+
+function TokenStep(): VNode | null {
+  const { name } = useSession().me.info;
+  if (name === undefined) return null;
+  return (
+    <p>
+      First set <code>WINNOW_TOKEN</code> to{' '}
+      {name === UI_KEY_NAME ? 'the secret in the link that winnow ui printed' : 'your key or token'}.
+    </p>
+  );
+}
+
 function CurlLine({ question }: { question: SearchQuestion }): VNode {
   const { me, address } = useSession();
   const { name } = me.info;
   return (
     <>
       <Snippet text={curlOf(question, address, name !== undefined)} />
-      {name !== undefined && (
-        <p>
-          First set <code>WINNOW_TOKEN</code> to{' '}
-          {name === UI_KEY_NAME ? 'the secret in the link that winnow ui printed' : 'your key or token'}.
-        </p>
-      )}
+      <TokenStep />
       <p class="muted">
         It prints one line for each match, and reads for up to 10 seconds, so it may not find them all.
       </p>

@@ -4,6 +4,7 @@
  * Invariant: a line selects the records of the search, and holds no secret. Where `winnow grep` can't, there is none.
  */
 import type { Source } from '../../client/client.js';
+import { pathPart } from '../../core/service-path.js';
 import { commandText, shellWord } from '../../core/shell-word.js';
 import { searchedText } from '../cel/literals.js';
 import { operandOf } from '../cel/parts.js';
@@ -16,17 +17,15 @@ export interface GrepSetting {
   readonly hasView: boolean;
   /** The address of the Kafka listener, if a command can read the view there without a login or a certificate. */
   readonly listener: string | undefined;
+  /** The service's address, and what a command puts before a topic's name there. */
+  readonly service: { readonly address: string; readonly path: readonly string[] };
   readonly isLive: boolean;
 }
 
 export function grepOf(question: SearchQuestion, setting: GrepSetting): { line: string } | { whyNot: string } {
-  const { filter, partitions, offsets, latest, since, until, order, topics } = question;
-  const { source, hasView, listener, isLive } = setting;
-  const server = hasView ? listener : source?.address;
-  if (question.store !== undefined) return { whyNot: 'Only the service knows where these files are.' };
-  if (hasView && topics) return { whyNot: 'Only the service reads views and topics in one search.' };
-  if (hasView && !server) return { whyNot: "It would need a consumer's Kafka login or certificate to read this view." };
-  if (!server) return { whyNot: "The service doesn't tell you its broker's address." };
+  const { filter, partitions, offsets, latest, since, until, order, topics = [question.source.topic!] } = question;
+  const { source, service, isLive } = setting;
+  const server = serverOf(question, setting);
   if (latest && offsets?.end !== undefined) return { whyNot: "It can't take the latest records up to an offset." };
 
   const conditions = [
@@ -45,10 +44,18 @@ export function grepOf(question: SearchQuestion, setting: GrepSetting): { line: 
     since && `--since ${since.toISOString()}`,
     until && `--until ${until.toISOString()}`,
     filter.codec && `--codec ${shellWord(filter.codec)}`,
-    source?.schema_registry && `--schema-registry ${shellWord(source.schema_registry)}`,
+    server === undefined ? `--address ${shellWord(service.address)}` : source?.schema_registry && `--schema-registry ${shellWord(source.schema_registry)}`,
   ].filter((option) => typeof option === 'string');
-  const names = [text || expression, addressOf(server, question)];
+  const atService = [...service.path, topics.join(',')].map(pathPart).join('/');
+  const names = [text || expression, server === undefined ? atService : addressOf(server, question)];
   return { line: commandText(text ? 'winnow grep -iF' : 'winnow grep', names, ...options) };
+}
+
+/** Returns where a command can read the records itself. Undefined if it must ask the service. */
+export function serverOf({ topics }: SearchQuestion, { source, hasView, listener }: GrepSetting): string | undefined {
+  if (!hasView || source?.address === undefined) return source?.address;
+  // Only the service reads views and topics in one search.
+  return topics === undefined ? listener : undefined;
 }
 
 function addressOf(server: string, { source, topics = [source.topic!] }: SearchQuestion): string {

@@ -18,7 +18,7 @@ import type { Place } from './places.js';
 import { READING_ROUTES } from './reading-routes.js';
 
 /** What is read, as the request names it. Its `topic` may be a view. */
-export type Subject = Place & Pick<Read, 'view' | 'group' | 'filter_digest'>;
+export type Subject = Place & Pick<Read, 'view' | 'group' | 'filter_digest' | 'inverted'>;
 
 /** The parameters of the route's path. `name` is a view's. */
 export type PathNames = Readonly<Partial<Record<'stream' | 'topic' | 'group' | 'name', string>>>;

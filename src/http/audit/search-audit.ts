@@ -14,11 +14,11 @@ export class SearchAudit {
 
   /** Make it before the grants are checked. */
   constructor(audit: RequestAudit, request: SearchRequest, isCounting: boolean, gone: AbortSignal) {
-    const { source, topics = [source.topic], broker, store, group } = request;
+    const { source, topics = [source.topic], broker, store, group, invert } = request;
     this.#audit = audit;
     this.#gone = gone;
     this.#isCounting = isCounting;
-    this.#subject = { stream: source.stream, topic: source.topic, broker, store, group };
+    this.#subject = { stream: source.stream, topic: source.topic, broker, store, group, ...(invert && { inverted: true }) };
     audit.asks(topics.map((topic) => this.#of(topic)));
   }
 

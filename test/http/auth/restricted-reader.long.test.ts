@@ -185,6 +185,8 @@ const SEARCH: Makers<SearchRequest> = {
   max_value_bytes: oneOf(0, 20),
   raw: flag,
   json_as_text: flag,
+  pad_times: flag,
+  invert: flag,
   read_to_end: flag,
   topics: oneOf(['*']),
   latest: flag,

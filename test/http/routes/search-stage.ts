@@ -40,8 +40,8 @@ export class SearchStage extends Stage {
   readonly #grants: Grants;
 
   /** Each key is its own name. `owner` may do everything. */
-  constructor(grants: Grants) {
-    super({ kafka: { private_bases: '*' }, env: () => ({ WINNOW_AUTH_KEYS: keysOf(grants).join(',') }) });
+  constructor(grants: Grants, env?: () => Record<string, string>) {
+    super({ kafka: { private_bases: '*' }, env: () => ({ WINNOW_AUTH_KEYS: keysOf(grants).join(','), ...env?.() }) });
     this.#grants = grants;
     beforeAll(() => void (this.winnow = this.client('owner')));
   }

@@ -322,6 +322,7 @@ describe('grants', () => {
   it.each([
     ['a filter of its own', where('true'), 403],
     ['a histogram', { group: 'even', histogram: true }, 403],
+    ['the records that the group rejects', { group: 'even', invert: true }, 400],
     ['another group', { group: 'odd' }, 403],
     ['a filter beside the group', { group: 'even', ...where('true') }, 400],
     ['another policy', { group: 'even', fault_policy: 'pass' }, 400],

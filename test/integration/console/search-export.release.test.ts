@@ -3,6 +3,7 @@ import { execFileSync } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import type { Page } from 'playwright-core';
 import { beforeAll, expect, it } from 'vitest';
+import { MAIN } from '../../support/command.js';
 import { expectAccessible, expectSoon, shoot, Stage } from './stage.js';
 
 const stage = new Stage();
@@ -93,9 +94,14 @@ it('gives a command that finds the same records when it is pasted into a shell',
   const page = await stage.search('ids', { q: "it's $HOME é", since: '1970-01-01T00:00:00Z' });
   await page.getByRole('button', { name: 'Copy as command' }).click();
   await shoot(page, 'search-command');
-  const output = execFileSync('sh', ['-c', await page.getByRole('dialog').locator('pre').innerText()], {
-    encoding: 'utf8',
-  });
+  const pasted = async (): Promise<string> => {
+    const line = await page.getByRole('dialog').locator('pre').innerText();
+    const script = `winnow() { "${process.execPath}" "${MAIN}" "$@"; }; ${line}`;
+    return execFileSync('sh', ['-c', script], { encoding: 'utf8' });
+  };
+  expect((await pasted()).match(/"id":\d+/g)).toEqual(['"id":2252587866922698252']);
+  await page.getByRole('button', { name: 'curl' }).click();
+  const output = await pasted();
   expect(output.match(/"id":\d+/g)).toEqual(['"id":2252587866922698252']);
   expect(output).toContain('"is_complete":true');
 });
