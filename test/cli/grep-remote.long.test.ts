@@ -50,11 +50,17 @@ beforeAll(async () => {
   for (const value of ['{"id":1}', 'Cut {"id":', '{"id":2}', 'other']) stage.write('broken', 0, value);
   for (const name of ['odd', 'ticks', 'many', 'damaged']) broker.add(name, { partitions: 2 });
   const tick = Buffer.of(0, 0, 0, 0, 1, 0xd0, 0x0f);
-  const headers = [['h', 'one'], ['h', Buffer.of(255)], ['none', null]] as const;
+  const headers = [
+    ['h', 'one'],
+    ['h', Buffer.of(255)],
+    ['none', null],
+  ] as const;
   const odd = [Buffer.of(255, 0, 254), gzipSync('{"a":1}'), '', ' [1, 2]', tick, Buffer.of(0, 0, 0, 0, 9, 2)];
   broker.log('odd').append(odd, { each: { key: Buffer.of(200), headers } });
   broker.log('ticks').append([tick], { each: { key: tick, headers, timestamp: START_MS } });
-  const many = Array.from({ length: 2500 }, (_, n) => JSON.stringify({ n, odd: n % 2, long: `${n}`.padEnd(1200, '-') }));
+  const many = Array.from({ length: 2500 }, (_, n) =>
+    JSON.stringify({ n, odd: n % 2, long: `${n}`.padEnd(1200, '-') }),
+  );
   broker.log('many').append(['{', ...many]);
   broker.log('damaged', 0).append(['{"id":1}']);
   broker.log('damaged', 1).append(['{"id":2}'], { damage: (bytes) => bytes.fill(255, 61) });
@@ -113,8 +119,7 @@ it('refuses by name every flag of grep that no test here compares', async () => 
   const tested = ['--follow', ...SEARCHES.flatMap(([words]) => words.split(' '))];
   const grep = (await newProgram('grep')).commands.find((one) => one.name() === 'grep')!;
   const others = grep.options.filter(
-    ({ short, long, helpGroupHeading }) =>
-      helpGroupHeading !== HEADINGS.service && !tested.includes(short ?? long!),
+    ({ short, long, helpGroupHeading }) => helpGroupHeading !== HEADINGS.service && !tested.includes(short ?? long!),
   );
   // Some of them exclude each other, so no command line can have them all.
   for (const option of others) grep.setOptionValueWithSource(option.attributeName(), undefined, 'cli');
@@ -123,7 +128,9 @@ it('refuses by name every flag of grep that no test here compares', async () => 
     write.mockRestore();
     process.exitCode = undefined;
   });
-  await grep.parseAsync(['true', 'kafka/orders', '--address', stage.service.address, '--token', 'owner'], { from: 'user' });
+  await grep.parseAsync(['true', 'kafka/orders', '--address', stage.service.address, '--token', 'owner'], {
+    from: 'user',
+  });
   const refused = write.mock.calls.map(([line]) => /(\S+) doesn't work with --address/.exec(String(line))?.[1]);
   expect(refused).toEqual(others.map(({ long }) => long));
   expect(process.exitCode).toBe(2);
@@ -154,7 +161,11 @@ it('exits with 2, not with "no match", if a reply lacks its last frame', async (
   await once(proxy.listen(0, '127.0.0.1'), 'listening');
   onTestFinished(() => void proxy.close());
   const address = `http://127.0.0.1:${(proxy.address() as AddressInfo).port}`;
-  expect(await remote('grep id==5 @/orders', 'owner', address)).toEqual({ code: 2, out: '', error: expect.stringContaining('cut off') });
+  expect(await remote('grep id==5 @/orders', 'owner', address)).toEqual({
+    code: 2,
+    out: '',
+    error: expect.stringContaining('cut off'),
+  });
 });
 
 it("lists and reads only the caller's view, also with -v, and the audit has it", async () => {
@@ -165,7 +176,10 @@ it("lists and reads only the caller's view, also with -v, and the audit has it",
   expect(topics.out).toMatch(/^TOPIC .*\n@\/paid \(view\) .*\n$/);
   expect(found).toMatchObject({ code: 2, out: '{"id":9007199254740993,"card":null}\n' });
   await until(() => {
-    const lines = readFileSync(auditFile, 'utf8').trim().split('\n').map((line) => JSON.parse(line));
+    const lines = readFileSync(auditFile, 'utf8')
+      .trim()
+      .split('\n')
+      .map((line) => JSON.parse(line));
     expect(lines.filter(({ caller, topic }) => caller === 'support' && topic === 'orders')).toMatchObject([
       { outcome: 'forbidden', records: 0 },
       { outcome: 'ok', view: 'paid', inverted: true, records: 1 },

@@ -58,7 +58,9 @@ export function register(program: Command): void {
     .option('--json', 'print the reply as one JSON object, with a filter for each top value')
     .addHelpText('after', HELP)
     .action(async (names: string[], options: RangeArguments & FilterArguments, command: Command) => {
-      await runDirectOrRemote(command, ['--json', '--from', '--examine', ...CODEC_FLAGS], (winnow) => winnow ? runRemoteFields(winnow, names, options) : runFields(names, options));
+      await runDirectOrRemote(command, ['--json', '--from', '--examine', ...CODEC_FLAGS], (winnow) =>
+        winnow ? runRemoteFields(winnow, names, options) : runFields(names, options),
+      );
     });
 }
 
@@ -74,14 +76,22 @@ async function runFields(names: readonly string[], options: RangeArguments & Fil
   return printFields(sampled, options, localAdviser(filter, deps));
 }
 
-async function runRemoteFields(winnow: Winnow, names: readonly string[], options: RangeArguments & FilterArguments): Promise<number> {
+async function runRemoteFields(
+  winnow: Winnow,
+  names: readonly string[],
+  options: RangeArguments & FilterArguments,
+): Promise<number> {
   const place = await (await import('../remote/places.js')).placeOfOneTopic(winnow, names);
   const reply = await winnow.fields({ ...place, ...optionsFrom(options), ...boundsOf(options) });
   return printFields({ reply }, options, SERVICE_ADVISER);
 }
 
 /** Returns the exit code. */
-function printFields(sampled: { reply: FieldsReply; notes?: readonly string[]; unit?: string }, options: RangeArguments, advise: Adviser): number {
+function printFields(
+  sampled: { reply: FieldsReply; notes?: readonly string[]; unit?: string },
+  options: RangeArguments,
+  advise: Adviser,
+): number {
   const { out, error } = STANDARD_OUTPUT;
   const { reply, notes = [], unit } = sampled;
   const { examined, fields, declared_fields: declared = [], undecoded, records_with_more: withMore } = reply;

@@ -30,10 +30,16 @@ export class TopicTable {
     const name = shown((isPath ? parts.map(pathPart) : parts).join('/'));
     const { records, problem, newest_timestamp: newest = 0 } = entry;
     const time = timeOf(BigInt(newest));
-    if (this.isJson) STANDARD_OUTPUT.out(JSON.stringify({ source, ...(hasStream && { stream }), ...entry, newest_time: time }));
+    if (this.isJson)
+      STANDARD_OUTPUT.out(JSON.stringify({ source, ...(hasStream && { stream }), ...entry, newest_time: time }));
     const noFigures = entry.is_other_view ? [problem!.detail, '-'] : ['unknown', 'unknown'];
     const figures = records === undefined ? noFigures : [figure(records), time ?? '-'];
-    this.rows.push([entry.is_view ? `${name} (view)` : name, figure(entry.partition_count), ...figures, ...storageCells(entry)]);
+    this.rows.push([
+      entry.is_view ? `${name} (view)` : name,
+      figure(entry.partition_count),
+      ...figures,
+      ...storageCells(entry),
+    ]);
     const ids = entry.partitions?.flatMap((one) => (one.problem === undefined ? [] : [one.partition]));
     // A view's topic has no figures, but nothing is wrong with it.
     if (problem === undefined || entry.is_other_view) return;

@@ -12,7 +12,11 @@ import { LIST_ADVICE, placeOf, type RemotePlace } from './places.js';
 import { remoteProblem } from './problem.js';
 import { RemoteSearch } from './search.js';
 
-export async function remoteGrep(winnow: Winnow, names: readonly string[], question: GrepQuestion): Promise<RemoteGrep> {
+export async function remoteGrep(
+  winnow: Winnow,
+  names: readonly string[],
+  question: GrepQuestion,
+): Promise<RemoteGrep> {
   if (names.length === 0) refuse('invalid_request', `After the expression, name a SOURCE/TOPIC. ${LIST_ADVICE}`);
   if ([question.sinceUs, question.untilUs].some((us = 0) => us % 1000 !== 0))
     refuse('invalid_request', 'With --address, --since and --until take at most three decimals of a second.');

@@ -188,7 +188,9 @@ function isExact({ counts_approximate, counts_undecoded }: SearchProgress): bool
 function statusOf({ totals, topics, share_read, reached_timestamp, held_back }: SearchProgress): SearchStatus {
   return {
     totals: totalsOf(totals),
-    ...(topics && { topics: topics.map((one) => ({ ...one, totals: totalsOf(one.totals), heldBack: one.held_back ?? [] })) }),
+    ...(topics && {
+      topics: topics.map((one) => ({ ...one, totals: totalsOf(one.totals), heldBack: one.held_back ?? [] })),
+    }),
     shareRead: share_read,
     shareExamined: share_read,
     reachedUs: reached_timestamp,

@@ -8,15 +8,23 @@ import { placeOf } from './places.js';
 import { remoteProblem } from './problem.js';
 
 /** Without an `argument`, it lists all sources. Returns the exit code. */
-export async function listRemoteTopics(winnow: Winnow, argument: string | undefined, internal: boolean, table: TopicTable): Promise<number> {
+export async function listRemoteTopics(
+  winnow: Winnow,
+  argument: string | undefined,
+  internal: boolean,
+  table: TopicTable,
+): Promise<number> {
   const sources = await winnow.sources();
   for (const name of argument === undefined ? sources.map((one) => sourceWord(one, sources)) : [argument]) {
     try {
       const { source, hasStreams, stream, topic } = await placeOf(winnow, sources, name);
-      const entries = await allOf(winnow.topics(source, { ...(stream && { stream }), ...(topic && { topic }), internal }));
+      const entries = await allOf(
+        winnow.topics(source, { ...(stream && { stream }), ...(topic && { topic }), internal }),
+      );
       if (entries.length === 0 && (hasStreams ? stream : topic) !== undefined)
         refuse('not_found', 'You have no such topic. Leave it out to see all of yours.');
-      for (const entry of entries) table.add(entry, { source: sourceWord(source, sources), hasStream: hasStreams, isPath: true });
+      for (const entry of entries)
+        table.add(entry, { source: sourceWord(source, sources), hasStream: hasStreams, isPath: true });
     } catch (thrown) {
       table.problems.push(`${name}: ${remoteProblem(thrown).detail}`);
     }

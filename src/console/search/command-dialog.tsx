@@ -23,9 +23,9 @@ export function CommandDialog({ question, isLive, onClose }: CommandDialogProps)
   const session = useSession();
   const [tool, setTool] = useState('winnow grep');
   const load = useLoad(async () => {
-const setting = await settingOf(session, question, isLive);
-return { ...grepOf(question, setting), isDirect: serverOf(question, setting) !== undefined };
-}, [question]);
+    const setting = await settingOf(session, question, isLive);
+    return { ...grepOf(question, setting), isDirect: serverOf(question, setting) !== undefined };
+  }, [question]);
   return (
     <Dialog title="This search as a command" isWide onClose={onClose}>
       <Loaded load={load}>
@@ -87,7 +87,13 @@ function ServiceLine({ line }: { line: string }): VNode {
   return (
     <>
       <Snippet text={line} />
-      {isSignedOn ? <p>First sign in with <code>{commandText('winnow login', [address])}</code>.</p> : <TokenStep />}
+      {isSignedOn ? (
+        <p>
+          First sign in with <code>{commandText('winnow login', [address])}</code>.
+        </p>
+      ) : (
+        <TokenStep />
+      )}
       <p class="muted">It asks this service, with your rights, and prints every match.</p>
     </>
   );

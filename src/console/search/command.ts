@@ -44,7 +44,9 @@ export function grepOf(question: SearchQuestion, setting: GrepSetting): { line: 
     since && `--since ${since.toISOString()}`,
     until && `--until ${until.toISOString()}`,
     filter.codec && `--codec ${shellWord(filter.codec)}`,
-    server === undefined ? `--address ${shellWord(service.address)}` : source?.schema_registry && `--schema-registry ${shellWord(source.schema_registry)}`,
+    server === undefined
+      ? `--address ${shellWord(service.address)}`
+      : source?.schema_registry && `--schema-registry ${shellWord(source.schema_registry)}`,
   ].filter((option) => typeof option === 'string');
   const atService = [...service.path, topics.join(',')].map(pathPart).join('/');
   const names = [text || expression, server === undefined ? atService : addressOf(server, question)];

@@ -18,7 +18,14 @@ export class SearchAudit {
     this.#audit = audit;
     this.#gone = gone;
     this.#isCounting = isCounting;
-    this.#subject = { stream: source.stream, topic: source.topic, broker, store, group, ...(invert && { inverted: true }) };
+    this.#subject = {
+      stream: source.stream,
+      topic: source.topic,
+      broker,
+      store,
+      group,
+      ...(invert && { inverted: true }),
+    };
     audit.asks(topics.map((topic) => this.#of(topic)));
   }
 

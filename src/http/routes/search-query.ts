@@ -21,7 +21,9 @@ export async function queryOf(call: RouteCall, request: SearchRequest, views: Se
   const { topics, schemas, order, offsets, follow, latest, limit, continuation } = request;
   // A group's grants cover only what its filter selects.
   if (request.invert === true && request.group !== undefined)
-    refuse('invalid_request', "A group's filter can't be inverted. Remove `invert`, or send a filter.", { field: '/invert' });
+    refuse('invalid_request', "A group's filter can't be inverted. Remove `invert`, or send a filter.", {
+      field: '/invert',
+    });
   return {
     ...(topics === undefined ? await oneTopic(call, request, views) : severalTopics(call, request, topics, views)),
     filter: {

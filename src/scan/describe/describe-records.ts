@@ -50,7 +50,8 @@ export function describeRecords(compiler: ScanCompiler, task: DescribeTask, cloc
   };
 
   const keys: (ReadableKey | undefined)[] = [];
-  const keyOf = (found: Found) => (fields?.some(needsKey) === false ? undefined : decoder.readableKey(found, padsTimes));
+  const keyOf = (found: Found) =>
+    fields?.some(needsKey) === false ? undefined : decoder.readableKey(found, padsTimes);
   const { wanted } = pass('keys', task.records.length, keyOf, (key) => keys.push(key));
   if (keys.length === 0) return { text: '', count: 0, wanted };
   const rowsOf = (found: Found, at: number): RecordRows => {

@@ -34,7 +34,12 @@ import { BYTES_PER_THREAD, BYTES_PER_THREAD_IF_QUICK, SCAN_THREADS_MAX } from '.
 const WARNINGS_OUTPUT = { ...STANDARD_OUTPUT, error: (line: string) => STANDARD_OUTPUT.error(`winnow grep: ${line}`) };
 
 /** Runs the command and returns its exit code. With `winnow`, that service reads the inputs. */
-export async function runGrep(argument: string, files: readonly string[], options: GrepArguments, winnow?: Winnow): Promise<number> {
+export async function runGrep(
+  argument: string,
+  files: readonly string[],
+  options: GrepArguments,
+  winnow?: Winnow,
+): Promise<number> {
   const { quiet = false, filesWithMatches = false } = options;
   const question = questionOf(argument, options);
   const swapped = question.isText ? undefined : swappedAdvice(argument, files);
@@ -59,8 +64,8 @@ export async function runGrep(argument: string, files: readonly string[], option
   const hasNoInput = files.length === 0 && (process.stdin.isTTY || schemeOf(argument) !== undefined);
   const outlook = hasTopic ? { patienceMs: PATIENCE_MS.measured, shareRead: () => status?.reached?.share } : undefined;
   return withLocalEngine({ stores, brokers, ...deps, workers, outlook, hashes }, async (engine) => {
-    const payloads = await (remote?.payloadsOf(engine) ?? Payloads.of(engine, filter, deps.schemas)).catch((thrown: unknown) =>
-      refuseExpression(thrown, question, options, hasNoInput),
+    const payloads = await (remote?.payloadsOf(engine) ?? Payloads.of(engine, filter, deps.schemas)).catch(
+      (thrown: unknown) => refuseExpression(thrown, question, options, hasNoInput),
     );
     const inputs = remote?.inputs ?? (await Promise.all(given.map((input) => withTopics(engine, input))));
     const topic = inputs.some((input) => 'topics' in input) ? undefined : topicOf(list.inputs.map(({ name }) => name));
