@@ -115,8 +115,8 @@ export class FollowedFiles<Value> {
 
   #loadWith(read: ReadFile): [Value, PemFile[]] {
     const pemFiles = new Map<string, PemFile>();
-    const value = this.#load((owner, path, use) => {
-      const content = read(owner, path);
+    const value = this.#load((owner, path, use, toPem = (content) => content) => {
+      const content = toPem(read(owner, path));
       if (use === 'ca' || use === 'cert') pemFiles.set(`${use} ${path}`, { path, use, content });
       return content;
     });

@@ -4,43 +4,58 @@
  */
 import { createPrivateKey, X509Certificate } from 'node:crypto';
 import { readFileSync } from 'node:fs';
-import { createSecureContext, type SecureContextOptions } from 'node:tls';
-import type { BrokerSettings } from './broker-url.js';
+import { createSecureContext } from 'node:tls';
 import { refuse } from '../core/error-codes.js';
 import { savedText } from '../core/saved-text.js';
 import { shellWord } from '../core/shell-word.js';
-
-const JKS_START = 'feedfeed';
-/** A long ASN.1 sequence whose first member is the version 3. */
-const PKCS12_START = /^30(80|82.{4}|83.{6})020103/;
-
-export type TlsPaths = NonNullable<BrokerSettings['tls']>;
+import { pemOf, storeKindOf } from './client-file/key-stores.js';
+import { type KeySource, TLS_USES, type TlsOptions, type TlsSettings, type TlsUse } from './tls-settings.js';
 
 /**
  * Returns a file's content, or refuses. `owner` starts the message of a refusal, and names the setting. `use` is given
- * for the files of a TLS connection.
+ * for the files of a TLS connection, and `toPem` if their content must be converted.
  */
-export type ReadFile = (owner: string, path: string, use?: keyof TlsPaths) => Buffer;
+export type ReadFile = (owner: string, path: string, use?: TlsUse, toPem?: (content: Buffer) => Buffer) => Buffer;
 
-export function readTlsFiles(owner: string, paths: TlsPaths, read: ReadFile = readLoginFile): SecureContextOptions {
-  const files: Record<string, Buffer> = {};
-  for (const [option, path] of Object.entries(paths)) {
-    files[option] = read(owner, path, option as keyof TlsPaths);
-    const fault = pemFault(files[option], option === 'key', shellWord(path));
-    if (fault !== undefined) refuse('invalid_request', `${owner}: the file ${path} ${fault}`);
-  }
+const readOnce: ReadFile = (owner, path, _use, toPem = (content) => content) => toPem(readLoginFile(owner, path));
+
+export function readTlsFiles(owner: string, settings: TlsSettings, read = readOnce): TlsOptions {
+  const files: Partial<Record<TlsUse, Buffer>> = {};
+  for (const use of TLS_USES) if (settings[use] !== undefined) files[use] = readPem(owner, settings[use], use, read);
   try {
     const { cert, key } = files;
     createSecureContext(files);
-    if (cert === undefined || new X509Certificate(cert).checkPrivateKey(createPrivateKey(key!))) return files;
+    if (cert === undefined || new X509Certificate(cert).checkPrivateKey(createPrivateKey(key!))) return { ...files, ...settings.rules };
   } catch (thrown) {
     const { code = '', message } = thrown as NodeJS.ErrnoException;
     if (!code.endsWith('_MISMATCH')) refuse('invalid_request', `${owner}: the TLS files can't be used (${message}).`);
   }
   return refuse(
     'invalid_request',
-    `${owner}: the key ${paths.key} isn't that of the first certificate in ${paths.cert}.`,
+    `${owner}: the key ${nameOf(settings.key!)} isn't that of the first certificate in ${nameOf(settings.cert!)}.`,
   );
+}
+
+function readPem(owner: string, source: string | KeySource, use: TlsUse, read: ReadFile): Buffer {
+  const name = nameOf(source);
+  const refuseFor = (fault: string): never =>
+    refuse('invalid_request', `${owner}: ${typeof source === 'string' ? 'the file ' : ''}${name} ${fault}`);
+  let pem: Buffer;
+  if (typeof source === 'string') pem = read(owner, source, use);
+  else {
+    const toPem = (content: Buffer): Buffer => {
+      const text = pemOf(content, source, use);
+      return typeof text === 'string' ? Buffer.from(text) : refuseFor(text.fault);
+    };
+    pem = 'path' in source ? read(`${owner}: ${source.setting}`, source.path, use, toPem) : toPem(Buffer.from(source.text));
+  }
+  const fault = pemFault(pem, use === 'key', shellWord(name));
+  return fault === undefined ? pem : refuseFor(fault);
+}
+
+function nameOf(source: string | KeySource): string {
+  if (typeof source === 'string') return source;
+  return 'path' in source ? `${source.setting} (${source.path})` : source.setting;
 }
 
 export function readLoginFile(owner: string, path: string): Buffer {
@@ -59,13 +74,13 @@ export function plainContent(bytes: Buffer): Buffer {
 }
 
 function pemFault(content: Buffer, isKey: boolean, file: string): string | undefined {
-  const [start, text] = [content.toString('hex', 0, 8), content.toString('latin1')];
+  const [kind, text] = [storeKindOf(content), content.toString('latin1')];
   const toPem = (store: string): string => `openssl pkcs12 -in ${store} -nodes -out store.pem`;
-  if (start.startsWith(JKS_START)) {
+  if (kind === 'JKS') {
     const toPkcs12 = `keytool -importkeystore -srckeystore ${file} -destkeystore store.p12`;
     return `is a Java keystore. Use the PEM file from: ${toPkcs12} && ${toPem('store.p12')}`;
   }
-  if (PKCS12_START.test(start)) return `is a PKCS#12 store. Use the PEM file from: ${toPem(file)}`;
+  if (kind === 'PKCS#12') return `is a PKCS#12 store. Use the PEM file from: ${toPem(file)}`;
   if (!isKey) return /BEGIN [\w ]*CERTIFICATE-/.test(text) ? undefined : 'has no certificate in PEM form.';
   if (/BEGIN ENCRYPTED|4,ENCRYPTED/.test(text))
     return `has a key with a password. Use the file from: openssl pkey -in ${file} -out plain.key`;

@@ -8,7 +8,8 @@ import { X509Certificate } from 'node:crypto';
 import { setTimeout as pause } from 'node:timers/promises';
 import type { ListenerSettings } from '../config/listener-settings.js';
 import { subjectOf } from '../config/subject.js';
-import { readLoginFile } from '../config/tls-files.js';
+import { readTlsFiles } from '../config/tls-files.js';
+import type { TlsSettings } from '../config/tls-settings.js';
 import type { Cluster } from '../kafka/client/cluster.js';
 import { BrokerFault, unlessAborted } from '../source/remote/retries.js';
 import { ALL_ACLS, hostAclWarnings, uncheckedText, whyUnlisted, withoutAclsText } from './host-acls.js';
@@ -42,7 +43,7 @@ export function certificateRights({ tls, logins_file, broker }: Settings): Certi
     cert === undefined
       ? 'the rights of User:ANONYMOUS, because kafka.broker has no certificate and no login. That is every right, if ' +
         'the broker has no ACLs'
-      : `Winnow's own rights: the broker sees ${principalOf(cert)} from kafka.broker (or User:ANONYMOUS, if it asks ` +
+      : `Winnow's own rights: the broker sees ${principalOf(broker.tls!)} from kafka.broker (or User:ANONYMOUS, if it asks ` +
         'for no certificate)';
   const port = cert === undefined ? ', and name a port in kafka.broker that asks for SASL or a certificate' : '';
   const detail =
@@ -51,10 +52,10 @@ export function certificateRights({ tls, logins_file, broker }: Settings): Certi
   return { shared: true, detail };
 }
 
-function principalOf(certFile: string): string {
+function principalOf(tls: TlsSettings): string {
   const unnamed = 'the certificate';
   try {
-    const subject = subjectOf(new X509Certificate(readLoginFile('kafka.broker', certFile)));
+    const subject = subjectOf(new X509Certificate(readTlsFiles('kafka.broker', tls).cert as Buffer));
     return subject === undefined ? unnamed : `User:${subject}`;
   } catch {
     // The file may be in the middle of its renewal. What loads it reports a fault that lasts.

@@ -1,0 +1,118 @@
+/**
+ * Reads a cluster's settings from the file of another Kafka client: Java's `client.properties`, or kcat's. They are
+ * translated into a broker's URL, so that all its rules hold.
+ *
+ * Invariants: a security setting is honoured, or refused by name. No message repeats a secret.
+ */
+import { existsSync, readFileSync, statSync } from 'node:fs';
+import { dirname, resolve } from 'node:path';
+import { refuse } from '../../core/error-codes.js';
+import { regionOfMskHost } from '../aws-region.js';
+import { anchorBrokerUrl, type BrokerSettings, readAddress, readBrokerUrl } from '../broker-url.js';
+import type { RegistrySettings } from '../registry-url.js';
+import type { SettingFault } from '../setting.js';
+import { Entries, refuseKey } from './entries.js';
+import { parseClientFile } from './formats.js';
+import { withProvided } from './providers.js';
+import { registryOf } from './registry.js';
+import { saslOf, type UrlLogin, urlWith } from './sasl.js';
+import { tlsOf } from './tls.js';
+
+export interface ClientFile extends BrokerSettings {
+  readonly registry?: RegistrySettings;
+}
+
+/** The most that a Kubernetes Secret holds. */
+const FILE_BYTES_MAX = 1024 * 1024;
+const SECURITY_KEY = /(^|[^a-z])(security|ssl|tls|https|sasl|o?auth|proxy)[._-]/i;
+
+/**
+ * `options` are those of a broker's URL, and `bootstrap` for the addresses. They override the file. A relative path in
+ * it starts from its folder. A command gives `workFolder`, which is tried first, because Kafka's tools look there.
+ */
+export function readClientFile(path: string, options = new URLSearchParams(), workFolder?: string): ClientFile | SettingFault {
+  const file = resolve(workFolder ?? '', path);
+  const locate = (named: string): string =>
+    resolve(workFolder !== undefined && existsSync(resolve(workFolder, named)) ? workFolder : dirname(file), named);
+  try {
+    const values = parseClientFile(contentOf(file, workFolder !== undefined), file);
+    const entries: Entries = new Entries(values, locate, (value, key) => trimmed(withProvided(entries, value, key)));
+    return clusterOf(entries, new URLSearchParams(options), workFolder ?? dirname(file));
+  } catch (thrown) {
+    const { code, message, syscall } = thrown as NodeJS.ErrnoException;
+    if (syscall !== undefined) return { fault: `${path}: the file can't be read (${code}). Check its path and mode` };
+    if (code !== 'invalid_request') throw thrown;
+    return { fault: `${path}: ${message}` };
+  }
+}
+
+/** A pipe could stall a service when it reloads its settings. */
+function contentOf(file: string, mayBePipe: boolean): Buffer {
+  const stats = statSync(file);
+  if (!stats.isFile() && !(mayBePipe && stats.isFIFO())) refuse('invalid_request', 'this is not a regular file');
+  const content = stats.size > FILE_BYTES_MAX ? undefined : readFileSync(file);
+  if (content !== undefined && content.length <= FILE_BYTES_MAX) return content;
+  return refuse('invalid_request', `the file has more than ${FILE_BYTES_MAX} bytes`);
+}
+
+/** Kafka and kcat trim every value, but not of a no-break space. */
+function trimmed(value: string): string {
+  return /[!-\uFFFF](.*[!-\uFFFF])?/s.exec(value)?.[0] ?? '';
+}
+
+function clusterOf(entries: Entries, options: URLSearchParams, folder: string): ClientFile {
+  const protocol = protocolOf(entries);
+  const tls = protocol.endsWith('SSL') ? tlsOf(entries, 'ssl') : void entries.ignore(/^(enable\.)?ssl\./);
+  if (tls) entries.choice(['enable.ssl.certificate.verification'], ['true'], ", and name the brokers' authority in ssl.ca.location");
+  let sasl: UrlLogin = { options: {} };
+  if (protocol.startsWith('SASL')) sasl = saslOf(entries);
+  else entries.ignore(/^sasl\./);
+  const registry = registryOf(entries, sasl);
+  entries.ignore(/^config\.providers/);
+  entries.refuseUnread(SECURITY_KEY);
+
+  const hosts = hostsOf(entries, options.get('bootstrap'));
+  options.delete('bootstrap');
+  const needsRegion = sasl.options['sasl'] === 'aws-iam' && !regionOfMskHost(readAddress(hosts[0]!)!.host);
+  const own = { client_id: entries.text('client.id'), region: needsRegion ? process.env['AWS_REGION'] : undefined };
+  const url = urlWith(`${tls ? 'kafkas' : 'kafka'}://${hosts.join()}`, { ...sasl, options: { ...sasl.options, ...own } }, options);
+  const broker = readBrokerUrl(anchorBrokerUrl(url, folder));
+  if ('fault' in broker) refuse('invalid_request', inFileTerms(broker.fault));
+  const { login } = broker;
+  return {
+    ...broker,
+    ...(tls && { tls: { ...tls, ...broker.tls } }),
+    ...(sasl.tls && login?.mechanism === 'oauthbearer' && { login: { ...login, source: { ...login.source, tls: sasl.tls } } }),
+    ...(registry && { registry }),
+  };
+}
+
+/** As in Kafka, the protocol turns the other settings on. One that is left out mustn't turn them off unnoticed. */
+function protocolOf(entries: Entries): string {
+  const protocol = entries.choice(['security.protocol'], ['PLAINTEXT', 'SSL', 'SASL_PLAINTEXT', 'SASL_SSL']);
+  if (protocol === undefined && entries.unread(/^(ssl|sasl)\./).length > 0)
+    refuseKey('security.protocol', 'is missing, so the settings for TLS and SASL would have no effect. Set it to SSL, SASL_SSL or SASL_PLAINTEXT');
+  return protocol ?? 'PLAINTEXT';
+}
+
+function hostsOf(entries: Entries, given: string | null): string[] {
+  const listed = given?.split(',') ?? entries.list('bootstrap.servers', 'metadata.broker.list');
+  if (listed.length === 0) refuseKey('bootstrap.servers', 'is missing. Add the line bootstrap.servers=HOST:PORT');
+  // Both clients take a listener's name before an address, as in SASL_SSL://HOST:PORT.
+  const hosts = listed.map((host) => host.replace(/^\w+:\/\//, ''));
+  if (hosts.some((host) => /[@/?"']/.test(host) || readAddress(host) === undefined))
+    refuseKey(given === null ? 'bootstrap.servers' : 'bootstrap', 'must be HOST:PORT,HOST:PORT, without quotes');
+  return hosts;
+}
+
+/** Rewords a fault of the URL for somebody who wrote none. */
+function inFileTerms(fault: string): string {
+  return fault
+    .replace('start the URL with kafkas://', 'set security.protocol to SASL_SSL or SSL')
+    .replace('with kafkas://', 'with SASL_SSL')
+    .replace(/add region=.*/, 'set AWS_REGION')
+    .replace('sasl=aws-iam', 'IAM')
+    .replace('token_url must', "the token endpoint's URL must")
+    .replace('token_url=', 'a token endpoint such as ')
+    .replace('the options are ', 'the options are bootstrap, ');
+}

@@ -1,0 +1,42 @@
+/**
+ * Parses `sasl.jaas.config`, which Kafka splits with Java's `StreamTokenizer`:
+ *
+ *   org.apache.kafka.common.security.scram.ScramLoginModule required username="me" password='a\'b';
+ */
+import { refuse } from '../../core/error-codes.js';
+
+/** A comment, a text in quotes, a word, or any other visible character. A single slash starts a comment too. */
+const TOKEN = /\/\*.*?(?:\*\/|$)|\/.?[^\r\n]*|(["'])((?:\\.|(?!\1)[^\\\r\n])*)\1?|([\w$.*\xA0-\uFFFF-]+)|[!-\x9F]/gs;
+const ESCAPES: Readonly<Record<string, string>> = { a: '\x07', b: '\b', f: '\f', n: '\n', r: '\r', t: '\t', v: '\v' };
+
+export interface JaasEntry {
+  readonly module: string;
+  readonly options: Map<string, string>;
+}
+
+export function parseJaas(line: string): JaasEntry {
+  const texts: string[] = [];
+  // The line with `t` for each word or quoted text.
+  let shape = '';
+  for (const [token, , quoted, word] of line.matchAll(TOKEN)) {
+    if (token.startsWith('/')) continue;
+    const text = quoted === undefined ? word : unescaped(quoted);
+    if (text !== undefined) texts.push(text);
+    shape += text === undefined ? token : 't';
+  }
+  if (!/^tt(t=t)*;$/.test(shape) || !/^(required|requisite|sufficient|optional)$/i.test(texts[1]!))
+    refuse(
+      'invalid_request',
+      'sasl.jaas.config must be MODULE required NAME="VALUE" NAME="VALUE"; with straight quotes and the semicolon. ' +
+        'If it has several lines, each but the last must end in a backslash, with no space after it',
+    );
+  const options = new Map<string, string>();
+  for (let at = 2; at < texts.length; at += 2) options.set(texts[at]!, texts[at + 1]!);
+  return { module: texts[0]!, options };
+}
+
+function unescaped(quoted: string): string {
+  return quoted.replaceAll(/\\(?:([0-3][0-7]{2}|[0-7]{1,2})|(.))/gs, (_, octal: string | undefined, other: string) =>
+    octal === undefined ? (ESCAPES[other] ?? other) : String.fromCharCode(parseInt(octal, 8)),
+  );
+}

@@ -1,0 +1,130 @@
+/** What the files of other Kafka clients mean, said as the URL that means the same. */
+import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { afterAll, afterEach, describe, expect, it, vi } from 'vitest';
+import { readBrokerUrl } from '../../src/config/broker-url.js';
+import { readClientFile } from '../../src/config/client-file/client-file.js';
+import { configFrom, givenIn } from '../../src/config/load.js';
+import { publicBrokerUrl } from '../../src/config/public-url.js';
+import { readRegistry } from '../../src/config/registry-url.js';
+
+const folder = mkdtempSync(join(tmpdir(), 'winnow-client-file-'));
+afterAll(() => rmSync(folder, { recursive: true }));
+afterEach(() => vi.unstubAllEnvs());
+
+const KAFKA = 'org.apache.kafka.common';
+const MSK = 'software.amazon.msk.auth.iam';
+const MSK_HOST = 'b-1.shop.a1b2c3.c2.kafka.eu-west-1.amazonaws.com:9098';
+const TOKENS = 'https://login.example/token';
+const START = 'bootstrap.servers=one:9093\nsecurity.protocol=SASL_SSL\n';
+const login = (mechanism: string, module: string) => (options: string) =>
+  `${START}sasl.mechanism=${mechanism}\nsasl.jaas.config=${module} required \\\n  ${options};\n`;
+const scram = login('SCRAM-SHA-512', `${KAFKA}.security.scram.ScramLoginModule`);
+const oauth = login('OAUTHBEARER', `${KAFKA}.security.oauthbearer.OAuthBearerLoginModule`);
+const iam = login('AWS_MSK_IAM', `${MSK}.IAMLoginModule`);
+const SCRAM = scram('username="me" password="hunter2"');
+const SCRAM_URL = 'kafkas://me:hunter2@one:9093?sasl=scram-sha-512';
+const OAUTH = `${oauth('clientId="me" clientSecret="hunter2" scope="a b" extension_identityPoolId="p"')}sasl.oauthbearer.token.endpoint.url=${TOKENS}\n`;
+const OAUTH_URL = `kafkas://me:hunter2@one:9093?sasl=oauthbearer&token_url=${TOKENS}&scope=a+b&extensions=identityPoolId=p`;
+const provided = (kind: string, reference: string): string =>
+  `${scram(`username=me password="\${p:${reference}}"`)}config.providers=p\nconfig.providers.p.class=${KAFKA}.config.provider.${kind}ConfigProvider\n`;
+
+function saved(content: string | Buffer, name = 'client.properties'): string {
+  writeFileSync(join(folder, name), content);
+  return join(folder, name);
+}
+
+describe("a client's file", () => {
+  it.each([
+    ['addresses and tuning', 'bootstrap.servers=PLAINTEXT://a:1, [::1]:2\nacks=all\nclient.id=a&b', 'kafka://a:1,[::1]:2?client_id=a%26b'],
+    ['settings that the protocol turns off', `${SCRAM}ssl.crl.location=x\nsecurity.protocol=plaintext`, 'kafka://one:9093'],
+    ['a password with escapes', scram(String.raw`username=me password='$&\\\\@/%\u00e4 '`), SCRAM_URL.replace('hunter2', encodeURIComponent('$&\\@/%ä '))],
+    ["kcat's backslashes", `${START}sasl.mechanisms=PLAIN\nsasl.password=ä\\t\\=\\\nsasl.username=me`, 'kafkas://me:ä\\t=\\@one:9093?sasl=plain'],
+    ["Kafka's OAuth", OAUTH, OAUTH_URL],
+    ["Strimzi's OAuth", oauth(`oauth.client.id=me oauth.client.secret=hunter2 oauth.token.endpoint.uri="${TOKENS}" oauth.scope="a b" oauth.sasl.extension.identityPoolId=p`), OAUTH_URL],
+    ["librdkafka's OAuth", [`${START}sasl.mechanisms=OAUTHBEARER`, 'method=oidc', 'client.id=me', 'client.secret=hunter2', 'scope=a b', 'extensions=identityPoolId=p', `token.endpoint.url=${TOKENS}`].join('\nsasl.oauthbearer.'), OAUTH_URL],
+    ['a token file', `${oauth('')}sasl.oauthbearer.token.endpoint.url=file:///run/token`, 'kafkas://one:9093?sasl=oauthbearer&token_file=/run/token'],
+    ['IAM', `${iam('')}bootstrap.servers=${MSK_HOST}\nsasl.client.callback.handler.class=${MSK}.IAMClientCallbackHandler`, `kafkas://${MSK_HOST}?sasl=aws-iam`],
+    ['IAM by OAUTHBEARER', `${oauth('')}sasl.login.callback.handler.class=${MSK}.IAMOAuthBearerLoginCallbackHandler`, 'kafkas://one:9093?sasl=aws-iam&region=us-east-2'],
+    ['a secret in a variable', provided('EnvVar', 'KAFKA_SECRET'), SCRAM_URL],
+    ['a secret in a file', provided('File', `${saved('word = hunter2', 'secrets')}:word`), SCRAM_URL],
+    ['a secret in a folder', provided('Directory', saved('hunter2\n', 'word').replace(/.word$/, ':word')), SCRAM_URL],
+    ['a reference to no provider', scram('username=me password="${a:b}"'), SCRAM_URL.replace('hunter2', () => '${a:b}')],
+    ['a byte order mark and CRLF', `\uFEFF${SCRAM.replaceAll('\n', '\r\n')}`, SCRAM_URL],
+    ['UTF-16', Buffer.from(`\uFEFF${SCRAM}`, 'utf16le'), SCRAM_URL],
+    ['Latin-1 and spaces', Buffer.from(`# für alle\n${SCRAM}sasl.mechanism = SCRAM-SHA-512 \t`, 'latin1'), SCRAM_URL],
+  ])('may have %s', (_, content, url) => {
+    vi.stubEnv('KAFKA_SECRET', 'hunter2').stubEnv('AWS_REGION', 'us-east-2');
+    expect(readClientFile(saved(content))).toEqual(readBrokerUrl(url));
+  });
+
+  it.each([
+    [SCRAM, 'https://sr'],
+    [`${SCRAM}basic.auth.credentials.source=USER_INFO\nbasic.auth.user.info=key:a/b+c:d`, 'https://key:a%2Fb%2Bc%3Ad@sr'],
+    [`${SCRAM}schema.registry.basic.auth.credentials.source=SASL_INHERIT`, 'https://me:hunter2@sr'],
+    [`${SCRAM}bearer.auth.token=abc\nbearer.auth.logical.cluster=lsrc-1`, 'https://sr?token=abc&cluster=lsrc-1'],
+    [`${OAUTH}bearer.auth.credentials.source=SASL_OAUTHBEARER_INHERIT`, `https://me:hunter2@sr?token_url=${TOKENS}&scope=a+b&identity_pool=p`],
+  ])('gives a registry only the credentials that are meant for it (%#)', (content, url) => {
+    expect(readClientFile(saved(`schema.registry.url=https://sr/,https://other\n${content}`))).toHaveProperty('registry', readRegistry(url, ''));
+  });
+
+  it.each([
+    ...[
+      'ssl.crl.location=hunter2', 'ssl.cipher.suites=hunter2', 'ssl.engine.factory.class=hunter2', 'ssl.keystore.type=PKCS11', 'ssl.enabled.protocols=TLSv1',
+      'ssl.trustore.location=hunter2', 'ssl.keystore.key=hunter2', 'enable.ssl.certificate.verification=false', 'security.providers=hunter2',
+      'security.protocol=', 'consumer.security.protocol=SSL', 'sasl.mechanism=GSSAPI', 'sasl.mechanism=', 'sasl.mechanisms=PLAIN',
+      'sasl.login.callback.handler.class=hunter2', 'sasl.jaas.config=own.Module required password=hunter2;', 'basic.auth.user.info=me:hunter2',
+      'schema.registry.url=https://{{ SR_ENDPOINT }}', 'bootstrap.servers=me:hunter2@one', 'bootstrap.servers=',
+    ].map((line) => [line.split('=')[0]!, SCRAM + line]),
+    ['backslash', SCRAM.replace('\\', '\\ ')],
+    ['line 6', `${SCRAM}ssl.truststore.location=C:\\users`],
+    ['tokenauth', scram('username=me password=hunter2 tokenauth=true')],
+    ['awsRoleArn', iam('awsRoleArn=hunter2')],
+    ['AWS_PROFILE', iam('awsProfileName=hunter2')],
+    ['oauth.refresh.token', oauth('oauth.refresh.token=hunter2')],
+    ["with SASL_SSL, the token endpoint's URL must start with https", OAUTH.replace('https:', 'http:')],
+    ['set security.protocol', `${iam('')}bootstrap.servers=${MSK_HOST}\nsecurity.protocol=SASL_PLAINTEXT`],
+    ['config.providers.p.class', provided('Vault', 'word')],
+    ["${p:NOT_SET}, which isn't set", provided('EnvVar', 'NOT_SET')],
+    ['allowlist.pattern', `${provided('EnvVar', 'PATH')}config.providers.p.param.allowlist.pattern=KAFKA_.*`],
+    ['allowed.paths', `${provided('Directory', `${folder}/a/..:word`)}config.providers.p.param.allowed.paths=${folder}/a`],
+  ])('is refused with the words "%s", and without its secret', (words, content) => {
+    const read = readClientFile(saved(content));
+    expect(read).toEqual({ fault: expect.stringContaining(words) });
+    expect(JSON.stringify(read)).not.toContain('hunter2');
+  });
+
+  it("names files beside it, and for a command first in the current folder", () => {
+    const [file, work] = [saved(`${SCRAM}ssl.truststore.location=ca.p12`), join(folder, 'work')];
+    expect(readClientFile(file, undefined, work)).toHaveProperty('tls.ca.path', join(folder, 'ca.p12'));
+    mkdirSync(work);
+    const near = saved('', 'work/ca.p12');
+    expect(readClientFile(file, undefined, work)).toHaveProperty('tls.ca.path', near);
+  });
+});
+
+describe('an entry of [brokers] with file:', () => {
+  const load = (toml: string) => configFrom(givenIn(`[brokers]\n${toml}`, {}, join(folder, 'winnow.toml')));
+
+  it('takes options that override the file', () => {
+    saved(`${SCRAM}client.id=theirs\nssl.truststore.location=ca.p12`);
+    const { brokers } = load('prod = "file:client.properties?bootstrap=two:1&client_id=ours&connect_to=a:1=b:2&ca=ca.pem"');
+    expect(brokers['prod']).toEqual(readBrokerUrl(`${SCRAM_URL.replace('one:9093', 'two:1')}&client_id=ours&connect_to=a:1=b:2&ca=${folder}/ca.pem`));
+  });
+
+  it("gets the file's registry, unless [registries] names one", () => {
+    saved(`${SCRAM}schema.registry.url=https://theirs`);
+    const { registries } = load('a = "file:client.properties"\nb = "file:client.properties"\n[registries]\nb = "https://ours"');
+    expect(registries).toEqual({ a: { url: 'https://theirs' }, b: { url: 'https://ours' } });
+  });
+
+  it('is shown to others without its secrets', () => {
+    saved(`${SCRAM}ssl.truststore.location=ca.p12\nssl.truststore.password=hunter2\nssl.protocol=TLSv1.2`);
+    expect(publicBrokerUrl(load('a = "file:client.properties"').brokers['a']!)).toBe('kafkas://USER:PASSWORD@one:9093?sasl=scram-sha-512&ca=CA_FILE');
+  });
+
+  it('is suggested for a bare path', () => {
+    expect(() => load('a = "client.properties"')).toThrow('write file: before');
+  });
+});
