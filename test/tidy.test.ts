@@ -116,6 +116,7 @@ const MAY_IMPORT: Record<string, readonly string[]> = {
 const LIBRARY_HOME: Record<string, string> = {
   '@aws-sdk/credential-provider-node': 'aws',
   aws4fetch: 'aws',
+  'node-forge': 'config',
   '@bokuweb/zstd-wasm': 'segment',
   '@bufbuild/cel': 'filter',
   '@bufbuild/protobuf': 'codec',

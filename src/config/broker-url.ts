@@ -16,6 +16,7 @@ import { isAbsolute } from 'node:path';
 import { isLoopback } from '../core/loopback.js';
 import { readRegion, REGION_RULE, regionOfMskHost } from './aws-region.js';
 import { absolutePath, type SettingFault } from './setting.js';
+import type { TlsSettings } from './tls-settings.js';
 
 export const SASL_MECHANISMS = ['plain', 'scram-sha-256', 'scram-sha-512', 'oauthbearer', 'aws-iam'] as const;
 
@@ -27,8 +28,7 @@ export interface BrokerAddress {
 /** How to connect and log in to a cluster. */
 export interface BrokerSettings {
   readonly addresses: readonly BrokerAddress[];
-  /** Paths of PEM files. `ca` is for brokers that the system doesn't trust; `cert` and `key` identify this client. */
-  readonly tls?: { readonly ca?: string; readonly cert?: string; readonly key?: string };
+  readonly tls?: TlsSettings;
   readonly login?: Login;
   /** For Winnow's own requests. The default is `winnow`. */
   readonly clientId?: string;

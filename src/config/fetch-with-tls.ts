@@ -1,6 +1,6 @@
 /** Like `fetch`, but it can take a CA and a client certificate. It follows no redirect. */
 import type { IncomingMessage } from 'node:http';
-import type { SecureContextOptions } from 'node:tls';
+import type { TlsOptions } from './tls-settings.js';
 
 export interface HttpRequest {
   readonly method?: string;
@@ -19,12 +19,14 @@ export interface HttpReply {
 export async function fetchWithTls(
   url: string,
   { body, ...options }: HttpRequest & { readonly signal: AbortSignal },
-  tls: SecureContextOptions | undefined,
+  tls: TlsOptions | undefined,
 ): Promise<HttpReply> {
   if (tls === undefined) return fetch(url, { ...options, body: body ?? null, redirect: 'manual' });
   const { request } = await import('node:https');
+  // The pool doesn't tell connections apart by this check, so one that skips it stays out.
+  const anyHost = tls.acceptsAnyHost && { checkServerIdentity: () => undefined, agent: false };
   const reply = await new Promise<IncomingMessage>((resolve, reject) => {
-    request(url, { ...tls, ...options }, resolve)
+    request(url, { ...tls, ...anyHost, ...options }, resolve)
       .on('error', reject)
       .end(body);
   });

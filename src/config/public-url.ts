@@ -8,6 +8,7 @@ import { addressText, type BrokerSettings } from './broker-url.js';
 import { addressesOf, type IggySettings } from './iggy-url.js';
 import type { RegistrySettings } from './registry-url.js';
 import { hasStreams, type RemoteSettings } from './remote-url.js';
+import { TLS_USES } from './tls-settings.js';
 
 const LOGIN = 'USER:PASSWORD@';
 
@@ -22,7 +23,7 @@ export function publicRegistryUrl({ url, authorization, tokenSource, tls }: Regi
 }
 
 function withOptions(url: string, options: readonly string[], tls: BrokerSettings['tls']): string {
-  const files = Object.keys(tls ?? {}).map((name) => `${name}=${name.toUpperCase()}_FILE`);
+  const files = TLS_USES.filter((name) => tls?.[name]).map((name) => `${name}=${name.toUpperCase()}_FILE`);
   const query = [...options, ...files].join('&');
   return query === '' ? url : `${url}?${query}`;
 }

@@ -12,7 +12,7 @@ public class ReadSettings {
         System.out.println(read(arguments[0], Base64.getDecoder().decode(line)).entrySet().stream()
             .map(entry -> json(entry.getKey()) + ":" + json(entry.getValue()))
             .collect(Collectors.joining(",", "{", "}")));
-      } catch (IllegalArgumentException | IOException refused) {
+      } catch (RuntimeException | IOException refused) {
         System.out.println("null");
       }
     });
