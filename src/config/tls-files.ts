@@ -25,7 +25,8 @@ export function readTlsFiles(owner: string, settings: TlsSettings, read = readOn
   try {
     const { cert, key } = files;
     createSecureContext(files);
-    if (cert === undefined || new X509Certificate(cert).checkPrivateKey(createPrivateKey(key!))) return { ...files, ...settings.rules };
+    if (cert === undefined || new X509Certificate(cert).checkPrivateKey(createPrivateKey(key!)))
+      return { ...files, ...settings.rules };
   } catch (thrown) {
     const { code = '', message } = thrown as NodeJS.ErrnoException;
     if (!code.endsWith('_MISMATCH')) refuse('invalid_request', `${owner}: the TLS files can't be used (${message}).`);
@@ -47,7 +48,8 @@ function readPem(owner: string, source: string | KeySource, use: TlsUse, read: R
       const text = pemOf(content, source, use);
       return typeof text === 'string' ? Buffer.from(text) : refuseFor(text.fault);
     };
-    pem = 'path' in source ? read(`${owner}: ${source.setting}`, source.path, use, toPem) : toPem(Buffer.from(source.text));
+    pem =
+      'path' in source ? read(`${owner}: ${source.setting}`, source.path, use, toPem) : toPem(Buffer.from(source.text));
   }
   const fault = pemFault(pem, use === 'key', shellWord(name));
   return fault === undefined ? pem : refuseFor(fault);

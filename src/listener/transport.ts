@@ -64,7 +64,12 @@ export function reset(socket: Socket): void {
 export function dialerOf({ broker, fetch_once }: ListenerSettings): Dial {
   const files = broker.tls && followedTls('kafka.broker', broker.tls);
   const optionsOf = onceForEach(({ ca }: SecureContextOptions) =>
-    onceForEach(({ cert, key }: SecureContextOptions): SecureContextOptions => ({ ...broker.tls?.rules, ca, cert, key })),
+    onceForEach(({ cert, key }: SecureContextOptions): SecureContextOptions => ({
+      ...broker.tls?.rules,
+      ca,
+      cert,
+      key,
+    })),
   );
   return (address, receiver, onReady, certificate) => {
     const tls = files && optionsOf(files.value)(certificate ?? files.value);

@@ -37,20 +37,70 @@ function saved(content: string | Buffer, name = 'client.properties'): string {
 
 describe("a client's file", () => {
   it.each([
-    ['addresses and tuning', 'bootstrap.servers=PLAINTEXT://a:1, [::1]:2\nacks=all\nclient.id=a&b', 'kafka://a:1,[::1]:2?client_id=a%26b'],
-    ['settings that the protocol turns off', `${SCRAM}ssl.crl.location=x\nsecurity.protocol=plaintext`, 'kafka://one:9093'],
-    ['a password with escapes', scram(String.raw`username=me password='$&\\\\@/%\u00e4 '`), SCRAM_URL.replace('hunter2', encodeURIComponent('$&\\@/%ä '))],
-    ["kcat's backslashes", `${START}sasl.mechanisms=PLAIN\nsasl.password=ä\\t\\=\\\nsasl.username=me`, 'kafkas://me:ä\\t=\\@one:9093?sasl=plain'],
+    [
+      'addresses and tuning',
+      'bootstrap.servers=PLAINTEXT://a:1, [::1]:2\nacks=all\nclient.id=a&b',
+      'kafka://a:1,[::1]:2?client_id=a%26b',
+    ],
+    [
+      'settings that the protocol turns off',
+      `${SCRAM}ssl.crl.location=x\nsecurity.protocol=plaintext`,
+      'kafka://one:9093',
+    ],
+    [
+      'a password with escapes',
+      scram(String.raw`username=me password='$&\\\\@/%\u00e4 '`),
+      SCRAM_URL.replace('hunter2', encodeURIComponent('$&\\@/%ä ')),
+    ],
+    [
+      "kcat's backslashes",
+      `${START}sasl.mechanisms=PLAIN\nsasl.password=ä\\t\\=\\\nsasl.username=me`,
+      'kafkas://me:ä\\t=\\@one:9093?sasl=plain',
+    ],
     ["Kafka's OAuth", OAUTH, OAUTH_URL],
-    ["Strimzi's OAuth", oauth(`oauth.client.id=me oauth.client.secret=hunter2 oauth.token.endpoint.uri="${TOKENS}" oauth.scope="a b" oauth.sasl.extension.identityPoolId=p`), OAUTH_URL],
-    ["librdkafka's OAuth", [`${START}sasl.mechanisms=OAUTHBEARER`, 'method=oidc', 'client.id=me', 'client.secret=hunter2', 'scope=a b', 'extensions=identityPoolId=p', `token.endpoint.url=${TOKENS}`].join('\nsasl.oauthbearer.'), OAUTH_URL],
-    ['a token file', `${oauth('')}sasl.oauthbearer.token.endpoint.url=file:///run/token`, 'kafkas://one:9093?sasl=oauthbearer&token_file=/run/token'],
-    ['IAM', `${iam('')}bootstrap.servers=${MSK_HOST}\nsasl.client.callback.handler.class=${MSK}.IAMClientCallbackHandler`, `kafkas://${MSK_HOST}?sasl=aws-iam`],
-    ['IAM by OAUTHBEARER', `${oauth('')}sasl.login.callback.handler.class=${MSK}.IAMOAuthBearerLoginCallbackHandler`, 'kafkas://one:9093?sasl=aws-iam&region=us-east-2'],
+    [
+      "Strimzi's OAuth",
+      oauth(
+        `oauth.client.id=me oauth.client.secret=hunter2 oauth.token.endpoint.uri="${TOKENS}" oauth.scope="a b" oauth.sasl.extension.identityPoolId=p`,
+      ),
+      OAUTH_URL,
+    ],
+    [
+      "librdkafka's OAuth",
+      [
+        `${START}sasl.mechanisms=OAUTHBEARER`,
+        'method=oidc',
+        'client.id=me',
+        'client.secret=hunter2',
+        'scope=a b',
+        'extensions=identityPoolId=p',
+        `token.endpoint.url=${TOKENS}`,
+      ].join('\nsasl.oauthbearer.'),
+      OAUTH_URL,
+    ],
+    [
+      'a token file',
+      `${oauth('')}sasl.oauthbearer.token.endpoint.url=file:///run/token`,
+      'kafkas://one:9093?sasl=oauthbearer&token_file=/run/token',
+    ],
+    [
+      'IAM',
+      `${iam('')}bootstrap.servers=${MSK_HOST}\nsasl.client.callback.handler.class=${MSK}.IAMClientCallbackHandler`,
+      `kafkas://${MSK_HOST}?sasl=aws-iam`,
+    ],
+    [
+      'IAM by OAUTHBEARER',
+      `${oauth('')}sasl.login.callback.handler.class=${MSK}.IAMOAuthBearerLoginCallbackHandler`,
+      'kafkas://one:9093?sasl=aws-iam&region=us-east-2',
+    ],
     ['a secret in a variable', provided('EnvVar', 'KAFKA_SECRET'), SCRAM_URL],
     ['a secret in a file', provided('File', `${saved('word = hunter2', 'secrets')}:word`), SCRAM_URL],
     ['a secret in a folder', provided('Directory', saved('hunter2\n', 'word').replace(/.word$/, ':word')), SCRAM_URL],
-    ['a reference to no provider', scram('username=me password="${a:b}"'), SCRAM_URL.replace('hunter2', () => '${a:b}')],
+    [
+      'a reference to no provider',
+      scram('username=me password="${a:b}"'),
+      SCRAM_URL.replace('hunter2', () => '${a:b}'),
+    ],
     ['a byte order mark and CRLF', `\uFEFF${SCRAM.replaceAll('\n', '\r\n')}`, SCRAM_URL],
     ['UTF-16', Buffer.from(`\uFEFF${SCRAM}`, 'utf16le'), SCRAM_URL],
     ['Latin-1 and spaces', Buffer.from(`# für alle\n${SCRAM}sasl.mechanism = SCRAM-SHA-512 \t`, 'latin1'), SCRAM_URL],
@@ -61,21 +111,45 @@ describe("a client's file", () => {
 
   it.each([
     [SCRAM, 'https://sr'],
-    [`${SCRAM}basic.auth.credentials.source=USER_INFO\nbasic.auth.user.info=key:a/b+c:d`, 'https://key:a%2Fb%2Bc%3Ad@sr'],
+    [
+      `${SCRAM}basic.auth.credentials.source=USER_INFO\nbasic.auth.user.info=key:a/b+c:d`,
+      'https://key:a%2Fb%2Bc%3Ad@sr',
+    ],
     [`${SCRAM}schema.registry.basic.auth.credentials.source=SASL_INHERIT`, 'https://me:hunter2@sr'],
     [`${SCRAM}bearer.auth.token=abc\nbearer.auth.logical.cluster=lsrc-1`, 'https://sr?token=abc&cluster=lsrc-1'],
-    [`${OAUTH}bearer.auth.credentials.source=SASL_OAUTHBEARER_INHERIT`, `https://me:hunter2@sr?token_url=${TOKENS}&scope=a+b&identity_pool=p`],
+    [
+      `${OAUTH}bearer.auth.credentials.source=SASL_OAUTHBEARER_INHERIT`,
+      `https://me:hunter2@sr?token_url=${TOKENS}&scope=a+b&identity_pool=p`,
+    ],
   ])('gives a registry only the credentials that are meant for it (%#)', (content, url) => {
-    expect(readClientFile(saved(`schema.registry.url=https://sr/,https://other\n${content}`))).toHaveProperty('registry', readRegistry(url, ''));
+    expect(readClientFile(saved(`schema.registry.url=https://sr/,https://other\n${content}`))).toHaveProperty(
+      'registry',
+      readRegistry(url, ''),
+    );
   });
 
   it.each([
     ...[
-      'ssl.crl.location=hunter2', 'ssl.cipher.suites=hunter2', 'ssl.engine.factory.class=hunter2', 'ssl.keystore.type=PKCS11', 'ssl.enabled.protocols=TLSv1',
-      'ssl.trustore.location=hunter2', 'ssl.keystore.key=hunter2', 'enable.ssl.certificate.verification=false', 'security.providers=hunter2',
-      'security.protocol=', 'consumer.security.protocol=SSL', 'sasl.mechanism=GSSAPI', 'sasl.mechanism=', 'sasl.mechanisms=PLAIN',
-      'sasl.login.callback.handler.class=hunter2', 'sasl.jaas.config=own.Module required password=hunter2;', 'basic.auth.user.info=me:hunter2',
-      'schema.registry.url=https://{{ SR_ENDPOINT }}', 'bootstrap.servers=me:hunter2@one', 'bootstrap.servers=',
+      'ssl.crl.location=hunter2',
+      'ssl.cipher.suites=hunter2',
+      'ssl.engine.factory.class=hunter2',
+      'ssl.keystore.type=PKCS11',
+      'ssl.enabled.protocols=TLSv1',
+      'ssl.trustore.location=hunter2',
+      'ssl.keystore.key=hunter2',
+      'enable.ssl.certificate.verification=false',
+      'security.providers=hunter2',
+      'security.protocol=',
+      'consumer.security.protocol=SSL',
+      'sasl.mechanism=GSSAPI',
+      'sasl.mechanism=',
+      'sasl.mechanisms=PLAIN',
+      'sasl.login.callback.handler.class=hunter2',
+      'sasl.jaas.config=own.Module required password=hunter2;',
+      'basic.auth.user.info=me:hunter2',
+      'schema.registry.url=https://{{ SR_ENDPOINT }}',
+      'bootstrap.servers=me:hunter2@one',
+      'bootstrap.servers=',
     ].map((line) => [line.split('=')[0]!, SCRAM + line]),
     ['backslash', SCRAM.replace('\\', '\\ ')],
     ['line 6', `${SCRAM}ssl.truststore.location=C:\\users`],
@@ -88,14 +162,17 @@ describe("a client's file", () => {
     ['config.providers.p.class', provided('Vault', 'word')],
     ["${p:NOT_SET}, which isn't set", provided('EnvVar', 'NOT_SET')],
     ['allowlist.pattern', `${provided('EnvVar', 'PATH')}config.providers.p.param.allowlist.pattern=KAFKA_.*`],
-    ['allowed.paths', `${provided('Directory', `${folder}/a/..:word`)}config.providers.p.param.allowed.paths=${folder}/a`],
+    [
+      'allowed.paths',
+      `${provided('Directory', `${folder}/a/..:word`)}config.providers.p.param.allowed.paths=${folder}/a`,
+    ],
   ])('is refused with the words "%s", and without its secret', (words, content) => {
     const read = readClientFile(saved(content));
     expect(read).toEqual({ fault: expect.stringContaining(words) });
     expect(JSON.stringify(read)).not.toContain('hunter2');
   });
 
-  it("names files beside it, and for a command first in the current folder", () => {
+  it('names files beside it, and for a command first in the current folder', () => {
     const [file, work] = [saved(`${SCRAM}ssl.truststore.location=ca.p12`), join(folder, 'work')];
     expect(readClientFile(file, undefined, work)).toHaveProperty('tls.ca.path', join(folder, 'ca.p12'));
     mkdirSync(work);
@@ -109,19 +186,27 @@ describe('an entry of [brokers] with file:', () => {
 
   it('takes options that override the file', () => {
     saved(`${SCRAM}client.id=theirs\nssl.truststore.location=ca.p12`);
-    const { brokers } = load('prod = "file:client.properties?bootstrap=two:1&client_id=ours&connect_to=a:1=b:2&ca=ca.pem"');
-    expect(brokers['prod']).toEqual(readBrokerUrl(`${SCRAM_URL.replace('one:9093', 'two:1')}&client_id=ours&connect_to=a:1=b:2&ca=${folder}/ca.pem`));
+    const { brokers } = load(
+      'prod = "file:client.properties?bootstrap=two:1&client_id=ours&connect_to=a:1=b:2&ca=ca.pem"',
+    );
+    expect(brokers['prod']).toEqual(
+      readBrokerUrl(`${SCRAM_URL.replace('one:9093', 'two:1')}&client_id=ours&connect_to=a:1=b:2&ca=${folder}/ca.pem`),
+    );
   });
 
   it("gets the file's registry, unless [registries] names one", () => {
     saved(`${SCRAM}schema.registry.url=https://theirs`);
-    const { registries } = load('a = "file:client.properties"\nb = "file:client.properties"\n[registries]\nb = "https://ours"');
+    const { registries } = load(
+      'a = "file:client.properties"\nb = "file:client.properties"\n[registries]\nb = "https://ours"',
+    );
     expect(registries).toEqual({ a: { url: 'https://theirs' }, b: { url: 'https://ours' } });
   });
 
   it('is shown to others without its secrets', () => {
     saved(`${SCRAM}ssl.truststore.location=ca.p12\nssl.truststore.password=hunter2\nssl.protocol=TLSv1.2`);
-    expect(publicBrokerUrl(load('a = "file:client.properties"').brokers['a']!)).toBe('kafkas://USER:PASSWORD@one:9093?sasl=scram-sha-512&ca=CA_FILE');
+    expect(publicBrokerUrl(load('a = "file:client.properties"').brokers['a']!)).toBe(
+      'kafkas://USER:PASSWORD@one:9093?sasl=scram-sha-512&ca=CA_FILE',
+    );
   });
 
   it('is suggested for a bare path', () => {

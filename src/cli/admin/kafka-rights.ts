@@ -59,7 +59,10 @@ export async function checkLogins(
       "The logins in kafka.logins_file weren't tried, because kafka.broker doesn't answer here.",
     );
   // As in the listener, no login shows Winnow's own certificate.
-  const trust = settings.broker.tls && { ...settings.broker.tls.rules, ca: readTlsFiles('kafka.broker', settings.broker.tls).ca };
+  const trust = settings.broker.tls && {
+    ...settings.broker.tls.rules,
+    ca: readTlsFiles('kafka.broker', settings.broker.tls).ca,
+  };
   const destination = destinationOf(address, settings.broker);
   const entries = [...table];
   let accepted = 0;

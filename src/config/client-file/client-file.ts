@@ -30,7 +30,11 @@ const SECURITY_KEY = /(^|[^a-z])(security|ssl|tls|https|sasl|o?auth|proxy)[._-]/
  * `options` are those of a broker's URL, and `bootstrap` for the addresses. They override the file. A relative path in
  * it starts from its folder. A command gives `workFolder`, which is tried first, because Kafka's tools look there.
  */
-export function readClientFile(path: string, options = new URLSearchParams(), workFolder?: string): ClientFile | SettingFault {
+export function readClientFile(
+  path: string,
+  options = new URLSearchParams(),
+  workFolder?: string,
+): ClientFile | SettingFault {
   const file = resolve(workFolder ?? '', path);
   const locate = (named: string): string =>
     resolve(workFolder !== undefined && existsSync(resolve(workFolder, named)) ? workFolder : dirname(file), named);
@@ -63,7 +67,12 @@ function trimmed(value: string): string {
 function clusterOf(entries: Entries, options: URLSearchParams, folder: string): ClientFile {
   const protocol = protocolOf(entries);
   const tls = protocol.endsWith('SSL') ? tlsOf(entries, 'ssl') : void entries.ignore(/^(enable\.)?ssl\./);
-  if (tls) entries.choice(['enable.ssl.certificate.verification'], ['true'], ", and name the brokers' authority in ssl.ca.location");
+  if (tls)
+    entries.choice(
+      ['enable.ssl.certificate.verification'],
+      ['true'],
+      ", and name the brokers' authority in ssl.ca.location",
+    );
   let sasl: UrlLogin = { options: {} };
   if (protocol.startsWith('SASL')) sasl = saslOf(entries);
   else entries.ignore(/^sasl\./);
@@ -75,14 +84,19 @@ function clusterOf(entries: Entries, options: URLSearchParams, folder: string): 
   options.delete('bootstrap');
   const needsRegion = sasl.options['sasl'] === 'aws-iam' && !regionOfMskHost(readAddress(hosts[0]!)!.host);
   const own = { client_id: entries.text('client.id'), region: needsRegion ? process.env['AWS_REGION'] : undefined };
-  const url = urlWith(`${tls ? 'kafkas' : 'kafka'}://${hosts.join()}`, { ...sasl, options: { ...sasl.options, ...own } }, options);
+  const url = urlWith(
+    `${tls ? 'kafkas' : 'kafka'}://${hosts.join()}`,
+    { ...sasl, options: { ...sasl.options, ...own } },
+    options,
+  );
   const broker = readBrokerUrl(anchorBrokerUrl(url, folder));
   if ('fault' in broker) refuse('invalid_request', inFileTerms(broker.fault));
   const { login } = broker;
   return {
     ...broker,
     ...(tls && { tls: { ...tls, ...broker.tls } }),
-    ...(sasl.tls && login?.mechanism === 'oauthbearer' && { login: { ...login, source: { ...login.source, tls: sasl.tls } } }),
+    ...(sasl.tls &&
+      login?.mechanism === 'oauthbearer' && { login: { ...login, source: { ...login.source, tls: sasl.tls } } }),
     ...(registry && { registry }),
   };
 }
@@ -91,7 +105,10 @@ function clusterOf(entries: Entries, options: URLSearchParams, folder: string): 
 function protocolOf(entries: Entries): string {
   const protocol = entries.choice(['security.protocol'], ['PLAINTEXT', 'SSL', 'SASL_PLAINTEXT', 'SASL_SSL']);
   if (protocol === undefined && entries.unread(/^(ssl|sasl)\./).length > 0)
-    refuseKey('security.protocol', 'is missing, so the settings for TLS and SASL would have no effect. Set it to SSL, SASL_SSL or SASL_PLAINTEXT');
+    refuseKey(
+      'security.protocol',
+      'is missing, so the settings for TLS and SASL would have no effect. Set it to SSL, SASL_SSL or SASL_PLAINTEXT',
+    );
   return protocol ?? 'PLAINTEXT';
 }
 

@@ -46,7 +46,8 @@ export class Entries {
     for (const key of keys) {
       this.#unread.delete(key);
       const value = this.#resolve(this.#values.get(key) ?? '', key);
-      if (/\{\{ ?[A-Z_]+ ?\}\}/.test(value)) refuseKey(key, 'still has a {{ PLACEHOLDER }}. Fill it in, or remove the line');
+      if (/\{\{ ?[A-Z_]+ ?\}\}/.test(value))
+        refuseKey(key, 'still has a {{ PLACEHOLDER }}. Fill it in, or remove the line');
       if (/\p{Surrogate}/u.test(value)) refuseKey(key, 'has half of a character. Check its \\u escapes');
       if (value !== '') values.add(value);
     }
@@ -88,7 +89,8 @@ export class Entries {
   refuseUnread(pattern: RegExp, place = ''): void {
     const [key] = this.unread(pattern);
     if (key === undefined) return;
-    const advice = ADVICE.find(([keys]) => keys.test(key))?.[1] ?? 'Check its spelling, or use a copy of the file without it';
+    const advice =
+      ADVICE.find(([keys]) => keys.test(key))?.[1] ?? 'Check its spelling, or use a copy of the file without it';
     // Any other key may be the rest of a secret whose line or quotes are broken.
     const name = /^[\w.-]{1,100}$/.test(key) ? key : 'a key with unusual characters';
     refuseKey(name + place, `is a security setting that Winnow can't honour. ${advice}`);

@@ -21,7 +21,9 @@ export function parseClientFile(bytes: Buffer, path: string): Map<string, string
 
 /** Kafka's tools read Latin-1, so a password has the same characters here as there. They know no byte order mark. */
 export function javaText(bytes: Buffer): string {
-  return /^(efbbbf|fffe|feff|00|..00)/.test(bytes.toString('hex', 0, 3)) ? unicodeText(bytes) : bytes.toString('latin1');
+  return /^(efbbbf|fffe|feff|00|..00)/.test(bytes.toString('hex', 0, 3))
+    ? unicodeText(bytes)
+    : bytes.toString('latin1');
 }
 
 export function unicodeText(bytes: Buffer): string {

@@ -27,9 +27,11 @@ export function pemOf(content: Buffer, source: KeySource, use: TlsUse): string |
   const file = shellWord('path' in source ? source.path : 'FILE');
   if (kind === undefined) {
     // A value that goes on over several lines has lost its line ends, which OpenSSL needs.
-    const pem = content.toString('latin1').replaceAll(PEM_BLOCK, (_, begin: string, body: string, end: string) =>
-      ['', begin, ...(body.replaceAll(/\s|\\n/g, '').match(/.{1,64}/g) ?? []), end, ''].join('\n'),
-    );
+    const pem = content
+      .toString('latin1')
+      .replaceAll(PEM_BLOCK, (_, begin: string, body: string, end: string) =>
+        ['', begin, ...(body.replaceAll(/\s|\\n/g, '').match(/.{1,64}/g) ?? []), end, ''].join('\n'),
+      );
     const isLocked = use === 'key' && /BEGIN ENCRYPTED|4,ENCRYPTED/.test(pem);
     if (!isLocked) return pem;
     const old = `If it is right, the cipher is too old. Use the key from: openssl pkey -provider legacy -provider default -in ${file} -aes256`;
@@ -40,12 +42,17 @@ export function pemOf(content: Buffer, source: KeySource, use: TlsUse): string |
     store = kind === 'JKS' ? readJks(content, password, keyPassword) : readPkcs12(content, password ?? '');
   } catch {
     const otherwise =
-      kind === 'JKS' ? 'the file is damaged.' : `use the PEM file from: openssl pkcs12 -in ${file} -nodes -out store.pem`;
-    return { fault: `can't be opened. Check ${setting.replace(/location$/, 'password')}. If it is right, ${otherwise}` };
+      kind === 'JKS'
+        ? 'the file is damaged.'
+        : `use the PEM file from: openssl pkcs12 -in ${file} -nodes -out store.pem`;
+    return {
+      fault: `can't be opened. Check ${setting.replace(/location$/, 'password')}. If it is right, ${otherwise}`,
+    };
   }
   if (use === 'ca') return store.trusted.join('');
   const [identity, other] = store.identities;
-  if (identity === undefined) return { fault: 'has no private key. If the server wants no certificate, remove that line.' };
+  if (identity === undefined)
+    return { fault: 'has no private key. If the server wants no certificate, remove that line.' };
   if (other !== undefined)
     return {
       fault: `has several keys. Use the store from: keytool -importkeystore -srckeystore ${file} -srcalias ALIAS -destkeystore one.p12`,
@@ -57,7 +64,9 @@ function plainKey(open: () => KeyObject, setting: string, advice = ''): string |
   try {
     return open().export({ type: 'pkcs8', format: 'pem' }) as string;
   } catch {
-    return { fault: `has a key that can't be decrypted. Check ${setting.replace(/ssl\..*/, 'ssl.key.password')}.${advice}` };
+    return {
+      fault: `has a key that can't be decrypted. Check ${setting.replace(/ssl\..*/, 'ssl.key.password')}.${advice}`,
+    };
   }
 }
 
@@ -76,7 +85,10 @@ function readPkcs12(content: Buffer, password: string): KeyStore {
       keys.push(createPrivateKey({ key, format: 'der', type: 'pkcs8' }));
     }
   }
-  return { trusted: certificates, identities: keys.map((key) => ({ chain: chainOf(key, certificates), openKey: () => key })) };
+  return {
+    trusted: certificates,
+    identities: keys.map((key) => ({ chain: chainOf(key, certificates), openKey: () => key })),
+  };
 }
 
 /** A PKCS#12 store keeps its certificates in any order, and may have unrelated ones. */

@@ -12,7 +12,9 @@ const REFERENCE = /^file:(?:\/\/)?([^?]*)/;
 export function readBrokerEntry(text: string): RemoteSettings | ClientFile | SettingFault {
   const [reference, written] = REFERENCE.exec(text) ?? [];
   if (reference === undefined)
-    return /^[^:]*\.(properties|conf|config)$/.test(text) ? { fault: "write file: before the path of a client's file" } : readRemoteUrl(text);
+    return /^[^:]*\.(properties|conf|config)$/.test(text)
+      ? { fault: "write file: before the path of a client's file" }
+      : readRemoteUrl(text);
   const path = written!.replace(/^~(?=[/\\])/, homedir);
   if (!isAbsolute(path)) return { fault: 'expected an absolute path after file:' };
   return readClientFile(path, new URLSearchParams(text.slice(reference.length)));

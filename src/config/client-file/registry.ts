@@ -12,7 +12,8 @@ export function registryOf(entries: Entries, sasl: UrlLogin): RegistrySettings |
   const [url] = entries.list(URL_KEY);
   if (url === undefined) return undefined;
   const [basic, bearer] = [basicLogin(entries, sasl), bearerLogin(entries, sasl)];
-  if (basic && bearer) refuseKey('basic.auth.credentials.source', "can't be combined with bearer.auth. Remove one of them");
+  if (basic && bearer)
+    refuseKey('basic.auth.credentials.source', "can't be combined with bearer.auth. Remove one of them");
   const registry = readRegistry(urlWith(url, basic ?? bearer ?? { options: {} }), '')!;
   if ('fault' in registry) refuseKey(URL_KEY, `can't be used: ${registry.fault}`);
   const tls = tlsOf(entries, 'schema.registry.ssl');

@@ -34,7 +34,8 @@ const TOKEN_HANDLERS = [
 const RETRIEVERS = ['Default', 'ClientCredentials', 'File'].map((kind) => `${KAFKA}.oauthbearer.${kind}JwtRetriever`);
 
 /** Timing, what only Kerberos reads, and how a client looks into its own token. */
-const TUNING = /^sasl\.(login\.(refresh|retry|connect|read)\.|kerberos\.|oauthbearer\.(\w+\.claim\.name|header\.urlencode)$)/;
+const TUNING =
+  /^sasl\.(login\.(refresh|retry|connect|read)\.|kerberos\.|oauthbearer\.(\w+\.claim\.name|header\.urlencode)$)/;
 const JAAS_TUNING =
   /^(serviceName|debug|user_.*|aws(DebugCreds|Max\w+)|oauth\.(.*\.seconds|http\..*|.*username\.(claim|prefix)|access\.token\.is\.jwt|enable\.metrics|config\.id|include\.accept\.header))$/;
 
@@ -42,12 +43,18 @@ export function saslOf(entries: Entries): UrlLogin {
   const noKerberos = '. Winnow has no Kerberos';
   const mechanism =
     entries.choice(['sasl.mechanism', 'sasl.mechanisms'], Object.keys(MODULES), noKerberos) ??
-    refuseKey('sasl.mechanism', `is missing, which means GSSAPI${noKerberos}. Set it to ${Object.keys(MODULES).join(' or ')}`);
+    refuseKey(
+      'sasl.mechanism',
+      `is missing, which means GSSAPI${noKerberos}. Set it to ${Object.keys(MODULES).join(' or ')}`,
+    );
   const line = entries.text('sasl.jaas.config');
   const entry = line === undefined ? undefined : parseJaas(line);
   // Flink and Spark put a prefix before the names of Kafka's classes.
   if (entry && !MODULES[mechanism]!.some((module) => entry.module.endsWith(module)))
-    refuseKey('sasl.jaas.config', `has a login module that Winnow can't honour. For ${mechanism}, use ${MODULES[mechanism]!.join(' or ')}`);
+    refuseKey(
+      'sasl.jaas.config',
+      `has a login module that Winnow can't honour. For ${mechanism}, use ${MODULES[mechanism]!.join(' or ')}`,
+    );
   const jaas = new Entries(entry?.options ?? new Map(), entries.locate);
   const login = loginOf(mechanism, entries, jaas);
   entries.ignore(TUNING);
@@ -59,7 +66,11 @@ export function saslOf(entries: Entries): UrlLogin {
 function loginOf(mechanism: string, entries: Entries, jaas: Entries): UrlLogin {
   if (mechanism === 'AWS_MSK_IAM') return iamLogin(entries, jaas);
   if (mechanism === 'OAUTHBEARER') {
-    const handler = entries.choice(['sasl.login.callback.handler.class'], TOKEN_HANDLERS, ', since it runs no Java classes');
+    const handler = entries.choice(
+      ['sasl.login.callback.handler.class'],
+      TOKEN_HANDLERS,
+      ', since it runs no Java classes',
+    );
     return handler === IAM_HANDLER ? iamLogin(entries, jaas) : tokenLogin(entries, jaas);
   }
   if (jaas.text('tokenauth')?.toLowerCase() === 'true')
@@ -92,7 +103,9 @@ function tokenLogin(entries: Entries, jaas: Entries): UrlLogin {
   ];
   const common = { sasl: 'oauthbearer', extensions: extensions.length > 0 ? extensions.join() : undefined };
   const url = either(jaas.text('oauth.token.endpoint.uri'), entries.text(`${oauth}.token.endpoint.url`));
-  const file = url?.startsWith('file:') ? entries.locate(url.replace(/^file:(\/\/)?/, '')) : jaas.path('oauth.access.token.location');
+  const file = url?.startsWith('file:')
+    ? entries.locate(url.replace(/^file:(\/\/)?/, ''))
+    : jaas.path('oauth.access.token.location');
   if (file !== undefined) return { options: { ...common, token_file: file } };
   const credential = (name: string, inJaas: string): string | undefined =>
     either(entries.text(`${oauth}.client.credentials.${name}`, `${oauth}.${name}`), jaas.text(inJaas, `oauth.${name}`));
@@ -110,7 +123,10 @@ function tokenLogin(entries: Entries, jaas: Entries): UrlLogin {
   // Another way to get a token is the likelier cause.
   jaas.refuseUnread(/token$|refresh|grant|assertion|unsecured/, ' in sasl.jaas.config');
   entries.refuseUnread(/^sasl\.oauthbearer\.(assertion|config)/);
-  return refuseKey('OAUTHBEARER', `needs ${oauth}.token.endpoint.url, and clientId and clientSecret in sasl.jaas.config`);
+  return refuseKey(
+    'OAUTHBEARER',
+    `needs ${oauth}.token.endpoint.url, and clientId and clientSecret in sasl.jaas.config`,
+  );
 }
 
 /** Unlike `??`, it has both settings read, so the one that loses isn't refused. */
@@ -121,8 +137,10 @@ function either(first: string | undefined, second: string | undefined): string |
 /** `address` is a URL without a query. */
 export function urlWith(address: string, { user, password, options }: UrlLogin, more = new URLSearchParams()): string {
   const query = new URLSearchParams(more);
-  for (const [name, value] of Object.entries(options)) if (value !== undefined && !more.has(name)) query.set(name, value);
+  for (const [name, value] of Object.entries(options))
+    if (value !== undefined && !more.has(name)) query.set(name, value);
   const secret = password === undefined ? '' : `:${encodeURIComponent(password)}`;
-  const url = user === undefined ? address : address.replace(/:\/\/([^/]*@)?/, `://${encodeURIComponent(user)}${secret}@`);
+  const url =
+    user === undefined ? address : address.replace(/:\/\/([^/]*@)?/, `://${encodeURIComponent(user)}${secret}@`);
   return query.size === 0 ? url : `${url}?${query.toString()}`;
 }

@@ -22,17 +22,24 @@ export function tlsOf(entries: Entries, ssl: string): TlsSettings {
     const convert = `keytool -importkeystore -srckeystore ${path} -destkeystore ${store}.p12 -deststoretype PKCS12`;
     entries.choice([`${ssl}.${store}.type`], ['JKS', 'PKCS12', 'PEM'], `. To convert a store: ${convert}`);
   }
-  for (const manager of ['trustmanager', 'keymanager']) entries.choice([`${ssl}.${manager}.algorithm`], ['PKIX', 'SunX509']);
+  for (const manager of ['trustmanager', 'keymanager'])
+    entries.choice([`${ssl}.${manager}.algorithm`], ['PKIX', 'SunX509']);
   // librdkafka's word for the system's authorities.
   const isDefault = entries.text(`${ssl}.ca.location`) === 'probe';
-  const ca = source(['truststore.location', ...(isDefault ? [] : ['ca.location'])], ['truststore.certificates', 'ca.pem']);
+  const ca = source(
+    ['truststore.location', ...(isDefault ? [] : ['ca.location'])],
+    ['truststore.certificates', 'ca.pem'],
+  );
   if (ca && 'path' in ca && existsSync(ca.path) && statSync(ca.path).isDirectory())
     refuseKey(ca.setting, `is a folder. Name the file from: cat ${shellWord(ca.path)}/*.[0-9] > ca.pem`);
   const cert = source(['keystore.location', 'certificate.location'], ['keystore.certificate.chain', 'certificate.pem']);
   const key = source(['keystore.location', 'key.location'], ['keystore.key', 'key.pem']);
   if (cert && !key) refuseKey(cert.setting, `needs its key, in ${ssl}.keystore.key or ${ssl}.key.location`);
   if (key && !cert)
-    refuseKey(key.setting, `needs its certificate, in ${ssl}.keystore.certificate.chain or ${ssl}.certificate.location`);
+    refuseKey(
+      key.setting,
+      `needs its certificate, in ${ssl}.keystore.certificate.chain or ${ssl}.certificate.location`,
+    );
   const trust = { password: entries.text(`${ssl}.truststore.password`) };
   const own = { password: entries.text(`${ssl}.keystore.password`), keyPassword: entries.text(`${ssl}.key.password`) };
   const rules = rulesOf(entries, ssl);

@@ -28,28 +28,41 @@ afterAll(async () => {
 });
 
 function save(name: string, ...lines: string[]): void {
-  const start = [`bootstrap.servers=${scene.broker.secure!.address}`, 'security.protocol=SASL_SSL', 'sasl.mechanism=SCRAM-SHA-512'];
+  const start = [
+    `bootstrap.servers=${scene.broker.secure!.address}`,
+    'security.protocol=SASL_SSL',
+    'sasl.mechanism=SCRAM-SHA-512',
+  ];
   writeFileSync(join(folder, name), [...start, ...lines, ''].join('\r\n'));
 }
 
 async function expectFound(file: string): Promise<void> {
-  const { code, out, error } = await winnow(['grep', 'level == "alarm"', topic.name, '--command-config', file], '', folder);
+  const { code, out, error } = await winnow(
+    ['grep', 'level == "alarm"', topic.name, '--command-config', file],
+    '',
+    folder,
+  );
   expect([code, out.trimEnd().split('\n').length], error).toEqual([0, 2]);
 }
 
-it.each(['JKS', 'PKCS12'])('searches with a client.properties for SCRAM over TLS with a %s truststore', async (type) => {
-  const { address, ca } = scene.broker.secure!;
-  run(`keytool -importcert -noprompt -file ${ca} -keystore ca.${type} -storetype ${type} -storepass changeit`);
-  save(
-    'client.properties',
-    `ssl.truststore.location=ca.${type}`,
-    'ssl.truststore.password=changeit',
-    'sasl.jaas.config=org.apache.kafka.common.security.scram.ScramLoginModule required \\',
-    String.raw`  username="me" password="a\\\\t\\"b @/%";`,
-  );
-  expect(run(`./kafka-topics --bootstrap-server ${address} --command-config client.properties --list`)).toContain(topic.name);
-  await expectFound('client.properties');
-});
+it.each(['JKS', 'PKCS12'])(
+  'searches with a client.properties for SCRAM over TLS with a %s truststore',
+  async (type) => {
+    const { address, ca } = scene.broker.secure!;
+    run(`keytool -importcert -noprompt -file ${ca} -keystore ca.${type} -storetype ${type} -storepass changeit`);
+    save(
+      'client.properties',
+      `ssl.truststore.location=ca.${type}`,
+      'ssl.truststore.password=changeit',
+      'sasl.jaas.config=org.apache.kafka.common.security.scram.ScramLoginModule required \\',
+      String.raw`  username="me" password="a\\\\t\\"b @/%";`,
+    );
+    expect(run(`./kafka-topics --bootstrap-server ${address} --command-config client.properties --list`)).toContain(
+      topic.name,
+    );
+    await expectFound('client.properties');
+  },
+);
 
 it("searches with kcat's file", async () => {
   save('kcat.conf', `ssl.ca.location=${scene.broker.secure!.ca}`, 'sasl.username=me', `sasl.password=${PASSWORD}`);

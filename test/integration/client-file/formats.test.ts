@@ -31,16 +31,30 @@ async function compare(kind: string, inputs: readonly string[], parse: (input: s
 it('reads and refuses the same files as java.util.Properties', async () => {
   const pieces = [...'\\\\\n\n\r \t\f\v=:#!abnt0"ä\u0085\u2028', '\r\n', '\\\n', '\\\r\n', '\\u00e4', '\\u003D', 'u00'];
   const inputs = fc.sample(textOf(pieces, 24), 20_000);
-  const results = await compare('properties', inputs, (input) => parseClientFile(Buffer.from(input), 'client.properties'));
+  const results = await compare('properties', inputs, (input) =>
+    parseClientFile(Buffer.from(input), 'client.properties'),
+  );
   for (const { input, ours, theirs } of results) expect({ input, read: ours }).toEqual({ input, read: theirs });
 });
 
 it('gets the same options from every JAAS line that Kafka takes', async () => {
   const quoted = fc.tuple(fc.constantFrom('"', "'"), textOf([...'\\\\"\'anv0378 ;=/*#ä€\t\n'], 6));
-  const value = fc.oneof(quoted.map(([quote, inside]) => quote + inside + quote), textOf([...'aZ09-_$.*ä€@/'], 4));
+  const value = fc.oneof(
+    quoted.map(([quote, inside]) => quote + inside + quote),
+    textOf([...'aZ09-_$.*ä€@/'], 4),
+  );
   const gap = fc.constantFrom(' ', ' ', '', '\t', '\n', ' /* a="b" */ ', ' // c\n');
-  const option = fc.tuple(gap, fc.constantFrom('username', 'oauth.client.id', '"a b"'), gap, fc.constant('='), gap, value);
-  const lines = fc.array(option, { minLength: 1, maxLength: 2 }).map((all) => `a.Module Required ${all.flat().join('')};`);
+  const option = fc.tuple(
+    gap,
+    fc.constantFrom('username', 'oauth.client.id', '"a b"'),
+    gap,
+    fc.constant('='),
+    gap,
+    value,
+  );
+  const lines = fc
+    .array(option, { minLength: 1, maxLength: 2 })
+    .map((all) => `a.Module Required ${all.flat().join('')};`);
   const results = await compare('jaas', fc.sample(lines, 10_000), (input) => parseJaas(input).options);
   const taken = results.filter(({ theirs }) => theirs !== null);
   expect(taken.length).toBeGreaterThan(3000);

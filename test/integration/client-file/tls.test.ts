@@ -30,7 +30,9 @@ const server = createServer(
   { cert: content('server.crt'), key: content('server.key'), ca: content('root.crt'), requestCert: true },
   (request, reply) => {
     const socket = request.socket as TLSSocket;
-    reply.end(JSON.stringify({ access_token: `${String(socket.getPeerCertificate().subject.CN)}/${socket.getProtocol()}` }));
+    reply.end(
+      JSON.stringify({ access_token: `${String(socket.getPeerCertificate().subject.CN)}/${socket.getProtocol()}` }),
+    );
   },
 );
 let port: number;
@@ -42,9 +44,14 @@ const OWN = keystore('me.p12');
 beforeAll(async () => {
   await once(server.listen(0, '127.0.0.1'), 'listening');
   ({ port } = server.address() as AddressInfo);
-  const [pkcs12, keytool] = ['openssl pkcs12 -export -passout pass:hunter2', 'keytool -J-XX:TieredStopAtLevel=1 -noprompt'];
+  const [pkcs12, keytool] = [
+    'openssl pkcs12 -export -passout pass:hunter2',
+    'keytool -J-XX:TieredStopAtLevel=1 -noprompt',
+  ];
   run('cat me.crt middle.crt > chain.crt && cat root.crt server.crt middle.crt > others.crt');
-  run('openssl req -x509 -nodes -newkey rsa:2048 -subj /CN=me -CA root.crt -CAkey root.key -keyout rsa.key -out rsa.crt');
+  run(
+    'openssl req -x509 -nodes -newkey rsa:2048 -subj /CN=me -CA root.crt -CAkey root.key -keyout rsa.key -out rsa.crt',
+  );
   run('openssl pkey -in me.key -aes256 -passout pass:hunter3 -out locked.key && cat locked.key chain.crt > locked.pem');
   run('openssl pkey -in rsa.key -traditional -des3 -passout pass:hunter3 -out old.key');
   run(`${pkcs12} -in me.pem -certfile others.crt -name me -out me.p12`);
@@ -81,9 +88,28 @@ it.each<[string, () => string[]]>([
   ['PKCS#12 stores', () => ['ssl.truststore.location=ca.p12', 'ssl.truststore.password=hunter2', ...OWN]],
   ['PKCS#12 with RSA and the ciphers of Java 8', () => [TRUST, ...keystore('old.p12')]],
   ['JKS stores', () => ['ssl.truststore.location=ca.jks', ...keystore('me.jks'), 'ssl.key.password=hunter3']],
-  ['a PEM store', () => [TRUST, 'ssl.keystore.type=PEM', 'ssl.keystore.location=locked.pem', 'ssl.key.password=hunter3']],
-  ['inline PEM', () => [`ssl.truststore.certificates=${inline('root.crt')}`, `ssl.keystore.certificate.chain=${inline('chain.crt')}`, `ssl.keystore.key=${inline('locked.key')}`, 'ssl.key.password=hunter3']],
-  ["kcat's files", () => ['ssl.ca.location=root.crt', 'ssl.certificate.location=rsa.crt', 'ssl.key.location=old.key', 'ssl.key.password=hunter3']],
+  [
+    'a PEM store',
+    () => [TRUST, 'ssl.keystore.type=PEM', 'ssl.keystore.location=locked.pem', 'ssl.key.password=hunter3'],
+  ],
+  [
+    'inline PEM',
+    () => [
+      `ssl.truststore.certificates=${inline('root.crt')}`,
+      `ssl.keystore.certificate.chain=${inline('chain.crt')}`,
+      `ssl.keystore.key=${inline('locked.key')}`,
+      'ssl.key.password=hunter3',
+    ],
+  ],
+  [
+    "kcat's files",
+    () => [
+      'ssl.ca.location=root.crt',
+      'ssl.certificate.location=rsa.crt',
+      'ssl.key.location=old.key',
+      'ssl.key.password=hunter3',
+    ],
+  ],
 ])('connects with %s', async (_, lines) => {
   expect(await visit(lines())).toContain('me/TLSv1.3');
 });
@@ -120,7 +146,7 @@ it("checks the host's name unless the file says not to, and always the issuer", 
   await expect(visit([...OWN, off])).rejects.toMatchObject({ code: 'SELF_SIGNED_CERT_IN_CHAIN' });
 });
 
-it("gives a registry its own stores, and lends no unchecked connection to another", async () => {
+it('gives a registry its own stores, and lends no unchecked connection to another', async () => {
   const ask = async (...more: string[]): Promise<string> => {
     const lines = [`url=https://127.0.0.1:${port}`, TRUST, ...OWN, ...more];
     const { url, tls } = read(lines.map((line) => `schema.registry.${line}`)).registry!;
@@ -132,7 +158,13 @@ it("gives a registry its own stores, and lends no unchecked connection to anothe
 });
 
 it('gives a token endpoint the stores of the JAAS line', async () => {
-  const options = ['client.id=me', 'client.secret=hunter2', `token.endpoint.uri="https://localhost:${port}"`, TRUST, ...OWN];
+  const options = [
+    'client.id=me',
+    'client.secret=hunter2',
+    `token.endpoint.uri="https://localhost:${port}"`,
+    TRUST,
+    ...OWN,
+  ];
   const module = 'org.apache.kafka.common.security.oauthbearer.OAuthBearerLoginModule';
   const jaas = `sasl.jaas.config=${module} required oauth.${options.join(' oauth.')};`;
   const { login } = read(['security.protocol=SASL_SSL', 'sasl.mechanism=OAUTHBEARER', jaas]);
@@ -144,5 +176,9 @@ it('follows a store that is renewed, and reports its certificates', async () => 
   const files = followedTls('prod', read(keystore('renewed.p12')).tls!);
   copyFileSync(join(folder, 'me.p12'), join(folder, 'renewed.p12'));
   await files.check();
-  expect(certificatesIn(files.pemFiles[0]!.content).map((one) => one?.subject)).toEqual(['CN=me', 'CN=middle', 'CN=root']);
+  expect(certificatesIn(files.pemFiles[0]!.content).map((one) => one?.subject)).toEqual([
+    'CN=me',
+    'CN=middle',
+    'CN=root',
+  ]);
 });
