@@ -16,7 +16,7 @@ import { isAbsolute } from 'node:path';
 import { isLoopback } from '../core/loopback.js';
 import { readRegion, REGION_RULE, regionOfMskHost } from './aws-region.js';
 import { absolutePath, type SettingFault } from './setting.js';
-import type { TlsSettings } from './tls-settings.js';
+import { TLS_USES, type TlsSettings } from './tls-settings.js';
 
 export const SASL_MECHANISMS = ['plain', 'scram-sha-256', 'scram-sha-512', 'oauthbearer', 'aws-iam'] as const;
 
@@ -97,13 +97,12 @@ export const ENCODING_ADVICE = ' (percent-encode the user and the password: / is
 const URL_PATTERN = /^([a-z]+):\/\/(?:([^@/?]*)@)?([^@/?]+)\/?(?:\?(.*))?$/;
 const ADDRESS_PATTERN = /^(\[[0-9a-fA-F:.]+\]|[^:[\]\s]+)(?::([0-9]{1,5}))?$/;
 const PORT = 9092;
-export const TLS_FILES = ['ca', 'cert', 'key'];
 /** The options that name a file. */
-const FILE_OPTIONS: readonly string[] = [...TLS_FILES, 'token_file', 'assertion_file'];
+const FILE_OPTIONS: readonly string[] = [...TLS_USES, 'token_file', 'assertion_file'];
 const FORM_OPTIONS = ['scope', 'audience'];
 export const TOKEN_SOURCE_OPTIONS = ['token_url', 'token_file', 'assertion_file', ...FORM_OPTIONS];
 const TOKEN_OPTIONS = [...TOKEN_SOURCE_OPTIONS, 'extensions'];
-const OPTIONS = ['sasl', ...TLS_FILES, ...TOKEN_OPTIONS, 'region', 'client_id', 'connect_to'];
+const OPTIONS = ['sasl', ...TLS_USES, ...TOKEN_OPTIONS, 'region', 'client_id', 'connect_to'];
 /** Every request carries the id. This is room enough for the zone and other hints that some brokers take from it. */
 const CLIENT_ID_CHARS_MAX = 1024;
 /** RFC 7628 allows only letters in a name, and `auth` is the token's. */
@@ -222,7 +221,7 @@ function readConnectTo(options: URLSearchParams): Detour[] | SettingFault {
 }
 
 function readTls(scheme: string, isTls: boolean, options: URLSearchParams): BrokerSettings['tls'] | SettingFault {
-  const given = TLS_FILES.filter((name) => options.has(name));
+  const given = TLS_USES.filter((name) => options.has(name));
   if (!isTls)
     return given.length === 0
       ? undefined

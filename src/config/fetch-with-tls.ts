@@ -21,7 +21,8 @@ export async function fetchWithTls(
   { body, ...options }: HttpRequest & { readonly signal: AbortSignal },
   tls: TlsOptions | undefined,
 ): Promise<HttpReply> {
-  if (tls === undefined) return fetch(url, { ...options, body: body ?? null, redirect: 'manual' });
+  if (tls === undefined || url.startsWith('http:'))
+    return fetch(url, { ...options, body: body ?? null, redirect: 'manual' });
   const { request } = await import('node:https');
   // The pool doesn't tell connections apart by this check, so one that skips it stays out.
   const anyHost = tls.acceptsAnyHost && { checkServerIdentity: () => undefined, agent: false };

@@ -9,13 +9,14 @@
  */
 import { type BrokerAddress, readAddress, readUser, splitUrl } from './broker-url.js';
 import type { SettingFault } from './setting.js';
+import type { TlsSettings } from './tls-settings.js';
 
 export interface IggySettings {
   readonly address: BrokerAddress;
   /** Other nodes of the same cluster, for when the first is down. */
   readonly spares?: readonly BrokerAddress[];
   /** `ca` is the path of a PEM file, for a server that the system doesn't trust. */
-  readonly tls?: { readonly ca?: string };
+  readonly tls?: TlsSettings;
   /** A token is a personal access token. */
   readonly login:
     | { readonly user: string; readonly password: string }

@@ -16,10 +16,14 @@ export function readRegistries(settings: Settings, faults: string[]): Settings['
     const advice = names.size === 0 ? 'add one, or use schemas.registry_url' : `use one of ${[...names].join(', ')}`;
     faults.push(`registries.${name}: no broker or store has this name, so ${advice}`);
   }
+  for (const [name, broker] of Object.entries(brokers))
+    if ('registry' in broker && !Object.hasOwn(registries, name)) registries[name] = broker.registry;
   if (Object.hasOwn(brokers, kafka.broker) && !Object.hasOwn(brokers, kafka.stream)) {
-    const [name, other] = [kafka.stream, kafka.broker].filter((one) => Object.hasOwn(registries, one));
+    const [name = kafka.broker, other] = [kafka.stream, kafka.broker].filter((one) =>
+      Object.hasOwn(settings.registries, one),
+    );
     if (other !== undefined) faults.push(`registries.${name}: the same cluster has registries.${other}, so remove one`);
-    else if (name !== undefined) registries[kafka.stream] = registries[kafka.broker] = registries[name]!;
+    else if (Object.hasOwn(registries, name)) registries[kafka.stream] = registries[kafka.broker] = registries[name]!;
   }
   return registries;
 }

@@ -11,13 +11,13 @@ import {
   type BrokerSettings,
   readOptions,
   readTokenSource,
-  TLS_FILES,
   TOKEN_SOURCE_OPTIONS,
   type TokenLogin,
 } from './broker-url.js';
 import { type GlueSettings, readGlueUrl } from './glue-url.js';
 import { readSecretFile } from './secret-file.js';
 import type { SettingFault } from './setting.js';
+import { TLS_USES } from './tls-settings.js';
 
 export interface RegistrySettings {
   /** Without credentials, options and a slash at the end. */
@@ -37,7 +37,7 @@ export interface RegistrySettings {
 
 type Credentials = Pick<RegistrySettings, 'authorization' | 'tokenSource'>;
 
-const OPTIONS = [...TLS_FILES, 'token', ...TOKEN_SOURCE_OPTIONS, 'cluster', 'identity_pool'];
+const OPTIONS = [...TLS_USES, 'token', ...TOKEN_SOURCE_OPTIONS, 'cluster', 'identity_pool'];
 const VISIBLE_ASCII = /^[!-~]*$/;
 
 /** Reads the token's file again. While that has no token, as when it is being replaced, the first token counts. */

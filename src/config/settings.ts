@@ -34,11 +34,11 @@ import {
 } from '../core/limits/service-limits.js';
 import { readAllowedHosts } from './allowed-hosts.js';
 import { anchorBrokerUrl } from './broker-url.js';
+import { anchorBrokerEntry, readBrokerEntry } from './client-file/reference.js';
 import { type GrantPattern, readPattern } from '../core/access/grant-pattern.js';
 import { API_KEYS_MAX, readApiKeys } from './grant.js';
 import { GROUPS_MAX, readGroupGrants } from './group-grants.js';
 import { readRegistry } from './registry-url.js';
-import { readRemoteUrl } from './remote-url.js';
 import {
   choice,
   duration,
@@ -522,10 +522,12 @@ export const NAMED_SECTIONS = {
   brokers: {
     noun: 'broker',
     max: NAMED_ENTRIES_MAX,
-    read: (given: unknown) => readRemoteUrl(typeof given === 'string' ? given : ''),
-    anchor: anchorBrokerUrl,
+    read: (given: unknown) => readBrokerEntry(typeof given === 'string' ? given : ''),
+    anchor: anchorBrokerEntry,
     isSecret: true,
-    doc: 'The URL of a [Kafka cluster or an Iggy server](reference/configuration.md#brokers) that scans may read.',
+    doc:
+      'The URL of a [Kafka cluster or an Iggy server](reference/configuration.md#brokers) that scans may read, ' +
+      'or `file:` and the path of a `client.properties`.',
     example: 'main = "kafka://localhost:9092"',
   },
   registries: {

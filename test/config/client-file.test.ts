@@ -157,7 +157,7 @@ describe("a client's file", () => {
     ['awsRoleArn', iam('awsRoleArn=hunter2')],
     ['AWS_PROFILE', iam('awsProfileName=hunter2')],
     ['oauth.refresh.token', oauth('oauth.refresh.token=hunter2')],
-    ["with SASL_SSL, the token endpoint's URL must start with https", OAUTH.replace('https:', 'http:')],
+    ["the token endpoint's URL must start with https", OAUTH.replace('https:', 'http:')],
     ['set security.protocol', `${iam('')}bootstrap.servers=${MSK_HOST}\nsecurity.protocol=SASL_PLAINTEXT`],
     ['config.providers.p.class', provided('Vault', 'word')],
     ["${p:NOT_SET}, which isn't set", provided('EnvVar', 'NOT_SET')],
@@ -200,6 +200,13 @@ describe('an entry of [brokers] with file:', () => {
       'a = "file:client.properties"\nb = "file:client.properties"\n[registries]\nb = "https://ours"',
     );
     expect(registries).toEqual({ a: { url: 'https://theirs' }, b: { url: 'https://ours' } });
+  });
+
+  it("shares its registry with the listener's stream", () => {
+    saved(`${SCRAM}schema.registry.url=https://theirs`);
+    const toml = 'a = "file:client.properties"\n[kafka]\nlisten = "127.0.0.1:9192"\nbroker = "a"\n';
+    expect(load(toml).registries['kafka']).toEqual({ url: 'https://theirs' });
+    expect(load(`${toml}[registries]\nkafka = "https://ours"`).registries['a']).toEqual({ url: 'https://ours' });
   });
 
   it('is shown to others without its secrets', () => {

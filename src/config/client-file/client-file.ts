@@ -126,7 +126,6 @@ function hostsOf(entries: Entries, given: string | null): string[] {
 function inFileTerms(fault: string): string {
   return fault
     .replace('start the URL with kafkas://', 'set security.protocol to SASL_SSL or SSL')
-    .replace('with kafkas://', 'with SASL_SSL')
     .replace(/add region=.*/, 'set AWS_REGION')
     .replace('sasl=aws-iam', 'IAM')
     .replace('token_url must', "the token endpoint's URL must")

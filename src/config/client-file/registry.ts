@@ -17,7 +17,12 @@ export function registryOf(entries: Entries, sasl: UrlLogin): RegistrySettings |
   const registry = readRegistry(urlWith(url, basic ?? bearer ?? { options: {} }), '')!;
   if ('fault' in registry) refuseKey(URL_KEY, `can't be used: ${registry.fault}`);
   const tls = tlsOf(entries, 'schema.registry.ssl');
-  return url.startsWith('https:') && Object.keys(tls).length > 0 ? { ...registry, tls } : registry;
+  const { tokenSource } = registry;
+  return {
+    ...registry,
+    ...(Object.keys(tls).length > 0 && url.startsWith('https:') && { tls }),
+    ...(bearer?.tls && tokenSource && { tokenSource: { ...tokenSource, tls: bearer.tls } }),
+  };
 }
 
 function basicLogin(entries: Entries, sasl: UrlLogin): UrlLogin | undefined {
@@ -47,6 +52,7 @@ function bearerLogin(entries: Entries, sasl: UrlLogin): UrlLogin | undefined {
   const from = source === 'SASL_OAUTHBEARER_INHERIT' && sasl.options['sasl'] === 'oauthbearer' ? sasl : undefined;
   target.identity_pool ??= /(?:^|,)identityPoolId=([^,]+)/.exec(from?.options['extensions'] ?? '')?.[1];
   return {
+    ...(from?.tls && { tls: from.tls }),
     user: text('client.id') ?? from?.user ?? required('client.id'),
     password: text('client.secret') ?? from?.password ?? required('client.secret'),
     options: {

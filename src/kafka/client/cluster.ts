@@ -61,6 +61,8 @@ export class Cluster extends Retries {
       readLoginFile(`Broker ${name}`, login.source.file);
     if (login?.mechanism === 'oauthbearer' && 'assertionFile' in login.source)
       readLoginFile(`Broker ${name}`, login.source.assertionFile);
+    if (login?.mechanism === 'oauthbearer' && 'tls' in login.source && login.source.tls)
+      followedTls(`Broker ${name}`, login.source.tls);
     this.options = { login, clientId, answerMsMax };
     this.tls = tls && followedTls(`Broker ${name}`, tls);
   }

@@ -25,8 +25,9 @@ export interface BrokerConnectionOptions extends SocketOptions {
 }
 
 export const BROKER_TLS_ADVICE: TlsAdvice = {
-  trust: "Add ca=FILE with its issuer's certificate to the URL",
-  identify: "Give cert=FILE&key=FILE in the URL, with a valid certificate from an issuer in the broker's truststore",
+  trust: "Add ca=FILE with its issuer's certificate to the URL, or add that to a client file's truststore",
+  identify:
+    "Give cert=FILE&key=FILE in the URL or a keystore in a client file, with a valid certificate from an issuer in the broker's truststore",
   plain: 'write kafka:// instead of kafkas://',
   rename: "Use a host name that the certificate lists, in the URL and in the broker's advertised.listeners",
 };
@@ -125,7 +126,10 @@ export class BrokerConnection extends ReplySocket {
     const length = header.readInt32BE();
     if (length >= REPLY_BYTES_MIN && length <= BROKER_REPLY_BYTES_MAX) return length;
     return header.readUInt16BE() === TLS_ALERT
-      ? new BrokerFault('speaks TLS: write kafkas:// instead of kafka://', true)
+      ? new BrokerFault(
+          "speaks TLS: write kafkas:// instead of kafka://, or change a client file's security.protocol",
+          true,
+        )
       : new BrokerFault(`sent an unexpected reply of ${length} bytes. Check that this is the port of a Kafka broker`);
   }
 

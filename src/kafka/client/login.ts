@@ -26,7 +26,10 @@ export interface LoginAdvice {
 
 /** MSK limits new logins per second, and refuses the others as if their keys were wrong. */
 const MSK_IS_BUSY = 'Too many connects';
-const URL_ADVICE: LoginAdvice = { password: "Check both in the broker's URL", noSasl: 'remove the login from the URL' };
+const URL_ADVICE: LoginAdvice = {
+  password: "Check both in the broker's URL or client file",
+  noSasl: 'remove the login from the URL or client file',
+};
 
 /** Gets a token if one is needed, so that no connection waits for it. Throws a {@link BrokerFault}. */
 export async function prepareLogin(login: Login, advice = URL_ADVICE): Promise<LogIn> {

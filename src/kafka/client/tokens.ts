@@ -31,6 +31,12 @@ const ASSERTION_TYPE = 'urn:ietf:params:oauth:client-assertion-type:jwt-bearer';
 const CHECK_SECRET = 'Check CLIENT_ID:SECRET in the URL';
 const CHECK_ASSERTION =
   'Check CLIENT_ID in the URL, and the expiry, issuer, subject and audience of the assertion in assertion_file';
+/** Only a client's file gives an endpoint TLS settings of its own. */
+const OWN_TLS_ADVICE = {
+  ...HTTPS_ADVICE,
+  trust: "Add its issuer's certificate to the endpoint's truststore in the client file",
+  identify: "Check the endpoint's keystore in the client file",
+};
 
 export interface BearerToken {
   readonly text: string;
@@ -144,7 +150,7 @@ async function post(endpoint: TokenEndpoint): Promise<[number, Record<string, un
   } catch (thrown) {
     if (thrown instanceof SyntaxError) return [status, {}];
     if (signal.aborted) throw endpointFault(`doesn't answer within ${TOKEN_ANSWER_MS_MAX} ms`, false);
-    const trouble = tlsTrouble(thrown, HTTPS_ADVICE);
+    const trouble = tlsTrouble(thrown, tls ? OWN_TLS_ADVICE : HTTPS_ADVICE);
     const { code = 'network error' } = ((thrown as Error).cause ?? thrown) as NodeJS.ErrnoException;
     throw endpointFault(trouble?.text ?? `can't be reached (${code})`, trouble?.isFinal ?? false);
   }

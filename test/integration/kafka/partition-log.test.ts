@@ -161,7 +161,7 @@ describe('a login', () => {
       const refused = topicSeenBy(url('mallory', 'hunter2', sasl));
       await expect(refused).rejects.toMatchObject({
         code: 'unavailable',
-        message: `Broker main (${broker.secure!.address}) refuses the user mallory or the password. Check both in the broker's URL. The broker says: "${reason}".`,
+        message: `Broker main (${broker.secure!.address}) refuses the user mallory or the password. Check both in the broker's URL or client file. The broker says: "${reason}".`,
       });
     }
   });
