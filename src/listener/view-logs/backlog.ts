@@ -2,7 +2,8 @@
  * Fetches for the readers that are behind, at one broker and for one isolation level. The broker is asked for the next
  * offset that each log lacks, and waits only for remote storage (`kafka/client/fetch-pace.ts`).
  *
- * For example, A reads at 40 and B at 9,000. Their log is asked for at 40 and at 9,000 in turns.
+ * For example, A reads at 40 and B at 9,000. Their log is asked for at 40 and at 9,000 in turns. If B is
+ * only a few fetches ahead, A gets longer turns, so that they meet and share all further fetches.
  *
  * Invariants:
  * - Nothing is fetched that no reader has lately asked for.
@@ -14,13 +15,16 @@ import type { Base } from './base.js';
 import type { BatchMemory } from './batch-memory.js';
 import type { Filling } from './filling.js';
 import { type KeptLog, type LogReader, wake } from './kept-log.js';
-import { EMPTY_PAUSE_MS, PIECES_AHEAD } from './limits.js';
+import { CATCH_UP_FETCHES, CATCH_UP_TURN_MS, EMPTY_PAUSE_MS, PIECES_AHEAD } from './limits.js';
 import type { Landed, LogFetcher, WantedLog } from './log-fetch.js';
 
 interface Behind {
   readonly base: Base;
   /** The offset that was asked for last. */
   from: number;
+  /** The offsets that the last fetch with batches has brought. */
+  offsetsPerFetch: number;
+  turnBeganAtMs: number;
 }
 
 interface Gap {
@@ -48,7 +52,7 @@ export class Backlog {
 
   /** A reader of this log lacks batches before its end. */
   note(base: Base, log: KeptLog): void {
-    if (!this.#behind.has(log)) this.#behind.set(log, { base, from: -1 });
+    if (!this.#behind.has(log)) this.#behind.set(log, { base, from: -1, offsetsPerFetch: 0, turnBeganAtMs: 0 });
     if (!this.#isRunning) void this.#loop();
   }
 
@@ -93,14 +97,26 @@ export class Backlog {
     const wanted: WantedLog[] = [];
     for (const [log, behind] of this.#behind) {
       const gaps = log.pace.isSlowed === (this.#kind === 'remote') ? gapsOf(log, nowMs, hasEnough) : [];
-      // A broker answers only one entry for a partition, so its gaps take turns. The last one has only moved on.
-      const isOwnTurn = ({ from }: Gap): boolean => from <= (log.firstMissing(behind.from, Infinity) ?? Infinity);
-      const gap = gaps.find((one) => !isOwnTurn(one)) ?? gaps[0];
+      const gap = takeTurn(log, gaps, behind, nowMs);
       if (gap === undefined) this.#behind.delete(log);
       else wanted.push({ base: behind.base, log, from: (behind.from = gap.from), windowBytes: gap.windowBytes });
     }
     return wanted.sort((one, other) => one.log.turnAtMs - other.log.turnAtMs || 0);
   }
+}
+
+/** A broker answers only one entry for a partition, so its gaps take turns. */
+function takeTurn(log: KeptLog, gaps: readonly Gap[], behind: Behind, nowMs: number): Gap | undefined {
+  const fetched = log.pieceAt(behind.from);
+  if (fetched !== undefined) behind.offsetsPerFetch = fetched.next - fetched.from;
+  // The gap that has the turn has moved on to here.
+  const reached = log.firstMissing(behind.from, Infinity)!;
+  const current = gaps.find(({ from }) => from === reached);
+  const ahead = gaps.find(({ from }) => from > reached);
+  const isNear = ahead !== undefined && ahead.from - reached <= CATCH_UP_FETCHES * behind.offsetsPerFetch;
+  if (current !== undefined && isNear && nowMs - behind.turnBeganAtMs < CATCH_UP_TURN_MS) return current;
+  behind.turnBeganAtMs = nowMs;
+  return ahead ?? gaps[0];
 }
 
 /** Returns the offsets at which readers lack batches, in ascending order. The widest window comes first. */

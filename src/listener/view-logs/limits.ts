@@ -42,6 +42,13 @@ export const GAP_MARGIN = 2;
 /** A reader that is behind has this many pieces fetched beyond its results: one to filter, and one on its way. */
 export const PIECES_AHEAD = 2;
 
+/**
+ * Readers of a backlog wait for those that are up to so many fetches behind them, because apart each gets half the speed.
+ * Consumers that start within a second or two are that near. The wait for one fetch is at most the clients' default wait.
+ */
+export const CATCH_UP_FETCHES = 32;
+export const CATCH_UP_TURN_MS = 500;
+
 /** A large answer with several readers is filtered by several workers at once. Each gets at least this, about a slice. */
 export const PART_BYTES = 768 * KIB;
 

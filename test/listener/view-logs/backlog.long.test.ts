@@ -2,7 +2,7 @@
 import { describe, expect, it, vi } from 'vitest';
 import { cel } from '../../../src/client/client.js';
 import { PROCESS_CLOCK } from '../../../src/core/clock.js';
-import { everyFifth, fill, FillingStage, readToEnd } from './filling-stage.js';
+import { everyFifth, fill, FillingStage, isForBacklog, readToEnd } from './filling-stage.js';
 
 const stage = new FillingStage();
 
@@ -29,6 +29,29 @@ describe('readers that are behind', () => {
     const runs = new Map<number, number>();
     for (const { from, filters } of stage.passesAt(base)) runs.set(from, (runs.get(from) ?? 0) + filters.length);
     expect(Math.max(...runs.values()), 'the most filters that began at one offset').toBe(8);
+  });
+
+  it('meet if one has started a little earlier, although the batches between them exceed their memory', async () => {
+    vi.spyOn(PROCESS_CLOCK, 'nowMs').mockReturnValue(PROCESS_CLOCK.nowMs());
+    const base = stage.base(2);
+    fill(base, 400);
+    const readers = await stage.behind(base, { [await base.view('a')]: 0, [await base.view('b')]: 500 });
+    const got = await Promise.all(readers.map((reader) => readToEnd(base, reader)));
+    expect(got).toEqual([everyFifth(0, 2000), everyFifth(501, 2000)]);
+    expect(base.bytesSent() / base.log().bytes).toBeLessThan(1.4);
+  });
+
+  it('get a fetch twice a second while they wait for one that catches up', async () => {
+    let nowMs = PROCESS_CLOCK.nowMs();
+    vi.spyOn(PROCESS_CLOCK, 'nowMs').mockImplementation(() => nowMs);
+    const base = stage.base(2);
+    fill(base, 350);
+    const [late, early] = await stage.behind(base, { [await base.view('a')]: 0, [await base.view('b')]: 1500 });
+    stage.broker.beforeFetch = (fetch) => void (nowMs += isForBacklog(fetch) ? 250 : 0);
+    const catchingUp = readToEnd(base, late!);
+    await readToEnd(base, early!);
+    expect(late!.place.offset).toBeLessThan(1500);
+    expect(await catchingUp).toEqual(everyFifth(0, 1750));
   });
 
   it('go on beside others that take nothing, and those lose nothing', async () => {
