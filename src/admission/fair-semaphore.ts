@@ -112,6 +112,10 @@ export class FairSemaphore {
     this.onWaiting = onWaiting;
   }
 
+  get units(): number {
+    return this.caps.units;
+  }
+
   /** Units in use. */
   get used(): number {
     return this.usedUnits;

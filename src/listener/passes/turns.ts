@@ -38,6 +38,10 @@ export class Turns {
     this.#options = options;
   }
 
+  get workers(): number {
+    return this.#options.admission.turns.units;
+  }
+
   /** Waits for a turn, or throws a `Refusal`. `work` may then `run` one task. */
   async take<T>(shard: string, gone: AbortSignal, work: () => Promise<T>): Promise<T> {
     const { admission, clock } = this.#options;

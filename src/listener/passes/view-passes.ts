@@ -50,6 +50,7 @@ setMaxListeners(0, NOBODY_LEAVES);
 
 export class ViewPasses {
   readonly programs: ProgramsByTopic;
+  readonly workers: number;
   readonly #turns: Turns;
   readonly #clock: Clock;
   readonly #room: number;
@@ -57,6 +58,7 @@ export class ViewPasses {
   /** A task ends once its results have `room` bytes. */
   constructor(turns: Turns, programs: ProgramsByTopic, clock: Clock, room: number) {
     this.programs = programs;
+    this.workers = turns.workers;
     this.#turns = turns;
     this.#clock = clock;
     this.#room = room;

@@ -79,10 +79,9 @@ export class Filling {
   async #fill(pieces: ReadonlyMap<KeptLog, Piece>, lane: Lane): Promise<void> {
     const parts: Work[] = [];
     let bytes = Infinity;
-    // PERF: one worker keeps up with a reader that is alone, and a second one would only add CPU time.
-    const isAlone = hasOneReader(pieces.keys());
+    const partBytes = partBytesOf(pieces, this.#options.fetchFilter.viewPasses.workers);
     for (const [log, piece] of pieces) {
-      if (parts.length === 0 || (bytes >= PART_BYTES && !isAlone)) {
+      if (bytes >= partBytes) {
         parts.push(new Map());
         bytes = 0;
       }
@@ -303,6 +302,15 @@ function giveResults(pass: PlannedPass, outcome: Extract<PassOutcome, { is: 'jud
       view.settle(reserved, batches, batches.lastOffset < lastOffset, nowMs);
     }
   }
+}
+
+/** PERF: with more parts than workers, a task would always wait, and so cut every turn down to one slice. */
+function partBytesOf(pieces: ReadonlyMap<KeptLog, Piece>, workers: number): number {
+  // One worker keeps up with a reader that is alone, and a second one would only add CPU time.
+  if (hasOneReader(pieces.keys())) return Infinity;
+  let bytes = 0;
+  for (const { batches } of pieces.values()) bytes += batches.bytes.length;
+  return Math.max(PART_BYTES, bytes / workers);
 }
 
 function hasOneReader(logs: Iterable<KeptLog>): boolean {
