@@ -7,22 +7,22 @@
  */
 import { randomBytes } from 'node:crypto';
 import { type Admission, createAdmission } from './admission/admission.js';
+import { openRegistries, type OpenRegistry, type RegistriesConfig } from './open-registries.js';
 import { openRemoteLog } from './open-remote-log.js';
 import type { RegisteredSchema } from './registry/schema-folder.js';
-import type { IdentifiedSchema, SchemaOptions } from './codec/schema-source.js';
+import type { IdentifiedSchema } from './codec/schema-source.js';
 import { budgetCaps, type Config } from './config/load.js';
 import type { RegistrySettings } from './config/registry-url.js';
 import { PROCESS_CLOCK } from './core/clock.js';
-import { domainDigest } from './core/digest.js';
 import { PageMemory } from './core/page-memory.js';
 import type { ColumnSetup } from './column-cache/worker-view.js';
 import type { PoolOptions, TaskPool } from './pool/scan-pool.js';
-import { isApicurio } from './registry/apicurio.js';
-import { SchemaRegistry } from './registry/schema-registry.js';
 import { checkSchemas } from './run/check-schemas.js';
-import { FetchedSchemas } from './run/fetched-schemas.js';
+import type { FetchedSchemas } from './run/fetched-schemas.js';
+import type { Registries } from './run/registries.js';
 import { warmUpTask } from './run/warm-up.js';
-import { Runner, type RunnerOptions } from './run/runner.js';
+import { Runner } from './run/runner.js';
+import type { RunnerOptions } from './run/runner-options.js';
 import { CACHE_RESULTS_SHARE } from './core/limits/fetch-filter-limits.js';
 import { FetchFilter } from './listener/passes/fetch-filter.js';
 import { HASH_SECRET_BYTES_MIN } from './core/limits/rewrite-limits.js';
@@ -32,10 +32,7 @@ export interface RuntimeOptions<Pool extends TaskPool = TaskPool> extends Pick<
   RunnerOptions,
   'metrics' | 'policies' | 'loopDelay' | 'onSlice' | 'inputs'
 > {
-  readonly config: Pick<Config, 'admission' | 'slice' | 'limits' | 'stores' | 'brokers'> & {
-    readonly schemas: Pick<Config['schemas'], 'id_bytes'>;
-    readonly views?: Config['views'];
-  };
+  readonly config: Pick<Config, 'admission' | 'slice' | 'limits'> & Partial<Pick<Config, 'views'>> & RegistriesConfig;
   /** True if lists that aren't saved hash with `views.hash_secret` too. Only a command may, whose user has the secret. */
   readonly triesWithSecret?: boolean;
   /** How many tasks run at once. */
@@ -43,8 +40,10 @@ export interface RuntimeOptions<Pool extends TaskPool = TaskPool> extends Pick<
   readonly modules: WorkerModules;
   /** The writer schemas of the folder. */
   readonly schemas: readonly (IdentifiedSchema & Pick<RegisteredSchema, 'file' | 'bytes'>)[];
-  /** Where to fetch other schemas. */
+  /** The default registry. */
   readonly registry?: RegistrySettings | undefined;
+  /** The broker whose registry the Kafka listener and its views use. */
+  readonly listenersCluster?: string | undefined;
   /** Newest first. The first key signs, all of them verify. */
   readonly continuationKeys: readonly Uint8Array[];
   /** Where workers find columns. Without it they use none. */
@@ -64,10 +63,9 @@ export interface Runtime<Pool extends TaskPool = TaskPool> {
   readonly fetchFilter: FetchFilter;
   readonly admission: Admission;
   readonly pool: Pool;
-  readonly registry: SchemaRegistry | undefined;
+  readonly registries: Registries<OpenRegistry>;
+  /** That of the Kafka listener's cluster. */
   readonly fetched: FetchedSchemas | undefined;
-  /** As the workers have them. */
-  readonly schemaOptions: SchemaOptions;
   /** Stops the pool and disconnects from the brokers. Call `runner.drain` first to let scans finish their pages. */
   close(): Promise<void>;
 }
@@ -82,15 +80,8 @@ export async function startRuntime<Pool extends TaskPool>(options: RuntimeOption
   const brokers = new Map(
     Object.entries(config.brokers).map(([name, one]) => [name, openRemoteLog(name, one, onThrottle)]),
   );
-  const registry = options.registry && new SchemaRegistry(options.registry, PROCESS_CLOCK);
-  const fetched = registry && new FetchedSchemas(registry, schemas, PROCESS_CLOCK);
-  const schemaOptions = {
-    hasRegistry: registry !== undefined,
-    idBytes: config.schemas.id_bytes,
-    ...(options.registry && isApicurio(options.registry.url) && { hasIdKinds: true }),
-    ...(options.registry?.glue && { isGlue: true }),
-    origin: options.registry === undefined ? '' : domainDigest('winnow.schema-registry', options.registry.url),
-  };
+  const registries = openRegistries(config, options.registry, schemas);
+  const { fetched, name: listenersRegistry } = registries.of(options.listenersCluster);
   // Workers see how many tasks wait for a turn. While none does, a scan with nothing to send needn't return to the main
   // thread between slices. The count is in shared memory, because a busy worker reads no messages.
   const turns = new Int32Array(new SharedArrayBuffer(TURNS_CELLS * Int32Array.BYTES_PER_ELEMENT));
@@ -103,7 +94,8 @@ export async function startRuntime<Pool extends TaskPool>(options: RuntimeOption
     pageMemory: pageMemory.memory,
     stores: config.stores,
     schemas: schemas.map(({ id, hash, source }) => ({ id, hash, source })),
-    schemaOptions,
+    registries: new Map(registries.all.map((one) => [one.name, one.options])),
+    listenersRegistry,
     continuationKeys,
     payloadBytesMax: config.limits.max_payload_bytes,
     batchBytesMax: config.limits.batch_bytes_max,
@@ -114,7 +106,7 @@ export async function startRuntime<Pool extends TaskPool>(options: RuntimeOption
   };
   const pool = await startPool({ workers, setup, killAfterMs: config.slice.kill_after }, warmUpTask(PROCESS_CLOCK));
   const close = async (): Promise<void> => {
-    registry?.close();
+    for (const { client } of registries.all) client?.close();
     await pool.close();
     for (const broker of brokers.values()) await broker.close();
   };
@@ -126,11 +118,12 @@ export async function startRuntime<Pool extends TaskPool>(options: RuntimeOption
   }
   const { records_max: recordsMax, bytes_max: bytesMax, time_max: timeMaxMs } = config.slice;
   const bounds = { recordsMax, bytesMax, timeMaxMs };
-  const deps = { pool, admission, fetched, clock: PROCESS_CLOCK, bounds, caps: budgetCaps(config) };
+  const deps = { pool, admission, clock: PROCESS_CLOCK, bounds, caps: budgetCaps(config) };
   const runner = new Runner({
     ...runnerOptions,
     ...deps,
     brokers,
+    registries,
     pageMemory,
     inlineBytesMax: config.admission.inline_bytes_max,
     scansPerShard: config.admission.scans_per_shard,
@@ -142,13 +135,12 @@ export async function startRuntime<Pool extends TaskPool>(options: RuntimeOption
     // Only the listener asks for it, so a command never loads its code.
     get fetchFilter() {
       const keptBytesMax = cacheBytesMax * CACHE_RESULTS_SHARE;
-      return (fetchFilter ??= new FetchFilter({ ...deps, keptBytesMax, onFault: onFetchFault }));
+      return (fetchFilter ??= new FetchFilter({ ...deps, fetched, keptBytesMax, onFault: onFetchFault }));
     },
     admission,
     pool,
-    registry,
+    registries,
     fetched,
-    schemaOptions,
     close,
   };
 }

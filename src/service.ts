@@ -9,6 +9,7 @@
 import { randomBytes } from 'node:crypto';
 import { monitorEventLoopDelay } from 'node:perf_hooks';
 import { type Config, readableBrokers } from './config/load.js';
+import { listenersCluster, sharedRegistryWarning } from './config/registries.js';
 import { COMMON_CODECS } from './core/codecs.js';
 import { LoopDelayGuard } from './admission/loop-delay.js';
 import type { Audit } from './audit/audit.js';
@@ -223,6 +224,7 @@ async function startWithCatalog(config: Config, options: ServiceOptions, renewal
     modules,
     schemas,
     registry: config.schemas.registry,
+    listenersCluster: listenersCluster(config),
     continuationKeys: continuationKeys(config, log),
     onThrottle: (ms) => metrics.recordThrottle(ms),
     cacheBytesMax: config.kafka?.cache_max,
@@ -249,7 +251,7 @@ async function startWithCatalog(config: Config, options: ServiceOptions, renewal
       ),
   });
   const index: ColumnIndex = new ColumnIndex({
-    fetched: runtime.fetched,
+    registries: runtime.registries,
     cache,
     metrics,
     workers,
@@ -263,6 +265,8 @@ async function startWithCatalog(config: Config, options: ServiceOptions, renewal
   log.info({ workers, engine, decompression }, 'workers started');
   if (engine === 'walker') log.warn({}, slowEngineWarning(config.pool.engine));
   if (folder !== '') log.info({ schemas: schemas.length }, 'writer schemas compiled');
+  const sharing = sharedRegistryWarning(config);
+  if (sharing !== undefined) log.warn({}, sharing);
   loopDelays.enable();
   groupMonitor?.start();
   kafkaSide?.grace?.start();

@@ -78,6 +78,7 @@ const AGAINST_LEAKS = [
   // Hidden fields, and changes that would show more
   'cli/check/passing-deletes.long',
   'integration/docs/commands.long',
+  'integration/kafka/two-registries.long',
   'integration/private-views/hidden-fields.long',
   'integration/private-views/slips.long',
   'listener/view-logs/hidden-fields.long',

@@ -36,7 +36,6 @@ export function newTaskRunner(
     kernel: setup.modules.kernel === null ? undefined : new Kernel(setup.modules.kernel),
     pageMemory: setup.pageMemory === undefined ? undefined : new PageMemory(setup.pageMemory),
     schemas: setup.schemas ?? [],
-    schemaOptions: setup.schemaOptions,
     continuationKeys: setup.continuationKeys,
     ...(setup.batchBytesMax === undefined ? {} : { batchBytesMax: setup.batchBytesMax }),
     payloadBytesMax: setup.payloadBytesMax,
@@ -51,6 +50,8 @@ export function newTaskRunner(
   return (task) => {
     try {
       const { schemaCache } = runner.compiler;
+      const isOfListener = task.kind === 'fetch' || task.kind === 'views' || task.kind === 'compare';
+      schemaCache.use(setup.registries?.get(isOfListener ? setup.listenersRegistry : task.registry));
       schemaCache.learn(task.answers);
       const reply = replyTo(task, runner, stores);
       const wanted = schemaCache.takeWanted();
@@ -80,8 +81,8 @@ function replyTo(task: WorkerTask, runner: SliceRunner, stores: Stores): WorkerR
     case 'define':
       return { ok: defineFilter(runner.compiler, task) };
     case 'compare': {
-      const { schemas = [], schemaOptions } = runner.deps;
-      const hasSchemas = schemas.length > 0 || schemaOptions?.hasRegistry === true;
+      const { schemas = [] } = runner.deps;
+      const hasSchemas = schemas.length > 0 || runner.compiler.schemaCache.options.hasRegistry;
       return { ok: compareDefinitions(task, { regex: runner.compiler.regex, hasSchemas }) };
     }
     case 'test':

@@ -59,7 +59,7 @@ export function localAdviser(filter: GivenFilter, deps: LocalDeps): Adviser {
         return namesSchema && changes !== '' ? `For Avro or Protobuf, ${changes}.` : '';
       case 'type_mismatch': {
         const advice = CALL.test(filter.filter_text) ? SERVICE_ADVISER(fault) : OTHER_TYPE_ADVICE;
-        return deps.registry === undefined && DECODES_KEY.test(filter.filter_text)
+        return !hasRegistry(deps) && DECODES_KEY.test(filter.filter_text)
           ? `If the keys name a schema, give --schema-registry URL. ${advice}`
           : advice;
       }
@@ -84,9 +84,13 @@ export function localAdviser(filter: GivenFilter, deps: LocalDeps): Adviser {
   };
 }
 
+function hasRegistry({ registry, registries = {} }: LocalDeps): boolean {
+  return registry !== undefined || Object.keys(registries).length > 0;
+}
+
 /** Lists all that keeps a command from the schema that a record names, so that one more try is enough. */
 function schemaChanges({ schema_id: id }: NamedFault, filter: GivenFilter, deps: LocalDeps): string {
-  const isAtHand = deps.registry !== undefined || deps.schemas?.some((schema) => schema.id === id) === true;
+  const isAtHand = hasRegistry(deps) || deps.schemas?.some((schema) => schema.id === id) === true;
   return [
     filter.codec === 'json' && 'leave out --codec',
     filter.schema_refs?.includes(id ?? -1) === false && 'leave out --schema-ref',

@@ -47,7 +47,7 @@ export interface LocalEngine {
 }
 
 /** What a command needs to compile a filter as the workers do. */
-export interface CompilingEngine extends LocalEngine, Pick<Runtime, 'fetched' | 'registry' | 'schemaOptions'> {
+export interface CompilingEngine extends LocalEngine, Pick<Runtime, 'registries'> {
   readonly payloadBytesMax: number;
   readonly hashSecret: Uint8Array | undefined;
   readonly regex: () => WebAssembly.Module;
@@ -117,6 +117,7 @@ export async function withLocalEngine<T>(deps: LocalDeps, use: (engine: Compilin
         ...config,
         stores,
         brokers,
+        registries: deps.registries ?? {},
         schemas: { id_bytes: idBytes },
         slice: { ...config.slice, ...LONG_SLICES },
         limits: { ...config.limits, count: SPAN_BUDGETS.count, deadline_ms: Infinity },
@@ -144,9 +145,7 @@ export async function withLocalEngine<T>(deps: LocalDeps, use: (engine: Compilin
         payloadBytesMax: config.limits.max_payload_bytes,
         hashSecret: config.views.hash_secret === '' ? undefined : Buffer.from(config.views.hash_secret),
         regex: () => modules.regex,
-        fetched: runtime.fetched,
-        registry: runtime.registry,
-        schemaOptions: runtime.schemaOptions,
+        registries: runtime.registries,
       });
     } finally {
       await runtime.close();

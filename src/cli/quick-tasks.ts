@@ -27,8 +27,8 @@ export class QuickTasks {
   /** By the spec, which all slices of a scan share. */
   private readonly known = new WeakMap<SharedArrayBuffer, boolean>();
 
-  constructor({ schemas = [], schemaOptions }: Pick<WorkerSetup, 'schemas' | 'schemaOptions'>) {
-    this.hasSchemas = schemas.length > 0 || schemaOptions?.hasRegistry === true;
+  constructor({ schemas = [], registries }: Pick<WorkerSetup, 'schemas' | 'registries'>) {
+    this.hasSchemas = schemas.length > 0 || [...(registries?.values() ?? [])].some(({ hasRegistry }) => hasRegistry);
   }
 
   has(task: WorkerTask): boolean {

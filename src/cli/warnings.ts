@@ -25,14 +25,16 @@ export function printWarnings(output: CommandOutput, warnings: readonly Warning[
   for (const line of warnings.flatMap((warning) => warningLines(warning, text))) output.error(line);
 }
 
-/** Warns before a search. With a registry, the filter is checked against the latest schema of `topic`. */
+/** Warns before a search. If `brokers` have one registry, the filter is checked against its latest schema of `topic`. */
 export async function warnOf(
   { runner, clock }: LocalEngine,
   filter: GivenFilter,
   topic: string | undefined,
   output: CommandOutput,
+  [broker, ...brokers]: readonly (string | undefined)[] = [],
 ): Promise<void> {
-  const request = { ...filter, ...(topic !== undefined && { topic }) };
+  const hasOneRegistry = brokers.every((other) => runner.registries.of(other) === runner.registries.of(broker));
+  const request = { ...filter, broker, ...(topic !== undefined && hasOneRegistry && { topic }) };
   try {
     const { warnings } = await runner.validate(
       request,

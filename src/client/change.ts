@@ -41,6 +41,8 @@ export interface FilterDefinition extends GivenOptions {
   readonly filter: string | object;
   /** Writer schemas to check it against, in addition to the registry's. */
   readonly schemas?: SchemaInput[];
+  /** The broker or store whose schema registry to use, where nothing else tells it. */
+  readonly registry?: string;
 }
 
 /** A filter to save or validate. An `iii` filter is checked against these JSON Schemas, which are not stored. */

@@ -143,8 +143,18 @@ export interface SchemaOptions {
   readonly hasIdKinds?: boolean;
   /** True if the registry is AWS Glue's. */
   readonly isGlue?: boolean;
-  /** A digest of the registry's URL, for the keys of columns. */
+  /** Identifies the registry in the keys of caches and columns. */
   readonly origin: string;
+}
+
+/** Where a worker finds writer schemas. */
+export interface SchemaSetup {
+  /** Those of the folder; none by default. */
+  readonly schemas?: readonly IdentifiedSchema[];
+  /** By the names that tasks give them, which is undefined for the default registry; none by default. */
+  readonly registries?: ReadonlyMap<string | undefined, SchemaOptions>;
+  /** The registry of all fetches and views. */
+  readonly listenersRegistry?: string | undefined;
 }
 
 export const NO_REGISTRY: SchemaOptions = { hasRegistry: false, idBytes: 4, origin: '' };

@@ -22,7 +22,7 @@ import { BuildQueue, type QueuedBuild } from './build-queue.js';
 import type { ColumnCache } from './column-cache.js';
 import { namedFileOf } from './origin.js';
 
-export interface BackgroundBuildDeps extends Pick<ScanDeps, 'pool' | 'turns' | 'clock' | 'fetched'> {
+export interface BackgroundBuildDeps extends Pick<ScanDeps, 'pool' | 'turns' | 'clock' | 'registries'> {
   readonly cache: ColumnCache;
   readonly metrics: Metrics;
   readonly workers: number;
@@ -62,7 +62,7 @@ export class BackgroundBuilds {
     const { turns, workers, clock, cache } = this.deps;
     if (turns.used - turns.holdersOf(SHARD) + 1 >= workers) this.crowdedAtMs = clock.nowMs();
     for (const { segment, columnsKey, ...block } of wanted) {
-      const task = { kind: 'block', scanKey, spec, segment, block } as const;
+      const task = { kind: 'block', scanKey, spec, segment, block, registry: scan.registry } as const;
       const build = { task, file: namedFileOf(scan, segment)!, compileMs: compileMsOf(scan) };
       this.queue.noteColdRead(build, columnsKey, cache.lru.now());
     }
@@ -116,8 +116,8 @@ export class BackgroundBuilds {
     build: QueuedBuild,
     wanted: readonly SchemaName[],
   ): Promise<WorkerReply<BlockReply> | undefined> {
-    const { fetched, clock, stopped } = this.deps;
-    const met = fetched?.metIn(build.file.topic);
+    const { registries, clock, stopped } = this.deps;
+    const met = registries?.of(build.task.registry).fetched?.metIn(build.file.topic);
     try {
       await met?.fetch(wanted, { deadlineAtMs: clock.nowMs() + BUILD_FETCH_MS_MAX, signals: [stopped] });
     } catch (thrown) {

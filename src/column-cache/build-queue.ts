@@ -8,12 +8,12 @@ import type { BlockName } from '../scan/columns/exchange.js';
 import { domainDigest } from '../core/digest.js';
 import { BUILD_PLANS_BYTES_MAX, BUILDS_QUEUED_MAX, COLD_BLOCKS_MAX, COLD_READS_MAX, COLD_READS_MIN } from './limits.js';
 import { RecentlyUsed } from '../core/recently-used.js';
-import type { BlockTask } from '../scan/task.js';
+import type { BlockTask, WorkerTask } from '../scan/task.js';
 import type { Moment } from './lru-list.js';
 import type { NamedFile } from './origin.js';
 
 export interface BuildRequest {
-  readonly task: BlockTask & { readonly block: BlockName };
+  readonly task: BlockTask & Pick<WorkerTask, 'registry'> & { readonly block: BlockName };
   readonly file: NamedFile;
   readonly compileMs: number;
 }

@@ -25,6 +25,7 @@ export function queryOf(request: ScanRequest): ScanQuery {
     },
     filters: request.filters,
     schemas: request.schemas,
+    registry: request.registry,
     start: request.start,
     untilUs: request.until?.timestamp,
     reply: request.reply,

@@ -10,6 +10,7 @@ import { DEFAULT_SHARD } from '../admission/shard.js';
 import type { Audit } from '../audit/audit.js';
 import { type Caller, mayDo, maySeeView, permit, type PermissionCheck } from '../core/access/caller.js';
 import { storesBehindLinks } from '../core/access/grant.js';
+import { grantOnRegistry } from '../core/access/registry-access.js';
 import { isRestricted } from '../core/access/scan-access.js';
 import type { Config } from '../config/load.js';
 import type { Clock, WallClock } from '../core/clock.js';
@@ -124,6 +125,7 @@ export class RequestTrace implements RequestAtWork {
       stores: storesBehindLinks(caller.grant),
       consumes: (group) => mayDo(caller, 'offset:store', group),
       isRestricted: (place) => isRestricted({ ...this, caller: now() ?? caller }, place),
+      mayUseRegistry: (registry) => grantOnRegistry(caller.grant, registry) !== undefined,
       ownSchemas: ownSchemasFinder(caller.grant, this.deps.kafka, this.deps.schemas),
     };
   }

@@ -25,7 +25,8 @@ const REGISTRY_PAUSE_MS = 30_000;
 export type RecordForm = Omit<
   DescribeTask,
   'kind' | 'records' | 'topic' | 'countBy' | 'told' | 'isRegistryDown' | 'timeMaxMs'
->;
+> &
+  Pick<WorkerTask, 'registry'>;
 
 /** Finished reply frames, or a problem with one record or with the registry. */
 export type Described =

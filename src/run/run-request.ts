@@ -1,6 +1,7 @@
 /** What callers hand to the runner, and what they hold between its steps: admit, prepare, scan. */
 import type { Permit } from '../admission/fair-semaphore.js';
 import type { GroupKey } from '../catalog/catalog.js';
+import type { RegistryUsers } from '../core/access/registry-access.js';
 import type { Problem } from '../core/error-codes.js';
 import type { ReaderPlace } from '../core/same-log.js';
 import type { PartitionPlace, ScanQuery } from '../scan/plan/query.js';
@@ -9,6 +10,7 @@ import type { StoreGrants } from '../source/files/links.js';
 import type { FetchedLog } from '../source/remote/log-reading.js';
 import type { OwnSchemas } from './fetched-schemas.js';
 import type { CheckOwner } from './groups/policies.js';
+import type { RegistryRights } from './registries.js';
 import type { PlannedScan } from './slice-driver.js';
 
 export type { ScanQuery };
@@ -23,15 +25,15 @@ export interface ScanSlot {
 }
 
 /** What a caller with a key or token may do, where that can't be told from its request. */
-export interface Rights {
+export interface Rights extends RegistryRights {
   /** Where the links in a store may lead. */
   readonly stores: StoreGrants;
   /** True if the caller may store the group's offsets. Anybody else's reads leave no mark on the group. */
   readonly consumes: (group: GroupKey) => boolean;
   /** True if the caller may read the records of this partition only through its groups. */
   readonly isRestricted: (place: PartitionPlace) => boolean;
-  /** Finds the schemas that the caller may name. Absent if it may name all. */
-  readonly ownSchemas?: (() => Promise<OwnSchemas | undefined>) | undefined;
+  /** Finds the schemas that the caller may name, or undefined if it may name all. */
+  readonly ownSchemas: (registry: RegistryUsers) => Promise<OwnSchemas | undefined>;
 }
 
 export interface RunRequest extends Pick<Asker, 'baseOfView'> {

@@ -8,15 +8,12 @@
  * - Nothing here parses a record, a filter or a page.
  */
 import { setMaxListeners } from 'node:events';
-import type { Admission } from '../admission/admission.js';
 import type { FairSemaphore, Permit } from '../admission/fair-semaphore.js';
-import { type LoopDelayGuard, SHED_RETRY_AFTER_S } from '../admission/loop-delay.js';
+import { SHED_RETRY_AFTER_S } from '../admission/loop-delay.js';
 import type { Definition } from '../catalog/catalog.js';
-import type { Clock } from '../core/clock.js';
 import { Refusal, refuse } from '../core/error-codes.js';
 import { DEADLINE_MS_DEFAULT } from '../core/limits/limits.js';
 import type { Gain } from '../core/view-gain.js';
-import type { TaskPool } from '../pool/scan-pool.js';
 import type { FetchJob, FetchPassReply, FetchTaskReply } from '../scan/fetch/fetch-task.js';
 import type { PlainPage } from '../scan/pages/plain-page.js';
 import { planCompare } from '../scan/plan/plan-compare.js';
@@ -24,13 +21,12 @@ import { type DefineRequest, followsRegistry, planDefine, planTest, planValidate
 import type { ExplainPlan, RangeInput } from '../scan/plan/plan-preview.js';
 import { withSchemas } from '../scan/plan/plan-schemas.js';
 import { plannedStarts, planScan, type ScanPlan } from '../scan/plan/plan.js';
-import type { Budgets, FilterTextSpec } from '../scan/plan/spec.js';
+import type { FilterTextSpec } from '../scan/plan/spec.js';
 import type {
   DefinedFilter,
   DefineTask,
   ExplainJob,
   ListTask,
-  SliceBounds,
   TestTask,
   TopicTask,
   ValidateTask,
@@ -38,9 +34,7 @@ import type {
 } from '../scan/task.js';
 import { CONTROL_CELLS } from '../scan/task.js';
 import { readingUpTo } from '../source/remote/log-reading.js';
-import type { RemoteLog } from '../source/remote/remote-log.js';
 import type { TestReply, TestRequest, ValidateReply, ValidateRequest } from '../wire/filter-request.js';
-import type { SchemaInput } from '../wire/scan-request.js';
 import { notChecked } from '../wire/not-checked.js';
 import { CallerLimits } from './caller-limits.js';
 import { runChunks, type ScannedChunk, type WantedChunk } from './chunks-run.js';
@@ -48,48 +42,19 @@ import { type OneTask, oneTaskCompileMs } from './compile-time.js';
 import { definitionOf } from './definition.js';
 import { type FetchedSchemas, metSchemas } from './fetched-schemas.js';
 import type { LogCall } from './logs/log.js';
-import { type InPlaceOfStores, Logs } from './logs/logs.js';
+import { Logs } from './logs/logs.js';
 import { type PermitRequest, acquire, refusePermit, refuseClientGone } from './acquire.js';
 import type { ScanSlot, RunRequest, Asker, PreparedScan, ReadRequest, UnadmittedRequest } from './run-request.js';
-import { type Policies, resolveWithoutCatalog, storedOffsets } from './groups/policies.js';
+import { resolveWithoutCatalog, storedOffsets } from './groups/policies.js';
 import { type RecordForm, RecordDescriber } from './record-describer.js';
-import type { RunMetrics } from './run-metrics.js';
+import type { Registries, Registry, RegistryChoice } from './registries.js';
+import type { RunnerOptions } from './runner-options.js';
 import { runScan, type ScanOutcome } from './scan-run.js';
 import { ScanWaits } from './scan-waits.js';
 import { checkNamedSchemas } from './schema-rights.js';
 import type { PlainSink, ScanSink } from './sink.js';
 import { inSharedMemory, type ScanDeps, type ScanSignals } from './slice-driver.js';
 import { type Explained, runExplain } from './explain-run.js';
-
-export interface RunnerOptions extends Pick<ScanDeps, 'pageMemory' | 'onSlice'> {
-  readonly pool: Pick<TaskPool, 'run'>;
-  readonly admission: Admission;
-  readonly metrics: RunMetrics;
-  readonly clock: Clock;
-  readonly bounds: SliceBounds;
-  /** Caps of the request's budgets. A command has no cap on `deadline_ms`, and then waits for stores and turns. */
-  readonly caps: Budgets;
-  readonly inlineBytesMax: number;
-  readonly scansPerShard: number;
-  /** Newest first. The first key signs, all of them verify. */
-  readonly continuationKeys: readonly Uint8Array[];
-  /** By their configured names; default none. */
-  readonly brokers?: ReadonlyMap<string, RemoteLog>;
-  /** Resolves groups and revisions. Absent without a catalog; they are then refused. */
-  readonly policies?: Policies;
-  /** Absent without a schema registry. */
-  readonly fetched?: FetchedSchemas | undefined;
-  /** Detects an overloaded event loop. If absent, no load is shed. */
-  readonly loopDelay?: LoopDelayGuard;
-  /** The files that a command shows as topics. */
-  readonly inputs?: CommandInputs | undefined;
-}
-
-export interface CommandInputs {
-  readonly asLog: InPlaceOfStores;
-  /** Returns the schemas of the files that were read last, for a tested record that doesn't say where it is from. */
-  recentSchemas(): SchemaInput[];
-}
 
 /**
  * Who asks the registry on behalf of `test`. No topic has this name, so made-up records can't use up a topic's share.
@@ -103,6 +68,7 @@ type Success<T> = Extract<WorkerReply<T>, { ok: unknown }>;
 
 export class Runner {
   readonly logs: Logs;
+  readonly registries: Registries;
   readonly waits: ScanWaits;
   readonly callers: CallerLimits;
   private readonly options: RunnerOptions;
@@ -113,6 +79,7 @@ export class Runner {
 
   constructor(options: RunnerOptions) {
     this.options = options;
+    this.registries = options.registries;
     this.callers = new CallerLimits(options.admission.callers, options.clock, options.metrics);
     this.waits = new ScanWaits(this, options.clock);
     this.logs = new Logs({
@@ -247,7 +214,8 @@ export class Runner {
 
   /** Returns what writes the frames of one search's records. */
   recordDescriber(form: RecordForm, topic: string, shard: string, gone: AbortSignal): RecordDescriber {
-    const { fetched, clock, bounds } = this.options;
+    const { clock, bounds } = this.options;
+    const { fetched } = this.registries.of(form.registry);
     const metIn = (name: string) =>
       fetched && { payloads: fetched.metIn(name), keys: fetched.metIn(`keys of ${name}`) };
     const deps = { topic, metIn, clock, timeMaxMs: bounds.timeMaxMs, gone, stopped: this.stopped };
@@ -294,6 +262,7 @@ export class Runner {
     const resolved =
       policies === undefined ? resolveWithoutCatalog(query) : await policies.resolve(query, run.checkOwner);
     const log = this.logs.of(place);
+    const registry = this.registries.choose({ ...(query.meantFor ?? place), registry: query.registry }, rights);
     const stored = storedOffsets(resolved).concat(run.known ?? []);
     const call = { shard: slot.shard, arrivedAtMs: slot.arrivedAtMs, requestId, rights, baseOfView, signal: gone };
     const partition = await log.open({ place, starts: plannedStarts(query, resolved), stored }, call);
@@ -320,7 +289,12 @@ export class Runner {
     };
     const spec = { ...plan.spec, segments, ...more };
     if (spec.log !== undefined) await policies?.checkLog(query, resolved, spec.log, rights?.consumes);
-    const { planned, inlinePermit } = await this.place({ ...plan, spec }, { shard: slot.shard, rights }, gone);
+    const { planned, inlinePermit } = await this.place(
+      { ...plan, spec },
+      registry,
+      { shard: slot.shard, rights },
+      gone,
+    );
     const reading = fetching && readingUpTo(query.end, fetching.reading);
     return { planned: { ...planned, mayRead, isCounted, log: reading }, inlinePermit };
   }
@@ -344,21 +318,22 @@ export class Runner {
    * request's topic is used only if the caller `mayReadTopic`. If that is a view, pass the `base` that has its schema.
    */
   async validate(
-    request: ValidateRequest,
+    request: ValidateRequest & RegistryChoice,
     asker: TaskAsker,
     signal: AbortSignal,
     mayReadTopic = true,
     base?: string,
   ): Promise<ValidateReply> {
-    const { fetched } = this.options;
+    const registry = this.registries.choose(request, asker.rights);
+    const { fetched } = registry;
     const { topic } = request;
     const task = planValidate(request);
     if (fetched === undefined || topic === undefined || !followsRegistry(task.filter))
-      return this.task(task, asker, signal);
+      return this.task(task, registry, asker, signal);
     const { schema: latest, failure } = mayReadTopic
       ? await fetched.latest(base ?? topic, [signal, this.stopped])
       : { failure: 'Your API key or token does not allow reading this topic from Kafka.' };
-    const reply = await this.task<ValidateReply>({ ...task, latest }, asker, signal);
+    const reply = await this.task<ValidateReply>({ ...task, latest }, registry, asker, signal);
     // The registry's own words can name the base.
     const told = failure && base !== undefined ? "The schema registry didn't give it." : failure;
     const why = latest?.source === null ? 'It is a JSON Schema, and only Avro and Protobuf are checked.' : told;
@@ -367,15 +342,21 @@ export class Runner {
   }
 
   /** Returns a topic's latest schema, or why that isn't known. With the `part` that it is for, also its earlier versions. */
-  async latestSchema(topic: string, gone: AbortSignal, part?: string): ReturnType<FetchedSchemas['versions']> {
-    const [{ fetched }, signals] = [this.options, [gone, this.stopped]];
+  async latestSchema(
+    log: RegistryChoice,
+    topic: string,
+    gone: AbortSignal,
+    part?: string,
+  ): ReturnType<FetchedSchemas['versions']> {
+    const [{ fetched }, signals] = [this.registries.choose(log), [gone, this.stopped]];
     return (part ? fetched?.versions(`${topic}-${part}`, signals) : fetched?.latest(topic, signals)) ?? {};
   }
 
   /** Compiles a filter that is to be saved (docs/contract/catalog.md §2). Throws the filter's refusal. */
-  async define(request: DefineRequest, asker: TaskAsker, signal: AbortSignal): Promise<Definition> {
+  async define(request: DefineRequest & RegistryChoice, asker: TaskAsker, signal: AbortSignal): Promise<Definition> {
     const task = planDefine(request);
-    return definitionOf(task, await this.task<DefinedFilter>(task, asker, signal));
+    const registry = this.registries.choose(request, asker.rights);
+    return definitionOf(task, await this.task<DefinedFilter>(task, registry, asker, signal));
   }
 
   /** Returns what a view's readers gain if `after` replaces `before`, which is undefined if it isn't known. */
@@ -384,8 +365,9 @@ export class Runner {
   }
 
   /** `POST /v1/filters/test` (docs/contract/scan-protocol.md §2). Throws the filter's or the record's refusal. */
-  test(request: TestRequest, asker: TaskAsker, signal: AbortSignal): Promise<TestReply> {
-    return this.task(planTest(withSchemas(request, this.options.inputs?.recentSchemas())), asker, signal);
+  test(request: TestRequest & RegistryChoice, asker: TaskAsker, signal: AbortSignal): Promise<TestReply> {
+    const task = planTest(withSchemas(request, this.options.inputs?.recentSchemas()));
+    return this.task(task, this.registries.choose(request, asker.rights), asker, signal);
   }
 
   /**
@@ -393,13 +375,15 @@ export class Runner {
    */
   prepareExplain(
     plan: (input: RangeInput) => ExplainPlan,
+    choice: RegistryChoice,
     asker: Asker,
     gone: AbortSignal,
   ): Promise<{ prepared: PreparedScan; job: ExplainJob }> {
     this.shed();
     const { scan, job } = plan({ ...asker, caps: this.options.caps });
+    const registry = this.registries.choose(choice, asker.rights);
     // This function doesn't wait, because that would keep the request's body alive.
-    return this.place(scan, asker, gone, ...('other' in job ? [job.other] : [])).then((prepared) => ({
+    return this.place(scan, registry, asker, gone, ...('other' in job ? [job.other] : [])).then((prepared) => ({
       prepared,
       job,
     }));
@@ -441,6 +425,7 @@ export class Runner {
   /** Fetches a plan's schemas and those of `more`, reserves its inline bytes and puts them in shared memory. */
   private async place(
     plan: ScanPlan,
+    registry: Registry,
     { shard, rights }: Pick<Asker, 'shard' | 'rights'>,
     gone: AbortSignal,
     ...more: FilterTextSpec[]
@@ -449,15 +434,15 @@ export class Runner {
     const limited = rights && plan.spec.segments.map((one) => (one.isListed ? one : { ...one, grants: rights.stores }));
     const spec = limited ? { ...plan.spec, segments: limited } : plan.spec;
     const patience = { deadlineAtMs, signals: [gone, this.stopped] };
-    const { fetched } = this.options;
+    const { name, fetched } = registry;
     const named = { filters: [...spec.filters, ...more], schemas: spec.schemas, isAllSent: plan.inline.length > 0 };
-    const ownSchemas = await checkNamedSchemas(named, rights?.ownSchemas, fetched, patience);
+    const ownSchemas = await checkNamedSchemas(named, rights, registry, patience);
     const schemas = await fetched?.completeScan(spec, more, patience);
     const bytes = plan.inline.reduce((sum, view) => sum + view.byteLength, 0);
     const inlinePermit = await this.reserveInline(bytes, shard, deadlineAtMs, gone);
     this.scans += 1;
     const planned = {
-      spec: schemas === undefined ? spec : { ...spec, schemas },
+      spec: schemas === undefined ? spec : { ...spec, schemas, ...(name !== undefined && { registry: name }) },
       scanKey: String(this.scans),
       inline: inSharedMemory(plan.inline, bytes),
       deadlineAtMs,
@@ -474,12 +459,12 @@ export class Runner {
     gone: AbortSignal,
     start: (deps: ScanDeps, signals: ScanSignals) => Promise<T>,
   ): Promise<T> {
-    const { admission, clock, pool, metrics, pageMemory, onSlice, fetched } = this.options;
+    const { admission, clock, pool, metrics, pageMemory, onSlice, registries } = this.options;
     const stop = new AbortController();
     const onGone = (): void => stop.abort();
     gone.addEventListener('abort', onGone, { once: true });
     if (gone.aborted || this.stopped.aborted) stop.abort();
-    const deps = { pool, turns: admission.turns, metrics, clock, pageMemory, onSlice, fetched };
+    const deps = { pool, turns: admission.turns, metrics, clock, pageMemory, onSlice, registries };
     const run = start(deps, { gone, stop: stop.signal });
     this.running.set(stop, run);
     try {
@@ -527,21 +512,23 @@ export class Runner {
   /** Runs a task about one filter. If its record names a schema that the worker lacks, it runs again with that. */
   private async task<T>(
     task: ValidateTask | DefineTask | TestTask,
+    registry: Registry,
     { shard, arrivedAtMs, rights }: TaskAsker,
     signal: AbortSignal,
   ): Promise<T> {
-    const { admission, clock, fetched } = this.options;
+    const { admission, clock } = this.options;
+    const { name, fetched } = registry;
     this.shed();
     const deadlineAtMs = this.waitEndsAtMs({ arrivedAtMs });
     const permit = await this.takePermit(admission.tasks, { shard, units: 1, deadlineAtMs }, signal);
     try {
       const patience = { deadlineAtMs: this.defaultDeadlineAtMs(arrivedAtMs), signals: [signal, this.stopped] };
       const named = { filters: [task.filter], schemas: task.schemas, isAllSent: true };
-      const ownSchemas = await checkNamedSchemas(named, rights?.ownSchemas, fetched, patience);
+      const ownSchemas = await checkNamedSchemas(named, rights, registry, patience);
       const schemas = (await fetched?.complete(task.schemas, [task.filter], patience)) ?? task.schemas;
       const met = metSchemas(fetched, TESTED_RECORDS, ownSchemas);
       for (;;) {
-        const told = { ...task, schemas, answers: met?.answers };
+        const told = { ...task, schemas, registry: name, answers: met?.answers };
         const { ok, wanted } = await this.onTurn<T>(told, shard, deadlineAtMs, signal);
         if (met === undefined || wanted === undefined) return ok;
         await met.fetch(wanted, patience);

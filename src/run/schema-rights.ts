@@ -9,7 +9,13 @@
 import { refuse } from '../core/error-codes.js';
 import { namedSchemaIds } from '../scan/plan/plan-filter.js';
 import type { FilterSpec, SchemaSpec } from '../scan/plan/spec.js';
-import type { FetchedSchemas, OwnSchemas, WaitLimits } from './fetched-schemas.js';
+import type { OwnSchemas, WaitLimits } from './fetched-schemas.js';
+import type { Registry } from './registries.js';
+import type { Rights } from './run-request.js';
+
+const CLOSED_REGISTRY =
+  'Your API key or token may not name schemas of this schema registry. Leave the id out, set `registry` to your own ' +
+  'broker or store, or ask for the role searcher:STREAM/TOPIC@NAME with the name of this one.';
 
 interface Naming {
   readonly filters: readonly FilterSpec[];
@@ -21,25 +27,26 @@ interface Naming {
 
 /**
  * Throws `forbidden` if a filter of the caller lists a schema that isn't its own. Returns what workers may use for
- * what the caller has sent, or undefined if they may use all. For a caller without a limit, `findOwn` is absent
- * or finds nothing.
+ * what the caller has sent, or undefined if they may use all.
  */
 export async function checkNamedSchemas(
   { filters, schemas, isAllSent }: Naming,
-  findOwn: (() => Promise<OwnSchemas | undefined>) | undefined,
-  fetched: FetchedSchemas | undefined,
+  rights: Rights | undefined,
+  registry: Registry,
   patience: WaitLimits,
 ): Promise<OwnSchemas | undefined> {
-  if (findOwn === undefined) return undefined;
+  if (rights === undefined) return undefined;
   const brought = new Set(schemas.map(({ id }) => id));
   const listedBy = (some: readonly FilterSpec[]): number[] =>
     some.flatMap(namedSchemaIds).filter((id) => !brought.has(id));
   const ids = new Set(listedBy(filters.filter(({ resolved }) => resolved === undefined)));
   if (ids.size === 0 && !isAllSent) return undefined;
-  const own = await findOwn();
+  const own = await rights.ownSchemas(registry);
   if (own === undefined) return undefined;
   for (const id of ids) {
-    if (own.folderIds.includes(id) || (await (fetched?.isOwn(id, own.owns, patience) ?? own.owns([])))) continue;
+    if (own.folderIds.includes(id)) continue;
+    if (!rights.mayUseRegistry(registry)) refuse('forbidden', CLOSED_REGISTRY, { given: id });
+    if (await (registry.fetched?.isOwn(id, own.owns, patience) ?? own.owns([]))) continue;
     refuse(
       'forbidden',
       `Your API key or token may name only the schemas of its own topics, and ${id} is none of them. Leave the id ` +

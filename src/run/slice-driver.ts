@@ -39,7 +39,8 @@ import { packedForThread } from '../wire/msgpack.js';
 import { abortedBy } from './abort.js';
 import { compileMsOf, schemaCompileMs } from './compile-time.js';
 import { acquire } from './acquire.js';
-import { type FetchedSchemas, metSchemas, type OwnSchemas } from './fetched-schemas.js';
+import { metSchemas, type OwnSchemas } from './fetched-schemas.js';
+import type { Registries } from './registries.js';
 import type { RunMetrics } from './run-metrics.js';
 
 /** A scan that is ready for its first slice. */
@@ -76,8 +77,7 @@ export interface ScanDeps {
   readonly metrics: RunMetrics;
   readonly clock: Clock;
   readonly pageMemory?: PageMemory | undefined;
-  /** Absent without a schema registry. */
-  readonly fetched?: FetchedSchemas | undefined;
+  readonly registries?: Registries;
   /** Called after each slice of a scan, with what the slice did with columns. */
   readonly onSlice?: ((scan: PlannedScan, task: SliceTask, report: SliceReply['columns']) => void) | undefined;
 }
@@ -137,12 +137,13 @@ const FLOODED: Problem = {
 /** Calls `use` with a driver for the scan. Until `use` is done, `signals.stop` sets the workers' cancel flag. */
 export async function driveSlices<Result>(
   scan: PlannedScan,
-  { pool, turns, clock, fetched }: ScanDeps,
+  { pool, turns, clock, registries }: ScanDeps,
   signals: ScanSignals,
   use: (driver: SliceDriver) => Promise<Result>,
 ): Promise<Result> {
   const compileMs = compileMsOf(scan.spec);
-  const { topic, segments, isRestricted = false } = scan.spec;
+  const { topic, segments, registry, isRestricted = false } = scan.spec;
+  const fetched = registries?.of(registry).fetched;
   // In a flood of unknown ids, the policy `pass` delivers records unjudged. A group's reader must not cause one.
   const mayFlood = isRestricted && segments.some(({ place }) => 'inline' in place);
   const met = metSchemas(fetched, mayFlood ? `bytes sent for ${topic}` : topic, scan.ownSchemas);
@@ -155,7 +156,7 @@ export async function driveSlices<Result>(
       if (turn === null || 'refusal' in turn) return turn;
       try {
         if (scan.mayRead?.() === false) return { problem: REVOKED };
-        const told = met?.answers === undefined ? task : { ...task, answers: met.answers };
+        const told = met === undefined ? task : { ...task, registry, answers: met.answers };
         const extraMs = (met?.compileMs ?? 0) + (task.kind === 'trial' ? schemaCompileMs(schemasOf(task)) : 0);
         return await pool.run<T>(told, compileMs + extraMs, (silent) => (driver.lostWorker = silent));
       } finally {

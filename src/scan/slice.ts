@@ -71,7 +71,7 @@ export interface SliceDeps {
   readonly pageMemory?: PageMemory | undefined;
   /** The writer schemas of the folder; default none. */
   readonly schemas?: readonly IdentifiedSchema[];
-  /** As `WorkerSetup.schemaOptions`. */
+  /** Those of the registry, until a task names another. */
   readonly schemaOptions?: SchemaOptions | undefined;
   /** As `WorkerSetup.batchBytesMax`. */
   readonly batchBytesMax?: number;

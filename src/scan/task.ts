@@ -5,13 +5,7 @@
  * with every slice. A worker compiles it on first sight and caches it by `scanKey`. A slice may run on any worker, so
  * all progress travels in `ScanState`. Finished and open pages are shared or transferred, never cloned.
  */
-import type {
-  IdentifiedSchema,
-  RegistrySchema,
-  SchemaAnswers,
-  SchemaName,
-  SchemaOptions,
-} from '../codec/schema-source.js';
+import type { RegistrySchema, SchemaAnswers, SchemaName, SchemaSetup } from '../codec/schema-source.js';
 import type { ChunkWanted, LogChunk } from '../source/remote/log-chunk.js';
 import type { ColumnReport, MadeBlock, WantedBlock } from './columns/exchange.js';
 import type { Problem } from '../core/error-codes.js';
@@ -543,6 +537,8 @@ export type WorkerTask = (
   | DescribeTask
   | BodyTask
 ) & {
+  /** Absent for the default schema registry. */
+  readonly registry?: string | undefined;
   /** What the schema registry said about the names that earlier tasks wanted. */
   readonly answers?: SchemaAnswers | undefined;
 };
@@ -569,7 +565,7 @@ export interface HashSecrets {
 }
 
 /** Handed to each worker once, at its start. */
-export interface WorkerSetup {
+export interface WorkerSetup extends SchemaSetup {
   /** By store name. */
   readonly stores: Readonly<Record<string, StoreRoot>>;
   /** Newest first, at least 16 bytes each. The first key signs, all of them verify. */
@@ -577,10 +573,6 @@ export interface WorkerSetup {
   readonly modules: WorkerModules;
   /** The shared page buffers (`core/page-memory.ts`); none by default. */
   readonly pageMemory?: SharedArrayBuffer;
-  /** The writer schemas of the folder; none by default. */
-  readonly schemas?: readonly IdentifiedSchema[];
-  /** No schema registry by default. */
-  readonly schemaOptions?: SchemaOptions;
   /** Most bytes that a compressed batch may unpack to; BATCH_BYTES_MAX by default. */
   readonly batchBytesMax?: number;
   /** The largest payload that filters read; PAYLOAD_BYTES_MAX by default. */

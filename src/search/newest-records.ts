@@ -47,7 +47,7 @@ export function explainRange<Answer extends RangeRead>(
     return explainTopic(runner, { ...request, view }, plan, { ...asker, arrivedAtMs: PROCESS_CLOCK.nowMs() }, gone);
   // Nothing that waits may refer to the request, whose body can be large.
   return runner
-    .prepareExplain(plan, asker, gone)
+    .prepareExplain(plan, request, asker, gone)
     .then(({ prepared, job }) => runner.explain<Answer>(prepared, job, gone))
     .then(({ answer }) => answer);
 }
@@ -68,7 +68,7 @@ async function explainTopic<Answer extends RangeRead>(
     });
   }
   const log = { source, view, ...(store && { store }), ...(broker && { broker }), ...(isolation && { isolation }) };
-  const sample = await Sample.begin<Answer>(runner, plan, asker, gone);
+  const sample = await Sample.begin<Answer>(runner, plan, request, asker, gone);
   const partitions = partition_id === undefined ? undefined : [partition_id];
   const ranges = await rangesOf(runner, { ...log, partitions }, { wantsVisibleEnd: true }, asker, gone);
   if (from_offset === undefined) await readNewest(sample, tailsOf(sample, log, ranges));

@@ -139,7 +139,7 @@ export interface SearchBegin extends Omit<FilterPolicy, 'id'>, Pick<SearchStatus
   readonly kind: 'begin';
   readonly ranges: readonly PartitionReport[];
   /** The filter and its schemas as workers get them. */
-  readonly spec: Pick<ScanSpec, 'filters' | 'schemas'>;
+  readonly spec: Pick<ScanSpec, 'filters' | 'schemas' | 'registry'>;
   /** The same for one of `topics`, whose records may bring their own schemas. */
   specOf(this: void, topic: string): SearchBegin['spec'];
 }

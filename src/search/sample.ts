@@ -9,11 +9,12 @@
  * - A part that can't be read is listed, and the others go on. A fault, damage or the deadline ends the sample.
  */
 import { PROCESS_CLOCK } from '../core/clock.js';
-import { asRefusal, type Problem, Refusal } from '../core/error-codes.js';
+import { asRefusal, type Problem, Refusal, refuse } from '../core/error-codes.js';
 import { abortedBy } from '../run/abort.js';
 import { refuseClientGone } from '../run/acquire.js';
 import type { Explained } from '../run/explain-run.js';
 import type { Asker, PreparedScan, RunRequest, ScanSlot } from '../run/run-request.js';
+import type { RegistryChoice } from '../run/registries.js';
 import type { Runner } from '../run/runner.js';
 import { nextChunk } from '../run/slice-driver.js';
 import type { ExplainPlan, RangeInput } from '../scan/plan/plan-preview.js';
@@ -86,6 +87,7 @@ export class Sample<Answer extends RangeRead> {
   static async begin<Answer extends RangeRead>(
     runner: Runner,
     plan: (input: RangeInput) => ExplainPlan,
+    choice: RegistryChoice,
     asker: SampleAsker,
     gone: AbortSignal,
   ): Promise<Sample<Answer>> {
@@ -94,7 +96,7 @@ export class Sample<Answer extends RangeRead> {
       sample.deadlineMsMax = Math.min(DEADLINE_MS_MAX, input.caps.deadline_ms);
       return plan(input);
     };
-    const { prepared, job } = await runner.prepareExplain(capped, asker, gone);
+    const { prepared, job } = await runner.prepareExplain(capped, choice, asker, gone);
     const { answer, found } = await runner.explain<Answer>(prepared, job, gone);
     sample.spec = prepared.planned.spec;
     sample.deadlineMsMax = Math.max(sample.deadlineMsMax, sample.spec.budgets.deadline_ms);
@@ -199,6 +201,9 @@ export class Sample<Answer extends RangeRead> {
   private async open(part: SamplePart, slot: ScanSlot, deadlineAtMs: number, stop: AbortSignal): Promise<PreparedScan> {
     const { place, schemas, from: offset, end } = part;
     const { requestId, mayRead, rights } = this.asker;
+    const listsIds = this.spec.schemas.some(({ isFetched }) => isFetched);
+    if (listsIds && this.runner.registries.choose(place).name !== this.spec.registry)
+      refuse('invalid_request', 'The filter lists ids of another schema registry. Sample this input by itself.');
     const query: ScanQuery = { place, filters: [EVERY_RECORD], schemas, start: { offset }, end };
     const { planned, inlinePermit } = await this.runner.prepare(
       { slot, rights, query, requestId, encoding: 'json', framed: false },

@@ -14,7 +14,7 @@ import {
 import { JSON_SCHEMA_MEMBERS } from './filter-options.js';
 import { PROBLEM_MEMBERS } from './problem.js';
 import { CLOSED, Uint53, words } from './primitives.js';
-import { FILTER_MEMBERS, SchemasSchema } from './scan-request.js';
+import { FILTER_MEMBERS, SCHEMA_MEMBERS } from './scan-request.js';
 import { WARNINGS_MEMBER } from './warnings.js';
 
 /** Filter ids and revision numbers are u32. */
@@ -42,7 +42,7 @@ const Description = Type.String({
 /** A filter to save, with the writer schemas that the registry lacks and the JSON Schemas to check it against. */
 export const DEFINITION_MEMBERS = {
   ...FILTER_MEMBERS,
-  schemas: Type.Optional(SchemasSchema),
+  ...SCHEMA_MEMBERS,
   ...JSON_SCHEMA_MEMBERS,
 } as const;
 

@@ -12,7 +12,7 @@ import { SEARCH_FRAMES } from './browse/search.js';
 import { JSON_SCHEMA_MEMBERS, VIEW_MEMBERS, WIDEN_MEMBER } from './filter-options.js';
 import { FAULT_SCHEMA_MEMBERS, FaultDetailSchema } from './page.js';
 import { CLOSED, JsonValue, Uint53, words } from './primitives.js';
-import { FILTER_MEMBERS, SchemasSchema, SourceSchema } from './scan-request.js';
+import { FILTER_MEMBERS, SCHEMA_MEMBERS, SourceSchema } from './scan-request.js';
 import { FindingSchema, WARNINGS_MEMBER, WarningsSchema } from './warnings.js';
 
 const { stream, topic } = SourceSchema.properties;
@@ -22,13 +22,16 @@ const TOPIC_MEMBERS = {
     ...topic,
     description: 'With a schema registry, fields are checked against the latest schema of `TOPIC-value`.',
   }),
-  stream: Type.Optional({ ...stream, description: "The topic's stream, to check that the caller may read the topic." }),
+  stream: Type.Optional({
+    ...stream,
+    description: "The topic's stream. It tells the registry, and whether the caller may read the topic.",
+  }),
 } as const;
 
 export const ValidateRequestSchema = Type.Object(
   {
     ...FILTER_MEMBERS,
-    schemas: Type.Optional(SchemasSchema),
+    ...SCHEMA_MEMBERS,
     ...TOPIC_MEMBERS,
     ...JSON_SCHEMA_MEMBERS,
   },
@@ -38,7 +41,7 @@ export const ValidateRequestSchema = Type.Object(
 export const TestRequestSchema = Type.Object(
   {
     ...FILTER_MEMBERS,
-    schemas: Type.Optional(SchemasSchema),
+    ...SCHEMA_MEMBERS,
     ...TOPIC_MEMBERS,
     record: JsonValue(
       'The record to test. Give its payload as `payload` (bytes, or null for a tombstone) or ' +
@@ -115,7 +118,7 @@ export type CheckSample = Type.Static<typeof CheckSampleSchema>;
 export const CheckRequestSchema = Type.Object(
   {
     ...FILTER_MEMBERS,
-    schemas: Type.Optional(SchemasSchema),
+    ...SCHEMA_MEMBERS,
     ...JSON_SCHEMA_MEMBERS,
     filter_id: Type.Optional(Type.Integer({ minimum: 1, maximum: 0xffffffff, description: 'A saved filter.' })),
     revision: Type.Optional(Type.Integer({ minimum: 1, maximum: 0xffffffff, description: 'Its revision.' })),

@@ -108,14 +108,17 @@ export const RemoveGroupFilterRequestSchema = Type.Object(
   },
 );
 
-const { record, limits, schemas } = TestRequestSchema.properties;
+const { record, limits, schemas, registry } = TestRequestSchema.properties;
 
 export const ReviseGroupFilterRequestSchema = Type.Object(ReviseRequestSchema.properties, {
   ...CLOSED,
   $id: 'ReviseGroupFilterRequest',
 });
 
-export const GroupTestRequestSchema = Type.Object({ record, limits, schemas }, { ...CLOSED, $id: 'GroupTestRequest' });
+export const GroupTestRequestSchema = Type.Object(
+  { record, limits, schemas, registry },
+  { ...CLOSED, $id: 'GroupTestRequest' },
+);
 
 const { source: _source, ...RANGE } = RANGE_MEMBERS;
 const { max_records, explain } = PreviewRequestSchema.properties;

@@ -17,7 +17,7 @@ import {
   FILTER_MEMBERS,
   CATALOG_MEMBERS,
   ScanRequestSchema,
-  SchemasSchema,
+  SCHEMA_MEMBERS,
   SegmentSchema,
   SourceSchema,
   StartSchema,
@@ -43,7 +43,7 @@ export const RANGE_MEMBERS = {
   store,
   broker,
   isolation,
-  schemas: Type.Optional(SchemasSchema),
+  ...SCHEMA_MEMBERS,
   from_offset: Type.Optional({
     ...Uint64Input,
     description: 'Default: 0 in `segments`, and the newest records of a topic.',

@@ -192,7 +192,7 @@ export const SchemaSourceSchema = Type.Object(
 );
 
 /** Writer schemas sent with the request, in addition to those in the registry. */
-export const SchemasSchema = Type.Array(
+const SchemasSchema = Type.Array(
   Type.Object(
     {
       id: Type.Integer({
@@ -211,6 +211,18 @@ export const SchemasSchema = Type.Array(
     description: 'Writer schemas for this request, in addition to those in the registry.',
   },
 );
+
+/** Where a request's writer schemas come from. */
+export const SCHEMA_MEMBERS = {
+  schemas: Type.Optional(SchemasSchema),
+  registry: Type.Optional(
+    Type.String({
+      minLength: 1,
+      maxLength: 255,
+      description: 'The broker or store whose schema registry to use, if the request reads from neither.',
+    }),
+  ),
+} as const;
 
 export const ScanRequestSchema = Type.Object(
   {
@@ -250,7 +262,7 @@ export const ScanRequestSchema = Type.Object(
       ),
     ),
     filters: Type.Array(FilterEntrySchema, { minItems: 1, maxItems: FILTERS_PER_SCAN_MAX }),
-    schemas: Type.Optional(SchemasSchema),
+    ...SCHEMA_MEMBERS,
     start: Type.Optional(StartSchema),
     until: Type.Optional(
       Type.Object(

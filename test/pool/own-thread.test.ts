@@ -44,7 +44,7 @@ it('takes a scan without a filter for quick', () => {
 
 it('takes no filter for quick if it may meet a schema, hides fields or is in another dialect', () => {
   const text = 'id == 1';
-  const withRegistry = new QuickTasks({ schemaOptions: { hasRegistry: true, idBytes: 4 } });
+  const withRegistry = new QuickTasks({ registries: new Map([['prod', { hasRegistry: true, idBytes: 4 }]]) });
   expect(withRegistry.has(sliceOf({ text }))).toBe(false);
   const others = [sliceOf({ text }, [{ id: 1 }]), sliceOf({ text, hide: ['a'] }), sliceOf({ text, dialect: 'laser' })];
   expect(others.filter((task) => new QuickTasks({}).has(task))).toEqual([]);

@@ -24,15 +24,23 @@ export function definitionOptions(command: Command): Command {
   return checkOptions(jsonSchemaOptions(sentFilterOptions(command)));
 }
 
-/** Reads the filter of `--where` or in `file` for saving, with the options and the registry's schemas. */
+/** Reads the filter of `--where` or in `file` for saving. `--schema-registry` may name a service's broker or store. */
 export function definitionOf(
   file: string | undefined,
   options: FilterArguments,
   present?: ExistingFilterText,
 ): FilterDefinition {
   const { filter_text: filter, ...filterOptions } = filterOf(file, options, present);
-  const schemas = sentSchemasOf(options);
-  return { ...filterOptions, ...jsonSchemasIn(filterOptions), filter, ...(schemas.length === 0 ? {} : { schemas }) };
+  const { schemaRegistry: registry = '', ...others } = options;
+  const isName = /^\w+$/.test(registry);
+  const schemas = sentSchemasOf(isName ? others : options);
+  return {
+    ...filterOptions,
+    ...(isName && { registry }),
+    ...jsonSchemasIn(filterOptions),
+    filter,
+    ...(schemas.length === 0 ? {} : { schemas }),
+  };
 }
 
 /** Reads the schemas of `--schemas` in the form that a request carries. */

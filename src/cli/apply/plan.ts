@@ -117,7 +117,10 @@ export class Planner {
       this.#warnings.set(heading, warnings);
       definition = { ...definition, filter: canonical };
       // A missing schema is only a warning there. A test refuses it, as saving does.
-      await filters.test(hiding.withoutLists(definition), { payload: null });
+      await filters.test(
+        { ...hiding.withoutLists(definition), ...(source && { stream: source.stream }) },
+        { payload: null },
+      );
       if (tenant) this.#validTables.add(tenant.pattern);
     }
     this.#wanted.set(heading, { ...entry, definition: definition ?? latest });

@@ -19,7 +19,7 @@ import { type Input, InputList, type Records, type TopicInput } from '../input/l
 import { type InputReader, readInput } from '../input/open.js';
 import { hasPrefix } from '../input/prefix.js';
 import type { InputArguments } from '../input/segment-argument.js';
-import { topicOf } from '../input/topic.js';
+import { brokerIn, topicOf } from '../input/topic.js';
 import { troubleText } from '../input/trouble.js';
 import { cliAsker, type LocalDeps, type LocalEngine, withLocalEngine } from '../local-engine.js';
 import { Payloads } from '../search/payloads.js';
@@ -50,10 +50,11 @@ export function sampleInputs<Answer extends RangeRead>(
   const list = new InputList(names);
   return withLocalEngine({ ...deps, stores: list.stores, brokers: list.brokers }, async (engine) => {
     const topic = topicOf(list.inputs.map(({ name }) => name));
-    for (const [filter, output] of filters) await warnOf(engine, filter, topic, output);
+    const brokers = list.inputs.map(brokerIn);
+    for (const [filter, output] of filters) await warnOf(engine, filter, topic, output, brokers);
     // As in `grep`, the filter decides how a text is cut into records.
     const [filter] = filters[0] ?? [];
-    const question = filter && (await Payloads.of(engine, filter, deps.schemas));
+    const question = filter && (await Payloads.of(engine, filter, deps.schemas, brokers));
     const asked = question && { question, codec: question.filter.codec, dialect: question.dialect };
     return sampleList(engine, list, { ...options, ...asked }, plan);
   });
@@ -67,7 +68,7 @@ async function sampleList<Answer extends RangeRead>(
 ): Promise<Sampled<Answer>> {
   if (options.from !== undefined && (inputs.length !== 1 || inputs[0]!.kind === 'topic'))
     refuse('invalid_request', '--from goes with one file or one partition, such as kafka://HOST:PORT/TOPIC/0.');
-  const sample = await Sample.begin<Answer>(runner, plan, cliAsker(clock), NEVER);
+  const sample = await Sample.begin<Answer>(runner, plan, { broker: inputs.map(brokerIn)[0] }, cliAsker(clock), NEVER);
   const notes: string[] = [];
   const tails: Tail[] = [];
   const measure = (input: Parameters<typeof logOf>[0]): Promise<LogRanges> => {

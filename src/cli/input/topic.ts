@@ -1,7 +1,14 @@
-/** Tells the topic from the names of inputs, so that a filter can be checked against the topic's schema. */
+/** Tells the topic and the broker of inputs, so that a filter can be checked against the topic's schema. */
 import { existsSync, statSync } from 'node:fs';
 import { basename, dirname, resolve } from 'node:path';
 import { namesIn } from './broker-argument.js';
+import type { Input, TopicInput } from './list.js';
+
+/** Returns the name of an input's broker, which tells its registry. A file has none. */
+export function brokerIn(input: Input | TopicInput): string | undefined {
+  if (input.kind === 'topic') return input.log.broker;
+  return input.kind === 'partition' ? input.place.broker : undefined;
+}
 
 /** Returns the topic if all inputs are of the same one: addresses, folders such as `orders-0`, or segments in those. */
 export function topicOf(names: readonly string[]): string | undefined {

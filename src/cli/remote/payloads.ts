@@ -46,7 +46,7 @@ export class RemotePayloads extends Payloads {
     const { payload_json: json, schema, schema_id, schema_guid } = (found as Sent<SearchRecord>).frame;
     const names = { schema, ...schemaMembers(schema_guid), ...schemaMembers(schema_id) };
     // The stored bytes are readable if they give the same without any schema.
-    const own = schema === undefined && json !== undefined ? this.decoder.readable(found) : undefined;
+    const own = schema === undefined && json !== undefined ? this.readerOf(found).decoder.readable(found) : undefined;
     return { json, names, isPlain: own?.isPlain === true && own.json === json };
   }
 

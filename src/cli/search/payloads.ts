@@ -17,13 +17,12 @@ import { type EvaluationLimits, forEachLeaf, type LoweredFilter, sourcesOf } fro
 import type { RecordValues } from '../../filter/oracle/record-values.js';
 import type { RegexEngine } from '../../filter/text/regex.js';
 import { rustRegexEngine } from '../../filter/text/rust-regex.js';
+import type { OpenRegistry } from '../../open-registries.js';
 import { ScanCompiler } from '../../scan/compile/compile.js';
-import type { SchemaCache } from '../../scan/compile/schema-cache.js';
 import { type Readable, type ReadableKey, RecordDecoder, type Undecoded } from '../../scan/describe/record-decoder.js';
 import { objectText } from '../../core/json/object-text.js';
 import { describe } from '../../scan/describe/record-text.js';
 import { planFilterText } from '../../scan/plan/plan-filter.js';
-import type { FilterTextSpec, SchemaSpec } from '../../scan/plan/spec.js';
 import { base64Of } from '../../segment/header-reply.js';
 import type { GivenFilter } from '../filter-options.js';
 import type { CompilingEngine, LocalDeps } from '../local-engine.js';
@@ -36,6 +35,16 @@ export function isTooLarge(thrown: unknown): boolean {
   return thrown instanceof Refusal && thrown.code === 'too_large';
 }
 
+export type Found = Undecoded & { readonly broker?: string | undefined };
+
+/** Decodes the records of one registry. */
+interface Reader extends Pick<OpenRegistry, 'client'> {
+  readonly compiler: ScanCompiler;
+  readonly decoder: RecordDecoder;
+  /** Set once the registry has failed. It isn't asked again, because every record would wait for all the retries. */
+  isDown?: true;
+}
+
 export class Payloads {
   readonly filter: LoweredFilter;
   /** All that the filter reads. */
@@ -43,84 +52,86 @@ export class Payloads {
   readonly dialect: string;
   readonly regex: RegexEngine;
   readonly limits: EvaluationLimits;
-  /** Set once the registry has failed. It isn't asked again, because every record would wait for all the retries. */
+  /** Set once a registry has failed. */
   trouble: string | undefined;
-  protected readonly decoder: RecordDecoder;
-  private readonly schemaCache: SchemaCache;
-  private readonly registry: CompilingEngine['registry'];
+  private readonly readers: ReadonlyMap<OpenRegistry, Reader>;
+  private readonly first: Reader;
+  private readonly registries: CompilingEngine['registries'];
   private readonly clock: CompilingEngine['clock'];
   private turnAtMs: number;
 
-  /** Refuses a filter that doesn't compile. */
-  static async of(engine: CompilingEngine, given: GivenFilter, schemas: LocalDeps['schemas']): Promise<Payloads> {
+  /**
+   * `brokers` has the broker of each input, or undefined for a file. If their registries differ, a record must name its
+   * `broker`. Refuses a filter that doesn't compile.
+   */
+  static async of(
+    engine: CompilingEngine,
+    given: GivenFilter,
+    inFolder: LocalDeps['schemas'],
+    [first, ...brokers]: readonly (string | undefined)[] = [],
+  ): Promise<Payloads> {
+    const { clock, payloadBytesMax, registries, hashSecret } = engine;
     const filter = planFilterText(given, '');
-    const patience = { deadlineAtMs: engine.clock.nowMs() + DEADLINE_MS_MAX, signals: [] };
-    return new this(engine, filter, schemas, (await engine.fetched?.complete([], [filter], patience)) ?? []);
+    const patience = { deadlineAtMs: clock.nowMs() + DEADLINE_MS_MAX, signals: [] };
+    const regex = rustRegexEngine(engine.regex);
+    const secrets = hashSecret && { ofViews: hashSecret, ofTrials: hashSecret };
+    const readers = new Map<OpenRegistry, Reader>();
+    for (const registry of new Set([first, ...brokers].map((name) => registries.of(name)))) {
+      const { fetched, options, client } = registry;
+      const listed = (await fetched?.complete([], [filter], patience)) ?? [];
+      const compiler = new ScanCompiler(regex, clock, false, undefined, inFolder, payloadBytesMax, options, secrets);
+      readers.set(registry, { compiler, decoder: new RecordDecoder(compiler, filter, listed), client });
+    }
+    return new this(engine, filter.dialect, readers);
   }
 
-  protected constructor(
-    { regex, clock, payloadBytesMax, schemaOptions, registry, hashSecret }: CompilingEngine,
-    filter: FilterTextSpec,
-    inFolder: LocalDeps['schemas'],
-    listed: readonly SchemaSpec[],
-  ) {
-    const engine = rustRegexEngine(regex);
-    const secrets = hashSecret && { ofViews: hashSecret, ofTrials: hashSecret };
-    const compiler = new ScanCompiler(
-      engine,
-      clock,
-      false,
-      undefined,
-      inFolder,
-      payloadBytesMax,
-      schemaOptions,
-      secrets,
-    );
-    this.decoder = new RecordDecoder(compiler, filter, listed);
-    this.filter = this.decoder.filter;
+  protected constructor({ clock, registries }: CompilingEngine, dialect: string, readers: Payloads['readers']) {
+    this.readers = readers;
+    this.first = [...readers.values()][0]!;
+    this.filter = this.first.decoder.filter;
     forEachLeaf(this.filter.root, (leaf) => this.sources.push(...sourcesOf(leaf)));
-    this.dialect = filter.dialect;
-    this.regex = compiler.regex;
-    this.limits = compiler.limits;
-    this.schemaCache = compiler.schemaCache;
-    this.registry = registry;
+    this.dialect = dialect;
+    this.regex = this.first.compiler.regex;
+    this.limits = this.first.compiler.limits;
+    this.registries = registries;
     this.clock = clock;
     this.turnAtMs = clock.nowMs() + TURN_AFTER_MS;
   }
 
   /** Returns the record with its payload unpacked and decoded. */
-  async readingOf(found: Undecoded): Promise<RecordValues> {
+  async readingOf(found: Found): Promise<RecordValues> {
     let reading!: RecordValues;
-    await this.read('payloads', () => (reading = this.decoder.readingOf(found).shown).datum);
+    await this.read(found, 'payloads', ({ decoder }) => (reading = decoder.readingOf(found).shown).datum);
     return reading;
   }
 
-  isPlain(found: Undecoded): boolean {
-    return this.decoder.isPlain(found);
+  isPlain(found: Found): boolean {
+    return this.readerOf(found).decoder.isPlain(found);
   }
 
-  readable(found: Undecoded, padsTimes?: boolean): Promise<Readable> {
-    return this.read('payloads', () => this.decoder.readable(found, padsTimes));
+  readable(found: Found, padsTimes?: boolean): Promise<Readable> {
+    return this.read(found, 'payloads', ({ decoder }) => decoder.readable(found, padsTimes));
   }
 
   /** Like `readable`, but returns undefined if it has to wait: for a schema, or for the event loop's turn. */
-  readableNow(found: Undecoded): Readable | undefined {
+  readableNow(found: Found): Readable | undefined {
     if (this.clock.nowMs() >= this.turnAtMs) return undefined;
-    const readable = this.decoder.readable(found);
-    return this.schemaCache.takeWanted().length === 0 ? readable : undefined;
+    const { decoder, compiler } = this.readerOf(found);
+    const readable = decoder.readable(found);
+    return compiler.schemaCache.takeWanted().length === 0 ? readable : undefined;
   }
 
   /** Binary keys can look like prefixes. Their misses must not use up the requests that payloads need. */
-  decodedKey(found: Undecoded, padsTimes?: boolean): Promise<ReadableKey | undefined> {
-    return this.read('keys', () => this.decoder.readableKey(found, padsTimes));
+  decodedKey(found: Found, padsTimes?: boolean): Promise<ReadableKey | undefined> {
+    return this.read(found, 'keys', ({ decoder }) => decoder.readableKey(found, padsTimes));
   }
 
-  async readableKey(found: Undecoded, padsTimes?: boolean): Promise<string | undefined> {
+  async readableKey(found: Found, padsTimes?: boolean): Promise<string | undefined> {
     return (await this.decodedKey(found, padsTimes))?.json;
   }
 
   /** Returns the line of `winnow grep --json`. It begins with the members of `first`. `addsBytes` is `--raw`. */
-  async objectText(found: Undecoded, first: object, addsBytes: boolean = false): Promise<string> {
+  async objectText(found: Found, first: object, addsBytes: boolean = false): Promise<string> {
     const { members, written } = describe(found, await this.readable(found), await this.decodedKey(found));
     if (!addsBytes) return objectText(Object.assign({}, first, members), written);
     const key = 'record' in found && found.record.key ? base64Of(found.record.key) : null;
@@ -129,46 +140,54 @@ export class Payloads {
   }
 
   /** Returns the schema that a key names, if the expression decodes keys and has no registry to get it from. */
-  missingKeySchema(found: Undecoded): SchemaName | undefined {
+  missingKeySchema(found: Found): SchemaName | undefined {
     const decodesKey = this.sources.some(({ from }) => from === 'key' || from === 'search');
-    const datum = decodesKey && this.registry === undefined ? this.decoder.readingOf(found).keyDatum : null;
+    const { decoder, client } = this.readerOf(found);
+    const datum = decodesKey && client === undefined ? decoder.readingOf(found).keyDatum : null;
     // Every small integer of 8 bytes seems to name schema 0.
     return datum?.decoded.ok === false && datum.name !== 0 ? datum.name : undefined;
   }
 
   /** Finds out what is wrong with a bad record. */
-  faultOf(found: Undecoded, reason: string): Promise<NamedFault> {
-    return this.read('payloads', () => this.decoder.faultOf(found, reason, this.trouble !== undefined));
+  faultOf(found: Found, reason: string): Promise<NamedFault> {
+    return this.read(found, 'payloads', ({ decoder, isDown = false }) => decoder.faultOf(found, reason, isDown));
   }
 
   /** Returns why a match doesn't decode, if it doesn't. An expression such as `true` selects such records too. */
-  async decodingFault(found: Undecoded): Promise<NamedFault | undefined> {
+  async decodingFault(found: Found): Promise<NamedFault | undefined> {
     const { decoded, name } = (await this.readingOf(found)).datum ?? {};
     if (decoded?.ok !== false) return undefined;
     return { reason: REASON_NAMES[decoded.reason]!, detail: decoded.detail, ...schemaMembers(name) };
   }
 
+  protected readerOf({ broker }: Found): Reader {
+    return this.readers.size === 1 ? this.first : this.readers.get(this.registries.of(broker))!;
+  }
+
   /** Calls `take`, and once more if it met a schema that the registry had to be asked for. */
-  private async read<T>(asker: string, take: () => T): Promise<T> {
+  private async read<T>(found: Found, asker: string, take: (reader: Reader) => T): Promise<T> {
     if (this.clock.nowMs() >= this.turnAtMs) {
       await setImmediate();
       this.turnAtMs = this.clock.nowMs() + TURN_AFTER_MS;
     }
-    const first = take();
-    const wanted = this.schemaCache.takeWanted();
-    if (wanted.length === 0 || this.trouble !== undefined) return first;
+    const reader = this.readerOf(found);
+    const { schemaCache } = reader.compiler;
+    const first = take(reader);
+    const wanted = schemaCache.takeWanted();
+    if (wanted.length === 0 || reader.isDown) return first;
     let told: SchemaAnswers;
     try {
-      told = await this.registry!.answer(wanted, asker);
+      told = await reader.client!.answer(wanted, asker);
     } catch (thrown) {
       if (!(thrown instanceof Refusal)) throw thrown;
-      this.trouble = `${thrown.problem.detail} Records that need it are printed undecoded.`;
+      reader.isDown = true;
+      this.trouble ??= `${thrown.problem.detail} Records that need it are printed undecoded.`;
       return first;
     }
-    this.schemaCache.learn(told);
-    const second = take();
+    schemaCache.learn(told);
+    const second = take(reader);
     // A flood must not make the next record's schema unknown too.
-    if (told.isFlooded) this.schemaCache.learn({ answers: told.answers, isFlooded: false });
+    if (told.isFlooded) schemaCache.learn({ answers: told.answers, isFlooded: false });
     return second;
   }
 }

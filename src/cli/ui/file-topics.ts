@@ -8,7 +8,7 @@ import { refuse } from '../../core/error-codes.js';
 import { SOURCE_NAME_BYTES_MAX } from '../../core/limits/limits.js';
 import { SCHEMA_ID_MAX } from '../../core/record/header-value.js';
 import type { Log, LogCall, OpenPartition, WantedPartition } from '../../run/logs/log.js';
-import type { CommandInputs } from '../../run/runner.js';
+import type { CommandInputs } from '../../run/runner-options.js';
 import { wantedRecords } from '../../scan/list-partition.js';
 import type { SearchedLog } from '../../search/ranges.js';
 import type { FoundTopic, TopicName } from '../../source/files/listed-partition.js';

@@ -56,7 +56,7 @@ const REMEDIES: Readonly<Record<string, string>> = {
     "For a payload of up to 32 MiB, raise the service's limits.max_payload_bytes. If the filter needs too much work, simplify it.",
   too_deep: 'Have the producer nest its values less deeply.',
   unknown_schema:
-    "The schema must be in the registry (schemas.registry_url) or, from the service's start, in the schema folder. A payload's schema must also be in schema_refs, if the filter has them. Reading then goes on at this record.",
+    "The schema must be in the registry ([registries], or else schemas.registry_url) or, from the service's start, in the schema folder. A payload's schema must also be in schema_refs, if the filter has them. Reading then goes on at this record.",
   packed: `A value couldn't be unpacked, and may match. ${UNPACK_ADVICE} "winnow grep" with the same expression names each. To deliver such records unjudged, set the foreign policy to pass, except in a view that is private or hides fields.`,
   not_rewritable:
     "Only texts and bytes can be hashed, and a path can't go on below a value without fields. Mend the producer, or hide that field, which takes it from all records. A compressed payload can't be rewritten at all.",
@@ -117,7 +117,7 @@ const CAUSE_REMEDIES: Readonly<Record<Cause, string>> = {
   reader: 'Use a reader schema that can read this schema, or none.',
   notListed: "Add the schema's id to the filter's schema_refs. Reading then goes on at this record.",
   notInRegistry:
-    "Check that schemas.registry_url names the producer's registry and context, or add the schema to the schema folder and restart the service. Reading then goes on at this record.",
+    "Check that [registries], or else schemas.registry_url, names the producer's registry and context, or add the schema to the schema folder and restart the service. Reading then goes on at this record.",
   notInGlue:
     "Check that the region in glue://REGION, and the account of Winnow's AWS keys, are those of the producer. Reading then goes on at this record.",
   notOfGlue:
@@ -133,7 +133,7 @@ const CAUSE_REMEDIES: Readonly<Record<Cause, string>> = {
   otherFormat: FIND_THE_FORMAT,
   costly: "Simplify the filter or its lists of fields, or raise the service's slice.kill_after.",
   otherSchema:
-    "The record is probably sound, and read without its schema or with another one. Check that schemas.registry_url names the producer's registry and context, and that the schema folder has no other schema of that id.",
+    "The record is probably sound, and read without its schema or with another one. Check that [registries], or else schemas.registry_url, names the producer's registry and context, and that the schema folder has no other schema of that id.",
 };
 
 /** Causes, and the reasons of faults whose cause isn't known. */

@@ -16,8 +16,10 @@ import type { KafkaTopics } from '../../catalog/views/views.js';
 import type { ListenerSettings } from '../../config/listener-settings.js';
 import { type Grant, partsOf } from '../../core/access/grant.js';
 import { type GrantPattern, isGranted, matchesAll, matchesParts } from '../../core/access/grant-pattern.js';
+import { grantOnRegistry, type RegistryUsers } from '../../core/access/registry-access.js';
 import { domainDigest } from '../../core/digest.js';
 import { asRefusal, Refusal } from '../../core/error-codes.js';
+import { onceForEach } from '../../core/once-for-each.js';
 import type { OwnSchemas } from '../../run/fetched-schemas.js';
 import type { SchemaList } from '../../wire/schema-list.js';
 
@@ -33,15 +35,22 @@ const TOPIC_IN_SUBJECT = /^(.+)-[^-]+$/;
 /** Only these two surely name a topic. `shared-types` may be no more than a name. */
 const SUBJECT_OF_TOPIC = /-(?:key|value)$/;
 
-/** Returns what finds a caller's schemas. That, or what it finds, is undefined if the caller may name all. */
+/** Returns what finds a caller's schemas in a registry. It finds undefined if the caller may name all. */
 export function ownSchemasFinder(
-  grant: Grant,
+  whole: Grant,
   kafka: ListenerTopics | undefined,
   folder: SchemaList,
-): (() => Promise<OwnSchemas | undefined>) | undefined {
-  if (kafka === undefined || !partsOf(grant).every((part) => isNarrow(part, kafka.settings.stream))) return undefined;
-  let found: Promise<OwnSchemas | undefined> | undefined;
-  return () => (found ??= ownSchemas(grant, kafka, folder));
+): (registry: RegistryUsers) => Promise<OwnSchemas | undefined> {
+  const limitOf = async (grant: Grant): Promise<OwnSchemas | undefined> =>
+    kafka !== undefined && partsOf(grant).every((part) => isNarrow(part, kafka.settings.stream))
+      ? ownSchemas(grant, kafka, folder)
+      : undefined;
+  return onceForEach(async (registry: RegistryUsers) => {
+    const grant = grantOnRegistry(whole, registry);
+    if (grant !== undefined) return limitOf(grant);
+    const { folderIds = folder.schemas.map(({ id }) => id), key = '' } = (await limitOf(whole)) ?? {};
+    return { owns: () => false, folderIds, key: `closed ${key}` };
+  });
 }
 
 /**

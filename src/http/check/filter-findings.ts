@@ -69,7 +69,8 @@ async function checkOn(call: RouteCall, filter: ValidateRequest | undefined, rea
   const found = await findLog(call, source, place);
   const log = 'level' in found ? found : ((await viewFinding(call, found)) ?? found);
   if (filter === undefined) return { findings: 'level' in log ? [log] : [] };
-  const summary = await validated(call, withoutLists(filter), { ...source, ...(group !== undefined && { group }) });
+  const request = { ...withoutLists(filter), ...('level' in found ? {} : found) };
+  const summary = await validated(call, request, { ...source, ...(group !== undefined && { group }) });
   if ('level' in log) return { findings: [...mistakesIn(summary), log] };
   const ofTopic = summary.reads_payload || summary.reads_headers ? await compactionFindings(call, log) : [];
   const check = (tried: ValidateRequest): Promise<FilterCheck> => checkRecords(call, tried, summary, log, sample, view);

@@ -107,8 +107,9 @@ export async function checkRecords(
   }
 }
 
-async function schemasFor(call: RouteCall, filter: Filter, { source }: FoundLog): Promise<TrialSchemas> {
-  const of = (part: string): Promise<SubjectSchemas> => call.runner().latestSchema(source.topic, call.trace.gone, part);
+async function schemasFor(call: RouteCall, filter: Filter, log: FoundLog): Promise<TrialSchemas> {
+  const of = (part: string): Promise<SubjectSchemas> =>
+    call.runner().latestSchema(log, log.source.topic, call.trace.gone, part);
   const entersKey = pathsOf(filter).some(({ part, steps }) => part === 'key' && steps.length > 0);
   const [latest, ofKeys] = await Promise.all([of('value'), entersKey ? of('key') : {}]);
   return { latest, ofKeys };

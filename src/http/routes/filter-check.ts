@@ -4,6 +4,7 @@
  */
 import { checkFollowable } from '../../catalog/views/fault-views.js';
 import { checkPrivateFilter } from '../../catalog/views/privacy.js';
+import { registryOf } from '../../config/load.js';
 import { refuse } from '../../core/error-codes.js';
 import { viewKey } from '../../core/view-key.js';
 import { VIEW_MEMBERS } from '../../wire/filter-options.js';
@@ -93,7 +94,7 @@ async function checkOfOthers(call: RouteCall, request: CheckRequest): Promise<Fi
       : consumersOfSaved(call, saved, topic);
   const wanted = filterIn(request);
   // It refuses an invalid filter in the same words as the change.
-  if (wanted !== undefined) await filterUseOf(call, wanted);
+  if (wanted !== undefined) await filterUseOf(call, wanted, { stream });
   return { findings: [...(await checkFilter(call, wanted, readings)).findings, ...findings] };
 }
 
@@ -124,10 +125,10 @@ async function checkOfView(call: RouteCall, name: string, request: CheckRequest)
 }
 
 /** Returns what the advice to give the view's subject an alias needs. Glue has no aliases. */
-async function aboutRegistry(call: RouteCall, { topic }: PlannedView): Promise<Omit<FilterCheck, 'findings'>> {
-  const { registry } = call.config.schemas;
+async function aboutRegistry(call: RouteCall, { stream, topic }: PlannedView): Promise<Omit<FilterCheck, 'findings'>> {
+  const registry = registryOf(call.config, stream);
   if (registry === undefined || registry.glue !== undefined) return {};
-  const { schema, failure } = await call.runner().latestSchema(topic, call.trace.gone);
+  const { schema, failure } = await call.runner().latestSchema({ broker: stream }, topic, call.trace.gone);
   return { registry_url: registry.url, ...(failure === undefined && { has_subject: schema !== undefined }) };
 }
 

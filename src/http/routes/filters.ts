@@ -19,7 +19,7 @@ import { sampleAudit } from '../audit/sample-audit.js';
 import { type RouteCall, route, type RouteGroup } from '../route.js';
 import { type NamedView, namedView, type ViewCall } from './named-view.js';
 import * as example from './openapi-examples.js';
-import { validated, withWarnings, withWarningsOfBoth } from './warnings.js';
+import { validated, withoutSegments, withWarnings, withWarningsOfBoth } from './warnings.js';
 
 /** Any of these allows validate and test, which only use data from the request. */
 const WRITES_FILTERS = ['scan', 'filter:read', 'filter:write'] as const;
@@ -81,8 +81,8 @@ export const FILTERS: RouteGroup = {
           ],
         },
       },
-      handle: async ({ schemas, trace }) => {
-        const own = await trace.rights?.ownSchemas?.();
+      handle: async ({ schemas, trace, runner }) => {
+        const own = await trace.rights?.ownSchemas(runner().registries.of(undefined));
         const ids = own && new Set(own.folderIds);
         return ids === undefined ? schemas : { schemas: schemas.schemas.filter(({ id }) => ids.has(id)) };
       },
@@ -155,7 +155,7 @@ export const FILTERS: RouteGroup = {
       examples: [SATELLITES, ...OTHER_LANGUAGES].map((entry) => ({ ...entry, segments: SEGMENTS, explain: true })),
       reply: PREVIEW_REPLY,
       handle: ({ body, trace, runner, kafka }) => {
-        const { segments: _segments, source, ...filter } = body;
+        const { source, ...filter } = withoutSegments(body);
         const replying = explainedByName<PreviewReply>({ trace, runner, kafka }, ['preview', body]);
         return withWarnings({ trace, runner, kafka }, replying, filter, source);
       },
@@ -184,7 +184,7 @@ export const FILTERS: RouteGroup = {
         },
       },
       handle: ({ body, trace, runner, kafka }) => {
-        const { segments: _segments, ...filters } = body;
+        const filters = withoutSegments(body);
         const replying = explainedByName<DiffReply>({ trace, runner, kafka }, ['diff', body]);
         return withWarningsOfBoth({ trace, runner, kafka }, replying, filters);
       },

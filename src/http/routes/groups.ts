@@ -24,6 +24,7 @@ import { OFFSET_MAX } from '../../core/limits/limits.js';
 import { STATUS_LIST_MS } from '../../core/limits/status-limits.js';
 import { type DefineRequest, entryOf, runnableEntryOf } from '../../run/definition.js';
 import { inOrder } from '../../run/groups/kafka-lag.js';
+import type { RegistryChoice } from '../../run/registries.js';
 import { GroupObjectSchema, LIST_QUERY } from '../../wire/catalog.js';
 import { GroupListSchema, type GroupList, type GroupStatus, type Membership } from '../../wire/group-status.js';
 import * as wire from '../../wire/groups.js';
@@ -41,7 +42,7 @@ import { READ_HEADERS, unlessCached } from './etag.js';
 import { explained, PREVIEW_REPLY, TEST_REPLY } from './filters.js';
 import { lagMeasurementOf, lastPlaceOf } from './group-log.js';
 import { DELETIONS, RECORD, SATELLITES, SEGMENTS } from './openapi-examples.js';
-import { withMoreWarnings, withWarnings } from './warnings.js';
+import { withMoreWarnings, withoutSegments, withWarnings } from './warnings.js';
 
 /** A group is visible to its consumers, its administrators and its broker. */
 const SEE_GROUP: readonly Action[] = ['source:read', 'filter:read', 'filter:admin', 'broker'];
@@ -245,7 +246,7 @@ export const GROUPS: RouteGroup = {
       handle: async ({ body: { expected_revision, operation_id, ...entry }, ...call }) => {
         const { request, trace, runner, catalog, group } = call;
         const operationId = operationIdOf(request, operation_id);
-        const definition = await runner().define(entry, trace, trace.gone);
+        const definition = await runner().define({ ...entry, stream: group.stream }, trace, trace.gone);
         // Check for a retry first. The path doesn't name the filter, and the group may have a different one by now.
         const first = await firstOutcome(call, operationId);
         if (first !== undefined && isRevisionTo(first, expected_revision, definition))
@@ -275,7 +276,7 @@ export const GROUPS: RouteGroup = {
       reply: TEST_REPLY,
       handle: async ({ group, body, trace, runner, catalog }) => {
         const { revision } = await groupFilter(catalog(), group);
-        const request = { ...runnableEntryOf(revision), ...body };
+        const request = { ...runnableEntryOf(revision), ...body, stream: group.stream };
         const reply = await runner().test(request, trace, trace.gone);
         return withWarnings({ trace, runner }, reply, request, group);
       },
@@ -306,7 +307,7 @@ async function previewGroup(call: GroupCall, body: PreviewRequest): Promise<Prev
   // For segments, `filter:read` on the group stands in for a grant on its stream.
   const range = segments === undefined ? request : body;
   const replying = explained<PreviewReply>(call, ['preview', request], range);
-  return withWarnings({ trace, runner }, replying, filter, group);
+  return withWarnings({ trace, runner }, replying, withoutSegments(request), group);
 }
 
 /** Returns a page of the groups that the caller may read, with their lag and faults. */
@@ -413,7 +414,7 @@ async function configurationOf(
       field: '/rebind',
     });
   }
-  const { use, ...named } = await filterUseOf(call, wanted);
+  const { use, ...named } = await filterUseOf(call, wanted, { stream: group.stream });
   if (rebind !== true || !('revision' in use))
     return { kind: 'configure_group', group, use, ...named, ...flags, ...(expected_identity && { expected_identity }) };
   if (flags.replace || flags.create)
@@ -434,10 +435,11 @@ async function configurationOf(
 export async function filterUseOf(
   { runner, trace }: RouteCall,
   { filter_id, revision, ...entry }: Omit<wire.ConfigureGroupRequest, 'operation_id' | 'expected_identity'>,
+  place: RegistryChoice,
 ): Promise<FilterUse> {
   if (filter_id === undefined && revision === undefined) {
     const named = entry.codec === 'auto' || entry.codec === 'json' ? { named_codec: entry.codec } : {};
-    return { use: { definition: await runner().define(entry, trace, trace.gone) }, ...named };
+    return { use: { definition: await runner().define({ ...place, ...entry }, trace, trace.gone) }, ...named };
   }
   if (filter_id === undefined || revision === undefined) {
     refuse('invalid_request', 'To use a saved filter, send both "filter_id" and "revision".', { field: '' });

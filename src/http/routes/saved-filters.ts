@@ -190,7 +190,9 @@ export const SAVED_FILTERS: RouteGroup = {
         const filter_id = numberOf(call.request, 'id');
         const filter = await ifThere(() => call.catalog().filter(filter_id));
         const outcome = await changeFilter(call, operation_id, 'filter:write', async () => {
-          const definition = await call.runner().define(entry, call.trace, call.trace.gone);
+          const definition = await call
+            .runner()
+            .define({ ...entry, stream: filter?.owner?.stream }, call.trace, call.trace.gone);
           return { kind: 'revise', filter_id, expected_revision, definition };
         });
         return withWarnings(call, outcome, entry, filter?.owner);

@@ -246,7 +246,7 @@ class SearchReply {
     const known = this.describers.get(spec);
     if (known !== undefined) return known;
     const { runner, trace } = this.call;
-    const form = { ...this.form, filter: spec.filters[0]!, schemas: spec.schemas };
+    const form = { ...this.form, filter: spec.filters[0]!, schemas: spec.schemas, registry: spec.registry };
     const describer = runner().recordDescriber(form, this.topicOf(record), trace.shard, trace.gone);
     this.describers.set(spec, describer);
     return describer;

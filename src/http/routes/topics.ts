@@ -4,7 +4,7 @@
  */
 import { type Caller, mayDo } from '../../core/access/caller.js';
 import { isHeadGranted } from '../../core/access/grant-pattern.js';
-import { type Config, readableBrokers } from '../../config/load.js';
+import { type Config, readableBrokers, registryOf } from '../../config/load.js';
 import { publicBrokerUrl, publicRegistryUrl } from '../../config/public-url.js';
 import { isAllowed, refuse } from '../../core/error-codes.js';
 import { STATUS_LIST_MS } from '../../core/limits/status-limits.js';
@@ -112,12 +112,11 @@ function sourcesOf(config: Config, caller: Caller | undefined): Source[] {
     return names.toSorted().map((name) => ({ name, kind }));
   };
   const brokers = readableBrokers(config);
-  const { registry } = config.schemas;
-  const withAddresses = (source: Source): Source => ({
-    ...source,
-    address: publicBrokerUrl(brokers[source.name]!),
-    ...(registry && { schema_registry: publicRegistryUrl(registry) }),
-  });
+  const withAddresses = (source: Source): Source => {
+    const registry = registryOf(config, source.name);
+    const address = publicBrokerUrl(brokers[source.name]!);
+    return { ...source, address, ...(registry && { schema_registry: publicRegistryUrl(registry) }) };
+  };
   // A reader who was given only this service needn't learn what lies behind it.
   const isOperator = caller === undefined || mayDo(caller, 'filter:admin', undefined);
   const granted = ofKind('broker', brokers);

@@ -5,6 +5,7 @@ import { checkOnlyFaults, NO_RECORD } from '../../catalog/views/fault-views.js';
 import * as hiding from '../../catalog/views/hiding.js';
 import type { StoredView } from '../../catalog/views/view.js';
 import { livingOf } from '../../catalog/views/views.js';
+import { listenersCluster } from '../../config/registries.js';
 import { MANAGE_VIEW } from '../../core/access/caller.js';
 import { hidesFields } from '../../core/options/filter-options.js';
 import { viewKey } from '../../core/view-key.js';
@@ -36,7 +37,9 @@ export function namesFilter({ filter, filter_text, filter_id, revision }: Wanted
 export async function viewUseOf(call: RouteCall, wanted: WantedFilter): Promise<ViewUse> {
   const isSaved = wanted.filter_id !== undefined;
   if (isSaved) hiding.checkListsOfSaved(wanted);
-  const use = await filterUseOf(call, isSaved ? hiding.withoutLists(wanted) : wanted);
+  const use = await filterUseOf(call, isSaved ? hiding.withoutLists(wanted) : wanted, {
+    broker: listenersCluster(call.config),
+  });
   return {
     ...use,
     ...(hiding.namesList(wanted) && { names_list: true }),

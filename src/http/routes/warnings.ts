@@ -6,11 +6,15 @@
  */
 import { Refusal } from '../../core/error-codes.js';
 import type { ValidateReply, ValidateRequest } from '../../wire/filter-request.js';
-import type { DiffReply, DiffRequest } from '../../wire/preview.js';
+import type { DiffReply, DiffRequest, RangeRequest } from '../../wire/preview.js';
 import { notChecked } from '../../wire/not-checked.js';
 import type { Warning } from '../../wire/warnings.js';
+import { grantOnRegistry } from '../../core/access/registry-access.js';
+import type { RegistryChoice } from '../../run/registries.js';
 import { mayReadTopic } from '../../core/access/scan-access.js';
 import { baseForWarnings, type ViewCall } from './named-view.js';
+
+type Filter = ValidateRequest & RegistryChoice;
 
 /** Where the filter will read, as far as the request tells. */
 interface Source {
@@ -22,21 +26,22 @@ interface Source {
 /**
  * Validates a filter. Hints name the fields of the topic's schema, so it is used only if the caller may read the topic.
  */
-export async function validated(call: ViewCall, filter: ValidateRequest, source: Source): Promise<ValidateReply> {
+export async function validated(call: ViewCall, filter: Filter, source: Source): Promise<ValidateReply> {
   const { runner, trace } = call;
   const { stream = '', topic, group } = source;
-  if (topic === undefined) return runner().validate(filter, trace, trace.gone);
-  const mayRead = mayReadTopic(trace.caller, { stream, topic, group }, runner().logs);
+  const request = { ...filter, ...(stream !== '' && { stream }) };
+  if (topic === undefined) return runner().validate(request, trace, trace.gone);
+  const { caller } = trace;
+  const grant = caller && grantOnRegistry(caller.grant, runner().registries.choose(request, trace.rights));
+  const mayRead =
+    caller === undefined ||
+    (grant !== undefined && mayReadTopic({ ...caller, grant }, { stream, topic, group }, runner().logs));
   const base = await baseForWarnings(call, { stream, topic });
-  return runner().validate({ ...filter, topic }, trace, trace.gone, mayRead, base);
+  return runner().validate({ ...request, topic }, trace, trace.gone, mayRead, base);
 }
 
 /** Returns undefined if there are no warnings. */
-async function warningsOf(
-  call: ViewCall,
-  filter: ValidateRequest,
-  source: Source = {},
-): Promise<Warning[] | undefined> {
+async function warningsOf(call: ViewCall, filter: Filter, source: Source = {}): Promise<Warning[] | undefined> {
   try {
     const { warnings } = await validated(call, filter, source);
     return warnings.length === 0 ? undefined : warnings;
@@ -46,11 +51,20 @@ async function warningsOf(
   }
 }
 
+/** Drops a request's segments. Their store stays, because it tells the registry. */
+export function withoutSegments<Request extends RangeRequest>({
+  segments,
+  ...rest
+}: Request): Omit<Request, 'segments'> {
+  const store = segments?.find((one) => one.store !== undefined)?.store;
+  return store === undefined ? rest : { ...rest, store };
+}
+
 /** Adds the warnings once the reply is there. `filter` is kept until then, so it must not hold a request's segments. */
 export async function withWarnings<Reply extends object>(
   call: ViewCall,
   replying: Reply | Promise<Reply>,
-  filter: ValidateRequest,
+  filter: Filter,
   source?: Source,
 ): Promise<Reply> {
   const reply = await replying;
@@ -68,8 +82,8 @@ export async function withWarningsOfBoth(
   request: Omit<DiffRequest, 'segments'>,
 ): Promise<DiffReply> {
   const reply = await replying;
-  const { schemas = [], source } = request;
-  const a = await warningsOf(call, { ...request.a, schemas }, source);
-  const b = await warningsOf(call, { ...request.b, schemas }, source);
+  const { schemas = [], source, a: _a, b: _b, ...range } = request;
+  const a = await warningsOf(call, { ...range, ...request.a, schemas }, source);
+  const b = await warningsOf(call, { ...range, ...request.b, schemas }, source);
   return (a ?? b) ? { ...reply, warnings: { ...(a && { a }), ...(b && { b }) } } : reply;
 }

@@ -22,7 +22,7 @@ import {
   SHARED_PASS_BYTES_MAX,
   SHARED_PASS_SHARE,
 } from '../../core/limits/fetch-filter-limits.js';
-import type { RunnerOptions } from '../../run/runner.js';
+import type { Registry } from '../../run/registries.js';
 import type { FetchPassEnd } from '../../scan/fetch/fetch-task.js';
 import type { ResolvedEntry } from '../../scan/plan/plan-resolved.js';
 import { CostlyRecords } from './costly-records.js';
@@ -39,7 +39,7 @@ import { SHARD, type TurnOptions, Turns } from './turns.js';
 import { ViewPasses } from './view-passes.js';
 import { WorkerLosses } from './worker-losses.js';
 
-export interface FetchFilterOptions extends TurnOptions, Pick<RunnerOptions, 'fetched'> {
+export interface FetchFilterOptions extends TurnOptions, Pick<Registry, 'fetched'> {
   /** The memory for results that wait for their readers. */
   readonly keptBytesMax: number;
   /** Gets what only a mistake in Winnow can throw. */

@@ -8,7 +8,7 @@ import { FairSemaphore, type Permit } from '../../admission/fair-semaphore.js';
 import { FETCH_FILTER_TURNS_MAX, FILTERS_PER_SLICE, TURN_SLICES_MAX } from '../../core/limits/fetch-filter-limits.js';
 import { DEADLINE_MS_DEFAULT } from '../../core/limits/limits.js';
 import { acquire, refuseClientGone, refusePermit } from '../../run/acquire.js';
-import type { RunnerOptions } from '../../run/runner.js';
+import type { RunnerOptions } from '../../run/runner-options.js';
 import type { FetchJob, FetchTaskReply } from '../../scan/fetch/fetch-task.js';
 import type { ViewJob, ViewTaskReply } from '../../scan/fetch/view-task.js';
 import { CONTROL_CELLS, type FetchTask, type ViewTask, type WorkerReply } from '../../scan/task.js';

@@ -46,7 +46,7 @@ function checkAnySchema(codec: string, known: Schemas): void {
   if (known.options.hasRegistry || known.localIds().length > 0) return;
   refuse(
     'invalid_request',
-    `Codec \`${codec}\` needs schemas, but there are none. A service takes them from schemas.registry_url, schemas.folder or the request's \`schemas\`. A command such as winnow grep needs --schema-registry URL or --schemas FOLDER.`,
+    `Codec \`${codec}\` needs schemas, but there are none. A service takes them from schemas.registry_url, schemas.folder or the request's \`schemas\`. For one of [registries], give its name as \`registry\` or --schema-registry. A command such as winnow grep needs --schema-registry URL or --schemas FOLDER.`,
     { field: `${OPTION_FIELD}schema_refs` },
   );
 }

@@ -77,7 +77,7 @@ export interface SeenSchemas extends SchemaFinder<WriterSchema> {
   readonly brought: readonly number[];
   /** Equal, in any worker, for requests whose own schemas and folder are the same. */
   readonly localKey: string;
-  /** Equal for requests of one worker that see the same schemas. */
+  /** Equal for requests of one worker that see the same schemas, of the same registry. */
   readonly key: string;
 }
 
@@ -99,7 +99,8 @@ interface Learned {
 }
 
 export class SchemaCache {
-  readonly options: SchemaOptions;
+  /** Those of the current task's registry. */
+  options: SchemaOptions;
   private readonly folder: ReadonlyMap<number, Registered>;
   /** The schemas of the folder that the current task may use. */
   private registered: ReadonlyMap<number, Registered>;
@@ -122,6 +123,11 @@ export class SchemaCache {
     this.folder = new Map(registered.map((schema) => [schema.id, { ...schema }]));
     this.registered = this.folder;
     this.folderKey = domainDigest('winnow.schema-folder', JSON.stringify(registered.map(({ id, hash }) => [id, hash])));
+    this.options = options;
+  }
+
+  /** Changes to the next task's registry. Call `learn` after it. */
+  use(options: SchemaOptions = NO_REGISTRY): void {
     this.options = options;
   }
 
@@ -197,6 +203,7 @@ export class SchemaCache {
       localIds: () => [...local, ...this.registered.keys()],
       localKey: JSON.stringify([this.folderKey + limitKey, local.map((id) => [id, own.get(id)!.hash])]),
       key:
+        this.options.origin +
         limitKey +
         JSON.stringify(
           specs.map(({ id, guid, encryption }) => [id, own.get(id)?.hash, fetched.has(id), guid, encryption]),
@@ -226,12 +233,17 @@ export class SchemaCache {
   private remember(name: SchemaName, schema: RegistrySchema): Learned {
     const { id, source, encryption, jsonSchema, jsonReferences } = schema;
     const hash = JSON.stringify([source && schemaHash(source), encryption, jsonSchema, jsonReferences]);
-    const known = this.learned.get(String(name));
+    const known = this.learned.get(this.keyOf(name));
     const find = (): Found =>
       withRules(source === null ? ofJson(schema) : tryToCompile(name, id, () => compileSchema(source)), encryption);
     const learned = known?.hash === hash && known.id === id ? known : { id, hash, found: once(find) };
-    this.learned.set(String(name), learned, schema.bytes);
+    this.learned.set(this.keyOf(name), learned, schema.bytes);
     return learned;
+  }
+
+  /** Registries have different schemas under the same name. */
+  private keyOf(name: SchemaName): string {
+    return `${this.options.origin} ${name}`;
   }
 
   private named(name: SchemaName): Found | Reason {
@@ -240,7 +252,7 @@ export class SchemaCache {
     if (learned === undefined) {
       if (!hasRegistryFor(name, this.options)) return UNKNOWN_SCHEMA;
       // The task may not use what this worker has learned for others.
-      learned = this.limit === undefined ? this.learned.get(String(name)) : undefined;
+      learned = this.limit === undefined ? this.learned.get(this.keyOf(name)) : undefined;
       if (learned === undefined) return this.want(name);
       this.pinned.set(name, learned);
     }

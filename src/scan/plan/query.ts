@@ -43,6 +43,10 @@ export interface ScanQuery {
   readonly filters: readonly QueryFilter[];
   /** Writer schemas, in addition to those of the folder and the registry. */
   readonly schemas?: readonly SchemaInput[] | undefined;
+  /** For inline segments: the broker or store whose schema registry reads them. */
+  readonly registry?: string | undefined;
+  /** For a scan of nothing, which only checks its filters: the log that they are meant for. It tells the registry. */
+  readonly meantFor?: LogName;
   /** For the filters that have no start of their own. Default `first`. */
   readonly start?: StartInput | undefined;
   /** Filters stop before their first record of this time or later. Times above 2^53 are decimal text. */

@@ -171,6 +171,8 @@ export interface ScanSpec extends FilterSetSpec {
   readonly generation: string;
   readonly partitionId: number;
   readonly segments: readonly SegmentSpec[];
+  /** Absent for the default schema registry. */
+  readonly registry?: string | undefined;
   /** Set only if a whole partition is read, from a store or a broker. */
   readonly log?: LogState;
   readonly filters: readonly FilterEntrySpec[];

@@ -75,7 +75,7 @@ export function fieldsSlice(runner: SliceRunner, task: FieldsTask): WorkerReply<
     program(scan) {
       compiled = scan;
       const { lowered } = scan.entries[0]!;
-      return new FieldsProgram(lowered, sharedDecoders(scan.schemas)(lowered), found, met, runner.compiler.limits);
+      return new FieldsProgram(lowered, scan.schemas, found, met, runner.compiler.limits);
     },
     answer: (state) => ({
       ...progressMembers(compiled.spec, state),
@@ -89,19 +89,22 @@ export function fieldsSlice(runner: SliceRunner, task: FieldsTask): WorkerReply<
 class FieldsProgram extends ExplainingProgram {
   private readonly filter: LoweredFilter;
   private readonly decoders: RecordDecoders;
+  /** Of the registry. A command's sample can span several. */
+  private readonly origin: string;
   private readonly found: FieldsFound;
   private readonly met: MetSchemas;
 
   constructor(
     filter: LoweredFilter,
-    decoders: RecordDecoders,
+    schemas: CompiledScan['schemas'],
     found: FieldsFound,
     met: MetSchemas,
     limits: EvaluationLimits,
   ) {
     super(limits);
     this.filter = filter;
-    this.decoders = decoders;
+    this.decoders = sharedDecoders(schemas)(filter);
+    this.origin = schemas.options.origin;
     this.found = found;
     this.met = met;
   }
@@ -136,7 +139,7 @@ class FieldsProgram extends ExplainingProgram {
   private noteSchema(owner: string, datum: Datum | null): void {
     if (datum?.writer?.describe === undefined) return;
     const { askedAt } = this.found;
-    const name = `${owner} ${datum.name} ${datum.writer.typeName}`;
+    const name = `${owner} ${this.origin} ${datum.name} ${datum.writer.typeName}`;
     if (!askedAt.has(name) && askedAt.size < DECLARING_SCHEMAS_MAX) askedAt.set(name, -1);
     if (askedAt.has(name)) this.met.set(name, [owner, datum.writer.describe]);
   }

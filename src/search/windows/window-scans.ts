@@ -166,10 +166,10 @@ export class WindowScans {
     signal: AbortSignal,
   ): Promise<Checked> {
     const place = { source, partition_id: 0, segments: [] };
-    const query = withSchemas(this.#queryOf({ place, start, budgets: UNLIMITED }), schemas);
+    const query = withSchemas(this.#queryOf({ place, meantFor: this.#query.log, start, budgets: UNLIMITED }), schemas);
     let spec!: SearchBegin['spec'];
     const frames = await this.#scan({ query, wantsWarnings: true, isCounted: false }, signal, (planned) => {
-      spec = { filters: planned.spec.filters, schemas: planned.spec.schemas };
+      spec = { filters: planned.spec.filters, schemas: planned.spec.schemas, registry: planned.spec.registry };
       return planned;
     });
     const { id: _id, ...policy } = frames.begin!.filters[0]!;

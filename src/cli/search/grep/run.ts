@@ -10,7 +10,7 @@ import { PATIENCE_MS } from '../../../pool/worker-demand.js';
 import { countOf, EXIT_TROUBLE, STANDARD_OUTPUT } from '../../command-output.js';
 import { localAdviser } from '../../faults.js';
 import { InputList } from '../../input/list.js';
-import { topicOf } from '../../input/topic.js';
+import { brokerIn, topicOf } from '../../input/topic.js';
 import { withLocalEngine } from '../../local-engine.js';
 import { schemaDepsOf } from '../../schemas-option.js';
 import { warnOf } from '../../warnings.js';
@@ -64,12 +64,12 @@ export async function runGrep(
   const hasNoInput = files.length === 0 && (process.stdin.isTTY || schemeOf(argument) !== undefined);
   const outlook = hasTopic ? { patienceMs: PATIENCE_MS.measured, shareRead: () => status?.reached?.share } : undefined;
   return withLocalEngine({ stores, brokers, ...deps, workers, outlook, hashes }, async (engine) => {
-    const payloads = await (remote?.payloadsOf(engine) ?? Payloads.of(engine, filter, deps.schemas)).catch(
-      (thrown: unknown) => refuseExpression(thrown, question, options, hasNoInput),
-    );
+    const payloads = await (
+      remote?.payloadsOf(engine) ?? Payloads.of(engine, filter, deps.schemas, given.map(brokerIn))
+    ).catch((thrown: unknown) => refuseExpression(thrown, question, options, hasNoInput));
     const inputs = remote?.inputs ?? (await Promise.all(given.map((input) => withTopics(engine, input))));
     const topic = inputs.some((input) => 'topics' in input) ? undefined : topicOf(list.inputs.map(({ name }) => name));
-    if (!remote) await warnOf(engine, filter, topic, WARNINGS_OUTPUT);
+    if (!remote) await warnOf(engine, filter, topic, WARNINGS_OUTPUT, given.map(brokerIn));
     // A name such as `a.json` is a valid expression, so the command would wait for the keyboard without a word.
     const slip = hasNoInput ? missingExpression(filter.filter_text, options, true) : undefined;
     if (slip !== undefined) WARNINGS_OUTPUT.error(slip);

@@ -23,7 +23,12 @@ import { BUDGETS, NORMAL_STOPS, queryOf, readAll } from '../reader/read.js';
  */
 export type GrepMatch = { readonly payload: Buffer | null; readonly fault?: string | undefined } & (
   | { readonly line: number; readonly offset?: number }
-  | { readonly record: LogRecord; readonly partition?: number | undefined; readonly topic?: string | undefined }
+  | {
+      readonly record: LogRecord;
+      readonly partition?: number | undefined;
+      readonly topic?: string | undefined;
+      readonly broker?: string | undefined;
+    }
 );
 
 /** The result of some lines. */
@@ -162,9 +167,9 @@ export function refuseEarly(stop: string): never {
   refuse('unavailable', `The search stopped early (${stop}).`);
 }
 
-export function foundOf(delivered: FoundRecord, { source, segments }: GrepLog): GrepMatch {
+export function foundOf(delivered: FoundRecord, { source, segments, broker }: GrepLog): GrepMatch {
   const { record, payload } = undecodedOf(delivered);
   // A single file has no topic.
   const topic = delivered.topic ?? (segments === undefined ? source.topic : undefined);
-  return { record, payload, topic, partition: delivered.partition, fault: delivered.fault };
+  return { record, payload, broker, topic, partition: delivered.partition, fault: delivered.fault };
 }

@@ -6,7 +6,7 @@ import type { FilterArguments, GivenFilter } from '../../filter-options.js';
 import { isDockerLog, PART_BYTES } from '../../input/docker.js';
 import { type Input, InputList, partitionsOf, type Records } from '../../input/list.js';
 import { type InputReader, readInput } from '../../input/open.js';
-import { topicOf } from '../../input/topic.js';
+import { brokerIn, topicOf } from '../../input/topic.js';
 import { troubleText } from '../../input/trouble.js';
 import { type LocalEngine, withLocalEngine } from '../../local-engine.js';
 import { Payloads } from '../payloads.js';
@@ -35,11 +35,12 @@ export async function scanInputs(files: readonly string[], scan: InputsScan, out
   const deps = schemaDepsOf(options);
   const { inputs, stores, brokers, namesInputs } = new InputList(files);
   return withLocalEngine({ stores, brokers, ...deps }, async (engine) => {
+    const names = inputs.map(brokerIn);
     // A scan of nothing refuses a bad filter at once, even if no input has a record.
     const nothing = scan.queryAt({ place: placeOfSegments([]) });
-    await readOnce(engine, { query: nothing }, { page: () => undefined });
-    await warnOf(engine, filter, topicOf(inputs.map(({ name }) => name)), output);
-    const payloads = await Payloads.of(engine, filter, deps.schemas);
+    await readOnce(engine, { query: { ...nothing, registry: names[0] } }, { page: () => undefined });
+    await warnOf(engine, filter, topicOf(inputs.map(({ name }) => name)), output, names);
+    const payloads = await Payloads.of(engine, filter, deps.schemas, names);
     let left = limit;
     let hasTrouble = false;
     const parts = await Promise.all(inputs.map((input) => partitionsOf(engine, input)));
@@ -48,7 +49,13 @@ export async function scanInputs(files: readonly string[], scan: InputsScan, out
       const name = namesInputs || inputs[0]!.kind === 'topic' ? input.name : undefined;
       const printer = options.json === true ? new NdjsonPrinter(output, name) : new TablePrinter(output, name);
       const progress = new ProgressLine(process.stderr);
-      const sink = new PageSink(left, options.count === true ? undefined : printer, progress, payloads);
+      const sink = new PageSink(
+        left,
+        options.count === true ? undefined : printer,
+        progress,
+        payloads,
+        brokerIn(input),
+      );
       const hints = await scanInput(engine, input, scan, sink);
       progress.clear();
       for (const line of [...sink.report.summaryLines(localAdviser(filter, deps)), ...hints])

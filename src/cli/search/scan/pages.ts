@@ -6,7 +6,7 @@
 import { type Problem, Refusal } from '../../../core/error-codes.js';
 import { brokenOf } from '../../../core/record/fault-advice.js';
 import type { FilterEnd, ScanStatus } from '../../../run/sink.js';
-import { type Undecoded, undecodedOf } from '../../../scan/describe/record-decoder.js';
+import { undecodedOf } from '../../../scan/describe/record-decoder.js';
 import { type PlainPage, recordsOf } from '../../../scan/pages/plain-page.js';
 import type { LeftOut } from '../../../wire/page.js';
 import {
@@ -20,7 +20,7 @@ import {
 } from '../../faults.js';
 import type { LocalEngine } from '../../local-engine.js';
 import { EVERYTHING, NORMAL_STOPS, readAll, type SourceRead, type ReadSink } from '../reader/read.js';
-import type { Payloads } from '../payloads.js';
+import type { Found, Payloads } from '../payloads.js';
 import type { Decodings, RecordPrinter } from './print.js';
 import type { ProgressLine } from '../progress-line.js';
 import { figure } from '../../terminal-text.js';
@@ -101,13 +101,21 @@ export class PageSink implements ReadSink {
   private readonly printer: RecordPrinter | undefined;
   private readonly progressLine: ProgressLine;
   private readonly payloads: Payloads | undefined;
+  private readonly broker: string | undefined;
   /** Set while records wait to be printed. Decoding them may need a schema from the registry. */
   private printing: Promise<void> | undefined;
   /** Totals of the earlier responses. Progress frames count only from the start of their own. */
   private before = { examined: 0, matched: 0, bytes: 0 };
 
   /** Delivers at most `limit` records; without a printer it only counts. Without `payloads` it decodes nothing. */
-  constructor(limit: number, printer: RecordPrinter | undefined, progressLine: ProgressLine, payloads?: Payloads) {
+  constructor(
+    limit: number,
+    printer: RecordPrinter | undefined,
+    progressLine: ProgressLine,
+    payloads?: Payloads,
+    broker?: string,
+  ) {
+    this.broker = broker;
     this.payloads = payloads;
     this.wantsWholePages = limit !== EVERYTHING;
     this.left = limit;
@@ -151,11 +159,11 @@ export class PageSink implements ReadSink {
   }
 
   private async print(page: PlainPage, shift: number, earlier: Promise<void> | undefined): Promise<void> {
-    const { printer, payloads, report } = this;
+    const { printer, payloads, broker, report } = this;
     await earlier;
     for (const delivered of printer === undefined ? [] : recordsOf(page)) {
       const found = undecodedOf({ ...delivered, offset: delivered.offset + shift });
-      const decodings = payloads && (await decodingsOf(found, payloads));
+      const decodings = payloads && (await decodingsOf({ ...found, broker }, payloads));
       this.progressLine.clear();
       printer!.print(found, delivered.fault, decodings);
     }
@@ -197,7 +205,7 @@ export class PageSink implements ReadSink {
   }
 }
 
-async function decodingsOf(found: Undecoded, payloads: Payloads): Promise<Decodings> {
+async function decodingsOf(found: Found, payloads: Payloads): Promise<Decodings> {
   const key = await payloads.decodedKey(found);
   if (payloads.isPlain(found)) return { key };
   const { json, isPlain, names } = await payloads.readable(found);

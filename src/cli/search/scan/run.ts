@@ -72,9 +72,9 @@ export async function runScanCommand(
   const deps = { ...sources, ...schemaDepsOf(options) };
   let payloads: Payloads | undefined;
   const begin = async (engine: CompilingEngine): Promise<PageSink> => {
-    await warnOf(engine, filter, topicOf([file]), output);
+    await warnOf(engine, filter, topicOf([file]), output, [query.place.broker]);
     if (options.count === true) return new PageSink(limit, undefined, progress);
-    payloads = await (await import('../payloads.js')).Payloads.of(engine, filter, deps.schemas);
+    payloads = await (await import('../payloads.js')).Payloads.of(engine, filter, deps.schemas, [query.place.broker]);
     return new PageSink(limit, printer, progress, payloads);
   };
   const { report } = await read(file, query, deps, threads, begin).catch((thrown: unknown) =>
