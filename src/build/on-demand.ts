@@ -10,6 +10,7 @@ import { COMPILED } from './paths.js';
 /** Our own files, by their names in the bundle. */
 export const ON_DEMAND_FILES: Readonly<Record<string, string>> = {
   brokers: 'src/open-remote-log.js',
+  'client-file': 'src/config/client-file/client-file.js',
   'fetch-filter': 'src/listener/passes/fetch-filter.js',
   rewriter: 'src/rewrite/record-rewriter.js',
   'saved-members': 'src/wire/saved-members.js',

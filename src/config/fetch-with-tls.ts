@@ -1,6 +1,6 @@
 /** Like `fetch`, but it can take a CA and a client certificate. It follows no redirect. */
 import type { IncomingMessage } from 'node:http';
-import type { TlsOptions } from './tls-settings.js';
+import type { TlsOptions } from '../core/tls/options.js';
 
 export interface HttpRequest {
   readonly method?: string;

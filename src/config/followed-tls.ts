@@ -1,9 +1,10 @@
 /** The TLS files of a broker's URL. All clients of that broker share them, so they agree on which pair is in use. */
+import type { TlsOptions } from '../core/tls/options.js';
 import { FollowedFiles } from './followed-files.js';
 import type { Config } from './load.js';
 import type { Renewals } from './renewals.js';
 import { readTlsFiles } from './tls-files.js';
-import type { TlsOptions, TlsSettings, TlsUse } from './tls-settings.js';
+import type { TlsSettings, TlsUse } from './tls-settings.js';
 
 export type FollowedTls = FollowedFiles<TlsOptions>;
 

@@ -5,7 +5,6 @@
  */
 import { isLoopback } from '../core/loopback.js';
 import { readRegion, REGION_RULE } from './aws-region.js';
-import type { Variables } from './given.js';
 
 export interface GlueSettings {
   readonly region: string;
@@ -29,7 +28,7 @@ const DEFAULT_REGISTRY = 'default-registry';
 /** The first that is set counts. */
 const ENDPOINT_VARIABLES = ['AWS_ENDPOINT_URL_GLUE', 'AWS_ENDPOINT_URL'];
 
-export function readGlueUrl(text: string, env: Variables): GlueSettings | Fault {
+export function readGlueUrl(text: string, env: NodeJS.ProcessEnv): GlueSettings | Fault {
   const [, host, registry = DEFAULT_REGISTRY] = GLUE_URL.exec(text) ?? [];
   if (host === undefined)
     return { fault: 'expected glue://REGION or glue://REGION/REGISTRY, such as glue://eu-west-1/shop' };
@@ -41,7 +40,7 @@ export function readGlueUrl(text: string, env: Variables): GlueSettings | Fault 
   return typeof endpoint === 'string' ? { region, registry, endpoint } : endpoint;
 }
 
-function endpointOf(region: string, env: Variables): string | Fault {
+function endpointOf(region: string, env: NodeJS.ProcessEnv): string | Fault {
   const isIgnored = env['AWS_IGNORE_CONFIGURED_ENDPOINT_URLS']?.toLowerCase() === 'true';
   const variable = isIgnored ? undefined : ENDPOINT_VARIABLES.find((name) => (env[name] ?? '') !== '');
   if (variable === undefined) return `https://glue.${region}.amazonaws.com${region.startsWith('cn-') ? '.cn' : ''}/`;

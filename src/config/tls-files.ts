@@ -8,8 +8,9 @@ import { createSecureContext } from 'node:tls';
 import { refuse } from '../core/error-codes.js';
 import { savedText } from '../core/saved-text.js';
 import { shellWord } from '../core/shell-word.js';
+import type { TlsOptions } from '../core/tls/options.js';
 import { pemOf, storeKindOf } from './client-file/key-stores.js';
-import { type KeySource, TLS_USES, type TlsOptions, type TlsSettings, type TlsUse } from './tls-settings.js';
+import { type KeySource, TLS_USES, type TlsSettings, type TlsUse } from './tls-settings.js';
 
 /**
  * Returns a file's content, or refuses. `owner` starts the message of a refusal, and names the setting. `use` is given

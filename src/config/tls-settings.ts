@@ -1,5 +1,5 @@
-/** The TLS settings of a connection to a broker, a registry or a token endpoint. They are plain data, for threads. */
-import type { SecureContextOptions } from 'node:tls';
+/** The TLS settings of a connection to a broker, a registry or a token endpoint. */
+import type { TlsOptions } from '../core/tls/options.js';
 
 /** `ca` is for servers that the system doesn't trust; `cert` and `key` identify this client. */
 export const TLS_USES = ['ca', 'cert', 'key'] as const;
@@ -18,10 +18,4 @@ export type KeySource = ({ readonly path: string } | { readonly text: string }) 
   readonly keyPassword?: string | undefined;
 };
 
-export interface TlsRules extends Pick<SecureContextOptions, 'minVersion' | 'maxVersion'> {
-  /** The server's certificate must be trusted, but may be for another host. */
-  readonly acceptsAnyHost?: boolean;
-}
-
-/** The settings with their files read. */
-export type TlsOptions = SecureContextOptions & TlsRules;
+export type TlsRules = Pick<TlsOptions, 'minVersion' | 'maxVersion' | 'acceptsAnyHost'>;

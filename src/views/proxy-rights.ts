@@ -6,9 +6,9 @@
  */
 import { X509Certificate } from 'node:crypto';
 import { setTimeout as pause } from 'node:timers/promises';
+import { followedTls } from '../config/followed-tls.js';
 import type { ListenerSettings } from '../config/listener-settings.js';
 import { subjectOf } from '../config/subject.js';
-import { readTlsFiles } from '../config/tls-files.js';
 import type { TlsSettings } from '../config/tls-settings.js';
 import type { Cluster } from '../kafka/client/cluster.js';
 import { BrokerFault, unlessAborted } from '../source/remote/retries.js';
@@ -55,7 +55,7 @@ export function certificateRights({ tls, logins_file, broker }: Settings): Certi
 function principalOf(tls: TlsSettings): string {
   const unnamed = 'the certificate';
   try {
-    const subject = subjectOf(new X509Certificate(readTlsFiles('kafka.broker', tls).cert as Buffer));
+    const subject = subjectOf(new X509Certificate(followedTls('kafka.broker', tls).value.cert as Buffer));
     return subject === undefined ? unnamed : `User:${subject}`;
   } catch {
     // The file may be in the middle of its renewal. What loads it reports a fault that lasts.

@@ -5,6 +5,7 @@
 import { createPrivateKey, type KeyObject, X509Certificate } from 'node:crypto';
 import type Forge from 'node-forge';
 import { lazyModule } from '../../core/lazy-module.js';
+import { onceForEach } from '../../core/once-for-each.js';
 import { shellWord } from '../../core/shell-word.js';
 import type { SettingFault } from '../setting.js';
 import type { KeySource, TlsUse } from '../tls-settings.js';
@@ -12,6 +13,7 @@ import { type KeyStore, readJks } from './jks.js';
 
 const forge = lazyModule<typeof Forge>('node-forge');
 const PEM_BLOCK = /(-----BEGIN [\w ]+-----)([^-]*)(-----END [\w ]+-----)/g;
+const openedByPassword = onceForEach((_content: Buffer) => new Map<string, KeyStore>());
 
 export function storeKindOf(content: Buffer): 'JKS' | 'PKCS#12' | undefined {
   const start = content.toString('hex', 0, 8);
@@ -39,7 +41,7 @@ export function pemOf(content: Buffer, source: KeySource, use: TlsUse): string |
   }
   let store: KeyStore;
   try {
-    store = kind === 'JKS' ? readJks(content, password, keyPassword) : readPkcs12(content, password ?? '');
+    store = kind === 'JKS' ? readJks(content, password, keyPassword) : openPkcs12(content, password ?? '');
   } catch {
     const otherwise =
       kind === 'JKS'
@@ -68,6 +70,13 @@ function plainKey(open: () => KeyObject, setting: string, advice = ''): string |
       fault: `has a key that can't be decrypted. Check ${setting.replace(/ssl\..*/, 'ssl.key.password')}.${advice}`,
     };
   }
+}
+
+/** Opening takes some tenths of a second, and a keystore is asked for both its certificate and its key. */
+function openPkcs12(content: Buffer, password: string): KeyStore {
+  const opened = openedByPassword(content);
+  if (!opened.has(password)) opened.set(password, readPkcs12(content, password));
+  return opened.get(password)!;
 }
 
 /** The library parses RSA keys and certificates, and leaves the others as ASN.1. */

@@ -3,7 +3,7 @@ import { connect as connectTcp, isIP, type Socket } from 'node:net';
 import { checkServerIdentity, connect as connectTls, createSecureContext } from 'node:tls';
 import type { ConnectionOptions } from 'node:tls';
 import type { Destination } from '../../config/broker-url.js';
-import type { TlsOptions } from '../../config/tls-settings.js';
+import type { TlsOptions } from '../../core/tls/options.js';
 import { BROKER_KEEP_ALIVE_MS } from '../../core/limits/broker-limits.js';
 import { onceForEach } from '../../core/once-for-each.js';
 import { onreadOf, type Receiver } from './socket-reads.js';
