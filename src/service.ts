@@ -19,7 +19,7 @@ import type { StoredView } from './catalog/views/view.js';
 import { listedSchema } from './registry/listed-schema.js';
 import { openCatalog } from './catalog/open-catalog.js';
 import { readSchemaFolder } from './registry/schema-folder.js';
-import { followBrokers, followCatalog } from './config/followed-tls.js';
+import { followBrokers, followCatalog, followRegistries } from './config/followed-tls.js';
 import type { GivenSettings } from './config/given.js';
 import type { ApiKey } from './config/grant.js';
 import { type ListenerSettings, NO_CATALOG } from './config/listener-settings.js';
@@ -169,6 +169,7 @@ async function startWithCatalog(config: Config, options: ServiceOptions, renewal
     refuse('invalid_request', NO_CATALOG);
   }
   followBrokers(config, renewals);
+  followRegistries(config, renewals);
   const workers = config.pool.workers === 0 ? usableProcessors() : config.pool.workers;
   const { folder } = config.schemas;
   const schemas = folder === '' ? [] : readSchemaFolder(folder);

@@ -3,6 +3,7 @@
  */
 import { type Command, Option } from 'commander';
 import { readSchemaFolder, type RegisteredSchema } from '../registry/schema-folder.js';
+import { anchorBrokerUrl } from '../config/broker-url.js';
 import { readSchemaVariables } from '../config/schema-variables.js';
 import { addOptions } from './help.js';
 import type { LocalDeps } from './local-engine.js';
@@ -20,7 +21,7 @@ export function schemasOption(command: Command): Command {
     new Option(
       '--schema-registry <url>',
       'registry with the schemas that records name, such as https://HOST or glue://REGION; default: WINNOW_SCHEMAS_REGISTRY_URL',
-    ),
+    ).argParser((url) => anchorBrokerUrl(url, process.cwd())),
     new Option('--schemas <folder>', 'folder of Avro and Protobuf schemas, which is asked first (see winnow schema)'),
     new Option(
       '--schema-id-bytes <count>',

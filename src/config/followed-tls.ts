@@ -1,9 +1,10 @@
-/** The TLS files of a broker's URL. All clients of that broker share them, so they agree on which pair is in use. */
+/** The TLS files of a broker's or registry's URL. All its clients share them, so they agree on which pair is in use. */
 import type { TlsOptions } from '../core/tls/options.js';
+import type { TokenLogin } from './broker-url.js';
 import { FollowedFiles } from './followed-files.js';
 import type { Config } from './load.js';
 import type { Renewals } from './renewals.js';
-import { readTlsFiles } from './tls-files.js';
+import { readLoginFile, readTlsFiles } from './tls-files.js';
 import type { TlsSettings, TlsUse } from './tls-settings.js';
 
 export type FollowedTls = FollowedFiles<TlsOptions>;
@@ -28,6 +29,29 @@ export function followBrokers({ kafka, brokers }: Config, renewals: Renewals): v
   for (const [name, { tls }] of Object.entries(brokers))
     if (tls && tls !== kafka?.broker.tls) renewals.add(`brokers.${name}`, followedTls(`Broker ${name}`, tls));
   if (kafka?.broker.tls) renewals.add('kafka.broker', followedTls('Broker kafka.broker', kafka.broker.tls));
+}
+
+/** The same for all registries. Without `renewals`, it only checks the files. */
+export function followRegistries({ registries, schemas }: Config, renewals?: Renewals): void {
+  // The listener's cluster can have one registry under two names.
+  const all = new Map(
+    Object.entries(registries)
+      .toReversed()
+      .map(([name, one]) => [one, `registries.${name}`]),
+  );
+  if (schemas.registry) all.set(schemas.registry, 'schemas.registry_url');
+  for (const [{ tls, tokenSource }, setting] of all) {
+    if (tokenSource) checkTokenFiles(setting, tokenSource);
+    const files = tls && followedTls(setting, tls);
+    if (files) renewals?.add(setting, files);
+  }
+}
+
+/** Refuses at the start what would otherwise fail at the first request. */
+export function checkTokenFiles(owner: string, source: TokenLogin['source']): void {
+  if ('file' in source) readLoginFile(owner, source.file);
+  else if (source.tls) followedTls(owner, source.tls);
+  if ('assertionFile' in source) readLoginFile(owner, source.assertionFile);
 }
 
 /**

@@ -7,6 +7,8 @@
  */
 import type { RegistryUser, RegistryUsers } from '../core/access/registry-access.js';
 import { refuse } from '../core/error-codes.js';
+import { namedSchemaStream } from '../scan/plan/plan-filter.js';
+import type { FilterSpec } from '../scan/plan/spec.js';
 import type { FetchedSchemas } from './fetched-schemas.js';
 
 export interface Registry extends RegistryUsers {
@@ -25,6 +27,8 @@ export interface RegistryChoice {
   readonly registry?: string | undefined;
   /** Where a filter is going to read. It counts only without any of the others. */
   readonly stream?: string | undefined;
+  /** It never chooses. */
+  readonly source?: { readonly stream: string } | undefined;
 }
 
 export interface RegistryRights {
@@ -49,10 +53,14 @@ export class Registries<One extends Registry = Registry> {
   }
 
   /** Throws if `registry` isn't one that the caller may name, or if the request leads to several. */
-  choose({ broker, store, segments = [], registry, stream }: RegistryChoice, rights?: RegistryRights): One {
+  choose(choice: RegistryChoice, rights?: RegistryRights, filters: readonly FilterSpec[] = []): One {
+    const { broker, store, segments = [], registry, stream, source } = choice;
     if (registry !== undefined) this.#checkName(registry, rights);
     const names = [broker, store, ...segments.map((one) => one.store), registry].filter((name) => name !== undefined);
-    const chosen = this.of(names[0] ?? this.#logOf(stream));
+    const chosen = this.of(names[0] ?? this.#logOf(stream) ?? this.#logNamedIn(filters, rights));
+    // A stream of an Iggy server or a store may be named like another cluster.
+    const storedStream = names[0] === registry ? undefined : source?.stream;
+    for (const filter of filters) this.#checkSchemaStream(filter, chosen, storedStream);
     const other = names.find((name) => this.of(name) !== chosen);
     if (other === undefined) return chosen;
     const [field, advice] =
@@ -72,6 +80,29 @@ export class Registries<One extends Registry = Registry> {
       `Your API key or token has no grant that names a broker or store ${JSON.stringify(name)}, so it may not use ` +
         'that schema registry. Check the name, or ask for the role searcher:STREAM/TOPIC@NAME.',
       where,
+    );
+  }
+
+  /** A filter's `schema_stream` takes the same rights as `registry`, unless it leads to the default anyway. */
+  #logNamedIn(filters: readonly FilterSpec[], rights: RegistryRights | undefined): string | undefined {
+    const log = this.#logOf(filters.map(namedSchemaStream).find((name) => name !== undefined));
+    if (this.of(log) === this.all[0] || rights?.mayUseRegistry(this.of(log)) !== false) return log;
+    return refuse(
+      'forbidden',
+      "Your API key or token may not use the schema registry of the filter's `schema_stream`. Ask for the role " +
+        'searcher:STREAM/TOPIC@NAME with the name of its broker or store.',
+    );
+  }
+
+  /** A saved filter needs no check, because it runs only with schemas that have the saved hashes. */
+  #checkSchemaStream(filter: FilterSpec, chosen: One, ownStream: string | undefined): void {
+    const name = filter.resolved === undefined ? namedSchemaStream(filter) : undefined;
+    const log = name === ownStream ? undefined : this.#logOf(name);
+    if (log === undefined || this.of(log) === chosen) return;
+    refuse(
+      'invalid_request',
+      "The filter's `schema_stream` has another schema registry than this request, so its ids mean other schemas " +
+        'here. Remove it, and list the ids of this registry in `schema_refs`.',
     );
   }
 

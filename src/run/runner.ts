@@ -262,7 +262,6 @@ export class Runner {
     const resolved =
       policies === undefined ? resolveWithoutCatalog(query) : await policies.resolve(query, run.checkOwner);
     const log = this.logs.of(place);
-    const registry = this.registries.choose({ ...(query.meantFor ?? place), registry: query.registry }, rights);
     const stored = storedOffsets(resolved).concat(run.known ?? []);
     const call = { shard: slot.shard, arrivedAtMs: slot.arrivedAtMs, requestId, rights, baseOfView, signal: gone };
     const partition = await log.open({ place, starts: plannedStarts(query, resolved), stored }, call);
@@ -278,6 +277,11 @@ export class Runner {
       resolved,
       isRestricted: rights?.isRestricted(place),
     });
+    const registry = this.registries.choose(
+      { ...(query.meantFor ?? place), registry: query.registry },
+      rights,
+      plan.spec.filters,
+    );
     const fetching = await partition.connect?.(run.fetching);
     const listed = span && { length: span.end, identity: span.identity };
     const part = listed && { startsAt: span.start, listed, numbersLines: span.numbersLines };
@@ -324,10 +328,10 @@ export class Runner {
     mayReadTopic = true,
     base?: string,
   ): Promise<ValidateReply> {
-    const registry = this.registries.choose(request, asker.rights);
+    const task = planValidate(request);
+    const registry = this.registries.choose(request, asker.rights, [task.filter]);
     const { fetched } = registry;
     const { topic } = request;
-    const task = planValidate(request);
     if (fetched === undefined || topic === undefined || !followsRegistry(task.filter))
       return this.task(task, registry, asker, signal);
     const { schema: latest, failure } = mayReadTopic
@@ -355,7 +359,7 @@ export class Runner {
   /** Compiles a filter that is to be saved (docs/contract/catalog.md §2). Throws the filter's refusal. */
   async define(request: DefineRequest & RegistryChoice, asker: TaskAsker, signal: AbortSignal): Promise<Definition> {
     const task = planDefine(request);
-    const registry = this.registries.choose(request, asker.rights);
+    const registry = this.registries.choose(request, asker.rights, [task.filter]);
     return definitionOf(task, await this.task<DefinedFilter>(task, registry, asker, signal));
   }
 
@@ -367,7 +371,7 @@ export class Runner {
   /** `POST /v1/filters/test` (docs/contract/scan-protocol.md §2). Throws the filter's or the record's refusal. */
   test(request: TestRequest & RegistryChoice, asker: TaskAsker, signal: AbortSignal): Promise<TestReply> {
     const task = planTest(withSchemas(request, this.options.inputs?.recentSchemas()));
-    return this.task(task, this.registries.choose(request, asker.rights), asker, signal);
+    return this.task(task, this.registries.choose(request, asker.rights, [task.filter]), asker, signal);
   }
 
   /**
@@ -381,12 +385,10 @@ export class Runner {
   ): Promise<{ prepared: PreparedScan; job: ExplainJob }> {
     this.shed();
     const { scan, job } = plan({ ...asker, caps: this.options.caps });
-    const registry = this.registries.choose(choice, asker.rights);
+    const more = 'other' in job ? [job.other] : [];
+    const registry = this.registries.choose(choice, asker.rights, [...scan.spec.filters, ...more]);
     // This function doesn't wait, because that would keep the request's body alive.
-    return this.place(scan, registry, asker, gone, ...('other' in job ? [job.other] : [])).then((prepared) => ({
-      prepared,
-      job,
-    }));
+    return this.place(scan, registry, asker, gone, ...more).then((prepared) => ({ prepared, job }));
   }
 
   /** Runs a preview or diff (docs/contract/scan-protocol.md §2). Draining cancels it like a scan. */

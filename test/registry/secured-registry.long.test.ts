@@ -4,12 +4,13 @@ import { copyFileSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from '
 import { createServer } from 'node:https';
 import type { AddressInfo } from 'node:net';
 import { tmpdir } from 'node:os';
-import { join } from 'node:path';
+import { basename, join } from 'node:path';
 import type { TLSSocket } from 'node:tls';
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
 import { readRegistry, type RegistrySettings } from '../../src/config/registry-url.js';
 import { getJson, type RegistryConnection } from '../../src/registry/request.js';
 import { issueIdentity } from '../support/certificates.js';
+import { winnow } from '../support/command.js';
 import { TokenServer } from '../support/kafka/token-server.js';
 
 const folder = mkdtempSync(join(tmpdir(), 'winnow-registry-'));
@@ -71,6 +72,23 @@ describe('TLS', () => {
     const registry = connect(`https://${host}?${mtls()}`);
     await expect(getJson(registry, '/moved')).rejects.toThrow('status 302');
     await expect(getJson({ ...registry, answerMsMax: 50 }, '/stalled')).rejects.toThrow('within 50 ms');
+  });
+});
+
+describe('winnow config check', () => {
+  const config = join(folder, 'winnow.toml');
+
+  it('finds files beside the configuration or in the current folder, and prints no secret', async () => {
+    writeFileSync(config, `[stores]\nprod = "."\n[registries]\nprod = "https://u:hidden@${host}?ca=ca.crt"`);
+    const flag = `https://${host}?ca=${basename(folder)}/ca.crt`;
+    const ended = await winnow(['config', 'check', '--config', config, '--schema-registry', flag], '', tmpdir());
+    expect(ended).toEqual({ code: 0, out: expect.not.stringContaining('hidden'), error: '' });
+  });
+
+  it.each(['ca', 'token_file'])('names the registry whose %s is missing', async (option) => {
+    writeFileSync(config, `[stores]\nprod = "."\n[registries]\nprod = "https://${host}?${option}=none"`);
+    const error = expect.stringContaining(`registries.prod: the file ${join(folder, 'none')} can't be read`);
+    expect(await winnow(['config', 'check', '--config', config])).toMatchObject({ code: 2, error });
   });
 });
 

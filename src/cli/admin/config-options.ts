@@ -2,6 +2,7 @@
 import { readFile } from 'node:fs/promises';
 import { resolve } from 'node:path';
 import { Option } from 'commander';
+import { anchorBrokerUrl } from '../../config/broker-url.js';
 import type { GivenSettings } from '../../config/given.js';
 import type { Config } from '../../config/load.js';
 import { refuse } from '../../core/error-codes.js';
@@ -33,7 +34,10 @@ export function catalogOption(): Option {
 }
 
 export function registryOption(): Option {
-  return new Option('--schema-registry <url>', 'registry with the schemas of Avro and Protobuf (schemas.registry_url)');
+  return new Option(
+    '--schema-registry <url>',
+    'registry with the schemas of Avro and Protobuf (schemas.registry_url)',
+  ).argParser((url) => anchorBrokerUrl(url, process.cwd()));
 }
 
 /** An empty variable is how shells unset one for a single command. */

@@ -73,6 +73,7 @@ async function checkFiles(config: Config): Promise<void> {
     // A service starts without it, because the folder may be mounted later.
     if (!existsSync(folder)) STANDARD_OUTPUT.error(`warning: stores.${name}: the folder ${folder} does not exist`);
   }
+  (await import('../../config/followed-tls.js')).followRegistries(config);
   const sharing = (await import('../../config/registries.js')).sharedRegistryWarning(config);
   if (sharing !== undefined) STANDARD_OUTPUT.error(`warning: ${sharing}`);
   // The engine reads the files of brokers and compiles the schemas, as that of a service does.

@@ -10,6 +10,7 @@ import type { ShownPlace } from '../parts/place.js';
 import { useSession } from '../parts/session.js';
 import { Loaded, Notes, Problem } from '../parts/states.js';
 import { useLoad } from '../parts/use-load.js';
+import { withRegistry } from '../parts/with-registry.js';
 import { BeforeAndAfter } from './before-after.js';
 import { definitionOf, listsOf, optionsText, readRevision, textOf, withOptionsOf, withoutLists } from './definition.js';
 import { readDiff, ShownDiff } from './filter-diff.js';
@@ -142,7 +143,11 @@ export function ReviewDialog(props: ReviewProps): VNode {
   const inputs = [after, JSON.stringify(before)];
   const check = useLoad(async (signal) => {
     await new Promise((resolve) => setTimeout(resolve, TYPING_MS));
-    return isReady && !signal.aborted && session.winnow.filters.validate(withoutLists(after));
+    return (
+      isReady &&
+      !signal.aborted &&
+      withRegistry(place, (named) => session.winnow.filters.validate({ ...withoutLists(after), ...named }))
+    );
   }, inputs);
   const onceValid = <T,>(read: () => Promise<T>): Promise<T> => (check.value ? read() : new Promise(() => {}));
   const diff = useLoad(() => onceValid(() => readDiff(session, { place, before, after })), [check.value]);

@@ -11,6 +11,7 @@ import { paramsOf, type ShownPlace } from '../parts/place.js';
 import { type Session, useSession } from '../parts/session.js';
 import { Notes } from '../parts/states.js';
 import { listOf, useLoad } from '../parts/use-load.js';
+import { withRegistry } from '../parts/with-registry.js';
 import { findSaved, ReviseDialog } from '../saved/saved-filter.js';
 import { BeforeAndAfter } from './before-after.js';
 import { ChangeFilterDialog } from './change-filter.js';
@@ -186,7 +187,10 @@ function DeliverDialog({
     const done = (id: number, reply: Warned<object>): void =>
       finish(hrefOf('filter', { id: String(id), ...paramsOf(place) }), `saved filter ${name}`, reply);
     const saved = isUnseen ? undefined : await findSaved(winnow, name);
-    if (saved === undefined) return winnow.filters.register({ ...filter, name }).then((made) => done(made.id, made));
+    if (saved === undefined)
+      return withRegistry(place, (named) => winnow.filters.register({ ...filter, ...named, name })).then((made) =>
+        done(made.id, made),
+      );
     setNext(
       <ReviseDialog {...{ ...saved, place, onClose }} proposed={filter} onDone={() => done(saved.filter.id, {})} />,
     );

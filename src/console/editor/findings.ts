@@ -4,6 +4,7 @@ import { OFFERED_FUNCTIONS } from '../cel/functions.js';
 import { indexOfByte, tokensOf } from '../cel/tokens.js';
 import type { ShownPlace } from '../parts/place.js';
 import { errorOf } from '../parts/use-load.js';
+import { withRegistry } from '../parts/with-registry.js';
 
 export interface EditorFinding {
   /** `unchecked` says nothing about the text, so it has no `mark`. */
@@ -21,7 +22,9 @@ export async function findingsOf(
 ): Promise<EditorFinding[]> {
   try {
     const source = place && { stream: place.stream, topic: place.topic };
-    const { warnings } = await winnow.filters.validate({ dialect: 'cel', filter: text }, source);
+    const { warnings } = await withRegistry(place, (named) =>
+      winnow.filters.validate({ dialect: 'cel', filter: text, ...named }, named && source),
+    );
     return warnings.map(({ reason, hint, position = 0 }) =>
       reason === 'not_checked' ? { level: 'unchecked', message: hint } : placed('warning', hint, text, position),
     );

@@ -14,6 +14,7 @@ import { paramsOf, type ShownPlace, recordText } from '../parts/place.js';
 import { useSession } from '../parts/session.js';
 import { Loaded, Message, Notes } from '../parts/states.js';
 import { useLoad } from '../parts/use-load.js';
+import { withRegistry } from '../parts/with-registry.js';
 import { escaped } from '../records/hidden.js';
 import { Expression } from './expression.js';
 import { type ShownFunnelNode, withFix, without, worstOf } from './funnel.js';
@@ -144,7 +145,7 @@ function Outlay({ place, filter }: FilterReportProps): VNode {
   const outlay = useLoad(async () => {
     const [{ both, neither }, { cost }] = await Promise.all([
       readDiff(session, { place, before: filter, after: filter }),
-      session.winnow.filters.validate(filter),
+      withRegistry(place, (named) => session.winnow.filters.validate({ ...filter, ...named })),
     ]);
     const records = shareText(both.count, both.count + neither.count);
     const bytes = shareText(both.bytes, both.bytes + neither.bytes);

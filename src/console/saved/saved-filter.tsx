@@ -5,6 +5,7 @@ import { ReviewDialog } from '../deliver/change-filter.js';
 import { definitionOf, readRevision, withOptionsOf } from '../deliver/definition.js';
 import type { ShownPlace } from '../parts/place.js';
 import { useSession } from '../parts/session.js';
+import { withRegistry } from '../parts/with-registry.js';
 
 /** The most that the service sends in one page. */
 const PAGE_MAX = 200;
@@ -47,7 +48,9 @@ export function ReviseDialog({ filter, latest, place, proposed, onDone, onClose 
   const start = withOptionsOf(before, proposed ?? before);
   const title = `Add a revision to ${filter.name}`;
   const apply = (next: FilterDefinition): Promise<void> =>
-    winnow.filters.revise(filter.id, latest.revision, next).then(onDone);
+    withRegistry(place, (named) => winnow.filters.revise(filter.id, latest.revision, { ...next, ...named })).then(
+      onDone,
+    );
   return (
     <ReviewDialog
       title={title}

@@ -7,8 +7,7 @@
  */
 import { addressText, type BrokerAddress, type BrokerSettings } from '../../config/broker-url.js';
 import { destinationOf, isSameAddress } from '../../config/broker-url.js';
-import { currentTls, type FollowedTls, followedTls } from '../../config/followed-tls.js';
-import { readLoginFile } from '../../config/tls-files.js';
+import { checkTokenFiles, currentTls, type FollowedTls, followedTls } from '../../config/followed-tls.js';
 import { PROCESS_CLOCK } from '../../core/clock.js';
 import type { Refusal } from '../../core/error-codes.js';
 import { JointRequests } from '../../core/joint-requests.js';
@@ -57,12 +56,7 @@ export class Cluster extends Retries {
     this.settings = settings;
     this.rightsKind = rightsKindOf(settings);
     const { tls, login, clientId } = settings;
-    if (login?.mechanism === 'oauthbearer' && 'file' in login.source)
-      readLoginFile(`Broker ${name}`, login.source.file);
-    if (login?.mechanism === 'oauthbearer' && 'assertionFile' in login.source)
-      readLoginFile(`Broker ${name}`, login.source.assertionFile);
-    if (login?.mechanism === 'oauthbearer' && 'tls' in login.source && login.source.tls)
-      followedTls(`Broker ${name}`, login.source.tls);
+    if (login?.mechanism === 'oauthbearer') checkTokenFiles(`Broker ${name}`, login.source);
     this.options = { login, clientId, answerMsMax };
     this.tls = tls && followedTls(`Broker ${name}`, tls);
   }

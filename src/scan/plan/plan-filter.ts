@@ -116,6 +116,17 @@ export function namedSchemaIds({ filterOptions, text }: FilterTextSpec): readonl
   }
 }
 
+/** The same for its `schema_stream`. An escape may hide that name. */
+export function namedSchemaStream({ filterOptions, text }: FilterTextSpec): string | undefined {
+  if (filterOptions !== undefined || !/"schema_stream"|\\u00/.test(text)) return undefined;
+  try {
+    const name: unknown = JSON.parse(text).schema_stream;
+    return typeof name === 'string' ? name : undefined;
+  } catch {
+    return undefined;
+  }
+}
+
 /** Plans a filter that only says how payloads are read: with these options, or else each as it needs. */
 export function planReading(options: ReadingOptions): FilterTextSpec {
   return planFilterText({ ...options, dialect: EXPRESSIONS.name, filter_text: 'payload != null' }, '');
