@@ -49,6 +49,10 @@ const COMMANDS_BY_TASK: Readonly<Record<string, Readonly<Record<string, LoadComm
     diff: () => import('./explain/diff.js'),
     convert: () => import('./explain/convert.js'),
   },
+  'Use single sign-on:': {
+    login: () => import('./login/login.js'),
+    logout: async () => ({ register: (await import('./login/login.js')).registerLogout }),
+  },
   'Run the service:': {
     config: () => import('./admin/config.js'),
     kafka: () => import('./admin/kafka.js'),

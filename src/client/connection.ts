@@ -209,6 +209,8 @@ export class Connection {
       cut,
       signal,
     });
+    if (typeof given === 'function')
+      exchange.hasNewToken = async () => (await tokenFrom(given, timer, this.silenceMs, signal)) !== token;
     const openedAtMs = timer.nowMs();
     try {
       exchange.response = await exchange.wait(
@@ -284,6 +286,8 @@ interface ExchangeParts {
 /** A request on its way and the reply to it. */
 export class Exchange {
   response!: Response;
+  /** True if a request would now have another token than this one had. */
+  hasNewToken = async (): Promise<boolean> => false;
   private readonly parts: ExchangeParts;
   private readonly stop = (): void => this.parts.cut.abort();
 

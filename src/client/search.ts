@@ -152,11 +152,21 @@ export class Search implements AsyncIterable<SearchRecord> {
         this.warnings = [...this.requestWarnings, ...(frame.warnings ?? [])];
         this.progress = sumOfProgress(frame, before);
         onProgress?.(this.progress);
-        if (frame.frame !== 'progress') return frame;
+        if (frame.frame === 'progress') continue;
+        const isRenewed =
+          mayHaveExpired(frame, follow) && (await this.connection.retried(exchange.hasNewToken, signal));
+        // The token's end was this reply's deadline. The service checks the rights of the new one.
+        return isRenewed ? { ...frame, frame: 'end', stop: 'deadline' } : frame;
       }
     }
     throw new ConnectionError("The search's reply was cut off before its last frame. More records may match.");
   }
+}
+
+/** False for a reply that got nowhere, since the next token would expire at the same place. */
+function mayHaveExpired(last: SearchFrame<'end' | 'error'>, follow = false): boolean {
+  if (last.frame !== 'error' || last.problem.code !== 'forbidden' || last.problem.field !== undefined) return false;
+  return follow || last.totals.examined > 0;
 }
 
 function errorOf({ topic, partition, offset, reason, detail = reason, deleted, problem }: SearchProblem): WinnowError {

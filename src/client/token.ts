@@ -35,8 +35,14 @@ export async function tokenFrom(
   }
 }
 
-/** `fetch` would refuse a line break with an error that repeats the token. */
+/** `fetch` would refuse such characters with an error that repeats the token, and looks like an outage. */
 export function authorizationOf(token: string): string {
   if (/[\r\n]/.test(token.trim())) throw new WinnowError('invalid_request', 'The token must be on one line.');
+  const odd = /[^ -~]/u.exec(token.trim())?.[0].codePointAt(0);
+  if (odd !== undefined) {
+    const name = `U+${odd.toString(16).toUpperCase().padStart(4, '0')}`;
+    const advice = 'It may be invisible. Copy the token again as plain text.';
+    throw new WinnowError('invalid_request', `The token has the character ${name}, which no token can have. ${advice}`);
+  }
   return `Bearer ${token.trim()}`;
 }

@@ -65,6 +65,8 @@ export class TestProvider {
   readonly requests: string[] = [];
   /** A test may change them. The next token has the new claims. */
   readonly accounts: Record<string, Claims>;
+  /** A test may change it too. */
+  tokenLifeS: number;
   private readonly options: ProviderOptions;
   private readonly server = createServer((request, reply) => this.answer(request, reply));
   private readonly redirectUris = [OWN_REDIRECT_URI];
@@ -77,6 +79,7 @@ export class TestProvider {
 
   constructor(options: ProviderOptions) {
     this.options = options;
+    this.tokenLifeS = options.tokenLifeS ?? 3600;
     this.accounts = { ...options.accounts };
   }
 
@@ -182,7 +185,8 @@ export class TestProvider {
   }
 
   private configuration(): object {
-    const { tokenLifeS = 3600, hasRefreshTokens = false } = this.options;
+    const { hasRefreshTokens = false } = this.options;
+    const tokenLifeS = (): number => this.tokenLifeS;
     const claimNames = Object.values(this.accounts).flatMap((claims) => Object.keys(claims));
     return {
       adapter: this.sessions,
@@ -190,7 +194,7 @@ export class TestProvider {
         {
           client_id: CONSOLE_CLIENT,
           token_endpoint_auth_method: 'none',
-          grant_types: ['authorization_code', 'refresh_token'],
+          grant_types: ['authorization_code', 'refresh_token', 'urn:ietf:params:oauth:grant-type:device_code'],
           redirect_uris: this.redirectUris,
           post_logout_redirect_uris: this.redirectUris,
         },
@@ -220,6 +224,7 @@ export class TestProvider {
         AccessToken: tokenLifeS,
         ClientCredentials: tokenLifeS,
         IdToken: tokenLifeS,
+        DeviceCode: DAY_S,
         Grant: DAY_S,
         Interaction: DAY_S,
         RefreshToken: DAY_S,
@@ -228,6 +233,12 @@ export class TestProvider {
       features: {
         devInteractions: { enabled: false },
         clientCredentials: { enabled: true },
+        deviceFlow: {
+          enabled: true,
+          userCodeInputSource: (context: { body: string }, form: string) => void (context.body = form),
+          userCodeConfirmSource: (context: { body: string }, form: string) => void (context.body = form),
+          successSource: (context: { body: string }) => void (context.body = 'Signed in'),
+        },
         revocation: { enabled: true, allowedPolicy: () => true },
         resourceIndicators: {
           defaultResource: () => AUDIENCE,
@@ -249,6 +260,26 @@ export class TestProvider {
       },
     };
   }
+}
+
+/** Acts as a browser: it follows redirects and submits each form with `typed`. Returns the first page without a form. */
+export async function browse(start: string, typed: Record<string, string>): Promise<string> {
+  const cookies = new Map<string, string>();
+  const visit = async (url: URL, init: RequestInit = {}): Promise<string> => {
+    const reply = await fetch(url, {
+      ...init,
+      redirect: 'manual',
+      headers: { cookie: [...cookies.values()].join('; ') },
+    });
+    for (const cookie of reply.headers.getSetCookie()) cookies.set(cookie.split('=')[0]!, cookie.split(';')[0]!);
+    const [page, location] = [await reply.text(), reply.headers.get('location')];
+    if (location !== null) return visit(new URL(location, url));
+    if (!reply.ok || !page.includes('<form')) return page;
+    const body = new URLSearchParams(typed);
+    for (const [, name, value] of page.matchAll(/name="(\w+)" value="([^"]*)"/g)) body.set(name!, value!);
+    return visit(new URL(/action="([^"]+)"/.exec(page)?.[1] ?? url), { method: 'POST', body });
+  };
+  return visit(new URL(start));
 }
 
 /** Shows the page to sign in, and takes its answer. Nobody is asked for a password or for consent. */

@@ -30,10 +30,16 @@ export interface ServiceAccess {
   readonly output: CommandOutput;
 }
 
+export function addressOption(): Option {
+  return new Option('--address <url>', 'where the service listens')
+    .env('WINNOW_ADDRESS')
+    .default('http://127.0.0.1:7373');
+}
+
 /** Returns the options that say where the service is, and who calls it. */
 export function serviceOptions(): Option[] {
   return [
-    new Option('--address <url>', 'where the service listens').env('WINNOW_ADDRESS').default('http://127.0.0.1:7373'),
+    addressOption(),
     new Option('--token <token>', 'API key or JWT; prefer the variable, since other users can see command lines').env(
       'WINNOW_TOKEN',
     ),
@@ -63,7 +69,8 @@ export async function withService(
     const { Winnow } = await import('../../client/winnow.js');
     const { Patience } = await import('../../client/network/patience.js');
     const { ServiceError, WinnowError } = await import('../../client/errors.js');
-    const credentials = (await import('./token-file.js')).tokenOption(given);
+    const { tokenOption, unauthenticatedText } = await import('./token-file.js');
+    const credentials = tokenOption(given);
     try {
       const told = new Set<string>();
       const onRetry = ({ message }: Error): void => {
@@ -79,8 +86,7 @@ export async function withService(
       const refusal = error instanceof ServiceError ? error : error.cause;
       const lines =
         refusal instanceof ServiceError ? problemLines({ ...refusal.problem, detail: error.message }) : [error.message];
-      if (error.code === 'unauthenticated' && credentials.token === undefined)
-        lines[0] = 'Authentication is required. Set WINNOW_TOKEN to an API key or token.';
+      if (error.code === 'unauthenticated') lines[0] = unauthenticatedText(given, lines[0]!);
       if (/^(Unknown (path|query parameter)|\S+ is not a known member)/.test(error.message))
         lines.push('If --address is right, the service is older than this command. Upgrade it.');
       if (error.message.includes('the connection was refused'))

@@ -4,15 +4,17 @@ import type { WinnowOptions } from '../../client/connection.js';
 import { WinnowError } from '../../client/errors.js';
 import { readSecretFile } from '../../config/secret-file.js';
 import { refuse } from '../../core/error-codes.js';
+import { LoginFile } from '../login/login-file.js';
 
 interface TokenArguments {
+  readonly address: string;
   readonly token?: string;
   readonly tokenFile?: string;
 }
 
 /** An empty variable counts as none, since that is how shells unset one for a single command. */
-export function tokenOption({ token, tokenFile }: TokenArguments): Pick<WinnowOptions, 'token'> {
-  if (!tokenFile) return token ? { token } : {};
+export function tokenOption({ address, token, tokenFile }: TokenArguments): Pick<WinnowOptions, 'token'> {
+  if (!tokenFile) return token ? { token } : loginOption(address);
   if (token)
     refuse('invalid_request', 'Give either --token (WINNOW_TOKEN) or --token-file (WINNOW_TOKEN_FILE), not both.');
   let wasRead = false;
@@ -27,4 +29,26 @@ export function tokenOption({ token, tokenFile }: TokenArguments): Pick<WinnowOp
     return text;
   };
   return { token: read };
+}
+
+function loginOption(address: string): Pick<WinnowOptions, 'token'> {
+  const file = LoginFile.of(address);
+  if (!file?.exists) return {};
+  const current = async (): Promise<string> => {
+    const { bearer, renewAtMs } = file.read();
+    return Date.now() < renewAtMs ? bearer : (await import('../login/renewal.js')).renewedToken(file);
+  };
+  return { token: current };
+}
+
+/** Says what to do about the error `unauthenticated`, whose text is `message`. */
+export function unauthenticatedText({ address, token, tokenFile }: TokenArguments, message: string): string {
+  const file = LoginFile.of(address);
+  if (token || tokenFile) {
+    const given = token ? '--token (WINNOW_TOKEN)' : '--token-file (WINNOW_TOKEN_FILE)';
+    return file?.exists ? `${message} To use your stored login, leave out ${given}.` : message;
+  }
+  if (file?.exists) return `${message} Sign in again: ${file.command}`;
+  const signOn = file === undefined ? '' : ` With single sign-on, run: ${file.command}`;
+  return `Authentication is required. Set WINNOW_TOKEN to an API key or token.${signOn}`;
 }

@@ -3,7 +3,7 @@ import { WinnowError } from '../../client/errors.js';
 import type { Winnow } from '../../client/winnow.js';
 import { refuse } from '../../core/error-codes.js';
 import type { ServiceArguments } from '../admin/service-command.js';
-import { tokenOption } from '../admin/token-file.js';
+import { tokenOption, unauthenticatedText } from '../admin/token-file.js';
 import { callClient } from './call-client.js';
 import type { ToolService } from './tool.js';
 
@@ -18,12 +18,16 @@ export function runningService(given: ServiceArguments): ToolService {
       if (token) await checkKeyCounts(winnow);
     } catch (thrown) {
       if (!(thrown instanceof WinnowError)) throw thrown;
-      if (thrown.code === 'unauthenticated' && !token)
-        refuse(thrown.code, 'Authentication is required. Set WINNOW_TOKEN to an API key or token.');
+      if (thrown.code === 'unauthenticated') refuse(thrown.code, unauthenticatedText(given, thrown.message));
       refuse(thrown.retryable ? 'unavailable' : 'invalid_request', thrown.message);
     }
   };
-  return { clientFor, visits: [visit], ...(token && { check: checkKeyCounts }) };
+  const check = (winnow: Winnow): Promise<void> =>
+    checkKeyCounts(winnow).catch((thrown: WinnowError) => {
+      if (thrown.code === 'unauthenticated') refuse(thrown.code, unauthenticatedText(given, thrown.message));
+      throw thrown;
+    });
+  return { clientFor, visits: [visit], ...(token && { check }) };
 }
 
 /** A service that was started without its keys ignores ours, and would show the assistant everything. */

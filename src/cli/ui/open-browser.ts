@@ -10,11 +10,21 @@ import { privateFolder } from './private-folder.js';
 /** Long enough for a browser to start on a slow machine. */
 const FILE_KEPT_MS = 60_000;
 
-/** Does nothing if there is no browser. The URL's query must be percent-encoded. */
-export async function openBrowser(url: string): Promise<void> {
+/** Over SSH, macOS and Windows would open it on a screen that the user doesn't see. */
+export function hasBrowser(): boolean {
+  const { BROWSER, SSH_CONNECTION } = process.env;
+  return Boolean(SSH_CONNECTION ? BROWSER : findOpener());
+}
+
+function findOpener(): string | undefined {
   const { BROWSER, DISPLAY, WAYLAND_DISPLAY } = process.env;
   const ofDesktop = (DISPLAY || WAYLAND_DISPLAY) && 'xdg-open';
-  const opener = BROWSER || { darwin: 'open', win32: 'explorer' }[process.platform as string] || ofDesktop;
+  return BROWSER || { darwin: 'open', win32: 'explorer' }[process.platform as string] || ofDesktop;
+}
+
+/** Does nothing if there is no browser. The URL's query must be percent-encoded. */
+export async function openBrowser(url: string): Promise<void> {
+  const opener = findOpener();
   if (!opener) return;
   // A browser from a snap sees neither the temporary folder nor hidden ones.
   const folder = privateFolder(existsSync(join(homedir(), 'snap')) ? homedir() : tmpdir());

@@ -1,8 +1,5 @@
 /** Says in plain words why single sign-on failed, and what to do. No message holds a token or a code. */
-import * as oauth from 'oauth4webapi';
-
-/** A provider's reason is a sentence or two. Entra ID adds ids for its support, which fit too. */
-const REASON_LENGTH_MAX = 500;
+import { failureOf } from '../../oidc/failure.js';
 
 export class SignOnFault extends Error {
   /** True if the provider gave no answer, so the same request may work later. */
@@ -24,44 +21,30 @@ export const NO_STORAGE =
 export const FOREIGN_REPLY =
   "The reply was refused: its `state` doesn't belong to a sign-in that this tab began. Sign in again.";
 
-export function opaqueTokenText(audience: string): string {
-  return (
-    "The identity provider's access token is no JWT, so the service can't check it. Have the provider issue JWTs " +
-    `for the audience \`${audience}\`, or set \`auth.oidc_audience\` to the client id to use the ID token.`
-  );
-}
-
 /** `thrown` comes from `oauth4webapi` or from `fetch`, while the provider is known to answer or is too slow. */
 export function faultOf(thrown: unknown, issuer: string): SignOnFault {
-  const { name, code, message, cause, status } = thrown as Partial<oauth.ResponseBodyError>;
-  const httpStatus = cause instanceof Response ? cause.status : (status ?? 0);
-  if (name === 'TimeoutError' || httpStatus >= 500 || httpStatus === 429) return SignOnFault.outage(issuer);
-  if (thrown instanceof TypeError && code === undefined)
+  const { kind, reason } = failureOf(thrown);
+  if (kind === 'outage') return SignOnFault.outage(issuer);
+  if (kind === 'network')
     return new SignOnFault(
       "The identity provider doesn't let this page ask for tokens (CORS). " +
         `Add \`${location.origin}\` to the allowed origins of the console's client there.`,
     );
-  if (thrown instanceof oauth.AuthorizationResponseError)
-    return new SignOnFault(`The identity provider didn't sign you in: ${reasonOf(thrown)}`);
-  if (thrown instanceof oauth.ResponseBodyError || httpStatus === 401) {
-    const reason = thrown instanceof oauth.ResponseBodyError ? reasonOf(thrown) : '`invalid_client`.';
+  if (kind === 'denied') return new SignOnFault(`The identity provider didn't sign you in: ${reason}`);
+  if (kind === 'refused') {
     const advice = /invalid_client|client_secret/.test(reason)
       ? " The console's client must be public, without a secret."
       : '';
     return new SignOnFault(`The identity provider gave no token: ${reason}${advice}`);
   }
   // The library's codes don't tell these apart. Its messages name the member in quotes.
-  const member = /"(state|nonce|iss|exp|nbf)"/.exec(message ?? '')?.[1];
+  const member = /"(state|nonce|iss|exp|nbf)"/.exec(reason)?.[1];
   if (member === 'state') return new SignOnFault(FOREIGN_REPLY);
-  return new SignOnFault(`The reply was refused: ${flawOf(member, issuer) ?? `${message}.`}`);
+  return new SignOnFault(`The reply was refused: ${flawOf(member, issuer) ?? reason}`);
 }
 
 function flawOf(member: string | undefined, issuer: string): string | undefined {
   if (member === 'nonce') return "its `nonce` doesn't belong to a sign-in that this tab began. Sign in again.";
   if (member === 'iss') return `it doesn't name the issuer \`${issuer}\`. Sign in again.`;
   return member && "its ID token has expired, or isn't valid yet. Check this computer's clock.";
-}
-
-function reasonOf({ error, error_description: description }: { error: string; error_description?: string }): string {
-  return `\`${error}\`${description ? ` (${description})` : ''}`.slice(0, REASON_LENGTH_MAX) + '.';
 }

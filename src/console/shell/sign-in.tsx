@@ -2,11 +2,12 @@
 import type { VNode } from 'preact';
 import { useState } from 'preact/hooks';
 import { Winnow } from '../../client/client.js';
+import type { Setup } from '../../oidc/public-client.js';
 import { Message, Notes } from '../parts/states.js';
 import { errorOf, useLoad } from '../parts/use-load.js';
 import { serviceAddress } from './connect.js';
 import { NO_WEB_CRYPTO } from './provider-faults.js';
-import type { Offer, Setup } from './provider.js';
+import type { Offer } from './provider.js';
 import { beginSignOn } from './sign-on.js';
 
 interface SignInProps {

@@ -9,26 +9,24 @@
  * - A failure ends in a message. The page leaves by itself only to replace a token that is not new, or once to name
  *   the resource.
  */
+import { opaqueTokenText } from '../../oidc/failure.js';
+import { JWT_PATTERN, mayNameResource, renewalAgeMs } from '../../oidc/public-client.js';
+import type { Secrets, Setup, Tokens } from '../../oidc/public-client.js';
 import { withStorage } from '../parts/storage.js';
 import { errorOf } from '../parts/use-load.js';
-import { FOREIGN_REPLY, NO_STORAGE, opaqueTokenText, SignOnFault } from './provider-faults.js';
-import { consoleUrl, Provider, type Secrets, type Setup, type Tokens } from './provider.js';
+import { FOREIGN_REPLY, NO_STORAGE, SignOnFault } from './provider-faults.js';
+import { consoleUrl, Provider } from './provider.js';
 import { keepKey } from './stored-key.js';
 
 /** Services below different paths of one host don't share a sign-in. */
 const TRIP = `winnow-sign-in:${location.pathname}`;
 const HELD = `winnow-tokens:${location.pathname}`;
 
-/** A token must outlast the request that it starts, and the longest search of the console asks for 30 s. */
-const RENEW_AHEAD_MS = 60_000;
-
 /** The least time between two renewals, so that a failing one doesn't delay each request. */
 const REST_MS = 5000;
 
 /** If a token fails this soon, the next would too, and signing in again would be a loop. */
 const NEW_MS = 30_000;
-
-const JWT_PATTERN = /^[\w-]+\.[\w-]+\.[\w-]+$/;
 
 /** What the tab remembers while it shows the provider's pages. */
 interface Trip {
@@ -91,9 +89,7 @@ async function finish({ setup, secrets, subject }: Trip, reply: URLSearchParams)
   const tokens = await new Provider(setup).redeem(reply, secrets);
   const { bearer = '', claims } = tokens;
   if (!JWT_PATTERN.test(bearer)) {
-    // Some providers give a JWT only for a named resource. Entra ID refuses that parameter, so it isn't sent at first.
-    const mayNameResource = !setup.namesResource && URL.canParse(setup.audience);
-    if (mayNameResource) return signOnAgain({ ...setup, namesResource: true }, subject);
+    if (mayNameResource(setup)) return signOnAgain({ ...setup, namesResource: true }, subject);
     throw new SignOnFault(opaqueTokenText(setup.audience));
   }
   const { sub, email, preferred_username, name } = claims!;
@@ -180,7 +176,7 @@ export class SignOn {
 
 function heldOf(bearer: string, { access, refresh, lifeMs }: Tokens): Omit<Held, 'setup' | 'subject' | 'name'> {
   const gotAtMs = Date.now();
-  const renewAtMs = lifeMs && gotAtMs + lifeMs - Math.min(RENEW_AHEAD_MS, lifeMs / 2);
+  const renewAtMs = lifeMs && gotAtMs + renewalAgeMs(lifeMs);
   return { bearer, access, refresh, gotAtMs, renewAtMs };
 }
 

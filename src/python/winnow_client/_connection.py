@@ -172,7 +172,10 @@ def _token_from(source: Callable[[], str]) -> str:
 
 def _checked(token: str) -> str:
     if not re.fullmatch(r"[!-~]+", token):
-        raise ValueError("The token must be one word in ASCII. If it comes from a file, strip() the line break.")
+        raise ValueError(
+            "The token must be one word in ASCII. If it comes from a file, strip() the line break. "
+            "If it was pasted, look for invisible characters."
+        )
     return token
 
 

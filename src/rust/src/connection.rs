@@ -341,7 +341,10 @@ fn bearer(token: &str) -> Result<HeaderValue> {
     let is_one_word = !token.is_empty() && token.bytes().all(|byte| byte.is_ascii_graphic());
     let mut header =
         HeaderValue::try_from(format!("Bearer {token}")).ok().filter(|_| is_one_word).ok_or_else(|| {
-            Error::invalid("The token must be one word in ASCII. If it comes from a file, trim() the line break.")
+            Error::invalid(
+                "The token must be one word in ASCII. If it comes from a file, trim() the line break. \
+                 If it was pasted, look for invisible characters.",
+            )
         })?;
     header.set_sensitive(true);
     Ok(header)

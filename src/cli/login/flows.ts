@@ -1,0 +1,79 @@
+/** The two ways to sign in from a terminal: a browser that returns to loopback (RFC 8252), or a device code (RFC 8628). */
+import { once } from 'node:events';
+import { createServer, type Server } from 'node:http';
+import type { AddressInfo } from 'node:net';
+import { setTimeout as pause } from 'node:timers/promises';
+import { WinnowError } from '../../client/errors.js';
+import { portTrouble } from '../../core/port-trouble.js';
+import { failureOf } from '../../oidc/failure.js';
+import { redeemCode, redeemDeviceCode, requestCode, requestDeviceCode } from '../../oidc/public-client.js';
+import type { Setup, Tokens } from '../../oidc/public-client.js';
+import { messageOf } from '../command-output.js';
+import { openBrowser } from '../ui/open-browser.js';
+
+type Say = (line: string) => void;
+
+const CALLBACK_PATH = '/callback';
+
+/** Enough to find a password and a second factor. A script that calls `login` by mistake still ends. */
+const SIGN_IN_MS_MAX = 15 * 60_000;
+
+/** RFC 8628 gives this as the default pause between polls, and as what `slow_down` adds to it. */
+const POLL_S = 5;
+
+export async function signInWithBrowser(setup: Setup, port: number, say: Say): Promise<Tokens> {
+  const server = createServer();
+  await once(server.listen(port, '127.0.0.1'), 'listening').catch((thrown) => {
+    throw new WinnowError('unavailable', portTrouble(thrown, '--port') ?? messageOf(thrown));
+  });
+  try {
+    const redirectUri = `http://127.0.0.1:${(server.address() as AddressInfo).port}${CALLBACK_PATH}`;
+    const { url, secrets } = await requestCode(setup, redirectUri);
+    say(`Sign in at this address, if no browser opens it:\n\n  ${url}\n`);
+    say(`Waiting for the provider to redirect to ${redirectUri}`);
+    // The printed address serves if no browser can be opened.
+    openBrowser(url).catch(() => undefined);
+    return await redeemCode(setup, redirectUri, await replyTo(server, secrets.state), secrets);
+  } finally {
+    server.close().closeAllConnections();
+  }
+}
+
+/** Any web page can send a request to loopback, so one without our `state` doesn't end the wait. */
+function replyTo(server: Server, state: string): Promise<URLSearchParams> {
+  return new Promise((resolve, reject) => {
+    setTimeout(() => reject(lateError()), SIGN_IN_MS_MAX).unref();
+    server.on('request', ({ url = '' }, page) => {
+      const reply = new URLSearchParams(url.startsWith(`${CALLBACK_PATH}?`) ? url.slice(CALLBACK_PATH.length) : '');
+      const isOurs = reply.get('state') === state;
+      if (isOurs) page.once('close', () => resolve(reply));
+      page.writeHead(isOurs ? 200 : 400, { 'content-type': 'text/plain', 'cache-control': 'no-store' });
+      page.end(isOurs ? 'Close this tab, and return to the terminal.' : 'Open the address that winnow login shows.');
+    });
+  });
+}
+
+export async function signInWithDevice(setup: Setup, say: Say): Promise<Tokens> {
+  const code = await requestDeviceCode(setup);
+  say(`On any device, open this address, and enter or confirm the code ${code.user_code}:`);
+  say(`\n  ${code.verification_uri_complete ?? code.verification_uri}\n`);
+  const untilMs = Date.now() + Math.min(code.expires_in * 1000, SIGN_IN_MS_MAX);
+  let pauseS = code.interval ?? POLL_S;
+  while (Date.now() + pauseS * 1000 < untilMs) {
+    await pause(pauseS * 1000);
+    try {
+      return await redeemDeviceCode(setup, code);
+    } catch (thrown) {
+      const { kind, error } = failureOf(thrown);
+      const isUnanswered = kind === 'outage' || kind === 'network';
+      if (isUnanswered) say("The identity provider doesn't answer. Trying again.");
+      if (isUnanswered || error === 'slow_down') pauseS += POLL_S;
+      else if (error !== 'authorization_pending') throw thrown;
+    }
+  }
+  throw lateError();
+}
+
+function lateError(): WinnowError {
+  return new WinnowError('unavailable', "The sign-in wasn't finished in time. Run the command again.");
+}

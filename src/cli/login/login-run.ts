@@ -1,0 +1,166 @@
+/**
+ * Runs `winnow login` and `winnow logout`.
+ *
+ * Invariants:
+ * - Only the provider names its endpoints, so a service can't direct a code or a refresh token to itself.
+ * - A login is stored only once the service has accepted its token.
+ */
+import { WinnowError } from '../../client/errors.js';
+import { Patience } from '../../client/network/patience.js';
+import { Winnow } from '../../client/winnow.js';
+import { isProtectedUrl } from '../../config/oidc-settings.js';
+import { refuse } from '../../core/error-codes.js';
+import { shellWord } from '../../core/shell-word.js';
+import { failureOf, opaqueTokenText } from '../../oidc/failure.js';
+import { fetchMetadata, JWT_PATTERN, mayNameResource, revokeToken } from '../../oidc/public-client.js';
+import type { Setup, Tokens } from '../../oidc/public-client.js';
+import { EXIT_DONE, unless } from '../admin/service-command.js';
+import { countOf, guarded, messageOf, STANDARD_OUTPUT } from '../command-output.js';
+import { hasBrowser } from '../ui/open-browser.js';
+import { signInWithBrowser, signInWithDevice } from './flows.js';
+import { type Login, LoginFile } from './login-file.js';
+import { providerError } from './provider-error.js';
+import { timesOf } from './renewal.js';
+
+interface LoginArguments {
+  readonly device?: boolean;
+  readonly browser?: boolean;
+  readonly port: string;
+  readonly clientId?: string;
+  readonly scope?: string;
+}
+
+const ENDPOINTS = [
+  'authorization_endpoint',
+  'device_authorization_endpoint',
+  'token_endpoint',
+  'revocation_endpoint',
+] as const;
+
+/** Most providers give a refresh token only for this scope. */
+const OFFLINE = 'offline_access';
+
+const { out, error: say } = STANDARD_OUTPUT;
+
+export function runLogin(address: string, options: LoginArguments): Promise<void> {
+  return withLoginFile('login', address, async (file) => {
+    const login = await signIn(await setupOf(file.address, options), options);
+    const { name, notice } = (await clientOf(file.address, login.bearer).me()).info;
+    await file.locked(async () => file.write(login));
+    out(`Signed in to ${file.address} as ${name}.`);
+    if (notice !== undefined) say(notice);
+    if (login.refresh === undefined)
+      say(`The provider gave no refresh token, so the login ends with this token. Allow the client ${OFFLINE} there.`);
+    for (const variable of ['WINNOW_TOKEN', 'WINNOW_TOKEN_FILE'])
+      if (process.env[variable]) say(`${variable} is set. Unset it, or commands use it in place of this login.`);
+    if (LoginFile.of(process.env['WINNOW_ADDRESS'] ?? '')?.address !== file.address)
+      say(`Give commands --address ${shellWord(file.address)}, or set WINNOW_ADDRESS to that.`);
+  });
+}
+
+export function runLogout(address: string): Promise<void> {
+  return withLoginFile('logout', address, async (file) => {
+    if (!file.exists) return out(`You aren't signed in to ${file.address}.`);
+    const trouble = await file.locked(() =>
+      revoke(file)
+        .catch(messageOf)
+        .finally(() => file.remove()),
+    );
+    if (trouble !== undefined)
+      refuse('unavailable', `The login is removed here, but not revoked. ${trouble} End the session at the provider.`);
+    out(`Signed out of ${file.address}.`);
+  });
+}
+
+async function withLoginFile(name: string, address: string, work: (file: LoginFile) => Promise<void>): Promise<void> {
+  process.exitCode = await guarded(name, STANDARD_OUTPUT, async () => {
+    const file = LoginFile.of(address);
+    if (file === undefined)
+      refuse(
+        'invalid_request',
+        'Give the service as https://HOST, without a password. A login goes over http:// only to loopback.',
+      );
+    await work(file).catch((thrown) => {
+      if (thrown instanceof WinnowError) refuse('unavailable', thrown.message);
+      throw thrown;
+    });
+    return EXIT_DONE;
+  });
+}
+
+/** It never sends a stored login, which may be what needs replacing. */
+function clientOf(address: string, token?: string): Winnow {
+  const options = { address, patience: new Patience(), ...(token && { token }) };
+  return new Winnow(options);
+}
+
+async function setupOf(address: string, options: LoginArguments): Promise<Setup> {
+  const { oidc } = (await unless(clientOf(address).signInOptions(), 'not_found', 'unauthenticated')) ?? {};
+  if (oidc === undefined)
+    refuse('unsupported', `No service with single sign-on is at ${address}. For an API key, set WINNOW_TOKEN.`);
+  const { issuer, audience } = oidc;
+  const client_id = options.clientId ?? oidc.client_id;
+  if (client_id === undefined)
+    refuse(
+      'unsupported',
+      'The service names no client of its provider. Set auth.oidc_client_id there, or give --client-id.',
+    );
+  checkProtected('issuer', issuer);
+  const metadata = await fetchMetadata(issuer).catch((thrown) => {
+    throw providerError(thrown, issuer);
+  });
+  for (const name of ENDPOINTS) if (metadata[name]) checkProtected(name, metadata[name]);
+  const scopes = new Set(oidc.scope.split(' '));
+  if (metadata.scopes_supported?.includes(OFFLINE)) scopes.add(OFFLINE);
+  return { issuer, audience, client_id, scope: options.scope ?? [...scopes].join(' '), metadata };
+}
+
+function checkProtected(name: string, url: string): void {
+  if (!isProtectedUrl(url)) refuse('unsupported', `The identity provider's ${name} must be an https URL.`);
+}
+
+async function signIn(setup: Setup, options: LoginArguments): Promise<Login> {
+  say(`Asking ${setup.issuer} for a token with the audience ${setup.audience}.`);
+  const tokens = await runFlow(setup, options);
+  const { bearer = '', refresh } = tokens;
+  if (JWT_PATTERN.test(bearer)) return { setup, bearer, refresh, ...timesOf(tokens) };
+  if (!mayNameResource(setup)) refuse('unsupported', opaqueTokenText(setup.audience));
+  say('The provider gave no JWT. Sign in once more, to ask for one by its resource.');
+  return signIn({ ...setup, namesResource: true }, options);
+}
+
+async function runFlow(setup: Setup, options: LoginArguments): Promise<Tokens> {
+  const port = countOf(options.port, '--port', 65_535);
+  const offersDevice = Boolean(setup.metadata.device_authorization_endpoint);
+  const isDevice = options.device ?? (offersDevice && !options.browser && !hasBrowser());
+  const useBrowser = `Give --browser. Over SSH, forward its port too: ssh -L ${port}:127.0.0.1:${port}`;
+  if (isDevice && !offersDevice) refuse('unsupported', `The identity provider has no device flow. ${useBrowser}`);
+  if (!isDevice && !setup.metadata.authorization_endpoint)
+    refuse('unsupported', 'The identity provider has no page for signing in. Set WINNOW_TOKEN to an API key or token.');
+  try {
+    return await (isDevice ? signInWithDevice(setup, say) : signInWithBrowser(setup, port, say));
+  } catch (thrown) {
+    if (thrown instanceof WinnowError) throw thrown;
+    const { error } = failureOf(thrown);
+    const lines = [providerError(thrown, setup.issuer).message];
+    // Keycloak answers `not_allowed` to someone who may have no offline token.
+    if (error === 'invalid_scope' || error === 'not_allowed')
+      lines.push(`The scopes were "${setup.scope}". Choose others with --scope.`);
+    if (error === 'invalid_client' || error === 'unauthorized_client') {
+      lines.push(`The client ${setup.client_id} must be public, and allow this flow. --client-id names another.`);
+      if (isDevice) lines.push(`Or do without the device flow. ${useBrowser}`);
+    }
+    return refuse('unauthenticated', lines.join('\n'));
+  }
+}
+
+/** Only the refresh token is revoked. The service checks a JWT by itself, so that works until it expires. */
+async function revoke(file: LoginFile): Promise<void> {
+  const { setup, refresh } = file.read();
+  if (refresh === undefined) return;
+  if (!setup.metadata.revocation_endpoint)
+    return say('The identity provider revokes no tokens on request. To make a copy useless, end the session there.');
+  await revokeToken(setup, refresh).catch((thrown) => {
+    throw providerError(thrown, setup.issuer);
+  });
+}

@@ -1,0 +1,52 @@
+/**
+ * Renews a stored login. Commands take turns and read the file again, because a provider that rotates refresh tokens
+ * takes the second use of one for theft, and ends the session.
+ */
+import { WinnowError } from '../../client/errors.js';
+import { refreshTokens, renewalAgeMs, type Tokens } from '../../oidc/public-client.js';
+import type { Login, LoginFile } from './login-file.js';
+import { providerError } from './provider-error.js';
+
+/** Returns the token to send. If the renewal fails, that is the old one for as long as it lasts. */
+export async function renewedToken(file: LoginFile): Promise<string> {
+  try {
+    return await file.locked(() => renew(file));
+  } catch (thrown) {
+    const { bearer, endsAtMs } = file.read();
+    if (Date.now() < endsAtMs) return bearer;
+    if (thrown instanceof WinnowError) thrown.message = `Your login has expired. ${thrown.message}`;
+    throw thrown;
+  }
+}
+
+async function renew(file: LoginFile): Promise<string> {
+  const login = file.read();
+  const { setup, refresh, renewAtMs } = login;
+  if (Date.now() < renewAtMs) return login.bearer;
+  if (refresh === undefined) throw new WinnowError('unauthenticated', 'It has no refresh token.');
+  const tokens = await refreshTokens(setup, refresh).catch((thrown) => {
+    throw providerError(thrown, setup.issuer);
+  });
+  const { bearer } = tokens;
+  file.write({ ...login, refresh: tokens.refresh ?? refresh, ...(bearer && { bearer, ...timesOf(tokens) }) });
+  if (!bearer) throw new WinnowError('unauthenticated', 'The identity provider gave no new ID token.');
+  return bearer;
+}
+
+/** For tokens that have just arrived. */
+export function timesOf({
+  bearer = '',
+  lifeMs = claimedLifeMs(bearer),
+}: Tokens): Pick<Login, 'renewAtMs' | 'endsAtMs'> {
+  return { renewAtMs: Date.now() + renewalAgeMs(lifeMs), endsAtMs: Date.now() + lifeMs };
+}
+
+/** A provider may leave out `expires_in`, but the service takes only a JWT with `exp`. */
+function claimedLifeMs(jwt: string): number {
+  try {
+    const { exp = 0, iat = Date.now() / 1000 } = JSON.parse(Buffer.from(jwt.split('.')[1]!, 'base64url').toString());
+    return (exp - iat) * 1000;
+  } catch {
+    return 0;
+  }
+}

@@ -1,0 +1,205 @@
+/** `winnow login` and `logout` with a real provider, against `winnow serve` (docs/operating/single-sign-on.md). */
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { copyFileSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
+import { statSync, utimesSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { dirname, join } from 'node:path';
+import { afterAll, beforeAll, beforeEach, expect, it, onTestFinished, vi } from 'vitest';
+import { tokenOption } from '../../../src/cli/admin/token-file.js';
+import { LoginFile } from '../../../src/cli/login/login-file.js';
+import { timesOf } from '../../../src/cli/login/renewal.js';
+import { cel, Winnow } from '../../../src/client/client.js';
+import { type Ended, MAIN } from '../../support/command.js';
+import { browse, startProvider, stopProviders, type TestProvider } from '../../support/identity-provider.js';
+import { encodeIggySegment } from '../../support/segment/iggy-frames.js';
+import { TEST_SETTINGS } from '../../support/test-settings.js';
+import { Host } from '../mcp/host.js';
+
+const folder = mkdtempSync(join(tmpdir(), 'winnow-login-'));
+const PATIENT = { timeout: 50_000 };
+/** More than the sockets hold, so a search stays open until its reply is read. */
+const RECORDS = Array.from({ length: 600 }, (_, offset) => ({
+  offset,
+  payload: Buffer.from(JSON.stringify({ n: offset, text: 'x'.repeat(50_000) })),
+}));
+const CONFIG = `
+http.port = 0
+stores.data = "store"
+catalog.file = "catalog.db"
+audit.file = "audit.log"
+auth.jwt_clock_tolerance = "0s"
+auth.groups.support = "searcher:shop/orders filter:read:*/*/*"
+`;
+
+let provider: TestProvider;
+let service: ReturnType<typeof start>;
+let address: string;
+let file: LoginFile;
+
+/** The command finds no browser, as over SSH. */
+function start(parts: readonly string[], variables: Record<string, string> = {}) {
+  const { XDG_CONFIG_HOME, XDG_CACHE_HOME } = process.env;
+  const env = { XDG_CONFIG_HOME, XDG_CACHE_HOME, WINNOW_ADDRESS: address, SSH_CONNECTION: 'yes', ...variables };
+  const child = spawn(process.execPath, [MAIN, ...parts], { env, timeout: 600_000 });
+  let [out, error] = ['', ''];
+  child.stdout.on('data', (chunk) => (out += chunk));
+  child.stderr.on('data', (chunk) => (error += chunk));
+  const ended = once(child, 'close').then(([code]): Ended => ({ code, out, error }));
+  const printed = (pattern: RegExp): Promise<string> =>
+    vi.waitFor(() => pattern.exec(out + error)?.[1] ?? expect.fail(error), PATIENT);
+  return { child, ended, printed };
+}
+
+const run = (...parts: string[]): Promise<Ended> => start(parts).ended;
+const failure = (text: string): object => ({ code: 2, error: expect.stringContaining(text) });
+const expire = (): void => file.write({ ...file.read(), renewAtMs: 0, endsAtMs: 0 });
+const client = (): Winnow => new Winnow({ address, ...tokenOption({ address }) });
+const storedToken = (of = address): Promise<string> => (tokenOption({ address: of }).token as () => Promise<string>)();
+
+async function logIn(typed: Record<string, string> = { account: 'analyst' }): Promise<Ended> {
+  const login = start(['login', '--port', '0'], { BROWSER: 'true' });
+  onTestFinished(() => void login.child.kill());
+  const redirectUri = await login.printed(/redirect to (\S+)\n/);
+  provider.allowRedirect(redirectUri);
+  expect((await fetch(`${redirectUri}?code=old&state=old`)).status).toBe(400);
+  expect(await browse(await login.printed(/^ {2}(http\S+)\n/m), typed)).toContain('return to the terminal');
+  return login.ended;
+}
+
+async function untilExpired(token: string): Promise<void> {
+  const me = (): Promise<unknown> => new Winnow({ address, token }).me();
+  await vi.waitFor(() => expect(me()).rejects.toThrow('has expired'), PATIENT);
+}
+
+function auditLines(): Record<string, unknown>[] {
+  return readFileSync(join(folder, 'audit.log'), 'utf8')
+    .trim()
+    .split('\n')
+    .map((line) => JSON.parse(line));
+}
+
+beforeAll(async () => {
+  provider = await startProvider({ accounts: { analyst: { groups: ['support'] } }, hasRefreshTokens: true });
+  mkdirSync(join(folder, 'store/shop/orders/0'), { recursive: true });
+  writeFileSync(join(folder, 'store/shop/orders/0/00000000000000000000.log'), encodeIggySegment(RECORDS));
+  writeFileSync(join(folder, 'winnow.toml'), CONFIG);
+  service = start(['serve', '--config', join(folder, 'winnow.toml')], { ...TEST_SETTINGS, ...provider.settings });
+  address = await service.printed(/"address":"([^"]+)"/);
+});
+beforeEach(() => {
+  vi.stubEnv('XDG_CONFIG_HOME', mkdtempSync(join(folder, 'user-')));
+  file = LoginFile.of(address)!;
+  provider.tokenLifeS = 3600;
+});
+afterAll(async () => {
+  vi.unstubAllEnvs();
+  service.child.kill();
+  await Promise.all([service.ended, stopProviders()]);
+  rmSync(folder, { recursive: true });
+});
+
+it('commands use a private login until logout revokes it, and WINNOW_TOKEN wins', async () => {
+  expect(await run('filter', 'list')).toMatchObject(failure(`run: winnow login ${address}`));
+  const { code, out, error } = await logIn();
+  expect([code, out], error).toEqual([0, `Signed in to ${address} as analyst.\n`]);
+  const login = file.read();
+  for (const secret of [login.bearer, login.refresh!]) expect(error).not.toContain(secret);
+  expect([file.path, dirname(file.path)].map((path) => statSync(path).mode & 0o777)).toEqual([0o600, 0o700]);
+  expect(await run('filter', 'list')).toMatchObject({ code: 0 });
+  expect(await start(['filter', 'list'], { WINNOW_TOKEN: 'wrong' }).ended).toMatchObject(failure('leave out --token'));
+  const host = await Host.start(['--address', address], { env: { XDG_CONFIG_HOME: process.env['XDG_CONFIG_HOME']! } });
+  onTestFinished(() => host.close());
+  expect((await host.call('topics')).text).toContain('orders');
+
+  expect(await run('logout', `${address}/`)).toEqual({ code: 0, out: `Signed out of ${address}.\n`, error: '' });
+  expect(readdirSync(dirname(file.path))).toEqual([]);
+  expect(await host.refusal('topics', {})).toContain('winnow login');
+  file.write(login);
+  expire();
+  expect((await run('filter', 'list')).error).toMatch(/has expired.*invalid_grant.*Sign in again: winnow login/);
+});
+
+it('a terminal without a browser signs in with a device code', async () => {
+  const login = start(['login']);
+  onTestFinished(() => void login.child.kill());
+  const url = await login.printed(/^ {2}(http\S+)\n/m);
+  provider.requests.length = 0;
+  await vi.waitUntil(() => provider.requests.includes('/token'), PATIENT);
+  expect(await browse(url, { account: 'analyst' })).toBe('Signed in');
+  expect(await login.ended).toMatchObject({ code: 0 });
+  expect((await client().me()).info.name).toBe('analyst');
+});
+
+it('a sign-in that fails says why, and stores nothing', async () => {
+  expect(await logIn({ cancel: '' })).toMatchObject(failure('access_denied'));
+  expect(await run('login', '--client-id', 'unknown')).toMatchObject(failure('must be public'));
+  expect(await run('login', '--browser', '--port', new URL(address).port)).toMatchObject(failure('is in use'));
+  expect(file.exists).toBe(false);
+});
+
+it("a search gives each record once across a token's expiry, under the person's role and in the audit", async () => {
+  await logIn();
+  const options = { store: 'data', filter: cel`n >= 0` };
+  const search = (topic: string) => client().search({ ...options, source: { stream: 'shop', topic } });
+  await expect(search('payments').finish()).rejects.toMatchObject({ code: 'forbidden' });
+  await search('orders').finish();
+  provider.tokenLifeS = 4;
+  expire();
+  const offsets: number[] = [];
+  for await (const { offset } of search('orders')) {
+    if (offsets.push(offset) > 1) continue;
+    provider.tokenLifeS = 3600;
+    await untilExpired(file.read().bearer);
+  }
+  expect(offsets).toEqual(RECORDS.map(({ offset }) => offset));
+  // The reply in which the token expired counts as forbidden.
+  for (const outcome of ['ok', 'forbidden'])
+    expect(auditLines()).toContainEqual(expect.objectContaining({ caller: 'analyst', topic: 'orders', outcome }));
+});
+
+it('commands at once use a rotating refresh token once, also after one was killed', async () => {
+  await logIn();
+  const { refresh } = file.read();
+  expire();
+  provider.requests.length = 0;
+  const ended = await Promise.all([1, 2, 3].map(() => run('filter', 'list')));
+  expect(ended.map(({ code }) => code)).toEqual([0, 0, 0]);
+  expect(file.read().refresh).not.toBe(refresh);
+  expire();
+  writeFileSync(`${file.path}.lock`, '');
+  utimesSync(`${file.path}.lock`, 1, 1);
+  await Promise.all([client().me(), client().me()]);
+  expect(provider.requests.filter((path) => path === '/token')).toHaveLength(2);
+});
+
+it('while the provider is down, a token serves until its end, and logout says that it revoked nothing', async () => {
+  await logIn();
+  await provider.stop();
+  onTestFinished(() => provider.start());
+  file.write({ ...file.read(), renewAtMs: 0 });
+  expect(await storedToken()).toBe(file.read().bearer);
+  expire();
+  await expect(storedToken()).rejects.toMatchObject({ code: 'unavailable', retryable: true });
+  expect(await run('logout')).toMatchObject(failure('removed here, but not revoked'));
+  expect(file.exists).toBe(false);
+});
+
+it('a file of version 1 serves only its own address, and a damaged one is not quoted', async () => {
+  const own = LoginFile.of('http://127.0.0.1:1')!;
+  await own.locked(async () => copyFileSync(join(import.meta.dirname, '../../fixtures/login-1.json'), own.path));
+  expect(await storedToken('http://127.0.0.1:1/')).toBe('made.up.token');
+  for (const other of ['http://127.0.0.1:11', 'https://127.0.0.1:1', 'http://localhost:1', 'http://127.0.0.1:1/other'])
+    expect(tokenOption({ address: other })).toEqual({});
+  expect(LoginFile.of('http://winnow.example')).toBeUndefined();
+  for (const text of [readFileSync(own.path), '{"bearer":secret']) {
+    writeFileSync(file.path, text);
+    await expect(storedToken()).rejects.toMatchObject({ message: `The login in ${file.path} can't be read.` });
+  }
+});
+
+it("without expires_in, a token lasts as long as its claims say, whatever this computer's clock", async () => {
+  const bearer = await provider.sign({ iat: 1000, exp: 1300 });
+  const { renewAtMs } = timesOf({ bearer, access: bearer, lifeMs: undefined, refresh: undefined, claims: undefined });
+  expect(renewAtMs - Date.now()).toBeCloseTo(240_000, -4);
+});
