@@ -38,6 +38,7 @@ const AGAINST_LOSS = [
   'integration/progress/differential.long',
   // Searches and scans
   'cli/grep-options.long',
+  'cli/grep-remote.long',
   'cli/large-lines.long',
   'cli/start.long',
   'integration/http/recovery.long',

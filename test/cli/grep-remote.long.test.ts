@@ -24,19 +24,21 @@ const NOTE = { name: 'note', type: 'string', default: 'none' };
 
 const folder = newFolder();
 const auditFile = join(folder, 'audit.log');
-const tombstone = kafkaBatch({ records: [{ key: 'gone', value: null }] });
-writeUnder(folder, 'store/shop/carts/0/00000000000000000000.log', tombstone);
+const states = Array.from('abbcdd', (key, at) => ({ key, value: at === 3 ? null : `${at}`, timestamp: START_MS + at }));
+writeUnder(folder, 'kafka/states-0/00000000000000000000.log', kafkaBatch({ records: states }));
+const IGGY = join(import.meta.dirname, '../fixtures/iggy/iggy-0.8.0');
 
 const registry = new MockRegistry();
 beforeAll(async () => void (await registry.start()));
 afterAll(() => registry.stop().then(removeFolders));
 
-const stage = new SearchStage({ support: reading('paid'), clerk: 'scan stream:shop/* store:files/*' }, () => ({
+const stage = new SearchStage({ support: reading('paid'), clerk: 'scan stream:*/* store:*/*' }, () => ({
   WINNOW_SCHEMAS_REGISTRY_URL: registry.url,
-  WINNOW_STORES_FILES: join(folder, 'store'),
+  WINNOW_STORES_DISK: `kafka ${join(folder, 'kafka')}`,
+  WINNOW_STORES_IGGY: `iggy ${IGGY}`,
   WINNOW_AUDIT_FILE: auditFile,
   // So the service cuts each search of `many` into several replies.
-  WINNOW_LIMITS_MAX_EXAMINED: '1000',
+  WINNOW_LIMITS_MAX_EXAMINED: '200',
 }));
 
 beforeAll(async () => {
@@ -58,9 +60,7 @@ beforeAll(async () => {
   const odd = [Buffer.of(255, 0, 254), gzipSync('{"a":1}'), '', ' [1, 2]', tick, Buffer.of(0, 0, 0, 0, 9, 2)];
   broker.log('odd').append(odd, { each: { key: Buffer.of(200), headers } });
   broker.log('ticks').append([tick], { each: { key: tick, headers, timestamp: START_MS } });
-  const many = Array.from({ length: 2500 }, (_, n) =>
-    JSON.stringify({ n, odd: n % 2, long: `${n}`.padEnd(1200, '-') }),
-  );
+  const many = Array.from({ length: 500 }, (_, n) => JSON.stringify({ n, odd: n % 2, long: `${n}`.padEnd(6000, '-') }));
   broker.log('many').append(['{', ...many]);
   broker.log('damaged', 0).append(['{"id":1}']);
   broker.log('damaged', 1).append(['{"id":2}'], { damage: (bytes) => bytes.fill(255, 61) });
@@ -91,22 +91,21 @@ function remote(words: string, key = 'owner', address = stage.service.address): 
 
 /** The words, the exit code, and whether the messages are the same too. */
 const SEARCHES: [string, number, boolean][] = [
-  ['true @/orders @/odd/0 @/ticks -H -n', 0, false],
-  ['true @/o*,ticks --json --raw', 0, false],
+  ['true @/orders @/odd/0 @/ticks -H -n', 0, true],
+  ['true @/o*,ticks --json --raw', 0, true],
   ['status=="paid" @/orders -v --newest -m 1 --color always', 0, true],
   ['true @/orders,ticks --select id,card,at,record.key,record.time,headers.h,stats --csv --verbatim', 0, true],
   ['true @/orders @/ticks --count-by tags[],at --every 1h --csv', 0, true],
-  ['true @/orders --latest --since 2026-01-31T08:10 --until 2026-01-31T09:15 --read-to-end', 0, true],
   ['note=="none" @/ticks --codec avro --schema-ref 1 --reader-schema 2', 0, true],
   ['-i -F cut @/broken,orders -l', 0, true],
   ['has(id) @/broken @/broken,orders -c --validate all', 2, true],
   ['has(id) @/broken -c --strict', 2, true],
   ['status=="lost" @/broken,orders --fast', 1, false],
   ['true @/broken --count-by id', 2, true],
-  ['n==2499 @/missing @/many -q -s', 0, true],
+  ['n==499 @/missing @/many -q -s', 0, true],
   ['odd==1 @/many --count-by odd', 2, true],
   ['n>=0 @/many --count-by long', 2, true],
-  ['true @/damaged @/missing -c', 2, false],
+  ['true @/damaged -c', 2, true],
 ];
 
 it.each(SEARCHES)('grep %s prints the same, and exits with %i', async (words, code, hasSameMessages) => {
@@ -115,8 +114,27 @@ it.each(SEARCHES)('grep %s prints the same, and exits with %i', async (words, co
   expect(got).toEqual({ ...expected, ...(!hasSameMessages && { error: got.error }) });
 });
 
+/** The words, the partition's folder, and its name at the service. Unlike the mock broker, files can be read by time. */
+const OF_STORES: [string, string, string][] = [
+  [
+    `--latest --since ${START_MS + 1} --until ${START_MS + 5} --read-to-end`,
+    `${folder}/kafka/states-0`,
+    'disk/states/0',
+  ],
+  ['--json --raw', `${folder}/kafka/states-0`, 'disk/states/0'],
+  ['--json', `${IGGY}/streams/0/topics/0/partitions/0`, 'iggy/0/0/0'],
+];
+
+it.each(OF_STORES)('grep %s prints the same of a store', async (words, path, name) => {
+  const [expected, got] = await Promise.all([
+    direct(`grep true ${path} ${words}`),
+    remote(`grep true ${name} ${words}`, 'clerk'),
+  ]);
+  expect(got).toEqual({ ...expected, code: 0, out: expected.out.replaceAll(path, name) });
+});
+
 it('refuses by name every flag of grep that no test here compares', async () => {
-  const tested = ['--follow', ...SEARCHES.flatMap(([words]) => words.split(' '))];
+  const tested = ['--follow', ...[...SEARCHES, ...OF_STORES].flatMap(([words]) => words.split(' '))];
   const grep = (await newProgram('grep')).commands.find((one) => one.name() === 'grep')!;
   const others = grep.options.filter(
     ({ short, long, helpGroupHeading }) => helpGroupHeading !== HEADINGS.service && !tested.includes(short ?? long!),
@@ -187,11 +205,11 @@ it("lists and reads only the caller's view, also with -v, and the audit has it",
   });
 });
 
-it("reads a store's topics by their stream, and never a file", async () => {
-  expect(await remote('grep -H true files/shop package.json', 'clerk')).toEqual({
+it("never reads a file, and names the caller's sources", async () => {
+  expect(await remote('grep true package.json', 'support')).toEqual({
     code: 2,
-    out: 'files/shop/carts:null\n',
-    error: expect.stringMatching(/package.json: With --address, .* Your sources are files\.\n$/),
+    out: '',
+    error: expect.stringMatching(/package.json: With --address, .* Your sources are kafka\.\n$/),
   });
 });
 

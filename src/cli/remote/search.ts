@@ -2,7 +2,7 @@
  * Has a service search a log for `winnow grep`, and gives the events that the command's own engine would. So both are
  * printed, counted and reported by the same code.
  *
- * Invariant: only a search that has reached the end of its range or its limit ends without a problem.
+ * Invariant: a search that hasn't read its whole range, or up to its limit, gives a problem.
  */
 import type { SearchProgress } from '../../client/search-progress.js';
 import type { SearchOptions, SearchProblem } from '../../client/search.js';
@@ -11,7 +11,7 @@ import { rowText } from '../../scan/count/row-text.js';
 import { noMisses } from '../../scan/count/row.js';
 import type { CountedRun } from '../../scan/pages/plain-page.js';
 import type { RowSpec } from '../../scan/plan/spec.js';
-import type { SearchEnd, SearchQuery, SearchStatus, SearchTotals } from '../../search/query.js';
+import type { SearchQuery, SearchStatus, SearchTotals } from '../../search/query.js';
 import type { Warning } from '../../wire/warnings.js';
 import type { GrepEvent, GrepLog } from '../search/grep/search.js';
 import type { GrepRun } from '../search/grep/shared.js';
@@ -165,10 +165,14 @@ export class RemoteSearch {
     const partitions = summary?.partitions ?? [];
     countBy?.take(runOf(progress, countBy.rows, this.paths));
     yield* this.failureEvents([...partitions, ...(progress.topics ?? [])]);
+    // The problem of a search may only repeat that of a partition, which has made the exit code 2 already.
+    const hasFailed = problem !== undefined && !partitions.some((part) => part.problem?.code === problem.code);
+    const lacksKeys = this.query.latest === true && progress.totals.examined === 0;
     yield {
       kind: 'end',
       ...statusOf(progress),
-      ...(problem === undefined ? { stop: summary!.stop as SearchEnd['stop'] } : { stop: 'failed', problem }),
+      stop: summary?.stop === 'limit' ? 'limit' : 'end_of_range',
+      ...(hasFailed && { stop: 'failed', problem: { ...problem, ...(lacksKeys && { field: '/latest' }) } }),
       isComplete: summary?.is_complete === true,
       partitions,
       continuation: progress.continuation,
