@@ -75,7 +75,7 @@ it('is the last member of the hashed text, and absent if it is null', async () =
   const first = JSON.stringify({ schema_stream: 'dev', ...JSON.parse(textOf()) });
   expect(await client().filters.validate({ filter: first })).toMatchObject({
     digest: digestOf(textOf('dev')),
-    warnings: [],
+    warnings: [{ reason: 'stricter_rules' }],
   });
   expect((await client().filters.validate({ filter: textOf(null), registry: 'dev' })).digest).toBe(digestOf(textOf()));
 });
