@@ -21,6 +21,19 @@ const ANSWERS: readonly (readonly [answer: string, words: readonly string[]])[] 
     'A topic is an input: winnow grep EXPRESSION kafka://HOST:PORT/TOPIC',
     ['grep --topic', 'grep --kafka', 'grep -b', 'grep -t'],
   ],
+  [
+    "Name the place in the expression: winnow grep 'record.partition == 0 && record.offset == 42' INPUT",
+    ['grep --offset', 'grep --offsets', 'grep --partition', 'grep --partitions', 'grep -p'],
+  ],
+  [
+    "For a time, give --since. For an offset: winnow grep 'record.offset >= 42' INPUT",
+    ['grep --from', 'grep --from-offset'],
+  ],
+  [
+    "For a time, give --until. For an offset: winnow grep 'record.offset <= 42' INPUT",
+    ['grep --to', 'grep --to-offset'],
+  ],
+  ['Leave it out: a search starts at the beginning.', ['grep --from-beginning']],
 ];
 
 /** Replaces the guess in the parser's `error`, if we know better. `first` is the first word of the command line. */

@@ -13,6 +13,8 @@ const OBJECT_CODECS: readonly (readonly [PlainCodec, string])[] = [
   ['cbor', 'CBOR'],
 ];
 
+const JSON_LINES_ADVICE = String.raw`the payload has several lines of JSON: use the codec text (--codec text), as in payload.trim().split("\n").exists(row, json(row).id == 7)`;
+
 /** Returns the advice for a filter that has `codec`, or undefined if the payload looks like nothing else. */
 export function fittingCodec(payload: Uint8Array, codec: CodecName): string | undefined {
   if (isGlueFrame(payload, 0, payload.length)) {
@@ -26,6 +28,7 @@ export function fittingCodec(payload: Uint8Array, codec: CodecName): string | un
     const fitting = other === 'json' && takesSchemas(codec) ? 'auto' : other;
     if (decoded.ok && decoded.value instanceof Map) return `the payload is ${title}: use the codec ${fitting}`;
   }
+  if (hasJsonLines(payload)) return JSON_LINES_ADVICE;
   const start = Buffer.from(payload.subarray(0, 64)).toString('latin1');
   if (payload.length === 0 || /^\s*[{[]/.test(start)) return undefined;
   const hasControls = payload.some((byte) => byte < 0x09 || (byte > 0x0d && byte < 0x1b));
@@ -35,4 +38,11 @@ export function fittingCodec(payload: Uint8Array, codec: CodecName): string | un
   return own === 'json'
     ? 'if the payload is Avro or Protobuf, use that codec and list its one schema in schema_refs'
     : undefined;
+}
+
+/** True if the first line is a whole object, and the next begins another. */
+function hasJsonLines(payload: Uint8Array): boolean {
+  const end = payload.indexOf(0x0a);
+  if (end < 0 || payload[0] !== 0x7b || payload[end + 1] !== 0x7b) return false;
+  return plainDecoder('json')(payload.subarray(0, end), { maxPayloadBytes: end, maxDepth: DEPTH_MAX }).ok;
 }

@@ -13,6 +13,17 @@ import { type Nanos, nanosOf, nanosText } from './term-times.js';
 export type Constant = null | boolean | bigint | number | string | Uint8Array | Nanos;
 
 export type Relation = 'eq' | 'ne' | 'lt' | 'lte' | 'gt' | 'gte';
+
+/** The same relation with its sides swapped. */
+export const MIRRORED: Readonly<Record<Relation, Relation>> = {
+  eq: 'eq',
+  ne: 'ne',
+  lt: 'gt',
+  lte: 'gte',
+  gt: 'lt',
+  gte: 'lte',
+};
+
 export type Arithmetic = 'add' | 'subtract' | 'multiply' | 'divide' | 'remainder';
 
 /** A value that is neither null nor a container. */

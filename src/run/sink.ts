@@ -5,6 +5,7 @@
  * single-page reply sends only its page. Until the first call, a refusal is thrown instead. A sink leaves out what it
  * has no use for.
  */
+import type { Bounds } from '../core/bounds.js';
 import type { Problem } from '../core/error-codes.js';
 import type { StopName } from '../core/stop-names.js';
 import type { PlainPage } from '../scan/pages/plain-page.js';
@@ -16,7 +17,8 @@ export type { FilterProgress };
 export interface ScanBegin {
   readonly requestId: string;
   readonly budgets: Budgets;
-  readonly filters: readonly FilterPolicy[];
+  /** They have `bounds` only if the spec has `boundsOf`. */
+  readonly filters: readonly (FilterPolicy & { readonly bounds?: Bounds | undefined })[];
 }
 
 /** How far a scan has got. `filters` changes with the next slice, so copy what you keep. */

@@ -18,6 +18,7 @@ import type { Kernel } from '../core/kernel.js';
 import { OFFSET_MAX, OPEN_PAGES_BYTES_MAX, READ_BUFFER_BYTES } from '../core/limits/limits.js';
 import { isMemoryExhausted } from '../core/limits/memory-exhausted.js';
 import type { PageMemory } from '../core/page-memory.js';
+import { boundsOf } from '../filter/advice/bounds.js';
 import type { Program } from '../filter/engine/program.js';
 import type { RegexEngine } from '../filter/text/regex.js';
 import type { FrameFormat } from '../segment/formats.js';
@@ -286,9 +287,13 @@ export class SliceRunner {
     countSlice(counters, control, scan, clock.nowMs() - startedAtMs);
     return {
       pages: context.pages,
-      ...(task.state === null
-        ? { begin: scan.entries.map(({ policy }, filter) => ({ ...policy, ...context.warningsOf(filter) })) }
-        : {}),
+      ...(task.state === null && {
+        begin: scan.entries.map(({ policy, lowered }, filter) => ({
+          ...policy,
+          ...context.warningsOf(filter),
+          ...(spec.boundsOf && { bounds: boundsOf(lowered, spec.boundsOf === 'rejected') }),
+        })),
+      }),
       ...(searching && { times: searching.timesBelow(table.wantsFrom(0), control.work) }),
       state: {
         changes:

@@ -3,6 +3,7 @@
  *
  * Invariant: a partition that can't be measured gets a problem, and never an empty range.
  */
+import { type Bounds, type NumberRange, offsetsWithin } from '../core/bounds.js';
 import { WALL_CLOCK } from '../core/clock.js';
 import { asRefusal, type Problem, Refusal } from '../core/error-codes.js';
 import { LOOKUP_ANSWER_MS_MAX } from '../core/limits/status-limits.js';
@@ -22,6 +23,8 @@ import type { SearchedTopic } from './searched-topic.js';
 interface PartitionsDeps {
   readonly logs: Logs;
   readonly query: SearchQuery;
+  /** Where the filter's matches can be. */
+  readonly bounds: Bounds | undefined;
   readonly call: LogCall;
   /** The search waits for no new leader past this time. */
   readonly leaderDeadlineAtMs: number;
@@ -90,12 +93,28 @@ export class Partitions {
     const { start = 0, end: last = Infinity } = this.#query.offsets ?? {};
     const { visibleEnd = range.end } = range;
     const end = Math.min(range.end, last);
-    if (cursor.range === undefined) cursor.measure(Math.min(Math.max(range.start, start), end), end);
-    cursor.noteHeldBack(range.isHeldBack === true && visibleEnd < last);
+    const possible = this.#possibleIn(cursor);
+    if (cursor.range === undefined) {
+      const [from, to] = [Math.max(range.start, start, possible.start), Math.min(end, possible.end)];
+      // An empty range lies at the end, where a live search goes on.
+      if (from < to) cursor.measure(from, to);
+      else cursor.measure(end, end);
+    }
+    cursor.noteHeldBack(range.isHeldBack === true && visibleEnd < Math.min(last, possible.end));
     const cut = cursor.range!.end;
     // A live search reads on until it meets the cut.
     if (this.#query.follow !== true && cut !== 'open')
-      cursor.lookAhead(Math.max(cut, start), Math.min(visibleEnd, last));
+      cursor.lookAhead(Math.max(cut, start, possible.start), Math.min(visibleEnd, last, possible.end));
+  }
+
+  /** Returns the offsets at which the filter can match. */
+  #possibleIn({ partition }: Cursor): NumberRange {
+    return offsetsWithin(this.#deps.bounds, partition);
+  }
+
+  /** Past the last possible match, a live search reads on only to learn when the records have reached `until`. */
+  #readsOn(cursor: Cursor): boolean {
+    return this.#query.untilUs !== undefined || cursor.read < this.#possibleIn(cursor).end;
   }
 
   /** Adds a partition that is read from its start, without being measured. */
@@ -129,7 +148,7 @@ export class Partitions {
     if (findEnds === undefined) {
       const ids = place.partitions === undefined ? await logs.partitions(place, call) : [];
       for (const id of ids) if (!this.#cursors.has(id)) this.#add(id, 0);
-      for (const cursor of this.#cursors.values()) cursor.grow('open', isPastUntil);
+      for (const cursor of this.#cursors.values()) if (this.#readsOn(cursor)) cursor.grow('open', isPastUntil);
       return;
     }
     const known = this.cursors;
@@ -146,8 +165,9 @@ export class Partitions {
     ends.forEach((end, id) => {
       if (end === undefined || place.partitions?.includes(id) === false) return;
       if (!this.#cursors.has(id)) this.#add(id, 0);
-      this.#cursor(id).recover();
-      this.#cursor(id).grow(end, isPastUntil);
+      const cursor = this.#cursor(id);
+      cursor.recover();
+      if (this.#readsOn(cursor)) cursor.grow(end, isPastUntil);
     });
     if (known.some(({ range, partition }) => range === undefined && ends[partition] !== undefined))
       await this.measure(find);

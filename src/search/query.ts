@@ -131,6 +131,8 @@ export interface SearchStatus {
   readonly histogram: TimeCounts | undefined;
   /** The partitions in which an open transaction hides the newest records. With `topics`, those have them instead. */
   readonly heldBack: readonly number[];
+  /** Set if the ranges and totals leave out the partitions and offsets that the filter rules out. */
+  readonly isNarrowed?: true;
   /** What `latest` has found out about the keys. Absent if there is nothing to say. */
   readonly warnings?: readonly Warning[];
 }

@@ -266,9 +266,13 @@ class Search {
   }
 
   get #status(): SearchStatus {
-    const { topics } = this.#parts;
-    const status = { ...topics.status(), ...this.#merge.status(topics.cursors, topics.isKnown) };
-    return this.#warnings.length === 0 ? status : { ...status, warnings: this.#warnings };
+    const { topics, scans } = this.#parts;
+    return {
+      ...topics.status(),
+      ...this.#merge.status(topics.cursors, topics.isKnown),
+      ...(scans.bounds && { isNarrowed: true }),
+      ...(this.#warnings.length > 0 && { warnings: this.#warnings }),
+    };
   }
 
   get #usedBytes(): number {

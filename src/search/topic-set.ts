@@ -256,6 +256,7 @@ export class TopicSet {
     return new Partitions(topic, cursors, {
       logs: this.#runner.logs,
       query: this.#query,
+      bounds: this.#scans.bounds,
       call: this.#call,
       leaderDeadlineAtMs: this.#call.leaderDeadlineAtMs,
       findEnds: topic.log === this.#log ? this.#findEnds : topic.log.ends?.(this.#call),

@@ -84,6 +84,11 @@ describe('a compressed payload', () => {
     expect(verdict('payload == "x^2 BZh"', '`x^2 BZh`', { codec: 'text' })).toBe(YES);
   });
 
+  it('has the size with which it is stored', () => {
+    const payload = packed(ORDER);
+    expect(verdict(`record.size + qty == ${payload.length / 2 + 7}`, payload)).toBe(YES);
+  });
+
   it('keeps its key, headers and partition', () => {
     const record = { payload: packed(ORDER), key: '`{"id":1}`', headers: [['unit', '`a`']] as const };
     expect(verdict('qty == 7 && record.topic == "aufträge"', record)).toBe(YES);

@@ -76,7 +76,7 @@ releaseTests('what a search fetches', () => {
     ['oldest', 10],
     ['newest', 14_990],
   ] as const)('is not all of another partition, only to learn that it has no match: %s', async (order, n) => {
-    const filter = cel(`n == ${n} && record.partition == 1`);
+    const filter = cel(`n == ${n} && record.partition % 2 == 1`);
     const { records, end } = await stage.search({ log: stage.topic(partitions), filter, order, limit: 1 });
     expect(records.map(placeOf)).toEqual([`1:${n}`]);
     expect(end.partitions[0]!.read).not.toEqual(end.partitions[0]!.range);

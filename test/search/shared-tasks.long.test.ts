@@ -83,7 +83,7 @@ describe.each(ORDERS)('a search for the %s in 300 small partitions', (order) => 
 
 it('shows the filter the topic and the partition of each window', async () => {
   const topics = Array.from({ length: 30 }, (_, at) => [`t${at}`, { partitions: partitionsOf(10, 3) }]);
-  const filter = cel('record.topic.endsWith("7") && record.partition == 4 && n == 1');
+  const filter = cel('record.topic.endsWith("7") && record.partition % 10 == 4 && n == 1');
   const { records } = await stage.search({
     log: stage.cluster(Object.fromEntries(topics)),
     topics: { names: ['*'] },

@@ -147,6 +147,21 @@ it.each(['oldest', 'newest'])(
   },
 );
 
+it('has the size of a record as it is delivered, so the length of a hidden field stays unknown', async () => {
+  const view = await published('a', HIDING);
+  write(view.base, 'a', MARKER.repeat(100));
+  const size = (await view.search()).records[0]!.payload_bytes!;
+  const { records } = await view.search({ ...where(`record.size == ${size}`), select: ['record.size'] });
+  expect(records.map(({ values }) => values)).toEqual([{ 'record.size': size }, { 'record.size': size }]);
+  expect((await view.search(where(`record.size > ${size}`))).offsets).toEqual([]);
+});
+
+it('goes straight to an offset', async () => {
+  const { offsets, end } = await (await published('abaa')).search(where('record.offset in [1, 2]'));
+  expect(offsets).toEqual([2]);
+  expect(end).toMatchObject({ is_narrowed: true, is_complete: true, totals: { examined: 1 } });
+});
+
 const ROUTES = ['search', 'fields', 'filters/preview'];
 
 describe('a view', () => {

@@ -150,6 +150,8 @@ function slipsOf(
   items: readonly Partial<Pick<SearchRecord, 'values_json' | 'cut'>>[],
 ): string[] {
   const { matched, examined } = summary.totals;
+  if (examined === 0 && summary.is_narrowed && isRead(summary))
+    return ['No record in the searched range has such a partition and offset. The topic may have other records.'];
   if (items.length === 0) return matched === 0 && examined > 0 && isRead(summary) ? [NO_MATCH] : [];
   return (select ?? count_by ?? [])
     .filter((path) => items.every(({ values_json, cut }) => (values_json?.[path] ?? cut?.[path]) === undefined))

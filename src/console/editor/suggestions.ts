@@ -37,6 +37,7 @@ const RECORD_FIELDS: readonly KnownField[] = Object.entries({
   topic: 'string',
   partition: 'int',
   offset: 'int',
+  size: 'int',
   schema: 'string',
   schema_id: 'int',
 }).map(([name, type]) => ({ path: `record.${name}`, schema_types: [type] }));

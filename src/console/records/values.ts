@@ -70,6 +70,8 @@ function rootOf(record: SearchRecord, { owner, steps }: ValuePath): ShownValue {
       const key = json(record.key_json, 'key_value') ?? json(JSON.stringify(record.key_text), 'key_text');
       return key ?? storedBytes(record, 'key') ?? plain(null);
     }
+    case 'record.size':
+      return plain(record.payload_bytes ?? 0);
     case 'bigEndian(record.key)': {
       const bytes = keyBytes(record);
       if (bytes.length === 0 || bytes.length > 8) return { kind: 'absent' };

@@ -92,10 +92,13 @@ function statusOfRecords(reading: SearchReader, whyFull: string | undefined, ove
     const ofTopics = progress?.topics ? ` of ${counted(progress.topics.length, 'topic')}` : '';
     if (matches > 0)
       return {
-        text: `${found} in ${examined > 1 ? 'all ' : ''}${counted(examined, 'record')}${ofTopics}.`,
+        text: `${found} in ${examined > 1 && !progress?.is_narrowed ? 'all ' : ''}${counted(examined, 'record')}${ofTopics}.`,
         tone: 'plain',
       };
-    const where = rangeName(options);
+    const isNarrowed = progress?.is_narrowed === true;
+    const where = isNarrowed ? 'range that the filter allows' : rangeName(options);
+    if (examined === 0 && isNarrowed)
+      return { text: 'No record here has such a partition and offset.', tone: 'plain', nothing: 'no match' };
     if (examined === 0 && broken === 0) return { text: `This ${where} is empty.`, tone: 'plain', nothing: 'empty' };
     if (reading.leftOut['no_key'] === examined)
       return {

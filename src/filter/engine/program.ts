@@ -159,8 +159,8 @@ export interface ProgramOptions<Schema extends FamilySchema = FamilySchema> {
    * default the reason is the one that explanations show.
    */
   readonly isCounting?: boolean;
-  /** True for the program that judges what compressed payloads hold. It unpacks no further. */
-  readonly isUnpacked?: boolean;
+  /** If given, the program judges what this record's compressed payload holds. It unpacks no further. */
+  readonly stored?: ProgramRecord;
   /** These are never evaluated. The payload paths that they read get slots, for a `ValueReader`. */
   readonly readers?: readonly LoweredFilter[];
 }
@@ -178,7 +178,7 @@ export function compileProgram<Schema extends FamilySchema>(
     isIndexed = true,
     kernel,
     isCounting = false,
-    isUnpacked = false,
+    stored,
     readers = [],
   }: ProgramOptions<Schema> = {},
 ): InspectableProgram {
@@ -192,6 +192,8 @@ export function compileProgram<Schema extends FamilySchema>(
     keys.indexOf(SCHEMA_ID_KEY),
     filters.some(judgesHeaders),
   );
+  record.stored = stored ?? record;
+  const isUnpacked = stored !== undefined;
   const headerSource = new SlotSource(headers.slots, record.headerTexts, null, null);
   const setting = { record, deps, finder, keySlots, isUnpacked };
   const payloads = payloadSources([...filters, ...readers], setting);
@@ -230,7 +232,7 @@ export function compileProgram<Schema extends FamilySchema>(
   const filterAt = (i: number): RunnableFilter => (compiled[i] ??= compileFilter(filters[i]!));
   const compileUnpacked = (): Program => {
     const validating = filters.map(({ validate: _validate, ...filter }) => filter);
-    const options = { finder, isIndexed: false, isCounting, isUnpacked: true };
+    const options = { finder, isIndexed: false, isCounting, stored: record };
     return compileProgram(validating, { ...deps, ...deps.portable }, options);
   };
   const rejectsByHeaders = (filter: number, bytes: Uint8Array) => filterAt(filter).rejectsByHeaders(record, bytes);

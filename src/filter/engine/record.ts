@@ -65,6 +65,8 @@ export class ProgramRecord {
   topicBytes: Uint8Array = new Uint8Array(0);
   /** The partition of the records, or −1 if they have none. */
   partition = -1;
+  /** The record as it is stored. That is another one if this has what its compressed payload holds. */
+  stored: ProgramRecord = this;
   /** True once the payload or the key has turned out to have ciphertext or a packed value (see `leaf-guards.ts`). */
   needsGuards = false;
   readonly headerSlots: Slots;

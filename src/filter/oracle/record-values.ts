@@ -122,6 +122,7 @@ export class RecordValues {
   readonly #limits: DecoderLimits;
   readonly #headers: ReadonlyMap<string, HeaderValue>;
   readonly #record: EvaluatedRecord;
+  #storedBytes: number;
   #datum: Datum | undefined;
   #keyDatum: Datum | undefined;
   /** True if `payload` is what the stored one holds. */
@@ -141,6 +142,7 @@ export class RecordValues {
     this.#headers = headers;
     this.payload = record.payload;
     this.#record = record;
+    this.#storedBytes = record.payload?.length ?? 0;
   }
 
   /** Like `find`, for an input of an expression. */
@@ -177,6 +179,8 @@ export class RecordValues {
         return { subject: topic || undefined };
       case 'partition':
         return { subject: partition === undefined ? undefined : BigInt(partition) };
+      case 'size':
+        return { subject: BigInt(this.#storedBytes) };
       case 'schema':
         return { subject: this.datum?.writer?.typeName };
       case 'schema_id':
@@ -235,6 +239,7 @@ export class RecordValues {
     const record = { ...this.#record, payload };
     const values = new RecordValues(this.filter, this.#decoders, this.#limits, this.#headers, record);
     values.isUnpacked = true;
+    values.#storedBytes = this.#storedBytes;
     return (this.#unpacked = values);
   }
 

@@ -101,12 +101,13 @@ function totalsOf({ examined, examinedBytes, leftOut, ...others }: SearchTotals)
 }
 
 export function progressFrame(status: SearchStatus, continuation: string, requestId: string): SearchFrame<'progress'> {
-  const { totals, topics, shareRead, reachedUs, histogram, warnings } = status;
+  const { totals, topics, shareRead, isNarrowed, reachedUs, histogram, warnings } = status;
   return {
     frame: 'progress',
     totals: totalsOf(totals),
     ...(topics && { topics: topics.map((one) => ({ ...topicEntry(one, requestId), totals: totalsOf(one.totals) })) }),
     ...(shareRead !== undefined && { share_read: shareRead }),
+    ...(isNarrowed && { is_narrowed: true }),
     ...(reachedUs !== undefined && { reached_timestamp: reachedUs }),
     ...(histogram && {
       histogram: {

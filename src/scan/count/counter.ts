@@ -11,7 +11,7 @@ import type { FrameFormat } from '../../segment/formats.js';
 import type { Frame } from '../../segment/frame.js';
 import type { SchemaCache } from '../compile/schema-cache.js';
 import type { SliceControl } from '../control.js';
-import { type RecordDecoder, type Undecoded, undecodedOf } from '../describe/record-decoder.js';
+import { type RecordDecoder, undecodedOf } from '../describe/record-decoder.js';
 import type { Counted, MatchCounter } from '../output.js';
 import type { RowField, RowSpec } from '../plan/spec.js';
 import type { CountedRun } from '../pages/plain-page.js';
@@ -143,7 +143,7 @@ export class Counter implements MatchCounter {
   }
 
   /** Returns undefined for a line that ends in two carriage returns. The decoder would take off the second one too. */
-  private recordOf(bytes: Uint8Array, frame: Frame): (Undecoded & RowRecord) | undefined {
+  private recordOf(bytes: Uint8Array, frame: Frame): RowRecord | undefined {
     const { format, topic, partition } = this.parts;
     const { offset } = frame;
     if (format === 'ndjson') {

@@ -8,7 +8,7 @@
 import type { Path } from '../../core/record/path.js';
 import { base64Of } from '../../segment/header-reply.js';
 import { withFraction } from '../describe/padded-times.js';
-import type { LogRecord, Readable } from '../describe/record-decoder.js';
+import { type LogRecord, payloadOf, type Readable, type Undecoded } from '../describe/record-decoder.js';
 import { headersByName, textOf, TIME_END_US, timeOf } from '../describe/record-text.js';
 import type { RowField, RowSpec } from '../plan/spec.js';
 import type { FieldMisses } from '../pages/plain-page.js';
@@ -18,7 +18,8 @@ import { PrintedValue } from './printed-value.js';
 import type { Row } from './row-text.js';
 
 /** A record of a log, or a line, which has nothing but its payload and its place. */
-export type RowRecord = ({ readonly record: LogRecord } | { readonly offset?: number }) & {
+export type RowRecord = Undecoded & {
+  readonly offset?: number;
   readonly topic?: string | undefined;
   readonly partition?: number | undefined;
 };
@@ -124,6 +125,7 @@ export class RecordRows {
     if (root === 'payload') return this.payload?.fieldAt(path);
     const { found } = this;
     const { topic, partition } = found;
+    if (root === 'record' && path[0] === 'size') return printedOf({ size: payloadOf(found)?.length ?? 0 })?.at(path);
     if (!('record' in found))
       return root === 'record' ? printedOf({ topic, partition, offset: found.offset })?.at(path) : undefined;
     const { record } = found;

@@ -38,7 +38,7 @@ import { withPaddedTimes } from './padded-times.js';
  */
 export type Undecoded = { readonly payload: Buffer | null; readonly schemas?: readonly SchemaInput[] } & (
   | { readonly line: number }
-  | { readonly record: LogRecord }
+  | { readonly record: LogRecord; readonly partition?: number | undefined }
 );
 
 /** A record of a log, apart from its payload. */
@@ -53,6 +53,12 @@ export function undecodedOf(delivered: DeliveredRecord): { payload: Buffer | nul
   const { id, timestamp, originTimestamp, key, headerBlock, hasOddHeaders, payload = null } = partsOf(delivered);
   const record = { offset: delivered.offset, id, timestamp, originTimestamp, key, headerBlock, hasOddHeaders };
   return { payload: payload && bufferOf(payload), record };
+}
+
+/** Returns the payload as a filter sees it: a line's carriage return is no part of it. */
+export function payloadOf(found: Undecoded): Buffer | null {
+  const { payload, schemas } = found;
+  return 'line' in found && schemas === undefined && payload?.at(-1) === 0x0d ? payload.subarray(0, -1) : payload;
 }
 
 /** A payload for people. */
@@ -167,9 +173,8 @@ export class RecordDecoder {
     const { schemas } = found;
     if (schemas && !this.ofFiles.has(schemas)) this.ofFiles.set(schemas, this.decodersWith(planSchemas(schemas)));
     const decoders = schemas ? this.ofFiles.get(schemas)! : this.decoders;
-    const hasReturn = 'line' in found && schemas === undefined && found.payload?.at(-1) === 0x0d;
-    const payload = hasReturn ? found.payload!.subarray(0, -1) : found.payload;
-    const record = { payload, key: stored?.key, headers: () => headers };
+    const place = 'record' in found && { offset: BigInt(found.record.offset), partition: found.partition };
+    const record = { payload: payloadOf(found), key: stored?.key, headers: () => headers, ...place };
     return new RecordValues(this.filter, decoders, this.decoderLimits, headers, record);
   }
 }

@@ -191,6 +191,8 @@ export interface ScanSpec extends FilterSetSpec {
   readonly isRestricted?: boolean;
   /** True if the reply has warnings (`scan/compile/scan-warnings.ts`). */
   readonly warns?: boolean;
+  /** If set, the reply begins with the bounds of the records that have this verdict. */
+  readonly boundsOf?: 'selected' | 'rejected' | undefined;
   /** True if one record may exceed `max_reply_bytes`. */
   readonly largeRecords?: boolean;
   readonly budgets: Budgets;

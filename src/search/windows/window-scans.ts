@@ -8,6 +8,7 @@
  * Invariant: a scan changes no cursor. Its result can be thrown away.
  */
 import { setTimeout as pause } from 'node:timers/promises';
+import type { Bounds } from '../../core/bounds.js';
 import { PROCESS_CLOCK } from '../../core/clock.js';
 import { asRefusal, type Problem, Refusal, refuse } from '../../core/error-codes.js';
 import { WINDOW_WORK_MAX } from '../../core/limits/expression-limits.js';
@@ -24,7 +25,7 @@ import { nextChunk, type PlannedScan, widened } from '../../run/slice-driver.js'
 import type { PlainPage } from '../../scan/pages/plain-page.js';
 import { withSchemas } from '../../scan/plan/plan-schemas.js';
 import type { ScanQuery, TopicPlace } from '../../scan/plan/query.js';
-import type { RowSpec, SearchSpec } from '../../scan/plan/spec.js';
+import type { RowSpec, ScanSpec, SearchSpec } from '../../scan/plan/spec.js';
 import type { ExaminedTimes, FilterPolicy } from '../../scan/task.js';
 import type { SchemaInput, StartInput } from '../../wire/scan-request.js';
 import type { WindowChunks } from '../chunks/window-chunks.js';
@@ -52,6 +53,7 @@ interface Checked {
   readonly policy: string;
   /** It is bound to the filter and the source. */
   readonly token: string;
+  readonly bounds: Bounds | undefined;
 }
 
 export class WindowScans {
@@ -86,6 +88,11 @@ export class WindowScans {
   async checkTopic({ name, place: { source } }: SearchedTopic, signal: AbortSignal): Promise<void> {
     const schemas = (await this.#log.schemasOf?.(source)) ?? [];
     if (schemas.length > 0) this.#checkedTopics.set(name, await this.#check(source, schemas, 'first', signal));
+  }
+
+  /** Where the matches can be. Undefined if the filter doesn't narrow this search. */
+  get bounds(): Bounds | undefined {
+    return this.#checked.bounds;
   }
 
   checkedFor(topic: string): Checked {
@@ -170,11 +177,11 @@ export class WindowScans {
     let spec!: SearchBegin['spec'];
     const frames = await this.#scan({ query, wantsWarnings: true, isCounted: false }, signal, (planned) => {
       spec = { filters: planned.spec.filters, schemas: planned.spec.schemas, registry: planned.spec.registry };
-      return planned;
+      return { ...planned, spec: { ...planned.spec, boundsOf: narrowedTo(this.#query, this.#log) } };
     });
-    const { id: _id, ...policy } = frames.begin!.filters[0]!;
+    const { id: _id, bounds, ...policy } = frames.begin!.filters[0]!;
     const token = frames.last!.filters[0]!.continuation;
-    return { begin: { ...policy, spec }, policy: JSON.stringify(policy.policy), token };
+    return { begin: { ...policy, spec }, policy: JSON.stringify(policy.policy), token, bounds };
   }
 
   async #read(window: Window, signal: AbortSignal): Promise<WindowRead> {
@@ -274,6 +281,16 @@ const NO_FAULTS = { faults: [] };
 
 /** The search itself sees to its memory and its deadline. */
 const UNLIMITED = { max_reply_bytes: OFFSET_MAX, deadline_ms: DEADLINE_MS_MAX };
+
+function narrowedTo({ filter, latest, takeKeys, isInverted }: SearchQuery, log: Log): ScanSpec['boundsOf'] {
+  // The ranges would show a group's filter to its readers.
+  if (filter.group !== undefined) return undefined;
+  // A record that can't match still replaces the earlier ones of its key.
+  if (latest === true || takeKeys !== undefined) return undefined;
+  // Finding an offset would take a pass of its own.
+  if (log.lacksIndex === true) return undefined;
+  return isInverted === true ? 'rejected' : 'selected';
+}
 
 function budgetsOf({ findings, examined, bytes }: Window): NonNullable<ScanQuery['budgets']> {
   const count = Math.min(findings ?? COUNT_MAX, COUNT_MAX);

@@ -98,6 +98,12 @@ afterAll(async () => {
   rmSync(folder, { recursive: true });
 }, PATIENT.timeout);
 
+it('one offset needs under 2 MiB, also in ten partitions', async () => {
+  const { lines, received } = await grep('narrow', 'record.offset == 100000');
+  expect(lines).toHaveLength(10);
+  expect(received).toBeLessThan(2 * MIB);
+});
+
 it('the 20 newest of 1 % matches need under 2 % of the bytes', async () => {
   const { lines, received } = await grep('narrow', 'level == "error"', '--newest', '-m', '20');
   const ids = lines.map((line) => JSON.parse(line).id);

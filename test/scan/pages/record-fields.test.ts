@@ -23,6 +23,7 @@ const segments = [{ format: 'kafka', bytes: kafkaBatch({ records }) }];
 describe.each([
   ['record.key == "a"', [0]],
   ['record.key == id', [1, 4]],
+  ['record.size == 10 && record.key == "c"', [5]],
   ['record.key == null', [2]],
   ['record.key == ""', [3]],
   ['headers["kafka.key"] == "b" && record.offset > 3', [4]],

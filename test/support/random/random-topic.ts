@@ -239,7 +239,7 @@ const OTHERS = lines(`qty > 5; qty <= 2; amount > 10; amount < 0.5; amount != 10
   status != "NEW"; status > 0; string(status) == "SENT"; status.startsWith("P"); region != "south"; has(region)
   region.value == "north"; region.endsWith("th"); "region" in tags; amount * 2 > 20; size(amount) > 0; qty > price
   payload == null; payload != null; headers.unit > "a"; record.key == "A1"; record.key.id == 7; record.partition == 0
-  record.schema == "shop.Order"; record.schema_id > 1; record.schema_id == 3
+  record.schema == "shop.Order"; record.schema_id > 1; record.schema_id == 3; record.size > 40; record.size % 2 == 0
   string(payload).contains('"qty":7,"amount"'); string(tags) == '{"gift":"yes"}'`);
 const ON_ANY = lines(`event.user == "north"; event.status == "PAID"; event.value > 4; event == "north"; event != null
   event.type_url.endsWith("Login"); size(event.value) > 4; has(event.user); has(event); event.event.user == "refund"

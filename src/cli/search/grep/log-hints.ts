@@ -17,6 +17,7 @@ const IF_VIEW = " If this is a view, give the address of Winnow's Kafka listener
 export async function prepareHints(run: GrepRun, reports: InputReports, log: GrepLog, end: SearchEnd): Promise<void> {
   const { search, question, options, status, sample, outcome, lastNotes } = run;
   const { examined } = end.totals;
+  status.isNarrowed ||= end.isNarrowed === true;
   const hint = await compactionHint(search.engine, log, end, options);
   if (hint !== undefined) lastNotes.add(hint);
   if (options.latest === true && options.quiet !== true)
@@ -26,6 +27,7 @@ export async function prepareHints(run: GrepRun, reports: InputReports, log: Gre
   if ((status.selected > 0 && !checksPaths) || outcome.isCutShort) return;
   const isEmpty =
     examined === 0 &&
+    !end.isNarrowed &&
     (options.since ?? options.until) === undefined &&
     reports.all.every(({ heldBack }) => heldBack.size === 0);
   if (isEmpty && log.broker !== undefined && options.quiet !== true)

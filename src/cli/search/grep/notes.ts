@@ -44,6 +44,8 @@ async function exactNotes(run: GrepRun): Promise<string[]> {
     const { hashNotes } = await import('./hash-notes.js');
     notes.push(...(await hashNotes(run)));
   }
+  if (status.examined === 0 && status.isNarrowed)
+    return [`the searched range has no ${outcome.isHeldBack ? 'visible ' : ''}record with such a partition and offset`];
   if (status.examined === 0 && (question.sinceUs ?? question.untilUs) !== undefined)
     return [`that time range has no ${outcome.isHeldBack ? 'visible ' : ''}records`];
   if (options.faults === true) {

@@ -12,8 +12,13 @@ import { forEveryRecord } from './question.js';
 import { foundOf, type GrepLog } from './search.js';
 import type { GrepRun } from './shared.js';
 
-/** The topics of an address that give records for hints. Each takes a search of its own. */
-const SAMPLED_TOPICS_MAX = 100;
+/** The topics or partitions of an address that give records for hints. Each takes a search of its own. */
+const SAMPLED_PARTS_MAX = 100;
+
+/** By default, all of the log. */
+interface SampledPart extends Pick<SearchQuery, 'offsets'>, Pick<GrepLog, 'partitions'> {
+  readonly topic?: string | undefined;
+}
 
 export async function sampleLines(run: GrepRun, chunk: LineChunk): Promise<void> {
   const { question, search, sample, rewrittenSample } = run;
@@ -22,20 +27,25 @@ export async function sampleLines(run: GrepRun, chunk: LineChunk): Promise<void>
 }
 
 /** Each topic with records gives an equal share, or the hints would be about the oldest topic alone. */
-export async function sampleLog(run: GrepRun, log: GrepLog, { topics }: SearchEnd): Promise<void> {
+export async function sampleLog(run: GrepRun, log: GrepLog, end: SearchEnd): Promise<void> {
   const { question, search, sample, rewrittenSample } = run;
   // `-m` may have stopped the input already, and a sample ends by itself.
   const { signal } = new AbortController();
-  const names = topics
-    ?.filter(({ totals }) => totals.examined > 0)
-    .map(({ topic }) => topic)
-    .slice(0, SAMPLED_TOPICS_MAX) ?? [log.source.topic];
-  const records = Math.floor(SAMPLE_RECORDS_MAX / names.length);
-  for (const topic of names) {
-    const one = { ...log, source: { ...log.source, topic } };
-    await sample.fill(search.sample(one, records, signal));
-    await rewrittenSample?.fill(search.sample(one, records, signal, forEveryRecord(question).filter));
+  const parts = partsRead(end).slice(0, SAMPLED_PARTS_MAX);
+  const limit = Math.floor(SAMPLE_RECORDS_MAX / parts.length);
+  for (const { topic = log.source.topic, partitions = log.partitions, offsets } of parts) {
+    const one = { ...log, partitions, source: { ...log.source, topic } };
+    await sample.fill(search.sample(one, { limit, offsets }, signal));
+    await rewrittenSample?.fill(search.sample(one, { limit, offsets }, signal, forEveryRecord(question).filter));
   }
+}
+
+/** A hint speaks of the examined records, so a narrowed search is sampled within its ranges. */
+function partsRead({ topics, partitions, isNarrowed }: SearchEnd): SampledPart[] {
+  if (!isNarrowed) return topics?.filter(({ totals }) => totals.examined > 0) ?? [{}];
+  return partitions
+    .filter(({ range }) => range?.start !== range?.end)
+    .map(({ topic, partition, range }) => ({ topic, partitions: [partition], offsets: range }));
 }
 
 /** Returns the payload of the first match, for advice about a path. Workers send no record that they count. */

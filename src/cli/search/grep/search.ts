@@ -117,12 +117,12 @@ export class GrepSearch {
    */
   async *sample(
     log: GrepLog,
-    limit: number,
+    part: Pick<SearchQuery, 'limit' | 'offsets'>,
     signal: AbortSignal,
     filter: GivenFilter = EVERY_RECORD,
   ): AsyncGenerator<GrepMatch, void, void> {
     const { untilUs = Infinity } = this.question;
-    const question = { filter, isInverted: false, limit, untilUs: undefined, readsToEnd: false };
+    const question = { ...part, filter, isInverted: false, untilUs: undefined, readsToEnd: false };
     for await (const event of this.log(log, question, signal))
       for (const record of event.kind === 'records' ? event.records : [])
         if (timestampOf(record) < untilUs) yield foundOf(record, log);

@@ -26,6 +26,8 @@ interface Unprinted {
 
 export class GrepStatus {
   examined = 0;
+  /** True if that leaves out partitions or offsets that the expression rules out. */
+  isNarrowed = false;
   selected = 0;
   bad = 0;
   unvalidated = 0;

@@ -63,6 +63,7 @@ const RECORD_FIELDS = new Map<string, Types>([
   ['time', ['a time']],
   ['topic', TEXT],
   ['partition', ['an integer']],
+  ['size', ['an integer']],
   ['schema', TEXT],
   ['schema_id', ['an integer']],
 ]);

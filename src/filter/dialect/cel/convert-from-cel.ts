@@ -8,7 +8,7 @@ import { CEL_LIMITS } from '../../../core/limits/expression-limits.js';
 import type { Path } from '../../../core/record/path.js';
 import { type RefuseAt, refuseIn } from '../../../core/text-place.js';
 import { OPPOSITE_ORDER } from './convert-rules.js';
-import { MIRRORED } from './lower.js';
+import { MIRRORED } from '../../term-values.js';
 import { parseCel } from './parse.js';
 import { textTestOf } from '../../functions/table.js';
 import { type CelNode, type LiteralValue, type NodeOf, refuseOver, RELATIONS, textOf } from './tree.js';

@@ -15,21 +15,13 @@ import { FILTER_WORK_MAX } from '../../../core/limits/expression-limits.js';
 import { MATCH, NO_MATCH, UNKNOWN } from '../../../core/record/truth.js';
 import { textTestOf } from '../../functions/table.js';
 import type { CompareLeaf, NumberRule, Predicate, Scalar, Undecided, ValueLeaf, ValueSource } from '../../ir.js';
-import { isNumber, type Relation } from '../../term-values.js';
+import { isNumber, MIRRORED, type Relation } from '../../term-values.js';
 import { loneSearchOf, type TermInput } from '../../term.js';
 import { expressionLeaf, inputOf, soughtInput } from './lower-term.js';
 import type { Patterns } from './patterns.js';
 import { type CelNode, isPayload, type LiteralValue, type NodeOf, RELATIONS, textOf } from './tree.js';
 
 const TYPED: Undecided = { missing: UNKNOWN, nullValue: UNKNOWN, incomparable: UNKNOWN, flagsMismatch: true };
-export const MIRRORED: Readonly<Record<Relation, Relation>> = {
-  eq: 'eq',
-  ne: 'ne',
-  lt: 'gt',
-  lte: 'gte',
-  gt: 'lt',
-  gte: 'lte',
-};
 
 export interface LoweredCel {
   readonly root: Predicate;

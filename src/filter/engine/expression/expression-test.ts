@@ -232,6 +232,11 @@ const RECORD_FIELDS: Record<RecordField, (parts: ProgramParts, out: Operand, nam
     out.number = partition;
     return partition < 0 ? IS_ABSENT : out;
   },
+  size({ record: { stored } }, out) {
+    out.kind = INTEGER;
+    out.number = stored.payloadEnd - stored.payloadStart;
+    return out;
+  },
   schema(_parts, out, named) {
     const name = named?.typeName() ?? null;
     return name === null ? IS_ABSENT : out.setBytes(TEXT, name, 0, name.length);

@@ -40,6 +40,28 @@ function offerFor(typed: string, words = 'Did you mean'): string {
   return /`(.*?)`/.exec(advice.slice(advice.indexOf(words)))![1]!;
 }
 
+describe('a filter of Redpanda Console or yozefu', () => {
+  it.each<[string, unknown, unknown]>([
+    ['return value.id === 2', { id: 2 }, { id: 3 }],
+    ["return value.a.b !== 'key';", { a: {} }, { a: { b: 'key' } }],
+    ['return value.a !== undefined', { a: 1 }, {}],
+    ['return offset === 0 && value.size.includes("x") && value.key.length > 1', { size: 'axb', key: [1, 2] }, {}],
+    ['value === 2', { value: 2 }, 2],
+    ['from begin where offset <= 3_460 and value.a_1_2 starts with "V"', { a_1_2: 'Vi' }, { a_1_2: 'iV' }],
+    ['from begin size > 1_0 and value contains "up"', { a: 'set up' }, { a: 'up' }],
+  ])('%s gets an offer', (typed, wanted, other) => {
+    expect([wanted, other].map((value) => selects(offerFor(typed), { value }))).toEqual([true, false]);
+  });
+
+  it.each([
+    ['if (value.id === 2) { return true }', 'one condition'],
+    ['from begin offset > 1 limit 20', 'Leave out `limit`'],
+    ['return != 2', '`payload["return"]`'],
+  ])('%s is told of %s', (typed, words) => {
+    expect(adviceFor(typed)).toContain(words);
+  });
+});
+
 describe('a filter of kafbat or Conduktor', () => {
   const [north, south] = [{ headers: { region: 'north' } }, { headers: { region: 'south' } }];
   const timeout = { headers: { 'error.class': 'Timeout', 'x-b3.trace-id': 't' } };

@@ -99,6 +99,11 @@ export function innerPayloadFixes(site: Site, inner: TermValue): Fix[] {
   return fix(field, `did you mean \`${field}\`?`, edited(site, [site.node, field]), { isOfHiddenField });
 }
 
+/** Fixes a `size(payload)` that is meant as bytes. */
+export function sizeFixes(site: Site, call: CelNode): Fix[] {
+  return fix('record.size', 'for its bytes, write `record.size`', edited(site, [call, 'record.size']));
+}
+
 /** Fixes a loop over a map whose variable is read as an entry, as in `headers.exists(h, h.key == "a")`. */
 export function entryFixes(site: Site, { variable, level, of, where }: NodeOf<'loop'>): Fix[] {
   const parts = new Map([

@@ -24,8 +24,39 @@ const DOTTED_HEADER = /(?<![\w.])(?:record\.headers?|headers)\.(\w+(?:-\w+)*(?:\
 /** The list of `.Records[] | select(…)`. A file's outer list is split without being named. */
 const JQ_LIST = /^\s*(\.\S+\[\])\s*\|\s*select\b/;
 
+type Habit = readonly [RegExp, string];
+
+/** How a script of Redpanda Console begins, or a query of yozefu that reads the whole topic. */
+const OPENING = /^\s*(?:return|from\s+begin(?:ning)?(?:\s+where)?)\b(?=\s*[\w("]|\s*!(?!=))(?!\s+in\b)/;
+
+/** A statement of JavaScript. Its first word is no field. */
+const SCRIPT = /(?<![\w.])(?:return|const|let|var|if|function)\b(?!\s+in\b)\s*(?:[\w("]|!(?!=))/;
+
+/** After an OPENING, a plain name is a part of the record, and no field. */
+const VARIABLES: readonly Habit[] = [
+  [OPENING, ''],
+  [/(?<![\w.])value(?=\s+(?:contains|starts\s+with)\b)/g, 'string(payload)'],
+  [/(?<![\w.])value\b/g, 'payload'],
+  [/(?<![\w.])partitionID\b/g, 'partition'],
+  [/(?<![\w.])timestamp\s*([<>]=?)\s*("\d+")/g, 'record.time $1 timestamp($2)'],
+  [/(?<![\w.])(?:key|offset|partition|topic|size|timestamp)\b(?!\()/g, 'record.$&'],
+  [/\.length\b/g, '.size()'],
+  [/(payload(?:\.\w+)+)\s*!==?\s*undefined\b/g, 'has($1)'],
+  [/(payload(?:\.\w+)+)\s*===?\s*undefined\b/g, '!has($1)'],
+  // There, a missing field is unequal to every text and number.
+  [/(?<=(?:^|[(&|])\s*)(payload(?:\.\w+)+)\s*!==?\s*("\d+"|\d+)(?=\s*(?:$|[;)&|]))/g, '(!has($1) || $1 != $2)'],
+];
+
 /** Each text in quotes is `"N"` while these apply, also one that they write. They apply in order. */
-const HABITS: readonly (readonly [RegExp, string])[] = [
+const HABITS: readonly Habit[] = [
+  // JavaScript.
+  [/([=!]=)=/g, '$1'],
+  [/;\s*$/, ''],
+  [/\.includes\(/g, '.contains('],
+  // yozefu.
+  [/\s+contains\s+("\d+")/g, '.contains($1)'],
+  [/\s+starts\s+with\s+("\d+")/g, '.startsWith($1)'],
+  [/(?<=(?<![\w.-])\d[\d_]*)_(?=\d)/g, ''],
   // kafbat leaves the value out of a tombstone.
   [/!\s*has\(\s*record\.value(?:AsText)?\s*\)/g, '(payload == null)'],
   [/(?<![\w.])has\(\s*record\.value(?:AsText)?\s*\)/g, '(payload != null)'],
@@ -67,6 +98,8 @@ const NAMES: readonly (readonly [RegExp, string])[] = [
     /(?<![\w.])headers(?:\.\w+|\[""\])(?:\[""\]|\.\w+\b(?!\s*\())/,
     'Write `headers["a.b"]` for a name with dots, and `json(headers.a).b` for JSON in a header.',
   ],
+  [/\slimit\s+\d/, 'Leave out `limit`. In winnow grep, that is -m.'],
+  [/^\s*from\s+(?:end\b|[\d"])/, 'Write `from begin` to have the rest translated, and choose the start with --since, --newest or `record.offset >= 42`.'],
   [/(?<![\w.])sets\.contains\(/, 'To test that the list `a` has all of `b`, write `b.all(x, x in a)`.'],
 ];
 
@@ -123,6 +156,7 @@ function kibanaAdvice(text: string, offer: Offer): string[] {
 /** `bare` is the expression with empty texts. */
 function habitsAdvice(bare: string, meant: string | undefined, ownAdvice: string[], codec: CodecName): string[] {
   if (meant === undefined) {
+    if (SCRIPT.test(bare)) return ['A filter is one condition, without statements, as in `id == 2 && record.key == "a"`.'];
     const names = NAMES.flatMap(([name, advice]) => (name.test(bare) ? advice : []));
     return [...ownAdvice.filter((advice) => names.length === 0 || !advice.includes('`payload.record`')), ...names];
   }
@@ -153,7 +187,8 @@ export function withoutHabits(text: string): string | undefined {
   const quoted: string[] = [];
   const mask = (one: string): string => (one.startsWith('//') ? '' : `"${quoted.push(one) - 1}"`);
   const masked = text.replaceAll(QUOTED, mask);
-  const rewritten = HABITS.reduce(
+  const habits = OPENING.test(masked) ? [...VARIABLES, ...HABITS] : HABITS;
+  const rewritten = habits.reduce(
     (rest, [habit, instead]) => rest.replace(habit, instead).replaceAll(/'[^']*'/g, mask),
     masked,
   );

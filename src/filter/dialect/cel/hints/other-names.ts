@@ -5,12 +5,14 @@ import { clockAdvice } from './clock.js';
 /** Confluent's rules call the payload `message`, and Kafka's consoles call it `value`. */
 export const PAYLOAD_NAMES: ReadonlySet<unknown> = new Set(['message', 'value']);
 
-/** The variables of Kafka UI's older filters and Conduktor's `header`, with what they are here. */
+/** The variables of Kafka UI's older filters, Conduktor, Redpanda Console and yozefu, with what they are here. */
 export const PART_NAMES: ReadonlyMap<unknown, string> = new Map([
   ['keyAsText', 'record.key'],
   ['valueAsText', 'string(payload)'],
   ['partition', 'record.partition'],
   ['offset', 'record.offset'],
+  ['partitionID', 'record.partition'],
+  ['size', 'record.size'],
   ['header', 'headers'],
 ]);
 

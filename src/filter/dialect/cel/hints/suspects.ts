@@ -32,6 +32,7 @@ import {
   nearName,
   searchFixes,
   type Site,
+  sizeFixes,
 } from './fixes.js';
 import { validTree } from './habits.js';
 
@@ -187,12 +188,22 @@ function innerPayloadOf(record: Specimen, { valuesOf }: Site, node: CelNode, par
   return valuesOf(record, fieldText(['payload']))[0];
 }
 
+/** True for the `payload` in `size(payload)`, if it is an object and the condition fails. */
+function countsFields(record: Specimen, { text, node, parent, valuesOf }: Site, wanted: Truth): boolean {
+  if (!isRoot(node, 'payload') || parent?.kind !== 'call' || parent.name !== 'size') return false;
+  return plainOf(valuesOf(record, node)[0]) instanceof Map && valuesOf(record, text)[0] !== (wanted === MATCH);
+}
+
 function ofField(record: Specimen, site: Site, wanted: Truth): Sighting {
   const { node, valuesOf, variables, isGuarded } = site;
   const inner = innerPayloadOf(record, site, node, site.parent);
   if (inner !== undefined) {
     const symptom = { stage: STAGE_HIDING, start: '`payload` is the whole payload, not its field of that name' };
     return { symptom, fixes: innerPayloadFixes(site, inner) };
+  }
+  if (countsFields(record, site, wanted)) {
+    const symptom = { stage: STAGE_VALUE, start: "`size(payload)` counts the payload's fields" };
+    return { symptom, fixes: sizeFixes(site, site.parent!) };
   }
   const name = `\`${shown(canonicalText(node, variables))}\``;
   const { owner, path } = partsOf(node);
