@@ -28,7 +28,16 @@ import type { Arithmetic, Constant, Relation } from './term-values.js';
  * All but the key are missing if the record doesn't have them. If the key is a text and a window, `key` is that text,
  * and `stored_key` has both. `size` is the payload's bytes before it is unpacked, and 0 for a tombstone.
  */
-export type RecordField = 'key' | 'stored_key' | 'offset' | 'time' | 'topic' | 'partition' | 'size' | 'schema' | 'schema_id';
+export type RecordField =
+  | 'key'
+  | 'stored_key'
+  | 'offset'
+  | 'time'
+  | 'topic'
+  | 'partition'
+  | 'size'
+  | 'schema'
+  | 'schema_id';
 
 /** What an expression reads from the record. The empty path is the whole payload. */
 export type TermInput =

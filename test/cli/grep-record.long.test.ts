@@ -12,7 +12,10 @@ function writeTopic(name: string, values: (string | null)[]): void {
   writeUnder(folder, `${name}-0/${'0'.repeat(20)}.log`, kafkaBatch({ records }));
 }
 
-writeTopic('orders', Array.from({ length: 44 }, (_, id) => JSON.stringify(id === 42 ? { id, note: 'x'.repeat(200) } : { id })));
+writeTopic(
+  'orders',
+  Array.from({ length: 44 }, (_, id) => JSON.stringify(id === 42 ? { id, note: 'x'.repeat(200) } : { id })),
+);
 writeTopic('sizes', ['{"a":"é"}', null, '{"a":', 'x'.repeat(2_000_000)]);
 writeTopic('rows', ['{"id":1}\n{"id":2}\n', '{"id":1}\r\n{"id":7}\r\n']);
 writeUnder(folder, 'lines.ndjson', '{"a":1}\r\n{"a":10}\r\n');

@@ -5,7 +5,16 @@ import type { RowField } from '../plan/spec.js';
 
 const { nestedFieldOf, fieldText, meantField } = EXPRESSIONS.writing!;
 
-export const RECORD_FIELDS: readonly string[] = ['key', 'time', 'topic', 'partition', 'offset', 'size', 'schema', 'schema_id'];
+export const RECORD_FIELDS: readonly string[] = [
+  'key',
+  'time',
+  'topic',
+  'partition',
+  'offset',
+  'size',
+  'schema',
+  'schema_id',
+];
 
 /** Refuses a text that is no path. `option` is what the user gave it to, and `pointer` its place in a request. */
 export function rowFieldOf(text: string, option: string, pointer?: string): RowField {

@@ -210,7 +210,9 @@ const STATUS_MEMBERS = {
   topics: Type.Optional(Type.Array(Type.Object({ ...TOPIC_STATE_MEMBERS, totals: TotalsSchema }))),
   ...COUNTS_MEMBERS,
   share_read: Type.Optional(Type.Number({ minimum: 0, maximum: 1, description: 'By offsets, over all replies.' })),
-  is_narrowed: Type.Optional(Type.Literal(true, { description: 'Partitions and offsets that the filter rules out are not read.' })),
+  is_narrowed: Type.Optional(
+    Type.Literal(true, { description: 'Partitions and offsets that the filter rules out are not read.' }),
+  ),
   reached_timestamp: Type.Optional(Type.Number({ description: 'The time that the search has come to.' })),
   histogram: Type.Optional(
     Type.Object({

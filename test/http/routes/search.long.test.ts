@@ -313,6 +313,14 @@ describe('a record', () => {
 });
 
 describe('grants', () => {
+  it("the ranges don't show the offsets that a group's filter names", async () => {
+    const group = client().stream('data').topic('orders').consumerGroup('second');
+    await group.create({ filter: cel`record.offset == 1` });
+    const { last } = await frames('orders', { group: 'second' });
+    expect(last.partitions).toEqual((await frames('orders', where('true'))).last.partitions);
+    expect(last.is_narrowed).toBeUndefined();
+  });
+
   it("a group's reader gets the group's records, and no detail of a broken one", async () => {
     expect((await frames('orders', { group: 'even' }, 'member')).numbers).toEqual([0, 2, 4, 6, 8, 10]);
     const { problems } = await frames('broken', { group: 'even' }, 'member');

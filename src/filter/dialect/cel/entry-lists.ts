@@ -166,7 +166,8 @@ function nameOf(node: CelNode): string | undefined {
 
 function isNumeric(node: CelNode): boolean {
   if (node.kind === 'literal') return typeof node.value === 'bigint' || typeof node.value === 'number';
-  if (node.kind === 'member') return isRoot(node.of, 'record') && ['offset', 'partition', 'size'].includes(nameOf(node)!);
+  if (node.kind === 'member')
+    return isRoot(node.of, 'record') && ['offset', 'partition', 'size'].includes(nameOf(node)!);
   if (node.kind !== 'call') return false;
   if (NUMERIC.has(node.name) || givesOnly(node.name, ['an integer', 'a double'])) return true;
   return (node.name === '+' || node.name === '?:') && node.args.some(isNumeric);

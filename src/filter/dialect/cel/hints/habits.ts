@@ -99,7 +99,10 @@ const NAMES: readonly (readonly [RegExp, string])[] = [
     'Write `headers["a.b"]` for a name with dots, and `json(headers.a).b` for JSON in a header.',
   ],
   [/\slimit\s+\d/, 'Leave out `limit`. In winnow grep, that is -m.'],
-  [/^\s*from\s+(?:end\b|[\d"])/, 'Write `from begin` to have the rest translated, and choose the start with --since, --newest or `record.offset >= 42`.'],
+  [
+    /^\s*from\s+(?:end\b|[\d"])/,
+    'Write `from begin` to have the rest translated, and choose the start with --since, --newest or `record.offset >= 42`.',
+  ],
   [/(?<![\w.])sets\.contains\(/, 'To test that the list `a` has all of `b`, write `b.all(x, x in a)`.'],
 ];
 
@@ -156,7 +159,8 @@ function kibanaAdvice(text: string, offer: Offer): string[] {
 /** `bare` is the expression with empty texts. */
 function habitsAdvice(bare: string, meant: string | undefined, ownAdvice: string[], codec: CodecName): string[] {
   if (meant === undefined) {
-    if (SCRIPT.test(bare)) return ['A filter is one condition, without statements, as in `id == 2 && record.key == "a"`.'];
+    if (SCRIPT.test(bare))
+      return ['A filter is one condition, without statements, as in `id == 2 && record.key == "a"`.'];
     const names = NAMES.flatMap(([name, advice]) => (name.test(bare) ? advice : []));
     return [...ownAdvice.filter((advice) => names.length === 0 || !advice.includes('`payload.record`')), ...names];
   }
