@@ -50,6 +50,7 @@ const AGAINST_LOSS = [
   'scan/columns/prefilter.long',
   'scan/torn-writes.long',
   'search/cut-logs.long',
+  'search/narrowing.long',
   'search/partitions',
   'search/random-clusters.long',
   'search/random-topics.long',

@@ -189,7 +189,14 @@ function isExact({ counts_approximate, counts_undecoded }: SearchProgress): bool
   return counts_approximate !== true && counts_undecoded === undefined;
 }
 
-function statusOf({ totals, topics, share_read, reached_timestamp, held_back }: SearchProgress): SearchStatus {
+function statusOf({
+  totals,
+  topics,
+  share_read,
+  is_narrowed,
+  reached_timestamp,
+  held_back,
+}: SearchProgress): SearchStatus {
   return {
     totals: totalsOf(totals),
     ...(topics && {
@@ -197,6 +204,7 @@ function statusOf({ totals, topics, share_read, reached_timestamp, held_back }: 
     }),
     shareRead: share_read,
     shareExamined: share_read,
+    ...(is_narrowed && { isNarrowed: true }),
     reachedUs: reached_timestamp,
     histogram: undefined,
     heldBack: held_back ?? [],

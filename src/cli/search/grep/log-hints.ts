@@ -17,7 +17,6 @@ const IF_VIEW = " If this is a view, give the address of Winnow's Kafka listener
 export async function prepareHints(run: GrepRun, reports: InputReports, log: GrepLog, end: SearchEnd): Promise<void> {
   const { search, question, options, status, sample, outcome, lastNotes } = run;
   const { examined } = end.totals;
-  status.isNarrowed ||= end.isNarrowed === true;
   const hint = await compactionHint(search.engine, log, end, options);
   if (hint !== undefined) lastNotes.add(hint);
   if (options.latest === true && options.quiet !== true)

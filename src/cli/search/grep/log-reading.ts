@@ -142,6 +142,7 @@ export class LogReading {
 
   /** Tells each topic's report how it ended. Throws if the search was cut off. */
   private async takeEnd(end: SearchEnd, countsOnly: boolean): Promise<SearchEnd> {
+    this.run.status.isNarrowed ||= end.isNarrowed === true;
     this.run.outcome.hasMetLimit ||= end.stop === 'limit';
     const unsure = end.partitions.filter(({ unread }) => unread !== undefined);
     for (const { topic, totals, problem } of end.topics ?? [{ ...end, topic: undefined }]) {
