@@ -1,8 +1,8 @@
 /**
  * `winnow completion bash|zsh` prints a script that completes commands, options and their choices. The script is
- * generated from the registered commands. For everything else the shell completes file names.
+ * generated from the registered commands. For everything else the shell completes file names and the user's clusters.
  */
-import { Argument, type Command } from 'commander';
+import { Argument, type Command, Option } from 'commander';
 import { shellWord } from '../core/shell-word.js';
 import { STANDARD_OUTPUT } from './command-output.js';
 
@@ -14,8 +14,21 @@ export function register(program: Command): void {
     .command('completion')
     .description('print a completion script: source <(winnow completion bash)')
     .addArgument(new Argument('<shell>', 'the shell to print it for').choices(['bash', 'zsh']))
-    .action((shell: Shell) => STANDARD_OUTPUT.out(`${wordsFunction(program)}\n${SHELL_PARTS[shell]}`));
+    .addOption(new Option('--clusters', 'print the names of the clusters, for that script').hideHelp())
+    .action(async (shell: Shell, { clusters }: { clusters?: boolean }) => {
+      if (!clusters) return STANDARD_OUTPUT.out([wordsFunction(program), CLUSTERS, SHELL_PARTS[shell]].join('\n'));
+      const { namedClusters } = await import('./input/named-clusters.js');
+      // bash expands its candidates.
+      for (const name of namedClusters({}).names) if (/^\w+$/.test(name)) STANDARD_OUTPUT.out(name);
+    });
 }
+
+/** Takes the command and the word being completed. It starts no process for a word that can't be a name. */
+const CLUSTERS = `_winnow_clusters() {
+  case "$2" in *[!a-z0-9_]*) return 0 ;; esac
+  case "$1" in grep|topics|fields|scan|preview|diff|ui|mcp) winnow completion bash --clusters 2>/dev/null ;; esac
+  return 0
+}`;
 
 /**
  * Returns a shell function that works in both shells. It takes the words of the line, up to and including the one being
@@ -84,12 +97,20 @@ const SHELL_PARTS: Readonly<Record<Shell, string>> = {
   bash: `_winnow() {
   local IFS=$'\\n'
   COMPREPLY=($(compgen -W "$(_winnow_words "\${COMP_WORDS[@]:0:COMP_CWORD+1}")" -- "\${COMP_WORDS[COMP_CWORD]}"))
+  [ \${#COMPREPLY[@]} = 0 ] || return 0
+  local word=\${COMP_WORDS[COMP_CWORD]}
+  COMPREPLY=($(compgen -W "$(_winnow_clusters "\${COMP_WORDS[1]}" "$word")" -- "$word"))
+  [ \${#COMPREPLY[@]} != 0 ] || return 0
+  while read -r word; do COMPREPLY+=("$word"); done < <(compgen -f -- "$word")
+  compopt -o filenames -o nospace 2>/dev/null
 }
 complete -o default -F _winnow winnow`,
   zsh: `_winnow() {
   local -a found
   found=(\${(f)"$(_winnow_words "\${(@)words[1,CURRENT]}")"})
-  if (( $#found )); then compadd -a found; else _files; fi
+  if (( $#found )); then compadd -a found; return; fi
+  compadd -S '' -- $(_winnow_clusters "$words[2]" "$words[CURRENT]")
+  _files
 }
 compdef _winnow winnow`,
 };

@@ -13,6 +13,7 @@
  * Invariant: error messages never repeat the URL, which may contain a password.
  */
 import { isAbsolute } from 'node:path';
+import type { Destination } from '../core/destination.js';
 import { isLoopback } from '../core/loopback.js';
 import { readRegion, REGION_RULE, regionOfMskHost } from './aws-region.js';
 import { absolutePath, type SettingFault } from './setting.js';
@@ -39,12 +40,6 @@ export interface BrokerSettings {
 interface Detour {
   readonly advertised: BrokerAddress;
   readonly reached: BrokerAddress;
-}
-
-/** Where a socket connects. */
-export interface Destination extends BrokerAddress {
-  /** The broker's own name, if `host` only leads to it. It is the TLS server name, and the certificate may have either. */
-  readonly advertisedHost?: string;
 }
 
 export type Login = PasswordLogin | TokenLogin | IamLogin;

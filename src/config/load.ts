@@ -59,10 +59,12 @@ export function givenIn(text: string, env: Variables, file?: string): GivenSetti
   return given.addVariables(env);
 }
 
-/** Reads the files of secrets. Throws as {@link loadConfig} does. */
-export function configFrom(given: GivenSettings): Config {
+/** Reads the files of secrets, and adds the `clusters` that a command has read. Throws as {@link loadConfig} does. */
+export function configFrom(given: GivenSettings, clusters?: Pick<Settings, 'brokers' | 'registries'>): Config {
   const { faults } = given;
   const settings = readSettings(given, faults);
+  Object.assign(settings.brokers, clusters?.brokers);
+  Object.assign(settings.registries, clusters?.registries);
   const { kafka: _kafka, ...others } = settings;
   const kafka = readListener(settings, faults);
   const auth = { ...settings.auth, jwt: readJwt(settings.auth, faults), oidc: readOidc(settings.auth, faults) };

@@ -25,9 +25,10 @@ it.each([
   });
 });
 
-it.each(['kafka://u:p@host?sasl=plain/orders', 'kafka://host?topic=orders', 'kafkas://host?ca=ca.pem/orders'])(
-  'says where the topic belongs in %s',
-  (address) => {
-    expect(() => new InputList([address])).toThrow('The topic goes before the ?');
-  },
-);
+it.each([
+  'kafkas://u:p@host?sasl=plain/orders&ca=ca.pem',
+  'kafka://host?topic=orders',
+  'kafkas://host?ca=ca.pem/orders',
+])('says where the topic belongs in %s', (address) => {
+  expect(() => new InputList([address])).toThrow('The topic goes before the ?');
+});

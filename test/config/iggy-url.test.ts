@@ -1,6 +1,7 @@
 /** The URL of an Iggy server, in the configuration and as a command's argument. */
 import { expect, it } from 'vitest';
 import { brokerOf } from '../../src/cli/input/broker-argument.js';
+import { InputList } from '../../src/cli/input/list.js';
 import { topicOf } from '../../src/cli/input/topic.js';
 import { configFrom, givenIn } from '../../src/config/load.js';
 import { readRemoteUrl } from '../../src/config/remote-url.js';
@@ -74,7 +75,7 @@ it('takes names with spaces and slashes, and a topic whose name is a number', ()
   const argument = brokerOf('iggy://h:1/a%2Fb c/7/2?token=hush')!;
   expect(argument).toMatchObject({ broker: 'iggy', stream: 'a/b c', topic: '7', partition: 2 });
   expect(argument.name).toBe('iggy://h:1/a%2Fb c/7/2');
-  expect(topicOf([argument.name])).toBe('7');
+  expect(topicOf(new InputList([`${argument.name}?token=hush`]).inputs)).toBe('7');
 });
 
 it.each(['s/t/x', 's/t/0/1', 's//t', 's/100%', 's/a@b'])('refuses the path %s', (path) => {

@@ -29,7 +29,7 @@ it('the table counts one replica, and shows only the limits that the broker appl
   broker.add('a-view', { limit: '1', bytes: 0, settings });
   expect((await topics()).trimEnd().replaceAll(/ +/g, ' ').split('\n')).toEqual([
     'TOPIC PARTITIONS RECORDS NEWEST SIZE RETENTION COMPACTED',
-    'a-view 3 view of another Winnow -',
+    'a-view 3 view -',
     'audit 3 0 - - forever no',
     'orders 3 0 - 1.5KiB 7d,3MiB no',
     'users 3 0 - 0B forever yes',

@@ -87,7 +87,7 @@ it.each([
 it('winnow topics names a view as one, and succeeds', async () => {
   const ended = await winnow(['topics', `kafka://${broker.address}`]);
   expect(ended).toMatchObject({ code: 0, error: expect.not.stringContaining('large') });
-  expect(ended.out).toMatch(/^large +\d+ +view of another Winnow +-$/m);
+  expect(ended.out).toMatch(/^large +\d+ +view +-$/m);
 });
 
 it('a list calls only the views that its catalog lacks those of another Winnow', async () => {

@@ -16,7 +16,8 @@ import {
 import { APIS_BY_KEY } from '../../kafka/protocol/apis.js';
 import { rightsKindOf } from '../../kafka/rights-kind.js';
 import { addressText, type BrokerAddress, readAddress, readBrokerUrl } from '../../config/broker-url.js';
-import type { BrokerSettings } from '../../config/broker-url.js';
+import { anchorBrokerUrl, type BrokerSettings, NOT_KAFKA } from '../../config/broker-url.js';
+import { hasStreams } from '../../config/remote-url.js';
 import type { ListenerSettings } from '../../config/listener-settings.js';
 import { refuse } from '../../core/error-codes.js';
 import { isLoopback } from '../../core/loopback.js';
@@ -24,6 +25,9 @@ import { BrokerFault } from '../../source/remote/retries.js';
 import { type Feature, featuresOf } from '../../views/cluster-features.js';
 import { withoutAclsText } from '../../views/host-acls.js';
 import { type CertificateRights, certificateRights } from '../../views/proxy-rights.js';
+import { brokerOf } from '../input/broker-argument.js';
+import type { ClusterArguments } from '../input/cluster-option.js';
+import { namedClusters } from '../input/named-clusters.js';
 import { checkReaders, summaryOf } from './kafka-readers.js';
 import type { CheckReport, KafkaFindings, ReaderDelivery } from './kafka-report.js';
 import { checkHostAcls, checkLogins } from './kafka-rights.js';
@@ -69,8 +73,9 @@ export async function checkListener(
   settings: Settings,
   url: string | undefined,
   access: ServiceAccess,
+  options: ClusterArguments = {},
 ): Promise<CheckReport> {
-  const entrance = entranceOf(settings, url);
+  const entrance = givenEntrance(settings, url, options) ?? configuredEntrance(settings);
   const findings: KafkaFindings = { problems: [], warnings: [] };
   const listener = new Cluster('listener', entrance);
   const broker = settings.broker && new Cluster('kafka.broker', settings.broker);
@@ -158,16 +163,25 @@ async function checkRights(
   return notes;
 }
 
+/** Undefined if the command line names no listener. */
+function givenEntrance(
+  { tls }: Settings,
+  text: string | undefined,
+  options: ClusterArguments,
+): BrokerSettings | undefined {
+  const url = text === undefined || text.includes('://') ? text : `${tls === undefined ? 'kafka' : 'kafkas'}://${text}`;
+  let given;
+  if (options.commandConfig !== undefined) given = Object.values(brokerOf(url ?? '/', options)!.brokers)[0]!;
+  else if (text === undefined) return undefined;
+  else if (namedClusters(options).names.includes(text)) given = namedClusters(options).get(text).settings;
+  else given = readBrokerUrl(anchorBrokerUrl(url!, process.cwd()));
+  if ('fault' in given || hasStreams(given))
+    return refuse('invalid_request', `Invalid address of the listener: ${'fault' in given ? given.fault : NOT_KAFKA}.`);
+  return given.addresses.length === 1 ? given : refuse('invalid_request', 'Check one listener at a time.');
+}
+
 /** The login of `kafka.broker` goes only to the configured listener, never to an address from the command line. */
-function entranceOf(
-  { listen, advertised_host, advertisedPort, tls, broker }: Settings,
-  url: string | undefined,
-): BrokerSettings {
-  if (url !== undefined) {
-    const given = readBrokerUrl(url.includes('://') ? url : `${tls === undefined ? 'kafka' : 'kafkas'}://${url}`);
-    if ('fault' in given) return refuse('invalid_request', `Invalid address of the listener: ${given.fault}.`);
-    return given.addresses.length === 1 ? given : refuse('invalid_request', 'Check one listener at a time.');
-  }
+function configuredEntrance({ listen, advertised_host, advertisedPort, tls, broker }: Settings): BrokerSettings {
   const port = advertisedPort ?? listen.port;
   if (port === 0) refuse('invalid_request', "kafka.listen has no fixed port. Give the listener's HOST:PORT.");
   // A password that is configured to travel over TLS must not cross a network without it.
@@ -189,7 +203,7 @@ async function outlineOfListener(
   const outline = await orFault(isListener(ask).then((isOurs) => (isOurs ? ask(OUTLINE) : undefined)));
   if (outline instanceof BrokerFault) {
     const loginAdvice = logins_file
-      ? "See the service's log. Give this command a certificate that kafka.logins_file lists, and no user. Add this URL, with absolute paths: 'kafkas://HOST:PORT?ca=FILE&cert=FILE&key=FILE'"
+      ? "See the service's log. Give this command a certificate that kafka.logins_file lists, and no user. Add this URL: 'kafkas://HOST:PORT?ca=FILE&cert=FILE&key=FILE'"
       : "See the service's log. For TLS or a login, give this command the service's file with --config, and a private authority's certificate in NODE_EXTRA_CA_CERTS. Or give a URL with all of it: 'kafkas://USER:PASSWORD@HOST:PORT?sasl=MECHANISM&ca=FILE'";
     const isClosed = outline.message.includes('ECONNREFUSED');
     const keysAdvice = "This command uses the AWS keys of its own environment, not the service's.";

@@ -5,9 +5,10 @@
  * Invariant: a login goes only to the addresses in `kafka.broker`.
  */
 import type { SecureContextOptions } from 'node:tls';
-import { type BrokerAddress, type BrokerSettings, type Destination, destinationOf } from '../../config/broker-url.js';
+import { type BrokerAddress, type BrokerSettings, destinationOf } from '../../config/broker-url.js';
 import { entryLine, type LoginTable, type MappedLogin, readLoginsFile } from '../../config/logins-file.js';
 import { readTlsFiles } from '../../config/tls-files.js';
+import type { Destination } from '../../core/destination.js';
 import { Refusal } from '../../core/error-codes.js';
 import type { Cluster } from '../../kafka/client/cluster.js';
 import { BrokerConnection } from '../../kafka/client/connection.js';

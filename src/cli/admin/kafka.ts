@@ -6,13 +6,14 @@
  */
 import type { Command } from 'commander';
 import { refuse } from '../../core/error-codes.js';
-import { type ConfigArguments, configFileOf, configOption, kafkaOption, readConfig } from './config-options.js';
+import type { ClusterArguments } from '../input/cluster-option.js';
+import { configFileOf, configOption, kafkaOption, readConfig } from './config-options.js';
 import { reportLines } from './kafka-report.js';
 import { EXIT_DONE, type ServiceArguments, serviceCommand, withService } from './service-command.js';
 
 const EXIT_PROBLEM = 1;
 
-type CheckArguments = ServiceArguments & ConfigArguments;
+type CheckArguments = ServiceArguments & ClusterArguments;
 
 /** Adds the command to the program. */
 export function register(program: Command): void {
@@ -24,10 +25,11 @@ export function register(program: Command): void {
   )
     .argument(
       '[listener]',
-      'HOST:PORT or kafka:// URL, as clients reach it; default: from the configuration, or else from the service',
+      'HOST:PORT, kafka:// URL or a name from [brokers], as clients reach it; default: from the configuration, or else from the service',
     )
     .addOption(configOption())
     .addOption(kafkaOption())
+    .option('--command-config <file>', 'connect to the listener as this client.properties or kcat file says')
     .action(check);
 }
 
@@ -39,7 +41,7 @@ function check(listener: string | undefined, options: CheckArguments): Promise<v
     if (kafka === undefined && file !== undefined)
       refuse('invalid_request', `${file} doesn't turn the listener on. Set listen and broker under [kafka].`);
     const settings = kafka === undefined ? await settingsOfService(access) : settingsOfFile(kafka);
-    const report = await checkListener(settings, listener, access);
+    const report = await checkListener(settings, listener, access, options);
     for (const line of options.json === true ? [JSON.stringify(report)] : reportLines(report)) access.output.out(line);
     return report.problems.length === 0 ? EXIT_DONE : EXIT_PROBLEM;
   });

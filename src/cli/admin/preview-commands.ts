@@ -156,6 +156,8 @@ const printWithoutHints: typeof printPreview = (sampled, ...rest) => {
 function rangeOf(names: readonly string[], options: PreviewArguments): Omit<CheckSample, 'max_records'> {
   const { partition, from } = options;
   if (names.length === 0) refuseEach(options);
+  if (options.commandConfig !== undefined && (names.length === 0 || options.store !== undefined))
+    refuse('invalid_request', '--command-config goes with a topic as the input. The service has its own settings.');
   if (partition !== undefined && names.length > 0)
     refuse('invalid_request', 'Give either --partition or an input, such as kafka://HOST:PORT/TOPIC/PARTITION.');
   if (partition === undefined && from !== undefined && names.length === 0)
@@ -185,7 +187,8 @@ async function segmentSent(
     const read = { sealed: options.unsealed !== true, verify_checksums: options.verify === true };
     return { segments: [{ format, store: options.store, path: file!, ...read, ...base }] };
   }
-  const isForService = others.length === 0 && (options.schemaRegistry ?? options.schemaIdBytes) === undefined;
+  const isForService =
+    others.length === 0 && (options.schemaRegistry ?? options.schemaIdBytes ?? options.commandConfig) === undefined;
   const stats = isForService && statSync(file!, { throwIfNoEntry: false });
   if (!stats || !stats.isFile() || stats.size > SENT_BYTES_MAX) return undefined;
   const head = headOfFile(file!);

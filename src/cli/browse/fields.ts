@@ -73,7 +73,7 @@ async function runFields(names: readonly string[], options: RangeArguments & Fil
   const sampled = await sampleInputs<FieldsReply>(names, options, deps, (input) =>
     planFields(request, unhurried(input)),
   );
-  return printFields(sampled, options, localAdviser(filter, deps));
+  return printFields(sampled, options, localAdviser(filter, { ...deps, registries: sampled.registries ?? {} }));
 }
 
 async function runRemoteFields(

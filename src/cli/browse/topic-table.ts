@@ -32,7 +32,10 @@ export class TopicTable {
     const time = timeOf(BigInt(newest));
     if (this.isJson)
       STANDARD_OUTPUT.out(JSON.stringify({ source, ...(hasStream && { stream }), ...entry, newest_time: time }));
-    const noFigures = entry.is_other_view ? [problem!.detail, '-'] : ['unknown', 'unknown'];
+    // Without a service, there is no telling whose view it is.
+    const noFigures = entry.is_other_view
+      ? [source === undefined ? 'view' : problem!.detail, '-']
+      : ['unknown', 'unknown'];
     const figures = records === undefined ? noFigures : [figure(records), time ?? '-'];
     this.rows.push([
       entry.is_view ? `${name} (view)` : name,

@@ -7,13 +7,12 @@ import { statSync } from 'node:fs';
 import { resolve } from 'node:path';
 import type { Command } from 'commander';
 import type { Winnow } from '../../client/winnow.js';
-import { schemeOf } from '../../config/remote-url.js';
 import { refuse } from '../../core/error-codes.js';
 import { recognisedLayout } from '../../source/files/store-layout.js';
-import { brokerOf, refuseNoTopic } from '../input/broker-argument.js';
+import { type ClusterArguments, clusterOption, inputsOf } from '../input/cluster-option.js';
 import { remoteOptions, runDirectOrRemote } from '../remote/service-flags.js';
 
-interface TopicsArguments {
+interface TopicsArguments extends ClusterArguments {
   readonly internal?: boolean;
   readonly json?: boolean;
 }
@@ -27,6 +26,8 @@ Examples:
   winnow topics kafka://localhost:9092
   winnow topics kafka://localhost:9092/orders --json    each partition's offsets
   winnow topics iggy://USER:PASSWORD@localhost:8090
+  winnow topics prod                                    from [brokers] in ~/.config/winnow/config.toml
+  winnow topics --command-config client.properties
   winnow topics /var/lib/kafka/data
   winnow topics --address https://winnow.example.com    all that a service lets you read
 
@@ -35,11 +36,11 @@ Then see what the records have, and search them:
   winnow grep 'status == "PAID"' kafka://localhost:9092/orders --newest -m 20`;
 
 export function register(program: Command): void {
-  remoteOptions(program.command('topics'))
+  remoteOptions(clusterOption(program.command('topics')))
     .description('list the topics of a broker or a data folder, with their sizes')
     .argument(
       '[source]',
-      'kafka://HOST:PORT, iggy://USER:PASSWORD@HOST:PORT[/STREAM], or the data folder of Kafka, Iggy or a store',
+      'a named cluster, kafka://HOST:PORT, iggy://USER:PASSWORD@HOST:PORT[/STREAM], or the data folder of Kafka, Iggy or a store',
     )
     .option('--internal', "also list Kafka's own topics, whose names begin with __")
     .option('--json', 'one JSON object per topic, with its partitions')
@@ -49,26 +50,31 @@ export function register(program: Command): void {
     });
 }
 
-async function runTopics(source: string | undefined, options: TopicsArguments, winnow?: Winnow): Promise<number> {
+async function runTopics(given: string | undefined, options: TopicsArguments, winnow?: Winnow): Promise<number> {
   const { internal = false, json = false } = options;
   const table = new (await import('./topic-table.js')).TopicTable(json);
-  if (winnow) return (await import('../remote/topics.js')).listRemoteTopics(winnow, source, internal, table);
-  if (source === undefined)
-    refuse('invalid_request', 'Name a source, such as kafka://HOST:PORT, or a service with --address URL.');
-  const broker = brokerOf(source);
-  if (broker === undefined && statSync(source, { throwIfNoEntry: false })?.isDirectory() !== true)
-    refuse(
-      'not_found',
-      `${source} is no folder. For a broker, write kafka://HOST:PORT or iggy://USER:PASSWORD@HOST:PORT.`,
-    );
+  if (winnow) return (await import('../remote/topics.js')).listRemoteTopics(winnow, given, internal, table);
+  const { brokerOf, refuseNoTopic } = await import('../input/broker-argument.js');
+  const clusters = (await import('../input/named-clusters.js')).namedClusters(options);
+  const [source] = inputsOf(given === undefined ? [] : [given], options);
+  if (source === undefined) {
+    const examples = clusters.names.join(', ') || 'kafka://HOST:PORT';
+    refuse('invalid_request', `Name a source, such as ${examples}, or a service with --address URL.`);
+  }
+  const broker = brokerOf(source, options);
+  if (broker === undefined && statSync(source, { throwIfNoEntry: false })?.isDirectory() !== true) {
+    const forms = 'For a broker, write kafka://HOST:PORT or iggy://USER:PASSWORD@HOST:PORT.';
+    const advice = clusters.adviceOn(source) ?? `${forms} To name it, add it to [brokers] in ${clusters.file}.`;
+    refuse('not_found', `${source} is no folder. ${advice}`);
+  }
   const [{ cliAsker, withLocalEngine }, { measureTopics }, { refuseMissing }] = await Promise.all([
     import('../local-engine.js'),
     import('../../search/topics.js'),
     import('../../search/ranges.js'),
   ]);
   const log = broker === undefined ? { store: 'folder' } : { broker: broker.broker };
-  const deps = broker ?? { stores: { folder: { folder: resolve(source) } } };
-  const hasStream = schemeOf(source)?.hasStreams ?? recognisedLayout(source) !== 'kafka';
+  const deps = broker ? { brokers: broker.brokers } : { stores: { folder: { folder: resolve(source) } } };
+  const hasStream = broker?.hasStreams ?? recognisedLayout(source) !== 'kafka';
   await withLocalEngine(deps, async ({ runner, clock }) => {
     const [asker, { signal }] = [cliAsker(clock), new AbortController()];
     const { stream, topic } = broker ?? {};

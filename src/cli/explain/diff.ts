@@ -77,7 +77,13 @@ export async function runDiff(
     (input) => planDiff(request, unhurried(input)),
     SIDES.map((side) => [filters[side], about(titles[side], output)]),
   );
-  return printDiff(sampled, options, output, (side) => localAdviser(filters[side], deps), titles);
+  return printDiff(
+    sampled,
+    options,
+    output,
+    (side) => localAdviser(filters[side], { ...deps, registries: sampled.registries ?? {} }),
+    titles,
+  );
 }
 
 /** Prints a diff and returns the exit code that says whether the filters differ. */

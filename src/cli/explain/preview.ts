@@ -95,7 +95,7 @@ export async function runPreview(
     (input) => planPreview(request, unhurried(input)),
     [[filter, output]],
   );
-  return print(sampled, options, output, localAdviser(filter, deps));
+  return print(sampled, options, output, localAdviser(filter, { ...deps, registries: sampled.registries ?? {} }));
 }
 
 /** Prints a preview and returns the exit code that says whether anything would be delivered. */

@@ -6,6 +6,7 @@ import type { RangeInput } from '../../scan/plan/plan-preview.js';
 import type { DiffPart, Origin, RangeRead } from '../../wire/preview.js';
 import { countOf } from '../command-output.js';
 import { schemaText, tornText } from '../faults.js';
+import { type ClusterArguments, clusterOption } from '../input/cluster-option.js';
 import { type InputArguments, inputOptions, segmentOptions } from '../input/segment-argument.js';
 import { figure, shown } from '../terminal-text.js';
 
@@ -21,15 +22,17 @@ export interface BoundsArguments {
 }
 
 /** The parsed options. */
-export interface RangeArguments extends InputArguments, BoundsArguments {
+export interface RangeArguments extends InputArguments, ClusterArguments, BoundsArguments {
   readonly json?: boolean;
 }
 
 /** Adds the inputs, and the options that say which of their records are examined. */
 export function rangeOptions(command: Command, byDefault = 'standard input'): Command {
   const inputs =
-    'files (their first records), folders, kafka://HOST:PORT/TOPIC[/PARTITION] or iggy://USER:PASSWORD@HOST:PORT/STREAM/TOPIC[/PARTITION] (the newest records)';
-  return inputOptions(segmentOptions(command.argument('[inputs...]', `${inputs}; default: ${byDefault}`)))
+    'files (their first records), folders, CLUSTER/TOPIC, kafka://HOST:PORT/TOPIC[/PARTITION] or iggy://USER:PASSWORD@HOST:PORT/STREAM/TOPIC[/PARTITION] (the newest records)';
+  return inputOptions(
+    segmentOptions(clusterOption(command).argument('[inputs...]', `${inputs}; default: ${byDefault}`)),
+  )
     .option('--from <offset>', 'start at this offset, in one file or partition')
     .option(
       '--examine <count>',

@@ -15,6 +15,7 @@ import { EXPRESSION_DIALECT, type FilterArguments, type GivenFilter } from '../f
 import { refuseEach } from '../input/each-path.js';
 import { rethrowWithHints, unsealedHints } from '../input/file-hints.js';
 import { documentAdvice } from '../input/inner-list.js';
+import type { ClusterArguments } from '../input/cluster-option.js';
 import { type Input, InputList, type Records, type TopicInput } from '../input/list.js';
 import { type InputReader, readInput } from '../input/open.js';
 import { hasPrefix } from '../input/prefix.js';
@@ -27,7 +28,7 @@ import { otherTextKind } from '../input/text-kind.js';
 import { warnOf } from '../warnings.js';
 import { type BoundsArguments, boundsOf } from './range.js';
 
-type Options = InputArguments & BoundsArguments & Pick<InputReader, 'question'> & FilterArguments;
+type Options = ClusterArguments & InputArguments & BoundsArguments & Pick<InputReader, 'question'> & FilterArguments;
 
 const NEVER = new AbortController().signal;
 
@@ -37,6 +38,8 @@ export interface Sampled<Answer> {
   readonly notes?: readonly string[];
   /** What the reply's `sample.partitions` counts, for `rangeLine`. */
   readonly unit?: string;
+  /** Those of the inputs' clusters, for advice. */
+  readonly registries?: LocalDeps['registries'];
 }
 
 /** Starts an engine and samples the named inputs. Each of `filters` comes with the output for its warnings. */
@@ -47,16 +50,17 @@ export function sampleInputs<Answer extends RangeRead>(
   plan: (input: RangeInput) => ExplainPlan,
   filters: readonly (readonly [GivenFilter, CommandOutput])[] = [],
 ): Promise<Sampled<Answer>> {
-  const list = new InputList(names);
-  return withLocalEngine({ ...deps, stores: list.stores, brokers: list.brokers }, async (engine) => {
-    const topic = topicOf(list.inputs.map(({ name }) => name));
+  const list = new InputList(names, options);
+  const { stores, registries } = list;
+  return withLocalEngine({ ...deps, stores, brokers: list.brokers, registries }, async (engine) => {
+    const topic = topicOf(list.inputs);
     const brokers = list.inputs.map(brokerIn);
     for (const [filter, output] of filters) await warnOf(engine, filter, topic, output, brokers);
     // As in `grep`, the filter decides how a text is cut into records.
     const [filter] = filters[0] ?? [];
     const question = filter && (await Payloads.of(engine, filter, deps.schemas, brokers));
     const asked = question && { question, codec: question.filter.codec, dialect: question.dialect };
-    return sampleList(engine, list, { ...options, ...asked }, plan);
+    return { ...(await sampleList<Answer>(engine, list, { ...options, ...asked }, plan)), registries };
   });
 }
 

@@ -1,25 +1,45 @@
 /**
- * Parses `kafka://HOST:PORT[/TOPIC[/PARTITION]]` and `iggy://USER:PASSWORD@HOST:PORT[/STREAM[/TOPIC[/PARTITION]]]`, which
- * commands accept instead of a file. Names may be percent-encoded.
+ * Parses the addresses that commands accept instead of a file. Names may be percent-encoded.
+ *
+ *   kafka://HOST:PORT[/TOPIC[/PARTITION]]
+ *   iggy://USER:PASSWORD@HOST:PORT[/STREAM[/TOPIC[/PARTITION]]]
+ *   CLUSTER[/TOPIC[/PARTITION]]     a name from `[brokers]`; for Iggy, the stream comes first
+ *   TOPIC[/PARTITION]               with --command-config
  *
  * The part before the names and any options after a `?` have the same syntax as `[brokers]` in the configuration.
  */
-import { anchorBrokerUrl, ENCODING_ADVICE } from '../../config/broker-url.js';
-import { type RemoteSettings, schemeOf } from '../../config/remote-url.js';
+import { existsSync, statSync } from 'node:fs';
+import { resolve } from 'node:path';
+import { unescape } from 'node:querystring';
+import { addressText, anchorBrokerUrl, ENCODING_ADVICE, readBrokerUrl } from '../../config/broker-url.js';
+import { readClientFile } from '../../config/client-file/client-file.js';
+import type { RegistrySettings } from '../../config/registry-url.js';
+import { hasStreams, readRemoteUrl, type RemoteSettings, schemeOf } from '../../config/remote-url.js';
+import { absolutePath } from '../../config/setting.js';
 import { refuse } from '../../core/error-codes.js';
+import { onceForEach } from '../../core/once-for-each.js';
+import type { ClusterArguments } from './cluster-option.js';
+import { type ClusterSettings, leadingName, namedClusters } from './named-clusters.js';
 
-const PATTERN = /^([\w+]+:\/\/[^/?]+)((?:\/[^/?@]+)*)\/?(\?.*)?$/;
+const PATTERN = /^([\w+]+:\/\/[^/?]+|[\w-]*)((?:\/[^/?@]+)*)\/?(\?.*)?$/;
 const NAME_ADVICE = '. In a password or a name, write / as %2F, ? as %3F, @ as %40 and % as %25';
 
-/** Options that seem to hold a topic: `?sasl=plain/orders`, `?topic=orders` or `?orders`. */
+/** Options that seem to hold a topic: `?sasl=plain/orders&ca=ca.pem`, `?topic=orders` or `?orders`. */
 const TOPIC_IN_OPTIONS = /[?&](sasl=[\w-]+\/|topic=|[\w./-]+$)/;
 export const TOPIC_FIRST = ' The topic goes before the ?, and the options after it.';
 
+/** A last option that ends at the first slash, and one that names a file. */
+const LAST_WORD = /[?&](?:sasl|region|client_id|connect_to|encrypted)=[^&/]*(\/[^&@]*)$/;
+const LAST_FILE = /[?&](?:ca|cert|key|\w+_file)=([^&]*)$/;
+
 export interface BrokerArgument {
-  /** The broker's settings, under the name `broker`. */
+  /** The broker's settings, and its own registry if it has one, under the name `broker`. */
   readonly brokers: Readonly<Record<string, RemoteSettings>>;
+  readonly registries: Readonly<Record<string, RegistrySettings>>;
   readonly broker: string;
-  /** The broker's URL, which may hold a password. */
+  readonly hasStreams: boolean;
+  readonly givenAs: 'url' | 'name' | 'file';
+  /** The broker's URL, which may hold a password, or else its name or its `file:` entry. */
   readonly url: string;
   /** The address without its login and options, for messages. */
   readonly name: string;
@@ -29,43 +49,144 @@ export interface BrokerArgument {
   readonly partition: number | undefined;
 }
 
-/** Returns undefined for a file name, and refuses a malformed address. The broker is named by its scheme and `number`. */
-export function brokerOf(argument: string, number = 0): BrokerArgument | undefined {
-  const scheme = schemeOf(argument);
-  if (scheme === undefined) return undefined;
-  const broker = `${scheme.name}${number || ''}`;
-  const [, server, , options = ''] = PATTERN.exec(argument) ?? [];
-  const names = namesIn(argument, broker);
-  const [stream, topic, partition, ...more] = names ?? [];
-  if (names === undefined || more.length > 0 || !/^\d{1,9}$/.test(partition ?? '0')) {
-    const form = `${scheme.name}://${scheme.hasStreams ? 'USER:PASSWORD@HOST:PORT/STREAM' : 'HOST:PORT'}/TOPIC`;
-    const advice = scheme.hasStreams ? NAME_ADVICE : argument.includes('@') ? ENCODING_ADVICE : '';
-    const example = `${scheme.name}://${scheme.example}`;
-    return refuse('invalid_request', `Expected ${form} or ${form}/PARTITION, for example ${example}${advice}.`);
-  }
-  const url = anchorBrokerUrl(server + options, process.cwd());
-  const settings = scheme.read(url);
-  if ('fault' in settings) {
-    const advice = topic === undefined && TOPIC_IN_OPTIONS.test(options) ? TOPIC_FIRST : '';
-    return refuse('invalid_request', `Invalid broker address: ${settings.fault}.${advice}`);
-  }
+/** An address whose path isn't read yet. Its `name` is that of the cluster alone. */
+interface Address extends ClusterSettings, Pick<BrokerArgument, 'givenAs' | 'url' | 'name'> {
+  readonly path: string;
+}
+
+/**
+ * Returns undefined for a file name, and refuses a malformed address. A broker without a name is called by its scheme
+ * and `number`, but never like a cluster in the command's `others` arguments.
+ */
+export function brokerOf(
+  argument: string,
+  options: ClusterArguments = {},
+  number = 0,
+  others: readonly string[] = [],
+): BrokerArgument | undefined {
+  const address = fileAddress(argument, options) ?? urlAddress(argument) ?? namedAddress(argument, options);
+  if (address === undefined) return undefined;
+  const { givenAs, name } = address;
+  let broker = givenAs === 'name' ? name : `${schemeOf(name)!.name}${number || ''}`;
+  if (givenAs === 'url') while (others.some((other) => isIn(other, broker, options))) broker += '_';
+  return argumentOf(address, broker, options);
+}
+
+/** Returns all of a named cluster, whatever paths there are. */
+export function wholeCluster(name: string, options: ClusterArguments): BrokerArgument {
+  return argumentOf({ ...namedClusters(options).get(name), givenAs: 'name', url: name, name, path: '' }, name, options);
+}
+
+function argumentOf(address: Address, broker: string, options: ClusterArguments): BrokerArgument {
+  const { settings, registry, givenAs, url, name, path } = address;
+  // A client's file brings its registry along, but --schema-registry must override that too.
+  const { registry: _registry, ...connection } = { registry, ...settings };
+  const [stream, topic, partition] = [
+    ...(hasStreams(settings) ? [] : [broker]),
+    ...namesIn(path, hasStreams(settings))!,
+  ];
   return {
-    brokers: { [broker]: settings },
+    brokers: { [broker]: connection },
+    registries: registry === undefined || options.schemaRegistry !== undefined ? {} : { [broker]: registry },
     broker,
+    hasStreams: hasStreams(settings),
+    givenAs,
     url,
-    name: argument.replaceAll(/[^/?]*@|\/?\?.*|\/$/g, ''),
+    name: name + path,
     stream,
     topic,
     partition: partition === undefined ? undefined : Number(partition),
   };
 }
 
-/** Returns the parts of an address's path, from the stream on. Undefined if it is malformed, or no address. */
-export function namesIn(address: string, broker = ''): string[] | undefined {
-  const [scheme, path] = [schemeOf(address), PATTERN.exec(address)?.[2]];
-  if (scheme === undefined || path === undefined) return undefined;
+function isIn(argument: string, cluster: string, options: ClusterArguments): boolean {
+  return leadingName(argument) === cluster && namedClusters(options).nameIn(argument) === cluster;
+}
+
+function urlAddress(argument: string): Address | undefined {
+  const scheme = schemeOf(argument);
+  if (scheme === undefined) return undefined;
+  const [server, path = '', query = ''] = partsOf(argument, scheme.hasStreams) ?? [];
+  if (server === undefined) {
+    const form = `${scheme.name}://${scheme.hasStreams ? 'USER:PASSWORD@HOST:PORT/STREAM' : 'HOST:PORT'}/TOPIC`;
+    const advice = scheme.hasStreams ? NAME_ADVICE : argument.includes('@') ? ENCODING_ADVICE : '';
+    const example = `${scheme.name}://${scheme.example}`;
+    return refuse('invalid_request', `Expected ${form} or ${form}/PARTITION, for example ${example}${advice}.`);
+  }
+  const url = anchorBrokerUrl(server + query, process.cwd());
+  const settings = readRemoteUrl(url);
+  if ('fault' in settings) {
+    const hasTopic = path.split('/').length > (scheme.hasStreams ? 2 : 1);
+    const advice = !hasTopic && TOPIC_IN_OPTIONS.test(query) ? TOPIC_FIRST : '';
+    return refuse('invalid_request', `Invalid broker address: ${settings.fault}.${advice}`);
+  }
+  return { settings, givenAs: 'url', url, name: server.replace(/[^/]*@/, ''), path };
+}
+
+function namedAddress(argument: string, options: ClusterArguments): Address | undefined {
+  const name = namedClusters(options).nameIn(argument);
+  if (name === undefined) return undefined;
+  const cluster = namedClusters(options).get(name);
+  const [, path, query] = partsOf(argument, hasStreams(cluster.settings)) ?? [];
+  const form = `${name}/${hasStreams(cluster.settings) ? 'STREAM/' : ''}TOPIC`;
+  if (path === undefined) return refuse('invalid_request', `Expected ${form} or ${form}/PARTITION.`);
+  if (query !== '') refuse('invalid_request', `The options of ${name} go in its entry in [brokers].`);
+  return { ...cluster, givenAs: 'name', url: name, name, path };
+}
+
+/** A command's file is read once for each set of options, because it may be a pipe. */
+const clientFiles = onceForEach((_options: ClusterArguments) => new Map<string, ReturnType<typeof readClientFile>>());
+
+/** Many files have no `bootstrap.servers`, so the argument may bring the hosts. */
+function fileAddress(argument: string, options: ClusterArguments): Address | undefined {
+  const { commandConfig: file } = options;
+  if (file === undefined) return undefined;
+  const [server, path = '', query] =
+    partsOf(argument === '/' || schemeOf(argument) ? argument : `/${argument}`, false) ?? [];
+  const typed = server ? readBrokerUrl(server) : undefined;
+  if (server === undefined || (typed !== undefined && 'fault' in typed) || path.includes(':') || argument === '')
+    return refuse(
+      'invalid_request',
+      'With --command-config, an input is TOPIC, TOPIC/PARTITION or kafka://HOST:PORT/TOPIC. The login comes from the file.',
+    );
+  const given = new URLSearchParams(query);
+  if (typed !== undefined) given.set('bootstrap', typed.addresses.map(addressText).join());
+  const url = `file:${resolve(file)}${given.size > 0 ? `?${given.toString()}` : ''}`;
+  const settings = clientFiles(options).get(url) ?? readClientFile(file, given, process.cwd());
+  clientFiles(options).set(url, settings);
+  if ('fault' in settings) return refuse('invalid_request', `${settings.fault}.`);
+  if (typed?.tls !== undefined && settings.tls === undefined)
+    refuse('invalid_request', `kafkas:// asks for TLS, but ${file} doesn't. Set security.protocol to SSL or SASL_SSL.`);
+  const name = server || `${settings.tls ? 'kafkas' : 'kafka'}://${addressText(settings.addresses[0]!)}`;
+  return { settings, registry: settings.registry, givenAs: 'file', url, name, path };
+}
+
+/** Undefined if the address is malformed. */
+function partsOf(address: string, withStream: boolean): [server: string, path: string, query: string] | undefined {
+  const [, server, before = '', query = ''] = PATTERN.exec(address) ?? [];
+  const after = before === '' ? pathAfter(query) : '';
+  const path = before || after.replace(/\/$/, '');
+  if (server === undefined || namesIn(path, withStream) === undefined) return undefined;
+  return [server, path, query.slice(0, query.length - after.length)];
+}
+
+/** In "$PROD/orders", the path follows the URL's options. Returns it if it can't be a part of the last option. */
+function pathAfter(query: string): string {
+  const [, value = ''] = LAST_FILE.exec(query) ?? [];
+  for (const { index } of value.matchAll(/\//g)) {
+    const file = absolutePath(unescape(value.slice(0, index)), process.cwd());
+    if (existsSync(file) && statSync(file).isFile()) return value.slice(index);
+  }
+  return LAST_WORD.exec(query)?.[1] ?? '';
+}
+
+/** Returns the parts of a path, up to the partition. Undefined if it is malformed. */
+function namesIn(path: string, withStream: boolean): string[] | undefined {
+  const names = path.split('/').slice(1);
+  const [partition = '0', ...more] = names.slice(withStream ? 2 : 1);
+  if (more.length > 0 || names.includes('') || !/^\d{1,9}$/.test(partition)) return undefined;
   try {
-    return [...(scheme.hasStreams ? [] : [broker]), ...path.split('/').slice(1).map(decodeURIComponent)];
+    return names.map(decodeURIComponent);
   } catch {
     // Invalid percent-encoding.
     return undefined;

@@ -2,6 +2,7 @@
 import { existsSync, fstatSync, readdirSync, readlinkSync, realpathSync, type Stats, statSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { basename, dirname, join, sep } from 'node:path';
+import type { RegistrySettings } from '../../config/registry-url.js';
 import { hasStreams, type RemoteSettings } from '../../config/remote-url.js';
 import { refuse } from '../../core/error-codes.js';
 import type { StoreLayout, StoreRoot } from '../../core/store-root.js';
@@ -11,6 +12,8 @@ import type { SearchedLog } from '../../search/ranges.js';
 import { recognisedLayout } from '../../source/files/store-layout.js';
 import { cliAsker, type LocalEngine } from '../local-engine.js';
 import { type BrokerArgument, brokerOf, TOPIC_FIRST } from './broker-argument.js';
+import { type ClusterArguments, inputsOf } from './cluster-option.js';
+import { namedClusters } from './named-clusters.js';
 import { troubleText } from './trouble.js';
 
 export type InputPlace = PartitionPlace;
@@ -58,20 +61,26 @@ export class InputList {
   /** What a local engine needs to read the inputs. */
   readonly stores: Record<string, StoreRoot> = {};
   readonly brokers: Record<string, RemoteSettings> = {};
+  readonly registries: Record<string, RegistrySettings> = {};
   /** True if the output should say which input a record is from. */
   namesInputs: boolean;
   private readonly output = fstatSync(1);
   private readonly storeNames = new Map<string, string>();
 
   /** Without arguments, the input is standard input. With `takesBrokers`, an address needs no topic. */
-  constructor(names: readonly string[], { takesBrokers = false }: { takesBrokers?: boolean } = {}) {
+  constructor(
+    given: readonly string[],
+    options: ClusterArguments = {},
+    { takesBrokers = false }: { takesBrokers?: boolean } = {},
+  ) {
+    const names = inputsOf(given, options);
     this.namesInputs = names.length > 1;
     if (statSync(tmpdir(), { throwIfNoEntry: false })) this.stores[SPOOL_STORE] = { folder: tmpdir() };
     for (const name of names.length === 0 ? ['-'] : names) {
-      const broker = brokerOf(name, this.inputs.length);
+      const broker = brokerOf(name, options, this.inputs.length, names);
       if (broker !== undefined) this.addBroker(takesBrokers ? { ...broker, topic: broker.topic ?? NO_TOPIC } : broker);
       else if (name === '-') this.inputs.push({ kind: 'pipe', name: '(standard input)', path: name });
-      else this.attempt(name, () => this.addNamed(name));
+      else this.attempt(name, () => this.addNamed(name, options));
     }
   }
 
@@ -95,7 +104,19 @@ export class InputList {
     });
   }
 
-  private addBroker({ brokers, broker, name, url, stream, topic, partition }: BrokerArgument): void {
+  private addBroker({
+    brokers,
+    registries,
+    broker,
+    givenAs,
+    name,
+    url,
+    stream,
+    topic,
+    partition,
+  }: BrokerArgument): void {
+    if (givenAs === 'file' && topic === undefined)
+      refuse('invalid_request', 'Name a topic. To list them, run winnow topics with the same --command-config.');
     if (stream === undefined || topic === undefined) {
       const missing = stream === undefined ? 'STREAM/TOPIC' : 'TOPIC';
       // The name lacks the login and the options.
@@ -104,6 +125,7 @@ export class InputList {
       refuse('invalid_request', `Name a topic, as in ${name}/${missing}. To list them, run ${listed}.${order}`);
     }
     Object.assign(this.brokers, brokers);
+    Object.assign(this.registries, registries);
     const log = { broker, source: { stream, topic } };
     if (partition === undefined) this.inputs.push({ kind: 'topic', name, log });
     else this.inputs.push({ kind: 'partition', name, place: { ...log, partition_id: partition } });
@@ -117,10 +139,12 @@ export class InputList {
     }
   }
 
-  private addNamed(name: string): void {
+  private addNamed(name: string, options: ClusterArguments): void {
     if (/^https?:\/\//.test(name)) refuse('invalid_request', 'This is a web address. Pipe it in with curl -sN.');
     if (/^[\w.-]+:\d+(\/|$)/.test(name) && !existsSync(name))
       refuse('not_found', `There is no such file. For a broker, write kafka://${name}`);
+    const advice = namedClusters(options).adviceOn(name);
+    if (advice !== undefined) refuse('not_found', `There is no such file. ${advice}`);
     const stats = statSync(name);
     if (stats.isDirectory()) this.addFolder(name, 'winnow');
     else if (stats.isFile()) this.addFile(name, stats);

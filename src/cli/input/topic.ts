@@ -1,7 +1,6 @@
 /** Tells the topic and the broker of inputs, so that a filter can be checked against the topic's schema. */
 import { existsSync, statSync } from 'node:fs';
 import { basename, dirname, resolve } from 'node:path';
-import { namesIn } from './broker-argument.js';
 import type { Input, TopicInput } from './list.js';
 
 /** Returns the name of an input's broker, which tells its registry. A file has none. */
@@ -11,13 +10,18 @@ export function brokerIn(input: Input | TopicInput): string | undefined {
 }
 
 /** Returns the topic if all inputs are of the same one: addresses, folders such as `orders-0`, or segments in those. */
-export function topicOf(names: readonly string[]): string | undefined {
-  const [topic, ...others] = new Set(names.map(topicOfOne));
+export function topicOf(inputs: readonly (Input | TopicInput)[]): string | undefined {
+  const [topic, ...others] = new Set(inputs.map(topicOfOne));
   return others.length === 0 ? topic : undefined;
 }
 
-function topicOfOne(name: string): string | undefined {
-  if (!existsSync(name)) return namesIn(name)?.[1];
+function topicOfOne(input: Input | TopicInput): string | undefined {
+  const log = input.kind === 'topic' ? input.log : input.kind === 'partition' ? input.place : undefined;
+  return log?.broker === undefined ? topicOfPath(input.name) : log.source.topic;
+}
+
+export function topicOfPath(name: string): string | undefined {
+  if (!existsSync(name)) return undefined;
   const path = resolve(name);
   const isSegment = /^\d{20}\.log/.test(basename(path));
   if (!isSegment && !statSync(path).isDirectory()) return undefined;

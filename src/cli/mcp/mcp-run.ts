@@ -64,19 +64,19 @@ function replyBytesOf(text: string): number {
  * Ends the process if a server soon shows a mistake, such as a wrong password. A server that is away is only reported,
  * because a host doesn't start its tools a second time.
  */
-async function visitAll({ visits }: ToolService): Promise<{ isReached: Promise<boolean> }> {
-  let isWaiting = true;
+async function visitAll({ visits, mayLackServers = false }: ToolService): Promise<{ isReached: Promise<boolean> }> {
+  let mayExit = !mayLackServers;
   const report = (refusal: Refusal | void): boolean => {
     if (!refusal) return true;
     const { problem } = refusal;
     say(problem.detail);
-    if (isWaiting && (problem.code !== 'unavailable' || problem.retryable === false)) process.exit(EXIT_TROUBLE);
+    if (mayExit && (problem.code !== 'unavailable' || problem.retryable === false)) process.exit(EXIT_TROUBLE);
     return false;
   };
   const outcomes = visits.map((visit) => visit().catch(asRefusal).then(report));
   const isReached = Promise.all(outcomes).then((all) => all.every(Boolean));
   await Promise.race([isReached, pause(VISIT_MS_MAX)]);
-  isWaiting = false;
+  mayExit = false;
   return { isReached };
 }
 
@@ -87,7 +87,7 @@ function wantsRunningService(names: readonly string[], options: McpArguments, co
     .map((option) => option.long!);
   const tokenVariable = options.token ? 'WINNOW_TOKEN' : options.tokenFile && 'WINNOW_TOKEN_FILE';
   const hasVariable = Boolean(tokenVariable || process.env['WINNOW_ADDRESS']);
-  const hasInputs = names.length > 0 || options.config !== undefined;
+  const hasInputs = names.length > 0 || (options.config ?? options.commandConfig) !== undefined;
   if (!flags.some((flag) => SERVICE_FLAGS.has(flag)) && (hasInputs || !hasVariable)) {
     if (tokenVariable) say(`${tokenVariable} isn't used, and doesn't limit what the assistant reads of these inputs.`);
     return false;

@@ -4,7 +4,6 @@
  */
 import { randomBytes } from 'node:crypto';
 import { readableBrokers } from '../../config/load.js';
-import { schemeOf } from '../../config/remote-url.js';
 import { refuse } from '../../core/error-codes.js';
 import { startService } from '../../service.js';
 import { configFileOf } from '../admin/config-options.js';
@@ -50,6 +49,7 @@ export async function startOwnService(
     return {
       clientFor: (signal) => callClient(address, signal),
       hasOtherEncoding: (one) => one.source.kind === 'store' && inputs?.hasOtherEncoding(one) === true,
+      mayLackServers: wanted.hasAllClusters,
       visits: Object.entries(brokers).map(
         ([name, settings]) =>
           () =>
@@ -70,7 +70,7 @@ function checkLimits({ brokers, files }: UiConfig): void {
       'An assistant can read all partitions of a topic. Leave the partition out of the address.',
     );
   // A `stream:` grant holds on every server, so that of another input would open a stream of the same name here.
-  const limited = brokers.find(({ url, stream }) => schemeOf(url)?.hasStreams && stream !== undefined);
+  const limited = brokers.find(({ hasStreams, stream }) => hasStreams && stream !== undefined);
   if (limited !== undefined && (files.length > 0 || brokers.some(({ url }) => url !== limited.url)))
     refuse(
       'invalid_request',

@@ -32,6 +32,8 @@ export interface ToolService {
   readonly hasOtherEncoding?: (topic: PlacedTopic) => boolean;
   /** For the start. Each tries one server, and throws a `Refusal` if it can't be used. */
   readonly visits: readonly (() => Promise<void>)[];
+  /** True if the tools start even though a visit shows a mistake. */
+  readonly mayLackServers?: boolean;
 }
 
 /** What the command was given. */

@@ -16,7 +16,7 @@ export function servedFiles(
   say: (text: string) => void,
 ): Pick<Config, 'stores'> & { inputs?: FileTopics } {
   if (files.length === 0) return { stores: config.stores };
-  const list = new InputList(files);
+  const list = new InputList(files, options);
   for (const input of list.inputs) {
     if (input.kind !== 'unreadable') continue;
     if (files.includes(input.name)) refuse('not_found', `${input.name}: ${input.why}`);

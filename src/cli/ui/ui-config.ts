@@ -1,6 +1,6 @@
 /** Turns the arguments of `winnow ui` or `winnow mcp` into the settings of a service that only this user can use. */
 import { createHash, randomBytes } from 'node:crypto';
-import { fstatSync } from 'node:fs';
+import { existsSync, fstatSync } from 'node:fs';
 import { resolve } from 'node:path';
 import type { GivenValue } from '../../config/given.js';
 import { type Config, configFrom } from '../../config/load.js';
@@ -10,21 +10,24 @@ import { ACTIONS } from '../../core/access/permission.js';
 import { refuse } from '../../core/error-codes.js';
 import { shellWord } from '../../core/shell-word.js';
 import { checkSegmentFormat } from '../../segment/formats.js';
-import { type ConfigArguments, configFileOf, LISTEN, readGiven } from '../admin/config-options.js';
+import { configFileOf, LISTEN, readGiven } from '../admin/config-options.js';
 import { countOf } from '../command-output.js';
-import { type BrokerArgument, brokerOf } from '../input/broker-argument.js';
+import type { BrokerArgument } from '../input/broker-argument.js';
+import { type ClusterArguments, inputsOf } from '../input/cluster-option.js';
+import { namedClusters } from '../input/named-clusters.js';
 import type { InputOptions } from '../input/open.js';
 import type { SchemasArgument } from '../schemas-option.js';
 import { FILES } from './file-log.js';
+import { sortInputs, usableClusters } from './ui-inputs.js';
 
-export interface UiArguments extends InputOptions, SchemasArgument, ConfigArguments {
+export interface UiArguments extends InputOptions, SchemasArgument, ClusterArguments {
   readonly port?: string;
   readonly listenerPort?: string;
   readonly open?: boolean;
 }
 
 /** The sections that say what a service reads. Named inputs take their place. */
-const SOURCE_SECTIONS = ['stores', 'brokers', 'kafka', 'catalog'];
+const SOURCE_SECTIONS = ['stores', 'brokers', 'registries', 'kafka', 'catalog'];
 
 const HOST = '127.0.0.1';
 const PORT_MAX = 65_535;
@@ -34,6 +37,8 @@ export interface UiConfig {
   /** The arguments that are no broker's address. */
   readonly files: readonly string[];
   readonly brokers: readonly BrokerArgument[];
+  /** True if `brokers` are all of the user's clusters. One that fails then leaves the others usable. */
+  readonly hasAllClusters: boolean;
   /** The command that serves the same views, but for its catalog. */
   readonly serve: string;
 }
@@ -73,22 +78,26 @@ export async function uiConfigOf(
   const hasListener = Boolean(given.value('kafka', 'broker'));
   const isConfigured = hasListener || section('stores').size + section('brokers').size > 0;
   const hasCatalog = [...section('catalog').values()].some(({ origin }) => origin !== '--catalog');
-  const inputs = names.length > 0 ? names : command.defaultInputs(isConfigured, options);
-  for (const name of ['auth', 'columns', ...(inputs.length > 0 ? SOURCE_SECTIONS : [])])
+  const named = inputsOf(names, options);
+  const clusters = namedClusters(options);
+  const hasClusters = (): boolean => clusters.names.length > 0 || clusters.fault !== undefined;
+  const inputs = named.length > 0 ? named : command.defaultInputs(isConfigured || hasClusters(), options);
+  const hasAllClusters = inputs.length === 0 && !isConfigured;
+  const isAsConfigured = inputs.length === 0 && isConfigured;
+  for (const name of ['auth', 'columns', ...(isAsConfigured ? [] : SOURCE_SECTIONS)])
     if (name !== 'catalog' || options.catalog === undefined) section(name).clear();
 
-  const urls = [...new Set(inputs.flatMap((name) => brokerOf(name)?.url ?? []))];
-  // The listener's broker comes first, because it is named like the listener's stream.
-  urls.sort((a, b) => Number(mayHaveListener(b)) - Number(mayHaveListener(a)));
-  const brokers = inputs.flatMap((name) => brokerOf(name, urls.indexOf(brokerOf(name)?.url ?? '')) ?? []);
-  const files = inputs.filter((name) => brokerOf(name) === undefined);
-  const listened = urls.find(mayHaveListener);
-  for (const { broker, url } of brokers) if (url !== listened) set('brokers', broker, url);
-  set('kafka', 'broker', listened);
+  const { brokers, files } = hasAllClusters
+    ? { brokers: await usableClusters(options, command.name), files: [] }
+    : sortInputs(inputs, options);
+  // Views change a cluster, so the order of a file mustn't choose which one has them.
+  const listened = hasAllClusters && clusters.names.length > 1 ? undefined : brokers.find((one) => !one.hasStreams);
+  set('kafka', 'broker', listened?.givenAs === 'url' ? listened.url : listened?.broker);
+  set('kafka', 'stream', listened?.broker);
   const urlOf = (name: string): string => String(given.value('brokers', name));
   // A configured catalog may be in use, and must not be given a listener that it was not meant for.
   const [only, ...others] = [...section('brokers').keys()].filter((name) => mayHaveListener(urlOf(name)));
-  if (!hasListener && inputs.length === 0 && others.length === 0 && !hasCatalog) set('kafka', 'broker', only);
+  if (!hasListener && isAsConfigured && others.length === 0 && !hasCatalog) set('kafka', 'broker', only);
   for (const key of ['advertised_host', 'ports', 'server_names', 'tls_cert', 'tls_key', 'tls_ca'])
     section('kafka').delete(key);
   const broker = given.value('kafka', 'broker') as string | undefined;
@@ -116,7 +125,11 @@ export async function uiConfigOf(
   set('schemas', 'folder', options.schemas && resolve(options.schemas));
   set('schemas', 'registry_url', options.schemaRegistry);
   set('schemas', 'id_bytes', options.schemaIdBytes);
-  const config = configFrom(given);
+  const listed = brokers.filter(({ url }) => url !== broker || listened?.givenAs !== 'url');
+  const config = configFrom(given, {
+    brokers: Object.fromEntries(listed.flatMap((one) => Object.entries(one.brokers))),
+    registries: Object.fromEntries(brokers.flatMap((one) => Object.entries(one.registries))),
+  });
   // Other users can see command lines, so a URL with a password goes in a variable.
   const variables = [...section('schemas')].flatMap(([key, { origin, value }]) =>
     origin === command.name ? `WINNOW_SCHEMAS_${key.toUpperCase()}=${shellWord(String(value))}` : [],
@@ -124,14 +137,17 @@ export async function uiConfigOf(
   // The shell that started this command may have had these variables for that one line only.
   for (const { origin, value } of [...section('brokers').values(), ...section('kafka').values()])
     if (/^WINNOW_(BROKERS_\w+|KAFKA_BROKER)$/.test(origin)) variables.push(`${origin}=${shellWord(String(value))}`);
-  const file = inputs.length === 0 ? configFileOf(options) : undefined;
+  if (listened?.givenAs === 'file') variables.push(`WINNOW_BROKERS_KAFKA=${shellWord(listened.url)}`);
+  if (listened && listened.broker !== 'kafka') variables.push(`WINNOW_KAFKA_STREAM=${listened.broker}`);
+  const isInFile = listened?.givenAs === 'name' && existsSync(clusters.file);
+  const file = isAsConfigured ? configFileOf(options) : isInFile && clusters.file;
   const words = ['winnow serve', ...(file ? ['--config', shellWord(file)] : [])];
-  const hasLogin = listened !== undefined && Boolean(config.kafka?.broker.login);
-  if (hasLogin) variables.push(`WINNOW_KAFKA_BROKER=${shellWord(listened)}`);
+  const hasLogin = listened?.givenAs === 'url' && Boolean(config.kafka?.broker.login);
+  if (hasLogin) variables.push(`WINNOW_KAFKA_BROKER=${shellWord(listened.url)}`);
   else if (section('kafka').get('broker')?.origin === command.name) words.push('--kafka', shellWord(broker!));
   const hasOwnPort = Number(listenerPort) > 0;
   if (hasOwnPort || hasLogin) variables.push(`WINNOW_KAFKA_LISTEN=${hasOwnPort ? listen : LISTEN}`);
-  return { config, files, brokers, serve: [...variables, ...words].join(' ') };
+  return { config, files, brokers, hasAllClusters, serve: [...variables, ...words].join(' ') };
 }
 
 function checkPort(port: string, flag: string): void {
@@ -145,13 +161,13 @@ function mayHaveListener(url: string): boolean {
 
 /** Returns the grants on the files and on what the addresses name. Where a broker has streams, those narrow it down. */
 function grantsOn(brokers: readonly BrokerArgument[], files: readonly string[]): string[] {
-  const grants = brokers.flatMap(({ broker, url, stream, topic }) => {
+  const grants = brokers.flatMap(({ broker, hasStreams, stream, topic }) => {
     const [head, tail] = [stream, topic].map((name) => (name === undefined ? '*' : escapedName(name)));
-    return mayHaveListener(url)
-      ? [`stream:${head}/*`, `broker:${head}/${tail}`]
-      : [`stream:${head}/${tail}`, `broker:${broker}/*`];
+    return hasStreams
+      ? [`stream:${head}/${tail}`, `broker:${broker}/*`]
+      : [`stream:${head}/*`, `broker:${head}/${tail}`];
   });
-  const isNarrow = brokers.some(({ url }) => !mayHaveListener(url));
+  const isNarrow = brokers.some(({ hasStreams }) => hasStreams);
   if (isNarrow && files.length === 0) return grants;
   return [`stream:${isNarrow ? FILES : '*'}/*`, `store:${FILES}/*`, ...grants];
 }

@@ -73,9 +73,11 @@ export async function runUi(names: readonly string[], options: UiArguments): Pro
 }
 
 /** Checks every broker, and returns the listener's. */
-async function visitAll({ config, brokers }: UiConfig): Promise<VisitedCluster | undefined> {
+async function visitAll({ config, brokers, hasAllClusters }: UiConfig): Promise<VisitedCluster | undefined> {
   const cluster = config.kafka && (await visitCluster(config.kafka.stream, config.kafka.broker));
-  await Promise.all(Object.entries(readableBrokers(config)).map(([name, one]) => visitBroker(name, one, brokers)));
+  const visits = Object.entries(readableBrokers(config)).map(([name, one]) => visitBroker(name, one, brokers));
+  if (hasAllClusters) for (const visit of visits) visit.catch((thrown: unknown) => say(troubleText(thrown)));
+  else await Promise.all(visits);
   return cluster;
 }
 
@@ -85,7 +87,9 @@ function catalogOf({ config, brokers: [first] }: UiConfig, cluster: VisitedClust
   if (catalog.file !== '' || catalog.url !== '') return catalog;
   const { XDG_STATE_HOME, LOCALAPPDATA } = process.env;
   // Groups are named by stream and topic, so those of two servers must not share their offsets.
-  const other = first ? `${first.broker}-${encodeURIComponent(first.name.split('/')[2]!)}` : FILES;
+  const other = first
+    ? `${first.broker}-${encodeURIComponent(first.name.split('//')[1]?.split('/')[0] ?? 'named')}`
+    : FILES;
   const name = kafka ? `kafka-${encodeURIComponent(cluster?.id || addressText(kafka.broker.addresses[0]!))}` : other;
   const file = join(XDG_STATE_HOME || LOCALAPPDATA || join(homedir(), '.local', 'state'), 'winnow', `${name}.db`);
   try {

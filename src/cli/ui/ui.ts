@@ -2,6 +2,7 @@
 import { type Command, Option } from 'commander';
 import { configOption } from '../admin/config-options.js';
 import { guarded, STANDARD_OUTPUT } from '../command-output.js';
+import { clusterOption } from '../input/cluster-option.js';
 import { inputOptions, segmentOptions } from '../input/segment-argument.js';
 import { schemasOption } from '../schemas-option.js';
 import type { UiArguments } from './ui-config.js';
@@ -11,14 +12,16 @@ Examples:
   winnow ui app.ndjson logs/
   kubectl logs -f deploy/web | winnow ui
   winnow ui kafka://localhost:9092 --schema-registry http://localhost:8081
+  winnow ui dev prod
   winnow ui iggy://USER:PASSWORD@localhost:8090
 
 Without an input it shows a pipe on standard input, else the configured stores and brokers,
-else the current folder. The URL holds a secret. Other users of this machine can't read without it.`;
+else your named clusters, else the current folder.
+The URL holds a secret. Other users of this machine can't read without it.`;
 
 /** Adds the options that say what the service of a command reads, and how. */
 export function servedInputOptions(command: Command): Command {
-  command
+  clusterOption(command)
     .addOption(configOption())
     .addOption(
       new Option('--codec <name>', 'text: each line is a record, whatever it holds').choices(['auto', 'text']),
@@ -30,7 +33,7 @@ export function register(program: Command): void {
   const command = program
     .command('ui')
     .description('search files, pipes and topics in your browser, and make views')
-    .argument('[inputs...]', 'what winnow grep takes, or a kafka:// or iggy:// address without a topic')
+    .argument('[inputs...]', "what winnow grep takes, or a cluster's name or address without a topic")
     .option('--port <number>', 'port of the page, on 127.0.0.1; default: a free one')
     .option(
       '--listener-port <number>',

@@ -3,8 +3,9 @@
  *
  * Invariants: a reply with an invalid length ends the connection. A `BrokerFault` without `isFinal` is worth retrying.
  */
-import { type BrokerSettings, type Destination, optionNeedingTls } from '../../config/broker-url.js';
+import { type BrokerSettings, optionNeedingTls } from '../../config/broker-url.js';
 import { PROCESS_CLOCK } from '../../core/clock.js';
+import type { Destination } from '../../core/destination.js';
 import { BROKER_REPLY_BYTES_MAX, BROKER_THROTTLE_MS_MAX } from '../../core/limits/broker-limits.js';
 import { isLoopback } from '../../core/loopback.js';
 import type { TlsAdvice } from '../../core/tls/diagnosis.js';

@@ -2,7 +2,7 @@
 import { connect as connectTcp, isIP, type Socket } from 'node:net';
 import { checkServerIdentity, connect as connectTls, createSecureContext } from 'node:tls';
 import type { ConnectionOptions } from 'node:tls';
-import type { Destination } from '../../config/broker-url.js';
+import type { Destination } from '../../core/destination.js';
 import type { TlsOptions } from '../../core/tls/options.js';
 import { BROKER_KEEP_ALIVE_MS } from '../../core/limits/broker-limits.js';
 import { onceForEach } from '../../core/once-for-each.js';

@@ -13,9 +13,9 @@
  */
 import type { Duplex } from 'node:stream';
 import type { SecureContextOptions } from 'node:tls';
-import type { Destination } from '../../config/broker-url.js';
 import { PROCESS_CLOCK } from '../../core/clock.js';
 import { copyBytes } from '../../core/copy-bytes.js';
+import type { Destination } from '../../core/destination.js';
 import { BROKER_ANSWER_MS_MAX, BROKER_CONNECT_MS_MAX } from '../../core/limits/broker-limits.js';
 import { BROKER_IDLE_MS_MAX } from '../../core/limits/broker-limits.js';
 import { type TlsAdvice, tlsTrouble } from '../../core/tls/diagnosis.js';

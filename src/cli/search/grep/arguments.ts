@@ -1,9 +1,10 @@
 /** The options of `winnow grep`, as the command line gives them. */
 import type { FilterArguments } from '../../filter-options.js';
+import type { ClusterArguments } from '../../input/cluster-option.js';
 import type { InputArguments } from '../../input/segment-argument.js';
 import type { UntilArgument } from '../time-options.js';
 
-export interface GrepArguments extends InputArguments, FilterArguments, UntilArgument {
+export interface GrepArguments extends InputArguments, ClusterArguments, FilterArguments, UntilArgument {
   readonly fixedStrings?: boolean;
   readonly ignoreCase?: boolean;
   readonly since?: string;

@@ -5,6 +5,7 @@ import { addOptions } from '../../help.js';
 import { joinLists, optionFlags } from '../../option-flags.js';
 import { CODEC_FLAGS, remoteOptions, runDirectOrRemote } from '../../remote/service-flags.js';
 import type { GrepArguments } from './arguments.js';
+import { clusterOption } from '../../input/cluster-option.js';
 import { inputOptions, segmentOptions } from '../../input/segment-argument.js';
 import { intervalMsOf, untilOption } from '../time-options.js';
 
@@ -46,6 +47,8 @@ Examples with topics:
   winnow grep 'level == "ERROR"' kafka://localhost:9092/logs --count-by service --every 1h
   winnow grep true kafka://localhost:9092/customers --latest --count-by tier   # each key once
   winnow grep true kafka://localhost:9092/orders --since now --follow
+  winnow grep -F cust-42 prod/orders             # from [brokers] in ~/.config/winnow/config.toml
+  winnow grep -F cust-42 orders --command-config client.properties
   winnow grep true iggy://USER:PASSWORD@localhost:8090/shop/orders -m 5
   winnow grep -F cust-42 prod/orders --address https://winnow.example.com   # through a service
 
@@ -64,7 +67,7 @@ export function register(program: Command): void {
     .argument('<expression>', `a condition in CEL, such as 'mode == "safe" && severity >= 2'; true selects all`)
     .argument(
       '[files...]',
-      'JSON in any layout, text, Avro, Kafka or Iggy files (also gzip, zstd), folders, kafka://HOST:PORT/TOPIC[/PARTITION] (kafkas:// for TLS), iggy://USER:PASSWORD@HOST:PORT/STREAM/TOPIC[/PARTITION]; TOPIC may be a list such as a,b*, or be left out for all; default: standard input',
+      'JSON in any layout, text, Avro, Kafka or Iggy files (also gzip, zstd), folders, CLUSTER/TOPIC, kafka://HOST:PORT/TOPIC[/PARTITION] (kafkas:// for TLS), iggy://USER:PASSWORD@HOST:PORT/STREAM/TOPIC[/PARTITION]; TOPIC may be a list such as a,b*, or be left out for all; default: standard input',
     )
     .option('-F, --fixed-strings', 'the first argument is text, to find in any value, key or header')
     .option('-i, --ignore-case', 'with -F: ignore letter case')
@@ -133,7 +136,7 @@ export function register(program: Command): void {
     new Option('--strict', "stop at the first record or file that can't be read, instead of skipping it"),
     new Option('-s, --no-messages', "say nothing about records and inputs that can't be read"),
   ]);
-  inputOptions(segmentOptions(validateOptions(codecOptions(remoteOptions(command)))))
+  inputOptions(segmentOptions(validateOptions(codecOptions(remoteOptions(clusterOption(command))))))
     .addHelpText('after', EXAMPLES)
     .action(async (expression: string, files: string[], options: GrepArguments) => {
       const { runGrep } = await import('./run.js');

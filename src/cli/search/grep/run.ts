@@ -11,7 +11,7 @@ import { countOf, EXIT_TROUBLE, STANDARD_OUTPUT } from '../../command-output.js'
 import { localAdviser } from '../../faults.js';
 import { InputList } from '../../input/list.js';
 import { brokerIn, topicOf } from '../../input/topic.js';
-import { withLocalEngine } from '../../local-engine.js';
+import { type LocalDeps, withLocalEngine } from '../../local-engine.js';
 import { schemaDepsOf } from '../../schemas-option.js';
 import { warnOf } from '../../warnings.js';
 import { withTopics } from './addresses.js';
@@ -42,22 +42,22 @@ export async function runGrep(
 ): Promise<number> {
   const { quiet = false, filesWithMatches = false } = options;
   const question = questionOf(argument, options);
-  const swapped = question.isText ? undefined : swappedAdvice(argument, files);
+  const swapped = question.isText ? undefined : swappedAdvice(argument, files, options);
   if (swapped !== undefined && options.messages) WARNINGS_OUTPUT.error(swapped);
   const { filter } = question;
   for (const note of timeNotes(options)) WARNINGS_OUTPUT.error(note);
   const columns = columnsOf(options);
   const most = options.maxCount === undefined ? Infinity : countOf(options.maxCount, '--max-count');
   const remote = winnow && (await (await import('../../remote/grep.js')).remoteGrep(winnow, files, question));
-  const list = new InputList(remote ? [] : files, { takesBrokers: true });
-  const { stores, brokers } = list;
+  const list = new InputList(remote ? [] : files, options, { takesBrokers: true });
+  const { stores, brokers, registries } = list;
   const given = options.newest === true ? list.byTopic() : list.inputs;
   const hasTopic = given.some(({ kind }) => kind === 'topic');
   const largest = given.reduce((bytes, input) => Math.max(bytes, input.kind === 'file' ? input.bytes : 0), 0);
   const bytesEach = isQuick(question) ? BYTES_PER_THREAD_IF_QUICK : BYTES_PER_THREAD;
   const wanted = hasTopic ? Infinity : 1 + Math.floor(largest / bytesEach);
   const workers = Math.min(usableProcessors(), SCAN_THREADS_MAX, wanted);
-  const deps = remote ? {} : schemaDepsOf(options);
+  const deps: LocalDeps = remote ? {} : { ...schemaDepsOf(options), registries };
   const hashes = (filter.hash ?? []).length > 0;
   let status: GrepStatus | undefined;
   // With a pipe, `winnow grep src/a.ts` is more likely a search for that name.
@@ -68,7 +68,7 @@ export async function runGrep(
       remote?.payloadsOf(engine) ?? Payloads.of(engine, filter, deps.schemas, given.map(brokerIn))
     ).catch((thrown: unknown) => refuseExpression(thrown, question, options, hasNoInput));
     const inputs = remote?.inputs ?? (await Promise.all(given.map((input) => withTopics(engine, input))));
-    const topic = inputs.some((input) => 'topics' in input) ? undefined : topicOf(list.inputs.map(({ name }) => name));
+    const topic = inputs.some((input) => 'topics' in input) ? undefined : topicOf(list.inputs);
     if (!remote) await warnOf(engine, filter, topic, WARNINGS_OUTPUT, given.map(brokerIn));
     // A name such as `a.json` is a valid expression, so the command would wait for the keyboard without a word.
     const slip = hasNoInput ? missingExpression(filter.filter_text, options, true) : undefined;

@@ -3,6 +3,7 @@ import { existsSync } from 'node:fs';
 import { schemeOf } from '../../../config/remote-url.js';
 import { refuse } from '../../../core/error-codes.js';
 import { CEL_MARK } from '../../../core/filter-mark.js';
+import { namedClusters } from '../../input/named-clusters.js';
 import { pathsIn } from '../../option-flags.js';
 import type { GrepArguments } from './arguments.js';
 
@@ -18,7 +19,7 @@ export function missingExpression(text: string, options: GrepArguments, isAlone 
   const rest = [options.latest && '--latest', flag && `${flag} PATHS`, options.every && '--every INTERVAL'].filter(
     Boolean,
   );
-  if ((rest.length === 0 && !isAlone) || !isInput(text)) return undefined;
+  if ((rest.length === 0 && !isAlone) || !isInput(text, options)) return undefined;
   const command = ['winnow grep true INPUT', ...rest].join(' ');
   return `An input stands where the expression belongs. For all records, write: ${command}`;
 }
@@ -27,10 +28,11 @@ export function missingExpression(text: string, options: GrepArguments, isAlone 
  * Returns advice for `winnow grep app.log 'level == "error"'`, whose expression would be reported as a missing file.
  * It is only a guess, because a file may have a field's name. So it refuses only if there is no input to search.
  */
-export function swappedAdvice(first: string, files: readonly string[]): string | undefined {
-  if (!files.some((file) => seemsCondition(file) && !isInput(file)) || !isInput(first)) return undefined;
+export function swappedAdvice(first: string, files: readonly string[], options: GrepArguments): string | undefined {
+  if (!files.some((file) => seemsCondition(file) && !isInput(file, options)) || !isInput(first, options))
+    return undefined;
   const advice = 'The expression comes first, and then the inputs: winnow grep EXPRESSION INPUT';
-  return files.some((file) => file === '-' || isInput(file)) ? advice : refuse('invalid_request', advice);
+  return files.some((file) => file === '-' || isInput(file, options)) ? advice : refuse('invalid_request', advice);
 }
 
 /** True for `path == "/health"`, but not for `logs/day=1/a.json`. */
@@ -38,8 +40,8 @@ function seemsCondition(text: string): boolean {
   return CEL_MARK.test(text) && (!text.includes('/') || /["']/.test(text));
 }
 
-function isInput(text: string): boolean {
-  return schemeOf(text) !== undefined || existsSync(text);
+function isInput(text: string, options: GrepArguments): boolean {
+  return schemeOf(text) !== undefined || existsSync(text) || namedClusters(options).nameIn(text) !== undefined;
 }
 
 /** Returns advice if the input `name` doesn't exist, and looks like a field. */

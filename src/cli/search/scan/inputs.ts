@@ -3,6 +3,7 @@ import { placeOfSegments, type ScanQuery } from '../../../scan/plan/query.js';
 import { type CommandOutput, EXIT_TROUBLE } from '../../command-output.js';
 import { localAdviser } from '../../faults.js';
 import type { FilterArguments, GivenFilter } from '../../filter-options.js';
+import type { ClusterArguments } from '../../input/cluster-option.js';
 import { isDockerLog, PART_BYTES } from '../../input/docker.js';
 import { type Input, InputList, partitionsOf, type Records } from '../../input/list.js';
 import { type InputReader, readInput } from '../../input/open.js';
@@ -22,7 +23,9 @@ import { textKindForScan } from '../../input/text-kind.js';
 import { warnOf } from '../../warnings.js';
 
 export interface InputsScan {
-  readonly options: SegmentArguments & FilterArguments & { readonly json?: boolean; readonly count?: boolean };
+  readonly options: SegmentArguments &
+    ClusterArguments &
+    FilterArguments & { readonly json?: boolean; readonly count?: boolean };
   readonly filter: GivenFilter;
   /** The most records of all inputs together. */
   readonly limit: number;
@@ -32,14 +35,14 @@ export interface InputsScan {
 /** Each input has its own offsets and summary. Returns the exit code. */
 export async function scanInputs(files: readonly string[], scan: InputsScan, output: CommandOutput): Promise<number> {
   const { options, filter, limit } = scan;
-  const deps = schemaDepsOf(options);
-  const { inputs, stores, brokers, namesInputs } = new InputList(files);
+  const { inputs, stores, brokers, registries, namesInputs } = new InputList(files, options);
+  const deps = { ...schemaDepsOf(options), registries };
   return withLocalEngine({ stores, brokers, ...deps }, async (engine) => {
     const names = inputs.map(brokerIn);
     // A scan of nothing refuses a bad filter at once, even if no input has a record.
     const nothing = scan.queryAt({ place: placeOfSegments([]) });
     await readOnce(engine, { query: { ...nothing, registry: names[0] } }, { page: () => undefined });
-    await warnOf(engine, filter, topicOf(inputs.map(({ name }) => name)), output, names);
+    await warnOf(engine, filter, topicOf(inputs), output, names);
     const payloads = await Payloads.of(engine, filter, deps.schemas, names);
     let left = limit;
     let hasTrouble = false;

@@ -8,13 +8,15 @@ import { recogniseFormat } from '../../../segment/formats.js';
 import { openFile } from '../../../source/files/stored-file.js';
 import { placeOfSegments, type ScanQuery } from '../../../scan/plan/query.js';
 import { type BrokerArgument, brokerOf } from '../../input/broker-argument.js';
+import type { ClusterArguments } from '../../input/cluster-option.js';
 import { type CommandOutput, countOf, EXIT_TROUBLE } from '../../command-output.js';
 import { rethrowWithHints } from '../../input/file-hints.js';
 import { type FilterArguments, filterOf, type GivenFilter } from '../../filter-options.js';
 import type { InputPlace, Records } from '../../input/list.js';
 import { lineSpans } from '../reader/line-spans.js';
 import { localAdviser } from '../../faults.js';
-import { topicOf } from '../../input/topic.js';
+import { namedClusters } from '../../input/named-clusters.js';
+import { topicOfPath } from '../../input/topic.js';
 import { type CompilingEngine, type LocalDeps, withLocalEngine } from '../../local-engine.js';
 import { warnOf } from '../../warnings.js';
 import type { Payloads } from '../payloads.js';
@@ -33,7 +35,7 @@ const EXIT_MATCHED = 0;
 const EXIT_NONE = 1;
 
 /** The command's options as the command line gives them. */
-export interface ScanArguments extends SegmentArguments, FilterArguments, UntilArgument {
+export interface ScanArguments extends SegmentArguments, ClusterArguments, FilterArguments, UntilArgument {
   readonly filter?: string;
   readonly json?: boolean;
   readonly count?: boolean;
@@ -64,15 +66,16 @@ export async function runScanCommand(
     const queryAt = (records: Records): ScanQuery => queryFor(records, options, filter);
     return scanInputs(files, { options, filter, limit, queryAt }, output);
   }
-  const broker = brokerOf(file);
+  const broker = brokerOf(file, options);
   const query = queryFor({ place: broker ? partitionPlace(broker) : filePlace(file, options) }, options, filter);
   const printer: RecordPrinter = options.json === true ? new NdjsonPrinter(output) : new TablePrinter(output);
   const progress = new ProgressLine(process.stderr);
-  const sources = broker === undefined ? { stores: storeOf(file) } : { brokers: broker.brokers };
+  const sources =
+    broker === undefined ? { stores: storeOf(file) } : { brokers: broker.brokers, registries: broker.registries };
   const deps = { ...sources, ...schemaDepsOf(options) };
   let payloads: Payloads | undefined;
   const begin = async (engine: CompilingEngine): Promise<PageSink> => {
-    await warnOf(engine, filter, topicOf([file]), output, [query.place.broker]);
+    await warnOf(engine, filter, broker?.topic ?? topicOfPath(file), output, [query.place.broker]);
     if (options.count === true) return new PageSink(limit, undefined, progress);
     payloads = await (await import('../payloads.js')).Payloads.of(engine, filter, deps.schemas, [query.place.broker]);
     return new PageSink(limit, printer, progress, payloads);
@@ -90,15 +93,15 @@ export async function runScanCommand(
 }
 
 /** True for a plain file and for a partition on a broker, which the workers read themselves. */
-function isOneLog(file: string, { format }: ScanArguments): boolean {
-  const broker = brokerOf(file);
+function isOneLog(file: string, options: ScanArguments): boolean {
+  const broker = brokerOf(file, options);
   if (file === '-' || broker !== undefined) return broker?.partition !== undefined;
-  if (!existsSync(file)) return true;
+  if (!existsSync(file)) return namedClusters(options).adviceOn(file) === undefined;
   if (!statSync(file).isFile()) return false;
   const head = headOfFile(file);
   if (wrappingOf(head) !== undefined) return false;
   // Only the command steps over zeros before a text, and knows a text that has control characters.
-  const known = format ?? recogniseFormat(head);
+  const known = options.format ?? recogniseFormat(head);
   if (head.bytes[0] === 0) return known !== undefined && known !== 'ndjson';
   return known !== undefined || !looksLikeText(head.bytes);
 }

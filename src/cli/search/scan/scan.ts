@@ -10,6 +10,7 @@ import { SCAN_THREADS_MAX } from '../reader/limits.js';
 import { guarded, STANDARD_OUTPUT } from '../../command-output.js';
 import { filterOptions } from '../../filter-options.js';
 import { addOptions } from '../../help.js';
+import { clusterOption } from '../../input/cluster-option.js';
 import { segmentOptions } from '../../input/segment-argument.js';
 import { untilOption } from '../time-options.js';
 import type { ScanArguments } from './run.js';
@@ -26,10 +27,10 @@ Exit code: 0 if a record matched, 1 if none did, 2 if the scan couldn't finish.`
 
 /** Adds the command to the program. */
 export function register(program: Command): void {
-  const command = untilOption(filterOptions(segmentOptions(program.command('scan'))))
+  const command = untilOption(filterOptions(segmentOptions(clusterOption(program.command('scan')))))
     .argument(
       '[files...]',
-      'segment files (also gzip, zstd), folders, kafka:// or iggy:// addresses; default: standard input',
+      'segment files (also gzip, zstd), folders, CLUSTER/TOPIC, kafka:// or iggy:// addresses; default: standard input',
     )
     .summary('print the matches with their offsets, and exact counts')
     .description(

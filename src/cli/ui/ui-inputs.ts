@@ -1,0 +1,41 @@
+/** Finds the brokers that `winnow ui` or `winnow mcp` serves. */
+import { asRefusal, refuse } from '../../core/error-codes.js';
+import { openRemoteLog } from '../../open-remote-log.js';
+import { STANDARD_OUTPUT } from '../command-output.js';
+import { type BrokerArgument, brokerOf, wholeCluster } from '../input/broker-argument.js';
+import type { ClusterArguments } from '../input/cluster-option.js';
+import { namedClusters } from '../input/named-clusters.js';
+
+/** Tells brokers from files. Addresses of the same broker get the same name. */
+export function sortInputs(
+  inputs: readonly string[],
+  options: ClusterArguments,
+): { brokers: BrokerArgument[]; files: string[] } {
+  const read = inputs.map((input) => brokerOf(input, options));
+  const unnamed = read.filter((one) => one !== undefined).filter(({ givenAs }) => givenAs !== 'name');
+  // Kafka comes first, so that the listener's stream has its usual name.
+  unnamed.sort((a, b) => Number(a.hasStreams) - Number(b.hasStreams));
+  const urls = [...new Set(unnamed.map(({ url }) => url))];
+  return {
+    brokers: read.flatMap((one, at) => (one ? brokerOf(inputs[at]!, options, urls.indexOf(one.url), inputs)! : [])),
+    files: inputs.filter((_, at) => read[at] === undefined),
+  };
+}
+
+/** Returns the user's clusters, and reports those whose entries are broken. Refuses if none is left. */
+export async function usableClusters(options: ClusterArguments, command: string): Promise<BrokerArgument[]> {
+  const { names, fault, file } = namedClusters(options);
+  if (fault !== undefined) refuse('invalid_request', fault);
+  const usable: BrokerArgument[] = [];
+  for (const name of names) {
+    try {
+      const cluster = wholeCluster(name, options);
+      // This reads the files that the entry names, and doesn't connect.
+      await openRemoteLog(name, cluster.brokers[name]!).close();
+      usable.push(cluster);
+    } catch (thrown) {
+      STANDARD_OUTPUT.error(`${command}: ${name} is left out. ${asRefusal(thrown).message}`);
+    }
+  }
+  return usable.length > 0 ? usable : refuse('invalid_request', `No cluster of ${file} can be used.`);
+}
