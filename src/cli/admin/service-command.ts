@@ -86,7 +86,8 @@ export async function withService(
       const refusal = error instanceof ServiceError ? error : error.cause;
       const lines =
         refusal instanceof ServiceError ? problemLines({ ...refusal.problem, detail: error.message }) : [error.message];
-      if (error.code === 'unauthenticated') lines[0] = unauthenticatedText(given, lines[0]!);
+      if (refusal instanceof ServiceError && error.code === 'unauthenticated')
+        lines[0] = unauthenticatedText(given, lines[0]!);
       if (/^(Unknown (path|query parameter)|\S+ is not a known member)/.test(error.message))
         lines.push('If --address is right, the service is older than this command. Upgrade it.');
       if (error.message.includes('the connection was refused'))

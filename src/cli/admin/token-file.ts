@@ -3,6 +3,7 @@ import { resolve } from 'node:path';
 import type { WinnowOptions } from '../../client/connection.js';
 import { WinnowError } from '../../client/errors.js';
 import { readSecretFile } from '../../config/secret-file.js';
+import { WALL_CLOCK } from '../../core/clock.js';
 import { refuse } from '../../core/error-codes.js';
 import { LoginFile } from '../login/login-file.js';
 
@@ -36,12 +37,16 @@ function loginOption(address: string): Pick<WinnowOptions, 'token'> {
   if (!file?.exists) return {};
   const current = async (): Promise<string> => {
     const { bearer, renewAtMs } = file.read();
-    return Date.now() < renewAtMs ? bearer : (await import('../login/renewal.js')).renewedToken(file);
+    return WALL_CLOCK.unixMs() < renewAtMs ? bearer : (await import('../login/renewal.js')).renewedToken(file);
   };
-  return { token: current };
+  const advise = (thrown: WinnowError): never => {
+    if (thrown.code === 'unauthenticated') thrown.message += ` Sign in again: ${file.command}`;
+    throw thrown;
+  };
+  return { token: () => current().catch(advise) };
 }
 
-/** Says what to do about the error `unauthenticated`, whose text is `message`. */
+/** Says what to do about a service's 401, whose text is `message`. */
 export function unauthenticatedText({ address, token, tokenFile }: TokenArguments, message: string): string {
   const file = LoginFile.of(address);
   if (token || tokenFile) {

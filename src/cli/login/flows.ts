@@ -4,6 +4,7 @@ import { createServer, type Server } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { setTimeout as pause } from 'node:timers/promises';
 import { WinnowError } from '../../client/errors.js';
+import { WALL_CLOCK } from '../../core/clock.js';
 import { portTrouble } from '../../core/port-trouble.js';
 import { failureOf } from '../../oidc/failure.js';
 import { redeemCode, redeemDeviceCode, requestCode, requestDeviceCode } from '../../oidc/public-client.js';
@@ -57,9 +58,9 @@ export async function signInWithDevice(setup: Setup, say: Say): Promise<Tokens> 
   const code = await requestDeviceCode(setup);
   say(`On any device, open this address, and enter or confirm the code ${code.user_code}:`);
   say(`\n  ${code.verification_uri_complete ?? code.verification_uri}\n`);
-  const untilMs = Date.now() + Math.min(code.expires_in * 1000, SIGN_IN_MS_MAX);
+  const untilMs = WALL_CLOCK.unixMs() + Math.min(code.expires_in * 1000, SIGN_IN_MS_MAX);
   let pauseS = code.interval ?? POLL_S;
-  while (Date.now() + pauseS * 1000 < untilMs) {
+  while (WALL_CLOCK.unixMs() + pauseS * 1000 < untilMs) {
     await pause(pauseS * 1000);
     try {
       return await redeemDeviceCode(setup, code);

@@ -11,6 +11,7 @@ import { dirname, join } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
 import { WinnowError } from '../../client/errors.js';
 import { isProtectedUrl } from '../../config/oidc-settings.js';
+import { WALL_CLOCK } from '../../core/clock.js';
 import { commandText } from '../../core/shell-word.js';
 import type { Setup } from '../../oidc/public-client.js';
 import { troubleText } from '../input/trouble.js';
@@ -57,17 +58,21 @@ export class LoginFile {
 
   /** Throws `unauthenticated` if the file is gone or unusable. */
   read(): Login {
+    const login = this.#parse();
+    if (login !== undefined) return login;
+    const why = this.exists ? `The login in ${this.path} can't be read.` : 'You have signed out.';
+    throw new WinnowError('unauthenticated', why);
+  }
+
+  #parse(): Login | undefined {
     try {
       const { version, address, ...login } = JSON.parse(readFileSync(this.path, 'utf8'));
       const isWhole = typeof login.bearer === 'string' && isProtectedUrl(login.setup.metadata.token_endpoint);
-      if (version === FORMAT_VERSION && address === this.address && isWhole) return login;
+      return version === FORMAT_VERSION && address === this.address && isWhole ? login : undefined;
     } catch {
       // The parser's message would quote a token.
+      return undefined;
     }
-    throw new WinnowError(
-      'unauthenticated',
-      this.exists ? `The login in ${this.path} can't be read.` : 'You have signed out.',
-    );
   }
 
   write(login: Login): void {
@@ -103,7 +108,7 @@ function tryLock(lock: string): boolean {
   } catch (thrown) {
     if ((thrown as NodeJS.ErrnoException).code !== 'EEXIST') throw thrown;
     const held = statSync(lock, { throwIfNoEntry: false });
-    if (held !== undefined && Math.abs(Date.now() - held.mtimeMs) > LOCK_MS_MAX) rmSync(lock, { force: true });
+    if (held !== undefined && Math.abs(WALL_CLOCK.unixMs() - held.mtimeMs) > LOCK_MS_MAX) rmSync(lock, { force: true });
     return false;
   }
 }

@@ -3,6 +3,7 @@
  * takes the second use of one for theft, and ends the session.
  */
 import { WinnowError } from '../../client/errors.js';
+import { WALL_CLOCK } from '../../core/clock.js';
 import { refreshTokens, renewalAgeMs, type Tokens } from '../../oidc/public-client.js';
 import type { Login, LoginFile } from './login-file.js';
 import { providerError } from './provider-error.js';
@@ -13,7 +14,7 @@ export async function renewedToken(file: LoginFile): Promise<string> {
     return await file.locked(() => renew(file));
   } catch (thrown) {
     const { bearer, endsAtMs } = file.read();
-    if (Date.now() < endsAtMs) return bearer;
+    if (WALL_CLOCK.unixMs() < endsAtMs) return bearer;
     if (thrown instanceof WinnowError) thrown.message = `Your login has expired. ${thrown.message}`;
     throw thrown;
   }
@@ -22,7 +23,7 @@ export async function renewedToken(file: LoginFile): Promise<string> {
 async function renew(file: LoginFile): Promise<string> {
   const login = file.read();
   const { setup, refresh, renewAtMs } = login;
-  if (Date.now() < renewAtMs) return login.bearer;
+  if (WALL_CLOCK.unixMs() < renewAtMs) return login.bearer;
   if (refresh === undefined) throw new WinnowError('unauthenticated', 'It has no refresh token.');
   const tokens = await refreshTokens(setup, refresh).catch((thrown) => {
     throw providerError(thrown, setup.issuer);
@@ -38,13 +39,16 @@ export function timesOf({
   bearer = '',
   lifeMs = claimedLifeMs(bearer),
 }: Tokens): Pick<Login, 'renewAtMs' | 'endsAtMs'> {
-  return { renewAtMs: Date.now() + renewalAgeMs(lifeMs), endsAtMs: Date.now() + lifeMs };
+  const nowMs = WALL_CLOCK.unixMs();
+  return { renewAtMs: nowMs + renewalAgeMs(lifeMs), endsAtMs: nowMs + lifeMs };
 }
 
 /** A provider may leave out `expires_in`, but the service takes only a JWT with `exp`. */
 function claimedLifeMs(jwt: string): number {
   try {
-    const { exp = 0, iat = Date.now() / 1000 } = JSON.parse(Buffer.from(jwt.split('.')[1]!, 'base64url').toString());
+    const { exp = 0, iat = WALL_CLOCK.unixMs() / 1000 } = JSON.parse(
+      Buffer.from(jwt.split('.')[1]!, 'base64url').toString(),
+    );
     return (exp - iat) * 1000;
   } catch {
     return 0;

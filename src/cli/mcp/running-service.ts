@@ -1,5 +1,5 @@
 /** Checks that a running service answers `winnow mcp`, and that its key limits what the assistant reads. */
-import { WinnowError } from '../../client/errors.js';
+import { ServiceError, WinnowError } from '../../client/errors.js';
 import type { Winnow } from '../../client/winnow.js';
 import { refuse } from '../../core/error-codes.js';
 import type { ServiceArguments } from '../admin/service-command.js';
@@ -18,16 +18,12 @@ export function runningService(given: ServiceArguments): ToolService {
       if (token) await checkKeyCounts(winnow);
     } catch (thrown) {
       if (!(thrown instanceof WinnowError)) throw thrown;
-      if (thrown.code === 'unauthenticated') refuse(thrown.code, unauthenticatedText(given, thrown.message));
+      if (thrown instanceof ServiceError && thrown.code === 'unauthenticated')
+        refuse(thrown.code, unauthenticatedText(given, thrown.message));
       refuse(thrown.retryable ? 'unavailable' : 'invalid_request', thrown.message);
     }
   };
-  const check = (winnow: Winnow): Promise<void> =>
-    checkKeyCounts(winnow).catch((thrown: WinnowError) => {
-      if (thrown.code === 'unauthenticated') refuse(thrown.code, unauthenticatedText(given, thrown.message));
-      throw thrown;
-    });
-  return { clientFor, visits: [visit], ...(token && { check }) };
+  return { clientFor, visits: [visit], ...(token && { check: checkKeyCounts }) };
 }
 
 /** A service that was started without its keys ignores ours, and would show the assistant everything. */

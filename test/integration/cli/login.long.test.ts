@@ -158,6 +158,30 @@ it("a search gives each record once across a token's expiry, under the person's 
     expect(auditLines()).toContainEqual(expect.objectContaining({ caller: 'analyst', topic: 'orders', outcome }));
 });
 
+it('grep --follow outlasts a token, and ends with advice after logout', async () => {
+  await logIn();
+  provider.tokenLifeS = 3;
+  expire();
+  const grep = start([
+    'grep',
+    'n == 599',
+    'data/shop/orders',
+    '--address',
+    address,
+    '--follow',
+    '--since',
+    '1970-01-01',
+  ]);
+  onTestFinished(() => void grep.child.kill());
+  await grep.printed(/("n":599)/);
+  const { bearer } = file.read();
+  await vi.waitUntil(() => file.read().bearer !== bearer, PATIENT);
+  await run('logout');
+  const { code, out, error } = await grep.ended;
+  expect({ code, error }).toMatchObject(failure('You have signed out. Sign in again: winnow login'));
+  expect(out).toBe(`${RECORDS[599]!.payload}\n`);
+});
+
 it('commands at once use a rotating refresh token once, also after one was killed', async () => {
   await logIn();
   const { refresh } = file.read();
@@ -194,7 +218,9 @@ it('a file of version 1 serves only its own address, and a damaged one is not qu
   expect(LoginFile.of('http://winnow.example')).toBeUndefined();
   for (const text of [readFileSync(own.path), '{"bearer":secret']) {
     writeFileSync(file.path, text);
-    await expect(storedToken()).rejects.toMatchObject({ message: `The login in ${file.path} can't be read.` });
+    await expect(storedToken()).rejects.toMatchObject({
+      message: `The login in ${file.path} can't be read. Sign in again: ${file.command}`,
+    });
   }
 });
 
