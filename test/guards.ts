@@ -61,6 +61,7 @@ const AGAINST_LOSS = [
   'client/abandoned-reads',
   'integration/client/scenarios/all-clients.long',
   'integration/client/under-fire.long',
+  'integration/cli/login.long',
 ];
 
 /** Nobody gets a record or a field that their ACLs or their view keep from them. */
