@@ -82,7 +82,7 @@ function NoSources(): VNode {
 }
 
 function SourceTopics({ source, sought }: { source: Source; sought: string }): VNode {
-  const { winnow } = useSession();
+  const { winnow, sources } = useSession();
   const topics = useLoad(() => listOf(winnow.topics(source, { offsets: false })), []);
   const [rows, setRows] = useState(ROWS_AT_ONCE);
   const nameOf = ({ stream, topic }: TopicEntry): string => (stream === source.name ? topic : `${stream}/${topic}`);
@@ -95,6 +95,7 @@ function SourceTopics({ source, sought }: { source: Source; sought: string }): V
           fitting.length === 0 ? (
             <p class="loading">
               {all.length === 0 ? 'It has no topic that you may read.' : `No topic has "${sought}" in its name.`}
+              {sources.length > 1 && ' You can choose another cluster at the top.'}
             </p>
           ) : (
             <table class="topics cards">

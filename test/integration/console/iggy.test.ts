@@ -23,6 +23,11 @@ it('tells two topics of one name apart, searches one, and gives the filter to a 
   await page.getByRole('link', { name: 'us shop/orders' }).click();
   await page.getByText('rice').first().waitFor();
   await page.getByText('in us shop on main').waitFor();
+  // The stream survives a visit to a cluster that lacks it.
+  await page.getByRole('combobox', { name: 'Cluster' }).selectOption({ label: 'shop' });
+  await page.getByRole('link', { name: 'Show the topics of shop' }).waitFor();
+  await page.getByRole('combobox', { name: 'Cluster' }).selectOption({ label: 'main' });
+  await page.getByText('in us shop on main').waitFor();
 
   await page.goto(`${page.url()}&${new URLSearchParams({ q: 'item == "corn"' })}`);
   await pressAdvanced(page, 'Give to a group');

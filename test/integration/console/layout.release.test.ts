@@ -111,7 +111,7 @@ it('notices many words, a flag and a dialog that scrolls, but nothing that is fo
 });
 
 it('lays out the topics and the sign-in', async () => {
-  const page = await stage.open('topics', {}, ON_PHONE);
+  const page = await stage.open('topics', { store: 'shop' }, ON_PHONE);
   await check(page, 'topics', /^60$/);
   const refusal = { status: 401, code: 'unauthenticated', title: 'Unauthenticated', detail: 'A key is needed.' };
   await page.route('**/v1/me', (route) => route.fulfill({ status: 401, json: refusal }));

@@ -144,3 +144,16 @@ it('lists the size, retention and compaction of topics', async () => {
     'kept-states compacted\t1\t0\t0 B\tno limit\t',
   ]);
 });
+
+it("takes a search from a store to a broker, and names a topic that the broker doesn't have", async () => {
+  broker.add('in-both', { partitions: 1 });
+  for (const [topic, shown] of [
+    ['in-both', 'There are no records here'],
+    ['only-stored', 'kafka has no topic "only-stored"'],
+  ] as const) {
+    stage.write(topic, [{ value: '{}' }]);
+    const page = await stage.search(topic);
+    await page.getByRole('combobox', { name: 'Cluster' }).selectOption({ label: 'kafka' });
+    await page.getByRole('heading', { name: shown }).waitFor();
+  }
+});
