@@ -53,7 +53,7 @@ Examples with topics:
   winnow grep -F cust-42 prod/orders --address https://winnow.example.com   # through a service
 
 Expressions and paths may also name record.key, record.time, record.topic, record.partition,
-record.offset and headers.NAME. --hash takes its secret from WINNOW_VIEWS_HASH_SECRET.
+record.offset, record.size and headers.NAME. --hash takes its secret from WINNOW_VIEWS_HASH_SECRET.
 
 Exit code: 0 if a record was selected, 1 if none was, 2 if a record, file, topic or partition couldn't
 be read, or if times out of order may hide a match.`;
