@@ -68,7 +68,7 @@ export class Registries<One extends Registry = Registry> {
     return refuse('invalid_request', `${names[0]} and ${other} have different schema registries. ${advice}`, { field });
   }
 
-  /** A caller with grants doesn't learn which names exist. */
+  /** A caller with grants can't tell a closed registry from a name that doesn't exist. */
   #checkName(name: string, rights: RegistryRights | undefined): void {
     const registry = this.#byUser.get(name);
     if (registry !== undefined && rights?.mayUseRegistry(registry) !== false) return;

@@ -1,3 +1,4 @@
+/** `[registries]`: which cluster gets which registry, and what is refused or warned of. */
 import { expect, it } from 'vitest';
 import { loadConfig, registryOf } from '../../src/config/load.js';
 import { sharedRegistryWarning } from '../../src/config/registries.js';

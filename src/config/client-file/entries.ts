@@ -13,7 +13,7 @@ const ADVICE: readonly (readonly [RegExp, string])[] = [
   [/^aws/, "Remove it, and set AWS_PROFILE to a profile in AWS's config file, with role_arn if you need a role"],
   [/^oauth\.(access\.token|client\.assertion)$/, 'Put it in a file, and name that with .location after this key'],
   [/refresh\.token|password\.grant|assertion|unsecure/, 'Log in with a client id and secret, or with a token file'],
-  [/^apicurio\./, 'Remove it, and name the registry in [registries] or with --registry'],
+  [/^apicurio\./, 'Remove it, and name the registry in [registries] or with --schema-registry'],
   [/(basic|bearer)\.auth\./, 'It needs schema.registry.url, and a credentials.source that uses it'],
 ];
 

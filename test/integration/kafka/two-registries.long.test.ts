@@ -4,9 +4,10 @@
  */
 import { createHash } from 'node:crypto';
 import kafkajs from 'kafkajs';
-import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest';
+import { afterAll, beforeAll, expect, it, onTestFinished, vi } from 'vitest';
 import { cel, Winnow } from '../../../src/client/client.js';
 import { newCatalog } from '../../support/catalog/catalog.js';
+import { winnow as command } from '../../support/command.js';
 import { ask, framesOfText, serviceWith, stopServices, type TestService } from '../../support/http-service.js';
 import { type KafkaBroker, startKafkaBroker } from '../../support/kafka/kafka-broker.js';
 import { kafkaBatch } from '../../support/kafka/kafka-writer.js';
@@ -92,8 +93,10 @@ beforeAll(async () => {
     WINNOW_KAFKA_BROKER: 'dev',
   };
   service = await serviceWith(settings, { catalog });
+  for (const [name, value] of Object.entries({ ...settings, WINNOW_TOKEN: 'all' })) vi.stubEnv(name, value);
 }, 300_000);
 afterAll(async () => {
+  vi.unstubAllEnvs();
   await stopServices();
   await Promise.all([removeCatalog(), devBroker.stop(), registries.prod.stop(), registries.dev.stop()]);
 });
@@ -154,6 +157,21 @@ it('reads stored files with the registry of their store, and sent bytes with the
     expect(await scan({ ...sent, registry })).toMatchObject({ offsets: [offset] });
   for (const place of [placeOf('dev'), { ...sent, segments: stored }])
     expect(await scan({ ...place, registry: 'prod' })).toMatchObject({ code: 'invalid_request', field: '/registry' });
+});
+
+it.each([['grep'], ['scan', '--where']])('%s reads two clusters, each with its own schemas', async (...words) => {
+  const { out } = await command([...words, FILTER.filter_text, `prod/${TOPIC}`, `dev/${TOPIC}`, '--json']);
+  expect(framesOfText(out).map(({ offset }) => offset)).toEqual([0, 1]);
+  expect(out.match(/"payer":"\w+"/g)).toEqual(['"payer":"ann"', '"payer":"ann"']);
+});
+
+it('runs a saved filter that lists ids only with the registry that it was saved for', async () => {
+  const options = ['--schema-ref', '1', '--schema-registry', 'dev', '--address', service.address, '--json'];
+  const saved = await command(['filter', 'register', 'of-dev', '--where', FILTER.filter_text, ...options]);
+  expect(saved).toMatchObject({ code: 0, error: '' });
+  const filters = [{ id: 'f', revision: { filter_id: JSON.parse(saved.out).id, revision: 1 } }];
+  expect(await scan({ ...placeOf('dev'), filters })).toMatchObject({ offsets: [1] });
+  expect(await scan({ ...placeOf('prod'), filters })).toMatchObject({ code: 'conflict' });
 });
 
 it('shares neither a miss nor a token between registries', async () => {
