@@ -2,6 +2,7 @@
 import { describe, expect, it, vi } from 'vitest';
 import { cel } from '../../../src/client/client.js';
 import { PROCESS_CLOCK } from '../../../src/core/clock.js';
+import { RESULTS_STILL_MS } from '../../../src/core/limits/fetch-filter-limits.js';
 import { everyFifth, fill, FillingStage, isForBacklog, readToEnd } from './filling-stage.js';
 
 const stage = new FillingStage();
@@ -20,6 +21,11 @@ describe('readers that are behind', () => {
   it('have each batch fetched and filtered about once, although their results are four times their memory', async () => {
     // Results that have waited for 2 s make way for new ones, and on a slow machine these readers could take that long.
     vi.spyOn(PROCESS_CLOCK, 'nowMs').mockReturnValue(PROCESS_CLOCK.nowMs());
+    // So do results of which none is taken for a while, and a timer measures that.
+    const startTimer = setTimeout;
+    vi.spyOn(globalThis, 'setTimeout').mockImplementation((run, ms, ...given) =>
+      startTimer(run, ms === RESULTS_STILL_MS ? 10_000 : ms, ...given),
+    );
     const [base, starts] = [stage.base(2), {} as Record<string, number>];
     fill(base, 25);
     for (let at = 0; at < 8; at++) starts[await base.view(`${at}`, cel`kind in ["e", ${`${at}`}]`)] = 0;
