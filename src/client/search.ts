@@ -27,8 +27,8 @@ export type SearchSummary = Omit<SearchFrame<'end'>, 'frame' | 'stop'> & {
 };
 
 type Log = 'source' | 'topics' | 'store' | 'broker' | 'isolation' | 'partitions';
-type Range = 'order' | 'offsets' | 'read_to_end' | 'follow' | 'latest' | 'limit' | 'continuation';
-type Result = 'select' | 'count_by' | 'every_ms' | 'count_each' | 'histogram' | 'max_value_bytes' | 'raw';
+type Range = 'invert' | 'order' | 'offsets' | 'read_to_end' | 'follow' | 'latest' | 'limit' | 'continuation';
+type Result = 'select' | 'count_by' | 'every_ms' | 'count_each' | 'histogram' | 'max_value_bytes' | 'raw' | 'pad_times';
 type Budgets = 'max_examined' | 'max_examined_bytes' | 'deadline_ms';
 
 /** With a budget, the search is a single request. Values are cut only if you set `max_value_bytes`. */
