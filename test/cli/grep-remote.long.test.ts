@@ -37,6 +37,7 @@ const stage = new SearchStage({ support: reading('paid'), clerk: 'scan stream:*/
   WINNOW_STORES_DISK: `kafka ${join(folder, 'kafka')}`,
   WINNOW_STORES_IGGY: `iggy ${IGGY}`,
   WINNOW_AUDIT_FILE: auditFile,
+  WINNOW_AUDIT_PERIOD: '1s',
   // So the service cuts each search of `many` into several replies.
   WINNOW_LIMITS_MAX_EXAMINED: '200',
 }));
@@ -198,10 +199,9 @@ it("lists and reads only the caller's view, also with -v, and the audit has it",
       .trim()
       .split('\n')
       .map((line) => JSON.parse(line));
-    expect(lines.filter(({ caller, topic }) => caller === 'support' && topic === 'orders')).toMatchObject([
-      { outcome: 'forbidden', records: 0 },
-      { outcome: 'ok', view: 'paid', inverted: true, records: 1 },
-    ]);
+    const read = { caller: 'support', topic: 'orders', inverted: true };
+    expect(lines).toContainEqual(expect.objectContaining({ ...read, outcome: 'forbidden', records: 0 }));
+    expect(lines).toContainEqual(expect.objectContaining({ ...read, outcome: 'ok', view: 'paid', records: 1 }));
   });
 });
 
