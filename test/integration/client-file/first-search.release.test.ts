@@ -5,6 +5,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { winnow } from '../../support/command.js';
+import { KAFKA_PASSWORD, KAFKA_USER } from '../../support/kafka/kafka-broker-security.js';
 import { writeKafkaTools } from '../../support/kafka/kafka-broker-tools.js';
 import { Scene, type Topic } from '../listener/scene.js';
 
@@ -65,7 +66,9 @@ it.each(['JKS', 'PKCS12'])(
 );
 
 it("searches with kcat's file", async () => {
-  save('kcat.conf', `ssl.ca.location=${scene.broker.secure!.ca}`, 'sasl.username=me', `sasl.password=${PASSWORD}`);
+  // An older librdkafka can't log in to Kafka 4 with SCRAM.
+  const login = ['sasl.mechanism=PLAIN', `sasl.username=${KAFKA_USER}`, `sasl.password=${KAFKA_PASSWORD}`];
+  save('kcat.conf', `ssl.ca.location=${scene.broker.secure!.ca}`, ...login);
   expect(run('kcat -F kcat.conf -L -m 30')).toContain(topic.name);
   await expectFound('kcat.conf');
 });
