@@ -14,6 +14,8 @@ const LOGIN = 'USER:PASSWORD@';
 
 export function publicBrokerUrl(settings: RemoteSettings): string {
   const [url, ...own] = hasStreams(settings) ? iggyParts(settings) : kafkaParts(settings);
+  for (const { advertised, reached } of hasStreams(settings) ? [] : (settings.connectTo ?? []))
+    own.push(`connect_to=${addressText(advertised)}=${addressText(reached)}`);
   return withOptions(url, own, settings.tls);
 }
 

@@ -6,6 +6,7 @@ import { pipeline } from 'node:stream';
 import { createServer as createTlsServer } from 'node:tls';
 import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest';
 import { type BrokerSettings, readBrokerUrl } from '../../src/config/broker-url.js';
+import { publicBrokerUrl } from '../../src/config/public-url.js';
 import { Cluster } from '../../src/kafka/client/cluster.js';
 import { OUTLINE } from '../../src/kafka/client/questions.js';
 import { newCatalog } from '../support/catalog/catalog.js';
@@ -60,6 +61,11 @@ it('searches all brokers, under the given client id', async () => {
   const ended = await winnow(['grep', '-c', 'a == 1', `${url}/orders?${option}&client_id=me,ws_az=eu-1a`]);
   expect(ended).toMatchObject({ code: 0, out: '2\n' });
   expect([...ids]).toEqual(['me,ws_az=eu-1a']);
+});
+
+it('keeps the pairs in the address that the console offers', () => {
+  const settings = readBrokerUrl(`${url}?${option}`) as BrokerSettings;
+  expect(readBrokerUrl(publicBrokerUrl(settings))).toEqual(settings);
 });
 
 it("leads the listener's clients to all brokers", async () => {

@@ -61,6 +61,8 @@ export async function runUi(names: readonly string[], options: UiArguments): Pro
       const moved = isPortChosen || service.kafkaAddress === LISTEN ? '' : `${PORT_TAKEN} `;
       say(`While this runs, Kafka clients read views at ${service.kafkaAddress}. ${moved}Views are kept in ${catalog}`);
       say(`To serve them for good: ${wanted.serve} --catalog ${shellWord(catalog)}`);
+      if (wanted.brokers.find(({ hasStreams }) => !hasStreams)?.givenAs === 'name')
+        say('That serves all your named clusters. For this one alone, copy its entries into another file.');
     }
     if (process.stderr.isTTY) say('Press Ctrl-C to stop.');
     if (options.open)
