@@ -9,6 +9,7 @@ import { once } from 'node:events';
 import { type AddressInfo, createServer, type Server } from 'node:net';
 import type { FastifyInstance } from 'fastify';
 import type { Config } from '../config/load.js';
+import { listenOn } from '../core/dual-stack.js';
 import type { Logger } from './log.js';
 
 /** The errors for an address that this machine doesn't have, such as ::1 when IPv6 is switched off. */
@@ -29,7 +30,7 @@ export class HttpListener {
   async open({ host, port }: Config['http']): Promise<string> {
     const found = host === 'localhost' ? await dns.lookup(host, { all: true }) : [{ address: host }];
     const [first, ...others] = new Set(found.map(({ address }) => address));
-    const url = await this.app.listen({ host: first!, port });
+    const url = await listenOn(first!, (address) => this.app.listen({ host: address, port }));
     for (const other of others) await this.openOther(other);
     return url;
   }

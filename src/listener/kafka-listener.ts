@@ -9,6 +9,7 @@ import { followLoginsFile, type LoginTable } from '../config/logins-file.js';
 import type { Renewals } from '../config/renewals.js';
 import { BROKER_REPLY_BYTES_MAX } from '../core/limits/broker-limits.js';
 import type { Clock } from '../core/clock.js';
+import { clientAddress } from '../core/dual-stack.js';
 import { portTrouble } from '../core/port-trouble.js';
 import { RecentlyUsed } from '../core/recently-used.js';
 import type { CatalogGrace } from '../run/groups/catalog-grace.js';
@@ -196,7 +197,7 @@ export class KafkaListener {
   private accept(socket: Socket, findRoute: FindRoute): void {
     const { users, settings, arrivals } = this.context;
     arrivals.note();
-    const address = socket.remoteAddress ?? '';
+    const address = clientAddress(socket);
     const isFull = this.connections >= settings.connections_max;
     const refusal = isFull ? 'kafka.connections_max is reached' : users.assign(socket, { caller: null, address });
     if (refusal !== undefined) {

@@ -10,6 +10,7 @@ import { once } from 'node:events';
 import { type AddressInfo, createServer, type Server, type Socket } from 'node:net';
 import type { ListenerSettings } from '../config/listener-settings.js';
 import type { ServerNames } from '../config/server-names.js';
+import { listenOn } from '../core/dual-stack.js';
 import { isLoopback } from '../core/loopback.js';
 import { BROKER_PORTS_MAX } from './limits.js';
 import { ConnectionFault } from './connection-fault.js';
@@ -139,7 +140,7 @@ export class Ports {
     const server = createServer((socket) => this.events.onConnection(socket, findRoute));
     // Consumers connect all at once after a restart, and one that finds the queue full tries again only after a second.
     const { listen, connections_max: backlog } = this.settings;
-    await once(server.listen({ port, host: listen.host, backlog }), 'listening');
+    await listenOn(listen.host, (host) => once(server.listen({ port, host, backlog }), 'listening'));
     // A failed accept, for lack of file descriptors for example, costs one connection, which the client retries.
     server.on('error', () => {});
     const address = server.address() as AddressInfo;

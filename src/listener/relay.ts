@@ -15,6 +15,7 @@ import { addressText } from '../config/broker-url.js';
 import type { ListenerSettings } from '../config/listener-settings.js';
 import type { LoginTable } from '../config/logins-file.js';
 import type { Clock } from '../core/clock.js';
+import { clientAddress } from '../core/dual-stack.js';
 import { BROKER_CONNECT_MS_MAX } from '../core/limits/broker-limits.js';
 import { LOGIN_APIS } from '../kafka/protocol/apis.js';
 import { METADATA, SASL_AUTHENTICATE, SASL_LIFE_FROM } from '../kafka/protocol/messages.js';
@@ -142,7 +143,7 @@ export class Relay {
     this.context = context;
     this.route = route;
     this.rights = new Rights(context.clock);
-    this.address = socket.remoteAddress ?? '';
+    this.address = clientAddress(socket);
     this.subject = subject;
     this.identity = new ClientIdentity(this.address, subject);
     this.audit = context.audit && new ConnectionAudit(context.audit, context.settings.stream, this.identity);

@@ -11,6 +11,7 @@ import { type Audit, NAME_LENGTH_MAX } from '../../audit/audit.js';
 import type { Read, Reader } from '../../audit/read.js';
 import type { KafkaTopics } from '../../catalog/views/views.js';
 import type { Caller } from '../../core/access/caller.js';
+import { clientAddress } from '../../core/dual-stack.js';
 import { STORE_PATH_BYTES_MAX } from '../../core/limits/limits.js';
 import type { RemoteView } from '../../run/logs/logs.js';
 import type { PagePolicy } from '../../wire/policy.js';
@@ -54,7 +55,7 @@ export class RequestAudit {
       caller: null,
       login: headers.authorization === undefined ? 'none' : 'unknown',
       // A socket forgets its address when it closes.
-      address: socket.remoteAddress ?? '',
+      address: clientAddress(socket),
       forwarded_for: lastHops(headers['x-forwarded-for']?.toString()),
     };
   }

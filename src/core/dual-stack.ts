@@ -1,0 +1,16 @@
+/** Lets a server listen on `::` on any machine, and makes its IPv4 clients look as they do on `0.0.0.0`. */
+
+/** Calls `listen` with `host`. If that is `::` and the kernel has no IPv6, it calls it again with `0.0.0.0`. */
+export async function listenOn<Result>(host: string, listen: (host: string) => Promise<Result>): Promise<Result> {
+  try {
+    return await listen(host);
+  } catch (thrown) {
+    if (host !== '::' || (thrown as { code?: string }).code !== 'EAFNOSUPPORT') throw thrown;
+    return listen('0.0.0.0');
+  }
+}
+
+/** Returns 10.0.0.1 also where the socket says ::ffff:10.0.0.1. It is empty if the client is gone. */
+export function clientAddress({ remoteAddress = '' }: { readonly remoteAddress?: string | undefined }): string {
+  return remoteAddress.replace(/^::ffff:(?=\d+\.)/, '');
+}
