@@ -5,12 +5,13 @@ import { GLUE_DOWNLOADS } from '../integration/glue/programs.js';
 import { PLATFORMATIC_FOLDER } from '../support/consumers/libraries.js';
 import { testSuite } from '../support/fuzz-mode.js';
 import { IGGY_CLIENTS, IGGY_LIBRARY } from '../support/iggy/makers-client.js';
-import { cacheFolder, findOnPath, HELM_VERSION } from '../support/installed.js';
+import { findOnPath } from '../support/installed.js';
 import { KAFKA_TOOLS } from '../support/kafka/kafka-broker-tools.js';
 import { fetchKafkaCommand, KAFKA_VERSION, kafkaFolder, testedKafkaVersions } from '../support/kafka/kafka-broker.js';
 import { NEWEST_NODES, nodeDownload, RELEASE_NODES } from './nodes.js';
 import { type Download, pipDownload } from './download.js';
 import { DUCKDB } from './duckdb.js';
+import { HELM, KUBERNETES } from './kubernetes.js';
 import { PYTHON_TOOLS } from './python-tools.js';
 
 export function downloads(): Download[] {
@@ -39,15 +40,7 @@ export function downloads(): Download[] {
       ],
     },
     ...(testSuite === 'release' ? RELEASE_NODES : NEWEST_NODES).map(nodeDownload),
-    ...(testSuite === 'release' ? [KAFKA_TOOLS, DUCKDB, INSTALLS.iam.download!, ...GLUE_DOWNLOADS] : []),
-    ...(findOnPath('helm') === undefined ? [helmDownload()] : []),
+    ...(testSuite === 'release' ? [KAFKA_TOOLS, DUCKDB, KUBERNETES, INSTALLS.iam.download!, ...GLUE_DOWNLOADS] : []),
+    ...(findOnPath('helm') === undefined ? [HELM] : []),
   ];
-}
-
-/** Debian has no package of Helm, but conda-forge has. */
-function helmDownload(): Download {
-  const folder = cacheFolder(`helm-${HELM_VERSION}`);
-  const create = ['micromamba', 'create', '--yes', '--quiet', '--override-channels', '--channel', 'conda-forge'];
-  const commands = [[...create, '--prefix', folder, `kubernetes-helm=${HELM_VERSION}`]];
-  return { what: `Helm ${HELM_VERSION}`, tool: 'micromamba', folder, commands };
 }

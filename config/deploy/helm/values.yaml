@@ -69,10 +69,24 @@ serviceMonitor:
   # The `name` and `key` of a Secret that holds an API key with the grant `admin`.
   apiKeySecret: {}
 
-# For certificates, tokens, schemas and stores.
+# The replicas' identity, for a cloud's role. Without `create` or `name`, they use the namespace's default account.
+# HAProxy always does.
+serviceAccount:
+  create: false
+  # With `create`, empty takes the name of the other objects. Without, this names an account of yours.
+  name: ''
+  annotations: {}
+
+# The replicas' `env`, such as [{name: AWS_REGION, value: eu-west-1}]. WINNOW_SECTION_KEY gives a setting.
+extraEnv: []
+# Their `envFrom`, such as [{secretRef: {name: proxy}}]. The chart's checks can't see settings in these.
+extraEnvFrom: []
+
+# For certificates, client files, tokens, schemas and stores. Without a volume, only /var/lib/winnow is writable.
 extraVolumes: []
 extraVolumeMounts: []
 
+podLabels: {}
 podAnnotations: {}
 # Any user but root will do. On OpenShift, set the three ids to null.
 podSecurityContext:

@@ -8,18 +8,42 @@ import { DEPLOY, Host, PAGE_BLOCKS, run } from './host.js';
 export type Manifest = ReturnType<typeof JSON.parse>;
 
 export const CHART = join(DEPLOY, 'helm');
+const PAGE_VALUES = PAGE_BLOCKS.find(({ file }) => file === 'winnow-values.yaml')!.text;
 export const TLS_VALUES = parse(PAGE_BLOCKS.find(({ file }) => file === 'tls-values.yaml')!.text);
+export const CLOUD_VALUES = parse(PAGE_BLOCKS.find(({ file }) => file === 'cloud-values.yaml')!.text);
+export const SQLITE_VALUES = {
+  replicas: 1,
+  secrets: { existingKeys: ['continuation_keys', 'auth_keys'] },
+  settings: { catalog: { file: '/var/lib/winnow/catalog.db' } },
+  extraVolumes: [{ name: 'data', persistentVolumeClaim: { claimName: 'winnow' } }],
+  extraVolumeMounts: [{ name: 'data', mountPath: '/var/lib/winnow' }],
+};
 
 /** Runs Helm with the page's values, and `changes` over them. */
-export function helm(command: readonly string[], changes: object = {}, chart = CHART): Promise<string> {
+export function helm(
+  command: readonly string[],
+  changes: object = {},
+  chart = CHART,
+  page = PAGE_VALUES,
+): Promise<string> {
   const host = new Host();
-  host.write('page.yaml', PAGE_BLOCKS.find(({ file }) => file === 'winnow-values.yaml')!.text);
+  host.write('page.yaml', page);
   host.write('changes.yaml', JSON.stringify(changes));
-  return run([helmProgram(), ...command, chart, '-f', 'page.yaml', '-f', 'changes.yaml'], { cwd: host.root });
+  // Helm must not find the user's own cluster.
+  const env = { HOME: host.root, PATH: process.env['PATH'] };
+  return run([helmProgram(), ...command, chart, '-f', 'page.yaml', '-f', 'changes.yaml'], { cwd: host.root, env });
 }
 
 export async function render(changes?: object, release = 'winnow'): Promise<Manifest[]> {
-  const text = await helm(['template', release, '--namespace', 'logs'], changes);
+  return objectsIn(await helm(['template', release, '--namespace', 'logs'], changes));
+}
+
+/** Renders `values` without those of the page. */
+export async function renderAlone(values: object): Promise<Manifest[]> {
+  return objectsIn(await helm(['template', 'winnow'], values, CHART, ''));
+}
+
+function objectsIn(text: string): Manifest[] {
   return parseAllDocuments(text).map((document) => document.toJS());
 }
 

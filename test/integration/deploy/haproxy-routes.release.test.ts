@@ -5,7 +5,7 @@
 import { once } from 'node:events';
 import { readFileSync } from 'node:fs';
 import { createServer as createHttpServer } from 'node:http';
-import { connect, createServer, type Server, type Socket } from 'node:net';
+import { connect, createServer, isIPv6, type Server, type Socket } from 'node:net';
 import { connect as connectTls, createServer as createTlsServer } from 'node:tls';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { makeIdentity } from '../../support/certificates.js';
@@ -38,14 +38,17 @@ async function chartConfig(changes: object): Promise<string> {
     .filter(({ kind, spec }) => kind === 'Service' && 'statefulset.kubernetes.io/pod-name' in spec.selector)
     .reduce(
       (text: string, { metadata }: Manifest, at) => text.replaceAll(` ${metadata.name}`, ` 127.0.0.${2 + at}`),
-      config.replaceAll('0.0.0.0', '127.0.0.1'),
+      config,
     );
 }
 
-async function startChart(values: Manifest, { http, listener }: Ports): Promise<[Haproxy, number]> {
+async function startChart(values: Manifest, { http, listener }: Ports, podIp: string): Promise<[Haproxy, number]> {
   const config = await chartConfig({ ...values, replicas: 3, listener: { ...values.listener, port: listener } });
-  const haproxy = await startHaproxy(config.replaceAll(/\b7373\b/g, String(http)), {}, listener);
-  expect(await statusOf(`http://127.0.0.1:${http}/livez`)).toBe(200);
+  const haproxy = await startHaproxy(config.replaceAll(/\b7373\b/g, String(http)), { POD_IP: podIp }, listener);
+  expect(await statusOf(`http://${isIPv6(podIp) ? `[${podIp}]` : podIp}:${http}/livez`)).toBe(200);
+  const socket = connect(listener, podIp);
+  await once(socket, 'connect');
+  socket.destroy();
   return [haproxy, listener];
 }
 
@@ -70,9 +73,13 @@ const WAYS: Way[] = [
   {
     name: 'the chart with brokerPorts',
     hasNames: false,
-    start: (ports) => startChart({ listener: { brokerPorts: { ...ports.all.slice(1) } } }, ports),
+    start: (ports) => startChart({ listener: { brokerPorts: { ...ports.all.slice(1) } } }, ports, '127.0.0.9'),
   },
-  { name: 'the chart with serverNames', hasNames: true, start: (ports) => startChart(TLS_VALUES, ports) },
+  {
+    name: 'the chart with serverNames, in a pod with IPv6',
+    hasNames: true,
+    start: (ports) => startChart(TLS_VALUES, ports, '::1'),
+  },
 ];
 
 /** Starts the mocks. Each is ready while the returned set has its number. */
@@ -153,5 +160,5 @@ it.each(['ports.cfg', 'server-names.cfg'])('HAProxy accepts %s as it is shipped'
 });
 
 it.each([0, 1, 2, 8])("HAProxy accepts the chart's configuration for %i replicas", async (replicas) => {
-  await expect(checkConfig(await chartConfig({ replicas }))).resolves.toBeDefined();
+  await expect(checkConfig(await chartConfig({ replicas }), { POD_IP: '::1' })).resolves.toBeDefined();
 });

@@ -2,7 +2,7 @@
  * The Helm chart, with the values of docs/operating/kubernetes.md. No cluster runs: a pod is a process with its files and
  * variables.
  */
-import { cpSync, readFileSync, symlinkSync } from 'node:fs';
+import { cpSync, readFileSync } from 'node:fs';
 import { stringify } from 'smol-toml';
 import { expect, it, onTestFinished } from 'vitest';
 import { parse } from 'yaml';
@@ -15,13 +15,24 @@ import { makeIdentity } from '../../support/certificates.js';
 import { helmProgram } from '../../support/installed.js';
 import { freePorts } from '../../support/free-ports.js';
 import { TEST_SETTINGS } from '../../support/test-settings.js';
-import { CHART, find, helm, type Manifest, render, TLS_VALUES, withNames } from './chart.js';
+import {
+  CHART,
+  CLOUD_VALUES,
+  find,
+  helm,
+  type Manifest,
+  render,
+  SQLITE_VALUES,
+  TLS_VALUES,
+  withNames,
+} from './chart.js';
 import { Host, run, serve, statusOf, type Variables } from './host.js';
+import { mountPod, podOf } from './pod.js';
 
 const NAMES = TLS_VALUES.listener.serverNames;
 const HAPROXY = { haproxy: { enabled: true } };
 const NO_SECRETS = { existing: '', existingKeys: [] };
-/** The chart refuses these in `settings`. */
+/** The chart checks these in `settings`. */
 const OWN_SETTINGS = /^(http\.(host|port)|kafka\.(listen|ports|server_names|advertised_host)|catalog\.file)$/;
 
 /** Only `helm install` prints the notes, and it may call a cluster. So a copy of the chart renders them as an object. */
@@ -30,63 +41,6 @@ async function notesOf(changes: object): Promise<string> {
   cpSync(CHART, copy.root, { recursive: true });
   copy.write('templates/notes.yaml', 'notes: {{ include (print .Template.BasePath "/NOTES.txt") . | quote }}');
   return parse(await helm(['template', 'winnow', '--show-only', 'templates/notes.yaml'], changes, copy.root)).notes;
-}
-
-function podOf(objects: Manifest[]): Manifest {
-  return find(objects, 'Deployment').spec.template;
-}
-
-/** Returns the files of a volume. `own` holds the keys of the user's own Secret. */
-function filesOf({ configMap, projected }: Manifest, objects: Manifest[], own: Variables): [string, string][] {
-  if (configMap !== undefined) return Object.entries(find(objects, 'ConfigMap', configMap.name).data);
-  return (projected?.sources ?? []).flatMap(({ secret: { name, items } }: Manifest) =>
-    items === undefined
-      ? Object.entries<string>(find(objects, 'Secret', name).data).map(([key, value]) => [key, atob(value)])
-      : items.map(({ key, path }: Manifest) => [path, own[key]]),
-  );
-}
-
-/** Mounts the pod's volumes as the kubelet does, with each file a link through `..data`. Returns the pod's variables. */
-function mountPod(host: Host, objects: Manifest[], own: Variables): Variables {
-  const { containers, volumes } = podOf(objects).spec;
-  const [{ volumeMounts, env, resources }] = containers;
-  for (const { name, mountPath } of volumeMounts) {
-    const volume = volumes.find((one: Manifest) => one.name === name);
-    const files = filesOf(volume, objects, own);
-    for (const [file, text] of files) {
-      host.write(`${mountPath}/..2026_01_01/${file}`, text, 0o440);
-      symlinkSync(`..data/${file}`, host.path(`${mountPath}/${file}`));
-    }
-    if (files.length > 0) symlinkSync('..2026_01_01', host.path(`${mountPath}/..data`));
-  }
-  const valueOf = ({ value, valueFrom }: Manifest): string => {
-    if (value !== undefined) return host.local(value);
-    const { name, key } = valueFrom.secretKeyRef ?? {};
-    if (name !== undefined) return atob(find(objects, 'Secret', name).data[key]);
-    expect(valueFrom.resourceFieldRef).toEqual({ resource: 'requests.cpu', divisor: '1' });
-    return String(resources.requests.cpu);
-  };
-  return Object.fromEntries([
-    ...objects.filter(({ kind }) => kind === 'Service').flatMap(injectedFor),
-    ...env.map((variable: Manifest) => [variable.name, valueOf(variable)]),
-  ]);
-}
-
-/** Returns the variables that Kubernetes gives every pod in the namespace of this Service. */
-function injectedFor({ metadata, spec: { ports } }: Manifest): string[][] {
-  const ip = '127.0.0.1';
-  return [
-    ['SERVICE_HOST', ip],
-    ['SERVICE_PORT', ports[0].port],
-    ['PORT', `tcp://${ip}:${ports[0].port}`],
-    ...ports.flatMap(({ name, port }: Manifest) => [
-      [`SERVICE_PORT_${name}`, port],
-      [`PORT_${port}_TCP`, `tcp://${ip}:${port}`],
-      [`PORT_${port}_TCP_PROTO`, 'tcp'],
-      [`PORT_${port}_TCP_PORT`, port],
-      [`PORT_${port}_TCP_ADDR`, ip],
-    ]),
-  ].map(([name, value]) => [`${metadata.name}_${name}`.toUpperCase().replaceAll('-', '_'), String(value)]);
 }
 
 it("passes helm lint, and has the package's version", async () => {
@@ -115,7 +69,7 @@ it('renders settings and secrets that start replicas over PostgreSQL, which answ
   const [container] = podOf(objects).spec.containers;
 
   const effective = await run(['winnow', 'config', 'check'], host.withWinnow(variables));
-  for (const text of ['"0.0.0.0:9192"', '"winnow-kafka.logs.svc"', '"2=9195"', 'workers = 2'])
+  for (const text of ['"[::]:9192"', '"winnow-kafka.logs.svc"', '"2=9195"', 'workers = 2'])
     expect(effective).toContain(text);
 
   const loopback = { WINNOW_HTTP_HOST: '127.0.0.1', WINNOW_KAFKA_LISTEN: '127.0.0.1:0', WINNOW_KAFKA_PORTS: '' };
@@ -325,6 +279,42 @@ it("doesn't override pool.workers, and takes the user's volumes and annotations"
   ]);
 });
 
+it('gives the replicas an account, labels and variables, and HAProxy none of them', async () => {
+  const extraEnvFrom = [{ secretRef: { name: 'proxy' } }];
+  const podLabels = { 'azure.workload.identity/use': 'true' };
+  const [plain, objects] = await Promise.all([
+    render(HAPROXY),
+    render({ ...HAPROXY, ...CLOUD_VALUES, extraEnvFrom, podLabels }),
+  ]);
+  expect(JSON.stringify(plain)).not.toMatch(/"serviceAccount/i);
+  expect(find(objects, 'ServiceAccount').metadata.annotations).toEqual(CLOUD_VALUES.serviceAccount.annotations);
+  expect(find(objects, 'StatefulSet').spec.template).toMatchObject({
+    metadata: { labels: podLabels },
+    spec: {
+      serviceAccountName: 'winnow',
+      containers: [{ env: expect.arrayContaining(CLOUD_VALUES.extraEnv), envFrom: extraEnvFrom }],
+    },
+  });
+  expect(find(objects, 'Deployment', 'winnow-haproxy')).toEqual(find(plain, 'Deployment', 'winnow-haproxy'));
+  const named = await render({ serviceAccount: { name: 'mine' } });
+  expect([podOf(named).spec.serviceAccountName, find(named, 'ServiceAccount', 'mine')]).toEqual(['mine', undefined]);
+});
+
+it('counts a secret from a mounted file or a variable as given, and takes another address for HTTP', async () => {
+  const objects = await render({
+    secrets: NO_SECRETS,
+    settings: {
+      http: { host: '0.0.0.0', port: 8080 },
+      auth: { keys_file: '/vault/keys' },
+      continuation: { keys_file: '/vault/continuation' },
+      kafka: { broker: null, broker_file: '/vault/broker' },
+    },
+    extraEnv: [{ name: 'WINNOW_CATALOG_URL', valueFrom: { secretKeyRef: { name: 'db', key: 'uri' } } }],
+  });
+  expect(find(objects, 'ConfigMap').data['winnow.toml']).toContain('listen = "0.0.0.0:9192"');
+  expect(podOf(objects).spec.containers[0].ports[0]).toEqual({ name: 'http', containerPort: 8080 });
+});
+
 it('takes a list or map of secrets that has lost its last entry as empty', async () => {
   expect(await render({ secrets: { values: null } })).toEqual(await render({ secrets: { values: {} } }));
   const values = { catalog_url: 'postgres://db/winnow', auth_keys: 'key', continuation_keys: 'key' };
@@ -339,11 +329,13 @@ it('leaves the listener out if there is no broker', async () => {
   expect(find(objects, 'ConfigMap').data['winnow.toml']).not.toContain('listen');
 });
 
-it('leads the listener through HAProxy to a Service for each replica, and leaves the pods as they are', async () => {
+it('leads the listener through HAProxy to a Service for each replica, which serves before it counts as ready', async () => {
   const [plain, objects] = await Promise.all([render(), render({ ...HAPROXY, replicas: 3 })]);
   expect(JSON.stringify(plain)).not.toMatch(/haproxy|StatefulSet/i);
   const replicas = find(objects, 'StatefulSet').spec.template;
   const haproxy = find(objects, 'Deployment', 'winnow-haproxy').spec.template;
+  podOf(plain).spec.containers[0].readinessProbe.initialDelaySeconds = 15;
+  expect(find(objects, 'Service', 'winnow-0').spec.publishNotReadyAddresses).toBe(true);
   expect([replicas, find(objects, 'Deployment')]).toEqual([podOf(plain), undefined]);
 
   const names = ['winnow-0', 'winnow-1', 'winnow-2'];
@@ -415,6 +407,15 @@ it.each<[string, object]>([
   ['brokerPorts', { listener: { brokerPorts: [9193, 9194] } }],
   ['as a name alone', { listener: { advertisedHost: 'winnow.example:9192' } }],
   ["can't share a SQLite file", { settings: { catalog: { file: '/var/lib/winnow/catalog.db' } } }],
+  ["can't share a SQLite file", { ...SQLITE_VALUES, replicas: 2 }],
+  ['mount a persistent volume', { ...SQLITE_VALUES, extraVolumeMounts: [] }],
+  ['Set serviceAccount.create', { serviceAccount: { annotations: { role: 'reader' } } }],
+  ['from podLabels', { podLabels: { 'app.kubernetes.io/name': 'other' } }],
+  ['podLabels.use must be text', { podLabels: { use: true } }],
+  ['extraEnv.DEBUG must be text', { extraEnv: [{ name: 'DEBUG', value: 1 }] }],
+  ['Remove WINNOW_HTTP_PORT', { extraEnv: [{ name: 'WINNOW_HTTP_PORT', value: '80' }] }],
+  ['is also given in secrets', { extraEnv: [{ name: 'WINNOW_AUTH_KEYS_FILE', value: '/keys' }] }],
+  ['Remove settings.http.host', { settings: { http: { host: '127.0.0.1' } } }],
   ['Give the secret continuation_keys', { secrets: { existingKeys: ['catalog_url', 'auth_keys'] } }],
   ['Give the secret auth_keys', { secrets: { existingKeys: ['catalog_url', 'continuation_keys'] } }],
   ['Give the secret catalog_url', { secrets: { existingKeys: ['auth_keys', 'continuation_keys'] } }],

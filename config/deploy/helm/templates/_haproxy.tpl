@@ -16,7 +16,11 @@ app.kubernetes.io/instance: {{ .Release.Name | quote }}
 {{- toJson $names }}
 {{- end }}
 
-{{/* The text of haproxy.cfg. The files in config/deploy/haproxy/ explain its lines, and one test runs both. */}}
+{{/*
+The text of haproxy.cfg. The files in config/deploy/haproxy/ explain its lines, and one test runs both.
+
+It binds the pod's address, IPv4 or IPv6, because "::" fails on a node without IPv6. Loopback is for port forwarding.
+*/}}
 {{- define "winnow.haproxyConfig" -}}
 {{- $replicas := include "winnow.replicaNames" . | fromJsonArray }}
 {{- $count := len $replicas -}}
@@ -40,14 +44,15 @@ defaults
 frontend probes
     mode http
     no log
-    bind 0.0.0.0:7373
+    bind "${POD_IP}:7373"
     timeout client 10s
     monitor-uri /livez
 
 frontend kafka
     option tcplog
     {{- range include "winnow.listenerPorts" . | fromJsonArray }}
-    bind 0.0.0.0:{{ . }}
+    bind "${POD_IP}:{{ . }}"
+    bind 127.0.0.1:{{ . }}
     {{- end }}
     {{- with .Values.listener.serverNames }}
     tcp-request inspect-delay 10s

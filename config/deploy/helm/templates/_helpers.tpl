@@ -26,9 +26,10 @@ app.kubernetes.io/managed-by: {{ .Release.Service }}
 
 {{/*
 Splits the user's settings, and returns JSON: `plain` has the sections for the ConfigMap, and `secret` has the secret
-settings by SECTION_KEY. A test compares the two lists below with the settings that the service declares.
+settings by SECTION_KEY. A test compares the three lists below with the settings that the service declares.
 */}}
 {{- define "winnow.splitSettings" -}}
+{{- $tables := list "auth.clients" "auth.groups" }}
 {{- $secretSections := list "brokers" "registries" }}
 {{- $secretKeys := list
   "auth.jwt_key"
@@ -57,7 +58,7 @@ settings by SECTION_KEY. A test compares the two lists below with the settings t
       {{- $isPath := and (hasSuffix "_file" $key) (not (contains "://" (toString $value))) }}
       {{- $isSecret := or (has $name $secretKeys) (and (has $section $secretSections) (not $isPath)) }}
       {{- range ternary $value (list $value) (kindIs "slice" $value) }}
-        {{- if or (kindIs "map" .) (kindIs "slice" .) }}
+        {{- if or (and (kindIs "map" .) (not (has $name $tables))) (kindIs "slice" .) }}
           {{- fail (printf "settings.%s is nested too deeply. Give it one value, or a list of texts." $name) }}
         {{- else if and $isSecret (not (kindIs "string" .)) (not (kindIs "invalid" .)) }}
           {{- fail (printf "settings.%s must be text. Put it in quotes, or give it with --set-string." $name) }}
@@ -90,7 +91,7 @@ override. Those are written so that they mean in a secret's file what they would
   {{- if has $name (list "auth_keys" "continuation_keys") }}
     {{- $text = ternary (replace "," "\n" $text) $text (kindIs "string" $value) }}
   {{- else if regexMatch "^(kafka_|brokers_|registries_|schemas_registry_url)" $name }}
-    {{- $text = regexReplaceAll "([?&](?:ca|cert|key|token_file)=)([.\\w])" $text "${1}/etc/winnow/settings/${2}" }}
+    {{- $text = regexReplaceAll "(^file:(?://)?|[?&](?:ca|cert|key|token_file|assertion_file)=)([.\\w])" $text "${1}/etc/winnow/settings/${2}" }}
   {{- end }}
   {{- if not (has $name $.Values.secrets.existingKeys) }}{{ $_ := set $texts $name $text }}{{ end }}
 {{- end }}
@@ -103,10 +104,40 @@ override. Those are written so that they mean in a secret's file what they would
 {{ concat (.Values.secrets.existingKeys | default list) (include "winnow.secretValues" . | fromJson | keys) | sortAlpha | toJson }}
 {{- end }}
 
+{{/*
+The settings that are on, as a JSON list of SECTION_KEY. Each may come from `secrets`, `settings` or `extraEnv`, and
+KEY_file counts as KEY.
+*/}}
+{{- define "winnow.given" -}}
+{{- $values := dict }}
+{{- range $section, $keys := include "winnow.settings" . | fromJson }}
+  {{- range $key, $value := $keys }}{{ $_ := set $values (printf "%s_%s" $section $key) $value }}{{ end }}
+{{- end }}
+{{- range .Values.extraEnv }}
+  {{- if hasPrefix "WINNOW_" .name }}{{ $_ := set $values (trimPrefix "WINNOW_" .name | lower) (or .value .valueFrom) }}{{ end }}
+{{- end }}
+{{- $names := include "winnow.secretNames" . | fromJsonArray }}
+{{- range $name, $value := $values }}
+  {{- if and $value (ne (toString $value) "false") }}{{ $names = concat $names (list $name (trimSuffix "_file" $name)) }}{{ end }}
+{{- end }}
+{{- toJson $names }}
+{{- end }}
+
+{{/* The replicas' service account, or nothing for the namespace's default one. */}}
+{{- define "winnow.serviceAccount" -}}
+{{- with .Values.serviceAccount }}{{ if .name }}{{ .name }}{{ else if .create }}{{ include "winnow.name" $ }}{{ end }}{{ end }}
+{{- end }}
+
+{{/* The pods' HTTP `host` and `port`, as JSON. "::" takes IPv6 and IPv4, or only IPv4 on a node without IPv6. */}}
+{{- define "winnow.http" -}}
+{{- $http := (include "winnow.settings" . | fromJson).http | default dict }}
+{{- dict "host" ($http.host | default "::") "port" ($http.port | default 7373) | toJson }}
+{{- end }}
+
 {{/* The listener's ports, as a JSON list. It is empty if the listener is off. */}}
 {{- define "winnow.listenerPorts" -}}
 {{- $ports := list }}
-{{- if has "kafka_broker" (include "winnow.secretNames" . | fromJsonArray) }}
+{{- if has "kafka_broker" (include "winnow.given" . | fromJsonArray) }}
   {{- $ports = list (int .Values.listener.port) }}
   {{- range .Values.listener.brokerPorts }}{{ $ports = append $ports (int .) }}{{ end }}
 {{- end }}
@@ -124,11 +155,11 @@ override. Those are written so that they mean in a secret's file what they would
 
 {{/* The text of winnow.toml: the user's settings, and the addresses that the Services expect. */}}
 {{- define "winnow.toml" -}}
-{{- $own := dict "http" (dict "host" "0.0.0.0" "port" 7373) }}
+{{- $own := dict "http" (include "winnow.http" . | fromJson) }}
 {{- if include "winnow.listenerPorts" . | fromJsonArray }}
   {{- $ports := list }}
   {{- range $node, $port := .Values.listener.brokerPorts }}{{ $ports = append $ports (printf "%s=%d" $node (int $port)) }}{{ end }}
-  {{- $listen := printf "0.0.0.0:%d" (int .Values.listener.port) }}
+  {{- $listen := printf "%s:%d" (replace "::" "[::]" $own.http.host) (int .Values.listener.port) }}
   {{- $_ := set $own "kafka" (dict "listen" $listen "ports" $ports "advertised_host" (include "winnow.advertisedHost" .)) }}
   {{- with .Values.listener.serverNames }}{{ $_ := set $own.kafka "server_names" . }}{{ end }}
 {{- end }}

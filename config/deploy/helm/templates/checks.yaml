@@ -1,6 +1,8 @@
 {{- /* Refuses values that can't work, before they reach a cluster. It renders nothing. */}}
 {{- $settings := include "winnow.settings" . | fromJson }}
 {{- $secrets := include "winnow.secretNames" . | fromJsonArray }}
+{{- $given := include "winnow.given" . | fromJsonArray }}
+{{- $account := .Values.serviceAccount | default dict }}
 
 {{- /* YAML has already changed a number: 1.10 is 1.1, and 0123 is 83. Only --set keeps whole numbers as they were. */}}
 {{- $texts := dict "image.tag" .Values.image.tag }}
@@ -10,10 +12,13 @@
   "serviceMonitor.labels" .Values.serviceMonitor.labels
   "serviceMonitor.apiKeySecret" .Values.serviceMonitor.apiKeySecret
   "podAnnotations" .Values.podAnnotations
+  "podLabels" .Values.podLabels
+  "serviceAccount.annotations" $account.annotations
   "nodeSelector" .Values.nodeSelector
 }}
   {{- range $key, $value := $map }}{{ $_ := set $texts (printf "%s.%s" $section $key) $value }}{{ end }}
 {{- end }}
+{{- range .Values.extraEnv }}{{ $_ := set $texts (print "extraEnv." .name) .value }}{{ end }}
 {{- range $name, $value := $texts }}
   {{- range ternary $value (list $value) (kindIs "slice" $value) }}
     {{- $isExact := and (kindIs "int64" .) (regexMatch "^(image|secrets)\\." $name) }}
@@ -33,6 +38,15 @@
   {{- fail "Give listener.advertisedHost as a name alone. Its ports are listener.port and listener.brokerPorts, or the one in listener.serverNames." }}
 {{- end }}
 
+{{- if and $account.annotations (not $account.create) }}
+  {{- fail "Set serviceAccount.create. The chart annotates only an account that it creates." }}
+{{- end }}
+{{- range $label, $_ := include "winnow.labels" . | fromYaml }}
+  {{- if hasKey ($.Values.podLabels | default dict) $label }}
+    {{- fail (printf "Remove %s from podLabels. The chart sets it." $label) }}
+  {{- end }}
+{{- end }}
+
 {{- if ne (empty .Values.secrets.existing) (empty .Values.secrets.existingKeys) }}
   {{- fail "Set secrets.existing and secrets.existingKeys together: the Secret's name, and the keys to take from it." }}
 {{- end }}
@@ -46,18 +60,34 @@
 {{- end }}
 
 {{- $instead := dict
-  "http.host" "The chart sets it."
-  "http.port" "The chart sets it."
   "kafka.listen" "Set listener.port."
   "kafka.ports" "Set listener.brokerPorts."
   "kafka.server_names" "Set listener.serverNames."
   "kafka.advertised_host" "Set listener.advertisedHost."
-  "catalog.file" "Pods can't share a SQLite file, and lose it when they stop. Give the secret catalog_url, for PostgreSQL."
 }}
 {{- range $name, $advice := $instead }}
   {{- $parts := splitList "." $name }}
   {{- if dig (first $parts) (last $parts) "" $settings }}
     {{- fail (printf "Remove settings.%s. %s" $name $advice) }}
+  {{- end }}
+{{- end }}
+{{- range .Values.extraEnv }}
+  {{- if regexMatch "^WINNOW_(CONFIG|CATALOG_FILE|HTTP_(HOST|PORT)|KAFKA_(LISTEN|PORTS|SERVER_NAMES|ADVERTISED_HOST))$" .name }}
+    {{- fail (printf "Remove %s from extraEnv, and use settings or listener. The chart's objects depend on it." .name) }}
+  {{- else if and (hasPrefix "WINNOW_" .name) (has (trimPrefix "WINNOW_" .name | trimSuffix "_FILE" | lower) $secrets) }}
+    {{- fail (printf "%s in extraEnv is also given in secrets or settings. Remove one of them." .name) }}
+  {{- end }}
+{{- end }}
+{{- if not (has (include "winnow.http" . | fromJson).host (list "::" "0.0.0.0")) }}
+  {{- fail "Remove settings.http.host, or set it to 0.0.0.0 for IPv4 alone. Probes and Services must reach the pod." }}
+{{- end }}
+{{- with $file := dig "catalog" "file" "" $settings }}
+  {{- $isMounted := false }}
+  {{- range $.Values.extraVolumeMounts }}
+    {{- if and (not .readOnly) (hasPrefix (print (clean .mountPath) "/") (clean $file)) }}{{ $isMounted = true }}{{ end }}
+  {{- end }}
+  {{- if or (gt (int $.Values.replicas) 1) (not $isMounted) }}
+    {{- fail "Pods can't share a SQLite file, and lose it when they stop. Replace settings.catalog.file with the secret catalog_url, for PostgreSQL. Or set replicas to 1, and mount a persistent volume at the file's folder with extraVolumes and extraVolumeMounts." }}
   {{- end }}
 {{- end }}
 {{- range $section, $keys := $settings }}
@@ -68,20 +98,20 @@
   {{- end }}
 {{- end }}
 
-{{- if not (has "continuation_keys" $secrets) }}
+{{- if not (has "continuation_keys" $given) }}
   {{- fail "Give the secret continuation_keys, such as the output of `openssl rand -hex 32`. Without a shared key, no pod can go on with another's scan." }}
 {{- end }}
 
-{{- $isAnonymous := dig "auth" "allow_anonymous" false $settings }}
-{{- if not (or (has "auth_keys" $secrets) (dig "auth" "jwt_algorithm" "" $settings) $isAnonymous) }}
-  {{- fail "Give the secret auth_keys, or set settings.auth.jwt_algorithm. To let every pod of the cluster in, set settings.auth.allow_anonymous." }}
+{{- $isAnonymous := has "auth_allow_anonymous" $given }}
+{{- if not (or (has "auth_keys" $given) (has "auth_oidc_issuer" $given) (has "auth_jwt_algorithm" $given) $isAnonymous) }}
+  {{- fail "Give the secret auth_keys, or set settings.auth.oidc_issuer or jwt_algorithm. To let every pod of the cluster in, set settings.auth.allow_anonymous." }}
 {{- end }}
 {{- if and .Values.serviceMonitor.enabled (not $isAnonymous) (not .Values.serviceMonitor.apiKeySecret) }}
   {{- fail "Set serviceMonitor.apiKeySecret. Prometheus needs a key with the grant admin." }}
 {{- end }}
 
 {{- if include "winnow.listenerPorts" . | fromJsonArray }}
-  {{- if not (has "catalog_url" $secrets) }}
+  {{- if not (or (has "catalog_url" $given) (has "catalog_file" $given)) }}
     {{- fail "Give the secret catalog_url. The listener needs PostgreSQL to keep views and filters in." }}
   {{- end }}
   {{- if .Values.listener.serverNames }}
@@ -93,13 +123,13 @@
     {{- if not (and $isName (contains "." $names) (le (include "winnow.namesPort" . | int) 65535)) }}
       {{- fail "Give listener.serverNames as a host name with {node} once and a dot, such as broker-{node}.winnow.example. A port may follow, as in :443." }}
     {{- end }}
-    {{- if not (and (dig "kafka" "tls_cert" "" $settings) (dig "kafka" "tls_key" "" $settings)) }}
+    {{- if not (and (has "kafka_tls_cert" $given) (has "kafka_tls_key" $given)) }}
       {{- fail "listener.serverNames needs TLS. Set settings.kafka.tls_cert and tls_key, and mount those files with extraVolumes and extraVolumeMounts." }}
     {{- end }}
   {{- else if not .Values.listener.brokerPorts }}
     {{- fail "Set listener.brokerPorts to a port for each broker's node id, such as {0: 9193, 1: 9194}. Clients reach only the ports that the Service lists. With TLS, you can set listener.serverNames instead." }}
   {{- end }}
-  {{- if not (or (dig "kafka" "tls_ca" "" $settings) (dig "kafka" "allow_anonymous" false $settings)) }}
+  {{- if not (or (has "kafka_tls_ca" $given) (has "kafka_allow_anonymous" $given)) }}
     {{- fail "Whoever reaches the listener reaches the broker. Set settings.kafka.tls_ca, or settings.kafka.allow_anonymous if the broker or a firewall controls access." }}
   {{- end }}
   {{- if not (has .Values.listener.serviceType (list "ClusterIP" "LoadBalancer")) }}

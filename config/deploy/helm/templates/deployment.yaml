@@ -2,6 +2,9 @@
 {{- $tag := list .Values.image.tag | join "" | default .Chart.AppVersion }}
 {{- $secretValues := include "winnow.secretValues" . | fromJson }}
 {{- $hasHaproxy := include "winnow.hasHaproxy" . }}
+{{- $given := include "winnow.given" . | fromJsonArray }}
+{{- $hasOwnData := false }}
+{{- range .Values.extraVolumeMounts }}{{ if eq (clean .mountPath) "/var/lib/winnow" }}{{ $hasOwnData = true }}{{ end }}{{ end }}
 apiVersion: apps/v1
 kind: {{ if $hasHaproxy }}StatefulSet{{ else }}Deployment{{ end }}
 metadata:
@@ -15,6 +18,9 @@ spec:
   podManagementPolicy: Parallel
   minReadySeconds: 10
   updateStrategy: { type: RollingUpdate }
+  {{- else if has "catalog_file" $given }}
+  # Only one pod at a time may have the SQLite file.
+  strategy: { type: Recreate }
   {{- else }}
   # An old pod stops only when a new one has been ready for a while.
   minReadySeconds: 10
@@ -27,11 +33,17 @@ spec:
   template:
     metadata:
       labels: {{- include "winnow.labels" . | nindent 8 }}
+        {{- with .Values.podLabels }}{{ toYaml . | nindent 8 }}{{ end }}
       annotations:
         # The service reads its settings at the start, so a change must replace the pods.
         checksum/settings: {{ print (include "winnow.toml" .) (toJson $secretValues) | sha256sum | quote }}
         {{- with .Values.podAnnotations }}{{ toYaml . | nindent 8 }}{{ end }}
     spec:
+      {{- with include "winnow.serviceAccount" . }}
+      serviceAccountName: {{ quote . }}
+      # Kubernetes would fill in this older name itself, and keep the account by it after a rollback.
+      serviceAccount: {{ quote . }}
+      {{- end }}
       automountServiceAccountToken: false
       # The service takes up to 10 s to stop, after the drain.
       terminationGracePeriodSeconds: {{ add .Values.drainSeconds 15 }}
@@ -62,14 +74,18 @@ spec:
             - { name: WINNOW_{{ upper . }}_FILE, value: /etc/winnow/secrets/{{ . }} }
             {{- end }}
             {{- end }}
-            {{- if not (hasKey (.Values.settings.pool | default dict) "workers") }}
+            {{- if not (or (hasKey (.Values.settings.pool | default dict) "workers") (has "pool_workers" $given)) }}
             # Without a CPU limit, the default would be a worker for each core of the node.
             - name: WINNOW_POOL_WORKERS
               valueFrom:
                 resourceFieldRef: { resource: requests.cpu, divisor: '1' }
             {{- end }}
+            {{- with .Values.extraEnv }}{{ toYaml . | nindent 12 }}{{ end }}
+          {{- with .Values.extraEnvFrom }}
+          envFrom: {{- toYaml . | nindent 12 }}
+          {{- end }}
           ports:
-            - { name: http, containerPort: 7373 }
+            - { name: http, containerPort: {{ (include "winnow.http" . | fromJson).port }} }
             {{- range include "winnow.listenerPorts" . | fromJsonArray }}
             - { name: kafka-{{ . }}, containerPort: {{ . }} }
             {{- end }}
@@ -85,6 +101,10 @@ spec:
             failureThreshold: 6
           readinessProbe:
             httpGet: { path: /readyz, port: http }
+            {{- if $hasHaproxy }}
+            # Many releases of Kubernetes ignore minReadySeconds for Parallel pods, so this wait paces an upgrade.
+            initialDelaySeconds: 15
+            {{- end }}
             periodSeconds: 5
             timeoutSeconds: 5
           lifecycle:
@@ -99,7 +119,9 @@ spec:
           volumeMounts:
             - { name: settings, mountPath: /etc/winnow/settings, readOnly: true }
             - { name: secrets, mountPath: /etc/winnow/secrets, readOnly: true }
+            {{- if not $hasOwnData }}
             - { name: data, mountPath: /var/lib/winnow }
+            {{- end }}
             {{- with .Values.extraVolumeMounts }}{{ toYaml . | nindent 12 }}{{ end }}
       volumes:
         - name: settings
@@ -119,7 +141,9 @@ spec:
                     - { key: {{ . }}, path: {{ . }} }
                     {{- end }}
               {{- end }}
+        {{- if not $hasOwnData }}
         # For a folder of columns.
         - name: data
           emptyDir: {}
+        {{- end }}
         {{- with .Values.extraVolumes }}{{ toYaml . | nindent 8 }}{{ end }}

@@ -10,6 +10,8 @@ metadata:
   name: {{ . }}
   labels: {{- include "winnow.labels" $ | nindent 4 }}
 spec:
+  # HAProxy checks the replica itself. So a new one has served consumers before an upgrade stops the next.
+  publishNotReadyAddresses: true
   selector: {{- include "winnow.selector" $ | nindent 4 }}
     statefulset.kubernetes.io/pod-name: {{ . }}
   ports:
@@ -65,6 +67,10 @@ spec:
         - name: haproxy
           image: {{ .Values.haproxy.image | quote }}
           command: [haproxy, -W, -db, -f, /etc/haproxy/haproxy.cfg]
+          env:
+            - name: POD_IP
+              valueFrom:
+                fieldRef: { fieldPath: status.podIP }
           ports:
             - { name: probes, containerPort: 7373 }
             {{- range $ports }}
