@@ -77,6 +77,7 @@ jobs:
         with:
           go-version-file: test/integration/clients/programs/go.mod
           cache-dependency-path: test/integration/clients/programs/go.sum
+      - uses: mamba-org/setup-micromamba@v2
       - run: .ci/run install release
 
   quick:

@@ -66,7 +66,8 @@ describe('the set-up', () => {
     expect(commandsFor([], { missingPrograms: missingOnce(), hasCommand: () => true }).join()).not.toContain('rc.d');
   });
 
-  it('says where to get Helm, which apt lacks', () => {
+  it('says where to get Helm and micromamba', () => {
+    expect(() => commandsFor(['micromamba'])).toThrow(/not installed automatically.*mamba\.readthedocs/s);
     expect(() => commandsFor(['helm'])).toThrow(/no package of Helm.*helm\.sh.*micromamba.*again:\n {2}Fedora/s);
   });
 

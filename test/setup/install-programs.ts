@@ -88,6 +88,12 @@ const PROGRAMS = {
     dnf: 'helm',
     macos: 'brew install helm',
   },
+  micromamba: {
+    what: "micromamba, to fetch Kubernetes's API server (see https://mamba.readthedocs.io)",
+    apt: undefined,
+    dnf: 'micromamba',
+    macos: 'brew install micromamba',
+  },
 };
 
 /** Preferred if apt has it, because the default JDK of Ubuntu 22.04 and Debian 11 is too old. */
@@ -127,6 +133,7 @@ export function installPrograms(machine: Machine): void {
   }
   if (missing.includes('go') && !machine.offersNewGo()) throw advice(machine, 'The Go that apt offers is too old.');
   if (missing.includes('helm')) throw advice(machine, 'apt has no package of Helm.');
+  if (missing.includes('micromamba')) throw advice(machine, 'micromamba is not installed automatically.');
   if (machine.missingPrograms().length > 0) {
     throw advice(
       machine,

@@ -1,7 +1,7 @@
 /**
  * `npm run test:setup`: gets everything that the suites other than `npm test` need and `npm ci` doesn't bring.
  * It prints every command before it runs it, and does nothing if all is there. With `TEST_SUITE=release` it also
- * gets the heavy Kafka clients, Kafka's commands, the older broker, DuckDB and Prometheus's node exporter.
+ * gets the heavy Kafka clients, Kafka's commands, the older broker, DuckDB, Kubernetes and Prometheus's node exporter.
  */
 import { spawnSync } from 'node:child_process';
 import { createHash } from 'node:crypto';
@@ -49,7 +49,8 @@ const machine: Machine = {
     if (process.platform === 'linux' && !machine.hasCommand('systemd-analyze')) missing.push('systemd');
     if (process.platform === 'linux' && testSuite === 'release' && !hasNssWrapper()) missing.push('nssWrapper');
     if (process.platform === 'linux' && testSuite === 'release' && findHaproxy() === undefined) missing.push('haproxy');
-    if (tools.has('micromamba') && !machine.hasCommand('micromamba')) missing.push('helm');
+    if (tools.has('micromamba') && !machine.hasCommand('micromamba'))
+      missing.push(testSuite === 'release' ? 'micromamba' : 'helm');
     return missing;
   },
   say: (text) => console.log(text),
