@@ -3,6 +3,7 @@ import { X509Certificate } from 'node:crypto';
 import { isIP } from 'node:net';
 import { refuse } from '../core/error-codes.js';
 import type { ListenerSettings } from './listener-settings.js';
+import { isCertificate, pemBlocks } from './pem.js';
 import type { ServerNames } from './server-names.js';
 import { type ReadFile, readLoginFile } from './tls-files.js';
 
@@ -29,7 +30,8 @@ export class CertifiedNames {
     read: ReadFile = readLoginFile,
   ): CertifiedNames | undefined {
     if (serverNames === undefined || tls === undefined) return undefined;
-    const certificate = new X509Certificate(read('kafka.tls_cert', tls.cert));
+    const own = pemBlocks(read('kafka.tls_cert', tls.cert).toString()).find(isCertificate)!;
+    const certificate = new X509Certificate(own.text);
     const certified = new CertifiedNames(certificate, serverNames, advertised_host);
     if (certified.coversSomeBroker()) return certified;
     const { wildcard, pattern } = serverNames;

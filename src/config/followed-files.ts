@@ -4,14 +4,19 @@
  * Invariants:
  * - Files are compared by content, so a swapped link, a rename and a write in place all count.
  * - A periodic check reads the files whose stamp has changed, and some others in turn, because a stamp can miss a change.
- * - The old value stays until a new one has loaded whole. The same content is never tried twice in a row.
+ * - The old value stays until a new one has loaded whole. But a faulty pair doesn't hold back the authorities beside it,
+ *   because one of them may have been removed.
+ * - The same content is tried again only when a certificate in it becomes valid.
  * - Checks run one after another, so an older content can't replace a newer one.
  */
+import type { X509Certificate } from 'node:crypto';
 import { statSync } from 'node:fs';
 import { readFile, stat } from 'node:fs/promises';
+import { WALL_CLOCK } from '../core/clock.js';
 import { refuse } from '../core/error-codes.js';
-import { certificatesIn } from './certificates.js';
+import { type PemFile, renewalFault } from './certificates.js';
 import { plainContent, type ReadFile, readLoginFile } from './tls-files.js';
+import type { TlsUse } from './tls-settings.js';
 
 /** Makes the value, or throws. It must read every file with `read`, and may learn paths from the files that it reads. */
 export type Load<Value> = (read: ReadFile) => Value;
@@ -24,13 +29,6 @@ type Contents = Map<string, Buffer | undefined>;
 
 /** More than a pair with its authorities, so only a logins file takes turns. All of 1,000 are read in about a minute. */
 const READS_IN_TURN = 32;
-
-/** A file with certificates that went into a value. */
-export interface PemFile {
-  readonly path: string;
-  readonly use: 'ca' | 'cert';
-  readonly content: Buffer;
-}
 
 export class FollowedFiles<Value> {
   value: Value;
@@ -45,6 +43,9 @@ export class FollowedFiles<Value> {
   /** What pipes gave at the start, as in `ca=/dev/stdin`. They can't be read again. */
   readonly #piped = new Map<string, Buffer>();
   #tried: Contents = new Map();
+  /** What was last loaded whole. */
+  #loaded = this.#tried;
+  #retryAtMs = Infinity;
   #seen: Contents = new Map();
   /** By path, each from just before its content in `#seen` was read. */
   #stamps = new Map<string, string | undefined>();
@@ -55,11 +56,13 @@ export class FollowedFiles<Value> {
   constructor(load: Load<Value>, onRenewal?: OnRenewal<Value>) {
     this.#load = load;
     this.#onRenewal = onRenewal;
-    [this.value, this.pemFiles] = this.#loadWith((owner, path) => {
+    const read: ReadFile = (owner, path) => {
       const content = this.#piped.get(path) ?? this.#tried.get(path) ?? readLoginFile(owner, path);
       (isSpecial(path) ? this.#piped : this.#tried).set(path, content);
       return content;
-    });
+    };
+    const pemFiles: PemFile[] = (this.pemFiles = []);
+    this.value = load(Object.assign(read, { onPem: (file: PemFile) => pemFiles.push(file) }));
   }
 
   /**
@@ -70,7 +73,8 @@ export class FollowedFiles<Value> {
     return (this.#checks = this.#checks.then(async () => {
       const before = this.#seen;
       const now = (this.#seen = await this.#look(mustRest));
-      if (!areSame(now, this.#tried) && (!mustRest || areSame(now, before))) await this.#renew(now);
+      const isDue = !areSame(now, this.#tried) || WALL_CLOCK.unixMs() >= this.#retryAtMs;
+      if (isDue && (!mustRest || areSame(now, before))) await this.#renew(now);
     }));
   }
 
@@ -101,26 +105,38 @@ export class FollowedFiles<Value> {
       tried.set(path, content);
       return content;
     };
-    try {
-      const [value, pemFiles] = this.#loadWith(read);
-      const broken = pemFiles.find(({ content }) => certificatesIn(content).includes(undefined));
-      if (broken) refuse('invalid_request', `The file ${broken.path} has a certificate that is cut off or damaged.`);
-      await this.#onRenewal?.(value);
-      [this.value, this.pemFiles, this.fault] = [value, pemFiles, undefined];
-    } catch (thrown) {
-      this.fault = (thrown as Error).message;
+    this.#retryAtMs = Infinity;
+    const fault = await this.#attempt(read);
+    if (fault === undefined) this.#loaded = tried;
+    else if (this.pemFiles.some(({ use }) => use === 'ca')) {
+      const readOldPair: ReadFile = (owner, path, use) =>
+        (use === 'ca' ? undefined : this.#loaded.get(path)) ?? read(owner, path);
+      await this.#attempt(readOldPair);
     }
+    this.fault = fault;
     this.onAttempt?.();
   }
 
-  #loadWith(read: ReadFile): [Value, PemFile[]] {
-    const pemFiles = new Map<string, PemFile>();
-    const value = this.#load((owner, path, use, toPem = (content) => content) => {
-      const content = toPem(read(owner, path));
-      if (use === 'ca' || use === 'cert') pemFiles.set(`${use} ${path}`, { path, use, content });
-      return content;
-    });
-    return [value, [...pemFiles.values()]];
+  /** Returns why the value couldn't be replaced. */
+  async #attempt(read: ReadFile): Promise<string | undefined> {
+    const pemFiles: PemFile[] = [];
+    const certificatesOf = (wanted: TlsUse): X509Certificate[] =>
+      this.pemFiles.flatMap(({ use, certificates }) => (use === wanted ? certificates : []));
+    const inUse = { ca: certificatesOf('ca'), cert: certificatesOf('cert'), key: [] };
+    const onPem = (file: PemFile): void => {
+      const held = renewalFault(file, inUse[file.use], WALL_CLOCK.unixMs());
+      if (held === undefined) return void pemFiles.push(file);
+      this.#retryAtMs = Math.min(this.#retryAtMs, held.untilMs);
+      refuse('invalid_request', held.fault);
+    };
+    try {
+      const value = this.#load(Object.assign(read, { onPem }));
+      await this.#onRenewal?.(value);
+      [this.value, this.pemFiles] = [value, pemFiles];
+      return undefined;
+    } catch (thrown) {
+      return (thrown as Error).message;
+    }
   }
 }
 

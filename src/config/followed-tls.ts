@@ -4,7 +4,7 @@ import type { TokenLogin } from './broker-url.js';
 import { FollowedFiles } from './followed-files.js';
 import type { Config } from './load.js';
 import type { Renewals } from './renewals.js';
-import { readLoginFile, readTlsFiles } from './tls-files.js';
+import { type ReadFile, readLoginFile, readTlsFiles } from './tls-files.js';
 import type { TlsSettings, TlsUse } from './tls-settings.js';
 
 export type FollowedTls = FollowedFiles<TlsOptions>;
@@ -26,13 +26,23 @@ export async function currentTls(files: FollowedTls | undefined): Promise<TlsOpt
 
 /** Has a service check and report the files of all its brokers. Refuses if one can't be used. */
 export function followBrokers({ kafka, brokers }: Config, renewals: Renewals): void {
-  for (const [name, { tls }] of Object.entries(brokers))
-    if (tls && tls !== kafka?.broker.tls) renewals.add(`brokers.${name}`, followedTls(`Broker ${name}`, tls));
-  if (kafka?.broker.tls) renewals.add('kafka.broker', followedTls('Broker kafka.broker', kafka.broker.tls));
+  const all = Object.entries(brokers)
+    .filter(([, { tls }]) => tls === undefined || tls !== kafka?.broker.tls)
+    .map(([name, broker]) => ({ name, broker, setting: `brokers.${name}` }));
+  if (kafka) all.push({ name: 'kafka.broker', broker: kafka.broker, setting: 'kafka.broker' });
+  for (const { name, broker, setting } of all) {
+    const { tls, login } = broker;
+    if (tls) renewals.add(setting, followedTls(`Broker ${name}`, tls));
+    if (login && 'source' in login) followTokenEndpoint(setting, login.source, renewals);
+  }
 }
 
-/** The same for all registries. Without `renewals`, it only checks the files. */
-export function followRegistries({ registries, schemas }: Config, renewals?: Renewals): void {
+function followTokenEndpoint(setting: string, source: TokenLogin['source'], renewals: Renewals): void {
+  if ('tls' in source && source.tls) renewals.add(`${setting}.token_url`, followedTls(setting, source.tls));
+}
+
+/** The same for all registries. */
+export function followRegistries({ registries, schemas }: Config, renewals: Renewals): void {
   // The listener's cluster can have one registry under two names.
   const all = new Map(
     Object.entries(registries)
@@ -41,9 +51,11 @@ export function followRegistries({ registries, schemas }: Config, renewals?: Ren
   );
   if (schemas.registry) all.set(schemas.registry, 'schemas.registry_url');
   for (const [{ tls, tokenSource }, setting] of all) {
-    if (tokenSource) checkTokenFiles(setting, tokenSource);
-    const files = tls && followedTls(setting, tls);
-    if (files) renewals?.add(setting, files);
+    if (tokenSource) {
+      checkTokenFiles(setting, tokenSource);
+      followTokenEndpoint(setting, tokenSource, renewals);
+    }
+    if (tls) renewals.add(setting, followedTls(setting, tls));
   }
 }
 
@@ -55,17 +67,29 @@ export function checkTokenFiles(owner: string, source: TokenLogin['source']): vo
 }
 
 /**
- * Follows the files of `catalog.url`. At the start they are taken as they are, because PostgreSQL's default files may
- * be there without being needed.
+ * Follows the files of `catalog.url`. PostgreSQL's default files may be there without being needed. So authorities or a
+ * pair that have never loaded are taken as they are, with a warning.
  */
-export function followCatalog(paths: Partial<Record<TlsUse, string>>, renewals: Renewals): FollowedTls {
+export function followCatalog(paths: Partial<Record<TlsUse, string>>, renewals?: Renewals): FollowedTls {
   const owner = 'catalog.url';
-  const uses = Object.keys(paths) as TlsUse[];
-  let isRenewal = false;
-  const files = renewals.follow(owner, (read): TlsOptions => {
-    if (isRenewal && (paths.cert === undefined || paths.key !== undefined)) return readTlsFiles(owner, paths, read);
-    return Object.fromEntries(uses.map((use) => [use, read(owner, paths[use]!, use)]));
-  });
-  isRenewal = true;
+  const loaded = new Set<TlsUse>();
+  const readPart = (read: ReadFile, use: TlsUse, part: typeof paths): TlsOptions => {
+    try {
+      const options = readTlsFiles(owner, part, read);
+      loaded.add(use);
+      return options;
+    } catch (thrown) {
+      if (loaded.has(use)) throw thrown;
+      const warnings = [(thrown as Error).message];
+      read.onPem?.({ path: '', title: owner, use, certificates: [], damaged: [], warnings });
+      return Object.fromEntries(Object.entries(part).map(([name, path]) => [name, read(owner, path, use)]));
+    }
+  };
+  const { ca, ...pair } = paths;
+  const files = new FollowedFiles((read) => ({
+    ...(ca !== undefined && readPart(read, 'ca', { ca })),
+    ...readPart(read, 'cert', pair),
+  }));
+  renewals?.add(owner, files);
   return files;
 }

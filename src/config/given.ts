@@ -8,6 +8,7 @@
  * - A secret `KEY` may be given as `KEY_file`. That file is read only if nothing overrides it.
  */
 import { dirname, resolve } from 'node:path';
+import { keyLines } from './grant.js';
 import { readSecretFile } from './secret-file.js';
 import { absolutePath, isFault, type NamedEntries, type Setting } from './setting.js';
 import { NAMED_SECTIONS, SETTINGS } from './settings.js';
@@ -90,6 +91,7 @@ export class GivenSettings {
     const text = readSecretFile(value);
     if (isFault(text)) return void this.faults.push(`${section}.${key}: ${text.fault} (named in ${origin})`);
     if (!Array.isArray(FIXED.get(section)?.[key]?.fallback)) return text;
+    if (section === 'auth' && key === 'keys') return keyLines(text).filter((entry) => entry !== undefined);
     return text.split('\n').flatMap((line) => line.trim() || []);
   }
 

@@ -29,21 +29,37 @@ const NAME_PATTERN = /^[A-Za-z0-9._-]{1,64}$/;
 const HASH_PATTERN = /^sha256:([0-9a-fA-F]{64})$/;
 
 /** Parses the entries of `auth.keys`. An error names the entry by its index, counting from 0. */
-export function readApiKeys(entries: readonly string[]): readonly ApiKey[] | { readonly fault: string } {
-  if (entries.length > API_KEYS_MAX)
-    return { fault: `at most ${API_KEYS_MAX} keys are allowed, given ${entries.length}` };
+export function readApiKeys(entries: readonly string[]): readonly ApiKey[] | SettingFault {
+  const { keys, faults } = usableApiKeys(entries, (place) => `entry ${place}`);
+  return faults.length === 0 ? keys : { fault: faults[0]! };
+}
+
+/** Returns the keys of the valid entries, and why the others are left out. An undefined entry is skipped. */
+export function usableApiKeys(
+  entries: readonly (string | undefined)[],
+  nameOf: (place: number) => string,
+): { keys: ApiKey[]; faults: string[] } {
   const keys: ApiKey[] = [];
+  const faults: string[] = [];
+  const count = entries.filter((entry) => entry !== undefined).length;
+  if (count > API_KEYS_MAX) faults.push(`at most ${API_KEYS_MAX} keys are allowed, given ${count}`);
   for (const [place, entry] of entries.entries()) {
+    if (entry === undefined || keys.length === API_KEYS_MAX) continue;
     const read = readApiKey(entry);
-    if ('fault' in read) return { fault: `entry ${place}: ${read.fault}` };
-    if (keys.some(({ name }) => name === read.name))
-      return { fault: `entry ${place}: an earlier entry has the same name, so rename one of them` };
-    if (keys.some(({ sha256 }) => Buffer.compare(sha256, read.sha256) === 0)) {
-      return { fault: `entry ${place}: an earlier entry has the same hash, so generate a separate key` };
-    }
-    keys.push(read);
+    const leaveOut = (fault: string): unknown => faults.push(`${nameOf(place)}: ${fault}`);
+    if (isFault(read)) leaveOut(read.fault);
+    else if (keys.some(({ name }) => name === read.name))
+      leaveOut('an earlier entry has the same name, so rename one of them');
+    else if (keys.some(({ sha256 }) => Buffer.compare(sha256, read.sha256) === 0))
+      leaveOut('an earlier entry has the same hash, so generate a separate key');
+    else keys.push(read);
   }
-  return keys;
+  return { keys, faults };
+}
+
+/** Returns the entry on each line of `auth.keys_file`, if it has one. A word that starts with `#` begins a comment. */
+export function keyLines(text: string): (string | undefined)[] {
+  return text.split('\n').map((line) => line.replace(/(^|\s)#.*/s, '').trim() || undefined);
 }
 
 function readApiKey(entry: string): ApiKey | { readonly fault: string } {
@@ -53,6 +69,8 @@ function readApiKey(entry: string): ApiKey | { readonly fault: string } {
     return { fault: `the name must be 1 to 64 characters from [A-Za-z0-9._-]: expected ${API_KEY_FORM}` };
   if (hex === undefined)
     return { fault: `the hash must be sha256: and 64 hexadecimal digits: expected ${API_KEY_FORM}` };
+  // Either would become part of a pattern, and a denial would then miss what it was meant for.
+  if (/[,\uFFFD]/.test(entry)) return { fault: 'expected UTF-8 text with no commas' };
   const grant = readWords(words, 2);
   if (isFault(grant)) return grant;
   if (allowsNothing(grant)) {

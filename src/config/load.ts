@@ -33,6 +33,8 @@ export interface TokenSettings {
   readonly algorithm: Exclude<Settings['auth']['jwt_algorithm'], ''>;
   /** A secret, a PEM text or a JWK set; the service reads it when it starts. */
   readonly key: string;
+  /** For messages. */
+  readonly keyFile?: string | undefined;
   readonly issuer: string;
   readonly audience: string;
   readonly clockToleranceMs: number;
@@ -67,10 +69,10 @@ export function configFrom(given: GivenSettings, clusters?: Pick<Settings, 'brok
   Object.assign(settings.registries, clusters?.registries);
   const { kafka: _kafka, ...others } = settings;
   const kafka = readListener(settings, faults);
-  const auth = { ...settings.auth, jwt: readJwt(settings.auth, faults), oidc: readOidc(settings.auth, faults) };
+  const auth = { ...settings.auth, jwt: readJwt(settings.auth, given), oidc: readOidc(settings.auth, faults) };
   const schemas = { ...settings.schemas, registry: readSchemaRegistry(settings.schemas, given) };
   const registries = readRegistries(settings, faults);
-  checkExposure(settings, faults);
+  checkExposure(settings, given);
   checkCatalog(settings.catalog, faults);
   checkHashSecret(settings.views.hash_secret, faults);
   if (faults.length > 0) refuse('invalid_request', `configuration refused: ${faults.join('; ')}`);
@@ -130,11 +132,15 @@ function isRefused(name: string, faults: readonly string[]): boolean {
 }
 
 /** Anything but loopback requires keys, tokens or `allow_anonymous`, so that a service is never exposed by accident. */
-function checkExposure({ auth, http: { host } }: Settings, faults: string[]): void {
+function checkExposure({ auth, http: { host } }: Settings, given: GivenSettings): void {
+  const { faults } = given;
+  const keysFile = given.fileOf('auth', 'keys');
   const hasTokens = auth.jwt_algorithm !== '' || auth.oidc_issuer !== '';
   const isGuarded = auth.keys.length > 0 || isRefused('auth.keys', faults) || hasTokens;
   if (isGuarded && auth.allow_anonymous) {
     faults.push('auth.allow_anonymous: cannot be combined with API keys or tokens, so remove one or the other');
+  } else if (!isGuarded && keysFile !== undefined) {
+    faults.push(`auth.keys: the file ${keysFile} has only comments, which would turn authentication off, so add a key`);
   } else if (!isGuarded && !auth.allow_anonymous && !isLoopback(host)) {
     faults.push(
       `http.host: ${shown(host)} is not loopback, so set auth.keys, auth.oidc_issuer or auth.jwt_algorithm, or set ` +
@@ -144,7 +150,8 @@ function checkExposure({ auth, http: { host } }: Settings, faults: string[]): vo
 }
 
 /** Algorithm, key, issuer and audience must be set together. */
-function readJwt(auth: Settings['auth'], faults: string[]): TokenSettings | undefined {
+function readJwt(auth: Settings['auth'], settings: GivenSettings): TokenSettings | undefined {
+  const { faults } = settings;
   const { jwt_algorithm: algorithm, jwt_key: key, jwt_issuer: issuer, jwt_audience: audience } = auth;
   const names = ['jwt_key', 'jwt_issuer', 'jwt_audience'] as const;
   if (algorithm === '') {
@@ -162,7 +169,8 @@ function readJwt(auth: Settings['auth'], faults: string[]): TokenSettings | unde
   if (algorithm === 'HS256' && key !== '' && !isSet && Buffer.byteLength(key) < HS256_BYTES_MIN) {
     faults.push(`auth.jwt_key: the secret must have at least ${HS256_BYTES_MIN} bytes`);
   }
-  return { algorithm, key, issuer, audience, clockToleranceMs: auth.jwt_clock_tolerance };
+  const keyFile = settings.fileOf('auth', 'jwt_key');
+  return { algorithm, key, keyFile, issuer, audience, clockToleranceMs: auth.jwt_clock_tolerance };
 }
 
 function checkHashSecret(secret: string, faults: string[]): void {

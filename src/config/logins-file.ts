@@ -65,13 +65,11 @@ export function readLoginsFile(settings: Settings, read: ReadFile = readLoginFil
 export function followLoginsFile(settings: Settings, renewals: Renewals, use: (table: LoginTable) => void): void {
   let current: LoginTable | undefined;
   renewals.follow(OWNER, (read) => {
-    const { table, faults } = readLogins(settings, read, current ?? new Map());
+    const { table, faults, outcome } = readLogins(settings, read, current ?? new Map());
     const [fault] = faults;
     if (current === undefined && fault !== undefined) refuse('invalid_request', fault);
     use((current = table));
-    if (fault === undefined) return;
-    const which = faults.length === 1 ? 'this one' : `this one and ${faults.length - 1} more`;
-    refuse('invalid_request', `${fault} (All entries but ${which} were loaded.)`);
+    if (fault !== undefined) refuse('invalid_request', `${fault} (${outcome})`);
   });
 }
 
@@ -79,9 +77,17 @@ function readLogins(
   { logins_file, broker }: Settings,
   read: ReadFile,
   before: LoginTable,
-): { table: LoginTable; faults: string[] } {
-  const readNamed: ReadFile = (owner, path, use) => read(owner, absolutePath(path, dirname(logins_file)), use);
-  const entries = Object.entries(parseFile(logins_file, read));
+): { table: LoginTable; faults: string[]; outcome: string } {
+  const content = read(OWNER, logins_file);
+  const parsed = parseFile(content);
+  if (typeof parsed === 'string') {
+    const fault = `the file ${logins_file} ${parsed}`;
+    const named = subjectsIn(content);
+    if (named.size === 0) fail(OWNER, fault);
+    const table = new Map([...before].filter(([subject]) => named.has(subject)));
+    return { table, faults: [`${OWNER}: ${fault}`], outcome: 'Only removals took effect.' };
+  }
+  const entries = Object.entries(parsed);
   // Some other TOML file in its place mustn't close every connection.
   if (entries.length > 0 && !entries.some(([key]) => key.includes('='))) fail(OWNER, NO_SUBJECT);
   const table = new Map<string, MappedLogin>();
@@ -95,7 +101,7 @@ function readLogins(
       const owner = `${OWNER}: ${entryLine(subject)}`;
       if (listed.has(subject)) fail(owner, 'this subject is listed twice.');
       listed.add(subject);
-      const login = readLogin(owner, readEntry(owner, value), broker, readNamed);
+      const login = readLogin(owner, readEntry(owner, value, dirname(logins_file)), broker, read);
       if (login.user === ownUser)
         fail(owner, "this is the login of kafka.broker, so the client would have Winnow's rights. Give it its own.");
       table.set(subject, login);
@@ -108,29 +114,40 @@ function readLogins(
       else table.set(subject, old);
     }
   }
-  return { table, faults };
+  const which = faults.length === 1 ? 'this one' : `this one and ${faults.length - 1} more`;
+  return { table, faults, outcome: `All entries but ${which} were loaded.` };
 }
 
 function fail(owner: string, fault: string): never {
   return refuse('invalid_request', `${owner}: ${fault}`);
 }
 
-function parseFile(path: string, read: ReadFile): Record<string, unknown> {
-  const text = savedText(read(OWNER, path));
-  if (typeof text !== 'string') return fail(OWNER, `the file ${path} ${text.fault}.`);
+/** A fault is returned as a text that reads on from the file's name. */
+function parseFile(content: Buffer): Record<string, unknown> | string {
+  const text = savedText(content);
+  if (typeof text !== 'string') return `${text.fault}.`;
   // A file that is being written is empty for a moment, which mustn't close every connection.
-  if (text.trim() === '') fail(OWNER, `the file ${path} is empty. To list nobody, write a comment in it.`);
+  if (text.trim() === '') return 'is empty. To list nobody, write a comment in it.';
   try {
     return parse(text);
   } catch (thrown) {
     if (!(thrown instanceof TomlError)) throw thrown;
     // The parser's message quotes the lines around the fault, which may hold a password.
-    return fail(
-      OWNER,
-      `the file ${path} is not valid TOML at line ${thrown.line}, column ${thrown.column}. Each subject stands once, ` +
-        `in quotes, as in ["CN=billing,O=Example"]. One with a backslash needs single quotes.`,
+    return (
+      `is not valid TOML at line ${thrown.line}, column ${thrown.column}. Each subject stands once, ` +
+      `in quotes, as in ["CN=billing,O=Example"]. One with a backslash needs single quotes.`
     );
   }
+}
+
+/** Finds the subjects that a file still names although it is invalid, by parsing each line alone. */
+function subjectsIn(content: Buffer): Set<string> {
+  const lines = content
+    .toString()
+    .split(/\r?\n/)
+    .map((line) => parseFile(Buffer.from(line)));
+  const keys = lines.flatMap((line) => (typeof line === 'string' ? [] : Object.keys(line)));
+  return new Set(keys.filter((key) => key.includes('=')).map((key) => key.replace(/^User:/, '')));
 }
 
 function readSubject(key: string): string {
@@ -147,13 +164,16 @@ function readSubject(key: string): string {
   );
 }
 
-function readEntry(owner: string, value: unknown): Entry {
+function readEntry(owner: string, value: unknown, folder: string): Entry {
   const members = typeof value === 'object' ? Object.entries(value!) : [];
   const isKnown = members.length > 0 && members.every(([name]) => MEMBERS.some((one) => one === name));
   if (!isKnown) fail(owner, `expected only ${MEMBERS.join(', ')} on the lines below the subject.`);
   for (const [name, text] of members)
     if (typeof text !== 'string' || text === '') fail(owner, `${name} must be a text in quotes, and not empty.`);
-  return value as Entry;
+  const entry = { ...(value as Entry) };
+  for (const name of ['cert', 'key', 'password_file'] as const)
+    if (entry[name] !== undefined) entry[name] = absolutePath(entry[name], folder);
+  return entry;
 }
 
 function readLogin(owner: string, entry: Entry, broker: BrokerSettings, read: ReadFile): MappedLogin {

@@ -1,23 +1,17 @@
 /** Checks all files that the service follows every few seconds, and logs what came of a change. */
-import { onceForEach } from '../core/once-for-each.js';
-import { certificatesIn } from './certificates.js';
-import { FollowedFiles, type Load, type OnRenewal, type PemFile } from './followed-files.js';
+import { WALL_CLOCK } from '../core/clock.js';
+import { type PemFile, warningsOf } from './certificates.js';
+import { FollowedFiles, type Load, type OnRenewal } from './followed-files.js';
 
 /** A change must last from one check to the next, so it is in use after at most twice this time. */
 const CHECK_PERIOD_MS = 2_000;
 
 interface RenewalLog {
   info(fields: object, message: string): void;
-  warn(fields: object, message: string): void;
+  warn(fields: { setting: string; fault: string }, message: string): void;
 }
 
 type Followed = Pick<FollowedFiles<unknown>, 'pemFiles' | 'fault' | 'onAttempt' | 'check'>;
-
-const parsed = onceForEach(({ path, use, content }: PemFile) => ({
-  path,
-  isTrusted: use === 'ca',
-  certificates: certificatesIn(content).filter((certificate) => certificate !== undefined),
-}));
 
 export class Renewals {
   /** By setting, why its last renewal failed. It is undefined if that worked, or if there was none. */
@@ -42,12 +36,19 @@ export class Renewals {
   add(setting: string, files: Followed): void {
     this.#followed.set(setting, files);
     this.faults.set(setting, files.fault);
+    this.#warnOf(setting, files);
     files.onAttempt = () => {
       const { fault } = files;
       this.faults.set(setting, fault);
       if (fault === undefined) this.#log.info({ setting }, 'renewed files were loaded');
-      else this.#log.warn({ setting, fault }, "changed files can't be loaded, so the old ones stay in use");
+      else this.#log.warn({ setting, fault }, "changed files can't be loaded in full");
+      this.#warnOf(setting, files);
     };
+  }
+
+  #warnOf(setting: string, { pemFiles }: Followed): void {
+    for (const fault of new Set(pemFiles.flatMap((file) => warningsOf(file, WALL_CLOCK.unixMs()))))
+      this.#log.warn({ setting, fault }, "a part of a TLS file can't be used");
   }
 
   remove(setting: string): void {
@@ -55,8 +56,15 @@ export class Renewals {
   }
 
   /** The certificates in use, by setting. */
-  certificates(): Map<string, ReturnType<typeof parsed>[]> {
-    return new Map([...this.#followed].map(([setting, { pemFiles }]) => [setting, pemFiles.map(parsed)]));
+  certificates(): Map<string, (PemFile & { isTrusted: boolean })[]> {
+    return new Map(
+      [...this.#followed].map(([setting, { pemFiles }]) => {
+        // Several logins may share a file.
+        const files = new Map(pemFiles.map((file) => [`${file.use} ${file.path}`, file]));
+        const listed = [...files.values()].filter(({ certificates }) => certificates.length > 0);
+        return [setting, listed.map((file) => ({ ...file, isTrusted: file.use === 'ca' }))];
+      }),
+    );
   }
 
   /** See {@link FollowedFiles.check}. */

@@ -2,58 +2,101 @@
  * Reads and checks the PEM files of a TLS connection. Node takes any bytes as `ca`, and a key of another type than its
  * certificate's. Both would fail much later, and look like the other side's fault.
  */
-import { createPrivateKey, X509Certificate } from 'node:crypto';
+import { createPrivateKey, type KeyObject, X509Certificate } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import { createSecureContext } from 'node:tls';
 import { refuse } from '../core/error-codes.js';
 import { savedText } from '../core/saved-text.js';
 import { shellWord } from '../core/shell-word.js';
 import type { TlsOptions } from '../core/tls/options.js';
-import { pemOf, storeKindOf } from './client-file/key-stores.js';
+import { type PemFile, shownSubject } from './certificates.js';
+import { pemOf } from './client-file/key-stores.js';
+import { formatFault } from './pem-advice.js';
+import { blockName, isCertificate, isPrivateKey, type PemBlock, pemBlocks } from './pem.js';
 import { type KeySource, TLS_USES, type TlsSettings, type TlsUse } from './tls-settings.js';
 
-/**
- * Returns a file's content, or refuses. `owner` starts the message of a refusal, and names the setting. `use` is given
- * for the files of a TLS connection, and `toPem` if their content must be converted.
- */
-export type ReadFile = (owner: string, path: string, use?: TlsUse, toPem?: (content: Buffer) => Buffer) => Buffer;
-
-const readOnce: ReadFile = (owner, path, _use, toPem = (content) => content) => toPem(readLoginFile(owner, path));
-
-export function readTlsFiles(owner: string, settings: TlsSettings, read = readOnce): TlsOptions {
-  const files: Partial<Record<TlsUse, Buffer>> = {};
-  for (const use of TLS_USES) if (settings[use] !== undefined) files[use] = readPem(owner, settings[use], use, read);
-  try {
-    const { cert, key } = files;
-    createSecureContext(files);
-    if (cert === undefined || new X509Certificate(cert).checkPrivateKey(createPrivateKey(key!)))
-      return { ...files, ...settings.rules };
-  } catch (thrown) {
-    const { code = '', message } = thrown as NodeJS.ErrnoException;
-    if (!code.endsWith('_MISMATCH')) refuse('invalid_request', `${owner}: the TLS files can't be used (${message}).`);
-  }
-  return refuse(
-    'invalid_request',
-    `${owner}: the key ${nameOf(settings.key!)} isn't that of the first certificate in ${nameOf(settings.cert!)}.`,
-  );
+export interface ReadFile {
+  /** Returns a file's content, or refuses. `owner` starts the message of a refusal, and names the setting. */
+  (owner: string, path: string, use?: TlsUse): Buffer;
+  /** Is told what was found in each file of a TLS connection, and may refuse it. */
+  readonly onPem?: (file: PemFile) => void;
 }
 
-function readPem(owner: string, source: string | KeySource, use: TlsUse, read: ReadFile): Buffer {
-  const name = nameOf(source);
-  const refuseFor = (fault: string): never =>
-    refuse('invalid_request', `${owner}: ${typeof source === 'string' ? 'the file ' : ''}${name} ${fault}`);
-  let pem: Buffer;
-  if (typeof source === 'string') pem = read(owner, source, use);
-  else {
-    const toPem = (content: Buffer): Buffer => {
-      const text = pemOf(content, source, use);
-      return typeof text === 'string' ? Buffer.from(text) : refuseFor(text.fault);
-    };
-    pem =
-      'path' in source ? read(`${owner}: ${source.setting}`, source.path, use, toPem) : toPem(Buffer.from(source.text));
+export function readTlsFiles(owner: string, settings: TlsSettings, read: ReadFile = readLoginFile): TlsOptions {
+  const files: Partial<Record<TlsUse, Buffer>> = {};
+  for (const use of TLS_USES) if (settings[use] !== undefined) files[use] = readPem(owner, settings, use, read);
+  const { cert, key } = files;
+  if (cert !== undefined) {
+    const certName = nameOf(settings.cert!);
+    if (key === undefined) refuse('invalid_request', `${owner}: the certificate ${certName} needs a key.`);
+    const keyName = nameOf(settings.key!);
+    if (!new X509Certificate(cert).checkPrivateKey(createPrivateKey(key)))
+      refuse('invalid_request', `${owner}: the key ${keyName} isn't that of the first certificate in ${certName}.`);
+    try {
+      createSecureContext({ cert, key });
+    } catch (thrown) {
+      refuse('invalid_request', `${owner}: ${certName} and ${keyName} can't be used (${(thrown as Error).message}).`);
+    }
   }
-  const fault = pemFault(pem, use === 'key', shellWord(name));
-  return fault === undefined ? pem : refuseFor(fault);
+  return { ...files, ...settings.rules };
+}
+
+/** Returns the blocks that `use` needs, and reports the others. A damaged authority costs only the trust in itself. */
+function readPem(owner: string, settings: TlsSettings, use: TlsUse, read: ReadFile): Buffer {
+  const source = settings[use]!;
+  const path = pathOf(source);
+  const title = `${owner}: ${typeof source === 'string' ? 'the file ' : ''}${nameOf(source)}`;
+  const fail = (fault: string): never => refuse('invalid_request', `${title} ${fault}`);
+  const content = contentOf(owner, source, use, read);
+  const text = typeof source === 'string' ? content.toString() : pemOf(content, source, use);
+  const blocks = typeof text === 'string' ? pemBlocks(text) : fail(text.fault);
+  const wanted = blocksFor(use, blocks);
+  if (wanted.length === 0) fail(formatFault(content, use === 'key', shellWord(path)));
+  if (wanted[0]!.isEncrypted)
+    fail(`has a key with a password. Use the file from: openssl pkey -in ${shellWord(path)} -out plain.key`);
+
+  const parsed = wanted.map(parse);
+  const damaged = wanted.filter((_, place) => parsed[place] === undefined);
+  const sound = wanted.filter((block) => !damaged.includes(block));
+  const faults = damaged.map((block) => `has ${blockName(block)} cut off or damaged. Copy it again, or remove it.`);
+  if (sound.length === 0 || (use === 'cert' && damaged.length > 0)) fail(faults[0]!);
+
+  // One file may serve as both `cert` and `key`. `openssl ecparam` repeats a key's curve in a block of its own.
+  const used = TLS_USES.flatMap((one) => (pathOf(settings[one] ?? '') === path ? blocksFor(one, blocks) : []));
+  const needs = use === 'key' ? 'the first private key counts' : 'certificates count';
+  for (const block of blocks)
+    if (!used.includes(block) && block.label !== 'EC PARAMETERS')
+      faults.push(`has ${blockName(block)}, which is ignored. Only ${needs} here.`);
+  const certificates = parsed.filter((one) => one instanceof X509Certificate);
+  for (const one of use === 'cert' ? certificates.slice(1) : [])
+    if (!certificates.some((other) => other !== one && other.checkIssued(one)))
+      faults.push(`has a further certificate, for ${shownSubject(one)}. Only the first and its issuers count.`);
+  read.onPem?.({ path, title, use, certificates, damaged, warnings: faults.map((fault) => `${title} ${fault}`) });
+  return Buffer.from(sound.map((block) => block.text).join(''));
+}
+
+function contentOf(owner: string, source: string | KeySource, use: TlsUse, read: ReadFile): Buffer {
+  if (typeof source === 'string') return read(owner, source, use);
+  if ('path' in source) return read(`${owner}: ${source.setting}`, source.path, use);
+  // A value that goes on over several lines has lost its line ends, also those after its remarks.
+  return Buffer.from(source.text.replaceAll(/(?<=[^#\s] *)-----BEGIN/g, '\n$&'));
+}
+
+function blocksFor(use: TlsUse, blocks: readonly PemBlock[]): PemBlock[] {
+  return use === 'key' ? blocks.filter(isPrivateKey).slice(0, 1) : blocks.filter(isCertificate);
+}
+
+function parse(block: PemBlock): X509Certificate | KeyObject | undefined {
+  try {
+    return isCertificate(block) ? new X509Certificate(block.text) : createPrivateKey(block.text);
+  } catch {
+    return undefined;
+  }
+}
+
+function pathOf(source: string | KeySource): string {
+  if (typeof source === 'string') return source;
+  return 'path' in source ? source.path : source.setting;
 }
 
 function nameOf(source: string | KeySource): string {
@@ -74,18 +117,4 @@ export function readLoginFile(owner: string, path: string): Buffer {
 export function plainContent(bytes: Buffer): Buffer {
   const text = savedText(bytes);
   return typeof text === 'string' ? Buffer.from(text) : bytes;
-}
-
-function pemFault(content: Buffer, isKey: boolean, file: string): string | undefined {
-  const [kind, text] = [storeKindOf(content), content.toString('latin1')];
-  const toPem = (store: string): string => `openssl pkcs12 -in ${store} -nodes -out store.pem`;
-  if (kind === 'JKS') {
-    const toPkcs12 = `keytool -importkeystore -srckeystore ${file} -destkeystore store.p12`;
-    return `is a Java keystore. Use the PEM file from: ${toPkcs12} && ${toPem('store.p12')}`;
-  }
-  if (kind === 'PKCS#12') return `is a PKCS#12 store. Use the PEM file from: ${toPem(file)}`;
-  if (!isKey) return /BEGIN [\w ]*CERTIFICATE-/.test(text) ? undefined : 'has no certificate in PEM form.';
-  if (/BEGIN ENCRYPTED|4,ENCRYPTED/.test(text))
-    return `has a key with a password. Use the file from: openssl pkey -in ${file} -out plain.key`;
-  return text.includes('PRIVATE KEY-') ? undefined : 'has no private key in PEM form.';
 }

@@ -2,7 +2,7 @@
 import { constants } from 'node:crypto';
 import type { Socket } from 'node:net';
 import type { Duplex } from 'node:stream';
-import { createServer, type SecureContextOptions } from 'node:tls';
+import { createServer, type SecureContextOptions, type TLSSocket } from 'node:tls';
 import { destinationOf } from '../config/broker-url.js';
 import { CertifiedNames } from '../config/certified-names.js';
 import { FollowedFiles } from '../config/followed-files.js';
@@ -38,6 +38,15 @@ interface Handshake {
 
 /** Gets the socket that carries the client's messages. */
 type OnGreeted = (socket: Socket, handshake: Handshake) => void;
+
+/** What a client claims to be. It is only for the log. */
+interface TlsClient {
+  readonly address: string | undefined;
+  subject?: string | undefined;
+}
+
+/** Anybody can send a certificate, so both are bounded. A usual one has 2 KB, and a subject of 100 characters. */
+const CLAIM_MAX = { certificateBytes: 16 * 1024, subjectLength: 256 };
 
 interface CertificateWatch {
   readonly renewals: Renewals;
@@ -82,7 +91,7 @@ export function dialerOf({ broker, fetch_once }: ListenerSettings): Dial {
 
 export function greeterOf(
   settings: ListenerSettings,
-  onFault: (reason: string) => void,
+  onFault: (reason: string, client: TlsClient) => void,
   watch?: CertificateWatch,
 ): Greet {
   const { tls, serverNames, logins_file, transfer_timeout } = settings;
@@ -114,8 +123,14 @@ export function greeterOf(
     const serverName = typeof socket.servername === 'string' ? socket.servername : undefined;
     onReady(socket, { serverName, subject: certificate && subjectOf(certificate) });
   });
+  // Node closes a refused connection before it reports it. Only this event hands out the socket earlier.
+  const clientOf = onceForEach(watchClient);
+  server.on('keylog', (_line, socket) => clientOf(socket));
   server.on('tlsClientError', ({ code, message }: NodeJS.ErrnoException, socket) => {
-    onFault(`the TLS handshake failed (${String(socket.authorizationError ?? code ?? message)})`);
+    const client = clientOf(socket);
+    // Equal reasons are logged only now and then, and one client mustn't hide another.
+    const whose = client.subject === undefined ? '' : ` for ${client.subject}`;
+    onFault(`the TLS handshake failed (${String(socket.authorizationError ?? code ?? message)})${whose}`, client);
     socket.destroy();
   });
   return (socket, onReady) => {
@@ -127,6 +142,17 @@ export function greeterOf(
     socket.once('close', () => greeting.delete(ends));
     server.emit('connection', socket);
   };
+}
+
+/** The result gets its subject at the end of the handshake, just before Node judges the certificate. */
+function watchClient(socket: TLSSocket): TlsClient {
+  const client: TlsClient = { address: socket.remoteAddress };
+  socket.prependOnceListener('secure', () => {
+    const certificate = socket.getPeerX509Certificate();
+    if (certificate !== undefined && certificate.raw.length <= CLAIM_MAX.certificateBytes)
+      client.subject = subjectOf(certificate)?.slice(0, CLAIM_MAX.subjectLength);
+  });
+  return client;
 }
 
 /** Identifies a TCP connection. Node doesn't tell which socket a TLS socket wraps. */

@@ -56,16 +56,26 @@ async function check(options: ConfigArguments): Promise<void> {
 async function checkFiles(config: Config): Promise<void> {
   const { auth, brokers, catalog, kafka, schemas, stores } = config;
   const { NO_CATALOG } = await import('../../config/listener-settings.js');
-  if (catalog.url !== '') (await import('../../catalog/db/postgres-url.js')).planPostgres(catalog.url);
-  else if (catalog.file !== '' && !existsSync(dirname(catalog.file)))
+  const { followBrokers, followCatalog, followRegistries } = await import('../../config/followed-tls.js');
+  const { Renewals } = await import('../../config/renewals.js');
+  const ignore = (): void => undefined;
+  const renewals = new Renewals({ info: ignore, warn: ({ fault }) => STANDARD_OUTPUT.error(`warning: ${fault}`) });
+  if (catalog.url !== '') {
+    const { planPostgres } = await import('../../catalog/db/postgres-url.js');
+    planPostgres(catalog.url, process.env, (paths) => followCatalog(paths, renewals));
+  } else if (catalog.file !== '' && !existsSync(dirname(catalog.file)))
     refuse('not_found', `The folder of catalog.file, ${dirname(catalog.file)}, does not exist. Create it.`);
   else if (catalog.file === '' && kafka !== undefined) refuse('invalid_request', NO_CATALOG);
-  if (auth.jwt !== undefined) await (await import('../../http/auth/tokens.js')).TokenReader.open(auth.jwt, WALL_CLOCK);
+  if (auth.jwt !== undefined) {
+    const { fault } = await (await import('../../http/auth/tokens.js')).TokenReader.open(auth.jwt, WALL_CLOCK);
+    if (fault !== undefined) STANDARD_OUTPUT.error(`warning: ${fault}`);
+  }
   if (auth.oidc !== undefined && auth.groups.size === 0)
     STANDARD_OUTPUT.error('warning: auth.groups is empty, so nobody who signs in at auth.oidc_issuer has any rights');
   if (kafka !== undefined) {
-    (await import('../../listener/transport.js')).greeterOf(kafka, () => undefined);
-    if (kafka.logins_file !== '') (await import('../../config/logins-file.js')).readLoginsFile(kafka);
+    (await import('../../listener/transport.js')).greeterOf(kafka, ignore, { renewals, onNames: ignore });
+    if (kafka.logins_file !== '')
+      (await import('../../config/logins-file.js')).followLoginsFile(kafka, renewals, ignore);
     const fault = (await import('../../config/certified-names.js')).CertifiedNames.of(kafka)?.bootstrapFault();
     if (fault !== undefined) STANDARD_OUTPUT.error(`warning: ${fault}`);
   }
@@ -73,7 +83,8 @@ async function checkFiles(config: Config): Promise<void> {
     // A service starts without it, because the folder may be mounted later.
     if (!existsSync(folder)) STANDARD_OUTPUT.error(`warning: stores.${name}: the folder ${folder} does not exist`);
   }
-  (await import('../../config/followed-tls.js')).followRegistries(config);
+  followBrokers(config, renewals);
+  followRegistries(config, renewals);
   const sharing = (await import('../../config/registries.js')).sharedRegistryWarning(config);
   if (sharing !== undefined) STANDARD_OUTPUT.error(`warning: ${sharing}`);
   // The engine reads the files of brokers and compiles the schemas, as that of a service does.

@@ -7,12 +7,12 @@ import type Forge from 'node-forge';
 import { lazyModule } from '../../core/lazy-module.js';
 import { onceForEach } from '../../core/once-for-each.js';
 import { shellWord } from '../../core/shell-word.js';
+import { isPrivateKey, pemBlocks } from '../pem.js';
 import type { SettingFault } from '../setting.js';
 import type { KeySource, TlsUse } from '../tls-settings.js';
 import { type KeyStore, readJks } from './jks.js';
 
 const forge = lazyModule<typeof Forge>('node-forge');
-const PEM_BLOCK = /(-----BEGIN [\w ]+-----)([^-]*)(-----END [\w ]+-----)/g;
 const openedByPassword = onceForEach((_content: Buffer) => new Map<string, KeyStore>());
 
 export function storeKindOf(content: Buffer): 'JKS' | 'PKCS#12' | undefined {
@@ -28,16 +28,10 @@ export function pemOf(content: Buffer, source: KeySource, use: TlsUse): string |
   const kind = storeKindOf(content);
   const file = shellWord('path' in source ? source.path : 'FILE');
   if (kind === undefined) {
-    // A value that goes on over several lines has lost its line ends, which OpenSSL needs.
-    const pem = content
-      .toString('latin1')
-      .replaceAll(PEM_BLOCK, (_, begin: string, body: string, end: string) =>
-        ['', begin, ...(body.replaceAll(/\s|\\n/g, '').match(/.{1,64}/g) ?? []), end, ''].join('\n'),
-      );
-    const isLocked = use === 'key' && /BEGIN ENCRYPTED|4,ENCRYPTED/.test(pem);
-    if (!isLocked) return pem;
+    const key = pemBlocks(content.toString()).find(isPrivateKey);
+    if (use !== 'key' || !key?.isEncrypted) return content.toString();
     const old = `If it is right, the cipher is too old. Use the key from: openssl pkey -provider legacy -provider default -in ${file} -aes256`;
-    return plainKey(() => createPrivateKey({ key: pem, passphrase: keyPassword }), setting, ` ${old}`);
+    return plainKey(() => createPrivateKey({ key: key.text, passphrase: keyPassword }), setting, ` ${old}`);
   }
   let store: KeyStore;
   try {
@@ -51,7 +45,8 @@ export function pemOf(content: Buffer, source: KeySource, use: TlsUse): string |
       fault: `can't be opened. Check ${setting.replace(/location$/, 'password')}. If it is right, ${otherwise}`,
     };
   }
-  if (use === 'ca') return store.trusted.join('');
+  if (use === 'ca')
+    return store.trusted.length > 0 ? store.trusted.join('') : { fault: 'has no certificate to trust.' };
   const [identity, other] = store.identities;
   if (identity === undefined)
     return { fault: 'has no private key. If the server wants no certificate, remove that line.' };

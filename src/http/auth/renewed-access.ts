@@ -3,19 +3,20 @@
  * (docs/contract/logins.md).
  *
  * Invariants:
- * - Each of the three is replaced whole or not at all, and a faulty one doesn't hold back the others.
+ * - A fault in one of the three doesn't hold back the others, and a faulty key doesn't keep a removed key alive.
  * - A file that is still being written never widens rights.
  * - A table of groups is never used with another provider or claim than it was meant for.
  * - A key is never used with another algorithm than it was meant for. As an HS256 secret, a public key would let
  *   anybody sign tokens.
  */
+import { isDeepStrictEqual } from 'node:util';
 import { FollowedFiles } from '../../config/followed-files.js';
 import type { GivenSettings } from '../../config/given.js';
-import type { ApiKey } from '../../config/grant.js';
+import { type ApiKey, keyLines, usableApiKeys } from '../../config/grant.js';
 import { type Config, HS256_BYTES_MIN } from '../../config/load.js';
 import type { Renewals } from '../../config/renewals.js';
-import { secretIn } from '../../config/secret-file.js';
-import { isFault, type SettingFault } from '../../config/setting.js';
+import { readSecretFile, secretIn } from '../../config/secret-file.js';
+import { isFault, itemsOf, type SettingFault } from '../../config/setting.js';
 import { SETTINGS } from '../../config/settings.js';
 import type { WallClock } from '../../core/clock.js';
 import { refuse } from '../../core/error-codes.js';
@@ -32,6 +33,7 @@ const KEPT = {
   jwt_key: 'the keys of tokens stay as they were',
 } as const;
 
+const LEFT_OUT = 'some keys are left out';
 const NOT_GUARDED = 'This service was started without keys. Restart it to switch authentication on.';
 
 export interface AccessDeps {
@@ -45,16 +47,19 @@ export interface AccessDeps {
 
 export class RenewedAccess {
   readonly #deps: AccessDeps;
+  #apiKeys: readonly ApiKey[] = [];
 
   constructor(deps: AccessDeps) {
     this.#deps = deps;
   }
 
-  /** Follows the files that the settings of the start name. Refuses if one has become invalid since. */
+  /** Follows the files that the settings of the start name. Refuses if one has become unusable since. */
   async start(given: GivenSettings): Promise<void> {
     for (const name of ['keys', 'jwt_key'] as const) {
       const file = given.fileOf('auth', name);
-      if (file !== undefined) await this.#follow(name, file);
+      const known = name === 'jwt_key' ? this.#deps.keys.tokens?.fault : undefined;
+      const fault = file === undefined ? known : await this.#follow(name, file);
+      if (fault !== undefined) this.#deps.log.warn({ fault }, LEFT_OUT);
     }
   }
 
@@ -69,8 +74,9 @@ export class RenewedAccess {
     for (const name of ['keys', 'groups', 'jwt_key'] as const) {
       if ((name === 'groups' && !auth.oidc) || (name === 'jwt_key' && !auth.jwt)) continue;
       try {
-        await this.#reloadOne(name, await reading);
-        renewals.faults.set(`auth.${name}`, undefined);
+        const fault = await this.#reloadOne(name, await reading);
+        renewals.faults.set(`auth.${name}`, fault);
+        if (fault !== undefined) log.error({ fault }, LEFT_OUT);
       } catch (thrown) {
         const fault = (thrown as Error).message;
         renewals.faults.set(`auth.${name}`, fault);
@@ -81,35 +87,34 @@ export class RenewedAccess {
 
   /** Refuses if the service was started without authentication. */
   replaceKeys(keys: readonly ApiKey[]): void {
-    if (!isGuarded(this.#deps.auth)) refuse('invalid_request', NOT_GUARDED);
-    this.#deps.keys.replace(keys);
+    this.#useKeys(keys);
     this.#deps.log.info({ keys: keys.length }, 'API keys replaced');
   }
 
-  async #reloadOne(name: keyof typeof KEPT, given: GivenSettings): Promise<void> {
+  /** Like the other loaders here, it refuses if nothing was replaced, and returns a fault if keys were left out. */
+  async #reloadOne(name: keyof typeof KEPT, given: GivenSettings): Promise<string | undefined> {
     const { auth, keys, renewals, log } = this.#deps;
     const file = given.fileOf('auth', name);
-    const written = given.value('auth', name) ?? SETTINGS.auth[name].fallback;
-    const [fault] = given.faults.splice(0);
-    if (fault !== undefined) refuse('invalid_request', fault);
+    const written =
+      file === undefined
+        ? (given.value('auth', name) ?? SETTINGS.auth[name].fallback)
+        : accepted(name, readSecretFile(file));
     if (name === 'groups') {
       const groups = accepted(name, SETTINGS.auth.groups.read(written));
       // An empty table gives nothing, so taking single sign-on out of the settings works at once.
       if (groups.size > 0) this.#checkUnchanged(given, ['oidc_issuer', 'oidc_audience', 'oidc_groups_claim']);
       keys.replaceGroups(groups);
-      return log.info({ groups: groups.size }, 'rights of groups replaced');
+      return void log.info({ groups: groups.size }, 'rights of groups replaced');
     }
-    if (name === 'keys') {
-      const renewed = accepted(name, SETTINGS.auth.keys.read(written, name));
-      // A service without keys gets the signal too, for its certificates.
-      if (renewed.length > 0 || isGuarded(auth)) this.replaceKeys(renewed);
-    } else {
-      this.#checkUnchanged(given, ['jwt_algorithm', 'jwt_issuer', 'jwt_audience']);
-      await this.#useTokenKey(accepted(name, SETTINGS.auth.jwt_key.read(written, name)));
-      log.info({}, 'keys of tokens replaced');
-    }
+    if (name === 'jwt_key') this.#checkUnchanged(given, ['jwt_algorithm', 'jwt_issuer', 'jwt_audience']);
+    let fault: string | undefined;
+    if (file !== undefined) fault = await this.#follow(name, file);
+    else if (name === 'keys') fault = this.#useKeyList(written);
+    else fault = await this.#useTokenKey(accepted(name, SETTINGS.auth.jwt_key.read(written, name)));
     if (file === undefined) renewals.remove(`auth.${name}`);
-    else await this.#follow(name, file);
+    if (name === 'jwt_key') log.info({}, 'keys of tokens replaced');
+    else if (isGuarded(auth)) log.info({ keys: this.#apiKeys.length }, 'API keys replaced');
+    return fault;
   }
 
   #checkUnchanged(given: GivenSettings, names: readonly (keyof typeof SETTINGS.auth)[]): void {
@@ -118,30 +123,66 @@ export class RenewedAccess {
     if (changed !== undefined) refuse('invalid_request', `auth.${changed} has changed, which needs a restart.`);
   }
 
-  async #follow(name: Secret, file: string): Promise<void> {
-    const use = async (content: Buffer): Promise<void> => {
-      const text = accepted(name, secretIn(content, file));
-      if (name === 'jwt_key') return this.#useTokenKey(text);
-      const lines = text.split('\n').flatMap((line) => line.trim() || []);
-      this.#deps.keys.replace(accepted(name, SETTINGS.auth.keys.read(lines, name)));
-    };
+  async #follow(name: Secret, file: string): Promise<string | undefined> {
+    const use = async (content: Buffer, mayBeCut: boolean): Promise<string | undefined> =>
+      name === 'keys'
+        ? this.#useKeysFile(content, file, mayBeCut)
+        : this.#useTokenKey(accepted(name, secretIn(content, file)), file);
     const files = new FollowedFiles(
       (read) => read(`auth.${name}`, file),
-      (content) => {
-        if (name === 'keys') checkLastLine(content, file);
-        return use(content);
+      async (content) => {
+        const fault = await use(content, true);
+        if (fault !== undefined) refuse('invalid_request', fault);
       },
     );
     // The file may have changed since the settings were read.
-    await use(files.value);
+    const fault = await use(files.value, false);
     this.#deps.renewals.add(`auth.${name}`, files);
+    return fault;
   }
 
-  async #useTokenKey(key: string): Promise<void> {
+  #useKeyList(written: unknown): string | undefined {
+    const entries = [itemsOf(written)].flat().map(String);
+    const { keys, faults } = usableApiKeys(entries, (place) => `entry ${place}`);
+    return this.#useKeys(keys, faults, entries.join());
+  }
+
+  #useKeysFile(content: Buffer, file: string, mayBeCut: boolean): string | undefined {
+    const text = content.toString();
+    if (text.trim() === '')
+      refuse('invalid_request', `auth.keys: the file ${file} is empty. To revoke every key, write a comment in it.`);
+    const lines = keyLines(text);
+    const { keys, faults } = usableApiKeys(lines, (place) => `line ${place + 1} of ${file}`);
+    // A key's denials are on its own line. So only a last line without a line end can give more than was meant.
+    const [last] = usableApiKeys(lines.slice(-1), String).keys;
+    const isLast = (key: ApiKey | undefined): boolean => last !== undefined && isDeepStrictEqual(key, last);
+    if (mayBeCut && isLast(keys.at(-1)) && !this.#apiKeys.some(isLast)) {
+      keys.pop();
+      faults.push(
+        `the file ${file} has no line end after its last key, so that may be cut off. Add one, or send SIGUSR2`,
+      );
+    }
+    const decoded = secretIn(content, file);
+    return this.#useKeys(keys, isFault(decoded) ? [decoded.fault, ...faults] : faults, text);
+  }
+
+  #useKeys(keys: readonly ApiKey[], faults: readonly string[] = [], text = ''): string | undefined {
+    // Some other text in their place mustn't lock everybody out.
+    if (faults.length > 0 && !text.includes('sha256:')) refuse('invalid_request', `auth.keys: ${faults[0]}`);
+    // A service without keys gets the signal too, for its certificates.
+    if (keys.length > 0 && !isGuarded(this.#deps.auth)) refuse('invalid_request', NOT_GUARDED);
+    this.#deps.keys.replace((this.#apiKeys = keys));
+    if (faults.length === 0) return undefined;
+    const more = faults.length === 1 ? '' : ` (and ${faults.length - 1} more)`;
+    return `auth.keys: ${faults[0]}${more}. Only the other keys work.`;
+  }
+
+  async #useTokenKey(key: string, keyFile?: string): Promise<string | undefined> {
     const { auth, keys, clock } = this.#deps;
     const jwt = auth.jwt!;
     if (jwt.algorithm === 'HS256' && key !== jwt.key) checkSecret(key);
-    keys.tokens = await TokenReader.open({ ...jwt, key }, clock);
+    keys.tokens = await TokenReader.open({ ...jwt, key, keyFile }, clock, true);
+    return keys.tokens.fault;
   }
 }
 
@@ -150,15 +191,6 @@ function checkSecret(key: string): void {
     refuse('invalid_request', `auth.jwt_key: the secret must have at least ${HS256_BYTES_MIN} bytes`);
   if (/-----BEGIN (RSA )?(PUBLIC KEY|CERTIFICATE)/.test(key))
     refuse('invalid_request', 'auth.jwt_key: a public key is no secret for HS256. A new algorithm needs a restart.');
-}
-
-/** A key's denials are on its own line. So a file that is cut between lines lacks keys, but gives none of them more. */
-function checkLastLine(content: Buffer, file: string): void {
-  if (content.length === 0 || content.toString().endsWith('\n')) return;
-  refuse(
-    'invalid_request',
-    `auth.keys: the file ${file} has no line end after its last key, so it may be cut off. Add one, or send SIGUSR2.`,
-  );
 }
 
 function accepted<Value>(name: string, value: Value | SettingFault): Value {

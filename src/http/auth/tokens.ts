@@ -22,6 +22,7 @@ import {
 } from 'jose';
 import type { Config } from '../../config/load.js';
 import { HS256_BYTES_MIN } from '../../config/load.js';
+import { blockName, pemBlocks } from '../../config/pem.js';
 import { readPattern, type GrantPattern } from '../../core/access/grant-pattern.js';
 import { SCOPES, type Caller } from '../../core/access/caller.js';
 import { ACTIONS, type Permission, permissionOn } from '../../core/access/permission.js';
@@ -32,7 +33,7 @@ import { Refusal, refuse } from '../../core/error-codes.js';
 /** The `auth.jwt_*` settings. */
 export type JwtSettings = NonNullable<Config['auth']['jwt']>;
 
-/** The most usable keys in a JWK set. This is plenty for rotation, and each key may be tried for every token. */
+/** The most usable keys. This is plenty for rotation, and each key may be tried for every token. */
 const KEYS_MAX = 16;
 
 /** Shortest RSA modulus in bits that the algorithm allows. */
@@ -51,19 +52,30 @@ interface VerifyingKey {
 }
 
 export class TokenReader {
+  /** Says which of the configured keys are left out, if any. */
+  readonly fault: string | undefined;
   private readonly config: JwtSettings;
   private readonly keys: readonly VerifyingKey[];
   private readonly clock: WallClock;
 
-  private constructor(config: JwtSettings, keys: readonly VerifyingKey[], clock: WallClock) {
+  private constructor(config: JwtSettings, keys: readonly VerifyingKey[], clock: WallClock, fault?: string) {
+    this.fault = fault;
     this.config = config;
     this.keys = keys;
     this.clock = clock;
   }
 
-  /** Loads the configured keys. Throws `invalid_request` with the name of the setting, never its value. */
-  static async open(config: JwtSettings, clock: WallClock): Promise<TokenReader> {
-    return new TokenReader(config, await readKeys(config), clock);
+  /**
+   * Loads the usable keys. Throws `invalid_request`, never with the setting's value, if there is none, or if a JWK set
+   * has a faulty one at the start. In a renewal, that would keep a removed key alive.
+   */
+  static async open(config: JwtSettings, clock: WallClock, isRenewal = false): Promise<TokenReader> {
+    const { keys, faults } = await readKeys(config);
+    const owner = config.keyFile === undefined ? 'auth.jwt_key' : `auth.jwt_key: the file ${config.keyFile}`;
+    const fault = faults.length === 0 ? undefined : `${owner}: ${faults.slice(0, KEYS_MAX).join('; ')}`;
+    if (keys.length === 0 || (fault !== undefined && !isRenewal && isJwkSet(config.key)))
+      refuse('invalid_request', `configuration refused: ${fault}`);
+    return new TokenReader(config, keys, clock, fault && `${fault}. Only the other keys work.`);
   }
 
   /**
@@ -170,42 +182,45 @@ function patternsIn(payload: JWTPayload, claim: 'streams' | 'stores' | 'brokers'
   return patterns as GrantPattern[];
 }
 
-async function readKeys({ algorithm, key: text }: JwtSettings): Promise<VerifyingKey[]> {
-  if (text.trimStart().startsWith('{')) return readJwks(text, algorithm);
-  if (algorithm === 'HS256') return [{ kid: undefined, key: new TextEncoder().encode(text) }];
-  try {
-    return [{ kid: undefined, key: fitting(await importSPKI(text.trim(), algorithm)) }];
-  } catch (thrown) {
-    if (thrown instanceof Refusal) throw thrown;
-    return refuseKey(`expected a public key as PEM (BEGIN PUBLIC KEY) for ${algorithm}, or a JWK set`);
+/** Returns the usable keys, and why each of the others is left out. There is at least one of the two. */
+async function readKeys({ algorithm, key: text }: JwtSettings): Promise<{ keys: VerifyingKey[]; faults: string[] }> {
+  const keys: VerifyingKey[] = [];
+  const faults: string[] = [];
+  const add = async (name: string, open: () => Promise<CryptoKey | Uint8Array>, kid?: unknown): Promise<void> => {
+    if (keys.length === KEYS_MAX) return void faults.push(`${name}: expected 1 to ${KEYS_MAX} keys, given more`);
+    const key = await open().catch(() => undefined);
+    const fault = key === undefined ? `not a valid ${algorithm} key` : sizeFault(key);
+    if (fault !== undefined) faults.push(`${name}: ${fault}`);
+    else keys.push({ kid: typeof kid === 'string' ? kid : undefined, key: key! });
+  };
+  if (isJwkSet(text)) {
+    const jwks = jwksIn(text);
+    if (typeof jwks === 'string') return { keys, faults: [jwks] };
+    for (const [place, jwk] of jwks.entries()) {
+      // Web Crypto refuses a public key whose `key_ops` also lists "sign".
+      const open = (): Promise<CryptoKey | Uint8Array> => importJWK({ ...jwk, alg: algorithm, key_ops: ['verify'] });
+      if (jwk['kty'] !== 'oct' && 'd' in jwk)
+        faults.push(`key ${place} is a private key: configure only the public key`);
+      else if (lackOf(jwk, algorithm) === undefined) await add(`key ${place}`, open, jwk['kid']);
+    }
+    if (keys.length + faults.length === 0) {
+      const why = jwks[0] === undefined ? 'the set is empty' : `key 0 must have ${lackOf(jwks[0], algorithm)}`;
+      faults.push(`expected 1 to ${KEYS_MAX} keys for ${algorithm}, given none: ${why}`);
+    }
+  } else if (algorithm === 'HS256') keys.push({ kid: undefined, key: new TextEncoder().encode(text) });
+  else {
+    const expected = `expected a public key as PEM (BEGIN PUBLIC KEY) for ${algorithm}, or a JWK set`;
+    for (const block of pemBlocks(text)) {
+      if (block.label === 'PUBLIC KEY') await add(blockName(block), () => importSPKI(block.text, algorithm));
+      else faults.push(`${blockName(block)}: ${expected}`);
+    }
+    if (keys.length + faults.length === 0) faults.push(expected);
   }
+  return { keys, faults };
 }
 
-async function readJwks(text: string, algorithm: JwtSettings['algorithm']): Promise<VerifyingKey[]> {
-  const keys: VerifyingKey[] = [];
-  let firstMisfit: string | undefined;
-  for (const [place, jwk] of jwksIn(text).entries()) {
-    if (jwk['kty'] !== 'oct' && 'd' in jwk) refuseKey(`key ${place} is a private key: configure only the public key`);
-    const lack = lackOf(jwk, algorithm);
-    if (lack !== undefined) {
-      firstMisfit ??= `key ${place} must have ${lack}`;
-      continue;
-    }
-    if (keys.length === KEYS_MAX) refuseKey(`expected 1 to ${KEYS_MAX} keys for ${algorithm}, given more`);
-    const { kid } = jwk;
-    try {
-      // Web Crypto refuses a public key whose `key_ops` also lists "sign".
-      const key = fitting((await importJWK({ ...jwk, alg: algorithm, key_ops: ['verify'] })) as CryptoKey | Uint8Array);
-      keys.push({ kid: typeof kid === 'string' ? kid : undefined, key });
-    } catch (thrown) {
-      if (thrown instanceof Refusal) throw thrown;
-      refuseKey(`key ${place} is not a valid ${algorithm} key`);
-    }
-  }
-  if (keys.length === 0) {
-    refuseKey(`expected 1 to ${KEYS_MAX} keys for ${algorithm}, given none: ${firstMisfit ?? 'the set is empty'}`);
-  }
-  return keys;
+function isJwkSet(text: string): boolean {
+  return text.trimStart().startsWith('{');
 }
 
 /**
@@ -221,33 +236,26 @@ function lackOf(jwk: Record<string, unknown>, algorithm: JwtSettings['algorithm'
   return alg === algorithm ? undefined : `"alg": "${algorithm}"`;
 }
 
-function jwksIn(text: string): Record<string, unknown>[] {
+/** A fault is returned as a text. */
+function jwksIn(text: string): Record<string, unknown>[] | string {
   let read: unknown;
   try {
     read = JSON.parse(text);
   } catch {
     // The parser's message quotes the text, which may hold a secret.
-    return refuseKey('the JWK set is not valid JSON');
+    return 'the JWK set is not valid JSON';
   }
   const keys: unknown = (read as { readonly keys?: unknown }).keys;
   if (!Array.isArray(keys) || !keys.every((key) => typeof key === 'object' && key !== null)) {
-    return refuseKey('a JWK set must have the form {"keys": [ … ]}');
+    return 'a JWK set must have the form {"keys": [ … ]}';
   }
   return keys as Record<string, unknown>[];
 }
 
-/** Returns the key. Throws if it is too short for its algorithm. */
-function fitting(key: CryptoKey | Uint8Array): CryptoKey | Uint8Array {
-  if (key instanceof Uint8Array) {
-    if (key.byteLength < HS256_BYTES_MIN) refuseKey(`the secret must have at least ${HS256_BYTES_MIN} bytes`);
-    return key;
-  }
-  const bits = (key.algorithm as { readonly modulusLength?: number }).modulusLength;
-  if (bits !== undefined && bits < RSA_BITS_MIN)
-    refuseKey(`an RSA key must have at least ${RSA_BITS_MIN} bits, given ${bits}`);
-  return key;
-}
-
-function refuseKey(fault: string): never {
-  return refuse('invalid_request', `configuration refused: auth.jwt_key: ${fault}`);
+/** Says if a key is too short for its algorithm. */
+function sizeFault(key: CryptoKey | Uint8Array): string | undefined {
+  if (key instanceof Uint8Array)
+    return key.byteLength < HS256_BYTES_MIN ? `the secret must have at least ${HS256_BYTES_MIN} bytes` : undefined;
+  const { modulusLength: bits = Infinity } = key.algorithm as { readonly modulusLength?: number };
+  return bits < RSA_BITS_MIN ? `an RSA key must have at least ${RSA_BITS_MIN} bits, given ${bits}` : undefined;
 }

@@ -55,7 +55,7 @@ it('follows the files of keys and of the token key, but takes no cut line and no
   expect(await admits(...callers)).toEqual([false, true, false, true]);
 
   const publicKey = `-----BEGIN PUBLIC KEY-----\n${OLD}\n-----END PUBLIC KEY-----`;
-  publish(folder, { keys: entry('old'), jwt: publicKey });
+  publish(folder, { keys: `${entry('new')}\n${entry('old')}`, jwt: publicKey });
   await service.renewFiles();
   expect(await admits(...callers, await tokenOf(publicKey))).toEqual([false, true, false, true, false]);
   expect(faults().sort()).toEqual([expect.stringContaining('no secret'), expect.stringContaining('no line end')]);
@@ -66,8 +66,50 @@ it('follows the files of keys and of the token key, but takes no cut line and no
 
   await reload(env);
   await service.renewFiles();
-  expect(await admits(...callers)).toEqual([true, false, false, true]);
+  expect(await admits(...callers)).toEqual([true, true, false, true]);
   expect(await metrics('old', 'renewal_failing')).toContain('winnow_renewal_failing{setting="auth.keys"} 0');
+});
+
+it('revokes a key whatever else is wrong with its file, by itself and at the signal', async () => {
+  const file = join(newFolder(), 'keys');
+  const [env, both] = [{ WINNOW_AUTH_KEYS_FILE: file }, `# Keys, by team\r\n${entry('a')} # ours\r\n${entry('b')}\r\n`];
+  writeFileSync(file, both);
+  const { service, admits, reload, faults } = await started(env);
+  for (const [text, ...expected] of [
+    [`${entry('a')}\n# ${entry('b')}\n`],
+    [entry('a')],
+    [`${entry('a')}\n\n// ${entry('b')}\n`, `line 3 of ${file}`],
+    [`${entry('b', 'admin deny:misspelt')}\n${entry('a')}\n`, 'line 1'],
+    [`# caf\xe9\n${entry('a')}\n`, 'not UTF-8'],
+  ]) {
+    for (const renew of [() => service.renewFiles(), () => reload(env).then(service.renewFiles)]) {
+      expect(await admits('a', 'b')).toEqual([true, true]);
+      writeFileSync(file, text, 'latin1');
+      await renew();
+      expect(await admits('a', 'b')).toEqual([true, false]);
+      expect(faults().slice(0, 1)).toEqual(expected.map((part) => expect.stringContaining(part)));
+      writeFileSync(file, both);
+      await renew();
+    }
+  }
+  writeFileSync(file, '# nobody\n');
+  await service.renewFiles();
+  expect(await admits('a', '')).toEqual([false, false]);
+  expect(() => loadConfig('', env)).toThrow('would turn authentication off');
+});
+
+it('revokes a key of a list or a JWK set beside a faulty one', async () => {
+  const envOf = (keys: string[], secrets: string[]) => ({
+    ...JWT,
+    WINNOW_AUTH_KEYS: keys.join(),
+    WINNOW_AUTH_JWT_KEY: JSON.stringify({
+      keys: secrets.map((one) => ({ kty: 'oct', k: Buffer.from(one).toString('base64url') })),
+    }),
+  });
+  const { admits, reload, faults } = await started(envOf([entry('old'), entry('new')], [OLD, NEW]));
+  await reload(envOf(['broken', entry('new')], ['short', NEW]));
+  expect(await admits('old', 'new', await tokenOf(OLD), await tokenOf(NEW))).toEqual([false, true, false, true]);
+  expect(faults()).toEqual([expect.stringContaining('entry 0'), expect.stringContaining('key 0')]);
 });
 
 it('reloads each part that is right, and none if a name is misspelt', async () => {

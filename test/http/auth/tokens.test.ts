@@ -297,3 +297,10 @@ describe('clocks', () => {
     expect(await refusalOf(reader, await sign('HS256', SECRET, { ...CLAIMS, nbf: NOW_S + 6 }))).toContain('nbf');
   });
 });
+
+it('uses every PEM key that fits, and reports the others', async () => {
+  const reader = await open('RS256', [ec, rsa, otherRsa].map(({ publicKey }) => pemOf(publicKey)).join(''));
+  for (const { privateKey } of [rsa, otherRsa])
+    expect((await reader.callerOf(await sign('RS256', privateKey))).name).toBe('broker-1');
+  expect(reader.fault).toContain('the PUBLIC KEY at line 1: not a valid RS256 key');
+});

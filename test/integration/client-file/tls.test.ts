@@ -10,7 +10,6 @@ import { text } from 'node:stream/consumers';
 import type { TLSSocket } from 'node:tls';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import type { TokenLogin } from '../../../src/config/broker-url.js';
-import { certificatesIn } from '../../../src/config/certificates.js';
 import { type ClientFile, readClientFile } from '../../../src/config/client-file/client-file.js';
 import { fetchWithTls } from '../../../src/config/fetch-with-tls.js';
 import { followedTls } from '../../../src/config/followed-tls.js';
@@ -176,9 +175,5 @@ it('follows a store that is renewed, and reports its certificates', async () => 
   const files = followedTls('prod', read(keystore('renewed.p12')).tls!);
   copyFileSync(join(folder, 'me.p12'), join(folder, 'renewed.p12'));
   await files.check();
-  expect(certificatesIn(files.pemFiles[0]!.content).map((one) => one?.subject)).toEqual([
-    'CN=me',
-    'CN=middle',
-    'CN=root',
-  ]);
+  expect(files.pemFiles[0]!.certificates.map((one) => one.subject)).toEqual(['CN=me', 'CN=middle', 'CN=root']);
 });

@@ -89,8 +89,8 @@ describe('a TLS file', () => {
     expect(faultOf('good.crt', 'plain.key')).toBe('none');
   });
 
-  it.each(['PKCS12', 'JKS'])('of the type %s gets a command that converts it', (type) => {
-    rmSync(join(folder, 'store.pem'), { force: true });
+  it.each(['PKCS12', 'JKS', 'JCEKS'])('of the type %s gets a command that converts it', (type) => {
+    for (const name of ['store.pem', 'store.p12']) rmSync(join(folder, name), { force: true });
     const passwords = '-storepass changeit -keypass changeit';
     shell(`keytool -genkeypair -keyalg EC -dname CN=a -storetype ${type} -keystore ${type} ${passwords}`);
     follow(faultOf(type, type));

@@ -2,11 +2,13 @@
 import { execFileSync } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
-import { connect } from 'node:net';
+import { type AddressInfo, connect, createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { afterAll, describe, expect, it } from 'vitest';
+import { afterAll, describe, expect, it, onTestFinished, vi } from 'vitest';
+import { greeterOf } from '../../../src/listener/transport.js';
 import { HOST, listenTo, MIB, MockBroker, portOf, RawClient } from '../../listener/relay/stage.js';
+import { makeIdentity } from '../../support/certificates.js';
 
 describe('TLS', () => {
   const folder = mkdtempSync(join(tmpdir(), 'winnow-tls-'));
@@ -41,6 +43,29 @@ describe('TLS', () => {
     expect([await new RawClient(port).ask('Fetch', 4), broker.requests]).toEqual([undefined, []]);
     expect(warnings.join()).toMatch(/SELF_SIGNED/);
   });
+
+  it.each(['TLSv1.2', 'TLSv1.3'] as const)(
+    'tells the subject and address of a refused client in %s',
+    async (maxVersion) => {
+      const expired = makeIdentity(folder, 'billing', -1);
+      const tls = { cert: ours.files.tls_cert, key: ours.files.tls_key, ca: expired.cert };
+      const [onFault, onReady] = [vi.fn(), vi.fn()];
+      const greet = greeterOf({ tls, logins_file: '' } as never, onFault);
+      const server = createServer((socket) => greet(socket, onReady));
+      onTestFinished(() => void server.close());
+      await once(server.listen(0, HOST), 'listening');
+      const pem = readFileSync(expired.both);
+      for (const shown of [{ cert: pem, key: pem }, theirs.pem, {}])
+        await new RawClient((server.address() as AddressInfo).port, { ca: ours.pem.cert, maxVersion, ...shown }).closed;
+      await vi.waitFor(() => expect(onFault).toHaveBeenCalledTimes(3));
+      expect(onFault.mock.calls).toEqual([
+        [expect.stringContaining('CERT_HAS_EXPIRED'), { address: HOST, subject: 'CN=billing' }],
+        [expect.stringContaining('SELF_SIGNED'), { address: HOST, subject: 'CN=others' }],
+        [expect.stringContaining('DID_NOT_RETURN_A_CERTIFICATE'), { address: HOST }],
+      ]);
+      expect(onReady).not.toHaveBeenCalled();
+    },
+  );
 
   it('ends a handshake that never begins', async () => {
     const { port, warnings } = await listenTo(await MockBroker.start(), { ...ours.files, transfer_timeout: '10ms' });

@@ -250,7 +250,7 @@ describe('a changed file', () => {
 
   test.each([
     ['is empty', ''],
-    ['not valid TOML', plain('shop').slice(0, -3)],
+    ['not valid TOML', plain('billing') + plain('shop').slice(0, -3)],
     ['whole subject', '[kafka]\nlisten = "here"'],
   ])("leaves the old table in use if the fault is the whole file's: %s", async (fault, content) => {
     const { clientOf, change, warnings } = await listen(await startBroker(), plain('billing'));
@@ -267,7 +267,7 @@ describe('a changed file', () => {
 
   test.each([
     ["missing.crt can't be read", byCertificate('billing', 'missing')],
-    ["TLS files can't be used", byCertificate('billing', 'cut')],
+    ['cut off or damaged', byCertificate('billing', 'cut')],
     ["would have Winnow's rights", byCertificate('billing', 'winnow')],
     ['expected only', '["CN=billing,O=Example"]'],
     ['listed twice', plain('billing', 'one') + plain('billing', 'two').replace('CN', 'User:CN')],
@@ -290,6 +290,13 @@ describe('a changed file', () => {
     expect(warnings).toContainEqual(expect.stringContaining(fault));
     await change(plain('billing'));
     expect(renewals.faults.get('kafka.logins_file')).toBeUndefined();
+  });
+
+  test('removes a subject whose first line is commented out, although the rest is then invalid TOML', async () => {
+    const { clientOf, change, warnings } = await listen(await startBroker(), plain('billing') + plain('shop'));
+    await change(plain('billing') + plain('shop').replace('[', '# ['));
+    expect(await Promise.all([clientOf(billing), clientOf(shop)].map(whoIs))).toEqual(['billing -', undefined]);
+    expect(warnings).toContainEqual(expect.stringContaining('Only removals took effect'));
   });
 
   test("isn't held back by Winnow's own pair, whose certificate it doesn't report", async () => {
