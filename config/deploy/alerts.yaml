@@ -213,7 +213,7 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: The replica {{ $labels.instance }} can't load the change of {{ $labels.setting }}
-          description: The log says why. The old certificates, keys or rights stay in use, and a restart may fail.
+          description: The log says why. Faulty keys don't work, old certificates or rights stay in use, and a restart may fail.
 
       - alert: WinnowAuditFails
         expr: increase(winnow_audit_write_failures_total[15m]) > 0

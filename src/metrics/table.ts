@@ -199,7 +199,7 @@ export const METRICS = {
   kafka_bytes_avoided_total: counter('Bytes on the wire that filtering saved Kafka clients'),
   certificate_start_seconds: gauge('When a certificate in use became valid, as Unix time', CERTIFICATE_LABELS),
   certificate_end_seconds: gauge('When a certificate in use ends, as Unix time', CERTIFICATE_LABELS),
-  renewal_failing: gauge("1 while a setting's changed files can't be loaded, and the old ones stay in use", {
+  renewal_failing: gauge("1 while a setting's changed files can't be loaded in full", {
     setting: [],
   }),
   audit_write_failures_total: counter('Lines of the audit that its file or the log did not take', {
