@@ -35,6 +35,7 @@ function clusterAt(text: string): Cluster {
 
 beforeAll(async () => {
   broker = await LogBroker.start(2);
+  broker.clusterId = 'main';
   broker.add('orders', { partitions: 2 });
   for (const partition of [0, 1]) broker.log('orders', partition).append(['{"a":1}']);
   url = `kafka://${broker.address}`;
@@ -66,6 +67,22 @@ it('searches all brokers, under the given client id', async () => {
 it('keeps the pairs in the address that the console offers', () => {
   const settings = readBrokerUrl(`${url}?${option}`) as BrokerSettings;
   expect(readBrokerUrl(publicBrokerUrl(settings))).toEqual(settings);
+});
+
+it("doesn't take another cluster's empty topic for a search without a match", async () => {
+  const [dev, staging] = [await LogBroker.start(1), await LogBroker.start(1)];
+  for (const [name, one] of Object.entries({ dev, staging })) {
+    onTestFinished(() => one.stop());
+    one.clusterId = name;
+    one.add('orders', { partitions: 1 });
+  }
+  staging.log('orders').append(['{"a":1}']);
+  const { address } = staging;
+  staging.ports[0] = dev.ports[0]!;
+  const grep = (query: string) => winnow(['grep', 'a == 1', `kafka://${address}/orders${query}`]);
+  const [misled, advised] = await Promise.all([grep(''), grep(`?connect_to=${dev.address}=${address}`)]);
+  expect(misled).toMatchObject({ code: 2, error: expect.stringMatching(/another cluster.*"dev".*connect_to=/) });
+  expect(advised).toMatchObject({ code: 0, out: '{"a":1}\n' });
 });
 
 it("leads the listener's clients to all brokers", async () => {

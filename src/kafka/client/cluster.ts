@@ -14,6 +14,7 @@ import { JointRequests } from '../../core/joint-requests.js';
 import { BROKER_ANSWER_MS_MAX, NARROW_TOPIC_PARTITIONS_MAX } from '../../core/limits/broker-limits.js';
 import { JOINT_TOPICS_MAX, RECENT_TOPIC_MS_MAX, RECENT_TOPICS_KEPT } from '../../core/limits/broker-limits.js';
 import { SPARE_BROKERS_MAX } from '../../core/limits/broker-limits.js';
+import { isLoopback } from '../../core/loopback.js';
 import { RecentlyUsed } from '../../core/recently-used.js';
 import { faultOfAll, firstAnswer } from '../../source/remote/first-answer.js';
 import { ConnectionPool } from '../../source/remote/reply-socket.js';
@@ -32,6 +33,8 @@ export class Cluster extends Retries {
   private readonly settings: BrokerSettings;
   /** The addresses at which a connection has ever been opened. */
   private readonly reached = new Set<string>();
+  /** What a configured address has last given as the cluster's id. */
+  private id: string | undefined;
   private readonly rightsKind: RightsKind;
   /** Some other brokers that the cluster has named. */
   private spare: readonly BrokerAddress[] = [];
@@ -172,11 +175,33 @@ export class Cluster extends Retries {
     const open = async (wantsThread: boolean): Promise<BrokerConnection> => {
       const options = { ...this.options, wantsThread, tls: await currentTls(this.tls) };
       const opened = await BrokerConnection.open(destinationOf(address, this.settings), options);
+      await this.checkCluster(address, opened).catch((thrown: unknown) => {
+        opened.close();
+        throw thrown;
+      });
       this.reached.add(addressText(address));
       return opened;
     };
     const connection = await this.connections.get(`${addressText(address)} ${line}`, open);
-    return connection.ask(question, (ms) => this.noteThrottle(ms));
+    const noteId = (id: string): void => {
+      if (this.isConfigured(address)) this.id = id;
+    };
+    return connection.ask(question, (ms) => this.noteThrottle(ms), noteId);
+  }
+
+  /**
+   * Many clusters advertise localhost:9092, and a forwarded port may lead anywhere. Offsets are asked for by a topic's
+   * name, so another cluster would answer. The fault isn't final, because a cluster that is set up again has a new id.
+   */
+  private async checkCluster(address: BrokerAddress, connection: BrokerConnection): Promise<void> {
+    const mayMislead = isLoopback(address.host) || this.settings.connectTo !== undefined;
+    if (this.id === undefined || !mayMislead || this.isConfigured(address)) return;
+    const { id } = await connection.ask(OUTLINE);
+    if (id !== this.id) throw new BrokerFault(`belongs to another cluster: its cluster id is "${id}", not "${this.id}"`);
+  }
+
+  private isConfigured(address: BrokerAddress): boolean {
+    return this.settings.addresses.some((one) => isSameAddress(one, address));
   }
 
   private async askAny<Answer>(
@@ -213,9 +238,7 @@ export class Cluster extends Retries {
   }
 
   private noteBrokers(brokers: readonly BrokerAddress[] | undefined): void {
-    const isSpare = (broker: BrokerAddress): boolean =>
-      !this.settings.addresses.some((one) => isSameAddress(one, broker));
-    this.spare = brokers?.filter(isSpare).slice(0, SPARE_BROKERS_MAX) ?? this.spare;
+    this.spare = brokers?.filter((one) => !this.isConfigured(one)).slice(0, SPARE_BROKERS_MAX) ?? this.spare;
   }
 
   private noteThrottle(ms: number): void {

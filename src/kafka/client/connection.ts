@@ -82,9 +82,10 @@ export class BrokerConnection extends ReplySocket {
   async ask<Answer>(
     { api, write, read, memory, answerMsMax, otherwise }: BrokerQuestion<Answer>,
     onThrottle?: (ms: number) => void,
+    onClusterId?: (id: string) => void,
   ): Promise<Answer> {
     if (otherwise !== undefined && this.sharedVersionOf(api) < 0)
-      return otherwise((next) => this.ask(next, onThrottle));
+      return otherwise((next) => this.ask(next, onThrottle, onClusterId));
     const version = this.versionOf(api);
     const headers = headerVersions(api, version);
     const id = (this.lastId = (this.lastId + 1) & 0x7fff_ffff);
@@ -94,12 +95,13 @@ export class BrokerConnection extends ReplySocket {
     length.writeInt32BE(request.length);
     const { body: reply } = await this.exchange(length, request, memory, answerMsMax);
     if (reply.readInt32BE() !== id) throw this.end(new BrokerFault('sent a reply that belongs to another request'));
+    const mute = (toldMs: number): void => {
+      const ms = Math.min(toldMs, BROKER_THROTTLE_MS_MAX);
+      this.mutedUntilMs = PROCESS_CLOCK.nowMs() + ms;
+      onThrottle?.(ms);
+    };
     try {
-      return read(REPLY_HEADER.split(reply, headers.reply)[1], version, (toldMs) => {
-        const ms = Math.min(toldMs, BROKER_THROTTLE_MS_MAX);
-        this.mutedUntilMs = PROCESS_CLOCK.nowMs() + ms;
-        onThrottle?.(ms);
-      });
+      return read(REPLY_HEADER.split(reply, headers.reply)[1], version, mute, onClusterId);
     } catch (thrown) {
       if (!(thrown instanceof BrokenMessage)) throw thrown;
       throw this.end(new BrokerFault(`sent an invalid reply to ${api.name}: ${thrown.message}`));

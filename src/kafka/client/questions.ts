@@ -18,8 +18,8 @@ export interface BrokerQuestion<Answer> {
   /** With the versions in which the question may be asked. */
   readonly api: Api;
   write(version: number): Uint8Array;
-  /** Calls `onThrottle` if the reply says that a quota is used up. */
-  read(body: Buffer, version: number, onThrottle?: (ms: number) => void): Answer;
+  /** Calls `onThrottle` if the reply says that a quota is used up, and `onClusterId` if it names its cluster. */
+  read(body: Buffer, version: number, onThrottle?: (ms: number) => void, onClusterId?: (id: string) => void): Answer;
   /** Where the reply goes, if not into memory of its own. */
   readonly memory?: ReplyMemory | undefined;
   /** The timeout for the reply, if it isn't the connection's. */
@@ -41,10 +41,11 @@ export function speak<Request, Reply>(
   const question = <Answer>(value: Writable<Request>, answer: (reply: Reply) => Answer): BrokerQuestion<Answer> => ({
     api: spoken,
     write: (version) => request.write(value, version),
-    read(body, version, onThrottle) {
+    read(body, version, onThrottle, onClusterId) {
       const read = reply.read(body, version);
-      const { throttleMs = 0 } = read as { throttleMs?: number };
+      const { throttleMs = 0, clusterId } = read as { throttleMs?: number; clusterId?: string | null };
       if (throttleMs > 0) onThrottle?.(throttleMs);
+      if (clusterId) onClusterId?.(clusterId);
       return answer(read);
     },
   });

@@ -56,6 +56,7 @@ const [OUT_OF_RANGE, GROUP_FORBIDDEN] = [1, 30];
 const INVALID_SETTING = 40;
 
 export class AdminBroker {
+  clusterId: string | null = null;
   readonly topics = new Map<string, MockTopic>();
   /** For each group, the topic on all of whose partitions it has committed offset 1. */
   readonly commits = new Map<string, string>();
@@ -160,6 +161,7 @@ export class AdminBroker {
     }));
     this.on(messages.METADATA, ({ topics, createsTopics, wantsTopicOperations }, node, call) => ({
       brokers: this.ports.map((port, nodeId) => ({ nodeId, host: '127.0.0.1', port })),
+      clusterId: this.clusterId,
       controllerId: 0,
       topics: (topics ?? [...this.topics].map(([name, { id }]) => ({ name, id }))).map((asked) => {
         const name = asked.name || this.nameOf(asked.id);
