@@ -136,6 +136,8 @@ describe("a client's file", () => {
       'ssl.keystore.type=PKCS11',
       'ssl.enabled.protocols=TLSv1',
       'ssl.trustore.location=hunter2',
+      'truststore.location=hunter2',
+      'SslCaLocation=hunter2',
       'ssl.keystore.key=hunter2',
       'enable.ssl.certificate.verification=false',
       'security.providers=hunter2',
@@ -151,6 +153,7 @@ describe("a client's file", () => {
       'bootstrap.servers=me:hunter2@one',
       'bootstrap.servers=',
     ].map((line) => [line.split('=')[0]!, SCRAM + line]),
+    ['security.protocol is missing', 'bootstrap.servers=SSL://one:9093'],
     ['backslash', SCRAM.replace('\\', '\\ ')],
     ['line 6', `${SCRAM}ssl.truststore.location=C:\\users`],
     ['tokenauth', scram('username=me password=hunter2 tokenauth=true')],
@@ -170,6 +173,13 @@ describe("a client's file", () => {
     const read = readClientFile(saved(content));
     expect(read).toEqual({ fault: expect.stringContaining(words) });
     expect(JSON.stringify(read)).not.toContain('hunter2');
+  });
+
+  it("keeps the options of a registry's URL beside its other settings", () => {
+    const lines = 'schema.registry.url=https://sr?ca=/ca.pem\nbearer.auth.token=abc\nschema.registry.ssl.protocol=TLSv1.2';
+    expect(readClientFile(saved(SCRAM + lines))).toMatchObject({
+      registry: { authorization: 'Bearer abc', tls: { ca: '/ca.pem', rules: { maxVersion: 'TLSv1.2' } } },
+    });
   });
 
   it('names files beside it, and for a command first in the current folder', () => {

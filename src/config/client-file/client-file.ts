@@ -24,7 +24,8 @@ export interface ClientFile extends BrokerSettings {
 
 /** The most that a Kubernetes Secret holds. */
 const FILE_BYTES_MAX = 1024 * 1024;
-const SECURITY_KEY = /(^|[^a-z])(security|ssl|tls|https|sasl|o?auth|proxy)[._-]/i;
+const HOST_KEYS = ['bootstrap.servers', 'metadata.broker.list'];
+const SECURITY_KEY = /(^|[^a-z])(security|ssl|sasl|(trust|key)store|(tls|https|o?auth|proxy)[._-])/i;
 
 /**
  * `options` are those of a broker's URL, and `bootstrap` for the addresses. They override the file. A relative path in
@@ -109,11 +110,13 @@ function protocolOf(entries: Entries): string {
       'security.protocol',
       'is missing, so the settings for TLS and SASL would have no effect. Set it to SSL, SASL_SSL or SASL_PLAINTEXT',
     );
+  if (protocol === undefined && entries.list(...HOST_KEYS).some((host) => /^(ssl|sasl_\w+|kafkas):\/\//i.test(host)))
+    refuseKey('security.protocol', "is missing, and an address's prefix doesn't turn on TLS or SASL. Add it");
   return protocol ?? 'PLAINTEXT';
 }
 
 function hostsOf(entries: Entries, given: string | null): string[] {
-  const listed = given?.split(',') ?? entries.list('bootstrap.servers', 'metadata.broker.list');
+  const listed = given?.split(',') ?? entries.list(...HOST_KEYS);
   if (listed.length === 0) refuseKey('bootstrap.servers', 'is missing. Add the line bootstrap.servers=HOST:PORT');
   // Both clients take a listener's name before an address, as in SASL_SSL://HOST:PORT.
   const hosts = listed.map((host) => host.replace(/^\w+:\/\//, ''));

@@ -20,7 +20,7 @@ export function registryOf(entries: Entries, sasl: UrlLogin): RegistrySettings |
   const { tokenSource } = registry;
   return {
     ...registry,
-    ...(Object.keys(tls).length > 0 && url.startsWith('https:') && { tls }),
+    ...(Object.keys(tls).length > 0 && url.startsWith('https:') && { tls: { ...tls, ...registry.tls } }),
     ...(bearer?.tls && tokenSource && { tokenSource: { ...tokenSource, tls: bearer.tls } }),
   };
 }

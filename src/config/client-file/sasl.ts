@@ -134,7 +134,6 @@ function either(first: string | undefined, second: string | undefined): string |
   return first ?? second;
 }
 
-/** `address` is a URL without a query. */
 export function urlWith(address: string, { user, password, options }: UrlLogin, more = new URLSearchParams()): string {
   const query = new URLSearchParams(more);
   for (const [name, value] of Object.entries(options))
@@ -142,5 +141,5 @@ export function urlWith(address: string, { user, password, options }: UrlLogin, 
   const secret = password === undefined ? '' : `:${encodeURIComponent(password)}`;
   const url =
     user === undefined ? address : address.replace(/:\/\/([^/]*@)?/, `://${encodeURIComponent(user)}${secret}@`);
-  return query.size === 0 ? url : `${url}?${query.toString()}`;
+  return query.size === 0 ? url : `${url}${url.includes('?') ? '&' : '?'}${query.toString()}`;
 }
