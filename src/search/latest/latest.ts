@@ -41,7 +41,7 @@ const OVER_BUDGET: Problem = {
   code: 'too_large',
   detail:
     "`latest` reads all keys in one request, and this range is beyond the service's limits.max_examined or " +
-    'limits.max_examined_bytes. Search fewer partitions or from a later time, or use winnow grep --latest.',
+    'limits.max_examined_bytes. Search fewer partitions or from a later time, or use winnow grep --latest without --address.',
   field: '/latest',
 };
 
