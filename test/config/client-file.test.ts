@@ -176,7 +176,8 @@ describe("a client's file", () => {
   });
 
   it("keeps the options of a registry's URL beside its other settings", () => {
-    const lines = 'schema.registry.url=https://sr?ca=/ca.pem\nbearer.auth.token=abc\nschema.registry.ssl.protocol=TLSv1.2';
+    const lines =
+      'schema.registry.url=https://sr?ca=/ca.pem\nbearer.auth.token=abc\nschema.registry.ssl.protocol=TLSv1.2';
     expect(readClientFile(saved(SCRAM + lines))).toMatchObject({
       registry: { authorization: 'Bearer abc', tls: { ca: '/ca.pem', rules: { maxVersion: 'TLSv1.2' } } },
     });

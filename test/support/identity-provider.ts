@@ -67,6 +67,8 @@ export class TestProvider {
   readonly accounts: Record<string, Claims>;
   /** A test may change it too. */
   tokenLifeS: number;
+  /** If true, an access token is opaque unless the request names its resource. */
+  needsResource = false;
   private readonly options: ProviderOptions;
   private readonly server = createServer((request, reply) => this.answer(request, reply));
   private readonly redirectUris = [OWN_REDIRECT_URI];
@@ -241,7 +243,7 @@ export class TestProvider {
         },
         revocation: { enabled: true, allowedPolicy: () => true },
         resourceIndicators: {
-          defaultResource: () => AUDIENCE,
+          defaultResource: () => (this.needsResource ? undefined : AUDIENCE),
           useGrantedResource: () => true,
           getResourceServerInfo: (_context: unknown, audience: string) => ({
             audience,

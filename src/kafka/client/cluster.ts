@@ -197,7 +197,8 @@ export class Cluster extends Retries {
     const mayMislead = isLoopback(address.host) || this.settings.connectTo !== undefined;
     if (this.id === undefined || !mayMislead || this.isConfigured(address)) return;
     const { id } = await connection.ask(OUTLINE);
-    if (id !== this.id) throw new BrokerFault(`belongs to another cluster: its cluster id is "${id}", not "${this.id}"`);
+    if (id !== this.id)
+      throw new BrokerFault(`belongs to another cluster: its cluster id is "${id}", not "${this.id}"`);
   }
 
   private isConfigured(address: BrokerAddress): boolean {

@@ -11,7 +11,13 @@ import { LoginFile } from '../../../src/cli/login/login-file.js';
 import { timesOf } from '../../../src/cli/login/renewal.js';
 import { cel, Winnow } from '../../../src/client/client.js';
 import { type Ended, MAIN } from '../../support/command.js';
-import { browse, startProvider, stopProviders, type TestProvider } from '../../support/identity-provider.js';
+import {
+  browse,
+  CONSOLE_CLIENT,
+  startProvider,
+  stopProviders,
+  type TestProvider,
+} from '../../support/identity-provider.js';
 import { encodeIggySegment } from '../../support/segment/iggy-frames.js';
 import { TEST_SETTINGS } from '../../support/test-settings.js';
 import { Host } from '../mcp/host.js';
@@ -57,8 +63,8 @@ const expire = (): void => file.write({ ...file.read(), renewAtMs: 0, endsAtMs: 
 const client = (): Winnow => new Winnow({ address, ...tokenOption({ address }) });
 const storedToken = (of = address): Promise<string> => (tokenOption({ address: of }).token as () => Promise<string>)();
 
-async function logIn(typed: Record<string, string> = { account: 'analyst' }): Promise<Ended> {
-  const login = start(['login', '--port', '0'], { BROWSER: 'true' });
+async function logIn(typed: Record<string, string> = { account: 'analyst' }, to = address): Promise<Ended> {
+  const login = start(['login', to, '--port', '0'], { BROWSER: 'true' });
   onTestFinished(() => void login.child.kill());
   const redirectUri = await login.printed(/redirect to (\S+)\n/);
   provider.allowRedirect(redirectUri);
@@ -129,6 +135,33 @@ it('a terminal without a browser signs in with a device code', async () => {
   expect(await browse(url, { account: 'analyst' })).toBe('Signed in');
   expect(await login.ended).toMatchObject({ code: 0 });
   expect((await client().me()).info.name).toBe('analyst');
+});
+
+it('an opaque token leads to a second sign-in that names the resource, as renewals then do', async () => {
+  provider.needsResource = true;
+  onTestFinished(() => void (provider.needsResource = false));
+  const login = start(['login', '--port', '0'], { BROWSER: 'true' });
+  onTestFinished(() => void login.child.kill());
+  for (const page of [/ {2}(http\S+)\n/, /once more.* {2}(http\S+)\n/s]) {
+    const url = await login.printed(page);
+    provider.allowRedirect(new URL(url).searchParams.get('redirect_uri')!);
+    expect(await browse(url, { account: 'analyst' })).toContain('return to the terminal');
+  }
+  expect(await login.ended).toMatchObject({ code: 0 });
+  expire();
+  expect((await client().me()).info.name).toBe('analyst');
+});
+
+it('a service whose audience is the client gets the ID token, also after a renewal', async () => {
+  const settings = { ...provider.settings, WINNOW_AUTH_OIDC_AUDIENCE: CONSOLE_CLIENT, WINNOW_HTTP_PORT: '0' };
+  const other = start(['serve'], { ...TEST_SETTINGS, ...settings });
+  onTestFinished(() => void other.child.kill());
+  const to = await other.printed(/"address":"([^"]+)"/);
+  expect(await logIn({ account: 'analyst' }, to)).toMatchObject({ code: 0 });
+  file = LoginFile.of(to)!;
+  expire();
+  expect((await new Winnow({ address: to, token: await storedToken(to) }).me()).info.name).toBe('analyst');
+  expect(file.read().endsAtMs - Date.now()).toBeCloseTo(3_600_000, -5);
 });
 
 it('a sign-in that fails says why, and stores nothing', async () => {
