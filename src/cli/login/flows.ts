@@ -6,6 +6,7 @@ import { setTimeout as pause } from 'node:timers/promises';
 import { WinnowError } from '../../client/errors.js';
 import { WALL_CLOCK } from '../../core/clock.js';
 import { portTrouble } from '../../core/port-trouble.js';
+import { escaped } from '../../core/safe-text.js';
 import { failureOf } from '../../oidc/failure.js';
 import { redeemCode, redeemDeviceCode, requestCode, requestDeviceCode } from '../../oidc/public-client.js';
 import type { Setup, Tokens } from '../../oidc/public-client.js';
@@ -30,7 +31,8 @@ export async function signInWithBrowser(setup: Setup, port: number, say: Say): P
   try {
     const redirectUri = `http://127.0.0.1:${(server.address() as AddressInfo).port}${CALLBACK_PATH}`;
     const { url, secrets } = await requestCode(setup, redirectUri);
-    say(`Sign in at this address, if no browser opens it:\n\n  ${url}\n`);
+    say('Sign in at this address, if no browser opens it:');
+    showAddress(url);
     say(`Waiting for the provider to redirect to ${redirectUri}`);
     // The printed address serves if no browser can be opened.
     openBrowser(url).catch(() => undefined);
@@ -57,7 +59,7 @@ function replyTo(server: Server, state: string): Promise<URLSearchParams> {
 export async function signInWithDevice(setup: Setup, say: Say): Promise<Tokens> {
   const code = await requestDeviceCode(setup);
   say(`On any device, open this address, and enter or confirm the code ${code.user_code}:`);
-  say(`\n  ${code.verification_uri_complete ?? code.verification_uri}\n`);
+  showAddress(code.verification_uri_complete ?? code.verification_uri);
   const untilMs = WALL_CLOCK.unixMs() + Math.min(code.expires_in * 1000, SIGN_IN_MS_MAX);
   let pauseS = code.interval ?? POLL_S;
   while (WALL_CLOCK.unixMs() + pauseS * 1000 < untilMs) {
@@ -73,6 +75,11 @@ export async function signInWithDevice(setup: Setup, say: Say): Promise<Tokens> 
     }
   }
   throw lateError();
+}
+
+/** Unlike a message, it isn't masked: two URLs in its query look like a user and a password. */
+function showAddress(url: string): void {
+  process.stderr.write(`\n  ${escaped(url)}\n\n`);
 }
 
 function lateError(): WinnowError {
