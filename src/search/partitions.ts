@@ -1,7 +1,7 @@
 /**
  * The partitions of a topic and their ranges: measured at the start, and again whenever a live search has caught up.
  *
- * Invariant: a partition that can't be measured gets a problem, and never an empty range.
+ * Invariant: a partition that can't be measured gets a problem, and never an empty range, unless the filter rules it out.
  */
 import { type Bounds, type NumberRange, offsetsWithin } from '../core/bounds.js';
 import { WALL_CLOCK } from '../core/clock.js';
@@ -74,6 +74,8 @@ export class Partitions {
     const ask = (): Promise<LogRanges> => find(unknown.length > 0 ? this.#logOf(unknown) : place, wanted);
     // The wait counts from the search's start, so that many topics don't cost one each.
     const wait = new LeaderWait(this.topic, leaderDeadlineAtMs, call.arrivedAtMs);
+    const problemsIn = ({ partitions }: LogRanges): Problem[] =>
+      partitions.flatMap((range) => ('problem' in range && !this.#isRuledOut(range) ? [range.problem] : []));
     const found = await wait.retried(call.signal, ask, problemsIn);
     const { identity, partitions } = found;
     const general = problemsIn(found).find((problem) => problem.code !== 'unavailable' && !isOfPartition(problem));
@@ -82,6 +84,7 @@ export class Partitions {
       const cursor = this.#cursor(range.partition);
       if (cursor.range === undefined) cursor.identify('identity' in range ? range.identity : identity);
       if (!('problem' in range)) this.#takeRange(cursor, range);
+      else if (this.#isRuledOut(range)) this.#add(range.partition, 0);
       else if (range.problem.code !== 'source_corrupt' || !isFromStart) cursor.fail(range.problem);
       else if (cursor.range === undefined) this.#add(range.partition, 'open');
       this.#deps.onPlaced(cursor);
@@ -108,8 +111,19 @@ export class Partitions {
   }
 
   /** Returns the offsets at which the filter can match. */
-  #possibleIn({ partition }: Cursor): NumberRange {
+  #possibleIn({ partition }: Pick<Cursor, 'partition'>): NumberRange {
     return offsetsWithin(this.#deps.bounds, partition);
+  }
+
+  /** True if the search needs nothing of this partition, so that its trouble doesn't matter. */
+  #isRuledOut(place: Pick<Cursor, 'partition'>): boolean {
+    const { follow, untilUs } = this.#query;
+    return this.#possibleIn(place).end === 0 && (follow !== true || untilUs === undefined);
+  }
+
+  /** The partitions whose records a live search waits for. */
+  get #awaited(): readonly Cursor[] {
+    return this.cursors.filter((cursor) => cursor.isOpen && !this.#isRuledOut(cursor));
   }
 
   /** Past the last possible match, a live search reads on only to learn when the records have reached `until`. */
@@ -126,7 +140,7 @@ export class Partitions {
 
   /** Moves the ends to where the logs end now, adds new partitions, and takes up those that can be reached again. */
   async grow(find: FindRanges, isHeldBackDue: boolean): Promise<void> {
-    const wereOpen = this.cursors.filter(({ isOpen }) => isOpen);
+    const wereOpen = this.#awaited;
     await this.#moveEnds(find);
     const due = wereOpen.filter(({ state, isOpen }) => state !== 'failed' && (isHeldBackDue || !isOpen));
     await this.#askHeldBack(find, due);
@@ -153,15 +167,15 @@ export class Partitions {
     }
     const known = this.cursors;
     const ends = await findEnds(place, known[0]?.identity);
-    if (known.some(({ isOpen, partition }) => isOpen && ends[partition] === undefined)) {
+    if (this.#awaited.some(({ partition }) => ends[partition] === undefined)) {
       this.#leaderWait ??= new LeaderWait(this.topic, leaderDeadlineAtMs);
       // The other partitions go on during an election. Without any end, the topic itself may be gone.
       if (ends.length === 0 || !(await this.#leaderWait.goesOn(call.signal)))
-        await this.lookUpRanges(find, ({ isOpen }) => isOpen);
+        await this.lookUpRanges(find, (cursor) => cursor.isOpen && !this.#isRuledOut(cursor));
     } else this.#leaderWait = undefined;
     // A log that was cut is read again only once it has outgrown its old end, which may take long.
-    for (const cursor of known)
-      if (cursor.isOpen && (ends[cursor.partition] ?? cursor.read) < cursor.read) await this.#failIfCut(cursor);
+    for (const cursor of this.#awaited)
+      if ((ends[cursor.partition] ?? cursor.read) < cursor.read) await this.#failIfCut(cursor);
     ends.forEach((end, id) => {
       if (end === undefined || place.partitions?.includes(id) === false) return;
       if (!this.#cursors.has(id)) this.#add(id, 0);
@@ -241,10 +255,6 @@ export class Partitions {
     this.#cursors.set(partition, cursor);
     return cursor;
   }
-}
-
-function problemsIn({ partitions }: LogRanges): Problem[] {
-  return partitions.flatMap((range) => ('problem' in range ? [range.problem] : []));
 }
 
 export const RECREATED: Problem = {

@@ -107,6 +107,8 @@ const SEARCHES: [string, number, boolean][] = [
   ['odd==1 @/many --count-by odd', 2, true],
   ['n>=0 @/many --count-by long', 2, true],
   ['true @/damaged -c', 2, true],
+  ['record.partition==0&&record.offset<250 @/damaged,many --count-by record.size', 0, true],
+  ['record.offset==900 @/many', 1, true],
 ];
 
 it.each(SEARCHES)('grep %s prints the same, and exits with %i', async (words, code, hasSameMessages) => {

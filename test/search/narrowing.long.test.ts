@@ -109,7 +109,28 @@ it('takes no record for the latest of its key if one outside the conditions repl
   expect(matchesIn([await search('record.offset > 50')])).toEqual(['0:99', '1:99']);
 });
 
+it.each([
+  ['record.partition == 0 && record.offset == 7', true],
+  ['record.offset == 7', false],
+])('%s is complete without partition 1: %s', async (text, isComplete) => {
+  const log = stage.topic(numbered());
+  stage.down = [2];
+  const found = await stage.search({ log, filter: cel(text) });
+  expect(matchesIn([found])).toEqual(['0:7']);
+  expect([found.end.isComplete, found.problems.length]).toEqual([isComplete, isComplete ? 0 : 1]);
+});
+
 describe('a live search', () => {
+  it("doesn't miss a partition that the filter rules out", async () => {
+    const partitions = numbered();
+    const query = { log: stage.topic(partitions), filter: cel('record.partition == 0 && record.offset == 100') };
+    stage.down = [2];
+    const found = await stage.search({ ...query, follow: true, limit: 1 }, ({ kind }) => {
+      if (kind === 'begin') partitions[0]!.append([{ timeMs: 3000, value: '{}' }]);
+    });
+    expect([matchesIn([found]), found.problems]).toEqual([['0:100'], []]);
+  });
+
   it('waits for an offset, and reads no other partition', async () => {
     const partitions = numbered();
     const filter = cel('record.partition == 1 && record.offset == 101');
