@@ -80,15 +80,17 @@ it('is the last member of the hashed text, and absent if it is null', async () =
   expect((await client().filters.validate({ filter: textOf(null), registry: 'dev' })).digest).toBe(digestOf(textOf()));
 });
 
-it.each([
-  textOf(''),
-  textOf('a/b'),
-  textOf(7),
-  textOf('é'.repeat(128)),
-  textOf('dev', { codec: 'json', schema_refs: [] }),
-])('is refused if it is no name, or the codec has no schemas (%#)', (filter) =>
+it.each([textOf('a/b'), textOf(7), textOf('é'.repeat(128))])('is refused if it is no name (%#)', (filter) =>
   expect(client().filters.validate({ filter })).rejects.toThrow('`schema_stream`'),
 );
+
+it.each([
+  ['', {}],
+  ['dev', { codec: 'json', schema_refs: undefined }],
+])('changes neither digest nor registry where it means nothing: "%s" with %j', async (name, more) => {
+  const { digest } = await client('prod').filters.validate({ filter: textOf(name, more), registry: 'prod' });
+  expect(digest).toBe(digestOf(textOf(undefined, more)));
+});
 
 it('chooses the registry of records that come with the request', async () => {
   expect(await scan(INLINE, { filter_text: textOf('prod') })).toEqual([0]);

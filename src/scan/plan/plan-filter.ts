@@ -120,8 +120,8 @@ export function namedSchemaIds({ filterOptions, text }: FilterTextSpec): readonl
 export function namedSchemaStream({ filterOptions, text }: FilterTextSpec): string | undefined {
   if (filterOptions !== undefined || !/"schema_stream"|\\u00/.test(text)) return undefined;
   try {
-    const name: unknown = JSON.parse(text).schema_stream;
-    return typeof name === 'string' ? name : undefined;
+    const { schema_stream: name, schema_refs: ids } = JSON.parse(text);
+    return typeof name === 'string' && name !== '' && ids?.length > 0 ? name : undefined;
   } catch {
     return undefined;
   }

@@ -8,7 +8,7 @@
  * Integers are parsed straight to `bigint`, never through a double. The JSON reader's depth limit bounds the recursion,
  * so a deep document gets a proper refusal instead of a stack overflow.
  */
-import { COMMON_CODECS } from '../../../core/codecs.js';
+import { COMMON_CODECS, needsSchema } from '../../../core/codecs.js';
 import { FILTER_HEADER_KEY_BYTES_MAX, LITERAL_BYTES_MAX, SOURCE_NAME_BYTES_MAX } from '../../../core/limits/limits.js';
 import { parsePath } from '../../paths.js';
 import type { Coercion, CompareOp, FaultPolicy, RecordPolicy, TextKind, TimestampFormat } from '../../ir.js';
@@ -62,19 +62,18 @@ export function parseLaser(reader: FilterReader): LaserFilter {
   readVersion(reader, members, 'evaluator_version', LASER_EVALUATOR_VERSION);
   const expr = readNode(reader, members.required('expr'));
   const refs = members.optional('schema_refs');
-  const stream = members.optional('schema_stream');
+  const codec = members.word('codec', [...COMMON_CODECS, 'headers_only']);
+  const schemaStream = needsSchema(codec) ? readSchemaStream(reader, members.optional('schema_stream')) : undefined;
   return {
     expr,
-    codec: members.word('codec', [...COMMON_CODECS, 'headers_only']),
+    codec,
     codecSpot: members.required('codec'),
     faultPolicy: members.wordOr('fault_policy', FAULT_POLICIES, 'stop'),
     foreignPolicy: members.wordOr('foreign_policy', RECORD_POLICIES, 'reject'),
     mismatchPolicy: members.wordOr('mismatch_policy', RECORD_POLICIES, 'reject'),
     schemaRefs: refs === undefined ? [] : readSchemaRefs(reader, refs),
     schemaRefsSpot: refs ?? { json: spot.json, pointer: '/schema_refs' },
-    // Serializers write null for an absent value, and that has always been accepted here.
-    ...(stream &&
-      stream.json.kind !== 'null' && { schemaStream: readSchemaStream(reader, stream), schemaStreamSpot: stream }),
+    ...(schemaStream !== undefined && { schemaStream }),
   };
 }
 
@@ -95,9 +94,12 @@ function readVersion(reader: FilterReader, members: Members, name: string, suppo
   }
 }
 
-function readSchemaStream(reader: FilterReader, spot: Spot): string {
+/** Serializers write null or "" for an absent value, and both have always been accepted here. */
+function readSchemaStream(reader: FilterReader, spot: Spot | undefined): string | undefined {
+  if (spot === undefined || spot.json.kind === 'null') return undefined;
   const name = textAt(reader, spot, '`schema_stream`');
-  if (name === '' || name.includes('/') || Buffer.byteLength(name) > SOURCE_NAME_BYTES_MAX)
+  if (name === '') return undefined;
+  if (name.includes('/') || Buffer.byteLength(name) > SOURCE_NAME_BYTES_MAX)
     reader.refuse(
       spot,
       `\`schema_stream\` must be a stream's name of 1 to ${SOURCE_NAME_BYTES_MAX} bytes, without a /.`,

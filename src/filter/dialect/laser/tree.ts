@@ -83,7 +83,6 @@ export interface LaserFilter {
   readonly schemaRefsSpot: Spot;
   /** The stream whose schema registry has the ids. */
   readonly schemaStream?: string;
-  readonly schemaStreamSpot?: Spot;
 }
 
 export function isLeaf(node: ParsedLaserNode): node is LeafNode {

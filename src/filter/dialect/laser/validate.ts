@@ -43,9 +43,6 @@ function validateSchemaRefs(reader: FilterReader, filter: LaserFilter): void {
   if (!needsRefs && filter.schemaRefs.length > 0) {
     reader.refuse(filter.schemaRefsSpot, `Codec \`${filter.codec}\` takes no \`schema_refs\`. Remove them.`);
   }
-  if (!needsRefs && filter.schemaStreamSpot !== undefined) {
-    reader.refuse(filter.schemaStreamSpot, `Codec \`${filter.codec}\` takes no \`schema_stream\`. Remove it.`);
-  }
 }
 
 class Validation {
