@@ -137,7 +137,11 @@ export function register(program: Command): void {
 
 /** The clients in `kafka.clients` run the latest revision of their saved filter, so saving one is checked too. */
 function saveOptions(command: Command): Command {
-  return definitionOptions(command).option(
+  const registry = definitionOptions(command).options.find(({ long }) => long === '--schema-registry')!;
+  registry.flags = '--schema-registry <name>';
+  registry.description = "the service's broker or store whose registry has the filter's schemas";
+  registry.hideHelp(false);
+  return command.option(
     '--topic <name>',
     'check the filter against this topic of the Kafka listener; default: those that its kafka.clients read',
   );

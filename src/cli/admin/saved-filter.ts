@@ -32,7 +32,7 @@ export function definitionOf(
 ): FilterDefinition {
   const { filter_text: filter, ...filterOptions } = filterOf(file, options, present);
   const { schemaRegistry: registry = '', ...others } = options;
-  const isName = /^\w+$/.test(registry);
+  const isName = /^[\w.-]+$/.test(registry);
   const schemas = sentSchemasOf(isName ? others : options);
   return {
     ...filterOptions,

@@ -36,7 +36,7 @@ const tableWith = (more: object, required: string[] = []) => ({
 });
 
 const SECTIONS = {
-  filters: { names: ['NAME'], schema: tableWith({ archived: { type: 'boolean' } }, ['filter']) },
+  filters: { names: ['NAME'], schema: tableWith({ archived: { type: 'boolean' }, registry: TEXT }, ['filter']) },
   groups: { names: ['STREAM', 'TOPIC', 'GROUP'], schema: tableWith({ generation: TEXT, saved: TEXT }) },
   views: {
     names: ['NAME'],
@@ -149,7 +149,7 @@ function viewEntryOf(name: string, table: EntryTable): ApplyEntry {
 }
 
 function entryOf(section: ApplyEntry['section'], names: string[], table: EntryTable): ApplyEntry {
-  const { topic, private: isPrivate, generation, description, archived, saved, filter, ...options } = table;
+  const { topic, private: isPrivate, generation, description, archived, saved, registry, filter, ...options } = table;
   const [name = '', groupTopic = '', group = ''] = names;
   if (section === 'filters') naming.checkFilterName(name);
   if (section === 'groups') naming.checkGroupKey({ stream: name, topic: groupTopic, group });
@@ -175,6 +175,7 @@ function entryOf(section: ApplyEntry['section'], names: string[], table: EntryTa
     saved,
     definition,
     jsonSchemas,
+    registry,
   };
 }
 

@@ -132,7 +132,7 @@ function writtenFilterOf(
   losesFilter: boolean,
   steps: readonly ApplyStep[],
 ): WrittenFilter | undefined {
-  const { definition, lists, jsonSchemas } = entry;
+  const { definition, lists, jsonSchemas, registry } = entry;
   if (definition === undefined) return undefined;
   const { faults_of } = definition;
   if (faults_of !== undefined) {
@@ -140,7 +140,7 @@ function writtenFilterOf(
     const followed = steps.find(({ heading }) => heading === headingOf('views', faults_of));
     return followed !== undefined && followed.before === undefined ? undefined : { faults_of };
   }
-  const { filter, ...options } = { ...lists, ...jsonSchemas, ...definition };
+  const { filter, ...options } = { ...lists, ...jsonSchemas, ...definition, ...(registry && { registry }) };
   return losesFilter ? options : { ...options, filter };
 }
 

@@ -2,9 +2,10 @@
 import { validationOf } from '../../catalog/selection.js';
 import type { Revision } from '../../client/change.js';
 import { tomlKey, tomlValue } from '../../config/toml.js';
+import { needsSchema } from '../../core/codecs.js';
 import type { GivenOptions, HidingOptions, JsonSchemaName } from '../../core/options/filter-options.js';
 import type { TenantFilter } from '../../filter/dialect/compiled-filter.js';
-import { planFilterText, writtenOptions } from '../../scan/plan/plan-filter.js';
+import { namedSchemaIds, planFilterText, writtenOptions } from '../../scan/plan/plan-filter.js';
 import { planSavedFilter } from '../../scan/plan/plan-resolved.js';
 import type { FilterEntryInput } from '../../wire/scan-request.js';
 import type { Warning } from '../../wire/warnings.js';
@@ -37,6 +38,8 @@ export interface ApplyEntry {
   readonly definition?: AppliedFilter | undefined;
   /** What the file wants `definition` checked against. They aren't saved, so they are never a difference. */
   readonly jsonSchemas?: JsonSchemas | undefined;
+  /** The broker or store whose registry has a saved filter's schemas. It isn't saved either. */
+  readonly registry?: string | undefined;
   /** Present if the view comes from a table with `tenants`. */
   readonly tenant?: Tenant;
 }
@@ -47,7 +50,10 @@ export interface Tenant extends Pick<TenantFilter, 'value' | 'hasFilter'> {
 }
 
 /** The keys under one heading of the file. */
-export type EntryTable = Pick<ApplyEntry, 'topic' | 'private' | 'generation' | 'description' | 'archived' | 'saved'> &
+export type EntryTable = Pick<
+  ApplyEntry,
+  'topic' | 'private' | 'generation' | 'description' | 'archived' | 'saved' | 'registry'
+> &
   Partial<AppliedFilter> &
   GivenOptions<JsonSchemaName> & { readonly tenant_field?: string; readonly tenants?: readonly unknown[] };
 
@@ -85,6 +91,12 @@ export function definitionOf(dialect: string, filter: string, options: object): 
 export function definitionIn(revision: Revision): AppliedFilter {
   planSavedFilter(revision, '');
   return definitionOf(revision.dialect, revision.filter_text, revision.beside);
+}
+
+/** True if saving the definition looks for writer schemas. */
+export function needsSchemas({ filter, ...options }: AppliedFilter): boolean {
+  const spec = planFilterText({ ...(options as object), filter_text: filter }, '');
+  return namedSchemaIds(spec).length > 0 || (spec.filterOptions !== undefined && needsSchema(spec.filterOptions.codec));
 }
 
 export function isSame(a: AppliedFilter | undefined, b: AppliedFilter | undefined): boolean {

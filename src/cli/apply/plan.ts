@@ -12,6 +12,7 @@ import * as hiding from '../../catalog/views/hiding.js';
 import { checkSamePrivacy } from '../../catalog/views/privacy.js';
 import { change, definitionBody, type FilterObject, type GroupObject, type Warned } from '../../client/change.js';
 import type { Connection } from '../../client/connection.js';
+import { ServiceError } from '../../client/errors.js';
 import { pathNamed } from '../../client/group-address.js';
 import { wideningOf } from '../../client/view.js';
 import { refuse } from '../../core/error-codes.js';
@@ -19,9 +20,19 @@ import { commandText } from '../../core/shell-word.js';
 import type { Warning } from '../../wire/warnings.js';
 import { everyFilter, everyRevision } from '../admin/saved-filter.js';
 import type { ServiceAccess } from '../admin/service-command.js';
+import { EXPRESSION_DIALECT } from '../filter-options.js';
 import { remainingAcls } from './acl-advice.js';
 import { inOrder, placed } from './catalog-file.js';
-import { type AppliedFilter, type ApplyEntry, type ApplyStep, headingOf, isSame, isSavedAs, placeOf } from './entry.js';
+import {
+  type AppliedFilter,
+  type ApplyEntry,
+  type ApplyStep,
+  headingOf,
+  isSame,
+  isSavedAs,
+  needsSchemas,
+  placeOf,
+} from './entry.js';
 import { type Held, type HeldCatalog, listOf } from './read-catalog.js';
 
 export interface ApplyAccess extends ServiceAccess {
@@ -104,26 +115,38 @@ export class Planner {
     if (saved !== undefined && latest === undefined)
       refuse('not_found', `The file has no ${headingOf('filters', saved)}. Add it, or correct the name in saved.`);
     let { definition } = entry;
+    const registry = await this.#registryOf(entry);
     // A JSON Schema may have changed although its filter hasn't.
     const isChecked = (one: AppliedFilter): boolean =>
       this.#validTables.has(tenant?.pattern) || (jsonSchemas === undefined && isSavedAs(one, held?.revision));
     if (definition !== undefined && definition.faults_of === undefined && !isChecked(definition)) {
       const { filters } = this.#access.winnow;
       // `checkPlan` checks the lists.
-      const { canonical, warnings } = await filters.validate(
-        { ...hiding.withoutLists(definition), ...jsonSchemas, strict: true },
-        source,
-      );
+      const sent = { ...hiding.withoutLists(definition), ...(registry && { registry }) };
+      const { canonical, warnings } = await filters.validate({ ...sent, ...jsonSchemas, strict: true }, source);
       this.#warnings.set(heading, warnings);
       definition = { ...definition, filter: canonical };
       // A missing schema is only a warning there. A test refuses it, as saving does.
-      await filters.test(
-        { ...hiding.withoutLists(definition), ...(source && { stream: source.stream }) },
-        { payload: null },
-      );
+      await filters.test({ ...sent, ...(source && { stream: source.stream }) }, { payload: null });
       if (tenant) this.#validTables.add(tenant.pattern);
     }
-    this.#wanted.set(heading, { ...entry, definition: definition ?? latest });
+    this.#wanted.set(heading, { ...entry, registry, definition: definition ?? latest });
+  }
+
+  /** A saved filter that needs schemas takes them from the cluster of its first user, unless it names another. */
+  async #registryOf({ section, names, definition, registry }: ApplyEntry): Promise<string | undefined> {
+    if (section !== 'filters' || registry !== undefined || !needsSchemas(definition!)) return registry;
+    const [heading, user] = [...this.#wanted].find(([, { saved }]) => saved === names[0]) ?? [];
+    if (user === undefined) return undefined;
+    const stream = (await this.#baseOf(user, this.#held.entries.get(heading!)))?.stream ?? user.names[0]!;
+    try {
+      await this.#access.winnow.filters.validate({ dialect: EXPRESSION_DIALECT, filter: 'true', registry: stream });
+      return stream;
+    } catch (thrown) {
+      // No broker or store has the stream's name, or the service is from before `[registries]`.
+      if (thrown instanceof ServiceError && thrown.problem.field === '/registry') return undefined;
+      throw thrown;
+    }
   }
 
   /** Returns the entry with its base, which a view of faults takes from the view that it follows. */
@@ -238,7 +261,7 @@ export class Planner {
   ): Promise<ApplyStep | void> {
     if (entry.section !== 'filters') return;
     const { filters } = this.#access.winnow;
-    const { description = '' } = entry;
+    const { description = '', registry } = entry;
     const [name, latest] = [entry.names[0]!, entry.definition!];
     if (held === undefined && dropped.some((filter) => filter.name === name))
       refuse('conflict', 'A dropped filter had this name, so it stays reserved. Choose another name.');
@@ -259,8 +282,9 @@ export class Planner {
       let [id, revision] = [held?.filter!.id, held?.filter!.revision];
       if (!isDescribed) await this.#send('PATCH', `/v1/filters/${id}`, held.changedAt, { description });
       for (const definition of added) {
-        if (id === undefined) ({ id, revision } = await filters.register({ name, description, ...definition }));
-        else ({ revision } = await filters.revise(id, revision!, definition));
+        const sent = { ...definition, ...(registry && { registry }) };
+        if (id === undefined) ({ id, revision } = await filters.register({ name, description, ...sent }));
+        else ({ revision } = await filters.revise(id, revision!, sent));
         keep(definition, id, revision);
       }
     };

@@ -536,7 +536,8 @@ function savedProblem({ pointer }: FilterTextSpec, code: ErrorCode): Problem {
     code: code === 'invalid_request' ? 'conflict' : code,
     detail:
       'The saved filter can no longer run as it was saved: its version differs, or a writer schema that it uses is ' +
-      'missing or has changed. Restore the schema, or save a new revision.',
+      "missing or has changed. Restore the schema, or save a new revision. If it was saved for another cluster's " +
+      'schema registry, name this cluster in `registry` (--schema-registry NAME).',
     field: pointer,
   };
 }

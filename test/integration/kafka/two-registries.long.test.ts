@@ -174,6 +174,22 @@ it('runs a saved filter that lists ids only with the registry that it was saved 
   expect(await scan({ ...placeOf('prod'), filters })).toMatchObject({ code: 'conflict' });
 });
 
+it('applies a saved filter with the registry of its user, or with the one that it names', async () => {
+  const saved = (name: string) => `[filters.${name}]\nfilter = '${FILTER.filter_text}'\nschema_refs = [1]`;
+  const file = [
+    `${saved('of-group')}\n[groups.dev.${TOPIC}.applied]\nsaved = "of-group"`,
+    `${saved('of-view')}\n[views.colliding-applied]\ntopic = "${TOPIC}"\nsaved = "of-view"`,
+    `${saved('of-nobody')}\nregistry = "dev"`,
+  ];
+  const { code, error } = await command(['apply', '-', '--address', service.address], file.join('\n'));
+  expect(code, error).toBe(0);
+  const { filters } = new Winnow({ address: service.address, token: 'all' });
+  for (const name of ['of-group', 'of-view', 'of-nobody']) {
+    const revision = { filter_id: (await filters.list({ name_contains: name }))[0]!.id, revision: 1 };
+    expect(await scan({ ...placeOf('dev'), filters: [{ id: 'f', revision }] })).toMatchObject({ offsets: [1] });
+  }
+});
+
 it('shares neither a miss nor a token between registries', async () => {
   const request = { ...FILTER, record: { payload: Buffer.from('\0\0\0\0\x02\x06ann').toString('base64') } };
   for (const registry of ['dev', 'prod', 'dev'])
