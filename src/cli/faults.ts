@@ -50,6 +50,8 @@ export function localAdviser(filter: GivenFilter, deps: LocalDeps): Adviser {
     if (cause === 'glue')
       return 'For Avro or Protobuf from Glue, give --schema-registry glue://REGION, and leave out --codec and --schema-ref.';
     const changes = schemaChanges(fault, filter, deps);
+    if (cause === 'noRegistry' && changes === '' && deps.registry === undefined && hasRegistry(deps))
+      return 'This input has no schema registry. Add its cluster to [registries], or search it alone with --schema-registry URL.';
     // If fields are hidden, a fault has only its detail.
     const namesSchema = schemaText(fault) !== '' || cause === 'noRegistry';
     switch (fault.reason) {

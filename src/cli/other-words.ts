@@ -19,7 +19,12 @@ const ANSWERS: readonly (readonly [answer: string, words: readonly string[]])[] 
   ['The expression needs no flag: winnow grep EXPRESSION INPUT', ['grep --where', 'grep --filter', 'grep -e']],
   [
     'A topic is an input: winnow grep EXPRESSION kafka://HOST:PORT/TOPIC',
-    ['grep --topic', 'grep --kafka', 'grep -b', 'grep -t'],
+    ['grep --topic', 'grep --kafka', 'grep -b', 'grep -t', 'grep --bootstrap-server'],
+  ],
+  ['The broker needs no flag: winnow topics kafka://HOST:PORT', ['topics --bootstrap-server', 'topics -b']],
+  [
+    'For a client.properties, give --command-config. For a TOML file with named clusters, set WINNOW_CONFIG.',
+    ['grep --config', 'grep --consumer.config', 'topics --config', 'fields --config'],
   ],
   [
     "Name the place in the expression: winnow grep 'record.partition == 0 && record.offset == 42' INPUT",

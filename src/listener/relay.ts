@@ -28,10 +28,9 @@ import {
   TRANSFER_STEP_BYTES,
   TRANSFER_STEP_MS_MAX,
 } from './limits.js';
-import { tlsTrouble } from '../core/tls/diagnosis.js';
-import { BROKER_TLS_ADVICE } from '../kafka/client/connection.js';
 import { KAFKA_ERRORS } from '../kafka/protocol/error-codes.js';
 import type { Arrivals } from './arrivals.js';
+import { addressAdvice, failureOf } from './broker-failure.js';
 import { BrokerSocket } from './broker-socket.js';
 import { ClientIdentity } from './client-identity.js';
 import { ConnectionAudit } from './connection-audit.js';
@@ -40,7 +39,7 @@ import { discard } from './discard.js';
 import type { BrokerAddress, FetchCall, FetchHandler } from './exchange.js';
 import type { Floors } from './floors/floors.js';
 import { PlaceKeeper } from './floors/place-keeper.js';
-import { ClientLogin, LoginRefusal, MAPPED_TLS_ADVICE } from './logins/client-login.js';
+import { ClientLogin, LoginRefusal } from './logins/client-login.js';
 import { refuseSasl } from './logins/refuse-sasl.js';
 import type { PooledBuffer, MessageMemory } from './message-memory.js';
 import { MessageSocket, type Transfer } from './message-socket.js';
@@ -468,7 +467,7 @@ export class Relay {
     const reply = await broker.read(this.reply === undefined && this.room === undefined);
     if (reply !== undefined) return reply;
     throw new ConnectionFault(
-      `the broker ${this.failureOf(broker, `closed the connection instead of answering ${name}`)}`,
+      `the broker ${failureOf(broker, this.login, `closed the connection instead of answering ${name}`)}`,
     );
   }
 
@@ -519,7 +518,7 @@ export class Relay {
     const { broker } = this;
     if (broker === undefined) return this.reach(request, async (reached) => reached);
     if (this.login?.isDue !== true || (await this.logIn(broker, request, true))) return broker;
-    throw new ConnectionFault(`the broker ${this.failureOf(broker, NO_LOGIN_REPLY)}`);
+    throw new ConnectionFault(`the broker ${failureOf(broker, this.login, NO_LOGIN_REPLY)}`);
   }
 
   /** Returns false if the broker doesn't answer. It gets little time unless it `isLast` among those that could. */
@@ -563,9 +562,12 @@ export class Relay {
         return result;
       }
       const failure = isConnected
-        ? this.failureOf(broker, isReady ? "doesn't answer ApiVersions" : NO_LOGIN_REPLY)
-        : this.failureOf(broker, "can't be reached", 'ETIMEDOUT');
-      faults.add(`the broker at ${addressText(address)} ${failure}`);
+        ? failureOf(broker, this.login, isReady ? "doesn't answer ApiVersions" : NO_LOGIN_REPLY)
+        : failureOf(broker, this.login, "can't be reached", 'ETIMEDOUT');
+      // A longer route begins with the configured addresses. If those fail too, an advertised one isn't the cause.
+      const advice =
+        isConnected || addresses.length > 1 ? '' : addressAdvice(broker, address, this.context.settings.broker);
+      faults.add(`the broker at ${addressText(address)} ${failure}${advice}`);
     }
     this.context.onUnreachable();
     // A reset is the closest to the broker's own refusal. After an orderly close, franz-go blames TLS and doesn't retry.
@@ -589,12 +591,5 @@ export class Relay {
     await settled;
     clearTimeout(timer);
     return broker;
-  }
-
-  /** Says what went wrong with TLS, or else `what` and the error's code. */
-  private failureOf({ error }: BrokerSocket, what: string, usualCode?: string): string {
-    const code = error?.code ?? error?.message ?? usualCode;
-    const advice = this.login === undefined ? BROKER_TLS_ADVICE : MAPPED_TLS_ADVICE;
-    return tlsTrouble(error, advice)?.text ?? (code === undefined ? what : `${what} (${code})`);
   }
 }

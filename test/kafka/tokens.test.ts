@@ -49,7 +49,8 @@ describe('a token from an endpoint', () => {
 
   it('names wrong credentials, and repeats nothing else of the reply', async () => {
     await expect(tokenFor(loginOf(server.brokerUrl('host', 'wrong')))).rejects.toMatchObject({
-      message: 'needs a token, but the token endpoint refuses with invalid_client. Check CLIENT_ID:SECRET in the URL',
+      message:
+        'needs a token, but the token endpoint refuses with invalid_client. Check CLIENT_ID:SECRET in the URL or client file',
       isFinal: true,
     });
   });

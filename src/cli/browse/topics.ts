@@ -63,6 +63,8 @@ async function runTopics(given: string | undefined, options: TopicsArguments, wi
   }
   const broker = brokerOf(source, options);
   if (broker === undefined && statSync(source, { throwIfNoEntry: false })?.isDirectory() !== true) {
+    if (/\.(properties|conf)$/.test(source))
+      refuse('not_found', `${source} is no folder. For a client's file, give --command-config before it.`);
     const forms = 'For a broker, write kafka://HOST:PORT or iggy://USER:PASSWORD@HOST:PORT.';
     const advice = clusters.adviceOn(source) ?? `${forms} To name it, add it to [brokers] in ${clusters.file}.`;
     refuse('not_found', `${source} is no folder. ${advice}`);

@@ -29,7 +29,7 @@ export class NeverReached extends BrokerFault {
 
   constructor(message: string, address: BrokerAddress) {
     super(message);
-    this.advice = advertisedAdvice(address);
+    this.advice = `${advertisedAdvice(address)}. With --command-config, give that URL as the input`;
   }
 }
 
@@ -37,7 +37,7 @@ export class NeverReached extends BrokerFault {
 export function advertisedAdvice(address: BrokerAddress): string {
   return (
     'The broker advertises that address. If it has another from here, as behind Docker or a forwarded port, ' +
-    `add the option connect_to=${addressText(address)}=HOST:PORT to its URL`
+    `add the option connect_to=${addressText(address)}=HOST:PORT to its URL or file: entry`
   );
 }
 

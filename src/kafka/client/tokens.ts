@@ -28,7 +28,7 @@ export const RENEWAL_SHARE = 0.8;
 
 const TOKEN_PATTERN = /^[!-~]+$/;
 const ASSERTION_TYPE = 'urn:ietf:params:oauth:client-assertion-type:jwt-bearer';
-const CHECK_SECRET = 'Check CLIENT_ID:SECRET in the URL';
+const CHECK_SECRET = 'Check CLIENT_ID:SECRET in the URL or client file';
 const CHECK_ASSERTION =
   'Check CLIENT_ID in the URL, and the expiry, issuer, subject and audience of the assertion in assertion_file';
 /** Only a client's file gives an endpoint TLS settings of its own. */
@@ -111,7 +111,7 @@ async function request(endpoint: TokenEndpoint): Promise<Issued> {
   const advice = new Map<unknown, string>([
     ['invalid_client', credentials],
     ['unauthorized_client', `${credentials}, and that this client may use client credentials`],
-    ['invalid_scope', 'Check scope in the URL'],
+    ['invalid_scope', 'Check scope in the URL or client file'],
   ]).get(error);
   if (advice !== undefined) throw endpointFault(`refuses with ${String(error)}. ${advice}`, true);
   if (status === 401) throw endpointFault(`refuses the client. ${credentials}`, true);

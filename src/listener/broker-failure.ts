@@ -1,0 +1,27 @@
+/** Says, for the log, why a client's connection to a broker has failed. */
+import { type BrokerAddress, type BrokerSettings, isSameAddress } from '../config/broker-url.js';
+import { tlsTrouble } from '../core/tls/diagnosis.js';
+import { advertisedAdvice } from '../kafka/client/broker-fault.js';
+import { BROKER_TLS_ADVICE } from '../kafka/client/connection.js';
+import type { BrokerSocket } from './broker-socket.js';
+import { type ClientLogin, MAPPED_TLS_ADVICE } from './logins/client-login.js';
+
+type Failed = Pick<BrokerSocket, 'error'>;
+
+/** Says what went wrong with TLS, or else `what` and the error's code. */
+export function failureOf({ error }: Failed, login: ClientLogin | undefined, what: string, usualCode?: string): string {
+  const code = error?.code ?? error?.message ?? usualCode;
+  const advice = login === undefined ? BROKER_TLS_ADVICE : MAPPED_TLS_ADVICE;
+  return tlsTrouble(error, advice)?.text ?? (code === undefined ? what : `${what} (${code})`);
+}
+
+/** Continues a failure to connect. Empty if the user has given the address, or if TLS has failed there. */
+export function addressAdvice(
+  { error }: Failed,
+  address: BrokerAddress,
+  { addresses, connectTo = [] }: Pick<BrokerSettings, 'addresses' | 'connectTo'>,
+): string {
+  const given = [...addresses, ...connectTo.map(({ advertised }) => advertised)];
+  if (given.some((one) => isSameAddress(one, address)) || tlsTrouble(error, BROKER_TLS_ADVICE)) return '';
+  return `. ${advertisedAdvice(address)}`;
+}
