@@ -30,7 +30,7 @@ export const BROKER_TLS_ADVICE: TlsAdvice = {
   identify:
     "Give cert=FILE&key=FILE in the URL or a keystore in a client file, with a valid certificate from an issuer in the broker's truststore",
   plain: 'write kafka:// instead of kafkas://',
-  rename: "Use a host name that the certificate lists, in the URL and in the broker's advertised.listeners",
+  rename: "Use a host name that the certificate lists, in the URL or bootstrap.servers, and in the broker's advertised.listeners",
 };
 
 const CLIENT_ID = 'winnow';
@@ -143,7 +143,7 @@ export class BrokerConnection extends ReplySocket {
     // Only ApiVersions is answered without a login.
     const lacksLogin = this.replies === 1 && login === undefined;
     return lacksLogin
-      ? '. If it needs a login, add USER:PASSWORD@ and sasl= to the URL, or only sasl=aws-iam for IAM'
+      ? '. If it needs a login, add USER:PASSWORD@ and sasl= to the URL, or only sasl=aws-iam for IAM. In a client file, set security.protocol to SASL_SSL or SASL_PLAINTEXT, with the sasl.* settings'
       : '';
   }
 }
