@@ -30,7 +30,8 @@ export const BROKER_TLS_ADVICE: TlsAdvice = {
   identify:
     "Give cert=FILE&key=FILE in the URL or a keystore in a client file, with a valid certificate from an issuer in the broker's truststore",
   plain: 'write kafka:// instead of kafkas://',
-  rename: "Use a host name that the certificate lists, in the URL or bootstrap.servers, and in the broker's advertised.listeners",
+  rename:
+    "Use a host name that the certificate lists, in the URL or bootstrap.servers, and in the broker's advertised.listeners",
 };
 
 const CLIENT_ID = 'winnow';
