@@ -13,8 +13,10 @@ import type { TokenLogin } from '../../../src/config/broker-url.js';
 import { type ClientFile, readClientFile } from '../../../src/config/client-file/client-file.js';
 import { fetchWithTls } from '../../../src/config/fetch-with-tls.js';
 import { followedTls } from '../../../src/config/followed-tls.js';
+import { configFrom, givenIn } from '../../../src/config/load.js';
 import { readTlsFiles } from '../../../src/config/tls-files.js';
 import { tokenFor } from '../../../src/kafka/client/tokens.js';
+import { dialerOf } from '../../../src/listener/transport.js';
 import { connectBroker } from '../../../src/source/remote/connect-broker.js';
 import { issueIdentity } from '../../support/certificates.js';
 
@@ -143,6 +145,15 @@ it("checks the host's name unless the file says not to, and always the issuer", 
   await expect(visit([TRUST, ...OWN], '127.0.0.1')).rejects.toMatchObject({ code: 'ERR_TLS_CERT_ALTNAME_INVALID' });
   expect(await visit([TRUST, ...OWN, off], '127.0.0.1')).toContain('me/');
   await expect(visit([...OWN, off])).rejects.toMatchObject({ code: 'SELF_SIGNED_CERT_IN_CHAIN' });
+});
+
+it("gives the listener's connections the stores and the rules", async () => {
+  read(['ssl.truststore.location=ca.jks', ...OWN, 'ssl.enabled.protocols=TLSv1.2']);
+  const toml = 'brokers.prod = "file:client.properties"\nkafka.listen = "127.0.0.1:9192"\nkafka.broker = "prod"';
+  const { kafka } = configFrom(givenIn(toml, {}, join(folder, 'winnow.toml')));
+  const socket = dialerOf(kafka!)({ host: 'localhost', port }, undefined as never, () => undefined);
+  socket.write('GET / HTTP/1.0\r\n\r\n');
+  expect(await text(socket)).toContain('me/TLSv1.2');
 });
 
 it('gives a registry its own stores, and lends no unchecked connection to another', async () => {
