@@ -11,6 +11,7 @@ import type { ListenerSettings } from '../config/listener-settings.js';
 import type { Renewals } from '../config/renewals.js';
 import { subjectOf } from '../config/subject.js';
 import { readTlsFiles } from '../config/tls-files.js';
+import { clientAddress } from '../core/dual-stack.js';
 import { onceForEach } from '../core/once-for-each.js';
 import { connectBroker } from '../source/remote/connect-broker.js';
 import type { Receiver } from '../source/remote/socket-reads.js';
@@ -146,7 +147,7 @@ export function greeterOf(
 
 /** The result gets its subject at the end of the handshake, just before Node judges the certificate. */
 function watchClient(socket: TLSSocket): TlsClient {
-  const client: TlsClient = { address: socket.remoteAddress };
+  const client: TlsClient = { address: clientAddress(socket) };
   socket.prependOnceListener('secure', () => {
     const certificate = socket.getPeerX509Certificate();
     if (certificate !== undefined && certificate.raw.length <= CLAIM_MAX.certificateBytes)
